@@ -20,7 +20,7 @@ import (
 
 // Options holds the settings for Run that do not come from the configuration file.
 type Options struct {
-	Password string // used unless the file sets passwordFile
+	Password string // the user's password; ignored if the file sets passwordFile
 	Log      *slog.Logger
 	Dial     func(ctx context.Context, network, address string) (net.Conn, error) // dials the servers; nil means TCP
 }

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	maxConcurrentFetches = 8 // per priority class
+	maxConcurrentFetches = 8 // applies separately to urgent and background fetches
 	saveInterval         = time.Second
 )
 
@@ -57,7 +57,7 @@ func (c *cache) run(ctx context.Context) {
 
 // fetchJob is a fetch that is due.
 type fetchJob struct {
-	urgent bool
+	urgent bool // runs ahead of background polls
 	fetch  func(context.Context)
 }
 
@@ -154,7 +154,7 @@ func (c *cache) fetchNames(ctx context.Context) {
 
 func (c *cache) fetchInstances(ctx context.Context, k naming.Key, e *cacheEntry) {
 	var hosts []client.Instance
-	own, _ := c.servers.ownIP(ctx) // only selectors need it
+	own, _ := c.servers.ownIP(ctx) // the address is needed only for label selectors
 	err := c.servers.call(ctx, requestTimeout, func(ctx context.Context, sdk client.SDK) (err error) {
 		hosts, err = sdk.Instances(ctx, client.ServiceKey{Namespace: k.Namespace, Group: k.Group, Name: k.Service}, own)
 		return err

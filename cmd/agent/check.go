@@ -106,7 +106,7 @@ func checkPIDFile(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	first, _, _ := strings.Cut(text, "\n") // PostgreSQL's has more lines
+	first, _, _ := strings.Cut(text, "\n") // a PostgreSQL PID file has more lines
 	pid, err := strconv.Atoi(strings.TrimSpace(first))
 	if err != nil || pid <= 0 {
 		return fmt.Errorf("%s does not contain a valid process ID", path)

@@ -79,7 +79,8 @@ func (r *configWatcher) fetch(ctx context.Context) (fetched bool, failed error) 
 	return fetched, failed
 }
 
-// listen waits for changes and removes the changed configs from r.contents.
+// listen waits for changes and removes the changed configs from r.contents. If shortWait is true,
+// it waits for at most requestTimeout, so that a failed download is retried soon.
 func (r *configWatcher) listen(ctx context.Context, briefly bool) error {
 	if len(r.contents) == 0 {
 		return nil

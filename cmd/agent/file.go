@@ -66,9 +66,9 @@ type Config struct {
 	DataID string   `yaml:"dataId"`
 	Group  string   `yaml:"group"`
 	Path   string   `yaml:"path"`
-	Mode   string   `yaml:"mode"` // octal
-	Verify []string `yaml:"verify"`
-	Reload []string `yaml:"reload"`
+	Mode   string   `yaml:"mode"`   // permission bits in octal, such as 0644
+	Verify []string `yaml:"verify"` // command that validates new content; %s is the new file
+	Reload []string `yaml:"reload"` // command to run after the file changes
 
 	mode os.FileMode // 0 preserves the file's mode
 }
@@ -77,21 +77,21 @@ type Config struct {
 type DNS struct {
 	Listen  string        `yaml:"listen"`
 	Suffix  string        `yaml:"suffix"`
-	Groups  []string      `yaml:"groups"`  // [namespace/]group
-	Preload []string      `yaml:"preload"` // names of services; "*" is all
-	Refresh time.Duration `yaml:"refresh"`
-	TTL     *int          `yaml:"ttl"` // seconds
-	Answers int           `yaml:"answers"`
+	Groups  []string      `yaml:"groups"`  // groups to serve, each as [namespace/]group
+	Preload []string      `yaml:"preload"` // services to fetch before any query; "*" means all
+	Refresh time.Duration `yaml:"refresh"` // poll interval for recently queried services
+	TTL     *int          `yaml:"ttl"`     // record TTL in seconds
+	Answers int           `yaml:"answers"` // maximum instances per answer; 0 means no limit
 	TXT     []string      `yaml:"txt"`
-	Forward []string      `yaml:"forward"`
-	Allow   []string      `yaml:"allow"`
+	Forward []string      `yaml:"forward"` // upstream DNS servers
+	Allow   []string      `yaml:"allow"`   // client networks that may query
 
 	rules upstream.Rules
 	allow egress.Networks
 }
 
 const (
-	maxFileBytes = 1 << 20 // bytes
+	maxFileBytes = 1 << 20
 	minInterval  = 100 * time.Millisecond
 )
 

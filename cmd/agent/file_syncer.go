@@ -17,7 +17,7 @@ import (
 
 const (
 	commandTimeout     = time.Minute     // limits a verify or reload command
-	orderedWriteWindow = time.Second     // files are written in order for this long, as a verify may need an earlier file
+	orderedWriteWindow = time.Second     // how long writes stay sequential; a verify command may need an earlier file
 	reloadBatchWindow  = 5 * time.Second // how long a reload waits for another of its files to be verified
 )
 
@@ -46,7 +46,7 @@ type syncedFile struct {
 type reload struct {
 	command []string
 	files   []*syncedFile
-	// mark is the path of a marker file that exists until the command succeeds. It is created
+	// markerPath names a marker file that exists until the command succeeds. The file is created
 	// before the config file is replaced, so a crash in between does not lose the reload.
 	mark                         string
 	marked, due, running, failed bool

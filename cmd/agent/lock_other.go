@@ -4,5 +4,5 @@ package agent
 
 import "os"
 
-// tryLock returns true on systems whose locks are not inherited.
+// tryLock always returns true, because child processes do not inherit file locks on these systems.
 func tryLock(*os.File) bool { return true }

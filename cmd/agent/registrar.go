@@ -28,7 +28,7 @@ type registrar struct {
 	state   registrationState
 }
 
-// registrationState is whether the servers have the instance.
+// registrationState records whether the instance is registered with the servers.
 type registrationState int
 
 const (

@@ -46,7 +46,7 @@ type endpoint struct {
 	warned atomic.Int64 // time of the last failover warning, in Unix seconds
 }
 
-// password returns the content of PasswordFile if that is set, and given otherwise.
+// password returns the content of PasswordFile if that is set, and fallback otherwise.
 func (f *File) password(ctx context.Context, given string) (string, error) {
 	if f.PasswordFile != "" {
 		text, err := textfile.Read(ctx, f.PasswordFile, maxFileBytes)
@@ -107,8 +107,8 @@ func newServerPool(ctx context.Context, f *File, o Options) (*serverPool, error)
 	return s, nil
 }
 
-// call runs do against each server in turn until one succeeds. A rejection may come from a proxy,
-// so it is returned only if all other servers fail too.
+// call runs attempt against each server in turn until one succeeds. A rejection may come from a
+// proxy, so it is returned only if all other servers fail too.
 func (s *serverPool) call(ctx context.Context, limit time.Duration, do func(context.Context, client.SDK) error) error {
 	first, n := s.current.Load(), int64(len(s.endpoints))
 	var failures []error
@@ -146,8 +146,8 @@ func rejectionError(err error) error {
 	return nil
 }
 
-// failOver switches to the server that responded after the given failures, which start at index
-// first. It logs each failed server at most once a minute.
+// failOver switches to the server that responded. failures holds the errors of the servers tried
+// before it, starting with endpoints[first]. Each failed server is logged at most once a minute.
 func (s *serverPool) failOver(first int64, failures []error) {
 	n, now := int64(len(s.endpoints)), time.Now()
 	next := (first + int64(len(failures))) % n

@@ -66,7 +66,7 @@ func (b Backups) Save(ctx context.Context, w io.Writer, name string) error {
 	return err
 }
 
-// Past identifies an earlier state of a namespace, by backup name or by time.
+// Past is a restore point: an earlier state of a namespace, identified by backup name or by time.
 type Past struct {
 	Namespace   string
 	Backup      string
@@ -88,7 +88,7 @@ type PastEntry struct {
 	Group string `json:"groupName"`
 	Name  string `json:"name"`
 	Part  string `json:"part"`
-	Since string `json:"since"` // same, changed, deleted, added or unknown
+	Since string `json:"since"` // change since the earlier state: same, changed, deleted, added or unknown
 }
 
 // View compares an earlier state with the current state. Pass the digest to Restore to detect later

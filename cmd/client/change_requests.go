@@ -11,7 +11,7 @@ import (
 
 const (
 	draftPath    = "/v3/admin/cs/draft"
-	proposeParam = "propose" // marks a request for submitChangeRequest; not sent
+	proposeParam = "propose" // internal marker that routes a write to submitChangeRequest; not sent
 )
 
 // Draft is a change request: config changes that are awaiting approval or have been closed.
@@ -25,13 +25,13 @@ type Draft struct {
 	Reviewer  string        `json:"reviewer,omitempty"`
 	Comment   string        `json:"comment,omitempty"`
 	Problem   string        `json:"problem,omitempty"`
-	Configs   []DraftChange `json:"configs"`           // names only, without content
-	Changes   []DraftChange `json:"changes,omitempty"` // set only by Get, like Stale
-	Also      []string      `json:"also,omitempty"`    // changes other than to configs
-	Stale     []string      `json:"stale,omitempty"`
-	Gray      []string      `json:"gray,omitempty"` // active rollouts of its configs that it does not include
+	Configs   []DraftChange `json:"configs"`           // the affected configs, without content
+	Changes   []DraftChange `json:"changes,omitempty"` // changes with content; set only by Get
+	Also      []string      `json:"also,omitempty"`    // descriptions of changes to anything other than configs
+	Stale     []string      `json:"stale,omitempty"`   // configs modified since the request was created; set only by Get
+	Gray      []string      `json:"gray,omitempty"`    // active rollouts of these configs that the request does not change
 
-	Preview     json.RawMessage `json:"preview,omitempty"` // what approval would do; from Get, on Pharos 0.4.0 or later
+	Preview     json.RawMessage `json:"preview,omitempty"` // effect of an approval; set by Get on Pharos 0.4.0 or later
 	CanResubmit bool            `json:"canResubmit,omitempty"`
 }
 
@@ -40,7 +40,7 @@ type Draft struct {
 type DraftChange struct {
 	Group         string       `json:"groupName"`
 	DataID        string       `json:"dataId"`
-	Gray          string       `json:"grayName,omitempty"`
+	Gray          string       `json:"grayName,omitempty"` // name of the canary version; empty for the main version
 	Before        DraftVersion `json:"before,omitzero"`
 	After         DraftVersion `json:"after,omitzero"`
 	SecretsDiffer bool         `json:"secretsDiffer,omitempty"`
@@ -75,7 +75,7 @@ func submitChangeRequest(ctx context.Context, c *Client, r request) error {
 type ReviewPolicy struct {
 	Namespace string   `json:"namespaceId"`
 	Approvers []string `json:"approvers,omitempty"`
-	Exempt    []string `json:"exempt,omitempty"`
+	Exempt    []string `json:"exempt,omitempty"` // users whose writes need no approval
 }
 
 // Drafts provides the change request calls.

@@ -24,8 +24,8 @@ type Consent struct {
 
 	Unchecked bool // makes Apply publish content that fails validation
 
-	// DryRun previews the write instead of applying it; the call then returns a *DryRunError.
-	// It takes precedence over Draft.
+	// DryRun previews the write instead of applying it; the call then returns a *DryRunError. It
+	// takes precedence over Draft.
 	DryRun bool
 }
 
@@ -94,7 +94,7 @@ func (c *Client) ExportConfigs(ctx context.Context, namespace, group string) ([]
 	return c.Download(ctx, configPath+"/export2", url.Values{"namespaceId": {namespace}, "groupName": {group}})
 }
 
-// Imported is the result of ImportConfigs.
+// Imported is the result of ImportConfigs: the number of archive entries with each outcome.
 type Imported struct {
 	Written      int `json:"succCount"`
 	Skipped      int `json:"skipCount"`
@@ -107,7 +107,7 @@ type Imported struct {
 
 // LeftOut is an archive entry that was not imported.
 type LeftOut struct {
-	Name string `json:"itemName"` // may be followed by the reason
+	Name string `json:"itemName"` // entry name, optionally followed by the reason
 }
 
 // ImportConfigs publishes the configs in a zip file. Existing configs are skipped unless overwrite

@@ -25,7 +25,7 @@ import (
 
 // Options configures the server address and credentials of a Client.
 type Options struct {
-	Server   string // such as http://127.0.0.1:8848/nacos
+	Server   string // base URL, such as http://127.0.0.1:8848/nacos
 	User     string // if empty, the client does not log in
 	Password string
 	Token    string       // existing access token; used if User is empty
@@ -147,7 +147,7 @@ type request struct {
 	responseHeader *http.Header // if not nil, receives the response header
 	errorBody      *[]byte      // if not nil, it receives the body of an error response
 
-	idempotent bool // not a GET, but safe to send again
+	idempotent bool // safe to retry even if the method is not GET
 	streamed   bool // output was written, so the request cannot be retried
 }
 

@@ -26,13 +26,13 @@ type Config struct {
 
 	Content  string `json:"content"`
 	MD5      string `json:"md5"`
-	Type     string `json:"type"` // such as yaml
+	Type     string `json:"type"` // content format, such as yaml
 	App      string `json:"appName"`
 	Desc     string `json:"desc"`
 	Tags     string `json:"configTags"` // comma-separated
 	Modified int64  `json:"modifyTime"` // Unix milliseconds
 
-	DataKey string `json:"encryptedDataKey,omitempty"` // set for client-encrypted content
+	DataKey string `json:"encryptedDataKey,omitempty"` // encrypted data key; set if an SDK encrypted the content
 }
 
 // Config reads a config. It returns ErrNotFound if the config does not exist.

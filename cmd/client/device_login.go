@@ -29,7 +29,7 @@ func (u Users) LoginAtProvider(ctx context.Context, prompt func(address, code st
 		return Login{}, err
 	}
 	prompt(grant.URL, grant.UserCode)
-	const slowDownStep, maxFailures = 5 * time.Second, 3 // RFC 8628 §3.5; consecutive failures
+	const slowDownStep, maxFailures = 5 * time.Second, 3 // the step is from RFC 8628 §3.5; only consecutive failures count
 	interval := time.Duration(max(1, grant.Interval)) * time.Second
 	for failures := 0; ; {
 		select {

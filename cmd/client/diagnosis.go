@@ -15,17 +15,17 @@ type Diagnosis struct {
 	Findings []Fault  `json:"findings"`
 }
 
-// Fault is a diagnostic finding. Cure is the suggested fix.
+// Fault is a diagnostic finding: a problem that one check found.
 type Fault struct {
 	Check    string            `json:"check"`
 	Severity string            `json:"severity"`       // error, warning or note
 	Node     string            `json:"node,omitempty"` // empty for a cluster-wide finding
-	Text     string            `json:"text"`
-	Cure     string            `json:"cure"`
+	Text     string            `json:"text"`           // description of the problem
+	Cure     string            `json:"cure"`           // suggested fix
 	Params   map[string]string `json:"params"`
 
-	Condition string `json:"condition,omitempty"` // type of the alarm that it reports or explains
-	Alarm     string `json:"alarm,omitempty"`     // type of the firing alarm that it duplicates
+	Condition string `json:"condition,omitempty"` // alarm type that the finding reports or explains
+	Alarm     string `json:"alarm,omitempty"`     // type of a firing alarm that reports the same problem
 }
 
 // Operations provides the troubleshooting and maintenance calls.
@@ -83,7 +83,7 @@ type Question struct {
 	ClientIP, ClientUser   string
 
 	// These fields apply to service lookups.
-	Instance    string // ip:port
+	Instance    string // instance to explain, as ip:port
 	Clusters    string
 	HealthyOnly bool
 
@@ -94,7 +94,7 @@ type Question struct {
 
 // Explanation is the step-by-step evaluation of a Question.
 type Explanation struct {
-	Gets    bool   `json:"gets"`
+	Gets    bool   `json:"gets"` // whether the client receives the instances or config
 	Summary string `json:"summary"`
 	Steps   []struct {
 		Outcome string `json:"outcome"` // yes, no or note

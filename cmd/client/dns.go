@@ -23,8 +23,8 @@ type Zone struct {
 	Networks []string `json:"networks,omitempty"`
 	Comment  string   `json:"comment,omitempty"`
 	Serial   uint64   `json:"serial"`
-	Count    int      `json:"recordCount"`
-	Failing  int      `json:"failingCount"`
+	Count    int      `json:"recordCount"`       // number of records
+	Failing  int      `json:"failingCount"`      // number of records that fail their health check
 	Records  []Record `json:"records,omitempty"` // omitted from list results
 }
 
@@ -93,11 +93,11 @@ type ZoneReport struct {
 	ZoneChanges
 
 	Created  bool     `json:"created,omitempty"`  // the zone did not exist
-	Near     string   `json:"near,omitempty"`     // if Created, a similar zone that may have been meant
+	Near     string   `json:"near,omitempty"`     // if Created, an existing zone with a similar name
 	Skipped  []string `json:"skipped,omitempty"`  // skipped records, with line and reason
 	Warnings []string `json:"warnings,omitempty"` // imported records that may behave differently
-	Before   []string `json:"before,omitempty"`   // dry run: records to be removed or changed
-	After    []string `json:"after,omitempty"`    // dry run: added records and new values
+	Before   []string `json:"before,omitempty"`   // in a dry run, the records to be removed or changed
+	After    []string `json:"after,omitempty"`    // in a dry run, the added records and new values
 }
 
 // Import is like ImportFile but returns only the counts.

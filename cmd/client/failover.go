@@ -60,7 +60,7 @@ func (c *Client) send(ctx context.Context, r *request, token string) ([]byte, er
 	c.Server(ctx)
 	var connected atomic.Bool
 	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		// The transport asks for a second connection only if it is safe to repeat the request.
+		// The transport requests a second connection only if it is safe to repeat the request.
 		GetConn: func(string) { connected.Store(false) },
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
 	})
@@ -68,7 +68,7 @@ func (c *Client) send(ctx context.Context, r *request, token string) ([]byte, er
 	first, n := c.cluster.current.Load(), int64(len(c.cluster.nodes))
 	for i := range n {
 		at := (first + i) % n
-		connected.Store(true) // assume so with a transport that reports nothing
+		connected.Store(true) // stays true if a custom transport does not call the trace hooks
 		b, err := c.sendTo(traced, c.cluster.nodes[at], r, token)
 		_, noResponse := errors.AsType[noResponseError](err)
 		if ctx.Err() != nil || r.streamed || !noResponse && !isNodeUnavailable(err) {

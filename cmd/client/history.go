@@ -15,8 +15,8 @@ import (
 type Version struct {
 	TimelineEntry
 
-	Name    string `json:"version"`  // such as h12, as the console shows it
-	Gray    string `json:"grayName"` // rollout name; empty for the main version
+	Name    string `json:"version"`  // version label shown in the console, such as h12
+	Gray    string `json:"grayName"` // name of the canary version; empty for the main version
 	MD5     string `json:"md5"`      // "" for a removal
 	Current bool   `json:"current"`
 
@@ -55,7 +55,7 @@ type Event struct {
 		Namespace string `json:"namespaceId,omitempty"`
 		Group     string `json:"groupName,omitempty"`
 		Name      string `json:"name"`
-		Part      string `json:"part,omitempty"` // such as a rollout name or cluster/ip:port
+		Part      string `json:"part,omitempty"` // part of the subject, such as a rollout name or cluster/ip:port
 	} `json:"subject"`
 	Action string `json:"action"` // create, update, delete or call
 

@@ -22,8 +22,9 @@ func (c *Client) Token(ctx context.Context) (string, time.Time, error) {
 	return token, c.expires, err
 }
 
-// login returns a valid token, or Options.Token if no user is configured. If renew is true, it
-// ignores the cached token unless Options.LoginPause applies.
+// ensureToken returns the cached token, and logs in first if it is missing or about to expire.
+// Without a configured user, it returns Options.Token. If renew is true, it ignores the cached
+// token unless Options.LoginPause applies.
 func (c *Client) login(ctx context.Context, renew bool) (string, error) {
 	if c.opts.User == "" {
 		return c.opts.Token, nil
@@ -47,8 +48,8 @@ func (c *Client) login(ctx context.Context, renew bool) (string, error) {
 	}
 }
 
-// pendingLogin is a login whose result concurrent calls share. At an unresponsive server they
-// all fail after one timeout, instead of one after the other.
+// pendingLogin is a login whose result is shared by concurrent calls. If the server is
+// unresponsive, all of the calls fail after a single timeout.
 type pendingLogin struct {
 	done      chan struct{} // closed when the other fields are set; nil if they are set already
 	token     string

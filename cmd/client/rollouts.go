@@ -18,14 +18,14 @@ const (
 type ServiceRollout struct {
 	Group    string `json:"groupName"`
 	Service  string `json:"serviceName"`
-	State    string `json:"state"` // none, rising, steady, held, all or back
+	State    string `json:"state"` // none, rising (ramping up), steady, held (paused), all or back (rolled back)
 	Revision int64  `json:"revision"`
 	Split    struct {
-		Instances string  `json:"instances"`
-		Share     float64 `json:"share"`
+		Instances string  `json:"instances"` // selector for the canary instances
+		Share     float64 `json:"share"`     // percentage of traffic sent to the canary instances
 		Guard     string  `json:"guard,omitempty"`
 		Rise      struct {
-			Target float64 `json:"target"`
+			Target float64 `json:"target"` // percentage at which the ramp-up ends
 		} `json:"rise,omitzero"`
 		Stopped struct {
 			Reason string `json:"reason,omitempty"` // why the guard stopped the rollout
@@ -35,10 +35,10 @@ type ServiceRollout struct {
 	Callers   struct {
 		Groups []struct {
 			App     string `json:"app"`
-			Weights string `json:"weights"` // ignored, optional or unknown
+			Weights string `json:"weights"` // how these callers treat weights: ignored, optional or unknown
 			Count   int    `json:"count"`
 		} `json:"groups"`
-		SilentNodes int `json:"silentNodes,omitempty"`
+		SilentNodes int `json:"silentNodes,omitempty"` // number of nodes that did not respond
 	} `json:"callers,omitzero"`
 	Warnings []Warning `json:"warnings,omitempty"`
 }
@@ -47,7 +47,7 @@ type ServiceRollout struct {
 type InstanceShare struct {
 	IP     string  `json:"ip"`
 	Port   int     `json:"port"`
-	Chosen bool    `json:"chosen"`
+	Chosen bool    `json:"chosen"` // selected as a canary instance
 	Share  float64 `json:"share"`
 }
 
@@ -56,7 +56,7 @@ type InstanceShare struct {
 type SplitChange struct {
 	Instances, Guard string
 	Share            float64
-	Seconds          int   // ramp-up duration
+	Seconds          int   // ramp-up duration in seconds
 	Force            bool  // accept an Instances selector that matches nothing yet
 	Revision         int64 // expected current revision
 }
@@ -79,22 +79,22 @@ type ConfigRollout struct {
 	ConfigKey
 
 	Name    string            `json:"name"`      // "" if the config has no rollout
-	To      []string          `json:"addresses"` // client addresses and match terms
+	To      []string          `json:"addresses"` // targets: client addresses and match terms
 	MD5     string            `json:"md5"`
-	Total   int               `json:"total"` // all listeners; Chosen are selected, Have hold the content
-	Chosen  int               `json:"chosen"`
-	Have    int               `json:"have"`
+	Total   int               `json:"total"`  // number of listeners
+	Chosen  int               `json:"chosen"` // number of listeners that the rollout selects
+	Have    int               `json:"have"`   // number of listeners that hold the canary content
 	Clients []RolloutListener `json:"clients,omitempty"`
 	Partial bool              `json:"partial,omitempty"` // Clients is truncated, or a node did not respond
 }
 
-// RolloutListener is a config listener. Gets names the rollout that it should receive, and Has the
-// rollout that it currently holds. An empty name means the main version.
+// RolloutListener is a config listener, with the version that it should receive and the version
+// that it holds.
 type RolloutListener struct {
 	IP   string `json:"ip"`
 	App  string `json:"app"`
-	Gets string `json:"gets"`
-	Has  string `json:"has"`
+	Gets string `json:"gets"` // canary version that it should receive; empty for the main version
+	Has  string `json:"has"`  // canary version that it holds; empty for the main version
 }
 
 // listenerReport is the config listener data collected from all nodes.

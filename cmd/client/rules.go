@@ -40,9 +40,9 @@ type ListedRule struct {
 
 // Rule is a config parsed as a traffic rule.
 type Rule struct {
-	MD5        string // Absent if there is no config
+	MD5        string // the constant Absent if the config does not exist
 	Value      json.RawMessage
-	Unreadable string // why the config could not be parsed into Value
+	Unreadable string // parse error, if the config could not be parsed into Value
 	Problems   []struct{ Path, Message string }
 }
 

@@ -107,8 +107,8 @@ func (s SDK) Beat(ctx context.Context, k ServiceKey, in Instance) (time.Duration
 	return time.Duration(a.Interval) * time.Millisecond, err
 }
 
-// Instances lists the enabled instances that a caller with the IP address consumer receives. Once
-// the protection threshold is reached, all instances are reported as healthy.
+// Instances lists the enabled instances that a caller at callerIP receives. Once the protection
+// threshold is reached, all instances are reported as healthy.
 func (s SDK) Instances(ctx context.Context, k ServiceKey, consumer string) ([]Instance, error) {
 	p := k.params()
 	p.Set("clientIP", consumer)

@@ -38,8 +38,8 @@ type Service struct {
 	Healthy   int    `json:"healthyInstanceCount"`
 }
 
-// Services lists the services in like.Namespace whose group and name contain like.Group and
-// like.Name.
+// Services lists the services in filter.Namespace whose group and name contain filter.Group and
+// filter.Name.
 func (c *Client) Services(ctx context.Context, like ServiceKey) ([]Service, error) {
 	return listAll[Service](ctx, c, servicePath+"/list", url.Values{
 		"namespaceId": {like.Namespace}, "groupNameParam": {regexp.QuoteMeta(like.Group)}, "serviceNameParam": {regexp.QuoteMeta(like.Name)},

@@ -10,7 +10,7 @@ import (
 // Setup reports whether a server still needs its first administrator.
 type Setup struct {
 	Needed bool `json:"setupNeeded"`
-	Here   bool `json:"setupHere"` // this caller needs no setup code
+	Here   bool `json:"setupHere"` // the caller may create the administrator without a setup code
 
 	System string `json:"system"` // authentication system: nacos, ldap or oidc
 }

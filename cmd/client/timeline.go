@@ -12,14 +12,14 @@ import (
 type Timeline struct {
 	Client    *Client
 	Namespace string
-	Masked    bool // if the server masks secrets, also mask those the user may see
+	Masked    bool // if masking is enabled, mask secrets even if the user may reveal them
 }
 
 // TimelineEntry is one operation in the config history.
 type TimelineEntry struct {
 	ConfigKey
 
-	NID  string `json:"nid"`
+	NID  string `json:"nid"`  // history entry ID
 	Kind string `json:"kind"` // create, publish, remove, gray or gray_remove
 	User string `json:"user"`
 	At   int64  `json:"at"` // Unix milliseconds

@@ -63,7 +63,7 @@ func (u Users) Logout(ctx context.Context) error {
 	return u.c.write(ctx, http.MethodPost, userPath+"/logout", nil)
 }
 
-// SetRole assigns a role to a user if has is true, and removes it otherwise.
+// SetRole assigns a role to a user if assign is true, and removes it otherwise.
 func (u Users) SetRole(ctx context.Context, name, role string, has bool) error {
 	return u.c.write(ctx, addOrRemoveMethod(has), rolePath, url.Values{"username": {name}, "role": {role}})
 }

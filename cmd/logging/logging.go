@@ -30,8 +30,8 @@ func (l *Log) Close() error {
 	return l.file.Close()
 }
 
-// Open opens the log described by set. If no file is configured, it writes to stderr. The automatic
-// format is text on a terminal and JSON otherwise.
+// Open opens the log that cfg describes. If no file is configured, it writes to stderr. The
+// automatic format is text on a terminal and JSON otherwise.
 func Open(set settings.Log, stderr *os.File) (*Log, error) {
 	var (
 		l                  = &Log{Level: new(slog.LevelVar)}
@@ -55,8 +55,8 @@ func Open(set settings.Log, stderr *os.File) (*Log, error) {
 	return l, nil
 }
 
-// OpenFile opens a log file that is rotated when it reaches size bytes. The file and its rotated
-// copies use at most total bytes, to within one megabyte.
+// OpenFile opens a log file that is rotated when it reaches maxSize bytes. The file and its rotated
+// copies use at most maxTotal bytes, to within one megabyte.
 func OpenFile(path string, size, total int64) (io.WriteCloser, error) {
 	// Check the path now: the library opens the file lazily, and its errors would be lost.
 	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o640) //nolint:gosec // the path is a setting
@@ -71,7 +71,7 @@ func OpenFile(path string, size, total int64) (io.WriteCloser, error) {
 	return &timberjack.Logger{
 		Filename:   path,
 		MaxSize:    int(size / mega),
-		MaxBackups: int(max(total/size-1, 1)), // 0 would keep all of them
+		MaxBackups: int(max(total/size-1, 1)), // 0 would keep every rotated file
 		// The library treats files with the same timestamp as one file. Its default precision is a
 		// millisecond, in which a burst can fill several files.
 		BackupTimeFormat: "2006-01-02T15-04-05.000000000",

@@ -14,8 +14,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// ready is a health check for container images without curl. It accepts the server's flags. Every
-// failed check exits with status 1, as Docker requires.
+// checkReady is a health check for container images without curl. It accepts the server's flags.
+// Every failed check exits with status 1, as Docker requires.
 func ready(ctx context.Context, c *cli.Call) error {
 	l, err := settings.Load(serverArgs(c), c.Env)
 	if err != nil {

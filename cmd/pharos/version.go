@@ -14,16 +14,16 @@ import (
 // release is the version of Pharos. It is defined only here; scripts/package reads this line.
 const release = "0.4.0"
 
-//nolint:gochecknoglobals // the linker sets them
+//nolint:gochecknoglobals // set by the linker
 var (
-	// stamped replaces the whole version: -X main.stamped=1.2.3.
+	// stamped, if set with -X main.stamped=1.2.3, overrides the whole version string.
 	stamped string
 	// commit is the source revision, followed by ".dirty" if there were uncommitted changes.
 	// scripts/build sets it, because Go does not record the revision in a linked Git worktree.
 	commit string
 )
 
-// version prints the version of this build and the Nacos version that it is compatible with.
+// printVersion prints the version of this build and the Nacos version that it is compatible with.
 func version(_ context.Context, c *cli.Call) error {
 	_, err := fmt.Fprintf(c.Stdout, "pharos %s (%s, %s/%s), compatible with Nacos %s\n",
 		currentVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH, ops.Compatible)

@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service/link"
 )
 
-// api sends requests using the API version that the server supports.
+// apiClient sends requests using the API version that the server supports.
 type api struct {
 	c      *client.Client
 	v3     bool // false means v1

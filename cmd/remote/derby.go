@@ -59,7 +59,8 @@ func (r tableRow) orNil(column string) *string {
 	return new(r[column])
 }
 
-// readDerby reads the tables of a directory, whose columns differ between versions of Nacos.
+// readDerby reads the Derby tables exported to dir. Their columns differ between Nacos versions, so
+// columns.csv lists them.
 func (e *export) readDerby(dir string) error {
 	described, err := readCSV(filepath.Join(dir, "columns.csv"), 2)
 	columns := map[string][]string{}

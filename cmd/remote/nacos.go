@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// nacos reads from and writes to a server that has only the Nacos API.
+// nacosClient reads from and writes to a server that has only the Nacos API.
 type nacos struct {
 	*api
 
@@ -155,8 +155,8 @@ func (a account) record(kind transfer.Kind) transfer.Record {
 	return transfer.Record{}
 }
 
-// accounts returns a set of rows that includes the row for k, or all rows of k.Kind if k has no
-// names.
+// accounts lists the users, roles or permissions that may match k; the caller must filter them. If
+// only k.Kind is set, it lists all rows of that kind.
 func (n *nacos) accounts(ctx context.Context, k transfer.Key) ([]account, error) {
 	p := url.Values{"search": {"accurate"}, "role": {k.Group}}
 	if k.Kind != transfer.Permission {

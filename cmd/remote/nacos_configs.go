@@ -40,8 +40,8 @@ func (n *nacos) search(ctx context.Context, k transfer.Key) ([]configRow, error)
 	return listAll[configRow](ctx, n.api, n.byVersion(configsV1, configsV3+"/list"), setParams(n.params(k), map[string]string{"search": "accurate"}))
 }
 
-// configs lists each config together with a possible beta release, because Nacos cannot list beta
-// releases.
+// listConfigs returns an entry for each config and another for its beta release, which may not
+// exist, because Nacos cannot list beta releases.
 func (n *nacos) configs(ctx context.Context, namespaces []string) (all []transfer.Entry, _ error) {
 	for _, id := range namespaces {
 		rows, err := n.search(ctx, transfer.Key{Namespace: id})

@@ -14,7 +14,8 @@ import (
 
 const transferPath = "/v3/admin/core/transfer/"
 
-// pharos reads from and writes to a Pharos server through the endpoints of controller/migration.
+// pharosClient reads from and writes to a Pharos server through the endpoints of
+// controller/migration.
 type pharos struct {
 	*api
 
@@ -31,7 +32,7 @@ func (p *pharos) Namespaces(ctx context.Context) ([]string, error) {
 }
 
 func (p *pharos) List(ctx context.Context, namespaces []string, kinds []transfer.Kind) ([]transfer.Entry, error) {
-	services, err := p.registry.list(ctx, namespaces, kinds) // first, so that the store identity is at least as recent
+	services, err := p.registry.list(ctx, namespaces, kinds) // listed first, so that the store identity read below is not older
 	if err != nil {
 		return nil, err
 	}

@@ -16,14 +16,15 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// registry reads instances from the catalog endpoints, which, unlike client lookups, are not
-// affected by selectors and protection thresholds.
+// registryClient reads and writes a server's services and instances. It reads from the catalog
+// endpoints, which, unlike client lookups, are not affected by selectors and protection thresholds.
 type registry struct {
 	*api
 
 	ephemeralByNamespace sync.Map // namespace → map[transfer.Key]bool: which hosts of the last v1 listing are ephemeral
 }
 
+// host is a service instance as the Nacos API returns it.
 type host struct {
 	IP, ClusterName                    string
 	Port                               int
@@ -57,7 +58,7 @@ func singlePageParams(p url.Values) url.Values {
 	return setParams(p, map[string]string{"pageNo": "1", "pageSize": "1000000"})
 }
 
-// hosts lists the instances in the cluster of a key.
+// hosts lists the instances of the service and cluster that k identifies.
 func (r *registry) hosts(ctx context.Context, k transfer.Key) (all []host, err error) {
 	if r.v3 {
 		all, err = get[[]host](ctx, r.api, "/v3/admin/ns/instance/list", r.params(k))
@@ -180,8 +181,8 @@ func (r *registry) count(ctx context.Context) (int, error) {
 
 const instanceV1 = "/v1/ns/instance"
 
-// writeInstance writes an instance. Ephemeral instances use the client endpoints, which keeps
-// mirrored instances out of the audit log.
+// writeInstance registers, updates or removes an instance, depending on method. Ephemeral instances
+// use the client endpoints, which keeps mirrored instances out of the audit log.
 func (r *registry) writeInstance(ctx context.Context, method string, k transfer.Key, fields transfer.Record) error {
 	path := "/v3/admin/ns/instance"
 	if k.Kind == transfer.Ephemeral {

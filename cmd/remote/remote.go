@@ -44,8 +44,8 @@ func (e Endpoint) IsServer() bool {
 
 const noServicesLimit = "services and instances: they can only be read from a running server"
 
-// Open connects to an endpoint and detects its product and capabilities. The side stays open until
-// ctx is canceled.
+// Open connects to an endpoint and detects its product and capabilities. The returned link.Side is
+// usable until ctx is canceled.
 func Open(ctx context.Context, e Endpoint) (*link.Side, error) {
 	switch {
 	case strings.HasPrefix(e.Address, "jdbc:"):
@@ -152,7 +152,7 @@ func connect(ctx context.Context, e Endpoint) (*client.Client, error) {
 	}
 	o := client.Options{Server: e.Address, Token: e.Token, Program: "pharos migrate or replicate", LoginV1: true, LoginPause: 10 * time.Second, HTTP: &http.Client{
 		Transport: t, Timeout: 6 * e.Timeout,
-		// A redirected write would become a GET, and succeed.
+		// Following a redirect would turn a write into a GET, which would appear to succeed.
 		CheckRedirect: func(*http.Request, []*http.Request) error {
 			return errors.New("server responded with a redirect; use the redirect target as the server address")
 		},

@@ -22,7 +22,8 @@ func encodeMap[T any](m map[string]T) string {
 	return transfer.JSON(m)
 }
 
-// record omits the health status, which is recorded only for clusters without a health check.
+// record converts the instance to a migration record. It omits the health status, which
+// persistentRecord adds for clusters without a health check.
 func (h *host) record() transfer.Record {
 	return transfer.Record{"weight": formatFloat(h.Weight), "enabled": strconv.FormatBool(h.Enabled), "metadata": encodeMap(h.Metadata)}
 }
@@ -54,7 +55,8 @@ type serviceSettings struct {
 	Selector         struct{ Type, Expression string }
 }
 
-// record returns nil if all settings have their default values.
+// record converts the settings to a migration record. It returns nil if they all have their default
+// values.
 func (s *serviceSettings) record() transfer.Record {
 	r := transfer.Record{"protectThreshold": formatFloat(s.ProtectThreshold), "metadata": encodeMap(s.Metadata)}
 	if s.Selector.Expression != "" {
@@ -65,7 +67,7 @@ func (s *serviceSettings) record() transfer.Record {
 	return r
 }
 
-// clusterSettings has the field names of both v1 and v3.
+// clusterSettings holds the settings of a service's cluster, under both the v1 and v3 field names.
 type clusterSettings struct {
 	Name                                     string
 	HealthChecker                            map[string]any
@@ -74,7 +76,8 @@ type clusterSettings struct {
 	UseIPPort4Check, UseInstancePortForCheck bool
 }
 
-// record returns nil if all settings have their default values.
+// record converts the settings to a migration record. It returns nil if they all have their default
+// values.
 func (c *clusterSettings) record() transfer.Record {
 	if c == nil {
 		return nil

@@ -104,8 +104,10 @@ func (a Auth) Management() AuthMode {
 	return AuthEnforce
 }
 
-// AdminAPI returns the authorization mode of the admin API. AuthObserve is treated as AuthEnforce
-// once an administrator exists, because nobody could log in before then.
+// AdminAPI returns the authorization mode of the admin API. It may return AuthObserve; the server
+// then allows unauthorized requests only until an administrator exists, because nobody can log in
+// before then.
+// @uajlz0
 func (a Auth) AdminAPI() AuthMode { return a.apiMode(a.Admin, a.Console) }
 
 // ConsoleAPI is like AdminAPI, for the console API.

@@ -6,7 +6,7 @@ import "time"
 type Backup struct {
 	Target   string        // pharos.backup.target; defaults to backups in the data directory
 	Interval time.Duration // pharos.backup.interval; 0 disables scheduled backups
-	Keep     int           // pharos.backup.keep
+	Keep     int           // pharos.backup.keep: number of scheduled backups to retain
 	S3       S3
 }
 

@@ -12,26 +12,26 @@ const (
 // Cluster holds the settings for node discovery and for authentication between nodes.
 type Cluster struct {
 	Mode       string // pharos.mode: ModeAuto, ModeStandalone or ModeCluster
-	Said       Choice // nacos.standalone as configured; Mode takes precedence
+	Said       Choice // nacos.standalone: the configured value; Mode takes precedence
 	Standalone bool   // effective mode, derived from Mode, Said and the configured members
 	SelfIP     string // nacos.inetutils.ip-address or nacos.server.ip: the advertised address
 
-	MemberList []string // nacos.member.list: host, host:port; empty when ConfFile is used
-	ConfFile   string   // the cluster.conf that was found; "" if there is none or a member list takes precedence
-	Lookup     string   // nacos.core.member.lookup.type: "", "file" or "address-server"
-	Join       []string // pharos.cluster.join: addresses of members, any one of which can admit this node
-	DNS        string   // pharos.cluster.dns: a name, with an optional port, that resolves to all members
-	DNSRefresh time.Duration
-	Pods       bool // DNS comes from the Nacos Helm chart's variables, so members are StatefulSet pods
+	MemberList []string      // nacos.member.list: host, host:port; empty when ConfFile is used
+	ConfFile   string        // the cluster.conf that was found; "" if there is none or a member list takes precedence
+	Lookup     string        // nacos.core.member.lookup.type: "", "file" or "address-server"
+	Join       []string      // pharos.cluster.join: addresses of members, any one of which can admit this node
+	DNS        string        // pharos.cluster.dns: a name, with an optional port, that resolves to all members
+	DNSRefresh time.Duration // pharos.cluster.dns.refresh: interval between lookups
+	Pods       bool          // members are StatefulSet pods, because the Nacos Helm chart's variables set DNS
 	Address    AddressServer
 
-	Secret       string // pharos.cluster.secret (secret): authenticates nodes to each other
-	Learner      bool   // pharos.cluster.learner: replicate the Raft log without voting
-	FailAccess   int    // nacos.core.member.fail-access-cnt: missed pings before a member is DOWN
-	PreferHost   bool   // nacos.inetutils.prefer-hostname-over-ip
-	SiteLocal    bool   // nacos.inetutils.use-only-site-local-interfaces
-	Networks     []string
-	IgnoreIfaces []string
+	Secret       string   // pharos.cluster.secret (secret): authenticates nodes to each other
+	Learner      bool     // pharos.cluster.learner: replicate the Raft log without voting
+	FailAccess   int      // nacos.core.member.fail-access-cnt: consecutive missed pings tolerated; one more marks a member DOWN
+	PreferHost   bool     // nacos.inetutils.prefer-hostname-over-ip
+	SiteLocal    bool     // nacos.inetutils.use-only-site-local-interfaces
+	Networks     []string // nacos.inetutils.preferred-networks
+	IgnoreIfaces []string // nacos.inetutils.ignored-interfaces
 
 	Raft   Raft
 	Distro Distro
@@ -42,7 +42,7 @@ type Cluster struct {
 type AddressServer struct {
 	Domain string // address.server.domain
 	Port   int    // address.server.port
-	URL    string // address.server.url
+	URL    string // address.server.url: URL path of the member list
 	Retry  int    // nacos.core.address-server.retry: attempts before startup fails
 }
 

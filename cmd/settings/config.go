@@ -6,7 +6,7 @@ import "time"
 type Config struct {
 	RetentionDays      int           // nacos.config.retention.days: retention of config history
 	HistoryVersions    int           // pharos.config.history.versions: rows kept per config; 0 is no limit
-	MaxContent         int64         // maxContent: maximum config size in bytes
+	MaxContent         int64         // maxContent: maximum config length in characters
 	Cache              int64         // pharos.config.cache: size of the content cache in bytes
 	ManageCapacity     bool          // isManageCapacity: count usage per group and namespace
 	CapacityLimitCheck bool          // isCapacityLimitCheck: reject writes that exceed a quota
@@ -17,7 +17,7 @@ type Config struct {
 	MaxAggrCount       int           // defaultMaxAggrCount: parts per aggregated config
 	MaxAggrSize        int           // defaultMaxAggrSize: bytes per part
 	CorrectUsage       time.Duration // correctUsageDelay: interval between usage recounts
-	ExpansionPercent   int           // initialExpansionPercent: headroom when a quota is first stored
+	ExpansionPercent   int           // initialExpansionPercent: headroom when a quota is first stored, as a percentage of the default
 	GrayVersions       int           // nacos.config.gray.version.max.count: canary versions per config
 	GrayCompatible     bool          // nacos.config.gray.compatible.model: also write the old beta and tag tables
 	SearchQueue        int           // nacos.config.search.max_capacity: maximum queued content searches

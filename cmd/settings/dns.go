@@ -19,21 +19,21 @@ type DNS struct {
 	Group      string   // default group
 	Namespace  string   // default namespace; empty means public
 	Namespaces []string // other resolvable namespaces; "*" is all; if empty, the auth mode decides
-	TTL        int      // seconds
+	TTL        int      // record TTL in seconds
 	Answers    int      // maximum instances per answer; 0 means no limit
-	ZoneLabel  string
-	TXT        []string
-	Bare       bool
-	Allow      []string // client networks, in the format of Outbound
+	ZoneLabel  string   // label that identifies an availability zone
+	TXT        []string // metadata keys to publish in TXT records
+	Bare       bool     // also resolve default-group services without the suffix
+	Allow      []string // client networks that may query, in the format of Outbound.Allow
 	RateLimit  int      // UDP answers per second per client network
 	Unlimited  []string // networks exempt from RateLimit
-	LogEvery   int
+	LogEvery   int      // log one in this many queries; 0 disables query logging
 
 	Forward        bool
 	ForwardServers []string
 	ForwardTimeout time.Duration
 	ForwardAllow   []string // client networks whose queries may be forwarded
-	ForwardCache   int64    // bytes
+	ForwardCache   int64    // size of the upstream answer cache in bytes
 }
 
 func defaultDNS() DNS {

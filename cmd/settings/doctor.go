@@ -9,8 +9,8 @@ import (
 
 // Doctor holds the settings of the diagnostic checks.
 type Doctor struct {
-	MinFree int64    // pharos.doctor.min-free-disk: bytes
-	Skip    []string // pharos.doctor.skip
+	MinFree int64    // pharos.doctor.min-free-disk: warning threshold in bytes
+	Skip    []string // pharos.doctor.skip: IDs of checks whose findings are not reported
 }
 
 func defaultDoctor() Doctor { return Doctor{MinFree: 512 << 20} }

@@ -130,8 +130,8 @@ func (k key) pharosVariables() []string {
 	return all
 }
 
-// unknown returns the unrecognized PHAROS_ variables, sorted. It omits those that Kubernetes sets
-// for a service named pharos.
+// unknownVariables returns the unrecognized PHAROS_ variables, sorted. It omits the variables that
+// Kubernetes sets for a service named pharos.
 func (e environ) unknown(keys []key) []string {
 	known := map[string]bool{pharosPrefix + "CONFIG": true}
 	for _, name := range []string{"SERVER", "USER", "PASSWORD", "NAMESPACE", "PROFILE", "CA"} { // used by the command line and the agent

@@ -9,7 +9,7 @@ import (
 // Limits on placeholder expansion. Only malicious or mistaken input exceeds them.
 const (
 	maxExpandDepth   = 32
-	maxExpandedBytes = 64 << 10 // bytes
+	maxExpandedBytes = 64 << 10
 )
 
 // Placeholder expansion errors.

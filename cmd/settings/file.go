@@ -33,7 +33,7 @@ func searchDirs(config, dataDir string) []string {
 	return dirs
 }
 
-// findFile reads the properties file given by config or, if that is empty, the first one found in
+// findFile reads the properties file at configPath or, if that is empty, the first one found in
 // dirs.
 func findFile(config string, dirs []string) (*propertiesFile, error) {
 	paths := []string{config}
@@ -130,7 +130,7 @@ func (f *propertiesFile) lookupSpelling(spelling string, k key) (property, bool)
 	}
 }
 
-// unknown returns the unrecognized keys with their line numbers.
+// unknownKeys returns the unrecognized keys with their line numbers.
 func (f *propertiesFile) unknown(keys []key) []string {
 	var all []string
 	for _, p := range f.props {

@@ -82,7 +82,7 @@ func (k key) quoteInvalid(raw string) string {
 }
 
 // envName converts a key name to an environment variable name as Spring does, replacing "-" with
-// dash.
+// dashReplacement.
 func envName(name, dash string) string {
 	for _, pair := range [...][2]string{{".", "_"}, {"-", dash}, {"[", "_"}, {"]", ""}} { // a Replacer takes 6 KB to build
 		name = strings.ReplaceAll(name, pair[0], pair[1])

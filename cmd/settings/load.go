@@ -31,7 +31,7 @@ type Loaded struct {
 	Settings Settings
 	File     string   // the properties file that was read, "" if none
 	Ignored  []string // unknown keys and PHAROS_ variables, settings without effect, and misnamed files
-	Former   []Sign   // migration warnings; they are fatal only on the first startup
+	Former   []Sign   // warnings about a former Nacos setup; fatal only on the first startup
 
 	all     []section
 	sources map[string]string // by key name; absent for default values
@@ -88,7 +88,7 @@ func Load(args, environment []string) (*Loaded, error) {
 	return l, nil
 }
 
-// reader holds the values from all sources.
+// sourceReader looks up setting values in the flags, the environment and the properties file.
 type reader struct {
 	flags flags
 	env   environ
@@ -155,8 +155,8 @@ func (l *Loaded) read(r *reader, k key) error {
 	return &Error{Source: e.source, Key: k.name, Value: detail, Allowed: k.value.Allowed()}
 }
 
-// lookUpMembers finds the cluster.conf. As in Nacos it takes precedence over a member
-// list of the properties file; a list from another source takes precedence over both.
+// lookUpMembers finds the cluster.conf file. As in Nacos, it overrides a member list in the
+// properties file. A member list from a flag or the environment overrides both.
 func (l *Loaded) lookUpMembers(dirs []string) {
 	c := &l.Settings.Cluster
 	source := l.sources["nacos.member.list"]

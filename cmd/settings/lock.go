@@ -4,9 +4,9 @@ import "time"
 
 // Locks holds the distributed lock settings.
 type Locks struct {
-	Lease    time.Duration // nacos.lock.default_expire_time
+	Lease    time.Duration // nacos.lock.default_expire_time: default lease duration
 	MaxLease time.Duration // nacos.lock.max_expire_time
-	Max      int           // pharos.lock.max-count
+	Max      int           // pharos.lock.max-count: maximum number of locks held at a time
 }
 
 func defaultLocks() Locks {

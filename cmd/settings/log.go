@@ -20,7 +20,7 @@ type Log struct {
 	MaxSize  int64      // pharos.log.max-size: bytes before a file is rotated
 	MaxTotal int64      // pharos.log.max-total: bytes of a log and all its rotated files
 	Access   bool       // pharos.log.access: a line for each request
-	AccessTo string     // pharos.log.access.file; defaults to access.log in the data directory
+	AccessTo string     // pharos.log.access.file: path of the access log; defaults to access.log in the data directory
 
 	Slow time.Duration // pharos.log.slow: slow request threshold; 0 disables it
 }

@@ -13,9 +13,11 @@ import (
 )
 
 // Sign is a migration warning: evidence that Nacos, started in this environment, would use
-// different data or authentication than Pharos does. What describes the difference and Cure the
-// fix. Neither contains secrets.
-type Sign struct{ What, Cure string }
+// different data or authentication than Pharos does. Its fields contain no secrets.
+type Sign struct {
+\tWhat string // description of the difference
+\tCure string // suggested fix
+}
 
 // nacosChecker finds migration warnings. It compares the settings sources that only Nacos reads,
 // but does not apply them. Otherwise an upgrade would change the storage or authentication of a
@@ -128,8 +130,8 @@ func (f *nacosChecker) recordJSON(prefix string, tree map[string]any) {
 	}
 }
 
-// compare reports a Nacos value that differs from the effective setting. scratch is the same key
-// bound to a throwaway field.
+// compare records a warning if the value e, which only Nacos would read, differs from the effective
+// value of k. scratch is the same key bound to a throwaway field.
 func (f *nacosChecker) compare(k, scratch key, e entry) {
 	value, err := expand(e.value, f.r.placeholder)
 	if err != nil || value == "" || k.inert {
@@ -188,7 +190,7 @@ func (f *nacosChecker) checkExtraFiles() {
 	}
 }
 
-// property returns the value of a Nacos property that is not a Pharos setting.
+// nacosProperty returns the value of a Nacos property that is not a Pharos setting.
 func (f *nacosChecker) property(name string) entry {
 	if e, found := f.r.env.lookupSpring(key{name: name, value: nonEmptyText(new(string))}); found {
 		return e

@@ -7,6 +7,7 @@ import (
 	"time"
 )
 
+// number binds an integer within an inclusive range.
 func number(ptr *int, minValue, maxValue int) value {
 	return field[int]{
 		ptr: ptr, format: strconv.Itoa, allowed: fmt.Sprintf("an integer from %d to %d", minValue, maxValue),
@@ -67,6 +68,7 @@ func formatDuration(d time.Duration) string {
 // sizeUnits lists the size prefixes. They are powers of 1024, as in Spring.
 const sizeUnits = "KMGT"
 
+// size binds a byte count within an inclusive range. The value may have a unit, such as 10MB.
 func size(ptr *int64, minValue, maxValue int64) value {
 	return field[int64]{
 		ptr: ptr, allowed: "a size such as 65536, 512KB or 10MB, from " + formatSize(minValue) + " to " + formatSize(maxValue), format: formatSize,

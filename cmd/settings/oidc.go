@@ -15,15 +15,15 @@ type OIDC struct {
 	NameClaim      string        // username-claim
 	RolesClaim     string        // roles-claim
 	AdminRole      string        // admin-role
-	KeysKept       time.Duration // jwks-cache-ttl-seconds
+	KeysKept       time.Duration // jwks-cache-ttl-seconds: cache TTL of the provider's signing keys
 	StrictNonce    bool          // strict-nonce-validation
 	StrictAudience bool          // strict-audience-validation
 	CAFile         string        // pharos.auth.oidc.ca
 
 	Validation   string        // token-validation-method; has no effect, as in Nacos
 	AutoCreate   bool          // auto-create-user; has no effect, as in Nacos
-	Judge        string        // authorization-endpoint; unsupported, must be empty
-	JudgeTimeout time.Duration // authorization-timeout-ms
+	Judge        string        // authorization-endpoint: external authorization service; unsupported, must be empty
+	JudgeTimeout time.Duration // authorization-timeout-ms: timeout of that service; has no effect
 }
 
 const oidcPrefix = "nacos.core.auth.plugin.oidc."

@@ -11,8 +11,8 @@ import (
 type value interface {
 	Set(raw string) error // does not change the field if it fails
 	String() string
-	Allowed() string // completes "expected …"
-	TakesEmpty() bool
+	Allowed() string  // describes the valid values, to follow "expected" in an error
+	TakesEmpty() bool // reports whether "" is a value rather than "unset"
 }
 
 // errInvalidValue is the generic error for an invalid field value. The field's Allowed method
@@ -43,6 +43,7 @@ func (f field[T]) TakesEmpty() bool { return f.allowEmpty }
 
 func identity(s string) string { return s }
 
+// text binds a string that may be empty.
 func text(ptr *string) value {
 	return field[string]{ptr: ptr, format: identity, allowed: "a string", allowEmpty: true, parse: func(s string) (string, error) {
 		return s, nil
@@ -111,10 +112,10 @@ func embedded(ptr *bool) value   { return keywordBool(ptr, "embedded") }
 // Choice is a boolean that may also be unset.
 type Choice uint8
 
-// The values of a Choice. Unsaid means unset.
+// The values of a Choice.
 const (
-	Unsaid Choice = iota
-	Yes
+	Unsaid Choice = iota // unset
+	Yes                  // explicitly true
 	No
 )
 
@@ -152,6 +153,7 @@ func choice(ptr *Choice) value {
 	}}
 }
 
+// list binds a list of strings separated by commas or white space.
 func list(ptr *[]string) value {
 	return field[[]string]{
 		ptr: ptr, allowed: "a list separated by commas or spaces", allowEmpty: true,

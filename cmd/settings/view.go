@@ -1,6 +1,6 @@
 package settings
 
-// Shown is a setting formatted for display.
+// Shown is a setting formatted for display, with its source and documentation.
 type Shown struct {
 	Section string // section title
 	Key     string

@@ -71,7 +71,8 @@ func metricExporter(ctx context.Context, rule egress.Rule) (metric.Exporter, err
 	}
 }
 
-// transport is an HTTP client or a gRPC dialer that connects only to allowed networks.
+// transport is an HTTP client or a gRPC dial option that connects only to allowed networks. Exactly
+// one field is set.
 type transport struct {
 	http *http.Client
 	grpc grpc.DialOption
