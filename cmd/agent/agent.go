@@ -99,8 +99,8 @@ func sleep(ctx context.Context, d time.Duration) bool {
 // failureLogger logs a recurring task's first failure, further failures at most once a minute, and
 // its recovery.
 type failureLogger struct {
-	log    *slog.Logger
-	logged time.Time // time of the last warning; zero while the task succeeds
+	log         *slog.Logger
+	lastWarning time.Time // time of the last warning; zero while the task succeeds
 }
 
 func newFailureLogger(log *slog.Logger, task string) *failureLogger {
@@ -108,15 +108,15 @@ func newFailureLogger(log *slog.Logger, task string) *failureLogger {
 }
 
 // record logs the outcome of one attempt if needed, and reports whether err is nil.
-func (t *failureLogger) record(ctx context.Context, err error) bool {
+func (l *failureLogger) record(ctx context.Context, err error) bool {
 	switch {
 	case ctx.Err() != nil:
-	case err != nil && time.Since(t.logged) >= time.Minute:
-		t.logged = time.Now()
-		t.log.Warn("task failed; will retry", "error", err)
-	case err == nil && !t.logged.IsZero():
-		t.logged = time.Time{}
-		t.log.Info("task recovered")
+	case err != nil && time.Since(l.lastWarning) >= time.Minute:
+		l.lastWarning = time.Now()
+		l.log.Warn("task failed; will retry", "error", err)
+	case err == nil && !l.lastWarning.IsZero():
+		l.lastWarning = time.Time{}
+		l.log.Info("task recovered")
 	}
 	return err == nil
 }

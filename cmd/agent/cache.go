@@ -39,7 +39,7 @@ type cache struct {
 
 	mu         sync.Mutex // guards the following fields, and all entries
 	services   map[naming.Key]*cacheEntry
-	names      pollState
+	nameList   pollState
 	lastOutage time.Time // when a request last failed on all servers
 	dirty      bool
 }
@@ -125,17 +125,17 @@ func (c *cache) Complete() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case c.names.err != nil:
+	case c.nameList.err != nil:
 		return errFetchFailed
-	case time.Since(c.names.lastFetch) > c.settings.Refresh:
-		return c.requestFetch(&c.names)
+	case time.Since(c.nameList.lastFetch) > c.settings.Refresh:
+		return c.requestFetch(&c.nameList)
 	default:
 		return nil
 	}
 }
 
-// put stores a service's instances. c.mu must be held.
-func (c *cache) put(k naming.Key, e *cacheEntry, hosts []client.Instance) {
+// setInstances stores a service's instances. c.mu must be held.
+func (c *cache) setInstances(k naming.Key, e *cacheEntry, hosts []client.Instance) {
 	slices.SortFunc(hosts, func(a, b client.Instance) int { return cmp.Or(cmp.Compare(a.IP, b.IP), cmp.Compare(a.Port, b.Port)) })
 	if e.view != nil && reflect.DeepEqual(hosts, e.hosts) {
 		return
@@ -151,8 +151,8 @@ func (c *cache) put(k naming.Key, e *cacheEntry, hosts []client.Instance) {
 	c.directory.Put(k, v.Instances)
 }
 
-// add returns a service's entry, creating it if necessary. c.mu must be held.
-func (c *cache) add(k naming.Key) *cacheEntry {
+// ensureEntry returns a service's entry, creating it if necessary. c.mu must be held.
+func (c *cache) ensureEntry(k naming.Key) *cacheEntry {
 	if c.services[k] == nil {
 		c.services[k], c.dirty = &cacheEntry{}, true
 		c.directory.Put(k, nil)
@@ -180,8 +180,8 @@ func (c *cache) load() error {
 		if !slices.Contains(c.groups, naming.Key{Namespace: s.Namespace, Group: s.Group}) {
 			continue
 		}
-		if e := c.add(s.Key); s.Hosts != nil {
-			c.put(s.Key, e, s.Hosts)
+		if e := c.ensureEntry(s.Key); s.Hosts != nil {
+			c.setInstances(s.Key, e, s.Hosts)
 		}
 	}
 	return nil

@@ -67,18 +67,18 @@ func (c *cache) dueFetches() (jobs []fetchJob, failure error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now, interval := time.Now(), idleRefreshInterval
-	if failure = c.names.err; failure != nil {
+	if failure = c.nameList.err; failure != nil {
 		interval = c.settings.Refresh
 	}
-	if c.names.tryStart(now, interval) {
+	if c.nameList.tryStart(now, interval) {
 		jobs = append(jobs, fetchJob{true, c.fetchNames})
 	}
-	all := slices.Contains(c.settings.Preload, "*")
+	preloadAll := slices.Contains(c.settings.Preload, "*")
 	for k, e := range c.services {
 		switch {
 		case now.Sub(e.lastQuery) < activeWindow:
 			interval = c.settings.Refresh
-		case e.view != nil || e.err != nil || all || slices.Contains(c.settings.Preload, k.Service):
+		case e.view != nil || e.err != nil || preloadAll || slices.Contains(c.settings.Preload, k.Service):
 			interval = max(idleRefreshInterval, c.settings.Refresh)
 		default:
 			continue
@@ -138,9 +138,9 @@ func (c *cache) fetchNames(ctx context.Context) {
 	})
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	defer c.finishFetch(&c.names, err)
+	defer c.finishFetch(&c.nameList, err)
 	for k := range listed {
-		c.add(k)
+		c.ensureEntry(k)
 	}
 	for k, e := range c.services {
 		if err == nil && !listed[k] && len(e.hosts) == 0 && !e.running {
@@ -164,6 +164,6 @@ func (c *cache) fetchInstances(ctx context.Context, k naming.Key, e *cacheEntry)
 	// A restarted Nacos server lists no instances until providers register again, so ignore empty
 	// lists shortly after an outage.
 	if c.finishFetch(&e.pollState, err); err == nil && (len(hosts) > 0 || e.view == nil || time.Since(c.lastOutage) > outageGracePeriod) {
-		c.put(k, e, hosts)
+		c.setInstances(k, e, hosts)
 	}
 }

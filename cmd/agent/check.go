@@ -53,9 +53,9 @@ func checkHTTP(ctx context.Context, url, instance string) error {
 		return err
 	}
 	req.Header.Set("User-Agent", "pharos-agent")
-	trust := &tls.Config{InsecureSkipVerify: isOwnHost(req.URL.Hostname(), instance)} //nolint:gosec // see isOwnHost
+	tlsConfig := &tls.Config{InsecureSkipVerify: isOwnHost(req.URL.Hostname(), instance)} //nolint:gosec // see isOwnHost
 	c := http.Client{
-		Transport:     &http.Transport{DisableKeepAlives: true, TLSClientConfig: trust},
+		Transport:     &http.Transport{DisableKeepAlives: true, TLSClientConfig: tlsConfig},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	resp, err := c.Do(req)

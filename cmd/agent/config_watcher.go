@@ -37,19 +37,19 @@ func (f *File) key(c *Config) client.ConfigKey {
 	return client.ConfigKey{Namespace: f.Namespace, Group: c.Group, DataID: c.DataID}
 }
 
-func (r *configWatcher) run(ctx context.Context, files *fileSyncer) {
-	reads, polls := newFailureLogger(r.log, "fetch configs"), newFailureLogger(r.log, "listen for config changes")
+func (w *configWatcher) run(ctx context.Context, files *fileSyncer) {
+	reads, polls := newFailureLogger(w.log, "fetch configs"), newFailureLogger(w.log, "listen for config changes")
 	var applied time.Time
 	for wait := time.Duration(0); sleep(ctx, wait); {
-		fetched, err := r.fetch(ctx)
+		fetched, err := w.fetch(ctx)
 		if fetched || time.Since(applied) > client.LongPoll/2 {
-			files.offer(maps.Clone(r.contents))
+			files.queueRound(maps.Clone(w.contents))
 			applied = time.Now()
 		}
 		if wait = minRoundInterval; !reads.record(ctx, err) {
 			wait = retryDelay
 		}
-		if !polls.record(ctx, r.listen(ctx, err != nil)) {
+		if !polls.record(ctx, w.listen(ctx, err != nil)) {
 			wait = retryDelay
 		}
 	}
@@ -57,57 +57,57 @@ func (r *configWatcher) run(ctx context.Context, files *fileSyncer) {
 
 // fetch downloads the configs missing from r.contents and reports whether it got any. A failure
 // does not stop the remaining downloads.
-func (r *configWatcher) fetch(ctx context.Context) (fetched bool, failed error) {
-	for i := range r.file.Configs {
-		k := r.file.key(&r.file.Configs[i])
-		if _, known := r.contents[k]; known {
+func (w *configWatcher) fetch(ctx context.Context) (fetched bool, failed error) {
+	for i := range w.file.Configs {
+		k := w.file.key(&w.file.Configs[i])
+		if _, known := w.contents[k]; known {
 			continue
 		}
 		var content []byte
-		err := r.servers.call(ctx, downloadTimeout, func(ctx context.Context, sdk client.SDK) (err error) {
+		err := w.servers.call(ctx, downloadTimeout, func(ctx context.Context, sdk client.SDK) (err error) {
 			content, err = sdk.Content(ctx, k)
 			return err
 		})
 		if errors.Is(err, client.ErrNotFound) {
-			r.log.Warn("config not found; leaving its file unchanged", "data_id", k.DataID, "group", k.Group)
+			w.log.Warn("config not found; leaving its file unchanged", "data_id", k.DataID, "group", k.Group)
 		} else if err != nil {
 			failed = fmt.Errorf("%s: %w", k.DataID, err)
 			continue
 		}
-		r.contents[k], fetched = content, true
+		w.contents[k], fetched = content, true
 	}
 	return fetched, failed
 }
 
 // listen waits for changes and removes the changed configs from r.contents. If shortWait is true,
 // it waits for at most requestTimeout, so that a failed download is retried soon.
-func (r *configWatcher) listen(ctx context.Context, briefly bool) error {
-	if len(r.contents) == 0 {
+func (w *configWatcher) listen(ctx context.Context, shortWait bool) error {
+	if len(w.contents) == 0 {
 		return nil
 	}
 	known := map[client.ConfigKey]string{}
-	for k, content := range r.contents {
+	for k, content := range w.contents {
 		if known[k] = ""; content != nil {
 			known[k] = md5Hex(content)
 		}
 	}
-	if briefly {
+	if shortWait {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 	}
-	err := r.servers.call(ctx, client.LongPoll+requestTimeout, func(ctx context.Context, sdk client.SDK) error {
+	err := w.servers.call(ctx, client.LongPoll+requestTimeout, func(ctx context.Context, sdk client.SDK) error {
 		began := time.Now()
 		changed, err := sdk.Listen(ctx, known)
 		if err == nil && len(changed) == 0 && time.Since(began) < minPollDuration {
 			return errPollClosedEarly
 		}
 		for _, k := range changed {
-			delete(r.contents, k)
+			delete(w.contents, k)
 		}
 		return err
 	})
-	if briefly && errors.Is(err, context.DeadlineExceeded) {
+	if shortWait && errors.Is(err, context.DeadlineExceeded) {
 		return nil
 	}
 	return err

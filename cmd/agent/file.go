@@ -109,7 +109,7 @@ func Read(ctx context.Context, path, password string) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &fileParser{name: path, file: &File{dir: dir}, lookup: os.LookupEnv}
+	r := &fileParser{path: path, file: &File{dir: dir}, lookupEnv: os.LookupEnv}
 	if err := r.parse(ctx, text); err != nil {
 		return nil, err
 	}
@@ -123,9 +123,9 @@ func (f *File) Doubts() error { return f.warnings.Err() }
 
 // fileParser parses one configuration file and collects its errors and warnings.
 type fileParser struct {
-	name   string
-	file   *File
-	lookup func(variable string) (string, bool)
+	path      string
+	file      *File
+	lookupEnv func(variable string) (string, bool)
 
 	root           *yaml.Node
 	errs, warnings textfile.Faults
@@ -134,49 +134,49 @@ type fileParser struct {
 }
 
 // errorf records an error that prevents startup.
-func (r *fileParser) errorf(n *yaml.Node, format string, args ...any) {
-	r.errs = append(r.errs, textfile.Fault{File: r.name, Line: max(n.Line, 1), Cause: fmt.Sprintf(format, args...)})
+func (p *fileParser) errorf(n *yaml.Node, format string, args ...any) {
+	p.errs = append(p.errs, textfile.Fault{File: p.path, Line: max(n.Line, 1), Cause: fmt.Sprintf(format, args...)})
 }
 
 // reportMissing records an error for a missing value, unless a decoding failure may be the cause.
-func (r *fileParser) reportMissing(n *yaml.Node, cause string) {
-	if !r.decodeFailed {
-		r.errorf(n, "%s", cause)
+func (p *fileParser) reportMissing(n *yaml.Node, cause string) {
+	if !p.decodeFailed {
+		p.errorf(n, "%s", cause)
 	}
 }
 
 // warnf records a problem that does not prevent startup.
-func (r *fileParser) warnf(n *yaml.Node, format string, args ...any) {
-	if !r.unexpanded[n] {
-		r.warnings = append(r.warnings, textfile.Fault{File: r.name, Line: max(n.Line, 1), Cause: fmt.Sprintf(format, args...)})
+func (p *fileParser) warnf(n *yaml.Node, format string, args ...any) {
+	if !p.unexpanded[n] {
+		p.warnings = append(p.warnings, textfile.Fault{File: p.path, Line: max(n.Line, 1), Cause: fmt.Sprintf(format, args...)})
 	}
 }
 
 // parse decodes text into r.file. It returns an error only if the text cannot be parsed at all.
-func (r *fileParser) parse(ctx context.Context, text string) error {
-	top, err := r.parseDocument(ctx, text)
+func (p *fileParser) parse(ctx context.Context, text string) error {
+	top, err := p.parseDocument(ctx, text)
 	if err != nil {
 		return err
 	}
-	r.unexpanded = map[*yaml.Node]bool{}
-	r.root = r.expand(top, "")
-	if err := textfile.Decode(r.name, r.root, r.file); err != nil {
+	p.unexpanded = map[*yaml.Node]bool{}
+	p.root = p.expand(top, "")
+	if err := textfile.Decode(p.path, p.root, p.file); err != nil {
 		faults, ok := errors.AsType[textfile.Faults](err)
 		if !ok {
 			return err
 		}
-		r.errs, r.decodeFailed = append(r.errs, faults...), true
+		p.errs, p.decodeFailed = append(p.errs, faults...), true
 	}
-	r.validate()
+	p.validate()
 	return nil
 }
 
-func (r *fileParser) result() (*File, error) {
-	if len(r.errs) > 0 {
-		return nil, slices.Concat(r.warnings, r.errs).Err()
+func (p *fileParser) result() (*File, error) {
+	if len(p.errs) > 0 {
+		return nil, slices.Concat(p.warnings, p.errs).Err()
 	}
-	r.file.warnings, _ = errors.AsType[textfile.Faults](r.warnings.Err()) // sorted and deduplicated
-	return r.file, nil
+	p.file.warnings, _ = errors.AsType[textfile.Faults](p.warnings.Err()) // sorted and deduplicated
+	return p.file, nil
 }
 
 // fieldNode returns the value node of key, or n if the key is absent. Callers use it for line

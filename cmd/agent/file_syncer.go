@@ -24,22 +24,22 @@ const (
 // fileSyncer writes config files and runs their reload commands. Each write and reload has its own
 // goroutine, so a hung command blocks nothing else. Only the run goroutine accesses the state.
 type fileSyncer struct {
-	file     *File
-	log      *slog.Logger
-	files    []*syncedFile
-	reloads  []*reload
-	rounds   chan map[client.ConfigKey][]byte
-	finished chan func() // state updates from finished writes and reloads
-	jobs     int         // number of running writes and reloads
+	file        *File
+	log         *slog.Logger
+	files       []*syncedFile
+	reloads     []*reload
+	rounds      chan map[client.ConfigKey][]byte
+	finished    chan func() // state updates from finished writes and reloads
+	runningJobs int         // number of running writes and reloads
 }
 
 // syncedFile is the sync state of one config file.
 type syncedFile struct {
 	*Config
 
-	reload       *reload   // nil if there is no reload command
-	next         []byte    // content waiting to be written, or nil
-	writeStarted time.Time // start of the running write; zero if idle
+	reload         *reload   // nil if there is no reload command
+	pendingContent []byte    // content waiting to be written, or nil
+	writeStarted   time.Time // start of the running write; zero if idle
 }
 
 // reload is a reload command and the files that share it. At most one run is active at a time.
@@ -48,156 +48,156 @@ type reload struct {
 	files   []*syncedFile
 	// markerPath names a marker file that exists until the command succeeds. The file is created
 	// before the config file is replaced, so a crash in between does not lose the reload.
-	mark                         string
-	marked, due, running, failed bool
+	markerPath                      string
+	hasMarker, due, running, failed bool
 }
 
 func newFileSyncer(f *File, log *slog.Logger) *fileSyncer {
-	k := &fileSyncer{file: f, log: log, rounds: make(chan map[client.ConfigKey][]byte, 1), finished: make(chan func())}
-	byMark := map[string]*reload{}
+	s := &fileSyncer{file: f, log: log, rounds: make(chan map[client.ConfigKey][]byte, 1), finished: make(chan func())}
+	byMarker := map[string]*reload{}
 	for i := range f.Configs {
 		file := &syncedFile{Config: &f.Configs[i]}
-		if k.files = append(k.files, file); len(file.Reload) == 0 {
+		if s.files = append(s.files, file); len(file.Reload) == 0 {
 			continue
 		}
 		mark := filepath.Join(f.StateDir, "reload-"+md5Hex(fmt.Appendf(nil, "%q", file.Reload)))
-		if byMark[mark] == nil {
+		if byMarker[mark] == nil {
 			_, err := os.Stat(mark)
-			byMark[mark] = &reload{command: file.Reload, mark: mark, marked: err == nil, failed: err == nil}
-			k.reloads = append(k.reloads, byMark[mark])
+			byMarker[mark] = &reload{command: file.Reload, markerPath: mark, hasMarker: err == nil, failed: err == nil}
+			s.reloads = append(s.reloads, byMarker[mark])
 		}
-		file.reload = byMark[mark]
+		file.reload = byMarker[mark]
 		file.reload.files = append(file.reload.files, file)
 	}
-	return k
+	return s
 }
 
-// offer queues a sync round, replacing a queued round that has not started. Only one goroutine may
+// queueRound queues a sync round, replacing a queued round that has not started. Only one goroutine may
 // call it.
-func (k *fileSyncer) offer(contents map[client.ConfigKey][]byte) {
+func (s *fileSyncer) queueRound(contents map[client.ConfigKey][]byte) {
 	select {
-	case <-k.rounds:
+	case <-s.rounds:
 	default:
 	}
-	k.rounds <- contents
+	s.rounds <- contents
 }
 
 // run syncs files until ctx is canceled and all started jobs have finished. A reload is never
 // interrupted by cancellation.
-func (k *fileSyncer) run(ctx context.Context) {
+func (s *fileSyncer) run(ctx context.Context) {
 	uncanceled := context.WithoutCancel(ctx)
-	var again <-chan time.Time
-	for stop, rounds := ctx.Done(), k.rounds; rounds != nil || k.jobs > 0; {
+	var retryTimer <-chan time.Time
+	for stop, rounds := ctx.Done(), s.rounds; rounds != nil || s.runningJobs > 0; {
 		select {
 		case <-stop:
 			stop, rounds = nil, nil
 		case contents := <-rounds:
-			k.beginRound(contents)
-		case update := <-k.finished:
+			s.beginRound(contents)
+		case update := <-s.finished:
 			update()
-		case <-again:
+		case <-retryTimer:
 		}
-		k.writeAll(uncanceled)
-		if again = nil; k.reloadAll(uncanceled) {
-			again = time.After(orderedWriteWindow)
+		s.writeAll(uncanceled)
+		if retryTimer = nil; s.reloadAll(uncanceled) {
+			retryTimer = time.After(orderedWriteWindow)
 		}
 	}
 }
 
-func (k *fileSyncer) beginRound(contents map[client.ConfigKey][]byte) {
-	for _, f := range k.files {
-		f.next = contents[k.file.key(f.Config)]
+func (s *fileSyncer) beginRound(contents map[client.ConfigKey][]byte) {
+	for _, f := range s.files {
+		f.pendingContent = contents[s.file.key(f.Config)]
 	}
-	for _, r := range k.reloads {
+	for _, r := range s.reloads {
 		r.due, r.failed = r.due || r.failed, false
 	}
 }
 
 // start runs job in a new goroutine. The function that job returns runs on the run goroutine and
 // may modify the state.
-func (k *fileSyncer) start(job func() (update func())) {
-	k.jobs++
+func (s *fileSyncer) start(job func() (update func())) {
+	s.runningJobs++
 	go func() {
 		update := job()
-		k.finished <- func() {
-			k.jobs--
+		s.finished <- func() {
+			s.runningJobs--
 			update()
 		}
 	}()
 }
 
 // writeAll starts the pending writes, sequentially for orderedWriteWindow and then concurrently.
-func (k *fileSyncer) writeAll(ctx context.Context) {
-	turns, cancel := context.WithTimeout(ctx, orderedWriteWindow)
+func (s *fileSyncer) writeAll(ctx context.Context) {
+	orderedWindow, cancel := context.WithTimeout(ctx, orderedWriteWindow)
 	defer cancel()
 	for {
-		i := slices.IndexFunc(k.files, func(f *syncedFile) bool { return f.next != nil && f.writeStarted.IsZero() })
+		i := slices.IndexFunc(s.files, func(f *syncedFile) bool { return f.pendingContent != nil && f.writeStarted.IsZero() })
 		if i < 0 {
 			return
 		}
-		f := k.files[i]
-		for k.startWrite(ctx, f); !f.writeStarted.IsZero() && turns.Err() == nil; {
+		f := s.files[i]
+		for s.startWrite(ctx, f); !f.writeStarted.IsZero() && orderedWindow.Err() == nil; {
 			select {
-			case update := <-k.finished:
+			case update := <-s.finished:
 				update()
-			case <-turns.Done():
+			case <-orderedWindow.Done():
 			}
 		}
 	}
 }
 
-func (k *fileSyncer) startWrite(ctx context.Context, f *syncedFile) {
-	content := f.next
-	f.next, f.writeStarted = nil, time.Now()
-	k.start(func() func() {
-		replaced, err := k.write(ctx, f, content)
+func (s *fileSyncer) startWrite(ctx context.Context, f *syncedFile) {
+	content := f.pendingContent
+	f.pendingContent, f.writeStarted = nil, time.Now()
+	s.start(func() func() {
+		replaced, err := s.write(ctx, f, content)
 		if err != nil {
-			k.log.Error("failed to update config file", "data_id", f.DataID, "path", f.Path, "error", err)
+			s.log.Error("failed to update config file", "data_id", f.DataID, "path", f.Path, "error", err)
 		} else if replaced {
-			k.log.Info("config file updated", "data_id", f.DataID, "path", f.Path, "md5", md5Hex(content))
+			s.log.Info("config file updated", "data_id", f.DataID, "path", f.Path, "md5", md5Hex(content))
 		}
 		return func() {
 			if f.writeStarted = (time.Time{}); replaced && f.reload != nil {
-				f.reload.marked, f.reload.due = true, true
+				f.reload.hasMarker, f.reload.due = true, true
 			}
 		}
 	})
 }
 
 // reloadAll starts the due reloads and reports whether any is still waiting for a file.
-func (k *fileSyncer) reloadAll(ctx context.Context) (waits bool) {
-	for _, r := range k.reloads {
+func (s *fileSyncer) reloadAll(ctx context.Context) (waits bool) {
+	for _, r := range s.reloads {
 		writes := slices.ContainsFunc(r.files, func(f *syncedFile) bool { return !f.writeStarted.IsZero() })
 		switch {
 		case r.running:
 		case r.due && slices.ContainsFunc(r.files, func(f *syncedFile) bool { return time.Since(f.writeStarted) < reloadBatchWindow }):
 			waits = true
 		case r.due:
-			k.startReload(ctx, r)
-		case r.marked && !r.failed && !writes: // a running write may have recreated the marker
-			r.marked = false
-			if err := os.Remove(r.mark); err != nil && !errors.Is(err, os.ErrNotExist) {
-				k.log.Warn("failed to remove reload marker; the reload command will run again at next startup", "error", err)
+			s.startReload(ctx, r)
+		case r.hasMarker && !r.failed && !writes: // a running write may have recreated the marker
+			r.hasMarker = false
+			if err := os.Remove(r.markerPath); err != nil && !errors.Is(err, os.ErrNotExist) {
+				s.log.Warn("failed to remove reload marker; the reload command will run again at next startup", "error", err)
 			}
 		}
 	}
 	return waits
 }
 
-func (k *fileSyncer) startReload(ctx context.Context, r *reload) {
+func (s *fileSyncer) startReload(ctx context.Context, r *reload) {
 	r.due, r.failed, r.running = false, false, true
-	k.start(func() func() {
-		err := k.execute(ctx, r.command)
+	s.start(func() func() {
+		err := s.execute(ctx, r.command)
 		if err != nil {
-			k.log.Error("reload command failed; will retry", "path", r.files[0].Path, "error", err)
+			s.log.Error("reload command failed; will retry", "path", r.files[0].Path, "error", err)
 		} else {
-			k.log.Info("reload command succeeded", "command", r.command[0])
+			s.log.Info("reload command succeeded", "command", r.command[0])
 		}
 		return func() { r.running, r.failed = false, err != nil }
 	})
 }
 
-func (k *fileSyncer) write(ctx context.Context, f *syncedFile, content []byte) (replaced bool, err error) {
+func (s *fileSyncer) write(ctx context.Context, f *syncedFile, content []byte) (replaced bool, err error) {
 	if old, err := os.ReadFile(f.Path); err == nil && bytes.Equal(old, content) {
 		if info, err := os.Stat(f.Path); err != nil || f.mode == 0 || info.Mode().Perm() == f.mode {
 			return false, err
@@ -205,10 +205,10 @@ func (k *fileSyncer) write(ctx context.Context, f *syncedFile, content []byte) (
 		return false, os.Chmod(f.Path, f.mode)
 	}
 	err = replaceFile(f.Path, content, f.mode, func(candidate string) error {
-		if err := k.verify(ctx, f.Config, candidate); err != nil || f.reload == nil {
+		if err := s.verify(ctx, f.Config, candidate); err != nil || f.reload == nil {
 			return err
 		}
-		return os.WriteFile(f.reload.mark, nil, 0o600)
+		return os.WriteFile(f.reload.markerPath, nil, 0o600)
 	})
 	return err == nil, err
 }
@@ -216,24 +216,24 @@ func (k *fileSyncer) write(ctx context.Context, f *syncedFile, content []byte) (
 // verify runs the verify command on the candidate file. Validators rely on the extension, so the
 // candidate gets the real one, but only while the command runs: an application may load every file
 // with that extension.
-func (k *fileSyncer) verify(ctx context.Context, c *Config, candidate string) error {
+func (s *fileSyncer) verify(ctx context.Context, c *Config, candidate string) error {
 	if len(c.Verify) == 0 {
 		return nil
 	}
-	shown := candidate + filepath.Ext(c.Path)
-	if err := os.Rename(candidate, shown); err != nil {
+	namedCandidate := candidate + filepath.Ext(c.Path)
+	if err := os.Rename(candidate, namedCandidate); err != nil {
 		return err
 	}
 	command := slices.Clone(c.Verify)
 	for i := range command {
-		command[i] = strings.ReplaceAll(command[i], "%s", shown)
+		command[i] = strings.ReplaceAll(command[i], "%s", namedCandidate)
 	}
-	rejected := k.execute(ctx, command)
-	return errors.Join(rejected, os.Rename(shown, candidate))
+	rejected := s.execute(ctx, command)
+	return errors.Join(rejected, os.Rename(namedCandidate, candidate))
 }
 
-func (k *fileSyncer) execute(ctx context.Context, command []string) error {
+func (s *fileSyncer) execute(ctx context.Context, command []string) error {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	return execute(ctx, command, k.file.dir)
+	return execute(ctx, command, s.file.dir)
 }

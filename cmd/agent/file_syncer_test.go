@@ -36,7 +36,7 @@ configs:
 		for i, text := range texts {
 			contents[f.key(&f.Configs[i])] = []byte(text)
 		}
-		k.offer(contents)
+		k.queueRound(contents)
 	}
 	has := func(name, want string) {
 		t.Helper()

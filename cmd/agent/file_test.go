@@ -18,7 +18,7 @@ const oneServer = "servers: [127.0.0.1:8848]\n"
 // parse parses a configuration without checking it against this machine.
 func parse(t *testing.T, text, dir string) (*File, error) {
 	t.Helper()
-	r := &fileParser{file: &File{dir: dir}, lookup: func(name string) (string, bool) {
+	r := &fileParser{file: &File{dir: dir}, lookupEnv: func(name string) (string, bool) {
 		v, ok := map[string]string{"IP": "10.0.0.7", "PORT": "0443", "EMPTY": "", "ODD": "a: [b, ${IP}] #\n- c", "NULL": "null"}[name]
 		return v, ok
 	}}

@@ -17,51 +17,51 @@ import (
 
 // inspect checks the configuration against this machine and leaves no files behind. It reports only
 // warnings, because a missing program or directory may exist by the time it is needed.
-func (r *fileParser) inspect(ctx context.Context, password string) {
-	f := r.file
+func (p *fileParser) inspect(ctx context.Context, password string) {
+	f := p.file
 	if _, err := f.password(ctx, password); err != nil && f.PasswordFile != "" {
-		r.warnf(fieldNode(r.root, "passwordFile"), "%v", err)
+		p.warnf(fieldNode(p.root, "passwordFile"), "%v", err)
 	} else if err != nil {
-		r.warnf(fieldNode(r.root, "user"), "%v", err)
+		p.warnf(fieldNode(p.root, "user"), "%v", err)
 	}
 	if _, err := f.tlsConfig(ctx); err != nil {
-		r.warnf(fieldNode(r.root, "caFile"), "%v", err)
+		p.warnf(fieldNode(p.root, "caFile"), "%v", err)
 	}
 	if f.hasState() {
 		if err := checkWritable(f.StateDir); err != nil {
-			r.warnf(fieldNode(r.root, "stateDir"), "%v; set stateDir to a directory that the agent can write to", err)
+			p.warnf(fieldNode(p.root, "stateDir"), "%v; set stateDir to a directory that the agent can write to", err)
 		}
 	}
 	for i := range f.Services {
-		r.inspectCommand(fieldNode(fieldNode(itemNode(r.root, "services", i), "check"), "command"), f.Services[i].Check.Command)
+		p.inspectCommand(fieldNode(fieldNode(itemNode(p.root, "services", i), "check"), "command"), f.Services[i].Check.Command)
 	}
 	for i := range f.Configs {
-		c, n := &f.Configs[i], itemNode(r.root, "configs", i)
-		r.inspectPath(fieldNode(n, "path"), c.Path)
-		r.inspectCommand(fieldNode(n, "verify"), c.Verify)
-		r.inspectCommand(fieldNode(n, "reload"), c.Reload)
+		c, n := &f.Configs[i], itemNode(p.root, "configs", i)
+		p.inspectPath(fieldNode(n, "path"), c.Path)
+		p.inspectCommand(fieldNode(n, "verify"), c.Verify)
+		p.inspectCommand(fieldNode(n, "reload"), c.Reload)
 	}
 	if f.DNS != nil {
-		r.inspectDNS(ctx, fieldNode(r.root, "dns"), f.DNS)
+		p.inspectDNS(ctx, fieldNode(p.root, "dns"), f.DNS)
 	}
 }
 
-func (r *fileParser) inspectCommand(n *yaml.Node, command []string) {
+func (p *fileParser) inspectCommand(n *yaml.Node, command []string) {
 	if len(command) == 0 || command[0] == "%s" { // verify may run the new file itself
 		return
 	}
 	program := command[0]
 	if filepath.Base(program) != program && !filepath.IsAbs(program) {
-		program = filepath.Join(r.file.dir, program)
+		program = filepath.Join(p.file.dir, program)
 	}
 	switch _, err := exec.LookPath(program); {
 	case err == nil:
 	case strings.ContainsAny(command[0], " \t"):
-		r.warnf(n, "commands run without a shell, so each argument must be a separate list item: use [%s, ...] or [sh, -c, \"...\"]", firstWord(command[0]))
+		p.warnf(n, "commands run without a shell, so each argument must be a separate list item: use [%s, ...] or [sh, -c, \"...\"]", firstWord(command[0]))
 	case errors.Is(err, exec.ErrNotFound), errors.Is(err, fs.ErrNotExist):
-		r.warnf(n, "executable %q not found; install it or specify its full path", command[0])
+		p.warnf(n, "executable %q not found; install it or specify its full path", command[0])
 	default:
-		r.warnf(n, "cannot execute %q: %v", command[0], errors.Unwrap(err))
+		p.warnf(n, "cannot execute %q: %v", command[0], errors.Unwrap(err))
 	}
 }
 
@@ -70,7 +70,7 @@ func firstWord(text string) string {
 	return word
 }
 
-func (r *fileParser) inspectPath(n *yaml.Node, path string) {
+func (p *fileParser) inspectPath(n *yaml.Node, path string) {
 	if path == "" {
 		return
 	}
@@ -78,9 +78,9 @@ func (r *fileParser) inspectPath(n *yaml.Node, path string) {
 		path = target
 	}
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		r.warnf(n, "%s is a directory; path must include the file name", path)
+		p.warnf(n, "%s is a directory; path must include the file name", path)
 	} else if err := checkWritable(filepath.Dir(path)); err != nil {
-		r.warnf(n, "%v; the agent needs write access to this directory to update %s", err, filepath.Base(path))
+		p.warnf(n, "%v; the agent needs write access to this directory to update %s", err, filepath.Base(path))
 	}
 }
 
@@ -102,7 +102,7 @@ func checkWritable(dir string) error {
 
 // inspectDNS checks the listen address and forwarders. A port in use is not a problem, because the
 // agent that is about to be restarted may hold it.
-func (r *fileParser) inspectDNS(ctx context.Context, n *yaml.Node, d *DNS) {
+func (p *fileParser) inspectDNS(ctx context.Context, n *yaml.Node, d *DNS) {
 	address := d.Listen
 	if strings.HasPrefix(address, ":") {
 		address = "0.0.0.0" + address
@@ -113,14 +113,14 @@ func (r *fileParser) inspectDNS(ctx context.Context, n *yaml.Node, d *DNS) {
 	}
 	const privileged = 1024
 	if err := tryListen(ctx, netip.AddrPortFrom(own.Addr(), 0)); err != nil {
-		r.warnf(fieldNode(n, "listen"), "cannot listen on %s, which must be an address of this host: %v", own.Addr(), err)
+		p.warnf(fieldNode(n, "listen"), "cannot listen on %s, which must be an address of this host: %v", own.Addr(), err)
 	} else if own.Port() < privileged && errors.Is(tryListen(ctx, own), fs.ErrPermission) {
-		r.warnf(fieldNode(n, "listen"), "permission denied to listen on port %d; grant CAP_NET_BIND_SERVICE or use port %d or higher", own.Port(), privileged)
+		p.warnf(fieldNode(n, "listen"), "permission denied to listen on port %d; grant CAP_NET_BIND_SERVICE or use port %d or higher", own.Port(), privileged)
 	}
 	for _, servers := range d.rules {
 		for _, server := range servers {
 			if to, _ := netip.ParseAddrPort(server); to == own || to.Port() == own.Port() && own.Addr().IsUnspecified() && to.Addr().IsLoopback() {
-				r.warnf(fieldNode(n, "forward"), "%s is the agent's own address; forward to a different DNS server", server)
+				p.warnf(fieldNode(n, "forward"), "%s is the agent's own address; forward to a different DNS server", server)
 			}
 		}
 	}

@@ -67,13 +67,13 @@ func (r *registrar) run(ctx context.Context) {
 		case <-r.changed:
 		case <-due:
 		}
-		next, err := r.report(uncanceled, r.healthy.Load())
+		next, err := r.syncRegistration(uncanceled, r.healthy.Load())
 		if !calls.record(ctx, err) {
 			next = retryDelay
 		}
 		due = time.After(next)
 	}
-	if _, err := r.report(uncanceled, false); err != nil {
+	if _, err := r.syncRegistration(uncanceled, false); err != nil {
 		r.log.Warn("failed to deregister instance; the servers will remove it when its heartbeat times out", "error", err)
 	}
 }
@@ -86,8 +86,8 @@ func (r *registrar) runChecks(ctx context.Context) {
 			failures = 0
 		}
 		previous := r.healthy.Load()
-		if now := err == nil || previous && failures < r.check.Failures; ctx.Err() == nil && (now != previous || first) {
-			if r.healthy.Store(now); !now {
+		if healthy := err == nil || previous && failures < r.check.Failures; ctx.Err() == nil && (healthy != previous || first) {
+			if r.healthy.Store(healthy); !healthy {
 				r.log.Warn("health check failed", "reason", err)
 			}
 			select {
@@ -101,9 +101,9 @@ func (r *registrar) runChecks(ctx context.Context) {
 	}
 }
 
-// report registers, renews or deregisters the instance, and returns the delay until the next
+// syncRegistration registers, renews or deregisters the instance, and returns the delay until the next
 // heartbeat.
-func (r *registrar) report(ctx context.Context, healthy bool) (next time.Duration, err error) {
+func (r *registrar) syncRegistration(ctx context.Context, healthy bool) (next time.Duration, err error) {
 	const defaultInterval = naming.DefaultInterval * time.Millisecond
 	if !healthy && r.state == stateDeregistered {
 		return defaultInterval, nil

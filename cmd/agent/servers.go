@@ -42,23 +42,23 @@ type serverPool struct {
 type endpoint struct {
 	client.SDK
 
-	name   string       // URL with the password redacted
-	warned atomic.Int64 // time of the last failover warning, in Unix seconds
+	name        string       // URL with the password redacted
+	lastWarning atomic.Int64 // time of the last failover warning, in Unix seconds
 }
 
 // password returns the content of PasswordFile if that is set, and fallback otherwise.
-func (f *File) password(ctx context.Context, given string) (string, error) {
+func (f *File) password(ctx context.Context, fallback string) (string, error) {
 	if f.PasswordFile != "" {
 		text, err := textfile.Read(ctx, f.PasswordFile, maxFileBytes)
 		if err != nil {
 			return "", fmt.Errorf("passwordFile: %w", err)
 		}
-		given = strings.TrimRight(text, "\r\n")
+		fallback = strings.TrimRight(text, "\r\n")
 	}
-	if f.User != "" && given == "" {
+	if f.User != "" && fallback == "" {
 		return "", errors.New("user is set but has no password; set passwordFile or PHAROS_PASSWORD")
 	}
-	return given, nil
+	return fallback, nil
 }
 
 // tlsConfig returns the TLS configuration for server connections.
@@ -75,20 +75,20 @@ func (f *File) tlsConfig(ctx context.Context) (*tls.Config, error) {
 }
 
 func newServerPool(ctx context.Context, f *File, o Options) (*serverPool, error) {
-	password, noPassword := f.password(ctx, o.Password)
-	trust, noTrust := f.tlsConfig(ctx)
-	if err := errors.Join(noPassword, noTrust); err != nil {
+	password, passwordErr := f.password(ctx, o.Password)
+	tlsConfig, tlsErr := f.tlsConfig(ctx)
+	if err := errors.Join(passwordErr, tlsErr); err != nil {
 		return nil, err
 	}
 	t := &http.Transport{
 		DialContext: o.Dial, MaxIdleConnsPerHost: maxConcurrentFetches, IdleConnTimeout: 15 * time.Second,
-		TLSClientConfig: trust, TLSHandshakeTimeout: requestTimeout,
+		TLSClientConfig: tlsConfig, TLSHandshakeTimeout: requestTimeout,
 	}
 	if o.Dial == nil {
 		t.DialContext = (&net.Dialer{Timeout: requestTimeout}).DialContext
 	}
 	// A redirect may lead to a login page, which must not end up in a config file.
-	s := &serverPool{file: f, log: o.Log, http: &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error {
+	p := &serverPool{file: f, log: o.Log, http: &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error {
 		return errors.New("server responded with a redirect; list the redirect target in servers instead")
 	}}}
 	for _, address := range f.Servers {
@@ -96,40 +96,40 @@ func newServerPool(ctx context.Context, f *File, o Options) (*serverPool, error)
 		if user == "" && auth.IsNamed(password) { // a named token needs no user name
 			user = "token"
 		}
-		c, err := client.New(client.Options{Server: address, User: user, Password: password, Program: "pharos agent", HTTP: s.http, LoginV1: true, LoginPause: minLoginInterval})
+		c, err := client.New(client.Options{Server: address, User: user, Password: password, Program: "pharos agent", HTTP: p.http, LoginV1: true, LoginPause: minLoginInterval})
 		if err != nil {
 			return nil, err
 		}
 		u, _ := url.Parse(address) // validated by client.New
-		s.endpoints = append(s.endpoints, &endpoint{SDK: c.SDK(), name: u.Redacted()})
+		p.endpoints = append(p.endpoints, &endpoint{SDK: c.SDK(), name: u.Redacted()})
 	}
-	s.current.Store(rand.Int64N(int64(len(s.endpoints)))) //nolint:gosec // spreads agents over the servers
-	return s, nil
+	p.current.Store(rand.Int64N(int64(len(p.endpoints)))) //nolint:gosec // spreads agents over the servers
+	return p, nil
 }
 
 // call runs attempt against each server in turn until one succeeds. A rejection may come from a
 // proxy, so it is returned only if all other servers fail too.
-func (s *serverPool) call(ctx context.Context, limit time.Duration, do func(context.Context, client.SDK) error) error {
-	first, n := s.current.Load(), int64(len(s.endpoints))
+func (p *serverPool) call(ctx context.Context, timeout time.Duration, attempt func(context.Context, client.SDK) error) error {
+	first, n := p.current.Load(), int64(len(p.endpoints))
 	var failures []error
 	var rejected error
 	for i := range n {
 		at := (first + i) % n
-		limited, cancel := context.WithTimeout(ctx, limit)
-		err := do(limited, s.endpoints[at].SDK)
+		limited, cancel := context.WithTimeout(ctx, timeout)
+		err := attempt(limited, p.endpoints[at].SDK)
 		cancel()
 		switch {
 		case ctx.Err() != nil:
 			return err
 		case err == nil || errors.Is(err, client.ErrNotFound):
-			s.failOver(first, failures)
+			p.failOver(first, failures)
 			return err
 		case rejectionError(err) != nil:
 			rejected = cmp.Or(rejected, rejectionError(err))
 		default:
-			s.current.CompareAndSwap(at, (at+1)%n) // concurrent requests skip this server
+			p.current.CompareAndSwap(at, (at+1)%n) // concurrent requests skip this server
 		}
-		failures = append(failures, fmt.Errorf("%s: %w", s.endpoints[at].name, err))
+		failures = append(failures, fmt.Errorf("%s: %w", p.endpoints[at].name, err))
 	}
 	return cmp.Or(rejected, errors.Join(failures...))
 }
@@ -148,33 +148,33 @@ func rejectionError(err error) error {
 
 // failOver switches to the server that responded. failures holds the errors of the servers tried
 // before it, starting with endpoints[first]. Each failed server is logged at most once a minute.
-func (s *serverPool) failOver(first int64, failures []error) {
-	n, now := int64(len(s.endpoints)), time.Now()
+func (p *serverPool) failOver(first int64, failures []error) {
+	n, now := int64(len(p.endpoints)), time.Now()
 	next := (first + int64(len(failures))) % n
 	for i, err := range failures {
-		failed := s.endpoints[(first+int64(i))%n]
-		s.current.Store(next)
-		if last := failed.warned.Load(); now.Sub(time.Unix(last, 0)) >= time.Minute && failed.warned.CompareAndSwap(last, now.Unix()) {
-			s.log.Warn("server request failed; switching to the next server", "error", err, "next", s.endpoints[next].name)
+		failed := p.endpoints[(first+int64(i))%n]
+		p.current.Store(next)
+		if last := failed.lastWarning.Load(); now.Sub(time.Unix(last, 0)) >= time.Minute && failed.lastWarning.CompareAndSwap(last, now.Unix()) {
+			p.log.Warn("server request failed; switching to the next server", "error", err, "next", p.endpoints[next].name)
 		}
 	}
 }
 
 // ownIP returns the configured IP address or, if unset, the local address used to reach the
 // servers. Connecting a UDP socket only consults the routing table.
-func (s *serverPool) ownIP(ctx context.Context) (ip string, err error) {
-	if s.file.IP != "" {
-		return s.file.IP, nil
+func (p *serverPool) ownIP(ctx context.Context) (ip string, err error) {
+	if p.file.IP != "" {
+		return p.file.IP, nil
 	}
-	if known := s.ip.Load(); known != nil {
+	if known := p.ip.Load(); known != nil {
 		return *known, nil
 	}
-	for _, server := range s.file.Servers {
+	for _, server := range p.file.Servers {
 		u, _ := url.Parse(server) // validated by Load
 		var c net.Conn
 		if c, err = (&net.Dialer{Timeout: requestTimeout}).DialContext(ctx, "udp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80"))); err == nil {
 			ip, _, _ = net.SplitHostPort(c.LocalAddr().String())
-			s.ip.Store(new(ip))
+			p.ip.Store(new(ip))
 			return ip, c.Close()
 		}
 	}

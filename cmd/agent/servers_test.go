@@ -63,7 +63,7 @@ func TestFailoverOnProxyResponses(t *testing.T) {
 			s.current.Store(0)
 			instance := newRegistrar(f, &f.Services[0], s, log)
 			for _, what := range []string{"registration", "beat", "deregistration"} {
-				_, err = instance.report(t.Context(), what != "deregistration")
+				_, err = instance.syncRegistration(t.Context(), what != "deregistration")
 				passes(what, err)
 			}
 			configs, key := newConfigWatcher(f, s, log), f.key(&f.Configs[0])

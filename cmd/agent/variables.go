@@ -25,10 +25,10 @@ const openBracePlaceholder, closeBracePlaceholder = "\ue000", "\ue001"
 
 // parseDocument parses YAML. Plain scalars inside [] or {} cannot contain braces, but users write
 // [${SERVER}], so after a failure it retries with the braces replaced.
-func (r *fileParser) parseDocument(ctx context.Context, text string) (*yaml.Node, error) {
-	top, err := textfile.Document(ctx, r.name, text)
+func (p *fileParser) parseDocument(ctx context.Context, text string) (*yaml.Node, error) {
+	top, err := textfile.Document(ctx, p.path, text)
 	if err != nil && plainVariablePattern.MatchString(text) {
-		if top, err = textfile.Document(ctx, r.name, plainVariablePattern.ReplaceAllString(text, "$$"+openBracePlaceholder+"${1}"+closeBracePlaceholder)); err == nil {
+		if top, err = textfile.Document(ctx, p.path, plainVariablePattern.ReplaceAllString(text, "$$"+openBracePlaceholder+"${1}"+closeBracePlaceholder)); err == nil {
 			restoreBraces(top)
 		}
 	}
@@ -45,7 +45,7 @@ func restoreBraces(n *yaml.Node) {
 // expand returns a copy of n, the value of key, with variables substituted and null list items
 // removed. It copies because an alias may share a node between a command, which is not expanded,
 // and another value.
-func (r *fileParser) expand(n *yaml.Node, key string) *yaml.Node {
+func (p *fileParser) expand(n *yaml.Node, key string) *yaml.Node {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
@@ -56,30 +56,30 @@ func (r *fileParser) expand(n *yaml.Node, key string) *yaml.Node {
 		case n.Kind == yaml.SequenceNode && child.ShortTag() == "!!null":
 			continue
 		case n.Kind == yaml.SequenceNode:
-			child = r.expand(child, key)
+			child = p.expand(child, key)
 		case i%2 == 0: // keys are not expanded
 		case key == "metadata" || n.Content[i-1].Value == "<<": // user-defined keys have no special meaning
-			child = r.expand(child, key)
+			child = p.expand(child, key)
 		default:
-			child = r.expand(child, n.Content[i-1].Value)
+			child = p.expand(child, n.Content[i-1].Value)
 		}
 		out.Content = append(out.Content, child)
 	}
 	if n.Kind == yaml.ScalarNode && strings.Contains(n.Value, "${") {
-		r.substitute(&out, key)
+		p.substitute(&out, key)
 	}
 	return &out
 }
 
 // substitute expands the variables in one scalar. The result is a string unless key expects a
 // number. Variables that cannot be expanded are left as written.
-func (r *fileParser) substitute(n *yaml.Node, key string) {
+func (p *fileParser) substitute(n *yaml.Node, key string) {
 	if key == "command" || key == "verify" || key == "reload" {
 		return
 	}
-	before := len(r.warnings)
-	n.Value = variablePattern.ReplaceAllStringFunc(n.Value, func(written string) string { return r.expandVariable(n, written) })
-	n.Tag, n.Style, r.unexpanded[n] = "!!str", yaml.DoubleQuotedStyle, len(r.warnings) > before
+	before := len(p.warnings)
+	n.Value = variablePattern.ReplaceAllStringFunc(n.Value, func(written string) string { return p.expandVariable(n, written) })
+	n.Tag, n.Style, p.unexpanded[n] = "!!str", yaml.DoubleQuotedStyle, len(p.warnings) > before
 	switch key {
 	case "port", "weight", "failures", "ttl", "answers":
 		if numberPattern.MatchString(n.Value) {
@@ -89,21 +89,21 @@ func (r *fileParser) substitute(n *yaml.Node, key string) {
 	}
 }
 
-func (r *fileParser) expandVariable(n *yaml.Node, written string) string {
+func (p *fileParser) expandVariable(n *yaml.Node, written string) string {
 	switch written {
 	case "$${":
 		return "${"
 	case "${":
-		r.warnf(n, "invalid variable reference; use ${NAME} or ${NAME:-default}, or write $${ for a literal ${")
+		p.warnf(n, "invalid variable reference; use ${NAME} or ${NAME:-default}, or write $${ for a literal ${")
 		return written
 	}
 	name, fallback, hasFallback := strings.Cut(written[len("${"):len(written)-1], ":-")
-	value, _ := r.lookup(name)
+	value, _ := p.lookupEnv(name)
 	switch {
 	case hasFallback && value == "":
 		return fallback
 	case value == "": // an empty value would silently select a default, such as the public namespace
-		r.warnf(n, "environment variable %[1]s is unset or empty; set it, add a default with ${%[1]s:-default}, or write $${%[1]s} for the literal text", name)
+		p.warnf(n, "environment variable %[1]s is unset or empty; set it, add a default with ${%[1]s:-default}, or write $${%[1]s} for the literal text", name)
 		return written
 	}
 	return value

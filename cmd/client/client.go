@@ -233,7 +233,7 @@ func call[T any](ctx context.Context, c *Client, r request) (out T, err error) {
 // once.
 func (c *Client) do(ctx context.Context, r *request) ([]byte, error) {
 	for renew := false; ; renew = true {
-		token, err := c.login(ctx, renew)
+		token, err := c.ensureToken(ctx, renew)
 		if err != nil {
 			return nil, err
 		}

@@ -21,16 +21,16 @@ const (
 
 // cluster holds the node URLs and tracks which node is in use.
 type cluster struct {
-	nodes    []string     // Options.Server and Options.Fallbacks
-	current  atomic.Int64 // index of the node in use
-	selected sync.Once    // guards the first choice of a node
+	nodes      []string     // Options.Server and Options.Fallbacks
+	current    atomic.Int64 // index of the node in use
+	selectOnce sync.Once    // guards the first choice of a node
 }
 
 // Server returns the URL of the node in use. With [Options.Fallbacks], the first call selects
 // the first node that is ready or, if none is, the first node that responds.
 func (c *Client) Server(ctx context.Context) string {
 	if len(c.cluster.nodes) > 1 {
-		c.cluster.selected.Do(func() { c.cluster.current.Store(int64(c.probeNodes(ctx))) })
+		c.cluster.selectOnce.Do(func() { c.cluster.current.Store(int64(c.probeNodes(ctx))) })
 	}
 	return c.cluster.nodes[c.cluster.current.Load()]
 }

@@ -16,7 +16,7 @@ const tokenRenewalWindow = 30 * time.Second
 // Token logs in if necessary and returns the access token, usable in [Options], and its expiry
 // time.
 func (c *Client) Token(ctx context.Context) (string, time.Time, error) {
-	token, err := c.login(ctx, false)
+	token, err := c.ensureToken(ctx, false)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return token, c.expires, err
@@ -25,7 +25,7 @@ func (c *Client) Token(ctx context.Context) (string, time.Time, error) {
 // ensureToken returns the cached token, and logs in first if it is missing or about to expire.
 // Without a configured user, it returns Options.Token. If renew is true, it ignores the cached
 // token unless Options.LoginPause applies.
-func (c *Client) login(ctx context.Context, renew bool) (string, error) {
+func (c *Client) ensureToken(ctx context.Context, renew bool) (string, error) {
 	if c.opts.User == "" {
 		return c.opts.Token, nil
 	}

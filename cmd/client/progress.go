@@ -18,11 +18,11 @@ func WithProgress(ctx context.Context, report func(done, total int)) context.Con
 type progressWriter func(done, of int)
 
 // Write ignores a line that is split across two writes, because another line follows shortly.
-func (report progressWriter) Write(b []byte) (int, error) {
+func (w progressWriter) Write(b []byte) (int, error) {
 	for line := range bytes.Lines(b) {
 		var n struct{ Done, Of int }
 		if json.Unmarshal(line, &n) == nil && n.Of > 0 {
-			report(n.Done, n.Of)
+			w(n.Done, n.Of)
 		}
 	}
 	return len(b), nil

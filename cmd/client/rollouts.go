@@ -61,16 +61,16 @@ type SplitChange struct {
 	Revision         int64 // expected current revision
 }
 
-func (x SplitChange) addTo(params url.Values) url.Values {
-	for name, v := range map[string]string{"instances": x.Instances, "guard": x.Guard} {
+func (c SplitChange) addTo(params url.Values) url.Values {
+	for name, v := range map[string]string{"instances": c.Instances, "guard": c.Guard} {
 		if v != "" {
 			params.Set(name, v)
 		}
 	}
-	params.Set("share", strconv.FormatFloat(x.Share, 'f', -1, 64))
-	params.Set("seconds", strconv.Itoa(x.Seconds))
-	params.Set("force", strconv.FormatBool(x.Force))
-	params.Set("revision", strconv.FormatInt(x.Revision, 10))
+	params.Set("share", strconv.FormatFloat(c.Share, 'f', -1, 64))
+	params.Set("seconds", strconv.Itoa(c.Seconds))
+	params.Set("force", strconv.FormatBool(c.Force))
+	params.Set("revision", strconv.FormatInt(c.Revision, 10))
 	return params
 }
 
@@ -106,12 +106,12 @@ type listenerReport struct {
 	Nodes            []struct{ OK bool }
 }
 
-func (g listenerReport) isPartial() bool {
-	return g.Truncated || slices.Contains(g.Nodes, struct{ OK bool }{})
+func (r listenerReport) isPartial() bool {
+	return r.Truncated || slices.Contains(r.Nodes, struct{ OK bool }{})
 }
 
-func (g listenerReport) betaRollouts() []ConfigRollout {
-	return slices.DeleteFunc(g.Rollouts, func(x ConfigRollout) bool { return x.Name != betaName })
+func (r listenerReport) betaRollouts() []ConfigRollout {
+	return slices.DeleteFunc(r.Rollouts, func(x ConfigRollout) bool { return x.Name != betaName })
 }
 
 // Rollouts provides the service and config rollout calls.
@@ -206,20 +206,20 @@ func (r Rollouts) StartConfig(ctx context.Context, base *Config, content string,
 
 // WidenConfig replaces a rollout's targets, provided that the rollout has not changed since it was
 // read.
-func (r Rollouts) WidenConfig(ctx context.Context, read ConfigRollout, to []string, consent Consent) error {
-	params := consent.addTo(targetParams(read.ConfigKey, to))
-	params.Set("expectGray", read.MD5)
-	params.Set("expectBetaIps", strings.Join(read.To, ","))
+func (r Rollouts) WidenConfig(ctx context.Context, rollout ConfigRollout, to []string, consent Consent) error {
+	params := consent.addTo(targetParams(rollout.ConfigKey, to))
+	params.Set("expectGray", rollout.MD5)
+	params.Set("expectBetaIps", strings.Join(rollout.To, ","))
 	return r.c.write(ctx, http.MethodPost, extPath+"/config/gray/widen", params)
 }
 
 // PromoteConfig makes a rollout's content the main version, provided that neither has changed since
 // it was read.
-func (r Rollouts) PromoteConfig(ctx context.Context, base *Config, read ConfigRollout, consent Consent) error {
-	params := consent.addTo(read.params())
+func (r Rollouts) PromoteConfig(ctx context.Context, base *Config, rollout ConfigRollout, consent Consent) error {
+	params := consent.addTo(rollout.params())
 	params.Set("name", betaName)
 	params.Set("expect", base.MD5)
-	params.Set("expectGray", read.MD5)
+	params.Set("expectGray", rollout.MD5)
 	return r.c.write(ctx, http.MethodPost, extPath+"/config/gray/promote", params)
 }
 

@@ -109,9 +109,9 @@ func (s SDK) Beat(ctx context.Context, k ServiceKey, in Instance) (time.Duration
 
 // Instances lists the enabled instances that a caller at callerIP receives. Once the protection
 // threshold is reached, all instances are reported as healthy.
-func (s SDK) Instances(ctx context.Context, k ServiceKey, consumer string) ([]Instance, error) {
+func (s SDK) Instances(ctx context.Context, k ServiceKey, callerIP string) ([]Instance, error) {
 	p := k.params()
-	p.Set("clientIP", consumer)
+	p.Set("clientIP", callerIP)
 	var a struct {
 		Hosts []Instance `json:"hosts"`
 	}

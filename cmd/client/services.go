@@ -40,9 +40,9 @@ type Service struct {
 
 // Services lists the services in filter.Namespace whose group and name contain filter.Group and
 // filter.Name.
-func (c *Client) Services(ctx context.Context, like ServiceKey) ([]Service, error) {
+func (c *Client) Services(ctx context.Context, filter ServiceKey) ([]Service, error) {
 	return listAll[Service](ctx, c, servicePath+"/list", url.Values{
-		"namespaceId": {like.Namespace}, "groupNameParam": {regexp.QuoteMeta(like.Group)}, "serviceNameParam": {regexp.QuoteMeta(like.Name)},
+		"namespaceId": {filter.Namespace}, "groupNameParam": {regexp.QuoteMeta(filter.Group)}, "serviceNameParam": {regexp.QuoteMeta(filter.Name)},
 	})
 }
 

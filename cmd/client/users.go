@@ -64,8 +64,8 @@ func (u Users) Logout(ctx context.Context) error {
 }
 
 // SetRole assigns a role to a user if assign is true, and removes it otherwise.
-func (u Users) SetRole(ctx context.Context, name, role string, has bool) error {
-	return u.c.write(ctx, addOrRemoveMethod(has), rolePath, url.Values{"username": {name}, "role": {role}})
+func (u Users) SetRole(ctx context.Context, name, role string, assign bool) error {
+	return u.c.write(ctx, addOrRemoveMethod(assign), rolePath, url.Values{"username": {name}, "role": {role}})
 }
 
 // Permission allows a role to perform an action on a resource.
@@ -81,8 +81,8 @@ func (u Users) Permissions(ctx context.Context, role string) ([]Permission, erro
 }
 
 // SetPermission grants or revokes a permission.
-func (u Users) SetPermission(ctx context.Context, p Permission, has bool) error {
-	return u.c.write(ctx, addOrRemoveMethod(has), permissionPath, url.Values{"role": {p.Role}, "resource": {p.Resource}, "action": {p.Action}})
+func (u Users) SetPermission(ctx context.Context, p Permission, grant bool) error {
+	return u.c.write(ctx, addOrRemoveMethod(grant), permissionPath, url.Values{"role": {p.Role}, "resource": {p.Resource}, "action": {p.Action}})
 }
 
 // Grant grants a permission, and returns the server's warnings about it, such as that it can never match.

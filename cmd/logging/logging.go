@@ -32,22 +32,22 @@ func (l *Log) Close() error {
 
 // Open opens the log that cfg describes. If no file is configured, it writes to stderr. The
 // automatic format is text on a terminal and JSON otherwise.
-func Open(set settings.Log, stderr *os.File) (*Log, error) {
+func Open(cfg settings.Log, stderr *os.File) (*Log, error) {
 	var (
 		l                  = &Log{Level: new(slog.LevelVar)}
 		w        io.Writer = stderr
 		terminal           = term.IsTerminal(int(stderr.Fd()))
 	)
-	l.Level.Set(set.Level)
-	if set.File != "" {
-		f, err := OpenFile(set.File, set.MaxSize, set.MaxTotal)
+	l.Level.Set(cfg.Level)
+	if cfg.File != "" {
+		f, err := OpenFile(cfg.File, cfg.MaxSize, cfg.MaxTotal)
 		if err != nil {
 			return nil, err
 		}
 		w, l.file, terminal = &fallbackWriter{primary: f, fallback: stderr}, f, false
 	}
 	o := &slog.HandlerOptions{Level: l.Level}
-	if set.Format == settings.LogText || (set.Format == settings.LogAuto && terminal) {
+	if cfg.Format == settings.LogText || (cfg.Format == settings.LogAuto && terminal) {
 		l.Logger = slog.New(slog.NewTextHandler(w, o))
 	} else {
 		l.Logger = slog.New(slog.NewJSONHandler(w, o))
@@ -57,7 +57,7 @@ func Open(set settings.Log, stderr *os.File) (*Log, error) {
 
 // OpenFile opens a log file that is rotated when it reaches maxSize bytes. The file and its rotated
 // copies use at most maxTotal bytes, to within one megabyte.
-func OpenFile(path string, size, total int64) (io.WriteCloser, error) {
+func OpenFile(path string, maxSize, maxTotal int64) (io.WriteCloser, error) {
 	// Check the path now: the library opens the file lazily, and its errors would be lost.
 	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o640) //nolint:gosec // the path is a setting
 	if err != nil {
@@ -67,11 +67,11 @@ func OpenFile(path string, size, total int64) (io.WriteCloser, error) {
 		return nil, err
 	}
 	const mega = 1 << 20
-	size = max(min(size, total/2), mega)
+	maxSize = max(min(maxSize, maxTotal/2), mega)
 	return &timberjack.Logger{
 		Filename:   path,
-		MaxSize:    int(size / mega),
-		MaxBackups: int(max(total/size-1, 1)), // 0 would keep every rotated file
+		MaxSize:    int(maxSize / mega),
+		MaxBackups: int(max(maxTotal/maxSize-1, 1)), // 0 would keep every rotated file
 		// The library treats files with the same timestamp as one file. Its default precision is a
 		// millisecond, in which a burst can fill several files.
 		BackupTimeFormat: "2006-01-02T15-04-05.000000000",
@@ -83,9 +83,9 @@ func OpenFile(path string, size, total int64) (io.WriteCloser, error) {
 type fallbackWriter struct{ primary, fallback io.Writer }
 
 // Write returns an error only if both writers fail.
-func (s *fallbackWriter) Write(p []byte) (int, error) {
-	if n, err := s.primary.Write(p); err == nil {
+func (w *fallbackWriter) Write(p []byte) (int, error) {
+	if n, err := w.primary.Write(p); err == nil {
 		return n, nil
 	}
-	return s.fallback.Write(p)
+	return w.fallback.Write(p)
 }

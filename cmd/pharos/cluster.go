@@ -31,7 +31,7 @@ type member struct {
 const problemUnreachable = "does not answer"
 
 func clusterStatus(ctx context.Context, c *cli.Call) error {
-	all, err := listMembers(ctx, c)
+	members, err := listMembers(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -41,7 +41,7 @@ func clusterStatus(ctx context.Context, c *cli.Call) error {
 		}
 		return *n
 	}
-	return cli.Table(c, all, "NODE\tADDRESS\tSTATE\tROLE\tTERM\tAPPLIED\tVERSION\t", func(m member) []any {
+	return cli.Table(c, members, "NODE\tADDRESS\tSTATE\tROLE\tTERM\tAPPLIED\tVERSION\t", func(m member) []any {
 		if m.Problem == problemUnreachable {
 			m.Problem = "unreachable"
 		}
@@ -53,8 +53,8 @@ func clusterStatus(ctx context.Context, c *cli.Call) error {
 // directly, authenticating as a node with the same settings. With standalone settings, it falls
 // back to the server's API.
 func listMembers(ctx context.Context, c *cli.Call) ([]member, error) {
-	flags := len(serverArgs(c)) > 0
-	if c.Server != "" || !flags && cli.Flag[string](c, "profile") != "" {
+	hasServerFlags := len(serverArgs(c)) > 0
+	if c.Server != "" || !hasServerFlags && cli.Flag[string](c, "profile") != "" {
 		return queryServer(ctx, c, "")
 	}
 	l, err := loadSettings(c)
@@ -62,28 +62,28 @@ func listMembers(ctx context.Context, c *cli.Call) ([]member, error) {
 		return nil, err
 	}
 	o, err := node.NewOperator(ctx, l.Settings)
-	trusted := err == nil
-	if trusted {
-		var all []member
-		if all, err = queryNodes(ctx, o); err == nil {
-			return all, nil
+	hasNodeAuth := err == nil
+	if hasNodeAuth {
+		var members []member
+		if members, err = queryNodes(ctx, o); err == nil {
+			return members, nil
 		}
 	}
 	if !l.Settings.Cluster.Standalone {
 		return nil, err
 	}
 	server := ""
-	if flags || c.Getenv("PHAROS_SERVER") == "" && (trusted || l.Settings.Server.Port != settings.Default().Server.Port) {
+	if hasServerFlags || c.Getenv("PHAROS_SERVER") == "" && (hasNodeAuth || l.Settings.Server.Port != settings.Default().Server.Port) {
 		server = localURL(&l.Settings)
 	}
-	all, serverErr := queryServer(ctx, c, server)
-	if serverErr != nil && trusted {
+	members, serverErr := queryServer(ctx, c, server)
+	if serverErr != nil && hasNodeAuth {
 		return nil, errors.Join(err, serverErr)
 	}
-	return all, serverErr
+	return members, serverErr
 }
 
-func queryNodes(ctx context.Context, o *node.Operator) (all []member, err error) {
+func queryNodes(ctx context.Context, o *node.Operator) (members []member, err error) {
 	found, err := o.Survey(ctx)
 	for i := range found {
 		n := &found[i]
@@ -91,12 +91,12 @@ func queryNodes(ctx context.Context, o *node.Operator) (all []member, err error)
 		if n.Err == nil {
 			m.Term, m.Applied, m.Problem = &n.Term, &n.Applied, n.Waits
 		}
-		all = append(all, m)
+		members = append(members, m)
 	}
-	return all, errors.Join(err, o.Close())
+	return members, errors.Join(err, o.Close())
 }
 
-func queryServer(ctx context.Context, c *cli.Call, server string) (all []member, err error) {
+func queryServer(ctx context.Context, c *cli.Call, server string) (members []member, err error) {
 	if err := c.Connect(server); err != nil {
 		return nil, err
 	}
@@ -111,9 +111,9 @@ func queryServer(ctx context.Context, c *cli.Call, server string) (all []member,
 		case found.Mode == "standalone":
 			m.Role = found.Mode
 		}
-		all = append(all, m)
+		members = append(members, m)
 	}
-	return all, err
+	return members, err
 }
 
 // clusterRemove removes a node. It discovers and authenticates to the cluster as a node with the

@@ -37,7 +37,7 @@ func commands() []*cli.Command {
 			Example: "pharos preflight --config conf/application.properties --data /var/lib/pharos",
 		},
 		{
-			Name: "ready", Summary: "Check whether the local server is ready, for use as a health check", Local: true, Flags: server, Run: ready,
+			Name: "ready", Summary: "Check whether the local server is ready, for use as a health check", Local: true, Flags: server, Run: checkReady,
 			Example: "pharos ready --port 8858",
 		},
 		{
@@ -91,13 +91,13 @@ func commands() []*cli.Command {
 			},
 			Example: "pharos recover --data /var/lib/pharos\npharos recover --data /var/lib/pharos --yes --last-index 4711",
 		},
-		{Name: "version", Summary: "Print the version", Local: true, Run: version, Example: "pharos version"},
+		{Name: "version", Summary: "Print the version", Local: true, Run: printVersion, Example: "pharos version"},
 	}
 }
 
 func serveOrVersion(ctx context.Context, c *cli.Call) error {
 	if cli.Flag[bool](c, "version") {
-		return version(ctx, c)
+		return printVersion(ctx, c)
 	}
 	return serve(ctx, c)
 }

@@ -104,14 +104,14 @@ type burstDetector struct{ atLastCheck, atLastBurstEnd uint64 }
 // burstCheckInterval with the cumulative allocated, live and retained heap bytes. A burst allocates
 // enough to justify a collection. It ends when allocation is so slow that the next collection would
 // be a forced one.
-func (b *burstDetector) burstEnded(allocated, live, held uint64) bool {
-	room := max(maxGarbageBytes, live*minGCPercent/100)
-	quiet := (allocated-b.atLastCheck)*uint64(forcedGCInterval/burstCheckInterval) < room
-	b.atLastCheck = allocated
-	if !quiet || allocated-b.atLastBurstEnd < room || held < minReleaseBytes {
+func (d *burstDetector) burstEnded(allocated, live, retained uint64) bool {
+	garbageBudget := max(maxGarbageBytes, live*minGCPercent/100)
+	quiet := (allocated-d.atLastCheck)*uint64(forcedGCInterval/burstCheckInterval) < garbageBudget
+	d.atLastCheck = allocated
+	if !quiet || allocated-d.atLastBurstEnd < garbageBudget || retained < minReleaseBytes {
 		return false
 	}
-	b.atLastBurstEnd = allocated
+	d.atLastBurstEnd = allocated
 	return true
 }
 

@@ -16,7 +16,7 @@ import (
 
 // checkReady is a health check for container images without curl. It accepts the server's flags.
 // Every failed check exits with status 1, as Docker requires.
-func ready(ctx context.Context, c *cli.Call) error {
+func checkReady(ctx context.Context, c *cli.Call) error {
 	l, err := settings.Load(serverArgs(c), c.Env)
 	if err != nil {
 		return err
@@ -41,13 +41,13 @@ func ready(ctx context.Context, c *cli.Call) error {
 }
 
 // localURL returns the URL of the local server that runs with these settings.
-func localURL(set *settings.Settings) string {
-	scheme, host := "http", set.Server.Bind
-	if set.TLS.Enabled {
+func localURL(s *settings.Settings) string {
+	scheme, host := "http", s.Server.Bind
+	if s.TLS.Enabled {
 		scheme = "https"
 	}
 	if host == "" || net.ParseIP(host).IsUnspecified() {
 		host = "127.0.0.1"
 	}
-	return scheme + "://" + net.JoinHostPort(host, strconv.Itoa(set.Server.Port)) + set.Server.ContextPath
+	return scheme + "://" + net.JoinHostPort(host, strconv.Itoa(s.Server.Port)) + s.Server.ContextPath
 }

@@ -24,7 +24,7 @@ var (
 )
 
 // printVersion prints the version of this build and the Nacos version that it is compatible with.
-func version(_ context.Context, c *cli.Call) error {
+func printVersion(_ context.Context, c *cli.Call) error {
 	_, err := fmt.Fprintf(c.Stdout, "pharos %s (%s, %s/%s), compatible with Nacos %s\n",
 		currentVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH, ops.Compatible)
 	return err

@@ -16,22 +16,22 @@ import (
 )
 
 // apiClient sends requests using the API version that the server supports.
-type api struct {
-	c      *client.Client
-	v3     bool // false means v1
-	rnacos bool // r-nacos, which implements a subset of v1
-	pharos bool
+type apiClient struct {
+	c        *client.Client
+	v3       bool // false means v1
+	isRNacos bool // r-nacos, which implements a subset of v1
+	isPharos bool
 }
 
 // byVersion returns v1 or v3, depending on the server's API version.
-func (a *api) byVersion(v1, v3 string) string {
+func (a *apiClient) byVersion(v1, v3 string) string {
 	if a.v3 {
 		return v3
 	}
 	return v1
 }
 
-func (a *api) call(ctx context.Context, method, path string, p url.Values, h http.Header) ([]byte, error) {
+func (a *apiClient) call(ctx context.Context, method, path string, p url.Values, h http.Header) ([]byte, error) {
 	b, err := client.Raw(ctx, a.c, method, path, p, h)
 	return b, classifyError(err)
 }
@@ -81,7 +81,7 @@ func unwrapEnvelope(b []byte) ([]byte, error) {
 
 var errEmptyResponse = errors.New("empty response")
 
-func get[T any](ctx context.Context, a *api, path string, p url.Values) (out T, _ error) {
+func get[T any](ctx context.Context, a *apiClient, path string, p url.Values) (out T, _ error) {
 	b, err := a.call(ctx, http.MethodGet, path, p, nil)
 	if err != nil || len(b) == 0 {
 		return out, cmp.Or(err, errEmptyResponse)
@@ -97,7 +97,7 @@ func get[T any](ctx context.Context, a *api, path string, p url.Values) (out T, 
 
 // write sends a request and requires "true" or "ok" in the response, because Nacos rejects some
 // writes with status 200.
-func (a *api) write(ctx context.Context, method, path string, p url.Values, h http.Header) error {
+func (a *apiClient) write(ctx context.Context, method, path string, p url.Values, h http.Header) error {
 	b, err := a.call(ctx, method, path, p, h)
 	if err == nil {
 		b, err = unwrapEnvelope(b)
@@ -114,7 +114,7 @@ type page[T any] struct {
 }
 
 // listAll fetches every page of a list. It starts over if the total count changes between pages.
-func listAll[T any](ctx context.Context, a *api, path string, p url.Values) ([]T, error) {
+func listAll[T any](ctx context.Context, a *apiClient, path string, p url.Values) ([]T, error) {
 	const size, attempts = 500, 3
 	var all []T
 	p.Set("pageSize", strconv.Itoa(size))

@@ -92,14 +92,14 @@ func (e *export) readTable(dir, table string, columns []string) error {
 		for i, name := range columns {
 			r[name] = values[i]
 		}
-		if err := e.add(table, r); err != nil {
+		if err := e.addRow(table, r); err != nil {
 			return fmt.Errorf("%s: %w", r.key(), err)
 		}
 	}
 	return err
 }
 
-func (e *export) add(table string, r tableRow) error {
+func (e *export) addRow(table string, r tableRow) error {
 	k, v := r.key(), transfer.Record{"content": r["content"], "encryptedDataKey": r["encrypted_data_key"]}
 	switch table {
 	case "tenant_info":

@@ -19,12 +19,12 @@ const useDatabaseHint = " (use --from-db to include them)"
 const undeclaredNamespacesLimit = "services and instances in namespaces that were never created, unless --namespace lists those namespaces"
 
 // detect identifies the server's product and version by probing its endpoints, and fills in side.
-func detect(ctx context.Context, a *api, side *link.Side) error {
+func detect(ctx context.Context, a *apiClient, side *link.Side) error {
 	type state struct {
 		Version  string
 		Function string `json:"function_mode"`
 	}
-	n := &nacos{api: a, registry: &registry{api: a}}
+	n := &nacosClient{apiClient: a, registry: &registryClient{apiClient: a}}
 	side.Source, side.Put, side.Registry, a.v3 = n, n.Put, n.registry, true
 	s, err := get[state](ctx, a, "/v3/admin/core/state", nil)
 	if isNoEndpoint(err) {
@@ -42,17 +42,17 @@ func detect(ctx context.Context, a *api, side *link.Side) error {
 	case "naming":
 		side.Kinds = slices.DeleteFunc(side.Kinds, transfer.Kind.IsConfig)
 	}
-	p := &pharos{api: a, registry: n.registry}
+	p := &pharosClient{apiClient: a, registry: n.registry}
 	if _, err := p.Namespaces(ctx); !isNoEndpoint(err) {
-		side.Source, side.Put, side.Product, side.Pharos, a.pharos = p, p.Put, "Pharos", true, true
+		side.Source, side.Put, side.Product, side.Pharos, a.isPharos = p, p.Put, "Pharos", true, true
 		side.Identity = p.identity
 		side.Limits = []string{"DNS zones, policies and other Pharos-only data (use a backup to copy them, or --records for catalog entries, intentions and objectives)"}
-		if _, old := p.listing(ctx, "records", &p.records); !isNoEndpoint(old) { // older releases have no such records to migrate
+		if _, old := p.listing(ctx, "records", &p.cachedRecords); !isNoEndpoint(old) { // older releases have no such records to migrate
 			side.Kinds = append(side.Kinds, transfer.Governing)
 		}
 		return err
 	}
-	side.Product, side.BetaOnly, n.since25 = "Nacos "+s.Version, true, a.v3 || strings.HasPrefix(s.Version, "2.5")
+	side.Product, side.BetaOnly, n.atLeastV25 = "Nacos "+s.Version, true, a.v3 || strings.HasPrefix(s.Version, "2.5")
 	side.Limits = []string{"config rollouts (Nacos gray releases) other than beta releases" + useDatabaseHint, "configs in namespaces that were never created and that --namespace does not list" + useDatabaseHint}
 	side.NoTOML = slices.ContainsFunc([]string{"1.", "2.0.", "2.1.", "2.2."}, func(old string) bool { return strings.HasPrefix(s.Version, old) })
 	if side.Registry != nil {
@@ -73,13 +73,13 @@ func detect(ctx context.Context, a *api, side *link.Side) error {
 	return nil
 }
 
-func detectRNacos(ctx context.Context, a *api, side *link.Side) error {
+func detectRNacos(ctx context.Context, a *apiClient, side *link.Side) error {
 	if _, err := a.call(ctx, http.MethodGet, "/health", nil, nil); isNoEndpoint(err) {
 		return errors.New("not a Nacos, r-nacos or Pharos server; check that the address uses the client port and includes the context path, such as /nacos")
 	} else if err != nil {
 		return err
 	}
-	a.rnacos = true
+	a.isRNacos = true
 	side.Product, side.Beat = "r-nacos", 3*time.Second // r-nacos ignores per-instance timeouts
 	side.Kinds = []transfer.Kind{transfer.Namespace, transfer.Config}
 	side.Lacks = []string{"namespaceDesc", "type", "appName", "desc", "config_tags", "use", "effect", "schema"}

@@ -24,9 +24,9 @@ var errExportTooLarge = errors.New("export is larger than 1 GB; migrate it in pa
 
 // export holds the records read from an export directory.
 type export struct {
-	records map[transfer.Key]transfer.Record
-	history map[transfer.Key][]*transfer.Version // newest first
-	size    int
+	records           map[transfer.Key]transfer.Record
+	history           map[transfer.Key][]*transfer.Version // newest first
+	uncompressedBytes int
 }
 
 func openDirectory(dir string) (*link.Side, error) {
@@ -63,7 +63,7 @@ func (e *export) readZip(name, namespace string) error {
 	}
 	defer func() { _ = z.Close() }() // read-only
 	for _, f := range z.File {
-		if e.size += int(min(f.UncompressedSize64, maxExportBytes)); e.size >= maxExportBytes {
+		if e.uncompressedBytes += int(min(f.UncompressedSize64, maxExportBytes)); e.uncompressedBytes >= maxExportBytes {
 			return errExportTooLarge
 		}
 	}

@@ -13,11 +13,11 @@ import (
 )
 
 // nacosClient reads from and writes to a server that has only the Nacos API.
-type nacos struct {
-	*api
+type nacosClient struct {
+	*apiClient
 
-	registry *registry
-	since25  bool // 2.5 or later: publish accepts a data key, and tag releases are deleted by name
+	registry   *registryClient
+	atLeastV25 bool // 2.5 or later: publish accepts a data key, and tag releases are deleted by name
 }
 
 type namespaceRow struct {
@@ -27,8 +27,8 @@ type namespaceRow struct {
 
 // listNamespaces returns the created namespaces by ID. A record has no description if the list
 // response omits it.
-func (n *nacos) listNamespaces(ctx context.Context) (map[string]transfer.Record, error) {
-	rows, err := get[[]namespaceRow](ctx, n.api, n.byVersion("/v1/console/namespaces", "/v3/admin/core/namespace/list"), nil)
+func (n *nacosClient) listNamespaces(ctx context.Context) (map[string]transfer.Record, error) {
+	rows, err := get[[]namespaceRow](ctx, n.apiClient, n.byVersion("/v1/console/namespaces", "/v3/admin/core/namespace/list"), nil)
 	if len(rows) == 0 { // the public namespace always exists
 		return nil, cmp.Or(err, errEmptyResponse)
 	}
@@ -47,18 +47,18 @@ func (n *nacos) listNamespaces(ctx context.Context) (map[string]transfer.Record,
 
 // namespace reads one namespace. Up to Nacos 2.1.0, only the detail endpoint returns the
 // description.
-func (n *nacos) namespace(ctx context.Context, id string) (transfer.Record, error) {
+func (n *nacosClient) namespace(ctx context.Context, id string) (transfer.Record, error) {
 	all, err := n.listNamespaces(ctx)
 	r := all[id]
-	if _, shown := r["namespaceDesc"]; r == nil || shown || n.v3 || n.rnacos {
+	if _, shown := r["namespaceDesc"]; r == nil || shown || n.v3 || n.isRNacos {
 		return r, err
 	}
-	row, err := get[namespaceRow](ctx, n.api, "/v1/console/namespaces", url.Values{"show": {"all"}, "namespaceId": {id}})
+	row, err := get[namespaceRow](ctx, n.apiClient, "/v1/console/namespaces", url.Values{"show": {"all"}, "namespaceId": {id}})
 	r["namespaceDesc"] = transfer.Text(row.NamespaceDesc)
 	return r, err
 }
 
-func (n *nacos) Namespaces(ctx context.Context) (ids []string, _ error) {
+func (n *nacosClient) Namespaces(ctx context.Context) (ids []string, _ error) {
 	all, err := n.listNamespaces(ctx)
 	for id := range all {
 		ids = append(ids, id)
@@ -66,14 +66,14 @@ func (n *nacos) Namespaces(ctx context.Context) (ids []string, _ error) {
 	return ids, err
 }
 
-func (n *nacos) List(ctx context.Context, namespaces []string, kinds []transfer.Kind) ([]transfer.Entry, error) {
+func (n *nacosClient) List(ctx context.Context, namespaces []string, kinds []transfer.Kind) ([]transfer.Entry, error) {
 	all, err := n.registry.list(ctx, namespaces, kinds)
 	for _, kind := range kinds {
 		var more []transfer.Entry
 		switch {
 		case err != nil:
 		case kind == transfer.Config:
-			more, err = n.configs(ctx, namespaces)
+			more, err = n.listConfigs(ctx, namespaces)
 		case kind == transfer.Namespace:
 			var declared map[string]transfer.Record
 			declared, err = n.listNamespaces(ctx)
@@ -92,7 +92,7 @@ func (n *nacos) List(ctx context.Context, namespaces []string, kinds []transfer.
 	return all, err
 }
 
-func (n *nacos) Get(ctx context.Context, k transfer.Key) (transfer.Record, error) {
+func (n *nacosClient) Get(ctx context.Context, k transfer.Key) (transfer.Record, error) {
 	switch {
 	case k.Kind.IsNaming():
 		return n.registry.get(ctx, k)
@@ -108,7 +108,7 @@ func (n *nacos) Get(ctx context.Context, k transfer.Key) (transfer.Record, error
 	return nil, err
 }
 
-func (n *nacos) Put(ctx context.Context, c transfer.Change) error {
+func (n *nacosClient) Put(ctx context.Context, c transfer.Change) error {
 	switch k := c.Key.Kind; {
 	case k.IsNaming():
 		return n.registry.put(ctx, c)
@@ -157,10 +157,10 @@ func (a account) record(kind transfer.Kind) transfer.Record {
 
 // accounts lists the users, roles or permissions that may match k; the caller must filter them. If
 // only k.Kind is set, it lists all rows of that kind.
-func (n *nacos) accounts(ctx context.Context, k transfer.Key) ([]account, error) {
+func (n *nacosClient) accounts(ctx context.Context, k transfer.Key) ([]account, error) {
 	p := url.Values{"search": {"accurate"}, "role": {k.Group}}
 	if k.Kind != transfer.Permission {
 		p.Set("username", cmp.Or(k.Part, k.Name))
 	}
-	return listAll[account](ctx, n.api, n.byVersion("/v1/auth/"+string(k.Kind)+"s", "/v3/auth/"+string(k.Kind)+"/list"), p)
+	return listAll[account](ctx, n.apiClient, n.byVersion("/v1/auth/"+string(k.Kind)+"s", "/v3/auth/"+string(k.Kind)+"/list"), p)
 }

@@ -25,24 +25,24 @@ type configRow struct {
 	BetaIps, GrayRule                                        string
 }
 
-func (n *nacos) params(k transfer.Key) url.Values {
+func (n *nacosClient) params(k transfer.Key) url.Values {
 	if n.v3 {
 		return url.Values{"namespaceId": {service.NamespaceID(k.Namespace)}, "groupName": {k.Group}, "dataId": {k.Name}}
 	}
 	p := url.Values{"tenant": {k.Namespace}, "group": {k.Group}, "dataId": {k.Name}}
-	if n.rnacos && k.Name == "" {
+	if n.isRNacos && k.Name == "" {
 		return url.Values{"tenant": {k.Namespace}}
 	}
 	return p
 }
 
-func (n *nacos) search(ctx context.Context, k transfer.Key) ([]configRow, error) {
-	return listAll[configRow](ctx, n.api, n.byVersion(configsV1, configsV3+"/list"), setParams(n.params(k), map[string]string{"search": "accurate"}))
+func (n *nacosClient) search(ctx context.Context, k transfer.Key) ([]configRow, error) {
+	return listAll[configRow](ctx, n.apiClient, n.byVersion(configsV1, configsV3+"/list"), setParams(n.params(k), map[string]string{"search": "accurate"}))
 }
 
 // listConfigs returns an entry for each config and another for its beta release, which may not
 // exist, because Nacos cannot list beta releases.
-func (n *nacos) configs(ctx context.Context, namespaces []string) (all []transfer.Entry, _ error) {
+func (n *nacosClient) listConfigs(ctx context.Context, namespaces []string) (all []transfer.Entry, _ error) {
 	for _, id := range namespaces {
 		rows, err := n.search(ctx, transfer.Key{Namespace: id})
 		if err != nil {
@@ -56,17 +56,17 @@ func (n *nacos) configs(ctx context.Context, namespaces []string) (all []transfe
 	return all, nil
 }
 
-func (n *nacos) fetchConfigRow(ctx context.Context, k transfer.Key) (r *configRow, err error) {
+func (n *nacosClient) fetchConfigRow(ctx context.Context, k transfer.Key) (r *configRow, err error) {
 	switch {
-	case n.rnacos:
+	case n.isRNacos:
 		var rows []configRow
 		if rows, err = n.search(ctx, k); len(rows) > 0 {
 			r = &rows[0]
 		}
 	case k.Kind == transfer.Gray:
-		r, err = get[*configRow](ctx, n.api, n.byVersion(configsV1, configsV3+"/beta"), setParams(n.params(k), map[string]string{"beta": "true"}))
+		r, err = get[*configRow](ctx, n.apiClient, n.byVersion(configsV1, configsV3+"/beta"), setParams(n.params(k), map[string]string{"beta": "true"}))
 	default:
-		r, err = get[*configRow](ctx, n.api, n.byVersion(configsV1, configsV3), setParams(n.params(k), map[string]string{"show": "all"}))
+		r, err = get[*configRow](ctx, n.apiClient, n.byVersion(configsV1, configsV3), setParams(n.params(k), map[string]string{"show": "all"}))
 		if !n.v3 && errors.Is(err, errEmptyResponse) { // v1 returns an empty body for a missing config
 			err = nil
 		}
@@ -77,7 +77,7 @@ func (n *nacos) fetchConfigRow(ctx context.Context, k transfer.Key) (r *configRo
 	return r, err
 }
 
-func (n *nacos) config(ctx context.Context, k transfer.Key) (transfer.Record, error) {
+func (n *nacosClient) config(ctx context.Context, k transfer.Key) (transfer.Record, error) {
 	r, err := n.fetchConfigRow(ctx, k)
 	if r == nil || err != nil {
 		return nil, err
@@ -101,8 +101,8 @@ func (n *nacos) config(ctx context.Context, k transfer.Key) (transfer.Record, er
 
 var errUnsupportedRollout = errors.New("only beta and tag rollouts can be written to Nacos")
 
-func (n *nacos) publish(ctx context.Context, c transfer.Change) error {
-	if c.Record["encryptedDataKey"] != "" && !n.since25 {
+func (n *nacosClient) publish(ctx context.Context, c transfer.Change) error {
+	if c.Record["encryptedDataKey"] != "" && !n.atLeastV25 {
 		return errors.New("the API of this Nacos version may drop the data key of an encrypted config; publish this config with an SDK instead")
 	}
 	p, h := setParams(n.params(c.Key), c.Record), http.Header{}
@@ -127,7 +127,7 @@ func (n *nacos) publish(ctx context.Context, c transfer.Change) error {
 	return err
 }
 
-func (n *nacos) remove(ctx context.Context, k transfer.Key) error {
+func (n *nacosClient) remove(ctx context.Context, k transfer.Key) error {
 	p, path := n.params(k), n.byVersion(configsV1, configsV3)
 	switch tag, tagged := strings.CutPrefix(k.Part, persistence.TagPrefix); {
 	case k.Kind == transfer.Config:
@@ -136,7 +136,7 @@ func (n *nacos) remove(ctx context.Context, k transfer.Key) error {
 		p.Set("beta", "true")
 	case !tagged || tag == "":
 		return errUnsupportedRollout
-	case n.since25:
+	case n.atLeastV25:
 		p.Set("tag", k.Part)
 	default:
 		p.Set("tag", tag)
@@ -152,18 +152,18 @@ type historyRow struct {
 	LastModifiedTime, ModifyTime                            json.RawMessage
 }
 
-func (n *nacos) History(ctx context.Context, k transfer.Key) ([]transfer.Version, error) {
-	if n.rnacos {
+func (n *nacosClient) History(ctx context.Context, k transfer.Key) ([]transfer.Version, error) {
+	if n.isRNacos {
 		return nil, nil
 	}
 	path := n.byVersion("/v1/cs/history", "/v3/admin/cs/history")
-	list, err := get[page[historyRow]](ctx, n.api, n.byVersion(path, path+"/list"),
+	list, err := get[page[historyRow]](ctx, n.apiClient, n.byVersion(path, path+"/list"),
 		setParams(n.params(k), map[string]string{"search": "accurate", "pageNo": "1", "pageSize": strconv.Itoa(transfer.MaxVersions)}))
 	if err != nil {
 		return nil, err
 	}
 	return transfer.Newest(list.PageItems, func(listed historyRow) (*transfer.Version, error) {
-		r, err := get[historyRow](ctx, n.api, path, setParams(n.params(k), map[string]string{"nid": listed.ID.String()}))
+		r, err := get[historyRow](ctx, n.apiClient, path, setParams(n.params(k), map[string]string{"nid": listed.ID.String()}))
 		if err != nil {
 			return nil, err
 		}

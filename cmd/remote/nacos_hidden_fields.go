@@ -13,7 +13,7 @@ import (
 
 // restoreHiddenFields restores the use, effect and schema fields that the publish request p erased
 // on a Nacos 3 server. Its API exposes them only in the history entry of the replaced version.
-func (n *nacos) restoreHiddenFields(ctx context.Context, c transfer.Change, p url.Values) error {
+func (n *nacosClient) restoreHiddenFields(ctx context.Context, c transfer.Change, p url.Values) error {
 	previous, err := n.replacedFields(ctx, c)
 	erased := false
 	for param, field := range map[string]string{"use": "c_use", "effect": "effect", "schema": "c_schema"} {
@@ -33,14 +33,14 @@ func (n *nacos) restoreHiddenFields(ctx context.Context, c transfer.Change, p ur
 
 // replacedFields returns the extended fields of the version that c just replaced, or nil if the
 // history does not have it.
-func (n *nacos) replacedFields(ctx context.Context, c transfer.Change) (fields map[string]any, _ error) {
+func (n *nacosClient) replacedFields(ctx context.Context, c transfer.Change) (fields map[string]any, _ error) {
 	const path, recent = "/v3/admin/cs/history", "10"
-	list, err := get[page[historyRow]](ctx, n.api, path+"/list", setParams(n.params(c.Key), map[string]string{"pageNo": "1", "pageSize": recent}))
+	list, err := get[page[historyRow]](ctx, n.apiClient, path+"/list", setParams(n.params(c.Key), map[string]string{"pageNo": "1", "pageSize": recent}))
 	if err != nil {
 		return nil, err
 	}
 	for _, listed := range list.PageItems {
-		r, err := get[historyRow](ctx, n.api, path, setParams(n.params(c.Key), map[string]string{"nid": listed.ID.String()}))
+		r, err := get[historyRow](ctx, n.apiClient, path, setParams(n.params(c.Key), map[string]string{"nid": listed.ID.String()}))
 		if err != nil {
 			return nil, err
 		}

@@ -16,42 +16,42 @@ const transferPath = "/v3/admin/core/transfer/"
 
 // pharosClient reads from and writes to a Pharos server through the endpoints of
 // controller/migration.
-type pharos struct {
-	*api
+type pharosClient struct {
+	*apiClient
 
-	registry      *registry
-	last, records atomic.Pointer[transfer.Listing]
+	registry                  *registryClient
+	cachedList, cachedRecords atomic.Pointer[transfer.Listing]
 }
 
 func keyParams(k transfer.Key) url.Values {
 	return url.Values{"kind": {string(k.Kind)}, "namespaceId": {k.Namespace}, "groupName": {k.Group}, "name": {k.Name}, "part": {k.Part}}
 }
 
-func (p *pharos) Namespaces(ctx context.Context) ([]string, error) {
-	return get[[]string](ctx, p.api, transferPath+"namespaces", nil)
+func (p *pharosClient) Namespaces(ctx context.Context) ([]string, error) {
+	return get[[]string](ctx, p.apiClient, transferPath+"namespaces", nil)
 }
 
-func (p *pharos) List(ctx context.Context, namespaces []string, kinds []transfer.Kind) ([]transfer.Entry, error) {
+func (p *pharosClient) List(ctx context.Context, namespaces []string, kinds []transfer.Kind) ([]transfer.Entry, error) {
 	services, err := p.registry.list(ctx, namespaces, kinds) // listed first, so that the store identity read below is not older
 	if err != nil {
 		return nil, err
 	}
 	if slices.Contains(kinds, transfer.Governing) {
-		records, err := p.listing(ctx, "records", &p.records)
+		records, err := p.listing(ctx, "records", &p.cachedRecords)
 		if err != nil {
 			return nil, err
 		}
 		services = append(services, records...)
 	}
-	rest, err := p.listing(ctx, "list", &p.last)
+	rest, err := p.listing(ctx, "list", &p.cachedList)
 	return append(services, rest...), err
 }
 
 // listing returns the entries at path, downloading them only if they differ from the cached
 // listing.
-func (p *pharos) listing(ctx context.Context, path string, cached *atomic.Pointer[transfer.Listing]) ([]transfer.Entry, error) {
+func (p *pharosClient) listing(ctx context.Context, path string, cached *atomic.Pointer[transfer.Listing]) ([]transfer.Entry, error) {
 	last := cmp.Or(cached.Load(), &transfer.Listing{})
-	l, err := get[transfer.Listing](ctx, p.api, transferPath+path, url.Values{"sum": {last.Sum}})
+	l, err := get[transfer.Listing](ctx, p.apiClient, transferPath+path, url.Values{"sum": {last.Sum}})
 	if err != nil {
 		return nil, err
 	}
@@ -62,22 +62,22 @@ func (p *pharos) listing(ctx context.Context, path string, cached *atomic.Pointe
 	return l.Entries, nil
 }
 
-func (p *pharos) identity() persistence.Identity {
-	return cmp.Or(p.last.Load(), &transfer.Listing{}).Identity
+func (p *pharosClient) identity() persistence.Identity {
+	return cmp.Or(p.cachedList.Load(), &transfer.Listing{}).Identity
 }
 
-func (p *pharos) Get(ctx context.Context, k transfer.Key) (transfer.Record, error) {
+func (p *pharosClient) Get(ctx context.Context, k transfer.Key) (transfer.Record, error) {
 	if k.Kind.IsNaming() {
 		return p.registry.get(ctx, k)
 	}
-	return get[transfer.Record](ctx, p.api, transferPath+"record", keyParams(k))
+	return get[transfer.Record](ctx, p.apiClient, transferPath+"record", keyParams(k))
 }
 
-func (p *pharos) History(ctx context.Context, k transfer.Key) ([]transfer.Version, error) {
-	return get[[]transfer.Version](ctx, p.api, transferPath+"history", keyParams(k))
+func (p *pharosClient) History(ctx context.Context, k transfer.Key) ([]transfer.Version, error) {
+	return get[[]transfer.Version](ctx, p.apiClient, transferPath+"history", keyParams(k))
 }
 
-func (p *pharos) Put(ctx context.Context, c transfer.Change) error {
+func (p *pharosClient) Put(ctx context.Context, c transfer.Change) error {
 	path := "record"
 	if c.Key.Kind.IsNaming() {
 		return p.registry.put(ctx, c)

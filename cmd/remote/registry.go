@@ -18,8 +18,8 @@ import (
 
 // registryClient reads and writes a server's services and instances. It reads from the catalog
 // endpoints, which, unlike client lookups, are not affected by selectors and protection thresholds.
-type registry struct {
-	*api
+type registryClient struct {
+	*apiClient
 
 	ephemeralByNamespace sync.Map // namespace → map[transfer.Key]bool: which hosts of the last v1 listing are ephemeral
 }
@@ -33,12 +33,12 @@ type host struct {
 	Metadata                           map[string]string
 }
 
-func (h *host) key(of transfer.Key) transfer.Key {
+func (h *host) key(serviceKey transfer.Key) transfer.Key {
 	kind := transfer.Persistent
 	if h.Ephemeral {
 		kind = transfer.Ephemeral
 	}
-	return of.As(kind, h.ClusterName+"/"+net.JoinHostPort(h.IP, strconv.Itoa(h.Port)))
+	return serviceKey.As(kind, h.ClusterName+"/"+net.JoinHostPort(h.IP, strconv.Itoa(h.Port)))
 }
 
 func serviceParams(k transfer.Key) url.Values {
@@ -50,7 +50,7 @@ func serviceParams(k transfer.Key) url.Values {
 	return p
 }
 
-func (r *registry) params(k transfer.Key) url.Values {
+func (r *registryClient) params(k transfer.Key) url.Values {
 	return setParams(serviceParams(k), map[string]string{"serviceName": r.byVersion(k.Group+"@@"+k.Name, k.Name)})
 }
 
@@ -59,12 +59,12 @@ func singlePageParams(p url.Values) url.Values {
 }
 
 // hosts lists the instances of the service and cluster that k identifies.
-func (r *registry) hosts(ctx context.Context, k transfer.Key) (all []host, err error) {
+func (r *registryClient) hosts(ctx context.Context, k transfer.Key) (all []host, err error) {
 	if r.v3 {
-		all, err = get[[]host](ctx, r.api, "/v3/admin/ns/instance/list", r.params(k))
+		all, err = get[[]host](ctx, r.apiClient, "/v3/admin/ns/instance/list", r.params(k))
 	} else {
 		var a struct{ List []host }
-		a, err = get[struct{ List []host }](ctx, r.api, "/v1/ns/catalog/instances", singlePageParams(r.params(k)))
+		a, err = get[struct{ List []host }](ctx, r.apiClient, "/v1/ns/catalog/instances", singlePageParams(r.params(k)))
 		all = a.List
 	}
 	if isNotFound(err) {
@@ -78,7 +78,7 @@ func (r *registry) hosts(ctx context.Context, k transfer.Key) (all []host, err e
 // catalog maps the services of a namespace to their instances.
 type catalog map[transfer.Key][]host
 
-func (r *registry) catalog(ctx context.Context, namespace string) (_ catalog, err error) {
+func (r *registryClient) catalog(ctx context.Context, namespace string) (_ catalog, err error) {
 	type row struct {
 		ServiceName, GroupName string
 		ClusterMap             map[string]struct{ Hosts []host }
@@ -87,12 +87,12 @@ func (r *registry) catalog(ctx context.Context, namespace string) (_ catalog, er
 	p := url.Values{"namespaceId": {service.NamespaceID(namespace)}, "withInstances": {"true"}}
 	switch {
 	case namespace == service.NamespaceID(""): // "public" is distinct from "" only for configs
-	case r.rnacos:
+	case r.isRNacos:
 		return r.catalogRNacos(ctx, namespace, p)
 	case r.v3:
-		rows, err = listAll[row](ctx, r.api, "/v3/admin/ns/service/list", p)
+		rows, err = listAll[row](ctx, r.apiClient, "/v3/admin/ns/service/list", p)
 	default:
-		rows, err = get[[]row](ctx, r.api, "/v1/ns/catalog/services", singlePageParams(p))
+		rows, err = get[[]row](ctx, r.apiClient, "/v1/ns/catalog/services", singlePageParams(p))
 	}
 	all := catalog{}
 	for _, s := range rows {
@@ -113,7 +113,7 @@ func (r *registry) catalog(ctx context.Context, namespace string) (_ catalog, er
 
 // resolveEphemeral sets the Ephemeral field of each host. The v1 API reports it only per cluster,
 // so it is queried only for new hosts.
-func (r *registry) resolveEphemeral(ctx context.Context, namespace string, all catalog) error {
+func (r *registryClient) resolveEphemeral(ctx context.Context, namespace string, all catalog) error {
 	stored, _ := r.ephemeralByNamespace.Load(namespace)
 	old, _ := stored.(map[transfer.Key]bool)
 	now := map[transfer.Key]bool{}
@@ -136,7 +136,7 @@ func (r *registry) resolveEphemeral(ctx context.Context, namespace string, all c
 	return nil
 }
 
-func (r *registry) fetchEphemeral(ctx context.Context, at transfer.Key, ephemeral map[transfer.Key]bool) error {
+func (r *registryClient) fetchEphemeral(ctx context.Context, at transfer.Key, ephemeral map[transfer.Key]bool) error {
 	if _, known := ephemeral[at]; known {
 		return nil
 	}
@@ -147,9 +147,9 @@ func (r *registry) fetchEphemeral(ctx context.Context, at transfer.Key, ephemera
 	return err
 }
 
-func (r *registry) catalogRNacos(ctx context.Context, namespace string, p url.Values) (catalog, error) {
+func (r *registryClient) catalogRNacos(ctx context.Context, namespace string, p url.Values) (catalog, error) {
 	type row struct{ Name, GroupName string }
-	a, err := get[struct{ ServiceList []row }](ctx, r.api, "/v1/ns/catalog/services", singlePageParams(p))
+	a, err := get[struct{ ServiceList []row }](ctx, r.apiClient, "/v1/ns/catalog/services", singlePageParams(p))
 	if err != nil || a.ServiceList == nil {
 		return nil, cmp.Or(err, errEmptyResponse)
 	}
@@ -163,7 +163,7 @@ func (r *registry) catalogRNacos(ctx context.Context, namespace string, p url.Va
 	return all, nil
 }
 
-func (r *registry) Instances(ctx context.Context, namespace string) (out []link.Instance, _ error) {
+func (r *registryClient) Instances(ctx context.Context, namespace string) (out []link.Instance, _ error) {
 	all, err := r.catalog(ctx, namespace)
 	for k, hosts := range all {
 		for _, h := range hosts {
@@ -174,8 +174,8 @@ func (r *registry) Instances(ctx context.Context, namespace string) (out []link.
 }
 
 // count returns how many instances the server has in all namespaces.
-func (r *registry) count(ctx context.Context) (int, error) {
-	a, err := get[struct{ InstanceCount int }](ctx, r.api, r.byVersion("/v1/ns/operator/metrics", "/v3/admin/ns/ops/metrics"), url.Values{"onlyStatus": {"false"}})
+func (r *registryClient) count(ctx context.Context) (int, error) {
+	a, err := get[struct{ InstanceCount int }](ctx, r.apiClient, r.byVersion("/v1/ns/operator/metrics", "/v3/admin/ns/ops/metrics"), url.Values{"onlyStatus": {"false"}})
 	return a.InstanceCount, err
 }
 
@@ -183,7 +183,7 @@ const instanceV1 = "/v1/ns/instance"
 
 // writeInstance registers, updates or removes an instance, depending on method. Ephemeral instances
 // use the client endpoints, which keeps mirrored instances out of the audit log.
-func (r *registry) writeInstance(ctx context.Context, method string, k transfer.Key, fields transfer.Record) error {
+func (r *registryClient) writeInstance(ctx context.Context, method string, k transfer.Key, fields transfer.Record) error {
 	path := "/v3/admin/ns/instance"
 	if k.Kind == transfer.Ephemeral {
 		path = "/v3/client/ns/instance"
@@ -191,19 +191,19 @@ func (r *registry) writeInstance(ctx context.Context, method string, k transfer.
 	return r.write(ctx, method, r.byVersion(instanceV1, path), setParams(r.params(k), fields), nil)
 }
 
-func (r *registry) Register(ctx context.Context, in link.Instance) error {
+func (r *registryClient) Register(ctx context.Context, in link.Instance) error {
 	return r.writeInstance(ctx, http.MethodPost, in.Key, (&host{Weight: in.Weight, Enabled: true, Metadata: in.Metadata}).record())
 }
 
 // Deregister includes the origin metadata, so that Pharos removes the instance only if it is a
 // mirrored copy.
-func (r *registry) Deregister(ctx context.Context, in link.Instance) error {
+func (r *registryClient) Deregister(ctx context.Context, in link.Instance) error {
 	mark := map[string]string{naming.MetaOrigin: in.Metadata[naming.MetaOrigin]}
 	return r.writeInstance(ctx, http.MethodDelete, in.Key, transfer.Record{"metadata": transfer.JSON(mark)})
 }
 
-func (r *registry) Renew(ctx context.Context, in link.Instance) error {
-	if r.rnacos || r.pharos { // a heartbeat would recreate a lost instance without naming.MetaOrigin
+func (r *registryClient) Renew(ctx context.Context, in link.Instance) error {
+	if r.isRNacos || r.isPharos { // a heartbeat would recreate a lost instance without naming.MetaOrigin
 		return r.Register(ctx, in)
 	}
 	_, err := r.call(ctx, r.byVersion(http.MethodPut, http.MethodPost), r.byVersion(instanceV1+"/beat", "/v3/client/ns/instance"),

@@ -95,26 +95,26 @@ type databaseBackedSource struct {
 }
 
 // Namespaces ignores database errors so that instances are still mirrored. List reports them.
-func (b databaseBackedSource) Namespaces(ctx context.Context) ([]string, error) {
-	stored, _ := b.Source.Namespaces(ctx)
-	declared, err := b.server.Namespaces(ctx)
+func (s databaseBackedSource) Namespaces(ctx context.Context) ([]string, error) {
+	stored, _ := s.Source.Namespaces(ctx)
+	declared, err := s.server.Namespaces(ctx)
 	return append(stored, declared...), err
 }
 
-func (b databaseBackedSource) List(ctx context.Context, namespaces []string, kinds []transfer.Kind) ([]transfer.Entry, error) {
-	stored, err := b.Source.List(ctx, namespaces, kinds)
+func (s databaseBackedSource) List(ctx context.Context, namespaces []string, kinds []transfer.Kind) ([]transfer.Entry, error) {
+	stored, err := s.Source.List(ctx, namespaces, kinds)
 	if err != nil {
 		return nil, err
 	}
-	rest, err := b.server.List(ctx, namespaces, slices.DeleteFunc(slices.Clone(kinds), func(k transfer.Kind) bool { return !k.IsNaming() }))
+	rest, err := s.server.List(ctx, namespaces, slices.DeleteFunc(slices.Clone(kinds), func(k transfer.Kind) bool { return !k.IsNaming() }))
 	return append(rest, stored...), err
 }
 
-func (b databaseBackedSource) Get(ctx context.Context, k transfer.Key) (transfer.Record, error) {
+func (s databaseBackedSource) Get(ctx context.Context, k transfer.Key) (transfer.Record, error) {
 	if k.Kind.IsNaming() {
-		return b.server.Get(ctx, k)
+		return s.server.Get(ctx, k)
 	}
-	return b.Source.Get(ctx, k)
+	return s.Source.Get(ctx, k)
 }
 
 func openServer(ctx context.Context, e Endpoint) (*link.Side, error) {
@@ -128,7 +128,7 @@ func openServer(ctx context.Context, e Endpoint) (*link.Side, error) {
 	}
 	c, err := connect(ctx, e)
 	if err == nil {
-		err = detect(ctx, &api{c: c}, side)
+		err = detect(ctx, &apiClient{c: c}, side)
 	}
 	if errors.Is(err, client.ErrDenied) {
 		err = fmt.Errorf("%w; provide an administrator's user name and password", client.ErrDenied)

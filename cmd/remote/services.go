@@ -30,7 +30,7 @@ func (h *host) record() transfer.Record {
 
 // list returns the persistent instances, and keys for the service and cluster settings that may
 // exist.
-func (r *registry) list(ctx context.Context, namespaces []string, kinds []transfer.Kind) (out []transfer.Entry, _ error) {
+func (r *registryClient) list(ctx context.Context, namespaces []string, kinds []transfer.Kind) (out []transfer.Entry, _ error) {
 	if !slices.Contains(kinds, transfer.Persistent) {
 		return nil, nil
 	}
@@ -82,20 +82,20 @@ func (c *clusterSettings) record() transfer.Record {
 	if c == nil {
 		return nil
 	}
-	own := c.UseIPPort4Check || c.UseInstancePortForCheck
-	if own && c.HealthChecker["type"] == "TCP" && len(c.Metadata) == 0 {
+	usesInstancePort := c.UseIPPort4Check || c.UseInstancePortForCheck
+	if usesInstancePort && c.HealthChecker["type"] == "TCP" && len(c.Metadata) == 0 {
 		return nil
 	}
 	maps.DeleteFunc(c.HealthChecker, func(_ string, v any) bool { return v == nil || v == "" })
 	return transfer.Record{
 		"healthChecker": encodeMap(c.HealthChecker), "metadata": encodeMap(c.Metadata),
-		"checkPort": strconv.Itoa(max(c.DefaultCheckPort, c.HealthyCheckPort)), "useInstancePort4Check": strconv.FormatBool(own),
+		"checkPort": strconv.Itoa(max(c.DefaultCheckPort, c.HealthyCheckPort)), "useInstancePort4Check": strconv.FormatBool(usesInstancePort),
 	}
 }
 
 const serviceV3 = "/v3/admin/ns/service"
 
-func (r *registry) get(ctx context.Context, k transfer.Key) (transfer.Record, error) {
+func (r *registryClient) get(ctx context.Context, k transfer.Key) (transfer.Record, error) {
 	if k.Kind == transfer.Persistent {
 		hosts, err := r.hosts(ctx, k)
 		if i := slices.IndexFunc(hosts, func(h host) bool { return h.key(k) == k }); i >= 0 {
@@ -109,7 +109,7 @@ func (r *registry) get(ctx context.Context, k transfer.Key) (transfer.Record, er
 		ClusterMap map[string]*clusterSettings
 		Service    serviceSettings // v1 only, like Clusters
 		Clusters   []clusterSettings
-	}](ctx, r.api, r.byVersion("/v1/ns/catalog/service", serviceV3), r.params(k))
+	}](ctx, r.apiClient, r.byVersion("/v1/ns/catalog/service", serviceV3), r.params(k))
 	if isNotFound(err) {
 		err = nil
 	}
@@ -126,7 +126,7 @@ func (r *registry) get(ctx context.Context, k transfer.Key) (transfer.Record, er
 
 // persistentRecord returns the record of a persistent instance. In a cluster without a health
 // check, the health status is set manually, so the record includes it.
-func (r *registry) persistentRecord(ctx context.Context, k transfer.Key, h *host) (transfer.Record, error) {
+func (r *registryClient) persistentRecord(ctx context.Context, k transfer.Key, h *host) (transfer.Record, error) {
 	cluster, err := r.get(ctx, k.As(transfer.Cluster, h.ClusterName))
 	if err != nil {
 		return nil, err
@@ -140,7 +140,7 @@ func (r *registry) persistentRecord(ctx context.Context, k transfer.Key, h *host
 	return out, nil
 }
 
-func (r *registry) putPersistent(ctx context.Context, c transfer.Change) error {
+func (r *registryClient) putPersistent(ctx context.Context, c transfer.Change) error {
 	if err := r.writeInstance(ctx, http.MethodPost, c.Key, c.Record); err != nil || c.Expect == "" {
 		return err
 	}
@@ -153,7 +153,7 @@ func (r *registry) putPersistent(ctx context.Context, c transfer.Change) error {
 }
 
 // put writes a persistent instance or, on Pharos, service or cluster settings.
-func (r *registry) put(ctx context.Context, c transfer.Change) error {
+func (r *registryClient) put(ctx context.Context, c transfer.Change) error {
 	switch {
 	case c.Key.Kind.IsSetting():
 	case c.Record == nil:

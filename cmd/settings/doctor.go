@@ -40,7 +40,7 @@ func checkIDs(ptr *[]string) value {
 // command, whose arguments may contain a secret.
 func (l *Loaded) Secrets() []string {
 	all := []string{l.Settings.Naming.CheckCommand}
-	for _, k := range allKeys(l.all) {
+	for _, k := range allKeys(l.sections) {
 		if k.secret {
 			all = append(append(all, k.value.String()), strings.Split(k.value.String(), ",")...)
 		}

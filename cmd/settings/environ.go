@@ -92,7 +92,7 @@ func (e environ) mysqlURL() string {
 
 // lookupSpring looks up a key in the environment using Spring's relaxed binding.
 func (e environ) lookupSpring(k key) (entry, bool) {
-	for _, name := range k.variables() {
+	for _, name := range k.springVariables() {
 		if strings.HasPrefix(name, pharosPrefix) {
 			continue // handled by lookupPharos, which has higher precedence
 		}
@@ -121,7 +121,7 @@ func (k key) pharosVariables() []string {
 	if k.flag != "" {
 		all = append(all, pharosPrefix+envName(k.flag, "_"))
 	}
-	for _, v := range k.variables() {
+	for _, v := range k.springVariables() {
 		if !strings.HasPrefix(v, pharosPrefix) {
 			v = pharosPrefix + v
 		}
@@ -132,7 +132,7 @@ func (k key) pharosVariables() []string {
 
 // unknownVariables returns the unrecognized PHAROS_ variables, sorted. It omits the variables that
 // Kubernetes sets for a service named pharos.
-func (e environ) unknown(keys []key) []string {
+func (e environ) unknownVariables(keys []key) []string {
 	known := map[string]bool{pharosPrefix + "CONFIG": true}
 	for _, name := range []string{"SERVER", "USER", "PASSWORD", "NAMESPACE", "PROFILE", "CA"} { // used by the command line and the agent
 		known[pharosPrefix+name] = true

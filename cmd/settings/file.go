@@ -18,29 +18,29 @@ import (
 type propertiesFile struct {
 	path  string // empty if no file was found
 	props []property
-	raw   map[string]property // keyed as spelled in the file; the last duplicate wins, as in Java
+	byKey map[string]property // keyed as spelled in the file; the last duplicate wins, as in Java
 }
 
 // searchDirs returns the directories to search for Nacos files, in order of precedence.
-func searchDirs(config, dataDir string) []string {
+func searchDirs(configPath, dataDir string) []string {
 	dirs := []string{filepath.Join(dataDir, "conf"), "conf"}
-	if config != "" {
-		if st, err := os.Stat(config); err == nil && !st.IsDir() {
-			config = filepath.Dir(config)
+	if configPath != "" {
+		if st, err := os.Stat(configPath); err == nil && !st.IsDir() {
+			configPath = filepath.Dir(configPath)
 		}
-		dirs = slices.Insert(dirs, 0, config)
+		dirs = slices.Insert(dirs, 0, configPath)
 	}
 	return dirs
 }
 
 // findFile reads the properties file at configPath or, if that is empty, the first one found in
 // dirs.
-func findFile(config string, dirs []string) (*propertiesFile, error) {
-	paths := []string{config}
-	if st, err := os.Stat(config); err == nil && st.IsDir() {
-		paths[0] = filepath.Join(config, "application.properties")
+func findFile(configPath string, dirs []string) (*propertiesFile, error) {
+	paths := []string{configPath}
+	if st, err := os.Stat(configPath); err == nil && st.IsDir() {
+		paths[0] = filepath.Join(configPath, "application.properties")
 	}
-	if config == "" {
+	if configPath == "" {
 		paths = nil
 		for _, d := range dirs {
 			paths = append(paths, filepath.Join(d, "application.properties"))
@@ -48,7 +48,7 @@ func findFile(config string, dirs []string) (*propertiesFile, error) {
 	}
 	for _, p := range paths {
 		f, err := readFile(p)
-		if config == "" && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)) {
+		if configPath == "" && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)) {
 			continue
 		}
 		return f, err
@@ -69,9 +69,9 @@ func readFile(path string) (*propertiesFile, error) {
 }
 
 func newFile(path string, props []property) *propertiesFile {
-	f := &propertiesFile{path: path, props: props, raw: make(map[string]property, len(props))}
+	f := &propertiesFile{path: path, props: props, byKey: make(map[string]property, len(props))}
 	for _, p := range props {
-		f.raw[p.key] = p
+		f.byKey[p.key] = p
 	}
 	return f
 }
@@ -105,7 +105,7 @@ func (f *propertiesFile) lookup(k key) (entry, bool) {
 // lookupSpelling finds one spelling of a key: exactly, in a form that Spring treats as equivalent,
 // or as the list elements name[0], name[1] and so on.
 func (f *propertiesFile) lookupSpelling(spelling string, k key) (property, bool) {
-	if p, found := f.raw[spelling]; found || k.exact {
+	if p, found := f.byKey[spelling]; found || k.exact {
 		return p, found
 	}
 	for _, p := range slices.Backward(f.props) {
@@ -118,7 +118,7 @@ func (f *propertiesFile) lookupSpelling(spelling string, k key) (property, bool)
 	}
 	var all property
 	for i := 0; ; i++ {
-		p, found := f.raw[spelling+"["+strconv.Itoa(i)+"]"]
+		p, found := f.byKey[spelling+"["+strconv.Itoa(i)+"]"]
 		if !found {
 			return all, i > 0
 		}
@@ -131,7 +131,7 @@ func (f *propertiesFile) lookupSpelling(spelling string, k key) (property, bool)
 }
 
 // unknownKeys returns the unrecognized keys with their line numbers.
-func (f *propertiesFile) unknown(keys []key) []string {
+func (f *propertiesFile) unknownKeys(keys []key) []string {
 	var all []string
 	for _, p := range f.props {
 		base, _, _ := strings.Cut(p.key, "[")
@@ -172,9 +172,9 @@ func findClusterConf(dirs []string) string {
 // findMisnamedFiles lists files that were probably meant as the missing settings file or
 // cluster.conf, with the correct name. Windows hides the .txt extension, and Spring also reads
 // YAML.
-func findMisnamedFiles(dirs []string, props *propertiesFile, members string) []string {
+func findMisnamedFiles(dirs []string, props *propertiesFile, clusterConf string) []string {
 	var all []string
-	look := func(right string, wrong ...string) {
+	check := func(right string, wrong ...string) {
 		for _, d := range dirs {
 			for _, w := range wrong {
 				if st, err := os.Stat(filepath.Join(d, w)); err == nil && st.Mode().IsRegular() {
@@ -184,10 +184,10 @@ func findMisnamedFiles(dirs []string, props *propertiesFile, members string) []s
 		}
 	}
 	if props.path == "" {
-		look("application.properties", "application.properties.txt", "application.yml", "application.yaml")
+		check("application.properties", "application.properties.txt", "application.yml", "application.yaml")
 	}
-	if members == "" {
-		look("cluster.conf", "cluster.conf.txt")
+	if clusterConf == "" {
+		check("cluster.conf", "cluster.conf.txt")
 	}
 	return all
 }

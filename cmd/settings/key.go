@@ -38,9 +38,9 @@ func (k key) description() string {
 	return k.doc
 }
 
-// variables returns the environment variables that Spring reads for the key, in order of
+// springVariables returns the environment variables that Spring reads for the key, in order of
 // precedence. Spring drops dashes, but also accepts them as underscores.
-func (k key) variables() []string {
+func (k key) springVariables() []string {
 	var all []string
 	for _, s := range k.spellings() {
 		for _, v := range []string{envName(s, ""), envName(s, "_")} {
@@ -83,8 +83,8 @@ func (k key) quoteInvalid(raw string) string {
 
 // envName converts a key name to an environment variable name as Spring does, replacing "-" with
 // dashReplacement.
-func envName(name, dash string) string {
-	for _, pair := range [...][2]string{{".", "_"}, {"-", dash}, {"[", "_"}, {"]", ""}} { // a Replacer takes 6 KB to build
+func envName(name, dashReplacement string) string {
+	for _, pair := range [...][2]string{{".", "_"}, {"-", dashReplacement}, {"[", "_"}, {"]", ""}} { // a Replacer takes 6 KB to build
 		name = strings.ReplaceAll(name, pair[0], pair[1])
 	}
 	return strings.ToUpper(name)

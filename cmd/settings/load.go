@@ -33,8 +33,8 @@ type Loaded struct {
 	Ignored  []string // unknown keys and PHAROS_ variables, settings without effect, and misnamed files
 	Former   []Sign   // warnings about a former Nacos setup; fatal only on the first startup
 
-	all     []section
-	sources map[string]string // by key name; absent for default values
+	sections []section
+	sources  map[string]string // by key name; absent for default values
 }
 
 // Load reads the settings from command-line arguments and an environment of "NAME=value" strings.
@@ -45,9 +45,9 @@ type Loaded struct {
 // problem and the allowed values.
 func Load(args, environment []string) (*Loaded, error) {
 	l := &Loaded{Settings: Default(), sources: map[string]string{}}
-	l.all = l.Settings.sections()
-	keys := allKeys(l.all)
-	r := reader{env: newEnviron(environment), file: &propertiesFile{}}
+	l.sections = l.Settings.sections()
+	keys := allKeys(l.sections)
+	r := sourceReader{env: newEnviron(environment), file: &propertiesFile{}}
 	var err error
 	if r.flags, err = parseFlags(args, keys); err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func Load(args, environment []string) (*Loaded, error) {
 		}
 	}
 	l.File = r.file.path
-	l.Ignored = append(r.file.unknown(keys), r.env.unknown(keys)...)
+	l.Ignored = append(r.file.unknownKeys(keys), r.env.unknownVariables(keys)...)
 	for _, k := range keys {
 		if source, isSet := l.sources[k.name]; isSet && k.inert {
 			l.Ignored = append(l.Ignored, k.name+" ("+source+"; has no effect)")
@@ -89,14 +89,14 @@ func Load(args, environment []string) (*Loaded, error) {
 }
 
 // sourceReader looks up setting values in the flags, the environment and the properties file.
-type reader struct {
+type sourceReader struct {
 	flags flags
 	env   environ
 	file  *propertiesFile
 }
 
 // lookup returns a key's value from the source with the highest precedence.
-func (r *reader) lookup(k key) (entry, bool, error) {
+func (r *sourceReader) lookup(k key) (entry, bool, error) {
 	if e, found := r.flags.values[k.name]; found {
 		return e, true, nil
 	}
@@ -109,7 +109,7 @@ func (r *reader) lookup(k key) (entry, bool, error) {
 	if !found {
 		return entry{}, false, nil
 	}
-	v, err := expand(e.value, r.placeholder)
+	v, err := expand(e.value, r.resolvePlaceholder)
 	if err != nil {
 		return e, true, err
 	}
@@ -117,20 +117,20 @@ func (r *reader) lookup(k key) (entry, bool, error) {
 	return e, strings.TrimSpace(v) != "" || k.value.TakesEmpty(), nil
 }
 
-// placeholder resolves the name in a ${} placeholder. It tries the environment, by exact and
+// resolvePlaceholder resolves the name in a ${} placeholder. It tries the environment, by exact and
 // Spring-style name, and then the file.
-func (r *reader) placeholder(name string) (string, bool) {
+func (r *sourceReader) resolvePlaceholder(name string) (string, bool) {
 	for _, v := range []string{name, envName(name, ""), envName(name, "_")} {
 		if val, found := r.env[v]; found {
 			return val, true
 		}
 	}
-	p, found := r.file.raw[name]
+	p, found := r.file.byKey[name]
 	return p.value, found
 }
 
 // read sets one key's field from its highest-precedence source.
-func (l *Loaded) read(r *reader, k key) error {
+func (l *Loaded) read(r *sourceReader, k key) error {
 	e, found, err := r.lookup(k)
 	if !found {
 		return nil
@@ -160,8 +160,8 @@ func (l *Loaded) read(r *reader, k key) error {
 func (l *Loaded) lookUpMembers(dirs []string) {
 	c := &l.Settings.Cluster
 	source := l.sources["nacos.member.list"]
-	outside := len(c.MemberList) > 0 && (strings.HasPrefix(source, "flag ") || strings.HasPrefix(source, "environment "))
-	if outside {
+	fromFlagOrEnv := len(c.MemberList) > 0 && (strings.HasPrefix(source, "flag ") || strings.HasPrefix(source, "environment "))
+	if fromFlagOrEnv {
 		return
 	}
 	if c.ConfFile = findClusterConf(dirs); c.ConfFile != "" {

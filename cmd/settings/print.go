@@ -20,7 +20,7 @@ func (l *Loaded) Print(w io.Writer) error {
 		_, _ = io.WriteString(tw, text+"\n")
 	}
 	heading := func(title string) { _, _ = io.WriteString(tw, "# "+title+"\n") }
-	for _, sec := range l.all {
+	for _, sec := range l.sections {
 		heading(sec.title)
 		for _, k := range sec.keys {
 			if source := l.source(k.name); !k.hideIfUnset || source != sourceDefault {

@@ -88,9 +88,9 @@ func (s *Settings) sections() []section {
 }
 
 // allKeys returns the keys of all sections.
-func allKeys(all []section) []key {
+func allKeys(sections []section) []key {
 	var keys []key
-	for _, sec := range all {
+	for _, sec := range sections {
 		keys = append(keys, sec.keys...)
 	}
 	return keys

@@ -79,8 +79,8 @@ func jdbcURL(ptr *string) value {
 func webURL(ptr *string) value  { return urlOf(ptr, true, "http", "https") }
 func ldapURL(ptr *string) value { return urlOf(ptr, false, "ldap", "ldaps") }
 
-func urlOf(ptr *string, empty bool, schemes ...string) value {
-	return field[string]{ptr: ptr, format: identity, allowed: "a URL that starts with " + strings.Join(schemes, ":// or ") + "://", allowEmpty: empty, parse: func(s string) (string, error) {
+func urlOf(ptr *string, allowEmpty bool, schemes ...string) value {
+	return field[string]{ptr: ptr, format: identity, allowed: "a URL that starts with " + strings.Join(schemes, ":// or ") + "://", allowEmpty: allowEmpty, parse: func(s string) (string, error) {
 		if s == "" {
 			return "", nil
 		}

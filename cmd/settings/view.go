@@ -13,7 +13,7 @@ type Shown struct {
 // Each calls fn for every setting, in documentation order. It skips unset settings that are shown
 // only when set.
 func (l *Loaded) Each(fn func(Shown)) {
-	for _, sec := range l.all {
+	for _, sec := range l.sections {
 		for _, k := range sec.keys {
 			if source := l.source(k.name); !k.hideIfUnset || source != sourceDefault {
 				fn(Shown{sec.title, k.name, k.displayValue(), source, k.secret, k.description()})

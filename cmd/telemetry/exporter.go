@@ -53,10 +53,10 @@ func spanExporter(ctx context.Context, rule egress.Rule) (trace.SpanExporter, er
 	switch c, err := traces.newTransport(rule); {
 	case err != nil:
 		return nil, err
-	case c.http != nil:
-		return otlptracehttp.New(ctx, otlptracehttp.WithHTTPClient(c.http))
+	case c.httpClient != nil:
+		return otlptracehttp.New(ctx, otlptracehttp.WithHTTPClient(c.httpClient))
 	default:
-		return otlptracegrpc.New(ctx, otlptracegrpc.WithDialOption(c.grpc))
+		return otlptracegrpc.New(ctx, otlptracegrpc.WithDialOption(c.dialOption))
 	}
 }
 
@@ -64,18 +64,18 @@ func metricExporter(ctx context.Context, rule egress.Rule) (metric.Exporter, err
 	switch c, err := metrics.newTransport(rule); {
 	case err != nil:
 		return nil, err
-	case c.http != nil:
-		return otlpmetrichttp.New(ctx, otlpmetrichttp.WithHTTPClient(c.http))
+	case c.httpClient != nil:
+		return otlpmetrichttp.New(ctx, otlpmetrichttp.WithHTTPClient(c.httpClient))
 	default:
-		return otlpmetricgrpc.New(ctx, otlpmetricgrpc.WithDialOption(c.grpc))
+		return otlpmetricgrpc.New(ctx, otlpmetricgrpc.WithDialOption(c.dialOption))
 	}
 }
 
 // transport is an HTTP client or a gRPC dial option that connects only to allowed networks. Exactly
 // one field is set.
 type transport struct {
-	http *http.Client
-	grpc grpc.DialOption
+	httpClient *http.Client
+	dialOption grpc.DialOption
 }
 
 func (s signal) newTransport(rule egress.Rule) (transport, error) {
@@ -86,12 +86,12 @@ func (s signal) newTransport(rule egress.Rule) (transport, error) {
 	dial := rule.Dialer(defaultTimeout).DialContext
 	switch strings.ToLower(s.option("PROTOCOL")) {
 	case "grpc":
-		return transport{grpc: grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) })}, nil
+		return transport{dialOption: grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) })}, nil
 	case "", "http/protobuf": // the SDK does not apply the timeout or certificates to a custom client
 		ms, _ := strconv.Atoi(s.option("TIMEOUT"))
 		config, err := s.tlsConfig()
 		timeout := cmp.Or(time.Duration(max(ms, 0))*time.Millisecond, defaultTimeout)
-		return transport{http: rule.Client(egress.ClientOptions{Connect: defaultTimeout, Timeout: timeout, Idle: 30 * time.Second, TLS: config})}, err
+		return transport{httpClient: rule.Client(egress.ClientOptions{Connect: defaultTimeout, Timeout: timeout, Idle: 30 * time.Second, TLS: config})}, err
 	default:
 		return transport{}, errors.New("OTEL_EXPORTER_OTLP_PROTOCOL must be http/protobuf or grpc")
 	}

@@ -43,10 +43,10 @@ type Options struct {
 type SDK struct {
 	Tracer *tracing.Tracer // nil if tracing is disabled
 
-	o           Options
-	resource    *resource.Resource
-	spans       *trace.TracerProvider
-	lastWarning atomic.Int64 // time of the last warning, in Unix seconds
+	o              Options
+	resource       *resource.Resource
+	tracerProvider *trace.TracerProvider
+	lastWarning    atomic.Int64 // time of the last warning, in Unix seconds
 }
 
 // Open starts exporting traces. It returns nil if both traces and metrics are disabled.
@@ -69,8 +69,8 @@ func Open(ctx context.Context, o Options) *SDK {
 		return s
 	}
 	if e, err := spanExporter(ctx, o.Egress); s.logExportStatus(traces, err) {
-		s.spans = trace.NewTracerProvider(trace.WithBatcher(e), trace.WithResource(s.resource))
-		s.Tracer = tracing.New(s.spans)
+		s.tracerProvider = trace.NewTracerProvider(trace.WithBatcher(e), trace.WithResource(s.resource))
+		s.Tracer = tracing.New(s.tracerProvider)
 	}
 	return s
 }
@@ -91,8 +91,8 @@ func (s *SDK) Run(ctx context.Context) error {
 
 // Close exports the remaining spans.
 func (s *SDK) Close() error {
-	if s.spans != nil {
-		s.flush(context.Background(), s.spans.Shutdown)
+	if s.tracerProvider != nil {
+		s.flush(context.Background(), s.tracerProvider.Shutdown)
 	}
 	return nil
 }
