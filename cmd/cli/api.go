@@ -125,8 +125,8 @@ func apiFields(ctx context.Context, c *Call) (_ url.Values, err error) {
 	return fields, nil
 }
 
-// printResponse prints a response body unchanged, unless -o selects a format for a JSON body.
-// On a terminal it ends the last line.
+// printResponse prints a response body unchanged, unless -o selects a format for a JSON body. On a
+// terminal, it adds a missing final newline.
 func printResponse(c *Call, body []byte) error {
 	if Flag[string](c, "o") != "" && json.Valid(body) {
 		return c.Print(json.RawMessage(body), nil)

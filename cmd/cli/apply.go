@@ -72,11 +72,11 @@ func md5Hex(content string) string {
 type applyPlan struct {
 	Steps     []planStep `json:"changes"`
 	Unchanged int        `json:"unchanged"`
-	Kept      int        `json:"kept"` // configs without a file that are not deleted
+	Kept      int        `json:"kept"` // number of configs that have no file but are not deleted
 
 	Preview *service.Preview `json:"preview,omitempty"`
 
-	ignored int // the subset of Kept that --prune also preserves
+	ignored int // how many of Kept match an ignore rule; --prune preserves these too
 }
 
 func (p *applyPlan) keep(ignored bool) {
@@ -89,6 +89,7 @@ func (p *applyPlan) changes() []client.Change {
 	return mapSlice(p.Steps, func(s planStep) client.Change { return s.change })
 }
 
+// planStep is the creation, update or deletion of one config.
 type planStep struct {
 	Action string `json:"action"` // create, update or delete
 	Path   string `json:"path"`
@@ -101,7 +102,7 @@ func newPlan(ctx context.Context, c *Call, want fileTree, isIgnored func(name st
 	prune := Flag[bool](c, "prune")
 	differs := func(x *client.Config) bool {
 		if content, ok := want[pathOf(x.ConfigKey)]; ok {
-			return md5Hex(content) != x.MD5 && content != x.Content // content may match if secrets are masked in both
+			return md5Hex(content) != x.MD5 && content != x.Content // masked copies can be equal although the stored MD5 differs
 		}
 		return prune && !isIgnored(pathOf(x.ConfigKey))
 	}
@@ -175,8 +176,8 @@ func (p *applyPlan) print(c *Call) error {
 	return c.Print(p, func() error { return c.Printf("%s", p) })
 }
 
-// planTree returns the plan for the file tree named by the arguments, or all errors found in that
-// tree.
+// planTree returns the plan for applying the directory or Git revision that the arguments name. If
+// files are invalid, the error lists all of them.
 func planTree(ctx context.Context, c *Call) (*applyPlan, error) {
 	source, err := readTree(ctx, c)
 	if err != nil {

@@ -22,9 +22,9 @@ type binding struct {
 
 	def     *Command // Run is nil for a command group
 	process Process
-	call    *Call          // nil until the command line may match this command
+	call    *Call          // nil until bindFlags is called
 	global  *pflag.FlagSet // global flags, listed separately in the help
-	chosen  bool
+	chosen  bool           // cobra selected this command
 }
 
 func (t commandTree) root() *binding { return t[0] }

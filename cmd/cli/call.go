@@ -130,7 +130,8 @@ func (c *Call) Notef(format string, args ...any) {
 	_, _ = fmt.Fprintln(c.Stderr, Printable(fmt.Sprintf(format, args...)))
 }
 
-// confirm prints a one-line confirmation of a write to standard error if err is nil. It returns err.
+// reportSuccess prints a one-line confirmation of a write to standard error if err is nil. It
+// returns err.
 func (c *Call) confirm(err error, format string, args ...any) error {
 	if err == nil {
 		c.Notef(format, args...)
@@ -138,7 +139,7 @@ func (c *Call) confirm(err error, format string, args ...any) error {
 	return err
 }
 
-// given reports whether a flag is on the command line.
+// flagGiven reports whether a flag is on the command line.
 func (c *Call) given(name string) (found bool) {
 	c.flags.Visit(func(f *flag.Flag) { found = found || f.Name == name })
 	return found

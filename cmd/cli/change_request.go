@@ -144,7 +144,8 @@ func getDraft(ctx context.Context, c *Call) error {
 	return c.Print(d, func() error { return c.Printf("%s", describeDraft(c, &d)) })
 }
 
-// draftPreview returns the server's preview of a change request, or nil if it has none.
+// draftPreview returns the server's preview of a change request (a draft in the API), or nil if the
+// server sent no preview.
 func draftPreview(d *client.Draft) *service.Preview {
 	p, _ := decodePreview(d.Preview)
 	return p

@@ -64,7 +64,8 @@ func changeQuery(c *Call) (q *client.EventQuery, namespace string, err error) {
 
 func isServerKind(kind string) bool { return slices.Contains(service.Items(serverKinds), kind) }
 
-// findChanges reads pages of events until it has more than --limit.
+// findChanges reads pages of events until it has more events than --limit, and returns at most that
+// many.
 func findChanges(ctx context.Context, c *Call, q *client.EventQuery, namespace string) (all []describedEvent, _ error) {
 	limit, gaps := Flag[uint](c, "limit"), map[string]bool{}
 	for page, err := range (client.Timeline{Client: c.Client, Namespace: namespace}).Events(ctx, q) {

@@ -34,15 +34,15 @@ func (p Process) Getenv(key string) string {
 // --profile, --ca, --timeout, --namespace, --group and --output. [Flag] looks up --output as "o".
 type Command struct {
 	Name    string // one word, or a noun and a verb
-	Args    string // such as "NAME [FILE]" or "NAME..."; sets the allowed count
+	Args    string // argument synopsis, such as "NAME [FILE]"; determines how many are allowed
 	Summary string
 	Flags   func(*flag.FlagSet) // declares additional flags; may be nil
-	Offline bool                // no client is created before Run
+	Offline bool                // Call.Client is not created before Run; see Call.Connect
 	Run     func(context.Context, *Call) error
 
 	Local   bool   // contacts no server and has no global flags
 	Former  string // previous name, which is still accepted
-	Example string // help examples; this package's are in examples.go
+	Example string // help examples; if empty, the table in examples.go is used
 }
 
 func (cmd *Command) usage() string {

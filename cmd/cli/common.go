@@ -51,11 +51,12 @@ func AcceptYes(f *flag.FlagSet) {
 	}
 }
 
-// needsNamespace reports whether the namespace is checked before a command runs.
+// needsNamespaceCheck reports whether the namespace must be checked for existence before a command
+// runs.
 func needsNamespace(command string) bool {
 	switch command {
 	case "config list", "service list", "rule list", "rollout list", "service export", "rule export", "config history", "config rollback":
-		return false // checked only if the result is empty
+		return false // these commands check it only if their result is empty
 	case "config set", "config apply", "config mirror":
 		return false // these commands do their own checks
 	case "rule presets":
@@ -111,7 +112,7 @@ var leadingDays = regexp.MustCompile(`^([-+]?)(\d*\.?\d+)d(\d.*)?$`)
 // parseDuration is time.ParseDuration with the unit d, which is 24 hours.
 func parseDuration(s string) (time.Duration, error) {
 	if m := leadingDays.FindStringSubmatch(s); m != nil {
-		n, _ := strconv.ParseFloat(m[2], 64) // ParseDuration rejects an overflow below
+		n, _ := strconv.ParseFloat(m[2], 64) // on overflow, ParseDuration fails below
 		s = m[1] + formatFloat(n*24) + "h" + m[3]
 	}
 	d, err := time.ParseDuration(s)

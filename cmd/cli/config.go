@@ -104,7 +104,7 @@ func openConfig(ctx context.Context, c *Call) (*document, error) {
 	return &document{
 		text: now.Content, value: now, missing: err, suffix: "." + inferType(cmp.Or(path.Ext(next.DataID), "."+now.Type)),
 		parse: func(ctx context.Context, text string) (string, error) {
-			if err := checkContent(text); err != nil || c.flags.Lookup("skip-check") == nil { // diff writes nothing
+			if err := checkContent(text); err != nil || c.flags.Lookup("skip-check") == nil { // diff has no such flag, and writes nothing
 				return text, err
 			}
 			return text, validateOnServer(ctx, c, &client.Config{ConfigKey: next.ConfigKey, Content: text})
@@ -136,7 +136,7 @@ func setConfig(ctx context.Context, c *Call) error {
 	}
 	next := client.Config{ConfigKey: configKey(c, c.Args[0]), Content: text, Type: kind}
 	if md5 != "" {
-		_, err = c.Client.Config(ctx, next.ConfigKey) // the server would create a missing config
+		_, err = c.Client.Config(ctx, next.ConfigKey) // fail if the config is missing; the server would create it
 	} else if kind == "" {
 		next.Type, err = typeIfNew(ctx, c, next.ConfigKey)
 	}
@@ -222,7 +222,7 @@ func deleteConfigs(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	p.Action = "delete" // the server calls every change set "apply"
+	p.Action = "delete" // the server labels every change set "apply"
 	return reportPreview(c, p)
 }
 

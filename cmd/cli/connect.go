@@ -58,8 +58,9 @@ func (c *Call) target() (profile, error) {
 }
 
 // resolveProfile returns the server and credentials to use. Flags take precedence, then an
-// explicitly named profile or else the environment, then the current profile. saved may be nil. It
-// applies only if it lists every selected node, so that its token is never sent to another server.
+// explicitly named profile or else the environment, then the current profile. The saved profile may
+// be nil. It applies only if it lists every selected node, so that its token is never sent to
+// another server.
 func resolveProfile(c *Call, saved *profile, named bool) profile {
 	named = named && saved != nil
 	setting := func(name, def string) string {
@@ -80,7 +81,7 @@ func resolveProfile(c *Call, saved *profile, named bool) profile {
 	if user := setting("user", p.User); user != p.User {
 		p.User, p.Token = user, ""
 	}
-	if password := c.Getenv("PHAROS_PASSWORD"); !named && (c.Getenv("PHAROS_USER") != "" && password != "" || auth.IsNamed(password)) { // these credentials outlast a saved token
+	if password := c.Getenv("PHAROS_PASSWORD"); !named && (c.Getenv("PHAROS_USER") != "" && password != "" || auth.IsNamed(password)) { // prefer these credentials, because a saved token expires sooner
 		p.Token = ""
 	}
 	p.Namespace, p.CA = setting("namespace", p.Namespace), setting("ca", p.CA)
@@ -119,8 +120,8 @@ func knownURL(address string, known []string, secure bool) string {
 	return serverURL(address, "", secure)
 }
 
-// serverURL expands HOST:PORT to a URL. If the address matches the known server, it returns that
-// URL, which preserves its TLS setting.
+// serverURL expands HOST:PORT to a URL. If the address matches savedURL, it returns savedURL, which
+// preserves the saved scheme.
 func serverURL(server, known string, secure bool) string {
 	server = strings.TrimRight(server, "/")
 	host, path, _ := strings.Cut(server, "/")
@@ -137,6 +138,7 @@ func serverURL(server, known string, secure bool) string {
 	return scheme + host + "/" + cmp.Or(path, "nacos")
 }
 
+// createClient sets c.Client, c.Server and c.Namespace from a profile. It sends no request.
 func dial(c *Call, p profile, password string) (err error) {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxIdleConnsPerHost = maxConcurrentRequests

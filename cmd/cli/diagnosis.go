@@ -96,7 +96,8 @@ func PrintFindings(w io.Writer, all doctor.Findings) error {
 	return err
 }
 
-// Verdict returns [ErrFindings] if any finding is more severe than a note.
+// Verdict returns the command result for diagnostic findings: [ErrFindings] if any is more severe
+// than a note, and nil otherwise.
 func Verdict(all doctor.Findings) error {
 	if slices.ContainsFunc(all, func(f doctor.Finding) bool { return f.Severity != doctor.Note }) {
 		return ErrFindings

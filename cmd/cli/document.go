@@ -22,7 +22,7 @@ import (
 // document is an editable text snapshot of a server resource.
 type document struct {
 	text    string // for a missing resource, the editor's initial content
-	value   any    // printed by -o
+	value   any    // structured form, printed if -o is given
 	suffix  string // file extension, for syntax highlighting
 	subject string // name used in confirmations
 	missing error  // set if the resource does not exist; writing creates it

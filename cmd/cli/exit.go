@@ -72,10 +72,11 @@ type hintedError struct{ error }
 
 func (e hintedError) Unwrap() error { return e.error }
 
-// unknownUser is the Nacos message for any failed authentication, including a missing login and a wrong password.
+// msgUserNotFound is the Nacos message for any failed authentication, including a missing login and
+// a wrong password.
 const unknownUser = "user not found!"
 
-// nacosConflict is the Nacos message for a failed compare-and-set.
+// msgResourceConflict is the Nacos message for a failed compare-and-set.
 const nacosConflict = "resource conflict"
 
 // rewordedError replaces a misleading Nacos message in the text of an error.
@@ -107,7 +108,8 @@ func isNotLoggedIn(e *client.Error) bool {
 // service.
 func isNoEndpoint(e *client.Error) bool { return e.Status == http.StatusNotFound && e.Code == 0 }
 
-// flagFor returns the flag that overrides a rejection, or "", and the hint that names it.
+// overrideFlag returns the name of the flag that overrides a rejection, and a hint that mentions
+// it. Both are empty if there is no such flag.
 func flagFor(e *client.Error) (name, hint string) {
 	switch {
 	case e == nil:
@@ -121,8 +123,8 @@ func flagFor(e *client.Error) (name, hint string) {
 	return "", ""
 }
 
-// explainNoEndpoint distinguishes a server that lacks an endpoint from a wrong context path, under
-// which even the readiness probe is missing. withHint explains the latter.
+// explainNoEndpoint adds a hint to a 404 if the server lacks the endpoint. If the readiness probe
+// also returns 404, the context path is wrong, and err is left for withHint to explain.
 func explainNoEndpoint(ctx context.Context, c *Call, err error) error {
 	_, probe := client.Raw(ctx, c.Client, http.MethodGet, "/v1/console/health/readiness", nil, nil)
 	switch e, failed := errors.AsType[*client.Error](probe); {
@@ -134,8 +136,9 @@ func explainNoEndpoint(ctx context.Context, c *Call, err error) error {
 	return hintedError{Exitf(ExitFailure, "%w (the server does not support this command; it may run an older version, so upgrade it or use another node)", err)}
 }
 
-// unusedLogin returns the name of the selected profile if it has a token that was not sent,
-// because the command was directed at a server that the profile does not list.
+// unusedLoginProfile returns the name of the selected profile if it has a token that was not sent,
+// because the command was directed at a server that the profile does not list. Otherwise it returns
+// "".
 func unusedLogin(c *Call) string {
 	all, err := loadProfiles(c.Process)
 	if err != nil || c.Getenv("PHAROS_PASSWORD") != "" || c.command.Name == "login" {

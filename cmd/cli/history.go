@@ -39,7 +39,7 @@ func listVersions(ctx context.Context, c *Call) ([]client.Version, error) {
 	k := configKey(c, c.Args[0])
 	all, err := historyOf(c).Versions(ctx, k.Group, k.DataID)
 	if all, err = checkEmptyList(ctx, c, all, err); err == nil && len(all) == 0 {
-		_, err = c.Client.Config(ctx, k) // its history may have expired
+		_, err = c.Client.Config(ctx, k) // the config may exist although its history has expired
 	}
 	return all, err
 }

@@ -16,7 +16,8 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// run opens the link, then compares, copies or continuously syncs its sides.
+// run connects to the link's source and target, then compares them, copies the data once, or syncs
+// continuously.
 func (s *linkSpec) run(ctx context.Context, c *Call) (err error) {
 	s.MaxDeletions = cmp.Or(Flag[int](c, "max-deletions"), s.MaxDeletions)
 	if err := s.Settle(); err != nil {
@@ -124,7 +125,7 @@ func followLink(ctx context.Context, l *link.Link, address string) error {
 		serve("/status", "application/json", func(s link.Status) string { return transfer.JSON(s) + "\n" })
 		serve("/metrics", "text/plain; version=0.0.4", linkMetrics)
 		server := &http.Server{Handler: mux, ReadTimeout: time.Minute, WriteTimeout: time.Minute}
-		go func() { _ = server.Serve(listener) }() // until Close
+		go func() { _ = server.Serve(listener) }() // returns when the server is closed
 		defer func() { _ = server.Close() }()
 	}
 	l.Run(ctx)

@@ -20,7 +20,7 @@ type namespacedRow[T any] struct {
 	row       T
 }
 
-// MarshalJSON returns the fields of the row, and namespaceId.
+// MarshalJSON encodes the row's fields with an added namespaceId field.
 func (p namespacedRow[T]) MarshalJSON() ([]byte, error) {
 	var fields map[string]json.RawMessage
 	b, err := json.Marshal(p.row)

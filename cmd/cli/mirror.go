@@ -16,10 +16,11 @@ import (
 )
 
 const (
-	// mirrorOverlap is how many already committed history entries end the search for new ones. One
-	// is not enough, because in MySQL a row may become visible after rows with higher IDs.
+	// mirrorOverlap is the number of already committed history entries after which the search for
+	// new entries stops. One is not enough, because in MySQL a row may become visible after rows
+	// with higher IDs.
 	mirrorOverlap  = 100
-	mirrorAttempts = 5 // attempts at a sync round that hits conflicts
+	mirrorAttempts = 5 // maximum attempts at a sync round that keeps hitting conflicts
 )
 
 func mirrorFlags(f *flag.FlagSet) {
@@ -39,7 +40,7 @@ type gitMirror struct {
 	c         *Call
 	branch    *gitBranch
 	timeline  client.Timeline
-	configs   map[string]client.Config // as last read, by path
+	configs   map[string]client.Config // the server's configs as last read, by path
 	skipped   map[string]bool          // paths already reported as skipped
 	rejection string                   // why the last round did not publish the pushed changes
 }
@@ -263,11 +264,11 @@ func (m *gitMirror) readConfigs(ctx context.Context) error {
 	return nil
 }
 
-// publishID identifies a history entry. It includes the time, because entry numbers repeat after a
-// restore from backup.
+// historyEntryID identifies a history entry. It includes the time, because entry numbers repeat
+// after a restore from backup.
 func publishID(e client.TimelineEntry) string { return fmt.Sprintf("h%s@%d", e.NID, e.At/1000) }
 
-// pending returns the history entries that have no commit yet, oldest first.
+// pendingEntries returns the history entries that have no commit yet, oldest first.
 func (m *gitMirror) pending(ctx context.Context) (all []client.TimelineEntry, _ error) {
 	known := 0
 	for e, err := range m.timeline.Entries(ctx) {
@@ -313,7 +314,7 @@ func (m *gitMirror) reconcile(ctx context.Context, pending []client.TimelineEntr
 		}
 	}
 	named := b.lastMirrorCommit != "" && (b.serverStore == "" || b.serverStore == b.committedStore)
-	if len(files) == 0 && (named || len(pending) > 0) { // otherwise commit anyway, to record a trailer
+	if len(files) == 0 && (named || len(pending) > 0) { // otherwise make an empty commit, to record the mirror's trailer
 		return nil
 	}
 	message := "Sync with namespace " + b.namespace

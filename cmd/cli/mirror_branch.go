@@ -41,7 +41,7 @@ type gitBranch struct {
 	files            fileTree        // files at tip
 	base             fileTree        // files at lastMirrorCommit
 	committed        map[string]bool // history entries that have a commit
-	head             string          // the parent of the script's first commit
+	head             string          // last local commit; the parent of the script's first commit
 	script           strings.Builder // input for git fast-import
 }
 

@@ -16,9 +16,9 @@ import (
 // gitNotePrefix precedes the commit ID in the note of a change published from Git.
 const gitNotePrefix = " (Git "
 
-// publishPushed publishes all changes pushed since the mirror's last commit and returns
-// errPublished, or publishes none and returns the reason. The mirror's own commits are never
-// published, which prevents loops.
+// publishPushed publishes the changes pushed since the mirror's last commit. It returns
+// errPublished if it published any, or the reason if it rejected them. The mirror's own commits are
+// never published, which prevents loops.
 func (m *gitMirror) publishPushed(ctx context.Context, pending []client.TimelineEntry) (rejection string, _ error) {
 	b := m.branch
 	if b.lastMirrorCommit == b.tip {
@@ -54,7 +54,8 @@ func (m *gitMirror) publishPushed(ctx context.Context, pending []client.Timeline
 	return m.publish(ctx, changes)
 }
 
-// checkAdoption prevents a mirror that targets the wrong repository from deleting its files.
+// checkAdoption runs before the mirror's first commit to an existing branch. It fails if the branch
+// has a file without a config, so that a mirror of the wrong repository does not delete its files.
 func (m *gitMirror) checkAdoption() error {
 	for _, name := range sortedKeys(m.branch.files, fileTree{}) {
 		if m.configs[name].Content == "" {

@@ -59,8 +59,8 @@ func namespaceIDHint(all []client.Namespace, text string) string {
 	return "use the namespace ID instead of its name: " + strings.Join(ids, " or ")
 }
 
-// namespaceExists returns an error for an unknown namespace, so that a typo does not look like an
-// empty namespace. It uses the namespace list, which requires no namespace permission.
+// checkNamespaceExists returns an error for an unknown namespace, so that a typo does not look like
+// an empty namespace. It uses the namespace list, which requires no namespace permission.
 func namespaceExists(ctx context.Context, c *Call, id string) error {
 	if isPublic(id) {
 		return nil
@@ -72,9 +72,9 @@ func namespaceExists(ctx context.Context, c *Call, id string) error {
 	return err
 }
 
-// namespaceInUse is like namespaceExists but also accepts a namespace that has data without having
-// been created. If the user lacks permission to check, it returns nil and the command reports the
-// denial.
+// checkNamespaceInUse is like checkNamespaceExists but also accepts a namespace that has data
+// without having been created. If the user lacks permission to check, it returns nil and the
+// command reports the denial.
 func namespaceInUse(ctx context.Context, c *Call, id string) error {
 	if isPublic(id) {
 		return nil

@@ -9,7 +9,7 @@ import (
 
 // parse parses a command line. It returns a nil command if it printed help.
 func parse(args []string, p Process, extra []*Command) (*Command, *Call, error) {
-	if len(args) > 0 && args[0] == "" { // an empty script variable
+	if len(args) > 0 && args[0] == "" { // probably an unset script variable
 		args = args[1:]
 	}
 	t := newCommandTree(p, extra)
@@ -29,8 +29,8 @@ func parse(args []string, p Process, extra []*Command) (*Command, *Call, error) 
 	return t[i].def, t[i].call, nil
 }
 
-// match is a command line as parsed for one binding, up to "--" or the first flag that the binding
-// does not have.
+// commandMatch is a command line as parsed for one binding, up to "--" or the first flag that the
+// binding does not have.
 type match struct {
 	*binding
 
@@ -44,8 +44,9 @@ type match struct {
 
 func (m *match) args() []string { return append(strings.Fields(m.def.Name), m.rest...) }
 
-// locate returns the match for the longest command name in args. Cobra's own search cannot tell a
-// flag value from a command name unless a parent command declares the flag.
+// locate returns the match for the longest command name in args. Cobra's own search cannot
+// distinguish a flag value from a command name unless a parent command declares the flag. finished
+// is false during shell completion, when more words may follow.
 func (t commandTree) locate(args []string, finished bool) (best *match) {
 	longest := -1
 	for _, b := range t {

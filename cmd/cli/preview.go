@@ -72,8 +72,8 @@ func runDryRun(c *Call, write writeFunc) error {
 	return reportPreview(c, p)
 }
 
-// reportPreview prints the result of --dry-run. A rollout step exits with 0 even if it would change
-// something, as the dry runs of rollouts always have.
+// reportPreview prints the result of --dry-run, and returns ErrFindings if there are changes. For
+// compatibility, the dry run of a rollout step succeeds even then.
 func reportPreview(c *Call, p *service.Preview) error {
 	c.Notef(dryRunNote)
 	err := c.Print(p, func() error { return c.Printf("%s", formatPreview(c, p)) })
@@ -83,7 +83,8 @@ func reportPreview(c *Call, p *service.Preview) error {
 	return ErrFindings
 }
 
-// warnAbout prints the warnings of a write to standard error, for a command that does not prompt.
+// printWriteWarnings previews a write and prints its warnings to standard error, for a command that
+// does not prompt.
 func warnAbout(ctx context.Context, c *Call, write writeFunc) error {
 	p, err := optionalPreview(ctx, c, write)
 	noteWarnings(c, p)
@@ -111,7 +112,8 @@ func previewAndWrite(c *Call, option string, write writeFunc) error {
 	return write(writeOptions(c))
 }
 
-// hasAllDiffs reports whether a preview has effects, and the content of each one.
+// hasAllDiffs reports whether a preview has at least one effect, and no effect's content is
+// omitted.
 func hasAllDiffs(p *service.Preview) bool {
 	return p != nil && len(p.Effects) > 0 && !slices.ContainsFunc(p.Effects, func(e service.Effect) bool { return e.Truncated })
 }

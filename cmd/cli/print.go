@@ -13,8 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/client"
 )
 
-// Print prints v in the format selected by -o, using its JSON tags. Without -o, it calls human, or
-// prints YAML if human is nil.
+// Print prints v in the format selected by -o, using its JSON tags. Without -o, it calls printText,
+// or prints YAML if printText is nil.
 func (c *Call) Print(v any, human func() error) error {
 	switch format := Flag[string](c, "o"); {
 	case format == "json":

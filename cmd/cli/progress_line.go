@@ -105,6 +105,7 @@ func (l *progressLine) onRequest() {
 	}
 }
 
+// progressWriter erases the progress line before each write to an output stream.
 type progressWriter struct {
 	to   io.Writer
 	line *progressLine

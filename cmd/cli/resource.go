@@ -151,7 +151,7 @@ type pendingImport struct {
 	*document
 
 	next string
-	at   textfile.Fault // the item's position; Cause holds its name
+	at   textfile.Fault // the item's position in the file; Cause holds the item's name
 }
 
 // runImport parses all items before it writes any.

@@ -13,7 +13,7 @@ import (
 const (
 	servicePrefix = "service/"
 	configPrefix  = "config/"
-	fullPercent   = 100 // percent
+	fullPercent   = 100
 )
 
 // rolloutHandler implements a rollout command for services or for configs. name excludes the kind

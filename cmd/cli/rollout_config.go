@@ -45,7 +45,8 @@ func configStatus(ctx context.Context, c *Call, name string) error {
 	return printConfigRollout(c, x)
 }
 
-// showConfigRollout prints the rollout status after a write, or returns the write's error err.
+// showConfigRollout prints the rollout status after a write. If the write failed, it only returns
+// err.
 func showConfigRollout(ctx context.Context, c *Call, name string, err error) error {
 	if err != nil {
 		return err
@@ -71,7 +72,8 @@ func printConfigRollout(c *Call, x client.ConfigRollout) error {
 	})
 }
 
-// stepConfig previews or applies a write that gives the content of a rollout to the clients in to.
+// runConfigRolloutStep previews or applies a write that sends the canary version to the clients
+// that targets selects.
 func stepConfig(ctx context.Context, c *Call, name string, to []string, write writeFunc) error {
 	byCount := slices.ContainsFunc(to, func(item string) bool { return strings.HasPrefix(item, countTerm) })
 	switch dryRun := c.isOn("dry-run"); {
@@ -108,8 +110,8 @@ func previewConfig(ctx context.Context, c *Call, name string, to []string, write
 	return cmp.Or(err, appendPreview(c, p))
 }
 
-// canaryTargets adds the targets given by the flags to old. A new percentage replaces the previous
-// one.
+// canaryTargets returns the current targets plus the targets given by the flags. A new percentage
+// replaces the previous one.
 func canaryTargets(c *Call, old []string) ([]string, error) {
 	more := strings.Split(Flag[string](c, "to"), ",")
 	if c.given("share") {

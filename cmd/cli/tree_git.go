@@ -18,7 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// gitEntry is a file, a link or a submodule of a commit. The name of a submodule ends with a slash.
+// gitEntry is a file, symbolic link or submodule in a commit. A submodule's name ends with a slash.
 type gitEntry struct {
 	name, object string
 	size         int

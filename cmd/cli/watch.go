@@ -14,12 +14,13 @@ import (
 )
 
 const (
-	pollInterval    = time.Second      // also limits the rate if responses alternate between nodes
+	pollInterval    = time.Second      // minimum time between polls, even if long polls return immediately
 	longPollTimeout = 10 * time.Second // bounds the delay of a change that emits no event
 )
 
-// watchCommand returns a command that follows the output of one or, without an argument, of all,
-// which may be nil. kind is the server event kind to wait for; if it is empty, the command polls.
+// watchCommand returns a command that follows the output of itemCmd or, without an argument, of
+// listCmd, which may be nil. kind is the server event kind to wait for; if it is empty, the command
+// polls.
 func watchCommand(kind string, one, all *Command) *Command {
 	cmd := &Command{Name: strings.Fields(one.Name)[0] + " watch", Args: one.Args, Summary: "Watch the output of \"" + one.Name + "\""}
 	if all != nil {
@@ -44,6 +45,8 @@ func watchCommand(kind string, one, all *Command) *Command {
 	return cmd
 }
 
+// watcher reruns a command whenever the server's state may have changed, and prints the
+// differences in its output.
 type watcher struct {
 	c       *Call
 	command *Command
