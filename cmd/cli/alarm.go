@@ -21,13 +21,13 @@ func alarmCommands() []*Command {
 	return []*Command{
 		{Name: "alarm list", Summary: "List firing alarms in all namespaces; -n and -g filter the list", Run: listAlarms, Flags: func(f *flag.FlagSet) {
 			f.Bool("resolved", false, "list recently resolved alarms instead")
-			f.Bool(allNamespaces, false, "list across all namespaces (the default without -n)")
+			f.Bool(allNamespacesFlagName, false, "list across all namespaces (the default without -n)")
 		}},
 		{Name: "alarm silence", Args: "[NAME]", Summary: "Stop notifications about a service, config or node for a period (* is a wildcard)", Run: addSilence, Flags: func(f *flag.FlagSet) {
 			f.Duration("for", time.Hour, "length of the silence, from 1m to 90d")
 			f.String("condition", "", "silence only alarms of this `type`, such as service_down")
 			f.String("comment", "", "`text` that explains the silence")
-			f.Bool(allNamespaces, false, "silence matching alarms in all namespaces, and alarms without a namespace, such as node alarms")
+			f.Bool(allNamespacesFlagName, false, "silence matching alarms in all namespaces, and alarms without a namespace, such as node alarms")
 		}},
 		{Name: "alarm silences", Summary: "List active silences", Run: listSilences},
 		{Name: "alarm unsilence", Args: "ID", Summary: "End a silence early", Run: endSilence},
@@ -51,7 +51,7 @@ func findAlarms(ctx context.Context, c *Call, resolved bool) (all []alarm.View, 
 // listAlarms ignores the profile's namespace, because filtering by it would hide node alarms.
 func listAlarms(ctx context.Context, c *Call) error {
 	rows, err := findAlarms(ctx, c, Flag[bool](c, "resolved"))
-	if c.given("namespace") && !Flag[bool](c, allNamespaces) {
+	if c.flagGiven("namespace") && !Flag[bool](c, allNamespacesFlagName) {
 		rows = slices.DeleteFunc(rows, func(a alarm.View) bool { return a.Subject.Namespace != cmp.Or(c.Namespace, publicNamespace) })
 		rows, err = checkEmptyList(ctx, c, rows, err)
 	}
@@ -74,8 +74,8 @@ func addSilence(ctx context.Context, c *Call) error {
 		return Usagef("specify NAME or --condition; use the name '*' to silence all alarms")
 	}
 	namespace, scope := "", "all namespaces"
-	if !Flag[bool](c, allNamespaces) {
-		if err := namespaceInUse(ctx, c, c.Namespace); err != nil {
+	if !Flag[bool](c, allNamespacesFlagName) {
+		if err := checkNamespaceInUse(ctx, c, c.Namespace); err != nil {
 			return err
 		}
 		namespace = cmp.Or(c.Namespace, publicNamespace)
@@ -85,7 +85,7 @@ func addSilence(ctx context.Context, c *Call) error {
 		"name": {name}, "condition": {condition}, "namespaceId": {namespace}, "groupName": {c.Group},
 		"duration": {Flag[time.Duration](c, "for").String()}, "comment": {Flag[string](c, "comment")},
 	})
-	if c.confirm(err, "silence created in %s until %s", scope, localTime(x.Until)) != nil {
+	if c.reportSuccess(err, "silence created in %s until %s", scope, localTime(x.Until)) != nil {
 		return err
 	}
 	if namespace != "" {
@@ -114,5 +114,5 @@ func listSilences(ctx context.Context, c *Call) error {
 
 func endSilence(ctx context.Context, c *Call) error {
 	_, err := client.Do[bool](ctx, c.Client, http.MethodDelete, alarmPath+"/silence", url.Values{"id": {c.Args[0]}})
-	return c.confirm(err, "silence %q ended", c.Args[0])
+	return c.reportSuccess(err, "silence %q ended", c.Args[0])
 }

@@ -56,13 +56,13 @@ func callAPI(ctx context.Context, c *Call) error {
 		return err
 	}
 	method := http.MethodGet
-	if len(fields) > 0 || c.given("input") {
+	if len(fields) > 0 || c.flagGiven("input") {
 		method = http.MethodPost
 	}
 	method = strings.ToUpper(cmp.Or(Flag[string](c, "method"), method))
 	var body, contentType string
 	switch {
-	case c.given("input"):
+	case c.flagGiven("input"):
 		if body, err = readFile(ctx, c, Flag[string](c, "input")); err != nil {
 			return err
 		}
@@ -81,7 +81,7 @@ func callAPI(ctx context.Context, c *Call) error {
 // apiTarget splits the argument into a path and a query. It rejects a full URL, so that the token
 // is sent only to the selected server.
 func apiTarget(c *Call) (path string, query url.Values, err error) {
-	if c.given("namespace") || c.given("group") {
+	if c.flagGiven("namespace") || c.flagGiven("group") {
 		return "", nil, Usagef("--namespace and --group do not apply to this command; pass the endpoint's own parameters, such as -f namespaceId=dev")
 	}
 	u, err := url.Parse(c.Args[0])

@@ -25,7 +25,7 @@ func applyFlags(f *flag.FlagSet) {
 	f.Bool("dry-run", false, "print and validate the plan without applying it; exit code 7 if there are changes")
 	yesFlag(f)
 	changeRequestFlags(f)
-	checkFlag(f)
+	skipCheckFlag(f)
 }
 
 // fetchConfigs lists a namespace's configs, filtered by --group and keyed by GROUP/NAME. It
@@ -79,7 +79,7 @@ type applyPlan struct {
 	ignored int // how many of Kept match an ignore rule; --prune preserves these too
 }
 
-func (p *applyPlan) keep(ignored bool) {
+func (p *applyPlan) countKept(ignored bool) {
 	if p.Kept++; ignored {
 		p.ignored++
 	}
@@ -114,21 +114,21 @@ func newPlan(ctx context.Context, c *Call, want fileTree, isIgnored func(name st
 	for _, name := range sortedKeys(have, want) {
 		s := planStep{Path: name, change: client.Change{Content: want[name]}}
 		s.change.Group, s.change.DataID, _ = strings.Cut(name, "/")
-		now := cmp.Or(have[name], &client.Config{MD5: client.Absent})
+		current := cmp.Or(have[name], &client.Config{MD5: client.Absent})
 		switch {
 		case have[name] == nil:
 			s.Action, s.change.Type = "create", inferType(name)
-		case differs(now) && want[name] == "":
+		case differs(current) && want[name] == "":
 			s.Action, s.change.Remove = "delete", true
-		case differs(now):
+		case differs(current):
 			s.Action = "update"
 		case want[name] == "":
-			p.keep(isIgnored(name))
+			p.countKept(isIgnored(name))
 		default:
 			p.Unchanged++
 		}
 		if s.Action != "" {
-			s.Diff, s.change.Expect = unifiedDiff(name, now.Content, want[name]), now.MD5
+			s.Diff, s.change.Expect = unifiedDiff(name, current.Content, want[name]), current.MD5
 			p.Steps = append(p.Steps, s)
 		}
 	}
@@ -184,7 +184,7 @@ func planTree(ctx context.Context, c *Call) (*applyPlan, error) {
 		return nil, err
 	}
 	want := source.configs()
-	if err := namespaceExists(ctx, c, c.Namespace); err != nil {
+	if err := checkNamespaceExists(ctx, c, c.Namespace); err != nil {
 		return nil, errors.Join(source.faults.Err(), err)
 	}
 	p, err := newPlan(ctx, c, want, source.isIgnored)
@@ -219,8 +219,8 @@ func apply(ctx context.Context, c *Call) error {
 		return p.print(c)
 	}
 	changes := p.changes()
-	p.Preview, err = optionalPreview(ctx, c, func(given client.Consent) error {
-		_, err := c.Client.Apply(ctx, c.Namespace, changes, given)
+	p.Preview, err = optionalPreview(ctx, c, func(opts client.Consent) error {
+		_, err := c.Client.Apply(ctx, c.Namespace, changes, opts)
 		return err
 	})
 	if p.Preview == nil && err == nil { // a preview includes this check

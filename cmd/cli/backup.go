@@ -21,22 +21,22 @@ import (
 const stallUsage = "abort a request that makes no progress for this long"
 
 func backupCommands() []*Command {
-	slow := func(f *flag.FlagSet) {
+	longTimeoutFlag := func(f *flag.FlagSet) {
 		timeout := f.Lookup("timeout")
 		timeout.DefValue, timeout.Usage = backup.Timeout.String(), stallUsage
 		_ = timeout.Value.Set(timeout.DefValue)
 	}
-	from := combineFlags(slow, func(f *flag.FlagSet) { f.String("from", "", "`name` of a backup stored on the server") })
+	from := combineFlags(longTimeoutFlag, func(f *flag.FlagSet) { f.String("from", "", "`name` of a backup stored on the server") })
 	past := combineFlags(from, func(f *flag.FlagSet) {
 		f.String("at", "", "point in `time` in the config history: 2006-01-02T15:04:05Z, '2006-01-02 15:04' (local time), or an age such as 90m or 2d")
 	})
 	return []*Command{
 		{Name: "backup save", Args: "FILE", Summary: "Download a new or stored backup to a file", Flags: from, Run: saveBackup},
-		{Name: "backup create", Summary: "Create a backup and store it on the server", Flags: slow, Run: createBackup},
+		{Name: "backup create", Summary: "Create a backup and store it on the server", Flags: longTimeoutFlag, Run: createBackup},
 		{Name: "backup list", Summary: "List stored backups", Run: listBackups},
 		{Name: "backup verify", Args: "[FILE]", Summary: "Verify the integrity of a backup file or a stored backup", Flags: from, Run: verifyBackup},
 		{Name: "backup delete", Args: "BACKUP", Summary: "Delete a stored backup", Run: func(ctx context.Context, c *Call) error {
-			return c.confirm(backupsOf(c).Delete(ctx, c.Arg(0)), "backup %q deleted", c.Arg(0))
+			return c.reportSuccess(backupsOf(c).Delete(ctx, c.Arg(0)), "backup %q deleted", c.Arg(0))
 		}},
 		{Name: "backup show", Args: "[NAME]", Summary: "Show a namespace or config as it was in a backup or at an earlier time", Flags: past, Run: showRestorePoint},
 		{
@@ -53,7 +53,7 @@ func backupsOf(c *Call) client.Backups { return c.Client.Operations().Backups() 
 
 func createBackup(ctx context.Context, c *Call) error {
 	b, err := backupsOf(c).Create(ctx)
-	if c.confirm(err, "backup %q created", b.Name) != nil {
+	if c.reportSuccess(err, "backup %q created", b.Name) != nil {
 		return err
 	}
 	return c.Print(b, func() error { return c.Printf("%s\n", Printable(b.Name)) })
@@ -138,11 +138,11 @@ const notStoredFormat = "%s is not a stored backup; copy the file to the server'
 
 // viewRestorePoint compares a restore point with the current state. A service name may contain a
 // slash, so the name is parsed as GROUP/NAME only if nothing matches it literally.
-func viewRestorePoint(ctx context.Context, c *Call, p *client.Past) (all []client.PastEntry, seen string, err error) {
-	all, seen, err = backupsOf(c).View(ctx, *p)
+func viewRestorePoint(ctx context.Context, c *Call, p *client.Past) (all []client.PastEntry, digest string, err error) {
+	all, digest, err = backupsOf(c).View(ctx, *p)
 	if group, name, splitErr := splitName(c, p.Name); len(all) == 0 && splitErr == nil && name != p.Name {
 		p.Group, p.Name = group, name
-		all, seen, err = backupsOf(c).View(ctx, *p)
+		all, digest, err = backupsOf(c).View(ctx, *p)
 	}
 	if errors.Is(err, client.ErrNotFound) {
 		namespaces, _ := c.Client.Namespaces(ctx) // best effort; only used for the hint
@@ -150,7 +150,7 @@ func viewRestorePoint(ctx context.Context, c *Call, p *client.Past) (all []clien
 			err = fmt.Errorf("%w; %s", err, hint)
 		}
 	}
-	return all, seen, withFileHint(ctx, c, err)
+	return all, digest, withFileHint(ctx, c, err)
 }
 
 // withFileHint replaces err with an explanation if --from names a local file that is not a stored
@@ -196,7 +196,7 @@ func restoreBackup(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	all, seen, err := viewRestorePoint(ctx, c, &p)
+	all, digest, err := viewRestorePoint(ctx, c, &p)
 	if err != nil {
 		return err
 	}
@@ -214,8 +214,8 @@ func restoreBackup(ctx context.Context, c *Call) error {
 	if err := printRestoreEntries(c, all); err != nil {
 		return err
 	}
-	return confirmRestore(ctx, c, func(given client.Consent) error {
-		skipped, err := backupsOf(c).Restore(ctx, p, seen, prune, given)
+	return confirmRestore(ctx, c, func(opts client.Consent) error {
+		skipped, err := backupsOf(c).Restore(ctx, p, digest, prune, opts)
 		if len(skipped) > 0 {
 			return Exitf(ExitConflict, "some items were restored, but these were skipped: %s", strings.Join(skipped, "; "))
 		}

@@ -20,11 +20,11 @@ type commandTree []*binding
 type binding struct {
 	*cobra.Command
 
-	def     *Command // Run is nil for a command group
-	process Process
-	call    *Call          // nil until bindFlags is called
-	global  *pflag.FlagSet // global flags, listed separately in the help
-	chosen  bool           // cobra selected this command
+	def      *Command // Run is nil for a command group
+	process  Process
+	call     *Call          // nil until bindFlags is called
+	global   *pflag.FlagSet // global flags, listed separately in the help
+	selected bool           // cobra selected this command
 }
 
 func (t commandTree) root() *binding { return t[0] }
@@ -89,7 +89,7 @@ func newBinding(row *Command, p Process) *binding {
 		b.Example = "  " + strings.ReplaceAll(example, "\n", "\n  ")
 	}
 	b.RunE = func(_ *cobra.Command, args []string) error {
-		b.chosen = true
+		b.selected = true
 		return b.setArgs(args)
 	}
 	b.SetFlagErrorFunc(b.flagError)

@@ -82,7 +82,7 @@ func (cmd *Command) fileArg() string {
 // setArgs stores the positional arguments in c, and validates them and the output format.
 func (cmd *Command) setArgs(c *Call, args []string) error {
 	misplaced := false
-	if c.Args = args; c.given(fileFlag) {
+	if c.Args = args; c.flagGiven(fileFlag) {
 		c.Args = append(c.Args, Flag[string](c, fileFlag))
 		misplaced = len(c.Args) != len(strings.Fields(cmd.Args))
 	}
@@ -116,7 +116,7 @@ func (cmd *Command) run(ctx context.Context, c *Call) error {
 }
 
 // isOn reports whether a boolean flag was given and is true. The command need not declare the flag.
-func (c *Call) isOn(name string) bool { return c.given(name) && Flag[bool](c, name) }
+func (c *Call) isOn(name string) bool { return c.flagGiven(name) && Flag[bool](c, name) }
 
 // Printf prints human-readable text to standard output. Pass user-supplied strings through
 // [Printable] first.
@@ -132,7 +132,7 @@ func (c *Call) Notef(format string, args ...any) {
 
 // reportSuccess prints a one-line confirmation of a write to standard error if err is nil. It
 // returns err.
-func (c *Call) confirm(err error, format string, args ...any) error {
+func (c *Call) reportSuccess(err error, format string, args ...any) error {
 	if err == nil {
 		c.Notef(format, args...)
 	}
@@ -140,7 +140,7 @@ func (c *Call) confirm(err error, format string, args ...any) error {
 }
 
 // flagGiven reports whether a flag is on the command line.
-func (c *Call) given(name string) (found bool) {
+func (c *Call) flagGiven(name string) (found bool) {
 	c.flags.Visit(func(f *flag.Flag) { found = found || f.Name == name })
 	return found
 }

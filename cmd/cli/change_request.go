@@ -20,7 +20,7 @@ func draftCommands() []*Command {
 			f.Bool("all", false, "include closed change requests")
 		})},
 		{Name: "change-request get", Args: "ID", Summary: "Show a change request and its diffs", Run: getDraft},
-		{Name: "change-request submit", Args: "NAME [FILE]", Summary: "Submit a config change for approval", Run: submitDraft, Flags: combineFlags(consentFlags, checkFlag, func(f *flag.FlagSet) {
+		{Name: "change-request submit", Args: "NAME [FILE]", Summary: "Submit a config change for approval", Run: submitDraft, Flags: combineFlags(consentFlags, skipCheckFlag, func(f *flag.FlagSet) {
 			f.Bool("delete", false, "request deletion of the config")
 		})},
 		{
@@ -75,9 +75,9 @@ func submitDraft(ctx context.Context, c *Call) error {
 			return err
 		}
 	}
-	return withSkipHint(warnAndWrite(ctx, c, func(given client.Consent) error {
-		given.Draft = true
-		_, err := c.Client.Apply(ctx, c.Namespace, []client.Change{change}, given)
+	return withSkipHint(warnAndWrite(ctx, c, func(opts client.Consent) error {
+		opts.Draft = true
+		_, err := c.Client.Apply(ctx, c.Namespace, []client.Change{change}, opts)
 		return err
 	}))
 }
@@ -234,22 +234,22 @@ func decisionHandler(verb, outcome string) func(context.Context, *Call) error {
 func removeApprovalPolicy(ctx context.Context, c *Call) error {
 	all, err := c.Client.Drafts().Policies(ctx)
 	if err == nil && !slices.ContainsFunc(all, func(p client.ReviewPolicy) bool { return p.Namespace == c.Args[0] }) {
-		err = namespaceInUse(ctx, c, c.Args[0])
+		err = checkNamespaceInUse(ctx, c, c.Args[0])
 	}
 	if err != nil {
 		return err
 	}
-	return c.confirm(c.Client.Drafts().Lift(ctx, c.Args[0]), "namespace %q no longer requires approval", c.Args[0])
+	return c.reportSuccess(c.Client.Drafts().Lift(ctx, c.Args[0]), "namespace %q no longer requires approval", c.Args[0])
 }
 
 func setApprovalPolicy(ctx context.Context, c *Call) error {
-	if err := namespaceExists(ctx, c, c.Args[0]); err != nil {
+	if err := checkNamespaceExists(ctx, c, c.Args[0]); err != nil {
 		return err
 	}
 	err := c.Client.Drafts().Require(ctx, client.ReviewPolicy{
 		Namespace: c.Args[0], Approvers: strings.Split(Flag[string](c, "approvers"), ","), Exempt: strings.Split(Flag[string](c, "exempt"), ","),
 	})
-	return c.confirm(err, "namespace %q now requires approval", c.Args[0])
+	return c.reportSuccess(err, "namespace %q now requires approval", c.Args[0])
 }
 
 func listApprovalPolicies(ctx context.Context, c *Call) error {

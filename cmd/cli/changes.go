@@ -56,7 +56,7 @@ func changeQuery(c *Call) (q *client.EventQuery, namespace string, err error) {
 	if since := Flag[string](c, "since"); since != "" {
 		q.Since, err = parseTimeFlag("since", since)
 	}
-	if !Flag[bool](c, allNamespaces) && !slices.ContainsFunc(q.Kinds, isServerKind) {
+	if !Flag[bool](c, allNamespacesFlagName) && !slices.ContainsFunc(q.Kinds, isServerKind) {
 		namespace = cmp.Or(c.Namespace, publicNamespace)
 	}
 	return q, namespace, err
@@ -74,7 +74,7 @@ func findChanges(ctx context.Context, c *Call, q *client.EventQuery, namespace s
 		}
 		warnAboutGaps(c, &page, gaps)
 		for _, e := range page.Items {
-			if in := e.Subject.Namespace; in == "" || in == cmp.Or(c.Namespace, publicNamespace) || Flag[bool](c, allNamespaces) {
+			if in := e.Subject.Namespace; in == "" || in == cmp.Or(c.Namespace, publicNamespace) || Flag[bool](c, allNamespacesFlagName) {
 				all = append(all, describedEvent{e, describeEvent(&e)})
 			}
 		}
@@ -119,7 +119,7 @@ func listChanges(ctx context.Context, c *Call) error {
 			return Usagef("--kind must be one of %s, not %q", strings.Join(kinds, ", "), kind)
 		}
 	}
-	if Flag[bool](c, allNamespaces) {
+	if Flag[bool](c, allNamespacesFlagName) {
 		return Table(c, rows, "ID\tTIME\tNAMESPACE\tCHANGE", func(x describedEvent) []any {
 			return []any{x.ID, localTime(x.At), cmp.Or(x.Subject.Namespace, "-"), x.Sentence}
 		})
@@ -128,8 +128,8 @@ func listChanges(ctx context.Context, c *Call) error {
 }
 
 func undoChanges(ctx context.Context, c *Call) (err error) {
-	write := func(given client.Consent) error {
-		skipped, err := historyOf(c).Undo(ctx, c.Args, given)
+	write := func(opts client.Consent) error {
+		skipped, err := historyOf(c).Undo(ctx, c.Args, opts)
 		if len(skipped) > 0 {
 			return Exitf(ExitConflict, "some changes were undone, but these were skipped: %s", strings.Join(skipped, "; "))
 		}
@@ -138,7 +138,7 @@ func undoChanges(ctx context.Context, c *Call) (err error) {
 	if c.isOn("dry-run") {
 		err = runDryRun(c, write)
 	} else {
-		err = c.confirm(warnAndWrite(ctx, c, write), "Undone.")
+		err = c.reportSuccess(warnAndWrite(ctx, c, write), "Undone.")
 	}
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == "undo_conflict" {
 		printUndoConflict(c, e)
@@ -161,16 +161,16 @@ func printUndoConflict(c *Call, e *client.Error) {
 
 // describeEvent returns a sentence that states who made which change.
 func describeEvent(e *client.Event) string {
-	who := "an anonymous user"
+	actor := "an anonymous user"
 	switch {
 	case e.User != "":
-		who = e.User
+		actor = e.User
 	case e.Address != "":
-		who += " at " + e.Address
+		actor += " at " + e.Address
 	case e.Job != "":
-		who = "the server"
+		actor = "the server"
 	}
-	text := who + " " + describeAction(e)
+	text := actor + " " + describeAction(e)
 	if e.Approver != "" {
 		text += ", approved by " + e.Approver
 	}
@@ -181,7 +181,7 @@ func describeEvent(e *client.Event) string {
 }
 
 func describeAction(e *client.Event) string {
-	x, gone := &e.Subject, e.Action == "delete"
+	x, deleted := &e.Subject, e.Action == "delete"
 	switch {
 	case x.Kind == "login":
 		return "logged in or out"
@@ -189,17 +189,17 @@ func describeAction(e *client.Event) string {
 		return "called " + e.Call + " for " + describeSubject(e)
 	case x.Kind == "change set":
 		return fmt.Sprintf("changed %s in one %s", pluralize(int64(e.Count), "config"), x.Name)
-	case x.Kind == "role" && gone && x.Part != "":
+	case x.Kind == "role" && deleted && x.Part != "":
 		return "removed role " + x.Name + " from " + x.Part
 	case x.Kind == "role" && x.Part != "":
 		return "assigned role " + x.Name + " to " + x.Part
-	case x.Kind == "permission" && gone:
+	case x.Kind == "permission" && deleted:
 		return "revoked " + x.Part + " on " + x.Name + " from role " + x.Group
 	case x.Kind == "permission":
 		return "granted " + x.Part + " on " + x.Name + " to role " + x.Group
 	case e.Action == "create":
 		return "created " + describeSubject(e)
-	case gone:
+	case deleted:
 		return "deleted " + describeSubject(e)
 	case x.Kind == "config": // the before and after states are only digests
 		return "changed " + describeSubject(e)

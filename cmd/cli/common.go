@@ -24,8 +24,8 @@ func withCommonBehavior(all []*Command) []*Command {
 		}
 		cmd.Run = func(ctx context.Context, c *Call) error {
 			err := extractGroup(c, plain.Name)
-			if err == nil && needsNamespace(plain.Name) && !flagOrZero[bool](c, allNamespaces) {
-				err = namespaceInUse(ctx, c, c.Namespace)
+			if err == nil && needsNamespaceCheck(plain.Name) && !flagOrZero[bool](c, allNamespacesFlagName) {
+				err = checkNamespaceInUse(ctx, c, c.Namespace)
 			}
 			if err == nil {
 				err = plain.Run(ctx, c)
@@ -53,7 +53,7 @@ func AcceptYes(f *flag.FlagSet) {
 
 // needsNamespaceCheck reports whether the namespace must be checked for existence before a command
 // runs.
-func needsNamespace(command string) bool {
+func needsNamespaceCheck(command string) bool {
 	switch command {
 	case "config list", "service list", "rule list", "rollout list", "service export", "rule export", "config history", "config rollback":
 		return false // these commands check it only if their result is empty

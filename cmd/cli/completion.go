@@ -117,13 +117,13 @@ func (b *binding) registerCompletions(ctx context.Context) {
 			return offer("-"+f.Name, prefix)
 		}) // cannot fail: the flag exists and is not yet registered
 	})
-	b.ValidArgsFunction = func(_ *cobra.Command, given []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	b.ValidArgsFunction = func(_ *cobra.Command, typedArgs []string, prefix string) ([]string, cobra.ShellCompDirective) {
 		args := strings.Fields(b.def.Args)
-		if len(given) >= len(args) && !strings.Contains(b.def.Args, "...") {
+		if len(typedArgs) >= len(args) && !strings.Contains(b.def.Args, "...") {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		b.call.Args = given
-		what := strings.Trim(args[min(len(given), len(args)-1)], "[].")
+		b.call.Args = typedArgs
+		what := strings.Trim(args[min(len(typedArgs), len(args)-1)], "[].")
 		if what == "NAME" || what == "ID" {
 			what = strings.Fields(b.def.Name)[0] + " " + what
 		}

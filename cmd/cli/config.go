@@ -16,25 +16,25 @@ import (
 )
 
 func configCommands() []*Command {
-	n := resourceKind{name: "config", args: "NAME", description: "a config", writeFlags: combineFlags(changeRequestFlags, checkFlag), open: openConfig}
+	n := resourceKind{name: "config", args: "NAME", description: "a config", writeFlags: combineFlags(changeRequestFlags, skipCheckFlag), open: openConfig}
 	list := &Command{Name: "config list", Args: "[NAME]", Summary: "List configs, optionally filtered by name (* is a wildcard)", Flags: allNamespacesFlag, Run: listConfigs}
 	return []*Command{
-		list, n.get(),
+		list, n.getCommand(),
 		{Name: "config set", Args: "NAME FILE", Summary: "Publish a file as a config", Run: setConfig, Flags: func(f *flag.FlagSet) {
 			f.String("type", "", "config `type`: "+configTypes+" (default: the current type, or the extension of NAME for a new config)")
 			f.String("md5", "", "publish only if the current content has this MD5 `digest`")
-			checkFlag(f)
+			skipCheckFlag(f)
 			dryRunFlag(f)
 			changeRequestFlags(f)
 		}},
-		n.edit(), n.diff(),
+		n.editCommand(), n.diffCommand(),
 		{Name: "config delete", Args: "NAME...", Summary: "Delete configs", Run: deleteConfigs, Flags: combineFlags(changeRequestFlags, dryRunFlag)},
 		{
 			Name: "config history", Args: "NAME [VERSION]", Summary: "List the versions of a config, or print one version", Run: showHistory,
 			Flags: combineFlags(limitFlag, func(f *flag.FlagSet) { f.Bool("diff", false, "show the diff of each version") }),
 		},
 		{Name: "config rollback", Args: "NAME [VERSION]", Summary: "Roll back a config to the previous version, or to VERSION", Run: rollBack, Flags: combineFlags(yesFlag, changeRequestFlags, dryRunFlag)},
-		watchCommand("config", n.get(), list),
+		watchCommand("config", n.getCommand(), list),
 		{Name: "config export", Args: "DIR|FILE.zip", Summary: "Export configs to a new directory or a ZIP archive", Run: exportConfigs},
 		{Name: "config import", Args: "FILE.zip", Summary: "Import configs from a ZIP archive", Run: importConfigs, Flags: combineFlags(changeRequestFlags, dryRunFlag, func(f *flag.FlagSet) {
 			f.Bool("overwrite", false, "replace existing configs instead of skipping them")
@@ -91,18 +91,18 @@ func listConfigs(ctx context.Context, c *Call) error {
 
 func openConfig(ctx context.Context, c *Call) (*document, error) {
 	next := client.Config{ConfigKey: configKey(c, c.Args[0])}
-	now, err := c.Client.Config(ctx, next.ConfigKey)
+	current, err := c.Client.Config(ctx, next.ConfigKey)
 	if errors.Is(err, client.ErrNotFound) {
-		now, next.Type = &client.Config{MD5: client.Absent}, inferType(next.DataID)
+		current, next.Type = &client.Config{MD5: client.Absent}, inferType(next.DataID)
 	} else if err != nil {
 		return nil, err
 	}
 	publish := func(ctx context.Context, text string) writeFunc {
 		next.Content = text
-		return func(given client.Consent) error { return c.Client.ReplaceConfig(ctx, next, now.MD5, given) }
+		return func(opts client.Consent) error { return c.Client.ReplaceConfig(ctx, next, current.MD5, opts) }
 	}
 	return &document{
-		text: now.Content, value: now, missing: err, suffix: "." + inferType(cmp.Or(path.Ext(next.DataID), "."+now.Type)),
+		text: current.Content, value: current, missing: err, suffix: "." + inferType(cmp.Or(path.Ext(next.DataID), "."+current.Type)),
 		parse: func(ctx context.Context, text string) (string, error) {
 			if err := checkContent(text); err != nil || c.flags.Lookup("skip-check") == nil { // diff has no such flag, and writes nothing
 				return text, err
@@ -110,7 +110,7 @@ func openConfig(ctx context.Context, c *Call) (*document, error) {
 			return text, validateOnServer(ctx, c, &client.Config{ConfigKey: next.ConfigKey, Content: text})
 		},
 		write: func(ctx context.Context, text string) error {
-			if now.DataKey != "" {
+			if current.DataKey != "" {
 				return errors.New("this config uses client-side encryption; publish it with the client that encrypted it")
 			}
 			return publish(ctx, text)(writeOptions(c))
@@ -130,7 +130,7 @@ func setConfig(ctx context.Context, c *Call) error {
 	if err = cmp.Or(err, checkContent(text)); err != nil {
 		return err
 	}
-	namespaceErr := namespaceInUse(ctx, c, c.Namespace)
+	namespaceErr := checkNamespaceInUse(ctx, c, c.Namespace)
 	if namespaceErr != nil && (!errors.Is(namespaceErr, client.ErrNotFound) || md5 != "") {
 		return namespaceErr
 	}
@@ -153,11 +153,11 @@ func setConfig(ctx context.Context, c *Call) error {
 }
 
 func publishConfig(ctx context.Context, c *Call, next client.Config, md5 string) error {
-	write := func(given client.Consent) error { return c.Client.ReplaceConfig(ctx, next, cmp.Or(md5, "any"), given) }
+	write := func(opts client.Consent) error { return c.Client.ReplaceConfig(ctx, next, cmp.Or(md5, "any"), opts) }
 	if c.isOn("dry-run") {
 		return runDryRun(c, write)
 	}
-	err := warnAbout(ctx, c, write)
+	err := printWriteWarnings(ctx, c, write)
 	if err != nil {
 		return err
 	}
@@ -166,7 +166,7 @@ func publishConfig(ctx context.Context, c *Call, next client.Config, md5 string)
 	} else {
 		err = c.Client.PublishConfig(ctx, next, md5)
 	}
-	return c.confirm(err, "config %q published", next.DataID)
+	return c.reportSuccess(err, "config %q published", next.DataID)
 }
 
 // typeIfNew returns the inferred type of a config that does not exist yet, or "" if the config may
@@ -188,8 +188,8 @@ func typeIfNew(ctx context.Context, c *Call, k client.ConfigKey) (string, error)
 // needsExtendedAPI reports whether the flags set write options that the Nacos endpoints do not
 // accept.
 func needsExtendedAPI(c *Call) bool {
-	given := writeOptions(c)
-	return given.Draft || given.Note != "" || given.Confirm != ""
+	opts := writeOptions(c)
+	return opts.Draft || opts.Note != "" || opts.Confirm != ""
 }
 
 func deleteConfigs(ctx context.Context, c *Call) error {
@@ -208,8 +208,8 @@ func deleteConfigs(ctx context.Context, c *Call) error {
 			changes = append(changes, change)
 		}
 	}
-	write := func(given client.Consent) error {
-		skipped, err := c.Client.Apply(ctx, c.Namespace, changes, given)
+	write := func(opts client.Consent) error {
+		skipped, err := c.Client.Apply(ctx, c.Namespace, changes, opts)
 		if len(skipped) > 0 {
 			return Exitf(ExitConflict, "some configs were deleted, but these were skipped: %s", strings.Join(skipped, "; "))
 		}
@@ -228,7 +228,7 @@ func deleteConfigs(ctx context.Context, c *Call) error {
 
 // removeConfigs deletes configs through the Nacos API, or with write if the flags require it.
 func removeConfigs(ctx context.Context, c *Call, changes []client.Change, write writeFunc) error {
-	if err := warnAbout(ctx, c, write); err != nil {
+	if err := printWriteWarnings(ctx, c, write); err != nil {
 		return err
 	}
 	subject := pluralize(int64(len(changes)), "config")
@@ -236,7 +236,7 @@ func removeConfigs(ctx context.Context, c *Call, changes []client.Change, write 
 		subject = fmt.Sprintf("config %q", changes[0].DataID)
 	}
 	if needsExtendedAPI(c) {
-		return c.confirm(write(writeOptions(c)), "%s deleted", subject)
+		return c.reportSuccess(write(writeOptions(c)), "%s deleted", subject)
 	}
 	for _, x := range withProgress(c, "Deleted", changes) {
 		if err := c.Client.RemoveConfig(ctx, client.ConfigKey{Namespace: c.Namespace, Group: x.Group, DataID: x.DataID}); err != nil {
@@ -254,7 +254,7 @@ func exportConfigs(ctx context.Context, c *Call) error {
 		if err != nil {
 			return err
 		}
-		return c.confirm(t.write(to), "configs exported to %q", to)
+		return c.reportSuccess(t.write(to), "configs exported to %q", to)
 	}
 	zip, err := c.Client.ExportConfigs(ctx, c.Namespace, c.Group)
 	if err != nil {
@@ -263,7 +263,7 @@ func exportConfigs(ctx context.Context, c *Call) error {
 	if to == "-" {
 		return c.Printf("%s", zip)
 	}
-	return c.confirm(atomicfile.Write(to, zip), "configs exported to %q", to)
+	return c.reportSuccess(atomicfile.Write(to, zip), "configs exported to %q", to)
 }
 
 func importConfigs(ctx context.Context, c *Call) error {
@@ -276,15 +276,15 @@ func importConfigs(ctx context.Context, c *Call) error {
 	}
 	ctx = client.WithProgress(ctx, c.newProgress("Imported").report)
 	var n client.Imported
-	write := func(given client.Consent) (err error) {
-		n, err = c.Client.ImportConfigs(ctx, c.Namespace, []byte(zip), Flag[bool](c, "overwrite"), given)
+	write := func(opts client.Consent) (err error) {
+		n, err = c.Client.ImportConfigs(ctx, c.Namespace, []byte(zip), Flag[bool](c, "overwrite"), opts)
 		return err
 	}
 	if c.isOn("dry-run") {
 		return runDryRun(c, write)
 	}
 	err = warnAndWrite(ctx, c, write)
-	if c.confirm(err, "%s imported", pluralize(int64(n.Written), "config")) != nil {
+	if c.reportSuccess(err, "%s imported", pluralize(int64(n.Written), "config")) != nil {
 		return err
 	}
 	return c.Print(n, func() error {

@@ -37,15 +37,15 @@ func (c *Call) Connect(server string) error {
 
 // connect creates c.Client.
 func (c *Call) connect() error {
-	p, err := c.target()
+	p, err := c.selectedProfile()
 	if err != nil {
 		return err
 	}
-	return dial(c, p, c.Getenv("PHAROS_PASSWORD"))
+	return createClient(c, p, c.Getenv("PHAROS_PASSWORD"))
 }
 
-// target returns the connection settings selected by the flags, environment and profiles.
-func (c *Call) target() (profile, error) {
+// selectedProfile returns the connection settings selected by the flags, environment and profiles.
+func (c *Call) selectedProfile() (profile, error) {
 	all, err := loadProfiles(c.Process)
 	if err != nil {
 		return profile{}, err
@@ -65,7 +65,7 @@ func resolveProfile(c *Call, saved *profile, named bool) profile {
 	named = named && saved != nil
 	setting := func(name, def string) string {
 		switch {
-		case c.given(name):
+		case c.flagGiven(name):
 			return Flag[string](c, name)
 		case named:
 			return def
@@ -122,14 +122,14 @@ func knownURL(address string, known []string, secure bool) string {
 
 // serverURL expands HOST:PORT to a URL. If the address matches savedURL, it returns savedURL, which
 // preserves the saved scheme.
-func serverURL(server, known string, secure bool) string {
+func serverURL(server, savedURL string, secure bool) string {
 	server = strings.TrimRight(server, "/")
 	host, path, _ := strings.Cut(server, "/")
 	if _, port, err := net.SplitHostPort(host); err != nil || port == "" {
 		return server
 	}
-	if _, rest, _ := strings.Cut(known, "://"); known != defaultServer && strings.HasPrefix(rest+"/", server+"/") {
-		return known
+	if _, rest, _ := strings.Cut(savedURL, "://"); savedURL != defaultServer && strings.HasPrefix(rest+"/", server+"/") {
+		return savedURL
 	}
 	scheme := "http://"
 	if secure {
@@ -139,7 +139,7 @@ func serverURL(server, known string, secure bool) string {
 }
 
 // createClient sets c.Client, c.Server and c.Namespace from a profile. It sends no request.
-func dial(c *Call, p profile, password string) (err error) {
+func createClient(c *Call, p profile, password string) (err error) {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxIdleConnsPerHost = maxConcurrentRequests
 	if p.CA != "" {

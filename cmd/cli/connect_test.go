@@ -29,7 +29,7 @@ func TestResolve(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := resolveProfile(c, &saved, c.given("profile")); got != x.want {
+		if got := resolveProfile(c, &saved, c.flagGiven("profile")); got != x.want {
 			t.Errorf("%s %s: %+v", x.env, x.flags, got)
 		}
 	}
@@ -78,12 +78,12 @@ func TestPrivateCA(t *testing.T) {
 
 func TestHostAndPort(t *testing.T) {
 	const known = "https://known:8848/p"
-	for given, want := range map[string]string{
+	for opts, want := range map[string]string{
 		"a:1": "http://a:1/nacos", "a:1/": "http://a:1/nacos", "a:1/p/": "http://a:1/p", "[::1]:1": "http://[::1]:1/nacos",
 		"http://a:1": "http://a:1", "https://a/": "https://a", "a": "a", "known:8848": known, "known:88": "http://known:88/nacos",
 	} {
-		if got := serverURL(given, known, false); got != want {
-			t.Errorf("%s is %s, want %s", given, got, want)
+		if got := serverURL(opts, known, false); got != want {
+			t.Errorf("%s is %s, want %s", opts, got, want)
 		}
 	}
 	if got := serverURL("127.0.0.1:8848", defaultServer, true); got != "https://127.0.0.1:8848/nacos" {

@@ -19,7 +19,7 @@ import (
 )
 
 func diagnosisCommands() []*Command {
-	who := func(f *flag.FlagSet) {
+	clientFlags := func(f *flag.FlagSet) {
 		f.String("client", "", "IP `address` of the client")
 		f.String("as", "", "`user` that the client logs in as")
 	}
@@ -28,7 +28,7 @@ func diagnosisCommands() []*Command {
 		{
 			Name: "explain instance", Args: "SERVICE [IP:PORT]", Summary: "Explain why a client does or does not receive an instance", Run: explainInstance,
 			Flags: func(f *flag.FlagSet) {
-				who(f)
+				clientFlags(f)
 				f.String("cluster", "", "cluster `names` that the client requests (default: taken from its subscription)")
 				f.Bool("healthy", false, "assume that the client requests only healthy instances")
 			},
@@ -36,7 +36,7 @@ func diagnosisCommands() []*Command {
 		{
 			Name: "explain config", Args: "NAME [MD5]", Summary: "Explain why a client does or does not receive a config version", Run: explainConfig,
 			Flags: func(f *flag.FlagSet) {
-				who(f)
+				clientFlags(f)
 				f.String("tag", "", "`tag` that the client requests")
 				f.String("labels", "", "client labels as `key=value,...` (default: taken from its connection)")
 			},
@@ -107,18 +107,18 @@ func Verdict(all doctor.Findings) error {
 
 func explainInstance(ctx context.Context, c *Call) error {
 	q := client.Question{Instance: c.Arg(1), Clusters: Flag[string](c, "cluster"), HealthyOnly: Flag[bool](c, "healthy")}
-	return explainBy(ctx, c, &q, c.Client.Operations().ExplainInstances)
+	return runExplain(ctx, c, &q, c.Client.Operations().ExplainInstances)
 }
 
 func explainConfig(ctx context.Context, c *Call) error {
 	q := client.Question{MD5: c.Arg(1), Tag: Flag[string](c, "tag"), Labels: Flag[string](c, "labels")}
-	return explainBy(ctx, c, &q, c.Client.Operations().ExplainConfig)
+	return runExplain(ctx, c, &q, c.Client.Operations().ExplainConfig)
 }
 
-func explainBy(ctx context.Context, c *Call, q *client.Question, ask func(context.Context, *client.Question) (client.Explanation, error)) error {
+func runExplain(ctx context.Context, c *Call, q *client.Question, explain func(context.Context, *client.Question) (client.Explanation, error)) error {
 	q.Namespace, q.Group, q.Name = c.Namespace, cmp.Or(c.Group, defaultGroup), c.Arg(0)
 	q.ClientIP, q.ClientUser = Flag[string](c, "client"), Flag[string](c, "as")
-	e, err := ask(ctx, q)
+	e, err := explain(ctx, q)
 	if err != nil {
 		return err
 	}
@@ -143,14 +143,14 @@ func drainNode(ctx context.Context, c *Call) error {
 	}
 	if Flag[bool](c, "undo") {
 		st, err := ops.Undrain(ctx, node)
-		if c.confirm(err, "drain of node %q canceled", node) != nil {
+		if c.reportSuccess(err, "drain of node %q canceled", node) != nil {
 			return err
 		}
 		return c.Print(st, func() error { return c.Printf("%s accepts clients again.\n", node) })
 	}
 	end, reported := time.After(Flag[time.Duration](c, "wait")), 0
 	st, err := ops.Drain(ctx, node, Flag[bool](c, "force"))
-	for err = c.confirm(err, "drain of node %q started", node); err == nil && !st.Done; st, err = ops.DrainStatus(ctx, node) {
+	for err = c.reportSuccess(err, "drain of node %q started", node); err == nil && !st.Done; st, err = ops.DrainStatus(ctx, node) {
 		if !st.Draining {
 			return Exitf(ExitConflict, "%s is no longer draining: the drain was canceled, or the node restarted", node)
 		}
@@ -162,7 +162,7 @@ func drainNode(ctx context.Context, c *Call) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-end:
-			return unfinishedDrain(st)
+			return drainTimeoutError(st)
 		case <-time.After(time.Second / 2):
 		}
 	}
@@ -172,7 +172,7 @@ func drainNode(ctx context.Context, c *Call) error {
 	return c.Print(st, func() error { return c.Printf("%s is drained.\n", node) })
 }
 
-func unfinishedDrain(st client.DrainStatus) error {
+func drainTimeoutError(st client.DrainStatus) error {
 	reason := fmt.Sprintf("has %d connections (these clients may have no other server address)", st.Connections)
 	if st.Leader {
 		reason = "holds the leadership, because no other node has taken over"

@@ -17,12 +17,12 @@ func dnsCommands() []*Command {
 	n := resourceKind{name: "dns", label: "zone", args: "ZONE", description: "a zone file", open: openZone}
 	list := &Command{Name: "dns list", Summary: "List managed zones", Run: listZones}
 	get := &Command{Name: "dns get", Args: "ZONE", Summary: "List the records of a zone", Run: listRecords}
-	export := n.get()
+	export := n.getCommand()
 	export.Name = "dns export"
 	return []*Command{
 		list, get,
 		{Name: "dns create", Args: "ZONE", Summary: "Create a zone", Run: func(ctx context.Context, c *Call) error {
-			return c.confirm(c.Client.DNS().Create(ctx, c.Args[0]), "zone %q created", c.Args[0])
+			return c.reportSuccess(c.Client.DNS().Create(ctx, c.Args[0]), "zone %q created", c.Args[0])
 		}},
 		{Name: "dns set", Args: "ZONE NAME TYPE VALUE", Summary: "Create or update a DNS record", Run: setRecord, Flags: func(f *flag.FlagSet) {
 			f.Bool("add", false, "add a record instead of replacing the existing record with this name and type")
@@ -31,7 +31,7 @@ func dnsCommands() []*Command {
 			f.String("networks", "", "return this record only to clients in these comma-separated `networks`")
 			f.String("check", "", "health `check`: tcp:PORT or http:PORT/PATH")
 		}},
-		n.edit(),
+		n.editCommand(),
 		n.newCommand("diff", " FILE", "Compare the records of a zone with %s", skipUnsupportedFlag, diffZone),
 		{Name: "dns delete", Args: "ZONE [NAME] [TYPE] [VALUE]", Summary: "Delete records, or a whole zone", Flags: yesFlag, Run: deleteRecords},
 		watchCommand("", get, list), export,
@@ -202,7 +202,7 @@ func setRecord(ctx context.Context, c *Call) error {
 	}
 	fields := map[string]string{"name": qualifyName(z, c.Args[1]), "type": c.Args[2], "value": c.Args[3]}
 	for _, name := range []string{"ttl", "weight", "networks", "check"} {
-		if c.given(name) {
+		if c.flagGiven(name) {
 			fields[name] = Flag[string](c, name)
 		}
 	}
@@ -210,13 +210,13 @@ func setRecord(ctx context.Context, c *Call) error {
 	same := matchingRecords(z, c.Args[1:])
 	switch {
 	case len(found) == 0 || Flag[bool](c, "add"):
-		return c.confirm(c.Client.DNS().PutRecord(ctx, z, "", fields), "record %q created in zone %q", c.Args[1], z.Name)
+		return c.reportSuccess(c.Client.DNS().PutRecord(ctx, z, "", fields), "record %q created in zone %q", c.Args[1], z.Name)
 	case len(same) == 1:
 		found = same
 	case len(found) > 1:
 		return Usagef("%s has %d records of this type; use --add to add another, or \"pharos dns edit\" to change one", c.Args[1], len(found))
 	}
-	return c.confirm(c.Client.DNS().PutRecord(ctx, z, found[0].ID, fields), "record %q updated in zone %q", c.Args[1], z.Name)
+	return c.reportSuccess(c.Client.DNS().PutRecord(ctx, z, found[0].ID, fields), "record %q updated in zone %q", c.Args[1], z.Name)
 }
 
 func deleteRecords(ctx context.Context, c *Call) error {
@@ -228,7 +228,7 @@ func deleteRecords(ctx context.Context, c *Call) error {
 		if err := promptToConfirm(ctx, c, "Delete zone "+z.Name+" and all its records?"); err != nil {
 			return err
 		}
-		return c.confirm(c.Client.DNS().Remove(ctx, z), "zone %q deleted", z.Name)
+		return c.reportSuccess(c.Client.DNS().Remove(ctx, z), "zone %q deleted", z.Name)
 	}
 	found := matchingRecords(z, c.Args[1:])
 	if len(found) == 0 {

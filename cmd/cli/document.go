@@ -96,9 +96,9 @@ func (d *document) stored() string {
 // store writes the document and prints a confirmation.
 func (d *document) store(ctx context.Context, c *Call, text string) error {
 	if d.missing != nil {
-		return c.confirm(d.write(ctx, text), "%s created", d.subject)
+		return c.reportSuccess(d.write(ctx, text), "%s created", d.subject)
 	}
-	return c.confirm(d.write(ctx, text), "%s updated", d.subject)
+	return c.reportSuccess(d.write(ctx, text), "%s updated", d.subject)
 }
 
 // resourceKind generates the get, set, diff, edit, export and import commands for one kind of
@@ -113,22 +113,22 @@ type resourceKind struct {
 	open        func(context.Context, *Call) (*document, error)
 }
 
-func (n resourceKind) newCommand(name, args, summary string, flags func(*flag.FlagSet), run func(context.Context, *Call, *document) error) *Command {
+func (k resourceKind) newCommand(name, args, summary string, flags func(*flag.FlagSet), run func(context.Context, *Call, *document) error) *Command {
 	return &Command{
-		Name: n.name + " " + name, Args: n.args + args, Summary: fmt.Sprintf(summary, n.description), Flags: combineFlags(n.flags, flags),
+		Name: k.name + " " + name, Args: k.args + args, Summary: fmt.Sprintf(summary, k.description), Flags: combineFlags(k.flags, flags),
 		Run: func(ctx context.Context, c *Call) error {
-			d, err := n.open(ctx, c)
+			d, err := k.open(ctx, c)
 			if err != nil {
 				return err
 			}
-			d.subject = fmt.Sprintf("%s %q", cmp.Or(n.label, n.name), c.Args[strings.Count(n.args, " ")])
+			d.subject = fmt.Sprintf("%s %q", cmp.Or(k.label, k.name), c.Args[strings.Count(k.args, " ")])
 			return run(ctx, c, d)
 		},
 	}
 }
 
-func (n resourceKind) get() *Command {
-	return n.newCommand("get", "", "Print %s", nil, func(_ context.Context, c *Call, d *document) error {
+func (k resourceKind) getCommand() *Command {
+	return k.newCommand("get", "", "Print %s", nil, func(_ context.Context, c *Call, d *document) error {
 		if d.missing != nil {
 			return d.missing
 		}
@@ -136,18 +136,18 @@ func (n resourceKind) get() *Command {
 	})
 }
 
-func (n resourceKind) set() *Command {
-	return n.newCommand("set", " FILE", "Set %s from a YAML or JSON file", n.writeFlags, func(ctx context.Context, c *Call, d *document) error {
+func (k resourceKind) setCommand() *Command {
+	return k.newCommand("set", " FILE", "Set %s from a YAML or JSON file", k.writeFlags, func(ctx context.Context, c *Call, d *document) error {
 		text, err := d.parseFile(ctx, c, c.Args[len(c.Args)-1])
 		if err != nil || text == d.stored() {
-			return c.confirm(err, "%s unchanged", d.subject)
+			return c.reportSuccess(err, "%s unchanged", d.subject)
 		}
 		return d.store(ctx, c, text)
 	})
 }
 
-func (n resourceKind) diff() *Command {
-	return n.newCommand("diff", " FILE", "Compare %s with a file", nil, func(ctx context.Context, c *Call, d *document) error {
+func (k resourceKind) diffCommand() *Command {
+	return k.newCommand("diff", " FILE", "Compare %s with a file", nil, func(ctx context.Context, c *Call, d *document) error {
 		text, err := d.parseFile(ctx, c, c.Args[len(c.Args)-1])
 		if err != nil {
 			return err
@@ -156,8 +156,8 @@ func (n resourceKind) diff() *Command {
 	})
 }
 
-func (n resourceKind) edit() *Command {
-	return n.newCommand("edit", "", "Edit %s in $EDITOR", combineFlags(yesFlag, n.writeFlags), edit)
+func (k resourceKind) editCommand() *Command {
+	return k.newCommand("edit", "", "Edit %s in $EDITOR", combineFlags(yesFlag, k.writeFlags), editDocument)
 }
 
 func (d *document) parseFile(ctx context.Context, c *Call, name string) (string, error) {
@@ -168,9 +168,9 @@ func (d *document) parseFile(ctx context.Context, c *Call, name string) (string,
 	return d.parseText(ctx, name, text)
 }
 
-// edit opens a document in an editor and saves it. If saving fails, the edited temporary file is
+// editDocument opens a document in an editor and saves it. If saving fails, the edited temporary file is
 // kept.
-func edit(ctx context.Context, c *Call, d *document) error {
+func editDocument(ctx context.Context, c *Call, d *document) error {
 	f, err := os.CreateTemp("", "pharos-*"+d.suffix)
 	if err != nil {
 		return err
@@ -179,9 +179,9 @@ func edit(ctx context.Context, c *Call, d *document) error {
 	if err = errors.Join(err, f.Close()); err == nil {
 		err = runEditor(ctx, c, f.Name())
 	}
-	text, unread := readFile(context.WithoutCancel(ctx), c, f.Name())
-	if err = cmp.Or(err, unread); err == nil {
-		err = reportChangeRequest(c, save(ctx, c, d, f.Name(), text))
+	text, readErr := readFile(context.WithoutCancel(ctx), c, f.Name())
+	if err = cmp.Or(err, readErr); err == nil {
+		err = reportChangeRequest(c, saveEdits(ctx, c, d, f.Name(), text))
 	}
 	if err != nil && text != d.text {
 		return fmt.Errorf("%w\nyour edits are saved in %s", err, f.Name())
@@ -189,7 +189,7 @@ func edit(ctx context.Context, c *Call, d *document) error {
 	return errors.Join(err, os.Remove(f.Name()))
 }
 
-func save(ctx context.Context, c *Call, d *document, name, text string) (err error) {
+func saveEdits(ctx context.Context, c *Call, d *document, name, text string) (err error) {
 	if text != d.text {
 		if text, err = d.parseText(ctx, name, text); err != nil {
 			return err

@@ -74,10 +74,10 @@ func (e hintedError) Unwrap() error { return e.error }
 
 // msgUserNotFound is the Nacos message for any failed authentication, including a missing login and
 // a wrong password.
-const unknownUser = "user not found!"
+const msgUserNotFound = "user not found!"
 
 // msgResourceConflict is the Nacos message for a failed compare-and-set.
-const nacosConflict = "resource conflict"
+const msgResourceConflict = "resource conflict"
 
 // rewordedError replaces a misleading Nacos message in the text of an error.
 type rewordedError struct {
@@ -92,7 +92,7 @@ func (e rewordedError) Error() string {
 func (e rewordedError) Unwrap() error { return e.error }
 
 func rewordUnknownUser(err error) error {
-	return rewordedError{err, unknownUser, "not logged in, or wrong user name or password"}
+	return rewordedError{err, msgUserNotFound, "not logged in, or wrong user name or password"}
 }
 
 func needsApproval(e *client.Error) bool { return e.Key == "review_required" }
@@ -100,7 +100,7 @@ func needsApproval(e *client.Error) bool { return e.Key == "review_required" }
 // isNotLoggedIn reports whether the server rejected a request because it has no valid credentials.
 // Nacos endpoints return no key, but their messages are part of the Nacos API and never change.
 func isNotLoggedIn(e *client.Error) bool {
-	return e.Key == "login" || e.Status == http.StatusUnauthorized || e.Msg == unknownUser ||
+	return e.Key == "login" || e.Status == http.StatusUnauthorized || e.Msg == msgUserNotFound ||
 		e.Status == http.StatusForbidden && (strings.HasPrefix(e.Msg, "token invalid!") || strings.HasPrefix(e.Msg, "token expired!"))
 }
 
@@ -110,7 +110,7 @@ func isNoEndpoint(e *client.Error) bool { return e.Status == http.StatusNotFound
 
 // overrideFlag returns the name of the flag that overrides a rejection, and a hint that mentions
 // it. Both are empty if there is no such flag.
-func flagFor(e *client.Error) (name, hint string) {
+func overrideFlag(e *client.Error) (name, hint string) {
 	switch {
 	case e == nil:
 	case e.Key == "unconfirmed":
@@ -139,7 +139,7 @@ func explainNoEndpoint(ctx context.Context, c *Call, err error) error {
 // unusedLoginProfile returns the name of the selected profile if it has a token that was not sent,
 // because the command was directed at a server that the profile does not list. Otherwise it returns
 // "".
-func unusedLogin(c *Call) string {
+func unusedLoginProfile(c *Call) string {
 	all, err := loadProfiles(c.Process)
 	if err != nil || c.Getenv("PHAROS_PASSWORD") != "" || c.command.Name == "login" {
 		return ""
@@ -159,12 +159,12 @@ func withCommandHint(ctx context.Context, c *Call, err error) error {
 		return err
 	}
 	has := func(name string) bool { return c.flags.Lookup(name) != nil }
-	switch name, _ := flagFor(e); {
+	switch name, _ := overrideFlag(e); {
 	case name != "" && !has(name):
 		return hintedError{err}
 	case needsApproval(e) && has("draft"):
 		return hintedError{fmt.Errorf("%w (add --draft)", err)}
-	case e.Status == http.StatusBadRequest && unknownPreset(ctx, c):
+	case e.Status == http.StatusBadRequest && isUnknownPreset(ctx, c):
 		return fmt.Errorf(`preset %q not found; run "pharos rule presets" to list them`, Flag[string](c, "preset"))
 	case isNoEndpoint(e) && c.Client != nil:
 		return explainNoEndpoint(ctx, c, err)
@@ -173,15 +173,15 @@ func withCommandHint(ctx context.Context, c *Call, err error) error {
 	}
 	state, _ := c.Client.Users().Setup(ctx) // on failure, the original error is reported
 	switch state.Needed = state.Needed && !state.Provider(); {
-	case state.Needed && (e.Msg == unknownUser || e.Key == "login" || e.Status == http.StatusUnauthorized):
+	case state.Needed && (e.Msg == msgUserNotFound || e.Key == "login" || e.Status == http.StatusUnauthorized):
 		return Exitf(ExitDenied, "%s", noAdminMessage(c))
 	case state.Needed:
 		return hintedError{fmt.Errorf("%w (%s)", err, noAdminMessage(c))}
-	case has("by") && c.given("user"):
+	case has("by") && c.flagGiven("user"):
 		return hintedError{fmt.Errorf("%w (--user sets the login user; to filter changes by author, use --by)", rewordUnknownUser(err))}
-	case isNotLoggedIn(e) && unusedLogin(c) != "":
+	case isNotLoggedIn(e) && unusedLoginProfile(c) != "":
 		return hintedError{Exitf(ExitDenied, `not logged in to %s: the token of profile %q is sent only to the nodes that it lists; `+
-			`if this is the same cluster, run "pharos login %[2]s --server" with all node addresses, separated by commas`, c.Server, unusedLogin(c))}
+			`if this is the same cluster, run "pharos login %[2]s --server" with all node addresses, separated by commas`, c.Server, unusedLoginProfile(c))}
 	}
 	return err
 }
@@ -191,7 +191,7 @@ func withHint(err error) error {
 	e, ok := errors.AsType[*client.Error](err)
 	untrusted, _ := errors.AsType[*tls.CertificateVerificationError](err)
 	_, hinted := errors.AsType[hintedError](err)
-	switch _, hint := flagFor(e); {
+	switch _, hint := overrideFlag(e); {
 	case hinted:
 	case untrusted != nil:
 		return Exitf(ExitFailure, "%w (use --ca to trust the certificate)", err)
@@ -199,12 +199,12 @@ func withHint(err error) error {
 		return fmt.Errorf("%w (%s)", err, hint)
 	case ok && needsApproval(e):
 		return fmt.Errorf(`%w (use "pharos change-request submit")`, err)
-	case ok && e.Msg == unknownUser:
+	case ok && e.Msg == msgUserNotFound:
 		return fmt.Errorf(`%w (run "pharos login", or check PHAROS_USER and PHAROS_PASSWORD)`, rewordUnknownUser(err))
 	case ok && isNotLoggedIn(e):
 		return fmt.Errorf(`%w (run "pharos login")`, err)
-	case ok && e.Msg == nacosConflict:
-		return rewordedError{err, nacosConflict, "conflict: another user modified the item after it was read"}
+	case ok && e.Msg == msgResourceConflict:
+		return rewordedError{err, msgResourceConflict, "conflict: another user modified the item after it was read"}
 	case ok && isNoEndpoint(e):
 		return Exitf(ExitFailure, "%w (check the context path in the server address; the default is /nacos)", err)
 	}

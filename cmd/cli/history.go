@@ -153,9 +153,9 @@ func noteRollout(ctx context.Context, c *Call) {
 }
 
 func rollBack(ctx context.Context, c *Call) error {
-	now, err := c.Client.Config(ctx, configKey(c, c.Args[0])) // read first, so that a concurrent change causes a conflict
+	current, err := c.Client.Config(ctx, configKey(c, c.Args[0])) // read first, so that a concurrent change causes a conflict
 	if errors.Is(err, client.ErrNotFound) {
-		now = &client.Config{MD5: client.Absent}
+		current = &client.Config{MD5: client.Absent}
 	} else if err != nil {
 		return err
 	}
@@ -163,18 +163,20 @@ func rollBack(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	v, err := rollbackTarget(ctx, c, all, now.MD5)
+	v, err := rollbackTarget(ctx, c, all, current.MD5)
 	if err != nil {
 		return err
 	}
 	content, md5, err := versionText(&v)
-	write := func(given client.Consent) error { return historyOf(c).Restore(ctx, v.TimelineEntry, now.MD5, given) }
+	write := func(opts client.Consent) error {
+		return historyOf(c).Restore(ctx, v.TimelineEntry, current.MD5, opts)
+	}
 	switch {
 	case err != nil:
 		return err
 	case c.isOn("dry-run"):
 		return runDryRun(c, write)
-	case md5 == now.MD5:
+	case md5 == current.MD5:
 		c.Notef("No changes.")
 		noteRollout(ctx, c)
 		return nil
@@ -183,14 +185,14 @@ func rollBack(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	if content == now.Content && (p == nil || !isInteractiveReview(c)) { // a printed preview includes this note
-		c.Notef(hiddenSecrets)
+	if content == current.Content && (p == nil || !isInteractiveReview(c)) { // a printed preview includes this note
+		c.Notef(hiddenSecretsNote)
 	}
-	if err := printBeforePrompt(c, p, unifiedDiff(pathOf(v.ConfigKey), now.Content, content)); err != nil {
+	if err := printBeforePrompt(c, p, unifiedDiff(pathOf(v.ConfigKey), current.Content, content)); err != nil {
 		return err
 	}
 	if err := promptToConfirm(ctx, c, "Roll back to "+v.Name+" in namespace "+cmp.Or(c.Namespace, publicNamespace)+" on "+c.Server+"?"); err != nil {
 		return err
 	}
-	return c.confirm(write(writeOptions(c)), "Rolled back to %s.", v.Name)
+	return c.reportSuccess(write(writeOptions(c)), "Rolled back to %s.", v.Name)
 }

@@ -152,15 +152,15 @@ func consentFlags(f *flag.FlagSet) {
 }
 
 func writeOptions(c *Call) client.Consent {
-	draft := c.given("draft") && Flag[bool](c, "draft")
+	draft := c.flagGiven("draft") && Flag[bool](c, "draft")
 	return client.Consent{Confirm: Flag[string](c, "confirm"), Note: Flag[string](c, "note"), Draft: draft, Unchecked: skipsValidation(c)}
 }
 
-func checkFlag(f *flag.FlagSet) {
+func skipCheckFlag(f *flag.FlagSet) {
 	f.Bool("skip-check", false, "publish even if the content fails validation")
 }
 
-func skipsValidation(c *Call) bool { return c.given("skip-check") && Flag[bool](c, "skip-check") }
+func skipsValidation(c *Call) bool { return c.flagGiven("skip-check") && Flag[bool](c, "skip-check") }
 
 // invalidContentKey is the key of the validation error that --skip-check overrides.
 const invalidContentKey = "invalid_content"

@@ -21,11 +21,11 @@ func instanceCommands() []*Command {
 	list := &Command{Name: "instance list", Args: "SERVICE", Summary: "List the instances of a service", Flags: cluster, Run: listInstances}
 	enabled := func(on bool, outcome string) func(context.Context, *Call) error {
 		return func(ctx context.Context, c *Call) error {
-			return c.confirm(changeInstance(ctx, c, client.InstanceChange{Enabled: &on}), "instance %q %s", c.Args[1], outcome)
+			return c.reportSuccess(changeInstance(ctx, c, client.InstanceChange{Enabled: &on}), "instance %q %s", c.Args[1], outcome)
 		}
 	}
 	return []*Command{
-		list, n.get(), n.set(), n.edit(), n.diff(),
+		list, n.getCommand(), n.setCommand(), n.editCommand(), n.diffCommand(),
 		{Name: "instance delete", Args: n.args, Summary: "Deregister an instance", Flags: cluster, Run: deleteInstance},
 		watchCommand("service", list, nil),
 		{Name: "instance enable", Args: n.args, Summary: "Enable an instance, so that it receives traffic", Flags: cluster, Run: enabled(true, "enabled")},
@@ -75,7 +75,7 @@ func setInstanceWeight(ctx context.Context, c *Call) error {
 	if err != nil {
 		return Usagef("WEIGHT must be a number, not %q", c.Args[2])
 	}
-	return c.confirm(changeInstance(ctx, c, client.InstanceChange{Weight: &w}), "instance %q weight set to %s", c.Args[1], formatFloat(w))
+	return c.reportSuccess(changeInstance(ctx, c, client.InstanceChange{Weight: &w}), "instance %q weight set to %s", c.Args[1], formatFloat(w))
 }
 
 func deleteInstance(ctx context.Context, c *Call) error {
@@ -86,7 +86,7 @@ func deleteInstance(ctx context.Context, c *Call) error {
 	if in.Ephemeral {
 		c.Notef("Note: this instance is ephemeral, so it stays or returns while its client is running. To stop its traffic, run \"pharos instance disable\".")
 	}
-	return c.confirm(c.Client.RemoveInstance(ctx, serviceKey(c), in), "instance %q deregistered", c.Args[1])
+	return c.reportSuccess(c.Client.RemoveInstance(ctx, serviceKey(c), in), "instance %q deregistered", c.Args[1])
 }
 
 type instanceSpec struct {

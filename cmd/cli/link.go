@@ -22,8 +22,8 @@ func (s *linkSpec) run(ctx context.Context, c *Call) (err error) {
 	s.MaxDeletions = cmp.Or(Flag[int](c, "max-deletions"), s.MaxDeletions)
 	if err := s.Settle(); err != nil {
 		return Usagef("%w", err)
-	} else if s.badTimeout() {
-		return Usagef(timeoutRange)
+	} else if s.hasInvalidTimeout() {
+		return Usagef(msgTimeoutRange)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -66,7 +66,7 @@ func (s *linkSpec) open(ctx context.Context, c *Call, e remote.Endpoint) (*link.
 	e.Timeout = s.Timeout
 	for first := true; ; first = false {
 		side, err := remote.Open(ctx, e)
-		if !s.waitForPeers || !errors.Is(err, link.ErrDown) {
+		if !s.waitForEndpoints || !errors.Is(err, link.ErrDown) {
 			return side, err
 		} else if first {
 			c.Notef("waiting for %v", err)

@@ -10,9 +10,11 @@ import (
 	"github.com/pharos-registry/pharos/cmd/client"
 )
 
-const allNamespaces = "all-namespaces"
+const allNamespacesFlagName = "all-namespaces"
 
-func allNamespacesFlag(f *flag.FlagSet) { f.Bool(allNamespaces, false, "list across all namespaces") }
+func allNamespacesFlag(f *flag.FlagSet) {
+	f.Bool(allNamespacesFlagName, false, "list across all namespaces")
+}
 
 // namespacedRow is a list row with its namespace.
 type namespacedRow[T any] struct {
@@ -21,13 +23,13 @@ type namespacedRow[T any] struct {
 }
 
 // MarshalJSON encodes the row's fields with an added namespaceId field.
-func (p namespacedRow[T]) MarshalJSON() ([]byte, error) {
+func (r namespacedRow[T]) MarshalJSON() ([]byte, error) {
 	var fields map[string]json.RawMessage
-	b, err := json.Marshal(p.row)
+	b, err := json.Marshal(r.row)
 	if err = cmp.Or(err, json.Unmarshal(b, &fields)); err != nil {
 		return nil, err
 	}
-	if fields["namespaceId"], err = json.Marshal(p.namespace); err != nil {
+	if fields["namespaceId"], err = json.Marshal(r.namespace); err != nil {
 		return nil, err
 	}
 	return json.Marshal(fields)
@@ -36,7 +38,7 @@ func (p namespacedRow[T]) MarshalJSON() ([]byte, error) {
 // printList prints the results of find for the selected namespace or, with --all-namespaces, for
 // every created namespace that the user may read.
 func printList[T any](ctx context.Context, c *Call, find func(context.Context, *Call) ([]T, error), titles string, columns func(T) []any) error {
-	if !flagOrZero[bool](c, allNamespaces) {
+	if !flagOrZero[bool](c, allNamespacesFlagName) {
 		rows, err := find(ctx, c)
 		if err != nil {
 			return err
@@ -48,15 +50,15 @@ func printList[T any](ctx context.Context, c *Call, find func(context.Context, *
 		return err
 	}
 	var all []namespacedRow[T]
-	denied := 0
+	deniedCount := 0
 	for _, n := range withProgress(c, "Listed", namespaces) {
 		in := *c
 		in.Namespace = cmp.Or(n.ID, publicNamespace)
 		rows, err := find(ctx, &in)
 		if errors.Is(err, client.ErrDenied) {
-			denied++
+			deniedCount++
 		}
-		if err != nil && (!errors.Is(err, client.ErrDenied) || denied == len(namespaces)) {
+		if err != nil && (!errors.Is(err, client.ErrDenied) || deniedCount == len(namespaces)) {
 			return err
 		}
 		all = append(all, mapSlice(rows, func(row T) namespacedRow[T] { return namespacedRow[T]{in.Namespace, row} })...)

@@ -53,16 +53,16 @@ type linkSpec struct {
 	Listen  string          `yaml:"listen"`
 	Timeout time.Duration   `yaml:"timeout"`
 
-	waitForPeers bool // wait for a side that is down at startup
+	waitForEndpoints bool // wait for a side that is down at startup
 }
 
 func migrate(ctx context.Context, c *Call) error {
-	p, err := c.target()
+	p, err := c.selectedProfile()
 	if err != nil {
 		return err
 	}
 	if len(p.nodes()) > 1 { // a migration uses one node throughout, because its state file names the target
-		if err := dial(c, p, ""); err != nil {
+		if err := createClient(c, p, ""); err != nil {
 			return err
 		}
 		p.Server = c.Client.Server(ctx)
@@ -102,7 +102,7 @@ func migrate(ctx context.Context, c *Call) error {
 func replicate(ctx context.Context, c *Call) error {
 	name := c.Arg(0)
 	for _, ignored := range []string{"server", "user", "ca", "timeout", "namespace", "n", "group", "g"} {
-		if c.given(ignored) {
+		if c.flagGiven(ignored) {
 			return Usagef("--%s is not supported by this command; set it in %s instead", ignored, name)
 		}
 	}
@@ -110,7 +110,7 @@ func replicate(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	s := linkSpec{Rules: link.Defaults(), Timeout: 5 * time.Second, State: strings.TrimSuffix(filepath.Base(name), ".yaml") + ".db", waitForPeers: !Flag[bool](c, "check")}
+	s := linkSpec{Rules: link.Defaults(), Timeout: 5 * time.Second, State: strings.TrimSuffix(filepath.Base(name), ".yaml") + ".db", waitForEndpoints: !Flag[bool](c, "check")}
 	if err := s.decode(ctx, fileName(name), text); err != nil {
 		return cmp.Or(context.Cause(ctx), Usagef("%w\nsee docs/reference/migration-file.md for the file format", err))
 	}
@@ -149,12 +149,12 @@ func (s *linkSpec) decode(ctx context.Context, name, file string) error {
 			fail(key+" requires a name and a server URL, such as "+defaultServer, key)
 		}
 	}
-	if s.badTimeout() {
-		fail(timeoutRange, "timeout")
+	if s.hasInvalidTimeout() {
+		fail(msgTimeoutRange, "timeout")
 	}
 	return faults.Err()
 }
 
-const timeoutRange = "timeout must be between 1s and 1h"
+const msgTimeoutRange = "timeout must be between 1s and 1h"
 
-func (s *linkSpec) badTimeout() bool { return s.Timeout < time.Second || s.Timeout > time.Hour }
+func (s *linkSpec) hasInvalidTimeout() bool { return s.Timeout < time.Second || s.Timeout > time.Hour }

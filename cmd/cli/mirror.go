@@ -19,8 +19,8 @@ const (
 	// mirrorOverlap is the number of already committed history entries after which the search for
 	// new entries stops. One is not enough, because in MySQL a row may become visible after rows
 	// with higher IDs.
-	mirrorOverlap  = 100
-	mirrorAttempts = 5 // maximum attempts at a sync round that keeps hitting conflicts
+	mirrorOverlap   = 100
+	maxSyncAttempts = 5 // maximum attempts at a sync round that keeps hitting conflicts
 )
 
 func mirrorFlags(f *flag.FlagSet) {
@@ -32,7 +32,7 @@ func mirrorFlags(f *flag.FlagSet) {
 	f.Bool("secrets", false, "commit secrets in plain text instead of masking them")
 	f.String("mail-domain", "pharos.invalid", "`domain` for the email addresses of commit authors")
 	f.String("confirm", "", "with --two-way, confirm writes to a protected namespace by repeating its `id`")
-	checkFlag(f)
+	skipCheckFlag(f)
 }
 
 // gitMirror keeps a Git branch in sync with a namespace.
@@ -112,7 +112,7 @@ func (m *gitMirror) follow(ctx context.Context) error {
 var errPublished = Exitf(ExitConflict, "the branch keeps receiving new commits during the sync; try again")
 
 func (m *gitMirror) sync(ctx context.Context) (err error) {
-	for range mirrorAttempts {
+	for range maxSyncAttempts {
 		if err = m.syncRound(ctx); ExitCode(err) != ExitConflict {
 			break
 		}
@@ -124,7 +124,7 @@ func (m *gitMirror) sync(ctx context.Context) (err error) {
 // between appears in the history, which takes precedence.
 func (m *gitMirror) syncRound(ctx context.Context) error {
 	b := m.branch
-	if err := namespaceExists(ctx, m.c, m.c.Namespace); err != nil {
+	if err := checkNamespaceExists(ctx, m.c, m.c.Namespace); err != nil {
 		return err
 	}
 	if err := b.fetch(ctx); err != nil {
@@ -184,7 +184,7 @@ func (m *gitMirror) reportSkipped() {
 // for encryption. Files already on the branch were checked when it was read.
 func (m *gitMirror) checkFilters(ctx context.Context, pending []client.TimelineEntry) error {
 	b := m.branch
-	if !b.tipTree.attributes {
+	if !b.tipTree.hasAttributes {
 		return nil
 	}
 	names := slices.DeleteFunc(sortedKeys(m.configs, latestByPath(pending)), func(name string) bool { return b.files[name] != "" })
@@ -204,7 +204,7 @@ func (m *gitMirror) readServer(ctx context.Context) (pending []client.TimelineEn
 	if err := m.readConfigs(ctx); err != nil {
 		return nil, err
 	}
-	if pending, err = m.pending(ctx); err != nil {
+	if pending, err = m.pendingEntries(ctx); err != nil {
 		return nil, err
 	}
 	after, err := m.timeline.Store(ctx)
@@ -266,16 +266,16 @@ func (m *gitMirror) readConfigs(ctx context.Context) error {
 
 // historyEntryID identifies a history entry. It includes the time, because entry numbers repeat
 // after a restore from backup.
-func publishID(e client.TimelineEntry) string { return fmt.Sprintf("h%s@%d", e.NID, e.At/1000) }
+func historyEntryID(e client.TimelineEntry) string { return fmt.Sprintf("h%s@%d", e.NID, e.At/1000) }
 
 // pendingEntries returns the history entries that have no commit yet, oldest first.
-func (m *gitMirror) pending(ctx context.Context) (all []client.TimelineEntry, _ error) {
+func (m *gitMirror) pendingEntries(ctx context.Context) (all []client.TimelineEntry, _ error) {
 	known := 0
 	for e, err := range m.timeline.Entries(ctx) {
 		switch {
 		case err != nil:
 			return nil, err
-		case m.branch.committed[publishID(e)]:
+		case m.branch.committed[historyEntryID(e)]:
 			known++
 		case !strings.HasPrefix(e.Kind, "gray") && m.branch.includes(pathOf(e.ConfigKey)):
 			all = append(all, e)
@@ -313,8 +313,8 @@ func (m *gitMirror) reconcile(ctx context.Context, pending []client.TimelineEntr
 			files[name] = want
 		}
 	}
-	named := b.lastMirrorCommit != "" && (b.serverStore == "" || b.serverStore == b.committedStore)
-	if len(files) == 0 && (named || len(pending) > 0) { // otherwise make an empty commit, to record the mirror's trailer
+	hasCurrentTrailer := b.lastMirrorCommit != "" && (b.serverStore == "" || b.serverStore == b.committedStore)
+	if len(files) == 0 && (hasCurrentTrailer || len(pending) > 0) { // otherwise make an empty commit, to record the mirror's trailer
 		return nil
 	}
 	message := "Sync with namespace " + b.namespace

@@ -15,13 +15,13 @@ import (
 )
 
 const (
-	mirrorCommitter = "Pharos <mirror@pharos.invalid>"
-	mirrorTrailer   = "Pharos-Mirror:" // followed by the namespace, store ID and history entry IDs
-	mirrorStore     = "store="         // precedes the ID of the server's data store
-	mirrorRef       = "refs/mirror/work"
-	gitTimeout      = 10 * time.Minute
-	gitStallTimeout = 2 * time.Minute // how long an HTTP transfer may make no progress
-	maxImportScript = 16 << 20
+	mirrorCommitter      = "Pharos <mirror@pharos.invalid>"
+	mirrorTrailer        = "Pharos-Mirror:" // followed by the namespace, store ID and history entry IDs
+	storeIDPrefix        = "store="         // precedes the ID of the server's data store
+	mirrorRef            = "refs/mirror/work"
+	gitTimeout           = 10 * time.Minute
+	gitStallTimeout      = 2 * time.Minute // how long an HTTP transfer may make no progress
+	maxImportScriptBytes = 16 << 20
 )
 
 // gitBranch is a remote branch, accessed through a temporary repository. The mirror's only durable
@@ -110,7 +110,7 @@ func (b *gitBranch) fetch(ctx context.Context) error {
 // read reads the files at the tip and at the mirror's last commit. Files ignored at the tip are
 // omitted from both, so that ignoring a file does not count as deleting it.
 func (b *gitBranch) read(ctx context.Context, tip string) error {
-	b.tipTree.mirror = true
+	b.tipTree.forMirror = true
 	if err := b.tipTree.readGit(ctx, b.dir, tip); err != nil || len(b.tipTree.faults) > 0 {
 		return errors.Join(err, b.tipTree.faults.Err())
 	}
@@ -119,7 +119,7 @@ func (b *gitBranch) read(ctx context.Context, tip string) error {
 		return nil
 	}
 	before := newTreeSource("")
-	if before.mirror = true; b.lastMirrorCommit != "" {
+	if before.forMirror = true; b.lastMirrorCommit != "" {
 		err := before.readGit(ctx, b.dir, b.lastMirrorCommit)
 		if _, fixedLater := errors.AsType[textfile.Faults](err); err != nil && !fixedLater {
 			return err
@@ -148,7 +148,7 @@ func (b *gitBranch) readLog(ctx context.Context, tip string) error {
 		for _, id := range trailer[2:] {
 			b.committed[id] = true
 		}
-		if store, ok := strings.CutPrefix(trailer[min(2, len(trailer)-1)], mirrorStore); ok {
+		if store, ok := strings.CutPrefix(trailer[min(2, len(trailer)-1)], storeIDPrefix); ok {
 			b.committedStore = cmp.Or(b.committedStore, store)
 		}
 	}
@@ -159,7 +159,7 @@ func (b *gitBranch) readLog(ctx context.Context, tip string) error {
 func (b *gitBranch) commit(ctx context.Context, author string, at time.Time, message, id string, files fileTree) error {
 	first := b.script.Len() == 0
 	if b.serverStore != "" {
-		id = mirrorStore + b.serverStore + " " + id
+		id = storeIDPrefix + b.serverStore + " " + id
 	}
 	message = strings.TrimSpace(fmt.Sprintf("%s\n\n%s %s %s", escapeControls(message), mirrorTrailer, b.namespace, id)) + "\n"
 	fmt.Fprintf(&b.script, "commit %s\nauthor %s %d +0000\ncommitter %s %d +0000\ndata %d\n%s",
@@ -174,7 +174,7 @@ func (b *gitBranch) commit(ctx context.Context, author string, at time.Time, mes
 			fmt.Fprintf(&b.script, "M 100644 inline %s\ndata %d\n%s\n", name, len(content), content)
 		}
 	}
-	if b.script.Len() < maxImportScript {
+	if b.script.Len() < maxImportScriptBytes {
 		return nil
 	}
 	return b.flush(ctx)

@@ -65,7 +65,7 @@ func (m *gitMirror) commitBatch(ctx context.Context, batch []client.TimelineEntr
 	if len(batch) > 1 {
 		subject = fmt.Sprintf("Change %d configs", len(batch))
 	}
-	author, ids := gitAuthor(last.User, Flag[string](m.c, "mail-domain")), strings.Join(mapSlice(batch, publishID), " ")
+	author, ids := gitAuthor(last.User, Flag[string](m.c, "mail-domain")), strings.Join(mapSlice(batch, historyEntryID), " ")
 	return m.branch.commit(ctx, author, time.UnixMilli(last.At), cmp.Or(last.Note, subject), approvalTrailer(&last)+ids, files)
 }
 

@@ -36,14 +36,14 @@ func (m *gitMirror) publishPushed(ctx context.Context, pending []client.Timeline
 	last := latestByPath(pending)
 	for _, name := range sortedKeys(m.configs, b.base) {
 		now, want, base := m.configs[name], b.files[name], b.base[name]
-		ours := last[name] != nil && noteNamesCommit(last[name].Note, commits)
-		if ours { // published by an earlier round that then failed to push
+		publishedByMirror := last[name] != nil && noteNamesCommit(last[name].Note, commits)
+		if publishedByMirror { // published by an earlier round that then failed to push
 			base = now.Content
 		}
 		if want == base || want == now.Content || md5Hex(want) == now.MD5 {
 			continue
 		}
-		faults = append(faults, fileErrors(name, m.checkPublishable(name, now.Content != base || last[name] != nil && !ours))...)
+		faults = append(faults, fileErrors(name, m.checkPublishable(name, now.Content != base || last[name] != nil && !publishedByMirror))...)
 		c := client.Change{Expect: cmp.Or(now.MD5, client.Absent), Content: want, Type: inferType(name), Remove: want == ""}
 		c.Group, c.DataID, _ = strings.Cut(name, "/")
 		changes = append(changes, c)

@@ -18,19 +18,19 @@ func namespaceCommands() []*Command {
 	n := resourceKind{name: "namespace", args: "ID", description: "a namespace's name and description", open: openNamespace}
 	return []*Command{
 		{Name: "namespace list", Summary: "List namespaces", Run: listNamespaces},
-		n.get(),
+		n.getCommand(),
 		{Name: "namespace create", Args: "ID [NAME]", Summary: "Create a namespace", Run: createNamespace, Flags: func(f *flag.FlagSet) {
 			f.Bool("inherit", false, "inherit the permissions, token scopes and history of a deleted namespace with this ID")
 		}},
-		n.set(), n.edit(),
+		n.setCommand(), n.editCommand(),
 		{Name: "namespace diff", Args: "ID ID", Summary: "Compare the configs of two namespaces", Run: diffNamespaces},
 		{Name: "namespace delete", Args: "ID", Summary: "Delete an empty namespace", Run: deleteNamespace},
-		n.export(func(ctx context.Context, c *Call) ([]exportItem[any], error) {
+		n.exportCommand(func(ctx context.Context, c *Call) ([]exportItem[any], error) {
 			all, err := c.Client.Namespaces(ctx)
 			all = slices.DeleteFunc(all, func(x client.Namespace) bool { return isPublic(x.ID) })
 			return mapSlice(all, func(x client.Namespace) exportItem[any] { return exportItem[any]{Name: x.ID} }), err
 		}),
-		n.importAll(),
+		n.importCommand(),
 	}
 }
 
@@ -61,7 +61,7 @@ func namespaceIDHint(all []client.Namespace, text string) string {
 
 // checkNamespaceExists returns an error for an unknown namespace, so that a typo does not look like
 // an empty namespace. It uses the namespace list, which requires no namespace permission.
-func namespaceExists(ctx context.Context, c *Call, id string) error {
+func checkNamespaceExists(ctx context.Context, c *Call, id string) error {
 	if isPublic(id) {
 		return nil
 	}
@@ -75,14 +75,14 @@ func namespaceExists(ctx context.Context, c *Call, id string) error {
 // checkNamespaceInUse is like checkNamespaceExists but also accepts a namespace that has data
 // without having been created. If the user lacks permission to check, it returns nil and the
 // command reports the denial.
-func namespaceInUse(ctx context.Context, c *Call, id string) error {
+func checkNamespaceInUse(ctx context.Context, c *Call, id string) error {
 	if isPublic(id) {
 		return nil
 	}
 	if _, _, err := c.Client.Token(ctx); err != nil { // the command must not repeat a failed login
 		return err
 	}
-	missing := namespaceExists(ctx, c, id)
+	missing := checkNamespaceExists(ctx, c, id)
 	if errors.Is(missing, client.ErrDenied) {
 		return nil
 	} else if !errors.Is(missing, client.ErrNotFound) {
@@ -90,15 +90,15 @@ func namespaceInUse(ctx context.Context, c *Call, id string) error {
 	}
 	// Configs or services count as absent if the user may not read them or the server does not
 	// provide them.
-	configs, noConfigs := c.Client.Configs(ctx, client.ConfigKey{Namespace: id})
+	configs, configsErr := c.Client.Configs(ctx, client.ConfigKey{Namespace: id})
 	if len(configs) > 0 {
 		return nil
 	}
-	services, noServices := c.Client.Services(ctx, client.ServiceKey{Namespace: id})
-	if len(services) > 0 || errors.Is(noConfigs, client.ErrDenied) && errors.Is(noServices, client.ErrDenied) {
+	services, servicesErr := c.Client.Services(ctx, client.ServiceKey{Namespace: id})
+	if len(services) > 0 || errors.Is(configsErr, client.ErrDenied) && errors.Is(servicesErr, client.ErrDenied) {
 		return nil
 	}
-	if err := errors.Join(noServices, noConfigs); ExitCode(err) == ExitUnavailable {
+	if err := errors.Join(servicesErr, configsErr); ExitCode(err) == ExitUnavailable {
 		return err
 	}
 	return missing
@@ -107,8 +107,8 @@ func namespaceInUse(ctx context.Context, c *Call, id string) error {
 // checkEmptyList passes a list result through, but returns an error if the list is empty because
 // the namespace does not exist.
 func checkEmptyList[T any](ctx context.Context, c *Call, rows []T, err error) ([]T, error) {
-	if err == nil && len(rows) == 0 && !flagOrZero[bool](c, allNamespaces) {
-		err = namespaceInUse(ctx, c, c.Namespace)
+	if err == nil && len(rows) == 0 && !flagOrZero[bool](c, allNamespacesFlagName) {
+		err = checkNamespaceInUse(ctx, c, c.Namespace)
 	}
 	return rows, err
 }
@@ -148,14 +148,14 @@ func createNamespace(ctx context.Context, c *Call) error {
 	if Flag[bool](c, "inherit") {
 		create = c.Client.RecreateNamespace
 	}
-	return c.confirm(create(ctx, n), "namespace %q created", n.ID)
+	return c.reportSuccess(create(ctx, n), "namespace %q created", n.ID)
 }
 
 func diffNamespaces(ctx context.Context, c *Call) (err error) {
 	sides := make([]fileTree, len(c.Args))
 	for i, id := range c.Args {
 		sides[i], err = readNamespace(ctx, c, id)
-		if err = cmp.Or(err, namespaceInUse(ctx, c, id)); err != nil {
+		if err = cmp.Or(err, checkNamespaceInUse(ctx, c, id)); err != nil {
 			return err
 		}
 	}
@@ -171,5 +171,5 @@ func deleteNamespace(ctx context.Context, c *Call) error {
 	if _, err := c.Client.Namespace(ctx, c.Args[0]); err != nil {
 		return err
 	}
-	return c.confirm(c.Client.RemoveNamespace(ctx, c.Args[0]), "namespace %q deleted", c.Args[0])
+	return c.reportSuccess(c.Client.RemoveNamespace(ctx, c.Args[0]), "namespace %q deleted", c.Args[0])
 }

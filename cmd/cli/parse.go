@@ -22,7 +22,7 @@ func parse(args []string, p Process, extra []*Command) (*Command, *Call, error) 
 	}
 	t.root().SetArgs(m.args())
 	err := t.root().Execute()
-	i := slices.IndexFunc(t, func(b *binding) bool { return b.chosen })
+	i := slices.IndexFunc(t, func(b *binding) bool { return b.selected })
 	if err != nil || i < 0 {
 		return nil, nil, err
 	}
@@ -31,23 +31,23 @@ func parse(args []string, p Process, extra []*Command) (*Command, *Call, error) 
 
 // commandMatch is a command line as parsed for one binding, up to "--" or the first flag that the
 // binding does not have.
-type match struct {
+type commandMatch struct {
 	*binding
 
 	rest         []string // arguments after the name, with flags in cobra's syntax
 	words        []string // the positional arguments in rest
-	flags        int      // number of flags parsed
+	flagCount    int      // number of flags parsed
 	help         bool     // a help flag was given
 	unknownFlag  bool     // parsing stopped at an unknown flag
 	missingValue bool     // the last flag has no value
 }
 
-func (m *match) args() []string { return append(strings.Fields(m.def.Name), m.rest...) }
+func (m *commandMatch) args() []string { return append(strings.Fields(m.def.Name), m.rest...) }
 
 // locate returns the match for the longest command name in args. Cobra's own search cannot
 // distinguish a flag value from a command name unless a parent command declares the flag. finished
 // is false during shell completion, when more words may follow.
-func (t commandTree) locate(args []string, finished bool) (best *match) {
+func (t commandTree) locate(args []string, finished bool) (best *commandMatch) {
 	longest := -1
 	for _, b := range t {
 		name := strings.Fields(b.def.Name)
@@ -69,8 +69,8 @@ func (t commandTree) locate(args []string, finished bool) (best *match) {
 
 // selectsFormerName reports whether a command line is meant for a renamed command whose former name
 // now belongs to another command.
-func (m *match) selectsFormerName(finished bool) bool {
-	return !m.help && (m.flags > 0 || finished && !m.unknownFlag) && m.def.accepts(len(m.words))
+func (m *commandMatch) selectsFormerName(finished bool) bool {
+	return !m.help && (m.flagCount > 0 || finished && !m.unknownFlag) && m.def.accepts(len(m.words))
 }
 
 // matchesWord reports whether arg is the last word of a command name, or an alias of that word.
@@ -79,14 +79,14 @@ func matchesWord(name []string, arg string) bool {
 }
 
 // matchArgs parses args for b. It returns nil unless the first positional arguments are name.
-func (b *binding) matchArgs(name, args []string) *match {
+func (b *binding) matchArgs(name, args []string) *commandMatch {
 	for i := range name {
 		if !slices.ContainsFunc(args, func(arg string) bool { return matchesWord(name[:i+1], arg) }) {
 			return nil
 		}
 	}
 	b.bindFlags()
-	m, found := &match{binding: b}, 0
+	m, found := &commandMatch{binding: b}, 0
 	for len(args) > 0 && args[0] != "--" && !m.unknownFlag {
 		switch arg := args[0]; {
 		case len(arg) > 1 && arg[0] == '-':
@@ -109,7 +109,7 @@ func (b *binding) matchArgs(name, args []string) *match {
 // readFlag consumes the flag at the start of args and returns the remaining arguments. Any flag may
 // have one or two dashes. A shorthand therefore cannot be joined to its value, or -note would
 // select the namespace "ote".
-func (m *match) readFlag(args []string) []string {
+func (m *commandMatch) readFlag(args []string) []string {
 	arg, args := strings.TrimPrefix(args[0][1:], "-"), args[1:]
 	if arg == "ojson" || arg == "oyaml" || arg == "oname" { // kubectl-style forms that are unambiguous
 		arg = "o=" + arg[1:]
@@ -120,7 +120,7 @@ func (m *match) readFlag(args []string) []string {
 		m.rest = append(m.rest, "--"[:min(max(len(name), 1), 2)]+arg)
 		return args
 	}
-	m.flags++
+	m.flagCount++
 	m.help = m.help || f.Name == "help"
 	m.rest = append(m.rest, "--"+f.Name+arg[len(name):])
 	if hasValue || f.NoOptDefVal != "" {

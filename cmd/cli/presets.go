@@ -27,8 +27,8 @@ func findPresets(ctx context.Context, c *Call) ([]listedPreset, error) {
 	return catalog.Presets, err
 }
 
-// unknownPreset reports whether --preset names a preset that the server does not have.
-func unknownPreset(ctx context.Context, c *Call) bool {
+// isUnknownPreset reports whether --preset names a preset that the server does not have.
+func isUnknownPreset(ctx context.Context, c *Call) bool {
 	name := flagOrZero[string](c, "preset")
 	if name == "" {
 		return false

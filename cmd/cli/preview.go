@@ -26,9 +26,9 @@ func dryRunFlag(f *flag.FlagSet) {
 
 // fetchPreview runs a write as a dry run. It returns errNoPreview if the server has no dry runs.
 func fetchPreview(c *Call, write writeFunc) (*service.Preview, error) {
-	given := writeOptions(c)
-	given.DryRun = true
-	err := write(given)
+	opts := writeOptions(c)
+	opts.DryRun = true
+	err := write(opts)
 	if result, ok := errors.AsType[*client.DryRunError](err); ok {
 		return decodePreview(result.Preview)
 	}
@@ -85,7 +85,7 @@ func reportPreview(c *Call, p *service.Preview) error {
 
 // printWriteWarnings previews a write and prints its warnings to standard error, for a command that
 // does not prompt.
-func warnAbout(ctx context.Context, c *Call, write writeFunc) error {
+func printWriteWarnings(ctx context.Context, c *Call, write writeFunc) error {
 	p, err := optionalPreview(ctx, c, write)
 	noteWarnings(c, p)
 	return err
@@ -93,7 +93,7 @@ func warnAbout(ctx context.Context, c *Call, write writeFunc) error {
 
 // warnAndWrite prints the warnings of a write, and then applies it.
 func warnAndWrite(ctx context.Context, c *Call, write writeFunc) error {
-	if err := warnAbout(ctx, c, write); err != nil {
+	if err := printWriteWarnings(ctx, c, write); err != nil {
 		return err
 	}
 	return write(writeOptions(c))

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	configKind     = "config"
-	hiddenSecrets  = "This change modifies secrets that you do not have permission to view."
-	defaultRollout = "beta" // the name of the config rollout that "pharos rollout" manages
+	configKind        = "config"
+	hiddenSecretsNote = "This change modifies secrets that you do not have permission to view."
+	defaultRollout    = "beta" // the name of the config rollout that "pharos rollout" manages
 )
 
 // formatPreview returns a preview as text that is safe to print on a terminal.
@@ -83,7 +83,7 @@ func effectSummary(e *service.Effect) []string {
 		lines = append(lines, fmt.Sprintf("%s: %q -> %q", a.Name, a.Before, a.After))
 	}
 	if e.SecretsDiffer {
-		lines = append(lines, hiddenSecrets)
+		lines = append(lines, hiddenSecretsNote)
 	}
 	if e.Truncated {
 		lines = append(lines, "The diff is omitted: the preview is too large, or you do not have permission to read this item.")

@@ -15,15 +15,15 @@ import (
 
 // Print prints v in the format selected by -o, using its JSON tags. Without -o, it calls printText,
 // or prints YAML if printText is nil.
-func (c *Call) Print(v any, human func() error) error {
+func (c *Call) Print(v any, printText func() error) error {
 	switch format := Flag[string](c, "o"); {
 	case format == "json":
 		e := json.NewEncoder(c.Stdout)
 		e.SetIndent("", "  ")
 		e.SetEscapeHTML(false)
 		return e.Encode(v)
-	case format == "" && human != nil:
-		return human()
+	case format == "" && printText != nil:
+		return printText()
 	}
 	text, err := toYAML(v)
 	if err != nil {

@@ -109,7 +109,7 @@ func profileUpdater(change func(ctx context.Context, c *Call, all *profileFile, 
 		if err = cmp.Or(err, os.MkdirAll(filepath.Dir(file), 0o700)); err != nil {
 			return err
 		}
-		return c.confirm(atomicfile.Write(file, []byte(text)), "%s", confirmation)
+		return c.reportSuccess(atomicfile.Write(file, []byte(text)), "%s", confirmation)
 	}
 }
 
@@ -166,7 +166,7 @@ func authenticate(ctx context.Context, c *Call, p *profile) (err error) {
 	if err == nil && p.User != "" && password == "" {
 		password, err = readPassword(ctx, c, "Password for "+p.User+" at "+p.Server)
 	}
-	if err = cmp.Or(err, dial(c, *p, password)); err != nil {
+	if err = cmp.Or(err, createClient(c, *p, password)); err != nil {
 		return err
 	}
 	if _, err := c.Client.Namespaces(ctx); err != nil { // also detects whether the server requires a login
@@ -188,7 +188,7 @@ func logout(ctx context.Context, c *Call, all *profileFile, name string) (_ stri
 		return "", profileNotFound(name)
 	}
 	if Flag[bool](c, "everywhere") {
-		if err = dial(c, *p, ""); err == nil {
+		if err = createClient(c, *p, ""); err == nil {
 			err = c.Client.Users().Logout(ctx)
 		}
 	}

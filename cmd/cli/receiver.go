@@ -67,7 +67,7 @@ func listReceivers(ctx context.Context, c *Call) error {
 
 // setReceiver sends the current values of omitted flags, because the API replaces the whole receiver.
 func setReceiver(ctx context.Context, c *Call) error {
-	if c.given("namespace") {
+	if c.flagGiven("namespace") {
 		return Usagef("--namespace does not apply to this command; use --namespaces to filter the receiver's alarms")
 	}
 	all, err := findReceivers(ctx, c)
@@ -80,7 +80,7 @@ func setReceiver(ctx context.Context, c *Call) error {
 		old, outcome = all[i], "updated"
 	}
 	value := func(flagName string, current ...string) []string {
-		if c.given(flagName) {
+		if c.flagGiven(flagName) {
 			return []string{Flag[string](c, flagName)}
 		}
 		return []string{strings.Join(current, ",")}
@@ -90,10 +90,10 @@ func setReceiver(ctx context.Context, c *Call) error {
 		"conditions": value("conditions", old.Conditions...), "namespaces": value("namespaces", old.Namespaces...), "teams": value("teams", old.Teams...),
 		"from": value("from", old.From), "to": value("to", old.To...), "user": value("smtp-user", old.User),
 	}
-	if c.given("changes") {
+	if c.flagGiven("changes") {
 		params["changes"] = value("changes")
 	}
-	if c.given("alarms") {
+	if c.flagGiven("alarms") {
 		params.Set("alarms", strconv.FormatBool(Flag[bool](c, "alarms")))
 	}
 	if params.Get("secretUrl") == "" && params.Get("type") != old.Type {
@@ -110,7 +110,7 @@ func setReceiver(ctx context.Context, c *Call) error {
 	if err == nil && old.HasSecret && params.Get("secretUrl") != "" && !params.Has("secret") {
 		c.Notef("Warning: setting --url discarded the stored secret; add --secret-stdin to set it again.")
 	}
-	return c.confirm(err, "receiver %q %s", name, outcome)
+	return c.reportSuccess(err, "receiver %q %s", name, outcome)
 }
 
 func testReceiver(ctx context.Context, c *Call) error {
@@ -130,5 +130,5 @@ func testReceiver(ctx context.Context, c *Call) error {
 
 func deleteReceiver(ctx context.Context, c *Call) error {
 	_, err := client.Do[bool](ctx, c.Client, http.MethodDelete, receiverPath, url.Values{"name": {c.Args[0]}})
-	return c.confirm(err, "receiver %q deleted", c.Args[0])
+	return c.reportSuccess(err, "receiver %q deleted", c.Args[0])
 }

@@ -35,7 +35,7 @@ func faultsOf(err error) textfile.Faults {
 // overlay returns base with the fields present in the file replaced. Decoding directly into base
 // would merge maps, making it impossible to remove a key.
 func overlay[T any](base T, from sourceFile) (T, textfile.Faults) {
-	var given T
+	var decoded T
 	var named map[string]any
 	if err := from.checkSingleDocument(); err != nil {
 		return base, faultsOf(err)
@@ -43,8 +43,8 @@ func overlay[T any](base T, from sourceFile) (T, textfile.Faults) {
 	if _ = textfile.Decode("", from.docs[0], &named); named == nil && from.docs[0].ShortTag() != "!!null" { // its errors are reported by the next Decode
 		return base, textfile.Faults{from.errorAt("expected a mapping of keys to values, in the format that the get command prints")}
 	}
-	faults := faultsOf(textfile.Decode(from.file, from.docs[0], &given))
-	for field, value := range reflect.ValueOf(given).Fields() {
+	faults := faultsOf(textfile.Decode(from.file, from.docs[0], &decoded))
+	for field, value := range reflect.ValueOf(decoded).Fields() {
 		key := field.Tag.Get("yaml")
 		if v, ok := named[key]; !ok {
 			continue
@@ -67,15 +67,15 @@ type structResource[T any] struct {
 // open returns the resource as a document. Its write function rereads the resource to detect
 // concurrent changes.
 func (r structResource[T]) open(ctx context.Context) (*document, error) {
-	now, err := r.read(ctx)
-	d, old := &document{value: now, suffix: ".yaml"}, &now
+	current, err := r.read(ctx)
+	d, old := &document{value: current, suffix: ".yaml"}, &current
 	if errors.Is(err, client.ErrNotFound) {
-		d.missing, now, old = err, r.defaults, nil
+		d.missing, current, old = err, r.defaults, nil
 	} else if err != nil {
 		return nil, err
 	}
 	d.parseStructured = func(_ context.Context, from sourceFile) (string, error) {
-		next, faults := overlay(now, from)
+		next, faults := overlay(current, from)
 		if r.check != nil {
 			if key, cause := r.check(next); cause != "" {
 				faults = append(faults, from.errorAt(cause, key))
@@ -97,7 +97,7 @@ func (r structResource[T]) open(ctx context.Context) (*document, error) {
 		}
 		return r.write(ctx, old, next)
 	}
-	d.text, err = toYAML(now)
+	d.text, err = toYAML(current)
 	return d, err
 }
 
@@ -110,24 +110,24 @@ type exportItem[T any] struct {
 }
 
 // openNamed opens the named document instead of the one in the command's arguments.
-func (n resourceKind) openNamed(ctx context.Context, c Call, name, group, kind string) (*document, error) {
+func (k resourceKind) openNamed(ctx context.Context, c Call, name, group, kind string) (*document, error) {
 	if err := c.flags.Set("kind", kind); err != nil && kind != "" {
-		return nil, fmt.Errorf("kind is not a valid field for a %s", n.name)
+		return nil, fmt.Errorf("kind is not a valid field for a %s", k.name)
 	}
 	c.Args, c.Group = []string{name}, cmp.Or(group, c.Group)
-	return n.open(ctx, &c)
+	return k.open(ctx, &c)
 }
 
-// export returns the export command, which prints the resources returned by list.
-func (n resourceKind) export(list func(context.Context, *Call) ([]exportItem[any], error)) *Command {
-	return &Command{Name: n.name + " export", Summary: "Print all " + n.name + "s in the format that import reads", Flags: n.flags, Run: func(ctx context.Context, c *Call) error {
+// exportCommand returns the export command, which prints the resources returned by list.
+func (k resourceKind) exportCommand(list func(context.Context, *Call) ([]exportItem[any], error)) *Command {
+	return &Command{Name: k.name + " export", Summary: "Print all " + k.name + "s in the format that import reads", Flags: k.flags, Run: func(ctx context.Context, c *Call) error {
 		all, err := list(ctx, c)
 		if err != nil {
 			return err
 		}
 		out := []exportItem[any]{}
 		for _, it := range withProgress(c, "Read", all) {
-			d, err := n.openNamed(ctx, *c, it.Name, it.Group, it.Kind)
+			d, err := k.openNamed(ctx, *c, it.Name, it.Group, it.Kind)
 			if err != nil {
 				return err
 			}
@@ -139,10 +139,10 @@ func (n resourceKind) export(list func(context.Context, *Call) ([]exportItem[any
 	}}
 }
 
-func (n resourceKind) importAll() *Command {
+func (k resourceKind) importCommand() *Command {
 	return &Command{
-		Name: n.name + " import", Args: "FILE", Summary: "Create or update " + n.name + "s from an exported file",
-		Flags: combineFlags(n.flags, n.writeFlags), Run: n.runImport,
+		Name: k.name + " import", Args: "FILE", Summary: "Create or update " + k.name + "s from an exported file",
+		Flags: combineFlags(k.flags, k.writeFlags), Run: k.runImport,
 	}
 }
 
@@ -155,7 +155,7 @@ type pendingImport struct {
 }
 
 // runImport parses all items before it writes any.
-func (n resourceKind) runImport(ctx context.Context, c *Call) error {
+func (k resourceKind) runImport(ctx context.Context, c *Call) error {
 	text, err := readFile(ctx, c, c.Args[0])
 	if err != nil {
 		return err
@@ -164,7 +164,7 @@ func (n resourceKind) runImport(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	changes, err := n.parseItems(ctx, c, from)
+	changes, err := k.parseItems(ctx, c, from)
 	if err != nil {
 		return fmt.Errorf("%w\nnothing was written", err)
 	}
@@ -173,7 +173,7 @@ func (n resourceKind) runImport(ctx context.Context, c *Call) error {
 			return fmt.Errorf("%s: %w; the preceding items were imported", p.at.Error(), err)
 		}
 	}
-	c.Notef("%s imported", pluralize(int64(len(changes)), n.name))
+	c.Notef("%s imported", pluralize(int64(len(changes)), k.name))
 	written, unchanged := len(changes), len(from.docs[0].Content)-len(changes)
 	return c.Print(map[string]int{"written": written, "unchanged": unchanged}, func() error {
 		return c.Printf("%d written, %d unchanged\n", written, unchanged)
@@ -181,18 +181,18 @@ func (n resourceKind) runImport(ctx context.Context, c *Call) error {
 }
 
 // parseItems returns the items that change something, and the errors of all items.
-func (n resourceKind) parseItems(ctx context.Context, c *Call, from sourceFile) (changes []pendingImport, err error) {
+func (k resourceKind) parseItems(ctx context.Context, c *Call, from sourceFile) (changes []pendingImport, err error) {
 	if err := from.checkSingleDocument(); err != nil {
 		return nil, err
 	} else if from.docs[0].Kind != yaml.SequenceNode {
-		return nil, from.errorAt("expected a list of items with name and spec, in the format that \"pharos " + n.name + " export\" prints")
+		return nil, from.errorAt("expected a list of items with name and spec, in the format that \"pharos " + k.name + " export\" prints")
 	}
 	var items []exportItem[yaml.Node]
 	faults, lines := faultsOf(textfile.Decode(from.file, from.docs[0], &items)), map[[2]string]int{}
 	for i := range withProgress(c, "Checked", items) {
 		it := &items[i]
-		at := textfile.Fault{File: from.file, Line: from.docs[0].Content[i].Line, Cause: n.name + " " + it.Name}
-		p, err := n.parseItem(ctx, c, it, at)
+		at := textfile.Fault{File: from.file, Line: from.docs[0].Content[i].Line, Cause: k.name + " " + it.Name}
+		p, err := k.parseItem(ctx, c, it, at)
 		switch found, key := faultsOf(err), [2]string{it.Name, cmp.Or(it.Group, c.Group)}; {
 		case found != nil:
 			faults = append(faults, found...)
@@ -211,16 +211,16 @@ func (n resourceKind) parseItems(ctx context.Context, c *Call, from sourceFile) 
 
 // parseItem returns a file error if the item is invalid. Any other error would also affect the
 // following items.
-func (n resourceKind) parseItem(ctx context.Context, c *Call, it *exportItem[yaml.Node], at textfile.Fault) (p pendingImport, err error) {
+func (k resourceKind) parseItem(ctx context.Context, c *Call, it *exportItem[yaml.Node], at textfile.Fault) (p pendingImport, err error) {
 	switch p.at = at; {
 	case it.Name == "" || it.Spec.IsZero():
 		at.Cause = "each item requires name and spec"
 		return p, at
 	case it.Kind != "" && c.flags.Lookup("kind") == nil:
-		at.Cause = "kind is not a valid field for a " + n.name
+		at.Cause = "kind is not a valid field for a " + k.name
 		return p, at
 	}
-	if p.document, err = n.openNamed(ctx, *c, it.Name, it.Group, it.Kind); err == nil {
+	if p.document, err = k.openNamed(ctx, *c, it.Name, it.Group, it.Kind); err == nil {
 		p.next, err = p.parseStructured(ctx, sourceFile{file: at.File, docs: []*yaml.Node{&it.Spec}})
 	}
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusBadRequest && ExitCode(err) == ExitFailure {

@@ -28,10 +28,10 @@ func rolloutCommands() []*Command {
 	safe := func(f *flag.FlagSet) {
 		f.Bool("safe", false, "fail if instances that were rolled back would get traffic again")
 	}
-	moves := combineFlags(changeRequestFlags, force, dryRun, func(f *flag.FlagSet) {
+	stepFlags := combineFlags(changeRequestFlags, force, dryRun, func(f *flag.FlagSet) {
 		f.Duration("over", 0, "services only: increase the percentage gradually over this period")
 	})
-	aims := combineFlags(moves, func(f *flag.FlagSet) {
+	targetFlags := combineFlags(stepFlags, func(f *flag.FlagSet) {
 		f.Float64("share", 0, "`percentage` of a service's calls or a config's clients that get the new version")
 		f.Uint("clients", 0, "configs only: `number` of current listeners that get the new version")
 		f.String("to", "", "`list` that selects the canary instances (version=2,cluster=east,IP:PORT) or config clients (label:K=V,zone:Z,net:CIDR,IP)")
@@ -41,10 +41,10 @@ func rolloutCommands() []*Command {
 	return []*Command{
 		{Name: "rollout list", Summary: "List service and config rollouts", Flags: allNamespacesFlag, Run: listRollouts},
 		{Name: "rollout status", Args: one, Summary: "Show the rollout status of service/NAME or config/NAME", Run: byKind(serviceStatus, configStatus)},
-		{Name: "rollout start", Args: one + " [FILE]", Summary: "Start a canary rollout of service instances or of new config content", Flags: combineFlags(aims, checkFlag), Run: byKind(startService, startConfig)},
-		{Name: "rollout set", Args: one, Summary: "Set the canary percentage, or add clients to a config rollout", Flags: aims, Run: byKind(updateServiceRollout, updateConfigRollout)},
+		{Name: "rollout start", Args: one + " [FILE]", Summary: "Start a canary rollout of service instances or of new config content", Flags: combineFlags(targetFlags, skipCheckFlag), Run: byKind(startService, startConfig)},
+		{Name: "rollout set", Args: one, Summary: "Set the canary percentage, or add clients to a config rollout", Flags: targetFlags, Run: byKind(updateServiceRollout, updateConfigRollout)},
 		{Name: "rollout pause", Args: one, Summary: "Pause a service rollout at its current percentage", Flags: combineFlags(consentFlags, dryRun), Run: byKind(stopService("hold"), onlyServices)},
-		{Name: "rollout promote", Args: one, Summary: "Send the new version to all clients", Flags: moves, Run: byKind(promoteService, promoteConfig)},
+		{Name: "rollout promote", Args: one, Summary: "Send the new version to all clients", Flags: stepFlags, Run: byKind(promoteService, promoteConfig)},
 		{Name: "rollout undo", Args: one, Summary: "Roll back all clients to the old version", Flags: combineFlags(changeRequestFlags, dryRun), Run: byKind(stopService("back"), rollBackConfig)},
 		{Name: "rollout end", Args: one, Summary: "Remove a service rollout, so that all instances use their own weights again", Flags: combineFlags(consentFlags, force, safe, dryRun), Run: byKind(stopService("end"), onlyServices)},
 	}
@@ -76,7 +76,7 @@ func byKind(service, config rolloutHandler) func(context.Context, *Call) error {
 }
 
 func rejectFlags(c *Call, owners string, names ...string) error {
-	if i := slices.IndexFunc(names, c.given); i >= 0 {
+	if i := slices.IndexFunc(names, c.flagGiven); i >= 0 {
 		return Usagef("--%s applies only to rollouts of %s", names[i], owners)
 	}
 	return nil
@@ -89,7 +89,7 @@ func onlyServices(context.Context, *Call, string) error {
 // flagOrZero returns a flag's value if it was given, and the zero value otherwise. The command need
 // not declare the flag.
 func flagOrZero[T any](c *Call, name string) (value T) {
-	if c.given(name) {
+	if c.flagGiven(name) {
 		return Flag[T](c, name)
 	}
 	return value
@@ -131,9 +131,9 @@ func listRollouts(ctx context.Context, c *Call) error {
 }
 
 func findRollouts(ctx context.Context, c *Call) ([]listedRollout, error) {
-	services, errOfServices := c.Client.Rollouts().Services(ctx, c.Namespace)
-	configs, partial, errOfConfigs := c.Client.Rollouts().Configs(ctx, c.Namespace)
-	if err := cmp.Or(errOfServices, errOfConfigs); err != nil {
+	services, servicesErr := c.Client.Rollouts().Services(ctx, c.Namespace)
+	configs, partial, configsErr := c.Client.Rollouts().Configs(ctx, c.Namespace)
+	if err := cmp.Or(servicesErr, configsErr); err != nil {
 		return nil, err
 	}
 	if partial {

@@ -74,13 +74,13 @@ func printConfigRollout(c *Call, x client.ConfigRollout) error {
 
 // runConfigRolloutStep previews or applies a write that sends the canary version to the clients
 // that targets selects.
-func stepConfig(ctx context.Context, c *Call, name string, to []string, write writeFunc) error {
-	byCount := slices.ContainsFunc(to, func(item string) bool { return strings.HasPrefix(item, countTerm) })
+func runConfigRolloutStep(ctx context.Context, c *Call, name string, targets []string, write writeFunc) error {
+	byCount := slices.ContainsFunc(targets, func(item string) bool { return strings.HasPrefix(item, countTerm) })
 	switch dryRun := c.isOn("dry-run"); {
 	case dryRun && byCount:
 		return runDryRun(c, write)
 	case dryRun:
-		return previewConfig(ctx, c, name, to, write)
+		return previewConfig(ctx, c, name, targets, write)
 	case byCount: // an older server would store the count as an address
 		return showConfigRollout(ctx, c, name, previewAndWrite(c, "--clients", write))
 	}
@@ -112,12 +112,12 @@ func previewConfig(ctx context.Context, c *Call, name string, to []string, write
 
 // canaryTargets returns the current targets plus the targets given by the flags. A new percentage
 // replaces the previous one.
-func canaryTargets(c *Call, old []string) ([]string, error) {
+func canaryTargets(c *Call, current []string) ([]string, error) {
 	more := strings.Split(Flag[string](c, "to"), ",")
-	if c.given("share") {
+	if c.flagGiven("share") {
 		more = append(more, shareTerm+formatFloat(Flag[float64](c, "share")))
 	}
-	if c.given("clients") {
+	if c.flagGiven("clients") {
 		n := Flag[uint](c, "clients")
 		if n == 0 {
 			return nil, Usagef("--clients must be at least 1")
@@ -127,7 +127,7 @@ func canaryTargets(c *Call, old []string) ([]string, error) {
 	if more = slices.DeleteFunc(mapSlice(more, strings.TrimSpace), func(item string) bool { return item == "" }); len(more) == 0 {
 		return nil, Usagef("select the canary clients with --clients 1, --share 10 or --to label:K=V,zone:Z,net:CIDR,IP")
 	}
-	to := slices.Clone(old)
+	to := slices.Clone(current)
 	for _, item := range more {
 		to = append(slices.DeleteFunc(to, func(has string) bool {
 			return has == item || strings.HasPrefix(has, shareTerm) && strings.HasPrefix(item, shareTerm)
@@ -161,18 +161,18 @@ func startConfig(ctx context.Context, c *Call, name string) error {
 	if err := validateOnServer(ctx, c, &client.Config{ConfigKey: configKey(c, name), Content: text}); err != nil {
 		return err
 	}
-	return stepConfig(ctx, c, name, to, func(given client.Consent) error {
-		return c.Client.Rollouts().StartConfig(ctx, base, text, to, given)
+	return runConfigRolloutStep(ctx, c, name, to, func(opts client.Consent) error {
+		return c.Client.Rollouts().StartConfig(ctx, base, text, to, opts)
 	})
 }
 
 func updateConfigRollout(ctx context.Context, c *Call, name string) error {
 	now, err := runningRollout(ctx, c, name)
-	to, usage := canaryTargets(c, now.To)
-	if err = cmp.Or(usage, err); err != nil {
+	to, usageErr := canaryTargets(c, now.To)
+	if err = cmp.Or(usageErr, err); err != nil {
 		return err
 	}
-	return stepConfig(ctx, c, name, to, func(given client.Consent) error { return c.Client.Rollouts().WidenConfig(ctx, now, to, given) })
+	return runConfigRolloutStep(ctx, c, name, to, func(opts client.Consent) error { return c.Client.Rollouts().WidenConfig(ctx, now, to, opts) })
 }
 
 func promoteConfig(ctx context.Context, c *Call, name string) error {
@@ -183,8 +183,8 @@ func promoteConfig(ctx context.Context, c *Call, name string) error {
 	case now.Name == "":
 		return noRolloutError(c)
 	}
-	return stepConfig(ctx, c, name, []string{shareTerm + formatFloat(fullPercent)}, func(given client.Consent) error {
-		return c.Client.Rollouts().PromoteConfig(ctx, base, now, given)
+	return runConfigRolloutStep(ctx, c, name, []string{shareTerm + formatFloat(fullPercent)}, func(opts client.Consent) error {
+		return c.Client.Rollouts().PromoteConfig(ctx, base, now, opts)
 	})
 }
 
@@ -193,7 +193,7 @@ func rollBackConfig(ctx context.Context, c *Call, name string) error {
 	if err != nil {
 		return err
 	}
-	write := func(given client.Consent) error { return c.Client.Rollouts().RollBackConfig(ctx, now.ConfigKey, given) }
+	write := func(opts client.Consent) error { return c.Client.Rollouts().RollBackConfig(ctx, now.ConfigKey, opts) }
 	if c.isOn("dry-run") {
 		return runDryRun(c, write)
 	}

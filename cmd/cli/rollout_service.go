@@ -44,11 +44,11 @@ func printServiceRollout(c *Call, name string, x client.ServiceRollout, p *servi
 		lines = append(lines, "Stopped by the guard: "+s.Stopped.Reason)
 	}
 	for _, g := range x.Callers.Groups {
-		switch who := fmt.Sprintf("%s (%d)", cmp.Or(g.App, "An unnamed caller"), g.Count); g.Weights {
+		switch actor := fmt.Sprintf("%s (%d)", cmp.Or(g.App, "An unnamed caller"), g.Count); g.Weights {
 		case "ignored":
-			lines = append(lines, who+" ignores instance weights, so only 0% and 100% affect it; use a Dubbo rule instead")
+			lines = append(lines, actor+" ignores instance weights, so only 0% and 100% affect it; use a Dubbo rule instead")
 		case "optional":
-			lines = append(lines, who+" uses instance weights only with spring.cloud.loadbalancer.nacos.enabled=true")
+			lines = append(lines, actor+" uses instance weights only with spring.cloud.loadbalancer.nacos.enabled=true")
 		}
 	}
 	if x.Callers.SilentNodes > 0 {
@@ -70,22 +70,22 @@ func printServiceRollout(c *Call, name string, x client.ServiceRollout, p *servi
 
 func startService(ctx context.Context, c *Call, name string) error {
 	to := Flag[string](c, "to")
-	if to == "" || !c.given("share") || len(c.Args) > 1 {
+	if to == "" || !c.flagGiven("share") || len(c.Args) > 1 {
 		return Usagef("a service rollout requires --to and --share and accepts no FILE, for example --to version=2 --share 10")
 	}
-	now, err := c.Client.Rollouts().Service(ctx, rolloutServiceKey(c, name))
+	current, err := c.Client.Rollouts().Service(ctx, rolloutServiceKey(c, name))
 	if err != nil {
 		return err
 	}
 	// Rerunning a script must not send traffic back to the old version.
-	if now.State != "none" && now.State != "back" && (now.State != "all" || now.Split.Instances == to) {
-		return Exitf(ExitConflict, "%s already sends %s%% of calls to %s; use \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout undo\"", c.Args[0], formatFloat(now.Split.Share), now.Split.Instances)
+	if current.State != "none" && current.State != "back" && (current.State != "all" || current.Split.Instances == to) {
+		return Exitf(ExitConflict, "%s already sends %s%% of calls to %s; use \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout undo\"", c.Args[0], formatFloat(current.Split.Share), current.Split.Instances)
 	}
-	return setShare(ctx, c, name, now, Flag[float64](c, "share"))
+	return setShare(ctx, c, name, current, Flag[float64](c, "share"))
 }
 
 func updateServiceRollout(ctx context.Context, c *Call, name string) error {
-	if c.given("to") || !c.given("share") {
+	if c.flagGiven("to") || !c.flagGiven("share") {
 		return Usagef("for a service, this command requires --share and does not accept --to; to select other instances, use \"pharos rollout start\"")
 	}
 	return changeShare(ctx, c, name, Flag[float64](c, "share"))
@@ -98,27 +98,27 @@ func promoteService(ctx context.Context, c *Call, name string) error {
 // changeShare changes the canary percentage. It requires --force after a guard action or rollback,
 // so that a script does not silently override either.
 func changeShare(ctx context.Context, c *Call, name string, share float64) error {
-	now, err := c.Client.Rollouts().Service(ctx, rolloutServiceKey(c, name))
+	current, err := c.Client.Rollouts().Service(ctx, rolloutServiceKey(c, name))
 	switch {
 	case err != nil:
 		return err
-	case now.Split.Instances == "":
+	case current.Split.Instances == "":
 		return noRolloutError(c)
 	case Flag[bool](c, "force"):
-	case now.Split.Stopped.Reason != "":
-		return Exitf(ExitConflict, "the guard stopped the rollout of %s (%s); fix the cause, then add --force to continue", c.Args[0], now.Split.Stopped.Reason)
-	case now.State == "back":
+	case current.Split.Stopped.Reason != "":
+		return Exitf(ExitConflict, "the guard stopped the rollout of %s (%s); fix the cause, then add --force to continue", c.Args[0], current.Split.Stopped.Reason)
+	case current.State == "back":
 		return Exitf(ExitConflict, "%s was rolled back; start again with \"pharos rollout start\", or add --force", c.Args[0])
 	}
-	return setShare(ctx, c, name, now, share)
+	return setShare(ctx, c, name, current, share)
 }
 
-func setShare(ctx context.Context, c *Call, name string, now client.ServiceRollout, share float64) error {
+func setShare(ctx context.Context, c *Call, name string, current client.ServiceRollout, share float64) error {
 	k, change := rolloutServiceKey(c, name), client.SplitChange{
 		Instances: flagOrZero[string](c, "to"), Guard: flagOrZero[string](c, "guard"), Share: share,
-		Seconds: int(math.Ceil(Flag[time.Duration](c, "over").Seconds())), Force: Flag[bool](c, "force"), Revision: now.Revision,
+		Seconds: int(math.Ceil(Flag[time.Duration](c, "over").Seconds())), Force: Flag[bool](c, "force"), Revision: current.Revision,
 	}
-	write := func(given client.Consent) error { return c.Client.Rollouts().SetService(ctx, k, change, given) }
+	write := func(opts client.Consent) error { return c.Client.Rollouts().SetService(ctx, k, change, opts) }
 	if Flag[bool](c, "dry-run") {
 		x, err := c.Client.Rollouts().PreviewService(ctx, k, change)
 		if err != nil {
@@ -128,7 +128,7 @@ func setShare(ctx context.Context, c *Call, name string, now client.ServiceRollo
 		if err != nil {
 			return err
 		}
-		x.Callers = now.Callers
+		x.Callers = current.Callers
 		c.Notef(dryRunNote)
 		return printServiceRollout(c, name, x, p)
 	}
@@ -142,11 +142,11 @@ func setShare(ctx context.Context, c *Call, name string, now client.ServiceRollo
 func stopService(verb string) rolloutHandler {
 	return func(ctx context.Context, c *Call, name string) (err error) {
 		safe := c.isOn("safe") && !c.isOn("force")
-		write := func(given client.Consent) error {
+		write := func(opts client.Consent) error {
 			if safe {
-				return c.Client.Rollouts().EndServiceSafely(ctx, rolloutServiceKey(c, name), given)
+				return c.Client.Rollouts().EndServiceSafely(ctx, rolloutServiceKey(c, name), opts)
 			}
-			return c.Client.Rollouts().StopService(ctx, rolloutServiceKey(c, name), verb, c.isOn("force"), given)
+			return c.Client.Rollouts().StopService(ctx, rolloutServiceKey(c, name), verb, c.isOn("force"), opts)
 		}
 		switch {
 		case c.isOn("dry-run"):

@@ -23,16 +23,16 @@ func ruleCommands() []*Command {
 	})
 	list := &Command{Name: "rule list", Args: "[NAME]", Summary: "List traffic rules, optionally filtered by name", Flags: allNamespacesFlag, Run: listRules}
 	return []*Command{
-		list, n.get(), presets.set(), n.edit(), presets.diff(),
+		list, n.getCommand(), presets.setCommand(), n.editCommand(), presets.diffCommand(),
 		{Name: "rule delete", Args: "NAME", Summary: "Delete a traffic rule", Flags: combineFlags(n.flags, changeRequestFlags), Run: deleteRule},
-		watchCommand("config", n.get(), list),
-		n.export(func(ctx context.Context, c *Call) ([]exportItem[any], error) {
+		watchCommand("config", n.getCommand(), list),
+		n.exportCommand(func(ctx context.Context, c *Call) ([]exportItem[any], error) {
 			all, err := findRules(ctx, c)
 			return mapSlice(all, func(r client.ListedRule) exportItem[any] {
 				return exportItem[any]{Name: r.DataID, Group: r.Group, Kind: r.Kind}
 			}), err
 		}),
-		many.importAll(),
+		many.importCommand(),
 		{Name: "rule presets", Summary: "List rule presets and their inputs", Run: listPresets},
 	}
 }
@@ -66,7 +66,7 @@ func readRule(ctx context.Context, c *Call) (k client.RuleKey, r client.Rule, er
 	return k, r, err
 }
 
-func missingRule(k client.RuleKey, r client.Rule) error {
+func missingRuleError(k client.RuleKey, r client.Rule) error {
 	if r.MD5 != client.Absent {
 		return nil
 	}
@@ -82,13 +82,13 @@ func openRule(ctx context.Context, c *Call) (*document, error) {
 		return nil, fmt.Errorf("%s: %s; fix it with \"pharos config edit\"", k.DataID, now.Unreadable)
 	}
 	preset := ""
-	if c.given("preset") {
+	if c.flagGiven("preset") {
 		preset = Flag[string](c, "preset")
 	}
 	var next client.Rule
 	text, err := toYAML(now.Value)
 	return &document{
-		text: text, value: now.Value, suffix: ".yaml", missing: missingRule(k, now),
+		text: text, value: now.Value, suffix: ".yaml", missing: missingRuleError(k, now),
 		parseStructured: func(ctx context.Context, from sourceFile) (_ string, err error) {
 			if strings.HasSuffix(k.DataID, ".MESHAPPRULE") {
 				from = meshRuleAsList(from)
@@ -109,8 +109,8 @@ func openRule(ctx context.Context, c *Call) (*document, error) {
 
 func deleteRule(ctx context.Context, c *Call) error {
 	k, now, err := readRule(ctx, c)
-	if err = cmp.Or(err, missingRule(k, now)); err != nil {
+	if err = cmp.Or(err, missingRuleError(k, now)); err != nil {
 		return err
 	}
-	return c.confirm(c.Client.Rules().Remove(ctx, k, now.MD5, writeOptions(c)), "rule %q deleted", k.DataID)
+	return c.reportSuccess(c.Client.Rules().Remove(ctx, k, now.MD5, writeOptions(c)), "rule %q deleted", k.DataID)
 }

@@ -58,11 +58,11 @@ type ambiguousBool struct {
 	isBool bool
 }
 
-func (w *ambiguousBool) MarshalJSON() ([]byte, error) {
-	if w.isBool {
-		return json.Marshal(strings.EqualFold(w.text, "yes") || strings.EqualFold(w.text, "on"))
+func (b *ambiguousBool) MarshalJSON() ([]byte, error) {
+	if b.isBool {
+		return json.Marshal(strings.EqualFold(b.text, "yes") || strings.EqualFold(b.text, "on"))
 	}
-	return json.Marshal(w.text)
+	return json.Marshal(b.text)
 }
 
 // convertToBool marks the ambiguousBool at path as a boolean and reports whether that changed

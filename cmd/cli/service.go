@@ -11,16 +11,16 @@ func serviceCommands() []*Command {
 	n := resourceKind{name: "service", args: "NAME", description: "a service's settings", open: openService}
 	list := &Command{Name: "service list", Args: "[NAME]", Summary: "List services, optionally filtered by name", Flags: allNamespacesFlag, Run: listServices}
 	return []*Command{
-		list, n.get(), n.set(), n.edit(), n.diff(),
+		list, n.getCommand(), n.setCommand(), n.editCommand(), n.diffCommand(),
 		{Name: "service delete", Args: "NAME", Summary: "Delete a service that has no instances", Run: func(ctx context.Context, c *Call) error {
-			return c.confirm(c.Client.RemoveService(ctx, serviceKey(c)), "service %q deleted", c.Args[0])
+			return c.reportSuccess(c.Client.RemoveService(ctx, serviceKey(c)), "service %q deleted", c.Args[0])
 		}},
 		watchCommand("service", list, nil),
-		n.export(func(ctx context.Context, c *Call) ([]exportItem[any], error) {
+		n.exportCommand(func(ctx context.Context, c *Call) ([]exportItem[any], error) {
 			all, err := findServices(ctx, c)
 			return mapSlice(all, func(s client.Service) exportItem[any] { return exportItem[any]{Name: s.Name, Group: s.Group} }), err
 		}),
-		n.importAll(),
+		n.importCommand(),
 	}
 }
 

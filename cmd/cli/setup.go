@@ -22,7 +22,7 @@ func setupFlags(f *flag.FlagSet) {
 
 func noAdminMessage(c *Call) string {
 	server := ""
-	if c.given("server") {
+	if c.flagGiven("server") {
 		server = " --server " + c.Server
 	}
 	return "the server has no administrator yet; create one with \"pharos login --create-admin" + server + "\""
@@ -45,7 +45,7 @@ func setUpAdmin(ctx context.Context, c *Call, p *profile) (password string, err 
 		}
 		return password, err
 	}
-	if err := dial(c, *p, ""); err != nil {
+	if err := createClient(c, *p, ""); err != nil {
 		return "", err
 	}
 	state, err := c.Client.Users().Setup(ctx)

@@ -13,7 +13,7 @@ import (
 func shouldUseSSO(ctx context.Context, c *Call, p *profile) (bool, error) {
 	local := Flag[bool](c, "create-admin") || p.User != "" && !strings.HasPrefix(p.User, "OIDC_") || auth.IsNamed(c.Getenv("PHAROS_PASSWORD"))
 	if Flag[bool](c, "sso") {
-		if c.given("user") || Flag[bool](c, "create-admin") {
+		if c.flagGiven("user") || Flag[bool](c, "create-admin") {
 			return false, Usagef("--sso cannot be combined with --user or --create-admin")
 		}
 		local = false
@@ -21,7 +21,7 @@ func shouldUseSSO(ctx context.Context, c *Call, p *profile) (bool, error) {
 	if local {
 		return false, nil
 	}
-	if err := dial(c, *p, ""); err != nil {
+	if err := createClient(c, *p, ""); err != nil {
 		return false, err
 	}
 	state, _ := c.Client.Users().Setup(ctx) // the login reports any failure

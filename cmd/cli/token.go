@@ -78,14 +78,14 @@ func createToken(ctx context.Context, c *Call) error {
 		return err
 	}
 	params := url.Values{"name": {c.Args[0]}, "scope": {string(text)}, "admin": {strconv.FormatBool(Flag[bool](c, "admin"))}}
-	if c.given("valid") { // otherwise the server chooses a lifetime within its limit
+	if c.flagGiven("valid") { // otherwise the server chooses a lifetime within its limit
 		params.Set("duration", Flag[time.Duration](c, "valid").String())
 	}
 	t, err := client.Do[tokenView](ctx, c.Client, http.MethodPost, tokenPath, params)
 	if err != nil {
 		return err
 	}
-	if !c.given("valid") && t.Expires-t.Created < defaultTokenLifetime.Milliseconds() {
+	if !c.flagGiven("valid") && t.Expires-t.Created < defaultTokenLifetime.Milliseconds() {
 		c.Notef("The token expires at %s, the latest time that the server's pharos.auth.token.max-lifetime allows.", time.UnixMilli(t.Expires).Format(time.RFC3339))
 	}
 	printWarnings(c, t.Warnings)
@@ -95,5 +95,5 @@ func createToken(ctx context.Context, c *Call) error {
 
 func revokeToken(ctx context.Context, c *Call) error {
 	_, err := client.Do[bool](ctx, c.Client, http.MethodDelete, tokenPath, url.Values{"name": {c.Args[0]}, "username": {Flag[string](c, "of")}})
-	return c.confirm(err, "token %q revoked", c.Args[0])
+	return c.reportSuccess(err, "token %q revoked", c.Args[0])
 }

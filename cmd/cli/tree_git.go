@@ -55,7 +55,7 @@ func (s *treeSource) readGit(ctx context.Context, dir, revision string) error {
 	if all = slices.DeleteFunc(all, func(e gitEntry) bool { return !s.includeEntry(e) }); s.size > maxInputBytes {
 		return errTooLarge
 	}
-	if s.files, err = readBlobs(ctx, dir, all); err != nil || s.mirror && !s.attributes {
+	if s.files, err = readBlobs(ctx, dir, all); err != nil || s.forMirror && !s.hasAttributes {
 		return err
 	}
 	faults, err := findFilteredPaths(ctx, dir, revision, sortedKeys(s.files, fileTree{}))
@@ -83,11 +83,11 @@ func (s *treeSource) readGitIgnoreFile(ctx context.Context, dir string, all []gi
 
 // includeEntry reports whether to read an entry and, if not, records the reason.
 func (s *treeSource) includeEntry(e gitEntry) bool {
-	s.attributes = s.attributes || path.Base(e.name) == ".gitattributes"
+	s.hasAttributes = s.hasAttributes || path.Base(e.name) == ".gitattributes"
 	switch {
-	case s.skip(e.name), s.mirror && e.regular && !isMirrorPath(e.name):
+	case s.skip(e.name), s.forMirror && e.regular && !isMirrorPath(e.name):
 		s.unread[e.name] = e.object
-	case !e.regular && s.mirror:
+	case !e.regular && s.forMirror:
 		s.addError(e.name, "symbolic links and submodules cannot be mirrored; remove it, or add it to "+stray.IgnoreFile)
 	case !e.regular:
 		s.addError(e.name, "symbolic links and submodules cannot be read with --git; apply a checkout instead, or add it to "+stray.IgnoreFile)

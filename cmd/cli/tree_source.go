@@ -19,8 +19,8 @@ import (
 // treeSource holds the files and errors found in a directory or commit. Directory paths end with a
 // slash.
 type treeSource struct {
-	group  string // the only group to read; empty means all
-	mirror bool   // only GROUP/NAME paths are configs; other files are ignored
+	group     string // the only group to read; empty means all
+	forMirror bool   // only GROUP/NAME paths are configs; other files are ignored
 
 	files   fileTree
 	filter  stray.Filter
@@ -30,7 +30,7 @@ type treeSource struct {
 	faults  textfile.Faults
 	size    int64 // total bytes in files
 
-	attributes bool // the commit has a .gitattributes
+	hasAttributes bool // the commit has a .gitattributes
 }
 
 func newTreeSource(group string) *treeSource {
@@ -182,7 +182,7 @@ func (s *treeSource) reportSkipped(c *Call) {
 
 // readTree reads the directory or the commit that the arguments name.
 func readTree(ctx context.Context, c *Call) (s *treeSource, err error) {
-	if s = newTreeSource(c.Group); c.given("git") {
+	if s = newTreeSource(c.Group); c.flagGiven("git") {
 		err = s.readGit(ctx, c.Args[0], Flag[string](c, "git"))
 	} else {
 		err = s.readDir(ctx, c.Args[0])

@@ -16,9 +16,9 @@ func userCommands() []*Command {
 	n := resourceKind{name: "user", args: "NAME", description: "a user's roles", open: openUser}
 	return []*Command{
 		{Name: "user list", Summary: "List users and their roles", Run: listUsers},
-		n.get(),
+		n.getCommand(),
 		{Name: "user create", Args: "NAME", Summary: "Create a user; the password is prompted for or read from standard input", Run: withNewPassword(client.Users.Create, "user %q created")},
-		n.set(), n.edit(), n.diff(),
+		n.setCommand(), n.editCommand(), n.diffCommand(),
 		{Name: "user delete", Args: "NAME", Summary: "Delete a user", Run: deleteUser},
 		{Name: "user password", Args: "NAME", Summary: "Change a user's password", Run: withNewPassword(client.Users.SetPassword, "password of user %q changed")},
 		{Name: "user permissions", Args: "[ROLE]", Summary: "List the permissions of one role or all roles", Run: listPermissions},
@@ -74,7 +74,7 @@ func deleteUser(ctx context.Context, c *Call) error {
 	if _, err := findUser(ctx, c); err != nil {
 		return err
 	}
-	return c.confirm(c.Client.Users().Remove(ctx, c.Args[0]), "user %q deleted", c.Args[0])
+	return c.reportSuccess(c.Client.Users().Remove(ctx, c.Args[0]), "user %q deleted", c.Args[0])
 }
 
 // ReadNewPassword reads a password from standard input. On a terminal it prompts twice, without echo.
@@ -94,7 +94,7 @@ func withNewPassword(do func(u client.Users, ctx context.Context, name, password
 		if err != nil {
 			return err
 		}
-		return c.confirm(do(c.Client.Users(), ctx, c.Args[0], password), confirmation, c.Args[0])
+		return c.reportSuccess(do(c.Client.Users(), ctx, c.Args[0], password), confirmation, c.Args[0])
 	}
 }
 
@@ -118,7 +118,7 @@ func permissionOf(c *Call) client.Permission {
 func grant(ctx context.Context, c *Call) error {
 	warnings, err := c.Client.Users().Grant(ctx, permissionOf(c))
 	printWarnings(c, warnings)
-	return c.confirm(err, "permission %q on %q granted to role %q", c.Args[2], c.Args[1], c.Args[0])
+	return c.reportSuccess(err, "permission %q on %q granted to role %q", c.Args[2], c.Args[1], c.Args[0])
 }
 
 func printWarnings(c *Call, warnings []string) {
@@ -133,5 +133,5 @@ func revoke(ctx context.Context, c *Call) error {
 	if has, err := c.Client.Users().Permissions(ctx, p.Role); !slices.Contains(has, p) {
 		return cmp.Or(err, Exitf(ExitNotFound, "role %q does not have this permission; run \"pharos user permissions\" to list its permissions", p.Role))
 	}
-	return c.confirm(c.Client.Users().SetPermission(ctx, p, false), "permission %q on %q revoked from role %q", p.Action, p.Resource, p.Role)
+	return c.reportSuccess(c.Client.Users().SetPermission(ctx, p, false), "permission %q on %q revoked from role %q", p.Action, p.Resource, p.Role)
 }

@@ -21,20 +21,20 @@ const (
 // watchCommand returns a command that follows the output of itemCmd or, without an argument, of
 // listCmd, which may be nil. kind is the server event kind to wait for; if it is empty, the command
 // polls.
-func watchCommand(kind string, one, all *Command) *Command {
-	cmd := &Command{Name: strings.Fields(one.Name)[0] + " watch", Args: one.Args, Summary: "Watch the output of \"" + one.Name + "\""}
-	if all != nil {
-		cmd.Args, cmd.Summary = "["+one.Args+"]", cmd.Summary+" or \""+all.Name+"\""
+func watchCommand(kind string, itemCmd, listCmd *Command) *Command {
+	cmd := &Command{Name: strings.Fields(itemCmd.Name)[0] + " watch", Args: itemCmd.Args, Summary: "Watch the output of \"" + itemCmd.Name + "\""}
+	if listCmd != nil {
+		cmd.Args, cmd.Summary = "["+itemCmd.Args+"]", cmd.Summary+" or \""+listCmd.Name+"\""
 	}
-	cmd.Flags = combineFlags(one.Flags, func(f *flag.FlagSet) {
+	cmd.Flags = combineFlags(itemCmd.Flags, func(f *flag.FlagSet) {
 		f.Uint("count", 0, "exit after this `number` of updates, including the initial state")
 	})
 	cmd.Run = func(ctx context.Context, c *Call) error {
-		w := watcher{c: c, command: one}
+		w := watcher{c: c, command: itemCmd}
 		if len(c.Args) == 0 {
-			w.command = cmp.Or(all, one)
+			w.command = cmp.Or(listCmd, itemCmd)
 		}
-		if kind != "" && !flagOrZero[bool](c, allNamespaces) {
+		if kind != "" && !flagOrZero[bool](c, allNamespacesFlagName) {
 			w.topic = kind + "/" + url.PathEscape(cmp.Or(c.Namespace, publicNamespace)) + "/*"
 		}
 		if err := w.run(ctx); ctx.Err() == nil {
@@ -48,12 +48,12 @@ func watchCommand(kind string, one, all *Command) *Command {
 // watcher reruns a command whenever the server's state may have changed, and prints the
 // differences in its output.
 type watcher struct {
-	c       *Call
-	command *Command
-	topic   string
-	cursor  client.Cursor
-	last    string
-	states  uint // number of states printed
+	c            *Call
+	command      *Command
+	topic        string
+	cursor       client.Cursor
+	lastOutput   string
+	printedCount uint // number of states printed
 }
 
 func (w *watcher) run(ctx context.Context) error {
@@ -61,13 +61,13 @@ func (w *watcher) run(ctx context.Context) error {
 	defer tick.Stop()
 	for lost := false; ; {
 		err := w.poll(ctx)
-		if err != nil && (w.states == 0 || ctx.Err() != nil || ExitCode(err) != ExitUnavailable) {
+		if err != nil && (w.printedCount == 0 || ctx.Err() != nil || ExitCode(err) != ExitUnavailable) {
 			return err
 		}
 		if err != nil && !lost {
 			w.c.Notef("pharos: %v; retrying", err)
 		}
-		if lost = err != nil; w.states == Flag[uint](w.c, "count") {
+		if lost = err != nil; w.printedCount == Flag[uint](w.c, "count") {
 			return nil
 		}
 		select {
@@ -93,15 +93,15 @@ func (w *watcher) poll(ctx context.Context) (err error) {
 		w.cursor = client.Cursor{} // the event was consumed, so the next poll must not wait
 		return err
 	}
-	if w.states > 0 && out.String() == w.last {
+	if w.printedCount > 0 && out.String() == w.lastOutput {
 		return nil
 	}
 	if err != nil {
 		w.c.Notef("pharos: %v; waiting for it to be created", err)
 	}
 	err = w.print(out.String())
-	w.last = out.String()
-	w.states++
+	w.lastOutput = out.String()
+	w.printedCount++
 	return err
 }
 
@@ -115,8 +115,8 @@ func (w *watcher) print(state string) error {
 		return w.c.Printf("%s\n", &line)
 	case format == "yaml":
 		return w.c.Printf("---\n%s", cmp.Or(state, "null\n"))
-	case w.states == 0:
+	case w.printedCount == 0:
 		return w.c.Printf("%s\n", escapeControls(strings.TrimSuffix(state, "\n")))
 	}
-	return w.c.Printf("# %s\n%s", time.Now().Format(time.RFC3339), escapeControls(unifiedDiff(cmp.Or(w.c.Arg(0), "list"), w.last, state)))
+	return w.c.Printf("# %s\n%s", time.Now().Format(time.RFC3339), escapeControls(unifiedDiff(cmp.Or(w.c.Arg(0), "list"), w.lastOutput, state)))
 }
