@@ -31,8 +31,8 @@ type Options struct {
 	// Ready returns an error while a module of this node cannot serve clients yet. If it is nil,
 	// all modules are always ready.
 	Ready func(middleware.Module) error
-	// Current blocks until this node has applied all writes that were acknowledged before the call.
-	// If it is nil, the node is always up to date.
+	// Current is the read barrier: it blocks until this node has applied all writes that were
+	// acknowledged before the call. If it is nil, the node is always up to date.
 	Current func(context.Context) error
 	// Closed reports whether an unmatched request under /v1/ns is blocked, and returns the response
 	// if so.
@@ -42,7 +42,7 @@ type Options struct {
 	Intentions *intention.Gate    // if nil, every caller may look up every service
 	Distro     *middleware.Distro // forwards writes to their owners; nil for a single node
 	Audit      *audit.Log
-	Requests   *middleware.Metrics // may be nil
+	Requests   *middleware.Metrics // request metrics; may be nil
 	Site       Site                // the web console; may be nil
 	Observer   middleware.Observer
 	Log        *slog.Logger

@@ -88,12 +88,13 @@ func auditCSV(q *middleware.Request, all []audit.Record) (any, error) {
 type auditPage struct {
 	Items []audit.Record `json:"items"`
 	Next  string         `json:"next"`
-	Nodes []peers.Answer `json:"nodes"` // records of unreachable nodes are missing
+	Nodes []peers.Answer `json:"nodes"` // response status of each node; Items lacks the records of unreachable nodes
 }
 
 // maxAuditPage is the maximum number of records in an auditPage.
 const maxAuditPage = 500
 
+// queryAudit is the name of the peer query for audit records.
 const queryAudit = "audit"
 
 // localRecords returns this node's matching audit records for a peer's query.

@@ -39,7 +39,8 @@ func formatParams(q *middleware.Request) string {
 	return s
 }
 
-// paginate returns the page of all selected by pageNo and pageSize, converting each item with view.
+// paginate returns the page of rows that the pageNo and pageSize parameters select. It converts
+// each row with view.
 func paginate[T, V any](q *middleware.Request, all []T, view func(T) V) (any, error) {
 	f := form.Of(q)
 	no, size := f.Declared("pageNo", "int"), f.Declared("pageSize", "int")

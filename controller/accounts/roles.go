@@ -40,11 +40,12 @@ func (a *userHandlers) removeRole(q *middleware.Request) (any, error) {
 	return dialect.RestOK("delete role of user " + user + " ok!"), a.Auth.RemoveRole(q.Context(), role, user)
 }
 
+// grantView is a role's permission in API responses.
 type grantView struct {
 	Role     string `json:"role"`
 	Resource string `json:"resource"`
 	Action   string `json:"action"`
-	Warning  string `json:"warning,omitempty"` // set only for the Pharos console
+	Warning  string `json:"warning,omitempty"` // warning about the permission; set only for the Pharos console
 }
 
 // permissions lists permissions. Without the search parameter, it instead reports whether the given

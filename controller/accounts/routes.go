@@ -31,8 +31,8 @@ type Deps struct {
 	SafeParams  middleware.SafeParams          // used to redact audit records; nil hides all parameters
 }
 
-// Access rules for the routes. Writes are Closed because account changes made before the first
-// administrator exists would remain in effect afterward.
+// Access rules for the routes. Writes are marked Closed, which denies them until the first
+// administrator exists, because account changes made before then would remain in effect afterward.
 //
 //nolint:gochecknoglobals // read-only table
 var (

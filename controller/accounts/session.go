@@ -21,9 +21,9 @@ type identity struct {
 	User       string                 `json:"username"`
 	Admin      bool                   `json:"admin"`
 	Login      bool                   `json:"loginRequired"`
-	Expires    int64                  `json:"expires"` // Unix milliseconds; 0 if there is no session
+	Expires    int64                  `json:"expires"` // session expiry in Unix milliseconds; 0 if there is no session
 	Roles      []string               `json:"roles"`
-	Global     map[string]string      `json:"global"`
+	Global     map[string]string      `json:"global"` // allowed actions on each of globalResources
 	Namespaces map[string]reachedView `json:"namespaces"`
 	Events     eventsAt               `json:"events"`
 }
@@ -34,11 +34,12 @@ type eventsAt struct {
 	Seq   uint64 `json:"seq"`
 }
 
+// reachedView describes a user's permissions in one namespace.
 type reachedView struct {
 	Config string `json:"config"`
 	Naming string `json:"naming"`
-	Part   bool   `json:"part"`
-	Reads  bool   `json:"reads"` // a partial permission includes read access
+	Part   bool   `json:"part"`  // the permission covers only part of the namespace
+	Reads  bool   `json:"reads"` // the permission on part of the namespace includes read access
 	Owner  bool   `json:"owner,omitempty"`
 }
 

@@ -25,7 +25,7 @@ type sessionLine struct {
 	Agent   string `json:"agent"`
 	Since   int64  `json:"since"`
 	Expires int64  `json:"expires"`
-	Seen    int64  `json:"lastSeen"`
+	Seen    int64  `json:"lastSeen"` // time of the last use
 	Current bool   `json:"current"`
 }
 
@@ -115,7 +115,7 @@ func (a *sessionHandlers) list(q *middleware.Request) (any, error) {
 
 // endedSessions is the response to a request that ends sessions.
 type endedSessions struct {
-	Ended int `json:"ended"` // counts only sessions that a node has seen
+	Ended int `json:"ended"` // number of ended sessions, among those that some node has seen
 }
 
 // revoke ends one session, or with others=true, all of a user's sessions except the caller's

@@ -27,8 +27,8 @@ const (
 	// another site.
 	consoleRoot = "../../../"
 
-	ticketCookie = "nc_sso"    // state of a login in progress
-	hintCookie   = "nc_sso_id" // ID token that identifies the provider's session at logout
+	ticketCookie = "nc_sso"    // holds the state of a login in progress
+	hintCookie   = "nc_sso_id" // holds the ID token that identifies the provider's session at logout
 
 	// Size limits in bytes, which keep each cookie within a browser's limit of 4096.
 	maxBaseURLBytes    = 512
@@ -132,7 +132,7 @@ func (a *ssoHandlers) finishLogin(q *middleware.Request) (any, error) {
 	if _, err := a.startSession(q, who.User); err != nil {
 		return nil, err
 	}
-	if len(who.IDToken) > maxIDTokenBytes { // without the hint, the provider prompts before logging out
+	if len(who.IDToken) > maxIDTokenBytes { // without the ID token, the provider prompts before logging out
 		who.IDToken = ""
 	}
 	setSSOCookie(q, ticketCookie, "", http.SameSiteLaxMode)
@@ -157,11 +157,12 @@ func (a *ssoHandlers) logout(q *middleware.Request) (any, error) {
 	return redirect(at), nil
 }
 
+// deviceView is the response that starts a device login.
 type deviceView struct {
 	Ticket   string `json:"deviceCode"`
 	UserCode string `json:"userCode"`
 	URL      string `json:"url"`
-	Interval int64  `json:"interval"` // seconds
+	Interval int64  `json:"interval"` // polling interval in seconds
 }
 
 func (a *ssoHandlers) beginDevice(q *middleware.Request) (any, error) {
@@ -169,11 +170,12 @@ func (a *ssoHandlers) beginDevice(q *middleware.Request) (any, error) {
 	return deviceView{d.Ticket, d.UserCode, d.URL, int64(d.Interval.Seconds())}, err
 }
 
+// polledView is the response to one poll of a device login.
 type polledView struct {
-	Token  string `json:"accessToken"` // "" until the user has logged in
-	TTL    int64  `json:"tokenTtl"`    // seconds
+	Token  string `json:"accessToken"` // access token; "" until the user has logged in
+	TTL    int64  `json:"tokenTtl"`    // token lifetime in seconds
 	User   string `json:"username"`
-	Slower bool   `json:"slowDown"`
+	Slower bool   `json:"slowDown"` // the client must poll less often
 }
 
 // finishDevice polls a device login. It writes the audit record itself, because Route.Audited would

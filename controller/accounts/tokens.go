@@ -30,7 +30,7 @@ func (a *tokenHandlers) list(q *middleware.Request) (any, error) {
 type tokenView struct {
 	auth.NamedToken
 
-	Warnings []string `json:"warnings,omitempty"` // about permissions in the scope that can never match
+	Warnings []string `json:"warnings,omitempty"` // one for each permission in the scope that can never match
 }
 
 func (a *tokenHandlers) create(q *middleware.Request) (any, error) {

@@ -37,7 +37,7 @@ func (a *userHandlers) login(q *middleware.Request) (any, error) {
 	q.Gin.Writer.Header().Set("Authorization", "Bearer "+s.Token)
 	return struct {
 		Token string `json:"accessToken"`
-		TTL   int64  `json:"tokenTtl"` // seconds
+		TTL   int64  `json:"tokenTtl"` // token lifetime in seconds
 		Admin bool   `json:"globalAdmin"`
 		User  string `json:"username"`
 	}{s.Token, int64(s.TTL.Seconds()), s.Admin, s.User}, nil
@@ -150,7 +150,7 @@ const maskedHash = "******"
 type userView struct {
 	Name     string   `json:"username"`
 	Password string   `json:"password"`
-	Groups   []string `json:"groups,omitempty"` // set for external users
+	Groups   []string `json:"groups,omitempty"` // identity provider groups; set only for external users
 	Admin    bool     `json:"admin,omitempty"`  // an external administrator, who has no role binding to show it
 }
 

@@ -37,7 +37,7 @@ func (a *archiveAPI) export(v2 bool) middleware.Handler {
 	}
 }
 
-// downloadArchive responds with a ZIP archive of the configs that e selects.
+// downloadArchive responds with a ZIP archive of the configs that selection matches.
 func (a *archiveAPI) downloadArchive(q *middleware.Request, e config.Export, v2 bool) (any, error) {
 	x, err := a.Config.Export(q.Context(), e, form.Permit(q, auth.Read))
 	if err != nil {
@@ -102,7 +102,7 @@ func (a *archiveAPI) importValidated(q *middleware.Request, validate func(conten
 	return importResult(out, err, "import success")
 }
 
-// clone copies configs into another namespace.
+// clone copies the configs listed in the request body into the target namespace.
 func (a *archiveAPI) clone(q *middleware.Request) (any, error) {
 	mayRead := func(k config.Key) error { return form.Secrets(q, a.Masker).MayCopy(q.Context(), a.Config, k, q.May) }
 	f := form.Of(q)

@@ -67,8 +67,8 @@ func (a *configAPI) readFromParams(q *middleware.Request) (*config.Text, error) 
 	return a.readForClient(q, k, tag)
 }
 
-// readForClient returns the stable or canary version of a config that applies to the caller, or nil
-// if there is none.
+// readForClient returns the main or canary version of a config, whichever applies to the caller, or
+// nil if there is none.
 func (a *configAPI) readForClient(q *middleware.Request, k config.Key, tag string) (*config.Text, error) {
 	if err := config.CheckKey(k); err != nil {
 		return nil, err

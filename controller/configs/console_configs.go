@@ -46,11 +46,11 @@ type configRow struct {
 	Size      int      `json:"size"`
 	Modified  int64    `json:"modified"`
 	User      string   `json:"user"`
-	Gray      []string `json:"gray"`
+	Gray      []string `json:"gray"` // names of the canary versions
 	Listeners int      `json:"listeners"`
-	Behind    int      `json:"behind"`
+	Behind    int      `json:"behind"` // number of listeners with an outdated version
 	Encrypted bool     `json:"encrypted"`
-	May       string   `json:"may"`
+	May       string   `json:"may"` // actions that the caller may perform
 }
 
 func newConfigRow(x config.Found, n listeners.Counts) configRow {
@@ -99,7 +99,8 @@ func (a *consoleReadAPI) listConfigs(q *middleware.Request) (any, error) {
 	return configsPage{Page: dialect.NewPage(p.Total, pageNo, size, rows), Facets: p.Facets, Nodes: p.Nodes}, nil
 }
 
-// configOne is the console's detail view of one config.
+// configOne is the console's detail view of one config, with its canary versions and listener
+// counts.
 type configOne struct {
 	configFull
 	Size      int       `json:"size"`
@@ -117,6 +118,7 @@ type configOne struct {
 	Nodes []peers.Answer `json:"nodes"`
 }
 
+// grayOne is a canary (Nacos: gray) version in the console's detail view.
 type grayOne struct {
 	Name      string   `json:"name"`
 	Kind      string   `json:"kind"`

@@ -18,7 +18,8 @@ import (
 // write names the version that it is based on.
 type consoleWriteAPI struct{ Deps }
 
-// parseExpect returns the write's precondition: an MD5, "absent" or "any".
+// parseExpect returns the write's precondition from the "expect" parameter: the MD5 that the config
+// must have, "absent" if it must not exist, or "any".
 func parseExpect(f *form.Form) string {
 	return strings.ToLower(strings.TrimSpace(f.FullText("expect")))
 }
@@ -153,7 +154,7 @@ func (a *consoleWriteAPI) restore(q *middleware.Request) (any, error) {
 	return a.publishResult(q, k, out, err)
 }
 
-// maxRepush limits the connections in one repush request.
+// maxRepushConnections limits the connections in one request to resend a notification.
 const maxRepush = 1000
 
 // parseConnections returns the addresses in the "connections" parameter, sorted and without

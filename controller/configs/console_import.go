@@ -24,6 +24,7 @@ type importPlan struct {
 	Counts       map[string]int `json:"counts"`
 }
 
+// plannedItem describes what an import would do with one archived config.
 type plannedItem struct {
 	Group   string  `json:"groupName"`
 	DataID  string  `json:"dataId"`
@@ -32,7 +33,7 @@ type plannedItem struct {
 	State   string  `json:"state"`
 	Content *string `json:"content"`
 	Current *string `json:"current"`
-	May     bool    `json:"may"`
+	May     bool    `json:"may"` // the caller may write the config
 }
 
 // Limits on the content in an importPlan, in bytes: per config and in total.

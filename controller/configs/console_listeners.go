@@ -67,12 +67,14 @@ type convergence struct {
 	Nodes     []peers.Answer   `json:"nodes"`
 }
 
+// targetVersion is the main version, which listeners outside a rollout should hold.
 type targetVersion struct {
 	MD5      string `json:"md5"`
 	Version  string `json:"version"`
 	Modified int64  `json:"modified"`
 }
 
+// grayTarget identifies a canary version that listeners may hold.
 type grayTarget struct {
 	Name string `json:"name"`
 	MD5  string `json:"md5"`
@@ -126,8 +128,8 @@ type grayMatch struct {
 // grayPreview lists the listeners that a proposed canary version would match.
 type grayPreview struct {
 	Matched   []grayMatch    `json:"matched"`
-	Count     int            `json:"count"` // all matches, even if Matched is truncated
-	Total     int            `json:"total"` // all listeners of the config
+	Count     int            `json:"count"` // number of matching listeners, even if Matched is truncated
+	Total     int            `json:"total"` // number of listeners of the config
 	Truncated bool           `json:"truncated"`
 	Nodes     []peers.Answer `json:"nodes"`
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// updateRollout changes which clients receive the beta version.
+// updateRollout changes which clients receive a config's beta version, the canary version that is
+// selected by address.
 func (a *consoleWriteAPI) updateRollout(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()

@@ -47,10 +47,10 @@ func (a *consoleReadAPI) getVersion(q *middleware.Request) (any, error) {
 	return r, nil
 }
 
-// maxReleases limits the versions in one response.
+// maxReleases limits the config versions in one response.
 const maxReleases = 200
 
-// listReleases returns the published versions of all configs that the caller may read.
+// listReleases returns one page of the published versions of the configs that the caller may read.
 func (a *consoleReadAPI) listReleases(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	filter := config.HistoryFilter{Tenant: f.TenantFilter(), Before: f.Cursor(), From: f.Moment("from"), To: f.Moment("to")}
@@ -71,8 +71,8 @@ func (a *consoleReadAPI) listReleases(q *middleware.Request) (any, error) {
 	return page, err
 }
 
-// listDeleted returns the configs that were deleted and have not been recreated, without
-// duplicates.
+// listDeleted returns one page of the configs that were deleted and have not been recreated. A
+// config appears at most once in a page.
 func (a *consoleReadAPI) listDeleted(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	filter := config.HistoryFilter{Tenant: f.TenantFilter(), Before: f.Cursor(), Removals: true}

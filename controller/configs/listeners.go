@@ -43,7 +43,8 @@ func (a *listenerAPI) listByIP(q *middleware.Request) (any, error) {
 	})
 }
 
-// listByIPFiltered returns the configs that an address listens to and that include accepts.
+// listByIPFiltered returns the configs that an address listens to, keeping those for which the
+// include function returns true.
 func (a *listenerAPI) listByIPFiltered(q *middleware.Request, include func(k config.Key, tenant string, all bool) bool) (any, error) {
 	f := form.Of(q)
 	ip := f.Declared("ip", "String")

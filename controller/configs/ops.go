@@ -14,7 +14,8 @@ import (
 type opsAPI struct{ Deps }
 
 // clientMetrics returns the handler for client-side config metrics. It validates the parameters and
-// returns an empty result, as Nacos does for 1.x SDKs. group is the name of the group parameter.
+// returns an empty result, as Nacos does for 1.x SDKs. groupParam is the name of the group
+// parameter.
 func clientMetrics(group string) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)

@@ -87,7 +87,7 @@ type namespaceItem struct {
 	LastModified int64 `json:"lastModified"`
 }
 
-// stamp is a timestamp that is encoded in the Nacos date format, in local time.
+// stamp is a timestamp that is encoded in the Nacos date format, in the server's time zone.
 type stamp time.Time
 
 // MarshalJSON implements json.Marshaler.

@@ -36,7 +36,7 @@ type Deps struct {
 	Masker     *mask.Masker // masks secrets in the console; nil disables masking
 	Lot        *park.Lot    // holds the connections of waiting long polls
 	Log        *slog.Logger
-	Queries    *usage.Queries
+	Queries    *usage.Queries // records config reads for dependency tracking
 
 	NoParamCheck bool // disables the validation of names and lengths
 }
@@ -67,8 +67,8 @@ func markUnmasked(rows []middleware.Route) []middleware.Route {
 	return rows
 }
 
-// prepareRoutes sets the module of each route and the body limit of POST routes. If check is not
-// nil and validation is enabled, it runs before each handler.
+// prepareRoutes sets the module of each route and the body limit of POST routes. If validation is
+// enabled, a non-nil check function runs before each handler.
 func (d Deps) prepareRoutes(check func(*middleware.Request) error, rows []middleware.Route) []middleware.Route {
 	for i := range rows {
 		if rows[i].Method == http.MethodPost {
@@ -82,7 +82,8 @@ func (d Deps) prepareRoutes(check func(*middleware.Request) error, rows []middle
 	return rows
 }
 
-// withValidation returns a handler that runs check before h. It skips check for a wildcard search.
+// withValidation returns a handler that runs the check function before h. A wildcard search is not
+// validated.
 func withValidation(check func(*middleware.Request) error, h middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		if q.Params.Get("search") != "blur" {
@@ -305,14 +306,14 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 	return middleware.DeclareSafe(safeParams, d.prepareRoutes(nil, dialect.ExtRows(middleware.Config, rows)))
 }
 
-// selector selects the handler do when parameter name has the given value.
+// paramHandler is a handler that applies when a request parameter has a given value.
 type selector struct {
 	name, value string
 	do          middleware.Handler
 }
 
-// dispatchByParam returns a handler that calls the matching selector's handler, or def if none
-// matches. It rejects a request that matches two selectors.
+// dispatchByParam returns a handler that calls the matching candidate, or fallback if none matches.
+// It rejects a request that matches two candidates.
 func dispatchByParam(def middleware.Handler, all ...selector) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		var do middleware.Handler

@@ -26,7 +26,7 @@ func rejectMasked(content string) error {
 // applications. That is the case on the console port.
 func (d Deps) masksAPIRoutes(q *middleware.Request) bool { return d.Masker != nil && q.OnConsolePort() }
 
-// maskContent returns content with the secrets masked that the caller may not see.
+// maskContent masks the secrets in content that the caller may not see.
 func (d Deps) maskContent(q *middleware.Request, k config.Key, content string) string {
 	return form.Secrets(q, d.Masker).Show(k, content)
 }

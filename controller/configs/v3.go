@@ -176,7 +176,7 @@ func (a *configAPI) updateMetadata(q *middleware.Request) (any, error) {
 	return true, a.Config.Describe(q.Context(), k, f.TextOrNil("desc"), parseTagsV3(&f))
 }
 
-// notFoundIfNil returns a handler that responds with 404 and msg if do returns no value.
+// notFoundIfNil wraps handler so that a nil result becomes a 404 error with msg.
 func notFoundIfNil(do middleware.Handler, msg string) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		v, err := do(q)

@@ -21,8 +21,8 @@ import (
 
 // BulkDeps holds the dependencies of the bulk operation handlers.
 type BulkDeps struct {
-	Acts       *bulk.Acts
-	Config     *config.Service // this and the next two are nil if their module is disabled
+	Acts       *bulk.Acts      // plans and applies bulk operations
+	Config     *config.Service // Config, Listeners and Naming are nil if their module is disabled
 	Listeners  *listeners.Service
 	Naming     *naming.Service
 	Namespaces *namespace.Service

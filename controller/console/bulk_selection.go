@@ -88,9 +88,9 @@ func parseSelection[T any](f *form.Form) (chosen []T, selected bool) {
 type selectedConfig struct {
 	Group  string `json:"groupName"`
 	DataID string `json:"dataId"`
-	MD5    string `json:"md5"`     // expected content MD5; empty matches any
-	AsGrp  string `json:"asGroup"` // target group of a clone; empty keeps the group
-	AsID   string `json:"asDataId"`
+	MD5    string `json:"md5"`      // expected content MD5; empty matches any
+	AsGrp  string `json:"asGroup"`  // target group of a clone; empty keeps the group
+	AsID   string `json:"asDataId"` // target data ID of a clone; empty keeps the data ID
 }
 
 func (a *bulkHandlers) configOperations(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {

@@ -12,7 +12,7 @@ type capabilities struct {
 	Version  string           `json:"version"`
 	Nacos    string           `json:"compatible"`
 	Build    string           `json:"uiBuild"`
-	Now      int64            `json:"serverTime"` // Unix milliseconds
+	Now      int64            `json:"serverTime"` // server time in Unix milliseconds
 	Mode     string           `json:"mode"`
 	Function string           `json:"function"`
 	Modules  map[string]bool  `json:"modules"`
@@ -25,7 +25,7 @@ type authState struct {
 	Enforced  bool   `json:"enforced"`
 	Login     bool   `json:"loginRequired"`
 	Setup     bool   `json:"setupNeeded"`
-	SetupHere bool   `json:"setupHere"`
+	SetupHere bool   `json:"setupHere"` // this caller may create the first administrator
 	System    string `json:"system"`
 }
 

@@ -19,12 +19,12 @@ import (
 
 // Event stream limits.
 const (
-	maxStreams         = 200              // per node
-	keepaliveInterval  = 15 * time.Second // between keepalive comments
-	streamWriteTimeout = 10 * time.Second // for writing one event
-	maxTopics          = 100              // per subscriber
-	maxWaitSeconds     = 30               // for a long poll
-	maxTopicBytes      = 1024             // per topic name
+	maxStreams         = 200              // open event streams per node
+	keepaliveInterval  = 15 * time.Second // time between keepalive comments
+	streamWriteTimeout = 10 * time.Second // limit for writing one event
+	maxTopics          = 100              // topics per subscriber
+	maxWaitSeconds     = 30               // longest wait of a long poll
+	maxTopicBytes      = 1024             // length of a topic name
 )
 
 // parseTopics returns the requested topics. An empty list means all topics.

@@ -29,17 +29,17 @@ type Deps struct {
 // About describes the server to the console. It is available before login.
 type About struct {
 	Version    string // Pharos version
-	Nacos      string // compatible Nacos version
-	Mode       string // standalone or cluster
-	Function   string // all, naming or config
-	AuthSystem string // nacos, ldap or oidc
+	Nacos      string // the Nacos version that this server is compatible with
+	Mode       string // deployment mode: standalone or cluster
+	Function   string // function mode, which selects the modules: all, naming or config
+	AuthSystem string // authentication system: nacos, ldap or oidc
 	Enforced   bool   // SDK requests require authentication
 
 	// Build returns the digest of the console files, or "" if they can change at any time. The
 	// first call reads the files.
 	Build func() string
 
-	HasConfig, HasNaming bool // enabled modules
+	HasConfig, HasNaming bool // whether each module is enabled
 
 	Port        int    // HTTP API port
 	ContextPath string // "/nacos", or "" for the root

@@ -20,8 +20,8 @@ type sample struct {
 
 // sampleParams holds the values substituted into code samples.
 type sampleParams struct {
-	server    string // host:port
-	base      string // http://host:port/nacos
+	server    string // server address, as host:port
+	base      string // base URL, such as http://host:port/nacos
 	namespace string // empty for the public namespace
 	group     string
 	name      string

@@ -72,7 +72,7 @@ func (a *handlers) bundle(q *middleware.Request) (any, error) {
 }
 
 func (a *handlers) profile(q *middleware.Request) (any, error) {
-	const defaultSeconds = 5 // seconds
+	const defaultSeconds = 5
 	f := form.Of(q)
 	kind, seconds := f.Optional("kind", "cpu"), f.Int("seconds", defaultSeconds)
 	if f.Err != nil {

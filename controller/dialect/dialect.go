@@ -149,8 +149,8 @@ var noCache = []middleware.Field{
 	{Name: "Cache-Control", Value: []string{"no-cache,no-store"}},
 }
 
-// NoCache returns a new slice of the headers that disable caching, with spare capacity for more
-// headers.
+// NoCache returns a new slice of the headers that disable caching, with room to append
+// spareCapacity further headers.
 func NoCache(more int) []middleware.Field {
 	return append(make([]middleware.Field, 0, len(noCache)+more), noCache...)
 }

@@ -12,9 +12,9 @@ import (
 // to handle it.
 type KeyedError struct {
 	Wire
-	Key    string
-	Params map[string]string
-	Data   any // if not nil, replaces the message in the "data" field
+	Key    string            // machine-readable cause, such as "conflict"
+	Params map[string]string // details that accompany Key
+	Data   any               // Data, if not nil, is sent instead of the message in the "data" field
 
 	msg   string
 	cause error
@@ -27,7 +27,7 @@ func (k *KeyedError) Error() string { return k.msg }
 // request.
 func (k *KeyedError) Unwrap() error { return k.cause }
 
-// Refuse returns a KeyedError with an explicit HTTP status.
+// Refuse returns the error that rejects a request: a KeyedError with an explicit HTTP status.
 func Refuse(status int, code service.Code, key, msg string) *KeyedError {
 	w := WireOf(code)
 	w.Status = status

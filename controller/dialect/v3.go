@@ -83,9 +83,9 @@ func V3Bare(q *middleware.Request, v any, err error) {
 	writeValue(q, v)
 }
 
-// V3Rows applies the v3 defaults to routes, in place. It sets the module, defaults the dialect to
-// V3, and accepts console sessions that send the console header. The routes stay registered if the
-// module is disabled.
+// V3Rows applies the v3 defaults to route table rows, in place. It sets the module, defaults the
+// dialect to V3, and accepts console sessions that send the console header. The routes stay
+// registered if the module is disabled.
 func V3Rows(m middleware.Module, rows []middleware.Route) []middleware.Route {
 	for i := range rows {
 		rows[i].Module, rows[i].Stays = m, true
@@ -110,8 +110,8 @@ func V3Client(q *middleware.Request, v any, err error) {
 	}
 }
 
-// ProgramRows is like V3Rows for the client and admin APIs. These do not mask secrets, so they do
-// not accept console sessions.
+// ProgramRows applies the defaults of the v3 client and admin APIs to routes. It is like V3Rows,
+// but these APIs do not mask secrets, so they do not accept console sessions.
 func ProgramRows(m middleware.Module, rows []middleware.Route) []middleware.Route {
 	for i := range V3Rows(m, rows) {
 		rows[i].Session = middleware.Ignored
@@ -137,7 +137,8 @@ func NacosRows(rows []middleware.Route) []middleware.Route {
 	return rows
 }
 
-// Saying returns a handler that runs do and replaces its successful result with v.
+// Saying gives a handler a fixed response: the returned handler calls the given one and replaces
+// its successful result with v.
 func Saying(v any, do middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		_, err := do(q)

@@ -10,11 +10,11 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Wire is the wire form of an error: the HTTP status, and the code and message in the envelope.
+// Wire is the wire form of an error.
 type Wire struct {
-	Status int
-	Code   int
-	Text   string
+	Status int    // HTTP status
+	Code   int    // Nacos error code in the envelope
+	Text   string // message in the envelope
 }
 
 // wireByCode maps each service error code to its wire form. The numbers come from the Nacos

@@ -37,11 +37,11 @@ type exchange struct {
 	opt          *dns.OPT // the response's OPT record; nil without EDNS
 	verified     bool     // a valid cookie proves the client's address
 
-	pending     <-chan struct{} // if not nil, resolve again after it is closed
+	pending     <-chan struct{} // if not nil, the query is resolved again after this channel is closed
 	forwardName string          // the name to query upstream; "" if none
 	hasFallback bool            // keep the local reply if upstream has no records
 
-	scratch *resolve.Scratch // reused across queries
+	scratch *resolve.Scratch // resolver buffers, reused across queries
 }
 
 func (x *exchange) needsRemote() bool { return x.pending != nil || x.forwardName != "" }

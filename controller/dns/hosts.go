@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	hostRefreshInterval = 5 * time.Second         // older entries are refreshed in the background
-	hostTTL             = 2 * hostRefreshInterval // for older entries, queries wait for the refresh
-	hostWaitTimeout     = time.Second             // limits that wait, so one host cannot fail the other instances
+	hostRefreshInterval = 5 * time.Second         // age after which an entry is refreshed in the background
+	hostTTL             = 2 * hostRefreshInterval // age after which queries wait for the refresh
+	hostWaitTimeout     = time.Second             // limits a query's wait, so one host cannot fail the other instances
 	hostLookupTimeout   = 10 * time.Second
 	maxHosts            = 10_000
 )

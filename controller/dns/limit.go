@@ -11,8 +11,8 @@ import (
 // victim can vary the remaining bits.
 const ipv4PrefixLen, ipv6PrefixLen = 24, 56
 
-// limiter limits responses per second and network. Its table has a fixed size, so spoofed addresses
-// cannot make it grow. Networks whose hashes collide share a limit.
+// limiter limits the responses per second to each client network. Its table has a fixed size, so
+// spoofed addresses cannot make it grow. Networks whose hashes collide share a limit.
 type limiter struct {
 	perSecond int64
 	seed      maphash.Seed

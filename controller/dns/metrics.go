@@ -18,7 +18,7 @@ const (
 // Metrics holds the DNS metrics: those of Nacos 3.3 under the same names, and some specific to
 // Pharos.
 type Metrics struct {
-	All []prometheus.Collector
+	All []prometheus.Collector // the collectors to register
 
 	queries, answered, forwarded, failed, truncated prometheus.Counter
 	forwards, forwardsOK, forwardsFailed            prometheus.Counter

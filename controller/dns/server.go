@@ -23,10 +23,10 @@ type Options struct {
 	Resolver *resolve.Resolver
 	Allow    egress.Networks // clients that may send queries
 
-	Forward      upstream.Options // nothing is forwarded without rules
+	Forward      upstream.Options // upstream servers; without rules, no query is forwarded
 	ForwardAllow egress.Networks  // clients whose queries may be forwarded
 
-	RateLimit int             // UDP responses per second and network; 0 means no limit
+	RateLimit int             // UDP responses per second to each client network; 0 means no limit
 	Unlimited egress.Networks // clients exempt from RateLimit
 
 	LogEvery int // log every nth query; 0 disables the query log
@@ -45,9 +45,9 @@ type Server struct {
 	hosts        *hostCache
 	limiter      *limiter
 	cookies      *cookieSigner
-	waiting      chan struct{}
-	queryCount   atomic.Int64 // used to sample the query log
-	exchangePool sync.Pool    // holds *exchange values
+	waiting      chan struct{} // semaphore that enforces maxWaiting
+	queryCount   atomic.Int64  // used to sample the query log
+	exchangePool sync.Pool     // holds *exchange values
 	workers      sync.WaitGroup
 }
 

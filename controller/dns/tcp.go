@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	maxConnections          = 256              // in total; they use file descriptors that HTTP leaves free
+	maxConnections          = 256              // open TCP connections in total; they use file descriptors that HTTP leaves free
 	maxConnectionsPerClient = 64               // prevents one client from using all connections
-	tcpTimeout              = 10 * time.Second // to read a whole query or write a whole response
+	tcpTimeout              = 10 * time.Second // limit for reading a whole query or writing a whole response
 	acceptRetryDelay        = 50 * time.Millisecond
 )
 

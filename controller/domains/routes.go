@@ -15,8 +15,8 @@ type Deps struct {
 	Zones    *zones.Service
 	Resolver *resolve.Resolver // nil if DNS is disabled on this node
 	Scheme   resolve.Scheme
-	Bind     string
-	Port     func() int // the OS may assign the port after the routes are built
+	Bind     string     // address that the DNS server listens on
+	Port     func() int // returns the DNS port, which the OS may assign after the routes are built
 }
 
 type handlers struct{ Deps }

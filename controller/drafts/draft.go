@@ -28,8 +28,8 @@ func auditDraft(q *middleware.Request, d *review.Draft) {
 	}
 }
 
-// propose returns a handler that saves the changes of write as a change request instead of applying
-// them.
+// propose wraps a write handler so that its changes are saved as a change request instead of being
+// applied.
 func (a *handlers) propose(write middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		d, err := a.Drafts.Propose(q.Context(), a.actor(q), form.Signed(q).Note, func(ctx context.Context) error { return runWithContext(ctx, q, write) })

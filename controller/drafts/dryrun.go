@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// preview returns a handler that describes what write would do, and writes nothing.
+// preview wraps a write handler so that it describes its changes and writes nothing.
 func (a *handlers) preview(write middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		return a.Drafts.Preview(q.Context(), a.actor(q), q.Route.Action, service.NamespaceID(form.Tenant(q)), func(ctx context.Context) error {

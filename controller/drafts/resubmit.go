@@ -9,7 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/service/review"
 )
 
-// maxResubmitBody allows for the form encoding of a change request's content.
+// maxResubmitBody limits the body of a resubmit request, in bytes. It leaves room for the form
+// encoding of the content.
 const maxResubmitBody = 16 << 20
 
 func (a *handlers) rebase(q *middleware.Request) (any, error) {

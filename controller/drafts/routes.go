@@ -13,8 +13,8 @@ import (
 
 // Deps holds the dependencies of the handlers.
 type Deps struct {
-	Drafts     *review.Service
-	Gate       *review.Gate
+	Drafts     *review.Service // manages change requests
+	Gate       *review.Gate    // holds the approval policies
 	Namespaces *namespace.Service
 	Masker     *mask.Masker // nil if masking is disabled
 }
@@ -24,9 +24,10 @@ type handlers struct{ Deps }
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = "all approvers closed draftId exempt"
 
-// Routes returns the routes under /v3/admin/cs/draft, and the variants of the routes in others: a route
-// with Proposes gets one that ends in /propose, and a route with an Action gets one that ends in /dry-run.
-// These are paths and not parameters, because an older server would ignore a parameter and write.
+// Routes returns the change request routes under /v3/admin/cs/draft. It also derives variants from
+// the routes in routeTables: a route that sets Proposes gets a /propose path, and a route with an
+// Action gets a /dry-run path. These are paths and not parameters, because an older server would
+// ignore a parameter and write.
 func Routes(d Deps, others [][]middleware.Route) []middleware.Route {
 	const get, post, base = http.MethodGet, http.MethodPost, "/v3/admin/cs/draft"
 	a := &handlers{d}

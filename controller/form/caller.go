@@ -29,7 +29,7 @@ func Agent(q *middleware.Request) string {
 	return q.Header("Client-Version")
 }
 
-// Author returns the author to record for a write. user is the name of a parameter that may
+// Author returns the author to record for a write. userParam is the name of a parameter that may
 // override the author. If authentication is enforced, only an administrator may use it.
 func Author(q *middleware.Request, user string) config.Author {
 	a := config.Author{User: q.Viewer().Author(q.Params.Get(user)), IP: ClientIP(q)}
@@ -42,7 +42,8 @@ func Author(q *middleware.Request, user string) config.Author {
 	return a
 }
 
-// Signed returns the author of a console write, including the change note.
+// Signed returns the author of a console write, including the change note. No cryptographic
+// signature is involved.
 func Signed(q *middleware.Request) config.Author {
 	author := Author(q, "srcUser")
 	author.Note = parseNote(q)

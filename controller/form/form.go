@@ -101,7 +101,8 @@ func (f *Values) Optional(name, def string) string {
 	return def
 }
 
-// Either is like Optional for a parameter with two names. name takes precedence over other.
+// Either is like Optional for a parameter that also has an alias. The primary name takes
+// precedence.
 func (f *Values) Either(name, other, def string) string {
 	if v := f.Optional(name, ""); v != "" {
 		return v

@@ -60,7 +60,7 @@ func (f *Form) AllNamespaces() bool { return f.Bool("all", false) }
 
 // Order is a sort column and direction.
 type Order struct {
-	By         string
+	By         string // name of the sort column
 	descending bool
 }
 
@@ -76,7 +76,8 @@ func (f *Form) Order(columns ...string) Order {
 // Descending reports whether the order is descending.
 func (o Order) Descending() bool { return o.descending }
 
-// In adapts the ascending comparison compare to the direction of o.
+// In applies a sort direction: it returns the ascending comparison function unchanged, or reversed
+// if o is descending.
 func In[T any](o Order, compare func(a, b T) int) func(a, b T) int {
 	if !o.descending {
 		return compare

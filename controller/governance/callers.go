@@ -35,7 +35,7 @@ func (a *handlers) listCallers(q *middleware.Request) (any, error) {
 type deniedCounts struct {
 	Counts   map[string]int `json:"counts"`
 	Lossy    bool           `json:"lossy"`
-	Answered []peers.Answer `json:"answered"`
+	Answered []peers.Answer `json:"answered"` // response status of each node
 }
 
 func (a *handlers) countDenied(q *middleware.Request) (any, error) {

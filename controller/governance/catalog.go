@@ -147,7 +147,7 @@ func (a *handlers) listCards(q *middleware.Request) (any, error) {
 	return dialect.NewPage(len(all), pageNo, size, rows), nil
 }
 
-// parseFormat returns the requested export format, which must be "json" or other.
+// parseFormat returns the requested export format, which must be "json" or otherFormat.
 func parseFormat(f *form.Form, other string) string {
 	format := f.Optional("format", "json")
 	if format != "json" && format != other {

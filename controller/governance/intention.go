@@ -41,8 +41,8 @@ func (a *trafficHandlers) listIntentions(q *middleware.Request) (any, error) {
 	return dialect.NewPage(len(all), pageNo, size, all[from:to]), nil
 }
 
-// policyRef identifies the intentions that a request writes. Its Permit function applies the same
-// checks to each rule config as editing that rule directly would.
+// intentionRef identifies the intentions that a request writes. Its Permit function applies the
+// same checks to each rule config as editing that rule directly would.
 func (a *trafficHandlers) policyRef(q *middleware.Request, f *form.Form) intention.Ref {
 	by := form.Signed(q)
 	by.User = q.User // ignore any username supplied in a parameter

@@ -23,15 +23,15 @@ import (
 
 // Deps holds the dependencies of the handlers.
 type Deps struct {
-	Cards  *card.Service
+	Cards  *card.Service // manages catalog entries
 	Usage  *usage.Service
 	Naming *naming.Service
 	Peers  *peers.Nodes
 	Auth   *auth.Service
-	Gate   *intention.Gate // may be nil
+	Gate   *intention.Gate // enforces intentions; may be nil
 	Log    *slog.Logger
 
-	Namespaces   *namespace.Service // may be nil
+	Namespaces   *namespace.Service // limits the visible history; may be nil
 	Availability catalog.Availability
 }
 
@@ -85,7 +85,7 @@ func Routes(d Deps) []middleware.Route {
 // SteeringDeps holds the dependencies of the traffic control handlers: rollouts, rollout plans and
 // intentions.
 type SteeringDeps struct {
-	Plans      *rollout.Service
+	Plans      *rollout.Service // manages rollout plans and service rollouts
 	Intentions *intention.Service
 	Namespaces *namespace.Service
 }

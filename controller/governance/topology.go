@@ -19,8 +19,8 @@ import (
 
 // Limits of the dependency graph.
 const (
-	maxGraphNodes = 150  // a larger graph is unreadable
-	maxEdges      = 1000 // edges with the most subscribers are kept
+	maxGraphNodes = 150  // nodes in a response; a larger graph is unreadable
+	maxEdges      = 1000 // edges in a response; those with the most subscribers are kept
 	maxDepth      = 5    // hops from the focus node
 	maxFocusBytes = 1024 // length of the focus node's ID
 )
@@ -32,7 +32,7 @@ const (
 	byGroup       = "group"
 )
 
-// topologyFilter selects the part of the graph that other nodes return.
+// topologyFilter selects the subscriptions that each node contributes to the dependency graph.
 type topologyFilter struct {
 	Namespace string `json:"namespace,omitempty"`
 	ByAddress bool   `json:"byAddress,omitempty"`
@@ -40,7 +40,7 @@ type topologyFilter struct {
 
 // usesQuery requests a peer's current subscriptions.
 type usesQuery struct {
-	User     *string        `json:"user,omitempty"` // whose permissions apply; nil means unrestricted
+	User     *string        `json:"user,omitempty"` // the user whose permissions apply; nil means unrestricted
 	Topology topologyFilter `json:"topology"`
 }
 
@@ -53,14 +53,14 @@ type topologyNode struct {
 	Health      string `json:"health"`
 	Instances   int    `json:"instances"`
 	Healthy     int    `json:"healthy"`
-	State       string `json:"state,omitempty"` // for a service; see sla.Status
+	State       string `json:"state,omitempty"` // availability state of a service; see sla.Status
 	Serving     int    `json:"serving"`
 	Usual       int    `json:"usual"`
 	Expected    int    `json:"expected"`
 	Subscribers int    `json:"subscribers"`
 	Self        int    `json:"self"` // subscribers that belong to this node itself
 	Members     int    `json:"members"`
-	Lifecycle   string `json:"lifecycle,omitempty"` // from the saved catalog entry
+	Lifecycle   string `json:"lifecycle,omitempty"` // lifecycle stage in the saved catalog entry
 }
 
 type topologyEdge struct {
@@ -80,7 +80,7 @@ type topologyView struct {
 	Alone     int            `json:"alone"`  // number of omitted services that have no edges
 	Impact    *impact        `json:"impact"` // nil without a focus node
 	Truncated bool           `json:"truncated"`
-	Answered  []peers.Answer `json:"answered"`
+	Answered  []peers.Answer `json:"answered"` // response status of each cluster node
 }
 
 // impact counts the services and subscribers affected if a graph node fails.

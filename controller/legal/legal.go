@@ -28,12 +28,12 @@ func Illegal(name, reason string) error {
 	return &middleware.BareError{Status: http.StatusBadRequest, Msg: "Param '" + name + "' is illegal, " + reason}
 }
 
-// TooLong returns the reason, for Illegal, that a value is longer than n characters.
+// TooLong returns the reason to pass to Illegal if a value is longer than n characters.
 func TooLong(n int) string {
 	return fmt.Sprintf("the param length should not exceed %d.", n)
 }
 
-// BadChars is the reason, for Illegal, that a value contains invalid characters.
+// BadChars is the reason to pass to Illegal if a value contains invalid characters.
 const BadChars = "illegal characters should not appear in the param."
 
 // NamespaceID validates a namespace ID.
@@ -66,8 +66,8 @@ func Length(s string) (n int) {
 	return n
 }
 
-// Chars validates that v has at most limit characters, all of them ASCII letters, digits or in
-// extra. name is the parameter name for the error.
+// Chars validates the length and characters of v. It may have up to maxLen characters, each an
+// ASCII letter, a digit or one of extraChars. name is the parameter name for the error.
 func Chars(name, v string, limit int, extra string) error {
 	if strings.TrimSpace(v) == "" {
 		return nil

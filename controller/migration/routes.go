@@ -17,9 +17,9 @@ import (
 
 // Deps holds the dependencies of the handlers.
 type Deps struct {
-	Transfer *transfer.Server
-	MaxBody  int64        // maximum body size of a config publish, in bytes
-	Masker   *mask.Masker // nil if masking is disabled
+	Transfer *transfer.Server // server side of data migration
+	MaxBody  int64            // maximum body size of a config publish, in bytes
+	Masker   *mask.Masker     // nil if masking is disabled
 }
 
 type handlers struct{ Deps }
@@ -27,8 +27,8 @@ type handlers struct{ Deps }
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = "kind name namespaces part sum"
 
-// Routes returns the transfer routes. They require an administrator, because a listing filtered by
-// permissions would hide differences.
+// Routes returns the data migration routes, whose paths say "transfer". They require an
+// administrator, because a listing filtered by permissions would hide differences.
 func Routes(d Deps) []middleware.Route {
 	const get, post, base = http.MethodGet, http.MethodPost, "/v3/admin/core/transfer/"
 	a := &handlers{d}

@@ -25,10 +25,11 @@ type descriptions struct {
 	byEndpoint map[string]*section // by method and path
 }
 
-// section is the whole API, a subject or an operation.
+// section is the description of the whole API, of a subject (a group of operations) or of one
+// operation.
 type section struct {
 	title     string
-	text      string // Markdown
+	text      string // description in Markdown
 	params    []*param
 	endpoints []string // for an operation: "METHOD /path" entries
 	parent    *section
@@ -38,7 +39,7 @@ type section struct {
 // param describes one or more parameters with the same text.
 type param struct {
 	names []string
-	extra []string // the names that handlers.json lacks
+	extra []string // the entries of names that handlers.json lacks
 	text  string
 }
 

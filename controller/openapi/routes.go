@@ -14,7 +14,7 @@ import (
 
 // Deps holds the dependencies of the handlers.
 type Deps struct {
-	Table       func() []*middleware.Route // called on the first request
+	Table       func() []*middleware.Route // returns the route table; called on the first request
 	Version     string
 	ContextPath string // "/nacos", or "" for the root
 }

@@ -42,8 +42,8 @@ type Options struct {
 	Closed func(net.Conn)
 }
 
-// Lot is a set of parked connections. Until Close, it runs a pool of response writers and a
-// goroutine that detects disconnects.
+// Lot is a set of parked connections, which wait for their response outside net/http. Until Close,
+// it runs a pool of response writers and a goroutine that detects disconnects.
 type Lot struct {
 	o      Options
 	poller *poller

@@ -25,7 +25,7 @@ type poller struct {
 // pollState is the poller's state in a Spot. It is guarded by poller.mu.
 type pollState struct {
 	fd  int32
-	gen int32 // distinguishes reuses of fd; 0 if not watched
+	gen int32 // generation number that distinguishes reuses of fd; 0 if not watched
 }
 
 const (

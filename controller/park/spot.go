@@ -9,13 +9,15 @@ import (
 	"time"
 )
 
-// Guest is the handler's side of a parked request. It produces the response.
+// Guest is the callback interface of a parked request. The handler implements it to produce the
+// response.
 type Guest interface {
 	// Answer appends the response's CRLF-terminated header lines to b, and returns them with the
 	// body. cause is the argument to Wake, or nil after a timeout or shutdown. Answer is called at
 	// most once and never after Gone. It must be fast, because other responses wait behind it.
 	Answer(b []byte, cause any) (head, body []byte)
-	// Gone is called exactly once, either after Answer or when the client disconnects.
+	// Gone releases the request's resources. It is called exactly once, either after Answer or when
+	// the client disconnects.
 	Gone()
 }
 

@@ -115,6 +115,7 @@ type serviceWithInstances struct {
 	Ephemeral *bool                     `json:"ephemeral"`
 }
 
+// clusterOfHosts is a cluster and its instances in a serviceWithInstances.
 type clusterOfHosts struct {
 	Name     *string        `json:"clusterName"`
 	Checker  *string        `json:"healthChecker"`
@@ -122,6 +123,7 @@ type clusterOfHosts struct {
 	Hosts    []hostOfTables `json:"hosts"`
 }
 
+// hostOfTables is an instance in a clusterOfHosts.
 type hostOfTables struct {
 	Valid    bool             `json:"valid"`
 	Metadata *naming.Metadata `json:"metadata"`
@@ -144,7 +146,7 @@ func withInstances(v *naming.View) serviceWithInstances {
 	return out
 }
 
-// search returns the first n services that match the request and that the caller may read, and the
+// search returns up to limit services that match the request and that the caller may read, and the
 // total number of matches. It checks permission for each service, because the route is authorized
 // by groupName, which a search ignores. nonEmptyParam names the flag that excludes empty services.
 func (a *serviceHandlers) search(q *middleware.Request, f *form.Form, nonEmptyParam string, n int) (first []naming.Key, total int) {

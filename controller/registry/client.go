@@ -37,6 +37,7 @@ type publicationV2 struct {
 	Instance  instanceAt `json:"registeredInstance"`
 }
 
+// instanceAt is the address and cluster of an instance.
 type instanceAt struct {
 	IP      string `json:"ip"`
 	Port    uint16 `json:"port"`

@@ -5,7 +5,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 )
 
-// clientSummary is a client in the v3 API. The fields from Transport on are set only for gRPC
+// clientSummary is a client in the v3 API. Transport and the fields after it are set only for gRPC
 // clients.
 type clientSummary struct {
 	ID        string  `json:"clientId"`

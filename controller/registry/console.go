@@ -24,12 +24,12 @@ type ConsoleDeps struct {
 	Peers     *peers.Nodes
 	Auth      *auth.Service
 	Listeners *listeners.Service // nil if the config module is disabled
-	Causes    *causes.Service
-	Acts      *bulk.Acts
+	Causes    *causes.Service    // explains why instances are unhealthy
+	Acts      *bulk.Acts         // applies changes to instances
 
 	Availability catalog.Availability
 
-	MaxMetadata  int // see Deps
+	MaxMetadata  int // maximum length of instance metadata in characters
 	NoParamCheck bool
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// gate returns the middleware that runs before authorization on every v1 route. It checks the URLs
-// that an operator has blocked, the server status, and the service name format.
+// v1Precheck returns the middleware that runs before authorization on every v1 route. It checks the
+// URLs that an operator has blocked, the server status, and the service name format.
 func gate(n *naming.Service) middleware.Middleware {
 	closed := Closed(n)
 	return func(_ *middleware.Route, next middleware.Handler) middleware.Handler {
@@ -28,8 +28,9 @@ func gate(n *naming.Service) middleware.Middleware {
 	}
 }
 
-// Closed returns a function that reports whether a request under /v1/ns is blocked by the limited
-// URL switch or the server status, and if so, returns the response to send.
+// Closed returns the block check for requests under /v1/ns. The check reports whether the
+// limitedUrlMap switch or the server status blocks a request, and if so, returns the response to
+// send.
 func Closed(n *naming.Service) func(*middleware.Request) (response middleware.Raw, blocked bool) {
 	return func(q *middleware.Request) (middleware.Raw, bool) {
 		r, sw := q.HTTP(), n.Switches()

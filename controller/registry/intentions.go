@@ -6,7 +6,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// lookup returns a Route.Lookup function that parses the service with key.
+// newLookup returns a Route.Lookup function that reads the requested service with parseKey.
 func lookup(key func(*form.Form) naming.Key) middleware.Lookup {
 	return func(q *middleware.Request) (naming.Key, bool) {
 		f := form.Of(q)

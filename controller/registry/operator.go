@@ -55,7 +55,7 @@ type namingMetric struct {
 	Services    *int     `json:"serviceCount,omitempty"`
 	Instances   *int     `json:"instanceCount,omitempty"`
 	Subscribers *int     `json:"subscribeCount,omitempty"`
-	OwnedIPs    *int     `json:"responsibleInstanceCount,omitempty"` // v1 only
+	OwnedIPs    *int     `json:"responsibleInstanceCount,omitempty"` // instances that this node owns; v1 only
 	Clients     *int     `json:"clientCount,omitempty"`
 	Connected   *int     `json:"connectionBasedClientCount,omitempty"`
 	Ephemeral   *int     `json:"ephemeralIpPortClientCount,omitempty"`

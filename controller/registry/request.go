@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// parseRegistration parses the instance in a v1 request. ephemeral is the default if the request
-// omits it.
+// parseRegistration parses the instance in a v1 request. defaultEphemeral applies if the request
+// omits the ephemeral parameter.
 func parseRegistration(q *middleware.Request, f *form.Form, ephemeral bool) naming.Registration {
 	r := naming.Registration{ShowID: true, By: q.User}
 	r.Key = f.ServiceKey()
@@ -41,8 +41,8 @@ func parseRegistrationV2(q *middleware.Request, f *form.Form, ephemeral bool) na
 	return r
 }
 
-// specifiedFields reports which fields an instance update specifies. enabled lists the parameter
-// names accepted for the enabled field.
+// specifiedFields reports which fields an instance update specifies. enabledParams lists the
+// parameter names accepted for the enabled field.
 func specifiedFields(q *middleware.Request, f *form.Form, enabled ...string) naming.Said {
 	filled := func(name string) bool { return f.Optional(name, "") != "" }
 	_, metadata := q.Params.Lookup("metadata") // an empty value counts as specified

@@ -50,8 +50,8 @@ var (
 	adminWrite  = middleware.Manage(middleware.Write, "nacos/admin")
 )
 
-// bare sets Access.Bare. It is for handlers that use ServiceKeyV2, which keeps only the first part
-// of a name that contains "@@".
+// withBareName sets Access.Bare. It is for handlers that use ServiceKeyV2, which keeps only the
+// first part of a name that contains "@@".
 func bare(a middleware.Access) middleware.Access {
 	a.Bare = true
 	return a

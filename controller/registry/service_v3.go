@@ -64,8 +64,8 @@ func requireServiceV3(n *naming.Service, k naming.Key) (*naming.View, error) {
 	return v, nil
 }
 
-// serviceV3 returns a handler that describes a service. find looks up the service and determines
-// the not-found error.
+// serviceV3 returns a handler that describes a service. The find function looks up the service and
+// determines the not-found error.
 func (a *serviceHandlers) serviceV3(find func(naming.Key) (*naming.View, error)) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
@@ -97,8 +97,8 @@ func (a *serviceHandlers) removeV3(q *middleware.Request) (any, error) {
 	return okV2(a.Naming.DeleteService(q.Context(), k))
 }
 
-// listV3 returns a handler that lists services. If withInstances=true, detailed formats each
-// service.
+// listV3 returns a handler that lists services. If withInstances=true, it formats each service with
+// detailView.
 func (a *serviceHandlers) listV3(detailed func(*naming.View) any) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)

@@ -39,7 +39,8 @@ type validator struct {
 	p  *middleware.Params
 }
 
-// either returns the parameter name if it is present, and otherwise the parameter other.
+// paramOrAlias returns the value of the named parameter if it is present, and otherwise the value
+// of its alias.
 func (c *validator) either(name, other string) string {
 	if v, ok := c.p.Lookup(name); ok {
 		return v

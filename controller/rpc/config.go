@@ -216,7 +216,8 @@ func (s *Configs) handlePublish(ctx context.Context, c *Call, r *configPublishRe
 	return nil, nil
 }
 
-// author returns the author to record for a write. named is the user name given in the request.
+// author returns the author to record for a write. requestedUser is the user name given in the
+// request.
 func (s *Configs) author(c *Call, named string) config.Author {
 	a := config.Author{User: s.guard.Viewer(&c.Type.Access, c.User).Author(named), IP: c.Conn.ClientIP}
 	if a.User == "" {

@@ -14,10 +14,10 @@ import (
 
 // Timeouts and retry limits for config change notifications. The timing matches Nacos.
 const (
-	notifyTimeout      = 3 * time.Second // wait for the acknowledgment
+	notifyTimeout      = 3 * time.Second // how long to wait for the acknowledgment
 	notifyBackoffDelay = 2 * time.Second // each retry waits this much longer
 	maxNotifyAttempts  = 50              // after this many attempts, the connection is closed
-	maxReminders       = 3               // per change, for a client that acknowledges but does not fetch
+	maxReminders       = 3               // reminders per change, for a client that acknowledges but does not fetch
 )
 
 // configClient holds the config listeners of one connection, and sends their notifications.
@@ -70,8 +70,8 @@ type configListener struct {
 	denied     bool                  // user lost read permission, so notifications are suspended
 	removed    bool
 	queued     bool
-	reported   bool   // a listen response has reported a change since the last turn
-	generation uint32 // incremented on each turn, to detect outdated retries
+	reported   bool   // a listen response has reported a change since the last call to Turn
+	generation uint32 // incremented by each call to Turn, to detect outdated retries
 	attempts   int    // notifications sent for the latest change
 	retryTimer *time.Timer
 	done       func() // tells the round that the queued notification completed; may be nil
@@ -119,7 +119,7 @@ func (f *configClient) addListener(x *listenContext, user unique.Handle[string])
 	return false, true
 }
 
-// authorize checks whether user may read w's config. The caller must hold f.mu. The check is
+// authorize checks whether user may read w's config. The caller must hold c.mu. The check is
 // repeated after the request was authorized because Reauthorize may have run in between.
 func (f *configClient) authorize(w *configListener, user unique.Handle[string]) {
 	w.user, w.denied = user, !f.conn.server.o.Guard.MayFollow(user.Value(), config.Resource(w.name.Value().key()))
@@ -141,7 +141,7 @@ func (f *configClient) reauthorize() (resumed []*configListener) {
 
 // shouldDefer reports whether a listen response should omit a stale config and leave it to the next
 // notification. SDKs keep fetching and listening while responses report changes, so each config is
-// reported only once per turn.
+// reported only once between two notifications.
 func (f *configClient) shouldDefer(x *listenContext) bool {
 	f.mu.Lock()
 	w := f.listeners[x.name()]
@@ -179,7 +179,7 @@ func (f *configClient) removeListener(x *listenContext) {
 	}
 }
 
-// stopListener cancels w's cache watch and retry timer. The caller must hold f.mu.
+// stopListener cancels w's cache watch and retry timer. The caller must hold c.mu.
 func (f *configClient) stopListener(w *configListener) {
 	w.removed = true
 	w.waiter.Cancel()
@@ -220,7 +220,7 @@ func (w *configListener) Turn(done func()) bool {
 }
 
 // enqueue queues a notification for w, and starts a sender if none is running. The caller must hold
-// f.mu.
+// c.mu.
 func (f *configClient) enqueue(w *configListener) {
 	if !w.queued {
 		w.queued = true
@@ -274,10 +274,10 @@ func (f *configClient) handleNotifyResult(w *configListener, generation uint32, 
 	case w.removed || w.generation != generation: // removed, or superseded by a newer change
 	case err == nil && w.attempts >= maxReminders:
 	case w.attempts >= maxNotifyAttempts:
-		go f.conn.Close() // closing leads back to f, which is locked
+		go f.conn.Close() // Close calls back into c, which is locked
 	default:
 		w.retryTimer = time.AfterFunc(time.Duration(w.attempts)*notifyBackoffDelay, func() {
-			if f.rounds.Waits(&w.seat) { // its pending turn will notify it
+			if f.rounds.Waits(&w.seat) { // the listener is already queued for another notification
 				return
 			}
 			f.mu.Lock()

@@ -70,8 +70,8 @@ func (c *Conn) Active() time.Time { return time.UnixMilli(c.lastActive.Load()) }
 // touch records client activity.
 func (c *Conn) touch() { c.lastActive.Store(time.Now().UnixMilli()) }
 
-// Push sends a request of type kind to the client. The last field in fields must be "module". Push
-// blocks while the connection is not writable.
+// Push sends a request of the given type to the client. The last JSON field in fields must be
+// "module". Push blocks while the connection is not writable.
 //
 // The done callback is called exactly once and must not block. It receives nil if the client
 // acknowledges the push within timeout, and an error otherwise.

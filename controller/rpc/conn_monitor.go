@@ -80,8 +80,8 @@ func (s *Server) checkConn(c *Conn, now time.Time) {
 	}
 }
 
-// Reset asks the client to reconnect to another server. The client prefers the ip:port in to if it
-// knows that server, and otherwise picks any. Reset blocks while the connection is not writable.
+// Reset asks the client to reconnect to another server. The client prefers the ip:port in target if
+// it knows that server, and otherwise picks any. Reset blocks while the connection is not writable.
 func (c *Conn) Reset(to string) {
 	c.resetAt.Store(time.Now().UnixMilli())
 	fields := Raw(nil)

@@ -15,8 +15,8 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/internal/socket"
 )
 
-// TLS returns server credentials for cfg. If plain is true, the same port also accepts plaintext
-// clients, as Nacos does.
+// TLS returns server credentials for cfg. If allowPlaintext is true, the same port also accepts
+// plaintext clients, as Nacos does.
 func TLS(cfg *tls.Config, plain bool) credentials.TransportCredentials {
 	return socket.TLS(cfg, plain, handshakeTimeout)
 }

@@ -53,7 +53,7 @@ type fuzzyRequest struct {
 	Head
 
 	Pattern *Text  `json:"groupKeyPattern"`
-	Known   []Text `json:"receivedGroupKeys"`
+	Known   []Text `json:"receivedGroupKeys"` // keys of the matches that the client already has
 	Type    Text   `json:"watchType"`
 	Initial Bool   `json:"initializing"`
 }

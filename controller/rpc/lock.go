@@ -41,8 +41,8 @@ type lockRequest struct {
 		Key   Text `json:"key"`
 		Kind  Text `json:"lockType"`
 		Lease *Int `json:"expiredTime"`
-		Owner Text `json:"owner"`    // sent by the 3.3 SDK
-		Wait  *Int `json:"waitTime"` // always sent by the 3.3 SDK
+		Owner Text `json:"owner"`    // lock owner ID, which the 3.3 SDK sends
+		Wait  *Int `json:"waitTime"` // wait time in milliseconds, which the 3.3 SDK always sends
 	} `json:"lockInstance"`
 }
 
@@ -55,10 +55,10 @@ type lockResponse struct {
 
 type lockDetail struct {
 	Success  bool   `json:"success"`
-	Holds    int64  `json:"reentrantCount"`
-	Position int    `json:"waitPosition"` // zero-based; -1 if the caller is not queued
+	Holds    int64  `json:"reentrantCount"` // how many times the owner has acquired the lock
+	Position int    `json:"waitPosition"`   // zero-based place in the wait queue; -1 if the caller is not queued
 	Error    string `json:"errorMessage,omitempty"`
-	Token    int64  `json:"fencingToken,omitempty"` // a Pharos extension
+	Token    int64  `json:"fencingToken,omitempty"` // fencing token, a Pharos extension
 }
 
 func (s Locks) handleOperation(ctx context.Context, c *Call, r *lockRequest) (_ any, err error) {

@@ -115,7 +115,7 @@ func (s *Naming) handlePersistentInstance(ctx context.Context, c *Call, r *insta
 	return instanceResponse(r.Type), err
 }
 
-// operationError returns the error for an unknown operation or a missing instance.
+// validationError returns the error for a request with an unknown operation or a missing instance.
 func (r *instanceRequest) operationError() error {
 	switch {
 	case r.Type != registerInstance && r.Type != deregisterInstance:
@@ -176,7 +176,7 @@ func emptyServiceInfo(r *serviceName, clusters string) Raw {
 }
 
 // serviceInfo returns a response with an instance list in two parts: a head with the current time,
-// and the shared body of a.
+// and the body of result, which all callers share.
 func serviceInfo(a *naming.Answer) (head, list []byte) {
 	const name = `,"serviceInfo":`
 	head = append(make([]byte, 0, len(name)+len(`{"lastRefTime":1732100000123,`)), name...)

@@ -25,8 +25,8 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	return m
 }
 
-// successObserver returns a function that yields the histogram for successful requests of a type.
-// The label lookup happens once, on first use.
+// successLatency returns a function that yields the latency histogram for successful requests of a
+// type. The label lookup happens once, on first use.
 func (m *Metrics) successObserver(kind string) func() prometheus.Observer {
 	return sync.OnceValue(func() prometheus.Observer { return m.seconds.WithLabelValues(kind, "0") })
 }

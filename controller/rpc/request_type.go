@@ -22,7 +22,7 @@ type Type struct {
 
 	parse           func(body []byte) (Request, error)
 	handler         func(context.Context, *Call, Request) (any, error)
-	successObserver func() prometheus.Observer
+	successObserver func() prometheus.Observer // latency histogram of successful requests
 }
 
 // Request is a decoded request body.
@@ -47,7 +47,7 @@ func (*Head) resource() auth.Resource { return auth.Resource{} }
 
 // limits holds the configurable limits for Request.validate.
 type limits struct {
-	maxMetadata int // characters per instance
+	maxMetadata int // maximum metadata length per instance, in characters
 }
 
 // Call holds the state of one request while it is handled.
@@ -83,9 +83,9 @@ func (c *Call) Header(name string) string {
 	return ""
 }
 
-// Handle returns t with do as its handler. The handler's result becomes the response. On success it
-// returns nil, a struct, a [Raw] or a [Done]. On failure it returns a [RefusalError], a
-// [ThrownError] or any other error.
+// Handle returns a copy of t that uses the given handler. The handler's result becomes the
+// response. On success it returns nil, a struct, a [Raw] or a [Done]. On failure it returns a
+// [RefusalError], a [ThrownError] or any other error.
 func Handle[R any, P interface {
 	*R
 	Request

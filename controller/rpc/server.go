@@ -85,20 +85,20 @@ type Options struct {
 	Ready func() error      // returns an error until configs can be served; nil means always ready
 	Off   middleware.Module // the disabled module; Core disables nothing
 
-	Place func() (i, of int) // this node's index and the node count; nil for a single node
+	Place func() (i, of int) // returns this node's index and the node count; nil for a single node
 
 	Drained    *atomic.Bool // while true, new connections are closed; may be nil
 	Evacuating *atomic.Bool // like Drained, but set by the node itself rather than an operator
 
-	MaxMessage       int // limit on a received message, in bytes
-	MaxMetadata      int // limit on one instance's metadata, in characters
-	NoParamCheck     bool
+	MaxMessage       int           // limit on a received message, in bytes
+	MaxMetadata      int           // limit on one instance's metadata, in characters
+	NoParamCheck     bool          // disables the validation of names and lengths
 	AckTimeout       time.Duration // how long a client has to acknowledge a push
 	KeepAliveTime    time.Duration // idle time before the server sends a ping
 	KeepAliveTimeout time.Duration
 	PermitKeepAlive  time.Duration                    // the minimum interval between client pings
 	Credentials      credentials.TransportCredentials // nil disables TLS
-	Leave            time.Duration                    // how long shutdown waits for clients to move to other nodes
+	Leave            time.Duration                    // shutdown grace period, for clients to move to other nodes
 }
 
 // Server is the gRPC server for Nacos SDKs. It does not limit the number of connections; the
@@ -107,7 +107,7 @@ type Server struct {
 	o      Options
 	types  map[string]*Type
 	grpc   *grpc.Server
-	lastID atomic.Int64
+	lastID atomic.Int64 // time part of the newest connection ID, in Unix ms
 	limits limits
 
 	decodeSetup func([]byte, *setupRequest) error
@@ -122,7 +122,7 @@ type Server struct {
 	conns map[string]*Conn
 }
 
-// New returns a Server that handles the connection and naming request types, plus those in more. It
+// New returns a Server that handles the connection and naming request types, plus extraTypes. It
 // returns an error if a type is incomplete, lacks an access rule or is declared twice.
 func New(o Options, more ...Type) (*Server, error) {
 	s := &Server{o: o, types: map[string]*Type{}, conns: map[string]*Conn{}, limits: limits{maxMetadata: o.MaxMetadata}}

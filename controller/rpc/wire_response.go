@@ -48,8 +48,8 @@ type Raw []byte
 // modified.
 type rawParts [][]byte
 
-// RefusalError is an error that is sent in the request's own response type. SDKs report it to the
-// application without retrying. Fields holds the remaining fields of the response.
+// RefusalError is a rejection that is sent in the request's own response type. SDKs report it to
+// the application without retrying. Fields holds the remaining fields of the response.
 type RefusalError struct {
 	Code   int // the response's errorCode; 0 is allowed
 	Msg    string
@@ -71,7 +71,7 @@ func toRefusal(err error, fields any) error {
 // ThrownError is an error that is sent as an ErrorResponse, like an exception thrown by a Nacos
 // handler. SDKs retry the request up to three times.
 type ThrownError struct {
-	Result, Code int
+	Result, Code int // the response's resultCode and errorCode
 	Msg          string
 }
 

@@ -11,26 +11,28 @@ type agreementView struct {
 	Agrees      bool             `json:"agrees"` // no differences are reported
 	Ready       bool             `json:"ready"`  // false if this node is the one that diverges
 	Reason      string           `json:"reason,omitempty"`
-	Looks       int64            `json:"looks"`
+	Looks       int64            `json:"looks"` // number of comparison rounds
 	Peers       []comparedView   `json:"peers"`
 	Differences []differenceView `json:"differences"`
 	More        bool             `json:"more"` // Differences is truncated
 	Repairs     map[string]int64 `json:"repairs"`
 }
 
+// comparedView is the status of the comparison with one peer.
 type comparedView struct {
 	Address string `json:"address"`
-	At      int64  `json:"at"` // Unix milliseconds; 0 if the peer never responded
+	At      int64  `json:"at"` // time of the comparison in Unix milliseconds; 0 if the peer never responded
 	Error   string `json:"error,omitempty"`
 }
 
+// differenceView is one piece of data that differs between this node and a peer.
 type differenceView struct {
 	Kind    string `json:"kind"`
 	Key     string `json:"key"`
 	Address string `json:"address"`
 	Mine    string `json:"mine"`   // local digest; empty if the data is missing
 	Theirs  string `json:"theirs"` // the peer's digest
-	Since   int64  `json:"since"`  // Unix milliseconds
+	Since   int64  `json:"since"`  // when the difference began, in Unix milliseconds
 	Looks   int    `json:"looks"`
 }
 

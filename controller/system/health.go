@@ -11,12 +11,12 @@ import (
 // serverHandlers serves this server's health, state and settings.
 type serverHandlers struct{ Deps }
 
-// liveness returns a liveness probe handler that responds with text.
+// liveness returns a liveness probe handler that responds with okMessage.
 func liveness(text string) middleware.Handler {
 	return func(*middleware.Request) (any, error) { return text, nil }
 }
 
-// readiness returns a readiness probe handler that responds with text if the node is ready.
+// readiness returns a readiness probe handler that responds with okMessage if the node is ready.
 func (a *serverHandlers) readiness(text string) middleware.Handler {
 	return func(*middleware.Request) (any, error) {
 		if err := cmp.Or(a.Probed(), a.checkConsistency()); err != nil {

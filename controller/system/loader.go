@@ -68,7 +68,8 @@ func (a *loaderHandlers) current(*middleware.Request) (any, error) {
 // grpcOffset is the number that clients add to the HTTP port to get the gRPC port.
 const grpcOffset = 1000
 
-// shed tells the oldest clients to reconnect to another node, until count connections remain.
+// shedConnections tells the oldest clients to reconnect to another node, until only as many
+// connections remain as the count parameter specifies.
 func (a *loaderHandlers) shed(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	count := f.Declared("count", "Integer")

@@ -27,10 +27,11 @@ type Deps struct {
 	ContextPath string // "/nacos", or "" for the root
 }
 
-// SetUp provides the server configuration that the API exposes.
+// SetUp provides the server configuration that the API exposes. It is unrelated to first-time
+// setup.
 type SetUp struct {
-	State    func() map[string]*string // response of the server/state endpoint
-	Settings func() Settings           // nil if settings are not exposed
+	State    func() map[string]*string // returns the response of the server/state endpoint
+	Settings func() Settings           // returns the effective settings; nil if they are not exposed
 	ConfDir  string                    // directory of the announcement and guide files
 }
 

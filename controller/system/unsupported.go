@@ -23,7 +23,7 @@ func unsupportedRoutes() []middleware.Route {
 }
 
 // stubPath returns a handler that responds to a GET of path with v, and passes other requests to
-// rest. Gin does not allow a separate route under a wildcard.
+// fallback. Gin does not allow a separate route under a wildcard.
 func stubPath(path string, v any, rest middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		if q.Gin.Param("any") == path && q.HTTP().Method == http.MethodGet {

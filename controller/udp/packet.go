@@ -19,7 +19,7 @@ const (
 	maxAckSize = 1024
 )
 
-// encoder encodes datagrams. It pools gzip writers because each needs 800 KB.
+// encoder encodes push datagrams. It pools gzip writers because each needs 800 KB.
 type encoder struct{ compressors sync.Pool }
 
 // encode returns the datagram for c, compressed if it is large.

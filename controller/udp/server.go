@@ -199,7 +199,7 @@ func (s *Server) expire(now time.Time) (resend []*pendingPush, lost int) {
 	return resend, lost
 }
 
-// nextDeadline returns the earliest deadline of a pending push, or limit if that is earlier.
+// nextDeadline returns the earliest deadline of a pending push, but no later than limit.
 func (s *Server) nextDeadline(limit time.Time) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()

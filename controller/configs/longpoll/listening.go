@@ -15,7 +15,7 @@ import (
 type listenEntry struct {
 	key    config.Key
 	md5    string
-	tenant string // the namespace as the client sent it, if it differs from key
+	tenant string // the namespace as the client sent it; "" if it equals key.Tenant
 }
 
 // maxEntries limits the configs in one listen request, as in Nacos.
@@ -177,8 +177,8 @@ func changedBody(s tenantAliases, keys ...config.Key) []byte {
 // canonical form.
 type tenantAliases map[config.Key]string
 
-// newTenantAliases collects the aliases in all. It returns nil if there are none, which is the
-// usual case.
+// newTenantAliases collects the namespace aliases in entries. It returns nil if there are none,
+// which is the usual case.
 func newTenantAliases(all []listenEntry) (s tenantAliases) {
 	for i := range all {
 		if x := &all[i]; x.tenant != "" {

@@ -20,7 +20,8 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// New returns the long poll handler. Waiting connections are parked in lot.
+// New returns the long poll handler. It hands waiting connections to lot, which holds them without
+// a goroutine.
 func New(configs *config.Service, lot *park.Lot) middleware.Handler {
 	return (&handler{Config: configs, Lot: lot}).listen
 }
@@ -37,7 +38,7 @@ type handler struct {
 //nolint:gochecknoglobals // read-only, allocated once
 var noCache = dialect.NoCache(0)
 
-// nothingChanged is the empty response to a poll that saw no change.
+// unchangedResponse is the empty response to a poll that saw no change.
 //
 //nolint:gochecknoglobals // read-only, allocated once
 var nothingChanged = &middleware.Raw{ContentType: middleware.JSONUTF8}
@@ -132,7 +133,7 @@ func cloneClient(c config.Client) *config.Client {
 }
 
 // trackLag records which configs are outdated on the client, and clears that state for the others.
-// changed must be in the same order as all.
+// The keys in changed must be in the same order as entries.
 func (a *handler) trackLag(c config.Client, all []listenEntry, changed []config.Key) {
 	lags := a.Config.Lags()
 	if len(changed) == 0 && !lags.Any() {
@@ -219,7 +220,8 @@ func (p *poll) body(changed ...config.Key) []byte {
 	return changedBody(p.aliases, changed...)
 }
 
-// response wraps body in a response, for a poll that blocks in its handler.
+// response returns the response for the changed configs. It is used by a poll that blocks in its
+// handler.
 func (p *poll) response(changed []config.Key) *middleware.Raw {
 	if body := p.body(changed...); body != nil {
 		return &middleware.Raw{ContentType: middleware.JSONUTF8, Header: noCache, Body: body}
@@ -317,8 +319,8 @@ func (d passiveListener) Held() string { return d.md5 }
 // clients with 100 configs each.
 const maxListeners = 4_000_000
 
-// wait parks p's connection for up to d, or blocks in this goroutine if the connection cannot be
-// parked.
+// wait parks p's connection until a change or the timeout. If the connection cannot be parked, wait
+// blocks in this goroutine instead.
 func (a *handler) wait(q *middleware.Request, p *poll, all []listenEntry, d time.Duration, fixed bool) (any, error) {
 	if a.listenerCount.Load()+int64(len(all)) > maxListeners {
 		return nil, service.Errorf(service.Unavailable, "this node has too many config listeners; try another node")

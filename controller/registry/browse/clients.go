@@ -43,9 +43,10 @@ type clientDetail struct {
 	Listens    []listeners.Listened `json:"listens"`
 
 	Nodes []peers.Answer `json:"nodes,omitempty"`
-	Own   bool           `json:"own,omitempty"` // the reporting node is the owner
+	Own   bool           `json:"own,omitempty"` // the reporting node owns the client
 }
 
+// placeOf is a client's registration in a service, or its subscription to one.
 type placeOf struct {
 	Namespace string `json:"namespaceId"`
 	Group     string `json:"groupName"`
@@ -102,9 +103,9 @@ type clientFilter struct {
 	Text      string `json:"text,omitempty"`
 }
 
-// clientsQuery requests the first Rows matching clients from a peer.
+// clientsQuery requests matching clients from a peer. Rows limits their number.
 type clientsQuery struct {
-	User    *string      `json:"user,omitempty"` // whose permissions apply; nil means unrestricted
+	User    *string      `json:"user,omitempty"` // the user whose permissions apply; nil means unrestricted
 	Clients clientFilter `json:"clients"`
 	Rows    int          `json:"rows"`
 }

@@ -36,7 +36,7 @@ type instanceLine struct {
 	Beat      int64            `json:"lastBeat"`
 	Operator  operatorSet      `json:"operator"`
 	Sent      sentValues       `json:"client"`
-	May       string           `json:"may"`
+	May       string           `json:"may"`   // actions that the caller may perform
 	Cause     string           `json:"cause"` // why the instance is unhealthy or unchecked
 	Since     int64            `json:"since"` // when Cause began, in Unix milliseconds; 0 if unknown
 

@@ -23,8 +23,8 @@ type Deps struct {
 	Peers     *peers.Nodes
 	Auth      *auth.Service
 	Listeners *listeners.Service // nil if the config module is disabled
-	Causes    *causes.Service
-	Acts      *bulk.Acts
+	Causes    *causes.Service    // explains why instances are unhealthy
+	Acts      *bulk.Acts         // applies changes to instances
 
 	Availability catalog.Availability
 }

@@ -27,13 +27,13 @@ type serviceLine struct {
 	Serving     int           `json:"serving"` // healthy, enabled instances with a nonzero weight
 	Usual       int           `json:"usual"`
 	Expected    int           `json:"expected"`
-	State       string        `json:"state"` // see sla.Status
-	Level       string        `json:"level"` // see sla.Health
+	State       string        `json:"state"` // availability state; see sla.Status
+	Level       string        `json:"level"` // health level; see sla.Health
 	Subscribers int           `json:"subscribers"`
 	Threshold   service.Float `json:"protectThreshold"`
 	Protected   bool          `json:"protected"`
-	Described   bool          `json:"described"`
-	May         string        `json:"may"`
+	Described   bool          `json:"described"` // the service has stored settings
+	May         string        `json:"may"`       // actions that the caller may perform
 	Registered  bool          `json:"registered"`
 	Card        *cardLine     `json:"card,omitempty"`
 	SLA         *sla.Summary  `json:"sla,omitempty"`

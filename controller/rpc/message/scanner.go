@@ -35,8 +35,8 @@ func (s *scanner) advance(n int) (text []byte) {
 	return text
 }
 
-// scanList consumes an object or array delimited by first and last. It calls item to consume each
-// element.
+// scanList consumes an object or array between the given delimiters. It calls scanItem to consume
+// each element.
 func (s *scanner) scanList(first, last byte, item func() bool) bool {
 	if !s.accept(first) {
 		return false

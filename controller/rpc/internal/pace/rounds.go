@@ -56,15 +56,16 @@ type Listener interface {
 	Turn(done func()) bool
 }
 
-// Seat is the scheduling state of one listener.
+// Seat is the scheduling state of one listener: its place in the notification rounds.
 type Seat struct {
-	Of Listener
+	Of Listener // the listener that this state belongs to
 
-	lastRound uint32 // ID of the round in which it last had a turn
+	lastRound uint32 // ID of the round in which the listener last had a turn
 	queued    bool
 }
 
-// Add queues a turn for listener w of config n, unless w is already queued.
+// Add queues a notification turn for a listener of the config with the given key, unless the
+// listener is already queued.
 func (a *Rounds[K]) Add(n K, w *Seat) {
 	a.mu.Lock()
 	r := a.active[n]
@@ -90,7 +91,8 @@ func (a *Rounds[K]) Waits(w *Seat) bool {
 	return w.queued
 }
 
-// newRound creates a round and makes it the active one for config n. The caller must hold a.mu.
+// newRound creates a round and makes it the active one for the config with the given key. The
+// caller must hold rs.mu.
 func (a *Rounds[K]) newRound(n K, waiting []*Seat) *round {
 	if a.active == nil {
 		a.active = map[K]*round{}
@@ -101,7 +103,7 @@ func (a *Rounds[K]) newRound(n K, waiting []*Seat) *round {
 	return r
 }
 
-// startRound allows r to dispatch turns, and schedules its first check. The caller must hold a.mu.
+// startRound allows r to dispatch turns, and schedules its first check. The caller must hold rs.mu.
 func (a *Rounds[K]) startRound(n K, r *round) {
 	r.start, r.inFlight = time.Now(), a.newInFlight(r)
 	time.AfterFunc(checkInterval, func() { a.checkRound(n, r) })
@@ -119,7 +121,7 @@ func (a *Rounds[K]) newInFlight(r *round) *inFlight {
 }
 
 // dispatchAndUnlock gives turns to queued listeners up to the in-flight limit. The caller must hold
-// a.mu, which it releases.
+// rs.mu, which it releases.
 func (a *Rounds[K]) dispatchAndUnlock(r *round) {
 	defer a.mu.Unlock()
 	for len(r.queue) > 0 && r.inFlight != nil && r.inFlight.count < r.limit {

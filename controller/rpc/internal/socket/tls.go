@@ -14,8 +14,8 @@ import (
 // errClientSide is returned if a client uses these credentials.
 var errClientSide = errors.New("server credentials cannot be used for a client handshake")
 
-// TLS returns server credentials with a handshake timeout. If plain is true they also accept
-// plaintext clients, which are recognized by their first byte.
+// TLS returns server credentials with a handshake timeout. If allowPlaintext is true, they also
+// accept plaintext clients, which are recognized by their first byte.
 func TLS(cfg *tls.Config, plain bool, timeout time.Duration) credentials.TransportCredentials {
 	cfg = cfg.Clone()
 	cfg.NextProtos = []string{"h2"}

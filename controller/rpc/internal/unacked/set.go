@@ -6,9 +6,9 @@ import "time"
 // Message is a push that awaits its acknowledgment.
 type Message struct {
 	ID   string
-	Key  any // a later message with the same non-nil key replaces this one
-	Due  time.Time
-	Done func(error)
+	Key  any         // a later message with the same non-nil key replaces this one
+	Due  time.Time   // acknowledgment deadline
+	Done func(error) // completion callback; receives nil on success
 }
 
 // Set holds the pending messages of a connection, at most one per key. The zero value is empty. A
