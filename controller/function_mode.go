@@ -13,11 +13,11 @@ func (a *API) isDisabled(m middleware.Module) bool {
 
 // disabledHandler returns the handler for the v3 routes of a disabled module.
 func disabledHandler(m middleware.Module) middleware.Handler {
-	off, on := "naming", "config"
+	disabledModule, enabledModule := "naming", "config"
 	if m == middleware.Config {
-		off, on = on, off
+		disabledModule, enabledModule = enabledModule, disabledModule
 	}
 	return func(*middleware.Request) (any, error) {
-		return nil, service.Errorf(service.Unsupported, "Current functionMode is `%s`, %s module is disabled.", on, off)
+		return nil, service.Errorf(service.Unsupported, "Current functionMode is `%s`, %s module is disabled.", enabledModule, disabledModule)
 	}
 }

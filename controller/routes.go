@@ -161,7 +161,7 @@ func expandMethod(m string) []string {
 // a trailing slash, ServeHTTP removes it so that authorization sees one canonical path.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if a.o.HSTS {
-		w.Header()["Strict-Transport-Security"] = hsts
+		w.Header()["Strict-Transport-Security"] = hstsHeaderValue
 	}
 	p := r.URL.Path
 	if bad := ambiguousSequence(r.URL); bad != "" {
@@ -177,5 +177,5 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.engine.ServeHTTP(w, r)
 }
 
-// hsts tells browsers to use only TLS for one year.
-var hsts = []string{"max-age=31536000"} //nolint:gochecknoglobals // read-only, allocated once
+// hstsHeaderValue tells browsers to use only TLS for one year.
+var hstsHeaderValue = []string{"max-age=31536000"} //nolint:gochecknoglobals // read-only, allocated once

@@ -44,7 +44,7 @@ func (a *auditHandlers) list(q *middleware.Request) (any, error) {
 		return nil, service.Wrap(service.Internal, err, "failed to read the audit log")
 	}
 	if q.Params.Get("format") == "csv" {
-		return auditCSV(q, found)
+		return writeAuditCSV(q, found)
 	}
 	return found, nil
 }
@@ -66,10 +66,10 @@ func parseAuditQuery(q *middleware.Request) (audit.Query, error) {
 	return query, nil
 }
 
-func auditCSV(q *middleware.Request, all []audit.Record) (any, error) {
+func writeAuditCSV(q *middleware.Request, records []audit.Record) (any, error) {
 	var b bytes.Buffer
 	rows := [][]string{{"time", "user", "address", "method", "path", "resource", "outcome", "error", "before", "after", "params"}}
-	for _, r := range all {
+	for _, r := range records {
 		params, err := json.Marshal(r.Params)
 		if err != nil {
 			return nil, err
@@ -137,7 +137,7 @@ func (a *auditHandlers) listCluster(q *middleware.Request) (any, error) {
 	case err != nil:
 		return nil, service.Wrap(service.Internal, err, "failed to read the audit log")
 	case q.Params.Get("format") == "csv":
-		return auditCSV(q, found)
+		return writeAuditCSV(q, found)
 	}
 	p := auditPage{Items: found, Nodes: nodes}
 	if p.Items == nil {

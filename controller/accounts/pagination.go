@@ -41,7 +41,7 @@ func formatParams(q *middleware.Request) string {
 
 // paginate returns the page of rows that the pageNo and pageSize parameters select. It converts
 // each row with view.
-func paginate[T, V any](q *middleware.Request, all []T, view func(T) V) (any, error) {
+func paginate[T, V any](q *middleware.Request, rows []T, view func(T) V) (any, error) {
 	f := form.Of(q)
 	no, size := f.Declared("pageNo", "int"), f.Declared("pageSize", "int")
 	if f.Err != nil {
@@ -53,9 +53,9 @@ func paginate[T, V any](q *middleware.Request, all []T, view func(T) V) (any, er
 		return nil, service.Errorf(service.BadParam, "pageNo and pageSize must be greater than zero")
 	}
 	items := []V{}
-	from, to := dialect.Window(len(all), int(n), int(per))
-	for _, x := range all[from:to] {
+	from, to := dialect.Window(len(rows), int(n), int(per))
+	for _, x := range rows[from:to] {
 		items = append(items, view(x))
 	}
-	return dialect.NewPage(len(all), int(n), int(per), items), nil
+	return dialect.NewPage(len(rows), int(n), int(per), items), nil
 }

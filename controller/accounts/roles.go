@@ -14,7 +14,7 @@ type roleView struct {
 	User string `json:"username"`
 }
 
-func (a *userHandlers) roles(q *middleware.Request) (any, error) {
+func (a *userHandlers) listRoles(q *middleware.Request) (any, error) {
 	blur, err := parseSearchMode(q)
 	if err != nil {
 		return nil, err
@@ -48,9 +48,9 @@ type grantView struct {
 	Warning  string `json:"warning,omitempty"` // warning about the permission; set only for the Pharos console
 }
 
-// permissions lists permissions. Without the search parameter, it instead reports whether the given
+// listPermissions lists permissions. Without the search parameter, it instead reports whether the given
 // permission exists.
-func (a *userHandlers) permissions(q *middleware.Request) (any, error) {
+func (a *userHandlers) listPermissions(q *middleware.Request) (any, error) {
 	if q.Params.Get("search") == "" {
 		f := form.Of(q)
 		role, resource, action := f.Declared("role", "String"), f.Declared("resource", "String"), f.Declared("action", "String")

@@ -36,17 +36,17 @@ type Deps struct {
 //
 //nolint:gochecknoglobals // read-only table
 var (
-	publicAccess       = middleware.Access{Class: middleware.Public}
-	readUsers          = middleware.Manage(middleware.Read, "console/users")
-	writeUsers         = middleware.Manage(middleware.Write, "console/users").Closed()
-	readRoles          = middleware.Manage(middleware.Read, "console/roles")
-	writeRoles         = middleware.Manage(middleware.Write, "console/roles").Closed()
-	readGrants         = middleware.Manage(middleware.Read, "console/permissions")
-	writeGrants        = middleware.Manage(middleware.Write, "console/permissions").Closed()
-	assignRoles        = writeRoles.OrOwner()
-	readGrantsOrOwner  = readGrants.OrOwner()
-	writeGrantsOrOwner = writeGrants.OrOwner()
-	readAudit          = middleware.Manage(middleware.Read, "console/audit")
+	publicAccess            = middleware.Access{Class: middleware.Public}
+	readUsers               = middleware.Manage(middleware.Read, "console/users")
+	writeUsers              = middleware.Manage(middleware.Write, "console/users").Closed()
+	readRoles               = middleware.Manage(middleware.Read, "console/roles")
+	writeRoles              = middleware.Manage(middleware.Write, "console/roles").Closed()
+	readPermissions         = middleware.Manage(middleware.Read, "console/permissions")
+	writePermissions        = middleware.Manage(middleware.Write, "console/permissions").Closed()
+	assignRoles             = writeRoles.OrOwner()
+	readPermissionsOrOwner  = readPermissions.OrOwner()
+	writePermissionsOrOwner = writePermissions.OrOwner()
+	readAudit               = middleware.Manage(middleware.Read, "console/audit")
 )
 
 // selfAccess returns the access rule for a route that any user may call for their own account.
@@ -82,16 +82,16 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: put, Paths: user(""), Access: self, Do: a.changePassword},
 		{Method: put, Paths: user("/password"), Access: self, Do: a.changeOwnPassword},
 		{Method: get, Paths: user(""), Access: readUsers, Do: a.list},
-		{Method: get, Paths: user("/search"), Access: writeUsers, Unrecorded: true, Do: a.names},
+		{Method: get, Paths: user("/search"), Access: writeUsers, Unrecorded: true, Do: a.searchUserNames},
 
-		{Method: get, Path: roles, Access: readRoles, Do: a.roles},
-		{Method: get, Path: roles + "/search", Access: readRoles, Do: a.roleNames},
+		{Method: get, Path: roles, Access: readRoles, Do: a.listRoles},
+		{Method: get, Path: roles + "/search", Access: readRoles, Do: a.searchRoleNames},
 		{Method: post, Path: roles, Access: assignRoles, Do: a.addRole},
 		{Method: del, Path: roles, Access: assignRoles, Do: a.removeRole},
-		{Method: get, Path: grants, Access: readGrantsOrOwner, Do: a.permissions},
-		{Method: post, Path: grants, Access: writeGrantsOrOwner, Do: a.addPermission},
-		{Method: del, Path: grants, Access: writeGrantsOrOwner, Do: a.removePermission},
-		{Method: get, Path: "/v1/auth/rights/explain", Access: readGrants, Do: a.explain},
+		{Method: get, Path: grants, Access: readPermissionsOrOwner, Do: a.listPermissions},
+		{Method: post, Path: grants, Access: writePermissionsOrOwner, Do: a.addPermission},
+		{Method: del, Path: grants, Access: writePermissionsOrOwner, Do: a.removePermission},
+		{Method: get, Path: "/v1/auth/rights/explain", Access: readPermissions, Do: a.explainPermission},
 	}
 	for i := range rows {
 		rows[i].Dialect = dialect.V1Core
@@ -113,17 +113,17 @@ func v3Routes(d Deps) []middleware.Route {
 		{Method: del, Path: user, Access: writeUsers, Do: dialect.Unwrapped(a.remove)},
 		{Method: put, Path: user, Access: self, Do: dialect.Unwrapped(a.changePassword)},
 		{Method: get, Path: user + "/list", Access: readUsers, Do: withDefaultSearch(a.list)},
-		{Method: get, Path: user + "/search", Access: writeUsers, Unrecorded: true, Do: a.names},
+		{Method: get, Path: user + "/search", Access: writeUsers, Unrecorded: true, Do: a.searchUserNames},
 
 		{Method: post, Path: role, Access: assignRoles, Do: dialect.Unwrapped(a.addRole)},
 		{Method: del, Path: role, Access: assignRoles, Do: dialect.Unwrapped(a.removeRole)},
-		{Method: get, Path: role + "/list", Access: readRoles, Do: withDefaultSearch(a.roles)},
-		{Method: get, Path: role + "/search", Access: readRoles, Do: a.roleNames},
+		{Method: get, Path: role + "/list", Access: readRoles, Do: withDefaultSearch(a.listRoles)},
+		{Method: get, Path: role + "/search", Access: readRoles, Do: a.searchRoleNames},
 
-		{Method: post, Path: grant, Access: writeGrantsOrOwner, Do: dialect.Unwrapped(a.addPermission)},
-		{Method: del, Path: grant, Access: writeGrantsOrOwner, Do: dialect.Unwrapped(a.removePermission)},
-		{Method: get, Path: grant, Access: readGrantsOrOwner, Do: a.hasPermission},
-		{Method: get, Path: grant + "/list", Access: readGrantsOrOwner, Do: withDefaultSearch(a.permissions)},
+		{Method: post, Path: grant, Access: writePermissionsOrOwner, Do: dialect.Unwrapped(a.addPermission)},
+		{Method: del, Path: grant, Access: writePermissionsOrOwner, Do: dialect.Unwrapped(a.removePermission)},
+		{Method: get, Path: grant, Access: readPermissionsOrOwner, Do: a.hasPermission},
+		{Method: get, Path: grant + "/list", Access: readPermissionsOrOwner, Do: withDefaultSearch(a.listPermissions)},
 	}
 	for i := range rows {
 		if rows[i].Dialect == nil {
@@ -143,7 +143,7 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 	const password, others, prefs, named = "console/user/password", "console/user/sessions", "console/user/prefs", "console/user/tokens"
 	t := &tokenHandlers{d}
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: get, Path: "/me", Access: selfAccess(middleware.Read, password).Open(), WhoAmI: true, Do: s.me},
+		{Method: get, Path: "/me", Access: selfAccess(middleware.Read, password).Open(), WhoAmI: true, Do: s.getIdentity},
 		{Method: post, Path: "/session", Access: publicAccess, Login: true, Audited: true, Do: s.login},
 		{Method: del, Path: "/session", Access: publicAccess, Do: s.logout},
 		{Method: post, Path: "/setup", Access: publicAccess, Audited: true, Do: s.setup},
@@ -160,7 +160,7 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 		{Method: get, Path: "/prefs", Access: selfAccess(middleware.Read, prefs).Open(), Do: s.preferences},
 		{Method: put, Path: "/prefs", Access: selfAccess(middleware.Write, prefs).Open(), Unrecorded: true, Do: s.setPreference},
 
-		{Method: get, Path: "/rights/explain", Access: readGrants.Open(), Do: unwrappedResult((&userHandlers{d}).explain)},
+		{Method: get, Path: "/rights/explain", Access: readPermissions.Open(), Do: unwrappedResult((&userHandlers{d}).explainPermission)},
 		{Method: get, Path: "/user/login", Access: readUsers.Open(), Do: (&ssoHandlers{sessionHandlers: *s}).explainLogin},
 		{Method: get, Path: "/audit", Access: readAudit.Open(), Do: r.listCluster},
 	}))

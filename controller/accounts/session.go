@@ -52,19 +52,19 @@ var globalResources = map[string]string{
 	"cluster": "/v1/core/cluster", "audit": "console/audit", "switches": "naming/switches", "settings": "nacos/admin",
 }
 
-func (a *sessionHandlers) me(q *middleware.Request) (any, error) {
+func (a *sessionHandlers) getIdentity(q *middleware.Request) (any, error) {
 	m, err := a.buildIdentity(q, q.User)
 	if err != nil {
 		return nil, err
 	}
 	if s, err := a.Auth.Session(q.Cookie(middleware.SessionCookie)); err == nil && s.User == q.User {
-		text, s, err := a.Auth.RenewSession(s) // an active user's session is extended
+		cookie, s, err := a.Auth.RenewSession(s) // an active user's session is extended
 		if err != nil {
 			return nil, err
 		}
 		m.Expires = s.Expires.UnixMilli()
-		if text != "" {
-			a.setCookie(q, text, s.Expires)
+		if cookie != "" {
+			a.setCookie(q, cookie, s.Expires)
 			a.Auth.SeeSession(s, q.Address(), q.Header("User-Agent"))
 		}
 	}
@@ -103,11 +103,11 @@ func (a *sessionHandlers) buildIdentity(q *middleware.Request, user string) (*id
 
 // startSession creates a session, sets its cookie, and returns its expiry in Unix milliseconds.
 func (a *sessionHandlers) startSession(q *middleware.Request, user string) (expires int64, err error) {
-	text, s, err := a.Auth.OpenSession(user)
+	cookie, s, err := a.Auth.OpenSession(user)
 	if err != nil {
 		return 0, err
 	}
-	a.setCookie(q, text, s.Expires)
+	a.setCookie(q, cookie, s.Expires)
 	a.Auth.SeeSession(s, q.Address(), q.Header("User-Agent"))
 	return s.Expires.UnixMilli(), nil
 }
@@ -137,8 +137,8 @@ func (a *sessionHandlers) completeLogin(q *middleware.Request, user string) (any
 	return m, nil
 }
 
-// wrongPassword returns the error of a failed login, which does not reveal the reason.
-func wrongPassword() error {
+// wrongPasswordError returns the error of a failed login, which does not reveal the reason.
+func wrongPasswordError() error {
 	return dialect.Refuse(http.StatusUnauthorized, service.Unauthorized, "password", "incorrect username or password")
 }
 
@@ -161,7 +161,7 @@ func (a *sessionHandlers) login(q *middleware.Request) (any, error) {
 
 func loginError(err error) error {
 	if service.Is(err, service.Unauthorized) {
-		return wrongPassword()
+		return wrongPasswordError()
 	}
 	if !service.Is(err, service.TooMany) {
 		return err

@@ -12,10 +12,10 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// allUsers is the resource that a caller needs to manage the sessions of other users.
+// usersResource is the resource that a caller needs to manage the sessions of other users.
 //
 //nolint:gochecknoglobals // never modified
-var allUsers = auth.Resource{Fixed: "console/users"}
+var usersResource = auth.Resource{Fixed: "console/users"}
 
 // sessionLine is a row in the console's session table. Times are Unix milliseconds.
 type sessionLine struct {
@@ -99,16 +99,16 @@ func (a *sessionHandlers) currentSession(q *middleware.Request) auth.ConsoleSess
 func (a *sessionHandlers) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
-	text := f.Search("q")
+	search := f.Search("q")
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	userFilter := &q.User
-	if q.Sees(allUsers) {
+	if q.Sees(usersResource) {
 		userFilter = nil
 	}
 	all, nodes := a.clusterSessions(q, userFilter)
-	all = slices.DeleteFunc(all, func(l sessionLine) bool { return !text.Match(l.User) && !text.Match(l.Address) })
+	all = slices.DeleteFunc(all, func(l sessionLine) bool { return !search.Match(l.User) && !search.Match(l.Address) })
 	from, to := dialect.Window(len(all), pageNo, size)
 	return dialect.Gathered[sessionLine]{Page: dialect.NewPage(len(all), pageNo, size, all[from:to]), Nodes: nodes}, nil
 }
@@ -134,7 +134,7 @@ func (a *sessionHandlers) revoke(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	if user != q.User || user == "" {
-		if err := q.May(allUsers, auth.Write); err != nil {
+		if err := q.May(usersResource, auth.Write); err != nil {
 			return nil, err
 		}
 	}

@@ -27,8 +27,8 @@ const (
 	// another site.
 	consoleRoot = "../../../"
 
-	ticketCookie = "nc_sso"    // holds the state of a login in progress
-	hintCookie   = "nc_sso_id" // holds the ID token that identifies the provider's session at logout
+	ticketCookie  = "nc_sso"    // holds the state of a login in progress
+	idTokenCookie = "nc_sso_id" // holds the ID token that identifies the provider's session at logout
 
 	// Size limits in bytes, which keep each cookie within a browser's limit of 4096.
 	maxBaseURLBytes    = 512
@@ -43,8 +43,8 @@ func ssoRoutes(d Deps) []middleware.Route {
 		{Method: get, Path: ssoPath + "/login", Dialect: browserDialect, Access: publicAccess, Do: a.beginLogin},
 		{Method: get, Path: ssoPath + "/callback", Dialect: browserDialect, Access: publicAccess, Login: true, Audited: true, Do: a.finishLogin},
 		{Method: get, Path: ssoPath + "/logout", Dialect: browserDialect, Access: publicAccess, Do: a.logout},
-		{Method: post, Path: ssoPath + "/device", Dialect: dialect.V2, Access: publicAccess, Login: true, Do: a.beginDevice},
-		{Method: post, Path: ssoPath + "/device/token", Dialect: dialect.V2, Access: publicAccess, Login: true, Do: a.finishDevice},
+		{Method: post, Path: ssoPath + "/device", Dialect: dialect.V2, Access: publicAccess, Login: true, Do: a.beginDeviceLogin},
+		{Method: post, Path: ssoPath + "/device/token", Dialect: dialect.V2, Access: publicAccess, Login: true, Do: a.pollDeviceLogin},
 	}
 }
 
@@ -136,7 +136,7 @@ func (a *ssoHandlers) finishLogin(q *middleware.Request) (any, error) {
 		who.IDToken = ""
 	}
 	setSSOCookie(q, ticketCookie, "", http.SameSiteLaxMode)
-	setSSOCookie(q, hintCookie, who.IDToken, http.SameSiteStrictMode)
+	setSSOCookie(q, idTokenCookie, who.IDToken, http.SameSiteStrictMode)
 	return redirect(consoleRoot + "#" + who.Page), nil
 }
 
@@ -144,8 +144,8 @@ func (a *ssoHandlers) finishLogin(q *middleware.Request) (any, error) {
 // ended.
 func (a *ssoHandlers) logout(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	setSSOCookie(q, hintCookie, "", http.SameSiteStrictMode)
-	at, err := a.Auth.LogoutAt(q.Context(), q.Cookie(hintCookie), consoleURL(q, f.Text("base")))
+	setSSOCookie(q, idTokenCookie, "", http.SameSiteStrictMode)
+	at, err := a.Auth.LogoutAt(q.Context(), q.Cookie(idTokenCookie), consoleURL(q, f.Text("base")))
 	switch {
 	case service.Is(err, service.Unavailable):
 		at = consoleRoot + "#/login?sso=sso_logout"
@@ -165,7 +165,7 @@ type deviceView struct {
 	Interval int64  `json:"interval"` // polling interval in seconds
 }
 
-func (a *ssoHandlers) beginDevice(q *middleware.Request) (any, error) {
+func (a *ssoHandlers) beginDeviceLogin(q *middleware.Request) (any, error) {
 	d, err := a.Auth.BeginDevice(q.Context())
 	return deviceView{d.Ticket, d.UserCode, d.URL, int64(d.Interval.Seconds())}, err
 }
@@ -178,9 +178,9 @@ type polledView struct {
 	Slower bool   `json:"slowDown"` // the client must poll less often
 }
 
-// finishDevice polls a device login. It writes the audit record itself, because Route.Audited would
+// pollDeviceLogin polls a device login. It writes the audit record itself, because Route.Audited would
 // record every poll.
-func (a *ssoHandlers) finishDevice(q *middleware.Request) (any, error) {
+func (a *ssoHandlers) pollDeviceLogin(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ticket := f.Required("deviceCode")
 	if f.Err != nil {

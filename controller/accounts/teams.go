@@ -20,9 +20,9 @@ type teamHandlers struct{ *team.Service }
 func TeamRoutes(s *team.Service) []middleware.Route {
 	a := &teamHandlers{s}
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: http.MethodGet, Path: "/teams", Access: readGrantsOrOwner.Open(), Do: a.list},
-		{Method: http.MethodPut, Path: "/team", Access: writeGrantsOrOwner, Do: a.save},
-		{Method: http.MethodDelete, Path: "/team", Access: writeGrantsOrOwner, Do: a.remove},
+		{Method: http.MethodGet, Path: "/teams", Access: readPermissionsOrOwner.Open(), Do: a.list},
+		{Method: http.MethodPut, Path: "/team", Access: writePermissionsOrOwner, Do: a.save},
+		{Method: http.MethodDelete, Path: "/team", Access: writePermissionsOrOwner, Do: a.remove},
 	}))
 }
 

@@ -120,7 +120,7 @@ func (a *userHandlers) requireSelfOrAdmin(q *middleware.Request, name string) er
 	default:
 		return &middleware.PageError{
 			Status: http.StatusForbidden, Msg: "authorization failed!",
-			Denial: a.Auth.DescribeDenial(q.User, allUsers, auth.Write, true),
+			Denial: a.Auth.DescribeDenial(q.User, usersResource, auth.Write, true),
 		}
 	}
 }
@@ -165,20 +165,20 @@ func (a *userHandlers) list(q *middleware.Request) (any, error) {
 	})
 }
 
-func (a *userHandlers) names(q *middleware.Request) (any, error) {
+func (a *userHandlers) searchUserNames(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	text := f.Declared("username", "String")
 	return dialect.NotNull(a.Auth.UsersContaining(text)), f.Err
 }
 
-func (a *userHandlers) roleNames(q *middleware.Request) (any, error) {
+func (a *userHandlers) searchRoleNames(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	text := f.Declared("role", "String")
 	return dialect.NotNull(a.Auth.RolesContaining(text)), f.Err
 }
 
-// explain reports whether a user may perform an action on a resource, and why.
-func (a *userHandlers) explain(q *middleware.Request) (any, error) {
+// explainPermission reports whether a user may perform an action on a resource, and why.
+func (a *userHandlers) explainPermission(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	user, action := f.Declared("username", "String"), f.Declared("action", "String")
 	if f.Err != nil {

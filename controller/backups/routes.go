@@ -47,9 +47,9 @@ func Routes(d Deps) []middleware.Route {
 		{Method: http.MethodDelete, Path: "/backups", Access: middleware.Manage(middleware.Write, middleware.BackupFiles).Closed().Always(), Do: a.remove},
 		{Method: get, Path: "/backups/verify", Access: read, Do: a.verify},
 		{Method: get, Path: "/backups/file", Access: file, Audited: true, Session: middleware.Alone, Do: a.download},
-		{Method: get, Path: "/timemachine", Access: read.OrOwner(), Do: a.view},
-		{Method: get, Path: "/timemachine/namespaces", Access: read.OrOwner(), Do: a.namespaces},
-		{Method: get, Path: "/timemachine/item", Access: read.OrOwner(), Do: a.item},
+		{Method: get, Path: "/timemachine", Access: read.OrOwner(), Do: a.getRestoreView},
+		{Method: get, Path: "/timemachine/namespaces", Access: read.OrOwner(), Do: a.listNamespaces},
+		{Method: get, Path: "/timemachine/item", Access: read.OrOwner(), Do: a.getRestoreItem},
 		{Method: post, Path: "/timemachine/restore", Access: write.OrOwner(), Proposes: true, Action: "restore-namespace", Do: a.restore},
 		// This is a separate path because an older server would ignore an unknown parameter and
 		// restore everything.
@@ -95,7 +95,7 @@ func (a *handlers) parseQuery(q *middleware.Request) (timemachine.Query, error) 
 	return query, cmp.Or(q.Viewer().MustOwn(query.Tenant), f.Err, legal.NamespaceID(query.Tenant))
 }
 
-func (a *handlers) view(q *middleware.Request) (any, error) {
+func (a *handlers) getRestoreView(q *middleware.Request) (any, error) {
 	query, err := a.parseQuery(q)
 	if err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ func (a *handlers) view(q *middleware.Request) (any, error) {
 	return a.TimeMachine.View(q.Context(), &query)
 }
 
-func (a *handlers) item(q *middleware.Request) (any, error) {
+func (a *handlers) getRestoreItem(q *middleware.Request) (any, error) {
 	query, err := a.parseQuery(q)
 	f := form.Of(q)
 	if query.Name = f.Required("name"); err != nil || f.Err != nil {
@@ -112,7 +112,7 @@ func (a *handlers) item(q *middleware.Request) (any, error) {
 	return a.TimeMachine.Item(q.Context(), &query, f.Optional("kind", "config"), q.Params.Get("part"), form.Secrets(q, a.Masker).Show)
 }
 
-func (a *handlers) namespaces(q *middleware.Request) (any, error) {
+func (a *handlers) listNamespaces(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name := f.FullText("backup")
 	if f.Err != nil {

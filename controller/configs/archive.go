@@ -38,8 +38,8 @@ func (a *archiveAPI) export(v2 bool) middleware.Handler {
 }
 
 // downloadArchive responds with a ZIP archive of the configs that selection matches.
-func (a *archiveAPI) downloadArchive(q *middleware.Request, e config.Export, v2 bool) (any, error) {
-	x, err := a.Config.Export(q.Context(), e, form.Permit(q, auth.Read))
+func (a *archiveAPI) downloadArchive(q *middleware.Request, selection config.Export, v2 bool) (any, error) {
+	x, err := a.Config.Export(q.Context(), selection, form.Permit(q, auth.Read))
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +91,7 @@ func (a *archiveAPI) importValidated(q *middleware.Request, validate func(conten
 	}
 	file, ok := q.Params.File("file")
 	if !ok {
-		return importFailed(100005, msgNoData, struct{}{}), nil
+		return importFailed(100005, msgEmptyArchive, struct{}{}), nil
 	}
 	tenant := q.Params.Get("namespace")
 	t := a.Config.Touched()
@@ -129,8 +129,8 @@ func (a *archiveAPI) clone(q *middleware.Request) (any, error) {
 
 // Limits on one clone request: its body in bytes, and its number of configs.
 const (
-	maxCloneBody = 4 << 20
-	maxCloned    = 10_000
+	maxCloneBody     = 4 << 20
+	maxClonedConfigs = 10_000
 )
 
 // parseCloneBody parses the list of configs to clone. An ID may be a JSON number or string.
@@ -155,8 +155,8 @@ func parseCloneBody(body io.Reader) ([]config.Chosen, error) {
 	if err != nil {
 		return nil, service.Wrap(service.Internal, err, "JSON parse error")
 	}
-	if len(in) > maxCloned {
-		return nil, service.Errorf(service.TooLarge, "a clone is limited to %d configs", maxCloned)
+	if len(in) > maxClonedConfigs {
+		return nil, service.Errorf(service.TooLarge, "a clone is limited to %d configs", maxClonedConfigs)
 	}
 	out := make([]config.Chosen, 0, len(in))
 	for _, c := range in {
@@ -187,7 +187,7 @@ func parsePolicy(q *middleware.Request, f *form.Form) config.Policy {
 const (
 	msgNoNamespace  = "目标 namespace 不存在"
 	msgBadMetadata  = "导入的元数据非法"
-	msgNoData       = "导入的文件数据为空"
+	msgEmptyArchive = "导入的文件数据为空"
 	msgNoneSelected = "没有选择任何配置"
 )
 
@@ -209,7 +209,7 @@ func importResult(out *config.Imported, err error, successMsg string) (any, erro
 	case errors.Is(err, config.ErrMetadata):
 		return importFailed(100002, msgBadMetadata, none{}), nil
 	case errors.Is(err, config.ErrNoConfigs):
-		return importFailed(100005, msgNoData, none{}), nil
+		return importFailed(100005, msgEmptyArchive, none{}), nil
 	case errors.Is(err, config.ErrNoneChosen):
 		return importFailed(100006, msgNoneSelected, none{}), nil
 	}

@@ -28,8 +28,8 @@ type capacityView struct {
 
 // Error messages of the capacity endpoints.
 const (
-	msgNoSubject = "The parameter group and tenant cannot be empty at the same time"
-	msgNoLimits  = "The parameters quota, maxSize, maxAggrCount, maxAggrSize cannot be empty at the same time"
+	msgNoGroupOrTenant = "The parameter group and tenant cannot be empty at the same time"
+	msgNoLimits        = "The parameters quota, maxSize, maxAggrCount, maxAggrSize cannot be empty at the same time"
 )
 
 func badRequestError(msg string, data any) error {
@@ -44,7 +44,7 @@ func (a *capacityAPI) get(q *middleware.Request) (any, error) {
 	tenant, hasTenant := q.Params.Lookup("tenant")
 	switch {
 	case !hasGroup && !hasTenant:
-		return nil, badRequestError(msgNoSubject, nil)
+		return nil, badRequestError(msgNoGroupOrTenant, nil)
 	case !hasGroup && strings.TrimSpace(tenant) == "":
 		return nil, badRequestError("tenant cannot be an empty string", nil)
 	}
@@ -82,7 +82,7 @@ func (a *capacityAPI) set(q *middleware.Request) (any, error) {
 		if err := a.Config.InitCapacity(q.Context()); err != nil {
 			return nil, err
 		}
-		return nil, badRequestError(msgNoSubject, false)
+		return nil, badRequestError(msgNoGroupOrTenant, false)
 	case change == (config.CapacityChange{}):
 		return nil, badRequestError(msgNoLimits, false)
 	case tenant != nil && strings.TrimSpace(*tenant) == "":

@@ -17,15 +17,15 @@ import (
 // configAPI handles the Nacos-compatible requests that read, write and search configs.
 type configAPI struct{ Deps }
 
-// msgNotFound is the Nacos message for a missing config.
-const msgNotFound = "config data not exist"
+// msgConfigNotFound is the Nacos message for a missing config.
+const msgConfigNotFound = "config data not exist"
 
 //nolint:gochecknoglobals // read-only, allocated once
 var (
-	notFoundV1 = &middleware.Raw{Status: http.StatusNotFound, ContentType: middleware.JSONUTF8, Body: []byte(msgNotFound + "\n")}
+	notFoundV1 = &middleware.Raw{Status: http.StatusNotFound, ContentType: middleware.JSONUTF8, Body: []byte(msgConfigNotFound + "\n")}
 	notFoundV2 = &middleware.Raw{
 		Status: http.StatusNotFound,
-		Body:   []byte(`{"code":20004,"message":"resource not found","data":"` + msgNotFound + "\"}\n"),
+		Body:   []byte(`{"code":20004,"message":"resource not found","data":"` + msgConfigNotFound + "\"}\n"),
 	}
 )
 

@@ -155,19 +155,19 @@ func (a *consoleWriteAPI) restore(q *middleware.Request) (any, error) {
 }
 
 // maxRepushConnections limits the connections in one request to resend a notification.
-const maxRepush = 1000
+const maxRepushConnections = 1000
 
 // parseConnections returns the addresses in the "connections" parameter, sorted and without
 // duplicates.
 func parseConnections(f *form.Form) []string {
 	var out []string
 	for c := range strings.SplitSeq(f.FullText("connections"), ",") {
-		if c = strings.TrimSpace(c); c != "" && len(out) <= maxRepush {
+		if c = strings.TrimSpace(c); c != "" && len(out) <= maxRepushConnections {
 			out = append(out, c)
 		}
 	}
-	if len(out) > maxRepush {
-		f.Fail(service.BadParam, "connections is limited to %d addresses", maxRepush)
+	if len(out) > maxRepushConnections {
+		f.Fail(service.BadParam, "connections is limited to %d addresses", maxRepushConnections)
 	}
 	slices.Sort(out)
 	return slices.Compact(out)

@@ -44,9 +44,9 @@ const (
 
 // Values of plannedItem.State, which compare an archived config with the existing one.
 const (
-	planNew       = "new"
-	planSame      = "same"
-	planDifferent = "different"
+	importStateNew       = "new"
+	importStateSame      = "same"
+	importStateDifferent = "different"
 )
 
 func (a *consoleWriteAPI) previewImport(q *middleware.Request) (any, error) {
@@ -61,15 +61,15 @@ func (a *consoleWriteAPI) previewImport(q *middleware.Request) (any, error) {
 		}
 		return nil
 	}
-	out := importPlan{Namespace: service.NamespaceID(ns), Items: []plannedItem{}, Counts: map[string]int{planNew: 0, planSame: 0, planDifferent: 0}}
+	out := importPlan{Namespace: service.NamespaceID(ns), Items: []plannedItem{}, Counts: map[string]int{importStateNew: 0, importStateSame: 0, importStateDifferent: 0}}
 	budget := maxPreviewTotalBytes
 	plan, err := a.Config.PlanImport(q.Context(), ns, file, checkReadable, func(c *config.Planned) {
-		item := plannedItem{Group: c.Key.Group, DataID: c.Key.DataID, Type: c.Type, Size: len(c.Content), State: planNew, May: q.Allows(config.Resource(c.Key), auth.Write)}
+		item := plannedItem{Group: c.Key.Group, DataID: c.Key.DataID, Type: c.Type, Size: len(c.Content), State: importStateNew, May: q.Allows(config.Resource(c.Key), auth.Write)}
 		switch {
 		case c.Same:
-			item.State = planSame
+			item.State = importStateSame
 		case c.Exists:
-			item.State = planDifferent
+			item.State = importStateDifferent
 			budget -= a.addDiffContent(q, c, &item, budget)
 		}
 		out.Counts[item.State]++
@@ -111,7 +111,7 @@ type progressWriter struct {
 
 // report writes a progress line unless the previous one is too recent. It ignores write errors, so
 // the import continues if the client disconnects.
-func (p *progressWriter) report(done, subject int) {
+func (p *progressWriter) report(done, total int) {
 	if time.Since(p.last) < progressInterval {
 		return
 	}
@@ -122,7 +122,7 @@ func (p *progressWriter) report(done, subject int) {
 		w.Header().Set("Content-Type", "application/x-ndjson")
 		w.Header().Set("X-Accel-Buffering", "no")
 	}
-	b, err := json.Marshal(map[string]int{"done": done, "of": subject})
+	b, err := json.Marshal(map[string]int{"done": done, "of": total})
 	if err != nil {
 		return
 	}

@@ -80,8 +80,8 @@ type grayTarget struct {
 	MD5  string `json:"md5"`
 }
 
-// maxListeners limits the listeners in one response.
-const maxListeners = 1000
+// maxListenersPerResponse limits the listeners in one response.
+const maxListenersPerResponse = 1000
 
 func (a *consoleReadAPI) getConvergence(q *middleware.Request) (any, error) {
 	f := form.Of(q)
@@ -95,8 +95,8 @@ func (a *consoleReadAPI) getConvergence(q *middleware.Request) (any, error) {
 	for i := range out.Clients {
 		out.Counts[out.Clients[i].State]++
 	}
-	if len(out.Clients) > maxListeners {
-		out.Clients, out.Truncated = out.Clients[:maxListeners], true
+	if len(out.Clients) > maxListenersPerResponse {
+		out.Clients, out.Truncated = out.Clients[:maxListenersPerResponse], true
 	}
 	a.Listeners.SetNames(out.Clients, q.Viewer())
 	it := a.Config.Cache().Get(k)
@@ -167,7 +167,7 @@ func (a *consoleReadAPI) previewGray(q *middleware.Request) (any, error) {
 		if !named {
 			continue
 		}
-		if out.Count++; out.Count > maxListeners {
+		if out.Count++; out.Count > maxListenersPerResponse {
 			out.Truncated = true
 			continue
 		}

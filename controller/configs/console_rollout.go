@@ -46,7 +46,7 @@ func (a *consoleReadAPI) getRollout(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	running, all, nodes := a.Listeners.Rollout(q.Context(), k, q.Viewer())
-	return rolloutOne{running, all[:min(len(all), maxListeners)], len(all) > maxListeners, nodes}, nil
+	return rolloutOne{running, all[:min(len(all), maxListenersPerResponse)], len(all) > maxListenersPerResponse, nodes}, nil
 }
 
 // rolloutList lists the active rollouts of several configs.

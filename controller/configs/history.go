@@ -35,7 +35,7 @@ func (a *historyAPI) get(q *middleware.Request) (any, error) {
 
 func (a *historyAPI) loadVersion(q *middleware.Request) (*config.HistoryRow, error) {
 	f := form.Of(q)
-	k, nid := f.ConfigKey(), f.DeclaredInt("nid", longKind)
+	k, nid := f.ConfigKey(), f.DeclaredInt("nid", javaLongType)
 	if f.Err != nil {
 		return nil, qualifyLongError(f.Err)
 	}
@@ -49,7 +49,7 @@ func (a *historyAPI) loadVersion(q *middleware.Request) (*config.HistoryRow, err
 // previous returns the version that preceded a config's current one.
 func (a *historyAPI) previous(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, id := f.ConfigKey(), f.DeclaredInt("id", longKind)
+	k, id := f.ConfigKey(), f.DeclaredInt("id", javaLongType)
 	if f.Err != nil {
 		return nil, qualifyLongError(f.Err)
 	}
@@ -79,12 +79,12 @@ func (a *historyAPI) detail(q *middleware.Request) (any, error) {
 	return newHistoryDetail(h, after), nil
 }
 
-// longKind is the Java type name in the error for a missing parameter. The error for a malformed
+// javaLongType is the Java type name in the error for a missing parameter. The error for a malformed
 // value uses the qualified name; see qualifyLongError.
-const longKind = "Long"
+const javaLongType = "Long"
 
 func qualifyLongError(err error) error {
-	if c, ok := err.(*form.ConversionError); ok && c.Kind == longKind { //nolint:errorlint // the error is never wrapped
+	if c, ok := err.(*form.ConversionError); ok && c.Kind == javaLongType { //nolint:errorlint // the error is never wrapped
 		c.Kind = "java.lang.Long"
 	}
 	return err

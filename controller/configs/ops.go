@@ -16,14 +16,14 @@ type opsAPI struct{ Deps }
 // clientMetrics returns the handler for client-side config metrics. It validates the parameters and
 // returns an empty result, as Nacos does for 1.x SDKs. groupParam is the name of the group
 // parameter.
-func clientMetrics(group string) middleware.Handler {
+func clientMetrics(groupParam string) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
 		f.Declared("ip", "String")
 		if f.Err != nil {
 			return nil, f.Err
 		}
-		for _, name := range []string{"dataId", group} {
+		for _, name := range []string{"dataId", groupParam} {
 			v, ok := q.Params.Lookup(name)
 			if !ok {
 				return nil, service.Errorf(service.BadParam, "invalid %s : null", name)

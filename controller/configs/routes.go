@@ -116,16 +116,16 @@ var (
 	clientWrite = middleware.Access{Class: middleware.Client, Action: middleware.Write, Resource: middleware.ConfigResource}
 	clientEach  = middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.ConfigResource, Each: true}
 
-	read         = middleware.Manage(middleware.Read, middleware.ConfigResource)
-	write        = middleware.Manage(middleware.Write, middleware.ConfigResource)
-	readAll      = middleware.Access{Class: middleware.Management, Action: middleware.Read, Resource: middleware.ConfigResource, Wide: true}
-	readEach     = middleware.ManageEach(middleware.Read, middleware.ConfigResource)
-	writeEach    = middleware.ManageEach(middleware.Write, middleware.ConfigResource)
-	adminRead    = middleware.Manage(middleware.Read, "nacos/admin")
-	adminWrite   = middleware.Manage(middleware.Write, "nacos/admin")
-	listenerRead = middleware.Manage(middleware.Read, "/v1/cs/listener")
-	opsWrite     = middleware.Manage(middleware.Write, "/v1/cs/ops")
-	metricsRead  = middleware.Manage(middleware.Read, "/v1/cs/metrics")
+	read               = middleware.Manage(middleware.Read, middleware.ConfigResource)
+	write              = middleware.Manage(middleware.Write, middleware.ConfigResource)
+	readWholeNamespace = middleware.Access{Class: middleware.Management, Action: middleware.Read, Resource: middleware.ConfigResource, Wide: true}
+	readEach           = middleware.ManageEach(middleware.Read, middleware.ConfigResource)
+	writeEach          = middleware.ManageEach(middleware.Write, middleware.ConfigResource)
+	adminRead          = middleware.Manage(middleware.Read, "nacos/admin")
+	adminWrite         = middleware.Manage(middleware.Write, "nacos/admin")
+	listenerRead       = middleware.Manage(middleware.Read, "/v1/cs/listener")
+	opsWrite           = middleware.Manage(middleware.Write, "/v1/cs/ops")
+	metricsRead        = middleware.Manage(middleware.Read, "/v1/cs/metrics")
 )
 
 // v1Routes returns the routes under /v1/cs.
@@ -150,16 +150,16 @@ func v1Routes(d Deps) []middleware.Route {
 	}
 	getBy := dispatchByParam(
 		c.get,
-		selector{"show", "all", c.getDetail},
-		selector{"search", "accurate", c.search},
-		selector{"search", "blur", c.search},
-		selector{"beta", "true", c.getBeta},
-		selector{"export", "true", ar.export(false)},
-		selector{"exportV2", "true", ar.export(true)},
+		paramHandler{"show", "all", c.getDetail},
+		paramHandler{"search", "accurate", c.search},
+		paramHandler{"search", "blur", c.search},
+		paramHandler{"beta", "true", c.getBeta},
+		paramHandler{"export", "true", ar.export(false)},
+		paramHandler{"exportV2", "true", ar.export(true)},
 	)
-	postBy := dispatchByParam(c.publish, selector{"import", "true", ar.importFile}, selector{"clone", "true", ar.clone})
-	deleteBy := dispatchByParam(c.remove, selector{"delType", "ids", c.removeByIDs}, selector{"beta", "true", c.stopBeta})
-	historyBy := dispatchByParam(h.get, selector{"search", "accurate", h.list})
+	postBy := dispatchByParam(c.publish, paramHandler{"import", "true", ar.importFile}, paramHandler{"clone", "true", ar.clone})
+	deleteBy := dispatchByParam(c.remove, paramHandler{"delType", "ids", c.removeByIDs}, paramHandler{"beta", "true", c.stopBeta})
+	historyBy := dispatchByParam(h.get, paramHandler{"search", "accurate", h.list})
 	rows := []middleware.Route{
 		{Method: get, Path: "/v1/cs/configs", Access: clientRead, Variants: getVariants, Do: getBy},
 		{Method: post, Path: "/v1/cs/configs", Access: clientWrite, Variants: postVariants, Do: postBy},
@@ -170,7 +170,7 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/v1/cs/listener", Access: listenerRead, Do: w.listByIP},
 		{Method: get, Path: "/v1/cs/history", Access: read, Do: historyBy},
 		{Method: get, Path: "/v1/cs/history/previous", Access: read, Do: h.previous},
-		{Method: get, Path: "/v1/cs/history/configs", Access: readAll, Do: c.listNamespace("tenant")},
+		{Method: get, Path: "/v1/cs/history/configs", Access: readWholeNamespace, Do: c.listNamespace("tenant")},
 		{Method: get, Path: "/v1/cs/capacity", Access: adminRead, Do: caps.get},
 		{Method: post, Path: "/v1/cs/capacity", Access: adminWrite, Do: caps.set},
 		{Method: get, Path: "/v1/cs/communication/configWatchers", Access: adminRead, Do: w.listLocalByConfig},
@@ -201,7 +201,7 @@ func v2Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/v2/cs/history/list", Dialect: dialect.V2cs, Access: read, Do: h.list},
 		{Method: get, Path: "/v2/cs/history/detail", Dialect: dialect.V2cs, Access: read, Do: h.detail},
 		{Method: get, Path: "/v2/cs/history/previous", Dialect: dialect.V2cs, Access: read, Do: h.previous},
-		{Method: get, Path: "/v2/cs/history/configs", Dialect: dialect.V2cs, Access: readAll, Do: c.listNamespace("namespaceId")},
+		{Method: get, Path: "/v2/cs/history/configs", Dialect: dialect.V2cs, Access: readWholeNamespace, Do: c.listNamespace("namespaceId")},
 	}
 }
 
@@ -228,7 +228,7 @@ func v3ConsoleRoutes(d Deps) []middleware.Route {
 		{Method: get, Path: hist, Access: read, Do: h.getV3},
 		{Method: get, Path: hist + "/list", Access: read, Do: h.listV3},
 		{Method: get, Path: hist + "/previous", Access: read, Do: h.previousV3},
-		{Method: get, Path: hist + "/configs", Access: readAll, Do: c.listNamespaceV3},
+		{Method: get, Path: hist + "/configs", Access: readWholeNamespace, Do: c.listNamespaceV3},
 	}
 }
 
@@ -260,7 +260,7 @@ func v3APIRoutes(d Deps) []middleware.Route {
 		{Method: get, Path: cs + "history", Access: read, Do: h.getV3},
 		{Method: get, Path: cs + "history/list", Access: read, Do: h.listV3},
 		{Method: get, Path: cs + "history/previous", Access: read, Do: h.previousV3},
-		{Method: get, Path: cs + "history/configs", Access: readAll, Do: c.listNamespaceV3},
+		{Method: get, Path: cs + "history/configs", Access: readWholeNamespace, Do: c.listNamespaceV3},
 
 		{Method: get, Path: cs + "capacity", Access: adminRead, Do: caps.getV3},
 		{Method: post, Path: cs + "capacity", Access: adminWrite, Do: caps.setV3},
@@ -307,27 +307,27 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 }
 
 // paramHandler is a handler that applies when a request parameter has a given value.
-type selector struct {
+type paramHandler struct {
 	name, value string
 	do          middleware.Handler
 }
 
 // dispatchByParam returns a handler that calls the matching candidate, or fallback if none matches.
 // It rejects a request that matches two candidates.
-func dispatchByParam(def middleware.Handler, all ...selector) middleware.Handler {
+func dispatchByParam(fallback middleware.Handler, candidates ...paramHandler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		var do middleware.Handler
-		for i := range all {
-			if q.Params.Get(all[i].name) != all[i].value {
+		for i := range candidates {
+			if q.Params.Get(candidates[i].name) != candidates[i].value {
 				continue
 			}
 			if do != nil {
 				return nil, &middleware.PageError{Status: http.StatusInternalServerError, Msg: "Ambiguous methods mapped for '" + q.HTTP().URL.Path + "'"}
 			}
-			do = all[i].do
+			do = candidates[i].do
 		}
 		if do == nil {
-			do = def
+			do = fallback
 		}
 		return do(q)
 	}

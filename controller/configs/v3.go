@@ -177,9 +177,9 @@ func (a *configAPI) updateMetadata(q *middleware.Request) (any, error) {
 }
 
 // notFoundIfNil wraps handler so that a nil result becomes a 404 error with msg.
-func notFoundIfNil(do middleware.Handler, msg string) middleware.Handler {
+func notFoundIfNil(handler middleware.Handler, msg string) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
-		v, err := do(q)
+		v, err := handler(q)
 		if v == nil && err == nil {
 			return nil, service.Errorf(service.NotFound, "%s", msg)
 		}

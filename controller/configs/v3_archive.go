@@ -73,6 +73,6 @@ func toImportResultV3(v any, err error) (any, error) {
 	if r.Code == codeNoNamespace {
 		return dialect.NewResult(22001, "namespace not exist", r.Data), err
 	}
-	english := map[string]string{msgBadMetadata: "Imported metadata is invalid", msgNoData: "Imported file data is empty", msgNoneSelected: "No configuration selected"}
+	english := map[string]string{msgBadMetadata: "Imported metadata is invalid", msgEmptyArchive: "Imported file data is empty", msgNoneSelected: "No configuration selected"}
 	return dialect.NewResult(r.Code, cmp.Or(english[*r.Message], *r.Message), r.Data), err
 }

@@ -43,15 +43,15 @@ func BulkRoutes(d BulkDeps) []middleware.Route {
 	a := &bulkHandlers{d}
 	read, write := middleware.ManageEach(middleware.Read, "console/bulk"), middleware.ManageEach(middleware.Write, "console/bulk")
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: post, Path: "/bulk/plan", Access: read.Open(), MaxBody: maxBulkBody, Do: a.plan}, // planning writes nothing
+		{Method: post, Path: "/bulk/plan", Access: read.Open(), MaxBody: maxBulkBody, Do: a.createPlan}, // planning writes nothing
 		{Method: get, Path: "/bulk/:id", Access: read.Open(), Do: a.get},
 		{Method: post, Path: "/bulk/:id/apply", Access: write.Open(), Proposes: true, Action: "bulk", Do: a.apply},
 		{Method: post, Path: "/bulk/:id/undo-plan", Access: read.Open(), Do: a.planUndo},
 	}))
 }
 
-// plan creates a bulk plan that applies an action to the selected items.
-func (a *bulkHandlers) plan(q *middleware.Request) (any, error) {
+// createPlan creates a bulk plan that applies an action to the selected items.
+func (a *bulkHandlers) createPlan(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	action := f.FullText("action")
 	if f.Err != nil {

@@ -56,12 +56,12 @@ func (a *bulkHandlers) buildOperations(q *middleware.Request, f *form.Form, acti
 	case len(acts) == 0:
 		return nil, service.Errorf(service.BadParam, "no items are selected")
 	case len(acts) > bulk.MaxItems:
-		return nil, tooManyItems()
+		return nil, tooManyItemsError()
 	}
 	return acts, nil
 }
 
-func tooManyItems() error {
+func tooManyItemsError() error {
 	return service.Errorf(service.TooLarge, "a bulk change is limited to %d items", bulk.MaxItems)
 }
 
@@ -79,7 +79,7 @@ func parseSelection[T any](f *form.Form) (chosen []T, selected bool) {
 		f.Fail(service.BadParam, "selection must be a JSON array")
 	}
 	if len(chosen) > bulk.MaxItems {
-		f.Err = tooManyItems()
+		f.Err = tooManyItemsError()
 	}
 	return chosen, true
 }
@@ -167,7 +167,7 @@ func (a *bulkHandlers) findConfigs(q *middleware.Request, f *form.Form, tenant s
 		return nil, err
 	}
 	if len(found) > bulk.MaxItems {
-		return nil, tooManyItems()
+		return nil, tooManyItemsError()
 	}
 	out := make([]selectedConfig, 0, len(found))
 	for _, x := range found {
@@ -189,7 +189,7 @@ func (a *bulkHandlers) instanceOperations(q *middleware.Request, f *form.Form, a
 		}
 		found := catalog.Instances(a.Naming, q.Viewer(), &filter)
 		if len(found) > bulk.MaxItems {
-			return nil, tooManyItems()
+			return nil, tooManyItemsError()
 		}
 		slices.SortFunc(found, catalog.CompareInstances("serviceName"))
 		for _, p := range found {
@@ -205,7 +205,7 @@ func (a *bulkHandlers) instanceOperations(q *middleware.Request, f *form.Form, a
 	for _, c := range chosen {
 		c.Group, c.Cluster = cmp.Or(c.Group, naming.DefaultGroup), cmp.Or(c.Cluster, naming.DefaultCluster)
 		if len(c.Group)+len(c.Service)+len(c.Cluster)+len(c.IP) > maxNamingKeyBytes {
-			return nil, namesTooLong()
+			return nil, namesTooLongError()
 		}
 		if seen[c] {
 			return nil, service.Errorf(service.BadParam, "the selection contains the same instance twice")
@@ -240,7 +240,7 @@ func parseInstanceChange(f *form.Form, action string) (c bulk.InstanceChange) {
 // No valid key is longer.
 const maxNamingKeyBytes = 2048
 
-func namesTooLong() error {
+func namesTooLongError() error {
 	return service.Errorf(service.BadParam, "a service, group, cluster or address in the selection is too long")
 }
 
@@ -271,7 +271,7 @@ func (a *bulkHandlers) serviceOperations(q *middleware.Request, f *form.Form, _ 
 	for _, c := range chosen {
 		c.Group = cmp.Or(c.Group, naming.DefaultGroup)
 		if len(c.Group)+len(c.Service) > maxNamingKeyBytes {
-			return nil, namesTooLong()
+			return nil, namesTooLongError()
 		}
 		if seen[c] {
 			return nil, service.Errorf(service.BadParam, "the selection contains the same service twice")

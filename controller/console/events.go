@@ -29,16 +29,16 @@ const (
 
 // parseTopics returns the requested topics. An empty list means all topics.
 func parseTopics(f *form.Form) []string {
-	all := service.Items(f.Text("topics"))
-	if len(all) > maxTopics {
+	topics := service.Items(f.Text("topics"))
+	if len(topics) > maxTopics {
 		f.Fail(service.BadParam, "topics is limited to %d entries", maxTopics)
 	}
-	for _, t := range all {
+	for _, t := range topics {
 		if len(t) > maxTopicBytes {
 			f.Fail(service.BadParam, "a topic is longer than %d bytes", maxTopicBytes)
 		}
 	}
-	return all
+	return topics
 }
 
 // topicName returns the wire name of a topic: its kind, followed by the escaped namespace, group
@@ -93,32 +93,32 @@ func visibleTopics(q *middleware.Request, topics []live.Topic, wanted []string) 
 type eventStream struct {
 	w    http.ResponseWriter
 	conn *http.ResponseController
-	b    bytes.Buffer
+	buf  bytes.Buffer
 }
 
 // send writes and flushes an event, or a keepalive comment if name is empty.
 func (s *eventStream) send(name string, data any) error {
-	s.b.Reset()
+	s.buf.Reset()
 	if name == "" {
-		s.b.WriteString(": still here\n\n")
+		s.buf.WriteString(": still here\n\n")
 	} else {
 		b, err := json.Marshal(data)
 		if err != nil {
 			return err
 		}
-		s.b.WriteString("event: " + name + "\ndata: ")
-		s.b.Write(b)
-		s.b.WriteString("\n\n")
+		s.buf.WriteString("event: " + name + "\ndata: ")
+		s.buf.Write(b)
+		s.buf.WriteString("\n\n")
 	}
 	_ = s.conn.SetWriteDeadline(time.Now().Add(streamWriteTimeout)) // test recorders do not support deadlines
-	if _, err := s.w.Write(s.b.Bytes()); err != nil {
+	if _, err := s.w.Write(s.buf.Bytes()); err != nil {
 		return err
 	}
 	return s.conn.Flush()
 }
 
-// hello returns the first event of a stream.
-func (a *pageHandlers) hello(seq uint64) map[string]any {
+// helloEvent returns the first event of a stream.
+func (a *pageHandlers) helloEvent(seq uint64) map[string]any {
 	return map[string]any{"epoch": a.Monitor.Events.Epoch(), "seq": seq, "node": a.Monitor.Node(), "uiBuild": a.About.Build()}
 }
 
@@ -144,7 +144,7 @@ func (a *pageHandlers) events(q *middleware.Request) (any, error) {
 		return middleware.Answered{}, nil
 	}
 	s := &eventStream{w: q.Gin.Writer, conn: http.NewResponseController(q.Gin.Writer)}
-	if _, err := s.w.Write([]byte("retry: 2000\n")); err != nil || s.send("hello", a.hello(seq)) != nil {
+	if _, err := s.w.Write([]byte("retry: 2000\n")); err != nil || s.send("hello", a.helloEvent(seq)) != nil {
 		return middleware.Answered{}, nil
 	}
 	a.streamEvents(q, r, s, wanted)
@@ -200,8 +200,8 @@ func forwardEvent(q *middleware.Request, s *eventStream, ev live.Event, wanted [
 // isStillAuthorized reports whether the request would still be authorized now.
 func (a *pageHandlers) isStillAuthorized(q *middleware.Request) bool { return q.StillIn() == nil }
 
-// changes serves a long poll for the topics that changed after a sequence number.
-func (a *pageHandlers) changes(q *middleware.Request) (any, error) {
+// pollChanges serves a long poll for the topics that changed after a sequence number.
+func (a *pageHandlers) pollChanges(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted, epoch, wait := parseTopics(&f), f.Text("epoch"), f.Integer("wait", 0)
 	seq := uint64(max(f.Millis("seq"), 0))

@@ -88,7 +88,7 @@ func (a *keyHandlers) replace(q *middleware.Request) (any, error) {
 	return out, err
 }
 
-func parseTransfer(q *middleware.Request, f *form.Form) *bykey.Transfer {
+func parseKeyCopy(q *middleware.Request, f *form.Form) *bykey.Transfer {
 	target := bykey.Copy{Namespace: service.NamespaceID(form.Tenant(q)), Group: f.FullText("groupName"), DataID: f.FullText("dataId")}
 	t := &bykey.Transfer{Source: target, Target: target}
 	t.Source.Namespace = f.FullText("sourceNamespaceId")
@@ -97,7 +97,7 @@ func parseTransfer(q *middleware.Request, f *form.Form) *bykey.Transfer {
 
 func (a *keyHandlers) compare(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	t := parseTransfer(q, &f)
+	t := parseKeyCopy(q, &f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -106,7 +106,7 @@ func (a *keyHandlers) compare(q *middleware.Request) (any, error) {
 
 func parseKeySelection(q *middleware.Request) (*bykey.Transfer, error) {
 	f := form.Of(q)
-	t := parseTransfer(q, &f)
+	t := parseKeyCopy(q, &f)
 	t.Source.MD5, t.Target.MD5 = f.FullText("sourceMd5"), f.FullText("targetMd5")
 	if json.Unmarshal([]byte(f.FullText("keys")), &t.Paths) != nil {
 		f.Fail(service.BadParam, "keys must be a JSON array of paths")

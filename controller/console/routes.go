@@ -71,14 +71,14 @@ func Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/capabilities", Access: middleware.Access{Class: middleware.Public}, Do: a.capabilities},
 		{Method: get, Path: "/overview", Access: overview.Open(), Do: a.overview},
 		{Method: get, Path: "/health-map", Access: overview.Open(), Do: a.healthMap},
-		{Method: get, Path: "/pending", Access: overview.Open(), Do: a.pending},
+		{Method: get, Path: "/pending", Access: overview.Open(), Do: a.countPending},
 		{Method: get, Path: "/metrics", Access: overview.Open(), Do: a.metrics},
-		{Method: get, Path: "/marks", Access: overview.Open(), Do: a.marks},
-		{Method: get, Path: "/leader", Access: overview.Open(), Do: a.leader},
+		{Method: get, Path: "/marks", Access: overview.Open(), Do: a.chartAnnotations},
+		{Method: get, Path: "/leader", Access: overview.Open(), Do: a.leaderStatus},
 		{Method: get, Path: "/search", Access: overview.Open(), Do: a.search},
 		{Method: get, Path: "/samples", Access: own("console/samples").Open(), Do: a.samples},
 		{Method: get, Path: "/events", Access: events.Open(), Session: middleware.Alone, Do: a.events},
-		{Method: get, Path: "/changes", Access: events.Open(), Do: a.changes},
+		{Method: get, Path: "/changes", Access: events.Open(), Do: a.pollChanges},
 	}))
 }
 
@@ -94,13 +94,13 @@ func (a *pageHandlers) healthMap(q *middleware.Request) (any, error) {
 	return a.Monitor.HealthMap(q.Viewer(), f.Text("namespaceId")), nil
 }
 
-// pending counts the firing alarms and the open change requests.
-func (a *pageHandlers) pending(q *middleware.Request) (any, error) {
+// countPending counts the firing alarms and the open change requests.
+func (a *pageHandlers) countPending(q *middleware.Request) (any, error) {
 	return a.Monitor.Pending(q.Viewer()), nil
 }
 
-// leader reports whether the cluster can accept writes.
-func (a *pageHandlers) leader(*middleware.Request) (any, error) { return a.Monitor.Leader(), nil }
+// leaderStatus reports whether the cluster can accept writes.
+func (a *pageHandlers) leaderStatus(*middleware.Request) (any, error) { return a.Monitor.Leader(), nil }
 
 // chartRanges returns the time ranges that a chart can show, by name.
 func chartRanges() map[string]time.Duration {
@@ -121,9 +121,9 @@ func (a *pageHandlers) metrics(q *middleware.Request) (any, error) {
 	return a.Monitor.Figures(span, names), nil
 }
 
-// marks returns chart annotations: the releases and leader changes in a time range, by default the
+// chartAnnotations returns chart annotations: the releases and leader changes in a time range, by default the
 // last 24 hours.
-func (a *pageHandlers) marks(q *middleware.Request) (any, error) {
+func (a *pageHandlers) chartAnnotations(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	from, to := f.Moment("from"), f.Moment("to")
 	if f.Err != nil {
@@ -140,8 +140,8 @@ func (a *pageHandlers) marks(q *middleware.Request) (any, error) {
 
 // Search limits: the query length in bytes, and the number of results.
 const (
-	maxQueryBytes = 100
-	maxHits       = 200
+	maxQueryBytes    = 100
+	maxSearchResults = 200
 )
 
 // search searches everything that the caller may see.
@@ -149,7 +149,7 @@ func (a *pageHandlers) search(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	text := strings.ToLower(strings.TrimSpace(f.FullText("q")))
 	s := live.Query{Text: text, Kinds: service.Items(f.Text("kinds")), Namespace: f.TenantFilter(), Prefer: f.Text("prefer")}
-	limit := f.Limit(maxHits)
+	limit := f.Limit(maxSearchResults)
 	if len(text) > maxQueryBytes {
 		f.Fail(service.BadParam, "q is longer than %d bytes", maxQueryBytes)
 	}

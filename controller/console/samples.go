@@ -21,7 +21,7 @@ type sample struct {
 // sampleParams holds the values substituted into code samples.
 type sampleParams struct {
 	server    string // server address, as host:port
-	base      string // base URL, such as http://host:port/nacos
+	baseURL   string // base URL, such as http://host:port/nacos
 	namespace string // empty for the public namespace
 	group     string
 	name      string
@@ -44,7 +44,7 @@ func (a *pageHandlers) serverParams(q *middleware.Request) sampleParams {
 		name = "[" + name + "]"
 	}
 	server := name + ":" + strconv.Itoa(a.About.Port) // SDKs use the API port, not the console port
-	return sampleParams{server: server, base: scheme + "://" + server + a.About.ContextPath}
+	return sampleParams{server: server, baseURL: scheme + "://" + server + a.About.ContextPath}
 }
 
 func (a *pageHandlers) samples(q *middleware.Request) (any, error) {
@@ -88,9 +88,9 @@ properties.put("password", "your password");
 
 // renderSamples fills in the placeholders of the samples, and adds credentials if authentication is
 // enabled.
-func (a *pageHandlers) renderSamples(q *middleware.Request, p sampleParams, all []sample) []sample {
-	out := make([]sample, 0, len(all))
-	for _, s := range all {
+func (a *pageHandlers) renderSamples(q *middleware.Request, p sampleParams, samples []sample) []sample {
+	out := make([]sample, 0, len(samples))
+	for _, s := range samples {
 		login, token := "", ""
 		if a.About.Enforced {
 			login, token = loginSnippets[s.Language], ` -H "accessToken: $TOKEN"` //nolint:gosec // a shell variable, not a credential
@@ -103,15 +103,15 @@ func (a *pageHandlers) renderSamples(q *middleware.Request, p sampleParams, all 
 
 // fill substitutes p into the samples. Names are escaped for string literals in lowercase
 // placeholders, and for URLs in capitalized ones.
-func (p sampleParams) fill(all []sample, user string) []sample {
+func (p sampleParams) fill(samples []sample, user string) []sample {
 	r := strings.NewReplacer(
 		"{user}", escapeLiteral(user), "{User}", url.QueryEscape(user),
-		"{server}", p.server, "{base}", p.base,
+		"{server}", p.server, "{base}", p.baseURL,
 		"{namespace}", escapeLiteral(p.namespace), "{group}", escapeLiteral(p.group), "{name}", escapeLiteral(p.name),
 		"{Namespace}", url.QueryEscape(p.namespace), "{Group}", url.QueryEscape(p.group), "{Name}", url.QueryEscape(p.name),
 	)
-	out := make([]sample, 0, len(all))
-	for _, s := range all {
+	out := make([]sample, 0, len(samples))
+	for _, s := range samples {
 		out = append(out, sample{s.Language, s.Title, r.Replace(s.Code)})
 	}
 	return out

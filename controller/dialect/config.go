@@ -41,7 +41,7 @@ func writeV1csError(q *middleware.Request, err error) {
 		return
 	}
 	if bare, ok := as[*middleware.BareError](err); ok {
-		writeRaw(q, &middleware.Raw{Status: bare.Status, ContentType: middleware.JSONUTF8, Header: noCache, Body: []byte(bare.Msg + "\r\n")})
+		writeRaw(q, &middleware.Raw{Status: bare.Status, ContentType: middleware.JSONUTF8, Header: noCacheHeaders, Body: []byte(bare.Msg + "\r\n")})
 		return
 	}
 	if rest, ok := as[*restError](err); ok {

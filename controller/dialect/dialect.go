@@ -131,7 +131,7 @@ func writeCommonError(q *middleware.Request, err error) bool {
 	if ok {
 		h := q.Gin.Writer.Header()
 		h["Content-Type"] = nil // Nacos sends no content type
-		for _, f := range noCache {
+		for _, f := range noCacheHeaders {
 			h[f.Name] = f.Value
 		}
 		q.Gin.Writer.WriteHeader(bare.Status)
@@ -140,10 +140,10 @@ func writeCommonError(q *middleware.Request, err error) bool {
 	return ok
 }
 
-// noCache holds the headers that disable caching of a response.
+// noCacheHeaders holds the headers that disable caching of a response.
 //
 //nolint:gochecknoglobals // read-only
-var noCache = []middleware.Field{
+var noCacheHeaders = []middleware.Field{
 	{Name: "Pragma", Value: []string{"no-cache"}},
 	{Name: "Expires", Value: []string{"Thu, 01 Jan 1970 00:00:00 GMT"}},
 	{Name: "Cache-Control", Value: []string{"no-cache,no-store"}},
@@ -151,8 +151,8 @@ var noCache = []middleware.Field{
 
 // NoCache returns a new slice of the headers that disable caching, with room to append
 // spareCapacity further headers.
-func NoCache(more int) []middleware.Field {
-	return append(make([]middleware.Field, 0, len(noCache)+more), noCache...)
+func NoCache(spareCapacity int) []middleware.Field {
+	return append(make([]middleware.Field, 0, len(noCacheHeaders)+spareCapacity), noCacheHeaders...)
 }
 
 // WantsHTML reports whether the Accept header lists text/html first, as browsers do.

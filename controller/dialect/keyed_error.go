@@ -21,11 +21,11 @@ type KeyedError struct {
 }
 
 // Error returns the message for the caller.
-func (k *KeyedError) Error() string { return k.msg }
+func (e *KeyedError) Error() string { return e.msg }
 
 // Unwrap returns the underlying service.Error, which the audit log uses to recognize a rejected
 // request.
-func (k *KeyedError) Unwrap() error { return k.cause }
+func (e *KeyedError) Unwrap() error { return e.cause }
 
 // Refuse returns the error that rejects a request: a KeyedError with an explicit HTTP status.
 func Refuse(status int, code service.Code, key, msg string) *KeyedError {

@@ -46,8 +46,8 @@ type Gathered[T any] struct {
 // Gather merges the rows from all nodes and returns the requested page. rowsPerNode is the number
 // requested from each node (see peers.Nodes.Need). Only that many entries of the merged list are
 // used.
-func Gather[T any](all peers.Rows[T], rows, pageNo, size int, compare func(a, b T) int, nodes []peers.Answer) Gathered[T] {
-	from, to := Window(min(len(all.Rows), rows), pageNo, size)
+func Gather[T any](all peers.Rows[T], rowsPerNode, pageNo, size int, compare func(a, b T) int, nodes []peers.Answer) Gathered[T] {
+	from, to := Window(min(len(all.Rows), rowsPerNode), pageNo, size)
 	shown := service.Window(all.Rows, from, to, compare)
 	if shown == nil {
 		shown = []T{}

@@ -139,9 +139,9 @@ func NacosRows(rows []middleware.Route) []middleware.Route {
 
 // Saying gives a handler a fixed response: the returned handler calls the given one and replaces
 // its successful result with v.
-func Saying(v any, do middleware.Handler) middleware.Handler {
+func Saying(v any, handler middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
-		_, err := do(q)
+		_, err := handler(q)
 		return v, err
 	}
 }

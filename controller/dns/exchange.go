@@ -29,13 +29,13 @@ const resolveTimeout = 3 * time.Second
 // exchange holds the state of one query. startExchange parses it and resolves it locally,
 // awaitRemote adds data from other servers, and finishExchange encodes the response.
 type exchange struct {
-	query, reply dns.Msg
-	client       netip.Addr
-	start        time.Time
-	tcp          bool
-	maxSize      int      // response size limit, in bytes
-	opt          *dns.OPT // the response's OPT record; nil without EDNS
-	verified     bool     // a valid cookie proves the client's address
+	query, response dns.Msg
+	client          netip.Addr
+	start           time.Time
+	tcp             bool
+	maxSize         int      // response size limit, in bytes
+	opt             *dns.OPT // the response's OPT record; nil without EDNS
+	hasValidCookie  bool     // a valid cookie proves the client's address
 
 	pending     <-chan struct{} // if not nil, the query is resolved again after this channel is closed
 	forwardName string          // the name to query upstream; "" if none
@@ -65,10 +65,10 @@ func (s *Server) startExchange(b []byte, client netip.Addr, tcp bool) (x *exchan
 		s.reject(x, dns.RcodeRefused, reasonNotAllowed)
 	case rcode != dns.RcodeSuccess:
 		s.reject(x, rcode, reasonMalformed)
-	case !tcp && !x.verified && !s.o.Unlimited.Contains(x.client) && !s.limiter.allow(x.client, x.start):
+	case !tcp && !x.hasValidCookie && !s.o.Unlimited.Contains(x.client) && !s.limiter.allow(x.client, x.start):
 		// A real client retries over TCP. The victim of a spoofed address receives no more bytes
 		// than the query had.
-		x.reply.Truncated, x.opt = true, nil
+		x.response.Truncated, x.opt = true, nil
 		s.reject(x, dns.RcodeSuccess, reasonRateLimited)
 	default:
 		s.resolve(x)
@@ -85,7 +85,7 @@ func (s *Server) recoverPanic(x *exchange) {
 }
 
 func (x *exchange) fail(rcode int) {
-	m := &x.reply
+	m := &x.response
 	m.Rcode, m.Authoritative, m.Answer, m.Ns, m.Extra = rcode, false, nil, nil, nil
 	x.pending, x.forwardName = nil, ""
 }
@@ -107,7 +107,7 @@ func (s *Server) parseQuery(x *exchange, b []byte) int {
 		x.query = dns.Msg{}
 		_ = x.query.Unpack(b[:headerSize]) // a bare header always parses
 	}
-	x.reply.SetReply(&x.query)
+	x.response.SetReply(&x.query)
 	switch {
 	case x.query.Opcode != dns.OpcodeQuery:
 		return dns.RcodeNotImplemented
@@ -159,7 +159,7 @@ func (s *Server) readEDNS(x *exchange) int {
 			if !ok {
 				return dns.RcodeFormatError
 			}
-			x.verified, x.opt.Option = verified, []dns.EDNS0{&dns.EDNS0_COOKIE{Code: dns.EDNS0COOKIE, Cookie: next}}
+			x.hasValidCookie, x.opt.Option = verified, []dns.EDNS0{&dns.EDNS0_COOKIE{Code: dns.EDNS0COOKIE, Cookie: next}}
 			break
 		}
 	}
@@ -169,7 +169,7 @@ func (s *Server) readEDNS(x *exchange) int {
 // resolve fills in the response from local data, and decides whether the query must wait or be
 // forwarded.
 func (s *Server) resolve(x *exchange) {
-	q, m := x.query.Question[0], &x.reply
+	q, m := x.query.Question[0], &x.response
 	a := s.o.Resolver.Resolve(resolve.Question{
 		Name: q.Name, Type: q.Qtype, Client: x.client, Room: x.maxSize/minRecordSize + 1, Scratch: x.scratch, Hosts: s.hosts,
 	})
@@ -219,7 +219,7 @@ func (s *Server) awaitRemote(ctx context.Context, x *exchange) {
 	if x.forwardName == "" {
 		return
 	}
-	m := &x.reply
+	m := &x.response
 	up, err := s.forwarder.Ask(ctx, upstream.Question{
 		Name: x.forwardName, Type: m.Question[0].Qtype, DNSSEC: x.opt != nil && x.opt.Do(), CheckingDisabled: m.CheckingDisabled,
 	})
@@ -246,26 +246,26 @@ func (s *Server) finishExchange(x *exchange, buf []byte) []byte {
 	defer s.exchangePool.Put(x)
 	b, err := x.pack(buf)
 	if err != nil {
-		s.o.Log.Debug("failed to encode DNS response", "question", x.reply.Question, "error", err)
+		s.o.Log.Debug("failed to encode DNS response", "question", x.response.Question, "error", err)
 		x.fail(dns.RcodeServerFailure)
 		b, _ = x.pack(buf)
 	}
 	var q dns.Question
-	if len(x.reply.Question) > 0 {
-		q = x.reply.Question[0]
+	if len(x.response.Question) > 0 {
+		q = x.response.Question[0]
 	}
 	took := time.Since(x.start)
 	s.Metrics.observeResponse(x, q.Qtype, took)
 	if n := int64(s.o.LogEvery); n > 0 && s.queryCount.Add(1)%n == 0 {
 		s.o.Log.Info("DNS query", "client", x.client, "name", q.Name, "type", dns.Type(q.Qtype).String(), "tcp", x.tcp,
-			"rcode", dns.RcodeToString[x.reply.Rcode], "answers", len(x.reply.Answer), "forwarded", x.forwardName != "", "took", took)
+			"rcode", dns.RcodeToString[x.response.Rcode], "answers", len(x.response.Answer), "forwarded", x.forwardName != "", "took", took)
 	}
 	return b
 }
 
 // pack encodes the response, truncating it to the size limit.
 func (x *exchange) pack(buf []byte) ([]byte, error) {
-	m := &x.reply
+	m := &x.response
 	if x.opt != nil {
 		m.Extra = append(slices.Clip(m.Extra), x.opt)
 	}

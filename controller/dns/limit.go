@@ -11,19 +11,19 @@ import (
 // victim can vary the remaining bits.
 const ipv4PrefixLen, ipv6PrefixLen = 24, 56
 
-// limiter limits the responses per second to each client network. Its table has a fixed size, so
+// rateLimiter limits the responses per second to each client network. Its table has a fixed size, so
 // spoofed addresses cannot make it grow. Networks whose hashes collide share a limit.
-type limiter struct {
+type rateLimiter struct {
 	perSecond int64
 	seed      maphash.Seed
 	slots     [1 << 14]atomic.Int64 // Unix second in the high bits, count in the low bits
 }
 
-func newLimiter(perSecond int) *limiter {
-	return &limiter{perSecond: int64(perSecond), seed: maphash.MakeSeed()}
+func newLimiter(perSecond int) *rateLimiter {
+	return &rateLimiter{perSecond: int64(perSecond), seed: maphash.MakeSeed()}
 }
 
-func (l *limiter) allow(client netip.Addr, now time.Time) bool {
+func (l *rateLimiter) allow(client netip.Addr, now time.Time) bool {
 	if l.perSecond == 0 {
 		return true
 	}

@@ -23,7 +23,7 @@ type Metrics struct {
 	queries, answered, forwarded, failed, truncated prometheus.Counter
 	forwards, forwardsOK, forwardsFailed            prometheus.Counter
 	rejected                                        *prometheus.CounterVec
-	duration, upstream                              *prometheus.HistogramVec
+	queryDuration, upstreamDuration                 *prometheus.HistogramVec
 }
 
 func newMetrics() *Metrics {
@@ -44,12 +44,12 @@ func newMetrics() *Metrics {
 	m.forwardsOK = counter("nacos_dns_forward_queries_success_total", "Forwarded DNS queries that were answered.")
 	m.forwardsFailed = counter("nacos_dns_forward_queries_failed_total", "Forwarded DNS queries that no upstream server answered.")
 	m.truncated = counter("pharos_dns_truncated_total", "Truncated DNS responses, which tell the client to retry over TCP.")
-	m.duration = timer("nacos_dns_query_duration_seconds", "DNS query duration in seconds, by query type and response code.", "type", "rcode")
-	m.upstream = timer("nacos_dns_forward_duration_seconds", "Duration of queries to upstream DNS servers in seconds, by server and result.", "server", "result")
+	m.queryDuration = timer("nacos_dns_query_duration_seconds", "DNS query duration in seconds, by query type and response code.", "type", "rcode")
+	m.upstreamDuration = timer("nacos_dns_forward_duration_seconds", "Duration of queries to upstream DNS servers in seconds, by server and result.", "server", "result")
 	m.rejected = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "pharos_dns_rejected_total", Help: "Rejected DNS messages and connections, by reason: malformed, not_allowed, rate_limited or overloaded.",
 	}, []string{"reason"})
-	m.All = append(m.All, m.duration, m.upstream, m.rejected)
+	m.All = append(m.All, m.queryDuration, m.upstreamDuration, m.rejected)
 	return m
 }
 
@@ -60,12 +60,12 @@ func (m *Metrics) observeResponse(x *exchange, qtype uint16, took time.Duration)
 	switch {
 	case x.forwardName != "":
 		m.forwarded.Inc()
-	case x.reply.Authoritative:
+	case x.response.Authoritative:
 		m.answered.Inc()
 	default:
 		m.failed.Inc()
 	}
-	if x.reply.Truncated {
+	if x.response.Truncated {
 		m.truncated.Inc()
 	}
 	kind := "OTHER"
@@ -75,7 +75,7 @@ func (m *Metrics) observeResponse(x *exchange, qtype uint16, took time.Duration)
 	case dns.TypeNone:
 		kind = "UNKNOWN"
 	}
-	m.duration.WithLabelValues(kind, dns.RcodeToString[x.reply.Rcode]).Observe(took.Seconds())
+	m.queryDuration.WithLabelValues(kind, dns.RcodeToString[x.response.Rcode]).Observe(took.Seconds())
 }
 
 func (m *Metrics) countForward(err error) {
@@ -92,5 +92,5 @@ func (m *Metrics) observeUpstream(server string, took time.Duration, err error) 
 	if err != nil {
 		result = "failure"
 	}
-	m.upstream.WithLabelValues(server, result).Observe(took.Seconds())
+	m.upstreamDuration.WithLabelValues(server, result).Observe(took.Seconds())
 }

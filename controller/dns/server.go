@@ -43,7 +43,7 @@ type Server struct {
 	o            Options
 	forwarder    *upstream.Forwarder
 	hosts        *hostCache
-	limiter      *limiter
+	limiter      *rateLimiter
 	cookies      *cookieSigner
 	waiting      chan struct{} // semaphore that enforces maxWaiting
 	queryCount   atomic.Int64  // used to sample the query log
@@ -100,10 +100,10 @@ func (s *Server) checkForwardLoop(self netip.AddrPort) error {
 }
 
 // Addr returns the address of the sockets.
-func (k *Sockets) Addr() netip.AddrPort { return addrPort(k.tcp.Addr()) }
+func (s *Sockets) Addr() netip.AddrPort { return addrPort(s.tcp.Addr()) }
 
 // Close closes the sockets. It is needed only if they are not passed to Serve.
-func (k *Sockets) Close() error { return errors.Join(k.udp.Close(), k.tcp.Close()) }
+func (s *Sockets) Close() error { return errors.Join(s.udp.Close(), s.tcp.Close()) }
 
 // Serve handles queries until ctx is canceled, and then closes the sockets.
 func (s *Server) Serve(ctx context.Context, k *Sockets) error {

@@ -47,7 +47,7 @@ func (c *connLimiter) release(client netip.Addr) {
 
 // serveTCP accepts connections until the listener is closed.
 func (s *Server) serveTCP(ctx context.Context, l net.Listener) {
-	count := &connLimiter{byClient: map[netip.Addr]int{}}
+	conns := &connLimiter{byClient: map[netip.Addr]int{}}
 	for {
 		c, err := l.Accept()
 		if errors.Is(err, net.ErrClosed) {
@@ -61,12 +61,12 @@ func (s *Server) serveTCP(ctx context.Context, l net.Listener) {
 		case !s.o.Allow.Contains(client):
 			s.Metrics.countRejected(reasonNotAllowed)
 			_ = c.Close()
-		case !count.acquire(client):
+		case !conns.acquire(client):
 			s.Metrics.countRejected(reasonOverloaded)
 			_ = c.Close()
 		default:
 			s.workers.Go(func() {
-				defer count.release(client)
+				defer conns.release(client)
 				defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 				for s.serveTCPQuery(ctx, c, client) {
 				}

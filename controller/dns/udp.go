@@ -42,10 +42,10 @@ func listenUDP(at netip.AddrPort) (*udpSocket, error) {
 	return d, nil
 }
 
-func (d *udpSocket) receive(b []byte) (n int, from sender, err error) {
-	if !d.wildcard {
-		n, from.addr, err = d.ReadFromUDPAddrPort(b)
-	} else if n, from.session, err = dns.ReadFromSessionUDP(d.UDPConn, b); err == nil {
+func (s *udpSocket) receive(b []byte) (n int, from sender, err error) {
+	if !s.wildcard {
+		n, from.addr, err = s.ReadFromUDPAddrPort(b)
+	} else if n, from.session, err = dns.ReadFromSessionUDP(s.UDPConn, b); err == nil {
 		from.addr = addrPort(from.session.RemoteAddr())
 	}
 	return n, from, err
@@ -53,13 +53,13 @@ func (d *udpSocket) receive(b []byte) (n int, from sender, err error) {
 
 // send sends the response b unless it is nil. It ignores errors, because clients retry after a lost
 // response.
-func (d *udpSocket) send(b []byte, to sender) {
+func (s *udpSocket) send(b []byte, to sender) {
 	switch {
 	case b == nil:
-	case d.wildcard:
-		_, _ = dns.WriteToSessionUDP(d.UDPConn, b, to.session)
+	case s.wildcard:
+		_, _ = dns.WriteToSessionUDP(s.UDPConn, b, to.session)
 	default:
-		_, _ = d.WriteToUDPAddrPort(b, to.addr)
+		_, _ = s.WriteToUDPAddrPort(b, to.addr)
 	}
 }
 

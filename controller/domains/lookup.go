@@ -26,8 +26,8 @@ func (a *handlers) stateView() stateView {
 
 func (a *handlers) state(*middleware.Request) (any, error) { return a.stateView(), nil }
 
-// names returns the DNS names that resolve to a service.
-func (a *handlers) names(q *middleware.Request) (any, error) {
+// listServiceNames returns the DNS names that resolve to a service.
+func (a *handlers) listServiceNames(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ServiceKeyV2()
 	if f.Err != nil {
@@ -53,7 +53,7 @@ type answerLine struct {
 	Value string `json:"value"`
 }
 
-func lineOf(rr dns.RR) answerLine {
+func newAnswerLine(rr dns.RR) answerLine {
 	h := rr.Header()
 	return answerLine{trimDot(h.Name), dns.Type(h.Rrtype).String(), h.Ttl, strings.TrimPrefix(rr.String(), h.String())}
 }
@@ -95,7 +95,7 @@ func (a *handlers) lookup(q *middleware.Request) (any, error) {
 	if found.Foreign != "" && len(found.Records) == 0 {
 		found.Rcode = dns.RcodeRefused
 	}
-	v := lookupView{Rcode: dns.RcodeToString[found.Rcode], Records: mapSlice(found.Records, lineOf), Additional: mapSlice(found.Additional, lineOf), Foreign: trimDot(found.Foreign)}
+	v := lookupView{Rcode: dns.RcodeToString[found.Rcode], Records: mapSlice(found.Records, newAnswerLine), Additional: mapSlice(found.Additional, newAnswerLine), Foreign: trimDot(found.Foreign)}
 	if found.Err != nil {
 		v.Cause = found.Err.Error()
 	}

@@ -20,7 +20,7 @@ type recordView struct {
 	Cause   string `json:"cause,omitempty"` // why the check fails or is skipped
 }
 
-func (a *handlers) recordOf(e *zones.Entry) recordView {
+func (a *handlers) newRecordView(e *zones.Entry) recordView {
 	v := recordView{ID: e.ID, Record: e.Record}
 	switch {
 	case e.Check == "":
@@ -77,7 +77,7 @@ func (a *handlers) putRecord(q *middleware.Request, f *form.Form, id string) (an
 	if err != nil {
 		return nil, err
 	}
-	return a.recordOf(e), nil
+	return a.newRecordView(e), nil
 }
 
 func (a *handlers) removeRecord(q *middleware.Request) (any, error) {

@@ -36,10 +36,10 @@ func Routes(d Deps) []middleware.Route {
 	return middleware.DeclareSafe(safeParams, dialect.V3Rows(middleware.Naming, []middleware.Route{
 		{Method: get, Path: base + "/state", Access: read.Open(), Do: a.state},
 		{Method: get, Path: base + "/lookup", Access: read.Open(), Do: a.lookup},
-		{Method: get, Path: base + "/names", Access: readService.Open(), Do: a.names},
+		{Method: get, Path: base + "/names", Access: readService.Open(), Do: a.listServiceNames},
 
 		{Method: get, Path: base + "/zone/list", Access: read.Open(), Do: a.list},
-		{Method: get, Path: base + "/zone", Access: read.Open(), Do: a.zone},
+		{Method: get, Path: base + "/zone", Access: read.Open(), Do: a.getZone},
 		{Method: post, Path: base + "/zone", Access: write, Do: a.create},
 		{Method: put, Path: base + "/zone", Access: write, Do: a.update},
 		{Method: del, Path: base + "/zone", Access: write, Do: a.remove},

@@ -21,7 +21,7 @@ type zoneView struct {
 	Failing int    `json:"failingCount"`
 }
 
-func (a *handlers) viewOf(z *zones.Zone) zoneView {
+func (a *handlers) newZoneView(z *zones.Zone) zoneView {
 	v := zoneView{Name: trimDot(z.Name), Settings: z.Settings, Serial: z.Serial, Count: len(z.Entries)}
 	for _, e := range z.Entries {
 		if a.Zones.Checks.Down(e) {
@@ -46,7 +46,7 @@ func parseZoneRef(f *form.Form) zones.Ref {
 func (a *handlers) list(*middleware.Request) (any, error) {
 	out := []zoneView{}
 	for _, z := range a.Zones.List() {
-		out = append(out, a.viewOf(z))
+		out = append(out, a.newZoneView(z))
 	}
 	return out, nil
 }
@@ -60,20 +60,20 @@ func (a *handlers) requestedZone(q *middleware.Request) (*zones.Zone, error) {
 	return a.Zones.Get(name)
 }
 
-func (a *handlers) zone(q *middleware.Request) (any, error) {
+func (a *handlers) getZone(q *middleware.Request) (any, error) {
 	z, err := a.requestedZone(q)
 	if err != nil {
 		return nil, err
 	}
 	records := make([]recordView, len(z.Entries))
 	for i, e := range z.Entries {
-		records[i] = a.recordOf(e)
+		records[i] = a.newRecordView(e)
 	}
 	return struct {
 		zoneView
 
 		Records []recordView `json:"records"`
-	}{a.viewOf(z), records}, nil
+	}{a.newZoneView(z), records}, nil
 }
 
 // applySettingsParams updates the zone settings that the request specifies.

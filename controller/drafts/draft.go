@@ -18,9 +18,9 @@ func (a *handlers) actor(q *middleware.Request) review.Actor {
 	return review.Actor{Viewer: q.Viewer(), Secrets: form.Secrets(q, a.Masker), Address: q.Address()}
 }
 
-// auditDraft adds a summary of a change request to the audit record, because the audit log outlives
+// auditChangeRequest adds a summary of a change request to the audit record, because the audit log outlives
 // the change request.
-func auditDraft(q *middleware.Request, d *review.Draft) {
+func auditChangeRequest(q *middleware.Request, d *review.Draft) {
 	const maxListed = 20
 	if d != nil {
 		q.Params.Set("namespaceId", d.Namespace)
@@ -33,7 +33,7 @@ func auditDraft(q *middleware.Request, d *review.Draft) {
 func (a *handlers) propose(write middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		d, err := a.Drafts.Propose(q.Context(), a.actor(q), form.Signed(q).Note, func(ctx context.Context) error { return runWithContext(ctx, q, write) })
-		auditDraft(q, d)
+		auditChangeRequest(q, d)
 		return d, err
 	}
 }
@@ -41,11 +41,11 @@ func (a *handlers) propose(write middleware.Handler) middleware.Handler {
 func (a *handlers) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
-	in := service.NamespaceID(form.Tenant(q))
+	namespaceID := service.NamespaceID(form.Tenant(q))
 	if f.AllNamespaces() {
-		in = ""
+		namespaceID = ""
 	}
-	all := a.Drafts.List(a.actor(q), in, f.Bool("closed", false))
+	all := a.Drafts.List(a.actor(q), namespaceID, f.Bool("closed", false))
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -70,12 +70,12 @@ func (a *handlers) decide(to review.State) middleware.Handler {
 			return nil, f.Err
 		}
 		d, err := a.Drafts.Decide(q.Context(), a.actor(q), id, to, form.Signed(q).Note)
-		auditDraft(q, d)
+		auditChangeRequest(q, d)
 		return d, err
 	}
 }
 
-func (a *handlers) policies(q *middleware.Request) (any, error) {
+func (a *handlers) listPolicies(q *middleware.Request) (any, error) {
 	who := q.Viewer()
 	return slices.DeleteFunc(a.Gate.Policies(), func(p *review.Policy) bool { return !who.Knows(config.Namespace(p.Namespace)) }), nil
 }
@@ -93,13 +93,13 @@ func (a *handlers) requireApproval(q *middleware.Request) (any, error) {
 	})
 }
 
-func splitList(list string) (all []string) {
+func splitList(list string) (items []string) {
 	for item := range strings.SplitSeq(list, ",") {
 		if item = strings.TrimSpace(item); item != "" {
-			all = append(all, item)
+			items = append(items, item)
 		}
 	}
-	return all
+	return items
 }
 
 func (a *handlers) removePolicy(q *middleware.Request) (any, error) {

@@ -35,6 +35,6 @@ func (a *handlers) resubmit(q *middleware.Request) (any, error) {
 		return a.Namespaces.Check(q.Context(), form.Consent(q), []string{tenant}, []string{tenant})
 	}
 	d, err := a.Drafts.Resubmit(q.Context(), a.actor(q), r)
-	auditDraft(q, d)
+	auditChangeRequest(q, d)
 	return d, err
 }

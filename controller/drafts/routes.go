@@ -28,7 +28,7 @@ const safeParams = "all approvers closed draftId exempt"
 // the routes in routeTables: a route that sets Proposes gets a /propose path, and a route with an
 // Action gets a /dry-run path. These are paths and not parameters, because an older server would
 // ignore a parameter and write.
-func Routes(d Deps, others [][]middleware.Route) []middleware.Route {
+func Routes(d Deps, routeTables [][]middleware.Route) []middleware.Route {
 	const get, post, base = http.MethodGet, http.MethodPost, "/v3/admin/cs/draft"
 	a := &handlers{d}
 	read, write := middleware.ManageEach(middleware.Read, middleware.ConfigResource), middleware.ManageEach(middleware.Write, middleware.ConfigResource)
@@ -41,12 +41,12 @@ func Routes(d Deps, others [][]middleware.Route) []middleware.Route {
 		{Method: post, Path: base + "/withdraw", Access: write, Do: a.decide(review.Withdrawn)},
 		{Method: get, Path: base + "/rebase", Access: read.Open(), Do: a.rebase},
 		{Method: post, Path: base + "/resubmit", Access: write, MaxBody: maxResubmitBody, Do: a.resubmit},
-		{Method: get, Path: base + "/policy/list", Access: read.Open(), Do: a.policies},
+		{Method: get, Path: base + "/policy/list", Access: read.Open(), Do: a.listPolicies},
 		{Method: http.MethodPut, Path: base + "/policy", Access: owner, Do: a.requireApproval},
 		{Method: http.MethodDelete, Path: base + "/policy", Access: owner, Do: a.removePolicy},
 	})
 	rows = middleware.DeclareSafe(safeParams, rows)
-	for _, table := range others {
+	for _, table := range routeTables {
 		for _, r := range table {
 			if r.Proposes {
 				rows = append(rows, a.proposeRoute(r))

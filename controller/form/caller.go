@@ -31,8 +31,8 @@ func Agent(q *middleware.Request) string {
 
 // Author returns the author to record for a write. userParam is the name of a parameter that may
 // override the author. If authentication is enforced, only an administrator may use it.
-func Author(q *middleware.Request, user string) config.Author {
-	a := config.Author{User: q.Viewer().Author(q.Params.Get(user)), IP: ClientIP(q)}
+func Author(q *middleware.Request, userParam string) config.Author {
+	a := config.Author{User: q.Viewer().Author(q.Params.Get(userParam)), IP: ClientIP(q)}
 	if strings.TrimSpace(a.User) == "" {
 		a.User = q.User
 	}

@@ -103,11 +103,11 @@ func (f *Values) Optional(name, def string) string {
 
 // Either is like Optional for a parameter that also has an alias. The primary name takes
 // precedence.
-func (f *Values) Either(name, other, def string) string {
+func (f *Values) Either(name, alias, def string) string {
 	if v := f.Optional(name, ""); v != "" {
 		return v
 	}
-	return f.Optional(other, def)
+	return f.Optional(alias, def)
 }
 
 // Declared returns a required parameter as Spring binds it, which allows an empty value. kind is

@@ -58,7 +58,7 @@ func (a *handlers) countDenied(q *middleware.Request) (any, error) {
 // markDenied sets Denied on each edge that includes a denied caller, to the intention mode of the
 // target service.
 func (a *handlers) markDenied(q *middleware.Request, view *topologyView, ns, groupBy string) {
-	drawn := func(n live.GraphNode) string {
+	nodeID := func(n live.GraphNode) string {
 		if groupBy == byGroup && n.Kind == live.ServiceNode {
 			n = live.GraphNode{Kind: live.GroupNode, Name: n.Group}
 		}
@@ -76,10 +76,10 @@ func (a *handlers) markDenied(q *middleware.Request, view *topologyView, ns, gro
 		if groupBy == byClient {
 			from = live.GraphNode{Kind: live.ClientNode, Name: c.IP}
 		}
-		if n, ok := named[c.Alias()]; ok && drawnEdges[[2]string{n.ID(), drawn(serviceNode(c.To))}] {
+		if n, ok := named[c.Alias()]; ok && drawnEdges[[2]string{n.ID(), nodeID(serviceNode(c.To))}] {
 			from = n
 		}
-		denied[[2]string{drawn(from), drawn(serviceNode(c.To))}] = c.To
+		denied[[2]string{nodeID(from), nodeID(serviceNode(c.To))}] = c.To
 	}
 	for i := range view.Edges {
 		if k, ok := denied[[2]string{view.Edges[i].From, view.Edges[i].To}]; ok {

@@ -59,7 +59,7 @@ type cardView struct {
 	Callers        int         `json:"stillCalledByCount,omitempty"`
 }
 
-func viewOf(e *card.Entry, warnings map[naming.Key][]card.Call) cardView {
+func newCardView(e *card.Entry, warnings map[naming.Key][]card.Call) cardView {
 	v, k := cardView{Entry: e}, naming.Key{Namespace: e.Namespace, Group: e.Group, Service: e.Service}
 	for _, c := range warnings[k] {
 		list := &v.UsesDeprecated
@@ -73,13 +73,13 @@ func viewOf(e *card.Entry, warnings map[naming.Key][]card.Call) cardView {
 	return v
 }
 
-func (a *handlers) card(q *middleware.Request) (any, error) {
+func (a *handlers) getCard(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := parseServiceKey(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return viewOf(a.Cards.Get(k), a.Cards.Warnings(q.Context(), k.Namespace, q.Viewer())), nil
+	return newCardView(a.Cards.Get(k), a.Cards.Warnings(q.Context(), k.Namespace, q.Viewer())), nil
 }
 
 func (a *handlers) saveCard(q *middleware.Request) (any, error) {
@@ -142,16 +142,16 @@ func (a *handlers) listCards(q *middleware.Request) (any, error) {
 	warnings, rows := a.Cards.Warnings(q.Context(), f.Namespace(), q.Viewer()), []cardView{}
 	from, to := dialect.Window(len(all), pageNo, size)
 	for _, e := range all[from:to] {
-		rows = append(rows, viewOf(e, warnings))
+		rows = append(rows, newCardView(e, warnings))
 	}
 	return dialect.NewPage(len(all), pageNo, size, rows), nil
 }
 
 // parseFormat returns the requested export format, which must be "json" or otherFormat.
-func parseFormat(f *form.Form, other string) string {
+func parseFormat(f *form.Form, otherFormat string) string {
 	format := f.Optional("format", "json")
-	if format != "json" && format != other {
-		f.Fail(service.BadParam, "format must be json or %s", other)
+	if format != "json" && format != otherFormat {
+		f.Fail(service.BadParam, "format must be json or %s", otherFormat)
 	}
 	return format
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/intention"
 )
 
-func (a *trafficHandlers) intentions(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) getIntentions(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := parseServiceKey(&f)
 	if f.Err != nil {
@@ -20,7 +20,7 @@ func (a *trafficHandlers) intentions(q *middleware.Request) (any, error) {
 	return a.Intentions.Get(q.Context(), k, q.Viewer()), nil
 }
 
-func (a *trafficHandlers) denied(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) listDeniedCallers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := parseServiceKey(&f)
 	if f.Err != nil {
@@ -43,7 +43,7 @@ func (a *trafficHandlers) listIntentions(q *middleware.Request) (any, error) {
 
 // intentionRef identifies the intentions that a request writes. Its Permit function applies the
 // same checks to each rule config as editing that rule directly would.
-func (a *trafficHandlers) policyRef(q *middleware.Request, f *form.Form) intention.Ref {
+func (a *trafficHandlers) intentionRef(q *middleware.Request, f *form.Form) intention.Ref {
 	by := form.Signed(q)
 	by.User = q.User // ignore any username supplied in a parameter
 	return intention.Ref{Key: parseServiceKey(f), Revision: f.IntegerOrNil("revision"), By: by, Permit: func(k config.Key) error {
@@ -54,7 +54,7 @@ func (a *trafficHandlers) policyRef(q *middleware.Request, f *form.Form) intenti
 
 func (a *trafficHandlers) saveIntentions(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref, change := a.policyRef(q, &f), intention.Change{}
+	ref, change := a.intentionRef(q, &f), intention.Change{}
 	for _, field := range intention.Fields() {
 		if text := f.TextOrNil(field); text != nil {
 			change[field] = *text
@@ -69,7 +69,7 @@ func (a *trafficHandlers) saveIntentions(q *middleware.Request) (any, error) {
 
 func (a *trafficHandlers) removeIntentions(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref := a.policyRef(q, &f)
+	ref := a.intentionRef(q, &f)
 	if err := a.checkWrite(q, &f); err != nil {
 		return nil, err
 	}

@@ -40,7 +40,7 @@ func (a *trafficHandlers) listPlans(q *middleware.Request) (any, error) {
 	return a.Plans.List(k), nil
 }
 
-func (a *trafficHandlers) plan(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) getPlan(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, id := parseServiceKey(&f), f.Long("id")
 	if f.Err != nil {

@@ -36,7 +36,7 @@ func RecordRoutes(registry *doctable.Registry, namespaces *namespace.Service) []
 	}))
 }
 
-func (a *recordHandlers) table(f *form.Form, writing bool) (doctable.Any, doctable.Key) {
+func (a *recordHandlers) parseTableAndKey(f *form.Form, writing bool) (doctable.Any, doctable.Key) {
 	kind, k := f.Required("kind"), parseServiceKey(f).Record()
 	var known []string
 	for _, t := range a.registry.Tables() {
@@ -53,7 +53,7 @@ func (a *recordHandlers) table(f *form.Form, writing bool) (doctable.Any, doctab
 
 func (a *recordHandlers) get(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	t, k := a.table(&f, false)
+	t, k := a.parseTableAndKey(&f, false)
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -62,7 +62,7 @@ func (a *recordHandlers) get(q *middleware.Request) (any, error) {
 
 func (a *recordHandlers) history(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	t, k := a.table(&f, false)
+	t, k := a.parseTableAndKey(&f, false)
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -86,7 +86,7 @@ func (a *recordHandlers) remove(q *middleware.Request) (any, error) {
 }
 
 func (a *recordHandlers) write(q *middleware.Request, f *form.Form, value []byte) (any, error) {
-	t, k := a.table(f, true)
+	t, k := a.parseTableAndKey(f, true)
 	ref := doctable.Ref{Key: k, Revision: f.IntegerOrNil("revision"), Author: q.User}
 	if f.Err != nil {
 		return nil, f.Err

@@ -22,7 +22,7 @@ func splitRef(q *middleware.Request, f *form.Form) rollout.SplitRef {
 	return rollout.SplitRef{Key: parseServiceKey(f), Revision: f.IntegerOrNil("revision"), By: q.User}
 }
 
-func (a *trafficHandlers) split(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) getSplit(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := parseServiceKey(&f)
 	if f.Err != nil {

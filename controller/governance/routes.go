@@ -41,8 +41,8 @@ type handlers struct {
 	callers *callers.Service
 }
 
-// queryUses is the name of the peer query for current subscriptions.
-const queryUses = "uses"
+// querySubscriptions is the name of the peer query for current subscriptions.
+const querySubscriptions = "uses"
 
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = `
@@ -57,12 +57,14 @@ func Routes(d Deps) []middleware.Route {
 	const get, put, del = http.MethodGet, http.MethodPut, http.MethodDelete
 	const base = "/v3/admin/governance"
 	a := &handlers{d, callers.New(d.Naming, d.Usage, d.Gate, d.Peers)}
-	peers.Handle(d.Peers, queryUses, func(q usesQuery) peers.Rows[useCount] { return a.localUses(&q.Topology, d.Auth.Viewer(q.User)) })
+	peers.Handle(d.Peers, querySubscriptions, func(q subscriptionsQuery) peers.Rows[subscriptionCount] {
+		return a.localSubscriptions(&q.Topology, d.Auth.Viewer(q.User))
+	})
 	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)
 	each := middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, slices.Concat(
 		dialect.V3Rows(middleware.Naming, []middleware.Route{
-			{Method: get, Path: base + "/card", Access: read.Open(), Do: a.card},
+			{Method: get, Path: base + "/card", Access: read.Open(), Do: a.getCard},
 			{Method: put, Path: base + "/card", Access: write, Do: a.saveCard},
 			{Method: del, Path: base + "/card", Access: write, Do: a.removeCard},
 			{Method: get, Path: base + "/card/history", Access: read.Open(), Do: a.cardHistory},
@@ -100,22 +102,22 @@ func SteeringRoutes(d SteeringDeps) []middleware.Route {
 	a := &trafficHandlers{d}
 	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, dialect.V3Rows(middleware.Naming, []middleware.Route{
-		{Method: get, Path: base + "/plan", Access: read.Open(), Do: a.plan},
+		{Method: get, Path: base + "/plan", Access: read.Open(), Do: a.getPlan},
 		{Method: post, Path: base + "/plan", Access: write, Action: "plan-start", Do: a.startPlan},
 		{Method: get, Path: base + "/plan/list", Access: read.Open(), Do: a.listPlans},
 		{Method: get, Path: base + "/plan/preview", Access: read.Open(), Do: a.previewPlan},
 		{Method: post, Path: base + "/plan/undo", Access: write, Action: "plan-undo", Do: a.undoPlan},
-		{Method: get, Path: base + "/split", Access: read.Open(), Do: a.split},
+		{Method: get, Path: base + "/split", Access: read.Open(), Do: a.getSplit},
 		{Method: put, Path: base + "/split", Access: write, Action: "rollout-set", Do: a.saveSplit},
 		{Method: del, Path: base + "/split", Access: write, Action: "rollout-end", Do: a.endSplit},
 		{Method: post, Path: base + "/split/hold", Access: write, Action: "rollout-pause", Do: a.pauseSplit},
 		{Method: post, Path: base + "/split/back", Access: write, Action: "rollout-abort", Do: a.rollBackSplit},
 		{Method: get, Path: base + "/split/preview", Access: read.Open(), Do: a.previewSplit},
 		{Method: get, Path: base + "/split/list", Access: middleware.ManageEach(middleware.Read, middleware.NamingResource).Open(), Do: a.listSplits},
-		{Method: get, Path: base + "/intention", Access: read.Open(), Do: a.intentions},
+		{Method: get, Path: base + "/intention", Access: read.Open(), Do: a.getIntentions},
 		{Method: put, Path: base + "/intention", Access: write, Proposes: true, Action: "intention", Do: a.saveIntentions},
 		{Method: del, Path: base + "/intention", Access: write, Proposes: true, Action: "intention", Do: a.removeIntentions},
-		{Method: get, Path: base + "/intention/denied", Access: read.Open(), Do: a.denied},
+		{Method: get, Path: base + "/intention/denied", Access: read.Open(), Do: a.listDeniedCallers},
 		{Method: get, Path: base + "/intention/list", Access: middleware.ManageEach(middleware.Read, middleware.NamingResource).Open(), Do: a.listIntentions},
 	}))
 }

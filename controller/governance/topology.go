@@ -38,8 +38,8 @@ type topologyFilter struct {
 	ByAddress bool   `json:"byAddress,omitempty"`
 }
 
-// usesQuery requests a peer's current subscriptions.
-type usesQuery struct {
+// subscriptionsQuery requests a peer's current subscriptions.
+type subscriptionsQuery struct {
 	User     *string        `json:"user,omitempty"` // the user whose permissions apply; nil means unrestricted
 	Topology topologyFilter `json:"topology"`
 }
@@ -89,15 +89,15 @@ type impact struct {
 	Subscribers int `json:"subscribers"`
 }
 
-// useCount is a subscription and the number of times it occurs.
-type useCount struct {
+// subscriptionCount is a subscription and the number of times it occurs.
+type subscriptionCount struct {
 	naming.Use
 
 	Count int `json:"count"`
 }
 
-// localUses returns the subscriptions on this node that the viewer may see.
-func (a *handlers) localUses(f *topologyFilter, who auth.Viewer) (out peers.Rows[useCount]) {
+// localSubscriptions returns the subscriptions on this node that the viewer may see.
+func (a *handlers) localSubscriptions(f *topologyFilter, who auth.Viewer) (out peers.Rows[subscriptionCount]) {
 	uses := a.Naming.Uses(func(k naming.Key) bool {
 		return k.Namespace == f.Namespace && who.Sees(k.Resource())
 	}, f.ByAddress)
@@ -106,7 +106,7 @@ func (a *handlers) localUses(f *topologyFilter, who auth.Viewer) (out peers.Rows
 		if len(out.Rows) == peers.MaxRows {
 			break
 		}
-		out.Rows = append(out.Rows, useCount{u, n})
+		out.Rows = append(out.Rows, subscriptionCount{u, n})
 	}
 	return out
 }
@@ -162,10 +162,10 @@ func (a *handlers) topology(q *middleware.Request) (any, error) {
 // because only they include every address.
 func (a *handlers) buildGraph(q *middleware.Request, f *form.Form, filter topologyFilter, view *topologyView) (*live.Graph, error) {
 	if who := q.Viewer(); f.Optional("days", "") == "" || filter.ByAddress {
-		all := a.localUses(&filter, who)
-		view.Answered = peers.Ask(q.Context(), a.Peers, queryUses, usesQuery{who.User, filter}, all.Add)
+		all := a.localSubscriptions(&filter, who)
+		view.Answered = peers.Ask(q.Context(), a.Peers, querySubscriptions, subscriptionsQuery{who.User, filter}, all.Add)
 		view.Truncated = all.Total > len(all.Rows)
-		return graphOf(all.Rows), nil
+		return newSubscriptionGraph(all.Rows), nil
 	}
 	r, err := a.usageReport(q, f)
 	if err != nil {
@@ -200,8 +200,8 @@ func callerNode(p usage.Party, ns string) live.GraphNode {
 	}
 }
 
-// graphOf builds a graph from current subscriptions.
-func graphOf(uses []useCount) *live.Graph {
+// newSubscriptionGraph builds a graph from current subscriptions.
+func newSubscriptionGraph(uses []subscriptionCount) *live.Graph {
 	g := live.NewGraph()
 	for i := range uses {
 		u := &uses[i]

@@ -15,12 +15,12 @@ import (
 
 // Length limits, in UTF-16 code units.
 const (
-	maxNamespaceID = 64
-	maxServiceName = 512
-	maxDataID      = 256
-	maxGroup       = 128
-	maxClusterName = 64
-	maxIP          = 128
+	maxNamespaceIDLen = 64
+	maxServiceNameLen = 512
+	maxDataIDLen      = 256
+	maxGroupLen       = 128
+	maxClusterNameLen = 64
+	maxIPLen          = 128
 )
 
 // Illegal returns the validation error for a parameter. Every dialect writes it the same way.
@@ -42,8 +42,8 @@ func NamespaceID(id string) error {
 	switch {
 	case strings.TrimSpace(id) == "":
 		return nil
-	case utf8.RuneCountInString(id) > maxNamespaceID:
-		return Illegal(name, TooLong(maxNamespaceID))
+	case utf8.RuneCountInString(id) > maxNamespaceIDLen:
+		return Illegal(name, TooLong(maxNamespaceIDLen))
 	}
 	for i := range len(id) {
 		switch c := id[i]; {
@@ -68,16 +68,16 @@ func Length(s string) (n int) {
 
 // Chars validates the length and characters of v. It may have up to maxLen characters, each an
 // ASCII letter, a digit or one of extraChars. name is the parameter name for the error.
-func Chars(name, v string, limit int, extra string) error {
+func Chars(name, v string, maxLen int, extraChars string) error {
 	if strings.TrimSpace(v) == "" {
 		return nil
 	}
-	if exceedsLength(v, limit) {
-		return Illegal(name, TooLong(limit))
+	if exceedsLength(v, maxLen) {
+		return Illegal(name, TooLong(maxLen))
 	}
 	for i := range len(v) {
 		switch c := v[i]; {
-		case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9', strings.IndexByte(extra, c) >= 0:
+		case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9', strings.IndexByte(extraChars, c) >= 0:
 		default:
 			return Illegal(name, BadChars)
 		}
@@ -86,13 +86,13 @@ func Chars(name, v string, limit int, extra string) error {
 }
 
 // Group validates the group name of a service or config.
-func Group(v string) error { return Chars("group", v, maxGroup, "_:.-") }
+func Group(v string) error { return Chars("group", v, maxGroupLen, "_:.-") }
 
 // DataID validates the data ID of a config.
-func DataID(v string) error { return Chars("dataId", v, maxDataID, "_:.-") }
+func DataID(v string) error { return Chars("dataId", v, maxDataIDLen, "_:.-") }
 
 // Cluster validates a cluster name.
-func Cluster(v string) error { return Chars("cluster", v, maxClusterName, "_-") }
+func Cluster(v string) error { return Chars("cluster", v, maxClusterNameLen, "_-") }
 
 // isForbidden reports whether r may not appear in a name. Nacos forbids white space and Chinese
 // characters. Pharos also forbids control characters and invalid UTF-8.
@@ -114,10 +114,10 @@ func isVisibleASCII(v string) bool {
 // IP validates an instance address, which may be a host name.
 func IP(v string) error {
 	switch {
-	case len(v) <= maxIP && isVisibleASCII(v), strings.TrimSpace(v) == "":
+	case len(v) <= maxIPLen && isVisibleASCII(v), strings.TrimSpace(v) == "":
 		return nil
-	case exceedsLength(v, maxIP):
-		return Illegal("ip", TooLong(maxIP))
+	case exceedsLength(v, maxIPLen):
+		return Illegal("ip", TooLong(maxIPLen))
 	case strings.ContainsFunc(v, isForbidden):
 		return Illegal("ip", BadChars)
 	}
@@ -128,14 +128,14 @@ func IP(v string) error {
 // be "@", but unlike the others it may be a space, a tab or a Chinese character.
 func ServiceName(v string) error {
 	const name = "serviceName"
-	if len(v) <= maxServiceName && isVisibleASCII(v) && strings.IndexByte(v, '@') < 0 {
+	if len(v) <= maxServiceNameLen && isVisibleASCII(v) && strings.IndexByte(v, '@') < 0 {
 		return nil
 	}
 	if strings.TrimSpace(v) == "" {
 		return nil
 	}
-	if exceedsLength(v, maxServiceName) {
-		return Illegal(name, TooLong(maxServiceName))
+	if exceedsLength(v, maxServiceNameLen) {
+		return Illegal(name, TooLong(maxServiceNameLen))
 	}
 	for i, r := range v {
 		bad := isForbidden(r) || strings.HasPrefix(v[i:], "@@")

@@ -34,9 +34,9 @@ func Routes(d Deps) []middleware.Route {
 	a := &handlers{d}
 	read, write := middleware.Manage(middleware.Read, "console/transfer"), middleware.Manage(middleware.Write, "console/transfer")
 	return middleware.DeclareSafe(safeParams, dialect.V3Rows(middleware.Core, []middleware.Route{
-		{Method: get, Path: base + "namespaces", Access: read, Do: a.namespaces},
+		{Method: get, Path: base + "namespaces", Access: read, Do: a.listNamespaces},
 		{Method: get, Path: base + "list", Access: read, Do: a.list},
-		{Method: get, Path: base + "records", Access: read, Do: a.records},
+		{Method: get, Path: base + "records", Access: read, Do: a.listRecords},
 		{Method: get, Path: base + "history", Access: read, Do: a.history},
 		{Method: get, Path: base + "record", Access: read, Do: a.get},
 		{Method: post, Path: base + "record", Access: write, MaxBody: d.MaxBody + 3*transfer.MaxHistoryBytes, Do: a.put(false)},
@@ -49,7 +49,7 @@ func parseKey(q *middleware.Request) transfer.Key {
 	return transfer.Key{Kind: transfer.Kind(p("kind")), Namespace: p("namespaceId"), Group: p("groupName"), Name: p("name"), Part: p("part")}
 }
 
-func (a *handlers) namespaces(q *middleware.Request) (any, error) {
+func (a *handlers) listNamespaces(q *middleware.Request) (any, error) {
 	return a.Transfer.Namespaces(q.Context())
 }
 
@@ -57,7 +57,7 @@ func (a *handlers) list(q *middleware.Request) (any, error) {
 	return a.Transfer.List(q.Context(), q.Params.Get("sum"))
 }
 
-func (a *handlers) records(q *middleware.Request) (any, error) {
+func (a *handlers) listRecords(q *middleware.Request) (any, error) {
 	return a.Transfer.ListRecords(q.Context(), q.Params.Get("sum"))
 }
 
@@ -86,7 +86,7 @@ func (a *handlers) revealContent(q *middleware.Request, content string) string {
 
 // put returns a handler that applies the change in the content parameter. The audit log stores only
 // a digest of that parameter.
-func (a *handlers) put(account bool) middleware.Handler {
+func (a *handlers) put(isAccountRoute bool) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		var c struct {
 			transfer.Change
@@ -96,7 +96,7 @@ func (a *handlers) put(account bool) middleware.Handler {
 		if json.Unmarshal([]byte(q.Params.Get("content")), &c) != nil {
 			return nil, service.Errorf(service.BadParam, "content must be a JSON object with record, expect and origin")
 		}
-		if c.Key = parseKey(q); c.Key.Kind.IsAccount() != account {
+		if c.Key = parseKey(q); c.Key.Kind.IsAccount() != isAccountRoute {
 			return nil, service.Errorf(service.BadParam, "wrong endpoint for this kind: send users, roles and permissions to transfer/account, and all other kinds to transfer/record")
 		}
 		for _, v := range c.Versions {

@@ -10,12 +10,12 @@ import (
 )
 
 const (
-	rootFile    = "api.txt"
-	ignored     = "ignored"
-	ignoredText = "Accepted, but has no effect on this operation."
-	bodyParam   = "body"
-	propose     = "/propose"
-	dryRun      = "/dry-run"
+	rootFile      = "api.txt"
+	ignoredMarker = "ignored"
+	ignoredText   = "Accepted, but has no effect on this operation."
+	bodyParam     = "body"
+	proposeSuffix = "/propose"
+	dryRunSuffix  = "/dry-run"
 )
 
 // descriptions is the parsed content of the api*.txt files.
@@ -168,8 +168,8 @@ func (s *section) description() string { return strings.TrimSpace(s.text) }
 // the description of that variant, such as "* /propose", with the description of the write.
 func (d *descriptions) operation(method, path string) *section {
 	for _, v := range []struct{ suffix, title, text string }{
-		{propose, " as a change request", "stores the changes for approval instead of writing them. Returns the change request."},
-		{dryRun, " as a dry run", "writes nothing. Returns a preview of the changes."},
+		{proposeSuffix, " as a change request", "stores the changes for approval instead of writing them. Returns the change request."},
+		{dryRunSuffix, " as a dry run", "writes nothing. Returns a preview of the changes."},
 	} {
 		base, found := strings.CutSuffix(path, v.suffix)
 		op, variant := d.byEndpoint[method+" "+base], d.byEndpoint["* "+v.suffix]
@@ -188,7 +188,7 @@ func (d *descriptions) operation(method, path string) *section {
 // paramText returns the description of a parameter for the OpenAPI document, or "".
 func (s *section) paramText(name string) string {
 	text := cmp.Or(s.lookup(name), &param{}).text
-	if text == ignored {
+	if text == ignoredMarker {
 		return ignoredText
 	}
 	return text

@@ -107,7 +107,7 @@ func (a *api) stale(s *section, used map[usage]bool) (problems []string) {
 		}
 	}
 	for _, endpoint := range s.endpoints {
-		if a.access[endpoint] == "" && endpoint != "* "+propose && endpoint != "* "+dryRun {
+		if a.access[endpoint] == "" && endpoint != "* "+proposeSuffix && endpoint != "* "+dryRunSuffix {
 			problems = append(problems, endpoint+" does not exist")
 		}
 	}

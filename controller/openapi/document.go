@@ -106,8 +106,8 @@ func parameter(doc *section, in, name string, s Schema, required bool) object {
 // it.
 func operation(method string, r *middleware.Route, h *Handler, doc *section, variables []string) object {
 	op := object{
-		"operationId": method + camelCase(r.Path), "tags": tags(r.Path, doc), "security": security(&r.Access),
-		"summary": doc.title, "description": strings.TrimSpace(doc.description() + "\n\n" + permissions(r)),
+		"operationId": method + camelCase(r.Path), "tags": tags(r.Path, doc), "security": securityRequirements(&r.Access),
+		"summary": doc.title, "description": strings.TrimSpace(doc.description() + "\n\n" + describeRoutePermissions(r)),
 	}
 	if h == nil {
 		h, op["x-undescribed"] = &Handler{Raw: map[string][]Schema{"*/*": nil}}, true
@@ -218,7 +218,7 @@ func usesEnvelope(d middleware.Dialect) bool {
 		func(e middleware.Dialect) bool { return reflect.ValueOf(e).Pointer() == reflect.ValueOf(d).Pointer() })
 }
 
-func security(a *middleware.Access) []map[string][]string {
+func securityRequirements(a *middleware.Access) []map[string][]string {
 	all := []map[string][]string{{"bearer": {}}, {"accessToken": {}}}
 	switch {
 	case a.Class == middleware.Public:
@@ -230,15 +230,15 @@ func security(a *middleware.Access) []map[string][]string {
 	}
 }
 
-func permissions(r *middleware.Route) string {
-	lines := []string{"Requires " + permission(&r.Access) + "."}
+func describeRoutePermissions(r *middleware.Route) string {
+	lines := []string{"Requires " + describePermission(&r.Access) + "."}
 	for _, v := range r.Variants {
-		lines = append(lines, "With `"+v.Param+"="+v.Value+"`, it requires "+permission(&v.Access)+".")
+		lines = append(lines, "With `"+v.Param+"="+v.Value+"`, it requires "+describePermission(&v.Access)+".")
 	}
 	return strings.Join(lines, "\n\n")
 }
 
-func permission(a *middleware.Access) string {
+func describePermission(a *middleware.Access) string {
 	text := "permission to read `" + a.Resource + "`"
 	if a.Action == middleware.Write {
 		text = "permission to write `" + a.Resource + "`"
@@ -266,13 +266,13 @@ func permission(a *middleware.Access) string {
 // after the first tag.
 func tags(path string, doc *section) []string {
 	if doc.parent == nil {
-		return []string{tag(path)}
+		return []string{pathGroup(path)}
 	}
-	return []string{tag(path), doc.parent.title}
+	return []string{pathGroup(path), doc.parent.title}
 }
 
-// tag returns the group of a path, such as v1/ns or v3/admin/cs.
-func tag(path string) string {
+// pathGroup returns the group of a path, such as v1/ns or v3/admin/cs.
+func pathGroup(path string) string {
 	switch parts := strings.Split(path[1:], "/"); parts[0] {
 	case "v1", "v2":
 		return strings.Join(parts[:min(2, len(parts))], "/")

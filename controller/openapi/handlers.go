@@ -39,12 +39,12 @@ type Handler struct {
 // Of returns the handler of a route, or nil if it is unknown. An entry keyed "* /suffix" wraps the
 // handler of the path without that suffix: the result has the parameters of both, and the responses
 // of the wrapper.
-func (all *Handlers) Of(method, path string) *Handler {
-	if h := cmp.Or(all.Routes[method+" "+path], all.Routes[method+" "+strings.TrimPrefix(path, dialect.ExtPath)]); h != nil || path == "" {
+func (hs *Handlers) Of(method, path string) *Handler {
+	if h := cmp.Or(hs.Routes[method+" "+path], hs.Routes[method+" "+strings.TrimPrefix(path, dialect.ExtPath)]); h != nil || path == "" {
 		return h
 	}
 	cut := strings.LastIndexByte(path, '/')
-	inner, outer := all.Of(method, path[:cut]), all.Routes["* "+path[cut:]]
+	inner, outer := hs.Of(method, path[:cut]), hs.Routes["* "+path[cut:]]
 	if inner == nil || outer == nil {
 		return nil
 	}

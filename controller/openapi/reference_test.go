@@ -53,7 +53,7 @@ func (p *page) block(lines ...string) {
 func (p *page) table(params []*param) {
 	var rows []string
 	for _, x := range params {
-		if x.text != ignored {
+		if x.text != ignoredMarker {
 			rows = append(rows, "| `"+strings.Join(x.names, "`, `")+"` | "+strings.ReplaceAll(x.text, "|", `\|`)+" |")
 		}
 	}
@@ -91,7 +91,7 @@ func (a *api) reference() string {
 func (a *api) endpointLines(op *section) string {
 	names, width := slices.Clone(op.endpoints), 0
 	for i, endpoint := range op.endpoints {
-		variants := slices.DeleteFunc([]string{propose, dryRun}, func(suffix string) bool { return a.access[endpoint+suffix] == "" })
+		variants := slices.DeleteFunc([]string{proposeSuffix, dryRunSuffix}, func(suffix string) bool { return a.access[endpoint+suffix] == "" })
 		if len(variants) > 0 {
 			names[i] += "[" + strings.Join(variants, "|") + "]"
 		}
@@ -138,14 +138,14 @@ func (a *api) paramLines(op *section) (lines []string) {
 			delete(inherited, name)
 			names = append(names, a.paramName(op, name))
 		}
-		if p.text != ignored {
+		if p.text != ignoredMarker {
 			lines = append(lines, "- "+strings.Join(names, ", ")+": "+p.text)
 		}
 	}
 	var names []string
 	for _, name := range slices.Sorted(maps.Keys(inherited)) {
 		p := op.lookup(name)
-		if p != nil && p.text != ignored && (p != a.docs.common.ownParam(name) || !slices.Contains(implicit, name)) {
+		if p != nil && p.text != ignoredMarker && (p != a.docs.common.ownParam(name) || !slices.Contains(implicit, name)) {
 			names = append(names, a.paramName(op, name))
 		}
 	}

@@ -66,16 +66,16 @@ type prefixedConn struct {
 }
 
 // NetConn returns the underlying connection.
-func (a *prefixedConn) NetConn() net.Conn { return a.Conn }
+func (c *prefixedConn) NetConn() net.Conn { return c.Conn }
 
 // Read implements net.Conn.
-func (a *prefixedConn) Read(p []byte) (int, error) {
-	if len(a.prefix) == 0 {
-		return a.Conn.Read(p)
+func (c *prefixedConn) Read(p []byte) (int, error) {
+	if len(c.prefix) == 0 {
+		return c.Conn.Read(p)
 	}
-	n := copy(p, a.prefix)
-	if a.prefix = a.prefix[n:]; len(a.prefix) == 0 {
-		a.prefix = nil
+	n := copy(p, c.prefix)
+	if c.prefix = c.prefix[n:]; len(c.prefix) == 0 {
+		c.prefix = nil
 	}
 	return n, nil
 }

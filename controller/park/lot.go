@@ -49,15 +49,15 @@ type Lot struct {
 	poller *poller
 	done   chan struct{} // closed by Close
 
-	mu        sync.Mutex // guards the following fields
-	listeners map[*http.Server]*listener
-	cond      *sync.Cond // signaled when ready grows and when the Lot closes
-	first     *Spot      // head of the linked list of all spots, parked or idle
-	parked    int        // number of parked spots
-	ready     []*Spot    // spots whose response can be written
-	closed    bool
-	sinceFree int         // spots reserved since memory was last freed
-	freeTimer *time.Timer // the pending freeMemory call, or nil
+	mu             sync.Mutex // guards the following fields
+	listeners      map[*http.Server]*listener
+	cond           *sync.Cond // signaled when ready grows and when the Lot closes
+	first          *Spot      // head of the linked list of all spots, parked or idle
+	parkedCount    int        // number of parked spots
+	readySpots     []*Spot    // spots whose response can be written
+	closed         bool
+	spotsSinceFree int         // spots reserved since memory was last freed
+	freeTimer      *time.Timer // the pending freeMemory call, or nil
 
 	writers sync.WaitGroup
 }
@@ -113,7 +113,7 @@ func (l *Lot) Listener(srv *http.Server) net.Listener {
 func (l *Lot) Parked() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.parked
+	return l.parkedCount
 }
 
 // Closing returns a channel that is closed when the Lot closes. Requests that wait without being
@@ -176,7 +176,7 @@ func (l *Lot) addSpot(s *Spot, srv *http.Server) error {
 		return ErrClosed
 	case s.listener == nil:
 		return ErrUnable
-	case l.parked >= l.o.Max:
+	case l.parkedCount >= l.o.Max:
 		return ErrFull
 	}
 	s.next = l.first
@@ -184,8 +184,8 @@ func (l *Lot) addSpot(s *Spot, srv *http.Server) error {
 		l.first.prev = s
 	}
 	l.first = s
-	l.parked++
-	if l.sinceFree++; l.sinceFree >= freeMemoryThreshold && l.freeTimer == nil {
+	l.parkedCount++
+	if l.spotsSinceFree++; l.spotsSinceFree >= freeMemoryThreshold && l.freeTimer == nil {
 		l.freeTimer = time.AfterFunc(freeMemoryDelay, l.freeMemory)
 	}
 	return nil
@@ -194,7 +194,7 @@ func (l *Lot) addSpot(s *Spot, srv *http.Server) error {
 // freeMemory returns the memory freed by parking to the OS.
 func (l *Lot) freeMemory() {
 	l.mu.Lock()
-	l.sinceFree, l.freeTimer = 0, nil
+	l.spotsSinceFree, l.freeTimer = 0, nil
 	closed := l.closed
 	l.mu.Unlock()
 	if !closed {
@@ -220,7 +220,7 @@ func (l *Lot) removeSpot(s *Spot) {
 // decrementParked stops counting a spot that will get no response.
 func (l *Lot) decrementParked() {
 	l.mu.Lock()
-	l.parked--
+	l.parkedCount--
 	l.cond.Broadcast()
 	l.mu.Unlock()
 }
@@ -228,8 +228,8 @@ func (l *Lot) decrementParked() {
 // enqueue stops counting s as parked and queues it for the writers.
 func (l *Lot) enqueue(s *Spot) {
 	l.mu.Lock()
-	l.parked--
-	l.ready = append(l.ready, s)
+	l.parkedCount--
+	l.readySpots = append(l.readySpots, s)
 	l.cond.Signal()
 	l.mu.Unlock()
 }
@@ -241,27 +241,27 @@ const writeBatchSize = 32
 // until no response is pending, which lowers latency when thousands of requests wake together.
 func (l *Lot) runWriter() {
 	var batch []*Spot
-	var answered []*Spot
+	var written []*Spot
 	var buf []byte
 	for {
-		batch = l.dequeue(batch[:0], len(answered) == 0)
+		batch = l.dequeue(batch[:0], len(written) == 0)
 		for _, s := range batch {
 			buf = s.writeResponse(buf[:0])
 		}
-		answered = append(answered, batch...)
+		written = append(written, batch...)
 		if cap(buf) > 64<<10 {
 			buf = nil
 		}
 		if len(batch) > 0 {
 			continue
 		}
-		if len(answered) == 0 {
+		if len(written) == 0 {
 			return
 		}
-		for _, s := range answered {
+		for _, s := range written {
 			s.afterResponse()
 		}
-		answered = nil // release the memory after a burst
+		written = nil // release the memory after a burst
 	}
 }
 
@@ -271,16 +271,16 @@ func (l *Lot) dequeue(batch []*Spot, wait bool) []*Spot {
 	clear(batch[:cap(batch)])
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for wait && len(l.ready) == 0 && (!l.closed || l.parked > 0) {
+	for wait && len(l.readySpots) == 0 && (!l.closed || l.parkedCount > 0) {
 		l.cond.Wait()
 	}
-	n := min(writeBatchSize, len(l.ready))
-	batch = append(batch, l.ready[:n]...)
-	clear(l.ready[:n])
-	if l.ready = l.ready[n:]; len(l.ready) == 0 {
-		l.ready = nil // release the memory after a burst
+	n := min(writeBatchSize, len(l.readySpots))
+	batch = append(batch, l.readySpots[:n]...)
+	clear(l.readySpots[:n])
+	if l.readySpots = l.readySpots[n:]; len(l.readySpots) == 0 {
+		l.readySpots = nil // release the memory after a burst
 	}
-	if len(l.ready) > 0 || l.closed {
+	if len(l.readySpots) > 0 || l.closed {
 		l.cond.Signal()
 	}
 	return batch

@@ -52,13 +52,13 @@ func newPoller(event func(*Spot, bool)) (*poller, error) {
 }
 
 // run dispatches events until the poller is closed.
-func (h *poller) run() {
-	defer close(h.done)
+func (p *poller) run() {
+	defer close(p.done)
 	events := make([]syscall.EpollEvent, 256)
 	for {
 		n := 0
 		var waitErr error
-		err := h.raw.Read(func(fd uintptr) bool {
+		err := p.raw.Read(func(fd uintptr) bool {
 			n, waitErr = syscall.EpollWait(int(fd), events, 0)
 			return n != 0 && !errors.Is(waitErr, syscall.EINTR) // without events, wait in Go's poller
 		})
@@ -69,21 +69,21 @@ func (h *poller) run() {
 			continue
 		}
 		for _, e := range events[:n] {
-			h.mu.Lock()
-			s := h.spots[e.Fd]
+			p.mu.Lock()
+			s := p.spots[e.Fd]
 			if s != nil && s.gen != e.Pad {
 				s = nil
 			}
-			h.mu.Unlock()
+			p.mu.Unlock()
 			if s != nil {
-				h.onEvent(s, e.Events&(syscall.EPOLLRDHUP|syscall.EPOLLHUP|syscall.EPOLLERR) != 0)
+				p.onEvent(s, e.Events&(syscall.EPOLLRDHUP|syscall.EPOLLHUP|syscall.EPOLLERR) != 0)
 			}
 		}
 	}
 }
 
 // watchParked starts watching s for a client disconnect.
-func (h *poller) watchParked(s *Spot) error {
+func (p *poller) watchParked(s *Spot) error {
 	c, ok := s.conn.(syscall.Conn)
 	if !ok {
 		return nil // cannot be watched; the timeout will end the wait
@@ -93,61 +93,61 @@ func (h *poller) watchParked(s *Spot) error {
 		return nil //nolint:nilerr // the timeout will end the wait
 	}
 	err2 := raw.Control(func(fd uintptr) {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		if h.gen++; h.gen == 0 {
-			h.gen++
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.gen++; p.gen == 0 {
+			p.gen++
 		}
-		s.pollState = pollState{int32(fd), h.gen} //nolint:gosec // file descriptors fit in an int32
-		h.spots[s.fd] = s
-		if !h.started && !h.closed {
-			h.started = true
-			go h.run()
+		s.pollState = pollState{int32(fd), p.gen} //nolint:gosec // file descriptors fit in an int32
+		p.spots[s.fd] = s
+		if !p.started && !p.closed {
+			p.started = true
+			go p.run()
 		}
-		err = h.control(syscall.EPOLL_CTL_ADD, &s.pollState, parkedEvents)
+		err = p.control(syscall.EPOLL_CTL_ADD, &s.pollState, parkedEvents)
 	})
 	return errors.Join(err, err2)
 }
 
 // watchIdle rearms a previously parked s to report incoming data as well as a disconnect.
-func (h *poller) watchIdle(s *Spot) error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (p *poller) watchIdle(s *Spot) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if s.gen == 0 {
 		return errUnwatched
 	}
-	return h.control(syscall.EPOLL_CTL_MOD, &s.pollState, idleEvents)
+	return p.control(syscall.EPOLL_CTL_MOD, &s.pollState, idleEvents)
 }
 
 // unwatch stops watching s. It must be called while the connection is still open.
-func (h *poller) unwatch(s *Spot) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (p *poller) unwatch(s *Spot) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if s.gen == 0 {
 		return
 	}
-	delete(h.spots, s.fd)
-	_ = h.control(syscall.EPOLL_CTL_DEL, &s.pollState, 0)
+	delete(p.spots, s.fd)
+	_ = p.control(syscall.EPOLL_CTL_DEL, &s.pollState, 0)
 	s.gen = 0
 }
 
-func (h *poller) control(op int, w *pollState, events uint32) error {
+func (p *poller) control(op int, w *pollState, events uint32) error {
 	var err error
 	e := syscall.EpollEvent{Events: events, Fd: w.fd, Pad: w.gen}
-	if err2 := h.raw.Control(func(fd uintptr) { err = syscall.EpollCtl(int(fd), op, int(w.fd), &e) }); err2 != nil {
+	if err2 := p.raw.Control(func(fd uintptr) { err = syscall.EpollCtl(int(fd), op, int(w.fd), &e) }); err2 != nil {
 		return err2
 	}
 	return os.NewSyscallError("epoll_ctl", err)
 }
 
-func (h *poller) close() error {
-	h.mu.Lock()
-	h.closed = true
-	started := h.started
-	h.mu.Unlock()
-	err := h.file.Close()
+func (p *poller) close() error {
+	p.mu.Lock()
+	p.closed = true
+	started := p.started
+	p.mu.Unlock()
+	err := p.file.Close()
 	if started {
-		<-h.done
+		<-p.done
 	}
 	return err
 }

@@ -97,7 +97,7 @@ type serviceRow struct {
 	Trigger  string `json:"triggerFlag"` // "true" if the protection threshold is reached
 }
 
-func rowOf(v *naming.View) serviceRow {
+func newServiceRow(v *naming.View) serviceRow {
 	return serviceRow{
 		v.Key.Service, v.Key.Group, len(v.Clusters()), len(v.Instances), v.Healthy(), strconv.FormatBool(v.Protected()),
 	}
@@ -133,7 +133,7 @@ type hostOfTables struct {
 	Enabled  bool             `json:"enabled"`
 }
 
-func withInstances(v *naming.View) serviceWithInstances {
+func newServiceWithInstances(v *naming.View) serviceWithInstances {
 	out := serviceWithInstances{
 		Name: v.Key.Service, Group: v.Key.Group, Clusters: map[string]clusterOfHosts{},
 		Metadata: dialect.Metadata(v.Metadata()),
@@ -149,7 +149,7 @@ func withInstances(v *naming.View) serviceWithInstances {
 // search returns up to limit services that match the request and that the caller may read, and the
 // total number of matches. It checks permission for each service, because the route is authorized
 // by groupName, which a search ignores. nonEmptyParam names the flag that excludes empty services.
-func (a *serviceHandlers) search(q *middleware.Request, f *form.Form, nonEmptyParam string, n int) (first []naming.Key, total int) {
+func (a *serviceHandlers) search(q *middleware.Request, f *form.Form, nonEmptyParam string, limit int) (first []naming.Key, total int) {
 	namespace, only := f.Namespace(), f.Flag(nonEmptyParam, false)
 	group, name := f.Pattern("groupNameParam"), f.Pattern("serviceNameParam")
 	if f.Err != nil {
@@ -162,11 +162,11 @@ func (a *serviceHandlers) search(q *middleware.Request, f *form.Form, nonEmptyPa
 		if !only || b.Len() > 0 {
 			all = append(all, b)
 		}
-		return !unfiltered || len(all) < n
+		return !unfiltered || len(all) < limit
 	})
 	for _, b := range all { // match outside the lock, because the caller supplies the patterns
 		if k := b.Key(); unfiltered || name.MatchString(k.Service) && group.MatchString(k.Group) && q.Sees(k.Resource()) {
-			if total++; len(first) < n {
+			if total++; len(first) < limit {
 				first = append(first, k)
 			}
 		}
@@ -205,13 +205,13 @@ func (a *serviceHandlers) catalogServices(q *middleware.Request) (any, error) {
 	if full {
 		out := []serviceWithInstances{}
 		for _, v := range a.views(all[from:to]) {
-			out = append(out, withInstances(v))
+			out = append(out, newServiceWithInstances(v))
 		}
 		return out, nil
 	}
 	rows := []serviceRow{}
 	for _, v := range a.views(all[from:to]) {
-		rows = append(rows, rowOf(v))
+		rows = append(rows, newServiceRow(v))
 	}
 	return map[string]any{"count": total, "serviceList": rows}, nil
 }

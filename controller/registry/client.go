@@ -89,7 +89,7 @@ func (a *clientHandlers) addConnection(out *clientV2) {
 	}
 }
 
-func (a *clientHandlers) publishes(q *middleware.Request) (any, error) {
+func (a *clientHandlers) listPublications(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("clientId", "String")
 	if f.Err != nil {
@@ -106,7 +106,7 @@ func (a *clientHandlers) publishes(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-func (a *clientHandlers) subscribes(q *middleware.Request) (any, error) {
+func (a *clientHandlers) listSubscriptions(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("clientId", "String")
 	if f.Err != nil {

@@ -52,8 +52,8 @@ func (a *clientHandlers) clientV3(q *middleware.Request) (any, error) {
 	return out, err
 }
 
-func (a *clientHandlers) publishesV3(q *middleware.Request) (any, error) {
-	v, err := a.publishes(q)
+func (a *clientHandlers) listPublicationsV3(q *middleware.Request) (any, error) {
+	v, err := a.listPublications(q)
 	all, _ := v.([]publicationV2)
 	out := make([]clientService, len(all))
 	for i, p := range all {
@@ -62,8 +62,8 @@ func (a *clientHandlers) publishesV3(q *middleware.Request) (any, error) {
 	return out, err
 }
 
-func (a *clientHandlers) subscribesV3(q *middleware.Request) (any, error) {
-	v, err := a.subscribes(q)
+func (a *clientHandlers) listSubscriptionsV3(q *middleware.Request) (any, error) {
+	v, err := a.listSubscriptions(q)
 	all, _ := v.([]subscriptionV2)
 	out := make([]clientService, len(all))
 	for i, s := range all {

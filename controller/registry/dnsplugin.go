@@ -16,7 +16,7 @@ import (
 func PluginRoutes(d Deps) []middleware.Route {
 	access := clientRead
 	access.Each = true
-	p, closed := &pluginHandlers{d}, gate(d.Naming)
+	p, closed := &pluginHandlers{d}, v1Precheck(d.Naming)
 	return middleware.DeclareSafe(safeParams, d.withDefaults(dialect.V1, []middleware.Route{
 		{Method: http.MethodGet, Path: "/v1/ns/api/allDomNames", Access: access, Gate: closed, Do: p.names},
 		{Method: http.MethodGet, Path: "/v1/ns/api/srvIPXT", Access: access, Gate: closed, Lookup: pluginLookup, Do: p.hosts},
@@ -72,7 +72,7 @@ func pluginKey(f *form.Form) naming.Key {
 // pluginLookup is the Route.Lookup of the plugin's instance list. It skips callers without read
 // permission, whom the handler denies anyway, so that they learn nothing about intentions.
 func pluginLookup(q *middleware.Request) (naming.Key, bool) {
-	k, ok := lookup(pluginKey)(q)
+	k, ok := newLookup(pluginKey)(q)
 	return k, ok && q.Sees(k.Resource())
 }
 

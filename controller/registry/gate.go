@@ -10,7 +10,7 @@ import (
 
 // v1Precheck returns the middleware that runs before authorization on every v1 route. It checks the
 // URLs that an operator has blocked, the server status, and the service name format.
-func gate(n *naming.Service) middleware.Middleware {
+func v1Precheck(n *naming.Service) middleware.Middleware {
 	closed := Closed(n)
 	return func(_ *middleware.Route, next middleware.Handler) middleware.Handler {
 		return func(q *middleware.Request) (any, error) {
@@ -20,7 +20,7 @@ func gate(n *naming.Service) middleware.Middleware {
 			if raw, blocked := closed(q); blocked {
 				return raw, nil
 			}
-			if err := checkName(q.Params.Get("serviceName")); err != nil {
+			if err := checkGroupedName(q.Params.Get("serviceName")); err != nil {
 				return nil, err
 			}
 			return next(q)
@@ -52,9 +52,9 @@ func Closed(n *naming.Service) func(*middleware.Request) (response middleware.Ra
 	}
 }
 
-// checkName rejects a GROUP@@NAME value with an empty group or name. A name without a group gets
+// checkGroupedName rejects a GROUP@@NAME value with an empty group or name. A name without a group gets
 // one later, and the handler reports a missing name.
-func checkName(name string) error {
+func checkGroupedName(name string) error {
 	if !strings.Contains(name, "@@") {
 		return nil
 	}

@@ -16,9 +16,9 @@ import (
 type beatHandlers struct {
 	Deps
 
-	v1   bool
-	key  func(*form.Form) naming.Key // parses the service key
-	seed maphash.Seed                // for request fingerprints
+	v1       bool
+	parseKey func(*form.Form) naming.Key // parses the service key
+	seed     maphash.Seed                // for request fingerprints
 }
 
 func newBeatHandlers(d Deps, v1 bool, key func(*form.Form) naming.Key) *beatHandlers {
@@ -41,7 +41,7 @@ func (a *beatHandlers) beat(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := naming.Beat{Key: a.key(&f), Full: info}
+	b := naming.Beat{Key: a.parseKey(&f), Full: info}
 	if info == nil {
 		b.IP = f.Optional("ip", "")
 		b.Port = f.ParsePort(f.Optional("port", "0"))
@@ -72,7 +72,7 @@ func (a *beatHandlers) fingerprint(q *middleware.Request, f *form.Form) naming.B
 		r.ContentLength != 0 && q.Params.Body == nil { // the raw body is unavailable, as with a multipart form
 		return naming.Beat{}
 	}
-	b := naming.Beat{Key: a.key(f), IP: f.Optional("ip", ""), Port: f.ParsePort(f.Optional("port", "0"))}
+	b := naming.Beat{Key: a.parseKey(f), IP: f.Optional("ip", ""), Port: f.ParsePort(f.Optional("port", "0"))}
 	if b.IP == "" || f.Err != nil {
 		f.Err = nil // the slow path reports errors in the right order
 		return naming.Beat{}
@@ -130,7 +130,7 @@ func (a *beatHandlers) tag(q *middleware.Request) string {
 		return naming.Address(info.IP, uint16(info.Port)) //nolint:gosec // parseBeat checks the range
 	}
 	f := form.Of(q)
-	return tagOf(&f)
+	return distroTag(&f)
 }
 
 // canServeLocally reports whether this node may handle a heartbeat even though another node owns
@@ -141,7 +141,7 @@ func (a *beatHandlers) canServeLocally(q *middleware.Request) bool {
 	if err != nil {
 		return true // any node can reject it
 	}
-	k := a.key(&f)
+	k := a.parseKey(&f)
 	if info != nil {
 		return f.Err != nil || a.Naming.Answers(k, info.IP, uint16(info.Port)) //nolint:gosec // parseBeat checks the range
 	}

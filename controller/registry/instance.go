@@ -193,10 +193,10 @@ func (a *instanceHandlers) applyBatch(q *middleware.Request, f *form.Form, b *na
 	return map[string]any{"updated": updated}, nil
 }
 
-// okText is the response to most v1 writes.
+// okResponse is the response to most v1 writes.
 //
 //nolint:gochecknoglobals // never modified
-var okText = any(&middleware.Raw{ContentType: middleware.TextPlain, Body: []byte("ok")})
+var okResponse = any(&middleware.Raw{ContentType: middleware.TextPlain, Body: []byte("ok")})
 
 // okV1 returns the response to a v1 write: err, or "ok" as plain text.
 func okV1(q *middleware.Request, err error) (any, error) {
@@ -206,5 +206,5 @@ func okV1(q *middleware.Request, err error) (any, error) {
 	if dialect.WantsHTML(q) {
 		return "ok", nil
 	}
-	return okText, nil
+	return okResponse, nil
 }

@@ -71,7 +71,7 @@ func (a *instanceHandlers) patchV2(q *middleware.Request) (any, error) {
 	if err := a.Naming.Patch(q.Context(), &p); err != nil {
 		return nil, err
 	}
-	return okText, nil
+	return okResponse, nil
 }
 
 // instanceDetail is the response of GET /v2/ns/instance.

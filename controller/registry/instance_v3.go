@@ -41,10 +41,10 @@ func (a *instanceHandlers) canRenewLocally(q *middleware.Request) bool {
 	return f.Err != nil || a.Naming.Answers(r.Key, r.IP, r.Port)
 }
 
-// clusterOf returns the cluster filter of a v3 list request. If clusterName is absent, it returns
+// parseClusterFilter returns the cluster filter of a v3 list request. If clusterName is absent, it returns
 // the default cluster, as Nacos 3.0 does. Later SDKs send an empty value, which selects all
 // clusters.
-func clusterOf(f *form.Form) string {
+func parseClusterFilter(f *form.Form) string {
 	if name := f.OrNil("clusterName"); name != nil {
 		return strings.TrimSpace(*name)
 	}
@@ -54,7 +54,7 @@ func clusterOf(f *form.Form) string {
 // discover lists the instances that a consumer may call.
 func (a *instanceHandlers) discover(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	l := naming.List{Key: f.ServiceKeyV2(), Clusters: clusterOf(&f)}
+	l := naming.List{Key: f.ServiceKeyV2(), Clusters: parseClusterFilter(&f)}
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -86,7 +86,7 @@ func (a *instanceHandlers) adminInstances(f *form.Form, cluster string) (*naming
 
 func (a *instanceHandlers) listAll(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	v, all, err := a.adminInstances(&f, clusterOf(&f))
+	v, all, err := a.adminInstances(&f, parseClusterFilter(&f))
 	if err != nil {
 		return nil, err
 	}

@@ -7,10 +7,10 @@ import (
 )
 
 // newLookup returns a Route.Lookup function that reads the requested service with parseKey.
-func lookup(key func(*form.Form) naming.Key) middleware.Lookup {
+func newLookup(parseKey func(*form.Form) naming.Key) middleware.Lookup {
 	return func(q *middleware.Request) (naming.Key, bool) {
 		f := form.Of(q)
-		k := key(&f)
+		k := parseKey(&f)
 		return k, f.Err == nil
 	}
 }

@@ -132,7 +132,7 @@ func (a *operatorHandlers) ownerOf(q *middleware.Request) (any, error) {
 	return map[string]string{"responsibleServer": a.Owner(ip + ":" + port)}, nil
 }
 
-func (a *operatorHandlers) log(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) setLogLevel(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, level := f.Declared("logName", "String"), f.Declared("logLevel", "String")
 	if f.Err != nil {

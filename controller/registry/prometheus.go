@@ -15,11 +15,11 @@ import (
 func PrometheusRoutes(d Deps) []middleware.Route {
 	read := middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource, Each: true, Basic: true}
 	rows := []middleware.Route{
-		{Method: http.MethodGet, Path: "/prometheus", Do: targets(d, func(*middleware.Request, naming.Key) bool { return true })},
-		{Method: http.MethodGet, Path: "/prometheus/namespaceId/:ns", Do: targets(d, func(q *middleware.Request, k naming.Key) bool {
+		{Method: http.MethodGet, Path: "/prometheus", Do: prometheusTargets(d, func(*middleware.Request, naming.Key) bool { return true })},
+		{Method: http.MethodGet, Path: "/prometheus/namespaceId/:ns", Do: prometheusTargets(d, func(q *middleware.Request, k naming.Key) bool {
 			return k.Namespace == q.Gin.Param("ns")
 		})},
-		{Method: http.MethodGet, Path: "/prometheus/namespaceId/:ns/service/:svc", Do: targets(d, func(q *middleware.Request, k naming.Key) bool {
+		{Method: http.MethodGet, Path: "/prometheus/namespaceId/:ns/service/:svc", Do: prometheusTargets(d, func(q *middleware.Request, k naming.Key) bool {
 			return k.Namespace == q.Gin.Param("ns") && k.Service == q.Gin.Param("svc")
 		})},
 	}
@@ -35,8 +35,8 @@ type target struct {
 	Labels  map[string]string `json:"labels"`
 }
 
-// targets lists the instances of the services that match and that the caller may read.
-func targets(d Deps, match func(*middleware.Request, naming.Key) bool) middleware.Handler {
+// prometheusTargets lists the instances of the services that match and that the caller may read.
+func prometheusTargets(d Deps, match func(*middleware.Request, naming.Key) bool) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		all := []target{}
 		for _, v := range d.Naming.Views(func(k naming.Key) bool { return match(q, k) && q.Sees(k.Resource()) && !d.isHidden(q, k) }) {

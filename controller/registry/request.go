@@ -12,7 +12,7 @@ import (
 
 // parseRegistration parses the instance in a v1 request. defaultEphemeral applies if the request
 // omits the ephemeral parameter.
-func parseRegistration(q *middleware.Request, f *form.Form, ephemeral bool) naming.Registration {
+func parseRegistration(q *middleware.Request, f *form.Form, defaultEphemeral bool) naming.Registration {
 	r := naming.Registration{ShowID: true, By: q.User}
 	r.Key = f.ServiceKey()
 	r.IP = f.Required("ip")
@@ -20,7 +20,7 @@ func parseRegistration(q *middleware.Request, f *form.Form, ephemeral bool) nami
 	r.Weight = f.Double("weight", 1)
 	r.Healthy = f.Bool("healthy", true)
 	r.Enabled = form.Yes(f.Either("enabled", "enable", "true"))
-	r.Ephemeral = f.Bool("ephemeral", ephemeral)
+	r.Ephemeral = f.Bool("ephemeral", defaultEphemeral)
 	r.Cluster = f.Either("clusterName", "cluster", naming.DefaultCluster)
 	r.Metadata = f.Optional("metadata", "")
 	return r
@@ -28,10 +28,10 @@ func parseRegistration(q *middleware.Request, f *form.Form, ephemeral bool) nami
 
 // parseRegistrationV2 parses the instance in a v2 request. Malformed values are reported before
 // missing ones.
-func parseRegistrationV2(q *middleware.Request, f *form.Form, ephemeral bool) naming.Registration {
+func parseRegistrationV2(q *middleware.Request, f *form.Form, defaultEphemeral bool) naming.Registration {
 	r := naming.Registration{
 		Weight: f.Decimal("weight", 1), Healthy: f.Flag("healthy", true), Enabled: f.Flag("enabled", true),
-		Ephemeral: f.Flag("ephemeral", ephemeral),
+		Ephemeral: f.Flag("ephemeral", defaultEphemeral),
 		Cluster:   f.Optional("clusterName", naming.DefaultCluster), Metadata: q.Params.Get("metadata"), By: q.User,
 	}
 	r.Key, r.IP = f.ServiceKeyV2(), f.Field("ip", "String")
@@ -43,10 +43,10 @@ func parseRegistrationV2(q *middleware.Request, f *form.Form, ephemeral bool) na
 
 // specifiedFields reports which fields an instance update specifies. enabledParams lists the
 // parameter names accepted for the enabled field.
-func specifiedFields(q *middleware.Request, f *form.Form, enabled ...string) naming.Said {
+func specifiedFields(q *middleware.Request, f *form.Form, enabledParams ...string) naming.Said {
 	filled := func(name string) bool { return f.Optional(name, "") != "" }
 	_, metadata := q.Params.Lookup("metadata") // an empty value counts as specified
-	return naming.Said{Weight: filled("weight"), Enabled: slices.ContainsFunc(enabled, filled), Metadata: metadata}
+	return naming.Said{Weight: filled("weight"), Enabled: slices.ContainsFunc(enabledParams, filled), Metadata: metadata}
 }
 
 // parseSpecV2 parses the service in a v2 create or update request.
@@ -68,7 +68,7 @@ func (a *instanceHandlers) tagV1(q *middleware.Request) string {
 	if !f.Bool("ephemeral", a.Naming.Switches().DefaultEphemeral) {
 		return ""
 	}
-	return tagOf(&f)
+	return distroTag(&f)
 }
 
 // tagV2 returns the Distro tag of a v2 or v3 write. See tagOf.
@@ -77,12 +77,12 @@ func (a *instanceHandlers) tagV2(q *middleware.Request) string {
 	if !f.Flag("ephemeral", a.Naming.Switches().DefaultEphemeral) {
 		return ""
 	}
-	return tagOf(&f)
+	return distroTag(&f)
 }
 
-// tagOf returns the Distro tag of a request: the client address that determines its owner node. For
+// distroTag returns the Distro tag of a request: the client address that determines its owner node. For
 // a persistent instance, callers use an empty tag instead, because any node may write it.
-func tagOf(f *form.Form) string {
+func distroTag(f *form.Form) string {
 	ip := f.Optional("ip", "")
 	if ip == "" {
 		return "null:0"

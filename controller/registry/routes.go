@@ -43,7 +43,7 @@ var (
 
 	read        = middleware.Manage(middleware.Read, middleware.NamingResource)
 	write       = middleware.Manage(middleware.Write, middleware.NamingResource)
-	list        = middleware.Access{Class: middleware.Management, Action: middleware.Read, Resource: middleware.NamingResource, Wide: true}
+	listAccess  = middleware.Access{Class: middleware.Management, Action: middleware.Read, Resource: middleware.NamingResource, Wide: true}
 	readEach    = middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	switchWrite = middleware.Manage(middleware.Write, "naming/switches")
 	adminRead   = middleware.Manage(middleware.Read, "nacos/admin")
@@ -52,7 +52,7 @@ var (
 
 // withBareName sets Access.Bare. It is for handlers that use ServiceKeyV2, which keeps only the
 // first part of a name that contains "@@".
-func bare(a middleware.Access) middleware.Access {
+func withBareName(a middleware.Access) middleware.Access {
 	a.Bare = true
 	return a
 }
@@ -105,9 +105,9 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: del, Path: "/v1/ns/instance", Access: clientWrite, Tag: in.tagV1, Do: in.deregister},
 		{Method: put, Path: "/v1/ns/instance", Access: clientWrite, Do: in.update},
 		{Method: patch, Path: "/v1/ns/instance", Access: clientWrite, Do: in.patch},
-		{Method: get, Path: "/v1/ns/instance", Access: clientRead, Lookup: lookup((*form.Form).ServiceKey), Do: in.instance},
+		{Method: get, Path: "/v1/ns/instance", Access: clientRead, Lookup: newLookup((*form.Form).ServiceKey), Do: in.instance},
 		{Method: put, Path: "/v1/ns/instance/beat", Access: clientWrite, Validate: skipValidation, Tag: beat.tag, Copy: beat.canServeLocally, Do: beat.beat},
-		{Method: get, Path: "/v1/ns/instance/list", Access: clientRead, Validate: inList, Lookup: lookup((*form.Form).ServiceKey), Do: in.list},
+		{Method: get, Path: "/v1/ns/instance/list", Access: clientRead, Validate: inList, Lookup: newLookup((*form.Form).ServiceKey), Do: in.list},
 		{Method: get, Path: "/v1/ns/instance/statuses", Access: readEach, Do: in.statuses},
 		{Method: put, Path: "/v1/ns/instance/metadata/batch", Access: withoutDiscovery(clientWrite), Validate: batch, Do: in.batchMetadata},
 		{Method: del, Path: "/v1/ns/instance/metadata/batch", Access: withoutDiscovery(clientWrite), Validate: batch, Do: in.batchMetadata},
@@ -115,7 +115,7 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: post, Path: "/v1/ns/service", Access: withoutDiscovery(clientWrite), Do: svc.create},
 		{Method: del, Path: "/v1/ns/service", Access: withoutDiscovery(clientWrite), Do: svc.remove},
 		{Method: put, Path: "/v1/ns/service", Access: withoutDiscovery(clientWrite), Do: svc.update},
-		{Method: get, Path: "/v1/ns/service", Access: withoutDiscovery(clientRead), Lookup: lookup((*form.Form).DeclaredServiceKey), Do: svc.service},
+		{Method: get, Path: "/v1/ns/service", Access: withoutDiscovery(clientRead), Lookup: newLookup((*form.Form).DeclaredServiceKey), Do: svc.service},
 		{Method: get, Path: "/v1/ns/service/list", Access: clientList, Do: svc.list},
 		{Method: get, Path: "/v1/ns/service/names", Access: clientList, Do: svc.names},
 		{Method: get, Path: "/v1/ns/service/subscribers", Access: read, Do: svc.subscribers},
@@ -123,7 +123,7 @@ func v1Routes(d Deps) []middleware.Route {
 
 		{Method: get, Path: "/v1/ns/catalog/service", Access: read, Do: svc.catalogService},
 		{Method: get, Path: "/v1/ns/catalog/instances", Access: read, Do: svc.catalogInstances},
-		{Method: get, Path: "/v1/ns/catalog/services", Access: list, Do: svc.catalogServices},
+		{Method: get, Path: "/v1/ns/catalog/services", Access: listAccess, Do: svc.catalogServices},
 
 		{Method: put, Path: "/v1/ns/cluster", Access: write, Do: svc.updateCluster},
 		{Method: put, Paths: []string{"/v1/ns/health", "/v1/ns/health/instance"}, Access: write, Do: in.forceHealth},
@@ -136,9 +136,9 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: get, Paths: operator("/metrics"), Access: publicAccess, Do: op.metrics},
 		{Method: get, Paths: operator("/distro/client"), Access: publicAccess, Do: op.ownerOf},
 		{Method: get, Paths: operator("/servers"), Access: publicAccess, Do: op.servers},
-		{Method: put, Paths: operator("/log"), Access: adminWrite, Do: op.log},
+		{Method: put, Paths: operator("/log"), Access: adminWrite, Do: op.setLogLevel},
 	}
-	closed, standard := gate(d.Naming), d.validateWith(true, (*validator).checkStandard)
+	closed, standard := v1Precheck(d.Naming), d.validateWith(true, (*validator).checkStandard)
 	for i := range rows {
 		rows[i].Gate = closed
 		if rows[i].Validate == nil {
@@ -156,15 +156,15 @@ func v2Routes(d Deps) []middleware.Route {
 	inList, batch := d.validateWith(false, (*validator).checkList), d.validateWith(false, (*validator).checkBatch)
 	catalogV2 := read
 	catalogV2.NoGroup = true
-	bareRead, bareWrite, bareList, bareEach, bareHealth := bare(clientRead), bare(clientWrite), bare(clientList), bare(readEach), bare(write)
+	bareRead, bareWrite, bareList, bareEach, bareHealth := withBareName(clientRead), withBareName(clientWrite), withBareName(clientList), withBareName(readEach), withBareName(write)
 	operator := middleware.Below("/v2/ns/operator", "/v2/ns/ops")
 	rows := []middleware.Route{
 		{Method: post, Path: "/v2/ns/instance", Access: bareWrite, Tag: in.tagV2, Do: in.registerV2},
 		{Method: del, Path: "/v2/ns/instance", Access: bareWrite, Tag: in.tagV2, Do: in.deregisterV2},
 		{Method: put, Path: "/v2/ns/instance", Access: bareWrite, Do: in.updateV2},
 		{Method: patch, Path: "/v2/ns/instance", Access: clientWrite, Do: in.patchV2},
-		{Method: get, Path: "/v2/ns/instance", Access: bareRead, Lookup: lookup((*form.Form).BoundServiceKey), Do: in.instanceV2},
-		{Method: get, Path: "/v2/ns/instance/list", Access: bareRead, Validate: inList, Lookup: lookup((*form.Form).BoundServiceKey), Do: in.listV2},
+		{Method: get, Path: "/v2/ns/instance", Access: bareRead, Lookup: newLookup((*form.Form).BoundServiceKey), Do: in.instanceV2},
+		{Method: get, Path: "/v2/ns/instance/list", Access: bareRead, Validate: inList, Lookup: newLookup((*form.Form).BoundServiceKey), Do: in.listV2},
 		{Method: put, Path: "/v2/ns/instance/beat", Access: clientWrite, Validate: skipValidation, Tag: beat.tag, Copy: beat.canServeLocally, Do: beat.beat},
 		{Method: middleware.Any, Path: "/v2/ns/instance/statuses/:key", Access: bareEach, Do: in.statusesV2},
 		{Method: put, Path: "/v2/ns/instance/metadata/batch", Access: withoutDiscovery(bareWrite), Validate: batch, Do: in.batchMetadataV2},
@@ -173,14 +173,14 @@ func v2Routes(d Deps) []middleware.Route {
 		{Method: post, Path: "/v2/ns/service", Access: withoutDiscovery(bareWrite), Do: svc.createV2},
 		{Method: del, Path: "/v2/ns/service", Access: withoutDiscovery(bareWrite), Do: svc.removeV2},
 		{Method: put, Path: "/v2/ns/service", Access: withoutDiscovery(bareWrite), Do: svc.updateV2},
-		{Method: get, Path: "/v2/ns/service", Access: withoutDiscovery(bareRead), Lookup: lookup((*form.Form).BoundServiceKey), Do: svc.serviceV2},
+		{Method: get, Path: "/v2/ns/service", Access: withoutDiscovery(bareRead), Lookup: newLookup((*form.Form).BoundServiceKey), Do: svc.serviceV2},
 		{Method: get, Path: "/v2/ns/service/list", Access: bareList, Do: svc.listV2},
 		{Method: middleware.Any, Path: "/v2/ns/catalog/instances", Dialect: dialect.V2Catalog, Access: catalogV2, Do: svc.catalogInstancesV2},
 
 		{Method: get, Path: "/v2/ns/client/list", Access: adminRead, Do: cl.list},
 		{Method: get, Path: "/v2/ns/client", Access: adminRead, Do: cl.client},
-		{Method: get, Path: "/v2/ns/client/publish/list", Access: adminRead, Do: cl.publishes},
-		{Method: get, Path: "/v2/ns/client/subscribe/list", Access: adminRead, Do: cl.subscribes},
+		{Method: get, Path: "/v2/ns/client/publish/list", Access: adminRead, Do: cl.listPublications},
+		{Method: get, Path: "/v2/ns/client/subscribe/list", Access: adminRead, Do: cl.listSubscriptions},
 		{Method: get, Path: "/v2/ns/client/service/publisher/list", Access: adminRead, Do: cl.publishersOf},
 		{Method: get, Path: "/v2/ns/client/service/subscriber/list", Access: adminRead, Do: cl.subscribersOf},
 
@@ -198,13 +198,13 @@ func v3Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const service, instance = "/v3/console/ns/service", "/v3/console/ns/instance"
 	in, svc := &instanceHandlers{d}, &serviceHandlers{d}
-	bareRead, bareWrite := bare(read), bare(write)
+	bareRead, bareWrite := withBareName(read), withBareName(write)
 	return d.withDefaults(dialect.V3, dialect.V3Rows(middleware.Naming, []middleware.Route{
 		{Method: post, Path: service, Access: bareWrite, Do: svc.createV2},
 		{Method: put, Path: service, Access: bareWrite, Do: svc.updateV3},
 		{Method: del, Path: service, Access: bareWrite, Do: svc.removeV2},
 		{Method: get, Path: service, Access: bareRead, Do: svc.serviceV3(func(k naming.Key) (*naming.View, error) { return requireServiceV3(d.Naming, k) })},
-		{Method: get, Path: service + "/list", Access: list, Do: svc.listV3(func(v *naming.View) any { return withInstances(v) })},
+		{Method: get, Path: service + "/list", Access: listAccess, Do: svc.listV3(func(v *naming.View) any { return newServiceWithInstances(v) })},
 		{Method: get, Path: service + "/subscribers", Access: bareRead, Do: svc.subscribersV3},
 		{Method: get, Path: service + "/selector/types", Access: publicAccess, Do: selectorTypesV3},
 		{Method: put, Path: service + "/cluster", Access: bareWrite, Do: svc.updateClusterV3},
@@ -220,9 +220,9 @@ func clientRoutes(d Deps) []middleware.Route {
 	const instance = "/v3/client/ns/instance"
 	in := &instanceHandlers{d}
 	return d.withDefaults(dialect.V3, dialect.ProgramRows(middleware.Naming, []middleware.Route{
-		{Method: http.MethodPost, Path: instance, Access: bare(clientWrite), Tag: in.tagV2, Copy: in.canRenewLocally, Do: in.registerOrRenew},
-		{Method: http.MethodDelete, Path: instance, Access: bare(clientWrite), Tag: in.tagV2, Do: in.deregisterV2},
-		{Method: http.MethodGet, Path: instance + "/list", Access: bare(clientRead), Validate: d.validateWith(false, (*validator).checkList), Lookup: lookup((*form.Form).ServiceKeyV2), Do: in.discover},
+		{Method: http.MethodPost, Path: instance, Access: withBareName(clientWrite), Tag: in.tagV2, Copy: in.canRenewLocally, Do: in.registerOrRenew},
+		{Method: http.MethodDelete, Path: instance, Access: withBareName(clientWrite), Tag: in.tagV2, Do: in.deregisterV2},
+		{Method: http.MethodGet, Path: instance + "/list", Access: withBareName(clientRead), Validate: d.validateWith(false, (*validator).checkList), Lookup: newLookup((*form.Form).ServiceKeyV2), Do: in.discover},
 	}))
 }
 
@@ -231,14 +231,14 @@ func adminRoutes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const ns = "/v3/admin/ns/"
 	in, svc, cl, op := &instanceHandlers{d}, &serviceHandlers{d}, &clientHandlers{d}, &operatorHandlers{d}
-	bareRead, bareWrite := bare(read), bare(write)
+	bareRead, bareWrite := withBareName(read), withBareName(write)
 	batch := d.validateWith(false, (*validator).checkBatch)
 	return d.withDefaults(dialect.V3, dialect.ProgramRows(middleware.Naming, []middleware.Route{
 		{Method: post, Path: ns + "service", Access: bareWrite, Do: svc.createV2},
 		{Method: put, Path: ns + "service", Access: bareWrite, Do: svc.updateV2},
 		{Method: del, Path: ns + "service", Access: bareWrite, Do: svc.removeV3},
 		{Method: get, Path: ns + "service", Access: bareRead, Do: svc.serviceV3(svc.requireService)},
-		{Method: get, Path: ns + "service/list", Access: list, Do: svc.listV3(withHosts)},
+		{Method: get, Path: ns + "service/list", Access: listAccess, Do: svc.listV3(newAdminServiceView)},
 		{Method: get, Path: ns + "service/subscribers", Access: bareRead, Do: svc.subscribersV3},
 		{Method: get, Path: ns + "service/selector/types", Access: publicAccess, Do: selectorTypesV3},
 		{Method: put, Path: ns + "cluster", Access: bareWrite, Do: svc.updateClusterV3},
@@ -257,8 +257,8 @@ func adminRoutes(d Deps) []middleware.Route {
 
 		{Method: get, Path: ns + "client/list", Access: adminRead, Do: cl.list},
 		{Method: get, Path: ns + "client", Access: adminRead, Do: cl.clientV3},
-		{Method: get, Path: ns + "client/publish/list", Access: adminRead, Do: cl.publishesV3},
-		{Method: get, Path: ns + "client/subscribe/list", Access: adminRead, Do: cl.subscribesV3},
+		{Method: get, Path: ns + "client/publish/list", Access: adminRead, Do: cl.listPublicationsV3},
+		{Method: get, Path: ns + "client/subscribe/list", Access: adminRead, Do: cl.listSubscriptionsV3},
 		{Method: get, Path: ns + "client/service/publisher/list", Access: adminRead, Do: cl.publishersV3},
 		{Method: get, Path: ns + "client/service/subscriber/list", Access: adminRead, Do: cl.subscribersV3},
 		{Method: get, Path: ns + "client/distro", Access: adminRead, Do: op.ownerOf},
@@ -266,6 +266,6 @@ func adminRoutes(d Deps) []middleware.Route {
 		{Method: get, Path: ns + "ops/switches", Access: adminRead, Do: op.switchesV3},
 		{Method: put, Path: ns + "ops/switches", Access: switchWrite, Do: op.setSwitchV2},
 		{Method: get, Path: ns + "ops/metrics", Access: adminRead, Do: op.metricsV3},
-		{Method: put, Path: ns + "ops/log", Access: adminWrite, Do: dialect.Saying("ok", op.log)},
+		{Method: put, Path: ns + "ops/log", Access: adminWrite, Do: dialect.Saying("ok", op.setLogLevel)},
 	}))
 }

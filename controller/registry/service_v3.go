@@ -99,7 +99,7 @@ func (a *serviceHandlers) removeV3(q *middleware.Request) (any, error) {
 
 // listV3 returns a handler that lists services. If withInstances=true, it formats each service with
 // detailView.
-func (a *serviceHandlers) listV3(detailed func(*naming.View) any) middleware.Handler {
+func (a *serviceHandlers) listV3(detailView func(*naming.View) any) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
 		pageNo, size := f.Page()
@@ -112,16 +112,16 @@ func (a *serviceHandlers) listV3(detailed func(*naming.View) any) middleware.Han
 		from, to := dialect.Window(len(all), pageNo, size)
 		return dialect.PageOf(int64(total), pageNo, size, a.views(all[from:to]), func(v **naming.View) any {
 			if full {
-				return detailed(*v)
+				return detailView(*v)
 			}
-			return rowOf(*v)
+			return newServiceRow(*v)
 		}), nil
 	}
 }
 
-// withHosts formats a service with its instances as the Nacos admin API does, leaving most other
+// newAdminServiceView formats a service with its instances as the Nacos admin API does, leaving most other
 // fields at their defaults.
-func withHosts(v *naming.View) any {
+func newAdminServiceView(v *naming.View) any {
 	hosts := map[string][]json.RawMessage{}
 	for _, in := range v.Instances {
 		hosts[in.Cluster] = append(hosts[in.Cluster], v.JSON(in))

@@ -35,26 +35,26 @@ func skipValidation(_ *middleware.Route, next middleware.Handler) middleware.Han
 type validator struct {
 	Deps
 
-	v1 bool
-	p  *middleware.Params
+	v1     bool
+	params *middleware.Params
 }
 
 // paramOrAlias returns the value of the named parameter if it is present, and otherwise the value
 // of its alias.
-func (c *validator) either(name, other string) string {
-	if v, ok := c.p.Lookup(name); ok {
-		return v
+func (v *validator) paramOrAlias(name, alias string) string {
+	if value, ok := v.params.Lookup(name); ok {
+		return value
 	}
-	return c.p.Get(other)
+	return v.params.Get(alias)
 }
 
 // checkNames validates the namespace, service name and group.
-func (c *validator) checkNames() error {
-	if err := legal.NamespaceID(c.p.Get("namespaceId")); err != nil {
+func (v *validator) checkNames() error {
+	if err := legal.NamespaceID(v.params.Get("namespaceId")); err != nil {
 		return err
 	}
-	name, group := c.either("serviceName", "serviceNameParam"), c.either("groupName", "groupNameParam")
-	if c.v1 {
+	name, group := v.paramOrAlias("serviceName", "serviceNameParam"), v.paramOrAlias("groupName", "groupNameParam")
+	if v.v1 {
 		name = strings.TrimSpace(name)
 	}
 	if g, s, ok := strings.Cut(name, "@@"); ok {
@@ -67,28 +67,28 @@ func (c *validator) checkNames() error {
 }
 
 // checkStandard validates the parameters that most routes share.
-func (c *validator) checkStandard() error {
-	if err := c.checkNames(); err != nil {
+func (v *validator) checkStandard() error {
+	if err := v.checkNames(); err != nil {
 		return err
 	}
-	if err := legal.Cluster(c.either("clusterName", "cluster")); err != nil {
+	if err := legal.Cluster(v.paramOrAlias("clusterName", "cluster")); err != nil {
 		return err
 	}
-	if err := legal.IP(c.p.Get("ip")); err != nil {
+	if err := legal.IP(v.params.Get("ip")); err != nil {
 		return err
 	}
-	if err := legal.Port(c.either("port", "checkPort")); err != nil {
+	if err := legal.Port(v.paramOrAlias("port", "checkPort")); err != nil {
 		return err
 	}
-	return c.checkMetadata()
+	return v.checkMetadata()
 }
 
 // checkList validates a list request, which has a comma-separated list of clusters and no instance.
-func (c *validator) checkList() error {
-	if err := c.checkNames(); err != nil {
+func (v *validator) checkList() error {
+	if err := v.checkNames(); err != nil {
 		return err
 	}
-	clusters := c.p.Get("clusters")
+	clusters := v.params.Get("clusters")
 	if clusters == "" {
 		return nil
 	}
@@ -116,16 +116,16 @@ func parseInstanceRefs(raw string) (refs []instanceRef, err error) {
 }
 
 // checkBatch validates a batch request, which lists its instances as JSON.
-func (c *validator) checkBatch() error {
-	if err := c.checkNames(); err != nil {
+func (v *validator) checkBatch() error {
+	if err := v.checkNames(); err != nil {
 		return err
 	}
-	if err := c.checkMetadata(); err != nil {
+	if err := v.checkMetadata(); err != nil {
 		return err
 	}
-	refs, err := parseInstanceRefs(c.p.Get("instances"))
+	refs, err := parseInstanceRefs(v.params.Get("instances"))
 	if err != nil {
-		return c.internalError("errCode: 101, errMsg: Nacos deserialize for class [Instance] failed, cause error[instances must be a JSON array of instances]")
+		return v.internalError("errCode: 101, errMsg: Nacos deserialize for class [Instance] failed, cause error[instances must be a JSON array of instances]")
 	}
 	for _, r := range refs {
 		if err := cmp.Or(legal.IP(r.IP), legal.Port(r.Port.String()), legal.Cluster(r.Cluster)); err != nil {
@@ -135,29 +135,29 @@ func (c *validator) checkBatch() error {
 	return nil
 }
 
-func (c *validator) checkMetadata() error {
-	raw := strings.TrimSpace(c.p.Get("metadata"))
+func (v *validator) checkMetadata() error {
+	raw := strings.TrimSpace(v.params.Get("metadata"))
 	if raw == "" {
 		return nil
 	}
-	n, err := c.Naming.MetadataLength(raw)
+	n, err := v.Naming.MetadataLength(raw)
 	switch {
 	case err != nil:
 		reason := "metadata format incorrect:" + naming.Quote(raw)
-		if c.v1 {
-			return c.internalError("ErrCode:400, ErrMsg:" + reason + ";caused: " + reason)
+		if v.v1 {
+			return v.internalError("ErrCode:400, ErrMsg:" + reason + ";caused: " + reason)
 		}
-		return c.internalError("ErrCode:400, ErrMsg:" + reason)
-	case n > c.MaxMetadata:
-		return legal.Illegal("Metadata", legal.TooLong(c.MaxMetadata))
+		return v.internalError("ErrCode:400, ErrMsg:" + reason)
+	case n > v.MaxMetadata:
+		return legal.Illegal("Metadata", legal.TooLong(v.MaxMetadata))
 	}
 	return nil
 }
 
 // internalError returns the HTTP 500 response that Nacos sends when its parameter check fails with
 // an unhandled exception.
-func (c *validator) internalError(reason string) error {
-	if c.v1 {
+func (v *validator) internalError(reason string) error {
+	if v.v1 {
 		reason = "Server failed, caused: " + reason + ";"
 	}
 	return &middleware.PageError{Status: http.StatusInternalServerError, Msg: reason}

@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/notify"
 )
 
-func (a *handlers) alarms(q *middleware.Request) (any, error) {
+func (a *handlers) listAlarms(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ended, language := f.Strict("ended"), f.Optional("language", "en")
 	f.Keep(alarm.CheckLanguage(language))
@@ -35,7 +35,7 @@ func (a *handlers) alarms(q *middleware.Request) (any, error) {
 	return dialect.NewPage(len(all), pageNo, size, all[from:to]), nil
 }
 
-func (a *handlers) receivers(*middleware.Request) (any, error) { return a.Alarms.Receivers(), nil }
+func (a *handlers) listReceivers(*middleware.Request) (any, error) { return a.Alarms.Receivers(), nil }
 
 func (a *handlers) saveReceiver(q *middleware.Request) (any, error) {
 	text := func(name string) string { return strings.TrimSpace(q.Params.Get(name)) }
@@ -71,7 +71,7 @@ func (a *handlers) testReceiver(q *middleware.Request) (any, error) {
 	return a.Alarms.Test(q.Context(), q.Params.Get("name"))
 }
 
-func (a *handlers) silences(q *middleware.Request) (any, error) {
+func (a *handlers) listSilences(q *middleware.Request) (any, error) {
 	who := q.Viewer()
 	return slices.DeleteFunc(a.Alarms.Silences(), func(x *alarm.Silence) bool { return x.Allows(who) != nil }), nil
 }
@@ -104,7 +104,7 @@ type conditionLine struct {
 	Seconds  float64 `json:"forSeconds"`
 }
 
-func conditions(q *middleware.Request) (any, error) {
+func listConditions(q *middleware.Request) (any, error) {
 	language := cmp.Or(q.Params.Get("language"), "en")
 	if err := alarm.CheckLanguage(language); err != nil {
 		return nil, err

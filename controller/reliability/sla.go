@@ -30,7 +30,7 @@ func (a *handlers) report(q *middleware.Request) (any, error) {
 	return a.SLA.Report(q.Context(), k), nil
 }
 
-func (a *handlers) board(q *middleware.Request) (any, error) {
+func (a *handlers) listAvailability(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ns, search := f.Namespace(), f.Search("q")
 	f.Keep(legal.NamespaceID(ns))

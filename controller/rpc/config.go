@@ -218,8 +218,8 @@ func (s *Configs) handlePublish(ctx context.Context, c *Call, r *configPublishRe
 
 // author returns the author to record for a write. requestedUser is the user name given in the
 // request.
-func (s *Configs) author(c *Call, named string) config.Author {
-	a := config.Author{User: s.guard.Viewer(&c.Type.Access, c.User).Author(named), IP: c.Conn.ClientIP}
+func (s *Configs) author(c *Call, requestedUser string) config.Author {
+	a := config.Author{User: s.guard.Viewer(&c.Type.Access, c.User).Author(requestedUser), IP: c.Conn.ClientIP}
 	if a.User == "" {
 		a.User = c.User
 	}

@@ -90,35 +90,35 @@ func (s *Configs) handleListen(ctx context.Context, c *Call, r *listenRequest) (
 		return nil, toForbidden(c.Type, err)
 	}
 	cache, lags := s.config.Cache(), s.config.Lags()
-	f := s.clients.getOrCreate(c.Conn, cache)
-	if f == nil {
+	client := s.clients.getOrCreate(c.Conn, cache)
+	if client == nil {
 		return nil, errUnregistered
 	}
 	c.trackUser()
 	user := unique.Make(c.User)
 	for _, x := range contexts {
 		if r.Listen != nil && !*r.Listen {
-			f.removeListener(x)
+			client.removeListener(x)
 			if lags.Any() { // the client will not fetch it, so it is no longer outdated
-				lags.Caught(f.client, x.key())
+				lags.Caught(client.client, x.key())
 			}
 			continue
 		}
-		existed, ok := f.addListener(x, user)
+		existed, ok := client.addListener(x, user)
 		if !ok {
 			return nil, &RefusalError{Code: codeOverLimit, Msg: "this node has too many config listeners; try another node", Fields: resp}
 		}
 		k := x.key()
 		switch {
 		case cache.Get(k).MD5(c.Conn.viewer) != string(x.MD5):
-			if !f.shouldDefer(x) {
+			if !client.shouldDefer(x) {
 				resp.Changed = append(resp.Changed, x.toChangedConfig())
 			}
 			if existed { // a new listener does not count as outdated
-				lags.Told(f.client, k, string(x.MD5))
+				lags.Told(client.client, k, string(x.MD5))
 			}
 		case lags.Any():
-			lags.Caught(f.client, k)
+			lags.Caught(client.client, k)
 		}
 	}
 	return resp, nil
@@ -162,12 +162,12 @@ func (x *listenContext) toChangedConfig() changedConfig {
 // Closed removes the config listeners of a closed connection.
 func (s *Configs) Closed(c *Conn) {
 	s.clients.mu.Lock()
-	f := s.clients.byConn[c]
+	client := s.clients.byConn[c]
 	delete(s.clients.byConn, c)
 	s.clients.mu.Unlock()
-	if f != nil {
-		f.close()
-		s.config.Lags().Closed(f.client.Address)
+	if client != nil {
+		client.close()
+		s.config.Lags().Closed(client.client.Address)
 	}
 }
 
@@ -177,9 +177,9 @@ func (s *Configs) Reauthorize() {
 	s.clients.mu.Lock()
 	all := slices.Collect(maps.Values(s.clients.byConn))
 	s.clients.mu.Unlock()
-	for _, f := range all {
-		for _, w := range f.reauthorize() {
-			if f.cache.Get(w.name.Value().key()).MD5(f.conn.viewer) != w.Held() {
+	for _, client := range all {
+		for _, w := range client.reauthorize() {
+			if client.cache.Get(w.name.Value().key()).MD5(client.conn.viewer) != w.Held() {
 				w.Changed(nil)
 			}
 		}
@@ -191,8 +191,8 @@ func (s *Configs) Listening() int {
 	s.clients.mu.Lock()
 	defer s.clients.mu.Unlock()
 	n := 0
-	for _, f := range s.clients.byConn {
-		if f.listenerCount.Load() > 0 {
+	for _, client := range s.clients.byConn {
+		if client.listenerCount.Load() > 0 {
 			n++
 		}
 	}
@@ -210,14 +210,14 @@ type configClients struct {
 
 // getOrCreate returns the configClient for c, creating it if necessary. It returns nil if there is
 // none and c is closed.
-func (a *configClients) getOrCreate(c *Conn, cache *config.Cache) *configClient {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	f := a.byConn[c]
+func (cs *configClients) getOrCreate(c *Conn, cache *config.Cache) *configClient {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	f := cs.byConn[c]
 	if f == nil && !c.isClosed() { // if c closes after this check, Closed removes the entry
 		client := config.Client{Address: c.Remote, IP: c.ClientIP, App: c.App, Agent: c.Version, Labels: c.viewer.Labels, Transport: "grpc"}
-		f = &configClient{conn: c, cache: cache, totalListeners: &a.listenerCount, rounds: &a.rounds, client: client, listeners: map[configName]*configListener{}}
-		a.byConn[c] = f
+		f = &configClient{conn: c, cache: cache, totalListeners: &cs.listenerCount, rounds: &cs.rounds, client: client, listeners: map[configName]*configListener{}}
+		cs.byConn[c] = f
 	}
 	return f
 }

@@ -78,61 +78,61 @@ type configListener struct {
 }
 
 // Changed implements config.Listener.
-func (w *configListener) Changed(*config.Key) { w.owner.rounds.Add(w.name, &w.seat) }
+func (l *configListener) Changed(*config.Key) { l.owner.rounds.Add(l.name, &l.seat) }
 
 // Viewer implements config.Listener.
-func (w *configListener) Viewer() config.Viewer { return w.owner.conn.viewer }
+func (l *configListener) Viewer() config.Viewer { return l.owner.conn.viewer }
 
 // Client implements config.Follower.
-func (w *configListener) Client() *config.Client { return &w.owner.client }
+func (l *configListener) Client() *config.Client { return &l.owner.client }
 
 // Held implements config.Holder.
-func (w *configListener) Held() string { return *w.clientMD5.Load() }
+func (l *configListener) Held() string { return *l.clientMD5.Load() }
 
 // addListener subscribes the client to a config, or updates its MD5 if it is already subscribed.
 // existed reports the latter case. ok is false if a listener limit is reached.
-func (f *configClient) addListener(x *listenContext, user unique.Handle[string]) (existed, ok bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+func (c *configClient) addListener(x *listenContext, user unique.Handle[string]) (existed, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	n, md5 := x.name(), string(x.MD5)
-	if w := f.listeners[n]; w != nil {
+	if w := c.listeners[n]; w != nil {
 		w.clientMD5.Store(&md5)
 		if w.denied || w.user != user {
-			f.authorize(w, user)
+			c.authorize(w, user)
 		}
 		return true, true
 	}
-	if f.closed {
+	if c.closed {
 		return false, true
 	}
-	if len(f.listeners) >= maxListenersPerConn || f.totalListeners.Load() >= maxListenersPerNode {
+	if len(c.listeners) >= maxListenersPerConn || c.totalListeners.Load() >= maxListenersPerNode {
 		return false, false
 	}
-	w := &configListener{owner: f, name: n}
-	f.authorize(w, user)
+	w := &configListener{owner: c, name: n}
+	c.authorize(w, user)
 	w.seat.Of = w
 	w.clientMD5.Store(&md5)
-	f.listeners[n] = w
-	f.totalListeners.Add(1)
-	f.listenerCount.Add(1)
-	f.cache.WatchAny(&w.waiter, x.key(), w)
+	c.listeners[n] = w
+	c.totalListeners.Add(1)
+	c.listenerCount.Add(1)
+	c.cache.WatchAny(&w.waiter, x.key(), w)
 	return false, true
 }
 
 // authorize checks whether user may read w's config. The caller must hold c.mu. The check is
 // repeated after the request was authorized because Reauthorize may have run in between.
-func (f *configClient) authorize(w *configListener, user unique.Handle[string]) {
-	w.user, w.denied = user, !f.conn.server.o.Guard.MayFollow(user.Value(), config.Resource(w.name.Value().key()))
+func (c *configClient) authorize(w *configListener, user unique.Handle[string]) {
+	w.user, w.denied = user, !c.conn.server.o.Guard.MayFollow(user.Value(), config.Resource(w.name.Value().key()))
 }
 
 // reauthorize rechecks the permission of every listener, and returns the listeners that regained
 // it.
-func (f *configClient) reauthorize() (resumed []*configListener) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, w := range f.listeners {
+func (c *configClient) reauthorize() (resumed []*configListener) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, w := range c.listeners {
 		wasDenied := w.denied
-		if f.authorize(w, w.user); wasDenied && !w.denied {
+		if c.authorize(w, w.user); wasDenied && !w.denied {
 			resumed = append(resumed, w)
 		}
 	}
@@ -142,15 +142,15 @@ func (f *configClient) reauthorize() (resumed []*configListener) {
 // shouldDefer reports whether a listen response should omit a stale config and leave it to the next
 // notification. SDKs keep fetching and listening while responses report changes, so each config is
 // reported only once between two notifications.
-func (f *configClient) shouldDefer(x *listenContext) bool {
-	f.mu.Lock()
-	w := f.listeners[x.name()]
+func (c *configClient) shouldDefer(x *listenContext) bool {
+	c.mu.Lock()
+	w := c.listeners[x.name()]
 	alreadyReported := w != nil && w.reported
 	if w != nil {
 		w.reported = true
 	}
-	f.mu.Unlock()
-	if !alreadyReported || !f.rounds.Waits(&w.seat) {
+	c.mu.Unlock()
+	if !alreadyReported || !c.rounds.Waits(&w.seat) {
 		return false
 	}
 	w.deferred.Store(true)
@@ -169,91 +169,91 @@ func changeNotification(x rawConfigName) Raw {
 }
 
 // removeListener unsubscribes the client from a config.
-func (f *configClient) removeListener(x *listenContext) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+func (c *configClient) removeListener(x *listenContext) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	n := x.name()
-	if w := f.listeners[n]; w != nil {
-		f.stopListener(w)
-		delete(f.listeners, n)
+	if w := c.listeners[n]; w != nil {
+		c.stopListener(w)
+		delete(c.listeners, n)
 	}
 }
 
 // stopListener cancels w's cache watch and retry timer. The caller must hold c.mu.
-func (f *configClient) stopListener(w *configListener) {
+func (c *configClient) stopListener(w *configListener) {
 	w.removed = true
 	w.waiter.Cancel()
-	f.totalListeners.Add(-1)
-	f.listenerCount.Add(-1)
+	c.totalListeners.Add(-1)
+	c.listenerCount.Add(-1)
 	if w.retryTimer != nil {
 		w.retryTimer.Stop()
 	}
 }
 
 // close stops all listeners and ignores new ones.
-func (f *configClient) close() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.closed = true
-	for _, w := range f.listeners {
-		f.stopListener(w)
+func (c *configClient) close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closed = true
+	for _, w := range c.listeners {
+		c.stopListener(w)
 	}
-	f.listeners, f.queue = nil, nil
+	c.listeners, c.queue = nil, nil
 }
 
 // Turn implements pace.Listener. It resets the retry state.
-func (w *configListener) Turn(done func()) bool {
-	f := w.owner
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	w.generation++
-	w.attempts, w.reported = 0, false
-	if w.retryTimer != nil {
-		w.retryTimer.Stop()
+func (l *configListener) Turn(done func()) bool {
+	client := l.owner
+	client.mu.Lock()
+	defer client.mu.Unlock()
+	l.generation++
+	l.attempts, l.reported = 0, false
+	if l.retryTimer != nil {
+		l.retryTimer.Stop()
 	}
-	if w.removed || w.queued || w.denied {
+	if l.removed || l.queued || l.denied {
 		return false
 	}
-	w.done = done
-	f.enqueue(w)
+	l.done = done
+	client.enqueue(l)
 	return true
 }
 
 // enqueue queues a notification for w, and starts a sender if none is running. The caller must hold
 // c.mu.
-func (f *configClient) enqueue(w *configListener) {
+func (c *configClient) enqueue(w *configListener) {
 	if !w.queued {
 		w.queued = true
-		f.queue = append(f.queue, w)
+		c.queue = append(c.queue, w)
 	}
-	if !f.sending {
-		f.sending = true
-		f.conn.server.notifyPacer.Go(f.sendQueued) // exits when the queue is empty
+	if !c.sending {
+		c.sending = true
+		c.conn.server.notifyPacer.Go(c.sendQueued) // exits when the queue is empty
 	}
 }
 
 // sendQueued sends notifications until the queue is empty. It blocks while the connection is not
 // writable.
-func (f *configClient) sendQueued() {
+func (c *configClient) sendQueued() {
 	for {
-		f.mu.Lock()
-		if len(f.queue) == 0 {
-			f.sending, f.queue = false, nil
-			f.mu.Unlock()
+		c.mu.Lock()
+		if len(c.queue) == 0 {
+			c.sending, c.queue = false, nil
+			c.mu.Unlock()
 			return
 		}
-		w := f.queue[0]
-		f.queue = f.queue[1:]
+		w := c.queue[0]
+		c.queue = c.queue[1:]
 		w.queued = false
 		w.attempts++
 		generation, done := w.generation, w.done
 		w.done = nil
-		f.mu.Unlock()
-		f.conn.Push("ConfigChangeNotifyRequest", changeNotification(w.name.Value()), notifyTimeout, func(err error) {
+		c.mu.Unlock()
+		c.conn.Push("ConfigChangeNotifyRequest", changeNotification(w.name.Value()), notifyTimeout, func(err error) {
 			if done != nil {
 				done()
 			}
-			f.handleNotifyResult(w, generation, err)
+			c.handleNotifyResult(w, generation, err)
 		})
 	}
 }
@@ -264,26 +264,26 @@ func (f *configClient) sendQueued() {
 // The Go SDK (2.3.5) acknowledges but drops a notification that arrives during its own listen
 // request, and then stays stale for five minutes. It therefore gets reminders, up to maxReminders,
 // until it reports the current MD5.
-func (f *configClient) handleNotifyResult(w *configListener, generation uint32, err error) {
-	if err == nil && !strings.HasPrefix(f.conn.Version, "Nacos-Go-Client") && !w.deferred.Load() || errors.Is(err, errClosed) {
+func (c *configClient) handleNotifyResult(w *configListener, generation uint32, err error) {
+	if err == nil && !strings.HasPrefix(c.conn.Version, "Nacos-Go-Client") && !w.deferred.Load() || errors.Is(err, errClosed) {
 		return
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	switch {
 	case w.removed || w.generation != generation: // removed, or superseded by a newer change
 	case err == nil && w.attempts >= maxReminders:
 	case w.attempts >= maxNotifyAttempts:
-		go f.conn.Close() // Close calls back into c, which is locked
+		go c.conn.Close() // Close calls back into c, which is locked
 	default:
 		w.retryTimer = time.AfterFunc(time.Duration(w.attempts)*notifyBackoffDelay, func() {
-			if f.rounds.Waits(&w.seat) { // the listener is already queued for another notification
+			if c.rounds.Waits(&w.seat) { // the listener is already queued for another notification
 				return
 			}
-			f.mu.Lock()
-			defer f.mu.Unlock()
-			if !w.removed && !w.denied && w.generation == generation && (err != nil || f.cache.Get(w.waiter.Key()).MD5(f.conn.viewer) != w.Held()) {
-				f.enqueue(w)
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			if !w.removed && !w.denied && w.generation == generation && (err != nil || c.cache.Get(w.waiter.Key()).MD5(c.conn.viewer) != w.Held()) {
+				c.enqueue(w)
 			}
 		})
 	}

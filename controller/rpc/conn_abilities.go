@@ -19,17 +19,17 @@ func (r *setupRequest) isV3() bool {
 // abilityTable returns the server's ability table for c as JSON. It lists an ability only if the
 // client's version supports it and its request type is registered.
 func (s *Server) abilityTable(c *Conn) string {
-	var all []string
+	var abilities []string
 	if s.types["PersistentInstanceRequest"] != nil {
-		all = append(all, `"supportPersistentInstanceByGrpc":true`)
+		abilities = append(abilities, `"supportPersistentInstanceByGrpc":true`)
 	}
 	if c.v3 && (s.types[typeFuzzyConfigs] != nil || s.types[typeFuzzyServices] != nil) {
-		all = append(all, `"fuzzyWatch":true`)
+		abilities = append(abilities, `"fuzzyWatch":true`)
 	}
 	if c.v3 && s.types[typeLock] != nil {
-		all = append(all, `"lock":true`)
+		abilities = append(abilities, `"lock":true`)
 	}
-	return "{" + strings.Join(all, ",") + "}"
+	return "{" + strings.Join(abilities, ",") + "}"
 }
 
 // noHandlerError returns the error for an unregistered request type. Each Nacos release adds types
@@ -37,7 +37,7 @@ func (s *Server) abilityTable(c *Conn) string {
 func noHandlerError(kind string) error {
 	for _, noun := range [...]string{"Mcp", "Agent", "Prompt", "Skill"} {
 		if strings.Contains(kind, noun) {
-			return newThrownError(codeNoHandler, truncate(kind)+" is not supported: Pharos has no AI registry")
+			return newThrownError(codeNoHandler, truncateLabel(kind)+" is not supported: Pharos has no AI registry")
 		}
 	}
 	return errNoHandler

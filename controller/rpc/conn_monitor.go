@@ -82,10 +82,10 @@ func (s *Server) checkConn(c *Conn, now time.Time) {
 
 // Reset asks the client to reconnect to another server. The client prefers the ip:port in target if
 // it knows that server, and otherwise picks any. Reset blocks while the connection is not writable.
-func (c *Conn) Reset(to string) {
+func (c *Conn) Reset(target string) {
 	c.resetAt.Store(time.Now().UnixMilli())
 	fields := Raw(nil)
-	if host, port, err := net.SplitHostPort(to); err == nil {
+	if host, port, err := net.SplitHostPort(target); err == nil {
 		fields = appendString(append(fields, `,"serverIp":`...), host)
 		fields = appendString(append(fields, `,"serverPort":`...), port)
 		fields = appendString(append(fields, `,"connectionId":`...), c.ID)

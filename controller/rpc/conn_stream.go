@@ -104,92 +104,92 @@ type streamReader struct {
 }
 
 // endStream ends the stream with status OK, which makes run return. It does not block.
-func (x *streamReader) endStream() { _ = x.status.WriteStatus(status.New(codes.OK, "")) } // fails only if the transport is closed
+func (sr *streamReader) endStream() { _ = sr.status.WriteStatus(status.New(codes.OK, "")) } // fails only if the transport is closed
 
-func (x *streamReader) run() {
-	x.readLoop()
-	if c := x.transport.client(); c != nil {
-		c.detachStream(x.stream)
+func (sr *streamReader) run() {
+	sr.readLoop()
+	if c := sr.transport.client(); c != nil {
+		c.detachStream(sr.stream)
 	}
-	x.endStream()
-	x.transport.streamCount.Add(-1)
+	sr.endStream()
+	sr.transport.streamCount.Add(-1)
 }
 
-func (x *streamReader) readLoop() {
+func (sr *streamReader) readLoop() {
 	for {
 		var p Payload
-		if err := x.stream.RecvMsg(&p); err != nil { // the stream or the transport has closed
+		if err := sr.stream.RecvMsg(&p); err != nil { // the stream or the transport has closed
 			return
 		}
 		if p.Type == typeSetup {
 			keepOpen := make(chan bool)
-			go func() { keepOpen <- x.handleSetup(&p) }() // avoids growing this long-lived goroutine's stack
+			go func() { keepOpen <- sr.handleSetup(&p) }() // avoids growing this long-lived goroutine's stack
 			if !<-keepOpen {
 				return
 			}
 			continue
 		}
-		c := x.transport.client()
+		c := sr.transport.client()
 		if c == nil {
 			continue // ignore messages before the setup request
 		}
 		c.touch()
-		x.handleAck(c, &p)
+		sr.handleAck(c, &p)
 	}
 }
 
 // handleSetup registers the connection if it is not registered yet. It returns false if the stream
 // should end.
-func (x *streamReader) handleSetup(p *Payload) bool {
-	s := x.server
+func (sr *streamReader) handleSetup(p *Payload) bool {
+	s := sr.server
 	var r setupRequest
 	if err := s.decodeSetup(p.Body, &r); err != nil {
-		s.o.Log.Debug("failed to decode connection setup request", "address", x.transport.remote.String(), "error", err)
+		s.o.Log.Debug("failed to decode connection setup request", "address", sr.transport.remote.String(), "error", err)
 		return true
 	}
 	// Reject a naming client until naming is ready. The Go SDK restores its registrations and
 	// subscriptions only once, right after it connects.
 	early := r.Labels["module"] == moduleNaming && s.o.Off != middleware.Naming && !s.o.Naming.Ready()
 	if early || s.checkStarted() != nil || s.stopping.Load() {
-		s.closeAfterGrace(x.transport)
+		s.closeAfterGrace(sr.transport)
 		return false
 	}
-	c := x.transport.client()
+	c := sr.transport.client()
 	if c == nil {
-		if c = x.newConn(p, &r); !s.register(c) {
-			s.closeAfterGrace(x.transport)
+		if c = sr.newConn(p, &r); !s.register(c) {
+			s.closeAfterGrace(sr.transport)
 			return false
 		}
 	}
 	c.touch()
 	if r.Abilities != nil {
-		x.sendAbilities(c)
+		sr.sendAbilities(c)
 	}
 	return true
 }
 
 // sendAbilities sends the server's ability table. An SDK that sent its own table drops the
 // connection if it does not receive one.
-func (x *streamReader) sendAbilities(c *Conn) {
-	body := `{"headers":{},"abilityTable":` + x.server.abilityTable(c) + `,"module":"internal"}`
-	ack := &Payload{Type: typeSetupAck, ClientIP: x.server.o.Self, Body: []byte(body)}
+func (sr *streamReader) sendAbilities(c *Conn) {
+	body := `{"headers":{},"abilityTable":` + sr.server.abilityTable(c) + `,"module":"internal"}`
+	ack := &Payload{Type: typeSetupAck, ClientIP: sr.server.o.Self, Body: []byte(body)}
 	c.sendMu.Lock()
 	defer c.sendMu.Unlock()
-	if err := x.stream.SendMsg(ack); err != nil {
-		x.server.o.Log.Debug("failed to send server abilities to client", "connection", c.ID, "error", err)
+	if err := sr.stream.SendMsg(ack); err != nil {
+		sr.server.o.Log.Debug("failed to send server abilities to client", "connection", c.ID, "error", err)
 	}
 }
 
-func (x *streamReader) newConn(p *Payload, r *setupRequest) *Conn {
+func (sr *streamReader) newConn(p *Payload, r *setupRequest) *Conn {
 	c := &Conn{
-		ID: x.transport.id, Remote: x.transport.remote.String(), ClientIP: truncate(p.ClientIP),
-		Version: truncate(string(r.Version)), Tenant: truncate(string(r.Tenant)), Labels: map[string]string{}, Created: time.Now(),
-		server: x.server, transport: x.transport, stream: x.stream, endStream: x.endStream,
+		ID: sr.transport.id, Remote: sr.transport.remote.String(), ClientIP: truncateLabel(p.ClientIP),
+		Version: truncateLabel(string(r.Version)), Tenant: truncateLabel(string(r.Tenant)), Labels: map[string]string{}, Created: time.Now(),
+		server: sr.server, transport: sr.transport, stream: sr.stream, endStream: sr.endStream,
 	}
 	c.v3 = r.isV3()
 	for k, v := range r.Labels {
 		if len(c.Labels) < maxLabels {
-			c.Labels[truncate(k)] = truncate(string(v))
+			c.Labels[truncateLabel(k)] = truncateLabel(string(v))
 		}
 	}
 	c.viewer = config.Viewer{IP: c.ClientIP, Labels: config.LabelsOf(c.Labels, c.Version)}
@@ -199,13 +199,13 @@ func (x *streamReader) newConn(p *Payload, r *setupRequest) *Conn {
 	return c
 }
 
-func truncate(s string) string { return s[:min(len(s), maxLabelBytes)] }
+func truncateLabel(s string) string { return s[:min(len(s), maxLabelBytes)] }
 
 // handleAck completes the push that p acknowledges, and ignores any other message. It disregards
 // p.Type because SDKs mix up the response types.
-func (x *streamReader) handleAck(c *Conn, p *Payload) {
+func (sr *streamReader) handleAck(c *Conn, p *Payload) {
 	var a pushAck
-	if err := x.server.decodeAck(p.Body, &a); err != nil || a.RequestID == "" {
+	if err := sr.server.decodeAck(p.Body, &a); err != nil || a.RequestID == "" {
 		return
 	}
 	var err error

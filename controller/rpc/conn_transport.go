@@ -17,8 +17,8 @@ import (
 
 // TLS returns server credentials for cfg. If allowPlaintext is true, the same port also accepts
 // plaintext clients, as Nacos does.
-func TLS(cfg *tls.Config, plain bool) credentials.TransportCredentials {
-	return socket.TLS(cfg, plain, handshakeTimeout)
+func TLS(cfg *tls.Config, allowPlaintext bool) credentials.TransportCredentials {
+	return socket.TLS(cfg, allowPlaintext, handshakeTimeout)
 }
 
 // transport is one accepted HTTP/2 connection. Handlers find it through the peer address of a call.
@@ -95,12 +95,12 @@ func (s *Server) nextID(remote string, now time.Time) string {
 		index, nodes = s.o.Place()
 	}
 	for {
-		last := s.lastID.Load()
+		last := s.lastIDMillis.Load()
 		ms := max(now.UnixMilli(), last+1)
 		for ms%int64(nodes) != int64(index) {
 			ms++
 		}
-		if s.lastID.CompareAndSwap(last, ms) {
+		if s.lastIDMillis.CompareAndSwap(last, ms) {
 			return strconv.FormatInt(ms, 10) + "_" + host + "_" + port
 		}
 	}

@@ -37,9 +37,9 @@ func (s Fuzzy) Types() []Type {
 	}
 	return []Type{
 		Handle(Type{Name: typeFuzzyConfigs, Answer: "ConfigFuzzyWatchResponse", Module: middleware.Config, Access: reads(auth.Config)},
-			fuzzyHandler{s.Configs, s.Guard, parseConfigName, pushConfigChanges}.handleWatch),
+			fuzzyHandler{s.Configs, s.Guard, parseFuzzyConfigKey, pushConfigChanges}.handleWatch),
 		Handle(Type{Name: typeFuzzyServices, Answer: "NamingFuzzyWatchResponse", Module: middleware.Naming, Access: reads(auth.Naming)},
-			fuzzyHandler{s.Services, s.Guard, parseServiceName, pushServiceChanges}.handleWatch),
+			fuzzyHandler{s.Services, s.Guard, parseFuzzyServiceKey, pushServiceChanges}.handleWatch),
 	}
 }
 
@@ -72,43 +72,43 @@ type fuzzyHandler struct {
 	send  func(*Conn, fuzzy.Message) error
 }
 
-func (w fuzzyHandler) handleWatch(ctx context.Context, c *Call, r *fuzzyRequest) (_ any, err error) {
+func (h fuzzyHandler) handleWatch(ctx context.Context, c *Call, r *fuzzyRequest) (_ any, err error) {
 	call := c.guardCall(r.resource())
 	call.Resource.Kind, call.Filtered = c.Type.Access.Resource, true
-	if err = c.authorizeCall(ctx, w.guard, call); err != nil {
+	if err = c.authorizeCall(ctx, h.guard, call); err != nil {
 		return nil, toForbidden(c.Type, err)
 	}
 	switch {
 	case r.Pattern == nil:
 		err = newThrownError(codeInternal, "")
 	case r.Type == watchBegin:
-		err = w.startWatch(c, r, w.guard.Viewer(call.Access, c.User))
+		err = h.startWatch(c, r, h.guard.Viewer(call.Access, c.User))
 	case r.Type == watchCancel:
-		w.hub.Cancel(c.Conn.ID, string(*r.Pattern))
+		h.hub.Cancel(c.Conn.ID, string(*r.Pattern))
 	case c.Type.Module == middleware.Naming: // for configs, Nacos ignores an unknown watch type
 		err = unsupportedTypeError(r.Type)
 	}
 	return nil, err
 }
 
-func (w fuzzyHandler) startWatch(call *Call, r *fuzzyRequest, v auth.Viewer) error {
+func (h fuzzyHandler) startWatch(call *Call, r *fuzzyRequest, v auth.Viewer) error {
 	call.trackUser()
 	c := call.Conn
 	q := fuzzy.Request{
 		Client: c.ID, Pattern: string(*r.Pattern), Viewer: v, Initial: bool(r.Initial),
-		Send: func(m fuzzy.Message) error { return w.send(c, m) },
+		Send: func(m fuzzy.Message) error { return h.send(c, m) },
 	}
 	if caller := call.caller(); call.Type.Module == middleware.Naming {
 		q.Hidden = func(k naming.Key) bool { return c.server.o.Intentions.Hides(k, caller) }
 	}
 	for _, key := range r.Known {
-		if n, ok := w.parse(string(key)); ok {
+		if n, ok := h.parse(string(key)); ok {
 			q.Known = append(q.Known, n)
 		}
 	}
-	switch err := w.hub.Watch(q); {
+	switch err := h.hub.Watch(q); {
 	case c.isClosed(): // Closed may already have run
-		w.hub.Disconnect(c.ID)
+		h.hub.Disconnect(c.ID)
 		return errUnregistered
 	case errors.Is(err, fuzzy.ErrPatterns):
 		return &RefusalError{Code: codeTooManyPatterns, Msg: err.Error()}
@@ -119,12 +119,12 @@ func (w fuzzyHandler) startWatch(call *Call, r *fuzzyRequest, v auth.Viewer) err
 	}
 }
 
-func parseConfigName(key string) (fuzzy.Name, bool) {
+func parseFuzzyConfigKey(key string) (fuzzy.Name, bool) {
 	k, ok := config.ParseGroupKey(key)
 	return fuzzy.OfConfig(k), ok
 }
 
-func parseServiceName(key string) (fuzzy.Name, bool) {
+func parseFuzzyServiceKey(key string) (fuzzy.Name, bool) {
 	namespace, rest, _ := strings.Cut(key, "@@")
 	group, service, ok := strings.Cut(rest, "@@")
 	return fuzzy.Name{Namespace: namespace, Group: group, Name: service}, ok

@@ -69,7 +69,7 @@ func (s *Naming) handleInstance(ctx context.Context, c *Call, r *instanceRequest
 	case r.Type == registerInstance && r.Instance != nil:
 		err = s.naming.Publish(c.Conn.ID, k, []naming.Registration{r.Instance.registration(k, c.User)})
 	default:
-		err = r.operationError()
+		err = r.validationError()
 	}
 	return instanceResponse(r.Type), convertDisconnected(c, err)
 }
@@ -104,7 +104,7 @@ func (s *Naming) handlePersistentInstance(ctx context.Context, c *Call, r *insta
 		return nil, err
 	}
 	if r.Instance == nil || r.Type != registerInstance && r.Type != deregisterInstance {
-		return nil, r.operationError()
+		return nil, r.validationError()
 	}
 	reg := r.Instance.registration(k, c.User)
 	if r.Type == registerInstance {
@@ -116,7 +116,7 @@ func (s *Naming) handlePersistentInstance(ctx context.Context, c *Call, r *insta
 }
 
 // validationError returns the error for a request with an unknown operation or a missing instance.
-func (r *instanceRequest) operationError() error {
+func (r *instanceRequest) validationError() error {
 	switch {
 	case r.Type != registerInstance && r.Type != deregisterInstance:
 		return unsupportedTypeError(r.Type)
@@ -129,7 +129,7 @@ func unsupportedTypeError(kind Text) error {
 	if kind == "" {
 		return newThrownError(codeInternal, "Param 'type' is missing")
 	}
-	return &ThrownError{codeInvalidParam, codeInvalidParam, "Unsupported request type " + truncate(string(kind))}
+	return &ThrownError{codeInvalidParam, codeInvalidParam, "Unsupported request type " + truncateLabel(string(kind))}
 }
 
 // convertDisconnected converts naming.ErrDisconnected to the Nacos error, and returns other errors
@@ -177,10 +177,10 @@ func emptyServiceInfo(r *serviceName, clusters string) Raw {
 
 // serviceInfo returns a response with an instance list in two parts: a head with the current time,
 // and the body of result, which all callers share.
-func serviceInfo(a *naming.Answer) (head, list []byte) {
+func serviceInfo(result *naming.Answer) (head, list []byte) {
 	const name = `,"serviceInfo":`
 	head = append(make([]byte, 0, len(name)+len(`{"lastRefTime":1732100000123,`)), name...)
-	return naming.AppendHead(head, time.Now()), a.Body
+	return naming.AppendHead(head, time.Now()), result.Body
 }
 
 const typeNotify = "NotifySubscriberRequest"

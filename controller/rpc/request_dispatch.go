@@ -197,7 +197,7 @@ func (s *Server) writeAudit(c *Call, err error) {
 	rec := audit.Record{
 		Time: time.Now(), User: c.User, Address: hostOf(c.Conn.Remote), Outcome: audit.Done,
 		Method: "GRPC", Path: c.Type.Name, Resource: a.Resource, Before: c.Before, After: c.After,
-		Params: map[string]string{"namespace": truncate(res.Namespace), "group": truncate(res.Group), "name": truncate(res.Name)},
+		Params: map[string]string{"namespace": truncateLabel(res.Namespace), "group": truncateLabel(res.Group), "name": truncateLabel(res.Name)},
 	}
 	switch {
 	case denied:

@@ -27,13 +27,13 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 
 // successLatency returns a function that yields the latency histogram for successful requests of a
 // type. The label lookup happens once, on first use.
-func (m *Metrics) successObserver(kind string) func() prometheus.Observer {
+func (m *Metrics) successLatency(kind string) func() prometheus.Observer {
 	return sync.OnceValue(func() prometheus.Observer { return m.seconds.WithLabelValues(kind, "0") })
 }
 
 func (m *Metrics) observe(t *Type, err error, elapsed time.Duration) {
 	if err == nil {
-		t.successObserver().Observe(elapsed.Seconds())
+		t.successLatency().Observe(elapsed.Seconds())
 		return
 	}
 	m.seconds.WithLabelValues(t.Name, strconv.Itoa(errorCode(err))).Observe(elapsed.Seconds())

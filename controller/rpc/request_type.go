@@ -20,9 +20,9 @@ type Type struct {
 	Access middleware.Access // class Public requires no authentication
 	Failed any               // extra response fields for a rejected request
 
-	parse           func(body []byte) (Request, error)
-	handler         func(context.Context, *Call, Request) (any, error)
-	successObserver func() prometheus.Observer // latency histogram of successful requests
+	parse          func(body []byte) (Request, error)
+	handler        func(context.Context, *Call, Request) (any, error)
+	successLatency func() prometheus.Observer // latency histogram of successful requests
 }
 
 // Request is a decoded request body.
@@ -89,7 +89,7 @@ func (c *Call) Header(name string) string {
 func Handle[R any, P interface {
 	*R
 	Request
-}](t Type, do func(context.Context, *Call, P) (any, error),
+}](t Type, handler func(context.Context, *Call, P) (any, error),
 ) Type {
 	decode := newDecoder[R]()
 	t.parse = func(body []byte) (Request, error) {
@@ -101,7 +101,7 @@ func Handle[R any, P interface {
 		if !ok {
 			return nil, errInvalidBody
 		}
-		return do(ctx, c, p)
+		return handler(ctx, c, p)
 	}
 	return t
 }

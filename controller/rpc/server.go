@@ -104,11 +104,11 @@ type Options struct {
 // Server is the gRPC server for Nacos SDKs. It does not limit the number of connections; the
 // listener passed to Serve must do that.
 type Server struct {
-	o      Options
-	types  map[string]*Type
-	grpc   *grpc.Server
-	lastID atomic.Int64 // time part of the newest connection ID, in Unix ms
-	limits limits
+	o            Options
+	types        map[string]*Type
+	grpc         *grpc.Server
+	lastIDMillis atomic.Int64 // time part of the newest connection ID, in Unix ms
+	limits       limits
 
 	decodeSetup func([]byte, *setupRequest) error
 	decodeAck   func([]byte, *pushAck) error
@@ -124,10 +124,10 @@ type Server struct {
 
 // New returns a Server that handles the connection and naming request types, plus extraTypes. It
 // returns an error if a type is incomplete, lacks an access rule or is declared twice.
-func New(o Options, more ...Type) (*Server, error) {
+func New(o Options, extraTypes ...Type) (*Server, error) {
 	s := &Server{o: o, types: map[string]*Type{}, conns: map[string]*Conn{}, limits: limits{maxMetadata: o.MaxMetadata}}
 	s.decodeSetup, s.decodeAck = newDecoder[setupRequest](), newDecoder[pushAck]()
-	for _, t := range slices.Concat(s.internalTypes(), (&Naming{o.Naming}).Types(), more) {
+	for _, t := range slices.Concat(s.internalTypes(), (&Naming{o.Naming}).Types(), extraTypes) {
 		if err := t.Check(); err != nil {
 			return nil, err
 		}
@@ -135,7 +135,7 @@ func New(o Options, more ...Type) (*Server, error) {
 			return nil, fmt.Errorf("%s: declared twice", t.Name)
 		}
 		if t.Module == middleware.Core || t.Module != o.Off {
-			t.successObserver = o.Metrics.successObserver(t.Name)
+			t.successLatency = o.Metrics.successLatency(t.Name)
 			s.types[t.Name] = &t
 		}
 	}

@@ -24,9 +24,9 @@ import (
 // Site serves a front end from memory. Asset URLs contain a digest of all files, so they change
 // with every build and browsers can cache them indefinitely.
 type Site struct {
-	load  func() // must be called before reading the fields below
-	files map[string]*file
-	build string
+	load        func() // must be called before reading the fields below
+	files       map[string]*file
+	buildDigest string
 }
 
 // file is a static file and its response metadata.
@@ -35,8 +35,8 @@ type file struct {
 	contentType string
 	etag        string // empty if the content differs in every response
 
-	once sync.Once
-	gz   []byte // compressed content, created on first use
+	once    sync.Once
+	gzipped []byte // compressed content, created on first use
 }
 
 // ErrNoIndex is returned if a front end has no index.html.
@@ -74,13 +74,13 @@ func (s *Site) read(fsys fs.FS) {
 		}
 		return nil
 	})
-	all := sha256.New()
+	digest := sha256.New()
 	for _, name := range slices.Sorted(maps.Keys(s.files)) {
-		_, _ = fmt.Fprintf(all, "%s %s\n", name, s.files[name].etag) // writing to a hash cannot fail
+		_, _ = fmt.Fprintf(digest, "%s %s\n", name, s.files[name].etag) // writing to a hash cannot fail
 	}
-	s.build = hex.EncodeToString(all.Sum(nil)[:6])
+	s.buildDigest = hex.EncodeToString(digest.Sum(nil)[:6])
 	if index := s.files[indexName]; index != nil {
-		page := bytes.ReplaceAll(index.raw, []byte("./"+assetsDir), []byte("./"+versionedPrefix+s.build+"/"))
+		page := bytes.ReplaceAll(index.raw, []byte("./"+assetsDir), []byte("./"+versionedPrefix+s.buildDigest+"/"))
 		s.files[indexName] = newFile(indexName, page)
 	}
 }
@@ -118,7 +118,7 @@ func contentTypeOf(name string) string {
 // Build returns the digest of all files.
 func (s *Site) Build() string {
 	s.load()
-	return s.build
+	return s.buildDigest
 }
 
 // contentSecurityPolicy returns a policy that allows only same-origin resources and data URLs for
@@ -148,7 +148,7 @@ func (s *Site) Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	immutable := false
 	if rest, ok := strings.CutPrefix(name, versionedPrefix); ok {
 		build, asset, _ := strings.Cut(rest, "/")
-		name, immutable = assetsDir+asset, build == s.build
+		name, immutable = assetsDir+asset, build == s.buildDigest
 		if !immutable && s.files[name] != nil && path.Ext(name) == ".js" {
 			// A page from an earlier build must not load scripts from this one.
 			w.Header().Set("Cache-Control", "no-store")
@@ -200,8 +200,8 @@ func (f *file) send(w http.ResponseWriter, r *http.Request) {
 	body := f.raw
 	if f.etag != "" && len(f.raw) > minCompressBytes && acceptsGzip(r.Header.Get("Accept-Encoding")) {
 		f.once.Do(f.compress)
-		if len(f.gz) < len(f.raw) {
-			body = f.gz
+		if len(f.gzipped) < len(f.raw) {
+			body = f.gzipped
 			h.Set("Content-Encoding", "gzip")
 		}
 	}
@@ -221,8 +221,8 @@ func (f *file) compress() {
 	if err == nil {
 		err = z.Close()
 	}
-	if f.gz = b.Bytes(); err != nil { // writing to a buffer cannot fail
-		f.gz = f.raw
+	if f.gzipped = b.Bytes(); err != nil { // writing to a buffer cannot fail
+		f.gzipped = f.raw
 	}
 }
 

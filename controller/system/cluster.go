@@ -92,7 +92,7 @@ func (a *memberHandlers) updateV2(q *middleware.Request) (any, error) {
 	return true, nil
 }
 
-func (a *memberHandlers) lookup(q *middleware.Request) (any, error) {
+func (a *memberHandlers) switchLookup(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	kind := f.Declared("type", "String")
 	if f.Err != nil {
@@ -105,7 +105,7 @@ func (a *memberHandlers) lookup(q *middleware.Request) (any, error) {
 	return dialect.RestOK(nil), nil
 }
 
-func (a *memberHandlers) lookupV2(q *middleware.Request) (any, error) {
+func (a *memberHandlers) switchLookupV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	kind := f.Present("type")
 	if f.Err != nil {
@@ -114,9 +114,9 @@ func (a *memberHandlers) lookupV2(q *middleware.Request) (any, error) {
 	return true, a.Ops.SwitchLookup(kind)
 }
 
-// leave returns the handler for a member removal endpoint, which Nacos has disabled. Membership is
+// leaveHandler returns the handler for a member removal endpoint, which Nacos has disabled. Membership is
 // controlled by the member list.
-func leave(name string) middleware.Handler {
+func leaveHandler(name string) middleware.Handler {
 	return func(*middleware.Request) (any, error) {
 		return dialect.RestFail(http.StatusMethodNotAllowed, name+" API not allow to use temporarily."), nil
 	}
@@ -129,7 +129,7 @@ func leaveV2(q *middleware.Request) (any, error) {
 		b, err := dialect.JSON(dialect.NewResult(w.Code, w.Text, msg))
 		return middleware.Raw{Status: w.Status, ContentType: middleware.JSON, Body: b}, err
 	}
-	return leave("DELETE /v2/core/cluster/nodes")(q)
+	return leaveHandler("DELETE /v2/core/cluster/nodes")(q)
 }
 
 // requireJSON rejects a request body whose content type is not JSON.

@@ -12,17 +12,17 @@ import (
 type serverHandlers struct{ Deps }
 
 // liveness returns a liveness probe handler that responds with okMessage.
-func liveness(text string) middleware.Handler {
-	return func(*middleware.Request) (any, error) { return text, nil }
+func liveness(okMessage string) middleware.Handler {
+	return func(*middleware.Request) (any, error) { return okMessage, nil }
 }
 
 // readiness returns a readiness probe handler that responds with okMessage if the node is ready.
-func (a *serverHandlers) readiness(text string) middleware.Handler {
+func (a *serverHandlers) readiness(okMessage string) middleware.Handler {
 	return func(*middleware.Request) (any, error) {
 		if err := cmp.Or(a.Probed(), a.checkConsistency()); err != nil {
 			return nil, service.Wrap(service.Internal, err, "server is not ready: "+err.Error())
 		}
-		return text, nil
+		return okMessage, nil
 	}
 }
 

@@ -45,8 +45,8 @@ type loaderMeta struct {
 	SDK        bool              `json:"sdkSource"`
 }
 
-// current returns this node's gRPC connections by ID.
-func (a *loaderHandlers) current(*middleware.Request) (any, error) {
+// listConnections returns this node's gRPC connections by ID.
+func (a *loaderHandlers) listConnections(*middleware.Request) (any, error) {
 	out := map[string]loaderConnection{}
 	for _, c := range a.Nodes.Clients() {
 		host, text, _ := net.SplitHostPort(c.Remote)
@@ -55,7 +55,7 @@ func (a *loaderHandlers) current(*middleware.Request) (any, error) {
 		out[c.ID] = loaderConnection{
 			Abilities: map[string]bool{}, Connected: true, Labels: c.Labels, App: app,
 			Meta: loaderMeta{
-				Type: "GRPC", ClientIP: c.IP, RemoteIP: host, RemotePort: port, LocalPort: a.Ops.Port() + grpcOffset,
+				Type: "GRPC", ClientIP: c.IP, RemoteIP: host, RemotePort: port, LocalPort: a.Ops.Port() + grpcPortOffset,
 				Version: c.Version, ID: c.ID, Created: c.Created.UTC().Format("2006-01-02T15:04:05.000+00:00"), Active: c.Active.UnixMilli(),
 				AppName: c.App, Tenant: c.Tenant, Labels: c.Labels, App: app, TLS: c.Labels["tls.enable"] == "true",
 				Cluster: c.Labels["source"] == "cluster", SDK: c.Labels["source"] == "sdk",
@@ -65,12 +65,12 @@ func (a *loaderHandlers) current(*middleware.Request) (any, error) {
 	return out, nil
 }
 
-// grpcOffset is the number that clients add to the HTTP port to get the gRPC port.
-const grpcOffset = 1000
+// grpcPortOffset is the number that clients add to the HTTP port to get the gRPC port.
+const grpcPortOffset = 1000
 
 // shedConnections tells the oldest clients to reconnect to another node, until only as many
 // connections remain as the count parameter specifies.
-func (a *loaderHandlers) shed(q *middleware.Request) (any, error) {
+func (a *loaderHandlers) shedConnections(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	count := f.Declared("count", "Integer")
 	if f.Err != nil {

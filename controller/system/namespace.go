@@ -97,10 +97,10 @@ func (a *namespaceHandlers) add(q *middleware.Request, id, name string, desc *st
 func (a *namespaceHandlers) create(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Declared("customNamespaceId", "String"), f.Declared("namespaceName", "String")
-	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkName(name)); err != nil {
+	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkNamespaceName(name)); err != nil {
 		return nil, err
 	}
-	return orFalse(a.add(q, id, name, f.OrNil("namespaceDesc")))
+	return falseIfInvalid(a.add(q, id, name, f.OrNil("namespaceDesc")))
 }
 
 func (a *namespaceHandlers) update(q *middleware.Request) (any, error) {
@@ -109,11 +109,11 @@ func (a *namespaceHandlers) update(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return orFalse(a.Namespaces.Update(q.Context(), id, name, f.OrNil("namespaceDesc")))
+	return falseIfInvalid(a.Namespaces.Update(q.Context(), id, name, f.OrNil("namespaceDesc")))
 }
 
-// orFalse converts a NamespaceInvalid error to a false response.
-func orFalse(err error) (any, error) {
+// falseIfInvalid converts a NamespaceInvalid error to a false response.
+func falseIfInvalid(err error) (any, error) {
 	if service.Is(err, service.NamespaceInvalid) {
 		return false, nil
 	}
@@ -123,7 +123,7 @@ func orFalse(err error) (any, error) {
 func (a *namespaceHandlers) createV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Present("namespaceId"), f.Present("namespaceName")
-	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkName(name)); err != nil {
+	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkNamespaceName(name)); err != nil {
 		return nil, err
 	}
 	return true, a.add(q, id, name, f.OrNil("namespaceDesc"))
@@ -132,7 +132,7 @@ func (a *namespaceHandlers) createV2(q *middleware.Request) (any, error) {
 func (a *namespaceHandlers) updateV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Present("namespaceId"), f.Present("namespaceName")
-	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkName(name)); err != nil {
+	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkNamespaceName(name)); err != nil {
 		return nil, err
 	}
 	return true, a.Namespaces.Update(q.Context(), id, name, f.OrNil("namespaceDesc"))
@@ -150,7 +150,7 @@ func (a *namespaceHandlers) remove(q *middleware.Request) (any, error) {
 // maxNameLen is the Nacos limit for a namespace name, in characters.
 const maxNameLen = 256
 
-func checkName(v string) error {
+func checkNamespaceName(v string) error {
 	const name = "namespaceShowName"
 	switch {
 	case strings.TrimSpace(v) == "":

@@ -66,8 +66,8 @@ func (a *namespaceHandlers) existsV3(q *middleware.Request) (any, error) {
 	return a.exists(q, id)
 }
 
-// alreadyExists returns the v3 error for creating a namespace that already exists.
-func alreadyExists(id string) error {
+// namespaceExistsError returns the v3 error for creating a namespace that already exists.
+func namespaceExistsError(id string) error {
 	what := "namespaceId [" + id + "]"
 	if id == service.PublicNamespace {
 		what += " is default namespace id and"
@@ -78,7 +78,7 @@ func alreadyExists(id string) error {
 func (a *namespaceHandlers) createV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := strings.TrimSpace(q.Params.Get("customNamespaceId")), f.Present("namespaceName")
-	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkName(name)); err != nil {
+	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkNamespaceName(name)); err != nil {
 		return nil, err
 	}
 	return a.createNew(q, id, name, f.OrNil("namespaceDesc"))
@@ -101,7 +101,7 @@ func (a *namespaceHandlers) createNew(q *middleware.Request, id, name string, de
 	case err != nil:
 		return nil, err
 	case found, id == service.PublicNamespace:
-		return nil, alreadyExists(id)
+		return nil, namespaceExistsError(id)
 	}
 	return true, a.add(q, id, name, desc)
 }

@@ -45,7 +45,7 @@ func (a *operatorHandlers) raft(q *middleware.Request) (any, error) {
 	return dialect.RestOK(nil), nil
 }
 
-func (a *operatorHandlers) log(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) setLogLevel(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, level := f.Declared("logName", "String"), f.Declared("logLevel", "String")
 	if f.Err != nil {
@@ -55,7 +55,7 @@ func (a *operatorHandlers) log(q *middleware.Request) (any, error) {
 	return strconv.Itoa(http.StatusOK), nil
 }
 
-func (a *operatorHandlers) logV2(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) setLogLevelV2(q *middleware.Request) (any, error) {
 	var r struct {
 		Name  string `json:"logName"`
 		Level string `json:"logLevel"`
@@ -67,13 +67,13 @@ func (a *operatorHandlers) logV2(q *middleware.Request) (any, error) {
 	return dialect.RestOK(nil), nil
 }
 
-// logV3 sets a log level. It accepts JSON, as Nacos does, or the form that the maintainer SDK
+// setLogLevelV3 sets a log level. It accepts JSON, as Nacos does, or the form that the maintainer SDK
 // sends.
-func (a *operatorHandlers) logV3(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) setLogLevelV3(q *middleware.Request) (any, error) {
 	if q.Params.Get("logName") != "" {
-		return a.log(q)
+		return a.setLogLevel(q)
 	}
-	return a.logV2(q)
+	return a.setLogLevelV2(q)
 }
 
 // raftV3 runs a Raft maintenance command given as JSON or a form. Unlike Nacos, it reports

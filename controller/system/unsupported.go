@@ -24,12 +24,12 @@ func unsupportedRoutes() []middleware.Route {
 
 // stubPath returns a handler that responds to a GET of path with v, and passes other requests to
 // fallback. Gin does not allow a separate route under a wildcard.
-func stubPath(path string, v any, rest middleware.Handler) middleware.Handler {
+func stubPath(path string, v any, fallback middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		if q.Gin.Param("any") == path && q.HTTP().Method == http.MethodGet {
 			return v, nil
 		}
-		return rest(q)
+		return fallback(q)
 	}
 }
 

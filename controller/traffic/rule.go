@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/rules"
 )
 
-func (a *handlers) kinds(*middleware.Request) (any, error) { return a.Rules.Catalog(), nil }
+func (a *handlers) listKinds(*middleware.Request) (any, error) { return a.Rules.Catalog(), nil }
 
 func (a *handlers) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
@@ -46,7 +46,7 @@ func (a *handlers) parseRef(q *middleware.Request, f *form.Form) rules.Ref {
 	return rules.Ref{Key: k, Kind: f.Text("kind"), Secrets: form.Secrets(q, a.Masker)}
 }
 
-func (a *handlers) rule(q *middleware.Request) (any, error) {
+func (a *handlers) getRule(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ref := a.parseRef(q, &f)
 	if f.Err != nil {

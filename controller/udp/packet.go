@@ -23,7 +23,7 @@ const (
 type encoder struct{ compressors sync.Pool }
 
 // encode returns the datagram for c, compressed if it is large.
-func (p *encoder) encode(c *push.Content) []byte {
+func (e *encoder) encode(c *push.Content) []byte {
 	b := make([]byte, 0, len(c.Body)+len(c.Body)/8+64)
 	b = append(b, `{"type":"dom","data":"`...)
 	b = appendEscaped(b, c.Body)
@@ -33,20 +33,20 @@ func (p *encoder) encode(c *push.Content) []byte {
 	if len(b) < minCompressSize {
 		return b
 	}
-	return p.compress(b)
+	return e.compress(b)
 }
 
-func (p *encoder) compress(b []byte) []byte {
+func (e *encoder) compress(b []byte) []byte {
 	var out bytes.Buffer
 	out.Grow(len(b) / 4)
-	w, ok := p.compressors.Get().(*gzip.Writer)
+	w, ok := e.compressors.Get().(*gzip.Writer)
 	if !ok {
 		w = gzip.NewWriter(nil)
 	}
 	w.Reset(&out)
 	_, _ = w.Write(b) // writes to a bytes.Buffer cannot fail
 	_ = w.Close()
-	p.compressors.Put(w)
+	e.compressors.Put(w)
 	return out.Bytes()
 }
 

@@ -34,25 +34,25 @@ type timeoutQueue struct {
 	first, last *pendingPush
 }
 
-func (l *timeoutQueue) add(e *pendingPush, now time.Time) {
-	e.queue, e.deadline = l, now.Add(l.timeout)
-	e.prev, e.next = l.last, nil
-	if l.last == nil {
-		l.first = e
+func (q *timeoutQueue) add(e *pendingPush, now time.Time) {
+	e.queue, e.deadline = q, now.Add(q.timeout)
+	e.prev, e.next = q.last, nil
+	if q.last == nil {
+		q.first = e
 	} else {
-		l.last.next = e
+		q.last.next = e
 	}
-	l.last = e
+	q.last = e
 }
 
-func (l *timeoutQueue) remove(e *pendingPush) {
+func (q *timeoutQueue) remove(e *pendingPush) {
 	if e.prev == nil {
-		l.first = e.next
+		q.first = e.next
 	} else {
 		e.prev.next = e.next
 	}
 	if e.next == nil {
-		l.last = e.prev
+		q.last = e.prev
 	} else {
 		e.next.prev = e.prev
 	}
@@ -60,11 +60,11 @@ func (l *timeoutQueue) remove(e *pendingPush) {
 }
 
 // popExpired removes and returns the first push if it has expired, and returns nil otherwise.
-func (l *timeoutQueue) popExpired(now time.Time) *pendingPush {
-	e := l.first
+func (q *timeoutQueue) popExpired(now time.Time) *pendingPush {
+	e := q.first
 	if e == nil || e.deadline.After(now) {
 		return nil
 	}
-	l.remove(e)
+	q.remove(e)
 	return e
 }

@@ -75,13 +75,13 @@ func parseListening(s string) ([]listenEntry, error) {
 }
 
 // dedupe removes duplicate configs in place. The last entry for a config wins.
-func dedupe(all []listenEntry) []listenEntry {
-	if len(all) < 2 {
-		return all
+func dedupe(entries []listenEntry) []listenEntry {
+	if len(entries) < 2 {
+		return entries
 	}
-	at := make(map[config.Key]int, len(all))
-	out := all[:0]
-	for _, x := range all {
+	at := make(map[config.Key]int, len(entries))
+	out := entries[:0]
+	for _, x := range entries {
 		if i, ok := at[x.key]; ok {
 			out[i] = x
 			continue
@@ -179,9 +179,9 @@ type tenantAliases map[config.Key]string
 
 // newTenantAliases collects the namespace aliases in entries. It returns nil if there are none,
 // which is the usual case.
-func newTenantAliases(all []listenEntry) (s tenantAliases) {
-	for i := range all {
-		if x := &all[i]; x.tenant != "" {
+func newTenantAliases(entries []listenEntry) (s tenantAliases) {
+	for i := range entries {
+		if x := &entries[i]; x.tenant != "" {
 			if s == nil {
 				s = tenantAliases{}
 			}

@@ -33,38 +33,38 @@ type handler struct {
 	listenerCount atomic.Int64 // listeners across all waiting polls
 }
 
-// noCache holds the headers that disable caching of a response.
+// noCacheHeaders holds the headers that disable caching of a response.
 //
 //nolint:gochecknoglobals // read-only, allocated once
-var noCache = dialect.NoCache(0)
+var noCacheHeaders = dialect.NoCache(0)
 
 // unchangedResponse is the empty response to a poll that saw no change.
 //
 //nolint:gochecknoglobals // read-only, allocated once
-var nothingChanged = &middleware.Raw{ContentType: middleware.JSONUTF8}
+var unchangedResponse = &middleware.Raw{ContentType: middleware.JSONUTF8}
 
 // listen handles a listen request. It responds immediately if a config has already changed or the
 // client does not want to wait. Otherwise it waits for a change or the timeout. In fixed polling
 // mode it always waits for the timeout.
-func (a *handler) listen(q *middleware.Request) (any, error) {
-	all, err := parseListening(q.Params.Get("Listening-Configs"))
+func (h *handler) listen(q *middleware.Request) (any, error) {
+	entries, err := parseListening(q.Params.Get("Listening-Configs"))
 	if err != nil {
 		return nil, err
 	}
 	caller := q.Viewer()
 	generation := caller.Generation()
-	if all, err = filterReadable(q, all); err != nil {
+	if entries, err = filterReadable(q, entries); err != nil {
 		return nil, err
 	}
-	cache, aliases := a.Config.Cache(), newTenantAliases(all)
+	cache, aliases := h.Config.Cache(), newTenantAliases(entries)
 	v := config.Viewer{IP: form.ClientIP(q), Tag: q.Header("Vipserver-Tag")}
 	c := newClient(q, v)
 	timeout, long := q.HTTP().Header["Long-Pulling-Timeout"]
 	waits := long && !strings.EqualFold(q.Header("Long-Pulling-Timeout-No-Hangup"), "true")
-	w := a.Config.Switches()
-	changed := staleKeys(cache, v, all)
+	w := h.Config.Switches()
+	changed := staleKeys(cache, v, entries)
 	if waits { // a client that does not wait is starting up, not outdated, and polls again immediately
-		a.trackLag(c, all, changed)
+		h.trackLag(c, entries, changed)
 	}
 	if fixed := waits && w.Fixed; !fixed {
 		switch {
@@ -73,7 +73,7 @@ func (a *handler) listen(q *middleware.Request) (any, error) {
 		case len(changed) > 0:
 			return changedResponse(aliases, changed), nil
 		case !waits:
-			return nothingChanged, nil
+			return unchangedResponse, nil
 		}
 	}
 	ms, err := strconv.ParseInt(timeout[0], 10, 64)
@@ -82,21 +82,21 @@ func (a *handler) listen(q *middleware.Request) (any, error) {
 	}
 	ms = min(max(ms, 0), int64(time.Hour/time.Millisecond))
 	own := cloneClient(c)
-	p := &poll{cache: cache, viewer: config.Viewer{IP: own.IP, Tag: own.Tag}, listenerCount: &a.listenerCount, client: own, aliases: aliases}
+	p := &poll{cache: cache, viewer: config.Viewer{IP: own.IP, Tag: own.Tag}, listenerCount: &h.listenerCount, client: own, aliases: aliases}
 	p.caller, p.generation = caller, generation
-	return a.wait(q, p, all, w.Wait(time.Duration(ms)*time.Millisecond), w.Fixed)
+	return h.wait(q, p, entries, w.Wait(time.Duration(ms)*time.Millisecond), w.Fixed)
 }
 
 // filterReadable returns the configs that the caller may read, or an error if it may read none. One
 // denied config must not block notifications for the others.
-func filterReadable(q *middleware.Request, all []listenEntry) ([]listenEntry, error) {
+func filterReadable(q *middleware.Request, entries []listenEntry) ([]listenEntry, error) {
 	if !q.Asked() {
-		return all, nil
+		return entries, nil
 	}
 	checkRead := form.Permit(q, auth.Read)
 	var first error
-	out := all[:0]
-	for _, x := range all {
+	out := entries[:0]
+	for _, x := range entries {
 		if err := checkRead(x.key); err != nil {
 			first = cmp.Or(first, err)
 			continue
@@ -110,11 +110,11 @@ func filterReadable(q *middleware.Request, all []listenEntry) ([]listenEntry, er
 }
 
 // staleKeys returns the configs whose current MD5 differs from the client's.
-func staleKeys(cache *config.Cache, v config.Viewer, all []listenEntry) []config.Key {
+func staleKeys(cache *config.Cache, v config.Viewer, entries []listenEntry) []config.Key {
 	var changed []config.Key
-	for i := range all {
-		if cache.Get(all[i].key).MD5(v) != all[i].md5 {
-			changed = append(changed, all[i].key)
+	for i := range entries {
+		if cache.Get(entries[i].key).MD5(v) != entries[i].md5 {
+			changed = append(changed, entries[i].key)
 		}
 	}
 	return changed
@@ -134,23 +134,23 @@ func cloneClient(c config.Client) *config.Client {
 
 // trackLag records which configs are outdated on the client, and clears that state for the others.
 // The keys in changed must be in the same order as entries.
-func (a *handler) trackLag(c config.Client, all []listenEntry, changed []config.Key) {
-	lags := a.Config.Lags()
+func (h *handler) trackLag(c config.Client, entries []listenEntry, changed []config.Key) {
+	lags := h.Config.Lags()
 	if len(changed) == 0 && !lags.Any() {
 		return
 	}
-	for i := range all {
-		if len(changed) > 0 && changed[0] == all[i].key {
+	for i := range entries {
+		if len(changed) > 0 && changed[0] == entries[i].key {
 			changed = changed[1:]
-			lags.Told(c, all[i].key, all[i].md5)
+			lags.Told(c, entries[i].key, entries[i].md5)
 		} else {
-			lags.Caught(c, all[i].key)
+			lags.Caught(c, entries[i].key)
 		}
 	}
 }
 
 func changedResponse(s tenantAliases, changed []config.Key) *middleware.Raw {
-	return &middleware.Raw{ContentType: middleware.JSONUTF8, Header: noCache, Body: changedBody(s, changed...)}
+	return &middleware.Raw{ContentType: middleware.JSONUTF8, Header: noCacheHeaders, Body: changedBody(s, changed...)}
 }
 
 // shortPoll returns the changed configs in response headers, for SDKs that predate long polling.
@@ -201,7 +201,7 @@ type poll struct {
 	listenerCount *atomic.Int64 // points to handler.listenerCount
 	client        *config.Client
 	aliases       tenantAliases
-	fixed         []listenEntry     // in fixed polling mode, the entries to compare at the timeout
+	fixedEntries  []listenEntry     // in fixed polling mode, the entries to compare at the timeout
 	wake          chan []config.Key // non-nil if the poll blocks in its handler instead of being parked
 
 	caller     auth.Viewer
@@ -224,9 +224,9 @@ func (p *poll) body(changed ...config.Key) []byte {
 // handler.
 func (p *poll) response(changed []config.Key) *middleware.Raw {
 	if body := p.body(changed...); body != nil {
-		return &middleware.Raw{ContentType: middleware.JSONUTF8, Header: noCache, Body: body}
+		return &middleware.Raw{ContentType: middleware.JSONUTF8, Header: noCacheHeaders, Body: body}
 	}
-	return nothingChanged
+	return unchangedResponse
 }
 
 // Changed implements config.Listener.
@@ -255,11 +255,11 @@ func (p *poll) Answer(b []byte, cause any) (head, body []byte) {
 	case []config.Key:
 		body = p.body(c...)
 	default:
-		body = p.body(staleKeys(p.cache, p.viewer, p.fixed)...)
+		body = p.body(staleKeys(p.cache, p.viewer, p.fixedEntries)...)
 	}
 	b = append(b, "Content-Type: application/json;charset=UTF-8\r\n"...)
 	if body != nil {
-		for _, f := range noCache {
+		for _, f := range noCacheHeaders {
 			b = append(b, f.Name...)
 			b = append(b, ": "...)
 			b = append(b, f.Value[0]...)
@@ -275,25 +275,25 @@ func (p *poll) Gone() {
 		p.waiters[i].Cancel()
 	}
 	p.listenerCount.Add(-int64(len(p.waiters)))
-	p.waiters, p.fixed = nil, nil
+	p.waiters, p.fixedEntries = nil, nil
 }
 
 // subscribe registers p as a listener of every entry. It returns the configs that changed after the
 // initial comparison.
-func (p *poll) subscribe(all []listenEntry, fixed bool) (changed []config.Key) {
-	p.waiters = make([]config.Waiter, len(all))
-	p.listenerCount.Add(int64(len(all)))
-	for i := range all {
+func (p *poll) subscribe(entries []listenEntry, fixed bool) (changed []config.Key) {
+	p.waiters = make([]config.Waiter, len(entries))
+	p.listenerCount.Add(int64(len(entries)))
+	for i := range entries {
 		if fixed {
-			p.cache.WatchAny(&p.waiters[i], all[i].key, passiveListener{p, strings.Clone(all[i].md5)})
-		} else if p.cache.Watch(&p.waiters[i], all[i].key, all[i].md5, p) {
-			changed = append(changed, all[i].key)
+			p.cache.WatchAny(&p.waiters[i], entries[i].key, passiveListener{p, strings.Clone(entries[i].md5)})
+		} else if p.cache.Watch(&p.waiters[i], entries[i].key, entries[i].md5, p) {
+			changed = append(changed, entries[i].key)
 		}
 	}
 	if fixed {
-		p.fixed = make([]listenEntry, len(all))
-		for i := range all {
-			p.fixed[i] = listenEntry{key: p.waiters[i].Key(), md5: strings.Clone(all[i].md5)}
+		p.fixedEntries = make([]listenEntry, len(entries))
+		for i := range entries {
+			p.fixedEntries[i] = listenEntry{key: p.waiters[i].Key(), md5: strings.Clone(entries[i].md5)}
 		}
 	}
 	return changed
@@ -313,7 +313,7 @@ func (passiveListener) Changed(*config.Key) {}
 func (passiveListener) Deferred() {}
 
 // Held implements config.Holder.
-func (d passiveListener) Held() string { return d.md5 }
+func (l passiveListener) Held() string { return l.md5 }
 
 // maxListeners limits the listeners across all polls, at about 150 bytes each. It allows 40,000
 // clients with 100 configs each.
@@ -321,38 +321,38 @@ const maxListeners = 4_000_000
 
 // wait parks p's connection until a change or the timeout. If the connection cannot be parked, wait
 // blocks in this goroutine instead.
-func (a *handler) wait(q *middleware.Request, p *poll, all []listenEntry, d time.Duration, fixed bool) (any, error) {
-	if a.listenerCount.Load()+int64(len(all)) > maxListeners {
+func (h *handler) wait(q *middleware.Request, p *poll, entries []listenEntry, timeout time.Duration, fixed bool) (any, error) {
+	if h.listenerCount.Load()+int64(len(entries)) > maxListeners {
 		return nil, service.Errorf(service.Unavailable, "this node has too many config listeners; try another node")
 	}
 	q.LongPoll = true
-	err := a.Lot.Reserve(q.Gin.Writer, q.HTTP(), &p.spot, p)
+	err := h.Lot.Reserve(q.Gin.Writer, q.HTTP(), &p.spot, p)
 	switch {
 	case err == nil:
-		if changed := p.subscribe(all, fixed); len(changed) > 0 {
+		if changed := p.subscribe(entries, fixed); len(changed) > 0 {
 			p.spot.Wake(changed)
 		}
-		p.spot.Wait(d)
+		p.spot.Wait(timeout)
 		return middleware.Answered{}, nil
 	case errors.Is(err, park.ErrClosed):
-		return nothingChanged, nil
+		return unchangedResponse, nil
 	case !errors.Is(err, park.ErrUnable):
 		return nil, service.Wrap(service.Unavailable, err, "this node has too many config listeners; try another node")
 	}
 	p.wake = make(chan []config.Key, 1)
 	defer p.Gone()
-	if changed := p.subscribe(all, fixed); len(changed) > 0 {
+	if changed := p.subscribe(entries, fixed); len(changed) > 0 {
 		return p.response(changed), nil
 	}
-	t := time.NewTimer(d)
+	t := time.NewTimer(timeout)
 	defer t.Stop()
 	select {
 	case changed := <-p.wake:
 		return p.response(changed), nil
 	case <-q.HTTP().Context().Done():
-	case <-a.Lot.Closing():
+	case <-h.Lot.Closing():
 	case <-t.C:
-		return p.response(staleKeys(p.cache, p.viewer, p.fixed)), nil
+		return p.response(staleKeys(p.cache, p.viewer, p.fixedEntries)), nil
 	}
-	return nothingChanged, nil
+	return unchangedResponse, nil
 }

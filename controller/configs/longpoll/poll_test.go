@@ -12,18 +12,18 @@ import (
 func TestListenersAreCounted(t *testing.T) {
 	var held atomic.Int64
 	c := config.NewCache()
-	all := []listenEntry{{key: config.Key{Group: "G", DataID: "a"}}, {key: config.Key{Group: "G", DataID: "b"}, md5: "changed"}}
+	entries := []listenEntry{{key: config.Key{Group: "G", DataID: "a"}}, {key: config.Key{Group: "G", DataID: "b"}, md5: "changed"}}
 	p := &poll{cache: c, listenerCount: &held}
-	if changed := p.subscribe(all, false); len(changed) != 1 || changed[0].DataID != "b" {
+	if changed := p.subscribe(entries, false); len(changed) != 1 || changed[0].DataID != "b" {
 		t.Errorf("changed: %v", changed)
 	}
-	if held.Load() != 2 || len(c.WatchersOf(all[0].key)) != 1 {
-		t.Errorf("%d held, watchers %v", held.Load(), c.WatchersOf(all[0].key))
+	if held.Load() != 2 || len(c.WatchersOf(entries[0].key)) != 1 {
+		t.Errorf("%d held, watchers %v", held.Load(), c.WatchersOf(entries[0].key))
 	}
 	p.Gone()
 	p.Gone()
-	if held.Load() != 0 || len(c.WatchersOf(all[0].key)) != 0 {
-		t.Errorf("%d held after the end, watchers %v", held.Load(), c.WatchersOf(all[0].key))
+	if held.Load() != 0 || len(c.WatchersOf(entries[0].key)) != 0 {
+		t.Errorf("%d held after the end, watchers %v", held.Load(), c.WatchersOf(entries[0].key))
 	}
 }
 

@@ -114,15 +114,15 @@ func (a *handlers) activity(q *middleware.Request) (any, error) {
 
 // findFlapping returns the instances with more than flapThreshold registration or health changes
 // since the given Unix millisecond time, most changes first.
-func findFlapping(all []happenedLine, since int64) []flap {
+func findFlapping(events []happenedLine, since int64) []flap {
 	type at struct {
 		ip      string
 		port    uint16
 		cluster string
 	}
 	byInstance := map[at]*flap{}
-	for i := range all {
-		l := &all[i]
+	for i := range events {
+		l := &events[i]
 		if l.At < since || l.Kind == naming.Operated || l.Kind == naming.Altered {
 			continue
 		}

@@ -193,12 +193,12 @@ func (a *handlers) client(q *middleware.Request) (any, error) {
 
 // dedupeListens keeps one row per config. If nodes disagree, it keeps the row in which the listener
 // is outdated.
-func dedupeListens(all []listeners.Listened) []listeners.Listened {
+func dedupeListens(rows []listeners.Listened) []listeners.Listened {
 	config := func(x, y listeners.Listened) int {
 		return cmp.Or(cmp.Compare(x.DataID, y.DataID), cmp.Compare(x.Group, y.Group), cmp.Compare(x.Namespace, y.Namespace))
 	}
-	slices.SortFunc(all, func(x, y listeners.Listened) int { return cmp.Or(config(x, y), cmp.Compare(x.State, y.State)) }) // "behind" sorts first
-	return slices.CompactFunc(all, func(x, y listeners.Listened) bool { return config(x, y) == 0 })
+	slices.SortFunc(rows, func(x, y listeners.Listened) int { return cmp.Or(config(x, y), cmp.Compare(x.State, y.State)) }) // "behind" sorts first
+	return slices.CompactFunc(rows, func(x, y listeners.Listened) bool { return config(x, y) == 0 })
 }
 
 func reportPriority(d *clientDetail) int {

@@ -57,7 +57,7 @@ type sentValues struct {
 	Metadata *naming.Metadata `json:"metadata"`
 }
 
-func instanceLineOf(k naming.Key, d *naming.Detail) instanceLine {
+func newInstanceLine(k naming.Key, d *naming.Detail) instanceLine {
 	in := d.Shown
 	l := instanceLine{
 		Namespace: k.Namespace, Group: k.Group, Service: k.Service, Cluster: in.Cluster, IP: in.IP, Port: in.Port, ID: dialect.InstanceID(in, k),
@@ -82,11 +82,11 @@ func (a *handlers) instances(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	page, total := catalog.InstancePage(a.Naming, q.Viewer(), &filter, rowsOf(o, pageNo, size))
+	page, total := catalog.InstancePage(a.Naming, q.Viewer(), &filter, rowRange(o, pageNo, size))
 	lines := []instanceLine{}
 	for _, p := range page {
 		d := p.Detail()
-		line := instanceLineOf(*p.Key, &d)
+		line := newInstanceLine(*p.Key, &d)
 		line.Effective = a.Naming.View(*p.Key).Effective(naming.At{IP: line.IP, Port: line.Port, Cluster: line.Cluster})
 		line.May = q.Rights(p.Key.Resource())
 		lines = append(lines, line)

@@ -92,7 +92,7 @@ func (a *handlers) services(q *middleware.Request) (any, error) {
 		query.Also = out.Board.Keys
 	}
 	var views []*naming.View
-	views, out.Summary = a.Availability.ServicePage(q.Context(), a.Naming, q.Viewer(), query, rowsOf(o, pageNo, size))
+	views, out.Summary = a.Availability.ServicePage(q.Context(), a.Naming, q.Viewer(), query, rowRange(o, pageNo, size))
 	lines, keys := []serviceLine{}, []naming.Key{}
 	for _, v := range views {
 		line := a.serviceLineOf(v)
@@ -112,8 +112,8 @@ func (a *handlers) services(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-// rowsOf converts a sort order and page number to a row range.
-func rowsOf(o form.Order, pageNo, size int) catalog.Rows {
+// rowRange converts a sort order and page number to a row range.
+func rowRange(o form.Order, pageNo, size int) catalog.Rows {
 	from, to := dialect.Window(math.MaxInt32, pageNo, size)
 	return catalog.Rows{From: from, To: to, By: o.By, Descending: o.Descending()}
 }

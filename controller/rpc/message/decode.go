@@ -71,23 +71,23 @@ func newTypeInfo(t reflect.Type, depth int) *typeInfo {
 
 // structFields returns the fields of struct type t. ok is false if the fast path cannot decode t,
 // because a field lacks a unique JSON name without options, or there are too many fields.
-func structFields(t reflect.Type, depth int) (all []fieldInfo, ok bool) {
+func structFields(t reflect.Type, depth int) (fields []fieldInfo, ok bool) {
 	for _, f := range reflect.VisibleFields(t) {
 		name := f.Tag.Get("json")
 		switch {
 		case f.Anonymous && name == "" && f.Type.Kind() == reflect.Struct: // its promoted fields come next
-		case !f.IsExported(), name == "", strings.ContainsAny(name, ",-"), findField(all, []byte(name)) >= 0:
+		case !f.IsExported(), name == "", strings.ContainsAny(name, ",-"), findField(fields, []byte(name)) >= 0:
 			return nil, false
 		default:
-			all = append(all, fieldInfo{[]byte(name), f.Index, newTypeInfo(f.Type, depth+1)})
+			fields = append(fields, fieldInfo{[]byte(name), f.Index, newTypeInfo(f.Type, depth+1)})
 		}
 	}
-	return all, len(all) <= maxFields
+	return fields, len(fields) <= maxFields
 }
 
 // findField returns the index of the field with the given ASCII name, ignoring case, or -1.
-func findField(all []fieldInfo, name []byte) int {
-	return slices.IndexFunc(all, func(m fieldInfo) bool { return len(m.name) == len(name) && bytes.EqualFold(m.name, name) })
+func findField(fields []fieldInfo, name []byte) int {
+	return slices.IndexFunc(fields, func(m fieldInfo) bool { return len(m.name) == len(name) && bytes.EqualFold(m.name, name) })
 }
 
 // read decodes the next value into v, which must be zero. It returns false if the caller must fall

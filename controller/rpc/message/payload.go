@@ -19,10 +19,10 @@ const (
 	metadataHeaders  = 7
 	metadataClientIP = 8
 
-	mapKey   = 1
-	mapValue = 2
+	mapEntryKeyField   = 1
+	mapEntryValueField = 2
 
-	anyValue = 2
+	anyValueField = 2
 )
 
 // maxHeaders limits the headers per payload. SDKs send fewer than twenty.
@@ -49,7 +49,7 @@ func ParsePayload(b []byte) (p Payload, err error) {
 			return p.parseMetadata(v)
 		case payloadBody:
 			return eachField(v, func(num int, v []byte) error {
-				if num == anyValue {
+				if num == anyValueField {
 					p.Body = v
 				}
 				return nil
@@ -86,10 +86,10 @@ func (p *Payload) parseHeader(b []byte, substring func([]byte) string) error {
 	var key, value string
 	err := eachField(b, func(num int, v []byte) error {
 		switch {
-		case num != mapKey && num != mapValue:
+		case num != mapEntryKeyField && num != mapEntryValueField:
 		case !utf8.Valid(v):
 			return errMalformed
-		case num == mapKey:
+		case num == mapEntryKeyField:
 			key = substring(v)
 		default:
 			value = substring(v)
@@ -154,20 +154,20 @@ func (p *Payload) AppendHead(b []byte, size int) []byte {
 	b = appendStringField(b, metadataType, p.Type)
 	for k, v := range p.Headers {
 		b = protowire.AppendTag(b, metadataHeaders, protowire.BytesType)
-		b = protowire.AppendVarint(b, uint64(stringFieldSize(mapKey, k)+stringFieldSize(mapValue, v))) //nolint:gosec // a length is never negative
-		b = appendStringField(appendStringField(b, mapKey, k), mapValue, v)
+		b = protowire.AppendVarint(b, uint64(stringFieldSize(mapEntryKeyField, k)+stringFieldSize(mapEntryValueField, v))) //nolint:gosec // a length is never negative
+		b = appendStringField(appendStringField(b, mapEntryKeyField, k), mapEntryValueField, v)
 	}
 	b = appendStringField(b, metadataClientIP, p.ClientIP)
 	b = protowire.AppendTag(b, payloadBody, protowire.BytesType)
-	b = protowire.AppendVarint(b, uint64(protowire.SizeTag(anyValue)+protowire.SizeBytes(size))) //nolint:gosec // a length is never negative
-	b = protowire.AppendTag(b, anyValue, protowire.BytesType)
+	b = protowire.AppendVarint(b, uint64(protowire.SizeTag(anyValueField)+protowire.SizeBytes(size))) //nolint:gosec // a length is never negative
+	b = protowire.AppendTag(b, anyValueField, protowire.BytesType)
 	return protowire.AppendVarint(b, uint64(size)) //nolint:gosec // a length is never negative
 }
 
 func (p *Payload) metadataSize() int {
 	n := stringFieldSize(metadataType, p.Type) + stringFieldSize(metadataClientIP, p.ClientIP)
 	for k, v := range p.Headers {
-		n += protowire.SizeTag(metadataHeaders) + protowire.SizeBytes(stringFieldSize(mapKey, k)+stringFieldSize(mapValue, v))
+		n += protowire.SizeTag(metadataHeaders) + protowire.SizeBytes(stringFieldSize(mapEntryKeyField, k)+stringFieldSize(mapEntryValueField, v))
 	}
 	return n
 }

@@ -37,16 +37,16 @@ func (s *scanner) advance(n int) (text []byte) {
 
 // scanList consumes an object or array between the given delimiters. It calls scanItem to consume
 // each element.
-func (s *scanner) scanList(first, last byte, item func() bool) bool {
-	if !s.accept(first) {
+func (s *scanner) scanList(opening, closing byte, scanItem func() bool) bool {
+	if !s.accept(opening) {
 		return false
 	}
-	if s.accept(last) {
+	if s.accept(closing) {
 		return true
 	}
-	for item() {
+	for scanItem() {
 		if !s.accept(',') {
-			return s.accept(last)
+			return s.accept(closing)
 		}
 	}
 	return false

@@ -12,17 +12,17 @@ import (
 const maxCredentials = 16
 
 // Set is a small set of credentials. The zero value is empty, and a Set is safe for concurrent use.
-type Set struct{ all atomic.Pointer[[]string] }
+type Set struct{ entries atomic.Pointer[[]string] }
 
 // Add adds a credential unless it is empty. Adding an existing credential does not allocate.
 func (s *Set) Add(credential string) {
 	for credential != "" {
-		old := s.all.Load()
+		old := s.entries.Load()
 		var known []string
 		if old != nil {
 			known = *old
 		}
-		if slices.Contains(known, credential) || len(known) > maxCredentials || s.all.CompareAndSwap(old, new(append(slices.Clip(known), strings.Clone(credential)))) {
+		if slices.Contains(known, credential) || len(known) > maxCredentials || s.entries.CompareAndSwap(old, new(append(slices.Clip(known), strings.Clone(credential)))) {
 			return
 		}
 	}
@@ -30,6 +30,6 @@ func (s *Set) Add(credential string) {
 
 // Revoked reports whether a credential is no longer valid, or the set has exceeded its limit.
 func (s *Set) Revoked(valid func(credential string) bool) bool {
-	all := s.all.Load()
+	all := s.entries.Load()
 	return all != nil && (len(*all) > maxCredentials || slices.ContainsFunc(*all, func(c string) bool { return !valid(c) }))
 }

@@ -66,72 +66,72 @@ type Seat struct {
 
 // Add queues a notification turn for a listener of the config with the given key, unless the
 // listener is already queued.
-func (a *Rounds[K]) Add(n K, w *Seat) {
-	a.mu.Lock()
-	r := a.active[n]
+func (rs *Rounds[K]) Add(key K, seat *Seat) {
+	rs.mu.Lock()
+	r := rs.active[key]
 	if r == nil {
-		r = a.newRound(n, nil)
-		a.startRound(n, r)
+		r = rs.newRound(key, nil)
+		rs.startRound(key, r)
 	}
 	switch {
-	case w.queued:
-	case w.lastRound == r.id && r.notified > smallRoundSize:
-		r.nextQueue = append(r.nextQueue, w)
+	case seat.queued:
+	case seat.lastRound == r.id && r.notified > smallRoundSize:
+		r.nextQueue = append(r.nextQueue, seat)
 	default:
-		r.queue = append(r.queue, w)
+		r.queue = append(r.queue, seat)
 	}
-	w.queued = true
-	a.dispatchAndUnlock(r)
+	seat.queued = true
+	rs.dispatchAndUnlock(r)
 }
 
-// Waits reports whether w is queued for a turn.
-func (a *Rounds[K]) Waits(w *Seat) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return w.queued
+// Waits reports whether the listener is queued for a turn.
+func (rs *Rounds[K]) Waits(seat *Seat) bool {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	return seat.queued
 }
 
 // newRound creates a round and makes it the active one for the config with the given key. The
 // caller must hold rs.mu.
-func (a *Rounds[K]) newRound(n K, waiting []*Seat) *round {
-	if a.active == nil {
-		a.active = map[K]*round{}
+func (rs *Rounds[K]) newRound(key K, waiting []*Seat) *round {
+	if rs.active == nil {
+		rs.active = map[K]*round{}
 	}
-	a.lastID++
-	r := &round{id: a.lastID, queue: waiting, limit: smallRoundSize}
-	a.active[n] = r
+	rs.lastID++
+	r := &round{id: rs.lastID, queue: waiting, limit: smallRoundSize}
+	rs.active[key] = r
 	return r
 }
 
 // startRound allows r to dispatch turns, and schedules its first check. The caller must hold rs.mu.
-func (a *Rounds[K]) startRound(n K, r *round) {
-	r.start, r.inFlight = time.Now(), a.newInFlight(r)
-	time.AfterFunc(checkInterval, func() { a.checkRound(n, r) })
+func (rs *Rounds[K]) startRound(key K, r *round) {
+	r.start, r.inFlight = time.Now(), rs.newInFlight(r)
+	time.AfterFunc(checkInterval, func() { rs.checkRound(key, r) })
 }
 
-func (a *Rounds[K]) newInFlight(r *round) *inFlight {
+func (rs *Rounds[K]) newInFlight(r *round) *inFlight {
 	f := &inFlight{}
 	f.done = func() {
-		a.mu.Lock()
+		rs.mu.Lock()
 		f.count--
 		r.completed++
-		a.dispatchAndUnlock(r)
+		rs.dispatchAndUnlock(r)
 	}
 	return f
 }
 
 // dispatchAndUnlock gives turns to queued listeners up to the in-flight limit. The caller must hold
 // rs.mu, which it releases.
-func (a *Rounds[K]) dispatchAndUnlock(r *round) {
-	defer a.mu.Unlock()
+func (rs *Rounds[K]) dispatchAndUnlock(r *round) {
+	defer rs.mu.Unlock()
 	for len(r.queue) > 0 && r.inFlight != nil && r.inFlight.count < r.limit {
-		w, f := r.queue[0], r.inFlight
+		seat, f := r.queue[0], r.inFlight
 		r.queue = r.queue[1:]
-		if w.lastRound != r.id {
+		if seat.lastRound != r.id {
 			r.notified++
 		}
-		w.lastRound, w.queued = r.id, false
-		if w.Of.Turn(f.done) {
+		seat.lastRound, seat.queued = r.id, false
+		if seat.Of.Turn(f.done) {
 			f.count++
 		}
 	}
@@ -139,9 +139,9 @@ func (a *Rounds[K]) dispatchAndUnlock(r *round) {
 
 // checkRound adjusts the in-flight limit, and stops waiting for notifications if few were
 // acknowledged. If r is finished, it schedules the next round or removes r.
-func (a *Rounds[K]) checkRound(n K, r *round) {
+func (rs *Rounds[K]) checkRound(key K, r *round) {
 	busy := measureSchedulerDelay() > maxSchedulerDelay
-	a.mu.Lock()
+	rs.mu.Lock()
 	switch {
 	case len(r.queue) > 0:
 		if busy {
@@ -150,20 +150,20 @@ func (a *Rounds[K]) checkRound(n K, r *round) {
 			r.limit = min(r.limit+r.limit/4, maxInFlight)
 		}
 		if r.completed < minInFlight/2 {
-			r.inFlight = a.newInFlight(r)
+			r.inFlight = rs.newInFlight(r)
 		}
 		r.completed = 0
-		time.AfterFunc(checkInterval, func() { a.checkRound(n, r) })
+		time.AfterFunc(checkInterval, func() { rs.checkRound(key, r) })
 	case len(r.nextQueue) == 0:
-		delete(a.active, n)
+		delete(rs.active, key)
 	default:
-		next := a.newRound(n, r.nextQueue)
+		next := rs.newRound(key, r.nextQueue)
 		next.limit = r.limit
 		time.AfterFunc(min(time.Since(r.start), maxRoundDelay), func() {
-			a.mu.Lock()
-			a.startRound(n, next)
-			a.dispatchAndUnlock(next)
+			rs.mu.Lock()
+			rs.startRound(key, next)
+			rs.dispatchAndUnlock(next)
 		})
 	}
-	a.dispatchAndUnlock(r)
+	rs.dispatchAndUnlock(r)
 }

@@ -16,10 +16,10 @@ var errClientSide = errors.New("server credentials cannot be used for a client h
 
 // TLS returns server credentials with a handshake timeout. If allowPlaintext is true, they also
 // accept plaintext clients, which are recognized by their first byte.
-func TLS(cfg *tls.Config, plain bool, timeout time.Duration) credentials.TransportCredentials {
+func TLS(cfg *tls.Config, allowPlaintext bool, timeout time.Duration) credentials.TransportCredentials {
 	cfg = cfg.Clone()
 	cfg.NextProtos = []string{"h2"}
-	return &serverTLS{cfg, plain, timeout}
+	return &serverTLS{cfg, allowPlaintext, timeout}
 }
 
 type serverTLS struct {
@@ -93,11 +93,11 @@ type prefixedConn struct {
 }
 
 // Read implements net.Conn.
-func (u *prefixedConn) Read(b []byte) (int, error) {
-	if len(u.prefix) > 0 && len(b) > 0 {
-		n := copy(b, u.prefix)
-		u.prefix = u.prefix[n:]
+func (c *prefixedConn) Read(b []byte) (int, error) {
+	if len(c.prefix) > 0 && len(b) > 0 {
+		n := copy(b, c.prefix)
+		c.prefix = c.prefix[n:]
 		return n, nil
 	}
-	return u.Conn.Read(b)
+	return c.Conn.Read(b)
 }

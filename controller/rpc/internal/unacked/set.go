@@ -19,61 +19,61 @@ type Set struct {
 	idByKey map[any]string // maps each key to its message ID
 }
 
-// Add adds p, and returns the message that it replaces, or nil.
-func (w *Set) Add(p *Message) (old *Message) {
-	if first := w.single; first != nil {
-		*w = Set{byID: map[string]*Message{}, idByKey: map[any]string{}}
-		w.Add(first)
+// Add adds m, and returns the message that it replaces, or nil.
+func (s *Set) Add(m *Message) (old *Message) {
+	if first := s.single; first != nil {
+		*s = Set{byID: map[string]*Message{}, idByKey: map[any]string{}}
+		s.Add(first)
 	}
-	if w.byID == nil {
-		w.single = p
+	if s.byID == nil {
+		s.single = m
 		return nil
 	}
-	if p.Key != nil {
-		last := w.idByKey[p.Key]
-		old = w.byID[last]
-		delete(w.byID, last)
-		w.idByKey[p.Key] = p.ID
+	if m.Key != nil {
+		last := s.idByKey[m.Key]
+		old = s.byID[last]
+		delete(s.byID, last)
+		s.idByKey[m.Key] = m.ID
 	}
-	w.byID[p.ID] = p
+	s.byID[m.ID] = m
 	return old
 }
 
 // Take removes and returns the message with the given ID, or nil if it is not pending.
-func (w *Set) Take(id string) *Message {
-	p := w.byID[id]
-	if w.single != nil && w.single.ID == id {
-		p = w.single
+func (s *Set) Take(id string) *Message {
+	m := s.byID[id]
+	if s.single != nil && s.single.ID == id {
+		m = s.single
 	}
-	if p == nil {
+	if m == nil {
 		return nil
 	}
-	delete(w.byID, id)
-	if p.Key != nil && w.idByKey[p.Key] == id {
-		delete(w.idByKey, p.Key)
+	delete(s.byID, id)
+	if m.Key != nil && s.idByKey[m.Key] == id {
+		delete(s.idByKey, m.Key)
 	}
-	if len(w.byID) == 0 {
-		*w = Set{} // release the maps of an idle connection
+	if len(s.byID) == 0 {
+		*s = Set{} // release the maps of an idle connection
 	}
-	return p
+	return m
 }
 
 // All yields each message. The caller may call Take during the iteration.
-func (w *Set) All(yield func(*Message) bool) {
-	if w.single != nil && !yield(w.single) {
+func (s *Set) All(yield func(*Message) bool) {
+	if s.single != nil && !yield(s.single) {
 		return
 	}
-	for _, p := range w.byID {
-		if !yield(p) {
+	for _, m := range s.byID {
+		if !yield(m) {
 			return
 		}
 	}
 }
 
 // Len returns the number of messages.
-func (w *Set) Len() int {
-	if w.single != nil {
+func (s *Set) Len() int {
+	if s.single != nil {
 		return 1
 	}
-	return len(w.byID)
+	return len(s.byID)
 }

@@ -10,20 +10,20 @@ import (
 func TestSetMatchesListModel(t *testing.T) {
 	var w Set
 	var list []*Message
-	remove := func(is func(*Message) bool) (p *Message) {
+	remove := func(is func(*Message) bool) (m *Message) {
 		if i := slices.IndexFunc(list, is); i >= 0 {
-			p = list[i]
+			m = list[i]
 			list = slices.Delete(list, i, i+1)
 		}
-		return p
+		return m
 	}
 	random := rand.New(rand.NewPCG(1, 2))
 	for step := range 5000 {
 		var got, want *Message
 		if random.IntN(3) == 0 {
-			p := &Message{ID: strconv.Itoa(step), Key: []any{nil, "a", "b"}[random.IntN(3)]}
-			got, want = w.Add(p), remove(func(o *Message) bool { return p.Key != nil && o.Key == p.Key })
-			list = append(list, p)
+			m := &Message{ID: strconv.Itoa(step), Key: []any{nil, "a", "b"}[random.IntN(3)]}
+			got, want = w.Add(m), remove(func(o *Message) bool { return m.Key != nil && o.Key == m.Key })
+			list = append(list, m)
 		} else {
 			id := strconv.Itoa(step - 1) // may no longer be pending
 			if i := random.IntN(len(list) + 1); i < len(list) {
