@@ -19,10 +19,10 @@ type auditHandlers struct{ Deps }
 
 // redact hides the parameters that the record's route does not declare safe. Earlier releases
 // recorded some of them.
-func (a *auditHandlers) redact(r *audit.Record) {
+func (h *auditHandlers) redact(r *audit.Record) {
 	var safe []string
-	if a.SafeParams != nil {
-		safe = a.SafeParams(r.Method, r.Path)
+	if h.SafeParams != nil {
+		safe = h.SafeParams(r.Method, r.Path)
 	}
 	r.Redact(safe)
 }
@@ -34,12 +34,12 @@ const (
 )
 
 // list returns this node's newest audit records as JSON, or as CSV if format=csv.
-func (a *auditHandlers) list(q *middleware.Request) (any, error) {
+func (h *auditHandlers) list(q *middleware.Request) (any, error) {
 	query, err := parseAuditQuery(q)
 	if err != nil {
 		return nil, err
 	}
-	found, err := a.Audit.FindRedacted(query, a.redact)
+	found, err := h.Audit.FindRedacted(query, h.redact)
 	if err != nil {
 		return nil, service.Wrap(service.Internal, err, "failed to read the audit log")
 	}
@@ -98,14 +98,14 @@ const maxAuditPage = 500
 const queryAudit = "audit"
 
 // localRecords returns this node's matching audit records for a peer's query.
-func (a *auditHandlers) localRecords(query audit.Query) []audit.Record {
+func (h *auditHandlers) localRecords(query audit.Query) []audit.Record {
 	query.Limit = min(max(query.Limit, 1), maxAuditLimit)
-	found, _ := a.Audit.FindRedacted(query, a.redact) // read errors are not reported to peers
+	found, _ := h.Audit.FindRedacted(query, h.redact) // read errors are not reported to peers
 	return found
 }
 
 // listCluster returns one page of the merged audit records of all nodes, newest first.
-func (a *auditHandlers) listCluster(q *middleware.Request) (any, error) {
+func (h *auditHandlers) listCluster(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	query := audit.Query{
 		User: f.Text("user"), Outcome: f.Text("outcome"), Contains: f.Text("contains"), From: f.Moment("from"), To: f.Moment("to"), Limit: f.Limit(maxAuditPage),
@@ -123,10 +123,10 @@ func (a *auditHandlers) listCluster(q *middleware.Request) (any, error) {
 	if q.Params.Get("format") == "csv" {
 		query.Limit = maxAuditLimit
 	}
-	found, err := a.Audit.FindRedacted(query, a.redact)
-	nodes := peers.Ask(q.Context(), a.Peers, queryAudit, query, func(more []audit.Record) {
+	found, err := h.Audit.FindRedacted(query, h.redact)
+	nodes := peers.Ask(q.Context(), h.Peers, queryAudit, query, func(more []audit.Record) {
 		for _, r := range more { // nodes running an earlier release do not redact
-			if a.redact(&r); query.Matches(&r) {
+			if h.redact(&r); query.Matches(&r) {
 				found = append(found, r)
 			}
 		}

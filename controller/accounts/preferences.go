@@ -18,15 +18,15 @@ func requireLogin(q *middleware.Request) error {
 }
 
 // preferences returns the caller's preferences, by key.
-func (a *sessionHandlers) preferences(q *middleware.Request) (any, error) {
+func (h *sessionHandlers) preferences(q *middleware.Request) (any, error) {
 	if err := requireLogin(q); err != nil {
 		return nil, err
 	}
-	return a.Preferences.Of(q.Context(), q.User)
+	return h.Preferences.Of(q.Context(), q.User)
 }
 
 // setPreference stores or removes one of the caller's preferences.
-func (a *sessionHandlers) setPreference(q *middleware.Request) (any, error) {
+func (h *sessionHandlers) setPreference(q *middleware.Request) (any, error) {
 	if err := requireLogin(q); err != nil {
 		return nil, err
 	}
@@ -35,6 +35,6 @@ func (a *sessionHandlers) setPreference(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	err := a.Preferences.Put(q.Context(), q.User, key, value)
+	err := h.Preferences.Put(q.Context(), q.User, key, value)
 	return err == nil, err
 }

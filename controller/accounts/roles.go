@@ -14,30 +14,30 @@ type roleView struct {
 	User string `json:"username"`
 }
 
-func (a *userHandlers) listRoles(q *middleware.Request) (any, error) {
+func (h *userHandlers) listRoles(q *middleware.Request) (any, error) {
 	blur, err := parseSearchMode(q)
 	if err != nil {
 		return nil, err
 	}
-	return paginate(q, a.Auth.Roles(q.Params.Get("username"), q.Params.Get("role"), blur), func(b auth.RoleBinding) roleView { return roleView(b) })
+	return paginate(q, h.Auth.Roles(q.Params.Get("username"), q.Params.Get("role"), blur), func(b auth.RoleBinding) roleView { return roleView(b) })
 }
 
-func (a *userHandlers) addRole(q *middleware.Request) (any, error) {
+func (h *userHandlers) addRole(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	role, user := f.Declared("role", "String"), f.Declared("username", "String")
 	if err := cmp.Or(f.Err, q.Viewer().MayStaff(role)); err != nil {
 		return nil, err
 	}
-	return dialect.RestOK("add role ok!"), a.Auth.AddRole(q.Context(), role, user)
+	return dialect.RestOK("add role ok!"), h.Auth.AddRole(q.Context(), role, user)
 }
 
-func (a *userHandlers) removeRole(q *middleware.Request) (any, error) {
+func (h *userHandlers) removeRole(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	role, user := f.Declared("role", "String"), q.Params.Get("username")
 	if err := cmp.Or(f.Err, q.Viewer().MayDismiss(role)); err != nil {
 		return nil, err
 	}
-	return dialect.RestOK("delete role of user " + user + " ok!"), a.Auth.RemoveRole(q.Context(), role, user)
+	return dialect.RestOK("delete role of user " + user + " ok!"), h.Auth.RemoveRole(q.Context(), role, user)
 }
 
 // grantView is a role's permission in API responses.
@@ -50,20 +50,20 @@ type grantView struct {
 
 // listPermissions lists permissions. Without the search parameter, it instead reports whether the given
 // permission exists.
-func (a *userHandlers) listPermissions(q *middleware.Request) (any, error) {
+func (h *userHandlers) listPermissions(q *middleware.Request) (any, error) {
 	if q.Params.Get("search") == "" {
 		f := form.Of(q)
 		role, resource, action := f.Declared("role", "String"), f.Declared("resource", "String"), f.Declared("action", "String")
 		if err := cmp.Or(f.Err, q.Viewer().MayGrant(resource)); err != nil {
 			return nil, err
 		}
-		return dialect.Success(a.Auth.HasPermission(role, resource, action)), nil
+		return dialect.Success(h.Auth.HasPermission(role, resource, action)), nil
 	}
 	blur, err := parseSearchMode(q)
 	if err != nil {
 		return nil, err
 	}
-	return paginate(q, q.Viewer().Owned(a.Auth.Permissions(q.Params.Get("role"), blur)), func(g auth.Grant) grantView {
+	return paginate(q, q.Viewer().Owned(h.Auth.Permissions(q.Params.Get("role"), blur)), func(g auth.Grant) grantView {
 		v := grantView{Role: g.Role, Resource: g.Resource, Action: g.Action}
 		if middleware.FromConsole(q) {
 			v.Warning = auth.Permission{Resource: g.Resource, Action: g.Action}.Warning()
@@ -72,24 +72,24 @@ func (a *userHandlers) listPermissions(q *middleware.Request) (any, error) {
 	})
 }
 
-func (a *userHandlers) addPermission(q *middleware.Request) (any, error) {
+func (h *userHandlers) addPermission(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	role, resource, action := f.Declared("role", "String"), f.Declared("resource", "String"), f.Declared("action", "String")
 	if err := cmp.Or(f.Err, q.Viewer().MayGrant(resource)); err != nil {
 		return nil, err
 	}
-	err := a.Auth.AddPermission(q.Context(), role, resource, action)
+	err := h.Auth.AddPermission(q.Context(), role, resource, action)
 	if err == nil {
 		q.Warn(auth.Permission{Resource: resource, Action: action}.Warning())
 	}
 	return dialect.RestOK("add permission ok!"), err
 }
 
-func (a *userHandlers) removePermission(q *middleware.Request) (any, error) {
+func (h *userHandlers) removePermission(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	role, resource, action := f.Declared("role", "String"), f.Declared("resource", "String"), f.Declared("action", "String")
 	if err := cmp.Or(f.Err, q.Viewer().MayGrant(resource)); err != nil {
 		return nil, err
 	}
-	return dialect.RestOK("delete permission ok!"), a.Auth.RemovePermission(q.Context(), role, resource, action)
+	return dialect.RestOK("delete permission ok!"), h.Auth.RemovePermission(q.Context(), role, resource, action)
 }

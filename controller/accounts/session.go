@@ -52,20 +52,20 @@ var globalResources = map[string]string{
 	"cluster": "/v1/core/cluster", "audit": "console/audit", "switches": "naming/switches", "settings": "nacos/admin",
 }
 
-func (a *sessionHandlers) getIdentity(q *middleware.Request) (any, error) {
-	m, err := a.buildIdentity(q, q.User)
+func (h *sessionHandlers) getIdentity(q *middleware.Request) (any, error) {
+	m, err := h.buildIdentity(q, q.User)
 	if err != nil {
 		return nil, err
 	}
-	if s, err := a.Auth.Session(q.Cookie(middleware.SessionCookie)); err == nil && s.User == q.User {
-		cookie, s, err := a.Auth.RenewSession(s) // an active user's session is extended
+	if s, err := h.Auth.Session(q.Cookie(middleware.SessionCookie)); err == nil && s.User == q.User {
+		cookie, s, err := h.Auth.RenewSession(s) // an active user's session is extended
 		if err != nil {
 			return nil, err
 		}
 		m.Expires = s.Expires.UnixMilli()
 		if cookie != "" {
-			a.setCookie(q, cookie, s.Expires)
-			a.Auth.SeeSession(s, q.Address(), q.Header("User-Agent"))
+			h.setCookie(q, cookie, s.Expires)
+			h.Auth.SeeSession(s, q.Address(), q.Header("User-Agent"))
 		}
 	}
 	return m, nil
@@ -73,26 +73,26 @@ func (a *sessionHandlers) getIdentity(q *middleware.Request) (any, error) {
 
 // buildIdentity returns the identity of user. If authentication is not required, every caller has
 // all permissions.
-func (a *sessionHandlers) buildIdentity(q *middleware.Request, user string) (*identity, error) {
-	all, err := a.Namespaces.Named(q.Context())
+func (h *sessionHandlers) buildIdentity(q *middleware.Request, user string) (*identity, error) {
+	all, err := h.Namespaces.Named(q.Context())
 	if err != nil {
 		return nil, err
 	}
 	m := &identity{
-		User: user, Login: a.Guard.Closed(), Roles: dialect.NotNull(a.Auth.RolesOf(user)),
-		Global: map[string]string{}, Namespaces: map[string]reachedView{}, Events: eventsAt{a.Events.Epoch(), a.Events.Last()},
+		User: user, Login: h.Guard.Closed(), Roles: dialect.NotNull(h.Auth.RolesOf(user)),
+		Global: map[string]string{}, Namespaces: map[string]reachedView{}, Events: eventsAt{h.Events.Epoch(), h.Events.Last()},
 	}
-	m.Admin = !m.Login || a.Auth.IsAdmin(user)
+	m.Admin = !m.Login || h.Auth.IsAdmin(user)
 	for name, resource := range globalResources {
 		m.Global[name] = auth.ReadWrite
 		if !m.Admin {
-			m.Global[name] = a.Auth.Actions(user, auth.Resource{Fixed: resource})
+			m.Global[name] = h.Auth.Actions(user, auth.Resource{Fixed: resource})
 		}
 	}
 	for _, n := range all {
 		r := auth.Reach{Config: auth.ReadWrite, Naming: auth.ReadWrite}
 		if !m.Admin {
-			r = a.Auth.Reach(user, n.ID)
+			r = h.Auth.Reach(user, n.ID)
 		}
 		if r != (auth.Reach{}) {
 			m.Namespaces[service.NamespaceID(n.ID)] = reachedView(r)
@@ -102,17 +102,17 @@ func (a *sessionHandlers) buildIdentity(q *middleware.Request, user string) (*id
 }
 
 // startSession creates a session, sets its cookie, and returns its expiry in Unix milliseconds.
-func (a *sessionHandlers) startSession(q *middleware.Request, user string) (expires int64, err error) {
-	cookie, s, err := a.Auth.OpenSession(user)
+func (h *sessionHandlers) startSession(q *middleware.Request, user string) (expires int64, err error) {
+	cookie, s, err := h.Auth.OpenSession(user)
 	if err != nil {
 		return 0, err
 	}
-	a.setCookie(q, cookie, s.Expires)
-	a.Auth.SeeSession(s, q.Address(), q.Header("User-Agent"))
+	h.setCookie(q, cookie, s.Expires)
+	h.Auth.SeeSession(s, q.Address(), q.Header("User-Agent"))
 	return s.Expires.UnixMilli(), nil
 }
 
-func (a *sessionHandlers) setCookie(q *middleware.Request, value string, expires time.Time) {
+func (h *sessionHandlers) setCookie(q *middleware.Request, value string, expires time.Time) {
 	http.SetCookie(q.Gin.Writer, &http.Cookie{ //nolint:gosec // a browser would not send a Secure cookie over plain HTTP
 		Name: middleware.SessionCookie, Value: value, Path: "/", Expires: expires, HttpOnly: true, SameSite: http.SameSiteStrictMode,
 		Secure: isHTTPS(q.HTTP()),
@@ -124,12 +124,12 @@ func isHTTPS(r *http.Request) bool {
 }
 
 // completeLogin starts a session for an authenticated user and returns their identity.
-func (a *sessionHandlers) completeLogin(q *middleware.Request, user string) (any, error) {
-	expires, err := a.startSession(q, user)
+func (h *sessionHandlers) completeLogin(q *middleware.Request, user string) (any, error) {
+	expires, err := h.startSession(q, user)
 	if err != nil {
 		return nil, err
 	}
-	m, err := a.buildIdentity(q, user)
+	m, err := h.buildIdentity(q, user)
 	if err != nil {
 		return nil, err
 	}
@@ -146,17 +146,17 @@ func wrongPasswordError() error {
 // queued on the server, and the queue may have room by then.
 const loginRetrySeconds = 30
 
-func (a *sessionHandlers) login(q *middleware.Request) (any, error) {
+func (h *sessionHandlers) login(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, password := f.FullText("username"), f.FullText("password")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	user, err := a.Auth.Password(q.Context(), name, password, q.Address())
+	user, err := h.Auth.Password(q.Context(), name, password, q.Address())
 	if err != nil {
 		return nil, loginError(err)
 	}
-	return a.completeLogin(q, user)
+	return h.completeLogin(q, user)
 }
 
 func loginError(err error) error {
@@ -171,37 +171,37 @@ func loginError(err error) error {
 	return k
 }
 
-func (a *sessionHandlers) logout(q *middleware.Request) (any, error) {
-	a.Auth.CloseSession(q.Context(), q.Cookie(middleware.SessionCookie))
-	a.setCookie(q, "", time.Unix(1, 0))
+func (h *sessionHandlers) logout(q *middleware.Request) (any, error) {
+	h.Auth.CloseSession(q.Context(), q.Cookie(middleware.SessionCookie))
+	h.setCookie(q, "", time.Unix(1, 0))
 	return true, nil
 }
 
 // setup creates the first administrator and logs them in.
-func (a *sessionHandlers) setup(q *middleware.Request) (any, error) {
+func (h *sessionHandlers) setup(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	password := f.FullText("password")
 	switch {
 	case f.Err != nil:
 		return nil, f.Err
-	case a.Auth.HasAdmin():
+	case h.Auth.HasAdmin():
 		return nil, dialect.Refuse(http.StatusBadRequest, service.Conflict, "exists", "an administrator already exists")
-	case !a.SetUp(q):
+	case !h.SetUp(q):
 		return nil, dialect.Refuse(http.StatusForbidden, service.Forbidden, "setup", "creating the first administrator from another machine requires the one-time code from the server log")
 	}
-	_, err := a.Auth.CreateAdmin(q.Context(), password)
+	_, err := h.Auth.CreateAdmin(q.Context(), password)
 	if errors.Is(err, auth.ErrAdminExists) {
 		return nil, dialect.Refuse(http.StatusBadRequest, service.Conflict, "exists", "an administrator already exists")
 	}
 	if err != nil {
 		return nil, err
 	}
-	return a.completeLogin(q, auth.AdminName)
+	return h.completeLogin(q, auth.AdminName)
 }
 
 // changePassword verifies the caller's old password, sets the new one, and ends their other
 // sessions.
-func (a *sessionHandlers) changePassword(q *middleware.Request) (any, error) {
+func (h *sessionHandlers) changePassword(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	old, password := f.FullText("old"), f.FullText("new")
 	switch {
@@ -210,12 +210,12 @@ func (a *sessionHandlers) changePassword(q *middleware.Request) (any, error) {
 	case q.User == "":
 		return nil, dialect.Refuse(http.StatusUnauthorized, service.Unauthorized, "login", "not logged in")
 	}
-	if _, err := a.Auth.Password(q.Context(), q.User, old, q.Address()); err != nil {
+	if _, err := h.Auth.Password(q.Context(), q.User, old, q.Address()); err != nil {
 		return nil, loginError(err)
 	}
-	if err := a.Auth.ChangePassword(q.Context(), q.User, password); err != nil {
+	if err := h.Auth.ChangePassword(q.Context(), q.User, password); err != nil {
 		return nil, err
 	}
-	_, err := a.startSession(q, q.User)
+	_, err := h.startSession(q, q.User)
 	return err == nil, err
 }

@@ -39,8 +39,8 @@ type sessionsQuery struct {
 
 // localSessions returns the sessions that this node has seen for user, or for all users if user is
 // nil.
-func (a *sessionHandlers) localSessions(user *string) []sessionLine {
-	seen := a.Auth.SessionsSeen(user)
+func (h *sessionHandlers) localSessions(user *string) []sessionLine {
+	seen := h.Auth.SessionsSeen(user)
 	out := make([]sessionLine, 0, len(seen))
 	for i := range seen {
 		s := &seen[i]
@@ -55,7 +55,7 @@ func (a *sessionHandlers) localSessions(user *string) []sessionLine {
 
 // clusterSessions merges the sessions of all nodes. If several nodes report a session, the most
 // recent sighting and the latest expiry are used.
-func (a *sessionHandlers) clusterSessions(q *middleware.Request, user *string) ([]sessionLine, []peers.Answer) {
+func (h *sessionHandlers) clusterSessions(q *middleware.Request, user *string) ([]sessionLine, []peers.Answer) {
 	byID := map[string]sessionLine{}
 	merge := func(lines []sessionLine) {
 		for _, l := range lines {
@@ -68,9 +68,9 @@ func (a *sessionHandlers) clusterSessions(q *middleware.Request, user *string) (
 			byID[l.ID] = l
 		}
 	}
-	merge(a.localSessions(user))
-	nodes := peers.Ask(q.Context(), a.Peers, querySessions, sessionsQuery{user}, merge)
-	current := a.currentSession(q).ID
+	merge(h.localSessions(user))
+	nodes := peers.Ask(q.Context(), h.Peers, querySessions, sessionsQuery{user}, merge)
+	current := h.currentSession(q).ID
 	out := make([]sessionLine, 0, len(byID))
 	for _, l := range byID {
 		l.Current = l.ID == current
@@ -87,8 +87,8 @@ func (a *sessionHandlers) clusterSessions(q *middleware.Request, user *string) (
 
 // currentSession returns the session in the caller's cookie, or the zero value if there is none, as
 // with token authentication.
-func (a *sessionHandlers) currentSession(q *middleware.Request) auth.ConsoleSession {
-	s, err := a.Auth.Session(q.Cookie(middleware.SessionCookie))
+func (h *sessionHandlers) currentSession(q *middleware.Request) auth.ConsoleSession {
+	s, err := h.Auth.Session(q.Cookie(middleware.SessionCookie))
 	if err != nil || q.User != "" && s.User != q.User {
 		return auth.ConsoleSession{}
 	}
@@ -96,7 +96,7 @@ func (a *sessionHandlers) currentSession(q *middleware.Request) auth.ConsoleSess
 }
 
 // list returns the caller's sessions, or all sessions if the caller may manage users.
-func (a *sessionHandlers) list(q *middleware.Request) (any, error) {
+func (h *sessionHandlers) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
 	search := f.Search("q")
@@ -107,7 +107,7 @@ func (a *sessionHandlers) list(q *middleware.Request) (any, error) {
 	if q.Sees(usersResource) {
 		userFilter = nil
 	}
-	all, nodes := a.clusterSessions(q, userFilter)
+	all, nodes := h.clusterSessions(q, userFilter)
 	all = slices.DeleteFunc(all, func(l sessionLine) bool { return !search.Match(l.User) && !search.Match(l.Address) })
 	from, to := dialect.Window(len(all), pageNo, size)
 	return dialect.Gathered[sessionLine]{Page: dialect.NewPage(len(all), pageNo, size, all[from:to]), Nodes: nodes}, nil
@@ -120,7 +120,7 @@ type endedSessions struct {
 
 // revoke ends one session, or with others=true, all of a user's sessions except the caller's
 // current one.
-func (a *sessionHandlers) revoke(q *middleware.Request) (any, error) {
+func (h *sessionHandlers) revoke(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	user, id := cmp.Or(f.Text("username"), q.User), f.Text("id")
 	others := f.Bool("others", false)
@@ -138,17 +138,17 @@ func (a *sessionHandlers) revoke(q *middleware.Request) (any, error) {
 			return nil, err
 		}
 	}
-	all, _ := a.clusterSessions(q, &user)
+	all, _ := h.clusterSessions(q, &user)
 	if others {
-		kept := a.currentSession(q)
+		kept := h.currentSession(q)
 		n := len(all)
 		if slices.ContainsFunc(all, func(l sessionLine) bool { return l.ID == kept.ID }) {
 			n--
 		}
-		return endedSessions{n}, a.Auth.EndSessions(q.Context(), user, kept)
+		return endedSessions{n}, h.Auth.EndSessions(q.Context(), user, kept)
 	}
 	if !slices.ContainsFunc(all, func(l sessionLine) bool { return l.ID == id }) {
 		return nil, service.Errorf(service.NotFound, "session not found or already ended")
 	}
-	return endedSessions{1}, a.Auth.EndSession(q.Context(), user, id)
+	return endedSessions{1}, h.Auth.EndSession(q.Context(), user, id)
 }

@@ -102,25 +102,25 @@ func setSSOCookie(q *middleware.Request, name, value string, site http.SameSite)
 	http.SetCookie(q.Gin.Writer, c)
 }
 
-func (a *ssoHandlers) beginLogin(q *middleware.Request) (any, error) {
+func (h *ssoHandlers) beginLogin(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	base, page := consoleURL(q, f.Text("base")), f.Text("page")
 	// JSON escapes each of & < > as six bytes, which counts toward the cookie size.
 	if len(page)+5*strings.Count(page, "&") > maxReturnPageBytes || strings.ContainsFunc(page, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"<>\`, r) }) {
 		page = ""
 	}
-	at, ticket, err := a.Auth.BeginLogin(q.Context(), base+ssoPath+"/callback", page)
+	at, ticket, err := h.Auth.BeginLogin(q.Context(), base+ssoPath+"/callback", page)
 	if err != nil {
 		return nil, err
 	}
-	a.warnIfHostRewritten(q, f.Text("base"), base)
+	h.warnIfHostRewritten(q, f.Text("base"), base)
 	setSSOCookie(q, ticketCookie, ticket, http.SameSiteLaxMode) // Lax: the callback is a cross-site redirect
 	return redirect(at), nil
 }
 
-func (a *ssoHandlers) finishLogin(q *middleware.Request) (any, error) {
+func (h *ssoHandlers) finishLogin(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	who, err := a.Auth.FinishLogin(q.Context(), auth.Callback{
+	who, err := h.Auth.FinishLogin(q.Context(), auth.Callback{
 		Ticket: q.Cookie(ticketCookie), State: f.Text("state"), Code: f.Text("code"), Error: f.Text("error"), Description: f.Text("error_description"),
 	})
 	if q.User = who.User; err != nil {
@@ -129,7 +129,7 @@ func (a *ssoHandlers) finishLogin(q *middleware.Request) (any, error) {
 	// The redirect chain started on another site, so the browser omits the SameSite=Strict session
 	// cookie when it loads the console page. The page itself needs no session, and its API calls
 	// include the cookie.
-	if _, err := a.startSession(q, who.User); err != nil {
+	if _, err := h.startSession(q, who.User); err != nil {
 		return nil, err
 	}
 	if len(who.IDToken) > maxIDTokenBytes { // without the ID token, the provider prompts before logging out
@@ -142,10 +142,10 @@ func (a *ssoHandlers) finishLogin(q *middleware.Request) (any, error) {
 
 // logout redirects the browser to the identity provider's logout page, after its Pharos session has
 // ended.
-func (a *ssoHandlers) logout(q *middleware.Request) (any, error) {
+func (h *ssoHandlers) logout(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	setSSOCookie(q, idTokenCookie, "", http.SameSiteStrictMode)
-	at, err := a.Auth.LogoutAt(q.Context(), q.Cookie(idTokenCookie), consoleURL(q, f.Text("base")))
+	at, err := h.Auth.LogoutAt(q.Context(), q.Cookie(idTokenCookie), consoleURL(q, f.Text("base")))
 	switch {
 	case service.Is(err, service.Unavailable):
 		at = consoleRoot + "#/login?sso=sso_logout"
@@ -165,8 +165,8 @@ type deviceView struct {
 	Interval int64  `json:"interval"` // polling interval in seconds
 }
 
-func (a *ssoHandlers) beginDeviceLogin(q *middleware.Request) (any, error) {
-	d, err := a.Auth.BeginDevice(q.Context())
+func (h *ssoHandlers) beginDeviceLogin(q *middleware.Request) (any, error) {
+	d, err := h.Auth.BeginDevice(q.Context())
 	return deviceView{d.Ticket, d.UserCode, d.URL, int64(d.Interval.Seconds())}, err
 }
 
@@ -180,27 +180,27 @@ type polledView struct {
 
 // pollDeviceLogin polls a device login. It writes the audit record itself, because Route.Audited would
 // record every poll.
-func (a *ssoHandlers) pollDeviceLogin(q *middleware.Request) (any, error) {
+func (h *ssoHandlers) pollDeviceLogin(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ticket := f.Required("deviceCode")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	s, slower, err := a.Auth.FinishDevice(q.Context(), ticket)
+	s, slower, err := h.Auth.FinishDevice(q.Context(), ticket)
 	if s.Token != "" {
 		r := q.HTTP()
 		// A full disk must not block logins. The next audited request logs the failure.
-		_ = a.Audit.Append(audit.Record{Time: q.Arrived, User: s.User, Address: q.Address(), Outcome: audit.Done, Method: r.Method, Path: r.URL.Path, Params: map[string]string{}})
+		_ = h.Audit.Append(audit.Record{Time: q.Arrived, User: s.User, Address: q.Address(), Outcome: audit.Done, Method: r.Method, Path: r.URL.Path, Params: map[string]string{}})
 	}
 	return polledView{s.Token, int64(s.TTL.Seconds()), s.User, slower}, err
 }
 
 // explainLogin returns the claims of a user's last login and the source of each role.
-func (a *ssoHandlers) explainLogin(q *middleware.Request) (any, error) {
+func (h *ssoHandlers) explainLogin(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	user := f.Required("username")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Auth.ExplainLogin(q.Context(), user)
+	return h.Auth.ExplainLogin(q.Context(), user)
 }

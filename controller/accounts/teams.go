@@ -26,11 +26,11 @@ func TeamRoutes(s *team.Service) []middleware.Route {
 	}))
 }
 
-func (a *teamHandlers) list(q *middleware.Request) (any, error) { return a.List(q.Viewer()), nil }
+func (h *teamHandlers) list(q *middleware.Request) (any, error) { return h.List(q.Viewer()), nil }
 
 // save creates or updates a team. It accepts separate form fields instead of one JSON body, so that
 // the audit log can record everything except the secrets.
-func (a *teamHandlers) save(q *middleware.Request) (any, error) {
+func (h *teamHandlers) save(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	c := &team.Change{
 		Name: f.Required("name"), Language: f.Optional("language", "en"),
@@ -51,14 +51,14 @@ func (a *teamHandlers) save(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.Save(q.Context(), q.Viewer(), c)
+	return true, h.Save(q.Context(), q.Viewer(), c)
 }
 
-func (a *teamHandlers) remove(q *middleware.Request) (any, error) {
+func (h *teamHandlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name := f.Required("name")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.Remove(q.Context(), q.Viewer(), name)
+	return true, h.Remove(q.Context(), q.Viewer(), name)
 }

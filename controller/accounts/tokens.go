@@ -15,13 +15,13 @@ import (
 type tokenHandlers struct{ Deps }
 
 // list returns the caller's tokens, or all tokens if the caller is an administrator.
-func (a *tokenHandlers) list(q *middleware.Request) (any, error) {
+func (h *tokenHandlers) list(q *middleware.Request) (any, error) {
 	creator := &q.User
 	if q.Viewer().Admin() {
 		creator = nil
 	}
 	views := []tokenView{}
-	for _, t := range a.Auth.NamedTokens(creator) {
+	for _, t := range h.Auth.NamedTokens(creator) {
 		views = append(views, tokenView{t, t.Warnings()})
 	}
 	return views, nil
@@ -33,10 +33,10 @@ type tokenView struct {
 	Warnings []string `json:"warnings,omitempty"` // one for each permission in the scope that can never match
 }
 
-func (a *tokenHandlers) create(q *middleware.Request) (any, error) {
+func (h *tokenHandlers) create(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	t := auth.NamedToken{Name: f.Required("name"), Admin: f.Strict("admin")}
-	lifetime, err := time.ParseDuration(f.Optional("duration", a.Auth.DefaultTokenLifetime().String()))
+	lifetime, err := time.ParseDuration(f.Optional("duration", h.Auth.DefaultTokenLifetime().String()))
 	if err != nil {
 		f.Fail(service.BadParam, "invalid duration; use a value such as 12h or 2160h")
 	}
@@ -47,7 +47,7 @@ func (a *tokenHandlers) create(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	q.Gin.Writer.Header().Set("Cache-Control", "no-store")
-	secret, t, err := a.Auth.CreateToken(q.Context(), q.User, t, lifetime)
+	secret, t, err := h.Auth.CreateToken(q.Context(), q.User, t, lifetime)
 	return struct {
 		auth.NamedToken
 
@@ -56,11 +56,11 @@ func (a *tokenHandlers) create(q *middleware.Request) (any, error) {
 	}{t, secret, t.Warnings()}, err
 }
 
-func (a *tokenHandlers) revoke(q *middleware.Request) (any, error) {
+func (h *tokenHandlers) revoke(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	creator, name := cmp.Or(f.Text("username"), auth.Person(q.User)), f.Required("name")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.Auth.RevokeToken(q.Context(), q.Viewer(), creator, name)
+	return true, h.Auth.RevokeToken(q.Context(), q.Viewer(), creator, name)
 }

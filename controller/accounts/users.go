@@ -16,7 +16,7 @@ type userHandlers struct{ Deps }
 
 // login authenticates with a token or a password. The response has no envelope, and repeats the
 // token in the Authorization header.
-func (a *userHandlers) login(q *middleware.Request) (any, error) {
+func (h *userHandlers) login(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	user, password := f.Declared("username", "String"), f.Declared("password", "String")
 	if f.Err != nil {
@@ -25,11 +25,11 @@ func (a *userHandlers) login(q *middleware.Request) (any, error) {
 	var s auth.Session
 	var err error
 	if t := middleware.BearerToken(q); t != "" {
-		s, err = a.Auth.Resume(t)
+		s, err = h.Auth.Resume(t)
 	} else if t = q.Params.Get("accessToken"); t != "" {
-		s, err = a.Auth.Resume(t)
-	} else if s, err = a.Auth.Login(q.Context(), user, password, q.Address()); err == nil {
-		a.Auth.NotePassword(s.User, q.Address(), form.Agent(q))
+		s, err = h.Auth.Resume(t)
+	} else if s, err = h.Auth.Login(q.Context(), user, password, q.Address()); err == nil {
+		h.Auth.NotePassword(s.User, q.Address(), form.Agent(q))
 	}
 	if err != nil {
 		return nil, err
@@ -43,26 +43,26 @@ func (a *userHandlers) login(q *middleware.Request) (any, error) {
 	}{s.Token, int64(s.TTL.Seconds()), s.Admin, s.User}, nil
 }
 
-func (a *userHandlers) logout(q *middleware.Request) (any, error) {
+func (h *userHandlers) logout(q *middleware.Request) (any, error) {
 	if q.User == "" {
 		return nil, &middleware.PageError{Status: http.StatusUnauthorized, Msg: "session expired!"}
 	}
-	return dialect.RestOK("logout ok!"), a.Auth.Logout(q.Context(), q.User)
+	return dialect.RestOK("logout ok!"), h.Auth.Logout(q.Context(), q.User)
 }
 
 // createAdmin creates the first administrator. A remote caller must supply the one-time code from
 // the server log.
-func (a *userHandlers) createAdmin(q *middleware.Request) (any, error) {
-	if a.Auth.HasAdmin() {
+func (h *userHandlers) createAdmin(q *middleware.Request) (any, error) {
+	if h.Auth.HasAdmin() {
 		return adminExistsResult(), nil
 	}
-	if !a.SetUp(q) {
+	if !h.SetUp(q) {
 		return nil, &middleware.PageError{
 			Status: http.StatusForbidden,
 			Msg:    "creating the first administrator from another machine requires the one-time code from the server log; pass it in the code parameter",
 		}
 	}
-	password, err := a.Auth.CreateAdmin(q.Context(), q.Params.Get("password"))
+	password, err := h.Auth.CreateAdmin(q.Context(), q.Params.Get("password"))
 	if errors.Is(err, auth.ErrAdminExists) {
 		return adminExistsResult(), nil
 	}
@@ -76,57 +76,57 @@ func adminExistsResult() dialect.RestResult {
 	return dialect.RestResult{Code: http.StatusConflict, Data: "have admin user cannot use it"}
 }
 
-func (a *userHandlers) create(q *middleware.Request) (any, error) {
+func (h *userHandlers) create(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, password := f.Declared("username", "String"), f.Declared("password", "String")
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	if name == auth.AdminName {
-		return dialect.RestResult{Code: http.StatusConflict, Data: "User `nacos` is default admin user. Please use `" + a.ContextPath +
+		return dialect.RestResult{Code: http.StatusConflict, Data: "User `nacos` is default admin user. Please use `" + h.ContextPath +
 			"/v1/auth/users/admin` API to init `nacos` users. Detail see `https://nacos.io/docs/latest/manual/admin/auth/#31-%E8%AE%BE%E7%BD%AE%E7%AE%A1%E7%90%86%E5%91%98%E5%AF%86%E7%A0%81`"}, nil
 	}
-	return dialect.RestOK("create user ok!"), a.Auth.CreateUser(q.Context(), name, password)
+	return dialect.RestOK("create user ok!"), h.Auth.CreateUser(q.Context(), name, password)
 }
 
-func (a *userHandlers) remove(q *middleware.Request) (any, error) {
+func (h *userHandlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name := f.Declared("username", "String")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return dialect.RestOK("delete user ok!"), a.Auth.RemoveUser(q.Context(), name)
+	return dialect.RestOK("delete user ok!"), h.Auth.RemoveUser(q.Context(), name)
 }
 
 // changePassword changes a password: administrators may change any, other users their own.
-func (a *userHandlers) changePassword(q *middleware.Request) (any, error) {
+func (h *userHandlers) changePassword(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, password := f.Declared("username", "String"), f.Declared("newPassword", "String")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := a.requireSelfOrAdmin(q, name); err != nil {
+	if err := h.requireSelfOrAdmin(q, name); err != nil {
 		return nil, err
 	}
-	return dialect.RestOK("update user ok!"), a.Auth.ChangePassword(q.Context(), name, password)
+	return dialect.RestOK("update user ok!"), h.Auth.ChangePassword(q.Context(), name, password)
 }
 
-func (a *userHandlers) requireSelfOrAdmin(q *middleware.Request, name string) error {
+func (h *userHandlers) requireSelfOrAdmin(q *middleware.Request, name string) error {
 	switch {
 	case !q.Guarded(): // auth is off, or there is no administrator yet
 		return nil
-	case q.User == name || a.Auth.IsAdmin(q.User):
+	case q.User == name || h.Auth.IsAdmin(q.User):
 		return nil
 	default:
 		return &middleware.PageError{
 			Status: http.StatusForbidden, Msg: "authorization failed!",
-			Denial: a.Auth.DescribeDenial(q.User, usersResource, auth.Write, true),
+			Denial: h.Auth.DescribeDenial(q.User, usersResource, auth.Write, true),
 		}
 	}
 }
 
 // changeOwnPassword changes the caller's password after verifying the old one.
-func (a *userHandlers) changeOwnPassword(q *middleware.Request) (any, error) {
+func (h *userHandlers) changeOwnPassword(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	old, password := f.Declared("oldPassword", "String"), f.Declared("newPassword", "String")
 	if f.Err != nil {
@@ -135,13 +135,13 @@ func (a *userHandlers) changeOwnPassword(q *middleware.Request) (any, error) {
 	if q.User == "" {
 		return nil, &middleware.PageError{Status: http.StatusUnauthorized, Msg: "session expired!"}
 	}
-	if _, err := a.Auth.Password(q.Context(), q.User, old, q.Address()); err != nil {
+	if _, err := h.Auth.Password(q.Context(), q.User, old, q.Address()); err != nil {
 		if service.CodeOf(err) == service.Unauthorized {
 			return dialect.RestResult{Code: http.StatusUnauthorized, Data: "Old password is invalid"}, nil
 		}
 		return nil, err
 	}
-	return dialect.RestOK("Update password success"), a.Auth.ChangePassword(q.Context(), q.User, password)
+	return dialect.RestOK("Update password success"), h.Auth.ChangePassword(q.Context(), q.User, password)
 }
 
 // maskedHash replaces the password hash in responses, because no client needs it.
@@ -154,31 +154,31 @@ type userView struct {
 	Admin    bool     `json:"admin,omitempty"`  // an external administrator, who has no role binding to show it
 }
 
-func (a *userHandlers) list(q *middleware.Request) (any, error) {
+func (h *userHandlers) list(q *middleware.Request) (any, error) {
 	blur, err := parseSearchMode(q)
 	if err != nil {
 		return nil, err
 	}
-	return paginate(q, a.Auth.Users(q.Params.Get("username"), blur), func(n string) userView {
-		groups := a.Auth.GroupsOf(n)
-		return userView{n, maskedHash, groups, groups != nil && a.Auth.IsAdmin(n)}
+	return paginate(q, h.Auth.Users(q.Params.Get("username"), blur), func(n string) userView {
+		groups := h.Auth.GroupsOf(n)
+		return userView{n, maskedHash, groups, groups != nil && h.Auth.IsAdmin(n)}
 	})
 }
 
-func (a *userHandlers) searchUserNames(q *middleware.Request) (any, error) {
+func (h *userHandlers) searchUserNames(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	text := f.Declared("username", "String")
-	return dialect.NotNull(a.Auth.UsersContaining(text)), f.Err
+	return dialect.NotNull(h.Auth.UsersContaining(text)), f.Err
 }
 
-func (a *userHandlers) searchRoleNames(q *middleware.Request) (any, error) {
+func (h *userHandlers) searchRoleNames(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	text := f.Declared("role", "String")
-	return dialect.NotNull(a.Auth.RolesContaining(text)), f.Err
+	return dialect.NotNull(h.Auth.RolesContaining(text)), f.Err
 }
 
 // explainPermission reports whether a user may perform an action on a resource, and why.
-func (a *userHandlers) explainPermission(q *middleware.Request) (any, error) {
+func (h *userHandlers) explainPermission(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	user, action := f.Declared("username", "String"), f.Declared("action", "String")
 	if f.Err != nil {
@@ -191,7 +191,7 @@ func (a *userHandlers) explainPermission(q *middleware.Request) (any, error) {
 	if r.Fixed == "" {
 		r = auth.Resource{Namespace: q.Params.Get("namespaceId"), Group: q.Params.Get("groupName"), Kind: f.Optional("type", "config"), Name: q.Params.Get("name")}
 	}
-	d := a.Auth.Explain(user, r, auth.Action(action[0]))
+	d := h.Auth.Explain(user, r, auth.Action(action[0]))
 	return dialect.Success(struct {
 		Allowed  bool   `json:"allowed"`
 		Reason   string `json:"reason"`

@@ -19,8 +19,8 @@ func withDefaultSearch(do middleware.Handler) middleware.Handler {
 	}
 }
 
-func (a *userHandlers) createAdminV3(q *middleware.Request) (any, error) {
-	v, err := a.createAdmin(q)
+func (h *userHandlers) createAdminV3(q *middleware.Request) (any, error) {
+	v, err := h.createAdmin(q)
 	if r, ok := v.(dialect.RestResult); ok { // an administrator already exists
 		return dialect.NewResult(r.Code, "have admin user cannot use it.", nil), err
 	}
@@ -28,18 +28,18 @@ func (a *userHandlers) createAdminV3(q *middleware.Request) (any, error) {
 }
 
 // createV3 creates a user. Like v1, it rejects the username reserved for the first administrator.
-func (a *userHandlers) createV3(q *middleware.Request) (any, error) {
+func (h *userHandlers) createV3(q *middleware.Request) (any, error) {
 	if q.Params.Get("username") == auth.AdminName {
 		return nil, service.Errorf(service.BadParam, "the username '%s' is reserved for the first administrator; create that user with POST /v3/auth/user/admin", auth.AdminName)
 	}
-	return dialect.Unwrapped(a.create)(q)
+	return dialect.Unwrapped(h.create)(q)
 }
 
-func (a *userHandlers) hasPermission(q *middleware.Request) (any, error) {
+func (h *userHandlers) hasPermission(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	role, resource, action := f.Declared("role", "String"), f.Declared("resource", "String"), f.Declared("action", "String")
 	if f.Keep(q.Viewer().MayGrant(resource)); f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Auth.HasPermission(role, resource, action), nil
+	return h.Auth.HasPermission(role, resource, action), nil
 }

@@ -57,11 +57,11 @@ func Routes(d Deps) []middleware.Route {
 	}))
 }
 
-func (a *handlers) list(q *middleware.Request) (any, error) {
-	all, err := a.Backups.List(q.Context())
+func (h *handlers) list(q *middleware.Request) (any, error) {
+	all, err := h.Backups.List(q.Context())
 	var schedule backup.Schedule // left empty for namespace owners, who need only the backup names
 	if q.Viewer().Admin() {
-		schedule = a.Backups.Schedule()
+		schedule = h.Backups.Schedule()
 	}
 	return struct {
 		Schedule backup.Schedule `json:"schedule"`
@@ -69,76 +69,76 @@ func (a *handlers) list(q *middleware.Request) (any, error) {
 	}{schedule, all}, err
 }
 
-func (a *handlers) create(q *middleware.Request) (any, error) {
-	return a.Backups.Create(q.Context())
+func (h *handlers) create(q *middleware.Request) (any, error) {
+	return h.Backups.Create(q.Context())
 }
 
-func (a *handlers) remove(q *middleware.Request) (any, error) {
-	return true, a.Backups.Delete(q.Context(), q.Params.Get("backup"))
+func (h *handlers) remove(q *middleware.Request) (any, error) {
+	return true, h.Backups.Delete(q.Context(), q.Params.Get("backup"))
 }
 
-func (a *handlers) verify(q *middleware.Request) (any, error) {
-	return a.Backups.Verify(q.Context(), q.Params.Get("backup"))
+func (h *handlers) verify(q *middleware.Request) (any, error) {
+	return h.Backups.Verify(q.Context(), q.Params.Get("backup"))
 }
 
-func (a *handlers) download(q *middleware.Request) (any, error) {
+func (h *handlers) download(q *middleware.Request) (any, error) {
 	name := q.Params.Get("backup")
-	return dialect.Download(q, a.Log, cmp.Or(name, "pharos-backup.zip"), func(w io.Writer) error { return a.Backups.Download(q.Context(), w, name) })
+	return dialect.Download(q, h.Log, cmp.Or(name, "pharos-backup.zip"), func(w io.Writer) error { return h.Backups.Download(q.Context(), w, name) })
 }
 
-func (a *handlers) parseQuery(q *middleware.Request) (timemachine.Query, error) {
+func (h *handlers) parseQuery(q *middleware.Request) (timemachine.Query, error) {
 	f := form.Of(q)
 	query := timemachine.Query{
 		Tenant: form.Tenant(q), Backup: q.Params.Get("backup"), At: f.Moment("at"), Group: q.Params.Get("groupName"), Name: q.Params.Get("name"),
 	}
-	query.Start = a.Namespaces.VisibleHistory(q.Viewer(), query.Tenant)
+	query.Start = h.Namespaces.VisibleHistory(q.Viewer(), query.Tenant)
 	return query, cmp.Or(q.Viewer().MustOwn(query.Tenant), f.Err, legal.NamespaceID(query.Tenant))
 }
 
-func (a *handlers) getRestoreView(q *middleware.Request) (any, error) {
-	query, err := a.parseQuery(q)
+func (h *handlers) getRestoreView(q *middleware.Request) (any, error) {
+	query, err := h.parseQuery(q)
 	if err != nil {
 		return nil, err
 	}
-	return a.TimeMachine.View(q.Context(), &query)
+	return h.TimeMachine.View(q.Context(), &query)
 }
 
-func (a *handlers) getRestoreItem(q *middleware.Request) (any, error) {
-	query, err := a.parseQuery(q)
+func (h *handlers) getRestoreItem(q *middleware.Request) (any, error) {
+	query, err := h.parseQuery(q)
 	f := form.Of(q)
 	if query.Name = f.Required("name"); err != nil || f.Err != nil {
 		return nil, cmp.Or(err, f.Err)
 	}
-	return a.TimeMachine.Item(q.Context(), &query, f.Optional("kind", "config"), q.Params.Get("part"), form.Secrets(q, a.Masker).Show)
+	return h.TimeMachine.Item(q.Context(), &query, f.Optional("kind", "config"), q.Params.Get("part"), form.Secrets(q, h.Masker).Show)
 }
 
-func (a *handlers) listNamespaces(q *middleware.Request) (any, error) {
+func (h *handlers) listNamespaces(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name := f.FullText("backup")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	all, err := a.TimeMachine.Namespaces(q.Context(), name)
+	all, err := h.TimeMachine.Namespaces(q.Context(), name)
 	return slices.DeleteFunc(all, func(n timemachine.Namespace) bool { return !q.Viewer().Owns(n.ID) }), err
 }
 
-func (a *handlers) parseRestoreRequest(q *middleware.Request) (*timemachine.Request, error) {
-	query, err := a.parseQuery(q)
+func (h *handlers) parseRestoreRequest(q *middleware.Request) (*timemachine.Request, error) {
+	query, err := h.parseQuery(q)
 	f, in := form.Of(q), []string{query.Tenant}
 	r := timemachine.Request{Query: query, Prune: f.Flag("prune", false), Expect: q.Params.Get("expect"), By: form.Signed(q)}
-	return &r, cmp.Or(err, f.Err, a.Namespaces.Check(q.Context(), form.Consent(q), in, in))
+	return &r, cmp.Or(err, f.Err, h.Namespaces.Check(q.Context(), form.Consent(q), in, in))
 }
 
-func (a *handlers) restore(q *middleware.Request) (any, error) {
-	r, err := a.parseRestoreRequest(q)
+func (h *handlers) restore(q *middleware.Request) (any, error) {
+	r, err := h.parseRestoreRequest(q)
 	if err != nil {
 		return nil, err
 	}
-	return a.TimeMachine.Restore(q.Context(), r)
+	return h.TimeMachine.Restore(q.Context(), r)
 }
 
-func (a *handlers) restoreSelected(q *middleware.Request) (any, error) {
-	r, err := a.parseRestoreRequest(q)
+func (h *handlers) restoreSelected(q *middleware.Request) (any, error) {
+	r, err := h.parseRestoreRequest(q)
 	if err != nil {
 		return nil, err
 	}
@@ -146,5 +146,5 @@ func (a *handlers) restoreSelected(q *middleware.Request) (any, error) {
 	if json.Unmarshal([]byte(q.Params.Get("items")), &chosen) != nil {
 		return nil, service.Errorf(service.BadParam, "items must be a JSON array of objects with kind, groupName, name and part")
 	}
-	return a.TimeMachine.RestoreChosen(q.Context(), r, chosen)
+	return h.TimeMachine.RestoreChosen(q.Context(), r, chosen)
 }

@@ -51,22 +51,22 @@ func BulkRoutes(d BulkDeps) []middleware.Route {
 }
 
 // createPlan creates a bulk plan that applies an action to the selected items.
-func (a *bulkHandlers) createPlan(q *middleware.Request) (any, error) {
+func (h *bulkHandlers) createPlan(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	action := f.FullText("action")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	acts, err := a.buildOperations(q, &f, action)
+	acts, err := h.buildOperations(q, &f, action)
 	if err != nil {
 		return nil, err
 	}
-	return a.Acts.Plan(q.Context(), form.Actor(q, a.Masker), action, "", acts)
+	return h.Acts.Plan(q.Context(), form.Actor(q, h.Masker), action, "", acts)
 }
 
 // get returns one of the caller's plans.
-func (a *bulkHandlers) get(q *middleware.Request) (any, error) {
-	p, err := a.Acts.Get(q.User, q.Gin.Param("id"))
+func (h *bulkHandlers) get(q *middleware.Request) (any, error) {
+	p, err := h.Acts.Get(q.User, q.Gin.Param("id"))
 	if err != nil {
 		return nil, err
 	}
@@ -78,21 +78,21 @@ func (a *bulkHandlers) get(q *middleware.Request) (any, error) {
 const applyTimeout = 10 * time.Minute
 
 // apply executes the pending operations of a plan.
-func (a *bulkHandlers) apply(q *middleware.Request) (any, error) {
-	p, err := a.Acts.Get(q.User, q.Gin.Param("id"))
+func (h *bulkHandlers) apply(q *middleware.Request) (any, error) {
+	p, err := h.Acts.Get(q.User, q.Gin.Param("id"))
 	if err != nil {
 		return nil, err
 	}
 	confirm, noted := bulk.Concerned(p.Pending())
-	if err := a.Namespaces.Check(q.Context(), form.Consent(q), confirm, noted); err != nil {
+	if err := h.Namespaces.Check(q.Context(), form.Consent(q), confirm, noted); err != nil {
 		return nil, err
 	}
 	if config.IsDryRun(q.Context()) {
-		return nil, a.Acts.DryRun(q.Context(), form.Actor(q, a.Masker), p.Pending())
+		return nil, h.Acts.DryRun(q.Context(), form.Actor(q, h.Masker), p.Pending())
 	}
 	ctx, done := context.WithTimeout(context.WithoutCancel(q.Context()), applyTimeout)
 	defer done()
-	err = a.Acts.Apply(ctx, form.Actor(q, a.Masker), p, func(r bulk.Record, outcome bulk.Outcome, msg string) { a.auditOperation(q, r, outcome, msg) })
+	err = h.Acts.Apply(ctx, form.Actor(q, h.Masker), p, func(r bulk.Record, outcome bulk.Outcome, msg string) { h.auditOperation(q, r, outcome, msg) })
 	if errors.Is(err, bulk.ErrExpired) {
 		return nil, dialect.Refuse(http.StatusGone, service.Conflict, "expired", "the bulk plan has expired; create a new plan")
 	}
@@ -102,7 +102,7 @@ func (a *bulkHandlers) apply(q *middleware.Request) (any, error) {
 // auditOperation writes one operation of a plan to the audit log as if it were a separate request.
 // Write errors are ignored here, because the record for the whole request then fails too, and that
 // failure is logged.
-func (a *bulkHandlers) auditOperation(q *middleware.Request, act bulk.Record, outcome bulk.Outcome, msg string) {
+func (h *bulkHandlers) auditOperation(q *middleware.Request, act bulk.Record, outcome bulk.Outcome, msg string) {
 	r := audit.Record{
 		Time: time.Now(), User: q.User, Address: q.Address(), Method: q.HTTP().Method, Path: q.HTTP().URL.Path, Resource: act.Resource,
 		Params: act.Names, Outcome: audit.Failed, Error: msg, Before: act.Before,
@@ -114,13 +114,13 @@ func (a *bulkHandlers) auditOperation(q *middleware.Request, act bulk.Record, ou
 		r.Outcome = audit.Denied
 	default:
 	}
-	_ = a.Audit.Append(r)
+	_ = h.Audit.Append(r)
 }
 
 // planUndo creates a plan that reverts an applied plan.
-func (a *bulkHandlers) planUndo(q *middleware.Request) (any, error) {
+func (h *bulkHandlers) planUndo(q *middleware.Request) (any, error) {
 	id := q.Gin.Param("id")
-	p, err := a.Acts.Get(q.User, id)
+	p, err := h.Acts.Get(q.User, id)
 	if err != nil {
 		return nil, err
 	}
@@ -133,5 +133,5 @@ func (a *bulkHandlers) planUndo(q *middleware.Request) (any, error) {
 	case len(acts) == 0:
 		return nil, service.Errorf(service.NotFound, "the bulk plan has no changes that can be undone")
 	}
-	return a.Acts.Plan(q.Context(), form.Actor(q, a.Masker), "undo", id, acts)
+	return h.Acts.Plan(q.Context(), form.Actor(q, h.Masker), "undo", id, acts)
 }

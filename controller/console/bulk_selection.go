@@ -31,16 +31,16 @@ const (
 
 // buildOperations returns one operation for each selected item. A request selects items either
 // explicitly or with the filters of the corresponding list.
-func (a *bulkHandlers) buildOperations(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {
-	disabled := a.Naming == nil
+func (h *bulkHandlers) buildOperations(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {
+	disabled := h.Naming == nil
 	var choose func(*middleware.Request, *form.Form, string) ([]bulk.Act, error)
 	switch action {
 	case actDeleteConfigs, actCloneConfigs, actLabelConfigs:
-		disabled, choose = a.Config == nil, a.configOperations
+		disabled, choose = h.Config == nil, h.configOperations
 	case actEnable, actDisable, actWeight, actReset, actDeregister:
-		choose = a.instanceOperations
+		choose = h.instanceOperations
 	case actDeleteService:
-		choose = a.serviceOperations
+		choose = h.serviceOperations
 	default:
 		return nil, service.Errorf(service.BadParam, "unknown bulk action")
 	}
@@ -93,12 +93,12 @@ type selectedConfig struct {
 	AsID   string `json:"asDataId"` // target data ID of a clone; empty keeps the data ID
 }
 
-func (a *bulkHandlers) configOperations(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {
+func (h *bulkHandlers) configOperations(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {
 	tenant := strings.Clone(form.Tenant(q)) // the plan outlives the request buffer
 	chosen, selected := parseSelection[selectedConfig](f)
 	if !selected {
 		var err error
-		if chosen, err = a.findConfigs(q, f, tenant); err != nil {
+		if chosen, err = h.findConfigs(q, f, tenant); err != nil {
 			return nil, err
 		}
 	}
@@ -106,7 +106,7 @@ func (a *bulkHandlers) configOperations(q *middleware.Request, f *form.Form, act
 	switch action {
 	case actCloneConfigs:
 		var err error
-		if target, overwrite, err = a.cloneTarget(q, f); err != nil {
+		if target, overwrite, err = h.cloneTarget(q, f); err != nil {
 			return nil, err
 		}
 	case actLabelConfigs:
@@ -144,25 +144,25 @@ func (a *bulkHandlers) configOperations(q *middleware.Request, f *form.Form, act
 
 // cloneTarget returns the target namespace of a clone, and whether existing configs are
 // overwritten.
-func (a *bulkHandlers) cloneTarget(q *middleware.Request, f *form.Form) (tenant string, overwrite bool, err error) {
+func (h *bulkHandlers) cloneTarget(q *middleware.Request, f *form.Form) (tenant string, overwrite bool, err error) {
 	tenant = strings.Clone(config.Namespace(f.FullText("targetNamespaceId")))
 	policy := config.Policy(f.Optional("policy", string(config.Skip)))
 	if policy != config.Skip && policy != config.Overwrite {
 		f.Fail(service.BadParam, "policy must be SKIP or OVERWRITE")
 	}
 	if f.Err == nil && tenant != "" {
-		_, err = a.Namespaces.Get(q.Context(), tenant)
+		_, err = h.Namespaces.Get(q.Context(), tenant)
 	}
 	return tenant, policy == config.Overwrite, err
 }
 
 // findConfigs returns the configs that the config list would return for the request's filters.
-func (a *bulkHandlers) findConfigs(q *middleware.Request, f *form.Form, tenant string) ([]selectedConfig, error) {
+func (h *bulkHandlers) findConfigs(q *middleware.Request, f *form.Form, tenant string) ([]selectedConfig, error) {
 	filter := f.ConfigFilter()
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	found, err := catalog.Configs{Config: a.Config, Listeners: a.Listeners}.FindIn(q.Context(), q.Viewer(), form.Secrets(q, a.Masker), &filter, tenant)
+	found, err := catalog.Configs{Config: h.Config, Listeners: h.Listeners}.FindIn(q.Context(), q.Viewer(), form.Secrets(q, h.Masker), &filter, tenant)
 	if err != nil {
 		return nil, err
 	}
@@ -179,7 +179,7 @@ func (a *bulkHandlers) findConfigs(q *middleware.Request, f *form.Form, tenant s
 	return out, nil
 }
 
-func (a *bulkHandlers) instanceOperations(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {
+func (h *bulkHandlers) instanceOperations(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {
 	ns := strings.Clone(f.Namespace())
 	chosen, selected := parseSelection[bulk.Instance](f)
 	if !selected {
@@ -187,7 +187,7 @@ func (a *bulkHandlers) instanceOperations(q *middleware.Request, f *form.Form, a
 		if f.Err != nil {
 			return nil, f.Err
 		}
-		found := catalog.Instances(a.Naming, q.Viewer(), &filter)
+		found := catalog.Instances(h.Naming, q.Viewer(), &filter)
 		if len(found) > bulk.MaxItems {
 			return nil, tooManyItemsError()
 		}
@@ -250,7 +250,7 @@ type selectedService struct {
 	Service string `json:"serviceName"`
 }
 
-func (a *bulkHandlers) serviceOperations(q *middleware.Request, f *form.Form, _ string) ([]bulk.Act, error) {
+func (h *bulkHandlers) serviceOperations(q *middleware.Request, f *form.Form, _ string) ([]bulk.Act, error) {
 	ns := strings.Clone(f.Namespace())
 	chosen, selected := parseSelection[selectedService](f)
 	if !selected {
@@ -258,7 +258,7 @@ func (a *bulkHandlers) serviceOperations(q *middleware.Request, f *form.Form, _ 
 		if f.Err != nil {
 			return nil, f.Err
 		}
-		for _, v := range catalog.Services(a.Naming, q.Viewer(), &filter) {
+		for _, v := range catalog.Services(h.Naming, q.Viewer(), &filter) {
 			if len(v.Instances) == 0 { // only empty services can be deleted
 				chosen = append(chosen, selectedService{v.Key.Group, v.Key.Service})
 			}

@@ -29,8 +29,8 @@ type authState struct {
 	System    string `json:"system"`
 }
 
-func (a *pageHandlers) capabilities(q *middleware.Request) (any, error) {
-	about := &a.About
+func (h *pageHandlers) capabilities(q *middleware.Request) (any, error) {
+	about := &h.About
 	c := capabilities{
 		Level: 1, Product: "pharos", Version: about.Version, Nacos: about.Nacos, Build: about.Build(), Now: q.Arrived.UnixMilli(), Mode: about.Mode, Function: about.Function,
 		Modules: map[string]bool{"config": about.HasConfig, "naming": about.HasNaming},
@@ -38,9 +38,9 @@ func (a *pageHandlers) capabilities(q *middleware.Request) (any, error) {
 			"events": true, "metrics": true, "audit": true, "gray": true, "contentSearch": true,
 			"ldap": about.AuthSystem == "ldap", "cluster": about.Mode == "cluster",
 		},
-		Auth:   authState{Enforced: about.Enforced, Login: a.Guard.Closed(), Setup: !a.Auth.HasAdmin(), System: about.AuthSystem},
-		Limits: map[string]int64{"maxContent": about.MaxContent, "maxImport": about.MaxImport, "maxPage": form.MaxRows, "maxTokenLifetime": a.Auth.MaxTokenLifetime().Milliseconds()},
+		Auth:   authState{Enforced: about.Enforced, Login: h.Guard.Closed(), Setup: !h.Auth.HasAdmin(), System: about.AuthSystem},
+		Limits: map[string]int64{"maxContent": about.MaxContent, "maxImport": about.MaxImport, "maxPage": form.MaxRows, "maxTokenLifetime": h.Auth.MaxTokenLifetime().Milliseconds()},
 	}
-	c.Auth.SetupHere = c.Auth.Setup && a.SetUp(q)
+	c.Auth.SetupHere = c.Auth.Setup && h.SetUp(q)
 	return c, nil
 }

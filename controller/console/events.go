@@ -118,42 +118,42 @@ func (s *eventStream) send(name string, data any) error {
 }
 
 // helloEvent returns the first event of a stream.
-func (a *pageHandlers) helloEvent(seq uint64) map[string]any {
-	return map[string]any{"epoch": a.Monitor.Events.Epoch(), "seq": seq, "node": a.Monitor.Node(), "uiBuild": a.About.Build()}
+func (h *pageHandlers) helloEvent(seq uint64) map[string]any {
+	return map[string]any{"epoch": h.Monitor.Events.Epoch(), "seq": seq, "node": h.Monitor.Node(), "uiBuild": h.About.Build()}
 }
 
 // events streams changes to a subscriber until it disconnects, its session ends or the
 // server stops.
-func (a *pageHandlers) events(q *middleware.Request) (any, error) {
+func (h *pageHandlers) events(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted := parseTopics(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	r, seq := a.Monitor.Events.Follow(maxStreams)
+	r, seq := h.Monitor.Events.Follow(maxStreams)
 	if r == nil {
 		return nil, service.Errorf(service.TooMany, "this node has too many open event streams; try again later")
 	}
 	defer r.Close()
-	h := q.Gin.Writer.Header()
-	h.Set("Content-Type", "text/event-stream")
-	h.Set("Cache-Control", "no-store")
-	h.Set("X-Accel-Buffering", "no")
-	h.Set("X-Content-Type-Options", "nosniff")
+	header := q.Gin.Writer.Header()
+	header.Set("Content-Type", "text/event-stream")
+	header.Set("Cache-Control", "no-store")
+	header.Set("X-Accel-Buffering", "no")
+	header.Set("X-Content-Type-Options", "nosniff")
 	if q.HTTP().Method == http.MethodHead { // a HEAD response has no body to stream
 		return middleware.Answered{}, nil
 	}
 	s := &eventStream{w: q.Gin.Writer, conn: http.NewResponseController(q.Gin.Writer)}
-	if _, err := s.w.Write([]byte("retry: 2000\n")); err != nil || s.send("hello", a.helloEvent(seq)) != nil {
+	if _, err := s.w.Write([]byte("retry: 2000\n")); err != nil || s.send("hello", h.helloEvent(seq)) != nil {
 		return middleware.Answered{}, nil
 	}
-	a.streamEvents(q, r, s, wanted)
+	h.streamEvents(q, r, s, wanted)
 	return middleware.Answered{}, nil
 }
 
 // streamEvents writes events until the client disconnects or loses authorization, a write fails, or
 // the server stops.
-func (a *pageHandlers) streamEvents(q *middleware.Request, r *live.Reader, s *eventStream, wanted []string) {
+func (h *pageHandlers) streamEvents(q *middleware.Request, r *live.Reader, s *eventStream, wanted []string) {
 	beat := time.NewTicker(keepaliveInterval)
 	defer beat.Stop()
 	for {
@@ -161,13 +161,13 @@ func (a *pageHandlers) streamEvents(q *middleware.Request, r *live.Reader, s *ev
 		select {
 		case <-q.Context().Done():
 			return
-		case <-a.Closing:
+		case <-h.Closing:
 			_ = s.send("bye", map[string]string{"reason": "shutdown"})
 			return
 		case <-beat.C:
 			err = s.send("", nil)
 		case ev := <-r.C():
-			if !a.isStillAuthorized(q) {
+			if !h.isStillAuthorized(q) {
 				reason := "login"
 				if !q.Guarded() { // the browser reconnects, possibly with a new session
 					reason = "setup"
@@ -198,10 +198,10 @@ func forwardEvent(q *middleware.Request, s *eventStream, ev live.Event, wanted [
 }
 
 // isStillAuthorized reports whether the request would still be authorized now.
-func (a *pageHandlers) isStillAuthorized(q *middleware.Request) bool { return q.StillIn() == nil }
+func (h *pageHandlers) isStillAuthorized(q *middleware.Request) bool { return q.StillIn() == nil }
 
 // pollChanges serves a long poll for the topics that changed after a sequence number.
-func (a *pageHandlers) pollChanges(q *middleware.Request) (any, error) {
+func (h *pageHandlers) pollChanges(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted, epoch, wait := parseTopics(&f), f.Text("epoch"), f.Integer("wait", 0)
 	seq := uint64(max(f.Millis("seq"), 0))
@@ -212,9 +212,9 @@ func (a *pageHandlers) pollChanges(q *middleware.Request) (any, error) {
 	end := time.NewTimer(time.Duration(min(max(wait, 0), maxWaitSeconds)) * time.Second)
 	defer end.Stop()
 	for {
-		events, last, known, wake := a.Monitor.Events.Since(seq)
-		out := map[string]any{"epoch": a.Monitor.Events.Epoch(), "seq": last, "topics": []string{}, "reset": false}
-		if epoch != a.Monitor.Events.Epoch() || !known {
+		events, last, known, wake := h.Monitor.Events.Since(seq)
+		out := map[string]any{"epoch": h.Monitor.Events.Epoch(), "seq": last, "topics": []string{}, "reset": false}
+		if epoch != h.Monitor.Events.Epoch() || !known {
 			out["reset"] = true
 			return out, nil
 		}
@@ -230,12 +230,12 @@ func (a *pageHandlers) pollChanges(q *middleware.Request) (any, error) {
 		seq = last
 		select {
 		case <-wake:
-			if !a.isStillAuthorized(q) { // the next poll is denied
+			if !h.isStillAuthorized(q) { // the next poll is denied
 				return out, nil
 			}
 		case <-end.C:
 			return out, nil
-		case <-a.Closing:
+		case <-h.Closing:
 			return out, nil
 		case <-q.Context().Done():
 			return middleware.Answered{}, nil

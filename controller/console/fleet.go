@@ -30,7 +30,7 @@ func FleetRoutes(f *fleet.Service) []middleware.Route {
 	))
 }
 
-func (a *fleetHandlers) list(q *middleware.Request) (any, error) {
+func (h *fleetHandlers) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
 	f.Search("q") // only validates the length
@@ -39,7 +39,7 @@ func (a *fleetHandlers) list(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	_, end := dialect.Window(math.MaxInt32, pageNo, size)
-	found := a.fleet.First(q.Context(), f.Text("namespaceId"), f.Text("q"), end, q.Viewer())
+	found := h.fleet.First(q.Context(), f.Text("namespaceId"), f.Text("q"), end, q.Viewer())
 	from, to := dialect.Window(len(found.Clients), pageNo, size)
 	return struct {
 		dialect.Page[*fleet.Client]
@@ -49,14 +49,14 @@ func (a *fleetHandlers) list(q *middleware.Request) (any, error) {
 	}{dialect.NewPage(len(found.Clients)+found.More, pageNo, size, append([]*fleet.Client{}, found.Clients[from:to]...)), found.Truncated, found.Nodes}, nil
 }
 
-func (a *fleetHandlers) get(q *middleware.Request) (any, error) {
+func (h *fleetHandlers) get(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, app := f.FullText("client"), f.Text("app")
 	f.Search("client") // only validates the length
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	c, answered, err := a.fleet.One(q.Context(), name, app, q.Viewer())
+	c, answered, err := h.fleet.One(q.Context(), name, app, q.Viewer())
 	if err != nil {
 		return nil, err
 	}
@@ -67,11 +67,11 @@ func (a *fleetHandlers) get(q *middleware.Request) (any, error) {
 	}{c, answered}, nil
 }
 
-func (a *fleetHandlers) usedBy(q *middleware.Request) (any, error) {
+func (h *fleetHandlers) usedBy(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {
 		return nil, err
 	}
-	return a.fleet.UsersOf(q.Context(), k, q.Viewer()), nil
+	return h.fleet.UsersOf(q.Context(), k, q.Viewer()), nil
 }

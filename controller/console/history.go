@@ -30,7 +30,7 @@ func TimelineRoutes(t *timeline.Service, namespaces *namespace.Service) []middle
 	}))
 }
 
-func (a *historyHandlers) list(q *middleware.Request) (any, error) {
+func (h *historyHandlers) list(q *middleware.Request) (any, error) {
 	const maxEvents = 500
 	f := form.Of(q)
 	query := timeline.Query{
@@ -41,10 +41,10 @@ func (a *historyHandlers) list(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.timeline.List(q.Context(), &query, q.Viewer())
+	return h.timeline.List(q.Context(), &query, q.Viewer())
 }
 
-func (a *historyHandlers) undo(q *middleware.Request) (any, error) {
+func (h *historyHandlers) undo(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	u := timeline.Undoing{IDs: service.Items(f.FullText("ids")), By: form.Signed(q), Viewer: q.Viewer()}
 	if f.Err != nil {
@@ -57,9 +57,9 @@ func (a *historyHandlers) undo(q *middleware.Request) (any, error) {
 		}
 		in := []string{config.Namespace(r.Namespace)}
 		if r.Kind != auth.Config {
-			return a.namespaces.Check(q.Context(), form.Consent(q), in, nil)
+			return h.namespaces.Check(q.Context(), form.Consent(q), in, nil)
 		}
-		return a.namespaces.Check(q.Context(), form.Consent(q), in, in)
+		return h.namespaces.Check(q.Context(), form.Consent(q), in, in)
 	}
-	return a.timeline.Undo(q.Context(), &u)
+	return h.timeline.Undo(q.Context(), &u)
 }

@@ -44,13 +44,13 @@ func parseKeyQuery(f *form.Form) keypaths.Query {
 	return keypaths.Query{Key: strings.TrimSpace(f.Text("key")), Value: f.Text("secretValue"), Match: f.Text("match")}
 }
 
-func (a *keyHandlers) find(q *middleware.Request) (any, error) {
+func (h *keyHandlers) find(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	query, tenant := parseKeyQuery(&f), f.TenantFilter()
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.keys.Find(q.Context(), form.Actor(q, a.masker), tenant, query)
+	return h.keys.Find(q.Context(), form.Actor(q, h.masker), tenant, query)
 }
 
 func parseReplacement(q *middleware.Request) (*bykey.Replacement, error) {
@@ -62,25 +62,25 @@ func parseReplacement(q *middleware.Request) (*bykey.Replacement, error) {
 	return r, f.Err
 }
 
-func (a *keyHandlers) preview(q *middleware.Request) (any, error) {
+func (h *keyHandlers) preview(q *middleware.Request) (any, error) {
 	r, err := parseReplacement(q)
 	if err != nil {
 		return nil, err
 	}
-	return a.keys.Preview(q.Context(), form.Actor(q, a.masker), r)
+	return h.keys.Preview(q.Context(), form.Actor(q, h.masker), r)
 }
 
-func (a *keyHandlers) checkConfirmation(q *middleware.Request) error {
+func (h *keyHandlers) checkConfirmation(q *middleware.Request) error {
 	in := []string{form.Tenant(q)}
-	return a.namespaces.Check(q.Context(), form.Consent(q), in, in)
+	return h.namespaces.Check(q.Context(), form.Consent(q), in, in)
 }
 
-func (a *keyHandlers) replace(q *middleware.Request) (any, error) {
+func (h *keyHandlers) replace(q *middleware.Request) (any, error) {
 	r, err := parseReplacement(q)
-	who := form.Actor(q, a.masker)
+	who := form.Actor(q, h.masker)
 	var out *config.Applied
-	if err = cmp.Or(err, a.checkConfirmation(q)); err == nil {
-		out, err = a.keys.Replace(q.Context(), who, form.Tenant(q), r)
+	if err = cmp.Or(err, h.checkConfirmation(q)); err == nil {
+		out, err = h.keys.Replace(q.Context(), who, form.Tenant(q), r)
 	}
 	if err != nil && r.In(who.By.Note) {
 		q.Params.Set("note", "***") // the note may contain the value, and rejected requests are audited too
@@ -95,13 +95,13 @@ func parseKeyCopy(q *middleware.Request, f *form.Form) *bykey.Transfer {
 	return t
 }
 
-func (a *keyHandlers) compare(q *middleware.Request) (any, error) {
+func (h *keyHandlers) compare(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	t := parseKeyCopy(q, &f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.keys.Compare(q.Context(), form.Actor(q, a.masker), t)
+	return h.keys.Compare(q.Context(), form.Actor(q, h.masker), t)
 }
 
 func parseKeySelection(q *middleware.Request) (*bykey.Transfer, error) {
@@ -114,18 +114,18 @@ func parseKeySelection(q *middleware.Request) (*bykey.Transfer, error) {
 	return t, f.Err
 }
 
-func (a *keyHandlers) previewCopy(q *middleware.Request) (any, error) {
+func (h *keyHandlers) previewCopy(q *middleware.Request) (any, error) {
 	t, err := parseKeySelection(q)
 	if err != nil {
 		return nil, err
 	}
-	return a.keys.PreviewCopy(q.Context(), form.Actor(q, a.masker), t)
+	return h.keys.PreviewCopy(q.Context(), form.Actor(q, h.masker), t)
 }
 
-func (a *keyHandlers) copyKeys(q *middleware.Request) (any, error) {
+func (h *keyHandlers) copyKeys(q *middleware.Request) (any, error) {
 	t, err := parseKeySelection(q)
-	if err = cmp.Or(err, a.checkConfirmation(q)); err != nil {
+	if err = cmp.Or(err, h.checkConfirmation(q)); err != nil {
 		return nil, err
 	}
-	return a.keys.Copy(q.Context(), form.Actor(q, a.masker), t)
+	return h.keys.Copy(q.Context(), form.Actor(q, h.masker), t)
 }

@@ -83,24 +83,24 @@ func Routes(d Deps) []middleware.Route {
 }
 
 // overview returns the state of everything that the caller may see.
-func (a *pageHandlers) overview(q *middleware.Request) (any, error) {
+func (h *pageHandlers) overview(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	return a.Monitor.GlanceIn(q.Context(), q.Viewer(), f.Text("namespaceId"), f.Text("language"))
+	return h.Monitor.GlanceIn(q.Context(), q.Viewer(), f.Text("namespaceId"), f.Text("language"))
 }
 
 // healthMap returns the health of every service that the caller may see.
-func (a *pageHandlers) healthMap(q *middleware.Request) (any, error) {
+func (h *pageHandlers) healthMap(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	return a.Monitor.HealthMap(q.Viewer(), f.Text("namespaceId")), nil
+	return h.Monitor.HealthMap(q.Viewer(), f.Text("namespaceId")), nil
 }
 
 // countPending counts the firing alarms and the open change requests.
-func (a *pageHandlers) countPending(q *middleware.Request) (any, error) {
-	return a.Monitor.Pending(q.Viewer()), nil
+func (h *pageHandlers) countPending(q *middleware.Request) (any, error) {
+	return h.Monitor.Pending(q.Viewer()), nil
 }
 
 // leaderStatus reports whether the cluster can accept writes.
-func (a *pageHandlers) leaderStatus(*middleware.Request) (any, error) { return a.Monitor.Leader(), nil }
+func (h *pageHandlers) leaderStatus(*middleware.Request) (any, error) { return h.Monitor.Leader(), nil }
 
 // chartRanges returns the time ranges that a chart can show, by name.
 func chartRanges() map[string]time.Duration {
@@ -108,7 +108,7 @@ func chartRanges() map[string]time.Duration {
 }
 
 // metrics returns this node's time series for the console's charts.
-func (a *pageHandlers) metrics(q *middleware.Request) (any, error) {
+func (h *pageHandlers) metrics(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	span, ok := chartRanges()[f.Optional("range", "15m")]
 	if !ok {
@@ -118,12 +118,12 @@ func (a *pageHandlers) metrics(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Monitor.Figures(span, names), nil
+	return h.Monitor.Figures(span, names), nil
 }
 
 // chartAnnotations returns chart annotations: the releases and leader changes in a time range, by default the
 // last 24 hours.
-func (a *pageHandlers) chartAnnotations(q *middleware.Request) (any, error) {
+func (h *pageHandlers) chartAnnotations(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	from, to := f.Moment("from"), f.Moment("to")
 	if f.Err != nil {
@@ -135,7 +135,7 @@ func (a *pageHandlers) chartAnnotations(q *middleware.Request) (any, error) {
 	if from.IsZero() {
 		from = to.Add(-24 * time.Hour)
 	}
-	return a.Monitor.Marks(q.Context(), q.Viewer(), from, to)
+	return h.Monitor.Marks(q.Context(), q.Viewer(), from, to)
 }
 
 // Search limits: the query length in bytes, and the number of results.
@@ -145,7 +145,7 @@ const (
 )
 
 // search searches everything that the caller may see.
-func (a *pageHandlers) search(q *middleware.Request) (any, error) {
+func (h *pageHandlers) search(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	text := strings.ToLower(strings.TrimSpace(f.FullText("q")))
 	s := live.Query{Text: text, Kinds: service.Items(f.Text("kinds")), Namespace: f.TenantFilter(), Prefer: f.Text("prefer")}
@@ -156,6 +156,6 @@ func (a *pageHandlers) search(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	hits, more, err := a.Monitor.Search(q.Context(), q.Viewer(), s, limit)
+	hits, more, err := h.Monitor.Search(q.Context(), q.Viewer(), s, limit)
 	return map[string]any{"items": hits, "truncated": more}, err
 }

@@ -29,11 +29,11 @@ type sampleParams struct {
 
 // serverParams returns the server address for code samples. The host and scheme come from the
 // request or its X-Forwarded headers.
-func (a *pageHandlers) serverParams(q *middleware.Request) sampleParams {
+func (h *pageHandlers) serverParams(q *middleware.Request) sampleParams {
 	r := q.HTTP()
 	host := r.Host
-	if h, _, _ := strings.Cut(r.Header.Get("X-Forwarded-Host"), ","); h != "" {
-		host = strings.TrimSpace(h)
+	if forwarded, _, _ := strings.Cut(r.Header.Get("X-Forwarded-Host"), ","); forwarded != "" {
+		host = strings.TrimSpace(forwarded)
 	}
 	scheme := "http"
 	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
@@ -43,23 +43,23 @@ func (a *pageHandlers) serverParams(q *middleware.Request) sampleParams {
 	if strings.Contains(name, ":") {
 		name = "[" + name + "]"
 	}
-	server := name + ":" + strconv.Itoa(a.About.Port) // SDKs use the API port, not the console port
-	return sampleParams{server: server, baseURL: scheme + "://" + server + a.About.ContextPath}
+	server := name + ":" + strconv.Itoa(h.About.Port) // SDKs use the API port, not the console port
+	return sampleParams{server: server, baseURL: scheme + "://" + server + h.About.ContextPath}
 }
 
-func (a *pageHandlers) samples(q *middleware.Request) (any, error) {
+func (h *pageHandlers) samples(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	p := a.serverParams(q)
+	p := h.serverParams(q)
 	p.group = f.Optional("groupName", naming.DefaultGroup)
 	p.namespace = form.Tenant(q)
 	dataID, svc := f.Text("dataId"), f.Text("serviceName")
 	switch {
 	case dataID != "":
 		p.name = dataID
-		return a.renderSamples(q, p, configSamples), nil
+		return h.renderSamples(q, p, configSamples), nil
 	case svc != "":
 		p.name = svc
-		return a.renderSamples(q, p, serviceSamples), nil
+		return h.renderSamples(q, p, serviceSamples), nil
 	}
 	return nil, service.Errorf(service.ParamMissing, "Required parameter 'dataId' or 'serviceName' is not present")
 }
@@ -88,11 +88,11 @@ properties.put("password", "your password");
 
 // renderSamples fills in the placeholders of the samples, and adds credentials if authentication is
 // enabled.
-func (a *pageHandlers) renderSamples(q *middleware.Request, p sampleParams, samples []sample) []sample {
+func (h *pageHandlers) renderSamples(q *middleware.Request, p sampleParams, samples []sample) []sample {
 	out := make([]sample, 0, len(samples))
 	for _, s := range samples {
 		login, token := "", ""
-		if a.About.Enforced {
+		if h.About.Enforced {
 			login, token = loginSnippets[s.Language], ` -H "accessToken: $TOKEN"` //nolint:gosec // a shell variable, not a credential
 		}
 		s.Code = strings.NewReplacer("{login}", login, "{token}", token).Replace(s.Code)

@@ -39,7 +39,7 @@ func parseClient(q *middleware.Request, f *form.Form) explain.Client {
 	return c
 }
 
-func (a *handlers) explainInstances(q *middleware.Request) (any, error) {
+func (h *handlers) explainInstances(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	query := explain.InstanceQuestion{Key: f.ServiceKey(), Client: parseClient(q, &f), Clusters: limitedParam(&f, "clusters"), HealthyOnly: f.Flag("healthyOnly", false)}
 	query.Language = limitedParam(&f, "language")
@@ -57,17 +57,17 @@ func (a *handlers) explainInstances(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Explain.Instances(q.Context(), query, q.Viewer())
+	return h.Explain.Instances(q.Context(), query, q.Viewer())
 }
 
-func (a *handlers) explainConfig(q *middleware.Request) (_ any, err error) {
+func (h *handlers) explainConfig(q *middleware.Request) (_ any, err error) {
 	f := form.Of(q)
 	query := explain.ConfigQuestion{Client: parseClient(q, &f), MD5: strings.ToLower(limitedParam(&f, "md5")), Tag: limitedParam(&f, "tag"), Labels: parseLabels(&f)}
 	query.Connection, query.Language = limitedParam(&f, "connection"), limitedParam(&f, "language")
 	if query.Key, err = f.CheckedConfigKey(); err != nil {
 		return nil, err
 	}
-	return a.Explain.Config(q.Context(), query, q.Viewer())
+	return h.Explain.Config(q.Context(), query, q.Viewer())
 }
 
 // parseLabels parses labels in the SDK's configuration syntax, and adds the "app_" prefix that the

@@ -61,17 +61,17 @@ func Routes(d Deps) []middleware.Route {
 	))
 }
 
-func (a *handlers) doctor(q *middleware.Request) (any, error) {
-	report := a.Doctor.Examine(q.Context(), q.Viewer())
+func (h *handlers) doctor(q *middleware.Request) (any, error) {
+	report := h.Doctor.Examine(q.Context(), q.Viewer())
 	report.Findings.Translate(q.Params.Get("language"))
 	return report, nil
 }
 
-func (a *handlers) bundle(q *middleware.Request) (any, error) {
-	return dialect.Download(q, a.Log, "pharos-bundle.zip", func(w io.Writer) error { return a.Bundle.Write(q.Context(), w, q.Viewer()) })
+func (h *handlers) bundle(q *middleware.Request) (any, error) {
+	return dialect.Download(q, h.Log, "pharos-bundle.zip", func(w io.Writer) error { return h.Bundle.Write(q.Context(), w, q.Viewer()) })
 }
 
-func (a *handlers) profile(q *middleware.Request) (any, error) {
+func (h *handlers) profile(q *middleware.Request) (any, error) {
 	const defaultSeconds = 5
 	f := form.Of(q)
 	kind, seconds := f.Optional("kind", "cpu"), f.Int("seconds", defaultSeconds)
@@ -79,22 +79,22 @@ func (a *handlers) profile(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	q.LongPoll = true // the caller chooses the duration
-	return dialect.Download(q, a.Log, "pharos-profile", func(w io.Writer) error { return a.profiles.Write(q.Context(), w, kind, seconds) })
+	return dialect.Download(q, h.Log, "pharos-profile", func(w io.Writer) error { return h.profiles.Write(q.Context(), w, kind, seconds) })
 }
 
-func (a *handlers) drainStatus(q *middleware.Request) (any, error) {
-	return a.Drain.Status(q.Context(), q.Params.Get("node"))
+func (h *handlers) drainStatus(q *middleware.Request) (any, error) {
+	return h.Drain.Status(q.Context(), q.Params.Get("node"))
 }
 
-func (a *handlers) drain(q *middleware.Request) (any, error) {
+func (h *handlers) drain(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	force := f.Flag("force", false)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Drain.Start(q.Context(), q.Params.Get("node"), force)
+	return h.Drain.Start(q.Context(), q.Params.Get("node"), force)
 }
 
-func (a *handlers) undrain(q *middleware.Request) (any, error) {
-	return a.Drain.Undo(q.Context(), q.Params.Get("node"))
+func (h *handlers) undrain(q *middleware.Request) (any, error) {
+	return h.Drain.Undo(q.Context(), q.Params.Get("node"))
 }

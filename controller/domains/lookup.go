@@ -20,29 +20,29 @@ type stateView struct {
 	Suffix  string `json:"suffix"`
 }
 
-func (a *handlers) stateView() stateView {
-	return stateView{a.Resolver != nil, a.Bind, a.Port(), trimDot(a.Scheme.Suffix)}
+func (h *handlers) stateView() stateView {
+	return stateView{h.Resolver != nil, h.Bind, h.Port(), trimDot(h.Scheme.Suffix)}
 }
 
-func (a *handlers) state(*middleware.Request) (any, error) { return a.stateView(), nil }
+func (h *handlers) state(*middleware.Request) (any, error) { return h.stateView(), nil }
 
 // listServiceNames returns the DNS names that resolve to a service.
-func (a *handlers) listServiceNames(q *middleware.Request) (any, error) {
+func (h *handlers) listServiceNames(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ServiceKeyV2()
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	var own, aliases []string
-	if a.Resolver != nil {
-		own, aliases = a.Resolver.Names(k)
+	if h.Resolver != nil {
+		own, aliases = h.Resolver.Names(k)
 	}
 	return struct {
 		stateView
 
 		Names   []string `json:"names"`
 		Aliases []string `json:"aliases"`
-	}{a.stateView(), mapSlice(own, trimDot), mapSlice(aliases, trimDot)}, nil
+	}{h.stateView(), mapSlice(own, trimDot), mapSlice(aliases, trimDot)}, nil
 }
 
 // answerLine is a resource record in a DNS answer.
@@ -71,7 +71,7 @@ type lookupView struct {
 const maxLookupRecords = 1000
 
 // lookup resolves a DNS query as if a client had sent it, but never forwards it upstream.
-func (a *handlers) lookup(q *middleware.Request) (any, error) {
+func (h *handlers) lookup(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, kind := dns.Fqdn(strings.TrimSpace(f.FullText("name"))), strings.ToUpper(f.Optional("type", "A"))
 	if reverse, err := dns.ReverseAddr(trimDot(name)); err == nil && kind == "PTR" {
@@ -79,7 +79,7 @@ func (a *handlers) lookup(q *middleware.Request) (any, error) {
 	}
 	client, err := netip.ParseAddr(f.Optional("client", form.ClientIP(q)))
 	switch _, valid := dns.IsDomainName(name); {
-	case a.Resolver == nil:
+	case h.Resolver == nil:
 		f.Fail(service.Unsupported, "DNS is disabled on this node; set nacos.naming.dns.enabled=true")
 	case !valid:
 		f.Fail(service.BadParam, "name is not a valid domain name")
@@ -91,7 +91,7 @@ func (a *handlers) lookup(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	found := a.Resolver.Resolve(resolve.Question{Name: name, Type: dns.StringToType[kind], Client: client.Unmap().WithZone(""), Room: maxLookupRecords, Trial: true})
+	found := h.Resolver.Resolve(resolve.Question{Name: name, Type: dns.StringToType[kind], Client: client.Unmap().WithZone(""), Room: maxLookupRecords, Trial: true})
 	if found.Foreign != "" && len(found.Records) == 0 {
 		found.Rcode = dns.RcodeRefused
 	}

@@ -20,14 +20,14 @@ type recordView struct {
 	Cause   string `json:"cause,omitempty"` // why the check fails or is skipped
 }
 
-func (a *handlers) newRecordView(e *zones.Entry) recordView {
+func (h *handlers) newRecordView(e *zones.Entry) recordView {
 	v := recordView{ID: e.ID, Record: e.Record}
 	switch {
 	case e.Check == "":
-	case a.Resolver == nil:
+	case h.Resolver == nil:
 		v.Cause = "not checked: DNS is disabled on this node"
 	default:
-		v.Failing, v.Cause = a.Zones.Checks.Down(e), a.Zones.Checks.Cause(e)
+		v.Failing, v.Cause = h.Zones.Checks.Down(e), h.Zones.Checks.Cause(e)
 	}
 	return v
 }
@@ -55,36 +55,36 @@ func applyRecordParams(f *form.Form, r *zones.Record) {
 	}
 }
 
-func (a *handlers) addRecord(q *middleware.Request) (any, error) {
+func (h *handlers) addRecord(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	for _, required := range []string{"name", "type", "value"} {
 		f.FullText(required)
 	}
-	return a.putRecord(q, &f, "")
+	return h.putRecord(q, &f, "")
 }
 
-func (a *handlers) updateRecord(q *middleware.Request) (any, error) {
+func (h *handlers) updateRecord(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	return a.putRecord(q, &f, f.FullText("id"))
+	return h.putRecord(q, &f, f.FullText("id"))
 }
 
-func (a *handlers) putRecord(q *middleware.Request, f *form.Form, id string) (any, error) {
+func (h *handlers) putRecord(q *middleware.Request, f *form.Form, id string) (any, error) {
 	ref := parseZoneRef(f)
 	if applyRecordParams(f, &zones.Record{}); f.Err != nil {
 		return nil, f.Err
 	}
-	e, err := a.Zones.PutRecord(q.Context(), ref, id, func(r *zones.Record) { applyRecordParams(f, r) }, serviceReadCheck(q))
+	e, err := h.Zones.PutRecord(q.Context(), ref, id, func(r *zones.Record) { applyRecordParams(f, r) }, serviceReadCheck(q))
 	if err != nil {
 		return nil, err
 	}
-	return a.newRecordView(e), nil
+	return h.newRecordView(e), nil
 }
 
-func (a *handlers) removeRecord(q *middleware.Request) (any, error) {
+func (h *handlers) removeRecord(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ref, id := parseZoneRef(&f), f.FullText("id")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.Zones.RemoveRecord(q.Context(), ref, id)
+	return true, h.Zones.RemoveRecord(q.Context(), ref, id)
 }

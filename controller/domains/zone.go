@@ -21,10 +21,10 @@ type zoneView struct {
 	Failing int    `json:"failingCount"`
 }
 
-func (a *handlers) newZoneView(z *zones.Zone) zoneView {
+func (h *handlers) newZoneView(z *zones.Zone) zoneView {
 	v := zoneView{Name: trimDot(z.Name), Settings: z.Settings, Serial: z.Serial, Count: len(z.Entries)}
 	for _, e := range z.Entries {
-		if a.Zones.Checks.Down(e) {
+		if h.Zones.Checks.Down(e) {
 			v.Failing++
 		}
 	}
@@ -43,37 +43,37 @@ func parseZoneRef(f *form.Form) zones.Ref {
 	return zones.Ref{Name: f.FullText("zone"), Serial: uint32(serial)}
 }
 
-func (a *handlers) list(*middleware.Request) (any, error) {
+func (h *handlers) list(*middleware.Request) (any, error) {
 	out := []zoneView{}
-	for _, z := range a.Zones.List() {
-		out = append(out, a.newZoneView(z))
+	for _, z := range h.Zones.List() {
+		out = append(out, h.newZoneView(z))
 	}
 	return out, nil
 }
 
-func (a *handlers) requestedZone(q *middleware.Request) (*zones.Zone, error) {
+func (h *handlers) requestedZone(q *middleware.Request) (*zones.Zone, error) {
 	f := form.Of(q)
 	name := f.FullText("zone")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Zones.Get(name)
+	return h.Zones.Get(name)
 }
 
-func (a *handlers) getZone(q *middleware.Request) (any, error) {
-	z, err := a.requestedZone(q)
+func (h *handlers) getZone(q *middleware.Request) (any, error) {
+	z, err := h.requestedZone(q)
 	if err != nil {
 		return nil, err
 	}
 	records := make([]recordView, len(z.Entries))
 	for i, e := range z.Entries {
-		records[i] = a.newRecordView(e)
+		records[i] = h.newRecordView(e)
 	}
 	return struct {
 		zoneView
 
 		Records []recordView `json:"records"`
-	}{a.newZoneView(z), records}, nil
+	}{h.newZoneView(z), records}, nil
 }
 
 // applySettingsParams updates the zone settings that the request specifies.
@@ -87,43 +87,43 @@ func applySettingsParams(f *form.Form, s *zones.Settings) {
 	}
 }
 
-func (a *handlers) create(q *middleware.Request) (any, error) {
+func (h *handlers) create(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, set := f.FullText("zone"), zones.Settings{TTL: zones.DefaultTTL}
 	if applySettingsParams(&f, &set); f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.Zones.Create(q.Context(), name, set)
+	return true, h.Zones.Create(q.Context(), name, set)
 }
 
-func (a *handlers) update(q *middleware.Request) (any, error) {
+func (h *handlers) update(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ref := parseZoneRef(&f)
 	if applySettingsParams(&f, &zones.Settings{}); f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.Zones.Update(q.Context(), ref, func(s *zones.Settings) { applySettingsParams(&f, s) })
+	return true, h.Zones.Update(q.Context(), ref, func(s *zones.Settings) { applySettingsParams(&f, s) })
 }
 
-func (a *handlers) remove(q *middleware.Request) (any, error) {
+func (h *handlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ref := parseZoneRef(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.Zones.Remove(q.Context(), ref)
+	return true, h.Zones.Remove(q.Context(), ref)
 }
 
-func (a *handlers) export(q *middleware.Request) (any, error) {
-	z, err := a.requestedZone(q)
+func (h *handlers) export(q *middleware.Request) (any, error) {
+	z, err := h.requestedZone(q)
 	if err != nil {
 		return nil, err
 	}
 	q.Gin.Header("Content-Disposition", `attachment; filename="`+z.Name+`zone"`)
-	return middleware.Raw{ContentType: middleware.TextPlain, Body: z.File(a.Scheme.NameServer())}, nil
+	return middleware.Raw{ContentType: middleware.TextPlain, Body: z.File(h.Scheme.NameServer())}, nil
 }
 
-func (a *handlers) importFile(q *middleware.Request) (any, error) {
+func (h *handlers) importFile(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	in := zones.Import{Ref: parseZoneRef(&f), Replace: f.Strict("replace"), DryRun: f.Strict("dryRun"), May: serviceReadCheck(q)}
 	in.FileName, in.SkipUnsupported = f.Optional("fileName", ""), f.Strict("skipUnsupported")
@@ -137,5 +137,5 @@ func (a *handlers) importFile(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Zones.ImportFile(q.Context(), in)
+	return h.Zones.ImportFile(q.Context(), in)
 }

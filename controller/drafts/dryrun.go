@@ -10,9 +10,9 @@ import (
 )
 
 // preview wraps a write handler so that it describes its changes and writes nothing.
-func (a *handlers) preview(write middleware.Handler) middleware.Handler {
+func (h *handlers) preview(write middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
-		return a.Drafts.Preview(q.Context(), a.actor(q), q.Route.Action, service.NamespaceID(form.Tenant(q)), func(ctx context.Context) error {
+		return h.Drafts.Preview(q.Context(), h.actor(q), q.Route.Action, service.NamespaceID(form.Tenant(q)), func(ctx context.Context) error {
 			return runWithContext(ctx, q, write)
 		})
 	}

@@ -13,16 +13,16 @@ import (
 // encoding of the content.
 const maxResubmitBody = 16 << 20
 
-func (a *handlers) rebase(q *middleware.Request) (any, error) {
+func (h *handlers) rebase(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.FullText("draftId")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Drafts.Rebase(q.Context(), a.actor(q), id)
+	return h.Drafts.Rebase(q.Context(), h.actor(q), id)
 }
 
-func (a *handlers) resubmit(q *middleware.Request) (any, error) {
+func (h *handlers) resubmit(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r := review.Resubmission{ID: f.FullText("draftId"), Note: form.Signed(q).Note}
 	if contents := f.Text("contents"); contents != "" && json.Unmarshal([]byte(contents), &r.Contents) != nil {
@@ -32,9 +32,9 @@ func (a *handlers) resubmit(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	r.Consent = func(tenant string) error {
-		return a.Namespaces.Check(q.Context(), form.Consent(q), []string{tenant}, []string{tenant})
+		return h.Namespaces.Check(q.Context(), form.Consent(q), []string{tenant}, []string{tenant})
 	}
-	d, err := a.Drafts.Resubmit(q.Context(), a.actor(q), r)
+	d, err := h.Drafts.Resubmit(q.Context(), h.actor(q), r)
 	auditChangeRequest(q, d)
 	return d, err
 }

@@ -59,15 +59,15 @@ func Routes(d Deps, routeTables [][]middleware.Route) []middleware.Route {
 	return rows
 }
 
-func (a *handlers) proposeRoute(r middleware.Route) middleware.Route {
-	r.Path, r.Paths, r.Module, r.Do = r.Path+"/propose", nil, middleware.Config, a.propose(r.Do)
+func (h *handlers) proposeRoute(r middleware.Route) middleware.Route {
+	r.Path, r.Paths, r.Module, r.Do = r.Path+"/propose", nil, middleware.Config, h.propose(r.Do)
 	r.Access.Early = middleware.Local // a change request would outlast the initial setup
 	r.Unmasked, r.Proposes, r.Action = false, false, ""
 	return r
 }
 
-func (a *handlers) dryRunRoute(r middleware.Route) middleware.Route {
-	r.Path, r.Paths, r.Do = r.Path+"/dry-run", nil, a.preview(r.Do)
+func (h *handlers) dryRunRoute(r middleware.Route) middleware.Route {
+	r.Path, r.Paths, r.Do = r.Path+"/dry-run", nil, h.preview(r.Do)
 	r.Unmasked, r.Proposes, r.DryRun = false, false, true
 	return r
 }

@@ -12,15 +12,15 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-func (a *handlers) listCallers(q *middleware.Request) (any, error) {
+func (h *handlers) listCallers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, search := parseServiceKey(&f), f.Search("q")
 	pageNo, size := f.Page()
-	r, err := a.usageReport(q, &f)
+	r, err := h.usageReport(q, &f)
 	if err != nil {
 		return nil, err
 	}
-	list := a.callers.Of(q.Context(), k, r, q.Viewer())
+	list := h.callers.Of(q.Context(), k, r, q.Viewer())
 	rows := append([]*callers.Row{}, slices.DeleteFunc(list.Rows, func(row *callers.Row) bool {
 		return !search.Match(row.From.Name) && !slices.ContainsFunc(row.Clients, func(c callers.Client) bool { return search.Match(c.IP) || search.Match(c.App) })
 	})...)
@@ -38,13 +38,13 @@ type deniedCounts struct {
 	Answered []peers.Answer `json:"answered"` // response status of each node
 }
 
-func (a *handlers) countDenied(q *middleware.Request) (any, error) {
+func (h *handlers) countDenied(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ns := parseNamespace(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	d := a.callers.Denied(q.Context(), ns, q.Viewer())
+	d := h.callers.Denied(q.Context(), ns, q.Viewer())
 	out, seen := deniedCounts{map[string]int{}, d.Lossy, d.Answered}, map[callers.Call]bool{}
 	for i := range d.Calls {
 		if c := (callers.Call{From: d.Calls[i].From, To: d.Calls[i].To}); !seen[c] {
@@ -57,7 +57,7 @@ func (a *handlers) countDenied(q *middleware.Request) (any, error) {
 
 // markDenied sets Denied on each edge that includes a denied caller, to the intention mode of the
 // target service.
-func (a *handlers) markDenied(q *middleware.Request, view *topologyView, ns, groupBy string) {
+func (h *handlers) markDenied(q *middleware.Request, view *topologyView, ns, groupBy string) {
 	nodeID := func(n live.GraphNode) string {
 		if groupBy == byGroup && n.Kind == live.ServiceNode {
 			n = live.GraphNode{Kind: live.GroupNode, Name: n.Group}
@@ -69,7 +69,7 @@ func (a *handlers) markDenied(q *middleware.Request, view *topologyView, ns, gro
 		from := parseNodeID(e.From)
 		named[from.Name], drawnEdges[[2]string{e.From, e.To}] = from, true
 	}
-	denied, calls := map[[2]string]naming.Key{}, a.callers.Denied(q.Context(), ns, q.Viewer()).Calls
+	denied, calls := map[[2]string]naming.Key{}, h.callers.Denied(q.Context(), ns, q.Viewer()).Calls
 	for i := range calls {
 		c := &calls[i]
 		from := callerNode(c.From, ns)
@@ -83,7 +83,7 @@ func (a *handlers) markDenied(q *middleware.Request, view *topologyView, ns, gro
 	}
 	for i := range view.Edges {
 		if k, ok := denied[[2]string{view.Edges[i].From, view.Edges[i].To}]; ok {
-			view.Edges[i].Denied = a.Gate.Mode(k)
+			view.Edges[i].Denied = h.Gate.Mode(k)
 		}
 	}
 }

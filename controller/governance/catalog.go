@@ -73,16 +73,16 @@ func newCardView(e *card.Entry, warnings map[naming.Key][]card.Call) cardView {
 	return v
 }
 
-func (a *handlers) getCard(q *middleware.Request) (any, error) {
+func (h *handlers) getCard(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := parseServiceKey(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return newCardView(a.Cards.Get(k), a.Cards.Warnings(q.Context(), k.Namespace, q.Viewer())), nil
+	return newCardView(h.Cards.Get(k), h.Cards.Warnings(q.Context(), k.Namespace, q.Viewer())), nil
 }
 
-func (a *handlers) saveCard(q *middleware.Request) (any, error) {
+func (h *handlers) saveCard(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ref, change := parseCardRef(q, &f), card.Change{}
 	for _, field := range card.Fields() {
@@ -90,38 +90,38 @@ func (a *handlers) saveCard(q *middleware.Request) (any, error) {
 			change[field] = *text
 		}
 	}
-	if f.Err == nil && !a.Naming.View(ref.Key).Exists { // an existing service may have any name if validation is disabled
+	if f.Err == nil && !h.Naming.View(ref.Key).Exists { // an existing service may have any name if validation is disabled
 		f.Keep(cmp.Or(legal.Group(ref.Key.Group), legal.ServiceName(ref.Key.Service)))
 	}
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	revision, err := a.Cards.Save(q.Context(), ref, change)
+	revision, err := h.Cards.Save(q.Context(), ref, change)
 	return map[string]int64{"revision": revision}, err
 }
 
-func (a *handlers) removeCard(q *middleware.Request) (any, error) {
+func (h *handlers) removeCard(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ref := parseCardRef(q, &f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.Cards.Remove(q.Context(), ref)
+	return true, h.Cards.Remove(q.Context(), ref)
 }
 
-func (a *handlers) cardHistory(q *middleware.Request) (any, error) {
+func (h *handlers) cardHistory(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := parseServiceKey(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	all, err := a.Cards.History(q.Context(), k)
-	start := a.Namespaces.VisibleHistory(q.Viewer(), k.Namespace).Time
+	all, err := h.Cards.History(q.Context(), k)
+	start := h.Namespaces.VisibleHistory(q.Viewer(), k.Namespace).Time
 	return slices.DeleteFunc(all, func(v *card.Version) bool { return v.Modified < start }), err
 }
 
 // findEntries returns the catalog entries that match the request's filters.
-func (a *handlers) findEntries(q *middleware.Request, f *form.Form) ([]*card.Entry, error) {
+func (h *handlers) findEntries(q *middleware.Request, f *form.Form) ([]*card.Entry, error) {
 	filter := card.Filter{
 		Namespace: parseNamespace(f), Text: f.Search("q"), Unowned: f.Strict("unowned"), Team: f.Optional("team", ""), Tag: f.Optional("tag", ""),
 		Lifecycle: f.Optional("lifecycle", ""), Criticality: f.Optional("criticality", ""),
@@ -129,17 +129,17 @@ func (a *handlers) findEntries(q *middleware.Request, f *form.Form) ([]*card.Ent
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Cards.List(filter, q.Viewer())
+	return h.Cards.List(filter, q.Viewer())
 }
 
-func (a *handlers) listCards(q *middleware.Request) (any, error) {
+func (h *handlers) listCards(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
-	all, err := a.findEntries(q, &f)
+	all, err := h.findEntries(q, &f)
 	if err != nil {
 		return nil, err
 	}
-	warnings, rows := a.Cards.Warnings(q.Context(), f.Namespace(), q.Viewer()), []cardView{}
+	warnings, rows := h.Cards.Warnings(q.Context(), f.Namespace(), q.Viewer()), []cardView{}
 	from, to := dialect.Window(len(all), pageNo, size)
 	for _, e := range all[from:to] {
 		rows = append(rows, newCardView(e, warnings))
@@ -156,14 +156,14 @@ func parseFormat(f *form.Form, otherFormat string) string {
 	return format
 }
 
-func (a *handlers) exportCards(q *middleware.Request) (any, error) {
+func (h *handlers) exportCards(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	format := parseFormat(&f, "csv")
-	all, err := a.findEntries(q, &f)
+	all, err := h.findEntries(q, &f)
 	if err != nil {
 		return nil, err
 	}
-	return dialect.Download(q, a.Log, "catalog."+format, func(w io.Writer) error {
+	return dialect.Download(q, h.Log, "catalog."+format, func(w io.Writer) error {
 		if format == "csv" {
 			return card.WriteCSV(w, all)
 		}

@@ -14,7 +14,7 @@ import (
 )
 
 // usageReport returns the recorded dependencies for the requested namespace and number of days.
-func (a *handlers) usageReport(q *middleware.Request, f *form.Form) (*usage.Report, error) {
+func (h *handlers) usageReport(q *middleware.Request, f *form.Form) (*usage.Report, error) {
 	ns, days := parseNamespace(f), f.Integer("days", usage.DefaultDays)
 	if days < 1 || days > usage.MaxDays {
 		f.Fail(service.BadParam, "days must be between 1 and %d", usage.MaxDays)
@@ -22,17 +22,17 @@ func (a *handlers) usageReport(q *middleware.Request, f *form.Form) (*usage.Repo
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Usage.Report(q.Context(), ns, days, q.Viewer()), nil
+	return h.Usage.Report(q.Context(), ns, days, q.Viewer()), nil
 }
 
 func truncateRows[T any](all []T) peers.Rows[T] {
 	return peers.Rows[T]{Total: len(all), Rows: all[:min(len(all), peers.MaxRows)]}
 }
 
-func (a *handlers) dependencies(q *middleware.Request) (any, error) {
+func (h *handlers) dependencies(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	p := usage.OfService(parseServiceKey(&f))
-	r, err := a.usageReport(q, &f)
+	r, err := h.usageReport(q, &f)
 	if err != nil {
 		return nil, err
 	}
@@ -50,9 +50,9 @@ func (a *handlers) dependencies(q *middleware.Request) (any, error) {
 	}, nil
 }
 
-func (a *handlers) findings(q *middleware.Request) (any, error) {
+func (h *handlers) findings(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	r, err := a.usageReport(q, &f)
+	r, err := h.usageReport(q, &f)
 	if err != nil {
 		return nil, err
 	}
@@ -62,17 +62,17 @@ func (a *handlers) findings(q *middleware.Request) (any, error) {
 		Deprecated peers.Rows[card.Call]     `json:"deprecatedCalls"`
 		Cycles     peers.Rows[[]usage.Party] `json:"cycles"`
 		Unused     peers.Rows[usage.Party]   `json:"unused"`
-	}{r.Coverage, truncateRows(a.Cards.DeprecatedCalls(r.Edges)), truncateRows(r.Cycles()), truncateRows(a.Usage.Unused(r))}, nil
+	}{r.Coverage, truncateRows(h.Cards.DeprecatedCalls(r.Edges)), truncateRows(r.Cycles()), truncateRows(h.Usage.Unused(r))}, nil
 }
 
-func (a *handlers) exportDependencies(q *middleware.Request) (any, error) {
+func (h *handlers) exportDependencies(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	format := parseFormat(&f, "dot")
-	r, err := a.usageReport(q, &f)
+	r, err := h.usageReport(q, &f)
 	if err != nil {
 		return nil, err
 	}
-	return dialect.Download(q, a.Log, "dependencies."+format, func(w io.Writer) error {
+	return dialect.Download(q, h.Log, "dependencies."+format, func(w io.Writer) error {
 		if format == "dot" {
 			_, err := w.Write(r.DOT())
 			return err

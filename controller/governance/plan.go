@@ -10,11 +10,11 @@ import (
 
 // checkWrite returns the form's error, or an error if a write to a protected namespace is not
 // confirmed.
-func (a *trafficHandlers) checkWrite(q *middleware.Request, f *form.Form) error {
+func (h *trafficHandlers) checkWrite(q *middleware.Request, f *form.Form) error {
 	if f.Err != nil {
 		return f.Err
 	}
-	return checkConfirmed(a.Namespaces, q, f)
+	return checkConfirmed(h.Namespaces, q, f)
 }
 
 // checkConfirmed checks the confirm parameter against the namespace of the request's service. Unlike
@@ -31,48 +31,48 @@ func parsePlan(f *form.Form) rollout.Request {
 	return r
 }
 
-func (a *trafficHandlers) listPlans(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) listPlans(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := parseServiceKey(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Plans.List(k), nil
+	return h.Plans.List(k), nil
 }
 
-func (a *trafficHandlers) getPlan(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) getPlan(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, id := parseServiceKey(&f), f.Long("id")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Plans.Get(q.Context(), k, id)
+	return h.Plans.Get(q.Context(), k, id)
 }
 
-func (a *trafficHandlers) previewPlan(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) previewPlan(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, r := parseServiceKey(&f), parsePlan(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Plans.PreviewContext(q.Context(), k, r)
+	return h.Plans.PreviewContext(q.Context(), k, r)
 }
 
-func (a *trafficHandlers) startPlan(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) startPlan(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, r := parseServiceKey(&f), parsePlan(&f)
-	if err := a.checkWrite(q, &f); err != nil {
+	if err := h.checkWrite(q, &f); err != nil {
 		return nil, err
 	}
-	p, err := a.Plans.Start(q.Context(), k, r, q.User)
+	p, err := h.Plans.Start(q.Context(), k, r, q.User)
 	return map[string]int64{"id": p.ID}, err
 }
 
-func (a *trafficHandlers) undoPlan(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) undoPlan(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, id, force := parseServiceKey(&f), f.Long("id"), f.Flag("force", false)
-	if err := a.checkWrite(q, &f); err != nil {
+	if err := h.checkWrite(q, &f); err != nil {
 		return nil, err
 	}
-	return true, a.Plans.Undo(q.Context(), k, id, force, q.User)
+	return true, h.Plans.Undo(q.Context(), k, id, force, q.User)
 }

@@ -36,10 +36,10 @@ func RecordRoutes(registry *doctable.Registry, namespaces *namespace.Service) []
 	}))
 }
 
-func (a *recordHandlers) parseTableAndKey(f *form.Form, writing bool) (doctable.Any, doctable.Key) {
+func (h *recordHandlers) parseTableAndKey(f *form.Form, writing bool) (doctable.Any, doctable.Key) {
 	kind, k := f.Required("kind"), parseServiceKey(f).Record()
 	var known []string
-	for _, t := range a.registry.Tables() {
+	for _, t := range h.registry.Tables() {
 		if t.Kind().Of != doctable.OfService || t.Kind().Secret || writing && !t.Checked() {
 			continue
 		}
@@ -51,47 +51,47 @@ func (a *recordHandlers) parseTableAndKey(f *form.Form, writing bool) (doctable.
 	return nil, k
 }
 
-func (a *recordHandlers) get(q *middleware.Request) (any, error) {
+func (h *recordHandlers) get(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	t, k := a.parseTableAndKey(&f, false)
+	t, k := h.parseTableAndKey(&f, false)
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	return t.Read(k), nil
 }
 
-func (a *recordHandlers) history(q *middleware.Request) (any, error) {
+func (h *recordHandlers) history(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	t, k := a.parseTableAndKey(&f, false)
+	t, k := h.parseTableAndKey(&f, false)
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	all, err := t.History(q.Context(), k)
-	start, current := a.namespaces.VisibleHistory(q.Viewer(), k.Namespace).Time, t.Read(k).Revision
+	start, current := h.namespaces.VisibleHistory(q.Viewer(), k.Namespace).Time, t.Read(k).Revision
 	return slices.DeleteFunc(all, func(r doctable.Text) bool { return r.Modified < start && r.Revision != current }), err
 }
 
-func (a *recordHandlers) put(q *middleware.Request) (any, error) {
+func (h *recordHandlers) put(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	value := f.FullText("content")
 	if len(value) > maxRecordBytes {
 		f.Fail(service.TooLarge, "a record is limited to %d bytes", maxRecordBytes)
 	}
-	return a.write(q, &f, []byte(value))
+	return h.write(q, &f, []byte(value))
 }
 
-func (a *recordHandlers) remove(q *middleware.Request) (any, error) {
+func (h *recordHandlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	return a.write(q, &f, nil)
+	return h.write(q, &f, nil)
 }
 
-func (a *recordHandlers) write(q *middleware.Request, f *form.Form, value []byte) (any, error) {
-	t, k := a.parseTableAndKey(f, true)
+func (h *recordHandlers) write(q *middleware.Request, f *form.Form, value []byte) (any, error) {
+	t, k := h.parseTableAndKey(f, true)
 	ref := doctable.Ref{Key: k, Revision: f.IntegerOrNil("revision"), Author: q.User}
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := checkConfirmed(a.namespaces, q, f); err != nil {
+	if err := checkConfirmed(h.namespaces, q, f); err != nil {
 		return nil, err
 	}
 	revision, err := t.Write(q.Context(), ref, value)

@@ -22,16 +22,16 @@ func splitRef(q *middleware.Request, f *form.Form) rollout.SplitRef {
 	return rollout.SplitRef{Key: parseServiceKey(f), Revision: f.IntegerOrNil("revision"), By: q.User}
 }
 
-func (a *trafficHandlers) getSplit(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) getSplit(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := parseServiceKey(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Plans.Traffic(q.Context(), k), nil
+	return h.Plans.Traffic(q.Context(), k), nil
 }
 
-func (a *trafficHandlers) listSplits(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) listSplits(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ns := parseNamespace(&f)
 	if f.AllNamespaces() {
@@ -41,58 +41,58 @@ func (a *trafficHandlers) listSplits(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	all := a.Plans.Rollouts(ns, q.Viewer())
+	all := h.Plans.Rollouts(ns, q.Viewer())
 	from, to := dialect.Window(len(all), pageNo, size)
 	return dialect.NewPage(len(all), pageNo, size, all[from:to]), nil
 }
 
-func (a *trafficHandlers) previewSplit(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) previewSplit(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, r := parseServiceKey(&f), parseSplit(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Plans.PreviewSplit(k, r)
+	return h.Plans.PreviewSplit(k, r)
 }
 
-func (a *trafficHandlers) saveSplit(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) saveSplit(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ref, r := splitRef(q, &f), parseSplit(&f)
-	if err := a.checkWrite(q, &f); err != nil {
+	if err := h.checkWrite(q, &f); err != nil {
 		return nil, err
 	}
-	revision, err := a.Plans.SetSplit(q.Context(), ref, r)
+	revision, err := h.Plans.SetSplit(q.Context(), ref, r)
 	return map[string]int64{"revision": revision}, err
 }
 
-func (a *trafficHandlers) pauseSplit(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) pauseSplit(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ref := splitRef(q, &f)
-	if err := a.checkWrite(q, &f); err != nil {
+	if err := h.checkWrite(q, &f); err != nil {
 		return nil, err
 	}
-	revision, err := a.Plans.HoldSplit(q.Context(), ref)
+	revision, err := h.Plans.HoldSplit(q.Context(), ref)
 	return map[string]int64{"revision": revision}, err
 }
 
-func (a *trafficHandlers) rollBackSplit(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) rollBackSplit(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ref := splitRef(q, &f)
-	if err := a.checkWrite(q, &f); err != nil {
+	if err := h.checkWrite(q, &f); err != nil {
 		return nil, err
 	}
-	revision, err := a.Plans.RollBackSplit(q.Context(), ref)
+	revision, err := h.Plans.RollBackSplit(q.Context(), ref)
 	return map[string]int64{"revision": revision}, err
 }
 
-func (a *trafficHandlers) endSplit(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) endSplit(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ref, force, safe := splitRef(q, &f), f.Flag("force", false), f.Flag("safe", false)
-	if err := a.checkWrite(q, &f); err != nil {
+	if err := h.checkWrite(q, &f); err != nil {
 		return nil, err
 	}
 	if safe && !force {
-		return true, a.Plans.EndSplitSafely(q.Context(), ref)
+		return true, h.Plans.EndSplitSafely(q.Context(), ref)
 	}
-	return true, a.Plans.EndSplit(q.Context(), ref, force)
+	return true, h.Plans.EndSplit(q.Context(), ref, force)
 }

@@ -97,8 +97,8 @@ type subscriptionCount struct {
 }
 
 // localSubscriptions returns the subscriptions on this node that the viewer may see.
-func (a *handlers) localSubscriptions(f *topologyFilter, who auth.Viewer) (out peers.Rows[subscriptionCount]) {
-	uses := a.Naming.Uses(func(k naming.Key) bool {
+func (h *handlers) localSubscriptions(f *topologyFilter, who auth.Viewer) (out peers.Rows[subscriptionCount]) {
+	uses := h.Naming.Uses(func(k naming.Key) bool {
 		return k.Namespace == f.Namespace && who.Sees(k.Resource())
 	}, f.ByAddress)
 	out.Total = len(uses)
@@ -111,7 +111,7 @@ func (a *handlers) localSubscriptions(f *topologyFilter, who auth.Viewer) (out p
 	return out
 }
 
-func (a *handlers) topology(q *middleware.Request) (any, error) {
+func (h *handlers) topology(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	filter := topologyFilter{Namespace: parseNamespace(&f)}
 	groupBy, focus, depth := f.Optional("groupBy", byApplication), f.Text("focus"), f.Integer("depth", 1)
@@ -127,11 +127,11 @@ func (a *handlers) topology(q *middleware.Request) (any, error) {
 	filter.ByAddress = groupBy == byClient
 	who := q.Viewer()
 	var view topologyView
-	g, err := a.buildGraph(q, &f, filter, &view)
+	g, err := h.buildGraph(q, &f, filter, &view)
 	if err != nil {
 		return nil, err
 	}
-	isolated := a.isolatedServices(q.Context(), g, filter.Namespace, who)
+	isolated := h.isolatedServices(q.Context(), g, filter.Namespace, who)
 	if focus == "" && g.Len()+len(isolated) > maxGraphNodes && groupBy != byGroup {
 		view.Alone = len(isolated)
 	} else {
@@ -152,22 +152,22 @@ func (a *handlers) topology(q *middleware.Request) (any, error) {
 		g = g.Around(at, depth)
 	}
 	g = g.Bounded(maxGraphNodes, at)
-	a.fillView(&view, g, filter.Namespace)
-	a.markDenied(q, &view, filter.Namespace, groupBy)
+	h.fillView(&view, g, filter.Namespace)
+	h.markDenied(q, &view, filter.Namespace, groupBy)
 	return view, nil
 }
 
 // buildGraph builds the graph from recorded dependencies if the request specifies days, and
 // otherwise from current subscriptions. Grouping by address always uses current subscriptions,
 // because only they include every address.
-func (a *handlers) buildGraph(q *middleware.Request, f *form.Form, filter topologyFilter, view *topologyView) (*live.Graph, error) {
+func (h *handlers) buildGraph(q *middleware.Request, f *form.Form, filter topologyFilter, view *topologyView) (*live.Graph, error) {
 	if who := q.Viewer(); f.Optional("days", "") == "" || filter.ByAddress {
-		all := a.localSubscriptions(&filter, who)
-		view.Answered = peers.Ask(q.Context(), a.Peers, querySubscriptions, subscriptionsQuery{who.User, filter}, all.Add)
+		all := h.localSubscriptions(&filter, who)
+		view.Answered = peers.Ask(q.Context(), h.Peers, querySubscriptions, subscriptionsQuery{who.User, filter}, all.Add)
 		view.Truncated = all.Total > len(all.Rows)
 		return newSubscriptionGraph(all.Rows), nil
 	}
-	r, err := a.usageReport(q, f)
+	r, err := h.usageReport(q, f)
 	if err != nil {
 		return nil, err
 	}
@@ -232,9 +232,9 @@ func parseNodeID(id string) live.GraphNode {
 }
 
 // isolatedServices returns the visible services in ns that do not appear in g.
-func (a *handlers) isolatedServices(ctx context.Context, g *live.Graph, ns string, who auth.Viewer) (isolated []live.GraphNode) {
-	keys := slices.Clone(a.Naming.Names(ns))
-	for _, v := range a.Availability.Missed(ctx, a.Naming, who, &catalog.ServiceFilter{Namespace: ns}) {
+func (h *handlers) isolatedServices(ctx context.Context, g *live.Graph, ns string, who auth.Viewer) (isolated []live.GraphNode) {
+	keys := slices.Clone(h.Naming.Names(ns))
+	for _, v := range h.Availability.Missed(ctx, h.Naming, who, &catalog.ServiceFilter{Namespace: ns}) {
 		keys = append(keys, v.Key)
 	}
 	for _, k := range keys {
@@ -264,18 +264,18 @@ const (
 )
 
 // fillView adds the nodes and edges of g to view.
-func (a *handlers) fillView(view *topologyView, g *live.Graph, ns string) {
+func (h *handlers) fillView(view *topologyView, g *live.Graph, ns string) {
 	view.Nodes, view.Edges = []topologyNode{}, []topologyEdge{}
 	for _, n := range g.Nodes() {
 		t := topologyNode{ID: n.ID(), Kind: n.Kind, Group: n.Group, Name: n.Name, Health: healthUnknown, Subscribers: g.Subscribers(n), Self: g.Self(n), Members: g.Members(n)}
 		if n.Kind == live.ServiceNode {
 			k := naming.Key{Namespace: ns, Group: n.Group, Service: n.Name}
-			if saved := a.Cards.Saved(k); saved != nil {
+			if saved := h.Cards.Saved(k); saved != nil {
 				t.Lifecycle = saved.Lifecycle
 			}
-			v := a.Naming.View(k)
+			v := h.Naming.View(k)
 			t.Instances, t.Healthy = len(v.Instances), v.Healthy()
-			st := a.Availability.Of(v)
+			st := h.Availability.Of(v)
 			health := st.HealthWith(int(st.Serving), t.Instances)
 			t.State, t.Serving, t.Usual, t.Expected = st.State, health.Serving, int(st.Usual), health.Expected
 			if t.Health = health.Level; t.Health == sla.LevelIdle {

@@ -49,44 +49,44 @@ func parseKey(q *middleware.Request) transfer.Key {
 	return transfer.Key{Kind: transfer.Kind(p("kind")), Namespace: p("namespaceId"), Group: p("groupName"), Name: p("name"), Part: p("part")}
 }
 
-func (a *handlers) listNamespaces(q *middleware.Request) (any, error) {
-	return a.Transfer.Namespaces(q.Context())
+func (h *handlers) listNamespaces(q *middleware.Request) (any, error) {
+	return h.Transfer.Namespaces(q.Context())
 }
 
-func (a *handlers) list(q *middleware.Request) (any, error) {
-	return a.Transfer.List(q.Context(), q.Params.Get("sum"))
+func (h *handlers) list(q *middleware.Request) (any, error) {
+	return h.Transfer.List(q.Context(), q.Params.Get("sum"))
 }
 
-func (a *handlers) listRecords(q *middleware.Request) (any, error) {
-	return a.Transfer.ListRecords(q.Context(), q.Params.Get("sum"))
+func (h *handlers) listRecords(q *middleware.Request) (any, error) {
+	return h.Transfer.ListRecords(q.Context(), q.Params.Get("sum"))
 }
 
-func (a *handlers) history(q *middleware.Request) (any, error) {
-	all, err := a.Transfer.History(q.Context(), parseKey(q))
+func (h *handlers) history(q *middleware.Request) (any, error) {
+	all, err := h.Transfer.History(q.Context(), parseKey(q))
 	for i := range all {
-		all[i].Content = a.revealContent(q, all[i].Content)
+		all[i].Content = h.revealContent(q, all[i].Content)
 	}
 	return all, err
 }
 
-func (a *handlers) get(q *middleware.Request) (any, error) {
-	r, err := a.Transfer.Get(q.Context(), parseKey(q))
+func (h *handlers) get(q *middleware.Request) (any, error) {
+	r, err := h.Transfer.Get(q.Context(), parseKey(q))
 	if content, ok := r["content"]; ok && parseKey(q).Kind.IsConfig() {
-		r["content"] = a.revealContent(q, content)
+		r["content"] = h.revealContent(q, content)
 	}
 	return r, err
 }
 
 // revealContent returns config content as the caller may see it. Administrators see it unmasked,
 // and the audit log records that they viewed its secrets.
-func (a *handlers) revealContent(q *middleware.Request, content string) string {
+func (h *handlers) revealContent(q *middleware.Request, content string) string {
 	k := parseKey(q)
-	return form.Secrets(q, a.Masker).Show(config.Key{Tenant: k.Namespace, Group: k.Group, DataID: k.Name}, content)
+	return form.Secrets(q, h.Masker).Show(config.Key{Tenant: k.Namespace, Group: k.Group, DataID: k.Name}, content)
 }
 
 // put returns a handler that applies the change in the content parameter. The audit log stores only
 // a digest of that parameter.
-func (a *handlers) put(isAccountRoute bool) middleware.Handler {
+func (h *handlers) put(isAccountRoute bool) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		var c struct {
 			transfer.Change
@@ -104,6 +104,6 @@ func (a *handlers) put(isAccountRoute bool) middleware.Handler {
 				c.History = append(c.History, *v)
 			}
 		}
-		return true, a.Transfer.Put(q.Context(), c.Change, form.Author(q, "srcUser"))
+		return true, h.Transfer.Put(q.Context(), c.Change, form.Author(q, "srcUser"))
 	}
 }

@@ -34,21 +34,21 @@ type catalogServiceInfo struct {
 }
 
 // catalogView returns the view of a service, or the catalog API's error if it does not exist.
-func (a *serviceHandlers) catalogView(k naming.Key) (*naming.View, error) {
-	v := a.Naming.View(k)
+func (h *serviceHandlers) catalogView(k naming.Key) (*naming.View, error) {
+	v := h.Naming.View(k)
 	if !v.Exists {
 		return nil, service.Errorf(service.NotFound, "service %s is not found!", v.Grouped)
 	}
 	return v, nil
 }
 
-func (a *serviceHandlers) catalogService(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) catalogService(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.DeclaredServiceKey()
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	v, err := a.catalogView(k)
+	v, err := h.catalogView(k)
 	if err != nil {
 		return nil, err
 	}
@@ -63,14 +63,14 @@ func (a *serviceHandlers) catalogService(q *middleware.Request) (any, error) {
 	}, nil
 }
 
-func (a *serviceHandlers) catalogInstances(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) catalogInstances(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, cluster := f.DeclaredServiceKey(), f.Declared("clusterName", "String")
 	pageNo, size := int(f.DeclaredInt("pageNo", "int")), int(f.DeclaredInt("pageSize", "int"))
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	v, err := a.catalogView(k)
+	v, err := h.catalogView(k)
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +149,7 @@ func newServiceWithInstances(v *naming.View) serviceWithInstances {
 // search returns up to limit services that match the request and that the caller may read, and the
 // total number of matches. It checks permission for each service, because the route is authorized
 // by groupName, which a search ignores. nonEmptyParam names the flag that excludes empty services.
-func (a *serviceHandlers) search(q *middleware.Request, f *form.Form, nonEmptyParam string, limit int) (first []naming.Key, total int) {
+func (h *serviceHandlers) search(q *middleware.Request, f *form.Form, nonEmptyParam string, limit int) (first []naming.Key, total int) {
 	namespace, only := f.Namespace(), f.Flag(nonEmptyParam, false)
 	group, name := f.Pattern("groupNameParam"), f.Pattern("serviceNameParam")
 	if f.Err != nil {
@@ -158,7 +158,7 @@ func (a *serviceHandlers) search(q *middleware.Request, f *form.Form, nonEmptyPa
 	_, whole := q.Viewer().SeesIn(namespace, auth.Naming)
 	unfiltered := whole && f.Optional("groupNameParam", "")+f.Optional("serviceNameParam", "") == ""
 	var all []*naming.Brief
-	a.Naming.EachGrouped(namespace, func(b *naming.Brief) bool {
+	h.Naming.EachGrouped(namespace, func(b *naming.Brief) bool {
 		if !only || b.Len() > 0 {
 			all = append(all, b)
 		}
@@ -172,7 +172,7 @@ func (a *serviceHandlers) search(q *middleware.Request, f *form.Form, nonEmptyPa
 		}
 	}
 	if unfiltered { // the iteration stopped early, so use the totals
-		sums := a.Naming.Sum(naming.Scope{Namespace: namespace})
+		sums := h.Naming.Sum(naming.Scope{Namespace: namespace})
 		if total = sums.Services; only {
 			total -= sums.Empty
 		}
@@ -181,20 +181,20 @@ func (a *serviceHandlers) search(q *middleware.Request, f *form.Form, nonEmptyPa
 }
 
 // views returns the view of each service in keys.
-func (a *serviceHandlers) views(keys []naming.Key) []*naming.View {
+func (h *serviceHandlers) views(keys []naming.Key) []*naming.View {
 	out := make([]*naming.View, len(keys))
 	for i, k := range keys {
-		out[i] = a.Naming.View(k)
+		out[i] = h.Naming.View(k)
 	}
 	return out
 }
 
-func (a *serviceHandlers) catalogServices(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) catalogServices(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	full := f.Flag("withInstances", false)
 	pageNo, size := f.PrimitiveInt("pageNo"), f.PrimitiveInt("pageSize")
 	_, end := dialect.Window(math.MaxInt32, pageNo, size)
-	all, total := a.search(q, &f, "hasIpCount", max(end, size))
+	all, total := h.search(q, &f, "hasIpCount", max(end, size))
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -204,13 +204,13 @@ func (a *serviceHandlers) catalogServices(q *middleware.Request) (any, error) {
 	}
 	if full {
 		out := []serviceWithInstances{}
-		for _, v := range a.views(all[from:to]) {
+		for _, v := range h.views(all[from:to]) {
 			out = append(out, newServiceWithInstances(v))
 		}
 		return out, nil
 	}
 	rows := []serviceRow{}
-	for _, v := range a.views(all[from:to]) {
+	for _, v := range h.views(all[from:to]) {
 		rows = append(rows, newServiceRow(v))
 	}
 	return map[string]any{"count": total, "serviceList": rows}, nil
@@ -218,7 +218,7 @@ func (a *serviceHandlers) catalogServices(q *middleware.Request) (any, error) {
 
 // catalogInstancesV2 lists the instances of all clusters. healthyOnly and enabledOnly are
 // three-state filters: true, false or absent.
-func (a *serviceHandlers) catalogInstancesV2(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) catalogInstancesV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.DeclaredServiceKey()
 	k.Group = groupOf(q.Params.Get("serviceName"))
@@ -227,7 +227,7 @@ func (a *serviceHandlers) catalogInstancesV2(q *middleware.Request) (any, error)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	v := a.Naming.View(k)
+	v := h.Naming.View(k)
 	var all []*naming.Instance
 	for _, in := range v.Instances {
 		if (healthy == nil || *healthy == in.Healthy) && (enabled == nil || *enabled == in.Enabled) {
@@ -252,7 +252,7 @@ func groupOf(name string) string {
 }
 
 // updateCluster updates the settings of a cluster.
-func (a *serviceHandlers) updateCluster(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) updateCluster(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r := naming.ClusterSpec{Cluster: f.Required("clusterName")}
 	r.Key = f.ServiceKey()
@@ -262,5 +262,5 @@ func (a *serviceHandlers) updateCluster(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return okV1(q, a.Naming.UpdateCluster(q.Context(), &r))
+	return okV1(q, h.Naming.UpdateCluster(q.Context(), &r))
 }

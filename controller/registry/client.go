@@ -57,30 +57,30 @@ type subscriberV2 struct {
 	Addr  string `json:"addr"`
 }
 
-func (a *clientHandlers) list(*middleware.Request) (any, error) { return a.Naming.Clients(), nil }
+func (h *clientHandlers) list(*middleware.Request) (any, error) { return h.Naming.Clients(), nil }
 
-func (a *clientHandlers) client(q *middleware.Request) (any, error) {
+func (h *clientHandlers) client(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("clientId", "String")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	c, err := a.Naming.Client(id)
+	c, err := h.Naming.Client(id)
 	if err != nil {
 		return nil, err
 	}
 	out := clientV2{ID: c.ID, Ephemeral: c.Ephemeral, Updated: c.Updated, Type: "ipPort", IP: c.IP, Port: strconv.Itoa(int(c.Port))}
 	if c.Connected {
-		a.addConnection(&out)
+		h.addConnection(&out)
 	}
 	return out, nil
 }
 
 // addConnection adds the details of a client's gRPC connection. They are available only if the
 // client is connected to this node.
-func (a *clientHandlers) addConnection(out *clientV2) {
+func (h *clientHandlers) addConnection(out *clientV2) {
 	out.Type = "connection"
-	for _, x := range a.Nodes.Clients() {
+	for _, x := range h.Nodes.Clients() {
 		if x.ID == out.ID {
 			_, out.Port, _ = net.SplitHostPort(x.Remote)
 			out.IP, out.clientConnection = x.IP, &clientConnection{"GRPC", x.App, x.Version}
@@ -89,13 +89,13 @@ func (a *clientHandlers) addConnection(out *clientV2) {
 	}
 }
 
-func (a *clientHandlers) listPublications(q *middleware.Request) (any, error) {
+func (h *clientHandlers) listPublications(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("clientId", "String")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	all, err := a.Naming.Published(id)
+	all, err := h.Naming.Published(id)
 	if err != nil {
 		return nil, err
 	}
@@ -106,13 +106,13 @@ func (a *clientHandlers) listPublications(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-func (a *clientHandlers) listSubscriptions(q *middleware.Request) (any, error) {
+func (h *clientHandlers) listSubscriptions(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("clientId", "String")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	all, err := a.Naming.Subscribed(id)
+	all, err := h.Naming.Subscribed(id)
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +132,7 @@ func addressOf(s naming.Subscriber) string {
 
 // publishersOf lists the clients that registered an instance of a service at an address. As in
 // Nacos, both ip and port must match.
-func (a *clientHandlers) publishersOf(q *middleware.Request) (any, error) {
+func (h *clientHandlers) publishersOf(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	port := f.Integer("port", -1)
 	k, ip := f.BoundServiceKey(), f.Optional("ip", "")
@@ -144,7 +144,7 @@ func (a *clientHandlers) publishersOf(q *middleware.Request) (any, error) {
 		Client string `json:"clientId"`
 	}
 	out := []publisher{}
-	for _, p := range a.Naming.Publishers(k) {
+	for _, p := range h.Naming.Publishers(k) {
 		if in := p.Instance; in.IP == ip && int(in.Port) == port {
 			out = append(out, publisher{instanceAt{in.IP, in.Port, in.Cluster}, p.ClientID})
 		}
@@ -152,7 +152,7 @@ func (a *clientHandlers) publishersOf(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-func (a *clientHandlers) subscribersOf(q *middleware.Request) (any, error) {
+func (h *clientHandlers) subscribersOf(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted, k := addressFilter(&f), f.BoundServiceKey()
 	if f.Err != nil {
@@ -164,7 +164,7 @@ func (a *clientHandlers) subscribersOf(q *middleware.Request) (any, error) {
 		Port   uint16 `json:"port"`
 	}
 	out := []subscriber{}
-	for _, s := range a.Naming.Subscribers(k) {
+	for _, s := range h.Naming.Subscribers(k) {
 		if wanted(s.IP, s.Port) {
 			out = append(out, subscriber{s.ClientID, s.IP, s.Port})
 		}

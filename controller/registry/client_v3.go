@@ -42,8 +42,8 @@ type clientSubscriber struct {
 	Address string  `json:"address"`
 }
 
-func (a *clientHandlers) clientV3(q *middleware.Request) (any, error) {
-	v, err := a.client(q)
+func (h *clientHandlers) clientV3(q *middleware.Request) (any, error) {
+	v, err := h.client(q)
 	c, _ := v.(clientV2)
 	out := clientSummary{ID: c.ID, Ephemeral: c.Ephemeral, Updated: c.Updated, Type: c.Type}
 	if x := c.clientConnection; x != nil {
@@ -52,8 +52,8 @@ func (a *clientHandlers) clientV3(q *middleware.Request) (any, error) {
 	return out, err
 }
 
-func (a *clientHandlers) listPublicationsV3(q *middleware.Request) (any, error) {
-	v, err := a.listPublications(q)
+func (h *clientHandlers) listPublicationsV3(q *middleware.Request) (any, error) {
+	v, err := h.listPublications(q)
 	all, _ := v.([]publicationV2)
 	out := make([]clientService, len(all))
 	for i, p := range all {
@@ -62,8 +62,8 @@ func (a *clientHandlers) listPublicationsV3(q *middleware.Request) (any, error) 
 	return out, err
 }
 
-func (a *clientHandlers) listSubscriptionsV3(q *middleware.Request) (any, error) {
-	v, err := a.listSubscriptions(q)
+func (h *clientHandlers) listSubscriptionsV3(q *middleware.Request) (any, error) {
+	v, err := h.listSubscriptions(q)
 	all, _ := v.([]subscriptionV2)
 	out := make([]clientService, len(all))
 	for i, s := range all {
@@ -80,10 +80,10 @@ func addressFilter(f *form.Form) func(ip string, port uint16) bool {
 	}
 }
 
-func (a *clientHandlers) publishersV3(q *middleware.Request) (any, error) {
+func (h *clientHandlers) publishersV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted, out := addressFilter(&f), []clientPublisher{}
-	for _, p := range a.Naming.Publishers(f.ServiceKeyV2()) {
+	for _, p := range h.Naming.Publishers(f.ServiceKeyV2()) {
 		if in := p.Instance; wanted(in.IP, in.Port) {
 			out = append(out, clientPublisher{&p.ClientID, in.IP, in.Port, in.Cluster})
 		}
@@ -91,10 +91,10 @@ func (a *clientHandlers) publishersV3(q *middleware.Request) (any, error) {
 	return out, f.Err
 }
 
-func (a *clientHandlers) subscribersV3(q *middleware.Request) (any, error) {
+func (h *clientHandlers) subscribersV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted, out := addressFilter(&f), []clientSubscriber{}
-	for _, s := range a.Naming.Subscribers(f.ServiceKeyV2()) {
+	for _, s := range h.Naming.Subscribers(f.ServiceKeyV2()) {
 		if wanted(s.IP, s.Port) {
 			out = append(out, clientSubscriber{&s.ClientID, s.App, s.Agent, addressOf(s)})
 		}

@@ -26,22 +26,22 @@ func newBeatHandlers(d Deps, v1 bool, key func(*form.Form) naming.Key) *beatHand
 }
 
 // beat handles a heartbeat.
-func (a *beatHandlers) beat(q *middleware.Request) (any, error) {
+func (h *beatHandlers) beat(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	known := a.fingerprint(q, &f)
+	known := h.fingerprint(q, &f)
 	if known.Sum != 0 {
-		if reply, ok := a.Naming.BeatAgain(&known); ok {
+		if reply, ok := h.Naming.BeatAgain(&known); ok {
 			return q.Reply(middleware.Raw{ContentType: middleware.JSON, Body: reply}), nil
 		}
 	}
 	info, err := parseBeat(q)
 	if err == nil {
-		err = a.validate(q, info)
+		err = h.validate(q, info)
 	}
 	if err != nil {
 		return nil, err
 	}
-	b := naming.Beat{Key: a.parseKey(&f), Full: info}
+	b := naming.Beat{Key: h.parseKey(&f), Full: info}
 	if info == nil {
 		b.IP = f.Optional("ip", "")
 		b.Port = f.ParsePort(f.Optional("port", "0"))
@@ -57,7 +57,7 @@ func (a *beatHandlers) beat(q *middleware.Request) (any, error) {
 	if b.IP == known.IP && b.Port == known.Port {
 		b.Sum = known.Sum
 	}
-	reply, err := a.Naming.Beat(q.Context(), &b)
+	reply, err := h.Naming.Beat(q.Context(), &b)
 	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Body: reply}), err
 }
 
@@ -66,20 +66,20 @@ func (a *beatHandlers) beat(q *middleware.Request) (any, error) {
 //
 // A heartbeat with the same hash as the previous one is not parsed or validated again. That saves
 // an allocation and 15 to 40% of the CPU time; see beat/full and beat/parsed in BenchmarkHot.
-func (a *beatHandlers) fingerprint(q *middleware.Request, f *form.Form) naming.Beat {
+func (h *beatHandlers) fingerprint(q *middleware.Request, f *form.Form) naming.Beat {
 	r := q.HTTP()
 	if q.Params.Get("beat") == "" || // a light heartbeat is already cheap
 		r.ContentLength != 0 && q.Params.Body == nil { // the raw body is unavailable, as with a multipart form
 		return naming.Beat{}
 	}
-	b := naming.Beat{Key: a.parseKey(f), IP: f.Optional("ip", ""), Port: f.ParsePort(f.Optional("port", "0"))}
+	b := naming.Beat{Key: h.parseKey(f), IP: f.Optional("ip", ""), Port: f.ParsePort(f.Optional("port", "0"))}
 	if b.IP == "" || f.Err != nil {
 		f.Err = nil // the slow path reports errors in the right order
 		return naming.Beat{}
 	}
-	b.Sum = maphash.String(a.seed, r.URL.RawQuery)
+	b.Sum = maphash.String(h.seed, r.URL.RawQuery)
 	if len(q.Params.Body) > 0 {
-		b.Sum = 31*b.Sum + maphash.Bytes(a.seed, q.Params.Body)
+		b.Sum = 31*b.Sum + maphash.Bytes(h.seed, q.Params.Body)
 	}
 	return b
 }
@@ -102,11 +102,11 @@ func parseBeat(q *middleware.Request) (*naming.BeatInfo, error) {
 }
 
 // validate checks a heartbeat's parameters and instance details. info is nil for a light heartbeat.
-func (a *beatHandlers) validate(q *middleware.Request, info *naming.BeatInfo) error {
-	if a.NoParamCheck {
+func (h *beatHandlers) validate(q *middleware.Request, info *naming.BeatInfo) error {
+	if h.NoParamCheck {
 		return nil
 	}
-	c := validator{a.Deps, a.v1, &q.Params}
+	c := validator{h.Deps, h.v1, &q.Params}
 	if err := c.checkStandard(); err != nil || info == nil {
 		return err
 	}
@@ -115,9 +115,9 @@ func (a *beatHandlers) validate(q *middleware.Request, info *naming.BeatInfo) er
 	}
 	// Nacos does not validate heartbeat metadata, so it stores metadata that a registration would
 	// reject. The raw length is compared first, so that few heartbeats need an exact count.
-	if raw := info.Metadata(); len(raw) > a.MaxMetadata {
-		if n, err := a.Naming.MetadataLength(raw); err == nil && n > a.MaxMetadata {
-			return legal.Illegal("Metadata", legal.TooLong(a.MaxMetadata))
+	if raw := info.Metadata(); len(raw) > h.MaxMetadata {
+		if n, err := h.Naming.MetadataLength(raw); err == nil && n > h.MaxMetadata {
+			return legal.Illegal("Metadata", legal.TooLong(h.MaxMetadata))
 		}
 	}
 	return nil
@@ -125,7 +125,7 @@ func (a *beatHandlers) validate(q *middleware.Request, info *naming.BeatInfo) er
 
 // tag returns the Distro tag of a heartbeat: the address in its instance details, or else the
 // address in its parameters.
-func (a *beatHandlers) tag(q *middleware.Request) string {
+func (h *beatHandlers) tag(q *middleware.Request) string {
 	if info, err := parseBeat(q); err == nil && info != nil && info.IP != "" {
 		return naming.Address(info.IP, uint16(info.Port)) //nolint:gosec // parseBeat checks the range
 	}
@@ -135,16 +135,16 @@ func (a *beatHandlers) tag(q *middleware.Request) string {
 
 // canServeLocally reports whether this node may handle a heartbeat even though another node owns
 // the client.
-func (a *beatHandlers) canServeLocally(q *middleware.Request) bool {
+func (h *beatHandlers) canServeLocally(q *middleware.Request) bool {
 	f := form.Of(q)
 	info, err := parseBeat(q)
 	if err != nil {
 		return true // any node can reject it
 	}
-	k := a.parseKey(&f)
+	k := h.parseKey(&f)
 	if info != nil {
-		return f.Err != nil || a.Naming.Answers(k, info.IP, uint16(info.Port)) //nolint:gosec // parseBeat checks the range
+		return f.Err != nil || h.Naming.Answers(k, info.IP, uint16(info.Port)) //nolint:gosec // parseBeat checks the range
 	}
 	ip, port := f.Optional("ip", ""), f.ParsePort(f.Optional("port", "0"))
-	return f.Err != nil || a.Naming.Answers(k, ip, port)
+	return f.Err != nil || h.Naming.Answers(k, ip, port)
 }

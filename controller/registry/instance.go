@@ -15,34 +15,34 @@ import (
 // instanceHandlers serves instance registration and queries.
 type instanceHandlers struct{ Deps }
 
-func (a *instanceHandlers) register(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) register(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	r := parseRegistration(q, &f, a.Naming.Switches().DefaultEphemeral)
+	r := parseRegistration(q, &f, h.Naming.Switches().DefaultEphemeral)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return okV1(q, a.Naming.Register(q.Context(), &r))
+	return okV1(q, h.Naming.Register(q.Context(), &r))
 }
 
-func (a *instanceHandlers) deregister(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) deregister(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	r := parseRegistration(q, &f, a.Naming.Switches().DefaultEphemeral)
+	r := parseRegistration(q, &f, h.Naming.Switches().DefaultEphemeral)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return okV1(q, a.Naming.Deregister(q.Context(), &r))
+	return okV1(q, h.Naming.Deregister(q.Context(), &r))
 }
 
-func (a *instanceHandlers) update(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) update(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	r := parseRegistration(q, &f, a.Naming.Switches().DefaultEphemeral)
+	r := parseRegistration(q, &f, h.Naming.Switches().DefaultEphemeral)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return okV1(q, a.Naming.Update(q.Context(), &r, specifiedFields(q, &f, "enabled", "enable")))
+	return okV1(q, h.Naming.Update(q.Context(), &r, specifiedFields(q, &f, "enabled", "enable")))
 }
 
-func (a *instanceHandlers) patch(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) patch(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	p := naming.Patch{By: q.User, Key: f.ServiceKey(), IP: f.Required("ip"), Port: f.Port()}
 	p.Cluster = f.Either("clusterName", "cluster", naming.DefaultCluster)
@@ -60,7 +60,7 @@ func (a *instanceHandlers) patch(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return okV1(q, a.Naming.Patch(q.Context(), &p))
+	return okV1(q, h.Naming.Patch(q.Context(), &p))
 }
 
 // instanceV1 is the response of GET /v1/ns/instance.
@@ -75,21 +75,21 @@ type instanceV1 struct {
 	Metadata *naming.Metadata `json:"metadata"`
 }
 
-func (a *instanceHandlers) instance(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) instance(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, ip, port := f.ServiceKey(), f.Required("ip"), f.Port()
 	cluster := f.Optional("clusterName", naming.DefaultCluster)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	in, err := a.Naming.Find(k, ip, port, cluster)
+	in, err := h.Naming.Find(k, ip, port, cluster)
 	if err != nil {
 		return nil, err
 	}
 	return instanceV1{k.Grouped(), in.IP, in.Port, in.Cluster, service.Double(in.Weight), in.Healthy, dialect.InstanceID(in, k), dialect.Metadata(in.Metadata)}, nil
 }
 
-func (a *instanceHandlers) list(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	l := naming.List{
 		Key:         f.ServiceKey(),
@@ -101,11 +101,11 @@ func (a *instanceHandlers) list(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	a.subscribe(q, &l, port, f.Optional("app", ""))
-	if err := a.Naming.Known(l.Key); err != nil {
+	h.subscribe(q, &l, port, f.Optional("app", ""))
+	if err := h.Naming.Known(l.Key); err != nil {
 		return nil, err
 	}
-	result := a.Naming.List(l)
+	result := h.Naming.List(l)
 	return q.Reply(middleware.Raw{
 		ContentType: middleware.JSON, Length: result.Length,
 		Head: naming.AppendHead(q.Scratch(), q.Arrived), Body: result.Body,
@@ -123,25 +123,25 @@ func (d *Deps) recordQuery(q *middleware.Request, k naming.Key, ip, app string) 
 
 // subscribe records a list query, and subscribes the caller to UDP pushes if it supplied an address
 // and a port.
-func (a *instanceHandlers) subscribe(q *middleware.Request, l *naming.List, port int, app string) {
-	a.recordQuery(q, l.Key, l.Consumer, app)
+func (h *instanceHandlers) subscribe(q *middleware.Request, l *naming.List, port int, app string) {
+	h.recordQuery(q, l.Key, l.Consumer, app)
 	if port > 0 && port <= 65535 && l.Consumer != "" {
-		a.Naming.Subscribe(naming.Subscriber{
+		h.Naming.Subscribe(naming.Subscriber{
 			Key: l.Key, IP: l.Consumer, Port: uint16(port), Clusters: l.Clusters, App: app, Agent: form.Agent(q), By: q.Caller(),
 		})
 	}
 }
 
-func (a *instanceHandlers) statuses(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) statuses(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	key := f.Declared("key", "String")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.statusesOf(q, key)
+	return h.statusesOf(q, key)
 }
 
-func (a *instanceHandlers) statusesOf(q *middleware.Request, key string) (any, error) {
+func (h *instanceHandlers) statusesOf(q *middleware.Request, key string) (any, error) {
 	k, err := naming.ParseKey(key)
 	if err == nil {
 		err = q.MayRequested(k.Resource(), auth.Read)
@@ -150,19 +150,19 @@ func (a *instanceHandlers) statusesOf(q *middleware.Request, key string) (any, e
 		return nil, err
 	}
 	ips := []string{}
-	for _, in := range a.Naming.View(k).Instances {
+	for _, in := range h.Naming.View(k).Instances {
 		ips = append(ips, naming.Address(in.IP, in.Port)+"_"+strconv.FormatBool(in.Healthy))
 	}
 	return map[string]any{"ips": ips}, nil
 }
 
-func (a *instanceHandlers) batchMetadata(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) batchMetadata(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	b := naming.Batch{Key: f.ServiceKey(), Metadata: f.Required("metadata")}
-	return a.applyBatch(q, &f, &b)
+	return h.applyBatch(q, &f, &b)
 }
 
-func (a *instanceHandlers) applyBatch(q *middleware.Request, f *form.Form, b *naming.Batch) (any, error) {
+func (h *instanceHandlers) applyBatch(q *middleware.Request, f *form.Form, b *naming.Batch) (any, error) {
 	b.By, b.Remove = q.User, q.HTTP().Method == http.MethodDelete
 	refs, err := parseInstanceRefs(f.Optional("instances", ""))
 	if err != nil {
@@ -178,7 +178,7 @@ func (a *instanceHandlers) applyBatch(q *middleware.Request, f *form.Form, b *na
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	found, err := a.Naming.Batch(q.Context(), b)
+	found, err := h.Naming.Batch(q.Context(), b)
 	if err != nil {
 		return nil, err
 	}

@@ -13,40 +13,40 @@ import (
 // okV2 returns the response to a v2 write.
 func okV2(err error) (any, error) { return "ok", err }
 
-func (a *instanceHandlers) registrationV2(q *middleware.Request) (*naming.Registration, error) {
+func (h *instanceHandlers) registrationV2(q *middleware.Request) (*naming.Registration, error) {
 	f := form.Of(q)
-	r := parseRegistrationV2(q, &f, a.Naming.Switches().DefaultEphemeral)
+	r := parseRegistrationV2(q, &f, h.Naming.Switches().DefaultEphemeral)
 	return &r, f.Err
 }
 
-func (a *instanceHandlers) registerV2(q *middleware.Request) (any, error) {
-	r, err := a.registrationV2(q)
+func (h *instanceHandlers) registerV2(q *middleware.Request) (any, error) {
+	r, err := h.registrationV2(q)
 	if err != nil {
 		return nil, err
 	}
-	return okV2(a.Naming.Register(q.Context(), r))
+	return okV2(h.Naming.Register(q.Context(), r))
 }
 
-func (a *instanceHandlers) deregisterV2(q *middleware.Request) (any, error) {
-	r, err := a.registrationV2(q)
+func (h *instanceHandlers) deregisterV2(q *middleware.Request) (any, error) {
+	r, err := h.registrationV2(q)
 	if err != nil {
 		return nil, err
 	}
-	return okV2(a.Naming.Deregister(q.Context(), r))
+	return okV2(h.Naming.Deregister(q.Context(), r))
 }
 
-func (a *instanceHandlers) updateV2(q *middleware.Request) (any, error) {
-	r, err := a.registrationV2(q)
+func (h *instanceHandlers) updateV2(q *middleware.Request) (any, error) {
+	r, err := h.registrationV2(q)
 	if err != nil {
 		return nil, err
 	}
 	f := form.Of(q)
-	return okV2(a.Naming.Update(q.Context(), r, specifiedFields(q, &f, "enabled")))
+	return okV2(h.Naming.Update(q.Context(), r, specifiedFields(q, &f, "enabled")))
 }
 
 // patchV2 updates an instance. As in Nacos, every field is required and the response has no
 // envelope.
-func (a *instanceHandlers) patchV2(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) patchV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	p := naming.Patch{By: q.User, IP: f.Declared("ip", "String")}
 	meta := f.Declared("metadata", "String")
@@ -68,7 +68,7 @@ func (a *instanceHandlers) patchV2(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := a.Naming.Patch(q.Context(), &p); err != nil {
+	if err := h.Naming.Patch(q.Context(), &p); err != nil {
 		return nil, err
 	}
 	return okResponse, nil
@@ -86,7 +86,7 @@ type instanceDetail struct {
 	Metadata *naming.Metadata `json:"metadata"`
 }
 
-func (a *instanceHandlers) instanceV2(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) instanceV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.BoundServiceKey()
 	ip, port := f.Declared("ip", "String"), f.Declared("port", "Integer")
@@ -98,7 +98,7 @@ func (a *instanceHandlers) instanceV2(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	in, err := a.Naming.Find(k, ip, n, cluster)
+	in, err := h.Naming.Find(k, ip, n, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -111,24 +111,24 @@ const (
 	envelopeTail = `}`
 )
 
-func (a *instanceHandlers) listV2(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) listV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	port, only := f.Integer("port", 0), f.Flag("healthyOnly", false)
 	l := naming.List{Key: f.BoundServiceKey(), Clusters: f.Optional("clusterName", ""), HealthyOnly: only, Consumer: f.Optional("ip", "")}
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	a.subscribe(q, &l, port, f.Optional("app", ""))
-	if err := a.Naming.Known(l.Key); err != nil {
+	h.subscribe(q, &l, port, f.Optional("app", ""))
+	if err := h.Naming.Known(l.Key); err != nil {
 		return nil, err
 	}
-	result := a.Naming.List(l)
+	result := h.Naming.List(l)
 	head := append(q.Scratch(), envelopeHead...)
 	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Head: naming.AppendHead(head, q.Arrived), Body: result.Body, Tail: []byte(envelopeTail)}), nil
 }
 
-func (a *instanceHandlers) statusesV2(q *middleware.Request) (any, error) {
-	v, err := a.statusesOf(q, q.Gin.Param("key"))
+func (h *instanceHandlers) statusesV2(q *middleware.Request) (any, error) {
+	v, err := h.statusesOf(q, q.Gin.Param("key"))
 	if err != nil {
 		return nil, err
 	}
@@ -141,13 +141,13 @@ func rawJSON(v any) (any, error) {
 	return middleware.Raw{ContentType: middleware.JSON, Body: b}, err
 }
 
-func (a *instanceHandlers) batchMetadataV2(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) batchMetadataV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	b := naming.Batch{Key: f.ServiceKeyV2(), Metadata: f.Field("metadata", "String")}
-	return a.applyBatch(q, &f, &b)
+	return h.applyBatch(q, &f, &b)
 }
 
-func (a *instanceHandlers) forceHealthV2(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) forceHealthV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	healthy := f.Flag("healthy", false)
 	f.Field("healthy", "Boolean")
@@ -161,10 +161,10 @@ func (a *instanceHandlers) forceHealthV2(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return okV2(a.Naming.ForceHealth(q.Context(), k, ip, port, cluster, healthy, q.User))
+	return okV2(h.Naming.ForceHealth(q.Context(), k, ip, port, cluster, healthy, q.User))
 }
 
-func (a *instanceHandlers) forceHealth(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) forceHealth(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	healthy := f.Either("healthy", "valid", "")
 	if healthy == "" {
@@ -175,5 +175,5 @@ func (a *instanceHandlers) forceHealth(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return okV1(q, a.Naming.ForceHealth(q.Context(), k, ip, port, cluster, form.Yes(healthy), q.User))
+	return okV1(q, h.Naming.ForceHealth(q.Context(), k, ip, port, cluster, form.Yes(healthy), q.User))
 }

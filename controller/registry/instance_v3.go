@@ -15,16 +15,16 @@ import (
 const codeInstanceNotFound = 21003
 
 // registerOrRenew registers an instance, or handles its heartbeat if heartBeat=true.
-func (a *instanceHandlers) registerOrRenew(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) registerOrRenew(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	renews := f.Flag("heartBeat", false)
-	r := parseRegistrationV2(q, &f, a.Naming.Switches().DefaultEphemeral)
+	r := parseRegistrationV2(q, &f, h.Naming.Switches().DefaultEphemeral)
 	switch {
 	case f.Err != nil:
 		return nil, f.Err
 	case !renews:
-		return okV2(a.Naming.Register(q.Context(), &r))
-	case a.Naming.Renew(r.Key, r.IP, r.Port):
+		return okV2(h.Naming.Register(q.Context(), &r))
+	case h.Naming.Renew(r.Key, r.IP, r.Port):
 		return "ok", nil
 	}
 	return dialect.NewResult(codeInstanceNotFound, "instance not found", nil), nil
@@ -32,13 +32,13 @@ func (a *instanceHandlers) registerOrRenew(q *middleware.Request) (any, error) {
 
 // canRenewLocally reports whether the request is a heartbeat that this node may handle even though
 // another node owns the client.
-func (a *instanceHandlers) canRenewLocally(q *middleware.Request) bool {
+func (h *instanceHandlers) canRenewLocally(q *middleware.Request) bool {
 	f := form.Of(q)
 	if !f.Flag("heartBeat", false) {
 		return false
 	}
 	r := parseRegistrationV2(q, &f, true)
-	return f.Err != nil || a.Naming.Answers(r.Key, r.IP, r.Port)
+	return f.Err != nil || h.Naming.Answers(r.Key, r.IP, r.Port)
 }
 
 // parseClusterFilter returns the cluster filter of a v3 list request. If clusterName is absent, it returns
@@ -52,28 +52,28 @@ func parseClusterFilter(f *form.Form) string {
 }
 
 // discover lists the instances that a consumer may call.
-func (a *instanceHandlers) discover(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) discover(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	l := naming.List{Key: f.ServiceKeyV2(), Clusters: parseClusterFilter(&f)}
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := a.Naming.Known(l.Key); err != nil {
+	if err := h.Naming.Known(l.Key); err != nil {
 		return nil, err
 	}
-	a.recordQuery(q, l.Key, "", f.Optional("app", ""))
+	h.recordQuery(q, l.Key, "", f.Optional("app", ""))
 	head := append(q.Scratch(), envelopeHead...)
-	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Head: head, Body: a.Naming.List(l).Hosts, Tail: []byte(envelopeTail)}), nil
+	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Head: head, Body: h.Naming.List(l).Hosts, Tail: []byte(envelopeTail)}), nil
 }
 
 // adminInstances returns the instances in cluster, or in all clusters if it is empty. Unlike a
 // client's list, it includes disabled instances and reports actual health.
-func (a *instanceHandlers) adminInstances(f *form.Form, cluster string) (*naming.View, []*naming.Instance, error) {
+func (h *instanceHandlers) adminInstances(f *form.Form, cluster string) (*naming.View, []*naming.Instance, error) {
 	k, healthy := f.ServiceKeyV2(), f.Flag("healthyOnly", false)
 	if f.Err != nil {
 		return nil, nil, f.Err
 	}
-	v, err := requireServiceV3(a.Naming, k)
+	v, err := requireServiceV3(h.Naming, k)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -84,9 +84,9 @@ func (a *instanceHandlers) adminInstances(f *form.Form, cluster string) (*naming
 	return v, slices.DeleteFunc(all, func(in *naming.Instance) bool { return healthy && !in.Healthy }), nil
 }
 
-func (a *instanceHandlers) listAll(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) listAll(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	v, all, err := a.adminInstances(&f, parseClusterFilter(&f))
+	v, all, err := h.adminInstances(&f, parseClusterFilter(&f))
 	if err != nil {
 		return nil, err
 	}
@@ -94,10 +94,10 @@ func (a *instanceHandlers) listAll(q *middleware.Request) (any, error) {
 }
 
 // listV3 is the paginated form of listAll.
-func (a *instanceHandlers) listV3(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) listV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Integer("pageNo", 1), min(max(f.Integer("pageSize", form.DefaultRows), 1), form.MaxRows)
-	v, all, err := a.adminInstances(&f, f.Optional("clusterName", naming.DefaultCluster))
+	v, all, err := h.adminInstances(&f, f.Optional("clusterName", naming.DefaultCluster))
 	if err != nil {
 		return nil, err
 	}
@@ -105,31 +105,31 @@ func (a *instanceHandlers) listV3(q *middleware.Request) (any, error) {
 	return dialect.NewPage(len(all), pageNo, size, v.List(all[from:to])), nil
 }
 
-func (a *instanceHandlers) instanceV3(q *middleware.Request) (any, error) {
-	r, err := a.registrationV2(q)
+func (h *instanceHandlers) instanceV3(q *middleware.Request) (any, error) {
+	r, err := h.registrationV2(q)
 	if err != nil {
 		return nil, err
 	}
-	in, err := a.Naming.Find(r.Key, r.IP, r.Port, r.Cluster)
+	in, err := h.Naming.Find(r.Key, r.IP, r.Port, r.Cluster)
 	if err != nil {
 		return nil, err
 	}
-	return a.Naming.View(r.Key).JSON(in), nil
+	return h.Naming.View(r.Key).JSON(in), nil
 }
 
 // updateV3 is like updateV2, but ephemeral defaults to false.
-func (a *instanceHandlers) updateV3(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) updateV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r := parseRegistrationV2(q, &f, false)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return okV2(a.Naming.Update(q.Context(), &r, specifiedFields(q, &f, "enabled")))
+	return okV2(h.Naming.Update(q.Context(), &r, specifiedFields(q, &f, "enabled")))
 }
 
 // patchV3 changes only the fields that the request specifies. Nacos instead resets weight and
 // enabled if they are omitted.
-func (a *instanceHandlers) patchV3(q *middleware.Request) (any, error) {
+func (h *instanceHandlers) patchV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r := parseRegistrationV2(q, &f, true)
 	if err := cmp.Or(f.Err, naming.CheckWeight(r.Weight)); err != nil {
@@ -142,5 +142,5 @@ func (a *instanceHandlers) patchV3(q *middleware.Request) (any, error) {
 	if strings.TrimSpace(r.Metadata) != "" {
 		p.Metadata = &r.Metadata
 	}
-	return okV2(a.Naming.Patch(q.Context(), &p))
+	return okV2(h.Naming.Patch(q.Context(), &p))
 }

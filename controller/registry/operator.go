@@ -18,13 +18,13 @@ import (
 // operatorHandlers serves the status, metrics and switches of service discovery.
 type operatorHandlers struct{ Deps }
 
-func (a *operatorHandlers) pushState(q *middleware.Request) (any, error) {
+func (h *operatorHandlers) pushState(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	detail, reset := f.Flag("detail", false), f.Flag("reset", false)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	n := a.Pushes.Read(reset)
+	n := h.Pushes.Read(reset)
 	out := map[string]any{"succeed": n.Total - n.Failed, "total": n.Total, "ratio": 0, "reset": reset}
 	if n.Total > 0 {
 		out["ratio"] = service.Float(float32(n.Total-n.Failed) / float32(n.Total))
@@ -35,17 +35,17 @@ func (a *operatorHandlers) pushState(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-func (a *operatorHandlers) switches(*middleware.Request) (any, error) {
-	return a.Naming.Switches(), nil
+func (h *operatorHandlers) switches(*middleware.Request) (any, error) {
+	return h.Naming.Switches(), nil
 }
 
-func (a *operatorHandlers) setSwitch(q *middleware.Request) (any, error) {
+func (h *operatorHandlers) setSwitch(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	entry, value, debug := f.Declared("entry", "String"), f.Declared("value", "String"), f.Flag("debug", false)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return okV1(q, a.Naming.SetSwitch(q.Context(), entry, value, debug))
+	return okV1(q, h.Naming.SetSwitch(q.Context(), entry, value, debug))
 }
 
 // namingMetric holds the server status and registry counts. Fields that were not requested are
@@ -66,55 +66,55 @@ type namingMetric struct {
 	Memory      *float64 `json:"mem,omitempty"`
 }
 
-func (a *operatorHandlers) metricsOf(onlyStatus bool) namingMetric {
-	m := namingMetric{Status: a.Naming.Status()}
+func (h *operatorHandlers) metricsOf(onlyStatus bool) namingMetric {
+	m := namingMetric{Status: h.Naming.Status()}
 	if onlyStatus {
 		return m
 	}
-	n, load := a.Naming.Counts(), a.Nodes.Busy()
+	n, load := h.Naming.Counts(), h.Nodes.Busy()
 	m.Services, m.Instances, m.Subscribers = &n.Services, &n.Instances, &n.Subscribers
 	m.Clients, m.Connected, m.Ephemeral, m.Persistent = &n.Clients, &n.Connected, &n.Ephemeral, &n.Persistent
 	m.Owned, m.OwnedIPs = &n.Owned, &n.OwnedInstances
-	mem := a.Ops.Memory()
+	mem := h.Ops.Memory()
 	cpu, avg := load.Numbers()
 	m.CPU, m.Load, m.Memory = &cpu, &avg, &mem
 	return m
 }
 
-func (a *operatorHandlers) metrics(q *middleware.Request) (any, error) {
+func (h *operatorHandlers) metrics(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	only := f.Flag("onlyStatus", true)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.metricsOf(only), nil
+	return h.metricsOf(only), nil
 }
 
-func (a *operatorHandlers) metricsV2(q *middleware.Request) (any, error) {
+func (h *operatorHandlers) metricsV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	only := f.Flag("onlyStatus", true)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	m := a.metricsOf(only)
+	m := h.metricsOf(only)
 	m.OwnedIPs = nil
 	return m, nil
 }
 
-func (a *operatorHandlers) metricsV3(q *middleware.Request) (any, error) {
+func (h *operatorHandlers) metricsV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	m := a.metricsOf(f.Flag("onlyStatus", true))
+	m := h.metricsOf(f.Flag("onlyStatus", true))
 	m.OwnedIPs, m.CPU, m.Load, m.Memory = nil, nil, nil, nil
 	return m, f.Err
 }
 
 // servers lists the nodes in the format that Nacos used before 2.2. nacos-operator calls it without
 // authentication.
-func (a *operatorHandlers) servers(q *middleware.Request) (any, error) {
+func (h *operatorHandlers) servers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	healthy := f.Flag("healthy", false)
-	all := slices.DeleteFunc(a.Ops.Members(""), func(m ops.Member) bool { return healthy && m.State != ops.Up })
-	groups := a.Ops.Self().ExtendInfo.RaftMetaData.Groups
+	all := slices.DeleteFunc(h.Ops.Members(""), func(m ops.Member) bool { return healthy && m.State != ops.Up })
+	groups := h.Ops.Self().ExtendInfo.RaftMetaData.Groups
 	groups["naming_persistent_service"] = groups["naming_persistent_service_v2"] // nacos-operator reads the leader from this group
 	for i := range all {
 		all[i].ExtendInfo.RaftMetaData.Groups = groups
@@ -123,43 +123,43 @@ func (a *operatorHandlers) servers(q *middleware.Request) (any, error) {
 }
 
 // ownerOf returns the node that owns a client's address.
-func (a *operatorHandlers) ownerOf(q *middleware.Request) (any, error) {
+func (h *operatorHandlers) ownerOf(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ip, port := f.Declared("ip", "String"), f.Declared("port", "String")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return map[string]string{"responsibleServer": a.Owner(ip + ":" + port)}, nil
+	return map[string]string{"responsibleServer": h.Owner(ip + ":" + port)}, nil
 }
 
-func (a *operatorHandlers) setLogLevel(q *middleware.Request) (any, error) {
+func (h *operatorHandlers) setLogLevel(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, level := f.Declared("logName", "String"), f.Declared("logLevel", "String")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	a.Ops.SetLogLevel(name, level)
+	h.Ops.SetLogLevel(name, level)
 	return okV1(q, nil)
 }
 
 // setSwitchV2 is like setSwitch, but reports an invalid value as an internal server error.
-func (a *operatorHandlers) setSwitchV2(q *middleware.Request) (any, error) {
+func (h *operatorHandlers) setSwitchV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	debug := f.Flag("debug", false)
 	entry, value := f.Field("entry", "String"), f.Field("value", "String")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	err := a.Naming.SetSwitch(q.Context(), entry, value, debug)
+	err := h.Naming.SetSwitch(q.Context(), entry, value, debug)
 	if service.CodeOf(err) == service.BadParam {
 		err = service.Errorf(service.Internal, "%s", err.Error())
 	}
 	return okV2(err)
 }
 
-func (a *operatorHandlers) healthServer(*middleware.Request) (any, error) {
-	n := a.Naming.Counts().Services
-	return map[string]string{"msg": "Hello! I am Nacos-Naming and healthy! total services: " + strconv.Itoa(n) + ", local port:" + strconv.Itoa(a.Ops.Port())}, nil
+func (h *operatorHandlers) healthServer(*middleware.Request) (any, error) {
+	n := h.Naming.Counts().Services
+	return map[string]string{"msg": "Hello! I am Nacos-Naming and healthy! total services: " + strconv.Itoa(n) + ", local port:" + strconv.Itoa(h.Ops.Port())}, nil
 }
 
 // checkersJSON lists the Nacos health checker types with their default fields. Clients compare this
@@ -178,23 +178,23 @@ type switchLine struct {
 	Value any    `json:"value"`
 }
 
-func (a *operatorHandlers) switchList(*middleware.Request) (any, error) { return a.switchLines(), nil }
+func (h *operatorHandlers) switchList(*middleware.Request) (any, error) { return h.switchLines(), nil }
 
 // switchesV3 returns the naming switches, five of which have different names in v3.
-func (a *operatorHandlers) switchesV3(*middleware.Request) (any, error) {
+func (h *operatorHandlers) switchesV3(*middleware.Request) (any, error) {
 	renamed := map[string]string{
 		"pushGoVersion": "pushVersionOfGo", "pushJavaVersion": "pushVersionOfJava", "pushPythonVersion": "pushVersionOfPython",
 		"pushCVersion": "pushVersionOfC", "pushCSharpVersion": "pushVersionOfCsharp",
 	}
 	out := map[string]any{}
-	for _, l := range a.switchLines() {
+	for _, l := range h.switchLines() {
 		out[cmp.Or(renamed[l.Name], l.Name)] = l.Value
 	}
 	return out, nil
 }
 
-func (a *operatorHandlers) switchLines() []switchLine {
-	v := reflect.ValueOf(a.Naming.Switches()).Elem()
+func (h *operatorHandlers) switchLines() []switchLine {
+	v := reflect.ValueOf(h.Naming.Switches()).Elem()
 	lines := make([]switchLine, 0, v.NumField())
 	for i := range v.NumField() {
 		name, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("json"), ",")
@@ -205,11 +205,11 @@ func (a *operatorHandlers) switchLines() []switchLine {
 	return lines
 }
 
-func (a *operatorHandlers) setListedSwitch(q *middleware.Request) (any, error) {
+func (h *operatorHandlers) setListedSwitch(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, value := f.FullText("name"), f.Text("value")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.Naming.SetSwitch(q.Context(), name, value, f.Bool("debug", false))
+	return true, h.Naming.SetSwitch(q.Context(), name, value, f.Bool("debug", false))
 }

@@ -62,19 +62,19 @@ func parseSpecV2(q *middleware.Request, f *form.Form) naming.Spec {
 	return s
 }
 
-// tagV1 returns the Distro tag of a v1 write. See tagOf.
-func (a *instanceHandlers) tagV1(q *middleware.Request) string {
+// tagV1 returns the Distro tag of a v1 write. See distroTag.
+func (h *instanceHandlers) tagV1(q *middleware.Request) string {
 	f := form.Of(q)
-	if !f.Bool("ephemeral", a.Naming.Switches().DefaultEphemeral) {
+	if !f.Bool("ephemeral", h.Naming.Switches().DefaultEphemeral) {
 		return ""
 	}
 	return distroTag(&f)
 }
 
-// tagV2 returns the Distro tag of a v2 or v3 write. See tagOf.
-func (a *instanceHandlers) tagV2(q *middleware.Request) string {
+// tagV2 returns the Distro tag of a v2 or v3 write. See distroTag.
+func (h *instanceHandlers) tagV2(q *middleware.Request) string {
 	f := form.Of(q)
-	if !f.Flag("ephemeral", a.Naming.Switches().DefaultEphemeral) {
+	if !f.Flag("ephemeral", h.Naming.Switches().DefaultEphemeral) {
 		return ""
 	}
 	return distroTag(&f)

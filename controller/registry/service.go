@@ -21,7 +21,7 @@ func parseThreshold(s string) (float32, bool) {
 	return float32(n), err == nil && !math.IsNaN(n) && !math.IsInf(n, 0)
 }
 
-func (a *serviceHandlers) create(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) create(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	s := naming.Spec{Key: f.DeclaredServiceKey(), Metadata: f.Optional("metadata", ""), Selector: f.Optional("selector", "")}
 	var ok bool
@@ -31,10 +31,10 @@ func (a *serviceHandlers) create(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return okV1(q, a.Naming.CreateService(q.Context(), &s))
+	return okV1(q, h.Naming.CreateService(q.Context(), &s))
 }
 
-func (a *serviceHandlers) update(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) update(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	s := naming.Spec{Key: f.ServiceKey(), Metadata: f.Optional("metadata", ""), Selector: f.Optional("selector", "")}
 	if n, ok := parseThreshold(f.Required("protectThreshold")); ok { // an invalid number is treated as 0
@@ -43,16 +43,16 @@ func (a *serviceHandlers) update(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return okV1(q, a.Naming.UpdateService(q.Context(), &s))
+	return okV1(q, h.Naming.UpdateService(q.Context(), &s))
 }
 
-func (a *serviceHandlers) remove(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.DeclaredServiceKey()
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return okV1(q, a.Naming.DeleteService(q.Context(), k))
+	return okV1(q, h.Naming.DeleteService(q.Context(), k))
 }
 
 // serviceV1 is the response of GET /v1/ns/service.
@@ -73,21 +73,21 @@ type clusterV1 struct {
 }
 
 // requireService returns the view of a service, or an error if it does not exist.
-func (a *serviceHandlers) requireService(k naming.Key) (*naming.View, error) {
-	v := a.Naming.View(k)
+func (h *serviceHandlers) requireService(k naming.Key) (*naming.View, error) {
+	v := h.Naming.View(k)
 	if !v.Exists {
 		return nil, service.Errorf(service.ServiceMissing, "service not found, namespace: %s, serviceName: %s", k.Namespace, v.Grouped)
 	}
 	return v, nil
 }
 
-func (a *serviceHandlers) service(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) service(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.DeclaredServiceKey()
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	v, err := a.requireService(k)
+	v, err := h.requireService(k)
 	if err != nil {
 		return nil, err
 	}
@@ -117,9 +117,9 @@ func pageBounds(total, pageNo, size int) (from, to int, err error) {
 }
 
 // namesPage returns one page of the service names in a group, and their total number.
-func (a *serviceHandlers) namesPage(q *middleware.Request, namespace, group string, pageNo, size int) (int, []string, error) {
+func (h *serviceHandlers) namesPage(q *middleware.Request, namespace, group string, pageNo, size int) (int, []string, error) {
 	_, end, _ := pageBounds(math.MaxInt32, pageNo, size) // the second call reports any error
-	names, total := a.Naming.FirstNames(namespace, group, end, a.Intentions.Hidden(namespace, group, q.Caller()))
+	names, total := h.Naming.FirstNames(namespace, group, end, h.Intentions.Hidden(namespace, group, q.Caller()))
 	from, to, err := pageBounds(len(names), pageNo, size)
 	if err != nil {
 		return 0, nil, err
@@ -127,21 +127,21 @@ func (a *serviceHandlers) namesPage(q *middleware.Request, namespace, group stri
 	return total, names[from:to], nil
 }
 
-func (a *serviceHandlers) list(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := form.Number(f.Required("pageNo")), form.Number(f.Required("pageSize"))
 	namespace, group := f.Namespace(), f.Optional("groupName", naming.DefaultGroup)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	count, names, err := a.namesPage(q, namespace, group, pageNo, size)
+	count, names, err := h.namesPage(q, namespace, group, pageNo, size)
 	return struct {
 		Count int      `json:"count"`
 		Doms  []string `json:"doms"`
 	}{count, names}, err
 }
 
-func (a *serviceHandlers) names(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) names(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	namespace, re := f.Optional("namespaceId", ""), f.Pattern("expr")
 	if f.Err != nil {
@@ -152,8 +152,8 @@ func (a *serviceHandlers) names(q *middleware.Request) (any, error) {
 		names[namespace] = []string{}
 	}
 	count := 0
-	for _, k := range a.Naming.Names(namespace) {
-		if g := k.Grouped(); re.MatchString(g) && q.Sees(k.Resource()) && !a.isHidden(q, k) {
+	for _, k := range h.Naming.Names(namespace) {
+		if g := k.Grouped(); re.MatchString(g) && q.Sees(k.Resource()) && !h.isHidden(q, k) {
 			names[k.Namespace] = append(names[k.Namespace], g)
 			count++
 		}
@@ -174,7 +174,7 @@ type subscriberV1 struct {
 }
 
 // subscribers lists the subscribers of services whose names contain the requested names.
-func (a *serviceHandlers) subscribers(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) subscribers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ServiceKey()
 	pageNo, size := f.Int("pageNo", 1), f.Int("pageSize", 1000)
@@ -182,7 +182,7 @@ func (a *serviceHandlers) subscribers(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	all := a.Naming.SubscribersLike(q.Context(), k, allNodes)
+	all := h.Naming.SubscribersLike(q.Context(), k, allNodes)
 	found := slices.DeleteFunc(all, func(s naming.Subscriber) bool { return !q.Sees(s.Key.Resource()) })
 	out := []subscriberV1{}
 	if from, to, err := pageBounds(len(found), pageNo, size); err == nil {

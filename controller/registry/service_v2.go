@@ -10,31 +10,31 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-func (a *serviceHandlers) createV2(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) createV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	s := parseSpecV2(q, &f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return okV2(a.Naming.CreateService(q.Context(), &s))
+	return okV2(h.Naming.CreateService(q.Context(), &s))
 }
 
-func (a *serviceHandlers) updateV2(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) updateV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	s := parseSpecV2(q, &f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return okV2(a.Naming.UpdateService(q.Context(), &s))
+	return okV2(h.Naming.UpdateService(q.Context(), &s))
 }
 
-func (a *serviceHandlers) removeV2(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) removeV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.BoundServiceKey()
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return okV2(a.Naming.DeleteService(q.Context(), k))
+	return okV2(h.Naming.DeleteService(q.Context(), k))
 }
 
 // serviceDetail is a service in the v2 API.
@@ -56,13 +56,13 @@ type clusterDetail struct {
 	Hosts    *string          `json:"hosts"` // always null
 }
 
-func (a *serviceHandlers) serviceV2(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) serviceV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.BoundServiceKey()
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	v, err := a.requireService(k)
+	v, err := h.requireService(k)
 	if err != nil {
 		return nil, err
 	}
@@ -82,14 +82,14 @@ func (a *serviceHandlers) serviceV2(q *middleware.Request) (any, error) {
 // maxNamesPerPage is the maximum page size of the v2 service list.
 const maxNamesPerPage = 500
 
-func (a *serviceHandlers) listV2(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) listV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Integer("pageNo", 1), min(f.Integer("pageSize", 20), maxNamesPerPage)
 	namespace, group := f.Namespace(), f.Optional("groupName", naming.DefaultGroup)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	count, names, err := a.namesPage(q, namespace, group, pageNo, size)
+	count, names, err := h.namesPage(q, namespace, group, pageNo, size)
 	if err != nil {
 		return nil, err
 	}

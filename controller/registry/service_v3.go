@@ -19,13 +19,13 @@ func quotedService(k naming.Key, ephemeral bool) string {
 		"', ephemeral=" + strconv.FormatBool(ephemeral) + ", revision=0}"
 }
 
-func (a *serviceHandlers) updateV3(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) updateV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	s := parseSpecV2(q, &f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	err := a.Naming.UpdateService(q.Context(), &s)
+	err := h.Naming.UpdateService(q.Context(), &s)
 	if service.Is(err, service.ServiceMissing) {
 		missing := dialect.WireOf(service.ServiceMissing)
 		missing.Status = http.StatusNotFound
@@ -66,7 +66,7 @@ func requireServiceV3(n *naming.Service, k naming.Key) (*naming.View, error) {
 
 // serviceV3 returns a handler that describes a service. The find function looks up the service and
 // determines the not-found error.
-func (a *serviceHandlers) serviceV3(find func(naming.Key) (*naming.View, error)) middleware.Handler {
+func (h *serviceHandlers) serviceV3(find func(naming.Key) (*naming.View, error)) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
 		k := f.ServiceKeyV2()
@@ -88,29 +88,29 @@ func (a *serviceHandlers) serviceV3(find func(naming.Key) (*naming.View, error))
 	}
 }
 
-func (a *serviceHandlers) removeV3(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) removeV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ServiceKeyV2()
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return okV2(a.Naming.DeleteService(q.Context(), k))
+	return okV2(h.Naming.DeleteService(q.Context(), k))
 }
 
 // listV3 returns a handler that lists services. If withInstances=true, it formats each service with
 // detailView.
-func (a *serviceHandlers) listV3(detailView func(*naming.View) any) middleware.Handler {
+func (h *serviceHandlers) listV3(detailView func(*naming.View) any) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
 		pageNo, size := f.Page()
 		full := f.Flag("withInstances", false)
 		_, end := dialect.Window(math.MaxInt32, pageNo, size)
-		all, total := a.search(q, &f, "ignoreEmptyService", end)
+		all, total := h.search(q, &f, "ignoreEmptyService", end)
 		if f.Err != nil {
 			return nil, f.Err
 		}
 		from, to := dialect.Window(len(all), pageNo, size)
-		return dialect.PageOf(int64(total), pageNo, size, a.views(all[from:to]), func(v **naming.View) any {
+		return dialect.PageOf(int64(total), pageNo, size, h.views(all[from:to]), func(v **naming.View) any {
 			if full {
 				return detailView(*v)
 			}
@@ -148,7 +148,7 @@ type subscriberV3 struct {
 	Address   string `json:"address"`
 }
 
-func (a *serviceHandlers) subscribersV3(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) subscribersV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ServiceKeyV2()
 	pageNo, size := f.Page()
@@ -156,7 +156,7 @@ func (a *serviceHandlers) subscribersV3(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	all := a.Naming.SubscribersOf(q.Context(), k, allNodes)
+	all := h.Naming.SubscribersOf(q.Context(), k, allNodes)
 	from, to := dialect.Window(len(all), pageNo, size)
 	rows := []subscriberV3{}
 	for _, s := range all[from:to] {
@@ -167,7 +167,7 @@ func (a *serviceHandlers) subscribersV3(q *middleware.Request) (any, error) {
 
 func selectorTypesV3(*middleware.Request) (any, error) { return []string{"label", "none"}, nil }
 
-func (a *serviceHandlers) updateClusterV3(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) updateClusterV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r := naming.ClusterSpec{Key: f.ServiceKeyV2(), Cluster: f.Field("clusterName", "String")}
 	f.Field("checkPort", "Integer")
@@ -177,5 +177,5 @@ func (a *serviceHandlers) updateClusterV3(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return okV2(a.Naming.UpdateCluster(q.Context(), &r))
+	return okV2(h.Naming.UpdateCluster(q.Context(), &r))
 }

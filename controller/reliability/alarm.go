@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/notify"
 )
 
-func (a *handlers) listAlarms(q *middleware.Request) (any, error) {
+func (h *handlers) listAlarms(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ended, language := f.Strict("ended"), f.Optional("language", "en")
 	f.Keep(alarm.CheckLanguage(language))
@@ -27,7 +27,7 @@ func (a *handlers) listAlarms(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	all := a.Alarms.List(ended, language, q.Viewer())
+	all := h.Alarms.List(ended, language, q.Viewer())
 	if subject.Name != "" {
 		all = slices.DeleteFunc(all, func(x alarm.View) bool { return x.Subject != subject })
 	}
@@ -35,9 +35,9 @@ func (a *handlers) listAlarms(q *middleware.Request) (any, error) {
 	return dialect.NewPage(len(all), pageNo, size, all[from:to]), nil
 }
 
-func (a *handlers) listReceivers(*middleware.Request) (any, error) { return a.Alarms.Receivers(), nil }
+func (h *handlers) listReceivers(*middleware.Request) (any, error) { return h.Alarms.Receivers(), nil }
 
-func (a *handlers) saveReceiver(q *middleware.Request) (any, error) {
+func (h *handlers) saveReceiver(q *middleware.Request) (any, error) {
 	text := func(name string) string { return strings.TrimSpace(q.Params.Get(name)) }
 	list := func(name string) (all []string) {
 		for item := range strings.SplitSeq(text(name), ",") {
@@ -57,26 +57,26 @@ func (a *handlers) saveReceiver(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.Alarms.UpdateReceiver(q.Context(), alarm.Receiver{
+	return true, h.Alarms.UpdateReceiver(q.Context(), alarm.Receiver{
 		Name: text("name"), Language: cmp.Or(text("language"), "en"), Conditions: list("conditions"), Namespaces: list("namespaces"), Teams: list("teams"),
 		Target: notify.Target{Type: text("type"), URL: text("secretUrl"), Secret: q.Params.Get("secret"), User: text("user"), From: text("from"), To: list("to")},
 	}, subscription)
 }
 
-func (a *handlers) removeReceiver(q *middleware.Request) (any, error) {
-	return true, a.Alarms.RemoveReceiver(q.Context(), q.Params.Get("name"))
+func (h *handlers) removeReceiver(q *middleware.Request) (any, error) {
+	return true, h.Alarms.RemoveReceiver(q.Context(), q.Params.Get("name"))
 }
 
-func (a *handlers) testReceiver(q *middleware.Request) (any, error) {
-	return a.Alarms.Test(q.Context(), q.Params.Get("name"))
+func (h *handlers) testReceiver(q *middleware.Request) (any, error) {
+	return h.Alarms.Test(q.Context(), q.Params.Get("name"))
 }
 
-func (a *handlers) listSilences(q *middleware.Request) (any, error) {
+func (h *handlers) listSilences(q *middleware.Request) (any, error) {
 	who := q.Viewer()
-	return slices.DeleteFunc(a.Alarms.Silences(), func(x *alarm.Silence) bool { return x.Allows(who) != nil }), nil
+	return slices.DeleteFunc(h.Alarms.Silences(), func(x *alarm.Silence) bool { return x.Allows(who) != nil }), nil
 }
 
-func (a *handlers) addSilence(q *middleware.Request) (any, error) {
+func (h *handlers) addSilence(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	x := alarm.Silence{
 		Condition: f.Optional("condition", ""), Namespace: f.Optional("namespaceId", ""), Group: f.Optional("groupName", ""), Name: f.Optional("name", ""),
@@ -89,11 +89,11 @@ func (a *handlers) addSilence(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, service.Errorf(service.BadParam, "invalid duration; use a value such as 30m or 2h")
 	}
-	return a.Alarms.AddSilence(q.Context(), x, length)
+	return h.Alarms.AddSilence(q.Context(), x, length)
 }
 
-func (a *handlers) removeSilence(q *middleware.Request) (any, error) {
-	return true, a.Alarms.EndSilence(q.Context(), q.Viewer(), q.Params.Get("id"))
+func (h *handlers) removeSilence(q *middleware.Request) (any, error) {
+	return true, h.Alarms.EndSilence(q.Context(), q.Viewer(), q.Params.Get("id"))
 }
 
 // conditionLine describes an alarm type that users can select.

@@ -22,15 +22,15 @@ func parseServiceKey(q *middleware.Request) (naming.Key, error) {
 	return k, f.Err
 }
 
-func (a *handlers) report(q *middleware.Request) (any, error) {
+func (h *handlers) report(q *middleware.Request) (any, error) {
 	k, err := parseServiceKey(q)
 	if err != nil {
 		return nil, err
 	}
-	return a.SLA.Report(q.Context(), k), nil
+	return h.SLA.Report(q.Context(), k), nil
 }
 
-func (a *handlers) listAvailability(q *middleware.Request) (any, error) {
+func (h *handlers) listAvailability(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ns, search := f.Namespace(), f.Search("q")
 	f.Keep(legal.NamespaceID(ns))
@@ -38,20 +38,20 @@ func (a *handlers) listAvailability(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	b := a.SLA.Board(q.Context(), ns, search, q.Viewer())
+	b := h.SLA.Board(q.Context(), ns, search, q.Viewer())
 	from, to := dialect.Window(len(b.Keys), pageNo, size)
 	return struct {
 		sla.Board
 		dialect.Page[sla.Summary]
-	}{b, dialect.NewPage(len(b.Keys), pageNo, size, a.SLA.Summaries(q.Context(), b.Keys[from:to]))}, nil
+	}{b, dialect.NewPage(len(b.Keys), pageNo, size, h.SLA.Summaries(q.Context(), b.Keys[from:to]))}, nil
 }
 
-func (a *handlers) setObjective(q *middleware.Request) (any, error) {
+func (h *handlers) setObjective(q *middleware.Request) (any, error) {
 	k, err := parseServiceKey(q)
 	if err != nil {
 		return nil, err
 	}
-	return true, a.SLA.SetObjective(q.Context(), k, func(o *sla.Objective) error {
+	return true, h.SLA.SetObjective(q.Context(), k, func(o *sla.Objective) error {
 		f, oldMinShare := form.Of(q), o.MinShare
 		o.Target, o.Days, o.MinShare = f.Double("target", o.Target), f.Int("days", o.Days), f.Double("minShare", o.MinShare)
 		if o.Revision = int64(f.Int("revision", int(o.Revision))); f.Err != nil {
@@ -67,10 +67,10 @@ func (a *handlers) setObjective(q *middleware.Request) (any, error) {
 	})
 }
 
-func (a *handlers) resetObjective(q *middleware.Request) (any, error) {
+func (h *handlers) resetObjective(q *middleware.Request) (any, error) {
 	k, err := parseServiceKey(q)
 	if err != nil {
 		return nil, err
 	}
-	return true, a.SLA.ResetObjective(q.Context(), k)
+	return true, h.SLA.ResetObjective(q.Context(), k)
 }

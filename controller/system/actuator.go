@@ -15,21 +15,21 @@ type link struct {
 	Templated bool   `json:"templated"`
 }
 
-func (a *serverHandlers) actuator(q *middleware.Request) (any, error) {
+func (h *serverHandlers) actuator(q *middleware.Request) (any, error) {
 	scheme := "http://"
 	if q.HTTP().TLS != nil {
 		scheme = "https://"
 	}
-	base := scheme + q.HTTP().Host + a.ContextPath + "/actuator"
+	base := scheme + q.HTTP().Host + h.ContextPath + "/actuator"
 	links := map[string]link{"self": {Href: base}, "health": {Href: base + "/health"}}
-	if a.Metrics != nil {
+	if h.Metrics != nil {
 		links["prometheus"] = link{Href: base + "/prometheus"}
 	}
 	return actuatorResponse(http.StatusOK, map[string]any{"_links": links})
 }
 
-func (a *serverHandlers) health(*middleware.Request) (any, error) {
-	if err := a.Probed(); err != nil {
+func (h *serverHandlers) health(*middleware.Request) (any, error) {
+	if err := h.Probed(); err != nil {
 		return actuatorResponse(http.StatusServiceUnavailable, map[string]string{"status": "DOWN"})
 	}
 	return actuatorResponse(http.StatusOK, map[string]string{"status": "UP"})
@@ -41,7 +41,7 @@ func actuatorResponse(status int, v any) (any, error) {
 }
 
 // metrics delegates to the Prometheus handler, which writes the response itself.
-func (a *serverHandlers) metrics(q *middleware.Request) (any, error) {
-	a.Metrics.ServeHTTP(q.Gin.Writer, q.HTTP())
+func (h *serverHandlers) metrics(q *middleware.Request) (any, error) {
+	h.Metrics.ServeHTTP(q.Gin.Writer, q.HTTP())
 	return middleware.Answered{}, nil
 }

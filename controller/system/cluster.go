@@ -18,23 +18,23 @@ import (
 // memberHandlers serves cluster membership.
 type memberHandlers struct{ Deps }
 
-func (a *memberHandlers) self(*middleware.Request) (any, error) {
-	return dialect.RestOK(a.Ops.Self()), nil
+func (h *memberHandlers) self(*middleware.Request) (any, error) {
+	return dialect.RestOK(h.Ops.Self()), nil
 }
 
-func (a *memberHandlers) selfV2(*middleware.Request) (any, error) { return a.Ops.Self(), nil }
+func (h *memberHandlers) selfV2(*middleware.Request) (any, error) { return h.Ops.Self(), nil }
 
-func (a *memberHandlers) list(q *middleware.Request) (any, error) {
-	return dialect.RestOK(a.Ops.Members(q.Params.Get("keyword"))), nil
+func (h *memberHandlers) list(q *middleware.Request) (any, error) {
+	return dialect.RestOK(h.Ops.Members(q.Params.Get("keyword"))), nil
 }
 
-func (a *memberHandlers) listV2(q *middleware.Request) (any, error) {
-	return a.Ops.InState(q.Params.Get("address"), q.Params.Get("state"))
+func (h *memberHandlers) listV2(q *middleware.Request) (any, error) {
+	return h.Ops.InState(q.Params.Get("address"), q.Params.Get("state"))
 }
 
-func (a *memberHandlers) addresses(*middleware.Request) (any, error) {
+func (h *memberHandlers) addresses(*middleware.Request) (any, error) {
 	var all []string
-	for _, m := range a.Ops.Members("") {
+	for _, m := range h.Ops.Members("") {
 		if m.State == ops.Up || m.State == ops.Suspicious {
 			all = append(all, m.Address)
 		}
@@ -45,11 +45,11 @@ func (a *memberHandlers) addresses(*middleware.Request) (any, error) {
 // serverList lists the available nodes in the format of a Nacos address server, for clients
 // configured with an endpoint. Ports are omitted by default, because Higress rejects them; SDKs
 // then assume 8848.
-func (a *memberHandlers) serverList(q *middleware.Request) (any, error) {
+func (h *memberHandlers) serverList(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ports := f.Flag("ports", false)
 	var lines []string
-	for _, m := range a.Ops.Members("") {
+	for _, m := range h.Ops.Members("") {
 		switch {
 		case m.State != ops.Up && m.State != ops.Suspicious:
 		case ports:
@@ -61,27 +61,27 @@ func (a *memberHandlers) serverList(q *middleware.Request) (any, error) {
 	return middleware.Raw{ContentType: middleware.TextPlain, Body: []byte(strings.Join(slices.Compact(lines), ""))}, f.Err
 }
 
-func (a *memberHandlers) health(*middleware.Request) (any, error) {
-	return dialect.RestOK(a.Ops.State()), nil
+func (h *memberHandlers) health(*middleware.Request) (any, error) {
+	return dialect.RestOK(h.Ops.State()), nil
 }
 
-func (a *memberHandlers) healthV2(*middleware.Request) (any, error) { return a.Ops.State(), nil }
+func (h *memberHandlers) healthV2(*middleware.Request) (any, error) { return h.Ops.State(), nil }
 
 // report receives another node's state, and responds with this node's state as a JSON-encoded
 // string.
-func (a *memberHandlers) report(q *middleware.Request) (any, error) {
+func (h *memberHandlers) report(q *middleware.Request) (any, error) {
 	var m ops.Member
 	if err := form.ReadJSON(q, &m); err != nil {
 		return nil, err
 	}
-	if !a.Ops.CheckReport(m) {
+	if !h.Ops.CheckReport(m) {
 		return dialect.RestFail(http.StatusBadRequest, "Node information is illegal"), nil
 	}
-	b, err := dialect.JSON(a.Ops.Self())
+	b, err := dialect.JSON(h.Ops.Self())
 	return dialect.RestOK(string(b)), err
 }
 
-func (a *memberHandlers) updateV2(q *middleware.Request) (any, error) {
+func (h *memberHandlers) updateV2(q *middleware.Request) (any, error) {
 	var all []ops.Member
 	if err := cmp.Or(requireJSON(q), form.ReadJSON(q, &all)); err != nil {
 		return nil, err
@@ -92,26 +92,26 @@ func (a *memberHandlers) updateV2(q *middleware.Request) (any, error) {
 	return true, nil
 }
 
-func (a *memberHandlers) switchLookup(q *middleware.Request) (any, error) {
+func (h *memberHandlers) switchLookup(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	kind := f.Declared("type", "String")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := a.Ops.SwitchLookup(kind); err != nil {
+	if err := h.Ops.SwitchLookup(kind); err != nil {
 		_, msg := dialect.Failure(err)
 		return dialect.RestFail(http.StatusInternalServerError, msg), nil
 	}
 	return dialect.RestOK(nil), nil
 }
 
-func (a *memberHandlers) switchLookupV2(q *middleware.Request) (any, error) {
+func (h *memberHandlers) switchLookupV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	kind := f.Present("type")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.Ops.SwitchLookup(kind)
+	return true, h.Ops.SwitchLookup(kind)
 }
 
 // leaveHandler returns the handler for a member removal endpoint, which Nacos has disabled. Membership is
@@ -149,16 +149,16 @@ func requireJSON(q *middleware.Request) error {
 }
 
 // listV3 lists the nodes for the Nacos 3 console.
-func (a *memberHandlers) listV3(q *middleware.Request) (any, error) {
-	return a.Ops.Members(q.Params.Get("keyword")), nil
+func (h *memberHandlers) listV3(q *middleware.Request) (any, error) {
+	return h.Ops.Members(q.Params.Get("keyword")), nil
 }
 
 // clusterStatus returns the state of each node and any cluster problems.
-func (a *memberHandlers) clusterStatus(q *middleware.Request) (any, error) {
-	return a.Nodes.Cluster(q.Context()), nil
+func (h *memberHandlers) clusterStatus(q *middleware.Request) (any, error) {
+	return h.Nodes.Cluster(q.Context()), nil
 }
 
 // compare compares the data of all nodes.
-func (a *memberHandlers) compare(q *middleware.Request) (any, error) {
-	return a.Nodes.Compare(q.Context(), q.Viewer()), nil
+func (h *memberHandlers) compare(q *middleware.Request) (any, error) {
+	return h.Nodes.Compare(q.Context(), q.Viewer()), nil
 }

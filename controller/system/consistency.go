@@ -37,14 +37,14 @@ type differenceView struct {
 }
 
 // divergence reports the data that differs between this node and its peers.
-func (a *operatorHandlers) divergence(*middleware.Request) (any, error) {
+func (h *operatorHandlers) divergence(*middleware.Request) (any, error) {
 	v := agreementView{Agrees: true, Ready: true, Peers: []comparedView{}, Differences: []differenceView{}, Repairs: map[string]int64{}}
-	if a.Agreement == nil { // standalone mode
+	if h.Agreement == nil { // standalone mode
 		return dialect.RestOK(v), nil
 	}
-	r := a.Agreement.Report()
+	r := h.Agreement.Report()
 	v.Agrees, v.Looks, v.More, v.Repairs = len(r.Differences) == 0, r.Rounds, r.More, r.Repairs
-	if err := a.checkConsistency(); err != nil {
+	if err := h.checkConsistency(); err != nil {
 		v.Ready, v.Reason = false, err.Error()
 	}
 	for _, p := range r.Peers {

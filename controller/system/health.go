@@ -17,9 +17,9 @@ func liveness(okMessage string) middleware.Handler {
 }
 
 // readiness returns a readiness probe handler that responds with okMessage if the node is ready.
-func (a *serverHandlers) readiness(okMessage string) middleware.Handler {
+func (h *serverHandlers) readiness(okMessage string) middleware.Handler {
 	return func(*middleware.Request) (any, error) {
-		if err := cmp.Or(a.Probed(), a.checkConsistency()); err != nil {
+		if err := cmp.Or(h.Probed(), h.checkConsistency()); err != nil {
 			return nil, service.Wrap(service.Internal, err, "server is not ready: "+err.Error())
 		}
 		return okMessage, nil

@@ -46,16 +46,16 @@ type loaderMeta struct {
 }
 
 // listConnections returns this node's gRPC connections by ID.
-func (a *loaderHandlers) listConnections(*middleware.Request) (any, error) {
+func (h *loaderHandlers) listConnections(*middleware.Request) (any, error) {
 	out := map[string]loaderConnection{}
-	for _, c := range a.Nodes.Clients() {
+	for _, c := range h.Nodes.Clients() {
 		host, text, _ := net.SplitHostPort(c.Remote)
 		port, _ := strconv.Atoi(text)
 		app := map[string]string{"AppName": c.App, "ClientVersion": c.Version}
 		out[c.ID] = loaderConnection{
 			Abilities: map[string]bool{}, Connected: true, Labels: c.Labels, App: app,
 			Meta: loaderMeta{
-				Type: "GRPC", ClientIP: c.IP, RemoteIP: host, RemotePort: port, LocalPort: a.Ops.Port() + grpcPortOffset,
+				Type: "GRPC", ClientIP: c.IP, RemoteIP: host, RemotePort: port, LocalPort: h.Ops.Port() + grpcPortOffset,
 				Version: c.Version, ID: c.ID, Created: c.Created.UTC().Format("2006-01-02T15:04:05.000+00:00"), Active: c.Active.UnixMilli(),
 				AppName: c.App, Tenant: c.Tenant, Labels: c.Labels, App: app, TLS: c.Labels["tls.enable"] == "true",
 				Cluster: c.Labels["source"] == "cluster", SDK: c.Labels["source"] == "sdk",
@@ -70,7 +70,7 @@ const grpcPortOffset = 1000
 
 // shedConnections tells the oldest clients to reconnect to another node, until only as many
 // connections remain as the count parameter specifies.
-func (a *loaderHandlers) shedConnections(q *middleware.Request) (any, error) {
+func (h *loaderHandlers) shedConnections(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	count := f.Declared("count", "Integer")
 	if f.Err != nil {
@@ -80,25 +80,25 @@ func (a *loaderHandlers) shedConnections(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, service.Errorf(service.BadParam, "For input string: \"%s\"", count)
 	}
-	a.Nodes.Shed(keep, q.Params.Get("redirectAddress"))
+	h.Nodes.Shed(keep, q.Params.Get("redirectAddress"))
 	return "success", nil
 }
 
 // redirect tells a client to reconnect to another node. As in Nacos, it also succeeds for an
 // unknown connection ID.
-func (a *loaderHandlers) redirect(q *middleware.Request) (any, error) {
+func (h *loaderHandlers) redirect(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("connectionId", "String")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	a.Nodes.Redirect(id, q.Params.Get("redirectAddress"))
+	h.Nodes.Redirect(id, q.Params.Get("redirectAddress"))
 	return "success", nil
 }
 
 // cluster returns the load of every node.
-func (a *loaderHandlers) cluster(q *middleware.Request) (any, error) {
-	return a.Nodes.Loads(q.Context()), nil
+func (h *loaderHandlers) cluster(q *middleware.Request) (any, error) {
+	return h.Nodes.Loads(q.Context()), nil
 }
 
 // defaultLoaderFactor is the fraction by which a node's connection count may differ from the
@@ -106,7 +106,7 @@ func (a *loaderHandlers) cluster(q *middleware.Request) (any, error) {
 const defaultLoaderFactor = 0.1
 
 // balance moves clients from busy nodes to others.
-func (a *loaderHandlers) balance(q *middleware.Request) (any, error) {
+func (h *loaderHandlers) balance(q *middleware.Request) (any, error) {
 	factor := defaultLoaderFactor
 	f := form.Of(q)
 	if text := f.Either("loaderFactor", "loaderFactorStr", ""); text != "" { // the maintainer SDK sends loaderFactorStr
@@ -115,14 +115,14 @@ func (a *loaderHandlers) balance(q *middleware.Request) (any, error) {
 			return nil, service.Errorf(service.BadParam, "For input string: \"%s\"", text)
 		}
 	}
-	if !a.Nodes.Balance(q.Context(), factor) {
+	if !h.Nodes.Balance(q.Context(), factor) {
 		return "Fail", nil
 	}
 	return "Ok", nil
 }
 
-func (a *loaderHandlers) balanceV3(q *middleware.Request) (any, error) {
-	result, err := a.balance(q)
+func (h *loaderHandlers) balanceV3(q *middleware.Request) (any, error) {
+	result, err := h.balance(q)
 	if result == "Fail" {
 		return dialect.Failed("Smart reload failed, please try again later."), nil
 	}
@@ -130,7 +130,7 @@ func (a *loaderHandlers) balanceV3(q *middleware.Request) (any, error) {
 }
 
 // clusterV3 is like cluster, but flattens each item and encodes the threshold as a string.
-func (a *loaderHandlers) clusterV3(q *middleware.Request) (any, error) {
+func (h *loaderHandlers) clusterV3(q *middleware.Request) (any, error) {
 	type item struct {
 		Address string `json:"address"`
 		SDK     int    `json:"sdkConCount"`
@@ -138,7 +138,7 @@ func (a *loaderHandlers) clusterV3(q *middleware.Request) (any, error) {
 		Load    string `json:"load"`
 		CPU     string `json:"cpu"`
 	}
-	loads := a.Nodes.Loads(q.Context())
+	loads := h.Nodes.Loads(q.Context())
 	items := make([]item, len(loads.Detail))
 	for i, n := range loads.Detail {
 		items[i] = item{n.Address, form.Number(n.Metric.SDK), form.Number(n.Metric.All), n.Metric.Load, n.Metric.CPU}

@@ -27,7 +27,7 @@ type namespaceView struct {
 
 // read serves three v1 operations, selected by parameters: get one namespace, check whether one
 // exists, or list them all.
-func (a *namespaceHandlers) read(q *middleware.Request) (any, error) {
+func (h *namespaceHandlers) read(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	all, exist := q.Params.Get("show") == "all", q.Params.Get("checkNamespaceIdExist") == "true"
 	switch {
@@ -38,7 +38,7 @@ func (a *namespaceHandlers) read(q *middleware.Request) (any, error) {
 		if err := cmp.Or(f.Err, legal.NamespaceID(id)); err != nil {
 			return nil, err
 		}
-		n, err := a.Namespaces.Get(q.Context(), id)
+		n, err := h.Namespaces.Get(q.Context(), id)
 		if service.Is(err, service.NamespaceMissing) || err == nil && !q.Viewer().Knows(n.ID) {
 			return nil, service.Errorf(service.Internal, "namespaceId [ %s ] not exist", id)
 		}
@@ -48,21 +48,21 @@ func (a *namespaceHandlers) read(q *middleware.Request) (any, error) {
 		if err := cmp.Or(f.Err, legal.NamespaceID(id)); err != nil {
 			return nil, err
 		}
-		return a.exists(q, id)
+		return h.exists(q, id)
 	default:
-		v, err := a.listV2(q)
+		v, err := h.listV2(q)
 		return dialect.RestOK(v), err
 	}
 }
 
 // exists reports whether the namespace exists and is visible to the caller.
-func (a *namespaceHandlers) exists(q *middleware.Request, id string) (bool, error) {
-	found, err := a.Namespaces.Exists(q.Context(), id)
+func (h *namespaceHandlers) exists(q *middleware.Request, id string) (bool, error) {
+	found, err := h.Namespaces.Exists(q.Context(), id)
 	return found && q.Viewer().Knows(id), err
 }
 
-func (a *namespaceHandlers) listV2(q *middleware.Request) (any, error) {
-	all, err := a.Namespaces.Known(q.Context(), q.Viewer().Knows)
+func (h *namespaceHandlers) listV2(q *middleware.Request) (any, error) {
+	all, err := h.Namespaces.Known(q.Context(), q.Viewer().Knows)
 	views := make([]namespaceView, 0, len(all))
 	for _, n := range all {
 		views = append(views, namespaceView(n))
@@ -70,46 +70,46 @@ func (a *namespaceHandlers) listV2(q *middleware.Request) (any, error) {
 	return views, err
 }
 
-func (a *namespaceHandlers) getV2(q *middleware.Request) (any, error) {
+func (h *namespaceHandlers) getV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("namespaceId", "String")
 	if err := cmp.Or(f.Err, legal.NamespaceID(id)); err != nil {
 		return nil, err
 	}
-	n, err := a.Namespaces.Get(q.Context(), id)
+	n, err := h.Namespaces.Get(q.Context(), id)
 	return namespaceView(n), err
 }
 
 // add creates a namespace. With inherit=true it continues a deleted namespace of the same ID.
-func (a *namespaceHandlers) add(q *middleware.Request, id, name string, desc *string) error {
+func (h *namespaceHandlers) add(q *middleware.Request, id, name string, desc *string) error {
 	f := form.Of(q)
 	switch inherit := f.Flag("inherit", false); {
 	case f.Err != nil:
 		return f.Err
 	case inherit:
-		return a.Namespaces.Restore(q.Context(), id, name, desc)
+		return h.Namespaces.Restore(q.Context(), id, name, desc)
 	}
-	return a.Namespaces.Create(q.Context(), id, name, desc)
+	return h.Namespaces.Create(q.Context(), id, name, desc)
 }
 
 // create creates a namespace. If the service rejects the ID or name, the v1 response is false
 // rather than an error.
-func (a *namespaceHandlers) create(q *middleware.Request) (any, error) {
+func (h *namespaceHandlers) create(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Declared("customNamespaceId", "String"), f.Declared("namespaceName", "String")
 	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkNamespaceName(name)); err != nil {
 		return nil, err
 	}
-	return falseIfInvalid(a.add(q, id, name, f.OrNil("namespaceDesc")))
+	return falseIfInvalid(h.add(q, id, name, f.OrNil("namespaceDesc")))
 }
 
-func (a *namespaceHandlers) update(q *middleware.Request) (any, error) {
+func (h *namespaceHandlers) update(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Declared("namespace", "String"), f.Declared("namespaceShowName", "String")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return falseIfInvalid(a.Namespaces.Update(q.Context(), id, name, f.OrNil("namespaceDesc")))
+	return falseIfInvalid(h.Namespaces.Update(q.Context(), id, name, f.OrNil("namespaceDesc")))
 }
 
 // falseIfInvalid converts a NamespaceInvalid error to a false response.
@@ -120,31 +120,31 @@ func falseIfInvalid(err error) (any, error) {
 	return true, err
 }
 
-func (a *namespaceHandlers) createV2(q *middleware.Request) (any, error) {
+func (h *namespaceHandlers) createV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Present("namespaceId"), f.Present("namespaceName")
 	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkNamespaceName(name)); err != nil {
 		return nil, err
 	}
-	return true, a.add(q, id, name, f.OrNil("namespaceDesc"))
+	return true, h.add(q, id, name, f.OrNil("namespaceDesc"))
 }
 
-func (a *namespaceHandlers) updateV2(q *middleware.Request) (any, error) {
+func (h *namespaceHandlers) updateV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Present("namespaceId"), f.Present("namespaceName")
 	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkNamespaceName(name)); err != nil {
 		return nil, err
 	}
-	return true, a.Namespaces.Update(q.Context(), id, name, f.OrNil("namespaceDesc"))
+	return true, h.Namespaces.Update(q.Context(), id, name, f.OrNil("namespaceDesc"))
 }
 
-func (a *namespaceHandlers) remove(q *middleware.Request) (any, error) {
+func (h *namespaceHandlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("namespaceId", "String")
 	if err := cmp.Or(f.Err, legal.NamespaceID(id)); err != nil {
 		return nil, err
 	}
-	return true, a.Namespaces.Remove(q.Context(), id)
+	return true, h.Namespaces.Remove(q.Context(), id)
 }
 
 // maxNameLen is the Nacos limit for a namespace name, in characters.

@@ -36,8 +36,8 @@ func viewV3(n namespace.Namespace) namespaceView {
 	return v
 }
 
-func (a *namespaceHandlers) listV3(q *middleware.Request) (any, error) {
-	all, err := a.Namespaces.Known(q.Context(), q.Viewer().Knows)
+func (h *namespaceHandlers) listV3(q *middleware.Request) (any, error) {
+	all, err := h.Namespaces.Known(q.Context(), q.Viewer().Knows)
 	views := make([]namespaceView, 0, len(all))
 	for _, n := range all {
 		views = append(views, viewV3(n))
@@ -45,17 +45,17 @@ func (a *namespaceHandlers) listV3(q *middleware.Request) (any, error) {
 	return views, err
 }
 
-func (a *namespaceHandlers) getV3(q *middleware.Request) (any, error) {
+func (h *namespaceHandlers) getV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Present("namespaceId")
 	if err := cmp.Or(f.Err, legal.NamespaceID(id)); err != nil {
 		return nil, err
 	}
-	n, err := a.Namespaces.Get(q.Context(), internalNamespaceID(id))
+	n, err := h.Namespaces.Get(q.Context(), internalNamespaceID(id))
 	return viewV3(n), err
 }
 
-func (a *namespaceHandlers) existsV3(q *middleware.Request) (any, error) {
+func (h *namespaceHandlers) existsV3(q *middleware.Request) (any, error) {
 	id := q.Params.Get("customNamespaceId")
 	if err := legal.NamespaceID(id); err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (a *namespaceHandlers) existsV3(q *middleware.Request) (any, error) {
 	if id == service.PublicNamespace {
 		return true, nil
 	}
-	return a.exists(q, id)
+	return h.exists(q, id)
 }
 
 // namespaceExistsError returns the v3 error for creating a namespace that already exists.
@@ -75,55 +75,55 @@ func namespaceExistsError(id string) error {
 	return dialect.Coded(dialect.Wire{Status: http.StatusBadRequest, Code: 22002, Text: "namespace already exist"}, what+" already exist.")
 }
 
-func (a *namespaceHandlers) createV3(q *middleware.Request) (any, error) {
+func (h *namespaceHandlers) createV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := strings.TrimSpace(q.Params.Get("customNamespaceId")), f.Present("namespaceName")
 	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkNamespaceName(name)); err != nil {
 		return nil, err
 	}
-	return a.createNew(q, id, name, f.OrNil("namespaceDesc"))
+	return h.createNew(q, id, name, f.OrNil("namespaceDesc"))
 }
 
 // createAsAdmin creates a namespace for the admin API. It leaves name validation to the service,
 // whose errors match that API.
-func (a *namespaceHandlers) createAsAdmin(q *middleware.Request) (any, error) {
+func (h *namespaceHandlers) createAsAdmin(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Present("namespaceId"), f.Present("namespaceName")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.createNew(q, strings.TrimSpace(id), name, f.OrNil("namespaceDesc"))
+	return h.createNew(q, strings.TrimSpace(id), name, f.OrNil("namespaceDesc"))
 }
 
-func (a *namespaceHandlers) createNew(q *middleware.Request, id, name string, desc *string) (any, error) {
-	found, err := a.Namespaces.Exists(q.Context(), id)
+func (h *namespaceHandlers) createNew(q *middleware.Request, id, name string, desc *string) (any, error) {
+	found, err := h.Namespaces.Exists(q.Context(), id)
 	switch {
 	case err != nil:
 		return nil, err
 	case found, id == service.PublicNamespace:
 		return nil, namespaceExistsError(id)
 	}
-	return true, a.add(q, id, name, desc)
+	return true, h.add(q, id, name, desc)
 }
 
-func (a *namespaceHandlers) updateAsAdmin(q *middleware.Request) (any, error) {
+func (h *namespaceHandlers) updateAsAdmin(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Present("namespaceId"), f.Present("namespaceName")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.Namespaces.Update(q.Context(), id, name, f.OrNil("namespaceDesc"))
+	return true, h.Namespaces.Update(q.Context(), id, name, f.OrNil("namespaceDesc"))
 }
 
 // count returns 1 if a stored namespace has the requested ID, and otherwise 0. The public namespace
 // is not stored.
-func (a *namespaceHandlers) count(q *middleware.Request) (any, error) {
+func (h *namespaceHandlers) count(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("namespaceId", "String")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if found, err := a.exists(q, id); !found {
+	if found, err := h.exists(q, id); !found {
 		return 0, err
 	}
 	return 1, nil

@@ -16,17 +16,17 @@ import (
 // consistency checks.
 type operatorHandlers struct{ Deps }
 
-func (a *operatorHandlers) ids(*middleware.Request) (any, error) {
-	return dialect.RestOK(a.Ops.IDs()), nil
+func (h *operatorHandlers) ids(*middleware.Request) (any, error) {
+	return dialect.RestOK(h.Ops.IDs()), nil
 }
 
-func (a *operatorHandlers) idsV2(*middleware.Request) (any, error) {
+func (h *operatorHandlers) idsV2(*middleware.Request) (any, error) {
 	type item struct {
 		Resource string `json:"resource"`
 		Info     ops.ID `json:"info"`
 	}
 	all := []item{}
-	for name, id := range a.Ops.IDs() {
+	for name, id := range h.Ops.IDs() {
 		all = append(all, item{name, id})
 	}
 	return dialect.RestOK(all), nil
@@ -34,28 +34,28 @@ func (a *operatorHandlers) idsV2(*middleware.Request) (any, error) {
 
 // raft runs a Raft maintenance command. Failures are reported in the envelope, not in the HTTP
 // status.
-func (a *operatorHandlers) raft(q *middleware.Request) (any, error) {
+func (h *operatorHandlers) raft(q *middleware.Request) (any, error) {
 	var c ops.RaftCommand
 	if err := form.ReadJSON(q, &c); err != nil {
 		return nil, err
 	}
-	if e, ok := errors.AsType[*service.Error](a.Ops.Raft(q.Context(), c)); ok {
+	if e, ok := errors.AsType[*service.Error](h.Ops.Raft(q.Context(), c)); ok {
 		return dialect.RestFail(http.StatusInternalServerError, e.Msg), nil
 	}
 	return dialect.RestOK(nil), nil
 }
 
-func (a *operatorHandlers) setLogLevel(q *middleware.Request) (any, error) {
+func (h *operatorHandlers) setLogLevel(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, level := f.Declared("logName", "String"), f.Declared("logLevel", "String")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	a.Ops.SetLogLevel(name, level)
+	h.Ops.SetLogLevel(name, level)
 	return strconv.Itoa(http.StatusOK), nil
 }
 
-func (a *operatorHandlers) setLogLevelV2(q *middleware.Request) (any, error) {
+func (h *operatorHandlers) setLogLevelV2(q *middleware.Request) (any, error) {
 	var r struct {
 		Name  string `json:"logName"`
 		Level string `json:"logLevel"`
@@ -63,29 +63,29 @@ func (a *operatorHandlers) setLogLevelV2(q *middleware.Request) (any, error) {
 	if err := form.ReadJSON(q, &r); err != nil {
 		return nil, err
 	}
-	a.Ops.SetLogLevel(r.Name, r.Level)
+	h.Ops.SetLogLevel(r.Name, r.Level)
 	return dialect.RestOK(nil), nil
 }
 
 // setLogLevelV3 sets a log level. It accepts JSON, as Nacos does, or the form that the maintainer SDK
 // sends.
-func (a *operatorHandlers) setLogLevelV3(q *middleware.Request) (any, error) {
+func (h *operatorHandlers) setLogLevelV3(q *middleware.Request) (any, error) {
 	if q.Params.Get("logName") != "" {
-		return a.setLogLevel(q)
+		return h.setLogLevel(q)
 	}
-	return a.setLogLevelV2(q)
+	return h.setLogLevelV2(q)
 }
 
 // raftV3 runs a Raft maintenance command given as JSON or a form. Unlike Nacos, it reports
 // failures.
-func (a *operatorHandlers) raftV3(q *middleware.Request) (any, error) {
+func (h *operatorHandlers) raftV3(q *middleware.Request) (any, error) {
 	c := ops.RaftCommand{Group: q.Params.Get("groupId"), Command: q.Params.Get("command"), Value: q.Params.Get("value")}
 	if c.Command == "" {
 		if err := form.ReadJSON(q, &c); err != nil {
 			return nil, err
 		}
 	}
-	if err := a.Ops.Raft(q.Context(), c); err != nil {
+	if err := h.Ops.Raft(q.Context(), c); err != nil {
 		return dialect.Failed(service.Text(err)), nil
 	}
 	return dialect.Success(nil), nil

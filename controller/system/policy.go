@@ -24,8 +24,8 @@ func policyViewOf(id string, p namespace.Policy) policyView {
 }
 
 // policies returns the policies of the namespaces that are visible to the caller.
-func (a *namespaceHandlers) policies(q *middleware.Request) (any, error) {
-	all, err := a.Namespaces.Policies(q.Context())
+func (h *namespaceHandlers) policies(q *middleware.Request) (any, error) {
+	all, err := h.Namespaces.Policies(q.Context())
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +39,7 @@ func (a *namespaceHandlers) policies(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-func (a *namespaceHandlers) setPolicy(q *middleware.Request) (any, error) {
+func (h *namespaceHandlers) setPolicy(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	f.FullText("namespaceId")
 	f.Keep(q.Viewer().MustOwn(form.Tenant(q)))
@@ -47,6 +47,6 @@ func (a *namespaceHandlers) setPolicy(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	err := a.Namespaces.SetPolicy(q.Context(), form.Tenant(q), p)
+	err := h.Namespaces.SetPolicy(q.Context(), form.Tenant(q), p)
 	return err == nil, err
 }

@@ -26,9 +26,9 @@ type Setting struct {
 	Doc    string `json:"doc,omitempty"`
 }
 
-func (a *serverHandlers) settings(*middleware.Request) (any, error) {
-	if a.SetUp.Settings == nil {
+func (h *serverHandlers) settings(*middleware.Request) (any, error) {
+	if h.SetUp.Settings == nil {
 		return nil, service.Errorf(service.Unsupported, "settings are not available on this node")
 	}
-	return a.SetUp.Settings(), nil
+	return h.SetUp.Settings(), nil
 }

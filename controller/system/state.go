@@ -14,27 +14,27 @@ import (
 )
 
 // state returns the settings that consoles need. Values are strings, or null if unset.
-func (a *serverHandlers) state(*middleware.Request) (any, error) { return a.SetUp.State(), nil }
+func (h *serverHandlers) state(*middleware.Request) (any, error) { return h.SetUp.State(), nil }
 
 // stateV3 is like state, but also reports AI features as disabled. Otherwise the Nacos 3.2 console
 // shows their menus.
-func (a *serverHandlers) stateV3(*middleware.Request) (any, error) {
-	state := a.SetUp.State()
+func (h *serverHandlers) stateV3(*middleware.Request) (any, error) {
+	state := h.SetUp.State()
 	state["ai_enabled"], state["copilot_enabled"] = new("false"), new("false")
 	return state, nil
 }
 
-func (a *serverHandlers) announcement(q *middleware.Request) (any, error) {
+func (h *serverHandlers) announcement(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	lang := f.Optional("language", "zh-CN")
 	if strings.ContainsAny(lang, `/\`) || strings.Contains(lang, "..") {
 		return nil, service.Errorf(service.BadParam, "Invalid filename")
 	}
-	return a.readConfFile("announcement_"+lang+".conf", announcements()[lang])
+	return h.readConfFile("announcement_"+lang+".conf", announcements()[lang])
 }
 
-func (a *serverHandlers) guide(*middleware.Request) (any, error) {
-	return a.readConfFile("console-guide.conf", "The console is disabled. Set nacos.console.ui.enabled=true to enable it.")
+func (h *serverHandlers) guide(*middleware.Request) (any, error) {
+	return h.readConfFile("console-guide.conf", "The console is disabled. Set nacos.console.ui.enabled=true to enable it.")
 }
 
 // announcements returns the default console announcement for each language.
@@ -50,8 +50,8 @@ const maxConfFileBytes = 64 << 10
 
 // readConfFile responds with the content of a file in the conf directory. If the file is missing,
 // too large or not a regular file, it responds with def, or with null if def is empty.
-func (a *serverHandlers) readConfFile(name, def string) (any, error) {
-	path := filepath.Join(a.SetUp.ConfDir, name)
+func (h *serverHandlers) readConfFile(name, def string) (any, error) {
+	path := filepath.Join(h.SetUp.ConfDir, name)
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && (!info.Mode().IsRegular() || info.Size() > maxConfFileBytes) {
 		if def == "" {
@@ -66,10 +66,10 @@ func (a *serverHandlers) readConfFile(name, def string) (any, error) {
 	return dialect.RestOK(string(b)), nil
 }
 
-func (a *serverHandlers) announcementV3(q *middleware.Request) (any, error) {
+func (h *serverHandlers) announcementV3(q *middleware.Request) (any, error) {
 	lang := q.Params.Get("language")
 	if lang != "" && announcements()[lang] == "" {
 		return dialect.Failed("Unsupported language: " + lang), nil
 	}
-	return dialect.Unwrapped(a.announcement)(q)
+	return dialect.Unwrapped(h.announcement)(q)
 }

@@ -14,45 +14,45 @@ import (
 	"github.com/pharos-registry/pharos/service/rules"
 )
 
-func (a *handlers) listKinds(*middleware.Request) (any, error) { return a.Rules.Catalog(), nil }
+func (h *handlers) listKinds(*middleware.Request) (any, error) { return h.Rules.Catalog(), nil }
 
-func (a *handlers) list(q *middleware.Request) (any, error) {
+func (h *handlers) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	search, callers, viewer := f.Search("q"), f.Strict("callers"), q.Viewer()
 	pageNo, size := f.Page()
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	all, err := a.Rules.List(q.Context(), form.Tenant(q), func(k config.Key) bool {
+	all, err := h.Rules.List(q.Context(), form.Tenant(q), func(k config.Key) bool {
 		return search.Match(k.DataID) && viewer.Sees(config.Resource(k))
 	})
 	if err == nil && callers {
-		all, err = a.Rules.LimitingCallers(q.Context(), all)
+		all, err = h.Rules.LimitingCallers(q.Context(), all)
 	}
 	if err != nil {
 		return nil, err
 	}
 	from, to := dialect.Window(len(all), pageNo, size)
-	err = a.Rules.Inspect(q.Context(), all[from:to])
+	err = h.Rules.Inspect(q.Context(), all[from:to])
 	return dialect.NewPage(len(all), pageNo, size, all[from:to]), err
 }
 
-func (a *handlers) parseRef(q *middleware.Request, f *form.Form) rules.Ref {
+func (h *handlers) parseRef(q *middleware.Request, f *form.Form) rules.Ref {
 	k, err := f.CheckedConfigKey()
-	if err == nil && !a.NoParamCheck {
+	if err == nil && !h.NoParamCheck {
 		err = cmp.Or(legal.NamespaceID(k.Tenant), legal.DataID(k.DataID), legal.Group(k.Group))
 	}
 	f.Keep(err)
-	return rules.Ref{Key: k, Kind: f.Text("kind"), Secrets: form.Secrets(q, a.Masker)}
+	return rules.Ref{Key: k, Kind: f.Text("kind"), Secrets: form.Secrets(q, h.Masker)}
 }
 
-func (a *handlers) getRule(q *middleware.Request) (any, error) {
+func (h *handlers) getRule(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref := a.parseRef(q, &f)
+	ref := h.parseRef(q, &f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	r, err := a.Rules.Get(q.Context(), ref)
+	r, err := h.Rules.Get(q.Context(), ref)
 	return struct {
 		*rules.Rule
 		May string `json:"may"`
@@ -61,28 +61,28 @@ func (a *handlers) getRule(q *middleware.Request) (any, error) {
 
 // parseChange parses a rule change. The value is sent in the content parameter, because the audit
 // log stores only a digest of that parameter.
-func (a *handlers) parseChange(q *middleware.Request) (c rules.Change, err error) {
+func (h *handlers) parseChange(q *middleware.Request) (c rules.Change, err error) {
 	f := form.Of(q)
-	c = rules.Change{Ref: a.parseRef(q, &f), Preset: f.Text("preset"), Expect: strings.ToLower(f.Text("expect"))}
+	c = rules.Change{Ref: h.parseRef(q, &f), Preset: f.Text("preset"), Expect: strings.ToLower(f.Text("expect"))}
 	c.Value, err = rules.ParseValue(f.FullText("content"))
 	return c, cmp.Or(f.Err, err)
 }
 
-func (a *handlers) preview(q *middleware.Request) (any, error) {
-	c, err := a.parseChange(q)
+func (h *handlers) preview(q *middleware.Request) (any, error) {
+	c, err := h.parseChange(q)
 	if err != nil {
 		return nil, err
 	}
-	return a.Rules.Preview(q.Context(), c)
+	return h.Rules.Preview(q.Context(), c)
 }
 
-func (a *handlers) checkConfirmation(q *middleware.Request, k config.Key) error {
+func (h *handlers) checkConfirmation(q *middleware.Request, k config.Key) error {
 	in := []string{k.Tenant}
-	return a.Namespaces.Check(q.Context(), form.Consent(q), in, in)
+	return h.Namespaces.Check(q.Context(), form.Consent(q), in, in)
 }
 
-func (a *handlers) publish(q *middleware.Request) (any, error) {
-	c, err := a.parseChange(q)
+func (h *handlers) publish(q *middleware.Request) (any, error) {
+	c, err := h.parseChange(q)
 	if err != nil {
 		return nil, err
 	}
@@ -90,26 +90,26 @@ func (a *handlers) publish(q *middleware.Request) (any, error) {
 		return nil, service.Errorf(service.ParamMissing, "expect is required because content replaces all rules in the config; set expect to the MD5 that you read, to \"absent\" or to \"any\"")
 	}
 	// A rejection can reveal config content, so publishing also requires read permission.
-	if err = cmp.Or(q.May(config.Resource(c.Key), auth.Read), a.checkConfirmation(q, c.Key)); err != nil {
+	if err = cmp.Or(q.May(config.Resource(c.Key), auth.Read), h.checkConfirmation(q, c.Key)); err != nil {
 		return nil, err
 	}
-	q.Before = a.Config.MD5(c.Key, "")
-	out, err := a.Rules.Publish(q.Context(), c, form.Signed(q))
+	q.Before = h.Config.MD5(c.Key, "")
+	out, err := h.Rules.Publish(q.Context(), c, form.Signed(q))
 	if err == nil {
 		q.After = out.MD5
 	}
 	return out, err
 }
 
-func (a *handlers) remove(q *middleware.Request) (any, error) {
+func (h *handlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref, expect := a.parseRef(q, &f), strings.ToLower(f.FullText("expect"))
+	ref, expect := h.parseRef(q, &f), strings.ToLower(f.FullText("expect"))
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := a.checkConfirmation(q, ref.Key); err != nil {
+	if err := h.checkConfirmation(q, ref.Key); err != nil {
 		return nil, err
 	}
-	q.Before = a.Config.MD5(ref.Key, "")
-	return true, a.Rules.Remove(q.Context(), ref, expect, form.Signed(q))
+	q.Before = h.Config.MD5(ref.Key, "")
+	return true, h.Rules.Remove(q.Context(), ref, expect, form.Signed(q))
 }

@@ -65,15 +65,15 @@ type flap struct {
 }
 
 // localEvents returns the events that this node has recorded for the instances of k.
-func (a *handlers) localEvents(k naming.Key) instanceEvents {
-	all, since := a.Naming.Happenings(k)
+func (h *handlers) localEvents(k naming.Key) instanceEvents {
+	all, since := h.Naming.Happenings(k)
 	out := instanceEvents{Since: since.UnixMilli()}
 	for i := range all {
-		h := &all[i]
-		line := happenedLine{At: h.At, Kind: h.Kind, IP: h.IP, Port: h.Port, Cluster: h.Cluster, By: h.By, Node: a.Peers.Self()}
-		if h.Set != nil {
-			line.Set = &operatorDid{Enabled: h.Set.Enabled, Metadata: h.Set.Metadata}
-			if w := h.Set.Weight; w != nil {
+		event := &all[i]
+		line := happenedLine{At: event.At, Kind: event.Kind, IP: event.IP, Port: event.Port, Cluster: event.Cluster, By: event.By, Node: h.Peers.Self()}
+		if event.Set != nil {
+			line.Set = &operatorDid{Enabled: event.Set.Enabled, Metadata: event.Set.Metadata}
+			if w := event.Set.Weight; w != nil {
 				d := service.Double(*w)
 				line.Set.Weight = &d
 			}
@@ -83,7 +83,7 @@ func (a *handlers) localEvents(k naming.Key) instanceEvents {
 	return out
 }
 
-func (a *handlers) activity(q *middleware.Request) (any, error) {
+func (h *handlers) activity(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := naming.Key{Namespace: f.Namespace(), Group: f.Optional("groupName", naming.DefaultGroup), Service: f.FullText("serviceName")}
 	from, limit := f.Millis("from"), f.Integer("limit", defaultEventLimit)
@@ -93,8 +93,8 @@ func (a *handlers) activity(q *middleware.Request) (any, error) {
 	if err := q.MayRequested(k.Resource(), auth.Read); err != nil {
 		return nil, err
 	}
-	all := a.localEvents(k)
-	nodes := peers.Ask(q.Context(), a.Peers, queryEvents, eventsQuery{k}, func(more instanceEvents) {
+	all := h.localEvents(k)
+	nodes := peers.Ask(q.Context(), h.Peers, queryEvents, eventsQuery{k}, func(more instanceEvents) {
 		all.Items, all.Since = append(all.Items, more.Items...), max(all.Since, more.Since)
 	})
 	flapping := findFlapping(all.Items, time.Now().Add(-flapWindow).UnixMilli())

@@ -60,12 +60,12 @@ type placeOf struct {
 
 // namingClient returns a naming client with the registrations and subscriptions that the viewer may
 // see. It returns false if there are none.
-func (a *handlers) namingClient(who auth.Viewer, id, ns string) (clientDetail, bool) {
-	c, err := a.Naming.Client(id)
+func (h *handlers) namingClient(who auth.Viewer, id, ns string) (clientDetail, bool) {
+	c, err := h.Naming.Client(id)
 	if err != nil {
 		return clientDetail{}, false
 	}
-	d := clientDetail{clientLine: clientLine{ID: c.ID, IP: c.IP, Port: c.Port, Seen: c.Updated, Kind: catalog.Persistent, Node: a.Peers.Self()}, Published: []placeOf{}, Subscribed: []placeOf{}}
+	d := clientDetail{clientLine: clientLine{ID: c.ID, IP: c.IP, Port: c.Port, Seen: c.Updated, Kind: catalog.Persistent, Node: h.Peers.Self()}, Published: []placeOf{}, Subscribed: []placeOf{}}
 	switch {
 	case c.Connected:
 		d.Kind = kindConnection
@@ -73,7 +73,7 @@ func (a *handlers) namingClient(who auth.Viewer, id, ns string) (clientDetail, b
 		d.Kind = catalog.Ephemeral
 	}
 	sees := visibleIn(who, ns)
-	published, err := a.Naming.Published(id)
+	published, err := h.Naming.Published(id)
 	if err != nil {
 		return d, false
 	}
@@ -82,7 +82,7 @@ func (a *handlers) namingClient(who auth.Viewer, id, ns string) (clientDetail, b
 			d.Published = append(d.Published, placeOf{Namespace: p.Key.Namespace, Group: p.Key.Group, Service: p.Key.Service, IP: p.Instance.IP, Port: p.Instance.Port, Cluster: p.Instance.Cluster})
 		}
 	}
-	subscribed, err := a.Naming.Subscribed(id)
+	subscribed, err := h.Naming.Subscribed(id)
 	if err != nil {
 		return d, false
 	}
@@ -116,7 +116,7 @@ type clientQuery struct {
 	ID   string  `json:"id"`
 }
 
-func (a *handlers) clients(q *middleware.Request) (any, error) {
+func (h *handlers) clients(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
 	filter := clientFilter{f.Text("namespaceId"), f.Text("kind"), f.Text("q")}
@@ -124,9 +124,9 @@ func (a *handlers) clients(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	who, rows := q.Viewer(), a.Peers.Need(pageNo, size)
-	all := a.localClients(&filter, who, rows)
-	peerStatus := peers.Ask(q.Context(), a.Peers, queryClients, clientsQuery{who.User, filter, rows}, all.Add)
+	who, rows := q.Viewer(), h.Peers.Need(pageNo, size)
+	all := h.localClients(&filter, who, rows)
+	peerStatus := peers.Ask(q.Context(), h.Peers, queryClients, clientsQuery{who.User, filter, rows}, all.Add)
 	return dialect.Gather(all, rows, pageNo, size, compareClients, peerStatus), nil
 }
 
@@ -136,7 +136,7 @@ func compareClients(x, y clientLine) int {
 
 // localClients returns the clients that this node owns or that subscribe through it. Replicas are
 // omitted.
-func (a *handlers) localClients(f *clientFilter, who auth.Viewer, rows int) (out peers.Rows[clientLine]) {
+func (h *handlers) localClients(f *clientFilter, who auth.Viewer, rows int) (out peers.Rows[clientLine]) {
 	text := service.SearchFor(f.Text)
 	var match func(*naming.ClientInfo) bool
 	if !text.Blank() || f.Kind != "" {
@@ -145,9 +145,9 @@ func (a *handlers) localClients(f *clientFilter, who auth.Viewer, rows int) (out
 		}
 	}
 	var ids []string
-	ids, out.Total = a.Naming.FirstClients(naming.Scope{Namespace: f.Namespace, Who: who}, rows, match)
+	ids, out.Total = h.Naming.FirstClients(naming.Scope{Namespace: f.Namespace, Who: who}, rows, match)
 	for _, id := range ids {
-		if d, ok := a.namingClient(who, id, f.Namespace); ok {
+		if d, ok := h.namingClient(who, id, f.Namespace); ok {
 			out.Rows = append(out.Rows, d.clientLine)
 		}
 	}
@@ -165,15 +165,15 @@ func kindOfClient(c *naming.ClientInfo) string {
 	}
 }
 
-func (a *handlers) client(q *middleware.Request) (any, error) {
+func (h *handlers) client(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.FullText("clientId")
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	who := q.Viewer()
-	details := []clientDetail{a.localClient(id, who)}
-	peerStatus := peers.Ask(q.Context(), a.Peers, queryClient, clientQuery{who.User, id}, func(d clientDetail) { details = append(details, d) })
+	details := []clientDetail{h.localClient(id, who)}
+	peerStatus := peers.Ask(q.Context(), h.Peers, queryClient, clientQuery{who.User, id}, func(d clientDetail) { details = append(details, d) })
 	// Put the owner's report first, because it has the client's latest registrations.
 	slices.SortStableFunc(details, func(x, y clientDetail) int { return cmp.Compare(reportPriority(&x), reportPriority(&y)) })
 	d := details[0]
@@ -214,15 +214,15 @@ func reportPriority(d *clientDetail) int {
 
 // localClient returns this node's details for a client. The ID is empty if the node knows only the
 // config listeners at the client's address.
-func (a *handlers) localClient(id string, who auth.Viewer) clientDetail {
-	d, ok := a.namingClient(who, id, "")
+func (h *handlers) localClient(id string, who auth.Viewer) clientDetail {
+	d, ok := h.namingClient(who, id, "")
 	if !ok {
 		d = clientDetail{Published: []placeOf{}, Subscribed: []placeOf{}}
 	}
-	d.Own = ok && a.Naming.AnswersFor(id)
+	d.Own = ok && h.Naming.AnswersFor(id)
 	d.Listens = []listeners.Listened{}
-	if ip := cmp.Or(d.IP, ipFromClientID(id)); ip != "" && a.Listeners != nil {
-		d.Listens = a.Listeners.Listened(who, ip)
+	if ip := cmp.Or(d.IP, ipFromClientID(id)); ip != "" && h.Listeners != nil {
+		d.Listens = h.Listeners.Listened(who, ip)
 	}
 	return d
 }
@@ -238,11 +238,11 @@ func ipFromClientID(id string) string {
 }
 
 // moveClient tells a gRPC client to reconnect to another node.
-func (a *handlers) moveClient(q *middleware.Request) (any, error) {
+func (h *handlers) moveClient(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, to := f.FullText("clientId"), f.Text("to")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Nodes.Move(q.Context(), id, to)
+	return h.Nodes.Move(q.Context(), id, to)
 }

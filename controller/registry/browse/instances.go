@@ -74,7 +74,7 @@ func newInstanceLine(k naming.Key, d *naming.Detail) instanceLine {
 	return l
 }
 
-func (a *handlers) instances(q *middleware.Request) (any, error) {
+func (h *handlers) instances(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	filter := f.InstanceFilter()
 	pageNo, size := f.Page()
@@ -82,21 +82,21 @@ func (a *handlers) instances(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	page, total := catalog.InstancePage(a.Naming, q.Viewer(), &filter, rowRange(o, pageNo, size))
+	page, total := catalog.InstancePage(h.Naming, q.Viewer(), &filter, rowRange(o, pageNo, size))
 	lines := []instanceLine{}
 	for _, p := range page {
 		d := p.Detail()
 		line := newInstanceLine(*p.Key, &d)
-		line.Effective = a.Naming.View(*p.Key).Effective(naming.At{IP: line.IP, Port: line.Port, Cluster: line.Cluster})
+		line.Effective = h.Naming.View(*p.Key).Effective(naming.At{IP: line.IP, Port: line.Port, Cluster: line.Cluster})
 		line.May = q.Rights(p.Key.Resource())
 		lines = append(lines, line)
 	}
-	a.addCauses(q.Context(), lines)
+	h.addCauses(q.Context(), lines)
 	return dialect.NewPage(total, pageNo, size, lines), nil
 }
 
 // addCauses sets Cause and Since on instances that are unhealthy or unchecked.
-func (a *handlers) addCauses(ctx context.Context, lines []instanceLine) {
+func (h *handlers) addCauses(ctx context.Context, lines []instanceLine) {
 	var (
 		instances []causes.Instance
 		targets   []*instanceLine
@@ -107,7 +107,7 @@ func (a *handlers) addCauses(ctx context.Context, lines []instanceLine) {
 			targets = append(targets, l)
 		}
 	}
-	for i, c := range a.Causes.Of(ctx, instances) {
+	for i, c := range h.Causes.Of(ctx, instances) {
 		targets[i].Cause, targets[i].Since = c.Text, c.Since
 	}
 }
@@ -122,7 +122,7 @@ type failedInstance struct {
 const maxBatchInstances = 1000
 
 // changeInstances changes several instances immediately, without a bulk plan.
-func (a *handlers) changeInstances(q *middleware.Request) (any, error) {
+func (h *handlers) changeInstances(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ns, change, raw := f.Namespace(), parseInstanceChange(&f), f.FullText("instances")
 	var chosen []bulk.Instance
@@ -141,7 +141,7 @@ func (a *handlers) changeInstances(q *middleware.Request) (any, error) {
 	for _, c := range chosen {
 		k := naming.Key{Namespace: ns, Group: cmp.Or(c.Group, naming.DefaultGroup), Service: c.Service}
 		c.Cluster = cmp.Or(c.Cluster, naming.DefaultCluster)
-		if err := a.Acts.Change(q.Context(), who, k, c, change); err != nil {
+		if err := h.Acts.Change(q.Context(), who, k, c, change); err != nil {
 			failed = append(failed, failedInstance{c, service.Text(err)})
 			continue
 		}

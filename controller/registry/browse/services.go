@@ -47,8 +47,8 @@ type cardLine struct {
 	StillCalled    bool     `json:"stillCalled,omitempty"`
 }
 
-func (a *handlers) serviceLineOf(v *naming.View) serviceLine {
-	st := a.Availability.Of(v)
+func (h *handlers) serviceLineOf(v *naming.View) serviceLine {
+	st := h.Availability.Of(v)
 	health := st.HealthWith(int(st.Serving), len(v.Instances))
 	return serviceLine{
 		Serving: int(st.Serving), Usual: int(st.Usual), State: st.State, Level: health.Level, Expected: health.Expected,
@@ -77,7 +77,7 @@ func parseServiceQuery(f *form.Form, details bool) *catalog.ServiceQuery {
 	return query
 }
 
-func (a *handlers) services(q *middleware.Request) (any, error) {
+func (h *handlers) services(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
 	o := f.Order("serviceName", "groupName", "instances", "healthy", "subscribers", "kind", "owner", "sla")
@@ -87,26 +87,26 @@ func (a *handlers) services(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	out := servicesPage{}
-	if s := a.Availability.SLA; s != nil && board && !query.All {
+	if s := h.Availability.SLA; s != nil && board && !query.All {
 		out.Board = new(s.Board(q.Context(), query.Namespace, query.Any, q.Viewer()))
 		query.Also = out.Board.Keys
 	}
 	var views []*naming.View
-	views, out.Summary = a.Availability.ServicePage(q.Context(), a.Naming, q.Viewer(), query, rowRange(o, pageNo, size))
+	views, out.Summary = h.Availability.ServicePage(q.Context(), h.Naming, q.Viewer(), query, rowRange(o, pageNo, size))
 	lines, keys := []serviceLine{}, []naming.Key{}
 	for _, v := range views {
-		line := a.serviceLineOf(v)
+		line := h.serviceLineOf(v)
 		line.May = q.Rights(v.Key.Resource())
 		lines, keys = append(lines, line), append(keys, v.Key)
 	}
 	var subscribers map[naming.Key]int
-	subscribers, out.Nodes = a.Availability.Subscribers(q.Context(), keys)
+	subscribers, out.Nodes = h.Availability.Subscribers(q.Context(), keys)
 	for i, k := range keys {
 		lines[i].Subscribers = subscribers[k]
 	}
 	if details && len(keys) > 0 {
-		a.addCards(q, lines, keys)
-		a.addSLA(q, lines, keys, board)
+		h.addCards(q, lines, keys)
+		h.addSLA(q, lines, keys, board)
 	}
 	out.Page = dialect.NewPage(out.Summary.Services, pageNo, size, lines)
 	return out, nil
@@ -118,8 +118,8 @@ func rowRange(o form.Order, pageNo, size int) catalog.Rows {
 	return catalog.Rows{From: from, To: to, By: o.By, Descending: o.Descending()}
 }
 
-func (a *handlers) addCards(q *middleware.Request, lines []serviceLine, keys []naming.Key) {
-	cards := a.Availability.Cards
+func (h *handlers) addCards(q *middleware.Request, lines []serviceLine, keys []naming.Key) {
+	cards := h.Availability.Cards
 	if cards == nil {
 		return
 	}
@@ -140,11 +140,11 @@ func (a *handlers) addCards(q *middleware.Request, lines []serviceLine, keys []n
 	}
 }
 
-func (a *handlers) addSLA(q *middleware.Request, lines []serviceLine, keys []naming.Key, daily bool) {
-	if a.Availability.SLA == nil {
+func (h *handlers) addSLA(q *middleware.Request, lines []serviceLine, keys []naming.Key, daily bool) {
+	if h.Availability.SLA == nil {
 		return
 	}
-	all := a.Availability.SLA.Summaries(q.Context(), keys)
+	all := h.Availability.SLA.Summaries(q.Context(), keys)
 	for i := range all {
 		if lines[i].SLA = &all[i]; !daily {
 			all[i].Days = []sla.Day{}
