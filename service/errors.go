@@ -63,9 +63,10 @@ const (
 	// BadState means that the name of a node state is unknown.
 	BadState
 
-	// Stale means that a compare-and-set failed because the digest did not match.
+	// Stale means that a compare-and-set failed because the stored MD5 was not the expected one.
 	Stale
-	// GrayFull means that the config already has the maximum number of rollouts (gray releases).
+	// GrayFull means that the config already has the maximum number of canary versions (Nacos:
+	// gray).
 	GrayFull
 	// BadValue means that the database cannot store a value.
 	BadValue
@@ -111,7 +112,8 @@ func Wrap(code Code, err error, msg string) *Error {
 	return &Error{Code: code, Msg: msg, Err: err}
 }
 
-// Keyed sets e.Key, and sets e.Params from alternating names and values. It returns e.
+// Keyed attaches a translation key for the console: it sets e.Key, and sets e.Params from
+// alternating names and values. It returns e.
 func (e *Error) Keyed(key string, pairs ...string) *Error {
 	e.Key, e.Params = key, map[string]string{}
 	for i := 0; i+1 < len(pairs); i += 2 {

@@ -14,8 +14,8 @@ type LeaderLoop struct {
 	Leads   func() bool            // reports whether this node is the leader
 	Elected func() <-chan struct{} // optional; returns a channel that closes when Leads may have changed, or nil if it never changes
 	Every   time.Duration
-	Late    bool            // delays the first run until the loop has existed for Every
-	Wake    <-chan struct{} // triggers a run immediately
+	Late    bool            // delays the first run until the interval Every has passed since Run was called
+	Wake    <-chan struct{} // optional; a value on this channel triggers a run immediately
 	Log     *slog.Logger
 }
 
@@ -31,7 +31,7 @@ func (l LeaderLoop) Run(ctx context.Context, work func(context.Context) error) e
 			l.awaitLeadership(term, false)
 			cancel()
 		})
-		l.runTerm(term, !l.Late || time.Since(started) >= l.Every, work) // counts from startup, so that frequent elections cannot postpone work forever
+		l.runTerm(term, !l.Late || time.Since(started) >= l.Every, work) // the delay counts from startup, so that frequent elections cannot postpone the task forever
 		watch.Wait()
 	}
 	return nil

@@ -113,8 +113,8 @@ func (d *DryRun) Effects() []Effect {
 	return slices.Clone(d.effects)
 }
 
-// Conceal records that the write replaces one secret by another. Wherever the preview masks secrets,
-// it also masks these two values.
+// Conceal marks two values for masking, because the write replaces the secret oldValue by newValue.
+// They are masked wherever the preview masks other secrets.
 func (d *DryRun) Conceal(oldValue, newValue string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

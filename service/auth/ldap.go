@@ -25,8 +25,8 @@ const ldapPrefix = "LDAP_"
 type LDAPOptions struct {
 	URL           string // ldap:// or ldaps://
 	BaseDN        string
-	Timeout       time.Duration // per LDAP operation
-	BindDN        string        // the search account
+	Timeout       time.Duration // the time limit of each LDAP operation
+	BindDN        string        // the DN of the account that searches for users and groups
 	BindPassword  string
 	Attribute     string // the username attribute, such as uid
 	CaseSensitive bool   // if false, usernames are converted to lowercase

@@ -51,8 +51,8 @@ func groupFilter(pattern, dn, user string) string {
 	return strings.NewReplacer("{dn}", ldap.EscapeFilter(dn), "{user}", ldap.EscapeFilter(user)).Replace(pattern)
 }
 
-// resolveGroups returns the user with the groups from the entry and the group search. c is bound as
-// the user on entry, and may be rebound.
+// resolveGroups returns the user with the groups from its directory entry and from the group
+// search. The connection c must be bound as the user, and may be rebound as the search account.
 func (l *LDAP) resolveGroups(c *ldap.Conn, user string, entry *ldap.Entry) ldapUser {
 	storedName := entry.GetEqualFoldAttributeValue(l.o.Attribute)
 	m := ldapUser{name: ldapPrefix + user, canonical: storedName == user || !l.o.CaseSensitive && strings.ToLower(storedName) == user}

@@ -8,7 +8,9 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Session is the result of a login: an access token and its user.
+// Session is the result of a login: an access token and its user. It is unrelated to
+// ConsoleSession.
+// @165eaugwd
 type Session struct {
 	User  string
 	Token string
@@ -51,8 +53,8 @@ func (s *Service) issueToken(name string) (Session, error) {
 // within the same second advances the cutoff by one second.
 const maxCutoffLeadSeconds = 60
 
-// Resume is a login with an existing token instead of a password. It returns the same token with
-// its remaining lifetime.
+// Resume logs in with an existing token instead of a password. It returns the same token with its
+// remaining lifetime.
 func (s *Service) Resume(token string) (Session, error) {
 	if IsNamed(token) {
 		p, err := s.useNamedToken(token)
@@ -65,14 +67,14 @@ func (s *Service) Resume(token string) (Session, error) {
 	return Session{User: t.User, Token: token, TTL: max(0, time.Until(t.Expires)).Truncate(time.Second), Admin: s.snapshots.Load().isAdmin(t.User)}, nil
 }
 
-// Password checks a password and returns the name to which the user's roles are bound. It is
-// delayed after repeated failures.
+// Password verifies a password and returns the name to which the user's roles are bound. After
+// repeated failures, the call is delayed by the login throttle.
 func (s *Service) Password(ctx context.Context, user, password, address string) (string, error) {
 	return s.checkPassword(ctx, user, password, address, true)
 }
 
-// Glance is a password check that is never delayed: it fails where Password would wait. It is for
-// requests that are served even without valid credentials.
+// Glance is the non-blocking form of Password: it fails where the login throttle would delay
+// Password. It is for requests that are served even without valid credentials.
 func (s *Service) Glance(ctx context.Context, user, password, address string) (string, error) {
 	return s.checkPassword(ctx, user, password, address, false)
 }

@@ -52,8 +52,9 @@ func (h *adminClients) record(who adminClient, now adminLogin) {
 	h.last[adminClient{strings.Clone(who.user), strings.Clone(who.address), strings.Clone(who.agent)}] = now
 }
 
-// Holders describes the applications that recently logged in to this node with an administrator's
-// current password. It also removes outdated entries.
+// Holders lists the applications that use an administrator's password, one description for each
+// application that recently logged in to this node with the current password. It also removes
+// outdated entries.
 func (s *Service) Holders() (all []string) {
 	return s.adminClients.list(func(who adminClient, last adminLogin) bool {
 		return time.Since(last.at) > max(adminClientTTL, s.o.Signer.ttl) || last.hash != s.hashOf(who.user) || !s.IsAdmin(who.user)

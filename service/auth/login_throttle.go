@@ -18,7 +18,7 @@ const (
 	maxFreeFailures   = 19 // logins are delayed once failures exceed this count
 	minLoginDelay     = 250 * time.Millisecond
 	maxLoginDelay     = 16 * time.Second
-	maxThrottleKeys   = 100_000 // tracked keys; see loginThrottle.evict
+	maxThrottleKeys   = 100_000 // the most user and address pairs that are tracked; see loginThrottle.evict
 	maxDelayedLogins  = 256     // concurrently delayed logins; further logins are rejected
 	maxDelayDoublings = 6       // 250 ms · 2^6 = 16 s
 	maxQueueDelay     = 2 * maxLoginDelay

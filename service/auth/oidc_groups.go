@@ -16,7 +16,7 @@ type providerLogin struct {
 	Bearer      bool                `json:"bearer"` // a request with a token, not an interactive login
 	Name        string              `json:"name"`
 	NameClaim   string              `json:"nameClaim"`
-	ClaimNames  map[string][]string `json:"claims"` // by source
+	ClaimNames  map[string][]string `json:"claims"` // the names of all claims, keyed by their source, such as "idToken"
 	GroupClaims []groupClaim        `json:"groupClaims"`
 	Warnings    []string            `json:"warnings,omitempty"`
 }
@@ -28,7 +28,8 @@ type groupClaim struct {
 	Read int64 `json:"read"` // Unix milliseconds when the provider last sent the values; 0 if never
 }
 
-// isExpired reports whether the claim has been unknown for longer than a session may last.
+// isExpired reports whether the claim is unreadable and its values were last read more than
+// maxSSOSessionTTL ago.
 func (c *groupClaim) isExpired() bool {
 	return c.Unknown != "" && time.Since(time.UnixMilli(c.Read)) > maxSSOSessionTTL
 }
@@ -101,10 +102,10 @@ func (s *Service) recordFor(who *idp.Person, old *externalUser) externalUser {
 	return next
 }
 
-// saveLogin stores a login that changed no group, so that no older token can change the groups and an
-// administrator can inspect the claims. A bearer token is stored only if its group claims differ,
-// or hourly if they come from UserInfo, so that an outage finds them recently confirmed. The login
-// succeeds even if there is no quorum.
+// saveLogin stores the details of a login that changed no group. This prevents an older token from
+// changing the groups, and lets an administrator inspect the claims. A bearer token is stored only
+// if its group claims differ, or hourly if they come from UserInfo, so that they count as recently
+// confirmed during a provider outage. A failed write does not fail the login.
 func (s *Service) saveLogin(ctx context.Context, name string, next *externalUser) {
 	due := func() bool {
 		_, old := s.snapshots.newestRecord(s.snapshots.Load().linkedNames(name))
@@ -133,8 +134,8 @@ func (s *Service) saveLogin(ctx context.Context, name string, next *externalUser
 	}
 }
 
-// checkUnknownGroups logs the group claims that could not be read. It denies access if the user would
-// otherwise keep roles that the provider has not confirmed for longer than a session may last.
+// checkUnknownGroups logs the group claims that could not be read. It denies access if the user
+// would otherwise keep roles that the provider last confirmed more than maxSSOSessionTTL ago.
 func (s *Service) checkUnknownGroups(name string, who *idp.Person, o *externalUser) (err error) {
 	d := s.snapshots.Load()
 	if _, stored := s.snapshots.newestRecord(d.linkedNames(name)); stored != nil && stored.Since > o.Since {
@@ -165,7 +166,7 @@ type LoginReport struct {
 	Issuer     string         `json:"issuer"`
 	Subject    string         `json:"subject"`
 	Admin      bool           `json:"admin"`
-	AdminRole  string         `json:"adminRole"` // the provider role that makes an administrator
+	AdminRole  string         `json:"adminRole"` // the role at the provider that makes a user an administrator
 	Roles      []roleSource   `json:"roles"`
 	Login      *providerLogin `json:"login"` // nil if an earlier release recorded the last login
 }

@@ -173,8 +173,8 @@ func revocationName(subject string) string {
 	return fmt.Sprintf("%s %.16x", oidcPrefix, sha256.Sum256([]byte(subject)))
 }
 
-// formerNameKey returns the name of the revocation that records until when a subject had the given
-// username.
+// formerNameKey returns the name of a revocation row whose cutoff records the last time at which
+// subject had the username user.
 func formerNameKey(subject, user string) string { return revocationName(subject + "\n" + user) }
 
 // revokeSubject revokes the provider's current tokens for a user who is being deleted, whichever name
@@ -192,8 +192,9 @@ func (s *Service) revokeSubject(ctx context.Context, user string) error {
 	return s.revokeTokens(ctx, revocationName(u.external.Subject))
 }
 
-// WasUser reports whether the viewer's account at the identity provider had a username at the given
-// time, and was deleted since. The account may then have logged in again under a new name.
+// WasUser reports whether user is a former username of the viewer: the viewer's account at the
+// identity provider had that name at the given time, and the user was deleted later. The account
+// may then have logged in again under a new name.
 func (v Viewer) WasUser(user string, at time.Time) bool {
 	if v.User == nil || v.auth == nil {
 		return false

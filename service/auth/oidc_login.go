@@ -31,7 +31,8 @@ type browserTicket struct {
 }
 
 // BeginLogin starts a browser login. It returns the provider's authorization URL, and a ticket that
-// only this browser may hold. The provider redirects to callback, and FinishLogin returns page.
+// only this browser may hold. The provider redirects to the URL callback. page is the console page
+// to open after the login, which FinishLogin returns.
 func (s *Service) BeginLogin(ctx context.Context, callback, page string) (at, ticket string, err error) {
 	if s.provider == nil {
 		return "", "", errNoProvider
@@ -47,11 +48,11 @@ func (s *Service) BeginLogin(ctx context.Context, callback, page string) (at, ti
 // Callback holds the parameters of the provider's redirect, and the browser's ticket.
 type Callback struct{ Ticket, State, Code, Error, Description string }
 
-// Arrival is the result of a successful browser login.
+// Arrival is the login result of a successful single sign-on in a browser.
 type Arrival struct {
 	User    string
-	Page    string // as passed to BeginLogin
-	IDToken string // to be passed to LogoutAt
+	Page    string // the console page to open, as passed to BeginLogin
+	IDToken string // the provider's ID token, to be passed to LogoutAt
 }
 
 // FinishLogin completes a browser login. On an error, User is still set if it is known.
@@ -82,8 +83,8 @@ func (s *Service) completeLogin(ctx context.Context, who *idp.Person) (string, e
 	return s.registerPerson(ctx, who)
 }
 
-// LogoutAt returns the provider's logout URL, or "" if the provider has no logout endpoint. The
-// provider then redirects to back.
+// LogoutAt returns the provider's logout URL, or "" if the provider has no logout endpoint. After
+// the logout, the provider redirects the browser to returnURL.
 func (s *Service) LogoutAt(ctx context.Context, idToken, back string) (string, error) {
 	if s.provider == nil {
 		return "", errNoProvider
@@ -93,7 +94,7 @@ func (s *Service) LogoutAt(ctx context.Context, idToken, back string) (string, e
 
 // DeviceLogin is a command-line login in progress.
 type DeviceLogin struct {
-	Ticket   string // to be passed to FinishDevice
+	Ticket   string // the signed state of the login, to be passed to FinishDevice
 	URL      string // where the user logs in
 	UserCode string // the code that the user enters or confirms at URL
 	Interval time.Duration
@@ -112,8 +113,8 @@ func (s *Service) BeginDevice(ctx context.Context) (DeviceLogin, error) {
 	return DeviceLogin{Ticket: ticket, URL: d.URL, UserCode: d.UserCode, Interval: d.Interval}, err
 }
 
-// FinishDevice polls the provider once. The session is empty while the login is pending, and slower
-// reports whether the provider requested a longer polling interval.
+// FinishDevice polls the provider once for the result of a device login. The session is empty while
+// the login is pending. slowDown reports whether the provider requested a longer polling interval.
 func (s *Service) FinishDevice(ctx context.Context, ticket string) (_ Session, slower bool, _ error) {
 	var attempt idp.Attempt
 	switch {

@@ -46,7 +46,8 @@ var grantableResources = []string{
 const (
 	reasonForm   = "write the resource as namespace:group:kind/name, such as shop:*:config/*"
 	reasonRegexp = "regular expressions are not supported; * is the only wildcard"
-	// regexpSyntax is not valid in a namespace ID, a group or a data ID.
+	// regexpSyntax lists regular expression characters that no namespace ID, group or data ID can
+	// contain.
 	regexpSyntax = `|()[]\^$`
 )
 
@@ -72,7 +73,8 @@ func neverMatches(resource, action string) string {
 	return kindNeverMatches(namespace, group, name, action)
 }
 
-// kindNeverMatches checks the third part of a resource, which has the form kind/name.
+// kindNeverMatches is the part of neverMatches that checks pattern, the kind/name part of a
+// resource. It returns the reason, or "".
 func kindNeverMatches(namespace, group, pattern, action string) string {
 	kind, name, _ := strings.Cut(pattern, "/")
 	switch kind {
@@ -100,8 +102,8 @@ func kindNeverMatches(namespace, group, pattern, action string) string {
 	return ""
 }
 
-// wholeNeverMatches checks a pattern with fewer than three parts, which is matched against
-// [Resource.String] as a whole.
+// wholeNeverMatches is the part of neverMatches that checks a pattern with fewer than three parts,
+// which is matched against [Resource.String] as a whole. It returns the reason, or "".
 func wholeNeverMatches(pattern string) string {
 	prefix, _, wildcard := strings.Cut(pattern, "*")
 	namespace, _, complete := strings.Cut(prefix, ":")

@@ -11,8 +11,8 @@ func (s *Service) Discovers(user, namespace string) bool {
 	}) != nil
 }
 
-// Registers records that a user registered an instance of service r, for the report of
-// [Service.Governing].
+// Registers tracks providers for [Service.Governing]: it records that user has registered an
+// instance of the service r.
 func (s *Service) Registers(user string, r Resource) {
 	r.Kind = Naming
 	if known, _ := s.registrants.Load(user); s.canManage(user, known) || s.Actions(user, r) == "" {

@@ -59,7 +59,7 @@ func (v Viewer) MayGrant(resource string) error {
 	return nil
 }
 
-// Owned filters all, in place, to the permissions within namespaces that the user owns.
+// Owned filters grants in place, keeping the permissions within namespaces that the user owns.
 func (v Viewer) Owned(all []Grant) []Grant {
 	return slices.DeleteFunc(all, func(g Grant) bool { return !v.ownsAll(g.Resource) })
 }
@@ -100,8 +100,9 @@ func (v Viewer) MayDismiss(role string) error {
 	return v.auth.CheckTeam(role)
 }
 
-// isConfusable reports whether stored starts with a namespace that the user does not own, and MySQL
-// could consider it equal to own. The Nacos tables ignore case and accents.
+// isConfusable reports whether MySQL could consider the existing name stored equal to the name
+// requested, although stored starts with a namespace that the user does not own. The Nacos tables
+// ignore case and accents.
 func (v Viewer) isConfusable(stored, own, separator string) bool {
 	storedNamespace, _, _ := strings.Cut(stored, separator)
 	ownNamespace, _, _ := strings.Cut(own, separator)

@@ -2,16 +2,16 @@ package auth
 
 import "strings"
 
-// Reach summarizes a user's permissions in a namespace.
+// Reach is an access summary: the permissions of one user in one namespace.
 type Reach struct {
 	Config string // the actions allowed on all configs: "", "r", "w" or "rw"
 	Naming string // the actions allowed on all services
-	Part   bool   // the user has permissions on only some groups or names
+	Part   bool   // partial access: the user has permissions on only some groups or names
 	Reads  bool   // one of those partial permissions allows reading
 	Owner  bool   // the user owns the namespace
 }
 
-// Reach summarizes the user's permissions in a namespace.
+// Reach returns the user's access summary for a namespace.
 func (s *Service) Reach(user, namespace string) Reach {
 	u := s.snapshots.Load().account(user)
 	r := Reach{

@@ -23,7 +23,8 @@ const (
 	ReadOnly  = "r"
 )
 
-// Rights returns ReadWrite or ReadOnly for a resource that the user is known to be able to read.
+// Rights returns the user's access level, ReadWrite or ReadOnly. The caller must already know that
+// the user can read r.
 func (v Viewer) Rights(r Resource) string {
 	if v.Allows(r, Write) {
 		return ReadWrite
@@ -31,8 +32,8 @@ func (v Viewer) Rights(r Resource) string {
 	return ReadOnly
 }
 
-// Knows reports whether the user may learn that a namespace exists, which requires some permission
-// in it. The public namespace is always visible, because the console needs a namespace to start in.
+// Knows reports whether a namespace is visible to the user, which requires some permission in it.
+// The public namespace is always visible, because the console needs a namespace to start in.
 func (v Viewer) Knows(namespace string) bool {
 	return namespace == "" || v.User == nil || v.auth.Reach(*v.User, namespace) != (Reach{})
 }

@@ -2,9 +2,9 @@ package auth
 
 import "strings"
 
-// SeesIn reports whether the user may read some, and whether the user may read all, present and
-// future resources of a kind (Naming or Config) in a namespace. The result is conservative: if only
-// some is true, the caller must call Sees for each resource.
+// SeesIn summarizes read access to the resources of a kind (Naming or Config) in a namespace. some
+// is true if the user may be able to read any of them, and all is true if the user can read every
+// one, including future ones. If only some is true, the caller must call Sees for each resource.
 func (v Viewer) SeesIn(namespace, kind string) (some, all bool) {
 	if v.User == nil {
 		return true, true

@@ -57,7 +57,7 @@ type Options struct {
 	Write  Writer
 	Signer *Signer
 	Log    *slog.Logger
-	Second Authenticator // tried if the local password does not match; may be nil
+	Second Authenticator // the fallback authenticator, tried if the local password does not match; may be nil
 	// Current is a read barrier: it waits until the local tables include the writes made on other
 	// nodes. It is nil if no wait is ever needed.
 	Current func(ctx context.Context) error
@@ -83,7 +83,7 @@ type Service struct {
 	sessions      sessionTracker
 	adminClients  adminClients
 	hooks         UserHooks
-	registrants   sync.Map // user → Resource: a service that the user registered in and may also manage
+	registrants   sync.Map // user → Resource: a service for which the user registered an instance and has management access
 }
 
 // New creates a Service and loads the auth tables. An unavailable database is not an error, but no
@@ -141,9 +141,9 @@ func (s *Service) Version() uint64 { return s.tables.loadedChanges.Load() + s.sn
 // catchUpTimeout limits the wait for the writes of other nodes.
 const catchUpTimeout = time.Second
 
-// Fresh catches up with the writes of other nodes, and reports whether the auth data has changed
-// since version. If so, the caller should reevaluate a denial. If catching up fails, Fresh returns
-// false and the current data stays in use.
+// Fresh is a read barrier: it catches up with the writes of other nodes, and reports whether the
+// auth data has changed since version, a result of Version. If so, the caller should reevaluate a
+// denial. If catching up fails, Fresh returns false and the current data stays in use.
 func (s *Service) Fresh(ctx context.Context, version uint64) bool {
 	if s.o.Current == nil {
 		return false
@@ -166,16 +166,17 @@ func (s *Service) Close() error {
 	return nil
 }
 
-// Stale notifies the service that the tables may have changed. It does not block; Run performs the
-// reload.
+// Stale invalidates the cached auth tables, because they may have changed. It does not block; Run
+// performs the reload.
 func (s *Service) Stale() { s.tables.markStale() }
 
 // HasAdmin reports whether there is an administrator.
 func (s *Service) HasAdmin() bool { return s.snapshots.Load().hasAdmin }
 
-// Settled reports whether the management APIs must deny unauthenticated callers. It is true once an
-// administrator has existed since startup, and while the tables have not been read. It is always
-// true with an identity provider, which can name an administrator at any time.
+// Settled reports whether initial setup is closed, so that the management APIs must deny
+// unauthenticated callers. It is true once an administrator has existed since startup, and while
+// the tables have not been read. It is always true with an identity provider, which can name an
+// administrator at any time.
 func (s *Service) Settled() bool {
 	return s.tables.hadAdmin.Load() || !s.tables.loaded.Load() || s.provider != nil
 }

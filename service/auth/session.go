@@ -77,7 +77,8 @@ func (s *Signer) mac(purpose, text string) []byte {
 	return m.Sum(nil)
 }
 
-// sealFor encodes and signs v. The holder can read the result, but cannot modify it.
+// encodeSigned encodes v as JSON and appends an HMAC for purpose. The holder can read the result,
+// but cannot modify it.
 func (s *Signer) sealFor(purpose string, v any) (string, error) {
 	b, err := json.Marshal(v)
 	if err != nil {
@@ -87,8 +88,8 @@ func (s *Signer) sealFor(purpose string, v any) (string, error) {
 	return body + "." + base64.RawURLEncoding.EncodeToString(s.mac(purpose, body)), nil
 }
 
-// openFor verifies that sealFor produced text for the same purpose, and decodes it. It reports
-// whether it succeeded.
+// decodeSigned verifies that encodeSigned produced text for the same purpose, and decodes it into
+// dst. It reports whether it succeeded.
 func (s *Signer) openFor(purpose, text string, into any) bool {
 	body, sum, _ := strings.Cut(text, ".")
 	got, err := base64.RawURLEncoding.DecodeString(sum)

@@ -64,8 +64,8 @@ func (s *Service) EndSession(ctx context.Context, user, id string) error {
 	return s.commitSessionRevocation(ctx, persistence.EndSession{User: user, ID: id, Expires: now.Add(s.o.Signer.ttl + clockSkewMargin), Now: now, Max: maxRevocationRows})
 }
 
-// EndSessions revokes all console sessions of a user on all nodes, except kept. If kept is already
-// revoked, it stays revoked.
+// EndSessions revokes all console sessions of a user on all nodes, except the session current. If
+// that session is already revoked, it stays revoked.
 func (s *Service) EndSessions(ctx context.Context, user string, kept ConsoleSession) error {
 	s.Fresh(ctx, 0) // the cutoff is computed from local data
 	now := time.Now()

@@ -16,16 +16,16 @@ const AdminRole = "ROLE_ADMIN"
 // creates a new snapshot.
 type snapshot struct {
 	users           map[string]*account
-	roles           map[string][]rule // includes roles without permissions
+	roles           map[string][]rule // the permissions of each role, including roles that have none
 	cutoffs         map[string]time.Time
 	revokedSessions revokedSessions
 	hasAdmin        bool // some user has AdminRole
 
 	// The following fields are derived from records; see snapshotStore.
-	recordVersion  uint64                             // the number of record changes included
+	recordVersion  uint64                             // the value of snapshotStore.changes that this snapshot includes
 	recordAccounts map[string]*account                // accounts of named tokens and external users
 	namesByAccount map[accountID][]string             // the sorted usernames of each account at the identity provider
-	tokens         map[[sha256.Size]byte]*activeToken // by SHA-256 of the secret
+	tokens         map[[sha256.Size]byte]*activeToken // named tokens, keyed by the SHA-256 of the secret
 
 	fingerprint, generation uint64 // see setGeneration
 }
@@ -34,7 +34,7 @@ type snapshot struct {
 type account struct {
 	name, hash  string
 	roles       []string // sorted
-	rules       [][]rule // one list per role, or a token's scope
+	rules       [][]rule // permissions: one list per role, or one list with a token's scope
 	admin       bool
 	external    *externalUser // the record of an external user; otherwise nil
 	linkedNames []string      // all names of an external user

@@ -87,7 +87,7 @@ func decodeSecret(s string) ([]byte, error) {
 	return base64.RawStdEncoding.DecodeString(s)
 }
 
-// Sign returns a token for user with the issue time at.
+// Sign returns an access token for user that counts as issued at issuedAt.
 func (s *Signer) Sign(user string, at time.Time) (string, error) {
 	t := jwt.NewWithClaims(s.hmac, claims{user, at.Add(s.ttl).Unix()})
 	t.Header = map[string]any{"alg": s.hmac.Alg()} // no typ, because clients compare the header with Nacos's
@@ -98,7 +98,7 @@ func (s *Signer) Sign(user string, at time.Time) (string, error) {
 type Token struct {
 	User    string
 	Expires time.Time
-	Issued  time.Time // Pharos tokens lack this claim, so it is derived from the current lifetime
+	Issued  time.Time // Pharos tokens have no iat claim, so this is Expires minus the configured lifetime
 
 	keyGeneration uint64 // the provider's key generation at verification; 0 for a Pharos token
 }

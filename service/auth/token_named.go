@@ -22,7 +22,7 @@ const (
 	maxTokens           = 10_000
 	maxTokensPerUser    = 1000
 	maxScopePermissions = 100
-	maxResourceBytes    = 512 // bytes, as in Nacos's table
+	maxResourceBytes    = 512 // the width of the resource column in Nacos's table
 	maxNamedTokenTTL    = 3650 * 24 * time.Hour
 )
 
@@ -45,9 +45,9 @@ type NamedToken struct {
 	Maker   string       `json:"username"`
 	Admin   bool         `json:"admin"` // the token has administrator permissions instead of a scope
 	Scope   []Permission `json:"scope"`
-	Created int64        `json:"created"` // Unix milliseconds, like the following times
+	Created int64        `json:"created"` // the creation time; all times are in Unix milliseconds
 	Expires int64        `json:"expires"`
-	Used    int64        `json:"lastUsed"` // 0 if never used
+	Used    int64        `json:"lastUsed"` // the time of the last use; 0 if the token was never used
 
 	// RequestedExpiry is the original expiry of a token whose Expires was shortened by the
 	// lifetime limit. It is not stored.
@@ -63,7 +63,8 @@ type tokenRecord struct {
 
 func principalName(creator, name string) string { return creator + tokenSeparator + name + ")" }
 
-// Person returns the creator if user is the principal name of a named token, and user otherwise.
+// Person returns the user behind a principal name: the creator for a named token, and the name
+// itself otherwise.
 func Person(user string) string {
 	if i := strings.LastIndex(user, tokenSeparator); i > 0 && strings.HasSuffix(user, ")") {
 		return user[:i]
@@ -172,7 +173,7 @@ func (s *Service) NamedTokens(creator *string) []NamedToken {
 	return all
 }
 
-// RevokeToken deletes a named token. The caller must be its creator, an administrator or the token
+// RevokeToken deletes a named token. caller must be its creator, an administrator or the token
 // itself.
 func (s *Service) RevokeToken(ctx context.Context, who Viewer, creator, name string) error {
 	key := principalName(creator, name)

@@ -42,8 +42,8 @@ func (t *tokenRecord) hash() (h [sha256.Size]byte) {
 	return h
 }
 
-// addToken adds the account of a token to d, unless a local user has the same name. before is the
-// previous snapshot, or nil.
+// addToken adds the account of a named token to the snapshot, unless a local user has the same
+// name. previous is the preceding snapshot, or nil.
 func (d *snapshot) addToken(name string, t *tokenRecord, before *snapshot) {
 	if u := d.users[name]; t == nil || u != nil && u.hash != "" || Person(t.Maker) != t.Maker {
 		return

@@ -111,7 +111,7 @@ func (s *Service) RemoveUser(ctx context.Context, name string) error {
 	// The given name comes last, so that a retry after a failure still finds the linked names.
 	names := append(slices.DeleteFunc(slices.Clone(d.linkedNames(name)), func(n string) bool { return n == name }), name)
 	for _, n := range names {
-		if u := d.users[n]; u != nil && u.admin { // does not apply to administrators by provider role
+		if u := d.users[n]; u != nil && u.admin { // an administrator whose status comes from a provider role can be deleted
 			return service.Errorf(service.BadParam, "cannot delete admin: %s", n)
 		}
 	}

@@ -53,7 +53,7 @@ func inNamespace(pattern, id string) bool {
 }
 
 // NamespaceGrants returns the permissions that name a namespace, and reports whether one of them
-// makes an owner. Patterns that match several namespaces are not included.
+// grants ownership. Patterns that match several namespaces are not included.
 func (s *Service) NamespaceGrants(id string) (grants []Grant, owned bool) {
 	for _, rules := range s.snapshots.Load().roles {
 		for i := range rules {

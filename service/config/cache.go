@@ -11,9 +11,9 @@ import (
 // shard.
 const numShards = 64
 
-// Cache holds the metadata and the listeners of every config. Only commits and reloads update it,
-// so it never shows data that was not stored. Listening and listing use only this cache; config
-// content is in a separate contentCache.
+// Cache is the read cache of every config's metadata, and also holds the config listeners. Only
+// commits and reloads update it, so it never shows data that was not stored. Listening and listing
+// use only this cache; config content is in a separate contentCache.
 type Cache struct {
 	seed   maphash.Seed
 	shards [numShards]shard

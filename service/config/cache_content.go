@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Text is a copy of a config with its content.
+// Text is one version of a config together with its content.
 type Text struct {
 	*Copy
 
@@ -21,7 +21,7 @@ type Text struct {
 	// Rendered caches a response that an adapter built from this Text. It is evicted with the Text.
 	Rendered atomic.Value
 
-	packed []byte // see Service.Packed
+	packed []byte // the cached gRPC encoding, or nil; see Service.Packed
 	blank  bool   // the content is only white space, which clients see as a missing config
 }
 
@@ -138,8 +138,8 @@ func contentReadError(err error) error {
 }
 
 // Read returns the config content that a client receives, or nil if it is missing or blank. tag is
-// an explicitly requested tag, for which Read never falls back to the formal copy. known is the
-// client's own tag, for which it does.
+// a tag that the request names explicitly; if no canary version matches, Read then returns nil.
+// clientTag is the client's own tag, for which Read falls back to the main version.
 func (s *Service) Read(ctx context.Context, k Key, ip, tag, known string) (*Text, error) {
 	return s.ReadAs(ctx, k, Viewer{IP: ip, Tag: known}, tag)
 }

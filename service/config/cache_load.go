@@ -226,8 +226,8 @@ func (s *Service) ruleFromRow(r *persistence.Gray) (compiledRule, bool) {
 	return match, true
 }
 
-// Current refreshes k if other programs write to the database, so that the next Read returns the
-// stored state.
+// Current reloads config k from the database if other programs also write to that database, so that
+// the next Read returns the stored state.
 func (s *Service) Current(ctx context.Context, k Key) error {
 	if !s.o.Shared {
 		return nil

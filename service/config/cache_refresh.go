@@ -9,8 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// maxRefreshAttempts limits how often Refresh reads a config whose cache entry a concurrent Load
-// keeps changing.
+// maxRefreshAttempts limits how often Refresh rereads a config while a concurrent Load keeps
+// changing its cache entry.
 const maxRefreshAttempts = 5
 
 var errChanging = errors.New("the config kept changing while it was being read")
@@ -45,8 +45,8 @@ type storedConfig struct {
 	grays []persistence.Gray
 }
 
-// readStored reads a config from the database, with the same result as Load. If the formal content
-// is unreadable, the cached formal copy is retained.
+// readStored reads a config's rows from the database and builds its Item. If the content of the
+// main version is unreadable, the Item keeps the main version of old, the cached Item.
 func (s *Service) readStored(ctx context.Context, k Key, old *Item) (r storedConfig, err error) {
 	if r.row, err = s.db.LiveConfig(ctx, k); err != nil {
 		return r, err
@@ -198,8 +198,8 @@ func (s *Service) CompareAll(ctx context.Context) (stale int, err error) {
 	return stale + n, err
 }
 
-// keysWithoutFormalRow returns the configs that are cached or have a gray row, but are not in
-// formal.
+// keysWithoutMainRow returns the configs that are cached or have a canary row in the database,
+// except those in hasMainRow.
 func (s *Service) keysWithoutFormalRow(ctx context.Context, formal map[Key]bool) ([]Key, error) {
 	rest := map[Key]bool{}
 	add := func(k Key) {

@@ -31,7 +31,7 @@ func (it *Item) Grays() []GrayCopy {
 	return out
 }
 
-// Watching returns the number of listeners of each config on this node.
+// Watching returns the listener count of each config that has listeners on this node.
 func (c *Cache) Watching() map[Key]int {
 	out := map[Key]int{}
 	for i := range c.shards {

@@ -22,13 +22,13 @@ type Set struct {
 	By     Author
 	Writes []*Write
 	Extras []Extra
-	Halts  bool `json:",omitempty"` // stop at the first write that fails for a reason other than a conflict
+	Halts  bool `json:",omitempty"` // stop on error: abort at the first write that fails for a reason other than a conflict
 
 	// Lock, if not empty, names a lock that excludes other sets in the namespace while this set is
 	// applied.
 	Lock string `json:"-"`
-	// Anyway makes the journal optional: the set is applied without it if the journal is
-	// unavailable. Nacos endpoints use it because they must work without a quorum.
+	// Anyway makes journaling best-effort: if the journal is unavailable, the set is applied
+	// without it. Nacos endpoints use this because they must work without a quorum.
 	Anyway bool `json:"-"`
 
 	s    *Service
@@ -48,7 +48,7 @@ type copyRef struct {
 type Write struct {
 	Key           Key
 	Gray          string `json:",omitempty"`
-	Before, After string // MD5s, or ExpectAbsent
+	Before, After string // the version's MD5 before and after the write, or ExpectAbsent
 	Stored        []byte // Op, serialized for the journal
 
 	Op  persistence.Op `json:"-"`
@@ -60,18 +60,18 @@ func (w *Write) String() string {
 	return strings.TrimSpace(w.Key.Group + "/" + w.Key.DataID + " " + w.Gray)
 }
 
-// Extra is a change in a Set to something other than a config. The Finisher for Kind interprets
-// Data.
+// Extra is a non-config change in a Set, such as a write to a service's record. The Finisher for
+// Kind interprets Data.
 type Extra struct {
 	Kind string
 	Data json.RawMessage
-	Says []string // descriptions of the change, for a reviewer
+	Says []string // a human-readable description of the change, for a reviewer
 }
 
-// Finisher applies the extras of one kind, on the node that completes their set. Before and After
-// run before and after the config writes. Each may be nil, and must be idempotent. A [Transient]
-// error leaves the set in the journal for a retry. Any other error from Before cancels the set
-// before any config is written.
+// Finisher is the handler for one kind of Extra. It runs on the node that completes the set: Before
+// runs before the config writes, and After runs after them. Each may be nil, and must be
+// idempotent. A [Transient] error leaves the set in the journal for a retry. Any other error from
+// Before cancels the set before any config is written.
 type Finisher struct {
 	Before, After func(ctx context.Context, data []byte, out *Applied) error
 
@@ -80,7 +80,7 @@ type Finisher struct {
 	Locks func(data []byte) []string
 }
 
-// Finish registers the Finisher for a kind of Extra. Call it before the node serves requests.
+// Finish registers f as the handler for one kind of Extra. Call it before the node serves requests.
 func (s *Service) Finish(kind string, f Finisher) { s.finishers[kind] = f }
 
 // NewSet returns an empty change set.
@@ -94,8 +94,8 @@ type setKey struct{}
 // is safe for concurrent use.
 func (c *Set) Plan(ctx context.Context) context.Context { return context.WithValue(ctx, setKey{}, c) }
 
-// Propose returns a dry-run context that passes every planned write to each, and stores nothing.
-// The returned set collects the extras.
+// Propose returns a dry-run context that calls onWrite with every planned write, and stores
+// nothing. The returned set collects the non-config changes; see Extra.
 func (s *Service) Propose(ctx context.Context, each func(context.Context, *Write) error) (context.Context, *Set) {
 	c := s.NewSet("proposal", "", Author{})
 	c.sink = each
@@ -109,9 +109,9 @@ func (c *Set) Add(kind string, data any, says ...string) error {
 	return err
 }
 
-// Full reports whether the set should be applied before adding a write with more bytes of content.
-// A long operation continues in a new set, which bounds its memory and the size of the journal
-// entry.
+// Full reports whether the set should be applied before adding a write whose content has nextBytes
+// bytes. A long operation continues in a new set, which bounds its memory and the size of the
+// journal entry.
 func (c *Set) Full(more int) bool {
 	const maxWrites, maxBytes = 1000, 4 << 20
 	return len(c.Writes) >= maxWrites || len(c.Writes) > 0 && c.size+more > maxBytes
@@ -198,8 +198,10 @@ func writeFromOp(op persistence.Op) (*Write, precondition, bool) {
 	return nil, precondition{}, false
 }
 
-// asCompareAndSet returns op with the precondition before and the current time. The history must
-// show when the op took effect, which may be long after planning if the set was interrupted.
+// asCompareAndSet returns op with the current time and with expectedMD5, which may be ExpectAbsent
+// or ExpectAny, as its precondition. The history must show when the op took effect, which may be
+// long after planning if the set was interrupted.
+// @7n557az
 func asCompareAndSet(op persistence.Op, before string) persistence.Op {
 	md5, absent := before, before == ExpectAbsent
 	if absent || before == ExpectAny {

@@ -177,8 +177,7 @@ func (c *Set) writeSequence(ctx context.Context, e *journalEntry, writes []*Writ
 
 var errEarlierWriteRejected = service.Errorf(service.Stale, "skipped because an earlier change was rejected")
 
-// Overtook reports whether err is a write conflict, meaning that another write changed the config
-// first.
+// Overtook reports whether err is a write conflict: another request changed the config first.
 func Overtook(err error) bool {
 	return service.Is(err, service.Conflict) || service.Is(err, service.Stale)
 }

@@ -44,10 +44,10 @@ type Journal struct {
 type Applier struct {
 	s             *Service
 	j             Journal
-	pending       atomic.Bool // the journal may contain a set
+	pending       atomic.Bool // true if the journal may contain an unfinished set
 	inProgress    sync.Map    // journal key → *journalEntry, for the sets that this node is applying
 	legacyReaders map[string]Reader
-	lastErrors    atomic.Pointer[map[string]error] // by journal key, the errors of Run's last round
+	lastErrors    atomic.Pointer[map[string]error] // the errors of Run's last round, by journal key
 }
 
 // Reader converts an entry from an earlier release's journal into a Set.
@@ -190,7 +190,7 @@ func (a *Applier) removeEntry(ctx context.Context, e *journalEntry, c *Set, comp
 	return service.Stored(err)
 }
 
-// encodeSet compresses a set, and seals it if contents are encrypted at rest.
+// encodeSet compresses a set, and encrypts it if config content is encrypted at rest.
 func (a *Applier) encodeSet(c *Set) (_ string, err error) {
 	for _, w := range c.Writes {
 		if w.Stored, err = persistence.Marshal(w.Op); err != nil {

@@ -15,8 +15,9 @@ func (s *Service) CatchUp(ctx context.Context) error {
 	return service.Stored(s.o.Current(ctx))
 }
 
-// Project returns the item of k as it would be after one of its copies got the digest md5, or was
-// removed if md5 is empty. For a gray copy, rule is its rule as stored. The cache does not change.
+// Project simulates a write without changing the cache. It returns the item of k as it would be if
+// the version called name had the given md5, or was removed if md5 is empty. An empty name means
+// the main version. For a canary version, rule is its rule as stored.
 func (s *Service) Project(k Key, it *Item, name, md5, rule string) *Item {
 	switch {
 	case name == "" && md5 == "":

@@ -12,10 +12,11 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Export selects the configs to export: by ID if IDs is set, and otherwise by the other fields.
+// Export selects the configs to export: by ID if IDs is set, and otherwise by its other fields.
 type Export = persistence.ConfigExport
 
-// Shown transforms config content before it is written to an archive.
+// Shown is a content filter, such as secret masking, that is applied before content is written to
+// an archive.
 type Shown func(k Key, content string) string
 
 // Exported is a selection of configs that is ready to be written as an archive.
@@ -24,7 +25,7 @@ type Exported struct {
 	ids     []int64
 }
 
-// Export selects the configs that match e, and fails if may denies any of them. If configs in
+// Export selects the configs that match e, and fails if authorize denies any of them. If configs in
 // different namespaces have the same group and data ID, only the first is exported.
 func (s *Service) Export(ctx context.Context, e Export, may Permit) (*Exported, error) {
 	x := &Exported{service: s}

@@ -81,8 +81,8 @@ func (r *compiledRule) matches(v Viewer) bool {
 }
 
 // Trial simulates a rollout of k to betaIPs, or to tag if betaIPs is blank. The returned function
-// reports whether the new rule matches a client, and whether the client would receive the new copy.
-// The two differ if another matching rule takes precedence.
+// reports whether the new rule matches a client, and whether the client would receive the new
+// canary version. The two results differ if another matching rule takes precedence.
 func (s *Service) Trial(k Key, tag, betaIPs string) func(Viewer) (named, sees bool) {
 	name := GrayName(tag, betaIPs)
 	stored := persistence.TagRule(strings.TrimSpace(tag))

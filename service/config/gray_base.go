@@ -14,7 +14,8 @@ import (
 // history, so all nodes agree on it, and it is also available for gray copies that Nacos published.
 type Base struct {
 	MD5 string `json:"baseMd5"` // empty if there was no formal version or it is no longer known
-	// Outdated is set if the formal version has changed since, and the copy lacks that change.
+	// Outdated is set if the main version has changed since the rollout started, and the canary
+	// version lacks that change.
 	Outdated bool `json:"outdated"`
 }
 
@@ -58,9 +59,10 @@ func (s *Service) computeBase(ctx context.Context, g *GrayRow, formal *Row) (Bas
 	return Base{MD5: h.MD5, Outdated: !includesChanges(h.Content, formal.Content, g.Content)}, nil
 }
 
-// rowsSince returns the history rows written after g was created, oldest first. rows is newest
-// first, and complete reports whether it reaches back that far. Updating g does not change its
-// base, because adding an address merges nothing.
+// rowsSince returns the history rows written after the canary version g was created, oldest first.
+// rows is newest first, and complete reports whether it reaches back that far. Later updates of g
+// do not move its base, because an update such as adding an address merges nothing from the main
+// version.
 func rowsSince(g *GrayRow, rows []HistoryRow) (since []HistoryRow, complete bool) {
 	n := slices.IndexFunc(rows, func(h HistoryRow) bool {
 		return h.PublishType == "gray" && strings.TrimSpace(h.Op) != "U" && ReleaseOf(&h).Gray == g.Name
@@ -84,8 +86,9 @@ func precedes(a, b time.Time) bool {
 	return a.Before(b)
 }
 
-// includesChanges reports whether gray contains every change from base to later. It does if later
-// lies on a shortest edit path of line insertions and deletions from base to gray.
+// includesChanges reports whether the content canary contains every change from the content base to
+// the content latest. It does if latest lies on a shortest path of line insertions and deletions
+// from base to canary.
 func includesChanges(base, later, gray string) bool {
 	if later == base || later == gray {
 		return true

@@ -6,12 +6,13 @@ import (
 	"strings"
 )
 
-// GrayIncludes reports whether the content gray contains every change from the formal content base
-// to the formal content later. If so, promoting the gray copy does not undo those changes.
+// GrayIncludes reports whether the content canary contains every change that the main version
+// received between the contents base and latest. If so, promoting the canary version does not undo
+// those changes.
 func GrayIncludes(base, later, gray string) bool { return includesChanges(base, later, gray) }
 
-// onShortestEditPath reports whether later lies on a shortest path of insertions and deletions from
-// base to gray.
+// onShortestEditPath reports whether latest lies on a shortest path of insertions and deletions
+// from base to canary.
 func onShortestEditPath(base, later, gray []string) bool {
 	first, second, whole := editDistance(base, later), editDistance(later, gray), editDistance(base, gray)
 	return min(first, second, whole) >= 0 && first+second == whole
@@ -19,9 +20,9 @@ func onShortestEditPath(base, later, gray []string) bool {
 
 var wordOrSymbol = regexp.MustCompile(`[\pL\pN_]+|.`)
 
-// substituteMergedLines returns a copy of gray in which each line that combines a change from later
-// with its own change is replaced by later's line. An example is a URL whose password changed in
-// later and whose host also changed in gray.
+// substituteMergedLines returns a copy of the lines in canary. Each line that combines a change
+// from latest with a change of its own is replaced by the line from latest. An example is a URL
+// whose password changed in latest and whose host also changed in canary.
 func substituteMergedLines(base, later, gray []string) []string {
 	if len(base) != len(later) || len(base)*len(gray) > maxLinePairs {
 		return gray

@@ -13,13 +13,14 @@ import (
 
 const (
 	countPrefix      = "count:"
-	maxCanaryClients = 100 // so that the addresses fit into maxGrayRuleBytes
+	maxCanaryClients = 100 // limits count:N, so that the addresses fit into maxGrayRuleBytes
 )
 
 var (
-	// A gRPC client reports its own address, which can be a host name.
+	// hostName matches a host name, which a gRPC client can report as its address.
 	hostName = regexp.MustCompile(`^[\w.-]+$`)
-	// Examples are 10.0.0, 10.0.0.256, 10.0.0.1-9 and 10.0.0.x.
+	// mistypedAddress matches malformed IPv4 addresses, such as 10.0.0, 10.0.0.256, 10.0.0.1-9 and
+	// 10.0.0.x.
 	mistypedAddress = regexp.MustCompile(`^[\d.-]+(\.[xX]+)*$`)
 )
 

@@ -16,12 +16,12 @@ type Metadata interface {
 	Get(key string) (string, bool)
 }
 
-// Places supplies the labels of client addresses, for rollouts that target a label or a zone. Any
+// Places is the label source for client addresses, for rollouts that target a label or a zone. Any
 // field may be nil.
 type Places struct {
 	// Machines returns the CMDB labels of each address.
 	Machines func() map[string]map[string]string
-	// Instances calls each for every instance in a namespace.
+	// Instances calls its callback for every service instance in a namespace.
 	Instances func(namespace string, each func(ip, cluster string, metadata Metadata))
 	// Observe registers a function to be called after machines or instances change.
 	Observe func(changed func())

@@ -12,15 +12,15 @@ import (
 // Widening is a request to change the target of a rollout, to more clients or fewer.
 type Widening struct {
 	Key Key
-	To  string // comma-separated addresses and selectors
+	To  string // the new target: comma-separated addresses and selectors
 	// From and MD5, if not empty, are the target list and the MD5 that the beta copy must currently
 	// have.
 	From, MD5 string
 	By        Author
 }
 
-// Widen changes which clients receive the beta copy, without changing its content or Base. It
-// returns an [OvertakenError] if a precondition fails.
+// Widen retargets a rollout: it changes which clients receive the beta version, without changing
+// its content or Base. It returns an [OvertakenError] if a precondition fails.
 func (s *Service) Widen(ctx context.Context, w Widening) (*Published, error) {
 	to, err := normalizeTargetList(w.To)
 	if err != nil {

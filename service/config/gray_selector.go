@@ -20,7 +20,7 @@ import (
 // No client address equals a selector, so a server that does not support selectors serves those
 // clients the formal copy.
 type selectorSet struct {
-	share  uint64 // selected fraction, out of fullShare
+	share  uint64 // the share of clients that is selected, in units of 1/fullShare
 	seed   uint64 // derived from the config key, so each config has different canary clients
 	nets   []netip.Prefix
 	labels []label

@@ -76,7 +76,7 @@ func (s *Service) checkHistoryAccess(ctx context.Context, k Key) func(*HistoryRo
 	}
 }
 
-// After is the config version that resulted from a change.
+// After is the config version that resulted from a change, with its content.
 type After struct {
 	MD5, Content, EncryptedKey string
 	ExtInfo                    *string // nil if unknown, as for the current version

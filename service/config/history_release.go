@@ -115,10 +115,10 @@ func ReleaseOf(h *HistoryRow) Release {
 }
 
 // linkReleases fills in MD5, Current and Promoted. An update row stores only the replaced content,
-// so its result comes from the next row of the same copy, or from the current config.
+// so its result comes from the next row of the same version, or from the current config.
 //
-// rows belong to config k, newest first. newer maps each gray name to the MD5 that the closest row
-// newer than rows replaced.
+// rows belong to config k, newest first. replacedByNewer maps each canary name, and "" for the main
+// version, to the MD5 that the first release after rows replaced.
 func (s *Service) linkReleases(k Key, rows []Release, newer map[string]string) {
 	for i := range rows {
 		r := &rows[i]
@@ -156,9 +156,10 @@ func (s *Service) Releases(ctx context.Context, k Key, pageNo, size int) (total 
 	return p.Total, rows, nil
 }
 
-// replacedAfter builds the newer argument of linkReleases. For each gray name, it returns the MD5
-// replaced by the oldest of the config's n newest rows. It stops reading once all copies in rows
-// are covered.
+// replacedAfter builds the map that linkReleases takes as replacedByNewer. It looks at the config's
+// n newest history rows, which precede the page in rows. For each canary name, and "" for the main
+// version, it returns the MD5 that the oldest of these rows replaced. It stops reading once every
+// version in rows is covered.
 func (s *Service) replacedAfter(ctx context.Context, k Key, n int, rows []Release) (map[string]string, error) {
 	newer := map[string]string{}
 	unknown := func(r Release) bool { _, ok := newer[r.Gray]; return !ok }

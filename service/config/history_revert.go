@@ -12,7 +12,8 @@ import (
 	"github.com/pharos-registry/pharos/service/internal/merge"
 )
 
-// Made describes a past change to one copy of a config. Before and After are MD5s or ExpectAbsent.
+// Made is a change record: a past change to one version of a config. Before and After are MD5s or
+// ExpectAbsent.
 type Made struct {
 	Group  string `json:"groupName"`
 	DataID string `json:"dataId"`
@@ -38,12 +39,12 @@ func (s *Service) MadeBy(ctx context.Context, nid int64) (_ *Release, m Made, _ 
 }
 
 // Locate returns the history row ID of a change that a change set made, or 0 if it is not found. If
-// the same change was made several times, it prefers the latest row not after at, in Unix
-// milliseconds.
+// the same change was made several times, it prefers the latest row written no later than atMillis,
+// a Unix time in milliseconds.
 func (s *Service) Locate(ctx context.Context, tenant string, m Made, at int64) (nid int64, _ error) {
 	page, err := s.History(ctx, Key{Tenant: tenant, Group: m.Group, DataID: m.DataID}, 1, MaxHistoryPage)
 	matches := func(want, md5 string) bool { return want == ExpectAny || want == cmp.Or(md5, ExpectAbsent) }
-	after := m.After // what the next row replaced; the newest row has no next row to contradict m
+	after := m.After // the MD5 that the next newer row replaced; assume m.After for the newest row
 	for i := range page.Items {
 		r := ReleaseOf(&page.Items[i])
 		if r.Gray != m.Gray {
@@ -223,7 +224,7 @@ func (s *Service) stateAfter(ctx context.Context, h *HistoryRow, t copyRef) (*co
 	return stateOfRow(next), service.Stored(next.Err)
 }
 
-// revertedState returns the result of undoing the update h on the current state, now.
+// revertedState returns the state that results from undoing the update h on the state current.
 func (s *Service) revertedState(ctx context.Context, h *HistoryRow, m Made, now *copyState) (*copyState, error) {
 	t := copyRef{h.ConfigKey, m.Gray}
 	after, err := s.stateAfter(ctx, h, t)
@@ -268,7 +269,7 @@ func (c *copyState) revertAttributes(before, after *copyState, m Made) {
 	}
 }
 
-// publishState replaces the state now, which may be nil, by next.
+// publishState replaces the state current, which is nil for a missing version, by the state next.
 func (s *Service) publishState(ctx context.Context, t copyRef, now, next *copyState, by Author) error {
 	p := Publish{Key: t.key, Content: next.content.Text, EncryptedKey: next.content.DataKey, AppName: &next.app, Absent: now == nil, By: by}
 	if now != nil {

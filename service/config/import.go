@@ -56,9 +56,9 @@ var (
 type Importing struct {
 	Policy Policy
 	By     Author
-	May    Permit                     // authorizes every config before the first write
-	Look   func(content string) error // inspects all content before the first write; may be nil
-	Tell   func(done, of int)         // reports progress periodically and at the end; may be nil
+	May    Permit                     // the permission check, called for every config before the first write
+	Look   func(content string) error // a validation hook, called with each config's content before the first write; may be nil
+	Tell   func(done, of int)         // a progress callback, called periodically and at the end; may be nil
 }
 
 // Import publishes the configs of an archive to a namespace. If any config cannot be read, nothing
@@ -108,8 +108,8 @@ func (a *archive) check(ctx context.Context, tenant string, how *Importing) erro
 	})
 }
 
-// Copied returns a request that publishes the content and all metadata of r under the key k. Gray
-// copies are not included.
+// Copied returns a clone request: a Publish of the content and all metadata of r under the key k.
+// Canary versions are not included.
 func Copied(r *Row, k Key, by Author) Publish {
 	return Publish{
 		Key: k, Content: r.Content, EncryptedKey: r.EncryptedDataKey, AppName: &r.AppName, Type: r.Type,

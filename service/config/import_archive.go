@@ -46,11 +46,11 @@ func archiveErrorf(format string, args ...any) error {
 type archive struct {
 	configs      []archivedConfig
 	unrecognized []string // entries that are not configs
-	maxChars     int64    // per config
-	maxBytes     int64    // per config
+	maxChars     int64    // the size limit of one config, in characters
+	maxBytes     int64    // the size limit of one config file, in bytes
 	close        func()   // releases the archive's memory reservation
 	filter       stray.Filter
-	isExport     bool // the archive is a server export, so even names of stray files are configs
+	isExport     bool // the archive is a server export, so a file is a config even if its name looks like a stray file
 }
 
 // archivedConfig is a config in an archive.

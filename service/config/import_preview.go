@@ -20,8 +20,8 @@ type Plan struct {
 	Unrecognized []string
 }
 
-// PlanImport previews an import: it passes each config in the archive to report, and writes
-// nothing. It reveals that a config already exists only if may allows access to that config.
+// PlanImport previews an import: it calls report with each config in the archive, and writes
+// nothing. It reveals that a config already exists only if authorize allows access to that config.
 func (s *Service) PlanImport(ctx context.Context, tenant string, file Source, may Permit, report func(*Planned)) (*Plan, error) {
 	p := &Plan{Exists: true}
 	if err := s.checkNamespaceExists(ctx, tenant); errors.Is(err, ErrNoNamespace) {

@@ -9,12 +9,12 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// Copy describes one servable version of a config: the formal (stable) version or a gray (canary)
-// version. It has no content; see [Text]. A Copy is immutable, and every publish creates a new
-// Copy.
+// Copy describes one servable version of a config: the main version (Formal in identifiers) or a
+// canary version (Gray, as in Nacos). It has no content; see [Text]. A Copy is immutable, and every
+// publish creates a new one.
 type Copy struct {
 	Size         int    // content length in bytes
-	MD5          string // of the content, in lowercase hex
+	MD5          string // the MD5 of the content, in lowercase hex
 	EncryptedKey string // the wrapped data key if a client encrypted the content
 	Type         string // gray copies inherit the formal type; empty if unknown
 	Modified     int64  // Unix milliseconds
@@ -38,7 +38,7 @@ func (c *Copy) Tag() string {
 
 // Item is an immutable snapshot of a config's formal and gray copies.
 type Item struct {
-	Formal *Copy // nil if there are only gray copies
+	Formal *Copy // the main version; nil if there are only canary versions
 	grays  []grayEntry
 }
 

@@ -61,12 +61,12 @@ type Publish struct {
 	Effect       *string
 	Schema       *string
 	NewType      string // the type of a new config if Type is nil; defaults to text
-	Whole        bool   // clear nil fields instead of retaining their values
+	Whole        bool   // full replacement: clear nil fields instead of retaining their values
 	EncryptedKey string // the wrapped data key if the client encrypted the content
 	CASMD5       string // if set, the required current MD5; see expectsContent
-	BaseMD5      string // if set, the required formal MD5 when PublishExpecting writes a gray copy
-	Absent       bool   // fail with service.Conflict if the config exists
-	Present      bool   // fail with service.Stale if the config does not exist
+	BaseMD5      string // if set, the MD5 that the main version must have when PublishExpecting writes a canary version
+	Absent       bool   // create only: fail with service.Conflict if the config exists
+	Present      bool   // update only: fail with service.Stale if the config does not exist
 	By           Author
 }
 

@@ -8,8 +8,8 @@ import (
 // maxTouched limits the configs listed in one audit log record.
 const maxTouched = 20
 
-// Touched collects, for the audit log, the configs affected by a request that selects them by ID or
-// in a file, along with their MD5s.
+// Touched is an audit collector. It records the configs that a request affects, along with their
+// MD5s, if the request selects them by ID or in a file.
 type Touched struct {
 	service *Service
 	keys    []Key    // the first maxTouched configs
@@ -20,8 +20,8 @@ type Touched struct {
 // Touched returns an empty Touched.
 func (s *Service) Touched() *Touched { return &Touched{service: s} }
 
-// Watch wraps may to record each config that it allows. Operations authorize all configs before
-// writing, so the recorded MD5s predate the change.
+// Watch returns a Permit that calls authorize and records each config that it allows. Operations
+// authorize all configs before writing, so the recorded MD5s predate the change.
 func (t *Touched) Watch(may Permit) Permit {
 	return func(k Key) error {
 		if err := may(k); err != nil {

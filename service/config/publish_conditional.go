@@ -160,12 +160,12 @@ func (s *Service) RemoveExpecting(ctx context.Context, k Key, expect string, by 
 	return err
 }
 
-// Promote publishes the content of a gray copy as the formal version, and then removes the gray
-// copy. seen, if not empty, is the MD5 that the gray copy must have, and expect is as in
-// PublishExpecting. Promote returns service.Conflict if the copy's Base is outdated.
+// Promote publishes the content of a canary version as the main version, and then removes the
+// canary version. canaryMD5, if not empty, is the MD5 that the canary version must have, and expect
+// is as in PublishExpecting. Promote returns service.Conflict if the canary's Base is outdated.
 //
-// If the server stops between the two writes, both copies have the same content, and the gray copy
-// can be removed later.
+// If the server stops between the two writes, both versions have the same content, and the canary
+// version can be removed later.
 func (s *Service) Promote(ctx context.Context, k Key, name, seen, expect string, by Author) (*Published, error) {
 	if s.o.Current != nil {
 		if err := s.o.Current(ctx); err != nil {

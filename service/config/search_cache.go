@@ -96,8 +96,8 @@ func (f *finder) matchesAll() bool {
 	return open(f.anyDataID, f.dataID) && open(f.anyGroup, f.group) && f.q.AppName == "" && len(f.q.Types)+len(f.q.Tags) == 0 && f.matchContent == nil
 }
 
-// page returns the results in the range [from, to) and the total number of results. all yields the
-// n candidates in ID order.
+// page returns the results in the range [from, to) and the total number of results. candidates
+// yields n configs in ID order.
 func (f *finder) page(all iter.Seq[Found], n int, from, to int64) (shown []Found, total int64) {
 	each := f.matchesAll()
 	for x := range all {

@@ -42,12 +42,12 @@ type Options struct {
 	Shared bool
 
 	Cache         int64 // content cache size in bytes; 0 means 32 MB
-	MaxContent    int64 // characters per config
-	MaxGray       int   // gray copies per config
+	MaxContent    int64 // the size limit of one config, in characters
+	MaxGray       int   // the maximum number of canary versions per config
 	Quotas        persistence.Quotas
 	CountUsage    bool          // maintain the usage counters
 	CheckQuotas   bool          // reject publishes that exceed a quota
-	MaxSize       int64         // bytes per config, if CheckQuotas is set
+	MaxSize       int64         // the default size quota of one config, in bytes; enforced if CheckQuotas is set
 	MaxAggrCount  int64         // only reported by the capacity endpoint
 	MaxAggrSize   int64         // only reported by the capacity endpoint
 	Recount       time.Duration // interval between usage recounts
@@ -84,7 +84,7 @@ type Service struct {
 	reads, publishes, fuzzySearches atomic.Int64 // request counts since startup
 }
 
-// Asked holds this node's config request counts since startup.
+// Asked holds request statistics: this node's config request counts since startup.
 type Asked struct {
 	Reads     int64 // reads of a single config
 	Publishes int64

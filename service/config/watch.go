@@ -11,14 +11,15 @@ type Listener interface {
 	Viewer() Viewer
 }
 
-// Deferred is a Listener that responds only at its timeout, even if a config changes earlier.
+// Deferred is a Listener that responds only at its timeout, even if a config changes earlier. Its
+// Deferred method only marks the type.
 type Deferred interface {
 	Listener
 	Deferred()
 }
 
-// Holder is a Listener that stays subscribed after a change, and tracks which version its client
-// has.
+// Holder is a persistent Listener: it stays subscribed after a change, and tracks which version its
+// client has.
 type Holder interface {
 	Listener
 	// Held returns the MD5 that the client had at its last contact. It is called with a shard lock

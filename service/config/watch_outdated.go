@@ -22,7 +22,7 @@ type Client struct {
 }
 
 // Follower is a Listener that identifies its client, so that operators can see which notified
-// clients are still outdated.
+// clients are still outdated. It is unrelated to a Raft follower.
 type Follower interface {
 	Listener
 	// Client returns the same value for as long as the listener waits.
@@ -68,20 +68,20 @@ func (s *Service) Lags() *Lags { return s.cache.lags }
 
 // configLags holds the outdated clients of one config.
 type configLags struct {
-	notified   []Listener // not yet added to behind, which would slow down the publish
+	notified   []Listener // notified listeners; they are moved to byHost later, to keep the publish fast
 	oldItem    *Item
 	notifiedAt time.Time
 
-	behind   map[string]map[string]*Lag // by IP address, then by the address of the connection
-	outdated int                        // number of clients in behind that have not caught up
+	behind   map[string]map[string]*Lag // the tracked clients, by IP address and then by the address of the connection
+	outdated int                        // the number of clients in byHost that have not caught up
 }
 
 // Limits on the tracking of outdated clients.
 const (
 	maxLagConfigs = 1000
-	lagTTL        = 30 * time.Minute // after the notification
-	closedLagTTL  = 10 * time.Minute // after the connection closed
-	maxLagClients = 100_000          // per config
+	lagTTL        = 30 * time.Minute // how long a client is tracked after its notification
+	closedLagTTL  = 10 * time.Minute // how long a client is tracked after its connection closed
+	maxLagClients = 100_000          // the most outdated clients that are tracked per config
 )
 
 func newLags() *Lags { return &Lags{byConfig: map[Key]*configLags{}} }
@@ -125,7 +125,7 @@ func (l *Lags) getOrCreate(k Key) *configLags {
 	return w
 }
 
-// flushNotified moves the listeners in w.notified to w.behind.
+// flushNotified moves the listeners in the notified list to byHost.
 func (w *configLags) flushNotified(k Key) {
 	for _, x := range w.notified {
 		if f, ok := x.(Follower); ok {
@@ -159,7 +159,7 @@ func hostOf(address string) string {
 	return host
 }
 
-// Told records that a client sent an outdated MD5, and that the response reported the change.
+// Told marks a client as outdated: it sent an old MD5, and the response reported the change.
 func (l *Lags) Told(c Client, k Key, md5 string) {
 	c = Client{strings.Clone(c.Address), strings.Clone(c.IP), strings.Clone(c.App), strings.Clone(c.Agent), strings.Clone(c.Tag), c.Labels, c.Transport}
 	l.mu.Lock()
@@ -170,7 +170,7 @@ func (l *Lags) Told(c Client, k Key, md5 string) {
 // Any reports whether any client is outdated. If not, callers can skip Caught.
 func (l *Lags) Any() bool { return l.active.Load() > 0 }
 
-// Caught records that a client has caught up with the current content of k.
+// Caught marks a client as up to date with the current content of k.
 func (l *Lags) Caught(c Client, k Key) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -183,8 +183,9 @@ func (l *Lags) Caught(c Client, k Key) {
 	l.removeIfEmpty(k, w)
 }
 
-// markCaughtUp marks c as up to date. If its connection is unknown, it matches the longest-outdated
-// similar client on the same host that may have reconnected.
+// markCaughtUp marks client as up to date. If its connection is not tracked, the client may have
+// reconnected, so the similar client on the same host that has been outdated longest is marked
+// instead.
 func (w *configLags) markCaughtUp(c *Client) {
 	ip := hostOf(c.Address)
 	at := w.behind[ip]
@@ -322,8 +323,8 @@ func (l *Lags) Count() map[Key]int {
 	return out
 }
 
-// Away returns the number of outdated clients of k that are not among its current listeners, given
-// in waiting.
+// Away counts the outdated clients of k that are not listening at the moment. listeners lists the
+// current listeners of k.
 func (l *Lags) Away(k Key, waiting []Watched) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -21,7 +21,7 @@ type outcome struct {
 	since   time.Time // start of the current run of failures, or time of the last pass
 }
 
-// next returns the outcome after result r, given the previous outcome o.
+// next returns the outcome that follows o after a check of t with result r.
 func (o outcome) next(t *Target, r Result, now time.Time) outcome {
 	next := outcome{verdict: r.Verdict, since: now}
 	if r.Verdict == Pass {

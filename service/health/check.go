@@ -42,8 +42,8 @@ type Target struct {
 	Address string // host:port to check; the port may differ from Port
 	Path    string // HTTP: the request path and query
 	Headers string // HTTP: Name:Value|Name2:Value2
-	User    string // MYSQL, REDIS
-	Pwd     string // MYSQL, REDIS
+	User    string // MYSQL, REDIS: the username
+	Pwd     string // MYSQL, REDIS: the password
 	Cmd     string // MYSQL: the statement; GRPC: the name of the service to check
 }
 

@@ -15,7 +15,7 @@ import (
 // Params bounds the interval of one check type. It corresponds to the switches httpHealthParams,
 // tcpHealthParams and mysqlHealthParams.
 type Params struct {
-	Max, Min int     // milliseconds
+	Max, Min int     // the bounds of the interval, in milliseconds
 	Factor   float64 // weight of the previous interval in the moving average
 }
 
@@ -51,7 +51,7 @@ type Options struct {
 	Owns     func(ip string, port uint16) bool
 	Switches func() Switches
 	Probes   map[string]Probe          // by check type; instances of other types are not checked
-	Made     func(kind, result string) // called after each check; may be nil
+	Made     func(kind, result string) // a metrics hook, called after each check with its type and result; may be nil
 	Log      *slog.Logger
 }
 
@@ -93,7 +93,7 @@ type addr struct {
 // addressState holds the timer and the checks of one ip:port.
 type addressState struct {
 	addr
-	interval int // ms until the next round; a moving average of response times
+	interval int // milliseconds until the next round; a moving average of response times
 	timer    *time.Timer
 	checks   map[Key]*check
 }
@@ -102,7 +102,7 @@ type addressState struct {
 type check struct {
 	address          *addressState
 	target           Target
-	passes, failures int // consecutive results
+	passes, failures int // the numbers of consecutive passed and failed checks
 	last             outcome
 	startedAt        time.Time // start of the latest check
 	running          bool
@@ -363,7 +363,7 @@ func (s *Scheduler) record(c *check, t *Target, r Result, took time.Duration) (h
 	return healthy, true
 }
 
-// Made returns the number of checks of one type since startup.
+// Made returns the check count: how many checks of one type have run since startup.
 func (s *Scheduler) Made(kind string) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -23,8 +23,8 @@ const (
 	checkpointIdleInterval = 10 * time.Minute
 	// checkpointTTL is the age at which a checkpoint is discarded as outdated.
 	checkpointTTL = 24 * time.Hour
-	// maxNotesPerCatchUp is how many notes a rewrite emits before it saves concurrent changes.
-	// Rewriting a million notes takes seconds.
+	// maxNotesPerCatchUp is how many checkpoint entries (notes) a rewrite emits before it saves
+	// concurrent changes. Rewriting a million entries takes seconds.
 	maxNotesPerCatchUp = 20_000
 )
 
@@ -57,8 +57,8 @@ type publicationKey struct {
 	key    Key
 }
 
-// Remember creates the checkpoint of s at path. used reports whether the server has run before,
-// even without a checkpoint. Call Remember before registering other observers, and call
+// Remember creates the checkpoint of s at path. hasRunBefore reports whether the server has run
+// before, even without a checkpoint. Call Remember before registering other observers, and call
 // [Memory.Run] after restoring the instances.
 func (s *Service) Remember(path string, used bool) *Memory {
 	m := &Memory{s: s, path: path, hasRunBefore: used, wake: make(chan struct{}, 1), file: notes.New(path), dirty: map[publicationKey]struct{}{}}
@@ -134,8 +134,9 @@ func (m *Memory) Close() error {
 	return m.file.Close()
 }
 
-// write appends the changed notes. It rewrites the whole file if all is set or the append calls for
-// it. Disk errors are only logged, so that clients are still served.
+// write appends the changed notes. It rewrites the whole file instead if rewrite is set, or if the
+// append fails or requests a rewrite. Disk errors are only logged, so that clients are still
+// served.
 func (m *Memory) write(all bool) {
 	m.writeMu.Lock()
 	defer m.writeMu.Unlock()

@@ -61,7 +61,7 @@ type restorer struct {
 	fromCluster     bool // the file was written in cluster mode
 }
 
-// run restores the services whose hash modulo parts equals part.
+// run restores the services whose hash modulo partCount equals partIndex.
 func (r *restorer) run(file *notes.Reader, part, parts uint64) {
 	err := file.Each(func(id, b []byte) {
 		client, names, _ := bytes.Cut(id, []byte(recordSeparator))
@@ -126,9 +126,9 @@ const warmPeerWindow = DefaultDelete * time.Millisecond
 const maxRestoreBatch = 1000
 
 // Rejoin restores the checkpoint on a cluster node; it implements distro's Options.Recall.
-// completeFor is how long the source of the initial load has had all records. If that exceeds this
-// node's downtime or warmPeerWindow, the source is trusted and the checkpoint's instances are
-// ignored. If all nodes were down, each contributes its checkpoint.
+// completeFor is how long the peer that supplied the initial load has had all records. If that
+// exceeds this node's downtime or warmPeerWindow, the peer is trusted and the checkpoint's
+// instances are ignored. If all nodes were down, each contributes its checkpoint.
 func (m *Memory) Rejoin(completeFor time.Duration) (complete bool) {
 	if completeFor >= warmPeerWindow {
 		return true

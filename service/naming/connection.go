@@ -103,8 +103,8 @@ func (s *Service) PublishBatch(ctx context.Context, id string, k Key, all []Regi
 	return s.replicateRemovals(ctx)
 }
 
-// removeSlotsFrom removes c's instances of k in slots from and higher, and reports whether there
-// were any. c.mu must be held.
+// removeSlotsFrom removes c's instances of k in firstSlot and all higher slots, and reports whether
+// there were any. c.mu must be held.
 func (s *Service) removeSlotsFrom(c *client, k Key, from int, now int64) (removed bool) {
 	for i := from; ; i++ {
 		g := c.registrationAt(slotKey{k, i})

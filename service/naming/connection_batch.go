@@ -4,8 +4,9 @@ package naming
 // updates in any order, and removals last. An instance therefore moves to another slot only if its
 // old slot is removed; otherwise a peer could briefly omit it.
 
-// assignSlots orders ins by slot. An instance that is also in before stays in its slot if that slot
-// still exists. The other instances fill the remaining slots in order.
+// assignSlots orders the new batch, ins, by slot. An instance that is also in the previous batch
+// stays in its slot if that slot still exists. The other instances fill the remaining slots in
+// order.
 func assignSlots(before []*Instance, ins []Instance) []Instance {
 	if len(before) == 0 || len(ins) <= 1 {
 		return ins

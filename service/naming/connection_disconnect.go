@@ -35,7 +35,7 @@ type disconnectTracker struct {
 // disconnectWindow is a sliding window of recent disconnects of one kind.
 type disconnectWindow struct {
 	ends    []disconnectEvent // oldest first
-	decided int               // number of leading ends that were already removed or orphaned
+	decided int               // how many leading events have had their clients removed or orphaned
 	timer   *time.Timer
 }
 
@@ -65,9 +65,9 @@ func (w *disconnectWindow) slide(start time.Time) []string {
 	return ids
 }
 
-// Lose handles a connection that closed while this node is running. open is the number of remaining
-// connections. Unlike Disconnect, on a node with many connections it delays removing the instances
-// until a mass disconnect is ruled out.
+// Lose handles a lost connection: one that closed while this node is running. openCount is the
+// number of remaining connections. Unlike Disconnect, on a node with many connections it delays
+// removing the instances until a mass disconnect is ruled out.
 func (s *Service) Lose(id string, open int) {
 	if s.mayBeStale() { // the client may have moved to a node whose updates have not arrived yet
 		s.Moving(id)

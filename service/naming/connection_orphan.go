@@ -36,8 +36,8 @@ func (e *entry) hasSuccessor(i int) bool {
 	return e.anyAtSameAddress(i, func(g *registration) bool { return !g.client.orphaned.Load() })
 }
 
-// anyAtSameAddress reports whether any other registration with the address of e.regs[i] satisfies
-// is. e.mu must be held.
+// anyAtSameAddress reports whether match returns true for any other registration with the address
+// of e.regs[i]. e.mu must be held.
 func (e *entry) anyAtSameAddress(i int, is func(*registration) bool) bool {
 	at := e.regs[i].reported
 	same := func(g *registration) bool { return g.reported.IP == at.IP && g.reported.Port == at.Port }
@@ -99,9 +99,9 @@ func (e *entry) registrationsOf(clients []*client) (all []*registration) {
 	return all
 }
 
-// Dismiss handles a reconnected client's deregistration of ip:port. It removes all instances of k
-// from the orphaned connections that publish this address, because they belonged to the same
-// client.
+// Dismiss removes orphaned instances after a reconnected client deregisters ip:port. It removes all
+// instances of k from the orphaned connections that publish this address, because they belonged to
+// the same client.
 func (s *Service) Dismiss(k Key, ip string, port uint16) {
 	if s.orphans.clients.Load() == 0 {
 		return
@@ -210,9 +210,9 @@ func (r *Registry) markOrphaned(c *client) {
 	}
 }
 
-// Known returns an error if k looks empty only because the server restarted without a usable
-// checkpoint and providers have not had time to register again. On this error, SDKs keep their
-// cached list.
+// Known checks that the instance list of k can be trusted. It returns an error if k looks empty
+// only because the server restarted without a usable checkpoint and providers have not had time to
+// register again. On this error, SDKs keep their cached list.
 func (s *Service) Known(k Key) error {
 	if !s.orphans.unknown.Load() {
 		return nil

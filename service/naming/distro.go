@@ -16,7 +16,7 @@ import (
 // record's owner. Only the owner expires the instance; the other nodes hold replicas. Subscriptions
 // are not replicated.
 
-// Spread holds the dependencies that the registry needs for replication.
+// Spread holds the replication options: the cluster components that the registry needs for Distro.
 type Spread struct {
 	Syncer  *distro.Syncer // must use this Registry as its store
 	Ring    *distro.Ring
@@ -39,9 +39,9 @@ type replication struct {
 	beats  *workQueue[*registration] // registrations with a heartbeat to forward to the owner
 
 	unreachable atomic.Pointer[[]string] // addresses of the unreachable members
-	partitioned atomic.Int64             // when this node last may have been partitioned from a member, in Unix ms
+	partitioned atomic.Int64             // the last time that a partition from any member was suspected, in Unix ms
 	incomplete  atomic.Int64             // like partitioned, but only within maxIncompleteWindow of the member's last response
-	isolated    atomic.Int64             // when this node last may have been partitioned from all members, in Unix ms
+	isolated    atomic.Int64             // the last time that a partition from all members was suspected, in Unix ms
 }
 
 // Replicate enables replication of ephemeral instances. Call it once, before Run and before any
@@ -108,9 +108,9 @@ func (r *Registry) replicateChangeAt(g *registration, ms int64) {
 // client's request timeout.
 const stallTimeout = 500 * time.Millisecond
 
-// backdate gives a stalled registration the revision of its start time, in Unix ms. The client may
-// have given up and deregistered on another node meanwhile, and that removal must win. rev is the
-// revision before the registration.
+// backdate gives a stalled registration a revision based on startMillis, the Unix time at which the
+// request started. The client may have timed out and deregistered on another node meanwhile, and
+// that removal must win. rev is the revision before the registration.
 func (r *Registry) backdate(c *client, k Key, rev uint64, began int64) {
 	if r.replicas != nil && time.Now().UnixMilli()-began > stallTimeout.Milliseconds() {
 		g := c.registration(k)

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// recordSeparator joins the parts of a Distro record ID: client ID, namespace, group, service and,
+// idPartSeparator joins the parts of a Distro record ID: client ID, namespace, group, service and,
 // if it is not 0, the slot. No name contains a zero byte.
 const recordSeparator = "\x00"
 

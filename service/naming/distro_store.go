@@ -198,9 +198,9 @@ func (r *Registry) storeReplica(c *client, p slotKey, in *Instance, rec *distro.
 	return true
 }
 
-// markConfirmed records that a peer has sent g. The owner of an HTTP client ignores this and goes
-// by the last heartbeat only. Otherwise a restarted owner would restart the timeout whenever a peer
-// sent a slightly later time. client.mu must be held.
+// markConfirmed records that a peer has sent reg. It does nothing on the owner of an HTTP client,
+// which relies on the last heartbeat only. Otherwise a restarted owner would restart the timeout
+// whenever a peer sent a slightly later time. client.mu must be held.
 func (r *Registry) markConfirmed(g *registration, now int64) {
 	if _, owned := r.ownedSince(g.client); !owned || g.client.connected {
 		g.lastConfirmed.Store(now)

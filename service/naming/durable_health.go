@@ -6,8 +6,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// ForceHealth sets the health of a persistent instance manually, on behalf of user by. The
-// instance's cluster must have health checks disabled. A missing or ephemeral instance is ignored.
+// ForceHealth sets the health of a persistent instance manually, on behalf of user. The instance's
+// cluster must have health checks disabled. A missing or ephemeral instance is ignored.
 func (s *Service) ForceHealth(ctx context.Context, k Key, ip string, port uint16, cluster string, healthy bool, by string) error {
 	v := s.View(k)
 	set, given := v.Meta.Cluster(cluster)

@@ -17,8 +17,8 @@ type Spec struct {
 	Key       Key
 	Ephemeral bool // the kind of its instances; ignored on update
 	Threshold float32
-	Metadata  string // unparsed
-	Selector  string // unparsed
+	Metadata  string // the metadata parameter, not yet parsed
+	Selector  string // the selector parameter, not yet parsed
 }
 
 // stripedLock returns the lock that serializes this node's read-modify-write operations on the
@@ -99,7 +99,7 @@ func (s *Service) DeleteService(ctx context.Context, k Key) error {
 	if err := s.o.Current(ctx); err != nil {
 		return err
 	}
-	monitored := s.monitored != nil && s.monitored(k) // its locks precede the registry's in the lock order
+	monitored := s.monitored != nil && s.monitored(k) // called before locking, because the callback's locks precede the registry's
 	lock := s.stripedLock(k)
 	lock.Lock()
 	defer lock.Unlock()
@@ -124,8 +124,8 @@ type ClusterSpec struct {
 	Cluster         string
 	CheckPort       int
 	UseInstancePort bool
-	Checker         string // unparsed JSON
-	Metadata        string // unparsed
+	Checker         string // the health check settings as JSON, not yet parsed
+	Metadata        string // the metadata parameter, not yet parsed
 }
 
 // UpdateCluster replaces the settings of a cluster of a service. The cluster need not

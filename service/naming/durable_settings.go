@@ -41,7 +41,7 @@ func (m *Meta) Cluster(name string) (Cluster, bool) {
 	return defaultCluster(), false
 }
 
-// protects reports whether the healthy share of n instances is at or below the protection
+// protects reports whether healthyCount out of total instances is at or below the protection
 // threshold, so that all of them receive traffic. The default threshold of 0 disables protection.
 func (m *Meta) protects(healthy, n int) bool {
 	return m != nil && m.Threshold > 0 && n > 0 && float32(healthy)/float32(n) <= m.Threshold
@@ -65,11 +65,11 @@ const maxCheckerBytes = 16 << 10
 // Checker describes the health check of a cluster's persistent instances.
 type Checker struct {
 	Type    string
-	Path    string // HTTP
+	Path    string // HTTP: the request path
 	Headers string // HTTP: Name:Value|Name2:Value2
-	Expect  int    // HTTP: stored and displayed, but unused, as in Nacos
-	User    string // MYSQL
-	Pwd     string // MYSQL
+	Expect  int    // HTTP: the expected status; stored and displayed, but unused, as in Nacos
+	User    string // MYSQL, REDIS: the username
+	Pwd     string // MYSQL, REDIS: the password
 	Cmd     string // MYSQL: the statement; GRPC: the service name
 }
 

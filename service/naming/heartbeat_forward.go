@@ -36,9 +36,9 @@ func (s *replication) queueBeat(g *registration) {
 	}
 }
 
-// Answers reports whether this node can handle a heartbeat for an instance that another node owns.
-// That requires a healthy replica and a timeout long enough for forwarding. It is always false in
-// standalone mode.
+// Answers reports whether this node can handle a heartbeat locally for an instance that another
+// node owns. That requires a healthy replica and a timeout long enough for forwarding. It is always
+// false in standalone mode.
 func (s *Service) Answers(k Key, ip string, port uint16) bool {
 	if s.replicas == nil {
 		return false

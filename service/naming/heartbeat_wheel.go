@@ -41,7 +41,7 @@ func (w *timerWheel) bucketAt(second int64) (*bucket, uint32) {
 // earlier check is pending, because that check schedules the next. entry.mu must be held.
 func (w *timerWheel) schedule(g *registration) { w.scheduleFrom(g, g.lastHeard()) }
 
-// scheduleFrom is like schedule, but measures the timeout from last, in Unix ms.
+// scheduleFrom is like schedule, but measures the timeout from startMillis, a Unix time.
 func (w *timerWheel) scheduleFrom(g *registration, last int64) {
 	if !g.client.ephemeral || g.client.connected {
 		return
@@ -63,7 +63,7 @@ func (w *timerWheel) scheduleFrom(g *registration, last int64) {
 	b.regs = append(b.regs, g)
 }
 
-// scheduleClient schedules an idle check of c no later than when, in Unix ms.
+// scheduleClient schedules an idle check of c no later than dueMillis, a Unix time.
 func (w *timerWheel) scheduleClient(c *client, when int64) {
 	if !c.ephemeral || c.connected {
 		return
@@ -97,7 +97,7 @@ func (w *timerWheel) isScheduled(c *client) bool {
 	return c.checkDue != 0
 }
 
-// scheduleAt schedules a check of g at a fixed time, regardless of its heartbeats.
+// scheduleAt schedules a check of reg at a fixed time, regardless of its heartbeats.
 func (w *timerWheel) scheduleAt(g *registration, when time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -106,7 +106,7 @@ func (w *timerWheel) scheduleAt(g *registration, when time.Time) {
 	b.regs = append(b.regs, g)
 }
 
-// scheduleTombstone schedules the removal of a tombstone at when, in Unix ms.
+// scheduleTombstone schedules the removal of a tombstone at dueMillis, a Unix time.
 func (w *timerWheel) scheduleTombstone(k tombstoneKey, when int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -114,8 +114,8 @@ func (w *timerWheel) scheduleTombstone(k tombstoneKey, when int64) {
 	b.tombstones = append(b.tombstones, k)
 }
 
-// scheduleCleanup schedules an expiry check of a service's settings and overlays at when, in Unix
-// ms.
+// scheduleCleanup schedules an expiry check of a service's settings and overlays at dueMillis, a
+// Unix time.
 func (w *timerWheel) scheduleCleanup(k Key, when int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -240,7 +240,7 @@ func (sp *namespaceIndex) replace(e *entry, previous, current *Brief) {
 	}
 }
 
-// setMembership adds item to set if in is true, and removes it otherwise.
+// setMembership adds item to set if isMember is true, and removes it otherwise.
 func setMembership[T comparable](set map[T]struct{}, item T, in bool) {
 	if in {
 		set[item] = struct{}{}

@@ -76,7 +76,8 @@ func (r *Registry) FirstClients(in Scope, n int, match func(*ClientInfo) bool) (
 	return ids, total
 }
 
-// Roll is a query for the clients on the first rows of a list grouped by IP address.
+// Roll is an address list query: it selects the clients on the first rows of a list grouped by IP
+// address.
 //
 // Most addresses are plain: their clients have no connection or subscription, and publish
 // fault-free instances in one namespace. Plain rows sort by the first service of their first client

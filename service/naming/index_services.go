@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// Scope restricts a query to a namespace and to a viewer's permissions. The zero value covers the
-// whole registry.
+// Scope restricts a query to a namespace and to the permissions of the user Who. The zero value
+// covers the whole registry.
 type Scope struct {
 	Namespace string // "" means all namespaces
 	Who       auth.Viewer

@@ -17,8 +17,8 @@ type sortedSet[T any] struct {
 	runs    [][]T // no run is empty
 }
 
-// seek returns the position of the first item for which reached is true, or the end of the last
-// run. The set must not be empty.
+// seek returns the position of the first item for which the predicate reached is true, or the end
+// of the last run. The set must not be empty.
 func (o *sortedSet[T]) seek(reached func(T) bool) (run, at int) {
 	run = sort.Search(len(o.runs)-1, func(i int) bool { return reached(o.runs[i][len(o.runs[i])-1]) })
 	items := o.runs[run]

@@ -179,10 +179,10 @@ type Sums struct {
 	Services  int
 	Empty     int // services without instances
 	Offline   int // services whose healthy instances are all disabled
-	Ailing    int // services that have an unhealthy instance and are not offline
+	Ailing    int // degraded services: they have an unhealthy instance and are not offline
 	Down      int // services whose instances are all unhealthy
 	Protected int // services whose protection threshold is in effect
-	Kept      int // services with instances or stored settings
+	Kept      int // services that cleanup will retain: they have instances or stored settings
 
 	Instances, Healthy, Disabled, Serving int // instance counts, as in Views
 	Placed                                int // instances including duplicates within a batch

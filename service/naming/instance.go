@@ -40,7 +40,7 @@ type Instance struct {
 	Enabled      bool
 	Ephemeral    bool
 	idKind       idKind
-	selfDisabled bool // the running client disabled it, as before a shutdown; a split never re-enables it
+	selfDisabled bool // disabled by its running client, such as before a shutdown; a traffic split never re-enables it
 }
 
 // equal reports whether i and o look identical to callers.

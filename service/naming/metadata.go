@@ -116,7 +116,7 @@ func (m *Metadata) with(top *Metadata) *Metadata {
 	return NewMetadata(slices.Concat(m.pairs, top.pairs))
 }
 
-// without returns m without the names in gone.
+// without returns m without the names that occur in removed.
 func (m *Metadata) without(gone *Metadata) *Metadata {
 	if m.Len() == 0 || gone.Len() == 0 {
 		return m
@@ -144,8 +144,8 @@ func (m *Metadata) diffFrom(reported *Metadata) *Metadata {
 	}))
 }
 
-// nullsFor returns a null entry for each name in gone that m contains and that the overlay set has
-// no value for.
+// nullsFor returns the null entries that hide the client's values of the names in removed. It
+// includes each such name that m, the client's metadata, contains and overlay has no value for.
 func (m *Metadata) nullsFor(gone, set *Metadata) *Metadata {
 	var out []Pair
 	for _, p := range gone.Pairs() {

@@ -31,7 +31,7 @@ type Overlay struct {
 // new and does not inherit the overlay.
 const overlayGraceWindow = 2 * time.Second
 
-// apply returns a copy of in with the overlay applied.
+// apply returns a copy of the instance with the overlay applied.
 func (o *Overlay) apply(in *Instance) *Instance {
 	out := *in
 	if o.Weight != nil {
@@ -110,8 +110,8 @@ func (r *Registry) expireOverlays(e *entry, now int64) {
 	}
 }
 
-// recordDeregistration journals a deregistration by user by, and schedules the deletion of the
-// instance's overlay. The caller may hold a client's lock.
+// recordDeregistration journals that user has deregistered an instance, and schedules the deletion
+// of the instance's overlay. The caller may hold a client's lock.
 func (r *Registry) recordDeregistration(k Key, in *Instance, by string) {
 	r.recordEvent(Deregistered, k, in, by)
 	e := r.entry(k)

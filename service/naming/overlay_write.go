@@ -57,7 +57,7 @@ func (s *Service) instanceAndOverlay(k Key, key overlayKey) (reported *Instance,
 	return e.split.forceEnable(e.reportedAt(key), &o), o
 }
 
-// Said records which fields an instance update request contains.
+// Said is a field mask: it records which fields an instance update request contains.
 type Said struct{ Weight, Enabled, Metadata bool }
 
 // Update overrides the fields of an instance that the request contains. If it contains none of
@@ -98,7 +98,7 @@ type Patch struct {
 	Cluster  string
 	Weight   *float64
 	Enabled  *bool
-	Metadata *string // unparsed; replaces the overlay's metadata
+	Metadata *string // the metadata parameter, not yet parsed; replaces the overlay's metadata
 	By       string  // unused; the context identifies the user, see audit.With
 }
 
@@ -157,7 +157,7 @@ func (c *overlayChange) apply(reported *Instance, o *Overlay) {
 	}
 }
 
-// nilIfEqual returns nil if *v equals same, and v otherwise.
+// nilIfEqual returns nil if *v equals reported, and v otherwise.
 func nilIfEqual[T comparable](v *T, same T) *T {
 	if *v == same {
 		return nil
@@ -196,7 +196,7 @@ func (v *View) find(k overlayKey) *Instance {
 type Batch struct {
 	Key       Key
 	Remove    bool   // remove the keys in Metadata instead of setting them
-	Metadata  string // unparsed
+	Metadata  string // the metadata parameter, not yet parsed
 	Instances []At   // empty means all instances of the service
 	By        string // unused; the context identifies the user, see audit.With
 }

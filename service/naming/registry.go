@@ -195,7 +195,7 @@ func (e *entry) revive() {
 	e.exists = true
 }
 
-// replaceInstance makes in the reported instance of g. client.mu and entry.mu must be held.
+// replaceInstance sets the reported instance of reg to inst. client.mu and entry.mu must be held.
 func (r *Registry) replaceInstance(g *registration, in *Instance, now int64) {
 	old := g.reported
 	if moved := old.IP != in.IP || old.Port != in.Port; moved { // only a connection can change the address

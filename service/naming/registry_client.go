@@ -106,8 +106,8 @@ func (c *client) internIP(ip string) string {
 	return strings.Clone(ip)
 }
 
-// internInstance returns a copy of in that is safe to retain. A provider that registers the same
-// instance under many service names shares one copy. c.mu must be held.
+// internInstance returns a copy of the instance that is safe to retain. A provider that registers
+// the same instance under many service names shares one copy. c.mu must be held.
 func (c *client) internInstance(in *Instance) *Instance {
 	if n := len(c.regs); n > 0 && *c.regs[n-1].reported == *in {
 		return c.regs[n-1].reported
@@ -198,7 +198,7 @@ func (c *client) removeRegistration(g *registration) {
 }
 
 // compactRegs releases excess capacity of regs. A single registration, the common case, is stored
-// in the inline array one, which saves a heap object.
+// in the array inline, which saves a heap object.
 func compactRegs(regs []*registration, one *[1]*registration) []*registration {
 	if len(regs) <= 1 {
 		clear(one[copy(one[:], regs):])

@@ -12,10 +12,10 @@ type Detail struct {
 	Sent     *Instance // the instance as its client registered it
 	Set      *Overlay  // the operator's override, or nil
 	ClientID string
-	Heard    int64 // see Placed.Heard
+	Heard    int64 // the client's last activity, in Unix ms; see Placed.Heard
 }
 
-// Placed is an instance together with its service, for lists that span services.
+// Placed is a list row: an instance together with its service, for lists that span services.
 type Placed struct {
 	Key   *Key      // read-only
 	Shown *Instance // the effective instance that callers see
@@ -118,8 +118,8 @@ func (s *Service) DetailOf(k Key, at At) (Detail, bool) {
 	return p.Detail(), true
 }
 
-// PutBack replaces an instance's overlay with an earlier one. If set is nil, it removes the
-// overlay.
+// PutBack restores an instance's overlay to the earlier value previous. If previous is nil, it
+// removes the overlay.
 func (s *Service) PutBack(ctx context.Context, k Key, at At, set *Overlay, by string) error {
 	if set == nil {
 		return s.Reset(ctx, k, []At{at}, by)

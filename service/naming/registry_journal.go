@@ -30,7 +30,7 @@ type Happening struct {
 	Port    uint16
 	Cluster string
 	By      string    // the requesting user, or "" if there is no authenticated user
-	Set     *Operator // set only for Operated
+	Set     *Operator // the fields that the operator changed; set only if Kind is Operated
 }
 
 // Operator lists the instance fields that an operator changed. A nil field was not changed.
@@ -69,7 +69,7 @@ func (r *Registry) journalOf(k Key) *journalRing {
 // OnHappening before Run.
 func (r *Registry) OnHappening(fn func(Key)) { r.journal.observers = append(r.journal.observers, fn) }
 
-// recordEvent journals an event for instance in of service k.
+// recordEvent journals an event for an instance of service k.
 func (r *Registry) recordEvent(kind string, k Key, in *Instance, by string) {
 	r.appendEvent(&Happening{Kind: kind, Key: k, IP: in.IP, Port: in.Port, Cluster: in.Cluster, By: by})
 }

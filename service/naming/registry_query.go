@@ -20,7 +20,7 @@ func (s *Service) Views(match func(Key) bool) []*View {
 	return out
 }
 
-// Shown is like Views, but the result is unsorted.
+// Shown returns the same Views as the method Views, but unsorted.
 func (s *Service) Shown(match func(Key) bool) []*View {
 	var out []*View
 	s.eachEntry(func(e *entry) {
@@ -178,8 +178,8 @@ func (c *client) info() ClientInfo {
 }
 
 // ClientsHere returns the unsorted IDs of the local clients that satisfy match and use a service
-// for which sees is true. Local clients are owned by this node or subscribe here. match must not
-// retain its argument. Unlike FirstClients, it scans all clients.
+// for which isVisible is true. Local clients are owned by this node or subscribe here. match must
+// not retain its argument. Unlike FirstClients, it scans all clients.
 func (s *Service) ClientsHere(match func(*ClientInfo) bool, sees func(Key) bool) []string {
 	var ids []string
 	var info ClientInfo // reused to avoid allocations
@@ -198,7 +198,7 @@ func (s *Service) ClientsHere(match func(*ClientInfo) bool, sees func(Key) bool)
 	return ids
 }
 
-// usesService reports whether c publishes or subscribes to a service for which sees is true.
+// usesService reports whether c publishes or subscribes to a service for which isVisible is true.
 func (c *client) usesService(sees func(Key) bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -206,7 +206,7 @@ func (c *client) usesService(sees func(Key) bool) bool {
 		slices.ContainsFunc(c.subs, func(b *subscription) bool { return sees(b.entry.key) })
 }
 
-// AnswersFor reports whether the client exists and this node owns it.
+// AnswersFor reports whether this node is the owner of an existing client.
 func (s *Service) AnswersFor(id string) bool {
 	c := s.client([]byte(id))
 	return c != nil && s.ownsClient(c)

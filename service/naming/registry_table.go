@@ -31,7 +31,7 @@ func (t *table[T]) next(i int) int {
 	return i
 }
 
-// findSlot returns the slot of the item that has the hash and satisfies is, or -1.
+// findSlot returns the slot of the item that has the hash and for which match is true, or -1.
 func (t *table[T]) findSlot(hash uint64, is func(*T) bool) int {
 	if t.n == 0 {
 		return -1
@@ -45,7 +45,7 @@ func (t *table[T]) findSlot(hash uint64, is func(*T) bool) int {
 	return -1
 }
 
-// find returns the item that has the hash and satisfies is, or nil.
+// find returns the item that has the hash and for which match is true, or nil.
 func (t *table[T]) find(hash uint64, is func(*T) bool) *T {
 	if i := t.findSlot(hash, is); i >= 0 {
 		return t.items[i]
@@ -121,7 +121,7 @@ type shard[T any] struct {
 // sharded is a table that is safe for concurrent use.
 type sharded[T any] [numShards]shard[T]
 
-// find returns the item that has the hash and satisfies is, or nil.
+// find returns the item that has the hash and for which match is true, or nil.
 func (all *sharded[T]) find(hash uint64, is func(*T) bool) *T {
 	s := &all[hash%numShards]
 	s.RLock()

@@ -120,7 +120,7 @@ type Registration struct {
 	Healthy   bool
 	Enabled   bool
 	Ephemeral bool
-	Metadata  string // unparsed
+	Metadata  string // the metadata parameter, not yet parsed
 
 	ShowID bool // generate an instanceId, as the v1 and gRPC APIs do
 

@@ -17,7 +17,7 @@ type Subscriber struct {
 	Clusters string // comma-separated, as requested; blank means all
 	App      string
 	Agent    string
-	Unsaid   bool // the request had no clusters field; possible only over a connection
+	Unsaid   bool // omit the clusters field, because the request had none; possible only over a connection
 
 	By Caller `json:"-"` // the subscribing caller; only EachSubscriber returns it
 }

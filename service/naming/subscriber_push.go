@@ -11,11 +11,12 @@ func (r *Registry) Followed(k Key) bool {
 	return len(e.subs) > 0
 }
 
-// Follower describes a subscription to the code that sends pushes.
+// Follower is a push recipient: it describes a subscription to the code that sends pushes. It is
+// unrelated to a Raft follower.
 type Follower struct {
 	ClientID string
 	Clusters string // comma-separated, as requested
-	Unsaid   bool   // the request had no clusters field
+	Unsaid   bool   // omit the clusters field, because the request had none
 	Consumer string // the subscriber's IP if a label selector applies, otherwise ""
 	By       Caller
 	Denied   bool // the user lacks permission and must not be notified

@@ -14,8 +14,8 @@ type Use struct {
 // client that publishes each interface as a service would link every service to every other.
 const maxOwnServices = 8
 
-// Uses counts this node's subscribers per dependency, for the services for which sees is true. If
-// byAddress is set, subscribers are identified only by IP.
+// Uses counts this node's subscribers per dependency, for the services for which isVisible is true.
+// If byAddress is set, subscribers are identified only by IP.
 func (s *Service) Uses(sees func(Key) bool, byAddress bool) map[Use]int {
 	type pair struct {
 		c   *client
@@ -66,8 +66,8 @@ func (s *Service) Uses(sees func(Key) bool, byAddress bool) map[Use]int {
 	return out
 }
 
-// visibleServices returns the services that c publishes and for which sees is true, or nil if there
-// are more than maxOwnServices.
+// visibleServices returns the services that c publishes and for which isVisible is true, or nil if
+// there are more than maxOwnServices.
 func (c *client) visibleServices(sees func(Key) bool) (all []Key) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -110,8 +110,8 @@ func (v *View) add(in *Instance) {
 	}
 }
 
-// containsEqual reports whether v already has an instance equal to in, which can happen within a
-// batch. It relies on instances being added in address order.
+// containsEqual reports whether v already has an equal instance, which can happen within a batch.
+// It relies on instances being added in address order.
 func (v *View) containsEqual(in *Instance) bool {
 	for _, o := range slices.Backward(v.Instances) {
 		switch {

@@ -18,9 +18,9 @@ type ackSet struct {
 
 type ackKey struct{ id, clusters string }
 
-// Receipts returns a function that reports whether a subscriber has acknowledged the current state
-// of t. version is an increasing number that the caller assigns to that state. The first call with
-// a new version pushes t again.
+// Receipts tracks acknowledgments: it returns a function that reports whether a subscriber has
+// acknowledged the current state of t. version is an increasing number that the caller assigns to
+// that state. The first call with a new version pushes t again.
 func (h *Hub) Receipts(t Topic, version int64) (has func(id, clusters string) bool) {
 	h.mu.Lock()
 	r := h.ackSetOf(t)

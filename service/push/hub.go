@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// Greeting is the delay before a new subscriber's initial push. As in Nacos, that push covers
-	// any change made just after the subscribe response.
+	// Greeting is the initial push delay for a new subscriber. As in Nacos, that push covers any
+	// change made just after the subscribe response.
 	Greeting = 500 * time.Millisecond
 	// perPushDelay and perByteDelay extend the batching window in proportion to a fan-out's size.
 	// They limit one topic to 20,000 pushes or 100 MB per second.
@@ -30,7 +30,7 @@ type Options struct {
 	Window time.Duration
 	// Retry is the delay before a failed push is retried. The retry carries the latest state.
 	Retry time.Duration
-	// Subscribers appends the subscribers of t to into.
+	// Subscribers appends the subscribers of t to the given slice and returns the result.
 	Subscribers func(t Topic, into []Subscriber) []Subscriber
 	// Followed is a cheap check of whether t may have subscribers. Nil means always.
 	Followed func(t Topic) bool
@@ -195,7 +195,7 @@ func (h *Hub) send(id string, c Conn, m Message) {
 	h.Again(id, m)
 }
 
-// Again schedules a new push, with the latest state, for a subscriber that did not receive m. It
+// Again schedules a retry, with the latest state, for a subscriber that did not receive m. It
 // ignores messages queued with Tell, which their sender must retry.
 func (h *Hub) Again(id string, m Message) {
 	if n, ok := m.Key.(topicKey); ok {

@@ -16,7 +16,7 @@ type Topic struct{ Namespace, Group, Service string }
 type Subscriber struct {
 	ID       string // the connection ID
 	Clusters string // comma-separated, as requested; "" means all
-	Unsaid   bool   // the request had no clusters field
+	Unsaid   bool   // omit the clusters field, because the request had none
 	Consumer string // the subscriber's IP if its list depends on it, otherwise ""
 	Hidden   bool   // the subscriber is not allowed to see the instances
 }

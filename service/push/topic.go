@@ -15,7 +15,7 @@ type topicState struct {
 	due         bool        // the delay of the subscribers in delayed has passed
 	delayTimer  *time.Timer // sets due
 
-	next, current *Change // the changes behind the next and the running fan-out; may be nil
+	next, current *Change // the changes that caused the next and the running fan-out; may be nil
 }
 
 func (t *topicState) stop() {
@@ -138,8 +138,8 @@ func (h *Hub) runWorker(ctx context.Context) {
 	}
 }
 
-// takeReady dequeues the next ready topic. only is the set of subscribers to notify: nil means all,
-// and it is empty while pushes are disabled.
+// takeReady dequeues the next ready topic. recipients is the set of subscriber IDs to notify: nil
+// means all, and it is empty while pushes are disabled.
 func (h *Hub) takeReady() (t Topic, s *topicState, only map[string]struct{}, ok bool) {
 	on := h.o.Enabled == nil || h.o.Enabled()
 	h.mu.Lock()
@@ -225,8 +225,8 @@ type topicKey struct {
 	clusters string
 }
 
-// run pushes t to its subscribers, restricted to only unless that is nil. It returns the total load
-// of the pushes.
+// run pushes t to the subscribers in recipients, or to all subscribers if recipients is nil. It
+// returns the total load of the pushes; see Content.load.
 func (f *fanOut) run(h *Hub, t Topic, only map[string]struct{}) (load time.Duration) {
 	f.subs = h.o.Subscribers(t, f.subs[:0])
 	if len(f.subs) == 0 {

@@ -27,7 +27,8 @@ func (c claims) object(name string) claims {
 	return m
 }
 
-// is reports whether a boolean claim is present and equal to want. Some providers send booleans as strings.
+// hasBool reports whether a boolean claim is present and equal to want. Some providers send
+// booleans as strings.
 func (c claims) is(name string, want bool) bool {
 	if s, ok := c[name].(string); ok {
 		return strings.EqualFold(s, "true") == want
@@ -135,7 +136,7 @@ func (all sources) hasList(path string) bool {
 	return namesIn(v) != nil
 }
 
-// unverified reports whether name is an email address that a source marks as not verified.
+// isUnverifiedEmail reports whether name is an email address that a source marks as not verified.
 // Entra ID uses xms_edov instead of email_verified.
 func (all sources) unverified(name string) bool {
 	return slices.ContainsFunc(all, func(s source) bool {
@@ -147,8 +148,8 @@ func (all sources) unverified(name string) bool {
 	})
 }
 
-// withheld returns the name of the source that marks a claim as omitted, or "". Entra ID does this
-// when a user has too many groups. The URL in _claim_sources is never requested.
+// withheldBy returns the name of the source that marks a claim as omitted, or "". Entra ID omits
+// the claim when a user has too many groups. The URL in _claim_sources is never requested.
 func (all sources) withheld(name string) string {
 	for _, s := range all {
 		if s.claims.object("_claim_names")[name] != nil || name == groupsClaim && s.claims.is("hasgroups", true) {

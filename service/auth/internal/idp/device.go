@@ -24,9 +24,9 @@ import (
 
 // Device holds the login instructions that the command line shows to the user.
 type Device struct {
-	URL      string // the verification URL, including the code if the provider supports that
+	URL      string // the verification URL; it includes UserCode if the provider supports that
 	UserCode string
-	Interval time.Duration // between polls
+	Interval time.Duration // how long the command line waits between polls
 }
 
 // Errors that PollDevice returns while the user has not yet logged in.

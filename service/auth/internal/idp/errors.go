@@ -18,7 +18,7 @@ var (
 	errDenied        = service.Errorf(service.Unauthorized, "the login was denied at the identity provider").Keyed("sso_denied")
 
 	// ErrLapsed is returned for a login attempt that has expired, was already used, or was started
-	// elsewhere.
+	// by another client.
 	ErrLapsed = service.Errorf(service.Unauthorized, "this login attempt has expired or is no longer valid; log in again").Keyed("sso_lapsed")
 )
 

@@ -84,7 +84,7 @@ func (p *Provider) Finish(ctx context.Context, a *Attempt, code string) (_ Perso
 		return Person{}, "", err
 	}
 	t, err := p.oauthConfig(d, a.Callback).Exchange(oidc.ClientContext(ctx, p.o.HTTP), code, oauth2.VerifierOption(a.Verifier))
-	if e, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its message may include the whole response
+	if e, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // the message of this error may include the whole response, so it is not logged
 		return Person{}, "", p.responseError(e.Response.StatusCode, e.ErrorCode, e.ErrorDescription)
 	}
 	if err != nil {
@@ -92,7 +92,7 @@ func (p *Provider) Finish(ctx context.Context, a *Attempt, code string) (_ Perso
 	}
 	idToken, _ = t.Extra("id_token").(string)
 	who, err := p.personFromLogin(ctx, idToken, t.AccessToken, a.nonce())
-	if p.o.NoNonce { // without the nonce it would pass as a bearer token, and logout URLs expose it
+	if p.o.NoNonce { // without a nonce the ID token would be valid as a bearer token, and logout URLs expose it
 		idToken = ""
 	}
 	return who, idToken, err
@@ -131,7 +131,7 @@ func (p *Provider) personFromLogin(ctx context.Context, idToken, accessToken, no
 }
 
 // Logout returns the provider's logout URL, or "" if it has no logout endpoint. idToken may be
-// empty. The provider then redirects to back.
+// empty. After the logout, the provider redirects the browser to returnURL.
 func (p *Provider) Logout(ctx context.Context, idToken, back string) (string, error) {
 	d, err := p.discoveryWithin(ctx, minRefreshInterval)
 	if err != nil || d.Logout == "" {

@@ -12,7 +12,7 @@ const (
 	realmRolesClaim = "realm_access.roles"
 )
 
-// Person is the user or application that a login or a token describes.
+// Person is an identity at the provider: the user or application that a login or a token describes.
 type Person struct {
 	Subject string
 	// FormerSubject is the subject under which earlier releases may have recorded this person, or "".
@@ -21,14 +21,14 @@ type Person struct {
 	// unverified email address.
 	Name, NameClaim string
 	GroupClaims     []GroupClaim
-	ClaimNames      map[string][]string // by source
+	ClaimNames      map[string][]string // the names of all claims, keyed by their source, such as "idToken"
 	Warnings        []string
 	Issued, Expires time.Time
-	Login           bool // false for a bearer token
+	Login           bool // true for an interactive login, false for a bearer token
 	UserInfoDown    bool // the UserInfo request failed in a way that a retry may fix
 
 	sources      sources
-	userInfoRead bool // also true if the provider has no UserInfo endpoint
+	userInfoRead bool // UserInfo was queried successfully, or the provider has no such endpoint
 	oktaToken    bool
 }
 
@@ -38,7 +38,7 @@ type GroupClaim struct {
 	Source  string   `json:"source"`
 	Values  []string `json:"values"`
 	Admin   bool     `json:"admin,omitempty"`   // the claim makes the person an administrator
-	Unknown string   `json:"unknown,omitempty"` // why the current values are unknown
+	Unknown string   `json:"unknown,omitempty"` // why the current values could not be read; "" if they were read
 }
 
 // FromUserInfo reports whether the claim came from the UserInfo endpoint.
@@ -47,8 +47,8 @@ func (c GroupClaim) FromUserInfo() bool { return c.Source == fromUserInfo }
 // Unnamed reports whether the provider sent no username, so that Name is only the subject.
 func (who *Person) Unnamed() bool { return who.Name == who.Subject }
 
-// Misses reports whether the person's claims say nothing about a claim that an earlier login carried.
-// Providers omit an empty list, so an absent claim counts as empty unless its source was not consulted.
+// Misses reports whether a claim from an earlier login is unavailable now, because its source was
+// not consulted. Any other absent claim counts as an empty list, which providers omit.
 func (who *Person) Misses(earlier GroupClaim) bool {
 	if who.userInfoRead || slices.ContainsFunc(who.GroupClaims, func(c GroupClaim) bool { return c.Name == earlier.Name }) {
 		return false

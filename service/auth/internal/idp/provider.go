@@ -33,7 +33,7 @@ type Options struct {
 	NameClaim    string
 	RolesClaim   string
 	AdminRole    string
-	AnyAudience  bool          // accept bearer tokens for any audience
+	AnyAudience  bool          // accept bearer tokens regardless of their aud claim
 	NoNonce      bool          // accept an ID token without a nonce
 	KeysKept     time.Duration // interval between routine key refreshes
 	HTTP         *http.Client  // must have a timeout
@@ -151,8 +151,8 @@ func (p *Provider) refresh(ctx context.Context) (*discovery, error) {
 	return nil, errDown
 }
 
-// discoveryWithin returns a discovery document that is newer than age, fetching it if necessary.
-// Before a redirect, a short age also confirms that the provider is reachable.
+// discoveryWithin returns a discovery document that is younger than maxAge, fetching it if
+// necessary. Before a redirect, a short maxAge also confirms that the provider is reachable.
 func (p *Provider) discoveryWithin(ctx context.Context, age time.Duration) (*discovery, error) {
 	if known := p.discovery.Load(); known != nil && time.Since(known.fetchedAt) < age {
 		return known, nil

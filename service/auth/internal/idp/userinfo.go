@@ -20,8 +20,9 @@ const (
 	bearerUserInfoTimeout = time.Second
 )
 
-// AddUserInfo returns who with the claims from the provider's UserInfo endpoint, if it has one.
-// A failure is logged and recorded in the result, and the claims from the tokens still apply.
+// AddUserInfo returns a copy of person with the claims from the provider's UserInfo endpoint, if it
+// has one. A failure is logged and recorded in the result, and the claims from the tokens still
+// apply.
 func (p *Provider) AddUserInfo(ctx context.Context, who *Person, accessToken string) Person {
 	d := p.discovery.Load()
 	if d == nil || d.UserInfo == "" {
