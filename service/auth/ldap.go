@@ -88,7 +88,7 @@ func (l *LDAP) Authenticate(ctx context.Context, user, password string) (string,
 
 func (l *LDAP) login(ctx context.Context, user, password string) (ldapUser, error) {
 	if password == "" { // a bind with an empty password succeeds for any name (RFC 4513 §5.1.2)
-		return ldapUser{}, service.Errorf(service.Unauthorized, msgUnknown)
+		return ldapUser{}, service.Errorf(service.Unauthorized, msgUserNotFound)
 	}
 	if !l.o.CaseSensitive {
 		user = strings.ToLower(user)
@@ -123,7 +123,7 @@ func (l *LDAP) login(ctx context.Context, user, password string) (ldapUser, erro
 	case err == nil:
 		return l.resolveGroups(c, user, entry), nil
 	case isAccountRejection(err):
-		return ldapUser{}, service.Wrap(service.Unauthorized, err, msgUnknown)
+		return ldapUser{}, service.Wrap(service.Unauthorized, err, msgUserNotFound)
 	default:
 		return ldapUser{}, service.Wrap(service.Unavailable, err, "the LDAP server is unavailable")
 	}
@@ -172,11 +172,11 @@ func (l *LDAP) findUser(c *ldap.Conn, user string) (*ldap.Entry, error) {
 		2, int(l.o.Timeout.Seconds()), false, filter, wanted, nil))
 	switch {
 	case ldap.IsErrorWithCode(err, ldap.LDAPResultNoSuchObject):
-		return nil, service.Errorf(service.Unauthorized, msgUnknown)
+		return nil, service.Errorf(service.Unauthorized, msgUserNotFound)
 	case err != nil && !ldap.IsErrorWithCode(err, ldap.LDAPResultSizeLimitExceeded):
 		return nil, service.Wrap(service.Unavailable, err, "the LDAP server is unavailable")
 	case err != nil || len(res.Entries) != 1: // no match, or several
-		return nil, service.Wrap(service.Unauthorized, errors.Join(err), msgUnknown)
+		return nil, service.Wrap(service.Unauthorized, errors.Join(err), msgUserNotFound)
 	}
 	return res.Entries[0], nil
 }

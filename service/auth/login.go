@@ -118,7 +118,7 @@ func (s *Service) loginHash(user, password string) string {
 // hashOf returns the user's stored password hash, or "".
 func (s *Service) hashOf(user string) string {
 	if u := s.snapshots.Load().users[user]; u != nil {
-		return u.hash
+		return u.passwordHash
 	}
 	return ""
 }

@@ -17,8 +17,8 @@ const (
 
 // adminClients tracks the applications that have logged in with an administrator's password.
 type adminClients struct {
-	mu   sync.Mutex // guards last
-	last map[adminClient]adminLogin
+	mu         sync.Mutex // guards last
+	lastLogins map[adminClient]adminLogin
 }
 
 type adminClient struct{ user, address, agent string }
@@ -39,17 +39,17 @@ func (s *Service) NotePassword(user, address, agent string) {
 }
 
 // record stores a login. It skips a repeat within a minute, and new clients once the map is full.
-func (h *adminClients) record(who adminClient, now adminLogin) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if last, known := h.last[who]; known && last.hash == now.hash && now.at.Sub(last.at) < time.Minute || !known && len(h.last) >= maxAdminClients {
+func (c *adminClients) record(who adminClient, now adminLogin) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if last, known := c.lastLogins[who]; known && last.hash == now.hash && now.at.Sub(last.at) < time.Minute || !known && len(c.lastLogins) >= maxAdminClients {
 		return
 	}
-	if h.last == nil {
-		h.last = map[adminClient]adminLogin{}
+	if c.lastLogins == nil {
+		c.lastLogins = map[adminClient]adminLogin{}
 	}
 	// Copy the strings, which could otherwise keep a whole request body in memory.
-	h.last[adminClient{strings.Clone(who.user), strings.Clone(who.address), strings.Clone(who.agent)}] = now
+	c.lastLogins[adminClient{strings.Clone(who.user), strings.Clone(who.address), strings.Clone(who.agent)}] = now
 }
 
 // Holders lists the applications that use an administrator's password, one description for each
@@ -62,12 +62,12 @@ func (s *Service) Holders() (all []string) {
 }
 
 // list removes the outdated entries and describes the rest. It calls outdated with h.mu held.
-func (h *adminClients) list(outdated func(adminClient, adminLogin) bool) (all []string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for who, last := range h.last {
+func (c *adminClients) list(outdated func(adminClient, adminLogin) bool) (all []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for who, last := range c.lastLogins {
 		if outdated(who, last) {
-			delete(h.last, who)
+			delete(c.lastLogins, who)
 			continue
 		}
 		all = append(all, strings.TrimSpace(strings.ToValidUTF8(who.agent, "")+" at "+who.address+" as "+who.user))

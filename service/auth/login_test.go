@@ -124,7 +124,7 @@ func TestLoginTimingHidesUnknownUsers(t *testing.T) {
 	for _, user := range []string{"u", "nobody", "foreign"} {
 		start := time.Now()
 		_, err := s.Login(ctx, user, "wrong", "192.0.2.1")
-		if service.CodeOf(err) != service.Unauthorized || err.Error() != msgUnknown {
+		if service.CodeOf(err) != service.Unauthorized || err.Error() != msgUserNotFound {
 			t.Errorf("%s: %v", user, err)
 		}
 		if took := time.Since(start); took < minDuration {

@@ -30,9 +30,9 @@ const maxLoginNameBytes = 256
 
 // loginThrottle slows down password guessing with an exponential delay.
 type loginThrottle struct {
-	mu       sync.Mutex // guards the following fields
-	attempts map[throttleKey]*loginAttempts
-	waiting  int
+	mu           sync.Mutex // guards the following fields
+	attempts     map[throttleKey]*loginAttempts
+	waitingCount int
 }
 
 // throttleKey is the user and address under which login failures are counted. Its strings are
@@ -55,11 +55,11 @@ func newThrottleKey(user, address string) throttleKey {
 // loginAttempts tracks the logins for one key. Pending logins count as failures, so parallel guesses
 // cannot avoid the delay. The first success releases all delayed logins.
 type loginAttempts struct {
-	failed      int
-	pending     int
-	windowStart time.Time
-	next        time.Time     // when the most recently delayed login may proceed
-	succeeded   chan struct{} // closed when a login succeeds
+	failedCount  int
+	pendingCount int
+	windowStart  time.Time
+	next         time.Time     // when the most recently delayed login may proceed
+	succeeded    chan struct{} // closed when a login succeeds
 }
 
 func newLoginThrottle() *loginThrottle {
@@ -69,13 +69,13 @@ func newLoginThrottle() *loginThrottle {
 // begin delays a login according to the earlier failures. It fails if ctx is canceled or too many
 // logins are waiting. If mayWait is false, it fails instead of waiting. After a nil result, the
 // caller must call end or abandon.
-func (g *loginThrottle) begin(ctx context.Context, p throttleKey, mayWait bool) error {
+func (t *loginThrottle) begin(ctx context.Context, p throttleKey, mayWait bool) error {
 	for {
-		a, d, err := g.reserve(p, time.Now(), mayWait)
+		a, d, err := t.reserve(p, time.Now(), mayWait)
 		if err != nil || d == 0 {
 			return err
 		}
-		again, err := g.sleep(ctx, a, d)
+		again, err := t.sleep(ctx, a, d)
 		if err != nil {
 			return err
 		}
@@ -86,102 +86,102 @@ func (g *loginThrottle) begin(ctx context.Context, p throttleKey, mayWait bool) 
 }
 
 // reserve counts a login as pending, and returns how long it must wait.
-func (g *loginThrottle) reserve(p throttleKey, now time.Time, mayWait bool) (*loginAttempts, time.Duration, error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	a := g.attemptsFor(p, now)
-	if a.failed+a.pending <= maxFreeFailures {
-		a.pending++
+func (t *loginThrottle) reserve(p throttleKey, now time.Time, mayWait bool) (*loginAttempts, time.Duration, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	a := t.attemptsFor(p, now)
+	if a.failedCount+a.pendingCount <= maxFreeFailures {
+		a.pendingCount++
 		return a, 0, nil
 	}
-	d := min(minLoginDelay<<min(max(a.failed-maxFreeFailures-1, 0), maxDelayDoublings), maxLoginDelay)
+	d := min(minLoginDelay<<min(max(a.failedCount-maxFreeFailures-1, 0), maxDelayDoublings), maxLoginDelay)
 	at := now
 	if a.next.After(at) {
 		at = a.next
 	}
 	at = at.Add(d)
-	if !mayWait || g.waiting == maxDelayedLogins || at.Sub(now) > maxQueueDelay {
+	if !mayWait || t.waitingCount == maxDelayedLogins || at.Sub(now) > maxQueueDelay {
 		return nil, 0, service.Errorf(service.TooMany, "too many failed logins; try again later")
 	}
 	a.next = at
-	a.pending++
-	g.waiting++
+	a.pendingCount++
+	t.waitingCount++
 	return a, at.Sub(now), nil
 }
 
 // attemptsFor returns the attempts for p, and starts a new window if the last window has expired.
 // The caller holds g.mu.
-func (g *loginThrottle) attemptsFor(p throttleKey, now time.Time) *loginAttempts {
-	a := g.attempts[p]
+func (t *loginThrottle) attemptsFor(p throttleKey, now time.Time) *loginAttempts {
+	a := t.attempts[p]
 	if a == nil {
-		if len(g.attempts) >= maxThrottleKeys {
-			g.evict(now)
+		if len(t.attempts) >= maxThrottleKeys {
+			t.evict(now)
 		}
 		a = &loginAttempts{windowStart: now, succeeded: make(chan struct{})}
-		g.attempts[p] = a
+		t.attempts[p] = a
 	}
 	if now.Sub(a.windowStart) > failureWindow {
-		a.failed, a.windowStart = 0, now
+		a.failedCount, a.windowStart = 0, now
 	}
 	return a
 }
 
 // sleep waits out the delay of a reserved login. again is true if another login with the same key
 // succeeded, in which case the caller must call reserve again.
-func (g *loginThrottle) sleep(ctx context.Context, a *loginAttempts, d time.Duration) (again bool, err error) {
-	t := time.NewTimer(d)
-	defer t.Stop()
+func (t *loginThrottle) sleep(ctx context.Context, a *loginAttempts, d time.Duration) (again bool, err error) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
 	select {
-	case <-t.C:
+	case <-timer.C:
 	case <-a.succeeded:
 		again = true
 	case <-ctx.Done():
 		err = service.Wrap(service.Unavailable, ctx.Err(), "the login request was canceled or timed out while it was queued")
 	}
-	g.mu.Lock()
-	g.waiting--
+	t.mu.Lock()
+	t.waitingCount--
 	if again || err != nil {
-		a.pending--
+		a.pendingCount--
 	}
-	g.mu.Unlock()
+	t.mu.Unlock()
 	return again, err
 }
 
 // end records the result of a login.
-func (g *loginThrottle) end(p throttleKey, success bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	a := g.attempts[p]
+func (t *loginThrottle) end(p throttleKey, success bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	a := t.attempts[p]
 	switch {
 	case a == nil: // evicted, or cleared by another login's success
 	case success:
 		close(a.succeeded)
-		delete(g.attempts, p)
+		delete(t.attempts, p)
 	default:
-		a.pending = max(0, a.pending-1)
-		a.failed++
+		a.pendingCount = max(0, a.pendingCount-1)
+		a.failedCount++
 	}
 }
 
 // abandon releases a pending login whose caller gave up, without counting a failure.
-func (g *loginThrottle) abandon(p throttleKey) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if a := g.attempts[p]; a != nil {
-		a.pending = max(0, a.pending-1)
+func (t *loginThrottle) abandon(p throttleKey) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if a := t.attempts[p]; a != nil {
+		a.pendingCount = max(0, a.pendingCount-1)
 	}
 }
 
 // evict removes the keys whose window has expired. If the map is still full, it clears the map,
 // because the throttle cannot slow down an attacker with that many addresses anyway. The caller
 // holds g.mu.
-func (g *loginThrottle) evict(now time.Time) {
-	for p, a := range g.attempts {
-		if now.Sub(a.windowStart) > failureWindow && a.pending == 0 {
-			delete(g.attempts, p)
+func (t *loginThrottle) evict(now time.Time) {
+	for p, a := range t.attempts {
+		if now.Sub(a.windowStart) > failureWindow && a.pendingCount == 0 {
+			delete(t.attempts, p)
 		}
 	}
-	if len(g.attempts) >= maxThrottleKeys {
-		clear(g.attempts)
+	if len(t.attempts) >= maxThrottleKeys {
+		clear(t.attempts)
 	}
 }

@@ -76,8 +76,8 @@ func TestThrottleLimitsParallelGuesses(t *testing.T) {
 		if limit := int64(maxFreeFailures + 1 + maxQueueDelay/minLoginDelay); tried.Load() > limit || tried.Load()+refused.Load() != 1000 {
 			t.Errorf("%d guesses at once, want at most %d; %d were refused", tried.Load(), limit, refused.Load())
 		}
-		if g.waiting != 0 || g.attempts[p].pending != 0 {
-			t.Errorf("%d wait and %d are under way when all is over", g.waiting, g.attempts[p].pending)
+		if g.waitingCount != 0 || g.attempts[p].pendingCount != 0 {
+			t.Errorf("%d wait and %d are under way when all is over", g.waitingCount, g.attempts[p].pendingCount)
 		}
 	})
 }

@@ -37,9 +37,9 @@ func (s *Service) FollowProvider(ctx context.Context) error {
 }
 
 // hasExternalRoleBindings reports whether any group or single sign-on user has a role.
-func (d *snapshot) hasExternalRoleBindings() bool {
-	for name, u := range d.users {
-		if u.hash == "" && (strings.HasPrefix(name, groupPrefix) || strings.HasPrefix(name, oidcPrefix)) {
+func (s *snapshot) hasExternalRoleBindings() bool {
+	for name, u := range s.users {
+		if u.passwordHash == "" && (strings.HasPrefix(name, groupPrefix) || strings.HasPrefix(name, oidcPrefix)) {
 			return true
 		}
 	}

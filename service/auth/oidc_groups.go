@@ -35,24 +35,24 @@ func (c *groupClaim) isExpired() bool {
 }
 
 // groupClaims returns the stored claims. o may be nil.
-func (o *externalUser) groupClaims() []groupClaim {
-	if o == nil || o.Login == nil {
+func (u *externalUser) groupClaims() []groupClaim {
+	if u == nil || u.Login == nil {
 		return nil
 	}
-	return o.Login.GroupClaims
+	return u.Login.GroupClaims
 }
 
 // lastKnown returns the stored values of a claim that is now unknown. o may be nil.
-func (o *externalUser) lastKnown(name string, current []idp.GroupClaim) (last groupClaim) {
-	for _, c := range o.groupClaims() {
+func (u *externalUser) lastKnown(name string, current []idp.GroupClaim) (last groupClaim) {
+	for _, c := range u.groupClaims() {
 		if c.Name == name {
 			return c
 		}
 	}
 	// Earlier releases did not store which claim a group came from.
-	if only := len(current) == 1; o != nil && o.Login == nil && (only || name == "groups") {
-		last.Admin, last.Read = o.Admin && only, time.Unix(o.Since, 0).UnixMilli()
-		last.Values = slices.DeleteFunc(slices.Clone(o.Groups), func(group string) bool {
+	if only := len(current) == 1; u != nil && u.Login == nil && (only || name == "groups") {
+		last.Admin, last.Read = u.Admin && only, time.Unix(u.Since, 0).UnixMilli()
+		last.Values = slices.DeleteFunc(slices.Clone(u.Groups), func(group string) bool {
 			return group == everyoneGroup || slices.ContainsFunc(current, func(c idp.GroupClaim) bool { return slices.Contains(c.Values, group) })
 		})
 	}
@@ -60,19 +60,19 @@ func (o *externalUser) lastKnown(name string, current []idp.GroupClaim) (last gr
 }
 
 // grantsRoles reports whether a claim gives its user any role.
-func (d *snapshot) grantsRoles(c *groupClaim) bool {
-	return c.Admin || slices.ContainsFunc(c.Values, func(group string) bool { return d.users[groupPrefix+group] != nil })
+func (s *snapshot) grantsRoles(c *groupClaim) bool {
+	return c.Admin || slices.ContainsFunc(c.Values, func(group string) bool { return s.users[groupPrefix+group] != nil })
 }
 
-// maxReportedName limits the stored username claim, in characters.
-const maxReportedName = 256
+// maxReportedNameLength limits the stored username claim, in characters.
+const maxReportedNameLength = 256
 
 // recordFor returns the record to store for a person. old is the current record, or nil.
 func (s *Service) recordFor(who *idp.Person, old *externalUser) externalUser {
 	issued := time.Unix(min(who.Issued.Unix(), time.Now().Unix()), 0)
 	name := []rune(who.Name)
 	login := &providerLogin{
-		Time: issued.UnixMilli(), Bearer: !who.Login, Name: string(name[:min(len(name), maxReportedName)]), NameClaim: who.NameClaim,
+		Time: issued.UnixMilli(), Bearer: !who.Login, Name: string(name[:min(len(name), maxReportedNameLength)]), NameClaim: who.NameClaim,
 		ClaimNames: who.ClaimNames, GroupClaims: []groupClaim{}, Warnings: slices.Clone(who.Warnings),
 	}
 	current := slices.Clone(who.GroupClaims)

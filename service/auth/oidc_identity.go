@@ -26,33 +26,33 @@ type accountID struct{ issuer, subject string }
 
 // idOf returns the provider account of a record. Earlier releases stored no issuer, so their
 // records belong to the configured issuer.
-func (x *snapshotStore) idOf(o *externalUser) accountID {
-	return accountID{cmp.Or(o.Issuer, x.issuer), o.Subject}
+func (s *snapshotStore) idOf(o *externalUser) accountID {
+	return accountID{cmp.Or(o.Issuer, s.issuer), o.Subject}
 }
 
 // addExternalUsers adds all external users to d.
-func (x *snapshotStore) addExternalUsers(d *snapshot) {
+func (s *snapshotStore) addExternalUsers(d *snapshot) {
 	d.namesByAccount = map[accountID][]string{}
-	for k, r := range x.externalUsers.Records {
+	for k, r := range s.externalUsers.Records {
 		if r.Value == nil || r.Value.Subject == "" || d.isLocalUser(k.Name) {
 			d.addExternalUser([]string{k.Name}, r.Value)
 			continue
 		}
-		id := x.idOf(r.Value)
+		id := s.idOf(r.Value)
 		d.namesByAccount[id] = append(d.namesByAccount[id], k.Name)
 	}
 	for _, names := range d.namesByAccount {
 		slices.Sort(names)
-		_, newest := x.newestRecord(names)
+		_, newest := s.newestRecord(names)
 		d.addExternalUser(names, newest)
 	}
 }
 
 // newestRecord returns the most recent record among linked names, or nil if no name has a record.
-func (x *snapshotStore) newestRecord(names []string) (name string, _ *externalUser) {
+func (s *snapshotStore) newestRecord(names []string) (name string, _ *externalUser) {
 	var best doctable.Record[externalUser]
 	for _, n := range names {
-		r := x.externalUsers.Read(doctable.Key{Name: n})
+		r := s.externalUsers.Read(doctable.Key{Name: n})
 		if r.Value != nil && (best.Value == nil || cmp.Or(cmp.Compare(r.Value.Since, best.Value.Since), cmp.Compare(r.Modified, best.Modified)) > 0) {
 			name, best = n, r
 		}
@@ -61,16 +61,16 @@ func (x *snapshotStore) newestRecord(names []string) (name string, _ *externalUs
 }
 
 // linkedNames returns all names of a user, including the given one. The caller must not modify them.
-func (d *snapshot) linkedNames(user string) []string {
-	if u := d.recordAccounts[user]; u != nil && u.linkedNames != nil {
+func (s *snapshot) linkedNames(user string) []string {
+	if u := s.recordAccounts[user]; u != nil && u.linkedNames != nil {
 		return u.linkedNames
 	}
 	return []string{user}
 }
 
 // samePerson reports whether two usernames belong to one user.
-func (d *snapshot) samePerson(a, b string) bool {
-	u := d.recordAccounts[a]
+func (s *snapshot) samePerson(a, b string) bool {
+	u := s.recordAccounts[a]
 	return a == b || u != nil && slices.Contains(u.linkedNames, b)
 }
 

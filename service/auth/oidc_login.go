@@ -33,16 +33,16 @@ type browserTicket struct {
 // BeginLogin starts a browser login. It returns the provider's authorization URL, and a ticket that
 // only this browser may hold. The provider redirects to the URL callback. page is the console page
 // to open after the login, which FinishLogin returns.
-func (s *Service) BeginLogin(ctx context.Context, callback, page string) (at, ticket string, err error) {
+func (s *Service) BeginLogin(ctx context.Context, callback, page string) (authURL, ticket string, err error) {
 	if s.provider == nil {
 		return "", "", errNoProvider
 	}
 	t := browserTicket{Page: page}
-	if at, t.Attempt, err = s.provider.Begin(ctx, callback); err != nil {
+	if authURL, t.Attempt, err = s.provider.Begin(ctx, callback); err != nil {
 		return "", "", err
 	}
-	ticket, err = s.o.Signer.sealFor(purposeBrowserLogin, t)
-	return at, ticket, err
+	ticket, err = s.o.Signer.encodeSigned(purposeBrowserLogin, t)
+	return authURL, ticket, err
 }
 
 // Callback holds the parameters of the provider's redirect, and the browser's ticket.
@@ -61,7 +61,7 @@ func (s *Service) FinishLogin(ctx context.Context, c Callback) (Arrival, error) 
 	switch {
 	case s.provider == nil:
 		return Arrival{}, errNoProvider
-	case len(c.Ticket) > maxTicketBytes || !s.o.Signer.openFor(purposeBrowserLogin, c.Ticket, &t) || !t.Answers(c.State):
+	case len(c.Ticket) > maxTicketBytes || !s.o.Signer.decodeSigned(purposeBrowserLogin, c.Ticket, &t) || !t.Answers(c.State):
 		return Arrival{}, idp.ErrLapsed
 	case c.Error != "":
 		return Arrival{}, s.provider.Declined(c.Error, c.Description)
@@ -85,11 +85,11 @@ func (s *Service) completeLogin(ctx context.Context, who *idp.Person) (string, e
 
 // LogoutAt returns the provider's logout URL, or "" if the provider has no logout endpoint. After
 // the logout, the provider redirects the browser to returnURL.
-func (s *Service) LogoutAt(ctx context.Context, idToken, back string) (string, error) {
+func (s *Service) LogoutAt(ctx context.Context, idToken, returnURL string) (string, error) {
 	if s.provider == nil {
 		return "", errNoProvider
 	}
-	return s.provider.Logout(ctx, idToken, back)
+	return s.provider.Logout(ctx, idToken, returnURL)
 }
 
 // DeviceLogin is a command-line login in progress.
@@ -109,23 +109,23 @@ func (s *Service) BeginDevice(ctx context.Context) (DeviceLogin, error) {
 	if err != nil {
 		return DeviceLogin{}, err
 	}
-	ticket, err := s.o.Signer.sealFor(purposeDeviceLogin, attempt)
+	ticket, err := s.o.Signer.encodeSigned(purposeDeviceLogin, attempt)
 	return DeviceLogin{Ticket: ticket, URL: d.URL, UserCode: d.UserCode, Interval: d.Interval}, err
 }
 
 // FinishDevice polls the provider once for the result of a device login. The session is empty while
 // the login is pending. slowDown reports whether the provider requested a longer polling interval.
-func (s *Service) FinishDevice(ctx context.Context, ticket string) (_ Session, slower bool, _ error) {
+func (s *Service) FinishDevice(ctx context.Context, ticket string) (_ Session, slowDown bool, _ error) {
 	var attempt idp.Attempt
 	switch {
 	case s.provider == nil:
 		return Session{}, false, errNoProvider
-	case len(ticket) > maxTicketBytes || !s.o.Signer.openFor(purposeDeviceLogin, ticket, &attempt):
+	case len(ticket) > maxTicketBytes || !s.o.Signer.decodeSigned(purposeDeviceLogin, ticket, &attempt):
 		return Session{}, false, idp.ErrLapsed
 	}
 	who, err := s.provider.PollDevice(ctx, &attempt)
-	if slower = errors.Is(err, idp.ErrSlowDown); slower || errors.Is(err, idp.ErrPending) {
-		return Session{}, slower, nil
+	if slowDown = errors.Is(err, idp.ErrSlowDown); slowDown || errors.Is(err, idp.ErrPending) {
+		return Session{}, slowDown, nil
 	}
 	if err != nil {
 		return Session{}, false, err

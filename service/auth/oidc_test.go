@@ -120,7 +120,7 @@ func TestProviderAndLocalNamesCannotCollide(t *testing.T) {
 	s, p := withProvider(t, nil)
 	ctx := t.Context()
 	for _, name := range []string{"OIDC_li", "oidc_rené"} { // local users that predate single sign-on
-		if err := s.commit(ctx, persistence.CreateUser{Name: name, Password: shippedHash}); err != nil {
+		if err := s.commit(ctx, persistence.CreateUser{Name: name, Password: defaultPasswordHash}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -278,7 +278,7 @@ func TestALoginOutdatesEarlierTokens(t *testing.T) {
 func TestLDAPPlaceholderPasswordIsRejected(t *testing.T) {
 	t.Parallel()
 	s := openRecordService(t, Options{})
-	if err := errors.Join(s.commit(t.Context(), persistence.CreateUser{Name: "LDAP_ann", Password: shippedHash}), s.storeExternalUser(t.Context(), "LDAP_ann", externalUser{Admin: true})); err != nil {
+	if err := errors.Join(s.commit(t.Context(), persistence.CreateUser{Name: "LDAP_ann", Password: defaultPasswordHash}), s.storeExternalUser(t.Context(), "LDAP_ann", externalUser{Admin: true})); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := s.Login(t.Context(), "LDAP_ann", "nacos", ""); !service.Is(err, service.Unauthorized) {

@@ -44,8 +44,8 @@ var grantableResources = []string{
 }
 
 const (
-	reasonForm   = "write the resource as namespace:group:kind/name, such as shop:*:config/*"
-	reasonRegexp = "regular expressions are not supported; * is the only wildcard"
+	reasonBadFormat = "write the resource as namespace:group:kind/name, such as shop:*:config/*"
+	reasonRegexp    = "regular expressions are not supported; * is the only wildcard"
 	// regexpSyntax lists regular expression characters that no namespace ID, group or data ID can
 	// contain.
 	regexpSyntax = `|()[]\^$`
@@ -115,7 +115,7 @@ func wholeNeverMatches(pattern string) string {
 	case strings.ContainsAny(prefix, regexpSyntax):
 		return reasonRegexp
 	case !wildcard, strings.Contains(namespace, "/"), complete && canonicalNamespace(namespace) != namespace:
-		return reasonForm
+		return reasonBadFormat
 	}
 	return ""
 }

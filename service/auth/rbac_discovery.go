@@ -7,7 +7,7 @@ import "strings"
 func (s *Service) Discovers(user, namespace string) bool {
 	u := s.snapshots.Load().account(user)
 	return u != nil && u.findRule(func(p *rule) bool {
-		return p.discovers && strings.IndexByte(p.action, byte(Read)) >= 0 && p.namespace.Match(canonicalNamespace(namespace))
+		return p.grantsDiscovery && strings.IndexByte(p.action, byte(Read)) >= 0 && p.namespace.Match(canonicalNamespace(namespace))
 	}) != nil
 }
 

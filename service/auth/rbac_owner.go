@@ -9,13 +9,13 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-func (u *account) owns(namespace string) bool {
-	return u.decide(Resource{Namespace: namespace, Kind: Owner}, Write).Allowed
+func (a *account) owns(namespace string) bool {
+	return a.decide(Resource{Namespace: namespace, Kind: Owner}, Write).Allowed
 }
 
 // OwnsSome reports whether a user owns any namespace.
 func (s *Service) OwnsSome(user string) bool {
-	return s.snapshots.Load().account(user).hasRule(func(p *rule) bool { return p.owns })
+	return s.snapshots.Load().account(user).hasRule(func(p *rule) bool { return p.grantsOwnership })
 }
 
 // Admin reports whether the viewer is an administrator, or login is disabled.
@@ -60,8 +60,8 @@ func (v Viewer) MayGrant(resource string) error {
 }
 
 // Owned filters grants in place, keeping the permissions within namespaces that the user owns.
-func (v Viewer) Owned(all []Grant) []Grant {
-	return slices.DeleteFunc(all, func(g Grant) bool { return !v.ownsAll(g.Resource) })
+func (v Viewer) Owned(grants []Grant) []Grant {
+	return slices.DeleteFunc(grants, func(g Grant) bool { return !v.ownsAll(g.Resource) })
 }
 
 // ownsAll reports whether pattern matches only resources in namespaces that the user owns.
@@ -103,10 +103,10 @@ func (v Viewer) MayDismiss(role string) error {
 // isConfusable reports whether MySQL could consider the existing name stored equal to the name
 // requested, although stored starts with a namespace that the user does not own. The Nacos tables
 // ignore case and accents.
-func (v Viewer) isConfusable(stored, own, separator string) bool {
+func (v Viewer) isConfusable(stored, requested, separator string) bool {
 	storedNamespace, _, _ := strings.Cut(stored, separator)
-	ownNamespace, _, _ := strings.Cut(own, separator)
-	return strings.EqualFold(storedNamespace, ownNamespace) && !v.Owns(storedNamespace) && utf8.RuneCountInString(stored) == utf8.RuneCountInString(own)
+	ownNamespace, _, _ := strings.Cut(requested, separator)
+	return strings.EqualFold(storedNamespace, ownNamespace) && !v.Owns(storedNamespace) && utf8.RuneCountInString(stored) == utf8.RuneCountInString(requested)
 }
 
 // MayStaff returns an error unless the user may add members to a role. In addition to the

@@ -78,11 +78,11 @@ func canonicalNamespace(id string) string {
 type rule struct {
 	role, resource, action string // as stored
 
-	whole                  service.Pattern // used if hasParts is false
+	wholePattern           service.Pattern // used if hasParts is false
 	hasParts               bool
-	reveals                bool // grants the kind Reveal
-	discovers              bool // explicitly names the kind Discovery
-	owns                   bool // grants namespace ownership
+	grantsReveal           bool // grants the kind Reveal
+	grantsDiscovery        bool // explicitly names the kind Discovery
+	grantsOwnership        bool // grants namespace ownership
 	namespace, group, name service.Pattern
 	kind                   string // fast path: set if the name pattern is "kind/*"
 }
@@ -95,7 +95,7 @@ func newRule(role, resource, action string) rule {
 	p := strings.ReplaceAll(resource, ".*", "*")
 	ns, rest, ok := strings.Cut(p, ":")
 	group, name, ok2 := strings.Cut(rest, ":")
-	if r.owns = group == "*" && name == Owner+"/*" && action == ReadWrite; r.owns {
+	if r.grantsOwnership = group == "*" && name == Owner+"/*" && action == ReadWrite; r.grantsOwnership {
 		name = "*"
 	}
 	if r.hasParts = ok && ok2; r.hasParts {
@@ -103,23 +103,23 @@ func newRule(role, resource, action string) rule {
 		if kind, rest, _ := strings.Cut(name, "/"); rest == "*" && !strings.Contains(kind, "*") {
 			r.kind = kind
 		}
-		r.reveals, r.discovers = r.owns || strings.HasPrefix(name, Reveal+"/"), strings.HasPrefix(name, Discovery+"/")
+		r.grantsReveal, r.grantsDiscovery = r.grantsOwnership || strings.HasPrefix(name, Reveal+"/"), strings.HasPrefix(name, Discovery+"/")
 	} else {
-		r.whole = service.NewPattern(p)
+		r.wholePattern = service.NewPattern(p)
 	}
 	return r
 }
 
 // allows reports whether the rule grants action on r.
 func (p *rule) allows(r Resource, action Action) bool {
-	if strings.IndexByte(p.action, byte(action)) < 0 || r.Kind == Reveal && !p.reveals || r.Kind == Owner && !p.owns {
+	if strings.IndexByte(p.action, byte(action)) < 0 || r.Kind == Reveal && !p.grantsReveal || r.Kind == Owner && !p.grantsOwnership {
 		return false
 	}
-	if r.Kind == Discovery && !p.discovers {
+	if r.Kind == Discovery && !p.grantsDiscovery {
 		r.Kind = Naming
 	}
 	if !p.hasParts {
-		return p.whole.Match(r.String())
+		return p.wholePattern.Match(r.String())
 	}
 	if r.Fixed != "" { // a fixed resource is in no namespace
 		return false
@@ -130,7 +130,7 @@ func (p *rule) allows(r Resource, action Action) bool {
 // isPartial reports whether the rule covers only some groups or names in a namespace. Rules for
 // Reveal or Discovery do not count.
 func (p *rule) isPartial() bool {
-	return p.hasParts && !p.reveals && !p.discovers && (!p.group.MatchesAll() || !p.name.MatchesAll() && p.kind == "")
+	return p.hasParts && !p.grantsReveal && !p.grantsDiscovery && (!p.group.MatchesAll() || !p.name.MatchesAll() && p.kind == "")
 }
 
 // matchName matches kind/name. It avoids building that string for the common patterns.

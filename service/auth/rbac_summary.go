@@ -36,8 +36,8 @@ func (s *Service) Actions(user string, r Resource) string {
 	return s.snapshots.Load().account(user).actions(r)
 }
 
-func (u *account) actions(r Resource) string {
-	read, write := u.decide(r, Read).Allowed, u.decide(r, Write).Allowed
+func (a *account) actions(r Resource) string {
+	read, write := a.decide(r, Read).Allowed, a.decide(r, Write).Allowed
 	switch {
 	case read && write:
 		return "rw"

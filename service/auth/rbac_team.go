@@ -52,10 +52,10 @@ func (s *Service) CheckMember(ctx context.Context, name, password string) (creat
 		return false, service.Errorf(service.BadParam, "username %s is reserved for the first administrator; choose another name", AdminName)
 	}
 	u := s.snapshots.Load().users[name]
-	if u == nil || u.hash == "" {
+	if u == nil || u.passwordHash == "" {
 		return true, s.checkLocalName(name)
 	}
-	same, err := s.passwords.check(ctx, u.hash, password)
+	same, err := s.passwords.check(ctx, u.passwordHash, password)
 	if err == nil && !same {
 		err = service.Errorf(service.BadParam, "user %q already exists; omit the password to add the existing user, or choose another name", name)
 	}

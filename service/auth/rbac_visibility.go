@@ -26,7 +26,7 @@ func (p *rule) allowsReadIn(namespace, kind string) (some, all bool) {
 	case strings.IndexByte(p.action, byte(Read)) < 0:
 		return false, false
 	case !p.hasParts:
-		return true, p.whole.MatchesAll()
+		return true, p.wholePattern.MatchesAll()
 	case !p.namespace.Match(canonicalNamespace(namespace)), p.kind != "" && p.kind != kind:
 		return false, false
 	default:

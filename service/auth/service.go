@@ -36,8 +36,8 @@ type Store interface {
 var (
 	// ErrAnonymous is returned for missing credentials, an unknown user or a wrong password. The
 	// response does not distinguish these cases.
-	ErrAnonymous = service.Errorf(service.Unauthorized, msgUnknown)
-	ErrExpired   = service.Errorf(service.Unauthorized, msgExpired)
+	ErrAnonymous = service.Errorf(service.Unauthorized, msgUserNotFound)
+	ErrExpired   = service.Errorf(service.Unauthorized, msgTokenExpired)
 	errDenied    = service.Errorf(service.Forbidden, msgDenied)
 )
 
@@ -90,7 +90,7 @@ type Service struct {
 // local user can log in until a reload succeeds.
 func New(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{o: o, throttle: newLoginThrottle()}
-	s.tables = tableLoader{store: o.Store, log: o.Log, snapshots: &s.snapshots, stale: make(service.Signal, 1)}
+	s.tables = tableLoader{store: o.Store, log: o.Log, snapshots: &s.snapshots, reloadRequested: make(service.Signal, 1)}
 	if o.OIDC != nil {
 		s.provider, s.snapshots.issuer = idp.New(*o.OIDC, o.Log), strings.TrimSuffix(o.OIDC.Issuer, "/")
 	}
@@ -127,7 +127,7 @@ func (s *Service) Run(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 			s.storeLastUsed(ctx)
-		case <-s.tables.stale:
+		case <-s.tables.reloadRequested:
 		}
 		if err := s.Reload(ctx); err != nil && ctx.Err() == nil {
 			s.o.Log.Warn("failed to reload users and permissions; using cached data", "error", err)
@@ -238,8 +238,8 @@ func (s *Service) Explain(user string, r Resource, action Action) Decision {
 // IsAdmin reports whether user is an administrator.
 func (s *Service) IsAdmin(user string) bool { return s.snapshots.Load().isAdmin(user) }
 
-func (d *snapshot) isAdmin(user string) bool {
-	u := d.account(user)
+func (s *snapshot) isAdmin(user string) bool {
+	u := s.account(user)
 	return u != nil && u.admin
 }
 

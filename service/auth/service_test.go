@@ -186,7 +186,7 @@ func TestThrottleIgnoresCanceledLogins(t *testing.T) {
 		}
 		g.abandon(p)
 	}
-	if a := g.attempts[p]; a.failed != 0 || a.pending != 0 {
+	if a := g.attempts[p]; a.failedCount != 0 || a.pendingCount != 0 {
 		t.Errorf("%+v", a)
 	}
 	ctx, leave := context.WithCancel(t.Context())
@@ -198,8 +198,8 @@ func TestThrottleIgnoresCanceledLogins(t *testing.T) {
 	if err := g.begin(ctx, p, true); service.CodeOf(err) != service.Unavailable {
 		t.Errorf("who left: %v", err)
 	}
-	if a := g.attempts[p]; a.pending != 0 || g.waiting != 0 {
-		t.Errorf("%+v, %d wait", a, g.waiting)
+	if a := g.attempts[p]; a.pendingCount != 0 || g.waitingCount != 0 {
+		t.Errorf("%+v, %d wait", a, g.waitingCount)
 	}
 }
 

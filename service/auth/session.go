@@ -79,7 +79,7 @@ func (s *Signer) mac(purpose, text string) []byte {
 
 // encodeSigned encodes v as JSON and appends an HMAC for purpose. The holder can read the result,
 // but cannot modify it.
-func (s *Signer) sealFor(purpose string, v any) (string, error) {
+func (s *Signer) encodeSigned(purpose string, v any) (string, error) {
 	b, err := json.Marshal(v)
 	if err != nil {
 		return "", err
@@ -90,21 +90,23 @@ func (s *Signer) sealFor(purpose string, v any) (string, error) {
 
 // decodeSigned verifies that encodeSigned produced text for the same purpose, and decodes it into
 // dst. It reports whether it succeeded.
-func (s *Signer) openFor(purpose, text string, into any) bool {
+func (s *Signer) decodeSigned(purpose, text string, dst any) bool {
 	body, sum, _ := strings.Cut(text, ".")
 	got, err := base64.RawURLEncoding.DecodeString(sum)
 	if err != nil || !hmac.Equal(got, s.mac(purpose, body)) {
 		return false
 	}
 	b, err := base64.RawURLEncoding.DecodeString(body)
-	return err == nil && json.Unmarshal(b, into) == nil
+	return err == nil && json.Unmarshal(b, dst) == nil
 }
 
-func (s *Signer) sealSession(c ConsoleSession) (string, error) { return s.sealFor(purposeSession, c) }
+func (s *Signer) encodeSession(c ConsoleSession) (string, error) {
+	return s.encodeSigned(purposeSession, c)
+}
 
-func (s *Signer) openSession(text string) (c ConsoleSession, err error) {
-	if len(text) > maxSessionBytes || !s.openFor(purposeSession, text, &c) {
-		return ConsoleSession{}, service.Errorf(service.Unauthorized, msgInvalid)
+func (s *Signer) decodeSession(text string) (c ConsoleSession, err error) {
+	if len(text) > maxSessionBytes || !s.decodeSigned(purposeSession, text, &c) {
+		return ConsoleSession{}, service.Errorf(service.Unauthorized, msgTokenInvalid)
 	}
 	return c, nil
 }
@@ -128,13 +130,13 @@ func (s *Service) OpenSession(user string) (text string, c ConsoleSession, err e
 		lifetime = min(lifetime, maxSSOSessionTTL)
 	}
 	c = ConsoleSession{ID: rand.Text(), User: user, Issued: at.Truncate(time.Second), Expires: at.Add(lifetime).Truncate(time.Second)}
-	text, err = s.o.Signer.sealSession(c)
+	text, err = s.o.Signer.encodeSession(c)
 	return text, c, err
 }
 
 // Session decodes and validates the session that a browser sent.
 func (s *Service) Session(text string) (ConsoleSession, error) {
-	c, err := s.o.Signer.openSession(text)
+	c, err := s.o.Signer.decodeSession(text)
 	switch {
 	case err != nil:
 		return ConsoleSession{}, err
@@ -153,6 +155,6 @@ func (s *Service) RenewSession(c ConsoleSession) (text string, _ ConsoleSession,
 		return "", c, nil
 	}
 	c.Expires = now.Add(s.o.Signer.ttl).Truncate(time.Second)
-	text, err = s.o.Signer.sealSession(c)
+	text, err = s.o.Signer.encodeSession(c)
 	return text, c, err
 }

@@ -28,19 +28,19 @@ func newRevokedSessions(rows []persistence.EndedSession) revokedSessions {
 }
 
 // contains reports whether c is revoked, either individually or with all sessions of its user.
-func (e revokedSessions) contains(c *ConsoleSession) bool {
-	if user, ok := e.byID[c.ID]; ok && user == c.User {
+func (r revokedSessions) contains(c *ConsoleSession) bool {
+	if user, ok := r.byID[c.ID]; ok && user == c.User {
 		return true
 	}
-	r, ok := e.byUser[c.User]
-	return ok && c.ID != r.Kept && c.Issued.Unix() <= r.Before.Unix()
+	row, ok := r.byUser[c.User]
+	return ok && c.ID != row.Kept && c.Issued.Unix() <= row.Before.Unix()
 }
 
 // sessionCutoffOf returns the Unix second up to which the user's sessions are revoked, or a
 // negative number if they were never revoked.
-func (d *snapshot) sessionCutoffOf(user string) int64 {
-	cutoff := d.cutoffOf(user)
-	if r, ok := d.revokedSessions.byUser[user]; ok {
+func (s *snapshot) sessionCutoffOf(user string) int64 {
+	cutoff := s.cutoffOf(user)
+	if r, ok := s.revokedSessions.byUser[user]; ok {
 		cutoff = max(cutoff, r.Before.Unix())
 	}
 	return cutoff
@@ -66,7 +66,7 @@ func (s *Service) EndSession(ctx context.Context, user, id string) error {
 
 // EndSessions revokes all console sessions of a user on all nodes, except the session current. If
 // that session is already revoked, it stays revoked.
-func (s *Service) EndSessions(ctx context.Context, user string, kept ConsoleSession) error {
+func (s *Service) EndSessions(ctx context.Context, user string, current ConsoleSession) error {
 	s.Fresh(ctx, 0) // the cutoff is computed from local data
 	now := time.Now()
 	at := now
@@ -78,7 +78,7 @@ func (s *Service) EndSessions(ctx context.Context, user string, kept ConsoleSess
 		}
 		at = time.Unix(last+1, 0)
 	}
-	return s.commitSessionRevocation(ctx, persistence.EndSession{User: user, Before: at, Kept: kept.ID, Since: kept.Issued, Expires: at.Add(s.o.Signer.ttl + clockSkewMargin), Now: now, Max: maxRevocationRows})
+	return s.commitSessionRevocation(ctx, persistence.EndSession{User: user, Before: at, Kept: current.ID, Since: current.Issued, Expires: at.Add(s.o.Signer.ttl + clockSkewMargin), Now: now, Max: maxRevocationRows})
 }
 
 func (s *Service) commitSessionRevocation(ctx context.Context, op persistence.EndSession) error {

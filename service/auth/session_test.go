@@ -85,7 +85,7 @@ func TestSessionExpires(t *testing.T) {
 	f := serviceWithUser(t)
 	now := time.Now().Truncate(time.Second)
 	for after, live := range map[time.Duration]bool{time.Minute: true, -time.Second: false} {
-		text, err := f.o.Signer.sealSession(ConsoleSession{ID: "x", User: "li", Issued: now.Add(time.Second), Expires: now.Add(after)})
+		text, err := f.o.Signer.encodeSession(ConsoleSession{ID: "x", User: "li", Issued: now.Add(time.Second), Expires: now.Add(after)})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -32,26 +32,26 @@ type snapshot struct {
 
 // account is a principal that can have permissions: a user, a group or a named token.
 type account struct {
-	name, hash  string
-	roles       []string // sorted
-	rules       [][]rule // permissions: one list per role, or one list with a token's scope
-	admin       bool
-	external    *externalUser // the record of an external user; otherwise nil
-	linkedNames []string      // all names of an external user
-	creator     *account      // set for a token, whose permissions cannot exceed its creator's
+	name, passwordHash string
+	roles              []string // sorted
+	rules              [][]rule // permissions: one list per role, or one list with a token's scope
+	admin              bool
+	external           *externalUser // the record of an external user; otherwise nil
+	linkedNames        []string      // all names of an external user
+	creator            *account      // set for a token, whose permissions cannot exceed its creator's
 }
 
 // account returns the account with the given name, or nil.
-func (d *snapshot) account(name string) *account {
-	if u := d.recordAccounts[name]; u != nil {
+func (s *snapshot) account(name string) *account {
+	if u := s.recordAccounts[name]; u != nil {
 		return u
 	}
-	return d.users[name]
+	return s.users[name]
 }
 
 // findRule returns the account's first rule that satisfies match, or nil.
-func (u *account) findRule(match func(*rule) bool) *rule {
-	for _, rules := range u.rules {
+func (a *account) findRule(match func(*rule) bool) *rule {
+	for _, rules := range a.rules {
 		for i := range rules {
 			if match(&rules[i]) {
 				return &rules[i]
@@ -63,14 +63,14 @@ func (u *account) findRule(match func(*rule) bool) *rule {
 
 // hasRule reports whether the account is an administrator or has a rule that satisfies match. For a
 // token, the same must hold for its creator. u may be nil.
-func (u *account) hasRule(match func(*rule) bool) bool {
-	return u != nil && (u.admin || u.findRule(match) != nil) && (u.creator == nil || u.creator.hasRule(match))
+func (a *account) hasRule(match func(*rule) bool) bool {
+	return a != nil && (a.admin || a.findRule(match) != nil) && (a.creator == nil || a.creator.hasRule(match))
 }
 
-func (d *snapshot) rulesOf(roles []string) [][]rule {
+func (s *snapshot) rulesOf(roles []string) [][]rule {
 	rules := make([][]rule, len(roles))
 	for i, role := range roles {
-		rules[i] = d.roles[role]
+		rules[i] = s.roles[role]
 	}
 	return rules
 }
@@ -78,7 +78,7 @@ func (d *snapshot) rulesOf(roles []string) [][]rule {
 func newSnapshot(users []persistence.User, roles []persistence.Role, perms []persistence.Permission, revocations []persistence.Revocation) *snapshot {
 	d := &snapshot{users: map[string]*account{}, roles: map[string][]rule{}, cutoffs: map[string]time.Time{}}
 	for _, u := range users {
-		d.users[u.Name] = &account{name: u.Name, hash: u.Password}
+		d.users[u.Name] = &account{name: u.Name, passwordHash: u.Password}
 	}
 	for _, r := range roles {
 		d.roles[r.Role] = nil
@@ -107,16 +107,16 @@ func newSnapshot(users []persistence.User, roles []persistence.Role, perms []per
 // isRevoked reports whether a token was issued before its user's cutoff or the global cutoff.
 // Tokens have a resolution of one second, so a token from the cutoff second is also revoked. Login
 // avoids issuing such tokens.
-func (d *snapshot) isRevoked(t Token) bool {
-	return t.Issued.Unix() <= d.cutoffOf(t.User)
+func (s *snapshot) isRevoked(t Token) bool {
+	return t.Issued.Unix() <= s.cutoffOf(t.User)
 }
 
 // cutoffOf returns the Unix second up to which the user's tokens are revoked, or a negative number
 // if they were never revoked.
-func (d *snapshot) cutoffOf(user string) int64 {
+func (s *snapshot) cutoffOf(user string) int64 {
 	at := int64(-1 << 62)
 	for _, k := range []string{user, ""} {
-		if c, ok := d.cutoffs[k]; ok {
+		if c, ok := s.cutoffs[k]; ok {
 			at = max(at, c.Unix())
 		}
 	}
@@ -124,27 +124,27 @@ func (d *snapshot) cutoffOf(user string) int64 {
 }
 
 // decide returns the authorization decision for user performing action on r.
-func (d *snapshot) decide(user string, r Resource, action Action) Decision {
-	return d.account(user).decide(r, action)
+func (s *snapshot) decide(user string, r Resource, action Action) Decision {
+	return s.account(user).decide(r, action)
 }
 
-func (u *account) decide(r Resource, action Action) Decision {
+func (a *account) decide(r Resource, action Action) Decision {
 	switch {
-	case u == nil:
+	case a == nil:
 		return Decision{Reason: "the user does not exist or has no role"}
-	case u.admin:
+	case a.admin:
 		return Decision{Allowed: true, Reason: "the user is an administrator", Role: AdminRole}
-	case len(u.rules) == 0:
+	case len(a.rules) == 0:
 		return Decision{Reason: "the user has no role"}
 	case strings.HasPrefix(r.Fixed, consolePrefix):
 		return Decision{Reason: "this operation requires an administrator"}
-	case u.creator != nil && !u.creator.decide(r, action).Allowed:
+	case a.creator != nil && !a.creator.decide(r, action).Allowed:
 		return Decision{Reason: "the token's creator does not have this permission"}
 	}
-	switch p := u.findRule(func(p *rule) bool { return p.allows(r, action) }); {
+	switch p := a.findRule(func(p *rule) bool { return p.allows(r, action) }); {
 	case p != nil:
 		return Decision{Allowed: true, Reason: "one of the user's roles has a matching permission", Role: p.role, Pattern: p.resource, Action: p.action}
-	case u.creator != nil:
+	case a.creator != nil:
 		return Decision{Reason: "the token's scope does not include this permission"}
 	default:
 		return Decision{Reason: "none of the user's roles has a matching permission"}

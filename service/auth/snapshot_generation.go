@@ -6,27 +6,27 @@ import (
 	"time"
 )
 
-// watchInterval is how often WatchPermissions checks for a change.
-const watchInterval = 250 * time.Millisecond
+// permissionPollInterval is how often WatchPermissions checks for a change.
+const permissionPollInterval = 250 * time.Millisecond
 
 // fingerprintSeed seeds snapshot fingerprints, which are never shared with another process.
 var fingerprintSeed = maphash.MakeSeed() //nolint:gochecknoglobals // read only
 
 // setGeneration assigns the generation of d. The tables are reloaded periodically, so the
 // generation advances only if the permissions differ from previous, which may be nil.
-func (d *snapshot) setGeneration(previous *snapshot) {
-	d.fingerprint, d.generation = 0, 0
+func (s *snapshot) setGeneration(previous *snapshot) {
+	s.fingerprint, s.generation = 0, 0
 	add := func(fact ...string) {
 		var key [4]string
 		copy(key[:], fact)
-		d.fingerprint += maphash.Comparable(fingerprintSeed, key) // a sum is independent of map order
+		s.fingerprint += maphash.Comparable(fingerprintSeed, key) // a sum is independent of map order
 	}
-	for role, rules := range d.roles {
+	for role, rules := range s.roles {
 		for i := range rules {
 			add("permission", role, rules[i].resource, rules[i].action)
 		}
 	}
-	for _, accounts := range []map[string]*account{d.users, d.recordAccounts} {
+	for _, accounts := range []map[string]*account{s.users, s.recordAccounts} {
 		for name, u := range accounts {
 			for _, role := range u.roles {
 				add("role", name, role)
@@ -36,14 +36,14 @@ func (d *snapshot) setGeneration(previous *snapshot) {
 			}
 		}
 	}
-	for _, p := range d.tokens {
+	for _, p := range s.tokens {
 		for _, s := range p.Scope {
 			add("scope", p.account.name, s.Resource, s.Action)
 		}
 	}
 	if previous != nil {
-		if d.generation = previous.generation; d.fingerprint != previous.fingerprint {
-			d.generation++
+		if s.generation = previous.generation; s.fingerprint != previous.fingerprint {
+			s.generation++
 		}
 	}
 }
@@ -51,7 +51,7 @@ func (d *snapshot) setGeneration(previous *snapshot) {
 // WatchPermissions calls changed after any user's permissions have changed, until ctx ends.
 // Changes in quick succession may result in one call.
 func (s *Service) WatchPermissions(ctx context.Context, changed func()) error {
-	tick := time.NewTicker(watchInterval)
+	tick := time.NewTicker(permissionPollInterval)
 	defer tick.Stop()
 	var seen uint64
 	for {

@@ -13,8 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// allRows is a page size that covers a whole table.
-const allRows = 1 << 30
+// wholeTablePageSize is a page size that covers a whole table.
+const wholeTablePageSize = 1 << 30
 
 // tableLoader reads the auth tables into snapshots. Reloads may run concurrently, and a reload never
 // replaces the result of one that started later.
@@ -26,30 +26,30 @@ type tableLoader struct {
 	loaded   atomic.Bool // the tables have been read at least once
 	hadAdmin atomic.Bool // an administrator has existed at some time since startup
 
-	stale         service.Signal // asks Service.Run for a reload
-	changes       atomic.Uint64  // counts the calls to markStale
-	loadedChanges atomic.Uint64  // the value of changes that the current snapshot includes
+	reloadRequested service.Signal // asks Service.Run for a reload
+	changes         atomic.Uint64  // counts the calls to markStale
+	loadedChanges   atomic.Uint64  // the value of changes that the current snapshot includes
 
-	reloads             atomic.Uint64      // counts the reloads that have started
+	reloadCount         atomic.Uint64      // counts the reloads that have started
 	catchUp             singleflight.Group // merges concurrent calls to reloadIfStale
 	warnDefaultPassword sync.Once          // logs the warning about the Nacos 1.x default password
 
-	mu        sync.Mutex // guards installed; not held while reading the tables
-	installed uint64     // the number of the reload whose result is in use
+	mu              sync.Mutex // guards installed; not held while reading the tables
+	installedReload uint64     // the number of the reload whose result is in use
 }
 
 // reload reads all auth tables and installs the result.
 func (l *tableLoader) reload(ctx context.Context) error {
-	reload, changes := l.reloads.Add(1), l.changes.Load()
-	users, err := l.store.Users(ctx, persistence.Match{}, 1, allRows)
+	reload, changes := l.reloadCount.Add(1), l.changes.Load()
+	users, err := l.store.Users(ctx, persistence.Match{}, 1, wholeTablePageSize)
 	if err != nil {
 		return err
 	}
-	roles, err := l.store.Roles(ctx, persistence.Match{}, persistence.Match{}, 1, allRows)
+	roles, err := l.store.Roles(ctx, persistence.Match{}, persistence.Match{}, 1, wholeTablePageSize)
 	if err != nil {
 		return err
 	}
-	perms, err := l.store.Permissions(ctx, persistence.Match{}, 1, allRows)
+	perms, err := l.store.Permissions(ctx, persistence.Match{}, 1, wholeTablePageSize)
 	if err != nil {
 		return err
 	}
@@ -71,10 +71,10 @@ func (l *tableLoader) reload(ctx context.Context) error {
 func (l *tableLoader) install(d *snapshot, reload, changes uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if reload < l.installed { // a reload that started later already installed newer data
+	if reload < l.installedReload { // a reload that started later already installed newer data
 		return
 	}
-	l.installed = reload
+	l.installedReload = reload
 	l.snapshots.Store(d)
 	l.loadedChanges.Store(changes)
 	if d.hasAdmin {
@@ -82,7 +82,7 @@ func (l *tableLoader) install(d *snapshot, reload, changes uint64) {
 	}
 	l.loaded.Store(true)
 	for _, u := range d.users {
-		if u.hash == shippedHash {
+		if u.passwordHash == defaultPasswordHash {
 			l.warnDefaultPassword.Do(func() {
 				l.log.Warn("user still has the publicly known default password of Nacos 1.x; change it", "user", u.name)
 			})
@@ -93,7 +93,7 @@ func (l *tableLoader) install(d *snapshot, reload, changes uint64) {
 // markStale records that the tables may have changed, and requests a background reload.
 func (l *tableLoader) markStale() {
 	l.changes.Add(1)
-	l.stale.Notify()
+	l.reloadRequested.Notify()
 }
 
 // reloadIfStale reloads the tables if the snapshot lacks a reported change. Many denied requests can

@@ -25,67 +25,67 @@ type snapshotStore struct {
 
 var errNoRecords = service.Errorf(service.Unsupported, "named tokens and external users are not supported because this server has no record storage")
 
-func (x *snapshotStore) openTables(ctx context.Context, store doctable.Store) (err error) {
+func (s *snapshotStore) openTables(ctx context.Context, store doctable.Store) (err error) {
 	if store.DB == nil {
 		return nil
 	}
 	tokens := doctable.Kind{Name: "token", Plural: "tokens", Total: maxTokens, Secret: true, Resource: "console/users"}
-	x.namedTokens, err = doctable.Open(ctx, store, tokens, doctable.Hooks[tokenRecord]{Changed: x.tokenChanged})
+	s.namedTokens, err = doctable.Open(ctx, store, tokens, doctable.Hooks[tokenRecord]{Changed: s.tokenChanged})
 	if err != nil {
 		return err
 	}
 	people := doctable.Kind{Name: "identity", Plural: "LDAP and single sign-on users", Total: maxExternalUsers, Resource: "console/users"}
-	x.externalUsers, err = doctable.Open(ctx, store, people, doctable.Hooks[externalUser]{Changed: x.externalUserChanged})
+	s.externalUsers, err = doctable.Open(ctx, store, people, doctable.Hooks[externalUser]{Changed: s.externalUserChanged})
 	return err
 }
 
 // tokenChanged invalidates the snapshot, unless a known token still has the same scope. Such a
 // change updates only its last-used time.
-func (x *snapshotStore) tokenChanged(_ doctable.Key, t *tokenRecord) {
-	if d := x.current.Load(); t == nil || d == nil || !d.hasToken(t) {
-		x.changes.Add(1)
+func (s *snapshotStore) tokenChanged(_ doctable.Key, t *tokenRecord) {
+	if d := s.current.Load(); t == nil || d == nil || !d.hasToken(t) {
+		s.changes.Add(1)
 	}
 }
 
 // externalUserChanged invalidates the snapshot, unless the snapshot is up to date and already
 // grants the same permissions. During a rebuild it always invalidates, because the rebuild may have
 // read an older record.
-func (x *snapshotStore) externalUserChanged(k doctable.Key, o *externalUser) {
-	if d := x.current.Load(); o == nil || d == nil || d.recordVersion != x.changes.Load() || !d.reflectsRecord(k.Name, o) {
-		x.changes.Add(1)
+func (s *snapshotStore) externalUserChanged(k doctable.Key, o *externalUser) {
+	if d := s.current.Load(); o == nil || d == nil || d.recordVersion != s.changes.Load() || !d.reflectsRecord(k.Name, o) {
+		s.changes.Add(1)
 	}
 }
 
 // Load returns the current snapshot, first rebuilding it if a record has changed.
-func (x *snapshotStore) Load() *snapshot {
-	if d := x.current.Load(); d.recordVersion == x.changes.Load() {
+func (s *snapshotStore) Load() *snapshot {
+	if d := s.current.Load(); d.recordVersion == s.changes.Load() {
 		return d
 	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if d := x.current.Load(); d.recordVersion != x.changes.Load() {
-		x.rebuild(*d)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if d := s.current.Load(); d.recordVersion != s.changes.Load() {
+		s.rebuild(*d)
 	}
-	return x.current.Load()
+	return s.current.Load()
 }
 
 // Store installs newly read table data.
-func (x *snapshotStore) Store(tables *snapshot) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.rebuild(*tables)
+func (s *snapshotStore) Store(tables *snapshot) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.rebuild(*tables)
 }
 
 // rebuild adds the current records to the table data in d, and installs the result. The caller
 // holds x.mu.
-func (x *snapshotStore) rebuild(d snapshot) {
-	d.recordVersion, d.recordAccounts, d.tokens = x.changes.Load(), map[string]*account{}, map[[sha256.Size]byte]*activeToken{}
-	if x.namedTokens != nil {
-		x.addExternalUsers(&d)
-		for k, r := range x.namedTokens.Records {
-			d.addToken(k.Name, r.Value, x.current.Load())
+func (s *snapshotStore) rebuild(d snapshot) {
+	d.recordVersion, d.recordAccounts, d.tokens = s.changes.Load(), map[string]*account{}, map[[sha256.Size]byte]*activeToken{}
+	if s.namedTokens != nil {
+		s.addExternalUsers(&d)
+		for k, r := range s.namedTokens.Records {
+			d.addToken(k.Name, r.Value, s.current.Load())
 		}
 	}
-	d.setGeneration(x.current.Load())
-	x.current.Store(&d)
+	d.setGeneration(s.current.Load())
+	s.current.Store(&d)
 }

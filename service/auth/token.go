@@ -14,13 +14,13 @@ import (
 
 // Error messages that Nacos clients recognize. All are sent with HTTP status 403.
 const (
-	msgUnknown     = "user not found!"
-	msgInvalid     = "token invalid!"
-	msgExpired     = "token expired!"
-	msgAlgorithm   = "unsupported signature algorithm"
-	msgSignature   = "Invalid signature"
-	msgDenied      = "authorization failed!"
-	maxTokenLength = 4096 // bytes; Pharos tokens are shorter than 300
+	msgUserNotFound = "user not found!"
+	msgTokenInvalid = "token invalid!"
+	msgTokenExpired = "token expired!"
+	msgBadAlgorithm = "unsupported signature algorithm"
+	msgBadSignature = "Invalid signature"
+	msgDenied       = "authorization failed!"
+	maxTokenLength  = 4096 // bytes; Pharos tokens are shorter than 300
 )
 
 // ErrWeakKey is returned for a signing key that is not Base64 or is shorter than 256 bits.
@@ -88,8 +88,8 @@ func decodeSecret(s string) ([]byte, error) {
 }
 
 // Sign returns an access token for user that counts as issued at issuedAt.
-func (s *Signer) Sign(user string, at time.Time) (string, error) {
-	t := jwt.NewWithClaims(s.hmac, claims{user, at.Add(s.ttl).Unix()})
+func (s *Signer) Sign(user string, issuedAt time.Time) (string, error) {
+	t := jwt.NewWithClaims(s.hmac, claims{user, issuedAt.Add(s.ttl).Unix()})
 	t.Header = map[string]any{"alg": s.hmac.Alg()} // no typ, because clients compare the header with Nacos's
 	return t.SignedString(s.key)
 }
@@ -122,20 +122,20 @@ func nacosAlgorithm(token string) *jwt.SigningMethodHMAC {
 // Verify checks a token's format and signature, but not its expiry.
 func (s *Signer) Verify(token string) (Token, error) {
 	if len(token) > maxTokenLength || strings.Count(token, ".") != 2 {
-		return Token{}, service.Errorf(service.Unauthorized, msgInvalid)
+		return Token{}, service.Errorf(service.Unauthorized, msgTokenInvalid)
 	}
 	m := nacosAlgorithm(token)
 	if m == nil {
-		return Token{}, service.Errorf(service.Unauthorized, msgAlgorithm)
+		return Token{}, service.Errorf(service.Unauthorized, msgBadAlgorithm)
 	}
 	var c claims
 	p := jwt.NewParser(jwt.WithValidMethods([]string{m.Alg()}), jwt.WithoutClaimsValidation(), jwt.WithStrictDecoding())
 	_, err := p.ParseWithClaims(token, &c, func(*jwt.Token) (any, error) { return s.key, nil })
 	switch {
 	case errors.Is(err, jwt.ErrTokenSignatureInvalid):
-		return Token{}, service.Errorf(service.Unauthorized, msgSignature)
+		return Token{}, service.Errorf(service.Unauthorized, msgBadSignature)
 	case err != nil, c.Subject == "", c.Expires <= 0:
-		return Token{}, service.Wrap(service.Unauthorized, err, msgInvalid)
+		return Token{}, service.Wrap(service.Unauthorized, err, msgTokenInvalid)
 	}
 	exp := time.Unix(c.Expires, 0)
 	return Token{User: c.Subject, Expires: exp, Issued: exp.Add(-s.ttl)}, nil

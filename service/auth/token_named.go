@@ -175,12 +175,12 @@ func (s *Service) NamedTokens(creator *string) []NamedToken {
 
 // RevokeToken deletes a named token. caller must be its creator, an administrator or the token
 // itself.
-func (s *Service) RevokeToken(ctx context.Context, who Viewer, creator, name string) error {
+func (s *Service) RevokeToken(ctx context.Context, caller Viewer, creator, name string) error {
 	key := principalName(creator, name)
 	switch {
 	case s.snapshots.namedTokens == nil:
 		return errNoRecords
-	case !who.Admin() && !s.snapshots.Load().samePerson(*who.User, creator) && *who.User != key:
+	case !caller.Admin() && !s.snapshots.Load().samePerson(*caller.User, creator) && *caller.User != key:
 		return service.Errorf(service.Forbidden, "only the token's creator or an administrator can revoke it")
 	}
 	return s.snapshots.namedTokens.Update(ctx, key, func(old *tokenRecord) (none *tokenRecord, _ error) {

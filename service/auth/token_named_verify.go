@@ -44,17 +44,17 @@ func (t *tokenRecord) hash() (h [sha256.Size]byte) {
 
 // addToken adds the account of a named token to the snapshot, unless a local user has the same
 // name. previous is the preceding snapshot, or nil.
-func (d *snapshot) addToken(name string, t *tokenRecord, before *snapshot) {
-	if u := d.users[name]; t == nil || u != nil && u.hash != "" || Person(t.Maker) != t.Maker {
+func (s *snapshot) addToken(name string, t *tokenRecord, previous *snapshot) {
+	if u := s.users[name]; t == nil || u != nil && u.passwordHash != "" || Person(t.Maker) != t.Maker {
 		return
 	}
-	creator := d.account(t.Maker)
+	creator := s.account(t.Maker)
 	if creator == nil { // an external creator may have no role, and thus no account
 		creator = &account{name: t.Maker}
 	}
 	p := &activeToken{tokenRecord: t, account: &account{name: name, creator: creator, admin: t.Admin && creator.admin}}
-	if before != nil && before.hasToken(t) {
-		known := before.tokens[t.hash()]
+	if previous != nil && previous.hasToken(t) {
+		known := previous.tokens[t.hash()]
 		p.lastUsed, p.account.rules = known.lastUsed, known.account.rules
 	} else {
 		scope := make([]rule, len(t.Scope))
@@ -63,12 +63,12 @@ func (d *snapshot) addToken(name string, t *tokenRecord, before *snapshot) {
 		}
 		p.lastUsed, p.account.rules = new(atomic.Int64), [][]rule{scope}
 	}
-	d.recordAccounts[name], d.tokens[t.hash()] = p.account, p
+	s.recordAccounts[name], s.tokens[t.hash()] = p.account, p
 }
 
 // hasToken reports whether d contains the token with the same scope.
-func (d *snapshot) hasToken(t *tokenRecord) bool {
-	known := d.tokens[t.hash()]
+func (s *snapshot) hasToken(t *tokenRecord) bool {
+	known := s.tokens[t.hash()]
 	return known != nil && slices.Equal(known.Scope, t.Scope)
 }
 

@@ -44,15 +44,15 @@ func TestInvalidTokensAreRejected(t *testing.T) {
 	}
 	part := strings.Split(good, ".")
 	for name, c := range map[string]struct{ token, want string }{
-		"empty":           {"", msgInvalid},
-		"two parts":       {part[0] + "." + part[1], msgInvalid},
-		"no algorithm":    {"eyJhbGciOiJub25lIn0." + part[1] + ".", msgAlgorithm},
-		"with typ":        {"eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9." + part[1] + "." + part[2], msgAlgorithm},
-		"other payload":   {part[0] + ".eyJzdWIiOiJvdGhlciIsImV4cCI6OTk5OTk5OTk5OX0." + part[2], msgSignature},
-		"other signature": {part[0] + "." + part[1] + ".AAAA" + part[2][4:], msgSignature},
-		"cut signature":   {good[:len(good)-3], msgSignature},
-		"cut in a byte":   {good[:len(good)-6], msgInvalid}, // leaves one character in the last Base64 group
-		"too long":        {strings.Repeat("a", maxTokenLength) + good, msgInvalid},
+		"empty":           {"", msgTokenInvalid},
+		"two parts":       {part[0] + "." + part[1], msgTokenInvalid},
+		"no algorithm":    {"eyJhbGciOiJub25lIn0." + part[1] + ".", msgBadAlgorithm},
+		"with typ":        {"eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9." + part[1] + "." + part[2], msgBadAlgorithm},
+		"other payload":   {part[0] + ".eyJzdWIiOiJvdGhlciIsImV4cCI6OTk5OTk5OTk5OX0." + part[2], msgBadSignature},
+		"other signature": {part[0] + "." + part[1] + ".AAAA" + part[2][4:], msgBadSignature},
+		"cut signature":   {good[:len(good)-3], msgBadSignature},
+		"cut in a byte":   {good[:len(good)-6], msgTokenInvalid}, // leaves one character in the last Base64 group
+		"too long":        {strings.Repeat("a", maxTokenLength) + good, msgTokenInvalid},
 	} {
 		if _, err := s.Verify(c.token); err == nil || service.CodeOf(err) != service.Unauthorized || !strings.HasPrefix(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %s", name, err, c.want)

@@ -26,7 +26,7 @@ func (s *Service) CreateUser(ctx context.Context, name, password string) error {
 	}
 	s.Fresh(ctx, 0) // the checks below use local data
 	taken := service.Errorf(service.BadParam, "user '%s' already exist!", name)
-	if u := s.snapshots.Load().users[name]; u != nil && u.hash != "" { // fail early, so that the existing user's tokens are not revoked
+	if u := s.snapshots.Load().users[name]; u != nil && u.passwordHash != "" { // fail early, so that the existing user's tokens are not revoked
 		return taken
 	}
 	hash, err := hashPassword(password)
@@ -145,7 +145,7 @@ func (s *Service) ChangePassword(ctx context.Context, name, password string) err
 		return err
 	}
 	s.Fresh(ctx, 0) // the checks below use local data
-	if u := s.snapshots.Load().users[name]; u == nil || u.hash == "" {
+	if u := s.snapshots.Load().users[name]; u == nil || u.passwordHash == "" {
 		return service.Errorf(service.BadParam, "user %s not exist!", name)
 	}
 	hash, err := hashPassword(password)

@@ -40,26 +40,26 @@ type externalUser struct {
 }
 
 // samePermissions reports whether two records have the same groups and administrator status.
-func (o *externalUser) samePermissions(other *externalUser) bool {
-	return o.Admin == other.Admin && slices.Equal(o.Groups, other.Groups)
+func (u *externalUser) samePermissions(other *externalUser) bool {
+	return u.Admin == other.Admin && slices.Equal(u.Groups, other.Groups)
 }
 
 // isLocalUser reports whether name belongs to a user with a local password. LDAP names never do,
 // because Nacos creates a placeholder row for each LDAP user.
-func (d *snapshot) isLocalUser(name string) bool {
-	u := d.users[name]
-	return u != nil && u.hash != "" && !strings.HasPrefix(name, ldapPrefix)
+func (s *snapshot) isLocalUser(name string) bool {
+	u := s.users[name]
+	return u != nil && u.passwordHash != "" && !strings.HasPrefix(name, ldapPrefix)
 }
 
 // roleHolders returns the users and groups whose roles an external user has.
-func (d *snapshot) roleHolders(names []string, o *externalUser) (all []*account) {
+func (s *snapshot) roleHolders(names []string, o *externalUser) (all []*account) {
 	for _, name := range names {
-		if own := d.users[name]; own != nil {
+		if own := s.users[name]; own != nil {
 			all = append(all, own)
 		}
 	}
 	for _, group := range o.Groups {
-		if g := d.users[groupPrefix+group]; g != nil && g.hash == "" {
+		if g := s.users[groupPrefix+group]; g != nil && g.passwordHash == "" {
 			all = append(all, g)
 		}
 	}
@@ -67,26 +67,26 @@ func (d *snapshot) roleHolders(names []string, o *externalUser) (all []*account)
 }
 
 // addExternalUser adds an external user under each of the user's linked names.
-func (d *snapshot) addExternalUser(names []string, o *externalUser) {
-	if o == nil || d.isLocalUser(names[0]) {
+func (s *snapshot) addExternalUser(names []string, o *externalUser) {
+	if o == nil || s.isLocalUser(names[0]) {
 		return
 	}
 	u := account{admin: o.Admin, external: o, linkedNames: names}
-	for _, holder := range d.roleHolders(names, o) {
+	for _, holder := range s.roleHolders(names, o) {
 		u.roles, u.admin = append(u.roles, holder.roles...), u.admin || holder.admin
 	}
 	slices.Sort(u.roles)
 	u.roles = slices.Compact(u.roles)
-	u.rules = d.rulesOf(u.roles)
+	u.rules = s.rulesOf(u.roles)
 	for _, u.name = range names {
-		d.recordAccounts[u.name] = new(u)
+		s.recordAccounts[u.name] = new(u)
 	}
 }
 
 // reflectsRecord reports whether d already reflects the record o. While another request stores a
 // record, it can be readable shortly before the snapshot includes it.
-func (d *snapshot) reflectsRecord(name string, o *externalUser) bool {
-	u := d.recordAccounts[name]
+func (s *snapshot) reflectsRecord(name string, o *externalUser) bool {
+	u := s.recordAccounts[name]
 	return u != nil && u.external != nil && u.external.samePermissions(o) && u.external.Subject == o.Subject && u.external.Issuer == o.Issuer
 }
 
@@ -169,7 +169,7 @@ func (s *Service) checkLookalike(name string) error {
 	d, want := s.snapshots.Load(), foldName(name)
 	for _, accounts := range []map[string]*account{d.users, d.recordAccounts} {
 		for other, u := range accounts {
-			if other != name && (u.hash != "" || d.recordAccounts[other] != nil) && foldName(other) == want {
+			if other != name && (u.passwordHash != "" || d.recordAccounts[other] != nil) && foldName(other) == want {
 				return service.Errorf(service.Forbidden, "username %s is too similar to the existing username %s; contact an administrator", name, other).Keyed(keySSOName)
 			}
 		}
@@ -180,8 +180,8 @@ func (s *Service) checkLookalike(name string) error {
 // checkLocalName rejects a local username that would inherit the roles of a group or a single
 // sign-on user.
 func (s *Service) checkLocalName(name string) error {
-	prefix, _, cutoff := strings.Cut(foldName(name), "_")
-	if prefix += "_"; cutoff && (prefix == oidcPrefix && s.provider != nil || prefix == groupPrefix && s.supportsGroups()) {
+	prefix, _, hasPrefix := strings.Cut(foldName(name), "_")
+	if prefix += "_"; hasPrefix && (prefix == oidcPrefix && s.provider != nil || prefix == groupPrefix && s.supportsGroups()) {
 		return service.Errorf(service.BadParam, "the prefix %s is reserved for external users and groups; assign a role to this name without creating a user, or choose another name", prefix)
 	}
 	return nil
@@ -193,7 +193,7 @@ func (s *Service) supportsGroups() bool { return s.provider != nil || s.o.Second
 func (s *Service) externalUserNames(match func(string) bool) (all []string) {
 	d := s.snapshots.Load()
 	for name, u := range d.recordAccounts {
-		if row := d.users[name]; u.creator == nil && (row == nil || row.hash == "") && match(name) {
+		if row := d.users[name]; u.creator == nil && (row == nil || row.passwordHash == "") && match(name) {
 			all = append(all, name)
 		}
 	}
@@ -234,7 +234,7 @@ func (s *Service) removeUserRecords(ctx context.Context, name string) error {
 // canLogIn reports whether name is a local user or a known single sign-on user. If LDAP is enabled,
 // it also accepts every LDAP name.
 func (s *Service) canLogIn(d *snapshot, name string) bool {
-	if u := d.users[name]; u != nil && u.hash != "" {
+	if u := d.users[name]; u != nil && u.passwordHash != "" {
 		return true
 	}
 	return s.o.Second != nil && strings.HasPrefix(name, ldapPrefix) || s.isProviderUser(d, name)

@@ -33,7 +33,7 @@ func (s *Service) Users(pattern string, blur bool) []string {
 	match := nameMatcher(pattern, blur)
 	all := s.externalUserNames(match)
 	for name, u := range s.snapshots.Load().users {
-		if u.hash != "" && match(name) {
+		if u.passwordHash != "" && match(name) {
 			all = append(all, name)
 		}
 	}

@@ -31,7 +31,7 @@ func runHook(ctx context.Context, hook func(context.Context, string) error, name
 func (s *Service) removeOrphanedRoles(ctx context.Context, name string) error {
 	external := slices.ContainsFunc([]string{ldapPrefix, oidcPrefix, groupPrefix}, func(p string) bool { return strings.HasPrefix(name, p) })
 	u := s.snapshots.Load().users[name]
-	if external || u == nil || u.hash != "" {
+	if external || u == nil || u.passwordHash != "" {
 		return nil
 	}
 	for _, role := range u.roles {
@@ -58,7 +58,7 @@ func (s *Service) NamespaceGrants(id string) (grants []Grant, owned bool) {
 	for _, rules := range s.snapshots.Load().roles {
 		for i := range rules {
 			if p := &rules[i]; inNamespace(p.resource, id) {
-				grants, owned = append(grants, Grant{p.role, p.resource, p.action}), owned || p.owns
+				grants, owned = append(grants, Grant{p.role, p.resource, p.action}), owned || p.grantsOwnership
 			}
 		}
 	}

@@ -62,7 +62,7 @@ func (s *Service) ResetPassword(ctx context.Context, r PasswordReset) error {
 // It omits LDAP users, for whom Nacos stores a placeholder password.
 func (s *Service) localAdmins() (names []string) {
 	for name, u := range s.snapshots.Load().users {
-		if u.admin && u.hash != "" && !strings.HasPrefix(name, ldapPrefix) {
+		if u.admin && u.passwordHash != "" && !strings.HasPrefix(name, ldapPrefix) {
 			names = append(names, name)
 		}
 	}
@@ -70,7 +70,7 @@ func (s *Service) localAdmins() (names []string) {
 	return names
 }
 
-func sha256Hex(hash string) string {
-	sum := sha256.Sum256([]byte(hash))
+func sha256Hex(text string) string {
+	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:])
 }

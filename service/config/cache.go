@@ -33,12 +33,12 @@ func (c *Cache) OnChange(fn func(Key)) { c.onChange = append(c.onChange, fn) }
 type shard struct {
 	clients *clientCounter // shared by all shards
 
-	mu       sync.RWMutex // guards the following fields and all fields of the entries
-	entries  map[Key]*entry
-	grayed   map[*entry]struct{}          // entries with gray copies
-	watched  []*entry                     // entries with waiters
-	onDigest func(k Key, was, now uint64) // set by FollowDigests; may be nil
-	_        [48]byte                     // padding against false sharing
+	mu           sync.RWMutex // guards the following fields and all fields of the entries
+	entries      map[Key]*entry
+	withCanaries map[*entry]struct{}          // entries with gray copies
+	watched      []*entry                     // entries with waiters
+	onDigest     func(k Key, was, now uint64) // set by FollowDigests; may be nil
+	_            [48]byte                     // padding against false sharing
 }
 
 // entry is the cache slot of a config that exists or has waiters.
@@ -54,11 +54,11 @@ type entry struct {
 func NewCache() *Cache {
 	c := &Cache{seed: maphash.MakeSeed(), lags: newLags(), index: newIndex()}
 	c.switches.Store(defaultSwitches())
-	c.labels.stale = make(chan struct{}, 1)
+	c.labels.rescanRequested = make(chan struct{}, 1)
 	all := &clientCounter{waiters: map[any]int{}}
 	for i := range c.shards {
 		c.shards[i].clients = all
-		c.shards[i].entries, c.shards[i].grayed = map[Key]*entry{}, map[*entry]struct{}{}
+		c.shards[i].entries, c.shards[i].withCanaries = map[Key]*entry{}, map[*entry]struct{}{}
 	}
 	return c
 }
@@ -112,7 +112,7 @@ func (c *Cache) forEachGrayed(fn func(*entry)) {
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.RLock()
-		for e := range s.grayed {
+		for e := range s.withCanaries {
 			fn(e)
 		}
 		s.mu.RUnlock()
@@ -166,9 +166,9 @@ func (c *Cache) updateIndexes(e *entry, old *Item) {
 	}
 	c.index.replace(&e.key, old, e.item)
 	if e.item != nil && len(e.item.grays) > 0 {
-		e.shard.grayed[e] = struct{}{}
+		e.shard.withCanaries[e] = struct{}{}
 	} else {
-		delete(e.shard.grayed, e)
+		delete(e.shard.withCanaries, e)
 	}
 	if e.shard.onDigest != nil {
 		e.shard.onDigest(e.key, old.digest(), e.item.digest())

@@ -61,19 +61,19 @@ func newContentCache(db *persistence.DB, maxBytes int64) contentCache {
 }
 
 // put stores the content of a copy that was just written or read.
-func (t contentCache) put(c *Copy, content string) { t.cache.Set(c, newText(c, content)) }
+func (cc contentCache) put(c *Copy, content string) { cc.cache.Set(c, newText(c, content)) }
 
 // get returns the content of c. Concurrent callers share one database read. An error that satisfies
 // persistence.IsMoved means that the stored config no longer matches c.
-func (t contentCache) get(ctx context.Context, k Key, c *Copy) (*Text, error) {
-	if x, ok := t.cache.GetIfPresent(c); ok {
+func (cc contentCache) get(ctx context.Context, k Key, c *Copy) (*Text, error) {
+	if x, ok := cc.cache.GetIfPresent(c); ok {
 		return x, nil
 	}
-	return t.load(ctx, c, func(ctx context.Context, c *Copy) (*Text, error) {
+	return cc.load(ctx, c, func(ctx context.Context, c *Copy) (*Text, error) {
 		// Other callers may still be waiting after the first caller cancels.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), contentReadTimeout)
 		defer cancel()
-		content, err := t.db.Text(ctx, k, c.Gray, c.MD5)
+		content, err := cc.db.Text(ctx, k, c.Gray, c.MD5)
 		if err != nil {
 			return nil, err
 		}
@@ -82,17 +82,17 @@ func (t contentCache) get(ctx context.Context, k Key, c *Copy) (*Text, error) {
 }
 
 // evictReplaced evicts the content of the copies that are in old but not in now.
-func (t contentCache) evictReplaced(old, now *Item) {
+func (cc contentCache) evictReplaced(old, now *Item) {
 	if old == nil || old == now {
 		return
 	}
 	if old.Formal != nil && (now == nil || now.Formal != old.Formal) {
-		t.cache.Invalidate(old.Formal)
+		cc.cache.Invalidate(old.Formal)
 	}
 	for i := range old.grays {
 		c := old.grays[i].Copy
 		if now == nil || !slices.ContainsFunc(now.grays, func(g grayEntry) bool { return g.Copy == c }) {
-			t.cache.Invalidate(c)
+			cc.cache.Invalidate(c)
 		}
 	}
 }
@@ -140,8 +140,8 @@ func contentReadError(err error) error {
 // Read returns the config content that a client receives, or nil if it is missing or blank. tag is
 // a tag that the request names explicitly; if no canary version matches, Read then returns nil.
 // clientTag is the client's own tag, for which Read falls back to the main version.
-func (s *Service) Read(ctx context.Context, k Key, ip, tag, known string) (*Text, error) {
-	return s.ReadAs(ctx, k, Viewer{IP: ip, Tag: known}, tag)
+func (s *Service) Read(ctx context.Context, k Key, ip, tag, clientTag string) (*Text, error) {
+	return s.ReadAs(ctx, k, Viewer{IP: ip, Tag: clientTag}, tag)
 }
 
 // ReadAs is like Read, for a client that may have labels.
@@ -255,10 +255,10 @@ func (s *Service) SearchCopies(ctx context.Context, found []Found, fn func(x Fou
 	if len(found) == 0 {
 		return nil
 	}
-	if err := s.search.acquire(ctx); err != nil {
+	if err := s.searchLimiter.acquire(ctx); err != nil {
 		return err
 	}
-	defer s.search.release()
+	defer s.searchLimiter.release()
 	if err := s.EachText(ctx, found, func(x Found, content []byte) { fn(x, "", content) }); err != nil {
 		return err
 	}

@@ -24,8 +24,8 @@ type index struct {
 	byName              *tree      // by namespace, then by name
 	byNameAcrossTenants *tree      // by name, then by namespace
 	tenants             map[string]Counts
-	all                 Counts
-	items               int // all configs, including gray-only configs
+	totals              Counts
+	configCount         int // all configs, including gray-only configs
 	facets              facets
 }
 
@@ -41,9 +41,9 @@ func newIndex() *index {
 }
 
 // newTree returns an empty tree sorted by the given comparisons, in order of precedence.
-func newTree(by ...func(a, b Found) int) *tree {
+func newTree(author ...func(a, b Found) int) *tree {
 	return btree.NewG(btreeDegree, func(a, b Found) bool {
-		for _, compare := range by {
+		for _, compare := range author {
 			if c := compare(a, b); c != 0 {
 				return c < 0
 			}
@@ -90,8 +90,8 @@ func (x *index) count(tenant string, it *Item, delta int) {
 	}
 	n := x.tenants[tenant]
 	n.add(it, delta)
-	x.all.add(it, delta)
-	x.items += delta
+	x.totals.add(it, delta)
+	x.configCount += delta
 	if x.tenants[tenant] = n; n == (Counts{}) {
 		delete(x.tenants, tenant)
 	}
@@ -101,7 +101,7 @@ func (x *index) count(tenant string, it *Item, delta int) {
 // holds x.mu.
 func (x *index) countsOf(tenant *string) Counts {
 	if tenant == nil {
-		return x.all
+		return x.totals
 	}
 	return x.tenants[*tenant]
 }
@@ -149,7 +149,7 @@ func (c *Cache) ByName(tenant *string, down bool) (all iter.Seq[Found], total in
 func (c *Cache) Len() int {
 	c.index.mu.Lock()
 	defer c.index.mu.Unlock()
-	return c.index.items
+	return c.index.configCount
 }
 
 // Tenants returns the namespaces that have configs, in unspecified order.

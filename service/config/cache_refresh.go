@@ -190,7 +190,7 @@ func (s *Service) CompareAll(ctx context.Context) (stale int, err error) {
 			break
 		}
 	}
-	rest, err := s.keysWithoutFormalRow(ctx, seen)
+	rest, err := s.keysWithoutMainRow(ctx, seen)
 	if err != nil {
 		return stale, err
 	}
@@ -200,10 +200,10 @@ func (s *Service) CompareAll(ctx context.Context) (stale int, err error) {
 
 // keysWithoutMainRow returns the configs that are cached or have a canary row in the database,
 // except those in hasMainRow.
-func (s *Service) keysWithoutFormalRow(ctx context.Context, formal map[Key]bool) ([]Key, error) {
+func (s *Service) keysWithoutMainRow(ctx context.Context, hasMainRow map[Key]bool) ([]Key, error) {
 	rest := map[Key]bool{}
 	add := func(k Key) {
-		if !formal[k] {
+		if !hasMainRow[k] {
 			rest[k] = true
 		}
 	}

@@ -26,7 +26,7 @@ func (it *Item) Grays() []GrayCopy {
 	out := make([]GrayCopy, 0, len(it.grays))
 	for i := range it.grays {
 		g := &it.grays[i]
-		out = append(out, GrayCopy{g.Gray, g.storedRule, g.beta, g.tag, g.Copy})
+		out = append(out, GrayCopy{g.Gray, g.storedRule, g.betaTargets, g.tag, g.Copy})
 	}
 	return out
 }

@@ -34,12 +34,12 @@ type Set struct {
 	s    *Service
 	sink func(context.Context, *Write) error // receives the planned writes; set only by Propose
 
-	mu         sync.Mutex         // guards the following fields and, during planning, Tenant and Writes
-	plannedMD5 map[copyRef]string // the MD5 of each copy after the writes planned so far
-	size       int
+	mu           sync.Mutex            // guards the following fields and, during planning, Tenant and Writes
+	plannedMD5   map[versionRef]string // the MD5 of each copy after the writes planned so far
+	contentBytes int
 }
 
-type copyRef struct {
+type versionRef struct {
 	key  Key
 	gray string
 }
@@ -84,8 +84,8 @@ type Finisher struct {
 func (s *Service) Finish(kind string, f Finisher) { s.finishers[kind] = f }
 
 // NewSet returns an empty change set.
-func (s *Service) NewSet(name, tenant string, by Author) *Set {
-	return &Set{s: s, Name: name, Tenant: tenant, By: by, plannedMD5: map[copyRef]string{}}
+func (s *Service) NewSet(name, tenant string, author Author) *Set {
+	return &Set{s: s, Name: name, Tenant: tenant, By: author, plannedMD5: map[versionRef]string{}}
 }
 
 type setKey struct{}
@@ -96,25 +96,25 @@ func (c *Set) Plan(ctx context.Context) context.Context { return context.WithVal
 
 // Propose returns a dry-run context that calls onWrite with every planned write, and stores
 // nothing. The returned set collects the non-config changes; see Extra.
-func (s *Service) Propose(ctx context.Context, each func(context.Context, *Write) error) (context.Context, *Set) {
+func (s *Service) Propose(ctx context.Context, onWrite func(context.Context, *Write) error) (context.Context, *Set) {
 	c := s.NewSet("proposal", "", Author{})
-	c.sink = each
+	c.sink = onWrite
 	return DryRun(c.Plan(ctx), c.record), c
 }
 
 // Add appends an Extra with the JSON encoding of data.
-func (c *Set) Add(kind string, data any, says ...string) error {
+func (c *Set) Add(kind string, data any, descriptions ...string) error {
 	b, err := json.Marshal(data)
-	c.Extras = append(c.Extras, Extra{kind, b, says})
+	c.Extras = append(c.Extras, Extra{kind, b, descriptions})
 	return err
 }
 
 // Full reports whether the set should be applied before adding a write whose content has nextBytes
 // bytes. A long operation continues in a new set, which bounds its memory and the size of the
 // journal entry.
-func (c *Set) Full(more int) bool {
+func (c *Set) Full(nextBytes int) bool {
 	const maxWrites, maxBytes = 1000, 4 << 20
-	return len(c.Writes) >= maxWrites || len(c.Writes) > 0 && c.size+more > maxBytes
+	return len(c.Writes) >= maxWrites || len(c.Writes) > 0 && c.contentBytes+nextBytes > maxBytes
 }
 
 // record adds op to the set as a compare-and-set. It returns the error that the database would
@@ -129,7 +129,7 @@ func (c *Set) record(ctx context.Context, op persistence.Op) (none persistence.R
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w.Before = cmp.Or(c.plannedMD5[copyRef{w.Key, w.Gray}], w.Before)
+	w.Before = cmp.Or(c.plannedMD5[versionRef{w.Key, w.Gray}], w.Before)
 	w.After = cmp.Or(w.After, w.Before)
 	switch exists := w.Before != ExpectAbsent; {
 	case !exists && w.After == ExpectAbsent:
@@ -148,14 +148,14 @@ func (c *Set) record(ctx context.Context, op persistence.Op) (none persistence.R
 }
 
 func (c *Set) add(ctx context.Context, w *Write) error {
-	c.plannedMD5[copyRef{w.Key, w.Gray}] = w.After
+	c.plannedMD5[versionRef{w.Key, w.Gray}] = w.After
 	if c.sink != nil {
 		return c.sink(ctx, w)
 	}
 	if w.Key.Tenant != c.Tenant {
 		return badParamf("a change set cannot span namespaces; send a separate request for each namespace")
 	}
-	c.Writes, c.size = append(c.Writes, w), c.size+len(contentOf(w.Op))
+	c.Writes, c.contentBytes = append(c.Writes, w), c.contentBytes+len(contentOf(w.Op))
 	return nil
 }
 
@@ -202,9 +202,9 @@ func writeFromOp(op persistence.Op) (*Write, precondition, bool) {
 // or ExpectAny, as its precondition. The history must show when the op took effect, which may be
 // long after planning if the set was interrupted.
 // @7n557az
-func asCompareAndSet(op persistence.Op, before string) persistence.Op {
-	md5, absent := before, before == ExpectAbsent
-	if absent || before == ExpectAny {
+func asCompareAndSet(op persistence.Op, expectedMD5 string) persistence.Op {
+	md5, absent := expectedMD5, expectedMD5 == ExpectAbsent
+	if absent || expectedMD5 == ExpectAny {
 		md5 = ""
 	}
 	switch o := op.(type) {

@@ -151,7 +151,7 @@ func (a *Applier) addEntry(ctx context.Context, c *Set) (_ *journalEntry, err er
 	if err := a.checkKeyFree(ctx, e.key); err != nil {
 		return nil, err
 	}
-	if err := a.checkUnlocked(ctx, c.Tenant, c.extraLocks()); err != nil {
+	if err := a.checkUnlocked(ctx, c.Tenant, c.locksOfExtras()); err != nil {
 		return nil, err
 	}
 	body, err := a.encodeSet(c)

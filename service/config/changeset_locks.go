@@ -52,7 +52,7 @@ func (a *Applier) checkUnlocked(ctx context.Context, tenant string, locks []stri
 		if !ok {
 			continue
 		}
-		if c, err := a.decodeSet(ctx, &open[i]); err != nil || wanted(lock) || slices.ContainsFunc(c.extraLocks(), wanted) {
+		if c, err := a.decodeSet(ctx, &open[i]); err != nil || wanted(lock) || slices.ContainsFunc(c.locksOfExtras(), wanted) {
 			return a.blockedBy(&open[i])
 		}
 	}
@@ -68,7 +68,7 @@ func (a *Applier) checkKeyFree(ctx context.Context, key string) error {
 	return err
 }
 
-func (c *Set) extraLocks() (locks []string) {
+func (c *Set) locksOfExtras() (locks []string) {
 	for _, x := range c.Extras {
 		if of := c.s.finishers[x.Kind].Locks; of != nil {
 			locks = append(locks, of(x.Data)...)

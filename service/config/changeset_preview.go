@@ -47,7 +47,7 @@ func (c *Set) checkPlanned(w *Write) error {
 	}
 	rollouts := 0
 	for _, g := range c.s.cache.Get(w.Key).Grays() {
-		if c.plannedMD5[copyRef{w.Key, g.Name}] != ExpectAbsent {
+		if c.plannedMD5[versionRef{w.Key, g.Name}] != ExpectAbsent {
 			rollouts++
 		}
 	}

@@ -49,8 +49,8 @@ func (c *ChangeSet) toPublish(s *Step) Publish {
 }
 
 // Apply validates all steps and applies them as a Set. If any step is rejected, nothing is written.
-func (a *Applier) Apply(ctx context.Context, c *ChangeSet, may Permit) (*Applied, error) {
-	if err := a.checkKeys(ctx, c, may); err != nil {
+func (a *Applier) Apply(ctx context.Context, c *ChangeSet, authorize Permit) (*Applied, error) {
+	if err := a.checkKeys(ctx, c, authorize); err != nil {
 		return nil, err
 	}
 	set := a.s.NewSet("apply", c.Tenant, c.By)
@@ -65,7 +65,7 @@ func (a *Applier) Apply(ctx context.Context, c *ChangeSet, may Permit) (*Applied
 		if err != nil {
 			return nil, service.Wrap(service.CodeOf(err), err, fmt.Sprintf("%s/%s: %s; nothing was written", s.Group, s.DataID, service.Text(err)))
 		}
-		if !s.Remove && !c.Unchecked && len(faults) < maxFaults {
+		if !s.Remove && !c.Unchecked && len(faults) < maxContentErrors {
 			faults = append(faults, a.s.contentErrors(c.key(s), typ, s.Content)...)
 		}
 	}
@@ -81,9 +81,9 @@ const WholeNamespace = "namespace"
 
 // Check is a dry run of Apply. It returns the same errors, except that it does not require
 // approval.
-func (a *Applier) Check(ctx context.Context, c *ChangeSet, may Permit) (*Applied, error) {
+func (a *Applier) Check(ctx context.Context, c *ChangeSet, authorize Permit) (*Applied, error) {
 	ctx, _ = a.s.Propose(ctx, func(context.Context, *Write) error { return nil })
-	return a.Apply(ctx, c, may)
+	return a.Apply(ctx, c, authorize)
 }
 
 func (a *Applier) writeStep(ctx context.Context, c *ChangeSet, s *Step) error {
@@ -93,14 +93,14 @@ func (a *Applier) writeStep(ctx context.Context, c *ChangeSet, s *Step) error {
 	return a.s.Publish(ctx, c.toPublish(s))
 }
 
-func (a *Applier) checkKeys(ctx context.Context, c *ChangeSet, may Permit) error {
+func (a *Applier) checkKeys(ctx context.Context, c *ChangeSet, authorize Permit) error {
 	if len(c.Steps) == 0 || len(c.Steps) > MaxSteps {
 		return badParamf("a change set must contain 1 to %d changes, got %d", MaxSteps, len(c.Steps))
 	}
 	seen := map[Key]bool{}
 	for i := range c.Steps {
 		k := c.key(&c.Steps[i])
-		if err := cmp.Or(CheckKey(k), may(k), a.s.o.checkGate(ctx, k)); err != nil {
+		if err := cmp.Or(CheckKey(k), authorize(k), a.s.o.checkGate(ctx, k)); err != nil {
 			return err
 		}
 		if seen[k] {
@@ -147,8 +147,8 @@ func (a *Applier) readChangeSet(ctx context.Context, body []byte) (*Set, error) 
 	return set, nil
 }
 
-// maxFaults limits the content errors that one error message lists.
-const maxFaults = 10
+// maxContentErrors limits the content errors that one error message lists.
+const maxContentErrors = 10
 
 // Checker validates config content. It receives the errors found so far and returns the updated
 // list. It may remove errors if the config's client accepts more than the format allows.
@@ -165,7 +165,7 @@ func (s *Service) contentErrors(k Key, typ, content string) (texts []string) {
 	for _, check := range s.checkers {
 		found = check(k, content, found)
 	}
-	for _, f := range found[:min(len(found), maxFaults)] {
+	for _, f := range found[:min(len(found), maxContentErrors)] {
 		texts = append(texts, fmt.Sprintf("%s/%s:%d: %s", k.Group, k.DataID, max(f.Line, 1), f.Cause))
 	}
 	return texts

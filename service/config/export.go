@@ -27,12 +27,12 @@ type Exported struct {
 
 // Export selects the configs that match e, and fails if authorize denies any of them. If configs in
 // different namespaces have the same group and data ID, only the first is exported.
-func (s *Service) Export(ctx context.Context, e Export, may Permit) (*Exported, error) {
+func (s *Service) Export(ctx context.Context, e Export, authorize Permit) (*Exported, error) {
 	x := &Exported{service: s}
 	names := map[string]bool{}
 	var denied error
 	err := s.db.EachKey(ctx, e, func(id int64, k Key) error {
-		if denied = may(k); denied != nil {
+		if denied = authorize(k); denied != nil {
 			return denied
 		}
 		if len(e.IDs) > 0 { // only a selection by ID can span namespaces

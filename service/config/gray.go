@@ -20,11 +20,11 @@ type GrayRule = persistence.GrayRule
 
 // compiledRule is a GrayRule compiled for matching.
 type compiledRule struct {
-	beta      []string
-	selectors *selectorSet // the selectors in beta; nil if there are none
-	tag       string
-	labels    labelRule
-	priority  int64
+	betaTargets []string
+	selectors   *selectorSet // the selectors in beta; nil if there are none
+	tag         string
+	labels      labelRule
+	priority    int64
 }
 
 // compileRule compiles r. It reports false for an invalid or unknown rule, whose copy no client
@@ -32,7 +32,7 @@ type compiledRule struct {
 func compileRule(r persistence.GrayRule) (compiledRule, bool) {
 	switch r.Type {
 	case "beta":
-		return compiledRule{beta: strings.Split(r.Expr, ","), priority: r.Priority}, true
+		return compiledRule{betaTargets: strings.Split(r.Expr, ","), priority: r.Priority}, true
 	case "tag":
 		return compiledRule{tag: r.Expr, priority: r.Priority}, true
 	case "tagv2":
@@ -74,8 +74,8 @@ func (r *compiledRule) matches(v Viewer) bool {
 	if r.labels != nil {
 		return r.labels.matches(v)
 	}
-	if r.beta != nil {
-		return v.IP != "" && slices.Contains(r.beta, v.IP) || r.selectors != nil && r.selectors.matches(v)
+	if r.betaTargets != nil {
+		return v.IP != "" && slices.Contains(r.betaTargets, v.IP) || r.selectors != nil && r.selectors.matches(v)
 	}
 	return v.Tag != "" && v.Tag == r.tag
 }

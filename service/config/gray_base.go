@@ -89,11 +89,11 @@ func precedes(a, b time.Time) bool {
 // includesChanges reports whether the content canary contains every change from the content base to
 // the content latest. It does if latest lies on a shortest path of line insertions and deletions
 // from base to canary.
-func includesChanges(base, later, gray string) bool {
-	if later == base || later == gray {
+func includesChanges(base, latest, canary string) bool {
+	if latest == base || latest == canary {
 		return true
 	}
-	b, l, g := strings.Split(base, "\n"), strings.Split(later, "\n"), strings.Split(gray, "\n")
+	b, l, g := strings.Split(base, "\n"), strings.Split(latest, "\n"), strings.Split(canary, "\n")
 	return onShortestEditPath(b, l, g) || onShortestEditPath(b, l, substituteMergedLines(b, l, g))
 }
 

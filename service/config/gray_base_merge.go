@@ -9,12 +9,12 @@ import (
 // GrayIncludes reports whether the content canary contains every change that the main version
 // received between the contents base and latest. If so, promoting the canary version does not undo
 // those changes.
-func GrayIncludes(base, later, gray string) bool { return includesChanges(base, later, gray) }
+func GrayIncludes(base, latest, canary string) bool { return includesChanges(base, latest, canary) }
 
 // onShortestEditPath reports whether latest lies on a shortest path of insertions and deletions
 // from base to canary.
-func onShortestEditPath(base, later, gray []string) bool {
-	first, second, whole := editDistance(base, later), editDistance(later, gray), editDistance(base, gray)
+func onShortestEditPath(base, latest, canary []string) bool {
+	first, second, whole := editDistance(base, latest), editDistance(latest, canary), editDistance(base, canary)
 	return min(first, second, whole) >= 0 && first+second == whole
 }
 
@@ -23,18 +23,18 @@ var wordOrSymbol = regexp.MustCompile(`[\pL\pN_]+|.`)
 // substituteMergedLines returns a copy of the lines in canary. Each line that combines a change
 // from latest with a change of its own is replaced by the line from latest. An example is a URL
 // whose password changed in latest and whose host also changed in canary.
-func substituteMergedLines(base, later, gray []string) []string {
-	if len(base) != len(later) || len(base)*len(gray) > maxLinePairs {
-		return gray
+func substituteMergedLines(base, latest, canary []string) []string {
+	if len(base) != len(latest) || len(base)*len(canary) > maxLinePairs {
+		return canary
 	}
 	words := func(line string) []string { return wordOrSymbol.FindAllString(line, -1) }
-	out, budget := slices.Clone(gray), maxLinePairs
-	for i, line := range later {
+	out, budget := slices.Clone(canary), maxLinePairs
+	for i, line := range latest {
 		key := line[:strings.IndexAny(line, ":=")+1]
 		if line == base[i] || key == "" {
 			continue
 		}
-		for j, own := range gray {
+		for j, own := range canary {
 			if own == line || own == base[i] || !strings.HasPrefix(own, key) || budget <= 0 {
 				continue
 			}

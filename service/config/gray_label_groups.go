@@ -55,8 +55,8 @@ type labelGroup struct {
 	registered map[netip.Addr]time.Time
 }
 
-func (p *labelGroup) has(ip netip.Addr) bool {
-	_, ok := (*p.addresses.Load())[ip]
+func (g *labelGroup) has(ip netip.Addr) bool {
+	_, ok := (*g.addresses.Load())[ip]
 	return ok
 }
 
@@ -64,32 +64,32 @@ func (p *labelGroup) has(ip netip.Addr) bool {
 type labelResolver struct {
 	Places
 
-	used  atomic.Pointer[map[labelGroupKey]*labelGroup] // nil while no rollout targets a label
-	stale chan struct{}                                 // requests a rescan; capacity 1
+	activeGroups    atomic.Pointer[map[labelGroupKey]*labelGroup] // nil while no rollout targets a label
+	rescanRequested chan struct{}                                 // requests a rescan; capacity 1
 }
 
 // groupFor returns the label group for k, reusing the group of an active rollout if possible.
-func (ps *labelResolver) groupFor(k labelGroupKey) *labelGroup {
-	if used := ps.used.Load(); used != nil && (*used)[k] != nil {
+func (r *labelResolver) groupFor(k labelGroupKey) *labelGroup {
+	if used := r.activeGroups.Load(); used != nil && (*used)[k] != nil {
 		return (*used)[k]
 	}
 	p := &labelGroup{labelGroupKey: k}
-	p.addresses.Store(new(ps.resolve(p)))
+	p.addresses.Store(new(r.resolve(p)))
 	return p
 }
 
 // resolve returns the addresses that currently have p's label. It also updates p.registered.
-func (ps *labelResolver) resolve(p *labelGroup) addressSet {
+func (r *labelResolver) resolve(p *labelGroup) addressSet {
 	at := addressSet{}
-	if ps.Machines != nil {
-		for ip, labels := range ps.Machines() {
+	if r.Machines != nil {
+		for ip, labels := range r.Machines() {
 			if labels[p.key] == p.value {
 				at[canonicalAddress(ip)] = struct{}{}
 			}
 		}
 	}
-	if ps.Instances != nil {
-		p.registered = ps.scanInstances(p)
+	if r.Instances != nil {
+		p.registered = r.scanInstances(p)
 	}
 	for ip := range p.registered {
 		at[ip] = struct{}{}
@@ -100,9 +100,9 @@ func (ps *labelResolver) resolve(p *labelGroup) addressSet {
 
 // scanInstances returns the new value of p.registered. It scans only the config's namespace, so
 // that other namespaces can neither influence the rollout nor be probed through it.
-func (ps *labelResolver) scanInstances(p *labelGroup) map[netip.Addr]time.Time {
+func (r *labelResolver) scanInstances(p *labelGroup) map[netip.Addr]time.Time {
 	found, missing := map[netip.Addr]time.Time{}, maps.Clone(p.registered)
-	ps.Instances(service.NamespaceID(p.tenant), func(ip, cluster string, metadata Metadata) {
+	r.Instances(service.NamespaceID(p.tenant), func(ip, cluster string, metadata Metadata) {
 		if value, _ := metadata.Get(p.key); value == p.value || p.zone && cluster == p.value {
 			found[canonicalAddress(ip)] = time.Time{}
 		}
@@ -120,8 +120,8 @@ func (ps *labelResolver) scanInstances(p *labelGroup) map[netip.Addr]time.Time {
 	return found
 }
 
-func (p *labelGroup) hasAddressInGrace() bool {
-	for _, since := range p.registered {
+func (g *labelGroup) hasAddressInGrace() bool {
+	for _, since := range g.registered {
 		if !since.IsZero() {
 			return true
 		}
@@ -129,18 +129,18 @@ func (p *labelGroup) hasAddressInGrace() bool {
 	return false
 }
 
-func (ps *labelResolver) requestRescan() {
+func (r *labelResolver) requestRescan() {
 	select {
-	case ps.stale <- struct{}{}:
+	case r.rescanRequested <- struct{}{}:
 	default: // a rescan is already pending
 	}
 }
 
 // handleChange requests a rescan after an instance or machine changed, if any rollout targets a
 // label.
-func (ps *labelResolver) handleChange() {
-	if ps.used.Load() != nil {
-		ps.requestRescan()
+func (r *labelResolver) handleChange() {
+	if r.activeGroups.Load() != nil {
+		r.requestRescan()
 	}
 }
 
@@ -153,7 +153,7 @@ func (s *Service) FollowPlaces(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-s.cache.labels.stale:
+		case <-s.cache.labels.rescanRequested:
 		case <-again:
 		}
 		began := time.Now()
@@ -189,20 +189,20 @@ func (c *Cache) refreshLabelGroups() (lingers bool) {
 // collectLabelGroups returns the label groups of the active rollouts, and drops all other groups
 // from the resolver.
 func (c *Cache) collectLabelGroups() map[*labelGroup]bool {
-	all, used := map[*labelGroup]bool{}, map[labelGroupKey]*labelGroup{}
+	groups, used := map[*labelGroup]bool{}, map[labelGroupKey]*labelGroup{}
 	for _, k := range c.Grayed() {
 		if a := c.Get(k).selectors(); a != nil {
 			for _, p := range a.groups {
-				all[p], used[p.labelGroupKey] = true, p
+				groups[p], used[p.labelGroupKey] = true, p
 			}
 		}
 	}
 	if len(used) == 0 {
-		c.labels.used.Store(nil)
+		c.labels.activeGroups.Store(nil)
 	} else {
-		c.labels.used.Store(&used)
+		c.labels.activeGroups.Store(&used)
 	}
-	return all
+	return groups
 }
 
 // notifyRelabeled notifies the listeners of k whose content changed with the label groups. former

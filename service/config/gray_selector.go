@@ -95,19 +95,19 @@ func normalizeTargetList(list string) (string, error) {
 }
 
 // add parses one item of an address list and reports whether it is a selector.
-func (a *selectorSet) add(item string) (isSelector bool, _ error) {
+func (s *selectorSet) add(item string) (isSelector bool, _ error) {
 	switch kind, arg, _ := strings.Cut(item, ":"); {
 	case kind == item && !strings.ContainsAny(item, "/=%"): // an IPv4 address or a host name
 		return false, nil
 	case kind == "share":
-		return true, a.addShare(item, arg)
+		return true, s.addShare(item, arg)
 	case kind == "label":
 		key, value, _ := strings.Cut(arg, "=")
-		return true, a.addLabel(item, label{key: key, value: value}, "label:version=2")
+		return true, s.addLabel(item, label{key: key, value: value}, "label:version=2")
 	case kind == zoneLabel:
-		return true, a.addLabel(item, label{zoneLabel, arg, true}, "zone:hangzhou-a")
+		return true, s.addLabel(item, label{zoneLabel, arg, true}, "zone:hangzhou-a")
 	case kind == "net":
-		return true, a.addNet(item, arg)
+		return true, s.addNet(item, arg)
 	case canonicalAddress(item).IsValid():
 		return false, nil
 	}
@@ -115,18 +115,18 @@ func (a *selectorSet) add(item string) (isSelector bool, _ error) {
 		"invalid rollout target %.80q; use an IP address, count:N, share:PERCENT, label:KEY=VALUE, zone:NAME or net:CIDR", item)
 }
 
-func (a *selectorSet) addShare(item, arg string) error {
+func (s *selectorSet) addShare(item, arg string) error {
 	percent, err := strconv.ParseFloat(arg, 64)
 	_, decimals, _ := strings.Cut(arg, ".")
 	if err != nil || strings.Trim(arg, "0123456789.") != "" || len(decimals) > 2 || percent <= 0 || percent > 100 {
 		return badTarget("target_percentage", item, 0,
 			"invalid percentage in %.80q; use a number from 0.01 to 100 with at most two decimal places, such as share:10", item)
 	}
-	a.share = max(a.share, uint64(math.Round(percent*fullShare/100)))
+	s.share = max(s.share, uint64(math.Round(percent*fullShare/100)))
 	return nil
 }
 
-func (a *selectorSet) addLabel(item string, l label, example string) error {
+func (s *selectorSet) addLabel(item string, l label, example string) error {
 	both := l.key + l.value
 	switch {
 	case strings.Contains(both, "，"):
@@ -135,15 +135,15 @@ func (a *selectorSet) addLabel(item string, l label, example string) error {
 	case l.key == "" || l.value == "" || !utf8.ValidString(both) || strings.ContainsFunc(both, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }):
 		return badTarget("target_label", item, 0,
 			"invalid rollout target %.80q; use the form %s, without spaces", item, example)
-	case len(a.labels) == maxLabels:
+	case len(s.labels) == maxLabels:
 		return badTarget("target_too_many_labels", item, maxLabels,
 			"a rollout is limited to %d labels and zones in total", maxLabels)
 	}
-	a.labels = append(a.labels, l)
+	s.labels = append(s.labels, l)
 	return nil
 }
 
-func (a *selectorSet) addNet(item, arg string) error {
+func (s *selectorSet) addNet(item, arg string) error {
 	const mappedBits = 96
 	p, err := netip.ParsePrefix(arg)
 	if err != nil {
@@ -153,7 +153,7 @@ func (a *selectorSet) addNet(item, arg string) error {
 	if p.Addr().Is4In6() && p.Bits() >= mappedBits {
 		p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-mappedBits)
 	}
-	a.nets = append(a.nets, p)
+	s.nets = append(s.nets, p)
 	return nil
 }
 
@@ -169,29 +169,29 @@ func canonicalAddress(s string) netip.Addr {
 }
 
 // matches reports whether any selector matches the client.
-func (a *selectorSet) matches(v Viewer) bool {
+func (s *selectorSet) matches(v Viewer) bool {
 	ip := canonicalAddress(v.IP)
-	if a.share > 0 && a.rank(ip, v.IP) < a.share || slices.ContainsFunc(a.nets, func(p netip.Prefix) bool { return p.Contains(ip) }) {
+	if s.share > 0 && s.rank(ip, v.IP) < s.share || slices.ContainsFunc(s.nets, func(p netip.Prefix) bool { return p.Contains(ip) }) {
 		return true
 	}
-	return slices.ContainsFunc(a.groups, func(p *labelGroup) bool { return p.has(ip) || v.label(p.key) == p.value })
+	return slices.ContainsFunc(s.groups, func(p *labelGroup) bool { return p.has(ip) || v.label(p.key) == p.value })
 }
 
 // rank maps a client to a number below fullShare. A share selects the clients ranked below it.
 // Nodes of all releases must agree on ranks, so this function must never change.
-func (a *selectorSet) rank(ip netip.Addr, name string) uint64 {
+func (s *selectorSet) rank(ip netip.Addr, name string) uint64 {
 	switch {
 	case ip.IsValid():
 		b := ip.As16()
 		// Golden-ratio steps spread the addresses of one /24 evenly, so the percentage also holds
 		// for a small fleet.
-		network := mix(mix(a.seed^binary.BigEndian.Uint64(b[:8])) ^ binary.BigEndian.Uint64(b[8:])>>8)
+		network := mix(mix(s.seed^binary.BigEndian.Uint64(b[:8])) ^ binary.BigEndian.Uint64(b[8:])>>8)
 		rank, _ := bits.Mul64(network+uint64(b[15])*goldenRatio, fullShare)
 		return rank
 	case name == "":
 		return fullShare - 1
 	}
-	return mix(a.seed^hashOf(name)) % fullShare
+	return mix(s.seed^hashOf(name)) % fullShare
 }
 
 // goldenRatio is the fractional part of the golden ratio, multiplied by 2^64.
@@ -215,7 +215,7 @@ func seedOf(k Key) uint64 { return hashOf(k.Tenant + "\x00" + k.Group + "\x00" +
 // compileFor is like compileRule, but also resolves the selectors of a beta rule for config k.
 func (s *Service) compileFor(k Key, stored GrayRule) (compiledRule, bool) {
 	r, ok := compileRule(stored)
-	if r.beta == nil {
+	if r.betaTargets == nil {
 		return r, ok
 	}
 	if r.selectors = parseSelectors(strings.Clone(stored.Expr)); r.selectors != nil {

@@ -73,8 +73,8 @@ func parseExtInfo(info *string) (n extInfo) {
 // approval returns the change request ID and the approver that Author.writer encoded, or empty
 // strings.
 func (n *extInfo) approval() (draft, approver string) {
-	rest, marked := strings.CutPrefix(n.Message, approvalDraft)
-	draft, approver, approved := strings.Cut(rest, approvalBy)
+	rest, marked := strings.CutPrefix(n.Message, approvalIDPrefix)
+	draft, approver, approved := strings.Cut(rest, approverSeparator)
 	if n.Note == "" || !marked || !approved {
 		return "", ""
 	}
@@ -119,10 +119,10 @@ func ReleaseOf(h *HistoryRow) Release {
 //
 // rows belong to config k, newest first. replacedByNewer maps each canary name, and "" for the main
 // version, to the MD5 that the first release after rows replaced.
-func (s *Service) linkReleases(k Key, rows []Release, newer map[string]string) {
+func (s *Service) linkReleases(k Key, rows []Release, replacedByNewer map[string]string) {
 	for i := range rows {
 		r := &rows[i]
-		after, known := newer[r.Gray]
+		after, known := replacedByNewer[r.Gray]
 		if !known {
 			after = s.MD5(k, r.Gray)
 			r.Current = !r.isRemoval() && after != "" && (r.MD5 == "" || r.MD5 == after)
@@ -131,10 +131,10 @@ func (s *Service) linkReleases(k Key, rows []Release, newer map[string]string) {
 			r.MD5 = after
 		}
 		if r.Kind == releaseGrayRemove {
-			stable, known := newer[""]
+			stable, known := replacedByNewer[""]
 			r.Promoted = r.Previous != "" && (known && r.Previous == stable || !known && r.Previous == s.MD5(k, ""))
 		}
-		newer[r.Gray] = r.Previous
+		replacedByNewer[r.Gray] = r.Previous
 	}
 }
 
@@ -224,8 +224,8 @@ type ReleaseText struct {
 	Stable *string `json:"stable,omitempty"`
 }
 
-// stableAt returns the main version at the time of a rollout's history row, or nil if there is none.
-func (s *Service) stableAt(ctx context.Context, h *HistoryRow) (*After, error) {
+// mainVersionAt returns the main version at the time of a rollout's history row, or nil if there is none.
+func (s *Service) mainVersionAt(ctx context.Context, h *HistoryRow) (*After, error) {
 	formal := *h
 	formal.PublishType, formal.GrayName = "formal", nil
 	return s.ReplacedBy(ctx, &formal)
@@ -236,7 +236,7 @@ func (s *Service) Promoted(ctx context.Context, h *HistoryRow) (bool, error) {
 	if ReleaseOf(h).Kind != releaseGrayRemove {
 		return false, nil
 	}
-	stable, err := s.stableAt(ctx, h)
+	stable, err := s.mainVersionAt(ctx, h)
 	return stable != nil && stable.MD5 == h.MD5, err
 }
 
@@ -248,7 +248,7 @@ func (s *Service) Release(ctx context.Context, k Key, nid int64) (ReleaseText, e
 	}
 	r := ReleaseText{Release: ReleaseOf(h)}
 	if h.PublishType == "gray" && strings.TrimSpace(h.Op) != "U" {
-		stable, err := s.stableAt(ctx, h)
+		stable, err := s.mainVersionAt(ctx, h)
 		if err != nil {
 			return r, err
 		}

@@ -41,7 +41,7 @@ func (s *Service) MadeBy(ctx context.Context, nid int64) (_ *Release, m Made, _ 
 // Locate returns the history row ID of a change that a change set made, or 0 if it is not found. If
 // the same change was made several times, it prefers the latest row written no later than atMillis,
 // a Unix time in milliseconds.
-func (s *Service) Locate(ctx context.Context, tenant string, m Made, at int64) (nid int64, _ error) {
+func (s *Service) Locate(ctx context.Context, tenant string, m Made, atMillis int64) (nid int64, _ error) {
 	page, err := s.History(ctx, Key{Tenant: tenant, Group: m.Group, DataID: m.DataID}, 1, MaxHistoryPage)
 	matches := func(want, md5 string) bool { return want == ExpectAny || want == cmp.Or(md5, ExpectAbsent) }
 	after := m.After // the MD5 that the next newer row replaced; assume m.After for the newest row
@@ -51,7 +51,7 @@ func (s *Service) Locate(ctx context.Context, tenant string, m Made, at int64) (
 			continue
 		}
 		if r.isRemoval() == (m.After == ExpectAbsent) && matches(m.Before, r.Previous) && (r.isRemoval() || matches(m.After, cmp.Or(r.MD5, after))) {
-			if nid = page.Items[i].NID; r.At <= at {
+			if nid = page.Items[i].NID; r.At <= atMillis {
 				break
 			}
 		}
@@ -66,79 +66,79 @@ func Revertible(h *HistoryRow) bool {
 	return h.PublishType != "gray" || strings.TrimSpace(h.Op) != "D" || stateOfRow(h).rule != GrayRule{}
 }
 
-// copyState is the state of a config or of one of its rollouts.
-type copyState struct {
+// versionState is the state of a config or of one of its rollouts.
+type versionState struct {
 	content merge.Content
 	md5     string
 	app     string
 	rule    GrayRule // set for a rollout; zero if unknown
 
-	described                             bool // the following attributes are known
-	kind, tags, desc, use, effect, schema *string
+	hasAttributes                               bool // the following attributes are known
+	configType, tags, desc, use, effect, schema *string
 }
 
-func (c *copyState) attributes() []**string {
-	return []**string{&c.kind, &c.tags, &c.desc, &c.use, &c.effect, &c.schema}
+func (c *versionState) attributes() []**string {
+	return []**string{&c.configType, &c.tags, &c.desc, &c.use, &c.effect, &c.schema}
 }
 
 func sameAttribute(a, b *string) bool {
 	return strings.TrimSpace(deref(a)) == strings.TrimSpace(deref(b)) // the history stores trimmed values
 }
 
-func (c *copyState) equal(o *copyState) bool {
+func (c *versionState) equal(o *versionState) bool {
 	return c.content == o.content && c.app == o.app && c.rule == o.rule &&
 		slices.EqualFunc(c.attributes(), o.attributes(), func(a, b **string) bool { return sameAttribute(*a, *b) })
 }
 
 // stateOfRow returns the state that an update or a removal replaced.
-func stateOfRow(h *HistoryRow) *copyState {
+func stateOfRow(h *HistoryRow) *versionState {
 	n := parseExtInfo(h.ExtInfo)
 	rule, _ := persistence.ParseGrayRule(n.Rule) // the zero value stands for a missing rule
-	return &copyState{
+	return &versionState{
 		content: merge.Content{Text: h.Content, DataKey: h.EncryptedDataKey}, md5: h.MD5, app: h.AppName, rule: rule,
-		described: h.ExtInfo != nil, // Nacos before 2.5 records no attributes
-		kind:      n.Type, tags: n.Tags, desc: n.Desc, use: n.Use, effect: n.Effect, schema: n.Schema,
+		hasAttributes: h.ExtInfo != nil, // Nacos before 2.5 records no attributes
+		configType:    n.Type, tags: n.Tags, desc: n.Desc, use: n.Use, effect: n.Effect, schema: n.Schema,
 	}
 }
 
 // storedState returns the state of t in the database, or nil if t does not exist.
-func (s *Service) storedState(ctx context.Context, t copyRef) (*copyState, error) {
+func (s *Service) storedState(ctx context.Context, t versionRef) (*versionState, error) {
 	if t.gray != "" {
 		g, err := s.Gray(ctx, t.key, t.gray)
 		if g == nil || err != nil {
 			return nil, err
 		}
 		rule, _ := persistence.ParseGrayRule(g.Rule) // as in stateOfRow
-		return &copyState{content: merge.Content{Text: g.Content, DataKey: g.EncryptedDataKey}, md5: g.MD5, app: g.AppName, rule: rule}, nil
+		return &versionState{content: merge.Content{Text: g.Content, DataKey: g.EncryptedDataKey}, md5: g.MD5, app: g.AppName, rule: rule}, nil
 	}
 	r, err := s.Detail(ctx, t.key)
 	if r == nil || err != nil {
 		return nil, err
 	}
-	return &copyState{
+	return &versionState{
 		content: merge.Content{Text: r.Content, DataKey: r.EncryptedDataKey}, md5: r.MD5, app: r.AppName,
-		described: true, kind: r.Type, tags: r.Tags, desc: r.Desc, use: r.Use, effect: r.Effect, schema: r.Schema,
+		hasAttributes: true, configType: r.Type, tags: r.Tags, desc: r.Desc, use: r.Use, effect: r.Effect, schema: r.Schema,
 	}, nil
 }
 
 // plannedState returns the state after the reverts that the change set of ctx already contains.
-func (s *Service) plannedState(ctx context.Context, t copyRef) (*copyState, error) {
+func (s *Service) plannedState(ctx context.Context, t versionRef) (*versionState, error) {
 	switch o := lastPlanned(ctx, t).(type) {
 	case nil:
 		return s.storedState(ctx, t)
 	case persistence.PublishConfig:
-		return &copyState{
+		return &versionState{
 			content: merge.Content{Text: o.Content, DataKey: o.EncryptedDataKey}, md5: o.MD5, app: deref(o.AppName),
-			described: !o.Keep, kind: o.Type, tags: o.Tags, desc: o.Desc, use: o.Use, effect: o.Effect, schema: o.Schema,
+			hasAttributes: !o.Keep, configType: o.Type, tags: o.Tags, desc: o.Desc, use: o.Use, effect: o.Effect, schema: o.Schema,
 		}, nil
 	case persistence.PublishGray:
-		return &copyState{content: merge.Content{Text: o.Content, DataKey: o.EncryptedDataKey}, md5: o.MD5, app: o.AppName, rule: o.Rule}, nil
+		return &versionState{content: merge.Content{Text: o.Content, DataKey: o.EncryptedDataKey}, md5: o.MD5, app: o.AppName, rule: o.Rule}, nil
 	}
 	return nil, nil
 }
 
 // lastPlanned returns the last op on t in the change set of ctx, or nil.
-func lastPlanned(ctx context.Context, t copyRef) persistence.Op {
+func lastPlanned(ctx context.Context, t versionRef) persistence.Op {
 	c, ok := ctx.Value(setKey{}).(*Set)
 	if !ok {
 		return nil
@@ -156,14 +156,14 @@ func lastPlanned(ctx context.Context, t copyRef) persistence.Op {
 // Revert undoes a change. It keeps later changes to other lines, to attributes and to a rollout's
 // target, and writes nothing if the change is already undone. If a later change conflicts, it
 // returns service.Conflict.
-func (s *Service) Revert(ctx context.Context, tenant string, m Made, by Author) error {
-	t := copyRef{Key{Tenant: tenant, Group: m.Group, DataID: m.DataID}, m.Gray}
+func (s *Service) Revert(ctx context.Context, tenant string, m Made, author Author) error {
+	t := versionRef{Key{Tenant: tenant, Group: m.Group, DataID: m.DataID}, m.Gray}
 	now, err := s.plannedState(ctx, t)
 	if err != nil {
 		return err
 	}
 	if m.Before == ExpectAbsent {
-		return s.revertCreation(ctx, t, m.After, now, by)
+		return s.revertCreation(ctx, t, m.After, now, author)
 	}
 	h, err := s.historyRowOf(ctx, t.key, m)
 	if err != nil {
@@ -183,24 +183,24 @@ func (s *Service) Revert(ctx context.Context, tenant string, m Made, by Author) 
 			return err
 		}
 	}
-	return s.publishState(ctx, t, now, next, by)
+	return s.publishState(ctx, t, now, next, author)
 }
 
-func (s *Service) revertCreation(ctx context.Context, t copyRef, md5 string, now *copyState, by Author) error {
+func (s *Service) revertCreation(ctx context.Context, t versionRef, md5 string, now *versionState, author Author) error {
 	switch {
 	case now == nil:
 		return nil
 	case md5 != ExpectAny && now.md5 != md5:
 		return revertConflict(t, "undoing its creation would delete the later edits", now.content, merge.Content{})
 	case t.gray != "":
-		return s.RemoveGray(ctx, t.key, t.gray, now.md5, by)
+		return s.RemoveGray(ctx, t.key, t.gray, now.md5, author)
 	case s.hasRemainingGrays(ctx, t.key):
 		return service.Errorf(service.Stale, "a rollout of %s/%s was started after this change; roll back the rollout first", t.key.Group, t.key.DataID)
 	}
-	return s.RemoveExactly(ctx, t.key, now.md5, by)
+	return s.RemoveExactly(ctx, t.key, now.md5, author)
 }
 
-func revertConflict(t copyRef, reason string, current, restored merge.Content) error {
+func revertConflict(t versionRef, reason string, current, restored merge.Content) error {
 	if merge.Encrypted(t.key.DataID, current, restored) {
 		return conflictError(&merge.ConflictError{Reason: reason})
 	}
@@ -212,7 +212,7 @@ func conflictError(c *merge.ConflictError) error {
 }
 
 // stateAfter returns the state that the update h produced, or nil if it is unknown.
-func (s *Service) stateAfter(ctx context.Context, h *HistoryRow, t copyRef) (*copyState, error) {
+func (s *Service) stateAfter(ctx context.Context, h *HistoryRow, t versionRef) (*versionState, error) {
 	stored, err := s.storedState(ctx, t) // read first: a publish in between then adds the next row
 	if err != nil {
 		return nil, err
@@ -225,41 +225,41 @@ func (s *Service) stateAfter(ctx context.Context, h *HistoryRow, t copyRef) (*co
 }
 
 // revertedState returns the state that results from undoing the update h on the state current.
-func (s *Service) revertedState(ctx context.Context, h *HistoryRow, m Made, now *copyState) (*copyState, error) {
-	t := copyRef{h.ConfigKey, m.Gray}
+func (s *Service) revertedState(ctx context.Context, h *HistoryRow, m Made, current *versionState) (*versionState, error) {
+	t := versionRef{h.ConfigKey, m.Gray}
 	after, err := s.stateAfter(ctx, h, t)
 	if after == nil || err != nil {
 		return nil, cmp.Or(err, errNotInHistory())
 	}
-	before, next := stateOfRow(h), *now
-	if now.app == after.app {
+	before, next := stateOfRow(h), *current
+	if current.app == after.app {
 		next.app = before.app
 	}
-	if before.described && after.described {
+	if before.hasAttributes && after.hasAttributes {
 		next.revertAttributes(before, after, m)
 	}
 	if unknown := (GrayRule{}); before.rule != after.rule && before.rule != unknown && after.rule != unknown {
-		if now.rule != after.rule && now.rule != before.rule {
-			return nil, conflictError(merge.Differing("both changes affect the rollout's target", now.rule.Expr, before.rule.Expr))
+		if current.rule != after.rule && current.rule != before.rule {
+			return nil, conflictError(merge.Differing("both changes affect the rollout's target", current.rule.Expr, before.rule.Expr))
 		}
 		next.rule = before.rule
 	}
-	kind := deref(next.kind)
+	kind := deref(next.configType)
 	if c := s.Copy(t.key, t.gray); c != nil && t.gray != "" {
 		kind = c.Type
 	}
 	var conflict *merge.ConflictError
-	if next.content, conflict = merge.Config(kind, h.DataID, after.content, now.content, before.content); conflict != nil {
+	if next.content, conflict = merge.Config(kind, h.DataID, after.content, current.content, before.content); conflict != nil {
 		return nil, conflictError(conflict)
 	}
-	if next.content != before.content && next.content != now.content {
+	if next.content != before.content && next.content != current.content {
 		err = s.CheckNamed(t.key, next.content.Text) // merged content can exceed the size limit
 	}
 	return &next, err
 }
 
 // revertAttributes restores each attribute that changed from before to after and has not changed again.
-func (c *copyState) revertAttributes(before, after *copyState, m Made) {
+func (c *versionState) revertAttributes(before, after *versionState, m Made) {
 	old, became := before.attributes(), after.attributes()
 	for i, a := range c.attributes() {
 		edited := m.KeepDesc && a == &c.desc || m.KeepTags && a == &c.tags
@@ -270,10 +270,10 @@ func (c *copyState) revertAttributes(before, after *copyState, m Made) {
 }
 
 // publishState replaces the state current, which is nil for a missing version, by the state next.
-func (s *Service) publishState(ctx context.Context, t copyRef, now, next *copyState, by Author) error {
-	p := Publish{Key: t.key, Content: next.content.Text, EncryptedKey: next.content.DataKey, AppName: &next.app, Absent: now == nil, By: by}
-	if now != nil {
-		p.CASMD5, p.Present = now.md5, true
+func (s *Service) publishState(ctx context.Context, t versionRef, current, next *versionState, author Author) error {
+	p := Publish{Key: t.key, Content: next.content.Text, EncryptedKey: next.content.DataKey, AppName: &next.app, Absent: current == nil, By: author}
+	if current != nil {
+		p.CASMD5, p.Present = current.md5, true
 	}
 	if t.gray != "" {
 		if next.rule == (GrayRule{}) {
@@ -281,8 +281,8 @@ func (s *Service) publishState(ctx context.Context, t copyRef, now, next *copySt
 		}
 		return s.publishGray(ctx, p, t.gray, next.rule)
 	}
-	if next.described {
-		p.Type, p.Tags, p.Desc, p.Use, p.Effect, p.Schema, p.Whole = next.kind, new(deref(next.tags)), next.desc, next.use, next.effect, next.schema, true
+	if next.hasAttributes {
+		p.Type, p.Tags, p.Desc, p.Use, p.Effect, p.Schema, p.Whole = next.configType, new(deref(next.tags)), next.desc, next.use, next.effect, next.schema, true
 	}
 	return s.publishFormal(ctx, p, p.Absent)
 }
@@ -292,10 +292,10 @@ func (s *Service) publishState(ctx context.Context, t copyRef, now, next *copySt
 func (s *Service) hasRemainingGrays(ctx context.Context, k Key) bool {
 	c, _ := ctx.Value(setKey{}).(*Set)
 	it := s.cache.Get(k)
-	return it != nil && slices.ContainsFunc(it.grays, func(g grayEntry) bool { return c == nil || !c.removes(copyRef{k, g.Gray}) })
+	return it != nil && slices.ContainsFunc(it.grays, func(g grayEntry) bool { return c == nil || !c.removes(versionRef{k, g.Gray}) })
 }
 
-func (c *Set) removes(t copyRef) bool {
+func (c *Set) removes(t versionRef) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.plannedMD5[t] == ExpectAbsent

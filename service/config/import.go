@@ -63,7 +63,7 @@ type Importing struct {
 
 // Import publishes the configs of an archive to a namespace. If any config cannot be read, nothing
 // is published.
-func (s *Service) Import(ctx context.Context, tenant string, file Source, how Importing) (*Imported, error) {
+func (s *Service) Import(ctx context.Context, tenant string, file Source, opts Importing) (*Imported, error) {
 	if err := s.checkNamespaceExists(ctx, tenant); err != nil {
 		return nil, err
 	}
@@ -72,16 +72,16 @@ func (s *Service) Import(ctx context.Context, tenant string, file Source, how Im
 		return nil, err
 	}
 	defer a.close()
-	if err := a.check(ctx, tenant, &how); err != nil {
+	if err := a.check(ctx, tenant, &opts); err != nil {
 		return nil, err
 	}
 	keys := make([]Key, len(a.configs))
 	for i := range a.configs {
 		keys[i] = a.configs[i].key(tenant)
 	}
-	out, err := s.publishBatch(ctx, "import", keys, &how, func(i int) (*Publish, error) {
+	out, err := s.publishBatch(ctx, "import", keys, &opts, func(i int) (*Publish, error) {
 		content, err := a.readContent(&a.configs[i])
-		return a.configs[i].toPublish(keys[i], content, how.By), err
+		return a.configs[i].toPublish(keys[i], content, opts.By), err
 	})
 	if err != nil {
 		return nil, err
@@ -94,26 +94,26 @@ func (s *Service) Import(ctx context.Context, tenant string, file Source, how Im
 }
 
 // check authorizes every config in the archive and verifies that its content can be read.
-func (a *archive) check(ctx context.Context, tenant string, how *Importing) error {
+func (a *archive) check(ctx context.Context, tenant string, opts *Importing) error {
 	for i := range a.configs {
-		if err := how.May(a.configs[i].key(tenant)); err != nil {
+		if err := opts.May(a.configs[i].key(tenant)); err != nil {
 			return err
 		}
 	}
 	return a.forEachConfig(ctx, func(_ *archivedConfig, content string) error {
-		if how.Look == nil {
+		if opts.Look == nil {
 			return nil
 		}
-		return how.Look(content)
+		return opts.Look(content)
 	})
 }
 
 // Copied returns a clone request: a Publish of the content and all metadata of r under the key k.
 // Canary versions are not included.
-func Copied(r *Row, k Key, by Author) Publish {
+func Copied(r *Row, k Key, author Author) Publish {
 	return Publish{
 		Key: k, Content: r.Content, EncryptedKey: r.EncryptedDataKey, AppName: &r.AppName, Type: r.Type,
-		Desc: r.Desc, Tags: new(deref(r.Tags)), Use: r.Use, Effect: r.Effect, Schema: r.Schema, Whole: true, By: by,
+		Desc: r.Desc, Tags: new(deref(r.Tags)), Use: r.Use, Effect: r.Effect, Schema: r.Schema, Whole: true, By: author,
 	}
 }
 
@@ -126,7 +126,7 @@ type Chosen struct {
 
 // Clone copies configs into a namespace; see [Copied]. mayRead authorizes each source, and mayWrite
 // each destination.
-func (s *Service) Clone(ctx context.Context, tenant string, chosen []Chosen, policy Policy, by Author, mayRead, mayWrite Permit) (*Imported, error) {
+func (s *Service) Clone(ctx context.Context, tenant string, chosen []Chosen, policy Policy, author Author, mayRead, mayWrite Permit) (*Imported, error) {
 	if len(chosen) == 0 {
 		return nil, ErrNoneChosen
 	}
@@ -171,12 +171,12 @@ func (s *Service) Clone(ctx context.Context, tenant string, chosen []Chosen, pol
 			return nil, err
 		}
 	}
-	return s.publishBatch(ctx, "clone", keys, &Importing{Policy: policy, By: by}, func(i int) (*Publish, error) {
+	return s.publishBatch(ctx, "clone", keys, &Importing{Policy: policy, By: author}, func(i int) (*Publish, error) {
 		rows, err := s.db.ConfigsByIDs(ctx, from[i:i+1])
 		if err != nil || len(rows) == 0 {
 			return nil, service.Stored(err)
 		}
-		p := Copied(&rows[0], keys[i], by)
+		p := Copied(&rows[0], keys[i], author)
 		return &p, service.Stored(rows[0].Err)
 	})
 }

@@ -60,26 +60,26 @@ type archivedConfig struct {
 	meta          *metaItem
 }
 
-func (m *archivedConfig) key(tenant string) Key {
-	return Key{Tenant: tenant, Group: m.group, DataID: m.dataID}
+func (c *archivedConfig) key(tenant string) Key {
+	return Key{Tenant: tenant, Group: c.group, DataID: c.dataID}
 }
 
 // configType returns the type from the metadata, or else the type implied by the file extension.
-func (m *archivedConfig) configType() string {
-	if m.meta.Type != nil && !isBlank(*m.meta.Type) {
-		return *m.meta.Type
+func (c *archivedConfig) configType() string {
+	if c.meta.Type != nil && !isBlank(*c.meta.Type) {
+		return *c.meta.Type
 	}
-	return typeFromExtension(m.dataID)
+	return typeFromExtension(c.dataID)
 }
 
 // toPublish returns the request that publishes the config. Fields missing from the archive retain
 // their values in an existing config.
-func (m *archivedConfig) toPublish(k Key, content string, by Author) *Publish {
+func (c *archivedConfig) toPublish(k Key, content string, author Author) *Publish {
 	p := &Publish{
-		Key: k, Content: content, EncryptedKey: deref(m.meta.Key), NewType: m.configType(), By: by,
-		AppName: m.meta.AppName, Desc: m.meta.Desc, Tags: m.meta.Tags, Use: m.meta.Use, Effect: m.meta.Effect, Schema: m.meta.Schema,
+		Key: k, Content: content, EncryptedKey: deref(c.meta.Key), NewType: c.configType(), By: author,
+		AppName: c.meta.AppName, Desc: c.meta.Desc, Tags: c.meta.Tags, Use: c.meta.Use, Effect: c.meta.Effect, Schema: c.meta.Schema,
 	}
-	if m.meta.Type != nil {
+	if c.meta.Type != nil {
 		p.Type = &p.NewType
 	}
 	return p
@@ -124,11 +124,11 @@ type limitedReaderAt struct {
 var errReadLimit = errors.New("read limit exceeded")
 
 // ReadAt implements io.ReaderAt.
-func (m *limitedReaderAt) ReadAt(p []byte, at int64) (int, error) {
-	if m.remaining -= int64(len(p)); m.remaining < 0 {
+func (r *limitedReaderAt) ReadAt(p []byte, at int64) (int, error) {
+	if r.remaining -= int64(len(p)); r.remaining < 0 {
 		return 0, errReadLimit
 	}
-	return m.ReaderAt.ReadAt(p, at)
+	return r.ReaderAt.ReadAt(p, at)
 }
 
 // zipEntry is a file in an archive, with its normalized name.

@@ -17,7 +17,7 @@ type batchPublisher struct {
 // publishBatch publishes the configs in keys. read returns the request for keys[i], or nil if the
 // source was removed. Existing configs are handled according to the policy. Any other error stops
 // the batch, without rolling back earlier configs.
-func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, how *Importing, read func(i int) (*Publish, error)) (*Imported, error) {
+func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, opts *Importing, read func(i int) (*Publish, error)) (*Imported, error) {
 	if err := s.o.checkGate(ctx, keys...); err != nil {
 		return nil, err
 	}
@@ -26,7 +26,7 @@ func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, how
 			return nil, service.Stored(err)
 		}
 	}
-	m, progress := &batchPublisher{policy: how.Policy}, how.Tell
+	m, progress := &batchPublisher{policy: opts.Policy}, opts.Tell
 	if progress == nil {
 		progress = func(int, int) {}
 	}
@@ -38,7 +38,7 @@ func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, how
 		p, err := read(i)
 		if err == nil && p != nil && (m.set == nil || m.set.Full(len(p.Content))) {
 			err = m.flush(ctx)
-			m.set = s.NewSet(name, k.Tenant, how.By)
+			m.set = s.NewSet(name, k.Tenant, opts.By)
 			m.set.Halts, m.set.Anyway = true, true
 			progress(i, len(keys))
 		}
@@ -58,31 +58,31 @@ func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, how
 }
 
 // flush applies the pending change set, if any, and adds its results to m.out.
-func (m *batchPublisher) flush(ctx context.Context) error {
-	if m.set == nil {
+func (p *batchPublisher) flush(ctx context.Context) error {
+	if p.set == nil {
 		return nil
 	}
-	_, err := m.set.Apply(ctx)
-	for _, w := range m.set.Writes {
-		if w.Err == nil || m.policy == Overwrite && Overtook(w.Err) { // equivalent to the conflicting write arriving just afterward
-			m.out.Succeeded++
+	_, err := p.set.Apply(ctx)
+	for _, w := range p.set.Writes {
+		if w.Err == nil || p.policy == Overwrite && Overtook(w.Err) { // equivalent to the conflicting write arriving just afterward
+			p.out.Succeeded++
 		} else {
-			err = cmp.Or(err, m.recordConflict(w.Key, w.Err))
+			err = cmp.Or(err, p.recordConflict(w.Key, w.Err))
 		}
 	}
-	m.set = nil
+	p.set = nil
 	return err
 }
 
 // recordConflict records k as skipped or failed if err is a conflict. It returns any other error.
-func (m *batchPublisher) recordConflict(k Key, err error) error {
+func (p *batchPublisher) recordConflict(k Key, err error) error {
 	switch name := (Named{k.DataID, k.Group}); {
 	case !Overtook(err):
 		return err
-	case m.policy == Skip:
-		m.out.SkippedData = append(m.out.SkippedData, name)
+	case p.policy == Skip:
+		p.out.SkippedData = append(p.out.SkippedData, name)
 	default:
-		m.out.Failed = append(m.out.Failed, name)
+		p.out.Failed = append(p.out.Failed, name)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ type Plan struct {
 
 // PlanImport previews an import: it calls report with each config in the archive, and writes
 // nothing. It reveals that a config already exists only if authorize allows access to that config.
-func (s *Service) PlanImport(ctx context.Context, tenant string, file Source, may Permit, report func(*Planned)) (*Plan, error) {
+func (s *Service) PlanImport(ctx context.Context, tenant string, file Source, authorize Permit, report func(*Planned)) (*Plan, error) {
 	p := &Plan{Exists: true}
 	if err := s.checkNamespaceExists(ctx, tenant); errors.Is(err, ErrNoNamespace) {
 		p.Exists = false
@@ -36,7 +36,7 @@ func (s *Service) PlanImport(ctx context.Context, tenant string, file Source, ma
 	defer a.close()
 	err = a.forEachConfig(ctx, func(m *archivedConfig, content string) error {
 		x := &Planned{Key: m.key(tenant), Type: m.configType(), Content: content}
-		if c := s.Copy(x.Key, ""); c != nil && may(x.Key) == nil {
+		if c := s.Copy(x.Key, ""); c != nil && authorize(x.Key) == nil {
 			x.Exists, x.Same = true, c.MD5 == Digest(content)
 		}
 		report(x)

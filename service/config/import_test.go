@@ -26,8 +26,8 @@ func allowAll(config.Key) error { return nil }
 type entry struct{ name, text string }
 
 // importArchive imports file into the public namespace.
-func importArchive(ctx context.Context, s *config.Service, file []byte, policy config.Policy, may config.Permit) (*config.Imported, error) {
-	return s.Import(ctx, "", bytes.NewReader(file), config.Importing{Policy: policy, May: may, By: config.Author{User: "u", IP: "10.0.0.1"}})
+func importArchive(ctx context.Context, s *config.Service, file []byte, policy config.Policy, authorize config.Permit) (*config.Imported, error) {
+	return s.Import(ctx, "", bytes.NewReader(file), config.Importing{Policy: policy, May: authorize, By: config.Author{User: "u", IP: "10.0.0.1"}})
 }
 
 func archive(tb testing.TB, entries ...entry) []byte {

@@ -27,15 +27,15 @@ type Author struct {
 // The history stores an approval as a message together with a note. A request can never store both,
 // so an approval cannot be forged, and nodes of earlier releases write the same row.
 const (
-	approvalDraft = "draft "
-	approvalBy    = ", approved by "
+	approvalIDPrefix  = "draft "
+	approverSeparator = ", approved by "
 )
 
 func (a Author) writer() persistence.Writer {
 	w := persistence.Writer{SrcIP: a.IP, Time: time.Now(), Note: a.Note, Message: a.Message}
 	switch {
 	case a.Approver != "":
-		w.Message = approvalDraft + a.Draft + approvalBy + a.Approver
+		w.Message = approvalIDPrefix + a.Draft + approverSeparator + a.Approver
 		w.Note = strings.TrimSpace(a.Note + " (" + w.Message + ")")
 	case a.Note != "":
 		w.Message = ""
@@ -220,12 +220,12 @@ func (s *Service) quotas() *persistence.Quotas {
 // Remove removes a config and its gray copies or, if tag is not blank, only the gray copy for that
 // tag. As in Nacos, tag may also be the stored name of a beta or tag copy. Removing a missing
 // config is not an error.
-func (s *Service) Remove(ctx context.Context, k Key, tag string, by Author) error {
+func (s *Service) Remove(ctx context.Context, k Key, tag string, author Author) error {
 	if err := CheckKey(k); err != nil {
 		return err
 	}
 	if isBlank(tag) {
-		_, err := s.o.Write(ctx, persistence.RemoveConfig{ConfigKey: k, Writer: by.writer(), Count: s.quotas(), Grays: true})
+		_, err := s.o.Write(ctx, persistence.RemoveConfig{ConfigKey: k, Writer: author.writer(), Count: s.quotas(), Grays: true})
 		return ignoreNotFound(err)
 	}
 	tag = strings.TrimSpace(tag)
@@ -234,7 +234,7 @@ func (s *Service) Remove(ctx context.Context, k Key, tag string, by Author) erro
 		names = []string{tag, persistence.TagPrefix + tag}
 	}
 	for _, name := range names {
-		_, err := s.o.Write(ctx, persistence.RemoveGray{ConfigKey: k, Writer: by.writer(), Name: name})
+		_, err := s.o.Write(ctx, persistence.RemoveGray{ConfigKey: k, Writer: author.writer(), Name: name})
 		if !errors.Is(err, persistence.ErrNotFound) {
 			return service.Stored(err)
 		}
@@ -244,11 +244,11 @@ func (s *Service) Remove(ctx context.Context, k Key, tag string, by Author) erro
 
 // RemoveExactly removes a config if its MD5 equals md5, and returns service.Stale otherwise. An
 // empty md5 removes it unconditionally.
-func (s *Service) RemoveExactly(ctx context.Context, k Key, md5 string, by Author) error {
+func (s *Service) RemoveExactly(ctx context.Context, k Key, md5 string, author Author) error {
 	if err := CheckKey(k); err != nil {
 		return err
 	}
-	_, err := s.o.Write(ctx, persistence.RemoveConfig{ConfigKey: k, Writer: by.writer(), Count: s.quotas(), CAS: md5, Grays: true})
+	_, err := s.o.Write(ctx, persistence.RemoveConfig{ConfigKey: k, Writer: author.writer(), Count: s.quotas(), CAS: md5, Grays: true})
 	if errors.Is(err, persistence.ErrConflict) || md5 != "" && errors.Is(err, persistence.ErrNotFound) {
 		return service.Errorf(service.Stale, "modified or deleted by another request")
 	}
@@ -257,8 +257,8 @@ func (s *Service) RemoveExactly(ctx context.Context, k Key, md5 string, by Autho
 
 // RemoveGray removes the named gray copy. It returns service.Stale if md5 is not empty and differs
 // from the copy's MD5.
-func (s *Service) RemoveGray(ctx context.Context, k Key, name, md5 string, by Author) error {
-	_, err := s.o.Write(ctx, persistence.RemoveGray{ConfigKey: k, Writer: by.writer(), Name: name, CAS: md5})
+func (s *Service) RemoveGray(ctx context.Context, k Key, name, md5 string, author Author) error {
+	_, err := s.o.Write(ctx, persistence.RemoveGray{ConfigKey: k, Writer: author.writer(), Name: name, CAS: md5})
 	if errors.Is(err, persistence.ErrConflict) {
 		return service.Errorf(service.Stale, "the rollout was modified by another request")
 	}
@@ -266,8 +266,8 @@ func (s *Service) RemoveGray(ctx context.Context, k Key, name, md5 string, by Au
 }
 
 // RemoveBeta removes the beta copy of a config, if it exists.
-func (s *Service) RemoveBeta(ctx context.Context, k Key, by Author) error {
-	_, err := s.o.Write(ctx, persistence.RemoveGray{ConfigKey: k, Writer: by.writer(), Name: persistence.BetaName})
+func (s *Service) RemoveBeta(ctx context.Context, k Key, author Author) error {
+	_, err := s.o.Write(ctx, persistence.RemoveGray{ConfigKey: k, Writer: author.writer(), Name: persistence.BetaName})
 	return ignoreNotFound(err)
 }
 
@@ -276,7 +276,7 @@ func (s *Service) RemoveBeta(ctx context.Context, k Key, by Author) error {
 type Permit func(Key) error
 
 // RemoveAll atomically removes the configs with the given IDs. It ignores unknown IDs.
-func (s *Service) RemoveAll(ctx context.Context, ids []int64, by Author, may Permit) error {
+func (s *Service) RemoveAll(ctx context.Context, ids []int64, author Author, authorize Permit) error {
 	if len(ids) == 0 {
 		return nil
 	}
@@ -285,11 +285,11 @@ func (s *Service) RemoveAll(ctx context.Context, ids []int64, by Author, may Per
 		return service.Stored(err)
 	}
 	for _, k := range keys {
-		if err := may(k); err != nil {
+		if err := authorize(k); err != nil {
 			return err
 		}
 	}
-	_, err = s.o.Write(ctx, persistence.RemoveConfigs{IDs: ids, Writer: by.writer(), Count: s.quotas(), Grays: true})
+	_, err = s.o.Write(ctx, persistence.RemoveConfigs{IDs: ids, Writer: author.writer(), Count: s.quotas(), Grays: true})
 	return service.Stored(err)
 }
 

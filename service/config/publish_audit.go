@@ -22,9 +22,9 @@ func (s *Service) Touched() *Touched { return &Touched{service: s} }
 
 // Watch returns a Permit that calls authorize and records each config that it allows. Operations
 // authorize all configs before writing, so the recorded MD5s predate the change.
-func (t *Touched) Watch(may Permit) Permit {
+func (t *Touched) Watch(authorize Permit) Permit {
 	return func(k Key) error {
-		if err := may(k); err != nil {
+		if err := authorize(k); err != nil {
 			return err
 		}
 		if t.count++; t.count <= maxTouched {

@@ -149,11 +149,11 @@ func (s *Service) publishResult(ctx context.Context, k Key, gray string) (*Publi
 
 // RemoveExpecting is like RemoveExactly, but accepts ExpectAny and returns an [OvertakenError] on a
 // mismatch.
-func (s *Service) RemoveExpecting(ctx context.Context, k Key, expect string, by Author) error {
+func (s *Service) RemoveExpecting(ctx context.Context, k Key, expect string, author Author) error {
 	if expect == ExpectAny {
 		expect = ""
 	}
-	err := s.RemoveExactly(ctx, k, expect, by)
+	err := s.RemoveExactly(ctx, k, expect, author)
 	if service.Is(err, service.Stale) {
 		return s.Overtaken(ctx, k, "")
 	}
@@ -166,7 +166,7 @@ func (s *Service) RemoveExpecting(ctx context.Context, k Key, expect string, by 
 //
 // If the server stops between the two writes, both versions have the same content, and the canary
 // version can be removed later.
-func (s *Service) Promote(ctx context.Context, k Key, name, seen, expect string, by Author) (*Published, error) {
+func (s *Service) Promote(ctx context.Context, k Key, name, canaryMD5, expect string, author Author) (*Published, error) {
 	if s.o.Current != nil {
 		if err := s.o.Current(ctx); err != nil {
 			return nil, service.Stored(err)
@@ -178,19 +178,19 @@ func (s *Service) Promote(ctx context.Context, k Key, name, seen, expect string,
 		return nil, err
 	case g == nil:
 		return nil, service.Errorf(service.NotFound, "rollout not found")
-	case seen != "" && seen != g.MD5:
+	case canaryMD5 != "" && canaryMD5 != g.MD5:
 		return nil, s.Overtaken(ctx, k, name)
 	}
 	if expect, err = s.checkPromotion(ctx, g, expect); err != nil {
 		return nil, err
 	}
-	out, err := s.PublishExpecting(ctx, Publish{Key: k, Content: g.Content, EncryptedKey: g.EncryptedDataKey, By: by}, expect)
+	out, err := s.PublishExpecting(ctx, Publish{Key: k, Content: g.Content, EncryptedKey: g.EncryptedDataKey, By: author}, expect)
 	if err != nil {
 		return nil, err
 	}
 	// A gray copy that changed in the meantime is retained, because its new content was not
 	// promoted.
-	if err := s.RemoveGray(ctx, k, name, g.MD5, by); err != nil && !service.Is(err, service.Stale) {
+	if err := s.RemoveGray(ctx, k, name, g.MD5, author); err != nil && !service.Is(err, service.Stale) {
 		return nil, err
 	}
 	return out, nil
@@ -198,7 +198,7 @@ func (s *Service) Promote(ctx context.Context, k Key, name, seen, expect string,
 
 // Restore republishes the version of a config with history ID nid. expect is as in
 // PublishExpecting.
-func (s *Service) Restore(ctx context.Context, k Key, nid int64, expect string, by Author) (*Published, error) {
+func (s *Service) Restore(ctx context.Context, k Key, nid int64, expect string, author Author) (*Published, error) {
 	h, err := s.requireVersion(ctx, k, nid)
 	if err != nil {
 		return nil, err
@@ -207,7 +207,7 @@ func (s *Service) Restore(ctx context.Context, k Key, nid int64, expect string, 
 	if err != nil {
 		return nil, err
 	}
-	p := Publish{Key: k, Content: v.Content, EncryptedKey: v.EncryptedKey, By: by}
+	p := Publish{Key: k, Content: v.Content, EncryptedKey: v.EncryptedKey, By: author}
 	n := parseExtInfo(v.ExtInfo)
 	p.Type = n.Type
 	if s.Copy(k, "") == nil { // the config was deleted, so restore its metadata too

@@ -81,11 +81,11 @@ func (s *Service) SearchContent(ctx context.Context, q Search, pageNo, size int)
 	if err := checkPage(pageNo, size); err != nil {
 		return p, errSearchBusy
 	}
-	if err := s.search.acquire(ctx); err != nil {
+	if err := s.searchLimiter.acquire(ctx); err != nil {
 		return p, err
 	}
-	defer s.search.release()
-	ctx, cancel := context.WithTimeout(ctx, s.search.timeout)
+	defer s.searchLimiter.release()
+	ctx, cancel := context.WithTimeout(ctx, s.searchLimiter.timeout)
 	defer cancel()
 	return s.Search(ctx, q, pageNo, size)
 }
@@ -117,27 +117,27 @@ func newSearchLimiter(threads, queue int, wait time.Duration) *searchLimiter {
 	return &searchLimiter{make(chan struct{}, threads), make(chan struct{}, threads+queue), wait}
 }
 
-func (p *searchLimiter) acquire(ctx context.Context) error {
+func (l *searchLimiter) acquire(ctx context.Context) error {
 	select {
-	case p.admitted <- struct{}{}:
+	case l.admitted <- struct{}{}:
 	default:
 		return errSearchBusy
 	}
-	t := time.NewTimer(p.timeout)
+	t := time.NewTimer(l.timeout)
 	defer t.Stop()
 	select {
-	case p.running <- struct{}{}:
+	case l.running <- struct{}{}:
 		return nil
 	case <-t.C:
 	case <-ctx.Done():
 	}
-	<-p.admitted
+	<-l.admitted
 	return errSearchBusy
 }
 
-func (p *searchLimiter) release() {
-	<-p.running
-	<-p.admitted
+func (l *searchLimiter) release() {
+	<-l.running
+	<-l.admitted
 }
 
 // Health returns "UP" if all databases are reachable. Otherwise it names an unreachable database,

@@ -11,9 +11,9 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// finder evaluates a Search in memory. Its results match those of the embedded database, including
+// searchMatcher evaluates a Search in memory. Its results match those of the embedded database, including
 // order and duplicate rows.
-type finder struct {
+type searchMatcher struct {
 	q                                 Search
 	tenant, dataID, group             *service.Pattern // nil in an exact search
 	matchContent                      func([]byte) bool
@@ -23,8 +23,8 @@ type finder struct {
 	anyDataID, anyGroup, singleTenant bool
 }
 
-func newFinder(q Search) *finder {
-	f := &finder{q: q, anyDataID: q.DataID == "", anyGroup: q.Group == "", app: trimTrailingSpaces(q.AppName), singleTenant: !q.Blur || !strings.Contains(q.Tenant, "*")}
+func newSearchMatcher(q Search) *searchMatcher {
+	f := &searchMatcher{q: q, anyDataID: q.DataID == "", anyGroup: q.Group == "", app: trimTrailingSpaces(q.AppName), singleTenant: !q.Blur || !strings.Contains(q.Tenant, "*")}
 	if q.Blur {
 		f.tenant, f.dataID, f.group = new(service.NewPattern(q.Tenant)), new(service.NewPattern(q.DataID)), new(service.NewPattern(q.Group))
 	}
@@ -50,7 +50,7 @@ func trimTrailingSpaces(s string) string { return strings.TrimRight(s, " ") }
 
 // countMatches returns how many result rows x produces, ignoring the content filter. It is 0 or 1,
 // except that an exact tag search produces one row per matching tag.
-func (f *finder) countMatches(x Found) int {
+func (f *searchMatcher) countMatches(x Found) int {
 	k, c := x.Key, x.Item.Formal
 	switch {
 	case !f.singleTenant && !f.tenant.Match(k.Tenant),
@@ -70,7 +70,7 @@ func matchName(p *service.Pattern, want, name string) bool {
 	return p.Match(name)
 }
 
-func (f *finder) countTagMatches(tags string) int {
+func (f *searchMatcher) countTagMatches(tags string) int {
 	if len(f.q.Tags) == 0 {
 		return 1
 	}
@@ -91,16 +91,16 @@ func (f *finder) countTagMatches(tags string) int {
 }
 
 // matchesAll reports whether the search returns every config in its namespace exactly once.
-func (f *finder) matchesAll() bool {
+func (f *searchMatcher) matchesAll() bool {
 	open := func(none bool, p *service.Pattern) bool { return none || p != nil && p.MatchesAll() }
 	return open(f.anyDataID, f.dataID) && open(f.anyGroup, f.group) && f.q.AppName == "" && len(f.q.Types)+len(f.q.Tags) == 0 && f.matchContent == nil
 }
 
 // page returns the results in the range [from, to) and the total number of results. candidates
 // yields n configs in ID order.
-func (f *finder) page(all iter.Seq[Found], n int, from, to int64) (shown []Found, total int64) {
+func (f *searchMatcher) page(candidates iter.Seq[Found], n int, from, to int64) (shown []Found, total int64) {
 	each := f.matchesAll()
-	for x := range all {
+	for x := range candidates {
 		for range f.countMatches(x) {
 			if from <= total && total < to {
 				shown = append(shown, x)
@@ -116,7 +116,7 @@ func (f *finder) page(all iter.Seq[Found], n int, from, to int64) (shown []Found
 
 // searchCandidates returns the configs that pass the namespace and content filters, in ID order,
 // and their count.
-func (s *Service) searchCandidates(ctx context.Context, f *finder) (all iter.Seq[Found], n int, err error) {
+func (s *Service) searchCandidates(ctx context.Context, f *searchMatcher) (all iter.Seq[Found], n int, err error) {
 	if f.singleTenant {
 		all, n = s.cache.ByID(&f.q.Tenant)
 	} else {
@@ -146,7 +146,7 @@ func (s *Service) searchCandidates(ctx context.Context, f *finder) (all iter.Seq
 // searchCache runs a search on the cache. It reads content only for the returned page and, with a
 // content filter, for the configs that pass the other filters.
 func (s *Service) searchCache(ctx context.Context, q Search, pageNo, size int) (RowPage, error) {
-	f := newFinder(q)
+	f := newSearchMatcher(q)
 	all, n, err := s.searchCandidates(ctx, f)
 	if err != nil {
 		return RowPage{}, err

@@ -160,8 +160,8 @@ func compareSearches(t *testing.T, r *rand.Rand, memory, rows *config.Service) {
 func TestCachedMetadata(t *testing.T) {
 	memory, _, db := cachedAndUncached(t)
 	k := config.Key{Group: "g", DataID: "d"}
-	by := config.Author{User: "li"}
-	publish(t, memory, config.Publish{Key: k, Content: "1", Tags: new("a,b,"), Desc: new("first"), AppName: new("order"), By: by})
+	author := config.Author{User: "li"}
+	publish(t, memory, config.Publish{Key: k, Content: "1", Tags: new("a,b,"), Desc: new("first"), AppName: new("order"), By: author})
 	publish(t, memory, config.Publish{Key: k, Content: "2", Desc: new("second"), By: config.Author{User: "wang"}}) // retains the tags and the application name
 	check := func(s *config.Service, want config.About) {
 		t.Helper()

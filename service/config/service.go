@@ -76,7 +76,7 @@ type Service struct {
 	onApplied func(context.Context, *Set)
 	checkers  []Checker
 
-	search        *searchLimiter
+	searchLimiter *searchLimiter
 	archiveMemory *semaphore.Weighted // memory budget of open archives, in bytes
 
 	loads loadState
@@ -110,7 +110,7 @@ func New(o Options) *Service {
 		o.Places.Observe(s.cache.labels.handleChange)
 	}
 	s.archiveMemory = semaphore.NewWeighted(archiveMemoryBudget)
-	s.search = newSearchLimiter(o.SearchThreads, o.SearchQueue, o.SearchWait)
+	s.searchLimiter = newSearchLimiter(o.SearchThreads, o.SearchQueue, o.SearchWait)
 	o.DB.Observe(s.handleCommit)
 	return s
 }

@@ -57,7 +57,7 @@ func (l *Lag) mayBeSameClient(c *Client) bool {
 // confirmed the new content. Any other listening client has the current content, so it needs no
 // tracking.
 type Lags struct {
-	active atomic.Int64 // len(byConfig), so that callers can skip the lock when it is 0
+	configCount atomic.Int64 // len(byConfig), so that callers can skip the lock when it is 0
 
 	mu       sync.Mutex // guards the following field
 	byConfig map[Key]*configLags
@@ -72,8 +72,8 @@ type configLags struct {
 	oldItem    *Item
 	notifiedAt time.Time
 
-	behind   map[string]map[string]*Lag // the tracked clients, by IP address and then by the address of the connection
-	outdated int                        // the number of clients in byHost that have not caught up
+	byHost        map[string]map[string]*Lag // the tracked clients, by IP address and then by the address of the connection
+	outdatedCount int                        // the number of clients in byHost that have not caught up
 }
 
 // Limits on the tracking of outdated clients.
@@ -119,36 +119,36 @@ func (l *Lags) getOrCreate(k Key) *configLags {
 		}
 		delete(l.byConfig, oldest)
 	}
-	w = &configLags{notifiedAt: time.Now(), behind: map[string]map[string]*Lag{}}
+	w = &configLags{notifiedAt: time.Now(), byHost: map[string]map[string]*Lag{}}
 	l.byConfig[k] = w
-	l.active.Store(int64(len(l.byConfig)))
+	l.configCount.Store(int64(len(l.byConfig)))
 	return w
 }
 
 // flushNotified moves the listeners in the notified list to byHost.
-func (w *configLags) flushNotified(k Key) {
-	for _, x := range w.notified {
+func (l *configLags) flushNotified(k Key) {
+	for _, x := range l.notified {
 		if f, ok := x.(Follower); ok {
 			c := f.Client()
-			w.add(Lag{Key: k, Client: *c, MD5: w.oldItem.MD5(Viewer{IP: c.IP, Tag: c.Tag, Labels: c.Labels}), Since: w.notifiedAt})
+			l.add(Lag{Key: k, Client: *c, MD5: l.oldItem.MD5(Viewer{IP: c.IP, Tag: c.Tag, Labels: c.Labels}), Since: l.notifiedAt})
 		}
 	}
-	w.notified, w.oldItem = nil, nil
+	l.notified, l.oldItem = nil, nil
 }
 
 // add records an outdated client. A client that is already outdated retains its earlier entry.
-func (w *configLags) add(lag Lag) {
+func (l *configLags) add(lag Lag) {
 	ip := hostOf(lag.Client.Address)
-	at := w.behind[ip]
-	if old := at[lag.Client.Address]; old != nil && !old.caughtUp || w.outdated >= maxLagClients {
+	at := l.byHost[ip]
+	if old := at[lag.Client.Address]; old != nil && !old.caughtUp || l.outdatedCount >= maxLagClients {
 		return
 	}
 	if at == nil {
 		at = map[string]*Lag{}
-		w.behind[ip] = at
+		l.byHost[ip] = at
 	}
 	at[lag.Client.Address] = &lag
-	w.outdated++
+	l.outdatedCount++
 }
 
 func hostOf(address string) string {
@@ -168,7 +168,7 @@ func (l *Lags) Told(c Client, k Key, md5 string) {
 }
 
 // Any reports whether any client is outdated. If not, callers can skip Caught.
-func (l *Lags) Any() bool { return l.active.Load() > 0 }
+func (l *Lags) Any() bool { return l.configCount.Load() > 0 }
 
 // Caught marks a client as up to date with the current content of k.
 func (l *Lags) Caught(c Client, k Key) {
@@ -186,13 +186,13 @@ func (l *Lags) Caught(c Client, k Key) {
 // markCaughtUp marks client as up to date. If its connection is not tracked, the client may have
 // reconnected, so the similar client on the same host that has been outdated longest is marked
 // instead.
-func (w *configLags) markCaughtUp(c *Client) {
-	ip := hostOf(c.Address)
-	at := w.behind[ip]
-	lag := at[c.Address]
+func (l *configLags) markCaughtUp(client *Client) {
+	ip := hostOf(client.Address)
+	at := l.byHost[ip]
+	lag := at[client.Address]
 	if lag == nil {
 		for _, x := range at {
-			if !x.caughtUp && x.mayBeSameClient(c) && (x.isLongPoll() || !x.closedAt.IsZero()) && (lag == nil || x.Since.Before(lag.Since)) {
+			if !x.caughtUp && x.mayBeSameClient(client) && (x.isLongPoll() || !x.closedAt.IsZero()) && (lag == nil || x.Since.Before(lag.Since)) {
 				lag = x
 			}
 		}
@@ -201,35 +201,35 @@ func (w *configLags) markCaughtUp(c *Client) {
 		return
 	}
 	delete(at, lag.Client.Address)
-	lag.Client.Address, lag.caughtUp = strings.Clone(c.Address), true
+	lag.Client.Address, lag.caughtUp = strings.Clone(client.Address), true
 	at[lag.Client.Address] = lag
-	w.outdated--
-	w.pruneHost(ip)
+	l.outdatedCount--
+	l.pruneHost(ip)
 }
 
 // pruneHost removes the entries of a host once all of its clients have caught up.
-func (w *configLags) pruneHost(ip string) {
-	for _, lag := range w.behind[ip] {
+func (l *configLags) pruneHost(ip string) {
+	for _, lag := range l.byHost[ip] {
 		if !lag.caughtUp {
 			return
 		}
 	}
-	delete(w.behind, ip)
+	delete(l.byHost, ip)
 }
 
-func (w *configLags) remove(ip, address string) {
-	if lag := w.behind[ip][address]; lag != nil && !lag.caughtUp {
-		w.outdated--
+func (l *configLags) remove(ip, address string) {
+	if lag := l.byHost[ip][address]; lag != nil && !lag.caughtUp {
+		l.outdatedCount--
 	}
-	delete(w.behind[ip], address)
-	w.pruneHost(ip)
+	delete(l.byHost[ip], address)
+	l.pruneHost(ip)
 }
 
 // removeIfEmpty stops tracking k if it has no outdated clients. The caller holds l.mu.
 func (l *Lags) removeIfEmpty(k Key, w *configLags) {
-	if w.outdated == 0 && len(w.notified) == 0 {
+	if w.outdatedCount == 0 && len(w.notified) == 0 {
 		delete(l.byConfig, k)
-		l.active.Store(int64(len(l.byConfig)))
+		l.configCount.Store(int64(len(l.byConfig)))
 	}
 }
 
@@ -245,7 +245,7 @@ func (l *Lags) Closed(address string) {
 	defer l.mu.Unlock()
 	for k, w := range l.byConfig {
 		w.flushNotified(k)
-		switch lag := w.behind[ip][address]; {
+		switch lag := w.byHost[ip][address]; {
 		case lag == nil:
 		case lag.isLongPoll() || lag.caughtUp:
 			w.remove(ip, address)
@@ -261,7 +261,7 @@ func (l *Lags) Closed(address string) {
 func (l *Lags) removeExpired(now time.Time) {
 	for k, w := range l.byConfig {
 		w.flushNotified(k)
-		for ip, at := range w.behind {
+		for ip, at := range w.byHost {
 			for address, lag := range at {
 				if now.Sub(lag.Since) > lagTTL || !lag.closedAt.IsZero() && now.Sub(lag.closedAt) > closedLagTTL {
 					w.remove(ip, address)
@@ -285,8 +285,8 @@ func (l *Lags) Of(k Key) []Lag {
 	return out
 }
 
-func (w *configLags) appendOutdated(out []Lag) []Lag {
-	for _, at := range w.behind {
+func (l *configLags) appendOutdated(out []Lag) []Lag {
+	for _, at := range l.byHost {
 		for _, lag := range at {
 			if !lag.caughtUp {
 				out = append(out, *lag)
@@ -318,27 +318,27 @@ func (l *Lags) Count() map[Key]int {
 	l.removeExpired(time.Now())
 	out := make(map[Key]int, len(l.byConfig))
 	for k, w := range l.byConfig {
-		out[k] = w.outdated
+		out[k] = w.outdatedCount
 	}
 	return out
 }
 
 // Away counts the outdated clients of k that are not listening at the moment. listeners lists the
 // current listeners of k.
-func (l *Lags) Away(k Key, waiting []Watched) int {
+func (l *Lags) Away(k Key, listeners []Watched) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	w := l.byConfig[k]
 	if w == nil {
 		return 0
 	}
-	n := w.outdated
-	for i := range waiting {
-		c := waiting[i].Client
+	n := w.outdatedCount
+	for i := range listeners {
+		c := listeners[i].Client
 		if c == nil {
 			continue
 		}
-		if lag := w.behind[hostOf(c.Address)][c.Address]; lag != nil && !lag.caughtUp {
+		if lag := w.byHost[hostOf(c.Address)][c.Address]; lag != nil && !lag.caughtUp {
 			n--
 		}
 	}

@@ -71,9 +71,9 @@ func (c *Cache) updateSwitches(old, now *Item) {
 }
 
 // Wait returns how long the server holds a long poll that has the given client timeout.
-func (w *Switches) Wait(timeout time.Duration) time.Duration {
-	if w.Fixed {
-		return max(10*time.Second, w.FixedInterval)
+func (s *Switches) Wait(timeout time.Duration) time.Duration {
+	if s.Fixed {
+		return max(10*time.Second, s.FixedInterval)
 	}
-	return min(max(w.MinTimeout, timeout-w.Delay), maxSwitchDuration)
+	return min(max(s.MinTimeout, timeout-s.Delay), maxSwitchDuration)
 }

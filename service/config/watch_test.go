@@ -139,14 +139,14 @@ func TestListWatchers(t *testing.T) {
 	if len(got) != 2 || got["10.0.0.1"] != c.Get(app).MD5(one.viewer) || got["10.0.0.2"] != c.Get(app).MD5(two.viewer) || got["10.0.0.1"] == got["10.0.0.2"] {
 		t.Errorf("watchers %v", got)
 	}
-	if by := c.WatchedBy("10.0.0.2"); len(by) != 2 {
-		t.Errorf("10.0.0.2 watches %v", by)
+	if author := c.WatchedBy("10.0.0.2"); len(author) != 2 {
+		t.Errorf("10.0.0.2 watches %v", author)
 	}
 	for i := range waiters {
 		waiters[i].Cancel()
 	}
-	if by := c.WatchedBy("10.0.0.2"); len(by) != 0 {
-		t.Errorf("10.0.0.2 watches %v after the end", by)
+	if author := c.WatchedBy("10.0.0.2"); len(author) != 0 {
+		t.Errorf("10.0.0.2 watches %v after the end", author)
 	}
 }
 

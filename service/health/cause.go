@@ -16,9 +16,9 @@ const maxCauseBytes = 300
 
 // outcome is the result of an instance's latest check. The zero value means not checked yet.
 type outcome struct {
-	verdict Verdict
-	text    string    // the failure message; "" after a pass
-	since   time.Time // start of the current run of failures, or time of the last pass
+	verdict        Verdict
+	failureMessage string    // the failure message; "" after a pass
+	since          time.Time // start of the current run of failures, or time of the last pass
 }
 
 // next returns the outcome that follows o after a check of t with result r.
@@ -27,16 +27,16 @@ func (o outcome) next(t *Target, r Result, now time.Time) outcome {
 	if r.Verdict == Pass {
 		return next
 	}
-	if o.text != "" {
+	if o.failureMessage != "" {
 		next.since = o.since
 	}
 	switch {
 	case r.Verdict == Unknown:
-		next.text = truncateLine("not checked: " + errorReason(r.Err))
+		next.failureMessage = truncateLine("not checked: " + errorReason(r.Err))
 	case t.Type == Ping: // ICMP has no ports
-		next.text = truncateLine(t.Type + " " + t.IP + ": " + errorReason(r.Err))
+		next.failureMessage = truncateLine(t.Type + " " + t.IP + ": " + errorReason(r.Err))
 	default:
-		next.text = truncateLine(t.Type + " " + t.Address + ": " + errorReason(r.Err))
+		next.failureMessage = truncateLine(t.Type + " " + t.Address + ": " + errorReason(r.Err))
 	}
 	return next
 }
@@ -106,18 +106,18 @@ func (s *Scheduler) Cause(k Key, ip string, port uint16, healthy bool) (text str
 	switch {
 	case c != nil && c.running && time.Since(c.startedAt) >= overdueTimeout:
 		return fmt.Sprintf("not checked: the previous check is still running after %d s", int(time.Since(c.startedAt).Seconds())), c.startedAt
-	case c != nil && c.last.verdict == Unknown && c.last.text != "":
-		return c.last.text, c.last.since
+	case c != nil && c.lastOutcome.verdict == Unknown && c.lastOutcome.failureMessage != "":
+		return c.lastOutcome.failureMessage, c.lastOutcome.since
 	case healthy:
 		return "", time.Time{}
 	case c == nil:
 		return "was registered as unhealthy or marked unhealthy by an operator, and has no running health check", time.Time{}
 	case !sw.Check:
 		return "health checks are disabled", time.Time{}
-	case c.last.text != "":
-		return c.last.text, c.last.since
-	case c.last.verdict == Pass:
-		return fmt.Sprintf("recovering; becomes healthy after %d consecutive successful checks", sw.Times), c.last.since
+	case c.lastOutcome.failureMessage != "":
+		return c.lastOutcome.failureMessage, c.lastOutcome.since
+	case c.lastOutcome.verdict == Pass:
+		return fmt.Sprintf("recovering; becomes healthy after %d consecutive successful checks", sw.Times), c.lastOutcome.since
 	default:
 		return "not checked yet", time.Time{}
 	}

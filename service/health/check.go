@@ -82,17 +82,17 @@ const probeTimeout = 500 * time.Millisecond
 
 func pass() Result { return Result{Verdict: Pass} }
 
-func soft(err error) Result { return Result{Soft, err} }
+func softFailure(err error) Result { return Result{Soft, err} }
 
-func hard(err error) Result { return Result{Hard, err} }
+func hardFailure(err error) Result { return Result{Hard, err} }
 
 // Unreachable classifies a connection error. "Connection refused" is a hard failure; any other
 // error may be temporary and is soft.
 func Unreachable(err error) Result {
 	if errors.Is(err, syscall.ECONNREFUSED) {
-		return hard(err)
+		return hardFailure(err)
 	}
-	return soft(err)
+	return softFailure(err)
 }
 
 // Probes returns the built-in probes by type. They connect only to addresses that rule allows. GRPC

@@ -8,9 +8,9 @@ type pool struct {
 	limit int
 	tasks sync.WaitGroup
 
-	mu      sync.Mutex // guards the following fields
-	running int
-	queue   []func()
+	mu           sync.Mutex // guards the following fields
+	runningCount int
+	queue        []func()
 }
 
 func newPool(limit int) *pool { return &pool{limit: limit} }
@@ -19,11 +19,11 @@ func newPool(limit int) *pool { return &pool{limit: limit} }
 func (p *pool) submit(fn func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.running == p.limit {
+	if p.runningCount == p.limit {
 		p.queue = append(p.queue, fn)
 		return
 	}
-	p.running++
+	p.runningCount++
 	p.tasks.Go(func() { p.run(fn) })
 }
 
@@ -39,7 +39,7 @@ func (p *pool) next() func() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.queue) == 0 {
-		p.running--
+		p.runningCount--
 		p.queue = nil
 		return nil
 	}

@@ -78,13 +78,13 @@ func classifyExit(ctx context.Context, err error) Result {
 	case err == nil:
 		return pass()
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return soft(fmt.Errorf("command timed out after %v: %w", customTimeout, context.DeadlineExceeded))
+		return softFailure(fmt.Errorf("command timed out after %v: %w", customTimeout, context.DeadlineExceeded))
 	case ctx.Err() != nil || !errors.As(err, &exit) || !exit.Exited():
 		return Result{Unknown, err} // the command did not start, or was killed
 	case exit.ExitCode() == 1:
-		return soft(err)
+		return softFailure(err)
 	default:
-		return hard(err)
+		return hardFailure(err)
 	}
 }
 
@@ -117,9 +117,9 @@ func Hook(url string, rule egress.Rule) Probe {
 		case resp.StatusCode/100 == 2:
 			return pass()
 		case resp.StatusCode == http.StatusServiceUnavailable:
-			return soft(statusError(resp.StatusCode))
+			return softFailure(statusError(resp.StatusCode))
 		default:
-			return hard(statusError(resp.StatusCode))
+			return hardFailure(statusError(resp.StatusCode))
 		}
 	}
 }

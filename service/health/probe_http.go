@@ -23,7 +23,7 @@ func newHTTPProbe(rule egress.Rule) Probe {
 		}
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+t.Address+path, http.NoBody)
 		if err != nil {
-			return soft(err)
+			return softFailure(err)
 		}
 		req.Header.Set("User-Agent", "pharos-health")
 		setHeaders(req, t.Headers)
@@ -36,9 +36,9 @@ func newHTTPProbe(rule egress.Rule) Probe {
 		case http.StatusOK:
 			return pass()
 		case http.StatusServiceUnavailable, http.StatusFound:
-			return soft(statusError(resp.StatusCode))
+			return softFailure(statusError(resp.StatusCode))
 		default:
-			return hard(statusError(resp.StatusCode))
+			return hardFailure(statusError(resp.StatusCode))
 		}
 	}
 }

@@ -40,7 +40,7 @@ type mysqlLogin struct{ address, user, pwd string }
 type mysqlDB struct {
 	db       *sql.DB
 	lastUsed time.Time
-	refs     int
+	refCount int
 }
 
 // newMySQLProbe returns a probe that passes if the configured statement succeeds. Any error,
@@ -55,7 +55,7 @@ func (p *mysqlProbe) probe(ctx context.Context, t *Target) Result {
 	login := mysqlLogin{t.Address, t.User, t.Pwd}
 	db, err := p.acquire(login)
 	if err != nil {
-		return hard(err)
+		return hardFailure(err)
 	}
 	defer p.release(login)
 	ctx, cancel := context.WithTimeout(ctx, mysqlTimeout)
@@ -66,20 +66,20 @@ func (p *mysqlProbe) probe(ctx context.Context, t *Target) Result {
 		err = fmt.Errorf("%w: %w", context.DeadlineExceeded, err) // the driver does not report the timeout
 	}
 	if err != nil {
-		return hard(err)
+		return hardFailure(err)
 	}
 	defer func() { _ = rows.Close() }()
 	if strings.TrimSpace(t.Cmd) == readOnlyQuery && rows.Next() {
 		var name, value string
 		if err := rows.Scan(&name, &value); err != nil {
-			return hard(err)
+			return hardFailure(err)
 		}
 		if value == "ON" {
-			return soft(errReplica)
+			return softFailure(errReplica)
 		}
 	}
 	if err := rows.Err(); err != nil {
-		return hard(err)
+		return hardFailure(err)
 	}
 	return pass()
 }
@@ -106,7 +106,7 @@ func (p *mysqlProbe) acquire(login mysqlLogin) (*sql.DB, error) {
 		d.db.SetMaxOpenConns(1)
 		p.dbs[login] = d
 	}
-	d.refs++
+	d.refCount++
 	d.lastUsed = now
 	return d.db, nil
 }
@@ -125,7 +125,7 @@ func permissiveTLS() *tls.Config {
 func (p *mysqlProbe) release(login mysqlLogin) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.dbs[login].refs--
+	p.dbs[login].refCount--
 }
 
 // closeIdle closes the connections of targets that are no longer checked. p.mu must be held.
@@ -135,7 +135,7 @@ func (p *mysqlProbe) closeIdle(now time.Time) {
 	}
 	p.lastSweep = now
 	for login, d := range p.dbs {
-		if d.refs == 0 && now.Sub(d.lastUsed) >= mysqlIdleTimeout {
+		if d.refCount == 0 && now.Sub(d.lastUsed) >= mysqlIdleTimeout {
 			delete(p.dbs, login)
 			go func() { _ = d.db.Close() }() // Close waits for the server, which may be slow
 		}

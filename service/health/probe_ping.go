@@ -35,7 +35,7 @@ func newPingProbe(rule egress.Rule) Probe {
 	return func(ctx context.Context, t *Target) Result {
 		host, _, err := net.SplitHostPort(t.Address)
 		if err != nil {
-			return soft(err)
+			return softFailure(err)
 		}
 		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
@@ -49,7 +49,7 @@ func newPingProbe(rule egress.Rule) Probe {
 func Echo(ctx context.Context, rule egress.Rule, host string) Result {
 	addrs, err := net.DefaultResolver.LookupIPAddr(ctx, host)
 	if err != nil {
-		return soft(err)
+		return softFailure(err)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -99,9 +99,9 @@ func pingAddress(ctx context.Context, to *net.UDPAddr) Result {
 		case err == nil:
 			return pass()
 		case ctx.Err() != nil:
-			return soft(fmt.Errorf("no reply to PING: %w", ctx.Err()))
+			return softFailure(fmt.Errorf("no reply to PING: %w", ctx.Err()))
 		case !errors.Is(err, os.ErrDeadlineExceeded):
-			return soft(err)
+			return softFailure(err)
 		}
 	}
 }

@@ -32,7 +32,7 @@ func probeRedis(ctx context.Context, d *net.Dialer, t *Target) Result {
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
 	defer stop()
 	if err := c.SetDeadline(time.Now().Add(probeTimeout)); err != nil {
-		return soft(err)
+		return softFailure(err)
 	}
 	r := bufio.NewReader(io.LimitReader(c, 2*maxReplyBytes))
 	if t.Pwd != "" {
@@ -41,14 +41,14 @@ func probeRedis(ctx context.Context, d *net.Dialer, t *Target) Result {
 			auth = []string{"AUTH", t.User, t.Pwd}
 		}
 		if reply, err := sendRedisCommand(c, r, auth...); err != nil {
-			return soft(err)
+			return softFailure(err)
 		} else if reply != "+OK" {
 			return classifyRedisReply(reply)
 		}
 	}
 	reply, err := sendRedisCommand(c, r, "PING")
 	if err != nil {
-		return soft(err)
+		return softFailure(err)
 	}
 	if reply == "+PONG" {
 		return pass()
@@ -66,9 +66,9 @@ func classifyRedisReply(reply string) Result {
 	}
 	switch word {
 	case "-LOADING", "-BUSY", "-MASTERDOWN", "-TRYAGAIN", "-CLUSTERDOWN":
-		return soft(err)
+		return softFailure(err)
 	default:
-		return hard(err)
+		return hardFailure(err)
 	}
 }
 

@@ -70,18 +70,18 @@ const (
 // Scheduler runs health checks. The faster an address responds, the more often it is checked,
 // within the bounds of the switches. Checks of the same instance never overlap.
 type Scheduler struct {
-	o     Options
-	work  *pool
-	dirty chan struct{} // signaled when changed has new keys
+	o       Options
+	workers *pool
+	wake    chan struct{} // signaled when changed has new keys
 
 	pingWarned atomic.Bool // the warning that PING is forbidden was logged
 
-	mu          sync.Mutex // guards the following fields, and all addressState and check values
-	changed     map[Key]struct{}
-	byAddress   map[addr]*addressState
-	byService   map[Key][]*check
-	checkCounts map[string]int64 // number of checks since startup, by type
-	stopped     bool
+	mu              sync.Mutex // guards the following fields, and all addressState and check values
+	changedServices map[Key]struct{}
+	byAddress       map[addr]*addressState
+	byService       map[Key][]*check
+	checkCounts     map[string]int64 // number of checks since startup, by type
+	stopped         bool
 }
 
 // addr is an ip:port, which Nacos calls a client. All services at one addr are checked together.
@@ -93,9 +93,9 @@ type addr struct {
 // addressState holds the timer and the checks of one ip:port.
 type addressState struct {
 	addr
-	interval int // milliseconds until the next round; a moving average of response times
-	timer    *time.Timer
-	checks   map[Key]*check
+	intervalMillis int // milliseconds until the next round; a moving average of response times
+	timer          *time.Timer
+	checks         map[Key]*check
 }
 
 // check is the health check state of one instance of one service.
@@ -103,7 +103,7 @@ type check struct {
 	address          *addressState
 	target           Target
 	passes, failures int // the numbers of consecutive passed and failed checks
-	last             outcome
+	lastOutcome      outcome
 	startedAt        time.Time // start of the latest check
 	running          bool
 	overdueLogged    bool // the overdue warning was logged
@@ -116,13 +116,13 @@ func New(o Options) *Scheduler {
 		o.Made = func(string, string) {}
 	}
 	return &Scheduler{
-		o:           o,
-		work:        newPool(maxConcurrentChecks),
-		dirty:       make(chan struct{}, 1),
-		changed:     map[Key]struct{}{},
-		byAddress:   map[addr]*addressState{},
-		byService:   map[Key][]*check{},
-		checkCounts: map[string]int64{},
+		o:               o,
+		workers:         newPool(maxConcurrentChecks),
+		wake:            make(chan struct{}, 1),
+		changedServices: map[Key]struct{}{},
+		byAddress:       map[addr]*addressState{},
+		byService:       map[Key][]*check{},
+		checkCounts:     map[string]int64{},
 	}
 }
 
@@ -130,10 +130,10 @@ func New(o Options) *Scheduler {
 // block.
 func (s *Scheduler) Changed(k Key) {
 	s.mu.Lock()
-	s.changed[k] = struct{}{}
+	s.changedServices[k] = struct{}{}
 	s.mu.Unlock()
 	select {
-	case s.dirty <- struct{}{}:
+	case s.wake <- struct{}{}:
 	default:
 	}
 }
@@ -141,7 +141,7 @@ func (s *Scheduler) Changed(k Key) {
 // Run performs checks until ctx is canceled, and then waits for the running checks to finish.
 func (s *Scheduler) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
-	defer s.work.wait()
+	defer s.workers.wait()
 	defer s.stop()
 	defer cancel()
 	s.syncAll(ctx)
@@ -153,10 +153,10 @@ func (s *Scheduler) Run(ctx context.Context) error {
 			return nil
 		case <-resync.C:
 			s.syncAll(ctx)
-		case <-s.dirty:
+		case <-s.wake:
 			s.mu.Lock()
-			keys := s.changed
-			s.changed = map[Key]struct{}{}
+			keys := s.changedServices
+			s.changedServices = map[Key]struct{}{}
 			s.mu.Unlock()
 			for k := range keys {
 				s.syncService(ctx, k)
@@ -247,14 +247,16 @@ func (s *Scheduler) removeCheck(c *check) {
 func (s *Scheduler) ensureAddress(ctx context.Context, at addr, sw *Switches) *addressState {
 	a := s.byAddress[at]
 	if a == nil {
-		a = &addressState{addr: at, interval: minFirstDelayMillis + rand.IntN(1+rand.IntN(max(1, sw.TCP.Max))), checks: map[Key]*check{}} //nolint:gosec // jitter needs no secure randomness
+		a = &addressState{addr: at, intervalMillis: minFirstDelayMillis + rand.IntN(1+rand.IntN(max(1, sw.TCP.Max))), checks: map[Key]*check{}} //nolint:gosec // jitter needs no secure randomness
 		a.timer = time.AfterFunc(a.delay(), func() { s.startRound(ctx, a) })
 		s.byAddress[at] = a
 	}
 	return a
 }
 
-func (a *addressState) delay() time.Duration { return time.Duration(a.interval) * time.Millisecond }
+func (a *addressState) delay() time.Duration {
+	return time.Duration(a.intervalMillis) * time.Millisecond
+}
 
 // startRound starts the checks of an address and schedules its next round.
 func (s *Scheduler) startRound(ctx context.Context, a *addressState) {
@@ -269,11 +271,11 @@ func (s *Scheduler) startRound(ctx context.Context, a *addressState) {
 		for _, c := range a.checks {
 			if c.running {
 				s.warnIfOverdue(c)
-				a.updateInterval(2*a.interval, sw.params(c.target.Type))
+				a.updateInterval(2*a.intervalMillis, sw.params(c.target.Type))
 				continue
 			}
 			c.running, c.startedAt = true, time.Now()
-			s.work.submit(func() { s.runCheck(ctx, c) })
+			s.workers.submit(func() { s.runCheck(ctx, c) })
 		}
 	}
 	a.timer.Reset(a.delay())
@@ -282,8 +284,8 @@ func (s *Scheduler) startRound(ctx context.Context, a *addressState) {
 // updateInterval adds a response time to the moving average that serves as the check interval.
 func (a *addressState) updateInterval(ms int, p Params) {
 	minInterval := max(p.Min, minIntervalMillis)
-	a.interval = int(p.Factor*float64(a.interval) + (1-p.Factor)*float64(ms))
-	a.interval = min(max(a.interval, minInterval), max(p.Max, minInterval))
+	a.intervalMillis = int(p.Factor*float64(a.intervalMillis) + (1-p.Factor)*float64(ms))
+	a.intervalMillis = min(max(a.intervalMillis, minInterval), max(p.Max, minInterval))
 }
 
 // runCheck probes one instance, records the result and reports any change in health.
@@ -326,13 +328,13 @@ func (s *Scheduler) record(c *check, t *Target, r Result, took time.Duration) (h
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.checkCounts[t.Type]++
-	c.last = c.last.next(t, r, time.Now())
+	c.lastOutcome = c.lastOutcome.next(t, r, time.Now())
 	a := c.address
 	switch v {
 	case Pass:
 		a.updateInterval(int(took.Milliseconds()), p)
 	case Soft:
-		a.updateInterval(2*a.interval, p)
+		a.updateInterval(2*a.intervalMillis, p)
 	case Hard, Unknown:
 		a.updateInterval(p.Max, p)
 	}

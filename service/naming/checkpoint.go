@@ -46,9 +46,9 @@ type Memory struct {
 	mu    sync.Mutex // guards the following field
 	dirty map[publicationKey]struct{}
 
-	size    atomic.Int64  // file size in bytes
-	errors  atomic.Uint64 // number of failed writes
-	failing bool          // the last write failed and was logged; guarded by writeMu
+	size       atomic.Int64  // file size in bytes
+	errorCount atomic.Uint64 // number of failed writes
+	failing    bool          // the last write failed and was logged; guarded by writeMu
 }
 
 // publicationKey identifies the instances that one client publishes for one service.
@@ -60,8 +60,8 @@ type publicationKey struct {
 // Remember creates the checkpoint of s at path. hasRunBefore reports whether the server has run
 // before, even without a checkpoint. Call Remember before registering other observers, and call
 // [Memory.Run] after restoring the instances.
-func (s *Service) Remember(path string, used bool) *Memory {
-	m := &Memory{s: s, path: path, hasRunBefore: used, wake: make(chan struct{}, 1), file: notes.New(path), dirty: map[publicationKey]struct{}{}}
+func (s *Service) Remember(path string, hasRunBefore bool) *Memory {
+	m := &Memory{s: s, path: path, hasRunBefore: hasRunBefore, wake: make(chan struct{}, 1), file: notes.New(path), dirty: map[publicationKey]struct{}{}}
 	s.Observe(m.handleChange)
 	return m
 }
@@ -70,7 +70,7 @@ func (s *Service) Remember(path string, used bool) *Memory {
 func (m *Memory) Size() int64 { return m.size.Load() }
 
 // Errors returns the number of failed writes.
-func (m *Memory) Errors() uint64 { return m.errors.Load() }
+func (m *Memory) Errors() uint64 { return m.errorCount.Load() }
 
 func (m *Memory) handleChange(client string, keys []Key) {
 	if client == "" || strings.HasSuffix(client, "#false") { // persistent instances are in the database
@@ -137,19 +137,19 @@ func (m *Memory) Close() error {
 // write appends the changed notes. It rewrites the whole file instead if rewrite is set, or if the
 // append fails or requests a rewrite. Disk errors are only logged, so that clients are still
 // served.
-func (m *Memory) write(all bool) {
+func (m *Memory) write(rewrite bool) {
 	m.writeMu.Lock()
 	defer m.writeMu.Unlock()
 	dirty, err := m.takeDirty(), errRewrite
-	if !all {
-		all, err = m.file.Append(m.notesFor(dirty))
+	if !rewrite {
+		rewrite, err = m.file.Append(m.notesFor(dirty))
 	}
-	if all || err != nil {
+	if rewrite || err != nil {
 		err = m.file.Rewrite(m.allNotes())
 	}
 	m.size.Store(m.file.Size())
 	if err != nil {
-		m.errors.Add(1)
+		m.errorCount.Add(1)
 	}
 	if failed := err != nil; failed != m.failing {
 		m.failing = failed
@@ -209,9 +209,9 @@ func (m *Memory) allNotes() iter.Seq2[string, []byte] {
 func (e *entry) appendPublishers(all []*client) []*client {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, g := range e.regs {
-		if g.slot == 0 && g.client.ephemeral {
-			all = append(all, g.client)
+	for _, reg := range e.regs {
+		if reg.slot == 0 && reg.client.ephemeral {
+			all = append(all, reg.client)
 		}
 	}
 	return all

@@ -22,7 +22,7 @@ const (
 // typicalNoteSize is a buffer size, in bytes, that fits most notes.
 const typicalNoteSize = 8 * typicalRecordSize
 
-var errNote = errors.New("malformed entry in saved ephemeral instances")
+var errMalformedNote = errors.New("malformed entry in saved ephemeral instances")
 
 // encodeNote returns the note for p, or nil if p has no instances and no tombstone. It uses buf if
 // the note fits.
@@ -48,8 +48,8 @@ func (r *Registry) encodeLiveNote(buf []byte, c *client, k Key) (b []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i := 0; ; i++ {
-		g := c.registrationAt(slotKey{k, i})
-		if g == nil {
+		reg := c.registrationAt(slotKey{k, i})
+		if reg == nil {
 			return b
 		}
 		if i == 0 {
@@ -59,8 +59,8 @@ func (r *Registry) encodeLiveNote(buf []byte, c *client, k Key) (b []byte) {
 			}
 			b = appendText(append(buf, noteLive), home)
 		}
-		b = binary.AppendUvarint(b, g.rev)
-		rec := g.reported.appendRecord(scratch[:0])
+		b = binary.AppendUvarint(b, reg.rev)
+		rec := reg.reported.appendRecord(scratch[:0])
 		b = append(binary.AppendUvarint(b, uint64(len(rec))), rec...)
 	}
 }
@@ -92,10 +92,10 @@ func (n *note) read(b []byte) error {
 			n.recs = append(n.recs, noteRecord{rev, r.readBytes(r.readUvarint())})
 		}
 	default:
-		return errNote
+		return errMalformedNote
 	}
 	if r.failed || len(n.recs) > MaxBatch {
-		return errNote
+		return errMalformedNote
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ const maxRestorers = 4
 func (m *Memory) Recall() {
 	began := time.Now()
 	file, ok := m.openPrevious()
-	m.s.orphans.unknown.Store(!ok)
+	m.s.orphans.restoreFailed.Store(!ok)
 	if file == nil {
 		return
 	}
@@ -62,10 +62,10 @@ type restorer struct {
 }
 
 // run restores the services whose hash modulo partCount equals partIndex.
-func (r *restorer) run(file *notes.Reader, part, parts uint64) {
+func (r *restorer) run(file *notes.Reader, partIndex, partCount uint64) {
 	err := file.Each(func(id, b []byte) {
-		client, names, _ := bytes.Cut(id, []byte(recordSeparator))
-		if maphash.Bytes(r.s.seed, names)%parts != part {
+		client, names, _ := bytes.Cut(id, []byte(idPartSeparator))
+		if maphash.Bytes(r.s.seed, names)%partCount != partIndex {
 			return
 		}
 		if !r.selectService(names) || r.note.read(b) != nil || r.restoreNote(client) != nil {
@@ -83,10 +83,10 @@ func (r *restorer) selectService(names []byte) bool {
 	if len(names) > 0 && string(names) == r.names {
 		return true
 	}
-	id := recordSeparator + string(names)
+	id := idPartSeparator + string(names)
 	_, p, ok := splitRecordID(id)
 	if ok {
-		r.names, r.key = id[len(recordSeparator):], p.Key
+		r.names, r.key = id[len(idPartSeparator):], p.Key
 	}
 	return ok
 }
@@ -140,7 +140,7 @@ func (m *Memory) Rejoin(completeFor time.Duration) (complete bool) {
 		m.restoreRecords(file, true)
 		return true
 	}
-	m.s.orphans.unknown.Store(!ok)
+	m.s.orphans.restoreFailed.Store(!ok)
 	if file == nil {
 		return false
 	}

@@ -56,9 +56,9 @@ func (s *Service) Publish(id string, k Key, all []Registration) error {
 	if len(all) > MaxBatch {
 		return service.Errorf(service.TooLarge, "a connection is limited to %d instances per service", MaxBatch)
 	}
-	by, ins := "", make([]Instance, 0, len(all))
+	user, ins := "", make([]Instance, 0, len(all))
 	for i := range all {
-		all[i].Key, all[i].Ephemeral, by = k, true, all[i].By
+		all[i].Key, all[i].Ephemeral, user = k, true, all[i].By
 		in, err := s.buildInstance(&all[i])
 		if err != nil {
 			return err
@@ -84,7 +84,7 @@ func (s *Service) Publish(id string, k Key, all []Registration) error {
 		changed = s.removeSlotsFrom(c, k, len(ins), now) || changed
 	}
 	if changed {
-		s.recordBatchChanges(k, before, c.publishedInstances(k), by)
+		s.recordBatchChanges(k, before, c.publishedInstances(k), user)
 	}
 	c.mu.Unlock()
 	if changed {
@@ -105,14 +105,14 @@ func (s *Service) PublishBatch(ctx context.Context, id string, k Key, all []Regi
 
 // removeSlotsFrom removes c's instances of k in firstSlot and all higher slots, and reports whether
 // there were any. c.mu must be held.
-func (s *Service) removeSlotsFrom(c *client, k Key, from int, now int64) (removed bool) {
-	for i := from; ; i++ {
-		g := c.registrationAt(slotKey{k, i})
-		if g == nil {
+func (s *Service) removeSlotsFrom(c *client, k Key, firstSlot int, now int64) (removed bool) {
+	for i := firstSlot; ; i++ {
+		reg := c.registrationAt(slotKey{k, i})
+		if reg == nil {
 			return removed
 		}
-		s.removeRegistration(c, g, now)
-		s.replicateWithdrawal(g)
+		s.removeRegistration(c, reg, now)
+		s.replicateWithdrawal(reg)
 		removed = true
 	}
 }

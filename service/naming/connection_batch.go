@@ -7,12 +7,12 @@ package naming
 // assignSlots orders the new batch, ins, by slot. An instance that is also in the previous batch
 // stays in its slot if that slot still exists. The other instances fill the remaining slots in
 // order.
-func assignSlots(before []*Instance, ins []Instance) []Instance {
-	if len(before) == 0 || len(ins) <= 1 {
+func assignSlots(previous []*Instance, ins []Instance) []Instance {
+	if len(previous) == 0 || len(ins) <= 1 {
 		return ins
 	}
-	slotOf := make(map[overlayKey]int, len(before))
-	for slot, in := range before[:min(len(before), len(ins))] {
+	slotOf := make(map[overlayKey]int, len(previous))
+	for slot, in := range previous[:min(len(previous), len(ins))] {
 		slotOf[overlayKeyOf(in)] = slot
 	}
 	out, used := make([]Instance, len(ins)), make([]bool, len(ins))

@@ -34,9 +34,9 @@ type disconnectTracker struct {
 
 // disconnectWindow is a sliding window of recent disconnects of one kind.
 type disconnectWindow struct {
-	ends    []disconnectEvent // oldest first
-	decided int               // how many leading events have had their clients removed or orphaned
-	timer   *time.Timer
+	events       []disconnectEvent // oldest first
+	decidedCount int               // how many leading events have had their clients removed or orphaned
+	timer        *time.Timer
 }
 
 type disconnectEvent struct {
@@ -46,8 +46,8 @@ type disconnectEvent struct {
 
 // takeUndecided returns the undecided connections that ended no later than limit.
 func (w *disconnectWindow) takeUndecided(limit time.Time) (ids []string) {
-	for ; w.decided < len(w.ends) && !w.ends[w.decided].at.After(limit); w.decided++ {
-		ids = append(ids, w.ends[w.decided].id)
+	for ; w.decidedCount < len(w.events) && !w.events[w.decidedCount].at.After(limit); w.decidedCount++ {
+		ids = append(ids, w.events[w.decidedCount].id)
 	}
 	return ids
 }
@@ -56,11 +56,11 @@ func (w *disconnectWindow) takeUndecided(limit time.Time) (ids []string) {
 // undecided.
 func (w *disconnectWindow) slide(start time.Time) []string {
 	ids, n := w.takeUndecided(start), 0
-	for n < len(w.ends) && !w.ends[n].at.After(start) {
+	for n < len(w.events) && !w.events[n].at.After(start) {
 		n++
 	}
-	if w.ends, w.decided = w.ends[n:], w.decided-n; len(w.ends) == 0 {
-		w.ends = nil
+	if w.events, w.decidedCount = w.events[n:], w.decidedCount-n; len(w.events) == 0 {
+		w.events = nil
 	}
 	return ids
 }
@@ -68,7 +68,7 @@ func (w *disconnectWindow) slide(start time.Time) []string {
 // Lose handles a lost connection: one that closed while this node is running. openCount is the
 // number of remaining connections. Unlike Disconnect, on a node with many connections it delays
 // removing the instances until a mass disconnect is ruled out.
-func (s *Service) Lose(id string, open int) {
+func (s *Service) Lose(id string, openCount int) {
 	if s.mayBeStale() { // the client may have moved to a node whose updates have not arrived yet
 		s.Moving(id)
 		return
@@ -83,24 +83,24 @@ func (s *Service) Lose(id string, open int) {
 	w, pause, window := &l.closed, closedQuietWindow, closedWindow
 	// A config connection has no naming client. It closes together with its application's other
 	// connections.
-	if silent || c == nil && l.silent.decided < len(l.silent.ends) {
+	if silent || c == nil && l.silent.decidedCount < len(l.silent.events) {
 		w, pause, window = &l.silent, silentQuietWindow, silentWindow
 	}
-	w.ends = append(w.ends, disconnectEvent{id, now})
-	n := len(l.closed.ends) + len(l.silent.ends)
-	isMass := n >= minMassDisconnect && n*massDisconnectDivisor >= open+n
+	w.events = append(w.events, disconnectEvent{id, now})
+	n := len(l.closed.events) + len(l.silent.events)
+	isMass := n >= minMassDisconnect && n*massDisconnectDivisor >= openCount+n
 	if isMass {
-		s.orphans.until.Store(now.Add(reconnectWindow).UnixMilli())
+		s.orphans.deadline.Store(now.Add(reconnectWindow).UnixMilli())
 	}
 	first := isMass && !now.Before(l.massUntil)
 	var kept []string
 	switch {
-	case isMass, now.Before(l.massUntil) && now.UnixMilli() < s.orphans.until.Load():
+	case isMass, now.Before(l.massUntil) && now.UnixMilli() < s.orphans.deadline.Load():
 		if until := now.Add(window); until.After(l.massUntil) {
 			l.massUntil = until
 		}
 		kept = slices.Concat(l.closed.takeUndecided(now), l.silent.takeUndecided(now))
-	case open+n < minMassDisconnect:
+	case openCount+n < minMassDisconnect:
 		expired = append(expired, w.takeUndecided(now)...)
 	default:
 		s.scheduleDecision(w, pause, window)
@@ -117,10 +117,10 @@ func (s *Service) Lose(id string, open int) {
 // scheduleDecision arms a timer that removes the undecided connections of w when they leave the
 // window, or after pause without another disconnect. disconnectTracker.mu must be held.
 func (s *Service) scheduleDecision(w *disconnectWindow, pause, window time.Duration) {
-	if w.decided == len(w.ends) {
+	if w.decidedCount == len(w.events) {
 		return
 	}
-	wait := min(time.Until(w.ends[len(w.ends)-1].at.Add(pause)), time.Until(w.ends[w.decided].at.Add(window)))
+	wait := min(time.Until(w.events[len(w.events)-1].at.Add(pause)), time.Until(w.events[w.decidedCount].at.Add(window)))
 	if w.timer != nil {
 		w.timer.Reset(wait)
 		return
@@ -129,7 +129,7 @@ func (s *Service) scheduleDecision(w *disconnectWindow, pause, window time.Durat
 		l, now := &s.orphans.disconnects, time.Now()
 		l.mu.Lock()
 		gone := w.slide(now.Add(-window))
-		if n := len(w.ends); n > 0 && now.Sub(w.ends[n-1].at) >= pause {
+		if n := len(w.events); n > 0 && now.Sub(w.events[n-1].at) >= pause {
 			gone = append(gone, w.takeUndecided(now)...)
 		}
 		s.scheduleDecision(w, pause, window)
@@ -174,7 +174,7 @@ func (s *Service) Moving(id string) {
 		c.mu.Unlock()
 		return
 	}
-	s.orphans.until.Store(now.Add(reconnectWindow).UnixMilli())
+	s.orphans.deadline.Store(now.Add(reconnectWindow).UnixMilli())
 	s.awaitReconnect(c)
 }
 
@@ -183,8 +183,8 @@ func (s *Service) Moving(id string) {
 func (s *Service) awaitReconnect(c *client) {
 	s.markOrphaned(c)
 	keys := make([]Key, len(c.regs))
-	for i, g := range c.regs {
-		keys[i] = g.entry.key
+	for i, reg := range c.regs {
+		keys[i] = reg.entry.key
 	}
 	c.mu.Unlock()
 	for _, k := range keys { // the client may have registered them again already

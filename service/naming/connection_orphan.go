@@ -24,30 +24,30 @@ const reconnectExtensionWindow = 5 * time.Second
 // orphanState tracks orphans: clients whose instances are still listed although their connection
 // ended in a restart, a redirect or a mass disconnect.
 type orphanState struct {
-	clients     atomic.Int64 // number of orphans
-	unknown     atomic.Bool  // the previous run's instances could not be restored
-	until       atomic.Int64 // when the orphans expire, in Unix ms; 0 if not yet set
-	disconnects disconnectTracker
+	count         atomic.Int64 // number of orphans
+	restoreFailed atomic.Bool  // the previous run's instances could not be restored
+	deadline      atomic.Int64 // when the orphans expire, in Unix ms; 0 if not yet set
+	disconnects   disconnectTracker
 }
 
 // hasSuccessor reports whether a client that is not an orphan has registered the address of
 // e.regs[i]. e.mu must be held.
 func (e *entry) hasSuccessor(i int) bool {
-	return e.anyAtSameAddress(i, func(g *registration) bool { return !g.client.orphaned.Load() })
+	return e.anyAtSameAddress(i, func(reg *registration) bool { return !reg.client.orphaned.Load() })
 }
 
 // anyAtSameAddress reports whether match returns true for any other registration with the address
 // of e.regs[i]. e.mu must be held.
-func (e *entry) anyAtSameAddress(i int, is func(*registration) bool) bool {
+func (e *entry) anyAtSameAddress(i int, match func(*registration) bool) bool {
 	at := e.regs[i].reported
-	same := func(g *registration) bool { return g.reported.IP == at.IP && g.reported.Port == at.Port }
+	same := func(reg *registration) bool { return reg.reported.IP == at.IP && reg.reported.Port == at.Port }
 	for j := i - 1; j >= 0 && same(e.regs[j]); j-- {
-		if is(e.regs[j]) {
+		if match(e.regs[j]) {
 			return true
 		}
 	}
 	for j := i + 1; j < len(e.regs) && same(e.regs[j]); j++ {
-		if is(e.regs[j]) {
+		if match(e.regs[j]) {
 			return true
 		}
 	}
@@ -59,13 +59,13 @@ func (e *entry) anyAtSameAddress(i int, is func(*registration) bool) bool {
 // from a peer in pieces.
 func (s *Service) removeSuperseded(k Key) {
 	hasUnreachable := len(s.unreachableMembers()) > 0
-	if s.orphans.clients.Load() == 0 && !hasUnreachable {
+	if s.orphans.count.Load() == 0 && !hasUnreachable {
 		return
 	}
 	s.removeOrphaned(k, func(e *entry) (old []*registration) {
-		for i, g := range e.regs {
-			if orphaned := g.client.orphaned.Load(); orphaned && e.hasSuccessor(i) || !orphaned && hasUnreachable && e.isReplaced(i) {
-				old = append(old, g)
+		for i, reg := range e.regs {
+			if orphaned := reg.client.orphaned.Load(); orphaned && e.hasSuccessor(i) || !orphaned && hasUnreachable && e.isReplaced(i) {
+				old = append(old, reg)
 			}
 		}
 		return old
@@ -75,14 +75,14 @@ func (s *Service) removeSuperseded(k Key) {
 // replaceBatch removes all instances of k from each closed connection that shares an address with
 // c. It runs after c has published its complete batch, so any instance that c lacks is gone.
 func (s *Service) replaceBatch(c *client, k Key) {
-	if s.orphans.clients.Load() == 0 && len(s.unreachableMembers()) == 0 {
+	if s.orphans.count.Load() == 0 && len(s.unreachableMembers()) == 0 {
 		return
 	}
 	s.removeOrphaned(k, func(e *entry) []*registration {
 		var previous []*client
-		for i, g := range e.regs {
-			if g.client.connected && g.client != c && !slices.Contains(previous, g.client) && e.anyAtSameAddress(i, func(o *registration) bool { return o.client == c }) {
-				previous = append(previous, g.client)
+		for i, reg := range e.regs {
+			if reg.client.connected && reg.client != c && !slices.Contains(previous, reg.client) && e.anyAtSameAddress(i, func(o *registration) bool { return o.client == c }) {
+				previous = append(previous, reg.client)
 			}
 		}
 		return e.registrationsOf(previous)
@@ -91,9 +91,9 @@ func (s *Service) replaceBatch(c *client, k Key) {
 
 // registrationsOf returns the registrations of some clients. e.mu must be held.
 func (e *entry) registrationsOf(clients []*client) (all []*registration) {
-	for _, g := range e.regs {
-		if slices.Contains(clients, g.client) {
-			all = append(all, g)
+	for _, reg := range e.regs {
+		if slices.Contains(clients, reg.client) {
+			all = append(all, reg)
 		}
 	}
 	return all
@@ -103,14 +103,14 @@ func (e *entry) registrationsOf(clients []*client) (all []*registration) {
 // instances of k from the orphaned connections that publish this address, because they belonged to
 // the same client.
 func (s *Service) Dismiss(k Key, ip string, port uint16) {
-	if s.orphans.clients.Load() == 0 {
+	if s.orphans.count.Load() == 0 {
 		return
 	}
 	s.removeOrphaned(k, func(e *entry) []*registration {
 		var returned []*client
-		for _, g := range e.regs {
-			if g.client.orphaned.Load() && g.reported.IP == ip && g.reported.Port == port {
-				returned = append(returned, g.client)
+		for _, reg := range e.regs {
+			if reg.client.orphaned.Load() && reg.reported.IP == ip && reg.reported.Port == port {
+				returned = append(returned, reg.client)
 			}
 		}
 		return e.registrationsOf(returned)
@@ -128,29 +128,29 @@ func (s *Service) removeOrphaned(k Key, choose func(e *entry) []*registration) {
 	old := choose(e)
 	e.mu.Unlock()
 	unreachable := s.unreachableMembers()
-	old = slices.DeleteFunc(old, func(g *registration) bool {
-		g.client.mu.Lock()
-		defer g.client.mu.Unlock()
-		return !g.client.orphaned.Load() && !slices.Contains(unreachable, g.client.homeNode)
+	old = slices.DeleteFunc(old, func(reg *registration) bool {
+		reg.client.mu.Lock()
+		defer reg.client.mu.Unlock()
+		return !reg.client.orphaned.Load() && !slices.Contains(unreachable, reg.client.homeNode)
 	})
 	if len(old) == 0 {
 		return
 	}
 	s.relaySuccessors(e, old)
 	now := time.Now().UnixMilli()
-	if until := s.orphans.until.Load(); until != 0 && old[0].client.orphaned.Load() {
-		s.orphans.until.CompareAndSwap(until, max(until, now+reconnectExtensionWindow.Milliseconds()))
+	if until := s.orphans.deadline.Load(); until != 0 && old[0].client.orphaned.Load() {
+		s.orphans.deadline.CompareAndSwap(until, max(until, now+reconnectExtensionWindow.Milliseconds()))
 	}
 	changed := map[*client]bool{}
-	for _, g := range old {
-		c := g.client
+	for _, reg := range old {
+		c := reg.client
 		c.mu.Lock()
-		if g.isRemoved() {
+		if reg.isRemoved() {
 			c.mu.Unlock()
 			continue
 		}
-		s.removeRegistration(c, g, now)
-		s.replicateWithdrawal(g)
+		s.removeRegistration(c, reg, now)
+		s.replicateWithdrawal(reg)
 		s.releaseOrphan(c)
 		changed[c] = true
 	}
@@ -166,26 +166,26 @@ func (s *Service) relaySuccessors(e *entry, old []*registration) {
 		return
 	}
 	removing := make(map[*registration]bool, len(old))
-	for _, g := range old {
-		removing[g] = true
+	for _, reg := range old {
+		removing[reg] = true
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for i, g := range e.regs {
-		if g.client.ephemeral && !g.client.orphaned.Load() && !removing[g] && e.anyAtSameAddress(i, func(o *registration) bool { return removing[o] }) {
-			s.replicas.Syncer.Changed(recordID(g.client.id, g.slotKey()))
+	for i, reg := range e.regs {
+		if reg.client.ephemeral && !reg.client.orphaned.Load() && !removing[reg] && e.anyAtSameAddress(i, func(o *registration) bool { return removing[o] }) {
+			s.replicas.Syncer.Changed(recordID(reg.client.id, reg.slotKey()))
 		}
 	}
 }
 
 // relayDuplicates replicates the newer registrations of g's instance by other clients.
-func (r *Registry) relayDuplicates(g *registration) {
-	e := g.entry
+func (r *Registry) relayDuplicates(reg *registration) {
+	e := reg.entry
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if i, found := slices.BinarySearchFunc(e.regs, g, compareRegistrations); found {
+	if i, found := slices.BinarySearchFunc(e.regs, reg, compareRegistrations); found {
 		e.anyAtSameAddress(i, func(o *registration) bool {
-			if g.isDuplicate(o) && o.rank > g.rank {
+			if reg.isDuplicate(o) && o.rank > reg.rank {
 				r.replicas.Syncer.Changed(o.recordID())
 			}
 			return false
@@ -197,7 +197,7 @@ func (r *Registry) relayDuplicates(g *registration) {
 // instances.
 func (r *Registry) releaseOrphan(c *client) {
 	if len(c.regs) == 0 && c.orphaned.CompareAndSwap(true, false) {
-		r.orphans.clients.Add(-1)
+		r.orphans.count.Add(-1)
 	}
 	r.releaseClient(c)
 }
@@ -206,7 +206,7 @@ func (r *Registry) releaseOrphan(c *client) {
 // must be held.
 func (r *Registry) markOrphaned(c *client) {
 	if local := c.homeNode == "" || r.replicas != nil && c.homeNode == r.replicas.self; local && !c.open && c.orphaned.CompareAndSwap(false, true) {
-		r.orphans.clients.Add(1)
+		r.orphans.count.Add(1)
 	}
 }
 
@@ -214,7 +214,7 @@ func (r *Registry) markOrphaned(c *client) {
 // only because the server restarted without a usable checkpoint and providers have not had time to
 // register again. On this error, SDKs keep their cached list.
 func (s *Service) Known(k Key) error {
-	if !s.orphans.unknown.Load() {
+	if !s.orphans.restoreFailed.Load() {
 		return nil
 	}
 	if v := s.View(k); len(v.Instances) > 0 || v.Exists && !v.Ephemeral {
@@ -226,7 +226,7 @@ func (s *Service) Known(k Key) error {
 // endUnknownPeriod stops Known from returning errors, and notifies the subscribers of services that
 // are still empty.
 func (s *Service) endUnknownPeriod() {
-	if !s.orphans.unknown.CompareAndSwap(true, false) {
+	if !s.orphans.restoreFailed.CompareAndSwap(true, false) {
 		return
 	}
 	s.eachEntry(func(e *entry) {
@@ -243,10 +243,10 @@ func (s *Service) endUnknownPeriod() {
 // node serves clients.
 func (s *Service) expireOrphans(now time.Time) {
 	switch ms := now.UnixMilli(); {
-	case s.orphans.clients.Load() == 0 && !s.orphans.unknown.Load() || !s.Ready() || s.mayBeStale():
-	case s.orphans.until.Load() == 0:
-		s.orphans.until.Store(ms + reconnectWindow.Milliseconds())
-	case ms > s.orphans.until.Load():
+	case s.orphans.count.Load() == 0 && !s.orphans.restoreFailed.Load() || !s.Ready() || s.mayBeStale():
+	case s.orphans.deadline.Load() == 0:
+		s.orphans.deadline.Store(ms + reconnectWindow.Milliseconds())
+	case ms > s.orphans.deadline.Load():
 		s.endUnknownPeriod()
 		s.eachClient(func(c *client) {
 			if !c.orphaned.Load() {
@@ -255,7 +255,7 @@ func (s *Service) expireOrphans(now time.Time) {
 			c.mu.Lock()
 			keys := s.removeClient(c, ms)
 			if c.orphaned.CompareAndSwap(true, false) {
-				s.orphans.clients.Add(-1)
+				s.orphans.count.Add(-1)
 			}
 			c.mu.Unlock()
 			s.notify(c.id, keys...)

@@ -38,10 +38,10 @@ type replication struct {
 	index  *distro.Index[*registration]
 	beats  *workQueue[*registration] // registrations with a heartbeat to forward to the owner
 
-	unreachable atomic.Pointer[[]string] // addresses of the unreachable members
-	partitioned atomic.Int64             // the last time that a partition from any member was suspected, in Unix ms
-	incomplete  atomic.Int64             // like partitioned, but only within maxIncompleteWindow of the member's last response
-	isolated    atomic.Int64             // the last time that a partition from all members was suspected, in Unix ms
+	unreachable     atomic.Pointer[[]string] // addresses of the unreachable members
+	lastPartitioned atomic.Int64             // the last time that a partition from any member was suspected, in Unix ms
+	lastIncomplete  atomic.Int64             // like partitioned, but only within maxIncompleteWindow of the member's last response
+	lastIsolated    atomic.Int64             // the last time that a partition from all members was suspected, in Unix ms
 }
 
 // Replicate enables replication of ephemeral instances. Call it once, before Run and before any
@@ -84,24 +84,24 @@ func (r *Registry) ownedSince(c *client) (since int64, owned bool) {
 		return r.servingSince, true
 	}
 	at, owned := r.replicas.Ring.Since(c.ownerTag())
-	return max(at.UnixMilli(), r.replicas.partitioned.Load()), owned
+	return max(at.UnixMilli(), r.replicas.lastPartitioned.Load()), owned
 }
 
 // replicateChange replicates a change that g's client made. This and the other replicate methods
 // require client.mu, which keeps changes in order.
-func (r *Registry) replicateChange(g *registration) {
-	if r.replicas == nil || !g.client.ephemeral {
+func (r *Registry) replicateChange(reg *registration) {
+	if r.replicas == nil || !reg.client.ephemeral {
 		return
 	}
-	g.rev = r.replicas.Syncer.Clock().Next(g.rev)
-	r.replicas.Syncer.Changed(r.indexRecord(g))
+	reg.rev = r.replicas.Syncer.Clock().Next(reg.rev)
+	r.replicas.Syncer.Changed(r.indexRecord(reg))
 }
 
 // replicateChangeAt is like replicateChange for a change that happened at an earlier time, in Unix
 // ms.
-func (r *Registry) replicateChangeAt(g *registration, ms int64) {
-	g.rev = r.replicas.Syncer.Clock().At(g.rev, time.UnixMilli(ms))
-	r.replicas.Syncer.Changed(r.indexRecord(g))
+func (r *Registry) replicateChangeAt(reg *registration, ms int64) {
+	reg.rev = r.replicas.Syncer.Clock().At(reg.rev, time.UnixMilli(ms))
+	r.replicas.Syncer.Changed(r.indexRecord(reg))
 }
 
 // stallTimeout is the duration after which a registration counts as stalled. It is shorter than any
@@ -111,74 +111,76 @@ const stallTimeout = 500 * time.Millisecond
 // backdate gives a stalled registration a revision based on startMillis, the Unix time at which the
 // request started. The client may have timed out and deregistered on another node meanwhile, and
 // that removal must win. rev is the revision before the registration.
-func (r *Registry) backdate(c *client, k Key, rev uint64, began int64) {
-	if r.replicas != nil && time.Now().UnixMilli()-began > stallTimeout.Milliseconds() {
-		g := c.registration(k)
-		g.rev = rev
-		r.replicateChangeAt(g, began)
-		r.updateRank(g)
+func (r *Registry) backdate(c *client, k Key, rev uint64, startMillis int64) {
+	if r.replicas != nil && time.Now().UnixMilli()-startMillis > stallTimeout.Milliseconds() {
+		reg := c.registration(k)
+		reg.rev = rev
+		r.replicateChangeAt(reg, startMillis)
+		r.updateRank(reg)
 	}
 }
 
 // replicateUnhealthy replicates that this node marked g unhealthy after missed heartbeats.
-func (r *Registry) replicateUnhealthy(g *registration) {
+func (r *Registry) replicateUnhealthy(reg *registration) {
 	if r.replicas == nil {
 		return
 	}
-	g.rev = r.replicas.Syncer.Clock().Quiet(g.rev)
-	r.replicas.Syncer.Changed(r.indexRecord(g))
+	reg.rev = r.replicas.Syncer.Clock().Quiet(reg.rev)
+	r.replicas.Syncer.Changed(r.indexRecord(reg))
 }
 
 // replicateExpiry replicates the removal of g after missed heartbeats.
-func (r *Registry) replicateExpiry(g *registration) {
-	if r.replicas != nil && g.client.ephemeral {
-		r.replicas.Syncer.Removed(g.recordID(), g.version())
+func (r *Registry) replicateExpiry(reg *registration) {
+	if r.replicas != nil && reg.client.ephemeral {
+		r.replicas.Syncer.Removed(reg.recordID(), reg.version())
 	}
 }
 
 // replicateDeregistration replicates that c has deregistered from k. g is nil if this node did not
 // have the instance.
-func (r *Registry) replicateDeregistration(c *client, k Key, g *registration) {
+func (r *Registry) replicateDeregistration(c *client, k Key, reg *registration) {
 	if r.replicas == nil {
 		return
 	}
 	id, rev := recordID(c.id, slotKey{k, 0}), uint64(0)
-	if g != nil {
-		rev = g.rev
+	if reg != nil {
+		rev = reg.rev
 	}
 	r.replicas.Syncer.Removed(id, distro.Version{Rev: r.replicas.Syncer.Clock().Next(rev), Heard: time.Now()})
 }
 
 // replicateWithdrawal replicates the removal of g because its connection deregistered it or closed.
-func (r *Registry) replicateWithdrawal(g *registration) {
-	if r.replicas != nil && g.client.ephemeral {
-		r.replicas.Syncer.Removed(g.recordID(), distro.Version{Rev: r.replicas.Syncer.Clock().Next(g.rev), Heard: time.Now()})
+func (r *Registry) replicateWithdrawal(reg *registration) {
+	if r.replicas != nil && reg.client.ephemeral {
+		r.replicas.Syncer.Removed(reg.recordID(), distro.Version{Rev: r.replicas.Syncer.Clock().Next(reg.rev), Heard: time.Now()})
 	}
 }
 
 // version returns the Distro version of g's record. client.mu must be held.
-func (g *registration) version() distro.Version {
-	return distro.Version{Rev: g.rev, Heard: timeFromMillis(g.lastBeat.Load()), Seen: timeFromMillis(g.confirmedAt())}
+func (reg *registration) version() distro.Version {
+	return distro.Version{Rev: reg.rev, Heard: timeFromMillis(reg.lastBeat.Load()), Seen: timeFromMillis(reg.confirmedAt())}
 }
 
 // confirmedAt returns when a peer last sent or confirmed g, in Unix ms, or 0 if no peer has.
-func (g *registration) confirmedAt() int64 { return max(g.lastConfirmed.Load(), g.listing.Seen()) }
+func (reg *registration) confirmedAt() int64 {
+	return max(reg.lastConfirmed.Load(), reg.listing.Seen())
+}
 
 // recordID builds the ID of g's record. Not storing it saves 70 bytes per instance.
-func (g *registration) recordID() string { return recordID(g.client.id, g.slotKey()) }
+func (reg *registration) recordID() string { return recordID(reg.client.id, reg.slotKey()) }
 
 // indexRecord adds or updates g in the Distro index and returns its record ID. client.mu must be
 // held.
-func (r *Registry) indexRecord(g *registration) string {
-	e := r.distroEntry(g)
-	r.replicas.index.Put(&g.listing, g, e)
+func (r *Registry) indexRecord(reg *registration) string {
+	e := r.distroEntry(reg)
+	r.replicas.index.Put(&reg.listing, reg, e)
 	return e.ID
 }
 
 // unindexRecord removes g from the Distro index. client.mu must be held.
-func (r *Registry) unindexRecord(g *registration) {
+func (r *Registry) unindexRecord(reg *registration) {
 	if r.replicas != nil {
-		r.replicas.index.Drop(&g.listing, g.recordID())
+		r.replicas.index.Drop(&reg.listing, reg.recordID())
 	}
 }
 
@@ -188,8 +190,8 @@ func (r *Registry) setHomeNode(c *client, home string) {
 		return
 	}
 	c.homeNode = home
-	for _, g := range c.regs {
-		r.indexRecord(g)
+	for _, reg := range c.regs {
+		r.indexRecord(reg)
 	}
 }
 

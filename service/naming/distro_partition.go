@@ -24,10 +24,10 @@ const maxIncompleteWindow = 3 * time.Minute
 // paused, or may be partitioned from another node. While it is true, callers should not base
 // irreversible decisions on the instance lists.
 func (s *Service) Incomplete() bool {
-	if !s.Ready() || s.orphans.unknown.Load() || s.o.Paused() {
+	if !s.Ready() || s.orphans.restoreFailed.Load() || s.o.Paused() {
 		return true
 	}
-	return s.replicas != nil && time.Now().UnixMilli()-s.replicas.incomplete.Load() < catchUpWindow.Milliseconds()
+	return s.replicas != nil && time.Now().UnixMilli()-s.replicas.lastIncomplete.Load() < catchUpWindow.Milliseconds()
 }
 
 // recordPartition updates the partition timestamps if a member is unreachable but may still be
@@ -40,13 +40,13 @@ func (s *Service) recordPartition(now time.Time) {
 			continue
 		}
 		unreachable++
-		s.replicas.partitioned.Store(now.UnixMilli())
+		s.replicas.lastPartitioned.Store(now.UnixMilli())
 		if elapsed < maxIncompleteWindow {
-			s.replicas.incomplete.Store(now.UnixMilli())
+			s.replicas.lastIncomplete.Store(now.UnixMilli())
 		}
 	}
 	if unreachable > 0 && unreachable == len(members)-1 {
-		s.replicas.isolated.Store(now.UnixMilli())
+		s.replicas.lastIsolated.Store(now.UnixMilli())
 	}
 }
 
@@ -56,7 +56,7 @@ const resyncWindow = 10 * time.Second
 // mayBeStale reports whether this node may have missed registrations on other nodes, because it was
 // recently paused or isolated.
 func (s *Service) mayBeStale() bool {
-	return s.o.Paused() || s.replicas != nil && time.Now().UnixMilli()-s.replicas.isolated.Load() < resyncWindow.Milliseconds()
+	return s.o.Paused() || s.replicas != nil && time.Now().UnixMilli()-s.replicas.lastIsolated.Load() < resyncWindow.Milliseconds()
 }
 
 // successorWindow is how long peers need to notice that an isolated node is back, and to send it
@@ -66,19 +66,19 @@ const successorWindow = 5 * time.Second
 // awaitsSuccessor reports whether a peer's removal of g must be deferred. While this node was
 // isolated, the client may have registered elsewhere, and the removal can arrive before the new
 // registration. Anti-entropy repeats the removal later. g.client.mu must be held.
-func (r *Registry) awaitsSuccessor(g *registration) bool {
+func (r *Registry) awaitsSuccessor(reg *registration) bool {
 	p := r.replicas
-	if p == nil || !g.client.connected {
+	if p == nil || !reg.client.connected {
 		return false
 	}
-	if !p.paused() && time.Now().UnixMilli()-p.isolated.Load() >= successorWindow.Milliseconds() {
+	if !p.paused() && time.Now().UnixMilli()-p.lastIsolated.Load() >= successorWindow.Milliseconds() {
 		return false
 	}
-	e := g.entry
+	e := reg.entry
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	i, found := slices.BinarySearchFunc(e.regs, g, compareRegistrations)
-	return found && !e.anyAtSameAddress(i, func(o *registration) bool { return o.client != g.client })
+	i, found := slices.BinarySearchFunc(e.regs, reg, compareRegistrations)
+	return found && !e.anyAtSameAddress(i, func(o *registration) bool { return o.client != reg.client })
 }
 
 func isUnreachable(m *cluster.Member) bool {
@@ -125,8 +125,10 @@ func (r *Registry) unreachableMembers() []string {
 // isReplaced reports whether e.regs[i] belongs to a connection and another client has registered
 // the same instance later. e.mu must be held.
 func (e *entry) isReplaced(i int) bool {
-	g := e.regs[i]
-	return g.client.connected && e.anyAtSameAddress(i, func(o *registration) bool { return g.isDuplicate(o) && o.rank > g.rank && !o.client.orphaned.Load() })
+	reg := e.regs[i]
+	return reg.client.connected && e.anyAtSameAddress(i, func(o *registration) bool {
+		return reg.isDuplicate(o) && o.rank > reg.rank && !o.client.orphaned.Load()
+	})
 }
 
 // activeWindow is how long a connection counts as active after its last request. It exceeds the

@@ -10,24 +10,24 @@ import (
 
 // idPartSeparator joins the parts of a Distro record ID: client ID, namespace, group, service and,
 // if it is not 0, the slot. No name contains a zero byte.
-const recordSeparator = "\x00"
+const idPartSeparator = "\x00"
 
 // recordID returns the ID of the Distro record for a client's instance at p.
 func recordID(client string, p slotKey) string {
-	id := client + recordSeparator + p.Namespace + recordSeparator + p.Group + recordSeparator + p.Service
+	id := client + idPartSeparator + p.Namespace + idPartSeparator + p.Group + idPartSeparator + p.Service
 	if p.slot > 0 {
-		id += recordSeparator + strconv.Itoa(p.slot)
+		id += idPartSeparator + strconv.Itoa(p.slot)
 	}
 	return id
 }
 
 // splitRecordID is the inverse of recordID.
 func splitRecordID(id string) (client string, p slotKey, ok bool) {
-	client, rest, ok1 := strings.Cut(id, recordSeparator)
-	p.Namespace, rest, _ = strings.Cut(rest, recordSeparator)
+	client, rest, ok1 := strings.Cut(id, idPartSeparator)
+	p.Namespace, rest, _ = strings.Cut(rest, idPartSeparator)
 	var ok2, batch bool
-	p.Group, rest, ok2 = strings.Cut(rest, recordSeparator)
-	p.Service, rest, batch = strings.Cut(rest, recordSeparator)
+	p.Group, rest, ok2 = strings.Cut(rest, idPartSeparator)
+	p.Service, rest, batch = strings.Cut(rest, idPartSeparator)
 	if batch {
 		n, err := strconv.Atoi(rest)
 		if err != nil || n <= 0 || n >= MaxBatch || strconv.Itoa(n) != rest {
@@ -48,7 +48,7 @@ const (
 	flagEnabled
 )
 
-var errRecord = errors.New("malformed instance record")
+var errMalformedRecord = errors.New("malformed instance record")
 
 // appendRecord appends the binary encoding of i that replication and the checkpoint use.
 func (i *Instance) appendRecord(b []byte) []byte {
@@ -85,7 +85,7 @@ type recordParser struct {
 func (p *recordParser) parse(b []byte) (i Instance, err error) {
 	r := recordReader{b: b}
 	if r.readByte() != recordVersion {
-		return i, errRecord
+		return i, errMalformedRecord
 	}
 	flags := r.readByte()
 	i.Healthy, i.Enabled, i.Ephemeral = flags&flagHealthy != 0, flags&flagEnabled != 0, true
@@ -104,7 +104,7 @@ func (p *recordParser) parse(b []byte) (i Instance, err error) {
 	id, raw := r.readString(), r.readBytes(r.readUvarint())
 	switch {
 	case r.failed, i.idKind > idSnowflake, math.IsNaN(i.Weight), math.IsInf(i.Weight, 0):
-		return i, errRecord
+		return i, errMalformedRecord
 	case i.idKind == idSnowflake:
 		i.id = new(id)
 	}

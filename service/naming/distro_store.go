@@ -18,8 +18,8 @@ func (r *Registry) Each(fn func(distro.Entry) bool) {
 		}
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		for _, g := range c.regs {
-			if more = fn(r.distroEntry(g)); !more {
+		for _, reg := range c.regs {
+			if more = fn(r.distroEntry(reg)); !more {
 				return
 			}
 		}
@@ -27,15 +27,15 @@ func (r *Registry) Each(fn func(distro.Entry) bool) {
 }
 
 // distroEntry returns the Distro entry for g. client.mu must be held.
-func (r *Registry) distroEntry(g *registration) distro.Entry {
-	return distro.Entry{Version: g.version(), ID: g.recordID(), Tag: g.client.ownerTag(), Home: r.homeNode(g.client)}
+func (r *Registry) distroEntry(reg *registration) distro.Entry {
+	return distro.Entry{Version: reg.version(), ID: reg.recordID(), Tag: reg.client.ownerTag(), Home: r.homeNode(reg.client)}
 }
 
 // lookupDistroEntry is like distroEntry, but locks the client. It returns false if g was removed.
-func (r *Registry) lookupDistroEntry(g *registration) (distro.Entry, bool) {
-	g.client.mu.Lock()
-	defer g.client.mu.Unlock()
-	return r.distroEntry(g), !g.isRemoved()
+func (r *Registry) lookupDistroEntry(reg *registration) (distro.Entry, bool) {
+	reg.client.mu.Lock()
+	defer reg.client.mu.Unlock()
+	return r.distroEntry(reg), !reg.isRemoved()
 }
 
 // homeNode returns the address of the node that holds c's connection, or "" for an HTTP client.
@@ -58,13 +58,13 @@ func (r *Registry) Encode(id string) (rec distro.Record, ok bool) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	g := c.registrationAt(p)
-	if g == nil {
+	reg := c.registrationAt(p)
+	if reg == nil {
 		return rec, false
 	}
 	return distro.Record{
-		Version: g.version(), ID: id, Home: r.homeNode(c),
-		Data: g.reported.appendRecord(make([]byte, 0, typicalRecordSize)),
+		Version: reg.version(), ID: id, Home: r.homeNode(c),
+		Data: reg.reported.appendRecord(make([]byte, 0, typicalRecordSize)),
 	}, true
 }
 
@@ -114,34 +114,34 @@ func (r *Registry) mergeTombstone(name string, p slotKey, rec *distro.Record, no
 		return false, false
 	}
 	c.mu.Lock()
-	g := c.registrationAt(p)
-	remove := g != nil && rec.Ends(g.version())
+	reg := c.registrationAt(p)
+	remove := reg != nil && rec.Ends(reg.version())
 	// The peer could not reach this node and assumed that the client was gone, but it is still
 	// active. While this node shuts down, however, peers deregister instances on its behalf.
 	if remove && c.isActive(now) && (r.replicas == nil || !r.replicas.Syncer.Leaving()) {
-		r.replicateChange(g)
+		r.replicateChange(reg)
 		remove = false
 	}
-	if remove && r.awaitsSuccessor(g) {
+	if remove && r.awaitsSuccessor(reg) {
 		remove = false
 	}
 	if remove && c.connected && r.replicas != nil { // a third node may learn of the removal from this node
-		r.relayDuplicates(g)
+		r.relayDuplicates(reg)
 	}
 	if remove {
-		r.removeRegistration(c, g, now)
+		r.removeRegistration(c, reg, now)
 	}
 	r.releaseOrphan(c)
-	return remove, g != nil && !remove
+	return remove, reg != nil && !remove
 }
 
 // mergeRecord stores rec if it is newer than the local record.
 func (r *Registry) mergeRecord(name string, p slotKey, rec *distro.Record, parser *recordParser, now int64) (changed, localWins bool) {
 	c := r.lockClient([]byte(name))
-	if g := c.registrationAt(p); g != nil && !rec.Later(g.version()) {
-		if localWins = rec.Rev != g.rev; !localWins {
-			g.lastBeat.Store(max(g.lastBeat.Load(), millisFromTime(rec.Heard)))
-			r.markConfirmed(g, now)
+	if reg := c.registrationAt(p); reg != nil && !rec.Later(reg.version()) {
+		if localWins = rec.Rev != reg.rev; !localWins {
+			reg.lastBeat.Store(max(reg.lastBeat.Load(), millisFromTime(rec.Heard)))
+			r.markConfirmed(reg, now)
 		}
 		r.releaseClient(c)
 		return false, localWins
@@ -176,34 +176,34 @@ func (r *Registry) storeReplica(c *client, p slotKey, in *Instance, rec *distro.
 	}
 	heard := millisFromTime(rec.Heard)
 	c.lastActive.Store(max(c.lastActive.Load(), heard))
-	if g := c.registrationAt(p); g != nil {
-		g.rev = rec.Rev
-		r.indexRecord(g)
-		g.lastBeat.Store(max(g.lastBeat.Load(), heard))
-		r.markConfirmed(g, now)
-		if changed = !g.reported.equal(in); changed {
-			g.entry.mu.Lock()
-			r.replaceInstance(g, in.cloneWithIP(ip), now)
-			g.entry.mu.Unlock()
+	if reg := c.registrationAt(p); reg != nil {
+		reg.rev = rec.Rev
+		r.indexRecord(reg)
+		reg.lastBeat.Store(max(reg.lastBeat.Load(), heard))
+		r.markConfirmed(reg, now)
+		if changed = !reg.reported.equal(in); changed {
+			reg.entry.mu.Lock()
+			r.replaceInstance(reg, in.cloneWithIP(ip), now)
+			reg.entry.mu.Unlock()
 		}
-		return r.updateRank(g) || changed
+		return r.updateRank(reg) || changed
 	}
 	e := r.lockEntry(p.Key)
 	defer e.mu.Unlock()
-	g := &registration{client: c, slot: p.slot, reported: in.cloneWithIP(ip), rev: rec.Rev, rank: rec.Rev}
-	g.lastBeat.Store(heard)
-	g.lastConfirmed.Store(now)
-	r.addRegistration(g, e, now)
-	r.indexRecord(g)
+	reg := &registration{client: c, slot: p.slot, reported: in.cloneWithIP(ip), rev: rec.Rev, rank: rec.Rev}
+	reg.lastBeat.Store(heard)
+	reg.lastConfirmed.Store(now)
+	r.addRegistration(reg, e, now)
+	r.indexRecord(reg)
 	return true
 }
 
 // markConfirmed records that a peer has sent reg. It does nothing on the owner of an HTTP client,
 // which relies on the last heartbeat only. Otherwise a restarted owner would restart the timeout
 // whenever a peer sent a slightly later time. client.mu must be held.
-func (r *Registry) markConfirmed(g *registration, now int64) {
-	if _, owned := r.ownedSince(g.client); !owned || g.client.connected {
-		g.lastConfirmed.Store(now)
+func (r *Registry) markConfirmed(reg *registration, now int64) {
+	if _, owned := r.ownedSince(reg.client); !owned || reg.client.connected {
+		reg.lastConfirmed.Store(now)
 	}
 }
 
@@ -216,9 +216,9 @@ func (r *Registry) Renew(match func(distro.Entry) bool, at time.Time) {
 		}
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		for _, g := range c.regs {
-			if match(r.distroEntry(g)) {
-				g.lastConfirmed.Store(ms)
+		for _, reg := range c.regs {
+			if match(r.distroEntry(reg)) {
+				reg.lastConfirmed.Store(ms)
 			}
 		}
 	})

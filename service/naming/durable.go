@@ -44,7 +44,7 @@ func (s *Service) applyCommitted(op persistence.Op, _ persistence.Result) {
 	case persistence.PutInstance:
 		s.applyInstance(&op.Instance)
 	case persistence.RemoveInstance:
-		s.applyRemove(op)
+		s.applyRemoveInstance(op)
 	case persistence.SetHealth:
 		s.applyHealth(op)
 	case persistence.PutService:
@@ -52,7 +52,7 @@ func (s *Service) applyCommitted(op persistence.Op, _ persistence.Result) {
 	case persistence.RemoveService:
 		s.applyRemoveService(keyOf(op.ServiceKey))
 	case persistence.PutCluster:
-		s.applyNewRecord(&op)
+		s.applyNewServiceRow(&op)
 		s.applyCluster(&op.Cluster)
 	case persistence.PutOverlays:
 		s.applyOverlays(keyOf(op.ServiceKey), op.Overlays)
@@ -89,8 +89,8 @@ func (s *Service) applyService(row *persistence.Service) {
 	e.setMeta(m)
 }
 
-// applyNewRecord applies the service row that a PutCluster creates if the service had no row.
-func (s *Service) applyNewRecord(op *persistence.PutCluster) {
+// applyNewServiceRow applies the service row that a PutCluster creates if the service had no row.
+func (s *Service) applyNewServiceRow(op *persistence.PutCluster) {
 	e := s.lockEntry(keyOf(op.ServiceKey))
 	known := e.meta != nil
 	e.mu.Unlock()

@@ -71,13 +71,13 @@ func (s *Service) persistentInstance(k Key, ip string, port uint16) *Instance {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if g := c.registration(k); g != nil {
-		return g.reported
+	if reg := c.registration(k); reg != nil {
+		return reg.reported
 	}
 	return nil
 }
 
-func (s *Service) registerPersistent(ctx context.Context, k Key, in Instance, by string) error {
+func (s *Service) registerPersistent(ctx context.Context, k Key, in Instance, user string) error {
 	if e := s.entry(k); e != nil {
 		if v := e.currentView(); v.Ephemeral && len(v.Instances) > 0 {
 			return wrongKindError(v.Grouped, true)
@@ -103,7 +103,7 @@ func (s *Service) registerPersistent(ctx context.Context, k Key, in Instance, by
 		return err
 	}
 	if now := s.persistentInstance(k, in.IP, in.Port); now != nil {
-		s.recordPublish(k.clone(), old, now, by)
+		s.recordPublish(k.clone(), old, now, user)
 		return nil
 	}
 	if !s.becameEphemeral(k) {
@@ -135,7 +135,7 @@ func (s *Service) SetHealth(ctx context.Context, k Key, ip string, port uint16, 
 	return s.setHealth(ctx, k, ip, port, healthy, "")
 }
 
-func (s *Service) setHealth(ctx context.Context, k Key, ip string, port uint16, healthy bool, by string) error {
+func (s *Service) setHealth(ctx context.Context, k Key, ip string, port uint16, healthy bool, user string) error {
 	in := s.persistentInstance(k, ip, port)
 	if in == nil || in.Healthy == healthy {
 		return nil
@@ -145,9 +145,9 @@ func (s *Service) setHealth(ctx context.Context, k Key, ip string, port uint16, 
 	case err != nil:
 		return err
 	case healthy:
-		s.recordEvent(Healthy, k.clone(), in, by)
+		s.recordEvent(Healthy, k.clone(), in, user)
 	default:
-		s.recordEvent(Unhealthy, k.clone(), in, by)
+		s.recordEvent(Unhealthy, k.clone(), in, user)
 	}
 	return nil
 }
@@ -222,31 +222,31 @@ func (s *Service) withPersistent(k Key, ip string, port uint16, fn func(*client,
 		return
 	}
 	c.mu.Lock()
-	g := c.registration(k)
-	changed := g != nil && fn(c, g)
+	reg := c.registration(k)
+	changed := reg != nil && fn(c, reg)
 	s.releaseClient(c)
 	if changed {
 		s.notify(c.id, k)
 	}
 }
 
-func (s *Service) applyRemove(op persistence.RemoveInstance) {
-	s.withPersistent(keyOf(op.ServiceKey), op.IP, op.Port, func(c *client, g *registration) bool {
-		s.removeRegistration(c, g, time.Now().UnixMilli())
+func (s *Service) applyRemoveInstance(op persistence.RemoveInstance) {
+	s.withPersistent(keyOf(op.ServiceKey), op.IP, op.Port, func(c *client, reg *registration) bool {
+		s.removeRegistration(c, reg, time.Now().UnixMilli())
 		return true
 	})
 }
 
 func (s *Service) applyHealth(op persistence.SetHealth) {
-	s.withPersistent(keyOf(op.ServiceKey), op.IP, op.Port, func(_ *client, g *registration) bool {
-		if g.reported.Healthy == op.Healthy {
+	s.withPersistent(keyOf(op.ServiceKey), op.IP, op.Port, func(_ *client, reg *registration) bool {
+		if reg.reported.Healthy == op.Healthy {
 			return false
 		}
-		in := *g.reported
+		in := *reg.reported
 		in.Healthy = op.Healthy
-		g.entry.mu.Lock()
-		s.replaceInstance(g, &in, time.Now().UnixMilli())
-		g.entry.mu.Unlock()
+		reg.entry.mu.Lock()
+		s.replaceInstance(reg, &in, time.Now().UnixMilli())
+		reg.entry.mu.Unlock()
 		return true
 	})
 }

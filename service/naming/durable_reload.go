@@ -14,7 +14,7 @@ func (s *Service) Reload(ctx context.Context) error {
 		return err
 	}
 	s.pruneInstances(&rows)
-	s.pruneRecords(&rows)
+	s.pruneSettings(&rows)
 	s.pruneOverlays(&rows)
 	s.switches.reset()
 	s.applyAll(&rows)
@@ -34,20 +34,20 @@ func (s *Service) pruneInstances(rows *persistence.Naming) {
 		}
 		var gone []persistence.RemoveInstance
 		c.mu.Lock()
-		for _, g := range c.regs {
-			if op := (persistence.RemoveInstance{ServiceKey: rowKey(g.entry.key), IP: g.reported.IP, Port: g.reported.Port}); !kept[op] {
+		for _, reg := range c.regs {
+			if op := (persistence.RemoveInstance{ServiceKey: rowKey(reg.entry.key), IP: reg.reported.IP, Port: reg.reported.Port}); !kept[op] {
 				gone = append(gone, op)
 			}
 		}
 		c.mu.Unlock()
 		for _, op := range gone {
-			s.applyRemove(op)
+			s.applyRemoveInstance(op)
 		}
 	})
 }
 
-// pruneRecords removes the service and cluster settings that have no row.
-func (s *Service) pruneRecords(rows *persistence.Naming) {
+// pruneSettings removes the service and cluster settings that have no row.
+func (s *Service) pruneSettings(rows *persistence.Naming) {
 	clusters := make(map[Key]map[string]Cluster, len(rows.Services))
 	for i := range rows.Services {
 		clusters[keyOf(rows.Services[i].ServiceKey)] = map[string]Cluster{}

@@ -91,7 +91,7 @@ func notFoundError(v *View) error {
 // AllowDeleteIf lets DeleteService delete a service that the registry has already cleaned up, as
 // long as monitored reports true for it. Call it before Run. It is not an option of New, because
 // the alarm service that provides monitored depends on this Service.
-func (s *Service) AllowDeleteIf(monitored func(Key) bool) { s.monitored = monitored }
+func (s *Service) AllowDeleteIf(monitored func(Key) bool) { s.isMonitored = monitored }
 
 // DeleteService removes a service that has no instances. Unless the caller is unauthenticated, it
 // also removes the service's doctable records.
@@ -99,7 +99,7 @@ func (s *Service) DeleteService(ctx context.Context, k Key) error {
 	if err := s.o.Current(ctx); err != nil {
 		return err
 	}
-	monitored := s.monitored != nil && s.monitored(k) // called before locking, because the callback's locks precede the registry's
+	monitored := s.isMonitored != nil && s.isMonitored(k) // called before locking, because the callback's locks precede the registry's
 	lock := s.stripedLock(k)
 	lock.Lock()
 	defer lock.Unlock()
@@ -166,9 +166,9 @@ func (s *Service) UpdateCluster(ctx context.Context, r *ClusterSpec) error {
 	return err
 }
 
-// cleanRecord deletes the settings of a service that was removed at least CleanMetaAfter ago. Only
+// cleanSettings deletes the settings of a service that was removed at least CleanMetaAfter ago. Only
 // the leader deletes them; other nodes check again later.
-func (s *Service) cleanRecord(ctx context.Context, k Key, now int64) error {
+func (s *Service) cleanSettings(ctx context.Context, k Key, now int64) error {
 	lock := s.stripedLock(k)
 	lock.Lock()
 	defer lock.Unlock()

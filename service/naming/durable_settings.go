@@ -43,8 +43,8 @@ func (m *Meta) Cluster(name string) (Cluster, bool) {
 
 // protects reports whether healthyCount out of total instances is at or below the protection
 // threshold, so that all of them receive traffic. The default threshold of 0 disables protection.
-func (m *Meta) protects(healthy, n int) bool {
-	return m != nil && m.Threshold > 0 && n > 0 && float32(healthy)/float32(n) <= m.Threshold
+func (m *Meta) protects(healthyCount, total int) bool {
+	return m != nil && m.Threshold > 0 && total > 0 && float32(healthyCount)/float32(total) <= m.Threshold
 }
 
 // The health check types. The first four come from Nacos; the rest are Pharos extensions.

@@ -57,7 +57,7 @@ func (s *Service) Beat(ctx context.Context, b *Beat) ([]byte, error) {
 	now := time.Now().UnixMilli()
 	reply := s.switches.beatReplies()
 	for range 2 {
-		if in, found := s.recordHeartbeat(id, b.Key, now, heartbeat{sum: b.Sum}); found {
+		if in, found := s.recordHeartbeat(id, b.Key, now, heartbeatOptions{sum: b.Sum}); found {
 			return reply.replyFor(in), nil
 		}
 		if b.Full == nil || s.tombstones.contains(string(id), b.Key, now) {
@@ -78,7 +78,7 @@ func (s *Service) Beat(ctx context.Context, b *Beat) ([]byte, error) {
 // heartbeat, so Full is not needed. It returns false if the Sum differs or the instance is unknown.
 func (s *Service) BeatAgain(b *Beat) (reply []byte, ok bool) {
 	var buf [64]byte
-	in, found := s.recordHeartbeat(appendClientID(buf[:0], b.IP, b.Port, true), b.Key, time.Now().UnixMilli(), heartbeat{sum: b.Sum, requireSameSum: true})
+	in, found := s.recordHeartbeat(appendClientID(buf[:0], b.IP, b.Port, true), b.Key, time.Now().UnixMilli(), heartbeatOptions{sum: b.Sum, requireSameSum: true})
 	if !found {
 		return nil, false
 	}
@@ -88,16 +88,16 @@ func (s *Service) BeatAgain(b *Beat) (reply []byte, ok bool) {
 // Renew records a light heartbeat and reports whether the instance is registered.
 func (s *Service) Renew(k Key, ip string, port uint16) bool {
 	var buf [64]byte
-	_, found := s.recordHeartbeat(appendClientID(buf[:0], ip, port, true), k, time.Now().UnixMilli(), heartbeat{})
+	_, found := s.recordHeartbeat(appendClientID(buf[:0], ip, port, true), k, time.Now().UnixMilli(), heartbeatOptions{})
 	return found
 }
 
 // replyFor returns the heartbeat response for a registered instance.
 func (r *beatReplies) replyFor(in *Instance) []byte {
-	if _, own := in.Metadata.Get(metaInterval); !own {
+	if _, own := in.Metadata.Get(metaBeatInterval); !own {
 		return r.ok
 	}
-	return beatReply(in.Metadata.effectiveMillis(metaInterval, r.interval), beatOK, r.light)
+	return beatReply(in.Metadata.effectiveMillis(metaBeatInterval, r.interval), beatOK, r.light)
 }
 
 // registration converts a full heartbeat to a registration request.
@@ -109,8 +109,8 @@ func (b *Beat) registration() *Registration {
 	}
 }
 
-// heartbeat holds the options of recordHeartbeat.
-type heartbeat struct {
+// heartbeatOptions holds the options of recordHeartbeat.
+type heartbeatOptions struct {
 	sum            uint64 // request checksum, or 0
 	requireSameSum bool   // ignore the heartbeat unless the previous one had the same sum
 	forwarded      bool   // forwarded by a peer, so it may be delayed
@@ -118,46 +118,46 @@ type heartbeat struct {
 
 // recordHeartbeat records a heartbeat for the instance of service k that client id publishes, and
 // marks an unhealthy instance healthy again. It reports whether the heartbeat was accepted.
-func (s *Service) recordHeartbeat(id []byte, k Key, now int64, hb heartbeat) (*Instance, bool) {
+func (s *Service) recordHeartbeat(id []byte, k Key, now int64, hb heartbeatOptions) (*Instance, bool) {
 	c := s.client(id)
 	if c == nil {
 		return nil, false
 	}
 	c.mu.Lock()
-	g := c.registration(k)
-	if g == nil || hb.requireSameSum && g.beatSum != hb.sum || isMirror(g.reported) {
+	reg := c.registration(k)
+	if reg == nil || hb.requireSameSum && reg.beatSum != hb.sum || isMirror(reg.reported) {
 		c.mu.Unlock()
 		return nil, false
 	}
 	if hb.sum != 0 {
-		g.beatSum = hb.sum
+		reg.beatSum = hb.sum
 	}
 	if hb.forwarded {
-		now = max(now, g.lastBeat.Load())
+		now = max(now, reg.lastBeat.Load())
 	}
 	c.lastActive.Store(now)
-	g.lastBeat.Store(now)
-	revived := !g.reported.Healthy && (!hb.forwarded || time.Now().UnixMilli()-now <= g.heartbeatTimeout())
+	reg.lastBeat.Store(now)
+	revived := !reg.reported.Healthy && (!hb.forwarded || time.Now().UnixMilli()-now <= reg.heartbeatTimeout())
 	if revived {
-		up := *g.reported
+		up := *reg.reported
 		up.Healthy = true
-		g.entry.mu.Lock()
-		s.replaceInstance(g, &up, now)
-		g.entry.mu.Unlock()
-		s.recordEvent(Healthy, g.entry.key, &up, "")
+		reg.entry.mu.Lock()
+		s.replaceInstance(reg, &up, now)
+		reg.entry.mu.Unlock()
+		s.recordEvent(Healthy, reg.entry.key, &up, "")
 		if hb.forwarded {
-			s.replicateChangeAt(g, now)
+			s.replicateChangeAt(reg, now)
 		} else {
-			s.replicateChange(g)
+			s.replicateChange(reg)
 		}
-		s.updateRank(g)
+		s.updateRank(reg)
 	}
 	c.mu.Unlock()
 	if s.replicas != nil {
-		s.replicas.queueBeat(g)
+		s.replicas.queueBeat(reg)
 	}
 	if revived {
-		s.notify(c.id, g.entry.key)
+		s.notify(c.id, reg.entry.key)
 	}
-	return g.effective.Load(), true
+	return reg.effective.Load(), true
 }

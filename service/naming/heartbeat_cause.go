@@ -12,7 +12,7 @@ func (d *Detail) Silence(now time.Time) (text string, since time.Time) {
 	if d.Shown.Healthy {
 		return "", time.Time{}
 	}
-	timeout := time.Duration(d.Shown.Metadata.effectiveMillis(metaTimeout, DefaultTimeout)) * time.Millisecond
+	timeout := time.Duration(d.Shown.Metadata.effectiveMillis(metaBeatTimeout, DefaultTimeout)) * time.Millisecond
 	heard := time.UnixMilli(d.Heard)
 	if beats := strings.Contains(d.ClientID, "#"); !beats || d.Heard == 0 || now.Sub(heard) < timeout {
 		return "reported as unhealthy by its client", time.Time{}

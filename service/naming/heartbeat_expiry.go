@@ -16,12 +16,12 @@ const firstCleanupDelay = 30 * time.Second
 // idleClientTimeout is the idle time after which a client without instances is removed.
 const idleClientTimeout = 30 * time.Second
 
-func (g *registration) heartbeatTimeout() int64 {
-	return g.effective.Load().Metadata.effectiveMillis(metaTimeout, DefaultTimeout)
+func (reg *registration) heartbeatTimeout() int64 {
+	return reg.effective.Load().Metadata.effectiveMillis(metaBeatTimeout, DefaultTimeout)
 }
 
-func (g *registration) deleteTimeout() int64 {
-	return g.effective.Load().Metadata.effectiveMillis(metaDelete, DefaultDelete)
+func (reg *registration) deleteTimeout() int64 {
+	return reg.effective.Load().Metadata.effectiveMillis(metaDeleteTimeout, DefaultDelete)
 }
 
 // Run performs the background work, such as heartbeat expiry, indexing and cleanup, until ctx is
@@ -80,8 +80,8 @@ func (s *Service) sweep(now time.Time) {
 		if b == nil {
 			return
 		}
-		for _, g := range b.regs {
-			s.checkExpiry(g, second, now)
+		for _, reg := range b.regs {
+			s.checkExpiry(reg, second, now)
 		}
 		for _, c := range b.clients {
 			s.checkIdleClient(c, second, now)
@@ -111,76 +111,76 @@ func (s *Service) runCleanup(ctx context.Context) {
 }
 
 // checkExpiry runs the scheduled heartbeat check of g and notifies observers of any change.
-func (s *Service) checkExpiry(g *registration, second int64, now time.Time) {
-	if !s.wheel.claim(&g.checkDue, second) {
+func (s *Service) checkExpiry(reg *registration, second int64, now time.Time) {
+	if !s.wheel.claim(&reg.checkDue, second) {
 		return
 	}
-	c := g.client
+	c := reg.client
 	c.mu.Lock()
-	changed := !g.isRemoved() && s.expireIfOverdue(g, now)
+	changed := !reg.isRemoved() && s.expireIfOverdue(reg, now)
 	c.mu.Unlock()
 	if changed {
-		s.notify(c.id, g.entry.key)
+		s.notify(c.id, reg.entry.key)
 	}
 }
 
 // expireIfOverdue marks g unhealthy or removes it if its heartbeat is overdue; otherwise it
 // schedules the next check. client.mu must be held, which serializes it with heartbeats.
-func (s *Service) expireIfOverdue(g *registration, now time.Time) (changed bool) {
-	c, e := g.client, g.entry
+func (s *Service) expireIfOverdue(reg *registration, now time.Time) (changed bool) {
+	c, e := reg.client, reg.entry
 	ms := now.UnixMilli()
 	since, owned := s.ownedSince(c)
-	last := max(g.lastHeard(), since)
+	last := max(reg.lastHeard(), since)
 	elapsed := ms - last
 	e.mu.Lock()
-	exempt, timeout, deletion := s.isExpiryDisabled(g), g.heartbeatTimeout(), g.deleteTimeout()
+	exempt, timeout, deletion := s.isExpiryDisabled(reg), reg.heartbeatTimeout(), reg.deleteTimeout()
 	switch {
 	case !owned: // if this node becomes the owner, the timeout starts then
-		s.wheel.scheduleFrom(g, ms)
+		s.wheel.scheduleFrom(reg, ms)
 	case exempt:
-		s.wheel.scheduleAt(g, now.Add(5*time.Second))
+		s.wheel.scheduleAt(reg, now.Add(5*time.Second))
 	case elapsed > deletion && s.o.Expire:
 		e.mu.Unlock()
-		s.removeRegistration(c, g, ms)
-		s.recordEvent(Expired, e.key, g.reported, "")
-		s.replicateExpiry(g)
+		s.removeRegistration(c, reg, ms)
+		s.recordEvent(Expired, e.key, reg.reported, "")
+		s.replicateExpiry(reg)
 		s.wheel.scheduleClient(c, c.lastActive.Load()+idleClientTimeout.Milliseconds())
 		return true
-	case elapsed > timeout && g.reported.Healthy:
-		in := *g.reported
+	case elapsed > timeout && reg.reported.Healthy:
+		in := *reg.reported
 		in.Healthy = false
-		s.replaceInstance(g, &in, ms)
+		s.replaceInstance(reg, &in, ms)
 		s.recordEvent(Unhealthy, e.key, &in, "")
-		s.replicateUnhealthy(g)
+		s.replicateUnhealthy(reg)
 		if s.o.Detected != nil {
-			s.o.Detected(e.key, time.Duration(ms-g.lastHeard())*time.Millisecond)
+			s.o.Detected(e.key, time.Duration(ms-reg.lastHeard())*time.Millisecond)
 		}
 		changed = true
 	case elapsed > deletion: // Options.Expire is off
-		s.wheel.scheduleAt(g, now.Add(5*time.Second))
+		s.wheel.scheduleAt(reg, now.Add(5*time.Second))
 	default:
-		s.wheel.scheduleFrom(g, last)
+		s.wheel.scheduleFrom(reg, last)
 	}
 	e.mu.Unlock()
 	return changed
 }
 
 // lastHeard returns the time of g's last heartbeat or peer confirmation, in Unix ms.
-func (g *registration) lastHeard() int64 { return max(g.lastBeat.Load(), g.confirmedAt()) }
+func (reg *registration) lastHeard() int64 { return max(reg.lastBeat.Load(), reg.confirmedAt()) }
 
 // isExpiryDisabled reports whether a switch or metadata exempts g from heartbeat checks. entry.mu
 // must be held.
-func (s *Service) isExpiryDisabled(g *registration) bool {
+func (s *Service) isExpiryDisabled(reg *registration) bool {
 	if !s.switches.load().Check {
 		return true
 	}
-	if v, ok := g.effective.Load().Metadata.Get(metaClientBeats); ok && isTruthy(v) {
+	if v, ok := reg.effective.Load().Metadata.Get(metaClientBeats); ok && isTruthy(v) {
 		return true
 	}
-	if g.entry.meta == nil {
+	if reg.entry.meta == nil {
 		return false
 	}
-	v, _ := g.entry.meta.Metadata.Get(metaClientBeats)
+	v, _ := reg.entry.meta.Metadata.Get(metaClientBeats)
 	return strings.EqualFold(v, "true")
 }
 
@@ -229,17 +229,17 @@ func (s *Service) checkIdleClient(c *client, second int64, now time.Time) {
 func (s *Service) removeClient(c *client, now int64) []Key {
 	keys := make([]Key, 0, len(c.regs))
 	for len(c.regs) > 0 {
-		g := c.regs[len(c.regs)-1]
-		if n := len(keys); n == 0 || keys[n-1] != g.entry.key { // list the service of a batch only once
-			keys = append(keys, g.entry.key)
+		reg := c.regs[len(c.regs)-1]
+		if n := len(keys); n == 0 || keys[n-1] != reg.entry.key { // list the service of a batch only once
+			keys = append(keys, reg.entry.key)
 		}
-		s.removeRegistration(c, g, now)
+		s.removeRegistration(c, reg, now)
 		if c.connected {
-			s.recordEvent(Disconnected, g.entry.key, g.reported, "")
-			s.replicateWithdrawal(g)
+			s.recordEvent(Disconnected, reg.entry.key, reg.reported, "")
+			s.replicateWithdrawal(reg)
 		} else {
-			s.recordEvent(Expired, g.entry.key, g.reported, "")
-			s.replicateExpiry(g)
+			s.recordEvent(Expired, reg.entry.key, reg.reported, "")
+			s.replicateExpiry(reg)
 		}
 	}
 	s.unsubscribeAll(c)

@@ -26,13 +26,13 @@ const (
 )
 
 // queueBeat queues a heartbeat of g for forwarding if another node owns g.
-func (s *replication) queueBeat(g *registration) {
+func (r *replication) queueBeat(reg *registration) {
 	// A starting node handles all requests itself, but owns nothing yet.
-	if c := g.client; c.connected || g.forwardPending.Load() || distro.Owner(s.Members.View(), c.ownerTag()) == s.self {
+	if c := reg.client; c.connected || reg.forwardPending.Load() || distro.Owner(r.Members.View(), c.ownerTag()) == r.self {
 		return
 	}
-	if g.forwardPending.CompareAndSwap(false, true) {
-		s.beats.add(g)
+	if reg.forwardPending.CompareAndSwap(false, true) {
+		r.beats.add(reg)
 	}
 }
 
@@ -49,9 +49,9 @@ func (s *Service) Answers(k Key, ip string, port uint16) bool {
 		return false
 	}
 	c.mu.Lock()
-	g := c.registration(k)
+	reg := c.registration(k)
 	c.mu.Unlock()
-	return g != nil && g.effective.Load().Healthy && g.heartbeatTimeout() >= minReplicaBeatTimeout && !isMirror(g.effective.Load())
+	return reg != nil && reg.effective.Load().Healthy && reg.heartbeatTimeout() >= minReplicaBeatTimeout && !isMirror(reg.effective.Load())
 }
 
 // beatBatch is the request of callBeats.
@@ -83,13 +83,13 @@ func (s *Service) runForwarding(ctx context.Context) {
 func (s *Service) forwardBeats(ctx context.Context) {
 	v := s.replicas.Members.View()
 	byOwner := map[string][]*registration{}
-	for _, g := range s.replicas.beats.takeAll() {
-		owner := distro.Owner(v, g.client.ownerTag())
+	for _, reg := range s.replicas.beats.takeAll() {
+		owner := distro.Owner(v, reg.client.ownerTag())
 		if owner == v.Self { // this node has become the owner and already has the heartbeat
-			g.forwardPending.Store(false)
+			reg.forwardPending.Store(false)
 			continue
 		}
-		byOwner[owner] = append(byOwner[owner], g)
+		byOwner[owner] = append(byOwner[owner], reg)
 	}
 	var wg sync.WaitGroup
 	for owner, regs := range byOwner {
@@ -110,9 +110,9 @@ func (s *Service) sendBeats(ctx context.Context, owner string, regs []*registrat
 	defer cancel()
 	msg := beatBatch{IDs: make([]string, len(regs)), Ages: make([]int64, len(regs))}
 	now := time.Now().UnixMilli()
-	for i, g := range regs {
-		g.forwardPending.Store(false) // let a later heartbeat be queued again
-		msg.IDs[i], msg.Ages[i] = g.recordID(), now-g.lastBeat.Load()
+	for i, reg := range regs {
+		reg.forwardPending.Store(false) // let a later heartbeat be queued again
+		msg.IDs[i], msg.Ages[i] = reg.recordID(), now-reg.lastBeat.Load()
 	}
 	to, err := peer.AddrOf(owner)
 	var unknown []string
@@ -121,9 +121,9 @@ func (s *Service) sendBeats(ctx context.Context, owner string, regs []*registrat
 	}
 	if err != nil {
 		s.replicas.log.Debug("failed to forward heartbeats", "to", owner, "count", len(regs), "error", err)
-		for _, g := range regs {
-			if g.forwardPending.CompareAndSwap(false, true) {
-				s.replicas.beats.add(g)
+		for _, reg := range regs {
+			if reg.forwardPending.CompareAndSwap(false, true) {
+				s.replicas.beats.add(reg)
 			}
 		}
 		return
@@ -161,12 +161,12 @@ func (s *Service) receiveBeat(id string, at int64) bool {
 		return false
 	}
 	c.mu.Lock()
-	g := c.registrationAt(p)
-	known := g != nil
-	newer := known && at > g.lastBeat.Load()
+	reg := c.registrationAt(p)
+	known := reg != nil
+	newer := known && at > reg.lastBeat.Load()
 	c.mu.Unlock()
 	if newer {
-		s.recordHeartbeat([]byte(name), p.Key, at, heartbeat{forwarded: true})
+		s.recordHeartbeat([]byte(name), p.Key, at, heartbeatOptions{forwarded: true})
 	}
 	return known
 }

@@ -21,7 +21,7 @@ type BeatInfo struct {
 // Metadata returns the instance metadata in the heartbeat as a JSON object, or "".
 func (i *BeatInfo) Metadata() string { return i.rawMeta }
 
-var errBeat = errors.New("heartbeat is not a valid JSON object with the expected fields")
+var errMalformedBeat = errors.New("heartbeat is not a valid JSON object with the expected fields")
 
 // ParseBeat parses the beat parameter, a JSON object, and ignores unknown fields. Strings without
 // escapes are not copied.
@@ -30,11 +30,11 @@ func ParseBeat(s string) (BeatInfo, error) {
 	p := beatParser{s: s}
 	for more := p.open(); more; more = p.next() {
 		if !i.set(p.name, p.raw) {
-			return BeatInfo{}, errBeat
+			return BeatInfo{}, errMalformedBeat
 		}
 	}
 	if !p.complete {
-		return BeatInfo{}, errBeat
+		return BeatInfo{}, errMalformedBeat
 	}
 	return i, nil
 }

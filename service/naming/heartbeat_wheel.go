@@ -9,9 +9,9 @@ import (
 // finds a newer heartbeat reschedules itself. Each instance therefore costs about one check per
 // timeout period.
 type timerWheel struct {
-	mu      sync.Mutex // guards the following fields; a leaf lock
-	buckets map[int64]*bucket
-	swept   int64 // the last Unix second that was swept
+	mu              sync.Mutex // guards the following fields; a leaf lock
+	buckets         map[int64]*bucket
+	lastSweptSecond int64 // the last Unix second that was swept
 }
 
 type bucket struct {
@@ -28,7 +28,7 @@ const maxWheelSeconds = 300
 // bucketAt returns the bucket for a Unix second, clamped to the wheel's range, and the clamped
 // second. w.mu must be held.
 func (w *timerWheel) bucketAt(second int64) (*bucket, uint32) {
-	second = min(max(second, w.swept+1), w.swept+maxWheelSeconds)
+	second = min(max(second, w.lastSweptSecond+1), w.lastSweptSecond+maxWheelSeconds)
 	b := w.buckets[second]
 	if b == nil {
 		b = &bucket{}
@@ -39,36 +39,36 @@ func (w *timerWheel) bucketAt(second int64) (*bucket, uint32) {
 
 // schedule schedules a check of g for when its heartbeat becomes overdue. It does nothing if an
 // earlier check is pending, because that check schedules the next. entry.mu must be held.
-func (w *timerWheel) schedule(g *registration) { w.scheduleFrom(g, g.lastHeard()) }
+func (w *timerWheel) schedule(reg *registration) { w.scheduleFrom(reg, reg.lastHeard()) }
 
 // scheduleFrom is like schedule, but measures the timeout from startMillis, a Unix time.
-func (w *timerWheel) scheduleFrom(g *registration, last int64) {
-	if !g.client.ephemeral || g.client.connected {
+func (w *timerWheel) scheduleFrom(reg *registration, startMillis int64) {
+	if !reg.client.ephemeral || reg.client.connected {
 		return
 	}
-	limit := min(g.heartbeatTimeout(), g.deleteTimeout())
-	if !g.effective.Load().Healthy {
-		limit = g.deleteTimeout()
+	limit := min(reg.heartbeatTimeout(), reg.deleteTimeout())
+	if !reg.effective.Load().Healthy {
+		limit = reg.deleteTimeout()
 	}
 	// No rounding up is needed: a timeout is exceeded 1 ms after it is reached, and a second is
 	// swept only after it has ended.
-	due := (last + limit) / 1000
+	due := (startMillis + limit) / 1000
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if g.checkDue != 0 && int64(g.checkDue) <= due {
+	if reg.checkDue != 0 && int64(reg.checkDue) <= due {
 		return
 	}
 	b, second := w.bucketAt(due)
-	g.checkDue = second
-	b.regs = append(b.regs, g)
+	reg.checkDue = second
+	b.regs = append(b.regs, reg)
 }
 
 // scheduleClient schedules an idle check of c no later than dueMillis, a Unix time.
-func (w *timerWheel) scheduleClient(c *client, when int64) {
+func (w *timerWheel) scheduleClient(c *client, dueMillis int64) {
 	if !c.ephemeral || c.connected {
 		return
 	}
-	due := when / 1000
+	due := dueMillis / 1000
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if c.checkDue != 0 && int64(c.checkDue) <= due {
@@ -98,28 +98,28 @@ func (w *timerWheel) isScheduled(c *client) bool {
 }
 
 // scheduleAt schedules a check of reg at a fixed time, regardless of its heartbeats.
-func (w *timerWheel) scheduleAt(g *registration, when time.Time) {
+func (w *timerWheel) scheduleAt(reg *registration, when time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	b, due := w.bucketAt(when.Unix())
-	g.checkDue = due
-	b.regs = append(b.regs, g)
+	reg.checkDue = due
+	b.regs = append(b.regs, reg)
 }
 
 // scheduleTombstone schedules the removal of a tombstone at dueMillis, a Unix time.
-func (w *timerWheel) scheduleTombstone(k tombstoneKey, when int64) {
+func (w *timerWheel) scheduleTombstone(k tombstoneKey, dueMillis int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	b, _ := w.bucketAt(when / 1000)
+	b, _ := w.bucketAt(dueMillis / 1000)
 	b.tombstones = append(b.tombstones, k)
 }
 
 // scheduleCleanup schedules an expiry check of a service's settings and overlays at dueMillis, a
 // Unix time.
-func (w *timerWheel) scheduleCleanup(k Key, when int64) {
+func (w *timerWheel) scheduleCleanup(k Key, dueMillis int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	b, _ := w.bucketAt(when / 1000)
+	b, _ := w.bucketAt(dueMillis / 1000)
 	b.keys = append(b.keys, k)
 }
 
@@ -128,11 +128,11 @@ func (w *timerWheel) takeDue(now time.Time) (b *bucket, second int64) {
 	last := now.Unix() - 1
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for w.swept < last {
-		w.swept++
-		if b := w.buckets[w.swept]; b != nil {
-			delete(w.buckets, w.swept)
-			return b, w.swept
+	for w.lastSweptSecond < last {
+		w.lastSweptSecond++
+		if b := w.buckets[w.lastSweptSecond]; b != nil {
+			delete(w.buckets, w.lastSweptSecond)
+			return b, w.lastSweptSecond
 		}
 	}
 	return nil, 0

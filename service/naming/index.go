@@ -50,8 +50,8 @@ type namespaceIndex struct {
 	groups map[string]int      // number of services per group
 	faulty map[*entry]struct{} // services with an instance that receives no traffic
 
-	byName, byGrouped sortedSet[*entry]     // existing services
-	byLowest          sortedSet[addressKey] // services with instances, by lowest address
+	byName, byGroupedName sortedSet[*entry]     // existing services
+	byLowestAddress       sortedSet[addressKey] // services with instances, by lowest address
 
 	clients, addresses int // listed clients in this namespace, and distinct IPs of the HTTP clients among them
 }
@@ -139,7 +139,7 @@ func (x *index) ensureNamespace(namespace string) *namespaceIndex {
 	sp := x.namespaces[namespace]
 	if sp == nil {
 		sp = &namespaceIndex{groups: map[string]int{}, faulty: map[*entry]struct{}{}}
-		sp.byName.compare, sp.byGrouped.compare, sp.byLowest.compare = compareNames, compareGrouped, addressKey.compare
+		sp.byName.compare, sp.byGroupedName.compare, sp.byLowestAddress.compare = compareNames, compareGrouped, addressKey.compare
 		x.namespaces[namespace] = sp
 	}
 	return sp
@@ -212,9 +212,9 @@ func (x *index) indexEntry(e *entry) {
 	sp.sums.count(previous, -1)
 	sp.sums.count(current, 1)
 	sp.replace(e, previous, current)
-	setMembership(x.subscribed, e, current.subscribers > 0)
-	setMembership(x.persistent, e, !current.Ephemeral && current.registered > 0)
-	setMembership(x.empty, e, current.registered == 0 && !gone)
+	setMembership(x.subscribed, e, current.subscriberCount > 0)
+	setMembership(x.persistent, e, !current.Ephemeral && current.registeredCount > 0)
+	setMembership(x.empty, e, current.registeredCount == 0 && !gone)
 	x.dropIfEmpty(e.key.Namespace, sp)
 	if !previous.Exists || !current.Exists {
 		for _, fn := range x.observers {
@@ -224,25 +224,25 @@ func (x *index) indexEntry(e *entry) {
 }
 
 // replace sets the Brief of e and updates its position in the sorted sets.
-func (sp *namespaceIndex) replace(e *entry, previous, current *Brief) {
+func (n *namespaceIndex) replace(e *entry, previous, current *Brief) {
 	sameLowest := previous.lowestAddress == current.lowestAddress || previous.lowestAddress != nil && current.lowestAddress != nil && compareAddresses(previous.lowestAddress, current.lowestAddress) == 0
 	if !sameLowest && previous.lowestAddress != nil {
-		sp.byLowest.remove(addressKeyOf(previous))
+		n.byLowestAddress.remove(addressKeyOf(previous))
 	}
 	if e.brief = current; !sameLowest && current.lowestAddress != nil {
-		sp.byLowest.add(addressKeyOf(current))
+		n.byLowestAddress.add(addressKeyOf(current))
 	}
-	sp.byName.set(e, previous.Exists, current.Exists)
-	sp.byGrouped.set(e, previous.Exists, current.Exists)
-	setMembership(sp.faulty, e, current.faults > 0)
-	if sp.groups[e.key.Group] += oneIf(current.Exists) - oneIf(previous.Exists); sp.groups[e.key.Group] == 0 {
-		delete(sp.groups, e.key.Group)
+	n.byName.set(e, previous.Exists, current.Exists)
+	n.byGroupedName.set(e, previous.Exists, current.Exists)
+	setMembership(n.faulty, e, current.faultyCount > 0)
+	if n.groups[e.key.Group] += oneIf(current.Exists) - oneIf(previous.Exists); n.groups[e.key.Group] == 0 {
+		delete(n.groups, e.key.Group)
 	}
 }
 
 // setMembership adds item to set if isMember is true, and removes it otherwise.
-func setMembership[T comparable](set map[T]struct{}, item T, in bool) {
-	if in {
+func setMembership[T comparable](set map[T]struct{}, item T, isMember bool) {
+	if isMember {
 		set[item] = struct{}{}
 	} else {
 		delete(set, item)

@@ -186,9 +186,9 @@ func (v visibleNamespace) addSpecialAddresses(chosen map[string]struct{}, text s
 	add := func(e *entry, all bool) {
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		for _, g := range e.regs {
-			if all || g.effective.Load().isFaulty() {
-				chosen[g.reported.IP] = struct{}{}
+		for _, reg := range e.regs {
+			if all || reg.effective.Load().isFaulty() {
+				chosen[reg.reported.IP] = struct{}{}
 			}
 		}
 	}
@@ -222,9 +222,9 @@ func (x *index) firstPlain(sp *namespaceIndex, n int, chosen map[string]struct{}
 		e.mu.Lock()
 		regs = append(regs[:0], e.regs...)
 		e.mu.Unlock()
-		for _, g := range regs {
-			c := g.client
-			if c.connected || !c.isOldest(g) {
+		for _, reg := range regs {
+			c := reg.client
+			if c.connected || !c.isOldest(reg) {
 				continue
 			}
 			if _, taken := chosen[c.ip]; !taken && x.firstClientAt(c.ip) == c {
@@ -236,10 +236,10 @@ func (x *index) firstPlain(sp *namespaceIndex, n int, chosen map[string]struct{}
 }
 
 // isOldest reports whether g is the oldest registration of c.
-func (c *client) isOldest(g *registration) bool {
+func (c *client) isOldest(reg *registration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.regs) > 0 && c.oldestFirst()[0] == g
+	return len(c.regs) > 0 && c.oldestFirst()[0] == reg
 }
 
 // EachPublished calls fn with each instance that a client publishes, oldest first. sound is true if
@@ -254,7 +254,7 @@ func (r *Registry) EachPublished(id string, fn func(k *Key, reported *Instance, 
 	defer r.index.mu.Unlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, g := range c.oldestFirst() {
-		fn(&g.entry.key, g.reported, g.entry.brief != nil && g.entry.brief.faults == 0)
+	for _, reg := range c.oldestFirst() {
+		fn(&reg.entry.key, reg.reported, reg.entry.brief != nil && reg.entry.brief.faultyCount == 0)
 	}
 }

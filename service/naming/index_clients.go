@@ -71,8 +71,8 @@ func (x *index) owns(c *client) bool {
 // appendNamespaces appends the sorted, distinct namespaces that c uses to an empty slice. c.mu must
 // be held.
 func (c *client) appendNamespaces(all []string) []string {
-	for _, g := range c.regs {
-		if namespace := g.entry.key.Namespace; len(all) == 0 || all[len(all)-1] != namespace {
+	for _, reg := range c.regs {
+		if namespace := reg.entry.key.Namespace; len(all) == 0 || all[len(all)-1] != namespace {
 			all = append(all, namespace)
 		}
 	}

@@ -114,8 +114,8 @@ func (r *Registry) FirstByAddress(in Scope, n int) []*Brief {
 	return r.first(in, n, (*namespaceIndex).byAddress, compareLowest)
 }
 
-func (sp *namespaceIndex) byAddress() iter.Seq[*entry] {
-	return func(yield func(*entry) bool) { sp.byLowest.all(func(l addressKey) bool { return yield(l.e) }) }
+func (n *namespaceIndex) byAddress() iter.Seq[*entry] {
+	return func(yield func(*entry) bool) { n.byLowestAddress.all(func(l addressKey) bool { return yield(l.e) }) }
 }
 
 func (r *Registry) first(in Scope, n int, order func(*namespaceIndex) iter.Seq[*entry], compare func(a, b *entry) int) (out []*Brief) {
@@ -145,7 +145,7 @@ func (r *Registry) Faulty(in Scope) (out []*Brief) {
 func (r *Registry) EachGrouped(namespace string, yield func(*Brief) bool) {
 	defer r.index.lock().unlock()
 	if sp := r.index.namespaces[namespace]; sp != nil {
-		sp.byGrouped.all(func(e *entry) bool { return yield(e.brief) })
+		sp.byGroupedName.all(func(e *entry) bool { return yield(e.brief) })
 	}
 }
 
@@ -163,8 +163,8 @@ func (r *Registry) FirstNames(namespace, group string, n int, hidden map[string]
 		e := r.entry(Key{namespace, group, name})
 		total -= oneIf(e != nil && e.brief != nil && e.brief.Exists)
 	}
-	prefix := group + separator
-	for e := range sp.byGrouped.from(func(e *entry) bool { return e.grouped >= prefix }) {
+	prefix := group + groupSeparator
+	for e := range sp.byGroupedName.from(func(e *entry) bool { return e.grouped >= prefix }) {
 		if len(names) >= min(n, total) || !strings.HasPrefix(e.grouped, prefix) {
 			break
 		}

@@ -19,63 +19,63 @@ type sortedSet[T any] struct {
 
 // seek returns the position of the first item for which the predicate reached is true, or the end
 // of the last run. The set must not be empty.
-func (o *sortedSet[T]) seek(reached func(T) bool) (run, at int) {
-	run = sort.Search(len(o.runs)-1, func(i int) bool { return reached(o.runs[i][len(o.runs[i])-1]) })
-	items := o.runs[run]
+func (s *sortedSet[T]) seek(reached func(T) bool) (run, at int) {
+	run = sort.Search(len(s.runs)-1, func(i int) bool { return reached(s.runs[i][len(s.runs[i])-1]) })
+	items := s.runs[run]
 	return run, sort.Search(len(items), func(i int) bool { return reached(items[i]) })
 }
 
 // add inserts item, which must not be in the set.
-func (o *sortedSet[T]) add(item T) {
-	if len(o.runs) == 0 {
-		o.runs = [][]T{{item}}
+func (s *sortedSet[T]) add(item T) {
+	if len(s.runs) == 0 {
+		s.runs = [][]T{{item}}
 		return
 	}
-	run, at := o.seek(func(x T) bool { return o.compare(x, item) >= 0 })
-	items := slices.Insert(o.runs[run], at, item)
-	if o.runs[run] = items; len(items) >= maxRunLength {
-		o.runs = slices.Replace(o.runs, run, run+1, slices.Clone(items[:maxRunLength/2]), slices.Clone(items[maxRunLength/2:]))
+	run, at := s.seek(func(x T) bool { return s.compare(x, item) >= 0 })
+	items := slices.Insert(s.runs[run], at, item)
+	if s.runs[run] = items; len(items) >= maxRunLength {
+		s.runs = slices.Replace(s.runs, run, run+1, slices.Clone(items[:maxRunLength/2]), slices.Clone(items[maxRunLength/2:]))
 	}
 }
 
 // remove deletes item, which must be in the set.
-func (o *sortedSet[T]) remove(item T) {
-	run, at := o.seek(func(x T) bool { return o.compare(x, item) >= 0 })
-	switch items := slices.Delete(o.runs[run], at, at+1); {
+func (s *sortedSet[T]) remove(item T) {
+	run, at := s.seek(func(x T) bool { return s.compare(x, item) >= 0 })
+	switch items := slices.Delete(s.runs[run], at, at+1); {
 	case len(items) == 0:
-		o.runs = slices.Delete(o.runs, run, run+1)
+		s.runs = slices.Delete(s.runs, run, run+1)
 	case len(items) < cap(items)/4:
-		o.runs[run] = slices.Clone(items)
+		s.runs[run] = slices.Clone(items)
 	default:
-		o.runs[run] = items
+		s.runs[run] = items
 	}
 }
 
 // set adds or removes item if its membership has changed.
-func (o *sortedSet[T]) set(item T, wasMember, isMember bool) {
+func (s *sortedSet[T]) set(item T, wasMember, isMember bool) {
 	switch {
 	case isMember && !wasMember:
-		o.add(item)
+		s.add(item)
 	case wasMember && !isMember:
-		o.remove(item)
+		s.remove(item)
 	}
 }
 
 // all yields the items in order.
-func (o *sortedSet[T]) all(yield func(T) bool) { o.walk(0, 0, yield) }
+func (s *sortedSet[T]) all(yield func(T) bool) { s.walk(0, 0, yield) }
 
 // from yields the items in order, starting at the first for which reached is true.
-func (o *sortedSet[T]) from(reached func(T) bool) iter.Seq[T] {
+func (s *sortedSet[T]) from(reached func(T) bool) iter.Seq[T] {
 	return func(yield func(T) bool) {
-		if len(o.runs) > 0 {
-			run, at := o.seek(reached)
-			o.walk(run, at, yield)
+		if len(s.runs) > 0 {
+			run, at := s.seek(reached)
+			s.walk(run, at, yield)
 		}
 	}
 }
 
-func (o *sortedSet[T]) walk(run, at int, yield func(T) bool) {
-	for _, items := range o.runs[run:] {
+func (s *sortedSet[T]) walk(run, at int, yield func(T) bool) {
+	for _, items := range s.runs[run:] {
 		for _, item := range items[at:] {
 			if !yield(item) {
 				return

@@ -8,11 +8,11 @@ type Brief struct {
 	Exists    bool
 	Ephemeral bool
 
-	instances, healthy, disabled, serving int32 // counts of the instances in the View
-	faults                                int32 // instances that are unhealthy, disabled or have no weight
-	withDuplicates                        int32 // instances including duplicates within a batch
-	registered, unhealthy                 int32 // counts that include superseded registrations
-	subscribers, streams                  int32
+	instanceCount, healthyCount, disabledCount, servingCount int32 // counts of the instances in the View
+	faultyCount                                              int32 // instances that are unhealthy, disabled or have no weight
+	countWithDuplicates                                      int32 // instances including duplicates within a batch
+	registeredCount, unhealthyCount                          int32 // counts that include superseded registrations
+	subscriberCount, streamCount                             int32
 
 	e             *entry
 	meta          *Meta
@@ -23,19 +23,19 @@ type Brief struct {
 // buildBrief summarizes e. e.mu must be held.
 func (e *entry) buildBrief() *Brief {
 	b := &Brief{Exists: e.exists, Ephemeral: e.ephemeral, e: e, meta: e.meta}
-	for _, g := range e.regs {
-		if b.registered++; !g.reported.Healthy {
-			b.unhealthy++
+	for _, reg := range e.regs {
+		if b.registeredCount++; !reg.reported.Healthy {
+			b.unhealthyCount++
 		}
 	}
 	e.eachVisible(func(in *Instance, repeated bool) {
-		if b.withDuplicates++; !repeated {
+		if b.countWithDuplicates++; !repeated {
 			b.add(in)
 		}
 	})
 	for _, sub := range e.subs {
-		if b.subscribers++; sub.client.connected {
-			b.streams++
+		if b.subscriberCount++; sub.client.connected {
+			b.streamCount++
 		}
 	}
 	return b
@@ -45,11 +45,11 @@ func (e *entry) buildBrief() *Brief {
 // duplicate, which a View omits. e.mu must be held.
 func (e *entry) eachVisible(fn func(in *Instance, repeated bool)) {
 	sameAddress := View{Instances: make([]*Instance, 0, 4)} // instances seen at the current address
-	for i, g := range e.regs {
+	for i, reg := range e.regs {
 		if e.anyAtSameAddress(i, func(*registration) bool { return true }) && e.isSuperseded(i) { // avoid reading the client if the address is unique
 			continue
 		}
-		in := g.effective.Load()
+		in := reg.effective.Load()
 		if len(sameAddress.Instances) > 0 && (sameAddress.Instances[0].IP != in.IP || sameAddress.Instances[0].Port != in.Port) {
 			sameAddress.Instances = sameAddress.Instances[:0]
 		}
@@ -62,16 +62,16 @@ func (e *entry) eachVisible(fn func(in *Instance, repeated bool)) {
 
 // add counts an instance while b is being built.
 func (b *Brief) add(in *Instance) {
-	if b.instances++; in.Healthy {
-		b.healthy++
+	if b.instanceCount++; in.Healthy {
+		b.healthyCount++
 	}
 	if !in.Enabled {
-		b.disabled++
+		b.disabledCount++
 	} else if in.Healthy {
-		b.serving++
+		b.servingCount++
 	}
 	if in.isFaulty() {
-		b.faults++
+		b.faultyCount++
 	}
 	if b.lowestAddress == nil || compareAddresses(in, b.lowestAddress) < 0 {
 		b.lowestAddress = in
@@ -92,19 +92,19 @@ func (i *Instance) AppendAddress(b []byte) []byte {
 func (b *Brief) Key() Key { return b.e.key }
 
 // Len returns the number of instances.
-func (b *Brief) Len() int { return int(b.instances) }
+func (b *Brief) Len() int { return int(b.instanceCount) }
 
 // Healthy returns the number of healthy instances.
-func (b *Brief) Healthy() int { return int(b.healthy) }
+func (b *Brief) Healthy() int { return int(b.healthyCount) }
 
 // Subscribers returns the number of subscribers.
-func (b *Brief) Subscribers() int { return int(b.subscribers) }
+func (b *Brief) Subscribers() int { return int(b.subscriberCount) }
 
 // Down reports whether the service has instances and all of them are unhealthy.
-func (b *Brief) Down() bool { return b.instances > 0 && b.healthy == 0 }
+func (b *Brief) Down() bool { return b.instanceCount > 0 && b.healthyCount == 0 }
 
 // Offline reports whether the service has healthy instances and all of them are disabled.
-func (b *Brief) Offline() bool { return b.healthy > 0 && b.serving == 0 }
+func (b *Brief) Offline() bool { return b.healthyCount > 0 && b.servingCount == 0 }
 
 // Overridden reports whether the protection threshold is in effect. See [View.Overridden].
 func (b *Brief) Overridden() bool { return b.meta.protects(b.Healthy(), b.Len()) }
@@ -138,7 +138,7 @@ func (b *Brief) MayHave(text string) (anywhere, atStart bool) {
 			return false, false
 		}
 	}
-	return b.instances > 0, text == "" || b.bigrams.has(numCharClasses, charClass(text[0]))
+	return b.instanceCount > 0, text == "" || b.bigrams.has(numCharClasses, charClass(text[0]))
 }
 
 // numCharClasses counts the character classes of a bigramSet: the ten digits, '.', ':' and
@@ -160,18 +160,18 @@ func charClass(c byte) uint {
 // a string counts as an extra class.
 type bigramSet [3]uint64
 
-func (p *bigramSet) add(text []byte) {
+func (s *bigramSet) add(text []byte) {
 	before := uint(numCharClasses)
 	for _, c := range text {
 		bit := before*numCharClasses + charClass(c)
-		p[bit/64] |= 1 << (bit % 64)
+		s[bit/64] |= 1 << (bit % 64)
 		before = charClass(c)
 	}
 }
 
-func (p *bigramSet) has(before, after uint) bool {
+func (s *bigramSet) has(before, after uint) bool {
 	bit := before*numCharClasses + after
-	return p[bit/64]&(1<<(bit%64)) != 0
+	return s[bit/64]&(1<<(bit%64)) != 0
 }
 
 // Sums holds totals over a set of services.
@@ -196,10 +196,10 @@ func (s *Sums) Add(b *Brief) { s.count(b, 1) }
 // count adds b to the totals n times. An n of -1 subtracts it.
 func (s *Sums) count(b *Brief, n int) {
 	s.merge(&Sums{
-		Services: oneIf(b.Exists), Empty: oneIf(b.Exists && b.instances == 0), Offline: oneIf(b.Offline()), Ailing: oneIf(b.healthy < b.instances && !b.Offline()),
-		Down: oneIf(b.Down()), Protected: oneIf(b.Overridden()), Kept: oneIf(b.Exists && (b.instances > 0 || b.meta != nil)),
-		Instances: b.Len(), Healthy: b.Healthy(), Disabled: int(b.disabled), Serving: int(b.serving), Placed: int(b.withDuplicates),
-		registered: int(b.registered), unhealthy: int(b.unhealthy), subscribers: int(b.subscribers), streams: int(b.streams),
+		Services: oneIf(b.Exists), Empty: oneIf(b.Exists && b.instanceCount == 0), Offline: oneIf(b.Offline()), Ailing: oneIf(b.healthyCount < b.instanceCount && !b.Offline()),
+		Down: oneIf(b.Down()), Protected: oneIf(b.Overridden()), Kept: oneIf(b.Exists && (b.instanceCount > 0 || b.meta != nil)),
+		Instances: b.Len(), Healthy: b.Healthy(), Disabled: int(b.disabledCount), Serving: int(b.servingCount), Placed: int(b.countWithDuplicates),
+		registered: int(b.registeredCount), unhealthy: int(b.unhealthyCount), subscribers: int(b.subscriberCount), streams: int(b.streamCount),
 	}, n)
 }
 

@@ -107,11 +107,11 @@ func compareCounts(t *testing.T, n *naming.Service) {
 
 func compareScope(t *testing.T, what string, n *naming.Service, in naming.Scope) {
 	t.Helper()
-	sees := func(k naming.Key) bool {
+	isVisible := func(k naming.Key) bool {
 		return (in.Namespace == "" || k.Namespace == in.Namespace) && in.Who.Sees(k.Resource())
 	}
-	views := n.Shown(sees)
-	want, faulty := map[string]int{"placed": len(n.Placed(sees))}, 0
+	views := n.Shown(isVisible)
+	want, faulty := map[string]int{"placed": len(n.Placed(isVisible))}, 0
 	for _, v := range views {
 		for name, so := range map[string]bool{
 			"services": true, "empty": len(v.Instances) == 0, "offline": v.Offline(), "ailing": v.Healthy() < len(v.Instances) && !v.Offline(),
@@ -143,7 +143,7 @@ func compareScope(t *testing.T, what string, n *naming.Service, in naming.Scope)
 		st.Join(views[:min(150, len(views))], func(v *naming.View) string { return fmt.Sprint(v.Key) }))
 
 	for _, match := range []func(*naming.ClientInfo) bool{nil, func(c *naming.ClientInfo) bool { return c.Port == 9 }} {
-		all := n.ClientsHere(func(c *naming.ClientInfo) bool { return match == nil || match(c) }, sees)
+		all := n.ClientsHere(func(c *naming.ClientInfo) bool { return match == nil || match(c) }, isVisible)
 		slices.Sort(all)
 		ids, total := n.FirstClients(in, 150, match)
 		st.Equal(t, what+": clients", fmt.Sprint(ids, total), fmt.Sprint(all[:min(150, len(all))], len(all)))

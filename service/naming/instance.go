@@ -95,17 +95,17 @@ func (i *Instance) appendJSON(b []byte, grouped string, healthy bool) []byte {
 	b = append(b, `,"metadata":`...)
 	b = i.Metadata.AppendJSON(b)
 	b = append(b, `,"instanceHeartBeatInterval":`...)
-	b = strconv.AppendInt(b, i.Metadata.displayedMillis(metaInterval, DefaultInterval), 10)
+	b = strconv.AppendInt(b, i.Metadata.displayedMillis(metaBeatInterval, DefaultInterval), 10)
 	b = append(b, `,"instanceHeartBeatTimeOut":`...)
-	b = strconv.AppendInt(b, i.Metadata.displayedMillis(metaTimeout, DefaultTimeout), 10)
+	b = strconv.AppendInt(b, i.Metadata.displayedMillis(metaBeatTimeout, DefaultTimeout), 10)
 	b = append(b, `,"ipDeleteTimeout":`...)
-	b = strconv.AppendInt(b, i.Metadata.displayedMillis(metaDelete, DefaultDelete), 10)
+	b = strconv.AppendInt(b, i.Metadata.displayedMillis(metaDeleteTimeout, DefaultDelete), 10)
 	if i.Metadata.Len() == 0 {
 		return append(b, `,"instanceIdGenerator":"simple"}`...)
 	}
-	if g, ok := i.Metadata.Get(metaGenerator); ok {
+	if reg, ok := i.Metadata.Get(metaGenerator); ok {
 		b = append(b, `,"instanceIdGenerator":`...)
-		b = appendString(b, g)
+		b = appendString(b, reg)
 	}
 	return append(b, '}')
 }
@@ -125,8 +125,8 @@ func CheckWeight(w float64) error {
 // validate checks the heartbeat settings and the cluster name, but not the weight.
 func (i *Instance) validate() error {
 	if i.Metadata != nil {
-		interval := i.Metadata.displayedMillis(metaInterval, DefaultInterval)
-		if i.Metadata.displayedMillis(metaTimeout, DefaultTimeout) < interval || i.Metadata.displayedMillis(metaDelete, DefaultDelete) < interval {
+		interval := i.Metadata.displayedMillis(metaBeatInterval, DefaultInterval)
+		if i.Metadata.displayedMillis(metaBeatTimeout, DefaultTimeout) < interval || i.Metadata.displayedMillis(metaDeleteTimeout, DefaultDelete) < interval {
 			return service.Errorf(service.BadInstance, "Instance 'heart beat interval' must less than 'heart beat timeout' and 'ip delete timeout'.")
 		}
 	}

@@ -38,11 +38,11 @@ func (s *snowflakeGenerator) next() int64 {
 
 // assignID sets the instance ID using the generator that the instance's metadata names.
 func (i *Instance) assignID(k Key, ids *snowflakeGenerator) error {
-	g, ok := i.Metadata.Get(metaGenerator)
+	reg, ok := i.Metadata.Get(metaGenerator)
 	switch {
-	case !ok, g == "simple":
+	case !ok, reg == "simple":
 		i.idKind = idSimple
-	case g == "snowflake":
+	case reg == "snowflake":
 		i.idKind = idSnowflake
 		id := strconv.FormatInt(ids.next(), 10) + "#" + i.Cluster + "#" + k.Grouped()
 		i.id = &id

@@ -17,14 +17,14 @@ const (
 	DefaultCluster   = "DEFAULT"
 )
 
-// separator joins the group and the service name in a grouped name.
-const separator = "@@"
+// groupSeparator joins the group and the service name in a grouped name.
+const groupSeparator = "@@"
 
 // Key identifies a service.
 type Key struct{ Namespace, Group, Service string }
 
 // Grouped returns the name that clients use, group@@service.
-func (k Key) Grouped() string { return k.Group + separator + k.Service }
+func (k Key) Grouped() string { return k.Group + groupSeparator + k.Service }
 
 // Resource returns the resource that permission checks use for the service.
 func (k Key) Resource() auth.Resource {
@@ -57,11 +57,11 @@ const (
 
 // ParseGrouped splits group@@service. Like Nacos, it ignores a third part.
 func ParseGrouped(name string) (group, svc string, err error) {
-	group, svc, ok := strings.Cut(name, separator)
+	group, svc, ok := strings.Cut(name, groupSeparator)
 	if !ok || svc == "" {
 		return "", "", service.Errorf(service.BadParam, msgNotGrouped)
 	}
-	svc, _, _ = strings.Cut(svc, separator)
+	svc, _, _ = strings.Cut(svc, groupSeparator)
 	if group == "" {
 		return "", "", service.Errorf(service.BadParam, msgNoGroup)
 	}

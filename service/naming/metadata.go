@@ -27,11 +27,11 @@ type Pair struct {
 
 // Metadata keys that the server interprets. They are returned to clients like any other key.
 const (
-	metaInterval    = "preserved.heart.beat.interval"
-	metaTimeout     = "preserved.heart.beat.timeout"
-	metaDelete      = "preserved.ip.delete.timeout"
-	metaGenerator   = "preserved.instance.id.generator"
-	metaClientBeats = "enableClientBeat"
+	metaBeatInterval  = "preserved.heart.beat.interval"
+	metaBeatTimeout   = "preserved.heart.beat.timeout"
+	metaDeleteTimeout = "preserved.ip.delete.timeout"
+	metaGenerator     = "preserved.instance.id.generator"
+	metaClientBeats   = "enableClientBeat"
 )
 
 // Len returns the number of entries.
@@ -117,12 +117,12 @@ func (m *Metadata) with(top *Metadata) *Metadata {
 }
 
 // without returns m without the names that occur in removed.
-func (m *Metadata) without(gone *Metadata) *Metadata {
-	if m.Len() == 0 || gone.Len() == 0 {
+func (m *Metadata) without(removed *Metadata) *Metadata {
+	if m.Len() == 0 || removed.Len() == 0 {
 		return m
 	}
 	return NewMetadata(slices.DeleteFunc(slices.Clone(m.pairs), func(p Pair) bool {
-		return slices.ContainsFunc(gone.pairs, func(g Pair) bool { return g.Name == p.Name })
+		return slices.ContainsFunc(removed.pairs, func(reg Pair) bool { return reg.Name == p.Name })
 	}))
 }
 
@@ -146,11 +146,11 @@ func (m *Metadata) diffFrom(reported *Metadata) *Metadata {
 
 // nullsFor returns the null entries that hide the client's values of the names in removed. It
 // includes each such name that m, the client's metadata, contains and overlay has no value for.
-func (m *Metadata) nullsFor(gone, set *Metadata) *Metadata {
+func (m *Metadata) nullsFor(removed, overlay *Metadata) *Metadata {
 	var out []Pair
-	for _, p := range gone.Pairs() {
+	for _, p := range removed.Pairs() {
 		_, reported := m.Get(p.Name)
-		if _, over := set.Get(p.Name); reported && !over {
+		if _, over := overlay.Get(p.Name); reported && !over {
 			out = append(out, Pair{Name: p.Name, Null: true})
 		}
 	}

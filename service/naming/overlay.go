@@ -11,7 +11,7 @@ type overlayKey struct {
 
 func overlayKeyOf(in *Instance) overlayKey { return overlayKey{in.IP, in.Port, in.Cluster} }
 
-func (g *registration) overlayKey() overlayKey { return overlayKeyOf(g.reported) }
+func (reg *registration) overlayKey() overlayKey { return overlayKeyOf(reg.reported) }
 
 // Overlay is an operator's override of an instance. It is stored separately from the registration,
 // and unset fields keep the client's values. A null in Metadata hides the client's entry of that
@@ -67,9 +67,9 @@ func (e *entry) overlay(k overlayKey) *Overlay {
 
 // reportedAt returns the instance at k as its client registered it, or nil. e.mu must be held.
 func (e *entry) reportedAt(k overlayKey) (reported *Instance) {
-	for i, g := range e.regs {
-		if g.overlayKey() == k {
-			if reported = g.reported; !e.isSuperseded(i) {
+	for i, reg := range e.regs {
+		if reg.overlayKey() == k {
+			if reported = reg.reported; !e.isSuperseded(i) {
 				break
 			}
 		}
@@ -112,8 +112,8 @@ func (r *Registry) expireOverlays(e *entry, now int64) {
 
 // recordDeregistration journals that user has deregistered an instance, and schedules the deletion
 // of the instance's overlay. The caller may hold a client's lock.
-func (r *Registry) recordDeregistration(k Key, in *Instance, by string) {
-	r.recordEvent(Deregistered, k, in, by)
+func (r *Registry) recordDeregistration(k Key, in *Instance, user string) {
+	r.recordEvent(Deregistered, k, in, user)
 	e := r.entry(k)
 	if e == nil {
 		return

@@ -9,7 +9,7 @@ import (
 // Steer is a batch update of overlays: it edits those of several instances in a single write, so
 // that no list shows a partial change. change receives an index into targets and reports whether it
 // modified o. It is also called for an expired instance whose overlay still exists.
-func (s *Service) Steer(ctx context.Context, k Key, at []At, _ string, change func(i int, o *Overlay) bool) error {
+func (s *Service) Steer(ctx context.Context, k Key, targets []At, _ string, change func(i int, o *Overlay) bool) error {
 	if err := s.o.Current(ctx); err != nil {
 		return err
 	}
@@ -17,7 +17,7 @@ func (s *Service) Steer(ctx context.Context, k Key, at []At, _ string, change fu
 	lock.Lock()
 	defer lock.Unlock()
 	op := persistence.PutOverlays{ServiceKey: rowKey(k)}
-	for i, a := range at {
+	for i, a := range targets {
 		key := overlayKey{a.IP, a.Port, a.Cluster}
 		if reported, o := s.instanceAndOverlay(k, key); (reported != nil || !o.isEmpty()) && change(i, &o) {
 			op.Overlays = append(op.Overlays, o.row(key))

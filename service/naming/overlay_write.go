@@ -158,8 +158,8 @@ func (c *overlayChange) apply(reported *Instance, o *Overlay) {
 }
 
 // nilIfEqual returns nil if *v equals reported, and v otherwise.
-func nilIfEqual[T comparable](v *T, same T) *T {
-	if *v == same {
+func nilIfEqual[T comparable](v *T, reported T) *T {
+	if *v == reported {
 		return nil
 	}
 	return v
@@ -297,16 +297,16 @@ func (s *Service) refreshInstances(e *entry, rows []persistence.Overlay) (change
 	for _, row := range rows {
 		touched[overlayKey{row.IP, row.Port, row.Cluster}] = true
 	}
-	for _, g := range e.regs {
-		if !touched[g.overlayKey()] {
+	for _, reg := range e.regs {
+		if !touched[reg.overlayKey()] {
 			continue
 		}
-		before := g.effective.Load()
-		e.refreshInstance(g)
-		if !before.equal(g.effective.Load()) {
-			changed = append(changed, g.client.id)
+		before := reg.effective.Load()
+		e.refreshInstance(reg)
+		if !before.equal(reg.effective.Load()) {
+			changed = append(changed, reg.client.id)
 		}
-		s.wheel.schedule(g)
+		s.wheel.schedule(reg)
 	}
 	return changed
 }
@@ -317,7 +317,7 @@ func (s *Service) refreshInstances(e *entry, rows []persistence.Overlay) (change
 func (s *Service) cleanService(ctx context.Context, k Key, now time.Time) {
 	err := s.cleanOverlays(ctx, k, now.UnixMilli())
 	if err == nil {
-		err = s.cleanRecord(ctx, k, now.UnixMilli())
+		err = s.cleanSettings(ctx, k, now.UnixMilli())
 	}
 	if err != nil && ctx.Err() == nil {
 		s.o.Log.Warn("failed to remove overrides of deleted service; will retry", "service", k.Grouped(), "error", err)

@@ -35,7 +35,7 @@ func newRegistry() *Registry {
 	}
 	r.index.init(r)
 	r.journal.since = time.Now()
-	r.wheel.buckets, r.wheel.swept = map[int64]*bucket{}, time.Now().Unix()-1
+	r.wheel.buckets, r.wheel.lastSweptSecond = map[int64]*bucket{}, time.Now().Unix()-1
 	return r
 }
 
@@ -144,45 +144,45 @@ func (r *Registry) publish(c *client, k Key, in *Instance, now int64, mixed bool
 
 // publishAt is like publish, but for any slot.
 func (r *Registry) publishAt(c *client, p slotKey, in *Instance, now int64, mixed bool) (bool, error) {
-	if g := c.registrationAt(p); g != nil {
-		g.lastBeat.Store(now)
-		changed := !g.reported.equal(in)
+	if reg := c.registrationAt(p); reg != nil {
+		reg.lastBeat.Store(now)
+		changed := !reg.reported.equal(in)
 		if changed {
-			e := g.entry
+			e := reg.entry
 			e.mu.Lock()
-			r.replaceInstance(g, in.cloneWithIP(c.internIP(in.IP)), now)
+			r.replaceInstance(reg, in.cloneWithIP(c.internIP(in.IP)), now)
 			e.lastChanged = now
 			e.mu.Unlock()
 		}
-		r.replicateChange(g)
-		return r.updateRank(g) || changed, nil
+		r.replicateChange(reg)
+		return r.updateRank(reg) || changed, nil
 	}
 	e := r.lockEntry(p.Key)
 	defer e.mu.Unlock()
 	if len(e.regs) > 0 && e.ephemeral != in.Ephemeral && !mixed {
 		return false, wrongKindError(e.grouped, e.ephemeral)
 	}
-	g := &registration{client: c, slot: p.slot, reported: c.internInstance(in)}
-	g.lastBeat.Store(now)
-	r.addRegistration(g, e, now)
-	r.replicateChange(g)
-	g.rank = r.nextRank(g)
+	reg := &registration{client: c, slot: p.slot, reported: c.internInstance(in)}
+	reg.lastBeat.Store(now)
+	r.addRegistration(reg, e, now)
+	r.replicateChange(reg)
+	reg.rank = r.nextRank(reg)
 	return true, nil
 }
 
 // addRegistration adds g to its client and to e. client.mu and e.mu must be held.
-func (r *Registry) addRegistration(g *registration, e *entry, now int64) {
+func (r *Registry) addRegistration(reg *registration, e *entry, now int64) {
 	e.revive()
 	if len(e.regs) == 0 { // the first instance decides the kind of an empty service
-		e.ephemeral = g.reported.Ephemeral
+		e.ephemeral = reg.reported.Ephemeral
 	}
-	e.lastChanged, g.entry = now, e
-	g.client.add(g)
-	r.index.markStale(g.client)
-	e.insert(g)
-	e.reviveOverlay(g.overlayKey(), now)
-	e.refreshInstance(g)
-	r.wheel.schedule(g)
+	e.lastChanged, reg.entry = now, e
+	reg.client.add(reg)
+	r.index.markStale(reg.client)
+	e.insert(reg)
+	e.reviveOverlay(reg.overlayKey(), now)
+	e.refreshInstance(reg)
+	r.wheel.schedule(reg)
 }
 
 // revive marks the service as existing and cancels the expiry of its settings. e.mu must be held.
@@ -196,33 +196,33 @@ func (e *entry) revive() {
 }
 
 // replaceInstance sets the reported instance of reg to inst. client.mu and entry.mu must be held.
-func (r *Registry) replaceInstance(g *registration, in *Instance, now int64) {
-	old := g.reported
-	if moved := old.IP != in.IP || old.Port != in.Port; moved { // only a connection can change the address
-		g.entry.removeRegistration(g)
-		defer g.entry.insert(g)
+func (r *Registry) replaceInstance(reg *registration, inst *Instance, now int64) {
+	old := reg.reported
+	if moved := old.IP != inst.IP || old.Port != inst.Port; moved { // only a connection can change the address
+		reg.entry.removeRegistration(reg)
+		defer reg.entry.insert(reg)
 	}
-	in.selfDisabled = !in.Enabled && (old.Enabled || old.selfDisabled) && in.Metadata.Equal(old.Metadata)
-	g.reported = in
-	if overlayKeyOf(old) != overlayKeyOf(in) {
-		r.expireOverlay(g.entry, overlayKeyOf(old), now)
-		g.entry.reviveOverlay(g.overlayKey(), now)
+	inst.selfDisabled = !inst.Enabled && (old.Enabled || old.selfDisabled) && inst.Metadata.Equal(old.Metadata)
+	reg.reported = inst
+	if overlayKeyOf(old) != overlayKeyOf(inst) {
+		r.expireOverlay(reg.entry, overlayKeyOf(old), now)
+		reg.entry.reviveOverlay(reg.overlayKey(), now)
 	}
-	g.entry.refreshInstance(g)
-	r.wheel.schedule(g)
+	reg.entry.refreshInstance(reg)
+	r.wheel.schedule(reg)
 }
 
 // removeRegistration removes g from its client and its service. c.mu must be held, and entry.mu
 // must not be.
-func (r *Registry) removeRegistration(c *client, g *registration, now int64) {
-	e := g.entry
-	c.removeRegistration(g)
+func (r *Registry) removeRegistration(c *client, reg *registration, now int64) {
+	e := reg.entry
+	c.removeRegistration(reg)
 	r.index.markStale(c)
-	r.unindexRecord(g)
+	r.unindexRecord(reg)
 	e.mu.Lock()
-	e.removeRegistration(g)
+	e.removeRegistration(reg)
 	e.lastChanged = now
-	r.expireOverlay(e, g.overlayKey(), now)
+	r.expireOverlay(e, reg.overlayKey(), now)
 	e.view.Store(nil)
 	e.markChanged()
 	e.mu.Unlock()

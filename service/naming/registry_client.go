@@ -78,7 +78,7 @@ type registration struct {
 }
 
 // isRemoved reports whether g was removed from its client. client.mu must be held.
-func (g *registration) isRemoved() bool { return g.index < 0 }
+func (reg *registration) isRemoved() bool { return reg.index < 0 }
 
 // newClient creates a client from its ID, which is ip:port#ephemeral or a connection ID.
 func newClient(id string) *client {
@@ -130,10 +130,10 @@ type slotIndex struct {
 }
 
 // insert indexes g, which is at position i in client.regs.
-func (x *slotIndex) insert(g *registration, i int) {
+func (x *slotIndex) insert(reg *registration, i int) {
 	x.added++
-	g.index, g.serial = int32(i), x.added //nolint:gosec // memory runs out before i overflows
-	x.add(maphash.Comparable(x.seed, g.slotKey()), g)
+	reg.index, reg.serial = int32(i), x.added //nolint:gosec // memory runs out before i overflows
+	x.add(maphash.Comparable(x.seed, reg.slotKey()), reg)
 }
 
 // oldestFirst sorts c.regs into insertion order and returns it. c.mu must be held.
@@ -141,8 +141,8 @@ func (c *client) oldestFirst() []*registration {
 	if c.byKey != nil && c.byKey.unordered {
 		c.byKey.unordered = false
 		slices.SortFunc(c.regs, func(a, b *registration) int { return cmp.Compare(a.serial, b.serial) })
-		for i, g := range c.regs {
-			g.index = int32(i)
+		for i, reg := range c.regs {
+			reg.index = int32(i)
 		}
 	}
 	return c.regs
@@ -154,44 +154,44 @@ func (c *client) registration(k Key) *registration { return c.registrationAt(slo
 // registrationAt returns the client's registration at p, or nil. c.mu must be held.
 func (c *client) registrationAt(p slotKey) *registration {
 	if c.byKey != nil {
-		return c.byKey.find(maphash.Comparable(c.byKey.seed, p), func(g *registration) bool { return g.slotKey() == p })
+		return c.byKey.find(maphash.Comparable(c.byKey.seed, p), func(reg *registration) bool { return reg.slotKey() == p })
 	}
-	for _, g := range c.regs {
-		if g.slot == p.slot && g.entry.key == p.Key {
-			return g
+	for _, reg := range c.regs {
+		if reg.slot == p.slot && reg.entry.key == p.Key {
+			return reg
 		}
 	}
 	return nil
 }
 
-func (g *registration) slotKey() slotKey { return slotKey{g.entry.key, g.slot} }
+func (reg *registration) slotKey() slotKey { return slotKey{reg.entry.key, reg.slot} }
 
 // add appends g to the client's registrations. c.mu must be held.
-func (c *client) add(g *registration) {
-	c.regs = compactRegs(append(c.regs, g), &c.inlineReg)
+func (c *client) add(reg *registration) {
+	c.regs = compactRegs(append(c.regs, reg), &c.inlineReg)
 	switch {
 	case c.byKey != nil:
-		c.byKey.insert(g, len(c.regs)-1)
+		c.byKey.insert(reg, len(c.regs)-1)
 	case len(c.regs) == minIndexedRegs:
 		c.byKey = &slotIndex{seed: maphash.MakeSeed()}
-		for i, g := range c.regs {
-			c.byKey.insert(g, i)
+		for i, reg := range c.regs {
+			c.byKey.insert(reg, i)
 		}
 	}
 }
 
 // removeRegistration removes g, which must belong to c. c.mu must be held.
-func (c *client) removeRegistration(g *registration) {
+func (c *client) removeRegistration(reg *registration) {
 	i := len(c.regs) - 1
 	if c.byKey == nil {
-		i = slices.Index(c.regs, g)
+		i = slices.Index(c.regs, reg)
 	} else { // swap with the last element to avoid shifting
-		c.byKey.remove(maphash.Comparable(c.byKey.seed, g.slotKey()), g)
+		c.byKey.remove(maphash.Comparable(c.byKey.seed, reg.slotKey()), reg)
 		last := c.regs[i]
-		c.regs[g.index], last.index = last, g.index
+		c.regs[reg.index], last.index = last, reg.index
 		c.byKey.unordered = true
 	}
-	c.regs, g.index = compactRegs(slices.Delete(c.regs, i, i+1), &c.inlineReg), -1
+	c.regs, reg.index = compactRegs(slices.Delete(c.regs, i, i+1), &c.inlineReg), -1
 	if len(c.regs) == 0 {
 		c.byKey = nil
 	}
@@ -199,12 +199,12 @@ func (c *client) removeRegistration(g *registration) {
 
 // compactRegs releases excess capacity of regs. A single registration, the common case, is stored
 // in the array inline, which saves a heap object.
-func compactRegs(regs []*registration, one *[1]*registration) []*registration {
+func compactRegs(regs []*registration, inline *[1]*registration) []*registration {
 	if len(regs) <= 1 {
-		clear(one[copy(one[:], regs):])
-		return one[:len(regs)]
+		clear(inline[copy(inline[:], regs):])
+		return inline[:len(regs)]
 	}
-	if one[0] = nil; len(regs) < cap(regs)/4 {
+	if inline[0] = nil; len(regs) < cap(regs)/4 {
 		return slices.Clone(regs)
 	}
 	return regs
@@ -261,22 +261,22 @@ func compareRegistrations(a, b *registration) int {
 }
 
 // insert adds g in sorted position. e.mu must be held.
-func (e *entry) insert(g *registration) {
-	i, _ := slices.BinarySearchFunc(e.regs, g, compareRegistrations)
-	e.regs = compactRegs(slices.Insert(e.regs, i, g), &e.inlineReg)
+func (e *entry) insert(reg *registration) {
+	i, _ := slices.BinarySearchFunc(e.regs, reg, compareRegistrations)
+	e.regs = compactRegs(slices.Insert(e.regs, i, reg), &e.inlineReg)
 }
 
 // removeRegistration removes g from e.regs. e.mu must be held.
-func (e *entry) removeRegistration(g *registration) {
-	if i, ok := slices.BinarySearchFunc(e.regs, g, compareRegistrations); ok {
+func (e *entry) removeRegistration(reg *registration) {
+	if i, ok := slices.BinarySearchFunc(e.regs, reg, compareRegistrations); ok {
 		e.regs = compactRegs(slices.Delete(e.regs, i, i+1), &e.inlineReg)
 	}
 }
 
 // refreshInstance recomputes the effective instance of g and invalidates the View. e.mu must be
 // held.
-func (e *entry) refreshInstance(g *registration) {
-	g.effective.Store(e.effectiveInstance(g, e.split))
+func (e *entry) refreshInstance(reg *registration) {
+	reg.effective.Store(e.effectiveInstance(reg, e.split))
 	e.view.Store(nil)
 	e.markChanged()
 }

@@ -80,27 +80,27 @@ func (s *Service) deregisterEphemeral(r *Registration, mirrorOnly bool) (removed
 	}
 	now := time.Now().UnixMilli()
 	c := s.lockClient(id) // created if unknown, because a peer may have the instance
-	g := c.registration(r.Key)
-	if mirrorOnly && (g == nil || !isMirror(g.reported)) {
+	reg := c.registration(r.Key)
+	if mirrorOnly && (reg == nil || !isMirror(reg.reported)) {
 		s.releaseClient(c)
 		return false
 	}
-	if g != nil {
-		k := tombstoneKey{c.id, g.entry.key}
+	if reg != nil {
+		k := tombstoneKey{c.id, reg.entry.key}
 		s.tombstones.add(k, now+tombstoneTTL.Milliseconds())
 		s.wheel.scheduleTombstone(k, now+tombstoneTTL.Milliseconds())
-		s.removeRegistration(c, g, now)
-		s.recordDeregistration(g.entry.key, g.reported, r.By)
+		s.removeRegistration(c, reg, now)
+		s.recordDeregistration(reg.entry.key, reg.reported, r.By)
 		s.wheel.scheduleClient(c, now+idleClientTimeout.Milliseconds())
 	}
-	if g != nil || r.Ephemeral {
-		s.replicateDeregistration(c, r.Key, g)
+	if reg != nil || r.Ephemeral {
+		s.replicateDeregistration(c, r.Key, reg)
 	}
 	s.releaseClient(c)
-	if g != nil {
-		s.notify(c.id, g.entry.key)
+	if reg != nil {
+		s.notify(c.id, reg.entry.key)
 	}
-	return g != nil
+	return reg != nil
 }
 
 // readBarrierTimeout limits how long an ephemeral deregistration that found nothing waits for
@@ -192,9 +192,9 @@ func (s *Service) connectionsPublishing(r *Registration) (all []*client) {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, g := range e.regs {
-		if g.client.connected && g.reported.IP == r.IP && g.reported.Port == r.Port && !slices.Contains(all, g.client) {
-			all = append(all, g.client)
+	for _, reg := range e.regs {
+		if reg.client.connected && reg.reported.IP == r.IP && reg.reported.Port == r.Port && !slices.Contains(all, reg.client) {
+			all = append(all, reg.client)
 		}
 	}
 	return all
@@ -226,11 +226,11 @@ func (s *Service) removeFromBatch(c *client, w *withdrawal) bool {
 	matches := func(in *Instance) bool { return in.IP == w.IP && in.Port == w.Port }
 	if !c.open { // a closed connection cannot publish again, so gaps in its slots are harmless
 		var removed []*Instance
-		for _, g := range slices.Clone(c.regs) {
-			if g.entry.key == w.Key && matches(g.reported) {
-				s.removeRegistration(c, g, now)
-				s.replicateWithdrawal(g)
-				removed = append(removed, g.reported)
+		for _, reg := range slices.Clone(c.regs) {
+			if reg.entry.key == w.Key && matches(reg.reported) {
+				s.removeRegistration(c, reg, now)
+				s.replicateWithdrawal(reg)
+				removed = append(removed, reg.reported)
 			}
 		}
 		s.recordBatchChanges(w.Key, removed, nil, w.By)

@@ -61,8 +61,8 @@ func (f *Feed) Drain(fn func(Key, []*Instance)) {
 	for _, e := range changed {
 		e.mu.Lock()
 		e.queued, all = false, all[:0]
-		for _, g := range e.regs {
-			all = append(all, g.effective.Load())
+		for _, reg := range e.regs {
+			all = append(all, reg.effective.Load())
 		}
 		gone := e.removed
 		e.mu.Unlock()

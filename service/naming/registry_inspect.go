@@ -37,9 +37,9 @@ func (s *Service) Placed(match func(Key) bool) []Placed {
 func (e *entry) appendPlaced(out []Placed) []Placed {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for i, g := range e.regs {
+	for i, reg := range e.regs {
 		if !e.isSuperseded(i) {
-			out = append(out, Placed{&e.key, g.effective.Load(), g})
+			out = append(out, Placed{&e.key, reg.effective.Load(), reg})
 		}
 	}
 	return out
@@ -105,9 +105,9 @@ func (s *Service) DetailOf(k Key, at At) (Detail, bool) {
 	want := overlayKey{at.IP, at.Port, at.Cluster}
 	e.mu.Lock()
 	var p Placed
-	for i, g := range e.regs {
-		if g.overlayKey() == want && !e.isSuperseded(i) {
-			p = Placed{&e.key, g.effective.Load(), g}
+	for i, reg := range e.regs {
+		if reg.overlayKey() == want && !e.isSuperseded(i) {
+			p = Placed{&e.key, reg.effective.Load(), reg}
 			break
 		}
 	}
@@ -120,11 +120,11 @@ func (s *Service) DetailOf(k Key, at At) (Detail, bool) {
 
 // PutBack restores an instance's overlay to the earlier value previous. If previous is nil, it
 // removes the overlay.
-func (s *Service) PutBack(ctx context.Context, k Key, at At, set *Overlay, by string) error {
-	if set == nil {
-		return s.Reset(ctx, k, []At{at}, by)
+func (s *Service) PutBack(ctx context.Context, k Key, at At, previous *Overlay, user string) error {
+	if previous == nil {
+		return s.Reset(ctx, k, []At{at}, user)
 	}
 	return s.putOverlays(ctx, k, []overlayKey{{at.IP, at.Port, at.Cluster}}, func(_ *Instance, o *Overlay) {
-		o.Weight, o.Enabled, o.Metadata = set.Weight, set.Enabled, set.Metadata
+		o.Weight, o.Enabled, o.Metadata = previous.Weight, previous.Enabled, previous.Metadata
 	})
 }

@@ -50,7 +50,7 @@ type journal struct {
 	rings          [numShards]journalRing
 	observers      []func(Key)
 	operatorEvents func(Key) []Happening        // see KeptBy
-	start          func(namespace string) int64 // see Options.HistoryStart
+	visibleSince   func(namespace string) int64 // see Options.HistoryStart
 }
 
 type journalRing struct {
@@ -70,8 +70,8 @@ func (r *Registry) journalOf(k Key) *journalRing {
 func (r *Registry) OnHappening(fn func(Key)) { r.journal.observers = append(r.journal.observers, fn) }
 
 // recordEvent journals an event for an instance of service k.
-func (r *Registry) recordEvent(kind string, k Key, in *Instance, by string) {
-	r.appendEvent(&Happening{Kind: kind, Key: k, IP: in.IP, Port: in.Port, Cluster: in.Cluster, By: by})
+func (r *Registry) recordEvent(kind string, k Key, in *Instance, user string) {
+	r.appendEvent(&Happening{Kind: kind, Key: k, IP: in.IP, Port: in.Port, Cluster: in.Cluster, By: user})
 }
 
 // appendEvent timestamps and stores h. The caller may hold any lock, because the ring's lock is a
@@ -95,16 +95,16 @@ func (r *Registry) appendEvent(h *Happening) {
 
 // recordPublish journals a registration or an update. old is the previous instance, or nil for a
 // new one.
-func (r *Registry) recordPublish(k Key, old, in *Instance, by string) {
+func (r *Registry) recordPublish(k Key, old, in *Instance, user string) {
 	switch {
 	case old == nil:
-		r.recordEvent(Registered, k, in, by)
+		r.recordEvent(Registered, k, in, user)
 	case old.Healthy != in.Healthy && in.Healthy:
-		r.recordEvent(Healthy, k, in, by)
+		r.recordEvent(Healthy, k, in, user)
 	case old.Healthy != in.Healthy:
-		r.recordEvent(Unhealthy, k, in, by)
+		r.recordEvent(Unhealthy, k, in, user)
 	default:
-		r.recordEvent(Altered, k, in, by)
+		r.recordEvent(Altered, k, in, user)
 	}
 }
 
@@ -112,17 +112,17 @@ func (r *Registry) recordPublish(k Key, old, in *Instance, by string) {
 // held.
 func (c *client) publishedInstances(k Key) (all []*Instance) {
 	for i := 0; ; i++ {
-		g := c.registrationAt(slotKey{k, i})
-		if g == nil {
+		reg := c.registrationAt(slotKey{k, i})
+		if reg == nil {
 			return all
 		}
-		all = append(all, g.reported)
+		all = append(all, reg.reported)
 	}
 }
 
 // recordBatchChanges journals the differences between two batches of a connection. Moving to
 // another slot is not a change.
-func (r *Registry) recordBatchChanges(k Key, before, after []*Instance, by string) {
+func (r *Registry) recordBatchChanges(k Key, before, after []*Instance, user string) {
 	k = k.clone()
 	gone := make(map[overlayKey]*Instance, len(before))
 	for _, in := range before {
@@ -131,13 +131,13 @@ func (r *Registry) recordBatchChanges(k Key, before, after []*Instance, by strin
 	for _, in := range after {
 		at := overlayKeyOf(in)
 		if old := gone[at]; old == nil || !old.equal(in) {
-			r.recordPublish(k, old, in, by)
+			r.recordPublish(k, old, in, user)
 		}
 		delete(gone, at)
 	}
 	for _, in := range before {
 		if gone[overlayKeyOf(in)] != nil {
-			r.recordDeregistration(k, in, by)
+			r.recordDeregistration(k, in, user)
 		}
 	}
 }
@@ -166,8 +166,8 @@ func (r *Registry) Happenings(k Key) (all []Happening, since time.Time) {
 		}
 	}
 	all = append(all, operated...)
-	if r.journal.start != nil {
-		start := r.journal.start(k.Namespace)
+	if r.journal.visibleSince != nil {
+		start := r.journal.visibleSince(k.Namespace)
 		all = slices.DeleteFunc(all, func(h Happening) bool { return h.At < start })
 	}
 	// Concurrent events may have been stored out of order.

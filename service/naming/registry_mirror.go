@@ -32,9 +32,9 @@ func withoutOrigin(set *Metadata) *Metadata {
 // must be held.
 func mirrorTTL(c *client) (hold time.Duration) {
 	const maxTTL = 24 * time.Hour
-	for _, g := range c.regs {
-		if isMirror(g.reported) {
-			hold = max(hold, time.Duration(min(g.deleteTimeout(), maxTTL.Milliseconds()))*time.Millisecond)
+	for _, reg := range c.regs {
+		if isMirror(reg.reported) {
+			hold = max(hold, time.Duration(min(reg.deleteTimeout(), maxTTL.Milliseconds()))*time.Millisecond)
 		}
 	}
 	return hold

@@ -66,15 +66,15 @@ func (v *View) List(hosts []*Instance) []json.RawMessage {
 }
 
 // Healthy returns the number of healthy instances.
-func (v *View) Healthy() int { return v.healthy }
+func (v *View) Healthy() int { return v.healthyCount }
 
 // Disabled returns the number of disabled instances.
-func (v *View) Disabled() int { return v.disabled }
+func (v *View) Disabled() int { return v.disabledCount }
 
 // Serving returns the number of instances that are both healthy and enabled.
 func (v *View) Serving() int {
-	if v.disabled == 0 {
-		return v.healthy
+	if v.disabledCount == 0 {
+		return v.healthyCount
 	}
 	n := 0
 	for _, in := range v.Instances {
@@ -86,7 +86,7 @@ func (v *View) Serving() int {
 }
 
 // Offline reports whether there are healthy instances, but all of them are disabled.
-func (v *View) Offline() bool { return v.healthy > 0 && v.Serving() == 0 }
+func (v *View) Offline() bool { return v.healthyCount > 0 && v.Serving() == 0 }
 
 // Threshold returns the protection threshold, 0 if none was set.
 func (v *View) Threshold() float32 {
@@ -180,7 +180,7 @@ func (c *client) info() ClientInfo {
 // ClientsHere returns the unsorted IDs of the local clients that satisfy match and use a service
 // for which isVisible is true. Local clients are owned by this node or subscribe here. match must
 // not retain its argument. Unlike FirstClients, it scans all clients.
-func (s *Service) ClientsHere(match func(*ClientInfo) bool, sees func(Key) bool) []string {
+func (s *Service) ClientsHere(match func(*ClientInfo) bool, isVisible func(Key) bool) []string {
 	var ids []string
 	var info ClientInfo // reused to avoid allocations
 	s.eachClient(func(c *client) {
@@ -191,7 +191,7 @@ func (s *Service) ClientsHere(match func(*ClientInfo) bool, sees func(Key) bool)
 		c.mu.Lock()
 		local := owned || len(c.subs) > 0
 		c.mu.Unlock()
-		if local && c.usesService(sees) {
+		if local && c.usesService(isVisible) {
 			ids = append(ids, c.id)
 		}
 	})
@@ -199,11 +199,11 @@ func (s *Service) ClientsHere(match func(*ClientInfo) bool, sees func(Key) bool)
 }
 
 // usesService reports whether c publishes or subscribes to a service for which isVisible is true.
-func (c *client) usesService(sees func(Key) bool) bool {
+func (c *client) usesService(isVisible func(Key) bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.ContainsFunc(c.regs, func(g *registration) bool { return sees(g.entry.key) }) ||
-		slices.ContainsFunc(c.subs, func(b *subscription) bool { return sees(b.entry.key) })
+	return slices.ContainsFunc(c.regs, func(reg *registration) bool { return isVisible(reg.entry.key) }) ||
+		slices.ContainsFunc(c.subs, func(b *subscription) bool { return isVisible(b.entry.key) })
 }
 
 // AnswersFor reports whether this node is the owner of an existing client.
@@ -221,8 +221,8 @@ func (s *Service) Published(id string) ([]Publication, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	out := make([]Publication, len(c.regs))
-	for i, g := range c.oldestFirst() {
-		out[i] = Publication{g.entry.key, c.id, g.reported}
+	for i, reg := range c.oldestFirst() {
+		out[i] = Publication{reg.entry.key, c.id, reg.reported}
 	}
 	return out, nil
 }
@@ -251,8 +251,8 @@ func (s *Service) Publishers(k Key) []Publication {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	out := make([]Publication, len(e.regs))
-	for i, g := range e.regs {
-		out[i] = Publication{e.key, g.client.id, g.reported}
+	for i, reg := range e.regs {
+		out[i] = Publication{e.key, reg.client.id, reg.reported}
 	}
 	return out
 }

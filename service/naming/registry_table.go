@@ -32,13 +32,13 @@ func (t *table[T]) next(i int) int {
 }
 
 // findSlot returns the slot of the item that has the hash and for which match is true, or -1.
-func (t *table[T]) findSlot(hash uint64, is func(*T) bool) int {
+func (t *table[T]) findSlot(hash uint64, match func(*T) bool) int {
 	if t.n == 0 {
 		return -1
 	}
 	h := shortHash(hash)
 	for i := t.homeSlot(h); t.hashes[i] != 0; i = t.next(i) {
-		if t.hashes[i] == h && is(t.items[i]) {
+		if t.hashes[i] == h && match(t.items[i]) {
 			return i
 		}
 	}
@@ -46,8 +46,8 @@ func (t *table[T]) findSlot(hash uint64, is func(*T) bool) int {
 }
 
 // find returns the item that has the hash and for which match is true, or nil.
-func (t *table[T]) find(hash uint64, is func(*T) bool) *T {
-	if i := t.findSlot(hash, is); i >= 0 {
+func (t *table[T]) find(hash uint64, match func(*T) bool) *T {
+	if i := t.findSlot(hash, match); i >= 0 {
 		return t.items[i]
 	}
 	return nil
@@ -122,23 +122,23 @@ type shard[T any] struct {
 type sharded[T any] [numShards]shard[T]
 
 // find returns the item that has the hash and for which match is true, or nil.
-func (all *sharded[T]) find(hash uint64, is func(*T) bool) *T {
-	s := &all[hash%numShards]
+func (ss *sharded[T]) find(hash uint64, match func(*T) bool) *T {
+	s := &ss[hash%numShards]
 	s.RLock()
-	item := s.find(hash, is)
+	item := s.find(hash, match)
 	s.RUnlock()
 	return item
 }
 
 // ensure is like find, but inserts the result of create if the item is missing.
-func (all *sharded[T]) ensure(hash uint64, is func(*T) bool, create func() *T) *T {
-	if item := all.find(hash, is); item != nil {
+func (ss *sharded[T]) ensure(hash uint64, match func(*T) bool, create func() *T) *T {
+	if item := ss.find(hash, match); item != nil {
 		return item
 	}
-	s := &all[hash%numShards]
+	s := &ss[hash%numShards]
 	s.Lock()
 	defer s.Unlock()
-	item := s.find(hash, is)
+	item := s.find(hash, match)
 	if item == nil {
 		item = create()
 		s.add(hash, item)
@@ -146,18 +146,18 @@ func (all *sharded[T]) ensure(hash uint64, is func(*T) bool, create func() *T) *
 	return item
 }
 
-func (all *sharded[T]) remove(hash uint64, item *T) {
-	s := &all[hash%numShards]
+func (ss *sharded[T]) remove(hash uint64, item *T) {
+	s := &ss[hash%numShards]
 	s.Lock()
 	defer s.Unlock()
 	s.remove(hash, item)
 }
 
 // each calls fn with every item. No lock is held during the call.
-func (all *sharded[T]) each(fn func(*T)) {
+func (ss *sharded[T]) each(fn func(*T)) {
 	var items []*T
-	for i := range all {
-		s := &all[i]
+	for i := range ss {
+		s := &ss[i]
 		s.RLock()
 		items = append(items[:0], s.items...)
 		s.RUnlock()
@@ -169,11 +169,11 @@ func (all *sharded[T]) each(fn func(*T)) {
 	}
 }
 
-func (all *sharded[T]) count() (n int) {
-	for i := range all {
-		all[i].RLock()
-		n += all[i].n
-		all[i].RUnlock()
+func (ss *sharded[T]) count() (n int) {
+	for i := range ss {
+		ss[i].RLock()
+		n += ss[i].n
+		ss[i].RUnlock()
 	}
 	return n
 }

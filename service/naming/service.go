@@ -60,7 +60,7 @@ type Service struct {
 
 	switches       switchStore
 	subscribeHooks []func(Subscriber) // called for each new subscription
-	monitored      func(Key) bool     // see AllowDeleteIf; may be nil
+	isMonitored    func(Key) bool     // see AllowDeleteIf; may be nil
 	tombstones     tombstoneSet
 	locks          [numShards]sync.Mutex // see stripedLock
 	ids            snowflakeGenerator
@@ -100,7 +100,7 @@ func New(o Options) (*Service, error) {
 	}
 	s := &Service{Registry: newRegistry(), o: o, cleanupQueue: newWorkQueue[Key]()}
 	s.cleanMetaAfter = o.CleanMetaAfter.Milliseconds()
-	s.journal.start = o.HistoryStart
+	s.journal.visibleSince = o.HistoryStart
 	s.ids.worker = int64(o.Worker & MaxWorker)
 	s.switches.reset()
 	if o.DB == nil {
@@ -173,7 +173,7 @@ func (s *Service) Register(ctx context.Context, r *Registration) error {
 	return s.publishEphemeral(ctx, r.Key, &in, r.By)
 }
 
-func (s *Service) publishEphemeral(ctx context.Context, k Key, in *Instance, by string) error {
+func (s *Service) publishEphemeral(ctx context.Context, k Key, in *Instance, user string) error {
 	var buf [64]byte
 	now := time.Now().UnixMilli()
 	if s.replicas != nil && s.replicas.Outdated != nil { // must follow reading now; see backdate
@@ -185,16 +185,16 @@ func (s *Service) publishEphemeral(ctx context.Context, k Key, in *Instance, by 
 	c.lastActive.Store(now)
 	var old *Instance
 	var rev uint64
-	if g := c.registration(k); g != nil {
-		old, rev = g.reported, g.rev
+	if reg := c.registration(k); reg != nil {
+		old, rev = reg.reported, reg.rev
 	}
 	if old != nil && isMirror(in) && old.Healthy && !isMirror(old) {
 		s.releaseClient(c)
 		return nil
 	}
 	changed, err := s.publish(c, k, in, now, false)
-	if g := c.registration(k); changed && g != nil {
-		s.recordPublish(g.entry.key, old, g.reported, by)
+	if reg := c.registration(k); changed && reg != nil {
+		s.recordPublish(reg.entry.key, old, reg.reported, user)
 	}
 	if err == nil {
 		s.backdate(c, k, rev, now)

@@ -44,11 +44,11 @@ type subscription struct {
 
 // updateCaller records the latest caller of b and rechecks its permission, because a client may log
 // in after subscribing. client.mu must be held.
-func (s *Service) updateCaller(b *subscription, by Caller) {
-	if b.denied || b.caller.Value() != by {
+func (s *Service) updateCaller(b *subscription, user Caller) {
+	if b.denied || b.caller.Value() != user {
 		b.entry.mu.Lock()
 		defer b.entry.mu.Unlock()
-		b.caller, b.denied = unique.Make(by), s.isDenied(b.entry.key, by)
+		b.caller, b.denied = unique.Make(user), s.isDenied(b.entry.key, user)
 	}
 }
 
@@ -91,10 +91,10 @@ func (s *Service) reauthorize(c *client) (resumed []Subscriber) {
 	return resumed
 }
 
-func (b *subscription) subscriber() Subscriber {
+func (s *subscription) subscriber() Subscriber {
 	return Subscriber{
-		ClientID: b.client.id, Key: b.entry.key, IP: b.client.ip, Port: b.client.port,
-		Clusters: b.clusters, App: b.app, Agent: b.agent, Unsaid: b.omitClusters,
+		ClientID: s.client.id, Key: s.entry.key, IP: s.client.ip, Port: s.client.port,
+		Clusters: s.clusters, App: s.app, Agent: s.agent, Unsaid: s.omitClusters,
 	}
 }
 

@@ -35,8 +35,8 @@ func (r *Registry) EachAddress(fn func(ip string, k *Key)) {
 	r.eachEntry(func(e *entry) {
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		for _, g := range e.regs {
-			fn(g.reported.IP, &e.key)
+		for _, reg := range e.regs {
+			fn(reg.reported.IP, &e.key)
 		}
 	})
 }
@@ -64,9 +64,9 @@ func (r *Registry) EachSubscriber(k Key, fn func(s Subscriber, own []Key)) {
 func (c *client) ownServices() (own []Key) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, g := range c.regs {
-		if !slices.Contains(own, g.entry.key) {
-			if own = append(own, g.entry.key); len(own) > maxOwnServices {
+	for _, reg := range c.regs {
+		if !slices.Contains(own, reg.entry.key) {
+			if own = append(own, reg.entry.key); len(own) > maxOwnServices {
 				return nil
 			}
 		}

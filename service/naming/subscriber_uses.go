@@ -16,7 +16,7 @@ const maxOwnServices = 8
 
 // Uses counts this node's subscribers per dependency, for the services for which isVisible is true.
 // If byAddress is set, subscribers are identified only by IP.
-func (s *Service) Uses(sees func(Key) bool, byAddress bool) map[Use]int {
+func (s *Service) Uses(isVisible func(Key) bool, byAddress bool) map[Use]int {
 	type pair struct {
 		c   *client
 		to  Key
@@ -24,7 +24,7 @@ func (s *Service) Uses(sees func(Key) bool, byAddress bool) map[Use]int {
 	}
 	var subs []pair
 	s.eachEntryIn(s.index.subscribed, func(e *entry) {
-		if !sees(e.key) {
+		if !isVisible(e.key) {
 			return
 		}
 		e.mu.Lock()
@@ -44,7 +44,7 @@ func (s *Service) Uses(sees func(Key) bool, byAddress bool) map[Use]int {
 			out[Use{To: p.to, IP: p.c.ip}]++
 			continue
 		}
-		own := p.c.visibleServices(sees)
+		own := p.c.visibleServices(isVisible)
 		for _, k := range own {
 			out[Use{To: p.to, Service: k}]++
 		}
@@ -52,7 +52,7 @@ func (s *Service) Uses(sees func(Key) bool, byAddress bool) map[Use]int {
 			continue
 		}
 		if soleService == nil {
-			soleService = s.soleServiceByIP(sees)
+			soleService = s.soleServiceByIP(isVisible)
 		}
 		switch k := soleService[p.c.ip]; {
 		case k != Key{}:
@@ -68,14 +68,14 @@ func (s *Service) Uses(sees func(Key) bool, byAddress bool) map[Use]int {
 
 // visibleServices returns the services that c publishes and for which isVisible is true, or nil if
 // there are more than maxOwnServices.
-func (c *client) visibleServices(sees func(Key) bool) (all []Key) {
+func (c *client) visibleServices(isVisible func(Key) bool) (all []Key) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, g := range c.regs {
-		if g.slot > 0 || !sees(g.entry.key) { // count a batch once
+	for _, reg := range c.regs {
+		if reg.slot > 0 || !isVisible(reg.entry.key) { // count a batch once
 			continue
 		}
-		if all = append(all, g.entry.key); len(all) > maxOwnServices {
+		if all = append(all, reg.entry.key); len(all) > maxOwnServices {
 			return nil
 		}
 	}
@@ -84,17 +84,17 @@ func (c *client) visibleServices(sees func(Key) bool) (all []Key) {
 
 // soleServiceByIP maps each IP to the only service published there. It maps to the zero Key if
 // there are several services or the service is not visible.
-func (s *Service) soleServiceByIP(sees func(Key) bool) map[string]Key {
+func (s *Service) soleServiceByIP(isVisible func(Key) bool) map[string]Key {
 	at := map[string]Key{}
 	s.eachEntry(func(e *entry) {
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		for _, g := range e.regs {
-			switch k, known := at[g.reported.IP]; {
-			case !known && sees(e.key):
-				at[g.reported.IP] = e.key
+		for _, reg := range e.regs {
+			switch k, known := at[reg.reported.IP]; {
+			case !known && isVisible(e.key):
+				at[reg.reported.IP] = e.key
 			case k != e.key:
-				at[g.reported.IP] = Key{}
+				at[reg.reported.IP] = Key{}
 			}
 		}
 	})

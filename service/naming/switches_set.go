@@ -192,8 +192,8 @@ func setStatus(sw *Switches, v string) (string, error) {
 	return "", nil
 }
 
-// maxSwitchValue limits the size of a switch value, in bytes.
-const maxSwitchValue = 64 << 10
+// maxSwitchValueBytes limits the size of a switch value, in bytes.
+const maxSwitchValueBytes = 64 << 10
 
 // SetSwitch sets a switch durably on all nodes. If debug is set, the change applies only to this
 // node until it restarts. An unknown entry is ignored.
@@ -202,8 +202,8 @@ func (s *Service) SetSwitch(ctx context.Context, entry, value string, debug bool
 	if !ok {
 		return nil
 	}
-	if len(value) > maxSwitchValue {
-		return badParam("value of %s is limited to %d bytes", entry, maxSwitchValue)
+	if len(value) > maxSwitchValueBytes {
+		return badParam("value of %s is limited to %d bytes", entry, maxSwitchValueBytes)
 	}
 	trial := *s.switches.load()
 	row, err := set(&trial, value)

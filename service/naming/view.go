@@ -18,7 +18,7 @@ type View struct {
 	Instances   []*Instance
 	Meta        *Meta // nil if the service has no stored settings
 
-	healthy, disabled int // counts over Instances
+	healthyCount, disabledCount int // counts over Instances
 
 	served         *View    // the View with the split applied; nil without a split
 	servedClusters []string // clusters in which served has a serving instance
@@ -67,7 +67,7 @@ func (e *entry) currentView() *View {
 	if v := e.view.Load(); v != nil {
 		return v
 	}
-	v := e.buildView(e.split, e.overlay, func(g *registration) *Instance { return g.effective.Load() })
+	v := e.buildView(e.split, e.overlay, func(reg *registration) *Instance { return reg.effective.Load() })
 	if e.lastView != nil {
 		v.prev = e.lastView.retire()
 	}
@@ -84,13 +84,13 @@ func (e *entry) buildView(split *Split, overlay func(overlayKey) *Overlay, shown
 	}
 	divided := split != nil && split.Chosen != nil
 	var off []bool
-	for i, g := range e.regs {
-		in := shown(g)
+	for i, reg := range e.regs {
+		in := shown(reg)
 		if v.containsEqual(in) || e.isSuperseded(i) {
 			continue
 		}
 		if v.add(in); divided {
-			off = append(off, overlay(g.overlayKey()).isSwitchedOff())
+			off = append(off, overlay(reg.overlayKey()).isSwitchedOff())
 		}
 	}
 	if divided {
@@ -103,10 +103,10 @@ func (e *entry) buildView(split *Split, overlay func(overlayKey) *Overlay, shown
 func (v *View) add(in *Instance) {
 	v.Instances = append(v.Instances, in)
 	if in.Healthy {
-		v.healthy++
+		v.healthyCount++
 	}
 	if !in.Enabled {
-		v.disabled++
+		v.disabledCount++
 	}
 }
 

@@ -20,8 +20,8 @@ type Split struct {
 func (r *Registry) SetSplit(k Key, split *Split) {
 	e := r.lockEntry(k)
 	e.split = split
-	for _, g := range e.regs {
-		e.refreshInstance(g)
+	for _, reg := range e.regs {
+		e.refreshInstance(reg)
 	}
 	e.view.Store(nil)
 	r.releaseEntry(e)
@@ -47,12 +47,12 @@ func (r *Registry) ViewWithOverlays(k Key, split *Split, edit func(At, *Overlay)
 		edit(At{IP: key.ip, Port: key.port, Cluster: key.cluster}, &o)
 		return &o
 	}
-	return e.buildView(split, overlay, func(g *registration) *Instance { return split.apply(g.reported, overlay(g.overlayKey())) })
+	return e.buildView(split, overlay, func(reg *registration) *Instance { return split.apply(reg.reported, overlay(reg.overlayKey())) })
 }
 
 // effectiveInstance returns g's instance with the split and its overlay applied. e.mu must be held.
-func (e *entry) effectiveInstance(g *registration, split *Split) *Instance {
-	return split.apply(g.reported, e.overlay(g.overlayKey()))
+func (e *entry) effectiveInstance(reg *registration, split *Split) *Instance {
+	return split.apply(reg.reported, e.overlay(reg.overlayKey()))
 }
 
 // apply returns the reported instance with s and o applied. Both may be nil.

@@ -11,20 +11,20 @@ type workQueue[T any] struct {
 
 func newWorkQueue[T any]() *workQueue[T] { return &workQueue[T]{wake: make(chan struct{}, 1)} }
 
-func (p *workQueue[T]) add(more ...T) {
-	p.mu.Lock()
-	p.items = append(p.items, more...)
-	p.mu.Unlock()
+func (q *workQueue[T]) add(more ...T) {
+	q.mu.Lock()
+	q.items = append(q.items, more...)
+	q.mu.Unlock()
 	select {
-	case p.wake <- struct{}{}:
+	case q.wake <- struct{}{}:
 	default:
 	}
 }
 
-func (p *workQueue[T]) takeAll() []T {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	out := p.items
-	p.items = nil
+func (q *workQueue[T]) takeAll() []T {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	out := q.items
+	q.items = nil
 	return out
 }

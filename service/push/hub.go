@@ -16,8 +16,8 @@ const (
 	// They limit one topic to 20,000 pushes or 100 MB per second.
 	perPushDelay = 50 * time.Microsecond
 	perByteDelay = 10 * time.Nanosecond
-	// maxWindow limits how far a large or slow fan-out extends the batching window.
-	maxWindow = 2 * time.Second
+	// maxBatchWindow limits how far a large or slow fan-out extends the batching window.
+	maxBatchWindow = 2 * time.Second
 	// disabledPollInterval is how often the hub checks whether pushes were enabled again.
 	disabledPollInterval = time.Second
 )
@@ -57,15 +57,15 @@ type Options struct {
 //
 // Lock order: mu, then outbox.mu.
 type Hub struct {
-	o     Options
-	seq   sequence
-	wake  chan struct{}
-	tasks Pacer // runs the goroutines that send on attached connections
+	o       Options
+	seq     sequence
+	wake    chan struct{}
+	senders Pacer // runs the goroutines that send on attached connections
 
-	mu      sync.Mutex // guards the following fields
-	topics  map[Topic]*topicState
-	ready   []Topic // topics that await a worker, without duplicates
-	stopped bool
+	mu          sync.Mutex // guards the following fields
+	topics      map[Topic]*topicState
+	readyTopics []Topic // topics that await a worker, without duplicates
+	stopped     bool
 
 	ackSets sync.Map // Topic to *ackSet; entries are replaced with mu held
 
@@ -91,7 +91,7 @@ func (h *Hub) Run(ctx context.Context) error {
 	}
 	workers.Wait()
 	h.shutdown()
-	h.tasks.Wait()
+	h.senders.Wait()
 	return nil
 }
 
@@ -137,10 +137,10 @@ func (h *Hub) Backlog() (b Backlog) {
 		if t.dirty {
 			b.Dirty++
 		}
-		if t.dirty || len(t.delayed) > 0 {
+		if t.dirty || len(t.delayedSubscribers) > 0 {
 			b.Topics++
 		}
-		b.Late += len(t.delayed)
+		b.Late += len(t.delayedSubscribers)
 	}
 	return b
 }
@@ -210,7 +210,7 @@ func (h *Hub) shutdown() {
 		t.stop()
 	}
 	clear(h.topics)
-	h.ready = nil
+	h.readyTopics = nil
 	h.mu.Unlock()
 
 	h.connsMu.Lock()

@@ -4,9 +4,9 @@ import (
 	"sync"
 )
 
-// maxPending limits the queued messages per connection. Messages are merged by key, so a connection
+// maxQueuedMessages limits the queued messages per connection. Messages are merged by key, so a connection
 // with this many has stopped reading. It is closed, and its client reconnects and subscribes again.
-const maxPending = 20_000
+const maxQueuedMessages = 20_000
 
 // outbox is an attached connection with its message queue, which holds at most one message per key.
 // A sender goroutine runs only while there are messages.
@@ -15,77 +15,77 @@ type outbox struct {
 	id   string
 	conn Conn
 
-	mu       sync.Mutex // guards the following fields
-	first    Message    // head of the queue; usually the only message, which avoids the map
-	order    []any
-	waiting  map[any]*Content
-	draining bool
-	closed   bool
+	mu            sync.Mutex // guards the following fields
+	first         Message    // head of the queue; usually the only message, which avoids the map
+	queuedKeys    []any
+	queuedContent map[any]*Content
+	draining      bool
+	closed        bool
 }
 
 // enqueue queues m, replacing any queued message with the same key. It returns false if the
 // connection is closed or its queue is full.
-func (l *outbox) enqueue(m Message) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.closed {
+func (o *outbox) enqueue(m Message) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.closed {
 		return false
 	}
-	if !l.draining {
-		l.first, l.draining = m, true
-		l.hub.tasks.Go(l.drain)
+	if !o.draining {
+		o.first, o.draining = m, true
+		o.hub.senders.Go(o.drain)
 		return true
 	}
-	if l.first.Content != nil && l.first.Key == m.Key {
-		l.first = m
+	if o.first.Content != nil && o.first.Key == m.Key {
+		o.first = m
 		return true
 	}
-	if _, ok := l.waiting[m.Key]; !ok {
-		if len(l.order) >= maxPending {
+	if _, ok := o.queuedContent[m.Key]; !ok {
+		if len(o.queuedKeys) >= maxQueuedMessages {
 			return false
 		}
-		l.order = append(l.order, m.Key)
+		o.queuedKeys = append(o.queuedKeys, m.Key)
 	}
-	if l.waiting == nil {
-		l.waiting = map[any]*Content{}
+	if o.queuedContent == nil {
+		o.queuedContent = map[any]*Content{}
 	}
-	l.waiting[m.Key] = m.Content
+	o.queuedContent[m.Key] = m.Content
 	return true
 }
 
 // drain sends messages until the queue is empty.
-func (l *outbox) drain() {
+func (o *outbox) drain() {
 	for {
-		m, ok := l.next()
+		m, ok := o.next()
 		if !ok {
 			return
 		}
-		l.hub.send(l.id, l.conn, m)
+		o.hub.send(o.id, o.conn, m)
 	}
 }
 
-func (l *outbox) next() (Message, bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if m := l.first; m.Content != nil && !l.closed {
-		l.first = Message{}
+func (o *outbox) next() (Message, bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if m := o.first; m.Content != nil && !o.closed {
+		o.first = Message{}
 		return m, true
 	}
-	if len(l.order) == 0 || l.closed {
-		l.draining, l.order, l.waiting = false, nil, nil // an idle connection holds no buffers
+	if len(o.queuedKeys) == 0 || o.closed {
+		o.draining, o.queuedKeys, o.queuedContent = false, nil, nil // an idle connection holds no buffers
 		return Message{}, false
 	}
-	key := l.order[0]
-	l.order[0] = nil
-	l.order = l.order[1:]
-	c := l.waiting[key]
-	delete(l.waiting, key)
+	key := o.queuedKeys[0]
+	o.queuedKeys[0] = nil
+	o.queuedKeys = o.queuedKeys[1:]
+	c := o.queuedContent[key]
+	delete(o.queuedContent, key)
 	return Message{Key: key, Content: c}, true
 }
 
-func (l *outbox) close() {
-	l.mu.Lock()
-	l.closed = true
-	l.mu.Unlock()
-	l.conn.Close()
+func (o *outbox) close() {
+	o.mu.Lock()
+	o.closed = true
+	o.mu.Unlock()
+	o.conn.Close()
 }

@@ -7,15 +7,15 @@ import (
 
 // topicState is the state of a topic with a pending or recent push. Idle topics have no state.
 type topicState struct {
-	dirty       bool        // changed since the last fan-out started
-	queued      bool        // in Hub.ready
-	busy        bool        // a fan-out is running or its batching window is open
-	windowTimer *time.Timer // ends the batching window
-	delayed     map[string]struct{}
-	due         bool        // the delay of the subscribers in delayed has passed
-	delayTimer  *time.Timer // sets due
+	dirty              bool        // changed since the last fan-out started
+	queued             bool        // in Hub.ready
+	busy               bool        // a fan-out is running or its batching window is open
+	windowTimer        *time.Timer // ends the batching window
+	delayedSubscribers map[string]struct{}
+	due                bool        // the delay of the subscribers in delayed has passed
+	delayTimer         *time.Timer // sets due
 
-	next, current *Change // the changes that caused the next and the running fan-out; may be nil
+	nextChange, currentChange *Change // the changes that caused the next and the running fan-out; may be nil
 }
 
 func (t *topicState) stop() {
@@ -36,7 +36,7 @@ func (h *Hub) Changed(t Topic) {
 	defer h.mu.Unlock()
 	if s := h.ensureTopic(t); s != nil {
 		if !s.dirty {
-			s.next = &Change{t, time.Now(), h.o.Notified}
+			s.nextChange = &Change{t, time.Now(), h.o.Notified}
 		}
 		s.dirty = true
 		h.enqueueIfDue(t, s)
@@ -56,10 +56,10 @@ func (h *Hub) schedulePush(t Topic, id string, delay time.Duration) {
 	if s == nil {
 		return
 	}
-	if s.delayed == nil {
-		s.delayed = map[string]struct{}{}
+	if s.delayedSubscribers == nil {
+		s.delayedSubscribers = map[string]struct{}{}
 	}
-	s.delayed[id] = struct{}{}
+	s.delayedSubscribers[id] = struct{}{}
 	if s.delayTimer == nil {
 		s.delayTimer = time.AfterFunc(delay, func() { h.markDue(t, s) })
 	}
@@ -71,7 +71,7 @@ func (h *Hub) markDue(t Topic, s *topicState) {
 	if h.topics[t] != s {
 		return // the state was dropped meanwhile
 	}
-	s.delayTimer, s.due = nil, len(s.delayed) > 0
+	s.delayTimer, s.due = nil, len(s.delayedSubscribers) > 0
 	h.enqueueIfDue(t, s)
 }
 
@@ -96,7 +96,7 @@ func (h *Hub) enqueueIfDue(t Topic, s *topicState) {
 	case h.stopped || s.queued || s.busy:
 	case s.dirty || s.due:
 		s.queued = true
-		h.ready = append(h.ready, t)
+		h.readyTopics = append(h.readyTopics, t)
 		h.wakeWorker()
 	case s.delayTimer == nil:
 		delete(h.topics, t)
@@ -120,17 +120,17 @@ func (h *Hub) runWorker(ctx context.Context) {
 		case <-h.wake:
 		}
 		for ctx.Err() == nil {
-			t, s, only, ok := h.takeReady()
+			t, s, recipients, ok := h.takeReady()
 			if !ok {
 				break
 			}
 			began := time.Now()
 			var load time.Duration
-			if only == nil || len(only) > 0 {
-				f.change = s.current
-				load = f.run(h, t, only)
+			if recipients == nil || len(recipients) > 0 {
+				f.change = s.currentChange
+				load = f.run(h, t, recipients)
 			}
-			if only != nil { // initial pushes and retries must not delay the next change
+			if recipients != nil { // initial pushes and retries must not delay the next change
 				load = min(load, h.o.Window)
 			}
 			h.openWindow(t, s, h.batchWindow(load, time.Since(began)))
@@ -140,18 +140,18 @@ func (h *Hub) runWorker(ctx context.Context) {
 
 // takeReady dequeues the next ready topic. recipients is the set of subscriber IDs to notify: nil
 // means all, and it is empty while pushes are disabled.
-func (h *Hub) takeReady() (t Topic, s *topicState, only map[string]struct{}, ok bool) {
+func (h *Hub) takeReady() (t Topic, s *topicState, recipients map[string]struct{}, ok bool) {
 	on := h.o.Enabled == nil || h.o.Enabled()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if len(h.ready) == 0 {
+	if len(h.readyTopics) == 0 {
 		return t, nil, nil, false
 	}
-	t = h.ready[0]
-	if h.ready = h.ready[1:]; len(h.ready) > 0 {
+	t = h.readyTopics[0]
+	if h.readyTopics = h.readyTopics[1:]; len(h.readyTopics) > 0 {
 		h.wakeWorker() // wake another worker for the rest
 	} else {
-		h.ready = nil
+		h.readyTopics = nil
 	}
 	s = h.topics[t]
 	s.queued, s.busy = false, true
@@ -159,15 +159,15 @@ func (h *Hub) takeReady() (t Topic, s *topicState, only map[string]struct{}, ok 
 		return t, s, map[string]struct{}{}, true
 	}
 	if !s.dirty {
-		only = s.delayed
+		recipients = s.delayedSubscribers
 	}
 	if s.delayTimer != nil {
 		s.delayTimer.Stop()
 		s.delayTimer = nil
 	}
-	s.dirty, s.due, s.delayed = false, false, nil
-	s.current, s.next = s.next, nil
-	return t, s, only, true
+	s.dirty, s.due, s.delayedSubscribers = false, false, nil
+	s.currentChange, s.nextChange = s.nextChange, nil
+	return t, s, recipients, true
 }
 
 // batchWindow returns how long to batch changes after a fan-out. Connections send after the fan-out
@@ -180,7 +180,7 @@ func (h *Hub) batchWindow(load, took time.Duration) time.Duration {
 	case load == 0:
 		return 0
 	default:
-		return max(h.o.Window, min(max(load.Truncate(time.Millisecond), 2*took), maxWindow))
+		return max(h.o.Window, min(max(load.Truncate(time.Millisecond), 2*took), maxBatchWindow))
 	}
 }
 
@@ -227,7 +227,7 @@ type topicKey struct {
 
 // run pushes t to the subscribers in recipients, or to all subscribers if recipients is nil. It
 // returns the total load of the pushes; see Content.load.
-func (f *fanOut) run(h *Hub, t Topic, only map[string]struct{}) (load time.Duration) {
+func (f *fanOut) run(h *Hub, t Topic, recipients map[string]struct{}) (load time.Duration) {
 	f.subs = h.o.Subscribers(t, f.subs[:0])
 	if len(f.subs) == 0 {
 		return 0
@@ -237,8 +237,8 @@ func (f *fanOut) run(h *Hub, t Topic, only map[string]struct{}) (load time.Durat
 	}
 	f.acks = h.ackSetOf(t) // before rendering, so that an acknowledgment implies the tracked state
 	for _, s := range f.subs {
-		if only != nil {
-			if _, ok := only[s.ID]; !ok {
+		if recipients != nil {
+			if _, ok := recipients[s.ID]; !ok {
 				continue
 			}
 		}
@@ -246,7 +246,7 @@ func (f *fanOut) run(h *Hub, t Topic, only map[string]struct{}) (load time.Durat
 			m := f.message(h, t, audience{s.Clusters, s.Consumer, s.Unsaid, s.Hidden, Stream})
 			h.enqueue(l, m)
 			load += m.load()
-		} else if c := h.peer(s.ID); c != nil {
+		} else if c := h.peerConn(s.ID); c != nil {
 			m := f.message(h, t, audience{s.Clusters, s.Consumer, false, s.Hidden, Datagram})
 			h.send(s.ID, c, m)
 			load += m.load()
@@ -274,7 +274,7 @@ func (f *fanOut) message(h *Hub, t Topic, v audience) Message {
 	return m
 }
 
-func (h *Hub) peer(id string) Conn {
+func (h *Hub) peerConn(id string) Conn {
 	if h.o.Peer == nil {
 		return nil
 	}

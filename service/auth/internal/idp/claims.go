@@ -29,7 +29,7 @@ func (c claims) object(name string) claims {
 
 // hasBool reports whether a boolean claim is present and equal to want. Some providers send
 // booleans as strings.
-func (c claims) is(name string, want bool) bool {
+func (c claims) hasBool(name string, want bool) bool {
 	if s, ok := c[name].(string); ok {
 		return strings.EqualFold(s, "true") == want
 	}
@@ -74,7 +74,7 @@ func namesIn(value any) []string {
 		case map[string]any:
 			name := claims(v).text("name")
 			readable = readable || name != ""
-			if name != "" && !claims(v).is("isEnabled", false) {
+			if name != "" && !claims(v).hasBool("isEnabled", false) {
 				names = append(names, name)
 			}
 		}
@@ -87,13 +87,13 @@ func namesIn(value any) []string {
 
 // Limits on the claim names that are reported for one source.
 const (
-	maxClaimNames = 128
-	maxClaimName  = 128 // bytes
+	maxClaimNames     = 128
+	maxClaimNameBytes = 128 // bytes
 )
 
 // keys returns the sorted claim names, within the limits.
 func (c claims) keys() []string {
-	all := slices.DeleteFunc(slices.Sorted(maps.Keys(c)), func(name string) bool { return len(name) > maxClaimName })
+	all := slices.DeleteFunc(slices.Sorted(maps.Keys(c)), func(name string) bool { return len(name) > maxClaimNameBytes })
 	return all[:min(len(all), maxClaimNames)]
 }
 
@@ -104,17 +104,17 @@ const (
 	fromUserInfo    = "userInfo"
 )
 
-type source struct {
+type claimSource struct {
 	name   string
 	claims claims
 }
 
 // sources are the verified claims about one subject, in order of precedence.
-type sources []source
+type sources []claimSource
 
 // lookup returns the first value at a path and the name of its source.
-func (all sources) lookup(path string) (value any, from string) {
-	for _, s := range all {
+func (ss sources) lookup(path string) (value any, from string) {
+	for _, s := range ss {
 		if v := s.claims.lookup(path); v != nil {
 			return v, s.name
 		}
@@ -122,8 +122,8 @@ func (all sources) lookup(path string) (value any, from string) {
 	return nil, ""
 }
 
-func (all sources) text(path string) string {
-	for _, s := range all {
+func (ss sources) text(path string) string {
+	for _, s := range ss {
 		if v, _ := s.claims.lookup(path).(string); v != "" {
 			return v
 		}
@@ -131,28 +131,28 @@ func (all sources) text(path string) string {
 	return ""
 }
 
-func (all sources) hasList(path string) bool {
-	v, _ := all.lookup(path)
+func (ss sources) hasList(path string) bool {
+	v, _ := ss.lookup(path)
 	return namesIn(v) != nil
 }
 
 // isUnverifiedEmail reports whether name is an email address that a source marks as not verified.
 // Entra ID uses xms_edov instead of email_verified.
-func (all sources) unverified(name string) bool {
-	return slices.ContainsFunc(all, func(s source) bool {
+func (ss sources) isUnverifiedEmail(name string) bool {
+	return slices.ContainsFunc(ss, func(s claimSource) bool {
 		address := s.claims.text("email")
 		if address == "" {
-			address = all.text("email")
+			address = ss.text("email")
 		}
-		return strings.EqualFold(name, address) && (s.claims.is("email_verified", false) || s.claims.is("xms_edov", false))
+		return strings.EqualFold(name, address) && (s.claims.hasBool("email_verified", false) || s.claims.hasBool("xms_edov", false))
 	})
 }
 
 // withheldBy returns the name of the source that marks a claim as omitted, or "". Entra ID omits
 // the claim when a user has too many groups. The URL in _claim_sources is never requested.
-func (all sources) withheld(name string) string {
-	for _, s := range all {
-		if s.claims.object("_claim_names")[name] != nil || name == groupsClaim && s.claims.is("hasgroups", true) {
+func (ss sources) withheldBy(name string) string {
+	for _, s := range ss {
+		if s.claims.object("_claim_names")[name] != nil || name == groupsClaim && s.claims.hasBool("hasgroups", true) {
 			return s.name
 		}
 	}

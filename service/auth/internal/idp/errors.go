@@ -89,17 +89,17 @@ func (p *Provider) Declined(code, description string) error {
 const maxRequestsPerSecond = 50
 
 type rateLimiter struct {
-	mu     sync.Mutex // guards the following fields
-	second int64
-	calls  int
+	mu           sync.Mutex // guards the following fields
+	windowSecond int64
+	callCount    int
 }
 
-func (t *rateLimiter) allow() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if now := time.Now().Unix(); now != t.second {
-		t.second, t.calls = now, 0
+func (l *rateLimiter) allow() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if now := time.Now().Unix(); now != l.windowSecond {
+		l.windowSecond, l.callCount = now, 0
 	}
-	t.calls++
-	return t.calls <= maxRequestsPerSecond
+	l.callCount++
+	return l.callCount <= maxRequestsPerSecond
 }

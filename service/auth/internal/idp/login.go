@@ -51,7 +51,7 @@ func (p *Provider) oauthConfig(d *discovery, callback string) *oauth2.Config {
 
 // Begin starts a browser login and returns the authorization URL. The provider then redirects to
 // callback.
-func (p *Provider) Begin(ctx context.Context, callback string) (at string, a Attempt, _ error) {
+func (p *Provider) Begin(ctx context.Context, callback string) (authURL string, a Attempt, _ error) {
 	d, err := p.discoveryWithin(ctx, minRefreshInterval)
 	if err != nil {
 		return "", a, err
@@ -124,7 +124,7 @@ func (p *Provider) personFromLogin(ctx context.Context, idToken, accessToken, no
 	all := sources{{fromIDToken, id}}
 	access, err := p.verify(ctx, accessToken, p.isForThisClient, func(string, string) error { return errMisconfigured })
 	if err == nil && accessSubject(access) == id.text("sub") {
-		all = append(all, source{fromAccessToken, access})
+		all = append(all, claimSource{fromAccessToken, access})
 	}
 	who := p.personFromClaims(all)
 	return p.AddUserInfo(ctx, &who, accessToken), nil
@@ -132,7 +132,7 @@ func (p *Provider) personFromLogin(ctx context.Context, idToken, accessToken, no
 
 // Logout returns the provider's logout URL, or "" if it has no logout endpoint. idToken may be
 // empty. After the logout, the provider redirects the browser to returnURL.
-func (p *Provider) Logout(ctx context.Context, idToken, back string) (string, error) {
+func (p *Provider) Logout(ctx context.Context, idToken, returnURL string) (string, error) {
 	d, err := p.discoveryWithin(ctx, minRefreshInterval)
 	if err != nil || d.Logout == "" {
 		return "", err
@@ -143,7 +143,7 @@ func (p *Provider) Logout(ctx context.Context, idToken, back string) (string, er
 	}
 	query := u.Query()
 	query.Set("client_id", p.o.ClientID)
-	query.Set("post_logout_redirect_uri", back)
+	query.Set("post_logout_redirect_uri", returnURL)
 	if idToken != "" {
 		query.Set("id_token_hint", idToken)
 	}

@@ -27,9 +27,9 @@ type Person struct {
 	Login           bool // true for an interactive login, false for a bearer token
 	UserInfoDown    bool // the UserInfo request failed in a way that a retry may fix
 
-	sources      sources
-	userInfoRead bool // UserInfo was queried successfully, or the provider has no such endpoint
-	oktaToken    bool
+	sources           sources
+	userInfoRead      bool // UserInfo was queried successfully, or the provider has no such endpoint
+	isOktaAccessToken bool
 }
 
 // GroupClaim is a claim that lists groups or roles.
@@ -45,34 +45,34 @@ type GroupClaim struct {
 func (c GroupClaim) FromUserInfo() bool { return c.Source == fromUserInfo }
 
 // Unnamed reports whether the provider sent no username, so that Name is only the subject.
-func (who *Person) Unnamed() bool { return who.Name == who.Subject }
+func (p *Person) Unnamed() bool { return p.Name == p.Subject }
 
 // Misses reports whether a claim from an earlier login is unavailable now, because its source was
 // not consulted. Any other absent claim counts as an empty list, which providers omit.
-func (who *Person) Misses(earlier GroupClaim) bool {
-	if who.userInfoRead || slices.ContainsFunc(who.GroupClaims, func(c GroupClaim) bool { return c.Name == earlier.Name }) {
+func (p *Person) Misses(earlier GroupClaim) bool {
+	if p.userInfoRead || slices.ContainsFunc(p.GroupClaims, func(c GroupClaim) bool { return c.Name == earlier.Name }) {
 		return false
 	}
-	return earlier.FromUserInfo() || who.oktaToken && earlier.Source == fromIDToken
+	return earlier.FromUserInfo() || p.isOktaAccessToken && earlier.Source == fromIDToken
 }
 
 // NeedsUserInfo reports whether a bearer token lacks a name or groups that UserInfo may provide.
-func (who *Person) NeedsUserInfo() bool {
-	c := who.sources[0].claims
+func (p *Person) NeedsUserInfo() bool {
+	c := p.sources[0].claims
 	scopes := strings.Fields(strings.Join(slices.Concat(c.list("scope"), c.list("scp")), " "))
-	return slices.Contains(scopes, "openid") && (who.Unnamed() || len(who.GroupClaims) == 0)
+	return slices.Contains(scopes, "openid") && (p.Unnamed() || len(p.GroupClaims) == 0)
 }
 
 // Prefixes of Okta's IDs.
 const (
-	oktaUser   = "00u"
-	oktaClient = "0oa"
+	oktaUserPrefix   = "00u"
+	oktaClientPrefix = "0oa"
 )
 
 // accessSubject returns the subject of an access token. Okta puts the changeable login name in sub,
 // and the ID token's subject in uid. Other providers use uid differently: Authentik's is random.
 func accessSubject(c claims) string {
-	if uid := c.text("uid"); c.text("cid") != "" && strings.HasPrefix(uid, oktaUser) {
+	if uid := c.text("uid"); c.text("cid") != "" && strings.HasPrefix(uid, oktaUserPrefix) {
 		return uid
 	}
 	return c.text("sub")
@@ -87,9 +87,9 @@ func (p *Provider) personFromClaims(all sources) Person {
 	}
 	oktaLogin := all.text("preferred_username")
 	if !who.Login && accessSubject(first) != who.Subject {
-		who.Subject, oktaLogin, who.oktaToken = accessSubject(first), who.Subject, true
+		who.Subject, oktaLogin, who.isOktaAccessToken = accessSubject(first), who.Subject, true
 	}
-	if strings.HasPrefix(who.Subject, oktaUser) && !strings.HasPrefix(oktaLogin, oktaUser) && !strings.HasPrefix(oktaLogin, oktaClient) {
+	if strings.HasPrefix(who.Subject, oktaUserPrefix) && !strings.HasPrefix(oktaLogin, oktaUserPrefix) && !strings.HasPrefix(oktaLogin, oktaClientPrefix) {
 		who.FormerSubject = oktaLogin
 	}
 	for _, s := range all {
@@ -98,7 +98,7 @@ func (p *Provider) personFromClaims(all sources) Person {
 	for _, path := range slices.Compact([]string{p.o.NameClaim, "preferred_username", "email", "sub"}) {
 		switch name := all.text(path); {
 		case name == "":
-		case all.unverified(name):
+		case all.isUnverifiedEmail(name):
 			who.Warnings = append(who.Warnings, fmt.Sprintf("claim %s is not used as the username because it is an unverified email address", path))
 		default:
 			who.Name, who.NameClaim = name, path
@@ -123,7 +123,7 @@ func (p *Provider) roleClaims(all sources) []string {
 
 func (p *Provider) groupClaims(all sources) (found []GroupClaim) {
 	// A roles claim in UserInfo adds to the roles in the tokens; it does not hide them.
-	tokens := slices.DeleteFunc(slices.Clone(all), func(s source) bool { return s.name == fromUserInfo })
+	tokens := slices.DeleteFunc(slices.Clone(all), func(s claimSource) bool { return s.name == fromUserInfo })
 	roles := p.roleClaims(all)
 	if inTokens := p.roleClaims(tokens); slices.ContainsFunc(inTokens, tokens.hasList) {
 		roles = append(roles, inTokens...)
@@ -138,8 +138,8 @@ func (p *Provider) groupClaims(all sources) (found []GroupClaim) {
 			c.Admin = slices.Contains(roles, path) && slices.Contains(c.Values, p.o.AdminRole)
 		case value != nil:
 			c.Unknown = "the claim is not a string, a list of strings or a list of objects with a name"
-		case all.withheld(path) != "":
-			c.Source, c.Unknown = all.withheld(path), "the provider left the list out because it is too long; send only the groups assigned to this application"
+		case all.withheldBy(path) != "":
+			c.Source, c.Unknown = all.withheldBy(path), "the provider left the list out because it is too long; send only the groups assigned to this application"
 		default:
 			continue
 		}

@@ -100,8 +100,8 @@ func New(o Options, log *slog.Logger) *Provider {
 // limitedTransport limits response bodies to maxResponseBytes.
 type limitedTransport struct{ http.RoundTripper }
 
-func (b limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	resp, err := b.RoundTripper.RoundTrip(r)
+func (t limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := t.RoundTripper.RoundTrip(r)
 	if err == nil {
 		resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponseBytes)
 	}
@@ -153,8 +153,8 @@ func (p *Provider) refresh(ctx context.Context) (*discovery, error) {
 
 // discoveryWithin returns a discovery document that is younger than maxAge, fetching it if
 // necessary. Before a redirect, a short maxAge also confirms that the provider is reachable.
-func (p *Provider) discoveryWithin(ctx context.Context, age time.Duration) (*discovery, error) {
-	if known := p.discovery.Load(); known != nil && time.Since(known.fetchedAt) < age {
+func (p *Provider) discoveryWithin(ctx context.Context, maxAge time.Duration) (*discovery, error) {
+	if known := p.discovery.Load(); known != nil && time.Since(known.fetchedAt) < maxAge {
 		return known, nil
 	}
 	return p.refresh(ctx)
@@ -190,15 +190,15 @@ func (d *discovery) check(issuer string) error {
 		return fmt.Errorf("issuer mismatch: the provider reports %q; set issuer-uri to that value", d.Issuer)
 	}
 	for _, at := range []string{d.Authorize, d.Token, d.Device, d.Logout, d.KeysAt} {
-		if at != "" && !secureEndpoint(at, issuer) {
+		if at != "" && !isSecureEndpoint(at, issuer) {
 			return fmt.Errorf("endpoint %q is not a URL or is less secure than the issuer", at)
 		}
 	}
 	return nil
 }
 
-// secureEndpoint reports whether endpoint is a URL that is at least as secure as the issuer.
-func secureEndpoint(endpoint, issuer string) bool {
+// isSecureEndpoint reports whether endpoint is a URL that is at least as secure as the issuer.
+func isSecureEndpoint(endpoint, issuer string) bool {
 	u, err := url.Parse(endpoint)
 	return err == nil && (u.Scheme == "https" || u.Scheme == "http" && !strings.HasPrefix(issuer, "https:"))
 }
@@ -212,8 +212,8 @@ func (d *discovery) hasKey(key *jose.JSONWebKey) bool {
 }
 
 // fetchKeys returns the provider's public signing keys. It skips keys of unknown types.
-func (p *Provider) fetchKeys(ctx context.Context, at string) (keys []jose.JSONWebKey, _ error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, at, http.NoBody)
+func (p *Provider) fetchKeys(ctx context.Context, keysURL string) (keys []jose.JSONWebKey, _ error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, keysURL, http.NoBody)
 	if err != nil {
 		return nil, err
 	}

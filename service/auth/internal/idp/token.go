@@ -43,9 +43,9 @@ func (p *Provider) isForThisClient(c claims) bool {
 	return slices.Contains(c.list("aud"), p.o.ClientID) || cmp.Or(c.text("azp"), c.text("client_id"), c.text("cid")) == p.o.ClientID
 }
 
-// otherType returns the type of a JWT that is neither an access token nor an ID token, or "".
+// unsupportedTokenType returns the type of a JWT that is neither an access token nor an ID token, or "".
 // Providers sign logout tokens, security events and some refresh tokens with the same key and audience.
-func otherType(head *jose.Header, c claims) string {
+func unsupportedTokenType(head *jose.Header, c claims) string {
 	declared, _ := head.ExtraHeaders[jose.HeaderType].(string)
 	// An explicit type (RFC 8725 section 3.11) must be a known one. Okta's ends in "-at+jwt".
 	base, explicit := strings.CutSuffix(strings.TrimPrefix(strings.ToLower(declared), "application/"), "+jwt")
@@ -84,7 +84,7 @@ func (p *Provider) verify(ctx context.Context, token string, audienceOK func(cla
 		return nil, reject("form", "the token is not a signed JWT")
 	}
 	head, known := &jws.Signatures[0].Header, p.discovery.Load()
-	switch kind := otherType(head, c); {
+	switch kind := unsupportedTokenType(head, c); {
 	case !sameIssuer(c.text("iss"), p.o.Issuer):
 		return nil, reject("issuer", fmt.Sprintf("expected issuer %q, got %q", p.o.Issuer, c.text("iss")))
 	case !audienceOK(c):

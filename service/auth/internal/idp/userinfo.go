@@ -23,27 +23,27 @@ const (
 // AddUserInfo returns a copy of person with the claims from the provider's UserInfo endpoint, if it
 // has one. A failure is logged and recorded in the result, and the claims from the tokens still
 // apply.
-func (p *Provider) AddUserInfo(ctx context.Context, who *Person, accessToken string) Person {
+func (p *Provider) AddUserInfo(ctx context.Context, person *Person, accessToken string) Person {
 	d := p.discovery.Load()
 	if d == nil || d.UserInfo == "" {
-		complete := *who
+		complete := *person
 		complete.userInfoRead = true
 		return complete
 	}
-	info, temporary, err := p.fetchUserInfo(ctx, d, accessToken, who.Login)
-	if err == nil && info.text("sub") != who.Subject { // OpenID Connect Core 5.3.2
+	info, temporary, err := p.fetchUserInfo(ctx, d, accessToken, person.Login)
+	if err == nil && info.text("sub") != person.Subject { // OpenID Connect Core 5.3.2
 		err = errors.New("the response is for a different subject")
 	}
 	if err == nil {
-		complete := p.personFromClaims(append(slices.Clone(who.sources), source{fromUserInfo, info}))
+		complete := p.personFromClaims(append(slices.Clone(person.sources), claimSource{fromUserInfo, info}))
 		complete.userInfoRead = true
 		return complete
 	}
 	if p.tryLog("userinfo") {
-		p.log.Warn("failed to query UserInfo; names and groups that only it provides are unknown", "subject", truncateDetail(who.Subject), "error", truncateDetail(err.Error()))
+		p.log.Warn("failed to query UserInfo; names and groups that only it provides are unknown", "subject", truncateDetail(person.Subject), "error", truncateDetail(err.Error()))
 	}
-	partial := *who
-	partial.UserInfoDown, partial.Warnings = temporary, append(slices.Clone(who.Warnings), "the UserInfo request failed: "+truncateDetail(err.Error()))
+	partial := *person
+	partial.UserInfoDown, partial.Warnings = temporary, append(slices.Clone(person.Warnings), "the UserInfo request failed: "+truncateDetail(err.Error()))
 	return partial
 }
 
@@ -57,7 +57,7 @@ func (p *Provider) fetchUserInfo(ctx context.Context, d *discovery, accessToken 
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if !secureEndpoint(d.UserInfo, p.o.Issuer) {
+	if !isSecureEndpoint(d.UserInfo, p.o.Issuer) {
 		return nil, false, fmt.Errorf("endpoint %q is not a URL or is less secure than the issuer", d.UserInfo)
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, d.UserInfo, http.NoBody)
