@@ -13,9 +13,9 @@ type LeaderLoop struct {
 	Name    string                 // identifies the task in the log
 	Leads   func() bool            // reports whether this node is the leader
 	Elected func() <-chan struct{} // optional; returns a channel that closes when Leads may have changed, or nil if it never changes
-	Every   time.Duration
-	Late    bool            // delays the first run until the interval Every has passed since Run was called
-	Wake    <-chan struct{} // optional; a value on this channel triggers a run immediately
+	Every   time.Duration          // the interval between runs
+	Late    bool                   // delays the first run until the interval Every has passed since Run was called
+	Wake    <-chan struct{}        // optional; a value on this channel triggers a run immediately
 	Log     *slog.Logger
 }
 

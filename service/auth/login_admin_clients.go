@@ -61,7 +61,7 @@ func (s *Service) Holders() (all []string) {
 	})
 }
 
-// list removes the outdated entries and describes the rest. It calls outdated with h.mu held.
+// list removes the outdated entries and describes the rest. It calls outdated with c.mu held.
 func (c *adminClients) list(outdated func(adminClient, adminLogin) bool) (all []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

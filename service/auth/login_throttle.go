@@ -110,7 +110,7 @@ func (t *loginThrottle) reserve(p throttleKey, now time.Time, mayWait bool) (*lo
 }
 
 // attemptsFor returns the attempts for p, and starts a new window if the last window has expired.
-// The caller holds g.mu.
+// The caller holds t.mu.
 func (t *loginThrottle) attemptsFor(p throttleKey, now time.Time) *loginAttempts {
 	a := t.attempts[p]
 	if a == nil {
@@ -174,7 +174,7 @@ func (t *loginThrottle) abandon(p throttleKey) {
 
 // evict removes the keys whose window has expired. If the map is still full, it clears the map,
 // because the throttle cannot slow down an attacker with that many addresses anyway. The caller
-// holds g.mu.
+// holds t.mu.
 func (t *loginThrottle) evict(now time.Time) {
 	for p, a := range t.attempts {
 		if now.Sub(a.windowStart) > failureWindow && a.pendingCount == 0 {

@@ -34,7 +34,7 @@ func (c *groupClaim) isExpired() bool {
 	return c.Unknown != "" && time.Since(time.UnixMilli(c.Read)) > maxSSOSessionTTL
 }
 
-// groupClaims returns the stored claims. o may be nil.
+// groupClaims returns the stored claims. u may be nil.
 func (u *externalUser) groupClaims() []groupClaim {
 	if u == nil || u.Login == nil {
 		return nil
@@ -42,7 +42,7 @@ func (u *externalUser) groupClaims() []groupClaim {
 	return u.Login.GroupClaims
 }
 
-// lastKnown returns the stored values of a claim that is now unknown. o may be nil.
+// lastKnown returns the stored values of a claim that is now unknown. u may be nil.
 func (u *externalUser) lastKnown(name string, current []idp.GroupClaim) (last groupClaim) {
 	for _, c := range u.groupClaims() {
 		if c.Name == name {

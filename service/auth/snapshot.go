@@ -62,7 +62,7 @@ func (a *account) findRule(match func(*rule) bool) *rule {
 }
 
 // hasRule reports whether the account is an administrator or has a rule that satisfies match. For a
-// token, the same must hold for its creator. u may be nil.
+// token, the same must hold for its creator. a may be nil.
 func (a *account) hasRule(match func(*rule) bool) bool {
 	return a != nil && (a.admin || a.findRule(match) != nil) && (a.creator == nil || a.creator.hasRule(match))
 }

@@ -12,7 +12,7 @@ const permissionPollInterval = 250 * time.Millisecond
 // fingerprintSeed seeds snapshot fingerprints, which are never shared with another process.
 var fingerprintSeed = maphash.MakeSeed() //nolint:gochecknoglobals // read only
 
-// setGeneration assigns the generation of d. The tables are reloaded periodically, so the
+// setGeneration assigns the generation of s. The tables are reloaded periodically, so the
 // generation advances only if the permissions differ from previous, which may be nil.
 func (s *snapshot) setGeneration(previous *snapshot) {
 	s.fingerprint, s.generation = 0, 0

@@ -77,7 +77,7 @@ func (s *snapshotStore) Store(tables *snapshot) {
 }
 
 // rebuild adds the current records to the table data in d, and installs the result. The caller
-// holds x.mu.
+// holds s.mu.
 func (s *snapshotStore) rebuild(d snapshot) {
 	d.recordVersion, d.recordAccounts, d.tokens = s.changes.Load(), map[string]*account{}, map[[sha256.Size]byte]*activeToken{}
 	if s.namedTokens != nil {

@@ -42,8 +42,8 @@ type Permission struct {
 // scope and the current permissions of its creator (Maker) allow it.
 type NamedToken struct {
 	Name    string       `json:"name"`
-	Maker   string       `json:"username"`
-	Admin   bool         `json:"admin"` // the token has administrator permissions instead of a scope
+	Maker   string       `json:"username"` // the creator
+	Admin   bool         `json:"admin"`    // the token has administrator permissions instead of a scope
 	Scope   []Permission `json:"scope"`
 	Created int64        `json:"created"` // the creation time; all times are in Unix milliseconds
 	Expires int64        `json:"expires"`

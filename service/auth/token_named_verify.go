@@ -66,7 +66,7 @@ func (s *snapshot) addToken(name string, t *tokenRecord, previous *snapshot) {
 	s.recordAccounts[name], s.tokens[t.hash()] = p.account, p
 }
 
-// hasToken reports whether d contains the token with the same scope.
+// hasToken reports whether s contains the token with the same scope.
 func (s *snapshot) hasToken(t *tokenRecord) bool {
 	known := s.tokens[t.hash()]
 	return known != nil && slices.Equal(known.Scope, t.Scope)

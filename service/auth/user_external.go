@@ -83,7 +83,7 @@ func (s *snapshot) addExternalUser(names []string, o *externalUser) {
 	}
 }
 
-// reflectsRecord reports whether d already reflects the record o. While another request stores a
+// reflectsRecord reports whether s already reflects the record o. While another request stores a
 // record, it can be readable shortly before the snapshot includes it.
 func (s *snapshot) reflectsRecord(name string, o *externalUser) bool {
 	u := s.recordAccounts[name]

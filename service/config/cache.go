@@ -35,7 +35,7 @@ type shard struct {
 
 	mu           sync.RWMutex // guards the following fields and all fields of the entries
 	entries      map[Key]*entry
-	withCanaries map[*entry]struct{}          // entries with gray copies
+	withCanaries map[*entry]struct{}          // entries with canary versions
 	watched      []*entry                     // entries with waiters
 	onDigest     func(k Key, was, now uint64) // set by FollowDigests; may be nil
 	_            [48]byte                     // padding against false sharing
@@ -80,7 +80,7 @@ func (c *Cache) Get(k Key) *Item {
 	return it
 }
 
-// Keys returns the keys of the configs that have a formal copy and satisfy match, in unspecified
+// Keys returns the keys of the configs that have a main version and satisfy match, in unspecified
 // order.
 func (c *Cache) Keys(match func(Key) bool) (keys []Key) {
 	all, _ := c.ByID(nil)
@@ -107,7 +107,7 @@ func (c *Cache) forEach(fn func(*entry)) {
 	}
 }
 
-// forEachGrayed is like forEach, but visits only entries with gray copies.
+// forEachGrayed is like forEach, but visits only entries with canary versions.
 func (c *Cache) forEachGrayed(fn func(*entry)) {
 	for i := range c.shards {
 		s := &c.shards[i]
@@ -195,7 +195,7 @@ func (e *entry) removeIfUnused() {
 	}
 }
 
-// setFormal replaces the formal copy. As in Nacos, listeners are notified only if the content
+// setFormal replaces the main version. As in Nacos, listeners are notified only if the content
 // changed.
 func (c *Cache) setFormal(k Key, n *Copy) {
 	c.update(k, func(it *Item) (*Item, bool) {
@@ -204,12 +204,12 @@ func (c *Cache) setFormal(k Key, n *Copy) {
 	})
 }
 
-// removeFormal removes the config with its gray copies.
+// removeFormal removes the config with its canary versions.
 func (c *Cache) removeFormal(k Key) {
 	c.update(k, func(it *Item) (*Item, bool) { return nil, it != nil })
 }
 
-// setGray adds or replaces a gray copy.
+// setGray adds or replaces a canary version.
 func (c *Cache) setGray(k Key, g grayEntry) {
 	c.update(k, func(it *Item) (*Item, bool) {
 		old, oldRule := it.grayNamed(g.Gray)
@@ -218,7 +218,7 @@ func (c *Cache) setGray(k Key, g grayEntry) {
 	})
 }
 
-// removeGray removes a gray copy.
+// removeGray removes a canary version.
 func (c *Cache) removeGray(k Key, name string) {
 	c.update(k, func(it *Item) (*Item, bool) {
 		old, _ := it.grayNamed(name)
@@ -244,7 +244,7 @@ func (c *Cache) snapshot() map[Key]*Item {
 	return m
 }
 
-// GrayOnly returns the configs that have gray copies, but no formal one.
+// GrayOnly returns the configs that have canary versions, but no main version.
 func (c *Cache) GrayOnly() (all []Key) {
 	c.forEachGrayed(func(e *entry) {
 		if e.item.Formal == nil {

@@ -60,7 +60,7 @@ func newContentCache(db *persistence.DB, maxBytes int64) contentCache {
 	}}
 }
 
-// put stores the content of a copy that was just written or read.
+// put stores the content of a version that was just written or read.
 func (cc contentCache) put(c *Copy, content string) { cc.cache.Set(c, newText(c, content)) }
 
 // get returns the content of c. Concurrent callers share one database read. An error that satisfies
@@ -81,7 +81,7 @@ func (cc contentCache) get(ctx context.Context, k Key, c *Copy) (*Text, error) {
 	})
 }
 
-// evictReplaced evicts the content of the copies that are in old but not in now.
+// evictReplaced evicts the content of the versions that are in old but not in now.
 func (cc contentCache) evictReplaced(old, now *Item) {
 	if old == nil || old == now {
 		return
@@ -97,8 +97,8 @@ func (cc contentCache) evictReplaced(old, now *Item) {
 	}
 }
 
-// readChosen returns the content of the copy that choose selects, or nil if choose returns nil. It
-// retries if the config changes during the read.
+// readChosen returns the content of the version that choose selects, or nil if choose returns nil.
+// It retries if the config changes during the read.
 func (s *Service) readChosen(ctx context.Context, k Key, choose func(*Item) *Copy) (*Text, error) {
 	for range maxReadAttempts {
 		it := s.cache.Get(k)
@@ -179,8 +179,8 @@ func (s *Service) Packed(t *Text, pack func() []byte) []byte {
 	return t.packed
 }
 
-// Text returns the named copy of a config with its content, or nil if it does not exist. An empty
-// name selects the formal copy.
+// Text returns the named version of a config with its content, or nil if it does not exist. An
+// empty name selects the main version.
 func (s *Service) Text(ctx context.Context, k Key, gray string) (*Text, error) {
 	return s.readChosen(ctx, k, func(it *Item) *Copy { return it.copyNamed(gray) })
 }
@@ -191,7 +191,7 @@ const (
 	maxBatchBytes = 4 << 20
 )
 
-// EachText sorts found by ID and calls fn with the formal content of each config. It skips configs
+// EachText sorts found by ID and calls fn with the main version of each config. It skips configs
 // that are unreadable or have been removed. It reads in batches of a few megabytes.
 func (s *Service) EachText(ctx context.Context, found []Found, fn func(x Found, content []byte)) error {
 	slices.SortFunc(found, byID)
@@ -226,7 +226,8 @@ func (s *Service) visitFormal(ctx context.Context, x Found, read persistence.Tex
 	return s.visitCopy(ctx, x, "", fn)
 }
 
-// visitCopy calls fn with the content of the named copy, unless the copy is removed or unreadable.
+// visitCopy calls fn with the content of the named version, unless the version is removed or
+// unreadable.
 func (s *Service) visitCopy(ctx context.Context, x Found, gray string, fn func(x Found, content []byte)) error {
 	t, err := s.Text(ctx, *x.Key, gray)
 	switch {
@@ -240,7 +241,7 @@ func (s *Service) visitCopy(ctx context.Context, x Found, gray string, fn func(x
 	return nil
 }
 
-// SearchTexts is like SearchCopies, but passes only formal copies to fn.
+// SearchTexts is like SearchCopies, but passes only main versions to fn.
 func (s *Service) SearchTexts(ctx context.Context, found []Found, fn func(x Found, content []byte)) error {
 	return s.SearchCopies(ctx, found, func(x Found, gray string, content []byte) {
 		if gray == "" {
@@ -249,8 +250,9 @@ func (s *Service) SearchTexts(ctx context.Context, found []Found, fn func(x Foun
 	})
 }
 
-// SearchCopies calls fn for the formal copies in found, with an empty gray name, and then for their
-// gray copies. It may read every config, so it counts toward the limit on concurrent searches.
+// SearchCopies calls fn for the main versions in found, with an empty canary name, and then for
+// their canary versions. It may read every config, so it counts toward the limit on concurrent
+// searches.
 func (s *Service) SearchCopies(ctx context.Context, found []Found, fn func(x Found, gray string, content []byte)) error {
 	if len(found) == 0 {
 		return nil

@@ -25,7 +25,7 @@ type index struct {
 	byNameAcrossTenants *tree      // by name, then by namespace
 	tenants             map[string]Counts
 	totals              Counts
-	configCount         int // all configs, including gray-only configs
+	configCount         int // all configs, including those with only canary versions
 	facets              facets
 }
 
@@ -41,9 +41,9 @@ func newIndex() *index {
 }
 
 // newTree returns an empty tree sorted by the given comparisons, in order of precedence.
-func newTree(author ...func(a, b Found) int) *tree {
+func newTree(comparisons ...func(a, b Found) int) *tree {
 	return btree.NewG(btreeDegree, func(a, b Found) bool {
-		for _, compare := range author {
+		for _, compare := range comparisons {
 			if c := compare(a, b); c != 0 {
 				return c < 0
 			}
@@ -61,7 +61,7 @@ func byName(a, b Found) int {
 	return strings.Compare(a.Key.Group, b.Key.Group)
 }
 
-// isListed reports whether the item appears in lists, which requires a formal copy with metadata.
+// isListed reports whether the item appears in lists, which requires a main version with metadata.
 func (it *Item) isListed() bool { return it != nil && it.Formal != nil && it.Formal.About != nil }
 
 // replace updates the index after the item of k changed. The caller holds the shard lock.

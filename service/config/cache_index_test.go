@@ -83,9 +83,9 @@ func TestRecountOnlyWhenUsageIsWrong(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		go func() { _ = s.Run(ctx) }()
-		for want, author := range []*config.Service{s, careless} {
-			publish(t, author, config.Publish{Key: config.Key{Group: "G", DataID: strconv.Itoa(want)}, Content: "x"})
-			publish(t, author, config.Publish{Key: config.Key{Tenant: "dev", Group: "G", DataID: strconv.Itoa(want)}, Content: "x"})
+		for want, svc := range []*config.Service{s, careless} {
+			publish(t, svc, config.Publish{Key: config.Key{Group: "G", DataID: strconv.Itoa(want)}, Content: "x"})
+			publish(t, svc, config.Publish{Key: config.Key{Tenant: "dev", Group: "G", DataID: strconv.Itoa(want)}, Content: "x"})
 			time.Sleep(3*time.Hour + time.Minute)
 			if len(recounts) != want {
 				t.Errorf("counted %d times, not %d", len(recounts), want)

@@ -17,8 +17,8 @@ const loadPageSize = 1000
 type loadState struct {
 	requested service.Signal // asks Run to call Load
 	done      atomic.Bool    // the first Load has finished
-	// orphans holds the removals of orphaned gray copies. It needs no lock: only the first Load adds
-	// to it, and Run drains it afterward.
+	// orphans holds the removals of orphaned canary versions. It needs no lock: only the first Load
+	// adds to it, and Run drains it afterward.
 	orphans []persistence.RemoveGray
 }
 
@@ -138,7 +138,7 @@ func (s *Service) loadGray(ctx context.Context, r *persistence.Gray, before map[
 	return nil
 }
 
-// recordIfOrphaned reports whether a gray copy predates the removal of its config, and if so
+// recordIfOrphaned reports whether a canary version predates the removal of its config, and if so
 // records it for deletion. Earlier releases left such rows behind. Only the first Load checks for
 // them.
 func (s *Service) recordIfOrphaned(ctx context.Context, r *persistence.Gray) (bool, error) {
@@ -153,7 +153,7 @@ func (s *Service) recordIfOrphaned(ctx context.Context, r *persistence.Gray) (bo
 	return true, nil
 }
 
-// removeOrphanedGrays deletes the orphaned gray copies that Load found, unless they have been
+// removeOrphanedGrays deletes the orphaned canary versions that Load found, unless they have been
 // published again.
 func (s *Service) removeOrphanedGrays(ctx context.Context) error {
 	return s.loads.drainOrphans(func(op persistence.RemoveGray) error {
@@ -198,8 +198,8 @@ func (s *Service) copyFromRow(r *persistence.ConfigInfo, tags string) *Copy {
 	return c
 }
 
-// grayFromRow builds a gray copy from a full row. It reports false if the content is unreadable or
-// the rule is unsupported.
+// grayFromRow builds a canary version from a full row. It reports false if the content is
+// unreadable or the rule is unsupported.
 func (s *Service) grayFromRow(r *persistence.Gray) (grayEntry, bool) {
 	if r.Err != nil {
 		s.o.Log.Error("failed to read rollout version of config", "data_id", r.DataID, "group", r.Group, "namespace", r.Tenant, "gray", r.Name, "error", r.Err)

@@ -69,7 +69,7 @@ type Found struct {
 // About returns the config's metadata.
 func (f Found) About() *About { return f.Item.Formal.About }
 
-// Gray reports whether the config has gray (canary) copies.
+// Gray reports whether the config has canary versions (Nacos: gray).
 func (f Found) Gray() bool { return len(f.Item.grays) > 0 }
 
 // row converts f to a database row without content.

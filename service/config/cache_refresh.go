@@ -73,8 +73,8 @@ func (s *Service) readStored(ctx context.Context, k Key, old *Item) (r storedCon
 	return r, nil
 }
 
-// currentGrays reads the gray copies of a config, omitting orphans that a Nacos server left behind
-// when it removed the formal copy.
+// currentGrays reads the canary versions of a config, omitting orphans that a Nacos server left
+// behind when it removed the main version.
 func (s *Service) currentGrays(ctx context.Context, k Key, formal bool) ([]persistence.Gray, error) {
 	grays, err := s.db.LiveGrays(ctx, k)
 	if err != nil || formal || len(grays) == 0 {
@@ -93,7 +93,7 @@ func (s *Service) replaceItem(k Key, old, now *Item) bool {
 	return s.cache.compareAndSwap(k, old, now)
 }
 
-// sameRow reports whether two copies have the same modification time, type and metadata.
+// sameRow reports whether two versions have the same modification time, type and metadata.
 func (c *Copy) sameRow(n *Copy) bool {
 	return c.Modified == n.Modified && c.Type == n.Type && c.About.equal(n.About)
 }
@@ -112,7 +112,7 @@ func (s *Service) Compare(ctx context.Context, keys []Key) (stale int, err error
 			continue
 		}
 		errs = errors.Join(errs, s.Refresh(ctx, k))
-		if digests[k].Formal || s.cache.Get(k) != old { // orphaned gray copies always differ, so they do not count
+		if digests[k].Formal || s.cache.Get(k) != old { // orphaned canary versions always differ, so they do not count
 			stale++
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// GrayCopy is a cached gray copy with its rule.
+// GrayCopy is a cached canary version with its rule.
 type GrayCopy struct {
 	Name string // "beta", "tag_" plus the tag, or any other name for a label rule
 	Rule string // the stored JSON
@@ -18,7 +18,7 @@ type GrayCopy struct {
 	*Copy
 }
 
-// Grays returns the gray copies of a config, in the order in which they are tried.
+// Grays returns the canary versions of a config, in the order in which they are tried.
 func (it *Item) Grays() []GrayCopy {
 	if it == nil {
 		return nil
@@ -116,7 +116,7 @@ func clientIdentity(l Listener) any {
 // Counts holds config counts.
 type Counts struct {
 	Total int `json:"total"`
-	Gray  int `json:"gray"` // configs with gray copies
+	Gray  int `json:"gray"` // configs with canary versions
 }
 
 // add adds delta to each count that includes the item.

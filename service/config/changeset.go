@@ -19,7 +19,7 @@ import (
 type Set struct {
 	Tenant string
 	Name   string // the operation, such as "import"
-	By     Author
+	By     Author // the author
 	Writes []*Write
 	Extras []Extra
 	Halts  bool `json:",omitempty"` // stop on error: abort at the first write that fails for a reason other than a conflict
@@ -35,7 +35,7 @@ type Set struct {
 	sink func(context.Context, *Write) error // receives the planned writes; set only by Propose
 
 	mu           sync.Mutex            // guards the following fields and, during planning, Tenant and Writes
-	plannedMD5   map[versionRef]string // the MD5 of each copy after the writes planned so far
+	plannedMD5   map[versionRef]string // the MD5 of each version after the writes planned so far
 	contentBytes int
 }
 
@@ -44,7 +44,7 @@ type versionRef struct {
 	gray string
 }
 
-// Write is one step of a Set. It succeeds only if its copy is unchanged since planning.
+// Write is one step of a Set. It succeeds only if its target is unchanged since planning.
 type Write struct {
 	Key           Key
 	Gray          string `json:",omitempty"`
@@ -55,7 +55,7 @@ type Write struct {
 	Err error          `json:"-"` // set by Apply if the write was skipped
 }
 
-// String returns GROUP/DATAID, followed by the gray name if there is one.
+// String returns GROUP/DATAID, followed by the canary name if there is one.
 func (w *Write) String() string {
 	return strings.TrimSpace(w.Key.Group + "/" + w.Key.DataID + " " + w.Gray)
 }
@@ -159,8 +159,8 @@ func (c *Set) add(ctx context.Context, w *Write) error {
 	return nil
 }
 
-// storedMD5 returns the MD5 of a copy in the database, or ExpectAbsent. It ignores content errors,
-// so that a copy that cannot be decrypted can still be replaced.
+// storedMD5 returns the MD5 of a version in the database, or ExpectAbsent. It ignores content
+// errors, so that a version that cannot be decrypted can still be replaced.
 func (s *Service) storedMD5(ctx context.Context, k Key, gray string) (string, error) {
 	if gray != "" {
 		g, err := s.db.Gray(ctx, k, gray)
@@ -176,7 +176,7 @@ func (s *Service) storedMD5(ctx context.Context, k Key, gray string) (string, er
 	return cmp.Or(r.MD5, ExpectAny), nil // a manually inserted row may have no MD5
 }
 
-// precondition is the state that an op requires of the copy that it writes.
+// precondition is the state that an op requires of the version that it writes.
 type precondition struct {
 	md5             string
 	absent, present bool

@@ -20,7 +20,7 @@ const maxConcurrentWrites = 32
 
 // Applied is the result of a change set.
 type Applied struct {
-	Done    int      `json:"done"`
+	Done    int      `json:"done"`    // the number of changes that were applied
 	Skipped []string `json:"skipped"` // the skipped changes, each with its reason
 }
 

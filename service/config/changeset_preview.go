@@ -29,7 +29,7 @@ func (s *Service) Project(k Key, it *Item, name, md5, rule string) *Item {
 	}
 	stored, _ := persistence.ParseGrayRule(rule)
 	compiled, ok := s.compileFor(k, stored)
-	if !ok { // no client receives a copy whose rule is unknown
+	if !ok { // no client receives a version whose rule is unknown
 		return it
 	}
 	return it.withGray(grayEntry{compiled, rule, &Copy{MD5: md5, Gray: name}})

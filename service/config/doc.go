@@ -3,10 +3,11 @@
 //
 // # Model
 //
-// A config is identified by a [Key]. It has at most one formal (stable) copy, and may have gray
-// (canary) copies, each with a rule that selects clients. A client receives the first gray copy that
-// matches it, or else the formal copy. An [Item] is a snapshot of a config's copies. A [Copy] holds
-// the MD5 and metadata of one version, and a [Text] adds its content.
+// A config is identified by a [Key]. It has at most one main version, and may have canary versions,
+// each with a rule that selects clients. Identifiers follow Nacos and call these "formal" and "gray".
+// A client receives the first canary version that matches it, or else the main version. An [Item] is
+// a snapshot of a config's versions. A [Copy] holds the MD5 and metadata of one version, and a [Text]
+// adds its content.
 //
 // The database is the source of truth. [Cache] holds the Item and the listeners of every config. A
 // separate size-limited cache holds content, and reads the database on a miss. An operation on
@@ -19,7 +20,7 @@
 //     approvals and diverts planned and dry-run writes.
 //   - Requests never modify the cached items directly. Service.handleCommit applies committed ops, and
 //     Load and Refresh use compare-and-swap, so that they cannot overwrite a later commit.
-//   - Items and copies are immutable, so readers use them without a lock. Content is cached by *Copy,
+//   - Items and Copies are immutable, so readers use them without a lock. Content is cached by *Copy,
 //     so it always matches its MD5.
 //   - [Cache.Watch] compares and subscribes under one lock, so a listener misses no change.
 //   - The writes of a Set are compare-and-set operations (except metadata updates), so a set can be

@@ -51,7 +51,7 @@ func (s *Service) Export(ctx context.Context, e Export, authorize Permit) (*Expo
 	return x, service.Stored(err)
 }
 
-// WriteTo writes the archive: one entry with the current formal content of each config, followed by
+// WriteTo writes the archive: one entry with the current main version of each config, followed by
 // the metadata. If shown is nil, content is written unchanged.
 func (x *Exported) WriteTo(ctx context.Context, w io.Writer, v2 bool, shown Shown) error {
 	z := zip.NewWriter(w)

@@ -8,14 +8,14 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// Viewer holds the client attributes that determine which copy of a config the client receives.
+// Viewer holds the client attributes that determine which version of a config the client receives.
 type Viewer struct {
 	IP     string
 	Tag    string
 	Labels Labels
 }
 
-// GrayRule decides which clients read a gray copy.
+// GrayRule decides which clients read a canary version.
 type GrayRule = persistence.GrayRule
 
 // compiledRule is a GrayRule compiled for matching.
@@ -27,7 +27,7 @@ type compiledRule struct {
 	priority    int64
 }
 
-// compileRule compiles r. It reports false for an invalid or unknown rule, whose copy no client
+// compileRule compiles r. It reports false for an invalid or unknown rule, whose version no client
 // receives.
 func compileRule(r persistence.GrayRule) (compiledRule, bool) {
 	switch r.Type {
@@ -43,14 +43,15 @@ func compileRule(r persistence.GrayRule) (compiledRule, bool) {
 	}
 }
 
-// Limits on the name of a gray copy (the column width, in characters) and on its rule (in bytes).
+// Limits on the name of a canary version (the column width, in characters) and on its rule (in
+// bytes).
 const (
 	maxGrayNameLength = 50
 	maxGrayRuleBytes  = 4096
 )
 
-// checkGray validates the name and rule of a gray copy. Clients recognize beta and tag copies by
-// name, so those two kinds must use their conventional names.
+// checkGray validates the name and rule of a canary version. Clients recognize beta and tag
+// versions by name, so those two kinds must use their conventional names.
 func checkGray(name string, r GrayRule) error {
 	if name == "" || !isValidName(name) || utf16Length(name) > maxGrayNameLength {
 		return badParamf("invalid grayName: must consist of 1 to %d letters, digits, underscores, hyphens, dots or colons", maxGrayNameLength)

@@ -10,16 +10,17 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Base describes the formal version on which a gray copy is based. It is derived from the config
-// history, so all nodes agree on it, and it is also available for gray copies that Nacos published.
+// Base describes the main version on which a canary version is based. It is derived from the config
+// history, so all nodes agree on it, and it is also available for canary versions that Nacos
+// published.
 type Base struct {
-	MD5 string `json:"baseMd5"` // empty if there was no formal version or it is no longer known
+	MD5 string `json:"baseMd5"` // empty if there was no main version or it is no longer known
 	// Outdated is set if the main version has changed since the rollout started, and the canary
 	// version lacks that change.
 	Outdated bool `json:"outdated"`
 }
 
-// BaseOf returns the base of a gray copy, or the zero value if the copy does not exist.
+// BaseOf returns the base of a canary version, or the zero value if the version does not exist.
 func (s *Service) BaseOf(ctx context.Context, k Key, name string) (Base, error) {
 	g, err := s.Gray(ctx, k, name)
 	if err != nil || g == nil {
@@ -32,8 +33,8 @@ func (s *Service) BaseOf(ctx context.Context, k Key, name string) (Base, error) 
 	return s.computeBase(ctx, g, formal)
 }
 
-// computeBase finds the base of g in the history. formal is the current formal row, or nil. The
-// caller must read it before this call, so that the history includes it.
+// computeBase finds the base of g in the history. formal is the main version's current row, or nil.
+// The caller must read it before this call, so that the history includes it.
 func (s *Service) computeBase(ctx context.Context, g *GrayRow, formal *Row) (Base, error) {
 	if formal == nil {
 		return Base{}, nil
@@ -67,7 +68,7 @@ func rowsSince(g *GrayRow, rows []HistoryRow) (since []HistoryRow, complete bool
 	n := slices.IndexFunc(rows, func(h HistoryRow) bool {
 		return h.PublishType == "gray" && strings.TrimSpace(h.Op) != "U" && ReleaseOf(&h).Gray == g.Name
 	})
-	if n < 0 || strings.TrimSpace(rows[n].Op) != "I" { // Nacos before 2.5 records no history for gray copies
+	if n < 0 || strings.TrimSpace(rows[n].Op) != "I" { // Nacos before 2.5 records no history for canary versions
 		n = slices.IndexFunc(rows, func(h HistoryRow) bool { return precedes(h.Modified, g.Created) })
 	}
 	if n < 0 {
@@ -128,8 +129,9 @@ func editDistance(a, b []string) int {
 	return len(a) + len(b) - 2*common[len(b)]
 }
 
-// checkPromotion verifies that promoting g would not overwrite a later formal change. It returns
-// the precondition for the publish, so that the promotion replaces only the version checked here.
+// checkPromotion verifies that promoting g would not overwrite a later change to the main version.
+// It returns the precondition for the publish, so that the promotion replaces only the version
+// checked here.
 func (s *Service) checkPromotion(ctx context.Context, g *GrayRow, expect string) (string, error) {
 	formal, err := s.Detail(ctx, g.ConfigKey)
 	if err != nil {

@@ -1,6 +1,6 @@
 package config
 
-// Candidate is a gray copy together with the result of matching its rule against a client.
+// Candidate is a canary version together with the result of matching its rule against a client.
 type Candidate struct {
 	*Copy
 
@@ -8,7 +8,7 @@ type Candidate struct {
 	Matches bool
 }
 
-// Candidates returns the gray copies in the order in which View tries them.
+// Candidates returns the canary versions in the order in which View tries them.
 func (it *Item) Candidates(v Viewer) []Candidate {
 	if it == nil {
 		return nil

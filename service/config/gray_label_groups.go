@@ -29,8 +29,8 @@ type Places struct {
 
 const (
 	// labelGracePeriod is how long an address retains its labels after its last instance is
-	// deregistered, so that a reconnecting or restarting client does not briefly receive the formal
-	// copy.
+	// deregistered, so that a reconnecting or restarting client does not briefly receive the main
+	// version.
 	labelGracePeriod = time.Minute
 	// minRescanInterval is the minimum time between two scans of the instances.
 	minRescanInterval = 100 * time.Millisecond

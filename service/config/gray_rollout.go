@@ -13,8 +13,8 @@ import (
 type Widening struct {
 	Key Key
 	To  string // the new target: comma-separated addresses and selectors
-	// From and MD5, if not empty, are the target list and the MD5 that the beta copy must currently
-	// have.
+	// From and MD5, if not empty, are the target list and the MD5 that the beta version must
+	// currently have.
 	From, MD5 string
 	By        Author
 }
@@ -50,7 +50,7 @@ func CheckBetaIPs(list string) error {
 	return err
 }
 
-// Grayed returns the sorted keys of the configs that have gray copies. It does not scan other
+// Grayed returns the sorted keys of the configs that have canary versions. It does not scan other
 // configs.
 func (c *Cache) Grayed() []Key {
 	var all []Key

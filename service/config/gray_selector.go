@@ -16,9 +16,9 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// selectorSet holds the selectors (share:, net:, label: and zone:) in the address list of a beta copy.
-// No client address equals a selector, so a server that does not support selectors serves those
-// clients the formal copy.
+// selectorSet holds the selectors (share:, net:, label: and zone:) in the address list of a beta
+// version. No client address equals a selector, so a server that does not support selectors serves
+// those clients the main version.
 type selectorSet struct {
 	share  uint64 // the share of clients that is selected, in units of 1/fullShare
 	seed   uint64 // derived from the config key, so each config has different canary clients
@@ -227,7 +227,7 @@ func (s *Service) compileFor(k Key, stored GrayRule) (compiledRule, bool) {
 	return r, ok
 }
 
-// selectors returns the selectors of the item's beta copy, or nil if there are none.
+// selectors returns the selectors of the item's beta version, or nil if there are none.
 func (it *Item) selectors() *selectorSet {
 	if it == nil {
 		return nil

@@ -40,8 +40,8 @@ func (s *Service) isHidden(ctx context.Context, h *HistoryRow) bool {
 	return s.HistoryStart(ctx, h.Tenant).Excludes(h)
 }
 
-// History lists the versions of a config and of its gray copies, newest first,
-// without their content.
+// History lists the past main and canary versions of a config, newest first, without their
+// content.
 func (s *Service) History(ctx context.Context, k Key, pageNo, size int) (HistoryPage, error) {
 	if err := checkPage(pageNo, size); err != nil {
 		return HistoryPage{}, err
@@ -160,8 +160,8 @@ func (s *Service) leaderLoop(name string, every time.Duration) service.LeaderLoo
 	return service.LeaderLoop{Name: name, Leads: s.o.Leads, Elected: s.o.Elected, Every: every, Late: true, Log: s.o.Log}
 }
 
-// cleanUpLegacyData removes orphaned gray copies and merges aggregate configs. The leader runs it
-// once. Failures are only logged; it returns false if ctx was canceled.
+// cleanUpLegacyData removes orphaned canary versions and merges aggregate configs. The leader runs
+// it once. Failures are only logged; it returns false if ctx was canceled.
 func (s *Service) cleanUpLegacyData(ctx context.Context) bool {
 	if err := s.removeOrphanedGrays(ctx); err != nil && ctx.Err() == nil {
 		s.o.Log.Warn("failed to remove rollouts of deleted configs from the database", "error", err)

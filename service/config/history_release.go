@@ -46,7 +46,7 @@ const (
 	releaseGrayRemove = "gray_remove"
 )
 
-// isRemoval reports whether the release removed a config or a gray copy.
+// isRemoval reports whether the release removed a config or a canary version.
 func (r *Release) isRemoval() bool { return r.Kind == releaseRemove || r.Kind == releaseGrayRemove }
 
 // extInfo is the JSON in the ext_info column of a history row. A nil field was not recorded.
@@ -198,9 +198,10 @@ func (s *Service) ReleaseNames(ctx context.Context, k Key) (map[string]string, e
 	return names, err
 }
 
-// NewestRelease returns the version name of the latest formal release, or "" if it is unknown.
+// NewestRelease returns the version name of the latest release of the main version, or "" if it is
+// unknown.
 func (s *Service) NewestRelease(ctx context.Context, k Key) (string, error) {
-	const maxRows = 20 // the newest rows may belong to gray copies
+	const maxRows = 20 // the newest rows may belong to canary versions
 	p, err := s.History(ctx, k, 1, maxRows)
 	if err != nil {
 		return "", err
@@ -217,7 +218,7 @@ func (s *Service) NewestRelease(ctx context.Context, k Key) (string, error) {
 type ReleaseText struct {
 	Release
 	Content  string  `json:"content"`
-	Replaced *string `json:"previous"`
+	Replaced *string `json:"previous"` // the previous content, or nil
 
 	// Stable is the content of the main version when a rollout started or ended. The clients of the
 	// rollout received it before the start and after the end.

@@ -287,8 +287,8 @@ func (s *Service) publishState(ctx context.Context, t versionRef, current, next 
 	return s.publishFormal(ctx, p, p.Absent)
 }
 
-// hasRemainingGrays reports whether a config has a gray copy that the change set in ctx does not
-// remove.
+// hasRemainingGrays reports whether a config has a canary version that the change set in ctx does
+// not remove.
 func (s *Service) hasRemainingGrays(ctx context.Context, k Key) bool {
 	c, _ := ctx.Value(setKey{}).(*Set)
 	it := s.cache.Get(k)

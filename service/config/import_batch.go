@@ -57,7 +57,7 @@ func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, opt
 	return &m.out, nil
 }
 
-// flush applies the pending change set, if any, and adds its results to m.out.
+// flush applies the pending change set, if any, and adds its results to p.out.
 func (p *batchPublisher) flush(ctx context.Context) error {
 	if p.set == nil {
 		return nil

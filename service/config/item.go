@@ -16,18 +16,18 @@ type Copy struct {
 	Size         int    // content length in bytes
 	MD5          string // the MD5 of the content, in lowercase hex
 	EncryptedKey string // the wrapped data key if a client encrypted the content
-	Type         string // gray copies inherit the formal type; empty if unknown
+	Type         string // canary versions inherit the main version's type; empty if unknown
 	Modified     int64  // Unix milliseconds
-	Gray         string // the gray name, such as "beta" or "tag_blue"; empty for the formal copy
+	Gray         string // the canary name, such as "beta" or "tag_blue"; empty for the main version
 
-	About *About // nil for gray copies
+	About *About // nil for canary versions
 
 	switches *Switches // the parsed content; set only for the switch config
 }
 
 func (c *Copy) modified() time.Time { return time.UnixMilli(c.Modified).UTC() }
 
-// Tag returns the client tag that the copy targets, or "" if it is not a tag copy.
+// Tag returns the client tag that the version targets, or "" if it is not a tag version.
 func (c *Copy) Tag() string {
 	tag, ok := strings.CutPrefix(c.Gray, persistence.TagPrefix)
 	if !ok {
@@ -36,7 +36,7 @@ func (c *Copy) Tag() string {
 	return tag
 }
 
-// Item is an immutable snapshot of a config's formal and gray copies.
+// Item is an immutable snapshot of a config's main and canary versions.
 type Item struct {
 	Formal *Copy // the main version; nil if there are only canary versions
 	grays  []grayEntry
@@ -48,8 +48,8 @@ type grayEntry struct {
 	*Copy
 }
 
-// GrayName returns the name of the gray copy that a publish with the given tag or beta addresses
-// writes, or "" for the formal copy.
+// GrayName returns the name of the canary version that a publish with the given tag or beta
+// addresses writes, or "" for the main version.
 func GrayName(tag, betaIPs string) string {
 	switch {
 	case !isBlank(betaIPs):
@@ -61,13 +61,13 @@ func GrayName(tag, betaIPs string) string {
 	}
 }
 
-// Copy returns the named copy of a config, or nil if it does not exist. An empty name selects the
-// formal copy.
+// Copy returns the named version of a config, or nil if it does not exist. An empty name selects
+// the main version.
 func (s *Service) Copy(k Key, gray string) *Copy {
 	return s.cache.Get(k).copyNamed(gray)
 }
 
-// copyNamed returns the named copy, or nil. An empty name selects the formal copy.
+// copyNamed returns the named version, or nil. An empty name selects the main version.
 func (it *Item) copyNamed(gray string) *Copy {
 	switch {
 	case it == nil:
@@ -79,7 +79,7 @@ func (it *Item) copyNamed(gray string) *Copy {
 	return c
 }
 
-// MD5 returns the MD5 of the named copy of a config, or "" if it does not exist.
+// MD5 returns the MD5 of the named version of a config, or "" if it does not exist.
 func (s *Service) MD5(k Key, gray string) string {
 	if c := s.Copy(k, gray); c != nil {
 		return c.MD5
@@ -87,8 +87,8 @@ func (s *Service) MD5(k Key, gray string) string {
 	return ""
 }
 
-// View returns the copy that client v receives: the first gray copy whose rule matches, or else the
-// formal copy, which may be nil.
+// View returns the version that client v receives: the first canary version whose rule matches, or
+// else the main version, which may be nil.
 func (it *Item) View(v Viewer) *Copy {
 	if it == nil {
 		return nil
@@ -99,7 +99,7 @@ func (it *Item) View(v Viewer) *Copy {
 	return it.Formal
 }
 
-// matchingGray returns the first gray copy whose rule matches v, or nil.
+// matchingGray returns the first canary version whose rule matches v, or nil.
 func (it *Item) matchingGray(v Viewer) *Copy {
 	for i := range it.grays {
 		if it.grays[i].matches(v) {
@@ -109,7 +109,7 @@ func (it *Item) matchingGray(v Viewer) *Copy {
 	return nil
 }
 
-// MD5 returns the MD5 of the copy that client v receives, or "" if there is no such copy.
+// MD5 returns the MD5 of the version that client v receives, or "" if there is no such version.
 func (it *Item) MD5(v Viewer) string {
 	if c := it.View(v); c != nil {
 		return c.MD5
@@ -117,8 +117,8 @@ func (it *Item) MD5(v Viewer) string {
 	return ""
 }
 
-// withFormal returns a new item with the formal copy c. Gray copies inherit the formal type, so
-// they are replaced if the type changes.
+// withFormal returns a new item with the main version c. Canary versions inherit the main version's
+// type, so they are replaced if the type changes.
 func (it *Item) withFormal(c *Copy) *Item {
 	n := &Item{Formal: c}
 	if it == nil {
@@ -140,7 +140,8 @@ func (c *Copy) withType(t string) *Copy {
 	}
 }
 
-// withGray returns a new item in which g is added, or replaces the gray copy with the same name.
+// withGray returns a new item in which g is added, or replaces the canary version with the same
+// name.
 func (it *Item) withGray(g grayEntry) *Item {
 	n := &Item{}
 	if it != nil {
@@ -157,7 +158,7 @@ func (it *Item) withGray(g grayEntry) *Item {
 	return n
 }
 
-// withoutGray returns a new item without the named gray copy, or nil if no copy remains.
+// withoutGray returns a new item without the named canary version, or nil if no version remains.
 func (it *Item) withoutGray(name string) *Item {
 	if it == nil {
 		return nil
@@ -170,7 +171,8 @@ func (it *Item) withoutGray(name string) *Item {
 	return n
 }
 
-// grayNamed returns the named gray copy and its stored rule, or nil and "" if it does not exist.
+// grayNamed returns the named canary version and its stored rule, or nil and "" if it does not
+// exist.
 func (it *Item) grayNamed(name string) (*Copy, string) {
 	if it == nil {
 		return nil, ""

@@ -51,8 +51,8 @@ func (a Author) writer() persistence.Writer {
 type Publish struct {
 	Key          Key
 	Content      string
-	Tag          string // if not blank, write the gray copy for this client tag
-	BetaIPs      string // if not blank, write the beta copy for these addresses; overrides Tag
+	Tag          string // if not blank, write the canary version for this client tag
+	BetaIPs      string // if not blank, write the beta version for these addresses; overrides Tag
 	AppName      *string
 	Tags         *string // comma-separated config tags
 	Type         *string
@@ -67,7 +67,7 @@ type Publish struct {
 	BaseMD5      string // if set, the MD5 that the main version must have when PublishExpecting writes a canary version
 	Absent       bool   // create only: fail with service.Conflict if the config exists
 	Present      bool   // update only: fail with service.Stale if the config does not exist
-	By           Author
+	By           Author // the author
 }
 
 // Publish writes a new version of a config. When it returns, the version is readable on this node
@@ -97,7 +97,7 @@ func (s *Service) countPublish(ctx context.Context) {
 	}
 }
 
-// PublishGray writes a gray copy with a name and a rule of the caller's choice.
+// PublishGray writes a canary version with a name and a rule of the caller's choice.
 func (s *Service) PublishGray(ctx context.Context, p Publish, name string, rule GrayRule) error {
 	s.countPublish(ctx)
 	if err := cmp.Or(p.check(s.o.MaxContent), checkGray(name, rule)); err != nil {
@@ -139,13 +139,13 @@ func Digest(s string) string {
 }
 
 // expectsContent reports whether the MD5 of a compare-and-set requires an existing config. Clients
-// send zeros, or the MD5 of the empty string, to create a config. Gray copies skip this check,
-// because the Nacos console creates them with the formal copy's MD5.
+// send zeros, or the MD5 of the empty string, to create a config. Canary versions skip this check,
+// because the Nacos console creates them with the main version's MD5.
 func expectsContent(md5 string) bool {
 	return strings.Trim(md5, "0 ") != "" && !strings.EqualFold(md5, Digest(""))
 }
 
-// publishFormal writes the formal copy. With insertOnly, it returns service.Conflict if the config
+// publishFormal writes the main version. With insertOnly, it returns service.Conflict if the config
 // exists.
 func (s *Service) publishFormal(ctx context.Context, p Publish, insertOnly bool) error {
 	if err := s.checkQuotas(ctx, p); err != nil {
@@ -196,8 +196,8 @@ func (p *Publish) newType() string {
 	return cmp.Or(p.NewType, defaultType)
 }
 
-// grayAppName returns the application name to store with a gray copy: p.AppName if set, or else the
-// copy's current value.
+// grayAppName returns the application name to store with a canary version: p.AppName if set, or
+// else the version's current value.
 func (s *Service) grayAppName(ctx context.Context, p Publish, name string) (string, error) {
 	if p.AppName != nil {
 		return *p.AppName, nil
@@ -217,9 +217,9 @@ func (s *Service) quotas() *persistence.Quotas {
 	return &s.o.Quotas
 }
 
-// Remove removes a config and its gray copies or, if tag is not blank, only the gray copy for that
-// tag. As in Nacos, tag may also be the stored name of a beta or tag copy. Removing a missing
-// config is not an error.
+// Remove removes a config and its canary versions or, if tag is not blank, only the canary version
+// for that tag. As in Nacos, tag may also be the stored name of a beta or tag version. Removing a
+// missing config is not an error.
 func (s *Service) Remove(ctx context.Context, k Key, tag string, author Author) error {
 	if err := CheckKey(k); err != nil {
 		return err
@@ -255,8 +255,8 @@ func (s *Service) RemoveExactly(ctx context.Context, k Key, md5 string, author A
 	return ignoreNotFound(err)
 }
 
-// RemoveGray removes the named gray copy. It returns service.Stale if md5 is not empty and differs
-// from the copy's MD5.
+// RemoveGray removes the named canary version. It returns service.Stale if md5 is not empty and
+// differs from the version's MD5.
 func (s *Service) RemoveGray(ctx context.Context, k Key, name, md5 string, author Author) error {
 	_, err := s.o.Write(ctx, persistence.RemoveGray{ConfigKey: k, Writer: author.writer(), Name: name, CAS: md5})
 	if errors.Is(err, persistence.ErrConflict) {
@@ -265,7 +265,7 @@ func (s *Service) RemoveGray(ctx context.Context, k Key, name, md5 string, autho
 	return ignoreNotFound(err)
 }
 
-// RemoveBeta removes the beta copy of a config, if it exists.
+// RemoveBeta removes the beta version of a config, if it exists.
 func (s *Service) RemoveBeta(ctx context.Context, k Key, author Author) error {
 	_, err := s.o.Write(ctx, persistence.RemoveGray{ConfigKey: k, Writer: author.writer(), Name: persistence.BetaName})
 	return ignoreNotFound(err)

@@ -25,7 +25,7 @@ type Present struct {
 	User     string `json:"user"`
 	Modified int64  `json:"modified"`
 	Version  string `json:"version"`
-	Gray     string `json:"grayName,omitempty"` // set if this describes a gray copy
+	Gray     string `json:"grayName,omitempty"` // set if this describes a canary version
 }
 
 // OvertakenError is a write conflict: the config was not in the state that the write expected. It
@@ -41,7 +41,7 @@ func (e *OvertakenError) Unwrap() error {
 }
 
 // Overtaken returns a conflict error, an [OvertakenError], with the current state of the config. If
-// gray is not empty, the error describes that gray copy.
+// gray is not empty, the error describes that canary version.
 func (s *Service) Overtaken(ctx context.Context, k Key, gray string) error {
 	if gray != "" {
 		g, err := s.Gray(ctx, k, gray)
@@ -75,7 +75,7 @@ type Published struct {
 	Version  string `json:"version"`
 }
 
-// PublishExpecting is a conditional publish. expect is the required state of the copy that p
+// PublishExpecting is a conditional publish. expect is the required state of the version that p
 // targets: an MD5, ExpectAbsent or ExpectAny. On a mismatch, it returns an [OvertakenError].
 func (s *Service) PublishExpecting(ctx context.Context, p Publish, expect string) (*Published, error) {
 	gray := GrayName(p.Tag, p.BetaIPs)
@@ -114,14 +114,15 @@ func (s *Service) PublishExpecting(ctx context.Context, p Publish, expect string
 	return s.publishResult(ctx, p.Key, gray)
 }
 
-// prepareGray validates the publish of a gray copy and fills in its defaults. formal may be nil.
+// prepareGray validates the publish of a canary version and fills in its defaults. formal may be
+// nil.
 func (s *Service) prepareGray(ctx context.Context, p *Publish, formal *Row) (err error) {
 	if !isBlank(p.BetaIPs) {
 		if p.BetaIPs, err = normalizeTargetList(p.BetaIPs); err != nil {
 			return err
 		}
 	}
-	// A gray copy edited from an older formal version would silently undo the newer version.
+	// A canary version edited from an older main version would silently undo the newer version.
 	if p.BaseMD5 != "" && (formal == nil || formal.MD5 != "" && formal.MD5 != p.BaseMD5) {
 		return s.Overtaken(ctx, p.Key, "")
 	}
@@ -188,7 +189,7 @@ func (s *Service) Promote(ctx context.Context, k Key, name, canaryMD5, expect st
 	if err != nil {
 		return nil, err
 	}
-	// A gray copy that changed in the meantime is retained, because its new content was not
+	// A canary version that changed in the meantime is retained, because its new content was not
 	// promoted.
 	if err := s.RemoveGray(ctx, k, name, g.MD5, author); err != nil && !service.Is(err, service.Stale) {
 		return nil, err

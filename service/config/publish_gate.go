@@ -65,7 +65,8 @@ func (s *Service) gatedWriter(write Writer) Writer {
 		case persistence.PublishGray:
 			err = o.checkGate(ctx, x.ConfigKey)
 		case persistence.RemoveGray:
-			// Aborting a rollout returns its clients to the stable version, which is already approved.
+			// Aborting a rollout returns its clients to the main version, which is already
+			// approved.
 			if s.Copy(x.ConfigKey, "") == nil {
 				err = o.checkGate(ctx, x.ConfigKey)
 			}

@@ -115,7 +115,7 @@ func checkKeyAndContent(k Key, content string, maxContent int64) error {
 	return checkContent(content, maxContent)
 }
 
-// CheckTag returns an error if tag is not valid for a gray copy. A blank tag is accepted.
+// CheckTag returns an error if tag is not valid for a canary version. A blank tag is accepted.
 func CheckTag(tag string) error {
 	switch {
 	case isBlank(tag):

@@ -12,7 +12,7 @@ import (
 // Row is a stored config with all its metadata.
 type Row = persistence.ConfigInfo
 
-// GrayRow is a stored gray copy.
+// GrayRow is a stored canary version.
 type GrayRow = persistence.Gray
 
 // RowPage is one page of a search.
@@ -36,7 +36,7 @@ func (s *Service) Detail(ctx context.Context, k Key) (*Row, error) {
 	return r, service.Stored(err)
 }
 
-// Gray reads a gray copy from the database. It returns nil if the copy does not exist.
+// Gray reads a canary version from the database. It returns nil if the version does not exist.
 func (s *Service) Gray(ctx context.Context, k Key, name string) (*GrayRow, error) {
 	r, err := s.db.Gray(ctx, k, name)
 	if err == nil && r != nil {
@@ -155,7 +155,7 @@ func (s *Service) Health(ctx context.Context) string {
 	return "UP"
 }
 
-// BetaIPs returns the target list of a beta copy, or "" if its rule is malformed.
+// BetaIPs returns the target list of a beta version, or "" if its rule is malformed.
 func BetaIPs(g *GrayRow) string {
 	r, err := persistence.ParseGrayRule(g.Rule)
 	if err != nil {

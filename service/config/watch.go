@@ -6,8 +6,8 @@ type Listener interface {
 	// Changed is called after k has changed, with no locks held. It must not block, and may be
 	// called once more after a concurrent Cancel. It must not modify k, which is shared.
 	Changed(k *Key)
-	// Viewer returns the attributes that select the listener's copy. It is called with a shard lock
-	// held.
+	// Viewer returns the attributes that select the listener's version. It is called with a shard
+	// lock held.
 	Viewer() Viewer
 }
 
@@ -36,7 +36,7 @@ type Waiter struct {
 	notified   bool // the long poll was notified and is about to return; guarded by shard.mu
 }
 
-// Watch subscribes l to k through w. If the MD5 of l's copy differs from md5, it returns true
+// Watch subscribes l to k through w. If the MD5 of l's version differs from md5, it returns true
 // instead of subscribing. The comparison and the subscription are atomic, so no change is missed.
 // The subscription lasts until Cancel.
 func (c *Cache) Watch(w *Waiter, k Key, md5 string, l Listener) (changed bool) {

@@ -33,8 +33,8 @@ type Follower interface {
 type Lag struct {
 	Key    Key
 	Client Client
-	MD5    string // of the content that the client had when notified; empty if it had no content
-	Since  time.Time
+	MD5    string    // of the content that the client had when notified; empty if it had no content
+	Since  time.Time // when the client was notified
 
 	closedAt time.Time // when the connection closed; zero while it is open
 	caughtUp bool      // now up to date; retained to distinguish it from other clients on its host

@@ -139,14 +139,14 @@ func TestListWatchers(t *testing.T) {
 	if len(got) != 2 || got["10.0.0.1"] != c.Get(app).MD5(one.viewer) || got["10.0.0.2"] != c.Get(app).MD5(two.viewer) || got["10.0.0.1"] == got["10.0.0.2"] {
 		t.Errorf("watchers %v", got)
 	}
-	if author := c.WatchedBy("10.0.0.2"); len(author) != 2 {
-		t.Errorf("10.0.0.2 watches %v", author)
+	if watched := c.WatchedBy("10.0.0.2"); len(watched) != 2 {
+		t.Errorf("10.0.0.2 watches %v", watched)
 	}
 	for i := range waiters {
 		waiters[i].Cancel()
 	}
-	if author := c.WatchedBy("10.0.0.2"); len(author) != 0 {
-		t.Errorf("10.0.0.2 watches %v after the end", author)
+	if watched := c.WatchedBy("10.0.0.2"); len(watched) != 0 {
+		t.Errorf("10.0.0.2 watches %v after the end", watched)
 	}
 }
 

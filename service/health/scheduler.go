@@ -72,7 +72,7 @@ const (
 type Scheduler struct {
 	o       Options
 	workers *pool
-	wake    chan struct{} // signaled when changed has new keys
+	wake    chan struct{} // signaled when changedServices has new keys
 
 	pingWarned atomic.Bool // the warning that PING is forbidden was logged
 

@@ -178,7 +178,7 @@ func (s *Service) relaySuccessors(e *entry, old []*registration) {
 	}
 }
 
-// relayDuplicates replicates the newer registrations of g's instance by other clients.
+// relayDuplicates replicates the newer registrations of reg's instance by other clients.
 func (r *Registry) relayDuplicates(reg *registration) {
 	e := reg.entry
 	e.mu.Lock()

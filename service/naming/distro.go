@@ -87,7 +87,7 @@ func (r *Registry) ownedSince(c *client) (since int64, owned bool) {
 	return max(at.UnixMilli(), r.replicas.lastPartitioned.Load()), owned
 }
 
-// replicateChange replicates a change that g's client made. This and the other replicate methods
+// replicateChange replicates a change that reg's client made. This and the other replicate methods
 // require client.mu, which keeps changes in order.
 func (r *Registry) replicateChange(reg *registration) {
 	if r.replicas == nil || !reg.client.ephemeral {
@@ -120,7 +120,7 @@ func (r *Registry) backdate(c *client, k Key, rev uint64, startMillis int64) {
 	}
 }
 
-// replicateUnhealthy replicates that this node marked g unhealthy after missed heartbeats.
+// replicateUnhealthy replicates that this node marked reg unhealthy after missed heartbeats.
 func (r *Registry) replicateUnhealthy(reg *registration) {
 	if r.replicas == nil {
 		return
@@ -129,15 +129,15 @@ func (r *Registry) replicateUnhealthy(reg *registration) {
 	r.replicas.Syncer.Changed(r.indexRecord(reg))
 }
 
-// replicateExpiry replicates the removal of g after missed heartbeats.
+// replicateExpiry replicates the removal of reg after missed heartbeats.
 func (r *Registry) replicateExpiry(reg *registration) {
 	if r.replicas != nil && reg.client.ephemeral {
 		r.replicas.Syncer.Removed(reg.recordID(), reg.version())
 	}
 }
 
-// replicateDeregistration replicates that c has deregistered from k. g is nil if this node did not
-// have the instance.
+// replicateDeregistration replicates that c has deregistered from k. reg is nil if this node did
+// not have the instance.
 func (r *Registry) replicateDeregistration(c *client, k Key, reg *registration) {
 	if r.replicas == nil {
 		return
@@ -149,27 +149,28 @@ func (r *Registry) replicateDeregistration(c *client, k Key, reg *registration) 
 	r.replicas.Syncer.Removed(id, distro.Version{Rev: r.replicas.Syncer.Clock().Next(rev), Heard: time.Now()})
 }
 
-// replicateWithdrawal replicates the removal of g because its connection deregistered it or closed.
+// replicateWithdrawal replicates the removal of reg because its connection deregistered it or
+// closed.
 func (r *Registry) replicateWithdrawal(reg *registration) {
 	if r.replicas != nil && reg.client.ephemeral {
 		r.replicas.Syncer.Removed(reg.recordID(), distro.Version{Rev: r.replicas.Syncer.Clock().Next(reg.rev), Heard: time.Now()})
 	}
 }
 
-// version returns the Distro version of g's record. client.mu must be held.
+// version returns the Distro version of reg's record. client.mu must be held.
 func (reg *registration) version() distro.Version {
 	return distro.Version{Rev: reg.rev, Heard: timeFromMillis(reg.lastBeat.Load()), Seen: timeFromMillis(reg.confirmedAt())}
 }
 
-// confirmedAt returns when a peer last sent or confirmed g, in Unix ms, or 0 if no peer has.
+// confirmedAt returns when a peer last sent or confirmed reg, in Unix ms, or 0 if no peer has.
 func (reg *registration) confirmedAt() int64 {
 	return max(reg.lastConfirmed.Load(), reg.listing.Seen())
 }
 
-// recordID builds the ID of g's record. Not storing it saves 70 bytes per instance.
+// recordID builds the ID of reg's record. Not storing it saves 70 bytes per instance.
 func (reg *registration) recordID() string { return recordID(reg.client.id, reg.slotKey()) }
 
-// indexRecord adds or updates g in the Distro index and returns its record ID. client.mu must be
+// indexRecord adds or updates reg in the Distro index and returns its record ID. client.mu must be
 // held.
 func (r *Registry) indexRecord(reg *registration) string {
 	e := r.distroEntry(reg)
@@ -177,7 +178,7 @@ func (r *Registry) indexRecord(reg *registration) string {
 	return e.ID
 }
 
-// unindexRecord removes g from the Distro index. client.mu must be held.
+// unindexRecord removes reg from the Distro index. client.mu must be held.
 func (r *Registry) unindexRecord(reg *registration) {
 	if r.replicas != nil {
 		r.replicas.index.Drop(&reg.listing, reg.recordID())

@@ -63,9 +63,9 @@ func (s *Service) mayBeStale() bool {
 // the registrations that it missed.
 const successorWindow = 5 * time.Second
 
-// awaitsSuccessor reports whether a peer's removal of g must be deferred. While this node was
+// awaitsSuccessor reports whether a peer's removal of reg must be deferred. While this node was
 // isolated, the client may have registered elsewhere, and the removal can arrive before the new
-// registration. Anti-entropy repeats the removal later. g.client.mu must be held.
+// registration. Anti-entropy repeats the removal later. reg.client.mu must be held.
 func (r *Registry) awaitsSuccessor(reg *registration) bool {
 	p := r.replicas
 	if p == nil || !reg.client.connected {

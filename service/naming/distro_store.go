@@ -26,12 +26,12 @@ func (r *Registry) Each(fn func(distro.Entry) bool) {
 	})
 }
 
-// distroEntry returns the Distro entry for g. client.mu must be held.
+// distroEntry returns the Distro entry for reg. client.mu must be held.
 func (r *Registry) distroEntry(reg *registration) distro.Entry {
 	return distro.Entry{Version: reg.version(), ID: reg.recordID(), Tag: reg.client.ownerTag(), Home: r.homeNode(reg.client)}
 }
 
-// lookupDistroEntry is like distroEntry, but locks the client. It returns false if g was removed.
+// lookupDistroEntry is like distroEntry, but locks the client. It returns false if reg was removed.
 func (r *Registry) lookupDistroEntry(reg *registration) (distro.Entry, bool) {
 	reg.client.mu.Lock()
 	defer reg.client.mu.Unlock()

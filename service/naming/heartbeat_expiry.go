@@ -110,7 +110,7 @@ func (s *Service) runCleanup(ctx context.Context) {
 	}
 }
 
-// checkExpiry runs the scheduled heartbeat check of g and notifies observers of any change.
+// checkExpiry runs the scheduled heartbeat check of reg and notifies observers of any change.
 func (s *Service) checkExpiry(reg *registration, second int64, now time.Time) {
 	if !s.wheel.claim(&reg.checkDue, second) {
 		return
@@ -124,7 +124,7 @@ func (s *Service) checkExpiry(reg *registration, second int64, now time.Time) {
 	}
 }
 
-// expireIfOverdue marks g unhealthy or removes it if its heartbeat is overdue; otherwise it
+// expireIfOverdue marks reg unhealthy or removes it if its heartbeat is overdue; otherwise it
 // schedules the next check. client.mu must be held, which serializes it with heartbeats.
 func (s *Service) expireIfOverdue(reg *registration, now time.Time) (changed bool) {
 	c, e := reg.client, reg.entry
@@ -165,10 +165,10 @@ func (s *Service) expireIfOverdue(reg *registration, now time.Time) (changed boo
 	return changed
 }
 
-// lastHeard returns the time of g's last heartbeat or peer confirmation, in Unix ms.
+// lastHeard returns the time of reg's last heartbeat or peer confirmation, in Unix ms.
 func (reg *registration) lastHeard() int64 { return max(reg.lastBeat.Load(), reg.confirmedAt()) }
 
-// isExpiryDisabled reports whether a switch or metadata exempts g from heartbeat checks. entry.mu
+// isExpiryDisabled reports whether a switch or metadata exempts reg from heartbeat checks. entry.mu
 // must be held.
 func (s *Service) isExpiryDisabled(reg *registration) bool {
 	if !s.switches.load().Check {

@@ -25,7 +25,7 @@ const (
 	forwardTimeout  = 2 * time.Second
 )
 
-// queueBeat queues a heartbeat of g for forwarding if another node owns g.
+// queueBeat queues a heartbeat of reg for forwarding if another node owns reg.
 func (r *replication) queueBeat(reg *registration) {
 	// A starting node handles all requests itself, but owns nothing yet.
 	if c := reg.client; c.connected || reg.forwardPending.Load() || distro.Owner(r.Members.View(), c.ownerTag()) == r.self {

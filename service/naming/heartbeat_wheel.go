@@ -37,7 +37,7 @@ func (w *timerWheel) bucketAt(second int64) (*bucket, uint32) {
 	return b, uint32(second) //nolint:gosec // fits until the year 2106
 }
 
-// schedule schedules a check of g for when its heartbeat becomes overdue. It does nothing if an
+// schedule schedules a check of reg for when its heartbeat becomes overdue. It does nothing if an
 // earlier check is pending, because that check schedules the next. entry.mu must be held.
 func (w *timerWheel) schedule(reg *registration) { w.scheduleFrom(reg, reg.lastHeard()) }
 

@@ -235,7 +235,7 @@ func (x *index) firstPlain(sp *namespaceIndex, n int, chosen map[string]struct{}
 	return out
 }
 
-// isOldest reports whether g is the oldest registration of c.
+// isOldest reports whether reg is the oldest registration of c.
 func (c *client) isOldest(reg *registration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

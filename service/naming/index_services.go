@@ -13,8 +13,8 @@ import (
 // Scope restricts a query to a namespace and to the permissions of the user Who. The zero value
 // covers the whole registry.
 type Scope struct {
-	Namespace string // "" means all namespaces
-	Who       auth.Viewer
+	Namespace string      // "" means all namespaces
+	Who       auth.Viewer // the user whose permissions apply
 }
 
 // visibleNamespace is a namespace in which a viewer may see at least some services.

@@ -103,9 +103,9 @@ func (i *Instance) appendJSON(b []byte, grouped string, healthy bool) []byte {
 	if i.Metadata.Len() == 0 {
 		return append(b, `,"instanceIdGenerator":"simple"}`...)
 	}
-	if reg, ok := i.Metadata.Get(metaGenerator); ok {
+	if generator, ok := i.Metadata.Get(metaGenerator); ok {
 		b = append(b, `,"instanceIdGenerator":`...)
-		b = appendString(b, reg)
+		b = appendString(b, generator)
 	}
 	return append(b, '}')
 }

@@ -38,11 +38,11 @@ func (s *snowflakeGenerator) next() int64 {
 
 // assignID sets the instance ID using the generator that the instance's metadata names.
 func (i *Instance) assignID(k Key, ids *snowflakeGenerator) error {
-	reg, ok := i.Metadata.Get(metaGenerator)
+	generator, ok := i.Metadata.Get(metaGenerator)
 	switch {
-	case !ok, reg == "simple":
+	case !ok, generator == "simple":
 		i.idKind = idSimple
-	case reg == "snowflake":
+	case generator == "snowflake":
 		i.idKind = idSnowflake
 		id := strconv.FormatInt(ids.next(), 10) + "#" + i.Cluster + "#" + k.Grouped()
 		i.id = &id

@@ -122,7 +122,7 @@ func (m *Metadata) without(removed *Metadata) *Metadata {
 		return m
 	}
 	return NewMetadata(slices.DeleteFunc(slices.Clone(m.pairs), func(p Pair) bool {
-		return slices.ContainsFunc(removed.pairs, func(reg Pair) bool { return reg.Name == p.Name })
+		return slices.ContainsFunc(removed.pairs, func(other Pair) bool { return other.Name == p.Name })
 	}))
 }
 

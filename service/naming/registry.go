@@ -170,7 +170,7 @@ func (r *Registry) publishAt(c *client, p slotKey, in *Instance, now int64, mixe
 	return true, nil
 }
 
-// addRegistration adds g to its client and to e. client.mu and e.mu must be held.
+// addRegistration adds reg to its client and to e. client.mu and e.mu must be held.
 func (r *Registry) addRegistration(reg *registration, e *entry, now int64) {
 	e.revive()
 	if len(e.regs) == 0 { // the first instance decides the kind of an empty service
@@ -212,7 +212,7 @@ func (r *Registry) replaceInstance(reg *registration, inst *Instance, now int64)
 	r.wheel.schedule(reg)
 }
 
-// removeRegistration removes g from its client and its service. c.mu must be held, and entry.mu
+// removeRegistration removes reg from its client and its service. c.mu must be held, and entry.mu
 // must not be.
 func (r *Registry) removeRegistration(c *client, reg *registration, now int64) {
 	e := reg.entry

@@ -77,7 +77,7 @@ type registration struct {
 	serial uint32 // insertion order in slotIndex
 }
 
-// isRemoved reports whether g was removed from its client. client.mu must be held.
+// isRemoved reports whether reg was removed from its client. client.mu must be held.
 func (reg *registration) isRemoved() bool { return reg.index < 0 }
 
 // newClient creates a client from its ID, which is ip:port#ephemeral or a connection ID.
@@ -129,7 +129,7 @@ type slotIndex struct {
 	unordered bool // client.regs is no longer in insertion order
 }
 
-// insert indexes g, which is at position i in client.regs.
+// insert indexes reg, which is at position i in client.regs.
 func (x *slotIndex) insert(reg *registration, i int) {
 	x.added++
 	reg.index, reg.serial = int32(i), x.added //nolint:gosec // memory runs out before i overflows
@@ -166,7 +166,7 @@ func (c *client) registrationAt(p slotKey) *registration {
 
 func (reg *registration) slotKey() slotKey { return slotKey{reg.entry.key, reg.slot} }
 
-// add appends g to the client's registrations. c.mu must be held.
+// add appends reg to the client's registrations. c.mu must be held.
 func (c *client) add(reg *registration) {
 	c.regs = compactRegs(append(c.regs, reg), &c.inlineReg)
 	switch {
@@ -180,7 +180,7 @@ func (c *client) add(reg *registration) {
 	}
 }
 
-// removeRegistration removes g, which must belong to c. c.mu must be held.
+// removeRegistration removes reg, which must belong to c. c.mu must be held.
 func (c *client) removeRegistration(reg *registration) {
 	i := len(c.regs) - 1
 	if c.byKey == nil {
@@ -260,20 +260,20 @@ func compareRegistrations(a, b *registration) int {
 	return a.slot - b.slot
 }
 
-// insert adds g in sorted position. e.mu must be held.
+// insert adds reg in sorted position. e.mu must be held.
 func (e *entry) insert(reg *registration) {
 	i, _ := slices.BinarySearchFunc(e.regs, reg, compareRegistrations)
 	e.regs = compactRegs(slices.Insert(e.regs, i, reg), &e.inlineReg)
 }
 
-// removeRegistration removes g from e.regs. e.mu must be held.
+// removeRegistration removes reg from e.regs. e.mu must be held.
 func (e *entry) removeRegistration(reg *registration) {
 	if i, ok := slices.BinarySearchFunc(e.regs, reg, compareRegistrations); ok {
 		e.regs = compactRegs(slices.Delete(e.regs, i, i+1), &e.inlineReg)
 	}
 }
 
-// refreshInstance recomputes the effective instance of g and invalidates the View. e.mu must be
+// refreshInstance recomputes the effective instance of reg and invalidates the View. e.mu must be
 // held.
 func (e *entry) refreshInstance(reg *registration) {
 	reg.effective.Store(e.effectiveInstance(reg, e.split))

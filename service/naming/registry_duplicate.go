@@ -8,7 +8,7 @@ import (
 // Several clients can publish the same instance, for example when a provider reconnects or switches
 // protocols while its old client still counts as alive. Only the latest registration is listed.
 
-// nextRank returns the rank for a new write to g; later writes rank higher. In a cluster the rank
+// nextRank returns the rank for a new write to reg; later writes rank higher. In a cluster the rank
 // is the record's revision, so that all nodes agree. client.mu must be held.
 func (r *Registry) nextRank(reg *registration) uint64 {
 	if r.replicas == nil {
@@ -17,7 +17,7 @@ func (r *Registry) nextRank(reg *registration) uint64 {
 	return reg.rev
 }
 
-// updateRank ranks g after a write by its client, and reports whether g's visibility changed.
+// updateRank ranks reg after a write by its client, and reports whether reg's visibility changed.
 // client.mu must be held, and entry.mu must not be.
 func (r *Registry) updateRank(reg *registration) (changed bool) {
 	e := reg.entry
@@ -35,7 +35,7 @@ func (r *Registry) updateRank(reg *registration) (changed bool) {
 	return e.isSuperseded(i) != previous
 }
 
-// isDuplicate reports whether o, which has g's address, is the same instance from another client.
+// isDuplicate reports whether o, which has reg's address, is the same instance from another client.
 // Mirrors never count as duplicates, because their replicator must see them to remove them.
 // entry.mu must be held.
 func (reg *registration) isDuplicate(o *registration) bool {
@@ -43,7 +43,7 @@ func (reg *registration) isDuplicate(o *registration) bool {
 		o.reported.Ephemeral && reg.reported.Ephemeral && !isMirror(o.reported) && !isMirror(reg.reported)
 }
 
-// hasMissedBeats reports whether g is an unhealthy instance of an HTTP client. entry.mu must be
+// hasMissedBeats reports whether reg is an unhealthy instance of an HTTP client. entry.mu must be
 // held.
 func (reg *registration) hasMissedBeats() bool { return !reg.client.connected && !reg.reported.Healthy }
 

@@ -16,8 +16,8 @@ const (
 	Expired      = "expired"      // removed because its heartbeats stopped
 	Unhealthy    = "unhealthy"
 	Healthy      = "healthy"
-	Altered      = "altered" // registered again with different values
-	Operated     = "operated"
+	Altered      = "altered"  // registered again with different values
+	Operated     = "operated" // overridden by an operator
 )
 
 // Happening is an instance event that originated on this node. Each node journals only its own

@@ -45,10 +45,10 @@ type Options struct {
 
 	Expire             bool          // remove instances whose heartbeats stop
 	ClientExpired      time.Duration // idle limit of an HTTP client, and how long the clients of an unreachable node are kept
-	CleanEmptyInterval time.Duration
-	CleanEmptyAfter    time.Duration
+	CleanEmptyInterval time.Duration // the interval between removals of empty services
+	CleanEmptyAfter    time.Duration // how long a service may be empty before it is removed
 	CleanMetaInterval  time.Duration // delay before rechecking a cleanup that failed or that is the leader's job
-	CleanMetaAfter     time.Duration
+	CleanMetaAfter     time.Duration // retention of the settings and overlays of removed services and instances
 
 	Worker int // snowflake worker ID, up to MaxWorker; should differ between nodes
 }

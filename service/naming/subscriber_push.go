@@ -18,8 +18,8 @@ type Follower struct {
 	Clusters string // comma-separated, as requested
 	Unsaid   bool   // omit the clusters field, because the request had none
 	Consumer string // the subscriber's IP if a label selector applies, otherwise ""
-	By       Caller
-	Denied   bool // the user lacks permission and must not be notified
+	By       Caller // the subscribing caller
+	Denied   bool   // the user lacks permission and must not be notified
 }
 
 // Followers calls fn for each subscription to k. The service is locked, so fn must not block.

@@ -5,12 +5,12 @@ type Omission string
 
 // The reasons for omission, in the order in which the filters apply.
 const (
-	Listed       Omission = ""
+	Listed       Omission = "" // not omitted
 	IsDisabled   Omission = "disabled"
-	NoShare      Omission = "split"
+	NoShare      Omission = "split" // the traffic split gives it no traffic
 	OtherCluster Omission = "other_cluster"
 	IsUnhealthy  Omission = "unhealthy"
-	NotSelected  Omission = "selector"
+	NotSelected  Omission = "selector" // the service's label selector excludes it
 )
 
 // Omissions returns, for each of v.Instances, the reason why Select omits it. To avoid duplicating

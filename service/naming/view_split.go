@@ -50,7 +50,8 @@ func (r *Registry) ViewWithOverlays(k Key, split *Split, edit func(At, *Overlay)
 	return e.buildView(split, overlay, func(reg *registration) *Instance { return split.apply(reg.reported, overlay(reg.overlayKey())) })
 }
 
-// effectiveInstance returns g's instance with the split and its overlay applied. e.mu must be held.
+// effectiveInstance returns reg's instance with the split and its overlay applied. e.mu must be
+// held.
 func (e *entry) effectiveInstance(reg *registration, split *Split) *Instance {
 	return split.apply(reg.reported, e.overlay(reg.overlayKey()))
 }

@@ -8,11 +8,11 @@ import (
 // topicState is the state of a topic with a pending or recent push. Idle topics have no state.
 type topicState struct {
 	dirty              bool        // changed since the last fan-out started
-	queued             bool        // in Hub.ready
+	queued             bool        // in Hub.readyTopics
 	busy               bool        // a fan-out is running or its batching window is open
 	windowTimer        *time.Timer // ends the batching window
 	delayedSubscribers map[string]struct{}
-	due                bool        // the delay of the subscribers in delayed has passed
+	due                bool        // the delay of delayedSubscribers has passed
 	delayTimer         *time.Timer // sets due
 
 	nextChange, currentChange *Change // the changes that caused the next and the running fan-out; may be nil
@@ -171,7 +171,7 @@ func (h *Hub) takeReady() (t Topic, s *topicState, recipients map[string]struct{
 }
 
 // batchWindow returns how long to batch changes after a fan-out. Connections send after the fan-out
-// returns, so its load extends the window. A slow fan-out also extends it, up to maxWindow, so that
+// returns, so its load extends the window. A slow fan-out also extends it, up to maxBatchWindow, so that
 // fan-outs use at most a third of the time.
 func (h *Hub) batchWindow(load, took time.Duration) time.Duration {
 	switch {

@@ -75,7 +75,7 @@ type discovery struct {
 	Device    string   `json:"device_authorization_endpoint"`
 	Logout    string   `json:"end_session_endpoint"`
 	UserInfo  string   `json:"userinfo_endpoint"`
-	KeysAt    string   `json:"jwks_uri"`
+	KeysAt    string   `json:"jwks_uri"` // the URL of the signing keys
 	Methods   []string `json:"token_endpoint_auth_methods_supported"`
 
 	keys      []jose.JSONWebKey
