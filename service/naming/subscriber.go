@@ -44,11 +44,11 @@ type subscription struct {
 
 // updateCaller records the latest caller of b and rechecks its permission, because a client may log
 // in after subscribing. client.mu must be held.
-func (s *Service) updateCaller(b *subscription, user Caller) {
-	if b.denied || b.caller.Value() != user {
+func (s *Service) updateCaller(b *subscription, caller Caller) {
+	if b.denied || b.caller.Value() != caller {
 		b.entry.mu.Lock()
 		defer b.entry.mu.Unlock()
-		b.caller, b.denied = unique.Make(user), s.isDenied(b.entry.key, user)
+		b.caller, b.denied = unique.Make(caller), s.isDenied(b.entry.key, caller)
 	}
 }
 
