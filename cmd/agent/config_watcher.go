@@ -55,7 +55,7 @@ func (w *configWatcher) run(ctx context.Context, files *fileSyncer) {
 	}
 }
 
-// fetch downloads the configs missing from r.contents and reports whether it got any. A failure
+// fetch downloads the configs missing from w.contents and reports whether it got any. A failure
 // does not stop the remaining downloads.
 func (w *configWatcher) fetch(ctx context.Context) (fetched bool, failed error) {
 	for i := range w.file.Configs {
@@ -79,7 +79,7 @@ func (w *configWatcher) fetch(ctx context.Context) (fetched bool, failed error) 
 	return fetched, failed
 }
 
-// listen waits for changes and removes the changed configs from r.contents. If shortWait is true,
+// listen waits for changes and removes the changed configs from w.contents. If shortWait is true,
 // it waits for at most requestTimeout, so that a failed download is retried soon.
 func (w *configWatcher) listen(ctx context.Context, shortWait bool) error {
 	if len(w.contents) == 0 {

@@ -152,7 +152,7 @@ func (p *fileParser) warnf(n *yaml.Node, format string, args ...any) {
 	}
 }
 
-// parse decodes text into r.file. It returns an error only if the text cannot be parsed at all.
+// parse decodes text into p.file. It returns an error only if the text cannot be parsed at all.
 func (p *fileParser) parse(ctx context.Context, text string) error {
 	top, err := p.parseDocument(ctx, text)
 	if err != nil {

@@ -28,7 +28,7 @@ type Draft struct {
 	Configs   []DraftChange `json:"configs"`           // the affected configs, without content
 	Changes   []DraftChange `json:"changes,omitempty"` // changes with content; set only by Get
 	Also      []string      `json:"also,omitempty"`    // descriptions of changes to anything other than configs
-	Stale     []string      `json:"stale,omitempty"`   // configs modified since the request was created; set only by Get
+	Stale     []string      `json:"stale,omitempty"`   // configs changed since an open request was submitted; set only by Get
 	Gray      []string      `json:"gray,omitempty"`    // active rollouts of these configs that the request does not change
 
 	Preview     json.RawMessage `json:"preview,omitempty"` // effect of an approval; set by Get on Pharos 0.4.0 or later

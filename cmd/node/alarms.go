@@ -158,7 +158,7 @@ func (p *alarmPart) findRolloutProblems() (all []alarm.Finding) {
 func (p *alarmPart) findStuckChangeSets() (all []alarm.Finding) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	oldest, _ := p.deps.journal.Unfinished(ctx) // on failure, other nodes still report the same journal
+	oldest, _ := p.deps.journal.Unfinished(ctx) // ignore errors; other nodes report on the same journal
 	for id, set := range oldest {
 		if time.Since(set.Accepted) >= time.Minute {
 			f := alarm.Found("change_set_stuck", service.Subject{Kind: "namespace", Namespace: id, Name: id}, "error", set.Reason)

@@ -82,7 +82,7 @@ func (p *authPart) open(ctx context.Context) error {
 		Auth: p.service, Client: guardMode(a.Client()), Management: guardMode(a.AdminAPI()), Console: new(guardMode(a.ConsoleAPI())),
 		IdentityKey: a.IdentityKey, IdentityValue: a.IdentityValue, Log: p.env.log, Reg: p.env.metrics,
 	})
-	if err := p.openAudit(); err != nil || p.cluster.raft != nil { // a cluster node does the rest in Node.becomeReady
+	if err := p.openAudit(); err != nil || p.cluster.raft != nil { // a cluster node runs the steps below in Node.becomeReady
 		return err
 	}
 	p.applyPendingReset(ctx)
@@ -217,7 +217,8 @@ func (p *authPart) bootstrapAdmin(ctx context.Context) error {
 	return nil
 }
 
-// logIgnoredPassword tells an operator who sets pharos.auth.admin.password to regain access that it has no effect.
+// logIgnoredPassword logs that pharos.auth.admin.password has no effect once an administrator
+// exists, in case an operator set it to regain access.
 func (p *authPart) logIgnoredPassword() {
 	if p.env.settings.Auth.AdminPassword != "" {
 		p.env.log.Info("pharos.auth.admin.password is ignored because an administrator exists", "hint", "to reset a lost password, stop the server and run "+resetCommand)
@@ -264,12 +265,12 @@ func (p *authPart) canCreateAdmin(q *middleware.Request) bool {
 	return q.Local()
 }
 
-// userRefreshInterval is the minimum time between reloads of users and permissions that denied
-// requests trigger.
+// userRefreshInterval limits how often denied requests may trigger a reload of users and
+// permissions.
 const userRefreshInterval = 250 * time.Millisecond
 
-// userReadBarrier returns the function that the auth service calls before it denies a request, in
-// case another node has just created the user.
+// userReadBarrier returns a function that brings the cached users up to date. The auth service
+// calls it before it denies a request, in case another node has just created the user.
 func (p *authPart) userReadBarrier() func(context.Context) error {
 	if !p.store.mainDB.Shared() {
 		return p.store.readBarrier(p.store.mainDB)

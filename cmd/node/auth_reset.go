@@ -114,7 +114,8 @@ func storePendingReset(dir string, reset auth.PasswordReset) (ResetResult, error
 	return ResetResult{User: reset.User, Pending: true}, nil
 }
 
-// auditReset records a reset in the audit log. A non-nil failure is the reason why it was discarded.
+// auditReset records a password reset in the audit log. If failure is not nil, the reset is
+// recorded as failed for that reason.
 func auditReset(auditLog *audit.Log, user string, failure error) error {
 	r := audit.Record{
 		Time: time.Now(), Method: "JOB", Path: resetCommand, Resource: "console/users",

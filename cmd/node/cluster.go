@@ -60,7 +60,7 @@ type clusterPart struct {
 	raft        *raftlog.Node
 	stopReloads func()
 
-	notReady          atomic.Pointer[error] // the startup or shutdown phase; nil when ready
+	notReady          atomic.Pointer[error] // why the node is not ready during startup or shutdown; nil otherwise
 	synced            atomic.Bool           // Raft has caught up at least once since startup
 	startedLeaderless atomic.Bool           // no leader was found at startup; see checkConfigsReady
 	awaitingPods      atomic.Bool           // too few members exist for a quorum; see readinessProbe

@@ -21,7 +21,7 @@ import (
 
 const (
 	rosterFile    = "members.json"  // records the members that joined or left at run time
-	lookupTimeout = 3 * time.Second // limits a short network or database request
+	lookupTimeout = 3 * time.Second // limits a member lookup or another short network or database request
 )
 
 var errNoMembers = errors.New("cluster mode requires a member list: set nacos.member.list or NACOS_SERVERS, create a cluster.conf file, " +

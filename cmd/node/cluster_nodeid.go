@@ -30,6 +30,6 @@ func loadOrCreateNodeID(dir string) (string, error) {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
-	id := strings.ToLower(rand.Text()) // 130 bits
+	id := strings.ToLower(rand.Text()) // 130 random bits
 	return id, atomicfile.Write(path, []byte(id+"\n"))
 }

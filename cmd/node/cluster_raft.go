@@ -139,8 +139,9 @@ func (p *clusterPart) replicate(ctx context.Context, op persistence.Op) (persist
 	return result.Result, result.Err
 }
 
-// propose commits an entry together with the fence and the annotation of ctx. While a member does
-// not support these, it commits the plain entry, so that writes keep working during an upgrade.
+// propose commits plainEntry together with the fence and the annotation that ctx carries. If a
+// member is too old to support these, it commits plainEntry alone, so that writes keep working
+// during an upgrade. minVersion is the log version that plainEntry requires.
 func propose(ctx context.Context, raft *raftlog.Node, since int, plain []byte) (raftlog.Answer, error) {
 	entry, err := persistence.Fenced(ctx, plain)
 	if err != nil {

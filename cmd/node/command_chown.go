@@ -12,9 +12,10 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// HandOver restores file ownership after an offline command. If root runs the command on another
-// user's data directory, the returned function transfers the new files to that user, so that the
-// server can open them. Call HandOver first and the returned function last, even after a failure.
+// HandOver returns a function that restores file ownership after an offline command. If root runs
+// the command on another user's data directory, the function gives the new files to that user, so
+// that the server can open them. Call HandOver first and the returned function last, even after a
+// failure.
 func HandOver(set *settings.Settings) func() error {
 	dir := set.Data.Dir
 	info, err := os.Stat(dir)
@@ -48,8 +49,9 @@ type fileOwner struct {
 	hardLinked bool // the file has more than one hard link
 }
 
-// chownRootFiles transfers root-owned files to this owner. It walks the top-level entries of dir
-// that include accepts. It does not follow symbolic links, and skips files with several hard links.
+// chownRootFiles changes the owner of root-owned files to o. It walks the top-level entries of dir
+// for which include returns true. It does not follow symbolic links, and skips files with several
+// hard links.
 func (to fileOwner) chownRootFiles(dir string, include func(name string) bool) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {

@@ -66,7 +66,7 @@ func (o *Operator) Survey(ctx context.Context) ([]ops.Node, error) {
 	return ops.Survey(ctx, o.peer, o.seeds)
 }
 
-// Remove requests that a reachable member remove the member at addr from the cluster.
+// Remove removes the member at addr from the cluster, by sending the request to a reachable member.
 func (o *Operator) Remove(ctx context.Context, addr string) error {
 	all, err := o.Survey(ctx)
 	if err != nil {

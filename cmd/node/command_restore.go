@@ -30,7 +30,7 @@ type Restore struct {
 	Settings    *settings.Settings
 	From        string // a file path, or a backup name in the configured store
 	KeepMySQL   bool   // leave the external database (MySQL or PostgreSQL) unchanged
-	WithoutKeys bool   // accept content that cannot be decrypted
+	WithoutKeys bool   // restore even if some content cannot be decrypted
 }
 
 // Run performs the restore. It never overwrites existing data, and can be repeated after an

@@ -85,7 +85,7 @@ func (p *configPart) checkDirectWrite(k persistence.ConfigKey) error {
 	return cmp.Or(p.cluster.checkPoliciesLoaded(), p.approvalGate.Admit(k))
 }
 
-// serviceIfEnabled returns the config service, or nil if the function mode disables it.
+// serviceIfEnabled returns the config service, or nil if nacos.functionMode disables it.
 func (p *configPart) serviceIfEnabled() *config.Service {
 	if !p.env.settings.Server.HasConfig() {
 		return nil

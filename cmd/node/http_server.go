@@ -103,8 +103,9 @@ func (n *Node) withAccessLog(h http.Handler) http.Handler {
 	return n.accessLog.WrapRoutes(h, n.api.SafeParams)
 }
 
-// listenConsole opens the separate console port, or returns nil. The port is not an offset from the
-// HTTP port, so servers on the same machine often conflict. A failure is therefore only logged.
+// listenConsole opens the separate console port. It returns nil if the port is disabled or cannot
+// be opened. A failure is only logged, because the port is fixed, so servers on the same machine
+// often conflict.
 func (n *Node) listenConsole(ctx context.Context) net.Listener {
 	port := n.env.settings.Console.Port
 	if port == 0 || port == n.env.settings.Server.Port {
@@ -120,9 +121,9 @@ func (n *Node) listenConsole(ctx context.Context) net.Listener {
 	return n.tls.wrapListener(l)
 }
 
-// consolePortHandler maps paths on the console port, which Nacos 3 serves under the root, to API
-// paths. On that port, management endpoints use the console's authentication mode, and secrets are
-// masked.
+// consolePortHandler rewrites the path of a request on the console port to the matching API path,
+// because Nacos 3 serves that port without the API's context path. For these requests, management
+// endpoints use the console's authentication mode, and secrets are masked.
 func (n *Node) consolePortHandler(h http.Handler) http.Handler {
 	from, to := n.env.settings.Console.ContextPath, n.env.settings.Server.ContextPath
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -142,7 +143,7 @@ func hasPathPrefix(path, prefix string) bool {
 	return found && (rest == "" || rest[0] == '/')
 }
 
-// disabledModule returns the module that the function mode disables, or middleware.Core if all
+// disabledModule returns the module that nacos.functionMode disables, or middleware.Core if all
 // modules are enabled.
 func disabledModule(s settings.Server) middleware.Module {
 	switch {
@@ -179,6 +180,6 @@ func (n *Node) listenRPC(ctx context.Context) (net.Listener, error) {
 	if err != nil {
 		return nil, fmt.Errorf("failed to open the gRPC port (HTTP port + 1000): %w; %s", err, listenErrorHint(err))
 	}
-	l, _ = n.connBudget.Limit(l, "") // no rejection message in HTTP/2; clients try the next server
+	l, _ = n.connBudget.Limit(l, "") // close excess connections silently; gRPC clients try the next server
 	return l, nil
 }

@@ -65,7 +65,7 @@ func newNaming(ctx context.Context, e *env, store *dataStore, c *clusterPart, de
 	return p, p.openDistro()
 }
 
-// serviceIfEnabled returns the naming service, or nil if the function mode disables it.
+// serviceIfEnabled returns the naming service, or nil if nacos.functionMode disables it.
 func (p *namingPart) serviceIfEnabled() *naming.Service {
 	if !p.env.settings.Server.HasNaming() {
 		return nil
@@ -78,7 +78,7 @@ func (p *namingPart) openRegistry(deps namingDeps) (err error) {
 	set := p.env.settings.Naming
 	if p.cluster.peer == nil {
 		p.env.loops = append(p.env.loops, p.pauseDetector.Run)
-	} else { // forwarded requests use it until the last one completes
+	} else { // forwarded requests need the detector until the last one completes
 		p.env.clusterLoops = append(p.env.clusterLoops, p.pauseDetector.Run)
 	}
 	o := naming.Options{

@@ -69,9 +69,9 @@ func (p *namingPart) openDistro() error {
 	return nil
 }
 
-// newReadinessCheck returns a function that reports whether instances can be queried. That requires
-// the initial load of ephemeral instances and some persistent data, even if it is stale. No leader
-// is required, so discovery works without a quorum.
+// newReadinessCheck returns a function that reports whether instances can be queried. Queries
+// require the initial load of ephemeral instances and a local copy of the persistent data, even a
+// stale one. No leader is required, so discovery works without a quorum.
 func (p *namingPart) newReadinessCheck() func() bool {
 	var everReady atomic.Bool
 	return func() bool {

@@ -5,7 +5,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// rolloutPlaces gives config rollouts access to the instances and CMDB labels of client addresses.
+// rolloutPlaces returns the lookups with which config rollouts select clients by location: the
+// instances and CMDB labels of client addresses.
 func (p *namingPart) rolloutPlaces() config.Places {
 	places := config.Places{Instances: p.forEachInstance, Observe: func(changed func()) {
 		p.service.Observe(func(string, []naming.Key) { changed() })

@@ -36,7 +36,8 @@ type operations struct {
 	history     *timeline.Service
 }
 
-// enabledServices holds the services that the function mode can disable. A disabled service is nil.
+// enabledServices holds the services that nacos.functionMode can disable. A disabled service is
+// nil.
 type enabledServices struct {
 	config    *config.Service
 	listeners *listeners.Service

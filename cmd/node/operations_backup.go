@@ -22,7 +22,7 @@ func openBackupStore(set *settings.Settings) (backup.Store, error) {
 	return backup.NewStore(cmp.Or(set.Backup.Target, filepath.Join(set.Data.Dir, "backups")), backup.S3Options(set.Backup.S3), rule)
 }
 
-// buildRecovery builds backups, point-in-time restore, and data transfer between servers.
+// buildRecovery builds backups, point-in-time restore, and the server side of data migration.
 func (n *Node) buildRecovery() error {
 	store, err := openBackupStore(&n.env.settings)
 	if err != nil {

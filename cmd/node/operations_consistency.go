@@ -91,7 +91,7 @@ func (c *consistencyChecker) repairConfigs(ctx context.Context, _ string, keys [
 // newNamingRepair returns a rate-limited function that loads all ephemeral instances from a member
 // whose data differs. Persistent instances need no repair, because Raft replicates them.
 func (c *consistencyChecker) newNamingRepair() func(context.Context, string, []string) (int, error) {
-	var mu sync.Mutex // guards last
+	var mu sync.Mutex // guards lastPull
 	last := map[string]time.Time{}
 	return func(ctx context.Context, addr string, _ []string) (int, error) {
 		mu.Lock()

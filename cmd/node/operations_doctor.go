@@ -170,7 +170,8 @@ func (lc *localChecker) checkAll(ctx context.Context) doctor.Findings {
 	if err := lc.cluster.checkReady(); err != nil {
 		found.Add("not_ready", lc.self, "error", err.Error())
 	} else if lc.auth.hasAccessCondition(alarm.SetupNeeded) && !lc.auth.service.Settled() && lc.env.settings.Auth.Management() != settings.AuthOff {
-		// The doctor reports it only while creating an administrator would close the management APIs.
+		// Report the missing administrator only if creating one would make the management APIs
+		// require a login.
 		found.Add("no_admin", "")
 	}
 	if lc.auth.service.HasShippedPassword() {

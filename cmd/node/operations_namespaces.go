@@ -26,8 +26,8 @@ func newNamespaces(store *dataStore, c *clusterPart, registry *naming.Service, c
 	return spaces
 }
 
-// clearNamespace removes the records of a deleted namespace and stops measuring the availability
-// of its services. Both are in the embedded database, even if an external database is configured.
+// clearNamespace removes the records of a deleted namespace and stops measuring the availability of
+// its services. That data is in the embedded database, even if an external database is configured.
 func clearNamespace(ctx context.Context, store *dataStore, c *clusterPart, objectives *sla.Service, id string) error {
 	err := c.awaitCurrent(ctx)
 	if err == nil {

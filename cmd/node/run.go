@@ -77,9 +77,9 @@ func (c *loopStack) stop() {
 	}
 }
 
-// startCluster starts the peer transport, the membership, Raft and the cluster loops on stack, and
-// the goroutines that make the node ready and announce its departure in g. It does nothing on a
-// standalone server.
+// startCluster starts the peer transport, the membership, Raft and the cluster loops on stack. It
+// also adds two goroutines to g: one makes the node ready, and one announces its departure. It does
+// nothing on a standalone server.
 func (n *Node) startCluster(ctx context.Context, g *errgroup.Group, stack *loopStack) error {
 	if n.cluster.peer == nil {
 		return nil

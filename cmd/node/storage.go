@@ -131,8 +131,8 @@ func (p *storagePart) openMainDB(ctx context.Context) error {
 // Deprecated: use [External].
 func MySQL(all settings.Settings) (persistence.ExternalOptions, error) { return External(all) }
 
-// External returns the options for the configured external database. The Log and Mirror (read
-// cache) fields are left unset.
+// External returns the connection options for the configured external database. The Log and Mirror
+// (read cache) fields are left unset.
 func External(all settings.Settings) (persistence.ExternalOptions, error) {
 	set := all.Storage
 	keys, err := Keys(all.Config)
