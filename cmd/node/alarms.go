@@ -126,8 +126,8 @@ func summarizeTargets(d *review.Draft) string {
 // user.
 func (p *alarmPart) findPendingActions() (all []alarm.Finding) {
 	for k, plan := range p.deps.rollouts.Held {
-		of := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
-		all = append(all, alarm.Found(alarm.PlanHeld, of, "plan", strconv.FormatInt(plan.ID, 10)))
+		subject := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
+		all = append(all, alarm.Found(alarm.PlanHeld, subject, "plan", strconv.FormatInt(plan.ID, 10)))
 	}
 	for _, d := range p.deps.changeRequests.Waiting() {
 		f := alarm.Found(alarm.DraftWaiting, service.Subject{Kind: "draft", Namespace: d.Namespace, Name: d.ID},
@@ -142,12 +142,12 @@ func (p *alarmPart) findPendingActions() (all []alarm.Finding) {
 // guard has paused or rolled back.
 func (p *alarmPart) findRolloutProblems() (all []alarm.Finding) {
 	p.deps.rollouts.Withholding(func(k naming.Key, serving, idle int) {
-		of := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
-		all = append(all, alarm.Found(alarm.RolloutWithholds, of, "serving", strconv.Itoa(serving), "total", strconv.Itoa(serving+idle)))
+		subject := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
+		all = append(all, alarm.Found(alarm.RolloutWithholds, subject, "serving", strconv.Itoa(serving), "total", strconv.Itoa(serving+idle)))
 	})
 	for k, x := range p.deps.rollouts.StoppedByGuard {
-		of := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
-		all = append(all, alarm.Found(alarm.RolloutStopped, of,
+		subject := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
+		all = append(all, alarm.Found(alarm.RolloutStopped, subject,
 			"instances", x.Instances, "stop", x.Stopped.Act, "reason", x.Stopped.Reason, "percent", strconv.FormatFloat(x.Stopped.From, 'f', -1, 64)))
 	}
 	return all
@@ -177,7 +177,7 @@ type alarmCollector struct {
 }
 
 // Describe implements prometheus.Collector.
-func (m alarmCollector) Describe(ch chan<- *prometheus.Desc) { ch <- m.desc }
+func (c alarmCollector) Describe(ch chan<- *prometheus.Desc) { ch <- c.desc }
 
 // Collect implements prometheus.Collector.
 func (m alarmCollector) Collect(ch chan<- prometheus.Metric) {
@@ -213,9 +213,9 @@ func hasQuorum(v *cluster.View) bool { return 2*(len(v.Peers())+1) > len(v.Membe
 func (p *alarmPart) serviceAlarms() (all []rollout.Alarm) {
 	for _, a := range p.service.List(false, "", auth.Viewer{}) {
 		aboutRollout := a.Condition == alarm.PlanHeld || a.Condition == alarm.RolloutStopped || a.Condition == alarm.RolloutWithholds
-		if of := a.Subject; of.Kind == "service" && !aboutRollout && a.Severity != alarm.Note {
+		if subject := a.Subject; subject.Kind == "service" && !aboutRollout && a.Severity != alarm.Note {
 			all = append(all, rollout.Alarm{
-				Key: naming.Key{Namespace: of.Namespace, Group: of.Group, Service: of.Name}, Condition: a.Condition, Fired: a.Fired,
+				Key: naming.Key{Namespace: subject.Namespace, Group: subject.Group, Service: subject.Name}, Condition: a.Condition, Fired: a.Fired,
 			})
 		}
 	}

@@ -61,7 +61,7 @@ type clusterPart struct {
 	stopReloads func()
 
 	notReady          atomic.Pointer[error] // why the node is not ready during startup or shutdown; nil otherwise
-	synced            atomic.Bool           // Raft has caught up at least once since startup
+	caughtUp          atomic.Bool           // Raft has caught up at least once since startup
 	startedLeaderless atomic.Bool           // no leader was found at startup; see checkConfigsReady
 	awaitingPods      atomic.Bool           // too few members exist for a quorum; see readinessProbe
 	reloadFailing     atomic.Bool           // a reload after a snapshot has failed and is being retried
@@ -71,8 +71,8 @@ type clusterPart struct {
 
 // newCluster returns a clusterPart that is not open yet. Opening is a separate step because Raft
 // is seeded from the recovery copy, which in turn writes through Raft.
-func newCluster(e *env, db, rows *persistence.DB) *clusterPart {
-	return &clusterPart{env: e, embeddedDB: db, mainDB: rows}
+func newCluster(e *env, embeddedDB, mainDB *persistence.DB) *clusterPart {
+	return &clusterPart{env: e, embeddedDB: embeddedDB, mainDB: mainDB}
 }
 
 // open determines this node's address and, in cluster mode, opens the membership and Raft.
@@ -177,8 +177,8 @@ func (p *clusterPart) reloadOnSnapshot() {
 func (p *clusterPart) runReloadHooks(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, reloadTimeout)
 	defer cancel()
-	for _, read := range p.env.reloadHooks {
-		if err := read(ctx); err != nil {
+	for _, reload := range p.env.reloadHooks {
+		if err := reload(ctx); err != nil {
 			return err
 		}
 	}

@@ -93,8 +93,8 @@ func compilePatterns(key string, exprs []string) (patternList, error) {
 	return all, nil
 }
 
-func (c patternList) match(s string) bool {
-	for _, x := range c {
+func (l patternList) match(s string) bool {
+	for _, x := range l {
 		if x.expr.MatchString(s) || strings.HasPrefix(s, x.text) {
 			return true
 		}

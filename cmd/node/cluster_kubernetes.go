@@ -63,10 +63,10 @@ func isFirstPod() bool {
 // checkMissingPods records whether too few members exist to form a quorum, and logs when that
 // becomes true.
 func (p *clusterPart) checkMissingPods(ctx context.Context) {
-	existing, all := p.members.Existing(ctx)
-	if previous := p.awaitingPods.Swap(existing <= all/2); !previous && p.awaitingPods.Load() {
+	existing, memberCount := p.members.Existing(ctx)
+	if previous := p.awaitingPods.Swap(existing <= memberCount/2); !previous && p.awaitingPods.Load() {
 		p.env.log.Info("passing readiness probes so that the remaining pods are created; clients will be served once there is a quorum",
-			"exist", existing, "members", all)
+			"exist", existing, "members", memberCount)
 	}
 }
 

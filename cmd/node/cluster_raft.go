@@ -33,16 +33,16 @@ func snapshotCheckInterval(configured time.Duration) time.Duration {
 // openRaft creates the Raft log, with the embedded database as its state machine. Raft calls seed
 // before this node bootstraps a new cluster.
 func (p *clusterPart) openRaft(ctx context.Context, joining bool, seed func(context.Context) error) error {
-	rows := persistence.NewLog(p.embeddedDB)
+	dbLog := persistence.NewLog(p.embeddedDB)
 	dir := filepath.Join(p.env.settings.Data.Dir, raftDir)
-	own, err := p.detachLocalData(ctx, rows, dir)
+	hasLocalData, err := p.detachLocalData(ctx, dbLog, dir)
 	if err != nil {
 		return err
 	}
 	r := p.env.settings.Cluster.Raft
 	p.raft, err = raftlog.New(raftlog.Options{
-		Dir: dir, Peer: p.peer, Members: p.members, Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: stateMachine{rows}},
-		Logger: p.env.log, OwnData: own, Joining: joining,
+		Dir: dir, Peer: p.peer, Members: p.members, Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: stateMachine{dbLog}},
+		Logger: p.env.log, OwnData: hasLocalData, Joining: joining,
 		Follows:        p.env.settings.Cluster.Pods && !isFirstPod(),
 		Learner:        p.env.settings.Cluster.Learner,
 		Seed:           seed,
@@ -57,14 +57,14 @@ func (p *clusterPart) openRaft(ctx context.Context, joining bool, seed func(cont
 // detachLocalData reports whether the embedded database has data that no Raft log covers. If the
 // node has no log, it also clears the database's applied index, which referred to a log that was
 // removed.
-func (p *clusterPart) detachLocalData(ctx context.Context, rows persistence.Log, dir string) (bool, error) {
+func (p *clusterPart) detachLocalData(ctx context.Context, dbLog persistence.Log, dir string) (bool, error) {
 	if member, err := raftlog.HasLog(dir); err != nil || member {
 		return false, err
 	}
 	if err := p.embeddedDB.RenewClaim(ctx); err != nil {
 		return false, err
 	}
-	if err := rows.Forget(); err != nil {
+	if err := dbLog.Forget(); err != nil {
 		return false, err
 	}
 	blank, err := p.embeddedDB.Blank(ctx)
@@ -80,7 +80,7 @@ type stateMachine struct{ db persistence.Log }
 var _ raftlog.Applier = stateMachine{}
 
 // Apply implements raftlog.Applier.
-func (a stateMachine) Apply(all []raftlog.Command) (out []raftlog.Answer, err error) {
+func (m stateMachine) Apply(all []raftlog.Command) (out []raftlog.Answer, err error) {
 	defer func() {
 		p := recover()
 		if cause, ok := p.(error); ok && errors.Is(cause, persistence.ErrUnavailable) {
@@ -94,7 +94,7 @@ func (a stateMachine) Apply(all []raftlog.Command) (out []raftlog.Answer, err er
 		entries[i] = persistence.Entry{Index: c.Index, Data: c.Data}
 	}
 	out = make([]raftlog.Answer, len(all))
-	for i, result := range a.db.ApplyBatch(entries) { // panics if an entry cannot be applied, which Raft treats as an error
+	for i, result := range m.db.ApplyBatch(entries) { // panics if an entry cannot be applied, which Raft treats as an error
 		var refusal persistence.Refusal
 		errors.As(result.Err, &refusal)
 		body, err := json.Marshal(result)
@@ -107,13 +107,13 @@ func (a stateMachine) Apply(all []raftlog.Command) (out []raftlog.Answer, err er
 }
 
 // Applied implements raftlog.Applier.
-func (a stateMachine) Applied() (uint64, error) { return a.db.Applied() }
+func (m stateMachine) Applied() (uint64, error) { return m.db.Applied() }
 
 // Snapshot implements raftlog.Applier.
-func (a stateMachine) Snapshot() (io.ReadCloser, error) { return a.db.Snapshot() }
+func (m stateMachine) Snapshot() (io.ReadCloser, error) { return m.db.Snapshot() }
 
 // Restore implements raftlog.Applier.
-func (a stateMachine) Restore(r io.Reader) error { return a.db.Restore(r) }
+func (m stateMachine) Restore(r io.Reader) error { return m.db.Restore(r) }
 
 // replicate commits op through Raft. It returns the result after this node has applied op, which
 // gives callers read-your-writes consistency.
@@ -142,8 +142,8 @@ func (p *clusterPart) replicate(ctx context.Context, op persistence.Op) (persist
 // propose commits plainEntry together with the fence and the annotation that ctx carries. If a
 // member is too old to support these, it commits plainEntry alone, so that writes keep working
 // during an upgrade. minVersion is the log version that plainEntry requires.
-func propose(ctx context.Context, raft *raftlog.Node, since int, plain []byte) (raftlog.Answer, error) {
-	entry, err := persistence.Fenced(ctx, plain)
+func propose(ctx context.Context, raft *raftlog.Node, minVersion int, plainEntry []byte) (raftlog.Answer, error) {
+	entry, err := persistence.Fenced(ctx, plainEntry)
 	if err != nil {
 		return raftlog.Answer{}, err
 	}
@@ -152,13 +152,13 @@ func propose(ctx context.Context, raft *raftlog.Node, since int, plain []byte) (
 	case annotation != nil && entry != nil:
 		entry = annotation.Wrap(entry)
 	case annotation != nil:
-		entry = annotation.Wrap(plain)
+		entry = annotation.Wrap(plainEntry)
 	case entry == nil:
-		return raft.Propose(ctx, raftlog.KindDB, since, plain)
+		return raft.Propose(ctx, raftlog.KindDB, minVersion, plainEntry)
 	}
-	a, err := raft.Propose(ctx, raftlog.KindDB, max(since, persistence.FenceVersion), entry)
+	a, err := raft.Propose(ctx, raftlog.KindDB, max(minVersion, persistence.FenceVersion), entry)
 	if errors.Is(err, raftlog.ErrOldMember) {
-		return raft.Propose(ctx, raftlog.KindDB, since, plain)
+		return raft.Propose(ctx, raftlog.KindDB, minVersion, plainEntry)
 	}
 	if annotation != nil {
 		annotation.Logged = true

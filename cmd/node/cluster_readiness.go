@@ -79,7 +79,7 @@ func (p *clusterPart) checkConfigsReady() error {
 // Raft log. Approval policies are stored in the log, and a policy may have been added while this
 // node was down.
 func (p *clusterPart) checkPoliciesLoaded() error {
-	if p.raft == nil || p.mainDB == p.embeddedDB || p.synced.Load() {
+	if p.raft == nil || p.mainDB == p.embeddedDB || p.caughtUp.Load() {
 		return nil
 	}
 	return service.Errorf(service.Unavailable,

@@ -36,16 +36,16 @@ func checkKindSupported(ctx context.Context, v *cluster.View, p *peer.Node, op p
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	members := v.Members
-	old := slices.IndexFunc(members, func(m cluster.Member) bool {
+	outdated := slices.IndexFunc(members, func(m cluster.Member) bool {
 		if m.Meta.LogVersion == ambiguousLogVersion && gatedKinds[doc.Kind] == ambiguousLogVersion+1 {
 			_, err := peer.Call[string, bool](ctx, p, m.PeerAddr(), methodAddedIn9ade551c, "")
 			return err != nil
 		}
 		return m.Meta.LogVersion != 0 && m.Meta.LogVersion < gatedKinds[doc.Kind] // raftlog checks members of unknown version
 	})
-	if old < 0 {
+	if outdated < 0 {
 		return nil
 	}
 	return service.Errorf(service.Unavailable,
-		"cannot create a %s: node %s runs an older version that might not support it; nothing was written; upgrade that node first", doc.Kind, members[old].Addr)
+		"cannot create a %s: node %s runs an older version that might not support it; nothing was written; upgrade that node first", doc.Kind, members[outdated].Addr)
 }

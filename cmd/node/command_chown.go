@@ -22,7 +22,7 @@ func HandOver(set *settings.Settings) func() error {
 	if err != nil || os.Geteuid() != 0 || ownerOf(info).uid == 0 {
 		return func() error { return nil }
 	}
-	to := ownerOf(info)
+	owner := ownerOf(info)
 	newLogs := slices.DeleteFunc([]string{set.Log.File, set.Auth.Audit.File}, func(file string) bool { return file == "" || exists(file) })
 	// Other programs may share the directory. Their files keep their owner.
 	others, _ := fs.Glob(os.DirFS(dir), "*")
@@ -30,14 +30,14 @@ func HandOver(set *settings.Settings) func() error {
 		return strings.HasPrefix(name, "pharos.") || slices.Contains([]string{raftDir, idFile, rosterFile, restoreMarker}, name)
 	})
 	return func() error {
-		err := to.chownRootFiles(dir, func(name string) bool { return !slices.Contains(others, name) })
+		err := owner.chownRootFiles(dir, func(name string) bool { return !slices.Contains(others, name) })
 		for _, file := range newLogs {
 			if exists(file) {
-				err = errors.Join(err, to.chownRootFiles(filepath.Dir(file), func(name string) bool { return name == filepath.Base(file) }))
+				err = errors.Join(err, owner.chownRootFiles(filepath.Dir(file), func(name string) bool { return name == filepath.Base(file) }))
 			}
 		}
 		if err != nil {
-			return fmt.Errorf("failed to change the owner of files created by root: %w; before you start the server, run: chown -R %d:%d %s", err, to.uid, to.gid, dir)
+			return fmt.Errorf("failed to change the owner of files created by root: %w; before you start the server, run: chown -R %d:%d %s", err, owner.uid, owner.gid, dir)
 		}
 		return nil
 	}
@@ -52,7 +52,7 @@ type fileOwner struct {
 // chownRootFiles changes the owner of root-owned files to o. It walks the top-level entries of dir
 // for which include returns true. It does not follow symbolic links, and skips files with several
 // hard links.
-func (to fileOwner) chownRootFiles(dir string, include func(name string) bool) error {
+func (o fileOwner) chownRootFiles(dir string, include func(name string) bool) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return err
@@ -73,7 +73,7 @@ func (to fileOwner) chownRootFiles(dir string, include func(name string) bool) e
 		if current := ownerOf(info); current.uid != 0 || current.hardLinked {
 			return nil
 		}
-		return root.Lchown(path, to.uid, to.gid)
+		return root.Lchown(path, o.uid, o.gid)
 	})
 	return errors.Join(err, root.Close())
 }

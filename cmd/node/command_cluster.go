@@ -72,18 +72,18 @@ func (o *Operator) Remove(ctx context.Context, addr string) error {
 	if err != nil {
 		return err
 	}
-	var others []string
-	known := false
+	var reachable []string
+	isMember := false
 	for i := range all {
-		known = known || all[i].Addr == addr
+		isMember = isMember || all[i].Addr == addr
 		if all[i].Err == nil {
-			others = append(others, all[i].Addr)
+			reachable = append(reachable, all[i].Addr)
 		}
 	}
-	if !known {
+	if !isMember {
 		return errors.New(addr + " is not a member of the cluster; run \"pharos cluster status\" to list the nodes")
 	}
-	return ops.Remove(ctx, o.peer, others, addr)
+	return ops.Remove(ctx, o.peer, reachable, addr)
 }
 
 // Rescue recovers from a permanent loss of quorum by turning a stopped node into a single-node

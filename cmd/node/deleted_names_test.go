@@ -79,7 +79,7 @@ func TestNewNamespaceInheritsNoAccess(t *testing.T) {
 		},
 		"import": func(f *shopNode) {
 			c := transfer.Change{Key: transfer.Key{Kind: transfer.Namespace, Namespace: "shop"}, Record: transfer.Record{"namespaceName": "shop"}, Origin: "test"}
-			st.Must(f.t, f.operations.transfer.Put(f.t.Context(), c, config.Author{}))
+			st.Must(f.t, f.operations.migration.Put(f.t.Context(), c, config.Author{}))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

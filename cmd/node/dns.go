@@ -64,10 +64,10 @@ func (p *dnsPart) openResolver(scheme resolve.Scheme) (err error) {
 	set := p.env.settings.DNS
 	// DNS has no authentication, so by default it exposes no more namespaces than HTTP exposes to
 	// unauthenticated callers.
-	all := slices.Contains(set.Namespaces, "*") || len(set.Namespaces) == 0 && p.env.settings.Auth.Client() != settings.AuthEnforce
+	exposeAll := slices.Contains(set.Namespaces, "*") || len(set.Namespaces) == 0 && p.env.settings.Auth.Client() != settings.AuthEnforce
 	directory := resolve.NewDirectory(scheme)
 	source := resolve.Follow(p.deps.naming, directory, func(namespace string) bool {
-		return all || namespace == scheme.Namespace || slices.Contains(set.Namespaces, namespace)
+		return exposeAll || namespace == scheme.Namespace || slices.Contains(set.Namespaces, namespace)
 	})
 	p.routeDeps.Resolver = resolve.New(resolve.Options{
 		Directory: directory, Source: source, Zones: p.routeDeps.Zones, Labels: p.deps.naming.Labels(), Servers: p.nameServers,

@@ -157,13 +157,13 @@ func (n *Node) operationsRoutes() [][]middleware.Route {
 			Namespaces: n.operations.namespaces, Probed: n.cluster.readinessProbe, Metrics: metrics,
 			SetUp: n.setupInfo(), ContextPath: n.env.settings.Server.ContextPath,
 		}),
-		diagnosis.Routes(n.operations.diagnosis),
+		diagnosis.Routes(n.operations.diagnosisDeps),
 		console.FleetRoutes(n.operations.fleet),
 		backups.Routes(backups.Deps{
 			Backups: n.operations.backups, TimeMachine: n.operations.timeMachine,
 			Namespaces: n.operations.namespaces, Masker: n.masker, Log: n.env.log,
 		}),
-		migration.Routes(migration.Deps{MaxBody: n.config.service.MaxBody(), Masker: n.masker, Transfer: n.operations.transfer}),
+		migration.Routes(migration.Deps{MaxBody: n.config.service.MaxBody(), Masker: n.masker, Transfer: n.operations.migration}),
 		console.Routes(console.Deps{
 			Monitor: n.operations.monitor, Auth: n.auth.service, Guard: n.auth.guard,
 			SetUp: n.auth.canCreateAdmin, Closing: n.config.longPolls.Closing(), About: n.consoleAbout(),

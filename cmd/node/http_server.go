@@ -125,13 +125,13 @@ func (n *Node) listenConsole(ctx context.Context) net.Listener {
 // because Nacos 3 serves that port without the API's context path. For these requests, management
 // endpoints use the console's authentication mode, and secrets are masked.
 func (n *Node) consolePortHandler(h http.Handler) http.Handler {
-	from, to := n.env.settings.Console.ContextPath, n.env.settings.Server.ContextPath
+	consolePath, apiPath := n.env.settings.Console.ContextPath, n.env.settings.Server.ContextPath
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if p := r.URL.Path; to == "" || !hasPathPrefix(p, to) {
-			if from != "" && hasPathPrefix(p, from) {
-				p = strings.TrimPrefix(p, from)
+		if p := r.URL.Path; apiPath == "" || !hasPathPrefix(p, apiPath) {
+			if consolePath != "" && hasPathPrefix(p, consolePath) {
+				p = strings.TrimPrefix(p, consolePath)
 			}
-			r.URL.Path, r.URL.RawPath = to+p, ""
+			r.URL.Path, r.URL.RawPath = apiPath+p, ""
 		}
 		h.ServeHTTP(w, middleware.AtConsolePort(r))
 	})

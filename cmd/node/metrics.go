@@ -77,80 +77,80 @@ func newServiceCollector(deps *collectorDeps) *serviceCollector {
 var _ prometheus.Collector = (*serviceCollector)(nil)
 
 // Describe implements prometheus.Collector.
-func (m *serviceCollector) Describe(ch chan<- *prometheus.Desc) {
+func (c *serviceCollector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		m.services, m.instances, m.subscribers, m.clients, m.configs, m.longPolls, m.nacosMonitor, m.nacosPublishers, m.nacosSubscribers, m.nacosListeners,
+		c.services, c.instances, c.subscribers, c.clients, c.configs, c.longPolls, c.nacosMonitor, c.nacosPublishers, c.nacosSubscribers, c.nacosListeners,
 	} {
 		ch <- d
 	}
 }
 
 // Collect implements prometheus.Collector.
-func (m *serviceCollector) Collect(ch chan<- prometheus.Metric) {
+func (c *serviceCollector) Collect(ch chan<- prometheus.Metric) {
 	emit := func(d *prometheus.Desc, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
-	m.collectNaming(emit)
-	m.collectPushes(emit)
-	configs, polls := float64(m.deps.config.Cache().Len()), float64(m.deps.longPolls.Parked())
-	emit(m.configs, configs)
-	emit(m.longPolls, polls)
-	emit(m.nacosListeners, polls, "v1")
-	emit(m.nacosListeners, float64(m.deps.configListeners.Listening()), "v2")
-	emit(m.nacosMonitor, configs, "config", "configCount")
-	emit(m.nacosMonitor, polls, "config", "longPolling")
-	requests := m.deps.config.Asked()
-	emit(m.nacosMonitor, float64(requests.Reads), "config", "getConfig")
-	emit(m.nacosMonitor, float64(requests.Publishes), "config", "publish")
-	emit(m.nacosMonitor, float64(requests.Fuzzy), "config", "fuzzySearch")
+	c.collectNaming(emit)
+	c.collectPushes(emit)
+	configs, polls := float64(c.deps.config.Cache().Len()), float64(c.deps.longPolls.Parked())
+	emit(c.configs, configs)
+	emit(c.longPolls, polls)
+	emit(c.nacosListeners, polls, "v1")
+	emit(c.nacosListeners, float64(c.deps.configListeners.Listening()), "v2")
+	emit(c.nacosMonitor, configs, "config", "configCount")
+	emit(c.nacosMonitor, polls, "config", "longPolling")
+	requests := c.deps.config.Asked()
+	emit(c.nacosMonitor, float64(requests.Reads), "config", "getConfig")
+	emit(c.nacosMonitor, float64(requests.Publishes), "config", "publish")
+	emit(c.nacosMonitor, float64(requests.Fuzzy), "config", "fuzzySearch")
 	// Pharos has no equivalent of these Nacos task queues, so they are always empty.
 	for _, name := range []string{"notifyTask", "notifyClientTask", "dumpTask"} {
-		emit(m.nacosMonitor, 0, "config", name)
+		emit(c.nacosMonitor, 0, "config", name)
 	}
 }
 
 type emitGaugeFunc func(d *prometheus.Desc, v float64, labels ...string)
 
-func (m *serviceCollector) collectNaming(emit emitGaugeFunc) {
-	c := m.deps.naming.Counts()
-	emit(m.services, float64(c.Services))
-	emit(m.instances, float64(c.Instances))
-	emit(m.subscribers, float64(c.Subscribers))
-	emit(m.clients, float64(c.Ephemeral), "ephemeral")
-	emit(m.clients, float64(c.Persistent), "persistent")
-	emit(m.clients, float64(c.Connected), "connection")
-	emit(m.nacosPublishers, float64(c.Ephemeral+c.Persistent), "v1")
-	emit(m.nacosPublishers, float64(c.Connected), "v2")
-	emit(m.nacosSubscribers, float64(c.Subscribers-c.Streams), "v1")
-	emit(m.nacosSubscribers, float64(c.Streams), "v2")
-	for module, n := range m.deps.rpc.CountByModule() {
-		emit(m.nacosMonitor, float64(n), module, "longConnection")
+func (c *serviceCollector) collectNaming(emit emitGaugeFunc) {
+	counts := c.deps.naming.Counts()
+	emit(c.services, float64(counts.Services))
+	emit(c.instances, float64(counts.Instances))
+	emit(c.subscribers, float64(counts.Subscribers))
+	emit(c.clients, float64(counts.Ephemeral), "ephemeral")
+	emit(c.clients, float64(counts.Persistent), "persistent")
+	emit(c.clients, float64(counts.Connected), "connection")
+	emit(c.nacosPublishers, float64(counts.Ephemeral+counts.Persistent), "v1")
+	emit(c.nacosPublishers, float64(counts.Connected), "v2")
+	emit(c.nacosSubscribers, float64(counts.Subscribers-counts.Streams), "v1")
+	emit(c.nacosSubscribers, float64(counts.Streams), "v2")
+	for module, n := range c.deps.rpc.CountByModule() {
+		emit(c.nacosMonitor, float64(n), module, "longConnection")
 	}
-	emit(m.nacosMonitor, float64(m.deps.rpc.Count()), "core", "longConnection")
-	for name, v := range map[string]int{"serviceCount": c.Services, "ipCount": c.Instances, "subscriberCount": c.Subscribers} {
-		emit(m.nacosMonitor, float64(v), "naming", name)
+	emit(c.nacosMonitor, float64(c.deps.rpc.Count()), "core", "longConnection")
+	for name, v := range map[string]int{"serviceCount": counts.Services, "ipCount": counts.Instances, "subscriberCount": counts.Subscribers} {
+		emit(c.nacosMonitor, float64(v), "naming", name)
 	}
 	leader := 0.0
-	if m.deps.isLeader() {
+	if c.deps.isLeader() {
 		leader = 1
 	}
-	emit(m.nacosMonitor, leader, "naming", "leaderStatus")
+	emit(c.nacosMonitor, leader, "naming", "leaderStatus")
 	for name, kind := range map[string]string{"tcpHealthCheck": health.TCP, "httpHealthCheck": health.HTTP, "mysqlHealthCheck": health.MySQL} {
-		emit(m.nacosMonitor, float64(m.deps.healthChecks.Made(kind)), "naming", name)
+		emit(c.nacosMonitor, float64(c.deps.healthChecks.Made(kind)), "naming", name)
 	}
 }
 
-func (m *serviceCollector) collectPushes(emit emitGaugeFunc) {
-	totals, now := m.deps.pushStats.Ever(), m.deps.pushStats.Read(false)
+func (c *serviceCollector) collectPushes(emit emitGaugeFunc) {
+	totals, now := c.deps.pushStats.Ever(), c.deps.pushStats.Read(false)
 	for name, v := range map[string]float64{
 		"totalPush": float64(totals.Total), "emptyPush": float64(totals.Empty), "failedPush": float64(totals.Failed),
 		"avgPushCost": now.AvgCostMillis(), "maxPushCost": now.MaxCostMillis(),
 		"totalPushCountForAvg": float64(now.Acked), "totalPushCostForAvg": float64(now.Cost.Milliseconds()),
 	} {
-		emit(m.nacosMonitor, v, "naming", name)
+		emit(c.nacosMonitor, v, "naming", name)
 	}
-	b := m.deps.hub.Backlog()
-	emit(m.nacosMonitor, float64(b.Dirty), "naming", "serviceChangedEventQueueSize")
-	emit(m.nacosMonitor, float64(b.Late), "naming", "serviceSubscribedEventQueueSize")
-	emit(m.nacosMonitor, float64(b.Topics), "naming", "pushPendingTaskCount")
+	b := c.deps.hub.Backlog()
+	emit(c.nacosMonitor, float64(b.Dirty), "naming", "serviceChangedEventQueueSize")
+	emit(c.nacosMonitor, float64(b.Late), "naming", "serviceSubscribedEventQueueSize")
+	emit(c.nacosMonitor, float64(b.Topics), "naming", "pushPendingTaskCount")
 }

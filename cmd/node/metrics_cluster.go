@@ -46,40 +46,40 @@ func newClusterCollector(membership *cluster.Membership, raft *raftlog.Node) *cl
 var _ prometheus.Collector = (*clusterCollector)(nil)
 
 // Describe implements prometheus.Collector.
-func (m *clusterCollector) Describe(ch chan<- *prometheus.Desc) {
+func (c *clusterCollector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		m.members, m.leader, m.hasLeader, m.term, m.commit, m.applied, m.lag, m.snapshot, m.lastContact, m.queued, m.applyFailed,
-		m.proposed, m.entries, m.forwarded, m.writeFailures,
+		c.members, c.leader, c.hasLeader, c.term, c.commit, c.applied, c.lag, c.snapshot, c.lastContact, c.queued, c.applyFailed,
+		c.proposed, c.entries, c.forwarded, c.writeFailures,
 	} {
 		ch <- d
 	}
 }
 
 // Collect implements prometheus.Collector.
-func (m *clusterCollector) Collect(ch chan<- prometheus.Metric) {
+func (c *clusterCollector) Collect(ch chan<- prometheus.Metric) {
 	emit := func(d *prometheus.Desc, kind prometheus.ValueType, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, kind, v, labels...)
 	}
 	states := map[cluster.State]int{}
-	for _, x := range m.membership.View().Members {
+	for _, x := range c.membership.View().Members {
 		states[x.State]++
 	}
 	for s := range cluster.Isolation {
-		emit(m.members, prometheus.GaugeValue, float64(states[s]), s.String())
+		emit(c.members, prometheus.GaugeValue, float64(states[s]), s.String())
 	}
-	st := m.raft.Stats()
+	st := c.raft.Stats()
 	contact := -1.0
 	if st.LastContact >= 0 {
 		contact = st.LastContact.Round(time.Millisecond).Seconds()
 	}
 	for d, v := range map[*prometheus.Desc]float64{
-		m.leader: boolToFloat(m.raft.Leads()), m.hasLeader: boolToFloat(st.Leader != ""), m.term: float64(st.Term), m.commit: float64(st.Commit),
-		m.applied: float64(st.Applied), m.lag: float64(st.Commit - min(st.Commit, st.Handled)), m.snapshot: float64(st.Snapshot),
-		m.lastContact: contact, m.queued: float64(st.Queued), m.applyFailed: boolToFloat(st.Failure != nil),
+		c.leader: boolToFloat(c.raft.Leads()), c.hasLeader: boolToFloat(st.Leader != ""), c.term: float64(st.Term), c.commit: float64(st.Commit),
+		c.applied: float64(st.Applied), c.lag: float64(st.Commit - min(st.Commit, st.Handled)), c.snapshot: float64(st.Snapshot),
+		c.lastContact: contact, c.queued: float64(st.Queued), c.applyFailed: boolToFloat(st.Failure != nil),
 	} {
 		emit(d, prometheus.GaugeValue, v)
 	}
-	for d, v := range map[*prometheus.Desc]uint64{m.proposed: st.Proposed, m.entries: st.Entries, m.forwarded: st.Forwarded, m.writeFailures: st.Failed} {
+	for d, v := range map[*prometheus.Desc]uint64{c.proposed: st.Proposed, c.entries: st.Entries, c.forwarded: st.Forwarded, c.writeFailures: st.Failed} {
 		emit(d, prometheus.CounterValue, float64(v))
 	}
 }

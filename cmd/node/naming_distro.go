@@ -82,7 +82,7 @@ func (p *namingPart) newReadinessCheck() func() bool {
 		if reason == &errStopping || everReady.Load() {
 			return reason != &errStopping
 		}
-		if rows := reason != &errCatchingUp || p.cluster.raft.Applied() > 0; !rows || !p.syncer.Ready() {
+		if hasPersistentData := reason != &errCatchingUp || p.cluster.raft.Applied() > 0; !hasPersistentData || !p.syncer.Ready() {
 			return false
 		}
 		everReady.Store(true)

@@ -111,12 +111,12 @@ func (n *Node) buildStorage(ctx context.Context) (err error) {
 	if n.storage, err = newStorage(ctx, n.env); err != nil {
 		return err
 	}
-	db, rows := n.storage.embeddedDB, n.storage.mainDB
-	n.cluster = newCluster(n.env, db, rows)
-	if n.store, err = newDataStore(n.env, n.cluster, db, rows); err != nil {
+	embeddedDB, mainDB := n.storage.embeddedDB, n.storage.mainDB
+	n.cluster = newCluster(n.env, embeddedDB, mainDB)
+	if n.store, err = newDataStore(n.env, n.cluster, embeddedDB, mainDB); err != nil {
 		return err
 	}
-	if rows != db {
+	if mainDB != embeddedDB {
 		if n.copier, err = newRecoveryCopier(ctx, n.env, n.store, n.cluster); err != nil {
 			return err
 		}
@@ -152,7 +152,7 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 		return err
 	}
 	if n.naming, err = newNaming(ctx, e, store, c, namingDeps{
-		guard: n.auth.guard, tombstones: n.tombstones, restarted: n.storage.existed,
+		guard: n.auth.guard, tombstones: n.tombstones, restarted: n.storage.dbExisted,
 	}); err != nil {
 		return err
 	}

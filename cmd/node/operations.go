@@ -22,18 +22,18 @@ import (
 // operations holds the services that span naming, config and governance. Each is constructed
 // directly from the services that it uses.
 type operations struct {
-	enabled     enabledServices
-	namespaces  *namespace.Service
-	consistency *agreement.Auditor // nil on a standalone server
-	nodes       *nodes.Service
-	fleet       *fleet.Service
-	backups     *backup.Service
-	timeMachine *timemachine.Service
-	transfer    *transfer.Server
-	diagnosis   diagnosis.Deps
-	bulkActions *bulk.Acts
-	monitor     *live.Monitor
-	history     *timeline.Service
+	enabled       enabledServices
+	namespaces    *namespace.Service
+	consistency   *agreement.Auditor // nil on a standalone server
+	nodes         *nodes.Service
+	fleet         *fleet.Service
+	backups       *backup.Service
+	timeMachine   *timemachine.Service
+	migration     *transfer.Server
+	diagnosisDeps diagnosis.Deps
+	bulkActions   *bulk.Acts
+	monitor       *live.Monitor
+	history       *timeline.Service
 }
 
 // enabledServices holds the services that nacos.functionMode can disable. A disabled service is

@@ -48,7 +48,7 @@ func (n *Node) buildRecovery() error {
 		Configs: n.env.settings.Server.HasConfig(), Naming: n.env.settings.Server.HasNaming(),
 		RetentionDays: n.env.settings.Config.RetentionDays, HistoryKeep: n.env.settings.Config.HistoryVersions,
 	})
-	n.operations.transfer = &transfer.Server{
+	n.operations.migration = &transfer.Server{
 		Rows: transfer.Rows{DB: n.store.mainDB}, Write: n.store.writer(n.store.mainDB), Current: n.store.readBarrier(n.store.mainDB),
 		Config: n.operations.enabled.config, Naming: n.operations.enabled.naming, Spaces: n.operations.namespaces,
 		Auth: n.auth.service, Gate: n.config.checkDirectWrite, Identity: n.store.generationIDs,
@@ -57,18 +57,18 @@ func (n *Node) buildRecovery() error {
 	return nil
 }
 
-func registerBackupMetrics(reg *prometheus.Registry, now func() backup.Schedule) {
+func registerBackupMetrics(reg *prometheus.Registry, schedule func() backup.Schedule) {
 	gauge := func(name, help string, value func() int64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(value()) })
 	}
 	reg.MustRegister(
-		gauge("pharos_backup_interval_seconds", "Interval between scheduled backups, or 0 if backups are not scheduled.", func() int64 { return now().Interval }),
+		gauge("pharos_backup_interval_seconds", "Interval between scheduled backups, or 0 if backups are not scheduled.", func() int64 { return schedule().Interval }),
 		gauge("pharos_backup_last_success_timestamp_seconds", "Unix time of the last scheduled backup known to this node, or 0 if there is no backup.",
-			func() int64 { return max(now().Last.Created.Unix(), 0) }),
-		gauge("pharos_backup_last_size_bytes", "Size of the last scheduled backup.", func() int64 { return now().Last.Size }),
+			func() int64 { return max(schedule().Last.Created.Unix(), 0) }),
+		gauge("pharos_backup_last_size_bytes", "Size of the last scheduled backup.", func() int64 { return schedule().Last.Size }),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "pharos_backup_failures_total", Help: "Total failed attempts to create a scheduled backup.",
 		},
-			func() float64 { return float64(now().Failures) }),
+			func() float64 { return float64(schedule().Failures) }),
 	)
 }

@@ -92,13 +92,13 @@ func (c *consistencyChecker) repairConfigs(ctx context.Context, _ string, keys [
 // whose data differs. Persistent instances need no repair, because Raft replicates them.
 func (c *consistencyChecker) newNamingRepair() func(context.Context, string, []string) (int, error) {
 	var mu sync.Mutex // guards lastPull
-	last := map[string]time.Time{}
+	lastPull := map[string]time.Time{}
 	return func(ctx context.Context, addr string, _ []string) (int, error) {
 		mu.Lock()
 		now := time.Now()
-		throttled := now.Sub(last[addr]) < minPullInterval
+		throttled := now.Sub(lastPull[addr]) < minPullInterval
 		if !throttled {
-			last[addr] = now
+			lastPull[addr] = now
 		}
 		mu.Unlock()
 		if throttled {

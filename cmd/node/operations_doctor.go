@@ -67,7 +67,7 @@ func (n *Node) buildDiagnosis() {
 		Warnings: &n.env.warnings, Settings: checker.dumpSettings, Members: n.cluster.members, Peer: n.cluster.peer,
 	})
 	n.env.loops = append(n.env.loops, d.Drain.Run)
-	n.operations.diagnosis = d
+	n.operations.diagnosisDeps = d
 }
 
 // clusterWideSettings returns the settings that must be equal on all nodes for them to respond

@@ -18,12 +18,12 @@ import (
 func newNamespaces(store *dataStore, c *clusterPart, registry *naming.Service, configs *config.Service, objectives *sla.Service) *namespace.Service {
 	// A service counts if it has instances, or a definition that outlives them.
 	countServices := func(id string) int { return registry.Sum(naming.Scope{Namespace: id}).Kept }
-	spaces := namespace.New(store.mainDB, store.writer(store.mainDB), store.readBarrier(store.mainDB), countServices)
+	namespaces := namespace.New(store.mainDB, store.writer(store.mainDB), store.readBarrier(store.mainDB), countServices)
 	if store.mainDB == store.embeddedDB {
-		spaces.Keep(store.embeddedDB, configs.CountOf)
+		namespaces.Keep(store.embeddedDB, configs.CountOf)
 	}
-	spaces.BeforeRemoval(func(ctx context.Context, id string) error { return clearNamespace(ctx, store, c, objectives, id) })
-	return spaces
+	namespaces.BeforeRemoval(func(ctx context.Context, id string) error { return clearNamespace(ctx, store, c, objectives, id) })
+	return namespaces
 }
 
 // clearNamespace removes the records of a deleted namespace and stops measuring the availability of

@@ -125,8 +125,8 @@ func testRecordsSurviveDataDirectoryLoss(t *testing.T, db database.Server) {
 	set.Storage.Platform, set.Storage.Sources = keys["spring.datasource.platform"], []settings.DataSource{{URL: keys["db.url.0"], User: keys["db.user.0"], Password: keys["db.password.0"]}}
 	f := openShopNode(t, set)
 	f.writeRecords()
-	st.Must(t, f.copier.copy.Keep(t.Context()))
-	st.Must(t, f.copier.copy.Release(t.Context()))
+	st.Must(t, f.copier.recoveryCopy.Keep(t.Context()))
+	st.Must(t, f.copier.recoveryCopy.Release(t.Context()))
 	f.stop()
 	set.Data.Dir = t.TempDir()
 	checkRecords(t, openShopNode(t, set).Node, everyKind)
@@ -137,12 +137,12 @@ func TestRestoreAndReplicationCopyPortableRecords(t *testing.T) {
 	f, other := newShopNode(t), newShopNode(t)
 	portable := func(t doctable.Any) bool { return t.Kind().Portable }
 	f.writeRecords()
-	listing, err := f.operations.transfer.ListRecords(t.Context(), "")
+	listing, err := f.operations.migration.ListRecords(t.Context(), "")
 	st.Must(t, err)
 	for _, e := range listing.Entries {
-		r, err := f.operations.transfer.Get(t.Context(), e.Key)
+		r, err := f.operations.migration.Get(t.Context(), e.Key)
 		st.Must(t, err)
-		st.Must(t, other.operations.transfer.Put(t.Context(), transfer.Change{Key: e.Key, Record: r, Origin: "east"}, config.Author{User: "ann"}))
+		st.Must(t, other.operations.migration.Put(t.Context(), transfer.Change{Key: e.Key, Record: r, Origin: "east"}, config.Author{User: "ann"}))
 	}
 	checkRecords(t, other.Node, func(t doctable.Any) bool { return portable(t) && t.Kind().Name != "split" })
 

@@ -56,23 +56,23 @@ type loopStack struct {
 	stops  []func()
 }
 
-func (c *loopStack) start(ctx context.Context, run func(context.Context) error) {
+func (s *loopStack) start(ctx context.Context, run func(context.Context) error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	done := make(chan struct{})
 	go func() { // exits when stop cancels ctx
 		defer close(done)
 		if err := run(ctx); err != nil {
 			select {
-			case c.failed <- err:
+			case s.failed <- err:
 			default: // another loop failed first
 			}
 		}
 	}()
-	c.stops = append(c.stops, func() { cancel(); <-done })
+	s.stops = append(s.stops, func() { cancel(); <-done })
 }
 
-func (c *loopStack) stop() {
-	for _, stop := range slices.Backward(c.stops) {
+func (s *loopStack) stop() {
+	for _, stop := range slices.Backward(s.stops) {
 		stop()
 	}
 }
@@ -148,7 +148,7 @@ func (n *Node) becomeReady(ctx context.Context) error {
 		case <-time.After(time.Second):
 		}
 	}
-	n.cluster.synced.Store(true)
+	n.cluster.caughtUp.Store(true)
 	n.cluster.awaitingPods.Store(false)
 	n.cluster.awaitVoter(ctx)
 	if err := n.auth.service.Reload(ctx); err != nil {

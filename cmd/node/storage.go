@@ -27,7 +27,7 @@ const readCacheFile = "mysql-copy.db"
 type storagePart struct {
 	env *env
 
-	existed    bool            // the embedded database existed before this startup
+	dbExisted  bool            // the embedded database existed before this startup
 	embeddedDB *persistence.DB // in the data directory
 	mainDB     *persistence.DB // stores configs, namespaces and users; external, or the embedded database
 }
@@ -39,7 +39,7 @@ func newStorage(ctx context.Context, e *env) (*storagePart, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &storagePart{env: e, existed: statErr == nil, embeddedDB: db, mainDB: db}
+	p := &storagePart{env: e, dbExisted: statErr == nil, embeddedDB: db, mainDB: db}
 	p.env.closers = append(p.env.closers, release) // runs last, so the directory stays locked until then
 	if p.env.settings.Config.EncryptionKey != "" || len(p.env.settings.Config.EncryptionOldKeys) > 0 {
 		p.env.loops = append(p.env.loops, p.reencrypt)
@@ -117,27 +117,27 @@ func (p *storagePart) openMainDB(ctx context.Context) error {
 	if err := createPrivateFile(o.Mirror); err != nil {
 		return err
 	}
-	rows, err := persistence.OpenExternal(ctx, o)
+	externalDB, err := persistence.OpenExternal(ctx, o)
 	if err != nil {
 		return err
 	}
-	p.mainDB = rows
-	p.env.closers = append(p.env.closers, rows.Close)
+	p.mainDB = externalDB
+	p.env.closers = append(p.env.closers, externalDB.Close)
 	return restrictPermissions(o.Mirror)
 }
 
 // MySQL is the former name of External.
 //
 // Deprecated: use [External].
-func MySQL(all settings.Settings) (persistence.ExternalOptions, error) { return External(all) }
+func MySQL(cfg settings.Settings) (persistence.ExternalOptions, error) { return External(cfg) }
 
 // External returns the connection options for the configured external database. The Log and Mirror
 // (read cache) fields are left unset.
-func External(all settings.Settings) (persistence.ExternalOptions, error) {
-	set := all.Storage
-	keys, err := Keys(all.Config)
+func External(cfg settings.Settings) (persistence.ExternalOptions, error) {
+	set := cfg.Storage
+	keys, err := Keys(cfg.Config)
 	o := persistence.ExternalOptions{
-		Keys: keys, OneGrayModel: !all.Config.GrayCompatible, Layout: set.Layout, Zone: set.Zone,
+		Keys: keys, OneGrayModel: !cfg.Config.GrayCompatible, Layout: set.Layout, Zone: set.Zone,
 		Pool: persistence.Pool{
 			Max: set.Pool.Max, Idle: set.Pool.MinIdle, IdleTime: set.Pool.IdleTimeout, Lifetime: set.Pool.MaxLifetime,
 			Wait: set.Pool.ConnectionTimeout, Test: set.Pool.ValidationTimeout,
@@ -218,7 +218,7 @@ func (p *storagePart) warnOfUnmigratedData(ctx context.Context) error {
 // new if the first startup fails. A directory that has been used is never restored from the
 // recovery copy, which may belong to another stopped server.
 func (p *storagePart) markNewDir() error {
-	if p.existed || !p.env.settings.Cluster.Standalone {
+	if p.dbExisted || !p.env.settings.Cluster.Standalone {
 		return nil
 	}
 	return atomicfile.Write(filepath.Join(p.env.settings.Data.Dir, newDirMarker), nil)

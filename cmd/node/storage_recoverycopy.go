@@ -34,9 +34,9 @@ type recoveryCopier struct {
 	env     *env
 	cluster *clusterPart
 
-	copy    *persistence.Copy
-	leading bool                  // this node is the leader and has caught up
-	lastErr atomic.Pointer[error] // why the last attempt failed; nil after a success
+	recoveryCopy *persistence.Copy
+	leading      bool                  // this node is the leader and has caught up
+	lastErr      atomic.Pointer[error] // why the last attempt failed; nil after a success
 }
 
 // newRecoveryCopier registers the copier's loops. A standalone server with a new data directory is
@@ -45,7 +45,7 @@ func newRecoveryCopier(ctx context.Context, e *env, store *dataStore, c *cluster
 	write := func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 		return store.writer(store.embeddedDB)(ctx, op) // resolved per write, because Raft is not open yet
 	}
-	r := &recoveryCopier{env: e, cluster: c, copy: persistence.NewCopy(store.embeddedDB, store.mainDB, write)}
+	r := &recoveryCopier{env: e, cluster: c, recoveryCopy: persistence.NewCopy(store.embeddedDB, store.mainDB, write)}
 	e.loops = append(e.loops, r.run)
 	if !e.settings.Cluster.Standalone {
 		e.clusterLoops = append(e.clusterLoops, r.heartbeat)
@@ -83,7 +83,7 @@ func (c *recoveryCopier) seedCluster(ctx context.Context) error {
 }
 
 func (c *recoveryCopier) restore(ctx context.Context) error {
-	restored, err := c.copy.Begin(ctx)
+	restored, err := c.recoveryCopy.Begin(ctx)
 	if err != nil {
 		return fmt.Errorf("failed to restore the empty data directory from its copy in the external database: %w; "+
 			"to discard the copy and start without "+embeddedOnlyData+", run DELETE FROM pharos_copy", err)
@@ -121,7 +121,7 @@ func (c *recoveryCopier) heartbeat(ctx context.Context) error {
 		if leader, _, _ := c.cluster.raft.Leader(); leader != "" {
 			continue
 		}
-		if err := c.copy.ShowAlive(ctx); err != nil && ctx.Err() == nil {
+		if err := c.recoveryCopy.ShowAlive(ctx); err != nil && ctx.Err() == nil {
 			c.env.log.Debug("failed to mark the copy in the external database as in use", "error", err)
 		}
 	}
@@ -155,17 +155,17 @@ func (c *recoveryCopier) close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), finalCopyTimeout)
 	defer cancel()
 	c.copyChanges(ctx)
-	if err := c.copy.Release(ctx); err != nil {
+	if err := c.recoveryCopy.Release(ctx); err != nil {
 		c.env.log.Debug("failed to release the copy in the external database at shutdown", "error", err)
 	}
 	return nil
 }
 
 func (c *recoveryCopier) copyChanges(ctx context.Context) {
-	if !c.copy.Due() && c.lastErr.Load() == nil {
+	if !c.recoveryCopy.Due() && c.lastErr.Load() == nil {
 		return
 	}
-	err := c.copy.Keep(ctx)
+	err := c.recoveryCopy.Keep(ctx)
 	switch {
 	case ctx.Err() != nil:
 	case err == nil:

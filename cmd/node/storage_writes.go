@@ -26,12 +26,12 @@ type dataStore struct {
 	recordWrite func(context.Context, persistence.Op, config.Writer) (persistence.Result, error)
 }
 
-func newDataStore(e *env, c *clusterPart, db, rows *persistence.DB) (*dataStore, error) {
+func newDataStore(e *env, c *clusterPart, embeddedDB, mainDB *persistence.DB) (*dataStore, error) {
 	keys, err := Keys(e.settings.Config)
 	if err != nil {
 		return nil, err
 	}
-	s := &dataStore{env: e, cluster: c, embeddedDB: db, mainDB: rows, keys: keys}
+	s := &dataStore{env: e, cluster: c, embeddedDB: embeddedDB, mainDB: mainDB, keys: keys}
 	s.env.reloadHooks = append(s.env.reloadHooks, s.records.Reload)
 	return s, nil
 }
