@@ -30,7 +30,7 @@ const (
 type Kind struct {
 	Name   string // used in the database and the API, so it must never change
 	Plural string // the plural noun for error messages
-	Of     Owner
+	Of     Owner  // the type of object that owns each record
 
 	Limit   int   // maximum records per namespace; 0 means only Total applies; lowering it deletes nothing
 	Total   int64 // maximum records per server
@@ -48,7 +48,7 @@ type Kind struct {
 	Secret bool
 	// EndsWithService means that a record is removed when an operator deletes its service.
 	EndsWithService bool
-	// Keeps, if not empty, prevents the deletion of a namespace that has such a record. It
+	// Keeps is the reason why a record of this kind blocks the deletion of its namespace. It
 	// completes the error message "changes in namespace N …". If Keeps is empty, the record is
 	// deleted with its namespace.
 	Keeps string

@@ -30,7 +30,7 @@ type Store struct {
 type Record[T any] struct {
 	Value    *T     `json:"value"`              // nil if the record does not exist, or if this revision removed it
 	Revision int64  `json:"revision"`           // 0 if the record does not exist
-	Modified int64  `json:"modified,omitempty"` // Unix milliseconds
+	Modified int64  `json:"modified,omitempty"` // the time of this revision, in Unix milliseconds
 	Author   string `json:"author,omitempty"`
 }
 

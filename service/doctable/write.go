@@ -41,9 +41,9 @@ func (t *Table[T]) readExpected(ref Ref) (r Record[T], err error) {
 	return r, err
 }
 
-// Change replaces a record with the value that edit returns, and returns the resulting revision. If
-// edit returns nil, the record is removed; if it returns old.Value, nothing is written. edit may be
-// called more than once.
+// Change replaces a record with the value that the edit function returns, and returns the resulting
+// revision. If that value is nil, the record is removed; if it is old.Value, nothing is written.
+// The function may be called more than once.
 func (t *Table[T]) Change(ctx context.Context, ref Ref, edit func(old Record[T]) (*T, error)) (revision int64, err error) {
 	for range maxAttempts {
 		if _, err = t.Latest(ctx, ref); err == nil {
@@ -110,7 +110,7 @@ func (t *Table[T]) encode(v *T) ([]byte, error) {
 	return json.Marshal(v)
 }
 
-// reserve adds n to a namespace's in-flight creations, so that concurrent writers respect the
+// reserve adds delta to a namespace's in-flight creations, so that concurrent writers respect the
 // limit. It returns the namespace's record count including those creations.
 func (t *Table[T]) reserve(namespace string, n int) int {
 	t.mu.Lock()
@@ -119,7 +119,7 @@ func (t *Table[T]) reserve(namespace string, n int) int {
 	return t.counts[namespace] + t.creating[namespace]
 }
 
-// Room returns an error if the namespace has reached its record limit.
+// Room checks the record limit. It returns an error if the namespace cannot hold another record.
 func (t *Table[T]) Room(namespace string) error {
 	if t.kind.Limit > 0 && t.reserve(namespace, 0) >= t.kind.Limit {
 		return t.limitError()

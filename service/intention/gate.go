@@ -22,9 +22,9 @@ const maxDenials = 100
 type Denial struct {
 	naming.Caller
 
-	Lookups    int64 `json:"lookups"`
+	Lookups    int64 `json:"lookups"` // the number of denied lookups
 	Subscribed bool  `json:"subscribed"`
-	Last       int64 `json:"lastSeen"` // Unix milliseconds
+	Last       int64 `json:"lastSeen"` // when the caller was last seen, in Unix milliseconds
 }
 
 // Gate enforces the intention policies for all protocols. A nil Gate admits every caller.
@@ -41,11 +41,8 @@ type denials struct {
 	truncated bool     // some callers were evicted
 }
 
-// NewGate loads the policies. It calls changed for each service whose visibility to subscribers may
-// have changed; changed must not block.
-//
-// A policy outlives its service, because a deleted service could otherwise reappear without
-// protection.
+// NewGate loads the policies. The Gate calls onChange, which must not block, for each service whose
+// visibility to subscribers may have changed.
 func NewGate(ctx context.Context, store servicedoc.Store, changed func(naming.Key)) (g *Gate, err error) {
 	g = &Gate{denied: map[naming.Key]*denials{}}
 	g.policies, err = doctable.Open(ctx, doctable.Store(store), doctable.Kind{

@@ -31,7 +31,7 @@ const (
 const (
 	maxSources   = 100
 	maxTargets   = 20
-	maxNameBytes = 200 // bytes
+	maxNameBytes = 200 // the maximum size of a name or list entry
 )
 
 // Policy holds the intentions of a service. Deny takes precedence over Allow, and both take
@@ -45,7 +45,7 @@ type Policy struct {
 	// The following fields select the client rules that are generated from an enforced policy.
 	SentinelApp       string   `json:"sentinelApp,omitempty"`
 	SentinelResources []string `json:"sentinelResources,omitempty"`
-	Dubbo             []string `json:"dubbo,omitempty"` // applications, or interface:version:group
+	Dubbo             []string `json:"dubbo,omitempty"` // the Dubbo rule targets: application names, or interface:version:group
 }
 
 func (p *Policy) denies(c naming.Caller) bool {

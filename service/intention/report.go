@@ -17,8 +17,8 @@ const rpcDenied = "denied"
 // enforced.
 type Report struct {
 	Callers  []Denial       `json:"callers"`
-	Lossy    bool           `json:"lossy"` // the list is incomplete
-	Answered []peers.Answer `json:"answered"`
+	Lossy    bool           `json:"lossy"`    // the list is truncated
+	Answered []peers.Answer `json:"answered"` // the response status of each node
 }
 
 // Denied returns the merged report from all nodes.

@@ -29,8 +29,8 @@ type Service struct {
 	peers  *peers.Nodes
 }
 
-// New returns a Service. r is nil if config management is disabled. Call New before the node serves
-// requests.
+// New returns a Service. The ruleService argument is nil if config management is disabled. Call New
+// before the node serves requests.
 func New(g *Gate, n *naming.Service, r *rules.Service, others *peers.Nodes) *Service {
 	s := &Service{g, n, r, others}
 	peers.Handle(others, rpcDenied, s.localDenials)
@@ -251,8 +251,8 @@ func (s *Service) storePolicy(ctx context.Context, data []byte, out *config.Appl
 	return err
 }
 
-// Restore replaces a service's policy and its generated rules with an earlier policy, given as
-// JSON. Empty text removes the policy.
+// Restore replaces a service's policy and its generated rules with an earlier policy. An empty
+// policyJSON removes the policy.
 func (s *Service) Restore(ctx context.Context, ref Ref, text []byte) error {
 	_, err := s.replace(ctx, ref, func(*Policy) (p *Policy, err error) {
 		if len(text) > 0 {

@@ -49,11 +49,11 @@ type Side struct {
 	Registry  Registry                                     // nil if the side has no instances
 	Beat      time.Duration                                // heartbeat interval for mirrors on this side
 	Kinds     []transfer.Kind                              // supported durable kinds
-	Lacks     []string                                     // unsupported record fields
+	Lacks     []string                                     // the names of the record fields that the side does not support
 	BetaOnly  bool                                         // the API exposes no rollouts other than beta releases
 	NoTOML    bool                                         // the side stores the config type toml as text
 	Partial   bool                                         // the data is incomplete, so a missing record is not a deletion
-	Pharos    bool                                         // the side accepts history and accounts, and its reads are linearizable
+	Pharos    bool                                         // the side is a Pharos server: it accepts history and accounts, and its reads are linearizable
 	Anonymous bool                                         // the link does not log in
 	Limits    []string                                     // human-readable descriptions of data that the side cannot export
 
@@ -137,7 +137,7 @@ func (l *Link) isMirroring() bool {
 }
 
 // namespaces returns the namespaces that the rules select. If the rules select all, it returns
-// known plus the namespaces of the sides that respond.
+// knownIDs plus the namespaces of the sides that respond.
 func (l *Link) namespaces(ctx context.Context, known []string) ([]string, [2]error) {
 	if len(l.rules.Namespaces) > 0 {
 		return l.rules.Namespaces, [2]error{}
@@ -162,7 +162,7 @@ func callBoth[T any](l *Link, fetch func(side int) (T, error)) (out [2]T, errs [
 	return out, errs
 }
 
-// forEachParallel calls do for all items concurrently. It stops at ErrDown or when ctx is canceled,
+// forEachParallel calls fn for all items concurrently. It stops at ErrDown or when ctx is canceled,
 // and ignores other errors.
 func forEachParallel[T any](ctx context.Context, items []T, do func(T) error) error {
 	g, running := errgroup.WithContext(ctx)

@@ -93,8 +93,8 @@ func (m *merger) advanceAncestor(a ancestor, digests [2]string) ancestor {
 	return a
 }
 
-// decide returns the verdict for a record that differs. If the verdict is written, winner is the
-// side to copy from.
+// decide returns the verdict for a record that differs. If the verdict is verdictWritten, winner is
+// the side to copy from.
 func (m *merger) decide(it *item, digests [2]string) (winner int, _ verdict) {
 	kind := it.key.Kind
 	// Servers discard the settings of an empty service automatically, so missing settings are not a

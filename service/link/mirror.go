@@ -31,11 +31,12 @@ type inventory struct {
 	own               map[transfer.Key]Instance // selected, healthy instances that the side's own clients registered
 	mirrors           map[transfer.Key]Instance // selected mirrors of the other side's instances
 	unselectedMirrors map[transfer.Key]Instance // mirrors that the rules do not select; they may belong to another link
-	unselectedOwn     map[transfer.Key]bool     // like own, but not selected by the rules
+	unselectedOwn     map[transfer.Key]bool     // healthy instances of the side's own clients that the rules do not select
 	unlisted          []Difference
 }
 
-// mirrorStep is an instance difference and the call that fixes it. do is nil if the fix must wait.
+// mirrorStep is an instance difference and the call that fixes it. The fix field is nil if the call
+// must wait.
 type mirrorStep struct {
 	in     Instance
 	do     func(context.Context, Instance) error
@@ -129,8 +130,8 @@ func (m *mirrorer) mirrorOf(in Instance, origin int) Instance {
 	return in
 }
 
-// plan returns the steps that update the mirrors on a side, and the number of mirrors that are up
-// to date. origin is nil if the other side did not respond.
+// planMirrors returns the steps that update the mirrors on a side, and the number of mirrors that
+// are up to date. The origin inventory is nil if the other side did not respond.
 func (m *mirrorer) plan(side int, local, origin *inventory) (steps []*mirrorStep, same int) {
 	if origin == nil {
 		if time.Since(m.listedAt[1-side]) < m.rules.Hold {
@@ -140,7 +141,7 @@ func (m *mirrorer) plan(side int, local, origin *inventory) (steps []*mirrorStep
 		origin = &inventory{}
 	}
 	stale := maps.Clone(local.mirrors)
-	for k, in := range local.unselectedMirrors { // remove our own, and any whose original no longer exists
+	for k, in := range local.unselectedMirrors { // remove the mirrors that this link manages, and any whose original no longer exists
 		if m.managed[side][k] || m.mirrorsTo(side) && origin.unselectedOwn != nil && !origin.unselectedOwn[k] {
 			stale[k] = in
 		}

@@ -11,9 +11,9 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// unknownNamespaces returns the selected namespaces that neither side declares or uses. They are
-// reported as differences, so that a mistyped ID does not look like a finished migration. lists
-// holds this round's listings.
+// unknownNamespaces returns the selected namespaces that neither side declares or uses, given this
+// round's listings. They are reported as differences, so that a mistyped ID does not look like a
+// finished migration.
 func (m *merger) unknownNamespaces(ctx context.Context, lists [2][]transfer.Entry) ([]Difference, error) {
 	var unknown []Difference
 	for _, id := range m.rules.Namespaces {

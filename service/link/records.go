@@ -26,7 +26,7 @@ const (
 	pendingDeletion // to be deleted if the round's deletions are within the limit
 )
 
-// item is the sync state of a record that is listed by either side or stored in the state file.
+// syncItem is the sync state of a record that is listed by either side or stored in the state file.
 type item struct {
 	ancestor
 

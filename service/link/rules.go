@@ -33,17 +33,17 @@ type Selection struct {
 
 // Rules configures what a link replicates, and how.
 type Rules struct {
-	Namespaces   []string      `yaml:"namespaces"` // empty selects all
+	Namespaces   []string      `yaml:"namespaces"` // the namespace IDs to replicate; empty selects all
 	Configs      *Selection    `yaml:"configs"`    // a nil Selection selects nothing
 	Services     *Selection    `yaml:"services"`
 	Records      *Selection    `yaml:"records"` // catalog entries, intentions and objectives; both sides must be Pharos
 	Conflict     string        `yaml:"conflict"`
-	MaxDeletions int           `yaml:"maxDeletions"` // per round; 0 uses the defaults of tooManyDeletions
+	MaxDeletions int           `yaml:"maxDeletions"` // the deletion limit per round; 0 uses the defaults of tooManyDeletions
 	Interval     time.Duration `yaml:"interval"`
 	Grace        time.Duration `yaml:"grace"` // grace period before the last mirrors of a service are removed
 	Hold         time.Duration `yaml:"hold"`  // how long mirrors survive while their origin is unreachable
 
-	Accounts, History, Mirror bool `yaml:"-"`
+	Accounts, History, Mirror bool `yaml:"-"` // whether to replicate accounts, config history and ephemeral instances
 }
 
 // Defaults returns Rules with the default durations.

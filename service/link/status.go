@@ -12,8 +12,8 @@ import (
 
 // Difference is a record or instance that differs between the sides.
 type Difference struct {
-	What string `json:"what"`
-	Why  string `json:"why"`
+	What string `json:"what"` // the key of the record or instance, in human-readable form
+	Why  string `json:"why"`  // the reason why it differs
 }
 
 // Status is the result of the latest sync rounds.
@@ -22,7 +22,7 @@ type Status struct {
 	Error       string                `json:"error,omitempty"`
 	Compared    time.Time             `json:"compared,omitzero"` // start of the last complete comparison
 	Namespaces  int                   `json:"namespaces"`        // number of namespaces compared
-	Equal       map[transfer.Kind]int `json:"equal"`
+	Equal       map[transfer.Kind]int `json:"equal"`             // the number of identical records or instances, by kind
 	Differences []Difference          `json:"differences"`
 	Kept        []Difference          `json:"kept"`                // differences that the rules preserve on the target
 	Providers   map[string]int        `json:"providers,omitempty"` // number of ephemeral instances by side, excluding mirrors

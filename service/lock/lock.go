@@ -27,8 +27,8 @@ const (
 )
 
 const (
-	maxTextBytes  = 512 // for a lock name or an owner
-	maxAttempts   = 3   // for a write whose outcome is unknown
+	maxTextBytes  = 512 // the maximum size of a lock name or an owner
+	maxAttempts   = 3   // how often a write is tried while its outcome is unknown
 	purgeInterval = time.Minute
 )
 
@@ -46,7 +46,7 @@ func Resource(name string) auth.Resource { return auth.Resource{Kind: auth.Lock,
 type Options struct {
 	DB      *persistence.DB // the embedded database
 	Write   func(context.Context, persistence.Op) (persistence.Result, error)
-	Leads   func() bool
+	Leads   func() bool            // reports whether this node is the leader
 	Elected func() <-chan struct{} // see service.LeaderLoop
 	Log     *slog.Logger
 
@@ -58,7 +58,7 @@ type Options struct {
 type Service struct {
 	o       Options
 	waiters *waiters
-	origin  string // see persistence.LockClaim
+	origin  string // a random ID of this process; see persistence.LockClaim
 	serial  atomic.Int64
 }
 
@@ -84,7 +84,7 @@ type Request struct {
 
 // Outcome is the result of a Request.
 type Outcome struct {
-	Done  bool
+	Done  bool  // whether the lock was acquired, renewed or released
 	Holds int64 // the owner's current hold count
 	Token int64 // the fencing token, greater than every earlier holder's
 	Place int   // 1-based position among this node's waiters; 0 if the caller is not waiting

@@ -13,7 +13,7 @@ import (
 // Access is an allow list or a deny list of applications. If Callers is empty, it generates no
 // rule.
 type Access struct {
-	Allow     bool
+	Allow     bool // true for an allow list, false for a deny list
 	Callers   []string
 	Resources []string // the Sentinel resources that the list applies to
 }
@@ -93,9 +93,9 @@ func (a Access) covers(resource string) bool {
 	return len(a.Callers) > 0 && slices.Contains(a.Resources, resource)
 }
 
-// updateAuthorityRules replaces the Sentinel authority rules generated from old with those for
-// next. A resource can have only one rule, so it fails rather than replace a rule that old did not
-// generate.
+// updateAuthorityRules replaces the Sentinel authority rules generated from oldAccess with those
+// for newAccess. A resource can have only one rule, so the function fails rather than replace a
+// rule that oldAccess did not generate.
 func updateAuthorityRules(all []any, k config.Key, old, next Access) ([]any, error) {
 	strategy, callers := 1.0, strings.Join(next.Callers, ",")
 	if next.Allow {
@@ -121,7 +121,7 @@ func updateAuthorityRules(all []any, k config.Key, old, next Access) ([]any, err
 }
 
 // updateBlockConditions returns the conditions of a Dubbo rule, with the condition generated from
-// old replaced by the one for next.
+// oldAccess replaced by the one for newAccess.
 func updateBlockConditions(rule record, target string, old, next Access) []any {
 	removed, added := old.blockCondition(rule, target), next.blockCondition(rule, target)
 	all := slices.DeleteFunc(slices.Clone(items(rule["conditions"])), func(c any) bool { return reflect.DeepEqual(c, removed) && !reflect.DeepEqual(c, added) })

@@ -18,7 +18,7 @@ import (
 type parser int
 
 const (
-	_ parser = iota // for the inputs of a preset, which no client reads
+	_ parser = iota // the zero value is for the inputs of a preset, which no client reads
 	// sentinelParser stands for both Sentinel's fastjson and the stricter Jackson of Spring Cloud Alibaba.
 	sentinelParser
 	fastjsonParser // for the settings of a Sentinel cluster, which Spring Cloud Alibaba does not read

@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// dubboKind returns a kind of Dubbo rule. start holds additional fields for a new rule. The lists
-// in these rules are required, because Dubbo 3.3 may keep its previous rule when it receives an
-// empty list.
+// dubboKind returns a kind of Dubbo rule. A new rule also gets the fields in initialFields. The
+// lists in these rules are required, because Dubbo 3.3 may keep its previous rule when it receives
+// an empty list.
 
 func dubboKind(id, suffix, target string, root Field, start record) *Kind {
 	k := &Kind{ID: "dubbo-" + id, Product: "Dubbo", Group: "dubbo", Suffixes: []string{suffix}, Target: target, Format: formatYAML, Root: root.readBy(dubboParser)}

@@ -15,7 +15,7 @@ type Kind struct {
 	ID       string   `json:"id"`
 	Product  string   `json:"product"`
 	Group    string   `json:"group"`    // the conventional group; clients can be configured to use another
-	Suffixes []string `json:"suffixes"` // data ID suffixes; new rules use the first
+	Suffixes []string `json:"suffixes"` // the data ID suffixes that identify the kind; new rules use the first
 	Target   string   `json:"target"`   // the meaning of the rest of the data ID: application or applicationOrInterface
 	Format   string   `json:"format"`
 	Path     string   `json:"path,omitempty"` // the property that holds the rules, if the config also has other settings
@@ -34,7 +34,7 @@ func newCatalog() *Catalog {
 	return &Catalog{slices.Concat(sentinelKinds(), clusterKinds(), dubboKinds(), gatewayKinds()), presets()}
 }
 
-// byName returns the kind with the longest suffix that matches dataID, or nil.
+// kindByDataID returns the kind with the longest suffix that matches dataID, or nil.
 func (c *Catalog) byName(dataID string) (found *Kind) {
 	shortest := dataID
 	for _, k := range c.Kinds {
@@ -45,7 +45,7 @@ func (c *Catalog) byName(dataID string) (found *Kind) {
 	return found
 }
 
-// byContent returns the first kind whose Path is defined in content, or nil.
+// kindByContent returns the first kind whose Path is defined in content, or nil.
 func (c *Catalog) byContent(content string) *Kind {
 	if len(content) > MaxBytes || !strings.Contains(content, "routes") {
 		return nil

@@ -9,8 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// maxScanned limits the cache of scanned digests, which saves List from rereading every YAML
-// config.
+// maxKindCacheEntries limits the size of Service.kindByMD5, which saves List from rereading every
+// YAML config.
 const maxScanned = 50_000
 
 // Summary describes one rule config in the result of List.
@@ -18,10 +18,10 @@ type Summary struct {
 	Kind     string `json:"kind"`
 	Group    string `json:"groupName"`
 	DataID   string `json:"dataId"`
-	Modified int64  `json:"modified"`
-	Gray     bool   `json:"gray"`
+	Modified int64  `json:"modified"` // the time of the last change, in Unix milliseconds
+	Gray     bool   `json:"gray"`     // whether the config has a canary version (Nacos: gray)
 	Disabled bool   `json:"disabled"`
-	Problems int    `json:"problems"`
+	Problems int    `json:"problems"` // the number of problems
 
 	kind  *Kind
 	found config.Found

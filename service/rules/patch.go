@@ -10,8 +10,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// patch returns a node tree for v that reuses the unchanged nodes of old, which preserves their
-// comments, order and spelling. old may be nil. New keys are added in the order of f's fields.
+// patchNode returns a node tree for v that reuses the unchanged nodes of oldNode, which preserves
+// their comments, order and spelling. The old node may be nil. New keys are added in the order of
+// f's fields.
 func patch(old *yaml.Node, v any, f Field) *yaml.Node {
 	switch {
 	case old == nil:

@@ -49,7 +49,7 @@ type Rule struct {
 	Content    string    `json:"content"`
 	Value      any       `json:"value"`
 	Problems   []Problem `json:"problems"`
-	Unreadable string    `json:"unreadable,omitempty"` // the reason why Value is nil, if parsing failed
+	Unreadable string    `json:"unreadable,omitempty"` // the parse error message, in which case Value is nil
 
 	kind   *Kind
 	stored string // Content without masking
@@ -112,13 +112,14 @@ type Change struct {
 	Ref
 	Value  any // from ParseValue: all rules of the config, or the inputs of the preset
 	Preset string
-	Expect string // an MD5, config.ExpectAbsent or config.ExpectAny; empty means config.ExpectAny
+	Expect string // the expected current MD5, config.ExpectAbsent or config.ExpectAny; empty means config.ExpectAny
 }
 
-// Draft is the rule that a change would publish. If it has problems, its Content is empty.
+// Draft is the rule that a change would publish; it is not a change request. If it has problems,
+// its Content is empty.
 type Draft struct {
 	Rule
-	Before string `json:"before"`
+	Before string `json:"before"` // the current content, masked for the reader
 }
 
 // Preview returns the result of a change without publishing it. It operates on the masked content
@@ -213,9 +214,8 @@ func (s *Service) Publish(ctx context.Context, c Change, author config.Author) (
 	return s.configs.PublishExpecting(ctx, config.Publish{Key: c.Key, Content: d.Content, NewType: d.kind.Format, By: author}, d.MD5)
 }
 
-// Check returns the problems of a config that holds rules. found lists the config's syntax errors,
-// which Check returns unchanged, except that it replaces those in Sentinel's JSON with more
-// specific ones.
+// Check returns the problems of a config that holds rules. It returns the config's syntaxErrors
+// unchanged, except that it replaces those in Sentinel's JSON with more specific ones.
 func (s *Service) Check(k config.Key, content string, found []keypaths.Fault) []keypaths.Fault {
 	return s.checkExcept(k, content, found, func(*Kind, Problem) bool { return false })
 }
@@ -246,7 +246,7 @@ func (s *Service) checkExcept(k config.Key, content string, found []keypaths.Fau
 		if f, ok := errors.AsType[textfile.Fault](err); ok && (len(found) == 0 || !strings.Contains(content, "<<<<<<< ")) {
 			return []keypaths.Fault{{Line: f.Line, Cause: f.Cause}}
 		} else if ok {
-			return found // found already reports the merge conflict
+			return found // syntaxErrors already reports the merge conflict
 		}
 	}
 	if r.parse(r.kind.target(k.DataID)); r.Unreadable != "" && r.kind.Path == "" { // with a Path, the cause may lie outside the rules

@@ -12,7 +12,7 @@ const maxProblems = 100
 
 // Problem is a reason why the client would drop or misread a rule.
 type Problem struct {
-	Path    string `json:"path"` // such as /0/count
+	Path    string `json:"path"` // the location within the rule, such as /0/count
 	Key     string `json:"key"`  // the console's translation key
 	Detail  string `json:"detail"`
 	Message string `json:"message"`
@@ -32,8 +32,8 @@ func (p validator) child(name string) validator { p.path += "/" + name; return p
 
 func (p validator) item(i int) validator { return p.child(strconv.Itoa(i)) }
 
-// fail records a problem. The detail is not translated; it is appended to the message in every
-// language.
+// addProblem records a problem. The detail is not translated; it is appended to the message in
+// every language.
 func (p validator) fail(key, message string, detail ...string) {
 	d := strings.Join(detail, ", ")
 	p.add(Problem{p.path, key, d, strings.TrimSpace(message + " " + d)})

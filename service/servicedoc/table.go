@@ -16,17 +16,15 @@ type Store doctable.Store
 type Doc[T any] struct {
 	Value    *T    // nil if the service has no document
 	Revision int64 // 0 if the service has no document
-	Modified int64 // Unix milliseconds
+	Modified int64 // the time of this revision, in Unix milliseconds
 	Author   string
 }
 
 // Table holds the documents of one kind.
 type Table[T any] struct{ t *doctable.Table[T] }
 
-// New returns an empty table that observes database writes. Call Reload next to load it. changed is
-// called after each change, whichever node made it, and must not block.
-//
-// Deprecated: Use doctable.Open with a Kind that is OfService.
+// New returns an empty table that observes database writes. Call Reload next to load it. The table
+// calls onChange, which must not block, after each change, whichever node made it.
 func New[T any](store Store, kind string, changed func(naming.Key)) *Table[T] {
 	return &Table[T]{doctable.Declare(doctable.Store(store), doctable.Kind{Name: kind, Plural: kind, Of: doctable.OfService, Total: 2000},
 		doctable.Hooks[T]{Changed: func(k doctable.Key, _ *T) { changed(naming.KeyOf(k)) }})}

@@ -31,7 +31,8 @@ func (s *Server) ensureRecordsCurrent(ctx context.Context) error {
 }
 
 // ListRecords lists the portable records, such as catalog entries and intentions. List omits them
-// because most links do not replicate them. Entries is omitted if the checksum equals known.
+// because most links do not replicate them. Listing.Entries is omitted if the checksum equals
+// knownChecksum.
 func (s *Server) ListRecords(ctx context.Context, known string) (l Listing, err error) {
 	if err := s.ensureRecordsCurrent(ctx); err != nil {
 		return l, err

@@ -23,16 +23,16 @@ type Kind string
 
 // The record kinds. Each comment lists the Key fields that the kind uses.
 const (
-	Namespace  Kind = "namespace"  // Namespace
-	Config     Kind = "config"     // Namespace, Group, Name
-	Gray       Kind = "gray"       // like Config; Part is the rollout name
-	Service    Kind = "service"    // Namespace, Group, Name
-	Cluster    Kind = "cluster"    // like Service; Part is the cluster name
-	Persistent Kind = "persistent" // like Service; Part is cluster/ip:port
-	Ephemeral  Kind = "instance"   // like Persistent
-	Governing  Kind = "record"     // like Service; Part is the doctable kind, such as card
-	User       Kind = "user"       // Name
-	Role       Kind = "role"       // Name; Part is the user
+	Namespace  Kind = "namespace"  // uses Namespace
+	Config     Kind = "config"     // uses Namespace, Group and Name
+	Gray       Kind = "gray"       // a canary version; like Config, and Part is the rollout name
+	Service    Kind = "service"    // a service's settings; uses Namespace, Group and Name
+	Cluster    Kind = "cluster"    // a cluster's settings; like Service, and Part is the cluster name
+	Persistent Kind = "persistent" // a persistent instance; like Service, and Part is cluster/ip:port
+	Ephemeral  Kind = "instance"   // an ephemeral instance; like Persistent
+	Governing  Kind = "record"     // a doctable record, such as a catalog entry; like Service, and Part is its kind
+	User       Kind = "user"       // uses Name
+	Role       Kind = "role"       // a role binding; Name is the role and Part is the user
 	Permission Kind = "permission" // Group is the role, Name the resource, Part the action
 )
 
@@ -158,8 +158,9 @@ const (
 	MaxHistoryBytes = 8 << 20 // measured as JSON
 )
 
-// Newest reads the newest versions up to the history limits, and returns them oldest first. ids
-// must be sorted newest first. read returns nil for a version that was purged after it was listed.
+// Newest reads the newest versions of a config up to the history limits, and returns them oldest
+// first. The IDs must be sorted newest first. The readVersion function returns nil for a version
+// that was purged after it was listed.
 func Newest[T any](ids []T, read func(T) (*Version, error)) (all []Version, _ error) {
 	size := len("[]")
 	for _, id := range ids[:min(len(ids), MaxVersions)] {

@@ -32,11 +32,11 @@ type Server struct {
 	CurrentRecords func(context.Context) error // like Current, for Records, which are never in an external database
 	Config         *config.Service             // Config and Naming are nil if disabled
 	Naming         *naming.Service
-	Spaces         *namespace.Service
+	Spaces         *namespace.Service // the namespace service
 	Auth           *auth.Service
 	Records        *doctable.Registry
 
-	Identity func(context.Context) (persistence.Identity, error) // may be nil
+	Identity func(context.Context) (persistence.Identity, error) // identifies this server's data stores; may be nil
 }
 
 // Namespaces lists the namespaces that are declared or in use.
@@ -58,14 +58,14 @@ func (s *Server) Namespaces(ctx context.Context) ([]string, error) {
 
 // Listing holds the keys of all records on a server, and their checksum.
 type Listing struct {
-	Sum     string  `json:"sum"`
+	Sum     string  `json:"sum"`     // the checksum of Entries
 	Entries []Entry `json:"entries"` // omitted if the caller already has this checksum
 
 	Identity persistence.Identity `json:"identity,omitzero"` // identifies the stores that hold the records
 }
 
-// List lists all namespaces, accounts and configs. Configs are read from memory. Entries is omitted
-// if the checksum equals known.
+// List lists all namespaces, accounts and configs. Configs are read from memory. Listing.Entries is
+// omitted if the checksum equals knownChecksum.
 func (s *Server) List(ctx context.Context, known string) (l Listing, err error) {
 	if err := s.ensureCurrent(ctx); err != nil {
 		return l, err

@@ -25,7 +25,7 @@ const (
 type cacheEntry struct {
 	wire     []byte
 	storedAt time.Time
-	ttl      uint32       // seconds
+	ttl      uint32       // how long the response stays fresh, in seconds
 	failedAt atomic.Int64 // time of the last failed refresh, in Unix nanoseconds
 }
 
@@ -66,8 +66,8 @@ func (c *cacheEntry) needsRefresh() bool {
 	return time.Since(c.expires()) >= 0 && time.Since(time.Unix(0, c.failedAt.Load())) >= retryDelay
 }
 
-// response returns the cached message with the remaining TTLs, and with name in the client's letter
-// case.
+// response returns the cached message with the remaining TTLs. Records for queryName get that
+// name's letter case.
 func (c *cacheEntry) response(name string) (*dns.Msg, error) {
 	m := new(dns.Msg)
 	if err := m.Unpack(c.wire); err != nil {

@@ -56,16 +56,17 @@ func ParseRules(list []string) (Rules, error) {
 // Options configures a Forwarder.
 type Options struct {
 	Rules   Rules
-	Timeout time.Duration // per server; the total for all servers is twice as long
+	Timeout time.Duration // the timeout per server; the total for all servers is twice as long
 	Cache   int64         // cache size in bytes; 0 disables caching
-	// Tried is called after each exchange with a server; it may be nil.
+	// Tried is a callback that reports the duration and result of each exchange with a server. It
+	// may be nil.
 	Tried func(server string, took time.Duration, err error)
 }
 
 // Forwarder queries upstream servers. It is safe for concurrent use.
 type Forwarder struct {
 	o      Options
-	groups map[string]*serverGroup // by zone
+	groups map[string]*serverGroup // the servers of each zone, by zone name
 	cache  service.Cache[string, *cacheEntry]
 	// Identical queries share one exchange. This also breaks forwarding loops: a query that comes
 	// back waits for its own exchange until the timeout, and is not forwarded again.

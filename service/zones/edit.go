@@ -44,7 +44,8 @@ func (s *Service) Create(ctx context.Context, name string, set Settings) error {
 	})
 }
 
-// Update changes a zone's settings. set is called again if the write conflicts and is retried.
+// Update changes a zone's settings. The edit function is called again if the write conflicts and is
+// retried.
 func (s *Service) Update(ctx context.Context, ref Ref, set func(*Settings)) error {
 	return s.modify(ctx, ref, requireZone(func(old *Zone) (*Zone, error) {
 		next := old.Settings
@@ -58,8 +59,8 @@ func (s *Service) Remove(ctx context.Context, ref Ref) error {
 	return s.modify(ctx, ref, requireZone(func(*Zone) (*Zone, error) { return nil, nil }))
 }
 
-// PutRecord updates the record with the given ID, or adds a record of weight 1 if id is empty. set
-// is called again if the write conflicts and is retried.
+// PutRecord updates the record with the given ID, or adds a record of weight 1 if id is empty. The
+// edit function is called again if the write conflicts and is retried.
 func (s *Service) PutRecord(ctx context.Context, ref Ref, id string, set func(*Record), may Permit) (e *Entry, err error) {
 	err = s.modify(ctx, ref, requireZone(func(old *Zone) (*Zone, error) {
 		entries, at := append(slices.Clone(old.Entries), &Entry{Record: Record{Weight: 1}}), len(old.Entries)
@@ -111,9 +112,9 @@ type Import struct {
 	Ref
 
 	File    []byte
-	Replace bool // remove records that are not in the file, and apply the file's settings
-	DryRun  bool // report the result without writing
-	May     Permit
+	Replace bool   // remove records that are not in the file, and apply the file's settings
+	DryRun  bool   // report the result without writing
+	May     Permit // the permission check for alias records
 
 	FileName        string // the file's name in messages
 	SkipUnsupported bool   // skip unsupported records; invalid records are still rejected
@@ -211,8 +212,9 @@ func editDistance(a, b string) int {
 	return row[len(b)]
 }
 
-// mergeRecords counts the differences between file and old. Unless remove is set, it adds the
-// records that only old has to file.
+// mergeRecords counts the differences between the imported and the existing zone. Unless
+// removeMissing is set, it adds the records that exist only in the existing zone to the imported
+// zone.
 func mergeRecords(file, old *Zone, remove bool) (Imported, error) {
 	n, byID := Imported{}, map[string]*Entry{}
 	for _, e := range file.Entries {

@@ -36,7 +36,8 @@ func (z *Zone) Beyond(other *Zone) *Excerpt {
 	return x
 }
 
-// Has reports whether the change from before to after is still in effect in z, which may be nil.
+// Has reports whether a change, given as its excerpts before and after, is still in effect in z,
+// which may be nil.
 func (z *Zone) Has(before, after *Excerpt) bool {
 	if z == nil || after == nil {
 		return z == nil && after == nil

@@ -131,7 +131,7 @@ func formatOptions(pairs []string) string {
 	return " ; " + optionsMarker + b.String()
 }
 
-// parseOptions parses the output of formatOptions. It rejects names that are not in known.
+// parseOptions parses the output of formatOptions. It rejects names that are not in allowedNames.
 func parseOptions(comment string, known ...string) (map[string]string, error) {
 	options := map[string]string{}
 	for part := range strings.SplitSeq(comment, ";") { // a multi-line record can have a comment on each line

@@ -51,9 +51,9 @@ func (m *messageList) list() []string {
 type fileParser struct {
 	in              Import
 	z               *Zone
-	explicitDoubled map[string]bool   // see explicitDoubledNames
-	known           map[string]*Entry // by foldedID
-	sets            map[string]*rrset // by owner and type
+	explicitDoubled map[string]bool   // the result of explicitDoubledNames
+	known           map[string]*Entry // the existing and the parsed entries, by foldedID
+	sets            map[string]*rrset // the record sets parsed so far, by owner and type
 
 	stmt                        statement
 	origin, owner               string
@@ -66,9 +66,9 @@ type fileParser struct {
 	rejected, skipped, warnings messageList
 }
 
-// parse parses a zone file into a new zone with the name and settings of base, and adds skipped
-// lines and warnings to report. If the zone is created or replaced, an SOA record at the start of
-// the file can change its settings.
+// parseZoneFile parses a zone file into a new zone with the name and settings of the base zone, and
+// adds skipped lines and warnings to the report. If the zone is created or replaced, an SOA record
+// at the start of the file can change its settings.
 func parse(base *Zone, in Import, report *Report) (*Zone, error) {
 	if len(in.File) > MaxBytes {
 		return nil, service.Errorf(service.TooLarge, "a zone file is limited to %d bytes", MaxBytes)

@@ -57,7 +57,7 @@ var (
 	checkPattern  = regexp.MustCompile(`^(?:tcp:(\d{1,5})|http:(\d{1,5})(/[!-~]*)?)$`)
 )
 
-// maxName is the maximum length of a name, including its final dot (RFC 1035, section 2.3.4).
+// maxNameLength is the maximum length of a name, including its final dot (RFC 1035, section 2.3.4).
 const maxName = 254
 
 // Canonical validates a domain name and returns it in lower case with a final dot.
@@ -289,8 +289,8 @@ func (e *Entry) viewScore(client netip.Addr) int {
 	return -1
 }
 
-// competes reports whether e takes part in view selection for a query type. A and AAAA count as one
-// type, so that an IPv4-only view hides the IPv6 address of a wider view.
+// isCandidateFor reports whether e takes part in view selection for a query type. A and AAAA count
+// as one type, so that an IPv4-only view hides the IPv6 address of a wider view.
 func (e *Entry) competes(qtype uint16) bool {
 	address := qtype == dns.TypeA || qtype == dns.TypeAAAA
 	switch e.Kind {

@@ -15,9 +15,9 @@ import (
 // DNS library stops at the first error, lets a quote span lines, and assigns TTLs differently from
 // BIND.
 type statement struct {
-	line     int      // the first line
+	line     int      // the number of the statement's first line
 	indented bool     // the statement inherits the previous record's owner
-	words    []string // including quotes and escapes
+	words    []string // the words, including their quotes and escapes
 	comments []string
 	err      error
 

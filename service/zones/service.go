@@ -59,8 +59,8 @@ func (s *Service) Reload(ctx context.Context) error {
 	return nil
 }
 
-// publish applies rows to next and makes next the current set of zones. A row with an empty body
-// deletes its zone.
+// publish applies the rows to nextZones, and makes that map the current set of zones. A row with an
+// empty body deletes its zone.
 func (s *Service) publish(next map[string]*Zone, rows ...persistence.Zone) {
 	for _, row := range rows {
 		delete(next, row.Name)
@@ -175,7 +175,7 @@ type editFunc func(name string, old *Zone) (*Zone, error)
 // maxAttempts limits how often a change is tried when it conflicts with writes from other nodes.
 const maxAttempts = 16
 
-// modify applies do to a zone and stores the result, retrying on conflicts.
+// modify applies an edit to a zone and stores the result, retrying on conflicts.
 func (s *Service) modify(ctx context.Context, ref Ref, do editFunc) error {
 	name, err := Canonical(ref.Name)
 	if err != nil {

@@ -16,13 +16,13 @@ import (
 // but requires zones to be small.
 const (
 	MaxZones    = 256
-	MaxRecords  = 5000    // per zone
+	MaxRecords  = 5000    // records per zone
 	MaxPerName  = 256     // records per name
-	MaxBytes    = 1 << 20 // size of a stored zone or a zone file
+	MaxBytes    = 1 << 20 // size of a stored zone or a zone file, in bytes
 	MaxValue    = 4096    // size of a record's value, in bytes
-	MaxNetworks = 32      // per view or zone
+	MaxNetworks = 32      // networks per view or zone
 	MaxTTL      = 604800  // in seconds: one week, the cap that RFC 8767 recommends
-	maxComment  = 256     // in characters
+	maxComment  = 256     // length of a zone's comment, in characters
 )
 
 // DefaultTTL is the TTL in seconds of a zone that does not specify one.
@@ -46,12 +46,12 @@ type document struct {
 type Zone struct {
 	Settings
 
-	Name    string // canonical
+	Name    string // the zone name, in lower case with a final dot
 	Serial  uint32 // increases with each change
 	Entries []*Entry
 
 	allowed egress.Networks
-	names   map[string][]*Entry // by owner
+	names   map[string][]*Entry // the entries, by owner name
 	parents map[string]bool     // the apex, and names that have subdomains
 }
 
