@@ -119,18 +119,18 @@ func (r *Registry) RemoveService(ctx context.Context, key Key) error {
 	return nil
 }
 
-type untyped[T any] struct{ t *Table[T] }
+type untypedTable[T any] struct{ t *Table[T] }
 
-func (u untyped[T]) Kind() *Kind                      { return &u.t.kind }
-func (u untyped[T]) Reload(ctx context.Context) error { return u.t.Reload(ctx) }
-func (u untyped[T]) Checked() bool                    { return u.t.hooks.Check != nil }
-func (u untyped[T]) Read(k Key) Text                  { return textOf(u.t.Read(u.tableKey(k))) }
+func (u untypedTable[T]) Kind() *Kind                      { return &u.t.kind }
+func (u untypedTable[T]) Reload(ctx context.Context) error { return u.t.Reload(ctx) }
+func (u untypedTable[T]) Checked() bool                    { return u.t.hooks.Check != nil }
+func (u untypedTable[T]) Read(k Key) Text                  { return rawRecordOf(u.t.Read(u.tableKey(k))) }
 
 // tableKey converts a key yielded by Keys, which may have an added namespace, to the key under
 // which the table stores the record.
-func (u untyped[T]) tableKey(k Key) Key { return u.t.kind.Parse(u.t.kind.storedKey(k)) }
+func (u untypedTable[T]) tableKey(k Key) Key { return u.t.kind.Parse(u.t.kind.storedKey(k)) }
 
-func textOf[T any](r Record[T]) Text {
+func rawRecordOf[T any](r Record[T]) Text {
 	text := Text{Revision: r.Revision, Modified: r.Modified, Author: r.Author}
 	if r.Value != nil {
 		b, _ := json.Marshal(r.Value) // cannot fail: the value was decoded from JSON
@@ -139,32 +139,32 @@ func textOf[T any](r Record[T]) Text {
 	return text
 }
 
-func (u untyped[T]) Keys(yield func(Key, int64) bool) {
+func (u untypedTable[T]) Keys(yield func(Key, int64) bool) {
 	for k, r := range u.t.Records {
-		if k.Namespace = u.t.namespace(k, r.Value); !yield(k, r.Revision) {
+		if k.Namespace = u.t.namespaceOf(k, r.Value); !yield(k, r.Revision) {
 			return
 		}
 	}
 }
 
-func (u untyped[T]) Namespace(k Key, value []byte) string {
+func (u untypedTable[T]) Namespace(k Key, value []byte) string {
 	v := new(T)
 	if u.t.hooks.Namespace == nil || json.Unmarshal(value, v) != nil {
 		v = u.t.Read(k).Value
 	}
-	return u.t.namespace(k, v)
+	return u.t.namespaceOf(k, v)
 }
 
-func (u untyped[T]) History(ctx context.Context, k Key) ([]Text, error) {
+func (u untypedTable[T]) History(ctx context.Context, k Key) ([]Text, error) {
 	rows, err := u.t.History(ctx, u.tableKey(k))
 	all := make([]Text, len(rows))
 	for i, r := range rows {
-		all[i] = textOf(r)
+		all[i] = rawRecordOf(r)
 	}
 	return all, err
 }
 
-func (u untyped[T]) Write(ctx context.Context, ref Ref, value []byte) (int64, error) {
+func (u untypedTable[T]) Write(ctx context.Context, ref Ref, value []byte) (int64, error) {
 	var next *T
 	if len(value) > 0 {
 		next = new(T)
@@ -176,7 +176,7 @@ func (u untyped[T]) Write(ctx context.Context, ref Ref, value []byte) (int64, er
 	return u.t.Change(ctx, ref, func(Record[T]) (*T, error) { return next, nil })
 }
 
-func (u untyped[T]) removeAll(ctx context.Context, match func(Key) bool) error {
+func (u untypedTable[T]) removeAll(ctx context.Context, match func(Key) bool) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(len(u.t.writeLocks))
 	for k := range u.Keys {

@@ -57,12 +57,12 @@ type Table[T any] struct {
 	writeLocks [16]chan struct{} // striped lock that serializes the writers of a record, by a hash of its key
 	seed       maphash.Seed
 
-	rows atomic.Pointer[sync.Map] // maps Key to *Record[T]
-	size atomic.Int64
+	rows        atomic.Pointer[sync.Map] // maps Key to *Record[T]
+	recordCount atomic.Int64
 
-	mu       sync.Mutex     // guards the following fields, and writes to rows
-	counts   map[string]int // number of records per namespace
-	creating map[string]int // number of in-flight creations per namespace
+	mu               sync.Mutex     // guards the following fields, and writes to rows
+	counts           map[string]int // number of records per namespace
+	pendingCreations map[string]int // number of in-flight creations per namespace
 }
 
 // Open declares a kind and loads its records. Call it before the first write to the database.
@@ -73,7 +73,7 @@ func Open[T any](ctx context.Context, store Store, kind Kind, hooks Hooks[T]) (*
 
 // Declare is like Open, but does not load the records.
 func Declare[T any](store Store, kind Kind, hooks Hooks[T]) *Table[T] {
-	t := &Table[T]{store: store, kind: kind, hooks: hooks, seed: maphash.MakeSeed(), counts: map[string]int{}, creating: map[string]int{}}
+	t := &Table[T]{store: store, kind: kind, hooks: hooks, seed: maphash.MakeSeed(), counts: map[string]int{}, pendingCreations: map[string]int{}}
 	for i := range t.writeLocks {
 		t.writeLocks[i] = make(chan struct{}, 1)
 	}
@@ -84,7 +84,7 @@ func Declare[T any](store Store, kind Kind, hooks Hooks[T]) *Table[T] {
 			t.apply(&put.Document)
 		}
 	})
-	store.Registry.add(untyped[T]{t})
+	store.Registry.add(untypedTable[T]{t})
 	return t
 }
 
@@ -107,7 +107,7 @@ func (t *Table[T]) decode(d *persistence.Document) *Record[T] {
 	return r
 }
 
-func (t *Table[T]) namespace(k Key, v *T) string {
+func (t *Table[T]) namespaceOf(k Key, v *T) string {
 	if t.hooks.Namespace == nil || v == nil {
 		return k.Namespace
 	}
@@ -129,15 +129,15 @@ func (t *Table[T]) apply(d *persistence.Document) {
 	t.notifyChange(k, old, next.Value)
 }
 
-func (t *Table[T]) adjustCount(k Key, v *T, n int) {
+func (t *Table[T]) adjustCount(k Key, v *T, delta int) {
 	if v != nil {
-		t.size.Add(int64(n))
-		addCount(t.counts, t.namespace(k, v), n)
+		t.recordCount.Add(int64(delta))
+		addCount(t.counts, t.namespaceOf(k, v), delta)
 	}
 }
 
-func addCount(counts map[string]int, namespace string, n int) {
-	if counts[namespace] += n; counts[namespace] == 0 {
+func addCount(counts map[string]int, namespace string, delta int) {
+	if counts[namespace] += delta; counts[namespace] == 0 {
 		delete(counts, namespace)
 	}
 }
@@ -146,27 +146,27 @@ func (t *Table[T]) notifyChange(k Key, old, next *T) {
 	if t.hooks.Changed != nil {
 		t.hooks.Changed(k, next)
 	}
-	k.Namespace = t.namespace(k, cmp.Or(next, old))
+	k.Namespace = t.namespaceOf(k, cmp.Or(next, old))
 	t.store.Registry.notifyObservers(&t.kind, k)
 }
 
 // Reload loads all records, at startup and after a snapshot has replaced the database. It must not
 // run concurrently with writes.
 func (t *Table[T]) Reload(ctx context.Context) error {
-	all, err := t.store.DB.Documents(ctx, t.kind.Name)
+	documents, err := t.store.DB.Documents(ctx, t.kind.Name)
 	if err != nil {
 		return fmt.Errorf("read %s: %w", t.kind.Plural, err)
 	}
 	rows, counts, before := new(sync.Map), map[string]int{}, maps.Collect(t.Records)
-	for i := range all {
-		k, r := t.kind.Parse(all[i].Key), t.decode(&all[i])
+	for i := range documents {
+		k, r := t.kind.Parse(documents[i].Key), t.decode(&documents[i])
 		rows.Store(k, r)
-		counts[t.namespace(k, r.Value)]++
+		counts[t.namespaceOf(k, r.Value)]++
 		before[k] = t.Read(k)
 	}
 	t.mu.Lock()
 	t.rows.Store(rows)
-	t.size.Store(int64(len(all)))
+	t.recordCount.Store(int64(len(documents)))
 	t.counts = counts
 	t.mu.Unlock()
 	for k, old := range before {
@@ -176,7 +176,7 @@ func (t *Table[T]) Reload(ctx context.Context) error {
 }
 
 // Len returns the number of records.
-func (t *Table[T]) Len() int { return int(t.size.Load()) }
+func (t *Table[T]) Len() int { return int(t.recordCount.Load()) }
 
 // Read returns this node's copy of a record, which may lag behind the leader's.
 func (t *Table[T]) Read(k Key) Record[T] {

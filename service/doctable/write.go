@@ -85,7 +85,7 @@ func (t *Table[T]) Put(ctx context.Context, k Key, revision int64, author string
 			return 0, err
 		}
 	}
-	if namespace := t.namespace(k, v); revision == 0 && v != nil {
+	if namespace := t.namespaceOf(k, v); revision == 0 && v != nil {
 		defer t.reserve(namespace, -1)
 		if t.reserve(namespace, 1) > t.kind.Limit && t.kind.Limit > 0 {
 			return 0, t.limitError()
@@ -112,11 +112,11 @@ func (t *Table[T]) encode(v *T) ([]byte, error) {
 
 // reserve adds delta to a namespace's in-flight creations, so that concurrent writers respect the
 // limit. It returns the namespace's record count including those creations.
-func (t *Table[T]) reserve(namespace string, n int) int {
+func (t *Table[T]) reserve(namespace string, delta int) int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	addCount(t.creating, namespace, n)
-	return t.counts[namespace] + t.creating[namespace]
+	addCount(t.pendingCreations, namespace, delta)
+	return t.counts[namespace] + t.pendingCreations[namespace]
 }
 
 // Room checks the record limit. It returns an error if the namespace cannot hold another record.

@@ -43,7 +43,7 @@ type denials struct {
 
 // NewGate loads the policies. The Gate calls onChange, which must not block, for each service whose
 // visibility to subscribers may have changed.
-func NewGate(ctx context.Context, store servicedoc.Store, changed func(naming.Key)) (g *Gate, err error) {
+func NewGate(ctx context.Context, store servicedoc.Store, onChange func(naming.Key)) (g *Gate, err error) {
 	g = &Gate{denied: map[naming.Key]*denials{}}
 	g.policies, err = doctable.Open(ctx, doctable.Store(store), doctable.Kind{
 		Name: "intentions", Plural: "services with intentions", Of: doctable.OfService, Limit: 2000, Total: 20_000, History: 20, Portable: true,
@@ -52,7 +52,7 @@ func NewGate(ctx context.Context, store servicedoc.Store, changed func(naming.Ke
 		g.enforced = nil
 		g.mu.Unlock()
 		g.forgetAllowed(naming.KeyOf(k), p)
-		changed(naming.KeyOf(k))
+		onChange(naming.KeyOf(k))
 	}})
 	return g, err
 }
@@ -60,7 +60,7 @@ func NewGate(ctx context.Context, store servicedoc.Store, changed func(naming.Ke
 // Reload reloads the policies from the database.
 func (g *Gate) Reload(ctx context.Context) error { return g.policies.Reload(ctx) }
 
-func (g *Gate) policy(k naming.Key) *Policy {
+func (g *Gate) policyOf(k naming.Key) *Policy {
 	if !g.Any() {
 		return nil
 	}
@@ -73,11 +73,11 @@ func (g *Gate) Any() bool { return g != nil && g.policies.Len() > 0 }
 
 // Covers reports whether a service has a policy. If it has none, a hot path can skip identifying
 // the caller.
-func (g *Gate) Covers(k naming.Key) bool { return g.policy(k) != nil }
+func (g *Gate) Covers(k naming.Key) bool { return g.policyOf(k) != nil }
 
 // Hides reports whether a service must be omitted from the lists and pushes sent to a caller.
 func (g *Gate) Hides(k naming.Key, c naming.Caller) bool {
-	p := g.policy(k)
+	p := g.policyOf(k)
 	return p != nil && p.Mode == Enforce && p.denies(c)
 }
 
@@ -119,7 +119,7 @@ func (g *Gate) enforcedServices(namespace, group string) []string {
 // Admit returns an error if an enforced policy denies a lookup. It records the denial, even if the
 // policy is in observe mode.
 func (g *Gate) Admit(k naming.Key, c naming.Caller) error {
-	p := g.policy(k)
+	p := g.policyOf(k)
 	if p == nil || !p.denies(c) {
 		return nil
 	}
@@ -153,43 +153,43 @@ func truncateAppName(c naming.Caller) naming.Caller {
 func (g *Gate) recordDenial(k naming.Key, c naming.Caller) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	all := g.denied[k]
-	if all == nil { // the policy was removed in the meantime
+	history := g.denied[k]
+	if history == nil { // the policy was removed in the meantime
 		return
 	}
 	var d Denial
-	if i := slices.IndexFunc(all.callers, func(d Denial) bool { return d.Caller == c }); i >= 0 {
-		d = all.callers[i]
-		all.callers = slices.Delete(all.callers, i, i+1)
+	if i := slices.IndexFunc(history.callers, func(d Denial) bool { return d.Caller == c }); i >= 0 {
+		d = history.callers[i]
+		history.callers = slices.Delete(history.callers, i, i+1)
 	} else { // clone the strings, which share memory with the request
 		d.Caller = naming.Caller{Address: strings.Clone(c.Address), User: strings.Clone(c.User), App: strings.Clone(c.App)}
 	}
-	if len(all.callers) == maxDenials {
-		all.callers, all.truncated = slices.Delete(all.callers, 0, 1), true
+	if len(history.callers) == maxDenials {
+		history.callers, history.truncated = slices.Delete(history.callers, 0, 1), true
 	}
 	d.Lookups, d.Last = d.Lookups+1, time.Now().UnixMilli()
-	all.callers = append(all.callers, d)
+	history.callers = append(history.callers, d)
 }
 
 func (g *Gate) forgetAllowed(k naming.Key, p *Policy) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	switch all := g.denied[k]; {
+	switch history := g.denied[k]; {
 	case p == nil:
 		delete(g.denied, k)
-	case all == nil:
+	case history == nil:
 		g.denied[k] = &denials{}
 	default:
-		all.callers = slices.DeleteFunc(all.callers, func(d Denial) bool { return !p.denies(d.Caller) })
-		all.truncated = all.truncated && len(all.callers) > 0
+		history.callers = slices.DeleteFunc(history.callers, func(d Denial) bool { return !p.denies(d.Caller) })
+		history.truncated = history.truncated && len(history.callers) > 0
 	}
 }
 
 func (g *Gate) recordedDenials(k naming.Key) (r Report) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if all := g.denied[k]; all != nil {
-		r.Callers, r.Lossy = slices.Clone(all.callers), all.truncated
+	if history := g.denied[k]; history != nil {
+		r.Callers, r.Lossy = slices.Clone(history.callers), history.truncated
 	}
 	return r
 }
@@ -209,13 +209,13 @@ func (g *Gate) Limited(namespace string) (all []naming.Key) {
 
 // Denies reports whether a service's policy denies a caller, or would deny it if it were enforced.
 func (g *Gate) Denies(k naming.Key, c naming.Caller) bool {
-	p := g.policy(k)
+	p := g.policyOf(k)
 	return p != nil && p.denies(c)
 }
 
 // Mode returns the mode of a service's policy, or "" if it has none.
 func (g *Gate) Mode(k naming.Key) string {
-	if p := g.policy(k); p != nil {
+	if p := g.policyOf(k); p != nil {
 		return p.Mode
 	}
 	return ""

@@ -29,9 +29,9 @@ const (
 )
 
 const (
-	maxSources   = 100
-	maxTargets   = 20
-	maxNameBytes = 200 // the maximum size of a name or list entry
+	maxSources     = 100
+	maxRuleTargets = 20
+	maxNameBytes   = 200 // the maximum size of a name or list entry
 )
 
 // Policy holds the intentions of a service. Deny takes precedence over Allow, and both take
@@ -122,7 +122,7 @@ func (c Change) applyTo(old *Policy) (*Policy, error) {
 		p.SentinelApp = strings.TrimSpace(app)
 	}
 	return &p, cmp.Or(c.parseSourcesField("allow", &p.Allow), c.parseSourcesField("deny", &p.Deny),
-		c.parseListField("sentinelResources", maxTargets, &p.SentinelResources), c.parseListField("dubbo", maxTargets, &p.Dubbo), p.validate())
+		c.parseListField("sentinelResources", maxRuleTargets, &p.SentinelResources), c.parseListField("dubbo", maxRuleTargets, &p.Dubbo), p.validate())
 }
 
 func (c Change) parseSourcesField(field string, s *Sources) (err error) {

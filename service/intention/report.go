@@ -34,7 +34,7 @@ func (s *Service) Denied(ctx context.Context, k naming.Key) Report {
 // localDenials returns this node's report. It includes denied subscribers, because a client that
 // subscribed before the policy existed may never make another lookup.
 func (s *Service) localDenials(k naming.Key) Report {
-	r, p, now := s.gate.recordedDenials(k), s.gate.policy(k), time.Now().UnixMilli()
+	r, p, now := s.gate.recordedDenials(k), s.gate.policyOf(k), time.Now().UnixMilli()
 	s.naming.Followers(k, func(f naming.Follower) {
 		if p != nil && p.denies(f.By) {
 			r.Callers = append(r.Callers, Denial{Caller: truncateAppName(f.By), Subscribed: true, Last: now})

@@ -31,11 +31,11 @@ type Service struct {
 
 // New returns a Service. The ruleService argument is nil if config management is disabled. Call New
 // before the node serves requests.
-func New(g *Gate, n *naming.Service, r *rules.Service, others *peers.Nodes) *Service {
-	s := &Service{g, n, r, others}
-	peers.Handle(others, rpcDenied, s.localDenials)
-	if r != nil {
-		r.Configs().Finish(extraKind, config.Finisher{Before: s.checkUnchanged, After: s.storePolicy, Locks: policyLocks})
+func New(g *Gate, n *naming.Service, ruleService *rules.Service, peerNodes *peers.Nodes) *Service {
+	s := &Service{g, n, ruleService, peerNodes}
+	peers.Handle(peerNodes, rpcDenied, s.localDenials)
+	if ruleService != nil {
+		ruleService.Configs().Finish(extraKind, config.Finisher{Before: s.checkUnchanged, After: s.storePolicy, Locks: policyLocks})
 	}
 	return s
 }
@@ -79,10 +79,10 @@ func (s *Service) List(namespace string, viewer auth.Viewer) []Entry {
 // Get returns the policy of a service.
 func (s *Service) Get(ctx context.Context, k naming.Key, viewer auth.Viewer) Entry {
 	e := s.entry(k)
-	written := e.generatedRules(tenantOf(k))
-	for _, c := range sortedKeys(written) {
+	generated := e.generatedRules(tenantOf(k))
+	for _, c := range sortedKeys(generated) {
 		if s.rules != nil && viewer.Sees(config.Resource(c)) {
-			commit, err := s.rules.PrepareAccess(ctx, c, written[c], written[c])
+			commit, err := s.rules.PrepareAccess(ctx, c, generated[c], generated[c])
 			e.Rules = append(e.Rules, ClientRule{c.Group, c.DataID, err == nil && commit == nil})
 		}
 	}
@@ -105,12 +105,12 @@ type Ref struct {
 
 // Save changes a policy and returns its revision. The service need not exist.
 func (s *Service) Save(ctx context.Context, ref Ref, c Change) (int64, error) {
-	return s.replace(ctx, ref, c.applyTo)
+	return s.replacePolicy(ctx, ref, c.applyTo)
 }
 
 // Remove deletes a policy and the rules that were generated from it.
 func (s *Service) Remove(ctx context.Context, ref Ref) error {
-	_, err := s.replace(ctx, ref, func(old *Policy) (_ *Policy, err error) {
+	_, err := s.replacePolicy(ctx, ref, func(old *Policy) (_ *Policy, err error) {
 		if old == nil {
 			err = service.Errorf(service.NotFound, "service %s has no intentions", ref.Key.Grouped())
 		}
@@ -119,9 +119,9 @@ func (s *Service) Remove(ctx context.Context, ref Ref) error {
 	return err
 }
 
-// replace changes a policy. If its generated rules also change, the policy and the rules are
+// replacePolicy changes a policy. If its generated rules also change, the policy and the rules are
 // written as one change set.
-func (s *Service) replace(ctx context.Context, ref Ref, edit func(*Policy) (*Policy, error)) (int64, error) {
+func (s *Service) replacePolicy(ctx context.Context, ref Ref, edit func(*Policy) (*Policy, error)) (int64, error) {
 	var set *config.Set
 	revision, err := s.gate.policies.Change(ctx, doctable.Ref{Key: ref.Key.Record(), Revision: ref.Revision, Author: ref.By.User}, func(old doctable.Record[Policy]) (*Policy, error) {
 		next, err := edit(old.Value)
@@ -253,10 +253,10 @@ func (s *Service) storePolicy(ctx context.Context, data []byte, out *config.Appl
 
 // Restore replaces a service's policy and its generated rules with an earlier policy. An empty
 // policyJSON removes the policy.
-func (s *Service) Restore(ctx context.Context, ref Ref, text []byte) error {
-	_, err := s.replace(ctx, ref, func(*Policy) (p *Policy, err error) {
-		if len(text) > 0 {
-			err = json.Unmarshal(text, &p)
+func (s *Service) Restore(ctx context.Context, ref Ref, policyJSON []byte) error {
+	_, err := s.replacePolicy(ctx, ref, func(*Policy) (p *Policy, err error) {
+		if len(policyJSON) > 0 {
+			err = json.Unmarshal(policyJSON, &p)
 		}
 		return p, err
 	})
@@ -271,9 +271,9 @@ func (s *Service) prepareRuleCommits(ctx context.Context, ref Ref, old, next *Po
 		}
 		return nil, err
 	}
-	both := maps.Clone(oldRules)
-	maps.Copy(both, newRules)
-	for _, k := range sortedKeys(both) {
+	allRules := maps.Clone(oldRules)
+	maps.Copy(allRules, newRules)
+	for _, k := range sortedKeys(allRules) {
 		if err := ref.Permit(k); err != nil {
 			return nil, err
 		}

@@ -25,17 +25,17 @@ func (m *merger) checkIdentity(side *Side) error {
 	if err != nil {
 		return err
 	}
-	var doubtful []*item
+	var possiblyLost []*syncItem
 	for k, it := range stored {
 		if oldStore := storeOf(k, old); oldStore != "" && oldStore != storeOf(k, current) {
 			it = cmp.Or(m.items[k], it)
-			it.verdict, doubtful = unresolved, append(doubtful, it)
+			it.verdict, possiblyLost = verdictUnresolved, append(possiblyLost, it)
 		}
 	}
-	if len(doubtful) > 0 {
+	if len(possiblyLost) > 0 {
 		m.log.Warn("server's data store was replaced; deletions of records missing from it are on hold until confirmed with --max-deletions", "side", side.Name)
 	}
-	if err := m.state.addHolds(doubtful, hold{true, m.rules.MaxDeletions}); err != nil {
+	if err := m.state.addHolds(possiblyLost, deletionHold{true, m.rules.MaxDeletions}); err != nil {
 		return err
 	}
 	return m.state.setIdentity(side.Name, current)
@@ -50,14 +50,14 @@ func storeOf(k transfer.Key, id persistence.Identity) string {
 
 // missingItems returns the items that a side has lost or deleted, and whether no other synced
 // records remain.
-func (m *merger) missingItems() (all []*item, emptied bool) {
+func (m *merger) missingItems() (all []*syncItem, emptied bool) {
 	emptied = true
 	for k, it := range m.items {
-		switch listed := it.stamps[from] != "" && it.stamps[to] != ""; {
-		case it.verdict == pendingDeletion:
+		switch listed := it.stamps[sourceSide] != "" && it.stamps[targetSide] != ""; {
+		case it.verdict == verdictPendingDeletion:
 			all = append(all, it)
 		case it.Base == "" || k.Kind.IsSetting():
-		case !listed && it.verdict == unresolved: // count failed reads too, or a large loss could pass the limit in small batches
+		case !listed && it.verdict == verdictUnresolved: // count failed reads too, or a large loss could pass the limit in small batches
 			all = append(all, it)
 		case listed && !k.Kind.IsAccount(): // accounts do not count, because a new server also has an administrator
 			emptied = false
@@ -68,26 +68,26 @@ func (m *merger) missingItems() (all []*item, emptied bool) {
 
 // allowedDeletions returns the pending deletions that are not on hold. If a round has too many
 // deletions, it puts all of them on hold until an operator confirms them.
-func (m *merger) allowedDeletions() (map[transfer.Kind][]*item, error) {
+func (m *merger) allowedDeletions() (map[transfer.Kind][]*syncItem, error) {
 	missing, emptied := m.missingItems()
 	limit, tooMany := m.rules.MaxDeletions, m.rules.tooManyDeletions(len(missing), emptied)
 	if tooMany {
-		if err := m.state.addHolds(missing, hold{true, limit}); err != nil {
+		if err := m.state.addHolds(missing, deletionHold{true, limit}); err != nil {
 			return nil, err
 		}
 	}
-	due := map[transfer.Kind][]*item{}
+	due := map[transfer.Kind][]*syncItem{}
 	for _, it := range missing {
-		switch decided := limit > 0 && limit != it.Limit; {
-		case it.verdict != pendingDeletion:
-		case !tooMany && (!it.Held || decided):
+		switch confirmed := limit > 0 && limit != it.Limit; {
+		case it.verdict != verdictPendingDeletion:
+		case !tooMany && (!it.Held || confirmed):
 			due[it.key.Kind] = append(due[it.key.Kind], it)
 		default:
-			enough := len(missing)
-			if enough == it.Limit {
-				enough++
+			suggestedLimit := len(missing)
+			if suggestedLimit == it.Limit {
+				suggestedLimit++
 			}
-			it.reason += fmt.Sprintf("; deletion is on hold because it may be due to data loss (%d on hold); confirm the deletions with --max-deletions %d, or delete the state file to copy the records back", len(missing), enough)
+			it.reason += fmt.Sprintf("; deletion is on hold because it may be due to data loss (%d on hold); confirm the deletions with --max-deletions %d, or delete the state file to copy the records back", len(missing), suggestedLimit)
 		}
 	}
 	return due, nil

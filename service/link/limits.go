@@ -10,7 +10,7 @@ import (
 // replicatedKinds returns the durable kinds that the link replicates.
 func (l *Link) replicatedKinds() []transfer.Kind {
 	return slices.DeleteFunc(append(transfer.Durable(), transfer.Governing), func(k transfer.Kind) bool {
-		return l.rules.selection(k) == nil || !slices.Contains(l.sides[from].Kinds, k) || l.unsupportedReason(k) != ""
+		return l.rules.selection(k) == nil || !slices.Contains(l.sides[sourceSide].Kinds, k) || l.unsupportedReason(k) != ""
 	})
 }
 
@@ -18,7 +18,7 @@ func (l *Link) replicatedKinds() []transfer.Kind {
 // can.
 func (l *Link) unsupportedReason(k transfer.Kind) string {
 	const accounts = "users, roles and permissions: "
-	switch src, dst := l.sides[from], l.sides[to]; {
+	switch src, dst := l.sides[sourceSide], l.sides[targetSide]; {
 	case k.IsAccount() && !dst.Pharos:
 		return accounts + "only a Pharos target accepts password hashes"
 	case k.IsAccount() && src.Pharos:
@@ -37,7 +37,7 @@ func (l *Link) unsupportedReason(k transfer.Kind) string {
 
 // Limits returns human-readable descriptions of the data that the link does not replicate.
 func (l *Link) Limits() []string {
-	src, dst := l.sides[from], l.sides[to]
+	src, dst := l.sides[sourceSide], l.sides[targetSide]
 	all := slices.Clone(src.Limits)
 	for _, k := range src.Kinds {
 		if reason := l.unsupportedReason(k); reason != "" && l.rules.selection(k) != nil && !slices.Contains(all, reason) {

@@ -63,8 +63,8 @@ type Side struct {
 
 // Indexes of the source and the target in per-side arrays.
 const (
-	from = 0
-	to   = 1
+	sourceSide = 0
+	targetSide = 1
 )
 
 // maxParallel limits the number of records that are processed concurrently.
@@ -133,17 +133,17 @@ func (l *Link) Run(ctx context.Context) {
 }
 
 func (l *Link) isMirroring() bool {
-	return l.rules.Mirror && l.rules.Services != nil && l.sides[from].Registry != nil && l.sides[to].Registry != nil
+	return l.rules.Mirror && l.rules.Services != nil && l.sides[sourceSide].Registry != nil && l.sides[targetSide].Registry != nil
 }
 
 // namespaces returns the namespaces that the rules select. If the rules select all, it returns
 // knownIDs plus the namespaces of the sides that respond.
-func (l *Link) namespaces(ctx context.Context, known []string) ([]string, [2]error) {
+func (l *Link) namespaces(ctx context.Context, knownIDs []string) ([]string, [2]error) {
 	if len(l.rules.Namespaces) > 0 {
 		return l.rules.Namespaces, [2]error{}
 	}
 	found, errs := callBoth(l, func(i int) ([]string, error) { return l.sides[i].Namespaces(ctx) })
-	all := slices.Concat([]string{""}, known, found[from], found[to])
+	all := slices.Concat([]string{""}, knownIDs, found[sourceSide], found[targetSide])
 	slices.Sort(all)
 	return slices.Compact(all), errs
 }
@@ -164,7 +164,7 @@ func callBoth[T any](l *Link, fetch func(side int) (T, error)) (out [2]T, errs [
 
 // forEachParallel calls fn for all items concurrently. It stops at ErrDown or when ctx is canceled,
 // and ignores other errors.
-func forEachParallel[T any](ctx context.Context, items []T, do func(T) error) error {
+func forEachParallel[T any](ctx context.Context, items []T, fn func(T) error) error {
 	g, running := errgroup.WithContext(ctx)
 	g.SetLimit(maxParallel)
 	for _, item := range items {
@@ -172,7 +172,7 @@ func forEachParallel[T any](ctx context.Context, items []T, do func(T) error) er
 			if running.Err() != nil {
 				return running.Err()
 			}
-			if err := do(item); errors.Is(err, ErrDown) {
+			if err := fn(item); errors.Is(err, ErrDown) {
 				return err
 			}
 			return ctx.Err()

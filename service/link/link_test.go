@@ -272,7 +272,7 @@ func TestReplacedStoreDeletesNothing(t *testing.T) {
 	for _, limit := range []int{0, 1, 100} { // a limit that was set earlier does not confirm the deletions
 		withLink(t, Both, FromWins, func(p fixture) {
 			id := persistence.Identity{Embedded: "log", Rows: "first"}
-			p.rules.MaxDeletions, p.sides[from].Identity = limit, func() persistence.Identity { return id }
+			p.rules.MaxDeletions, p.sides[sourceSide].Identity = limit, func() persistence.Identity { return id }
 			p.a.configs = map[string]string{"x": "1", "y": "1", "z": "1"}
 			p.syncAndExpect("1|1|0")
 			id = persistence.Identity{} // an older node reports no identity
@@ -293,10 +293,10 @@ func TestReplacedStoreDeletesNothing(t *testing.T) {
 
 func TestUnsupportedTOMLTypeIsPreserved(t *testing.T) {
 	withLink(t, Both, Manual, func(p fixture) {
-		p.sides[from].NoTOML = true
+		p.sides[sourceSide].NoTOML = true
 		m, current := newMerger(p.Link), [2]transfer.Record{{"content": "1", "type": "text"}, {"content": "1", "type": "toml"}}
-		c, err := m.buildChange(p.t.Context(), transfer.Key{Kind: transfer.Config}, current, from)
-		if err != nil || c.Record["type"] != "toml" || m.digest(current[from]) != m.digest(current[to]) {
+		c, err := m.buildChange(p.t.Context(), transfer.Key{Kind: transfer.Config}, current, sourceSide)
+		if err != nil || c.Record["type"] != "toml" || m.digest(current[sourceSide]) != m.digest(current[targetSide]) {
 			p.t.Errorf("it differs, or is lost: %+v, %v", c, err)
 		}
 	})

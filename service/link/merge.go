@@ -12,39 +12,39 @@ import (
 )
 
 // merge reads one record from both sides and updates the outdated side.
-func (m *merger) merge(ctx context.Context, it *item, mayDelete bool) (verdict, error) {
+func (m *merger) merge(ctx context.Context, it *syncItem, mayDelete bool) (verdict, error) {
 	current, errs := callBoth(m.Link, func(i int) (transfer.Record, error) { return m.sides[i].Get(ctx, it.key) })
 	if err := cmp.Or(errs[:]...); err != nil {
-		return unresolved, err
+		return verdictUnresolved, err
 	}
 	current = comparableHealth(current)
-	digests := [2]string{m.digest(current[from]), m.digest(current[to])}
+	digests := [2]string{m.digest(current[sourceSide]), m.digest(current[targetSide])}
 	if err := m.state.save(it, m.advanceAncestor(m.rebaseHealth(it.ancestor, current), digests)); err != nil {
-		return unresolved, err
+		return verdictUnresolved, err
 	}
 	if digests == [2]string{} {
-		return absent, nil
-	} else if digests[from] == digests[to] {
-		return equal, nil
+		return verdictAbsent, nil
+	} else if digests[sourceSide] == digests[targetSide] {
+		return verdictEqual, nil
 	}
-	it.reason = m.describe(current)
+	it.reason = m.describeDifference(current)
 	winner, v := m.decide(it, digests)
 	switch {
-	case v != written:
+	case v != verdictWritten:
 		return v, nil
 	case m.state == nil:
-		return unresolved, nil
+		return verdictUnresolved, nil
 	case current[winner] == nil && it.stamps[winner] != "": // delete only if the listing and the read agree
-		return unresolved, nil
+		return verdictUnresolved, nil
 	case current[winner] == nil && !mayDelete:
-		return pendingDeletion, nil
+		return verdictPendingDeletion, nil
 	}
-	return written, m.write(ctx, it, current, winner)
+	return verdictWritten, m.write(ctx, it, current, winner)
 }
 
 // digest returns the digest of the parts of a record that both sides can store.
 func (m *merger) digest(r transfer.Record) string {
-	if r["type"] == "toml" && (m.sides[from].NoTOML || m.sides[to].NoTOML) {
+	if r["type"] == "toml" && (m.sides[sourceSide].NoTOML || m.sides[targetSide].NoTOML) {
 		r = maps.Clone(r)
 		r["type"] = "text"
 	}
@@ -71,7 +71,7 @@ func comparableHealth(current [2]transfer.Record) [2]transfer.Record {
 // field's appearance is not treated as a change. If both records are otherwise unchanged, the
 // source wins, because the target's health may be left over from a check.
 func (m *merger) rebaseHealth(a ancestor, current [2]transfer.Record) ancestor {
-	for _, r := range []transfer.Record{current[to], current[from]} {
+	for _, r := range []transfer.Record{current[targetSide], current[sourceSide]} {
 		if r[healthField] != "" && r.Digest(slices.Concat(m.ignoredFields, []string{healthField})...) == a.Base {
 			a.Base = m.digest(r)
 			break
@@ -82,12 +82,12 @@ func (m *merger) rebaseHealth(a ancestor, current [2]transfer.Record) ancestor {
 
 // advanceAncestor returns the new ancestor after a read has found the given digests.
 func (m *merger) advanceAncestor(a ancestor, digests [2]string) ancestor {
-	if digests[from] == digests[to] {
-		return ancestor{Base: digests[from]}
+	if digests[sourceSide] == digests[targetSide] {
+		return ancestor{Base: digests[sourceSide]}
 	}
 	for i, s := range m.sides {
 		if a.SentTo == s.Name && a.Sent == digests[i] {
-			return ancestor{Base: a.Sent, hold: a.hold}
+			return ancestor{Base: a.Sent, deletionHold: a.deletionHold}
 		}
 	}
 	return a
@@ -95,31 +95,31 @@ func (m *merger) advanceAncestor(a ancestor, digests [2]string) ancestor {
 
 // decide returns the verdict for a record that differs. If the verdict is verdictWritten, winner is
 // the side to copy from.
-func (m *merger) decide(it *item, digests [2]string) (winner int, _ verdict) {
+func (m *merger) decide(it *syncItem, digests [2]string) (winner int, _ verdict) {
 	kind := it.key.Kind
 	// Servers discard the settings of an empty service automatically, so missing settings are not a
 	// deletion.
-	twoWay := m.rules.selection(kind).Direction == Both && m.sides[from].Put != nil && !kind.IsSetting()
+	twoWay := m.rules.selection(kind).Direction == Both && m.sides[sourceSide].Put != nil && !kind.IsSetting()
 	switch {
-	case !twoWay && digests[from] == "" && (it.Base == "" || m.sides[from].Partial || kind.IsSetting()):
-		return to, kept
-	case digests[to] == it.Base, kind.IsSetting() && digests[to] == "":
-		return from, written
-	case twoWay && (digests[from] == it.Base || m.rules.Conflict == ToWins):
-		return to, written
+	case !twoWay && digests[sourceSide] == "" && (it.Base == "" || m.sides[sourceSide].Partial || kind.IsSetting()):
+		return targetSide, verdictKept
+	case digests[targetSide] == it.Base, kind.IsSetting() && digests[targetSide] == "":
+		return sourceSide, verdictWritten
+	case twoWay && (digests[sourceSide] == it.Base || m.rules.Conflict == ToWins):
+		return targetSide, verdictWritten
 	case kind.IsAccount(), m.rules.Conflict == ToWins: // never lock the target's users out
-		return to, kept
+		return targetSide, verdictKept
 	case m.rules.Conflict == FromWins:
-		return from, written
+		return sourceSide, verdictWritten
 	}
 	if m.state != nil {
 		it.reason += "; this is a conflict, so make the record identical on both servers or configure which server wins conflicts"
 	}
-	return from, unresolved
+	return sourceSide, verdictUnresolved
 }
 
-// describe explains how two records differ, without revealing their values.
-func (m *merger) describe(current [2]transfer.Record) string {
+// describeDifference explains how two records differ, without revealing their values.
+func (m *merger) describeDifference(current [2]transfer.Record) string {
 	var fields []string
 	for i, r := range current {
 		if r == nil {
@@ -157,13 +157,13 @@ func (m *merger) buildChange(ctx context.Context, k transfer.Key, current [2]tra
 	return c, err
 }
 
-func (m *merger) write(ctx context.Context, it *item, current [2]transfer.Record, winner int) error {
+func (m *merger) write(ctx context.Context, it *syncItem, current [2]transfer.Record, winner int) error {
 	dst, sent, old := m.sides[1-winner], m.digest(current[winner]), m.digest(current[1-winner])
 	c, err := m.buildChange(ctx, it.key, current, winner)
 	if err != nil {
 		return fmt.Errorf("failed to read config history from %s: %w", c.Origin, err)
 	}
-	if err := m.state.save(it, ancestor{Base: it.Base, SentTo: dst.Name, Sent: sent, hold: it.hold}); err != nil {
+	if err := m.state.save(it, ancestor{Base: it.Base, SentTo: dst.Name, Sent: sent, deletionHold: it.deletionHold}); err != nil {
 		return err
 	}
 	if err := dst.Put(ctx, c); err != nil {

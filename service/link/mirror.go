@@ -39,7 +39,7 @@ type inventory struct {
 // must wait.
 type mirrorStep struct {
 	in     Instance
-	do     func(context.Context, Instance) error
+	fix    func(context.Context, Instance) error
 	reason string
 }
 
@@ -64,15 +64,15 @@ func (m *mirrorer) runRound(ctx context.Context) roundResult {
 	if out.err = m.loadManaged(); out.err != nil {
 		return out
 	}
-	spaces, errs := m.namespaces(ctx, m.namespaceIDs)
-	m.namespaceIDs = m.withManagedNamespaces(spaces)
-	found, failed := callBoth(m.Link, func(i int) (*inventory, error) {
+	namespaceIDs, errs := m.namespaces(ctx, m.namespaceIDs)
+	m.namespaceIDs = m.withManagedNamespaces(namespaceIDs)
+	found, listErrs := callBoth(m.Link, func(i int) (*inventory, error) {
 		if errs[i] != nil {
 			return nil, errs[i]
 		}
 		return m.takeInventory(ctx, i)
 	})
-	out.err = cmp.Or(errs[from], errs[to], failed[from], failed[to])
+	out.err = cmp.Or(errs[sourceSide], errs[targetSide], listErrs[sourceSide], listErrs[targetSide])
 	for side, local := range found {
 		if local == nil {
 			m.staleSince[side] = nil
@@ -80,7 +80,7 @@ func (m *mirrorer) runRound(ctx context.Context) roundResult {
 		}
 		out.providers[m.sides[side].Name] = len(local.own)
 		out.differences = append(out.differences, local.unlisted...)
-		steps, same := m.plan(side, local, found[1-side])
+		steps, same := m.planMirrors(side, local, found[1-side])
 		if err := m.saveManaged(side, local, steps); err != nil {
 			out.err = err
 			return out
@@ -99,25 +99,25 @@ func (m *mirrorer) takeInventory(ctx context.Context, side int) (*inventory, err
 	if err != nil {
 		return nil, err
 	}
-	c := &inventory{own: map[transfer.Key]Instance{}, mirrors: map[transfer.Key]Instance{}, unselectedMirrors: map[transfer.Key]Instance{}, unselectedOwn: map[transfer.Key]bool{}, unlisted: unlisted}
+	inv := &inventory{own: map[transfer.Key]Instance{}, mirrors: map[transfer.Key]Instance{}, unselectedMirrors: map[transfer.Key]Instance{}, unselectedOwn: map[transfer.Key]bool{}, unlisted: unlisted}
 	for _, in := range all {
 		in = m.restoreOrigin(side, in)
 		mirror, selected := in.Metadata[naming.MetaOrigin] == m.sides[1-side].Name, m.rules.selects(in.Key)
 		switch {
 		case in.Key.Kind != transfer.Ephemeral:
 		case mirror && selected && m.mirrorsTo(side):
-			c.mirrors[in.Key] = in
+			inv.mirrors[in.Key] = in
 		case mirror:
-			c.unselectedMirrors[in.Key] = in
+			inv.unselectedMirrors[in.Key] = in
 		case in.Metadata[naming.MetaOrigin] != "" || !in.Healthy:
 		case selected:
-			c.own[in.Key] = in
+			inv.own[in.Key] = in
 		default:
-			c.unselectedOwn[in.Key] = true
+			inv.unselectedOwn[in.Key] = true
 		}
 	}
 	m.listedAt[side] = time.Now()
-	return c, nil
+	return inv, nil
 }
 
 // mirrorOf returns the mirror of an instance. Long heartbeat timeouts keep the mirror registered if
@@ -132,7 +132,7 @@ func (m *mirrorer) mirrorOf(in Instance, origin int) Instance {
 
 // planMirrors returns the steps that update the mirrors on a side, and the number of mirrors that
 // are up to date. The origin inventory is nil if the other side did not respond.
-func (m *mirrorer) plan(side int, local, origin *inventory) (steps []*mirrorStep, same int) {
+func (m *mirrorer) planMirrors(side int, local, origin *inventory) (steps []*mirrorStep, same int) {
 	if origin == nil {
 		if time.Since(m.listedAt[1-side]) < m.rules.Hold {
 			m.staleSince[side] = nil
@@ -178,11 +178,11 @@ func (m *mirrorer) planRemovals(side int, stale map[transfer.Key]Instance, serve
 		if !m.rules.selects(k) || !m.mirrorsTo(side) {
 			s.reason = "mirror is no longer selected for replication"
 		}
-		since, again := m.staleSince[side][k]
-		if !again {
+		since, wasStale := m.staleSince[side][k]
+		if !wasStale {
 			since = time.Now()
 		} else if served[k.As(transfer.Service, "")] || time.Since(since) >= m.rules.Grace {
-			s.do = m.sides[side].Registry.Deregister
+			s.fix = m.sides[side].Registry.Deregister
 		}
 		orphans[k], steps = since, append(steps, s)
 	}
@@ -199,7 +199,7 @@ func (m *mirrorer) apply(ctx context.Context, side int, local *inventory, steps 
 	dst, others := m.sides[side], maps.Clone(local.mirrors)
 	var due []*mirrorStep
 	for _, s := range steps {
-		if s.do != nil {
+		if s.fix != nil {
 			due = append(due, s)
 			delete(others, s.in.Key)
 			m.increment(&m.status.Writes)
@@ -208,11 +208,11 @@ func (m *mirrorer) apply(ctx context.Context, side int, local *inventory, steps 
 	if time.Since(m.renewedAt[side]) >= dst.Beat {
 		m.renewedAt[side] = time.Now()
 		for _, in := range others {
-			due = append(due, &mirrorStep{in: in, do: dst.Registry.Renew})
+			due = append(due, &mirrorStep{in: in, fix: dst.Registry.Renew})
 		}
 	}
 	return forEachParallel(ctx, due, func(s *mirrorStep) error {
-		err := s.do(ctx, s.in)
+		err := s.fix(ctx, s.in)
 		if err != nil {
 			s.reason = dst.Name + ": " + err.Error()
 		}

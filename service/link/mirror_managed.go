@@ -18,7 +18,9 @@ const (
 func (m *mirrorer) timeoutMillis() string { return strconv.FormatInt(m.rules.Hold.Milliseconds(), 10) }
 
 // mirrorsTo reports whether the rules mirror instances to a side.
-func (m *mirrorer) mirrorsTo(side int) bool { return side == to || m.rules.Services.Direction == Both }
+func (m *mirrorer) mirrorsTo(side int) bool {
+	return side == targetSide || m.rules.Services.Direction == Both
+}
 
 // loadManaged loads the link's mirrors from the state file, on the first successful call only.
 func (m *mirrorer) loadManaged() error {
@@ -37,8 +39,8 @@ func (m *mirrorer) loadManaged() error {
 
 // withManagedNamespaces adds the namespaces that contain this link's mirrors, which the rules may
 // no longer select.
-func (m *mirrorer) withManagedNamespaces(spaces []string) []string {
-	all := slices.Clone(spaces)
+func (m *mirrorer) withManagedNamespaces(namespaceIDs []string) []string {
+	all := slices.Clone(namespaceIDs)
 	for _, managed := range m.managed {
 		for k := range managed {
 			all = append(all, k.Namespace)

@@ -18,14 +18,14 @@ func (m *merger) unknownNamespaces(ctx context.Context, lists [2][]transfer.Entr
 	var unknown []Difference
 	for _, id := range m.rules.Namespaces {
 		listed := func(e transfer.Entry) bool { return e.Namespace == id }
-		if id == "" || slices.ContainsFunc(lists[from], listed) || slices.ContainsFunc(lists[to], listed) {
+		if id == "" || slices.ContainsFunc(lists[sourceSide], listed) || slices.ContainsFunc(lists[targetSide], listed) {
 			continue
 		}
 		known, errs := callBoth(m.Link, func(i int) (bool, error) { return m.sides[i].hasNamespace(ctx, id) })
 		if err := cmp.Or(errs[:]...); err != nil {
 			return nil, err
 		}
-		if known[from] || known[to] {
+		if known[sourceSide] || known[targetSide] {
 			continue
 		}
 		if m.hints[id] == "" {
@@ -63,7 +63,7 @@ func (m *merger) namespaceHint(ctx context.Context, text string) string {
 // listInstances lists a side's instances in the given namespaces. If the rules select all
 // namespaces, it also reports instances that it could not list: Nacos accepts instances in any
 // namespace, but lists only declared namespaces.
-func (l *Link) listInstances(ctx context.Context, side *Side, spaces []string) (all []Instance, unlisted []Difference, _ error) {
+func (l *Link) listInstances(ctx context.Context, side *Side, namespaceIDs []string) (all []Instance, unlisted []Difference, _ error) {
 	count := func() (int, error) {
 		if side.Count == nil || len(l.rules.Namespaces) > 0 {
 			return 0, nil
@@ -75,9 +75,9 @@ func (l *Link) listInstances(ctx context.Context, side *Side, spaces []string) (
 		return n, err
 	}
 	before, err := count()
-	for i := 0; i < len(spaces) && err == nil; i++ {
+	for i := 0; i < len(namespaceIDs) && err == nil; i++ {
 		var more []Instance
-		more, err = side.Registry.Instances(ctx, spaces[i])
+		more, err = side.Registry.Instances(ctx, namespaceIDs[i])
 		all = append(all, more...)
 	}
 	if err != nil || before <= len(all) {
@@ -94,13 +94,13 @@ func (l *Link) listInstances(ctx context.Context, side *Side, spaces []string) (
 // checkUnlisted replaces the mirroring round if the link does not mirror. It only reports instances
 // that cannot be listed.
 func (l *Link) checkUnlisted(ctx context.Context) roundResult {
-	out, src := roundResult{start: time.Now()}, l.sides[from]
+	out, src := roundResult{start: time.Now()}, l.sides[sourceSide]
 	if src.Count == nil || src.Registry == nil || len(l.rules.Namespaces) > 0 || !slices.Contains(l.replicatedKinds(), transfer.Persistent) {
 		return out
 	}
-	spaces, errs := l.namespaces(ctx, nil)
+	namespaceIDs, errs := l.namespaces(ctx, nil)
 	if out.err = cmp.Or(errs[:]...); out.err == nil {
-		_, out.differences, out.err = l.listInstances(ctx, src, spaces)
+		_, out.differences, out.err = l.listInstances(ctx, src, namespaceIDs)
 	}
 	return out
 }

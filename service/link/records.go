@@ -18,16 +18,16 @@ import (
 type verdict uint8
 
 const (
-	unresolved verdict = iota // not in sync; reread in every round
-	absent
-	equal
-	kept
-	written
-	pendingDeletion // to be deleted if the round's deletions are within the limit
+	verdictUnresolved verdict = iota // not in sync; reread in every round
+	verdictAbsent
+	verdictEqual
+	verdictKept
+	verdictWritten
+	verdictPendingDeletion // to be deleted if the round's deletions are within the limit
 )
 
 // syncItem is the sync state of a record that is listed by either side or stored in the state file.
-type item struct {
+type syncItem struct {
 	ancestor
 
 	key        transfer.Key
@@ -44,20 +44,20 @@ type item struct {
 type merger struct {
 	*Link
 
-	kinds          []transfer.Kind
-	ignoredFields  []string
-	items          map[transfer.Key]*item
-	namespaceCount int               // number of namespaces in the last round
-	unknown        []Difference      // selected namespaces that neither side has
-	hints          map[string]string // advice for unknown namespaces, by ID
+	kinds             []transfer.Kind
+	ignoredFields     []string
+	items             map[transfer.Key]*syncItem
+	namespaceCount    int               // number of namespaces in the last round
+	missingNamespaces []Difference      // selected namespaces that neither side has
+	hints             map[string]string // advice for unknown namespaces, by ID
 }
 
 func newMerger(l *Link) *merger {
-	return &merger{Link: l, kinds: l.replicatedKinds(), ignoredFields: slices.Concat(l.sides[from].Lacks, l.sides[to].Lacks), hints: map[string]string{}}
+	return &merger{Link: l, kinds: l.replicatedKinds(), ignoredFields: slices.Concat(l.sides[sourceSide].Lacks, l.sides[targetSide].Lacks), hints: map[string]string{}}
 }
 
 func (m *merger) replicates(k transfer.Key) bool {
-	hidden := k.Kind == transfer.Gray && k.Part != persistence.BetaName && (m.sides[from].BetaOnly || m.sides[to].BetaOnly)
+	hidden := k.Kind == transfer.Gray && k.Part != persistence.BetaName && (m.sides[sourceSide].BetaOnly || m.sides[targetSide].BetaOnly)
 	return !hidden && slices.Contains(m.kinds, k.Kind) && m.rules.selects(k)
 }
 
@@ -81,17 +81,17 @@ func (m *merger) runRound(ctx context.Context) roundResult {
 			return out
 		}
 	}
-	out.namespaceCount, out.differences = m.namespaceCount-len(m.unknown), m.unknown
+	out.namespaceCount, out.differences = m.namespaceCount-len(m.missingNamespaces), m.missingNamespaces
 	for k, it := range m.items {
 		switch it.verdict {
-		case absent:
-		case equal:
+		case verdictAbsent:
+		case verdictEqual:
 			out.equal[k.Kind]++
-		case kept:
+		case verdictKept:
 			out.kept = append(out.kept, Difference{k.String(), it.reason})
 		default:
 			out.differences = append(out.differences, Difference{k.String(), it.reason})
-			out.wrote = out.wrote || it.verdict == written
+			out.wrote = out.wrote || it.verdict == verdictWritten
 		}
 	}
 	return out
@@ -108,11 +108,11 @@ func (m *merger) refreshItems(ctx context.Context) (err error) {
 	for k, it := range m.items {
 		known[k.Namespace], it.listed, it.stamps = true, false, [2]string{}
 	}
-	spaces, errs := m.namespaces(ctx, slices.Collect(maps.Keys(known)))
+	namespaceIDs, errs := m.namespaces(ctx, slices.Collect(maps.Keys(known)))
 	if err := cmp.Or(errs[:]...); err != nil {
 		return err
 	}
-	lists, errs := callBoth(m.Link, func(i int) ([]transfer.Entry, error) { return m.sides[i].List(ctx, spaces, m.kinds) })
+	lists, errs := callBoth(m.Link, func(i int) ([]transfer.Entry, error) { return m.sides[i].List(ctx, namespaceIDs, m.kinds) })
 	if err := cmp.Or(errs[:]...); err != nil {
 		return err
 	}
@@ -124,16 +124,16 @@ func (m *merger) refreshItems(ctx context.Context) (err error) {
 	for side, list := range lists {
 		for _, e := range list {
 			if m.items[e.Key] == nil {
-				m.items[e.Key] = &item{key: e.Key}
+				m.items[e.Key] = &syncItem{key: e.Key}
 			}
 			m.items[e.Key].listed, m.items[e.Key].stamps[side] = true, e.Stamp
 		}
 	}
-	maps.DeleteFunc(m.items, func(k transfer.Key, it *item) bool {
+	maps.DeleteFunc(m.items, func(k transfer.Key, it *syncItem) bool {
 		return !m.replicates(k) || it.ancestor == ancestor{} && (!it.listed || m.isOrphanedRole(k))
 	})
-	m.namespaceCount = len(spaces)
-	m.unknown, err = m.unknownNamespaces(ctx, lists)
+	m.namespaceCount = len(namespaceIDs)
+	m.missingNamespaces, err = m.unknownNamespaces(ctx, lists)
 	return err
 }
 
@@ -144,44 +144,44 @@ func (m *merger) isOrphanedRole(k transfer.Key) bool {
 		return false
 	}
 	user := m.items[transfer.Key{Kind: transfer.User, Name: k.Part}]
-	return user == nil || user.stamps[from] == ""
+	return user == nil || user.stamps[sourceSide] == ""
 }
 
 // dueItems returns the items to read in this round: all that changed or differ, plus a rotating
 // sample of the others, because Nacos listings do not reveal every change.
-func (m *merger) dueItems() map[transfer.Kind][]*item {
+func (m *merger) dueItems() map[transfer.Kind][]*syncItem {
 	const maxSampled, minSampleInterval = 20, 5 * time.Second
 	const attempts, backOff = 3, 30 * time.Second
-	due := map[transfer.Kind][]*item{}
-	var rest []*item
+	due := map[transfer.Kind][]*syncItem{}
+	var rest []*syncItem
 	for k, it := range m.items {
 		if it.failures >= attempts && it.stamps == it.readStamps && time.Since(it.readAt) < backOff {
 			continue
 		}
-		if it.stamps != it.readStamps || it.verdict == unresolved || it.verdict >= written {
+		if it.stamps != it.readStamps || it.verdict == verdictUnresolved || it.verdict >= verdictWritten {
 			due[k.Kind] = append(due[k.Kind], it)
 		} else if time.Since(it.readAt) > minSampleInterval {
 			rest = append(rest, it)
 		}
 	}
-	slices.SortFunc(rest, func(a, b *item) int { return a.readAt.Compare(b.readAt) })
+	slices.SortFunc(rest, func(a, b *syncItem) int { return a.readAt.Compare(b.readAt) })
 	for _, it := range rest[:min(len(rest), maxSampled)] {
 		due[it.key.Kind] = append(due[it.key.Kind], it)
 	}
 	return due
 }
 
-func (m *merger) mergeAll(ctx context.Context, items []*item, mayDelete bool) error {
+func (m *merger) mergeAll(ctx context.Context, items []*syncItem, mayDelete bool) error {
 	const progressEvery = 500
 	var done atomic.Int64
-	return forEachParallel(ctx, items, func(it *item) (err error) {
+	return forEachParallel(ctx, items, func(it *syncItem) (err error) {
 		it.readStamps, it.readAt = it.stamps, time.Now()
 		if it.verdict, err = m.merge(ctx, it, mayDelete); err != nil {
-			it.verdict, it.reason = unresolved, err.Error()
+			it.verdict, it.reason = verdictUnresolved, err.Error()
 		}
 		if err != nil && !errors.Is(err, ErrDown) {
 			it.failures++
-		} else if it.verdict != pendingDeletion {
+		} else if it.verdict != verdictPendingDeletion {
 			it.failures = 0
 		}
 		if n := done.Add(1); n%progressEvery == 0 {

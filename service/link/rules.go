@@ -135,9 +135,9 @@ func (r *Rules) selects(k transfer.Key) bool {
 // tooManyDeletions reports whether the number of deletions in one round suggests that a server has
 // lost its data.
 func (r *Rules) tooManyDeletions(deletions int, emptied bool) bool {
-	const usual, few = 20, 2
+	const defaultLimit, limitIfEmptied = 20, 2
 	if r.MaxDeletions > 0 {
 		return deletions > r.MaxDeletions
 	}
-	return deletions > usual || emptied && deletions > few
+	return deletions > defaultLimit || emptied && deletions > limitIfEmptied
 }

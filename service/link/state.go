@@ -24,11 +24,11 @@ type ancestor struct {
 	SentTo string `json:"sentTo,omitempty"` // name of the destination side
 	Sent   string `json:"sent,omitempty"`   // digest of the sent record
 
-	hold
+	deletionHold
 }
 
-// hold blocks the deletion of a record. It is cleared when both sides agree on the record.
-type hold struct {
+// deletionHold blocks the deletion of a record. It is cleared when both sides agree on the record.
+type deletionHold struct {
 	Held  bool `json:"held,omitempty"`
 	Limit int  `json:"limit,omitempty"` // MaxDeletions when the hold began; only a different value confirms the deletion
 }
@@ -67,14 +67,14 @@ func OpenState(path, a, b string) (*State, error) {
 // Close closes the file.
 func (s *State) Close() error { return s.db.Close() }
 
-func (s *State) load() (map[transfer.Key]*item, error) {
-	all := map[transfer.Key]*item{}
+func (s *State) load() (map[transfer.Key]*syncItem, error) {
+	all := map[transfer.Key]*syncItem{}
 	if s == nil {
 		return all, nil
 	}
 	err := s.db.View(func(tx *bbolt.Tx) error {
 		return tx.Bucket(s.bucket).ForEach(func(k, v []byte) error {
-			it := &item{}
+			it := &syncItem{}
 			err := errors.Join(json.Unmarshal(k, &it.key), json.Unmarshal(v, &it.ancestor))
 			all[it.key] = it
 			return err
@@ -87,7 +87,7 @@ func (s *State) load() (map[transfer.Key]*item, error) {
 }
 
 // save persists a new ancestor and then assigns it to the item. It does nothing if s is nil.
-func (s *State) save(it *item, a ancestor) error {
+func (s *State) save(it *syncItem, a ancestor) error {
 	if s == nil || it.ancestor == a {
 		return nil
 	}
@@ -114,15 +114,15 @@ func (s *State) put(tx *bbolt.Tx, key transfer.Key, a ancestor) error {
 }
 
 // addHolds sets h on the items that are not on hold yet, in one transaction.
-func (s *State) addHolds(items []*item, h hold) error {
-	items = slices.DeleteFunc(slices.Clone(items), func(it *item) bool { return it.Held })
+func (s *State) addHolds(items []*syncItem, h deletionHold) error {
+	items = slices.DeleteFunc(slices.Clone(items), func(it *syncItem) bool { return it.Held })
 	if s == nil || len(items) == 0 {
 		return nil
 	}
 	err := s.db.Update(func(tx *bbolt.Tx) error {
 		for _, it := range items {
 			a := it.ancestor
-			a.hold = h
+			a.deletionHold = h
 			if err := s.put(tx, it.key, a); err != nil {
 				return err
 			}
@@ -133,7 +133,7 @@ func (s *State) addHolds(items []*item, h hold) error {
 		return wrapStateError(err)
 	}
 	for _, it := range items {
-		it.hold = h
+		it.deletionHold = h
 	}
 	return nil
 }

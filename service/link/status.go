@@ -96,6 +96,6 @@ func (l *Link) logStatus() {
 		l.log.Info("comparison finished", "differences", len(s.Differences), "first", s.Differences[0].What, "why", s.Differences[0].Why)
 	case s.Up:
 		l.log.Info("comparison finished", "differences", 0, "providers", fmt.Sprintf("%d on %s, %d on %s",
-			s.Providers[l.sides[from].Name], l.sides[from].Name, s.Providers[l.sides[to].Name], l.sides[to].Name))
+			s.Providers[l.sides[sourceSide].Name], l.sides[sourceSide].Name, s.Providers[l.sides[targetSide].Name], l.sides[targetSide].Name))
 	}
 }

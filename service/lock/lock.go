@@ -163,7 +163,7 @@ func (s *Service) Disconnect(client string) {
 // write commits op. Lock ops are idempotent, so write retries an op that was in flight during a
 // leader change.
 func (s *Service) write(ctx context.Context, op persistence.Op) (Outcome, error) {
-	var unknown error
+	var unknownErr error
 	for range maxAttempts {
 		res, err := s.o.Write(ctx, op)
 		switch {
@@ -171,16 +171,16 @@ func (s *Service) write(ctx context.Context, op persistence.Op) (Outcome, error)
 			return Outcome{Done: true, Holds: res.N, Token: res.ID}, nil
 		case errors.Is(err, persistence.ErrConflict), errors.Is(err, persistence.ErrNotFound):
 			_, release := op.(persistence.ReleaseLock)
-			return Outcome{Done: release && unknown != nil}, nil // an earlier attempt has already released the lock
+			return Outcome{Done: release && unknownErr != nil}, nil // an earlier attempt has already released the lock
 		case errors.Is(err, persistence.ErrTooMany):
 			return Outcome{}, service.Errorf(service.TooMany, "too many locks are held (limit %d)", s.o.Max)
 		case errors.Is(err, ErrUnknown):
-			unknown = err
-		case unknown == nil:
+			unknownErr = err
+		case unknownErr == nil:
 			return Outcome{}, service.Stored(err)
 		}
 	}
-	return Outcome{}, service.Stored(unknown)
+	return Outcome{}, service.Stored(unknownErr)
 }
 
 // Run notifies waiters and purges expired locks until ctx is canceled.
@@ -190,21 +190,21 @@ func (s *Service) Run(ctx context.Context) error {
 	purge.Go(func() {
 		_ = service.LeaderLoop{Name: "purge expired locks", Leads: s.o.Leads, Elected: s.o.Elected, Every: purgeInterval, Late: true, Log: s.o.Log}.Run(ctx, s.purge)
 	})
-	var remind <-chan time.Time // nil while there are no waiters
+	var renotifyTimer <-chan time.Time // nil while there are no waiters
 	for {
 		var err error
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-s.waiters.added:
-		case <-remind:
-			remind, err = nil, s.waiters.renotify(ctx, s.o.DB)
+		case <-renotifyTimer:
+			renotifyTimer, err = nil, s.waiters.renotify(ctx, s.o.DB)
 		}
 		if err != nil {
 			s.o.Log.Debug("failed to check for expired locks; will retry", "error", err)
 		}
-		if remind == nil && s.waiters.hasWaiters() {
-			remind = time.After(renotifyInterval)
+		if renotifyTimer == nil && s.waiters.hasWaiters() {
+			renotifyTimer = time.After(renotifyInterval)
 		}
 	}
 }
@@ -217,8 +217,8 @@ func (s *Service) purge(ctx context.Context) error {
 		return err
 	}
 	now := time.Now()
-	for _, end := range leases {
-		if !end.After(now) {
+	for _, expiry := range leases {
+		if !expiry.After(now) {
 			_, err = s.o.Write(ctx, persistence.PurgeLocks{Now: now})
 			break
 		}

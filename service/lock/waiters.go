@@ -17,8 +17,8 @@ const renotifyInterval = 250 * time.Millisecond
 
 // waiters tracks the callers on this node that are waiting for locks.
 type waiters struct {
-	max   int
-	added chan struct{}
+	maxWaiters int
+	added      chan struct{}
 
 	mu     sync.Mutex // guards the following fields and every queue
 	queues map[Key]*queue
@@ -27,8 +27,8 @@ type waiters struct {
 
 // queue holds the waiters of one lock in arrival order. It is never empty.
 type queue struct {
-	waiters  []waiter
-	notified int // the number of waiters notified since the lock was last acquired or released
+	waiters       []waiter
+	notifiedCount int // the number of waiters notified since the lock was last acquired or released
 }
 
 type waiter struct {
@@ -40,7 +40,7 @@ type waiter struct {
 func (r *Request) matchesWaiter(w waiter) bool { return w.client == r.Client && w.owner == r.Owner }
 
 func newWaiters(limit int) *waiters {
-	return &waiters{max: limit, added: make(chan struct{}, 1), queues: map[Key]*queue{}}
+	return &waiters{maxWaiters: limit, added: make(chan struct{}, 1), queues: map[Key]*queue{}}
 }
 
 func (ws *waiters) hasWaiters() bool {
@@ -51,7 +51,7 @@ func (ws *waiters) hasWaiters() bool {
 
 // add enqueues the caller and returns its 1-based position. A caller that is already waiting keeps
 // its position.
-func (ws *waiters) add(r Request) (place int, err error) {
+func (ws *waiters) add(r Request) (position int, err error) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	w, q := waiter{r.Client, r.Owner, time.Now().Add(r.Wait), r.Notify}, ws.queues[r.Key]
@@ -62,8 +62,8 @@ func (ws *waiters) add(r Request) (place int, err error) {
 		q.waiters[i] = w
 		return i + 1, nil
 	}
-	if ws.count >= ws.max {
-		return 0, service.Errorf(service.TooMany, "too many clients are waiting for locks on this server (limit %d)", ws.max)
+	if ws.count >= ws.maxWaiters {
+		return 0, service.Errorf(service.TooMany, "too many clients are waiting for locks on this server (limit %d)", ws.maxWaiters)
 	}
 	ws.queues[r.Key], q.waiters = q, append(q.waiters, w)
 	ws.count++
@@ -106,8 +106,8 @@ func (ws *waiters) remove(k Key, match func(waiter) bool) {
 // waiter than the last, which avoids a thundering herd and prevents an unresponsive waiter from
 // blocking the others.
 func (q *queue) appendToNotify(into []waiter) []waiter {
-	q.notified = min(q.notified+1, len(q.waiters))
-	return append(into, q.waiters[:q.notified]...)
+	q.notifiedCount = min(q.notifiedCount+1, len(q.waiters))
+	return append(into, q.waiters[:q.notifiedCount]...)
 }
 
 // onCommit observes the committed ops of all nodes, and notifies the first waiter when a lock is
@@ -125,7 +125,7 @@ func (ws *waiters) onCommit(op persistence.Op, res persistence.Result) {
 	var toNotify []waiter
 	ws.mu.Lock()
 	if q := ws.queues[k]; q != nil {
-		if q.notified = 0; res.N == 0 {
+		if q.notifiedCount = 0; res.N == 0 {
 			toNotify = q.appendToNotify(nil)
 		}
 	}

@@ -96,39 +96,39 @@ func (a Access) covers(resource string) bool {
 // updateAuthorityRules replaces the Sentinel authority rules generated from oldAccess with those
 // for newAccess. A resource can have only one rule, so the function fails rather than replace a
 // rule that oldAccess did not generate.
-func updateAuthorityRules(all []any, k config.Key, old, next Access) ([]any, error) {
-	strategy, callers := 1.0, strings.Join(next.Callers, ",")
-	if next.Allow {
+func updateAuthorityRules(authorityRules []any, k config.Key, oldAccess, newAccess Access) ([]any, error) {
+	strategy, callers := 1.0, strings.Join(newAccess.Callers, ",")
+	if newAccess.Allow {
 		strategy = 0
 	}
-	all = slices.DeleteFunc(slices.Clone(all), func(r any) bool {
-		return old.covers(memberString(r, "resource")) && !next.covers(memberString(r, "resource"))
+	authorityRules = slices.DeleteFunc(slices.Clone(authorityRules), func(r any) bool {
+		return oldAccess.covers(memberString(r, "resource")) && !newAccess.covers(memberString(r, "resource"))
 	})
-	for _, resource := range next.Resources {
+	for _, resource := range newAccess.Resources {
 		rule := record{"resource": resource, "strategy": strategy, "limitApp": callers}
-		switch i := slices.IndexFunc(all, func(r any) bool { return memberString(r, "resource") == resource }); {
+		switch i := slices.IndexFunc(authorityRules, func(r any) bool { return memberString(r, "resource") == resource }); {
 		case callers == "":
 		case i < 0:
-			all = append(all, rule)
-		case memberString(all[i], "limitApp") == callers && numberOr(all[i], "strategy", 0) == strategy:
-		case old.covers(resource):
-			all[i] = rule
+			authorityRules = append(authorityRules, rule)
+		case memberString(authorityRules[i], "limitApp") == callers && numberOr(authorityRules[i], "strategy", 0) == strategy:
+		case oldAccess.covers(resource):
+			authorityRules[i] = rule
 		default:
 			return nil, service.Errorf(service.BadParam, "%s already has a different rule for resource %s; delete that rule first", k.DataID, resource)
 		}
 	}
-	return all, nil
+	return authorityRules, nil
 }
 
 // updateBlockConditions returns the conditions of a Dubbo rule, with the condition generated from
 // oldAccess replaced by the one for newAccess.
-func updateBlockConditions(rule record, target string, old, next Access) []any {
-	removed, added := old.blockCondition(rule, target), next.blockCondition(rule, target)
-	all := slices.DeleteFunc(slices.Clone(items(rule["conditions"])), func(c any) bool { return reflect.DeepEqual(c, removed) && !reflect.DeepEqual(c, added) })
-	if added != nil && !slices.ContainsFunc(all, func(c any) bool { return reflect.DeepEqual(c, added) }) {
-		all = append(all, added)
+func updateBlockConditions(rule record, target string, oldAccess, newAccess Access) []any {
+	removed, added := oldAccess.blockCondition(rule, target), newAccess.blockCondition(rule, target)
+	conditions := slices.DeleteFunc(slices.Clone(items(rule["conditions"])), func(c any) bool { return reflect.DeepEqual(c, removed) && !reflect.DeepEqual(c, added) })
+	if added != nil && !slices.ContainsFunc(conditions, func(c any) bool { return reflect.DeepEqual(c, added) }) {
+		conditions = append(conditions, added)
 	}
-	return all
+	return conditions
 }
 
 // blockCondition returns the Dubbo condition that leaves denied consumers without providers, or nil
@@ -154,11 +154,11 @@ func (a Access) blockCondition(rule record, target string) any {
 
 // LimitingCallers filters the result of List to the rules that reject or rate-limit specific
 // callers.
-func (s *Service) LimitingCallers(ctx context.Context, all []Summary) ([]Summary, error) {
+func (s *Service) LimitingCallers(ctx context.Context, summaries []Summary) ([]Summary, error) {
 	var found []config.Found
 	kinds, limiting := map[config.Key]*Kind{}, map[config.Key]bool{}
-	for i := range all {
-		if r := &all[i]; slices.Contains([]string{"sentinel-authority", "sentinel-flow", "dubbo-condition"}, r.Kind) {
+	for i := range summaries {
+		if r := &summaries[i]; slices.Contains([]string{"sentinel-authority", "sentinel-flow", "dubbo-condition"}, r.Kind) {
 			found, kinds[*r.found.Key] = append(found, r.found), r.kind
 		}
 	}
@@ -167,7 +167,7 @@ func (s *Service) LimitingCallers(ctx context.Context, all []Summary) ([]Summary
 		r.parse(r.kind.target(x.Key.DataID))
 		limiting[*x.Key] = slices.ContainsFunc(items(r.Value), isCallerSpecific) || slices.ContainsFunc(items(member(r.Value, "conditions")), isBlockCondition)
 	})
-	return slices.DeleteFunc(all, func(r Summary) bool { return !limiting[*r.found.Key] }), err
+	return slices.DeleteFunc(summaries, func(r Summary) bool { return !limiting[*r.found.Key] }), err
 }
 
 // isCallerSpecific reports whether a Sentinel rule applies only to specific callers.

@@ -29,7 +29,7 @@ const (
 func (f Field) readBy(p parser) Field { f.parser = p; return f }
 
 // exactType marks a field that Dubbo casts to its Java type, so that a scalar of another type drops the rule.
-func (f Field) exactType() Field { f.cast = true; return f }
+func (f Field) exactType() Field { f.isCast = true; return f }
 
 // isPrimitive reports whether the Java type of the field cannot hold null.
 func (f Field) isPrimitive() bool {
@@ -52,7 +52,7 @@ func (p parser) misreadsInteger(f Field, v any) bool {
 	}
 	n, err := strconv.ParseInt(s, 10, 64)
 	isYAML := p == dubboParser || p == springBinder // YAML reads 010 as 8
-	return p != 0 && (f.cast || err != nil || isYAML && s != strconv.FormatInt(n, 10))
+	return p != 0 && (f.isCast || err != nil || isYAML && s != strconv.FormatInt(n, 10))
 }
 
 // ignoredFields returns the fields that have no effect in the object v. Jackson still converts them.
@@ -98,7 +98,7 @@ func (p parser) normalize(f Field, v any) any {
 		if n, _ := parseNumber(v); math.Abs(n) < maxExactInteger {
 			return n
 		}
-	case f.cast && f.Type != Integer && v != nil:
+	case f.isCast && f.Type != Integer && v != nil:
 		return scalarString(v)
 	}
 	return v
@@ -156,25 +156,25 @@ var (
 
 // quoteStrings reports the unquoted scalars under n that the client would reject or alter, such as the
 // version 1.10. It quotes them in the tree, so that the value has them as they were written.
-func (p validator) quoteStrings(f Field, n *yaml.Node) {
+func (p validator) quoteStrings(field Field, n *yaml.Node) {
 	switch {
 	case n.Kind == yaml.DocumentNode:
-		p.quoteStrings(f, n.Content[0])
+		p.quoteStrings(field, n.Content[0])
 	case n.Kind == yaml.AliasNode:
-		p.quoteStrings(f, n.Alias)
-	case n.Kind == yaml.SequenceNode && f.Item != nil:
+		p.quoteStrings(field, n.Alias)
+	case n.Kind == yaml.SequenceNode && field.Item != nil:
 		for i, c := range n.Content {
-			p.item(i).quoteStrings(*f.Item, c)
+			p.item(i).quoteStrings(*field.Item, c)
 		}
 	case n.Kind == yaml.MappingNode:
-		p.quoteMembers(f, n)
-	case f.Type != Text && f.Type != Code, !p.parser.isNonString(n):
-	case !f.cast && javaKeepsSpelling.MatchString(n.Value):
+		p.quoteMembers(field, n)
+	case field.Type != Text && field.Type != Code, !p.parser.isNonString(n):
+	case !field.isCast && javaKeepsSpelling.MatchString(n.Value):
 		if scalarString(scalarOf(n)) != n.Value { // to the client, JSON's 5.0 is the string "5.0"
 			n.Tag = "!!str"
 		}
 	default:
-		p.fail("quote", "must be in quotes, because the client would otherwise reject or alter the value", n.Value)
+		p.addProblem("quote", "must be in quotes, because the client would otherwise reject or alter the value", n.Value)
 		n.Tag, n.Style = "!!str", yaml.DoubleQuotedStyle
 	}
 }

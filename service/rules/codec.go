@@ -90,7 +90,7 @@ func (k *Kind) load(content string) (n *yaml.Node, problems []Problem, err error
 	if k.Path == "" { // an application's config is edited in place, so its tree is not repaired
 		at := validator{parser: k.Root.parser, problems: &problems}
 		if keys := dropDuplicateKeys(n); len(keys) > 0 && k.Format == formatJSON {
-			at.fail("duplicateKey", "a key has two values, and clients disagree on which one applies; remove one value of", keys[0])
+			at.addProblem("duplicateKey", "a key has two values, and clients disagree on which one applies; remove one value of", keys[0])
 		}
 		at.quoteStrings(k.Root, n)
 	}
@@ -172,7 +172,7 @@ func (k *Kind) render(content string, v any) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	n := patch(old, v, k.Root)
+	n := patchNode(old, v, k.Root)
 	switch {
 	case k.Format == formatJSON:
 		return printJSON(n)

@@ -12,7 +12,7 @@ import (
 // lists in these rules are required, because Dubbo 3.3 may keep its previous rule when it receives
 // an empty list.
 
-func dubboKind(id, suffix, target string, root Field, start record) *Kind {
+func dubboKind(id, suffix, target string, root Field, initialFields record) *Kind {
 	k := &Kind{ID: "dubbo-" + id, Product: "Dubbo", Group: "dubbo", Suffixes: []string{suffix}, Target: target, Format: formatYAML, Root: root.readBy(dubboParser)}
 	if root.Type == Object {
 		k.newRule = func(name string) any {
@@ -21,7 +21,7 @@ func dubboKind(id, suffix, target string, root Field, start record) *Kind {
 			if target != "application" {
 				v["scope"] = scope
 			}
-			maps.Copy(v, start)
+			maps.Copy(v, initialFields)
 			return v
 		}
 	}
@@ -62,7 +62,7 @@ func labelsField(name string) Field {
 	return field(name, Map).withCheck(func(at validator, v any) {
 		for _, key := range slices.Sorted(maps.Keys(members(v))) {
 			if x := member(v, key); x == nil || !Text.accepts(x) {
-				at.fail("label", "must have a single value for label", key)
+				at.addProblem("label", "must have a single value for label", key)
 			}
 		}
 	})
@@ -73,7 +73,7 @@ func ruleKey() Field { return text("key").withLabel("ruleKey").exactType().requi
 func ruleScope() Field {
 	return oneOf("scope", "application", "service").advanced().withCheck(func(at validator, v any) {
 		if scope, _ := scopeOf(at.target); scope != scalarString(v) {
-			at.fail("scope", "does not match the data ID; Dubbo expects the data ID of a service rule to start with interface:version:group (with both colons)")
+			at.addProblem("scope", "does not match the data ID; Dubbo expects the data ID of a service rule to start with interface:version:group (with both colons)")
 		}
 	})
 }
@@ -81,7 +81,7 @@ func ruleScope() Field {
 func stringMatch(name string) Field {
 	return object(name, text("exact"), text("prefix"), text("regex"), text("wildcard")).withCheck(func(at validator, v any) {
 		if len(members(v)) == 0 {
-			at.fail("empty", "must have at least one entry")
+			at.addProblem("empty", "must have at least one entry")
 		}
 	})
 }
@@ -97,14 +97,14 @@ func addressesField(name string) Field {
 // checkMatch reports a match clause that Dubbo would ignore because of the rule's configVersion.
 func checkMatch(at validator, v any) {
 	if len(items(v))+len(members(v)) > 0 && !strings.HasPrefix(memberString(at.root, "configVersion"), "v3.0") {
-		at.fail("version", "is ignored unless configVersion is", "v3.0")
+		at.addProblem("version", "is ignored unless configVersion is", "v3.0")
 	}
 }
 
 func tagRule() Field {
 	tag := object("tag", text("name").exactType().required().withExample("gray"), paramMatches("match").withCheck(checkMatch), addressesField("addresses")).withCheck(func(at validator, v any) {
 		if (len(items(member(v, "match"))) == 0) == (len(items(member(v, "addresses"))) == 0) {
-			at.fail("either", "must have either match or addresses, but not both")
+			at.addProblem("either", "must have either match or addresses, but not both")
 		}
 	})
 	return object("rule", configVersionField(), ruleKey(), boolean("enabled", true), boolean("force", false), priorityField(),
@@ -120,7 +120,7 @@ func conditionRule() Field {
 		return text(name).withLabel("condition").withExample(example).withCheck(func(at validator, v any) {
 			parts := strings.Split(scalarString(v), "=>")
 			if len(parts) > sides || slices.ContainsFunc(parts, func(s string) bool { return !grammar.MatchString(s) }) {
-				at.fail("syntax", "must look like", example)
+				at.addProblem("syntax", "must look like", example)
 			}
 		})
 	}
@@ -142,7 +142,7 @@ func hasZeroWeight(destination any) bool { return numberOr(destination, "weight"
 func checkWeights(at validator, v any) {
 	for i, destination := range items(v) {
 		if len(items(v)) > 1 && hasZeroWeight(destination) {
-			at.item(i).child("weight").fail("zeroWeight", "must not be 0, because Dubbo still sends calls to such a destination; remove the destination instead")
+			at.item(i).child("weight").addProblem("zeroWeight", "must not be 0, because Dubbo still sends calls to such a destination; remove the destination instead")
 		}
 	}
 }
@@ -174,7 +174,7 @@ func configuratorRule() Field {
 	)
 	key := ruleKey().withCheck(func(at validator, v any) {
 		if _, want := scopeOf(at.target); scalarString(v) != want {
-			at.fail("key", "must match the data ID; expected", want)
+			at.addProblem("key", "must match the data ID; expected", want)
 		}
 	})
 	return object("rule", configVersionField(), ruleScope().required(), key, boolean("enabled", true), list("configs", override).required())
@@ -185,7 +185,7 @@ func configuratorRule() Field {
 func checkParameters(at validator, v any) {
 	for _, name := range slices.Sorted(maps.Keys(members(v))) {
 		if value := memberString(v, name); value == "" || strings.Contains(name+value, "&") {
-			at.fail("parameter", "must have a non-empty scalar value without & for parameter", name)
+			at.addProblem("parameter", "must have a non-empty scalar value without & for parameter", name)
 		}
 	}
 }

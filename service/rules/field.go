@@ -40,7 +40,7 @@ type Field struct {
 	check  func(at validator, v any) // additional validation that the fields above cannot express
 	expand func(string) any          // converts the one-line form of an Object
 	parser parser                    // the client's parser; set only on a kind's root field
-	cast   bool                      // Dubbo casts the value to its Java type; see exactType
+	isCast bool                      // Dubbo casts the value to its Java type; see exactType
 }
 
 // Option is one allowed value of a Choice. If Label is empty, the console shows the value.

@@ -34,7 +34,7 @@ func factoryField(name, example string, needsArgs bool) Field {
 	short := text(name).required().withExample(example).withCheck(func(at validator, v any) {
 		called, _, hasArgs := strings.Cut(scalarString(v), "=")
 		if !strings.HasPrefix(called, "${") && (called == "" || javaNonString.MatchString(called) || strings.ContainsAny(called, " /:,") || needsArgs && !hasArgs) {
-			at.fail("syntax", "must look like", example)
+			at.addProblem("syntax", "must look like", example)
 		}
 	})
 	f := object(name, text("name").required(), field("args", Map).withLabel("parameters"))
@@ -50,6 +50,6 @@ func checkURI(at validator, v any) {
 	// scheme "host".
 	u, err := url.Parse(scalarString(v))
 	if err != nil || u.Scheme == "" || strings.Contains(u.Host, "_") || u.Host+u.Path+strings.Trim(u.Opaque, "0123456789") == "" {
-		at.fail("uri", "must have a scheme and a host name without underscores, such as", "lb://orders", "http://10.0.0.1:8080")
+		at.addProblem("uri", "must have a scheme and a host name without underscores, such as", "lb://orders", "http://10.0.0.1:8080")
 	}
 }

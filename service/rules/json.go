@@ -53,9 +53,9 @@ func nextJSON(d *json.Decoder) (*yaml.Node, error) {
 			n.Kind = yaml.MappingNode
 		}
 		for d.More() {
-			c, failed := nextJSON(d)
-			if failed != nil {
-				return nil, failed
+			c, childErr := nextJSON(d)
+			if childErr != nil {
+				return nil, childErr
 			}
 			n.Content = append(n.Content, c)
 		}

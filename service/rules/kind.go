@@ -35,7 +35,7 @@ func newCatalog() *Catalog {
 }
 
 // kindByDataID returns the kind with the longest suffix that matches dataID, or nil.
-func (c *Catalog) byName(dataID string) (found *Kind) {
+func (c *Catalog) kindByDataID(dataID string) (found *Kind) {
 	shortest := dataID
 	for _, k := range c.Kinds {
 		if target := k.target(dataID); k.Path == "" && len(target) < len(shortest) {
@@ -46,7 +46,7 @@ func (c *Catalog) byName(dataID string) (found *Kind) {
 }
 
 // kindByContent returns the first kind whose Path is defined in content, or nil.
-func (c *Catalog) byContent(content string) *Kind {
+func (c *Catalog) kindByContent(content string) *Kind {
 	if len(content) > MaxBytes || !strings.Contains(content, "routes") {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 
 // maxKindCacheEntries limits the size of Service.kindByMD5, which saves List from rereading every
 // YAML config.
-const maxScanned = 50_000
+const maxKindCacheEntries = 50_000
 
 // Summary describes one rule config in the result of List.
 type Summary struct {
@@ -43,7 +43,7 @@ func (s *Service) List(ctx context.Context, tenant string, match func(config.Key
 		if !match(*x.Key) {
 			continue
 		}
-		k, known := c.byName(x.Key.DataID), true
+		k, known := c.kindByDataID(x.Key.DataID), true
 		if k == nil && isYAML(x) {
 			k, known = s.cachedKind(x.Item.Formal.MD5)
 		}
@@ -53,7 +53,7 @@ func (s *Service) List(ctx context.Context, tenant string, match func(config.Key
 		add(x, k)
 	}
 	err := s.configs.EachText(ctx, unread, func(x config.Found, content []byte) {
-		k := c.byContent(string(content))
+		k := c.kindByContent(string(content))
 		s.cacheKind(x.Item.Formal.MD5, k)
 		add(x, k)
 	})
@@ -86,15 +86,15 @@ func isYAML(x config.Found) bool {
 func (s *Service) cachedKind(md5 string) (*Kind, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	k, ok := s.scanned[md5]
+	k, ok := s.kindByMD5[md5]
 	return k, ok
 }
 
 func (s *Service) cacheKind(md5 string, k *Kind) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.scanned) >= maxScanned {
-		clear(s.scanned)
+	if len(s.kindByMD5) >= maxKindCacheEntries {
+		clear(s.kindByMD5)
 	}
-	s.scanned[md5] = k
+	s.kindByMD5[md5] = k
 }

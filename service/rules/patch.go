@@ -13,28 +13,28 @@ import (
 // patchNode returns a node tree for v that reuses the unchanged nodes of oldNode, which preserves
 // their comments, order and spelling. The old node may be nil. New keys are added in the order of
 // f's fields.
-func patch(old *yaml.Node, v any, f Field) *yaml.Node {
+func patchNode(oldNode *yaml.Node, v any, f Field) *yaml.Node {
 	switch {
-	case old == nil:
-		old = &yaml.Node{}
-	case reflect.DeepEqual(valueOf(old), v):
-		return old
+	case oldNode == nil:
+		oldNode = &yaml.Node{}
+	case reflect.DeepEqual(valueOf(oldNode), v):
+		return oldNode
 	}
 	n := &yaml.Node{Kind: yaml.DocumentNode}
 	switch {
-	case old.Kind == yaml.DocumentNode:
-		n.Content = []*yaml.Node{patch(old.Content[0], v, f)}
+	case oldNode.Kind == yaml.DocumentNode:
+		n.Content = []*yaml.Node{patchNode(oldNode.Content[0], v, f)}
 	case members(v) != nil:
-		n = patchRecord(old, members(v), f)
+		n = patchRecord(oldNode, members(v), f)
 	case items(v) != nil:
-		n = patchList(old, items(v), f)
+		n = patchList(oldNode, items(v), f)
 	default:
 		n = scalarNode(v)
 	}
-	if len(old.Content) > 0 && old.Kind == n.Kind {
-		n.Style = old.Style
+	if len(oldNode.Content) > 0 && oldNode.Kind == n.Kind {
+		n.Style = oldNode.Style
 	}
-	n.HeadComment, n.LineComment, n.FootComment = old.HeadComment, old.LineComment, old.FootComment
+	n.HeadComment, n.LineComment, n.FootComment = oldNode.HeadComment, oldNode.LineComment, oldNode.FootComment
 	return n
 }
 
@@ -50,7 +50,7 @@ func patchRecord(old *yaml.Node, v record, f Field) *yaml.Node {
 		if i := slices.IndexFunc(fields, func(c Field) bool { return c.Name == key.Value }); i >= 0 {
 			schema = fields[i]
 		}
-		n.Content = append(n.Content, mappingEntry(*key, *patch(oldValue, value, schema))...)
+		n.Content = append(n.Content, mappingEntry(*key, *patchNode(oldValue, value, schema))...)
 	}
 	for i := 0; old.Kind == yaml.MappingNode && i < len(old.Content); i += 2 {
 		add(old.Content[i], old.Content[i+1])
@@ -85,7 +85,7 @@ func patchList(old *yaml.Node, v []any, f Field) *yaml.Node {
 		n.Content = matchOldItems(old.Content, v)
 	}
 	for i, oldItem := range n.Content {
-		n.Content[i] = patch(oldItem, v[i], item)
+		n.Content[i] = patchNode(oldItem, v[i], item)
 	}
 	return n
 }

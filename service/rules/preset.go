@@ -24,7 +24,7 @@ func presets() []*Preset {
 	token := func(name, example string) Field {
 		return text(name).required().withExample(example).withCheck(func(at validator, v any) {
 			if strings.ContainsAny(scalarString(v), "&!=, \t\n") {
-				at.fail("syntax", "must look like", example)
+				at.addProblem("syntax", "must look like", example)
 			}
 		})
 	}

@@ -81,9 +81,9 @@ func setProperty(content, path string, v any, f Field) (string, error) {
 			return "", errLayout
 		}
 		p.key.HeadComment = ""
-		n = &yaml.Node{Kind: yaml.MappingNode, Content: mappingEntry(*p.key, *patch(p.value, v, f))}
+		n = &yaml.Node{Kind: yaml.MappingNode, Content: mappingEntry(*p.key, *patchNode(p.value, v, f))}
 	} else {
-		n = patch(nil, v, f)
+		n = patchNode(nil, v, f)
 		for _, name := range slices.Backward(strings.Split(p.missing, ".")) {
 			n = &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{scalarNode(name), n}}
 		}

@@ -60,7 +60,7 @@ func callersField(name string) Field {
 	return text(name).withLabel("callers").required().withExample("web,billing").withCheck(func(at validator, v any) {
 		for caller := range strings.SplitSeq(scalarString(v), ",") {
 			if caller != strings.TrimSpace(caller) {
-				at.fail("spaces", "must not have spaces around names, because Sentinel compares names exactly")
+				at.addProblem("spaces", "must not have spaces around names, because Sentinel compares names exactly")
 				return
 			}
 		}
@@ -70,7 +70,7 @@ func callersField(name string) Field {
 func callerField(name string) Field {
 	return text(name).withLabel("caller").withCheck(func(at validator, v any) {
 		if s := scalarString(v); strings.Contains(s, ",") || s != strings.TrimSpace(s) {
-			at.fail("oneCaller", "must be a single name; add a separate rule for each caller")
+			at.addProblem("oneCaller", "must be a single name; add a separate rule for each caller")
 		}
 	})
 }
@@ -89,7 +89,7 @@ func flowRule() Field {
 
 func checkRegex(at validator, v any) {
 	if memberString(v, "regex") == "true" && (memberString(v, "clusterMode") == "true" || numberOr(v, "controlBehavior", 0) != 0) {
-		at.child("regex").fail("regex", "cannot be combined with cluster mode, warm-up or queueing")
+		at.child("regex").addProblem("regex", "cannot be combined with cluster mode, warm-up or queueing")
 	}
 }
 
@@ -103,7 +103,7 @@ func clusterConfig(fallsBack bool) Field {
 func checkWindow(name string) func(validator, any) {
 	return func(at validator, v any) {
 		if buckets := numberOr(v, "sampleCount", 10); buckets > 0 && math.Mod(numberOr(v, name, 1000), buckets) != 0 {
-			at.child(name).fail("multiple", "must be a multiple of", scalarString(buckets))
+			at.child(name).addProblem("multiple", "must be a multiple of", scalarString(buckets))
 		}
 	}
 }
@@ -130,7 +130,7 @@ func systemRule() Field {
 				return
 			}
 		}
-		at.fail("noLimit", "must set at least one limit")
+		at.addProblem("noLimit", "must set at least one limit")
 	})
 }
 
@@ -166,6 +166,6 @@ func gatewayRule() Field {
 func checkInterval(at validator, v any) {
 	unit := map[float64]float64{0: 1, 1: 60, 2: 3600, 3: 86400}[numberOr(v, "intervalUnit", 0)]
 	if seconds := numberOr(v, "interval", 1) * unit; member(v, "intervalSec") == nil && seconds != 1 {
-		at.child("intervalSec").fail("interval", "is missing, and Sentinel clients ignore interval and intervalUnit; set intervalSec to", scalarString(seconds))
+		at.child("intervalSec").addProblem("interval", "is missing, and Sentinel clients ignore interval and intervalUnit; set intervalSec to", scalarString(seconds))
 	}
 }

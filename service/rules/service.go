@@ -23,13 +23,13 @@ type Service struct {
 	configs *config.Service
 	catalog func() *Catalog
 
-	mu      sync.Mutex       // guards the following field
-	scanned map[string]*Kind // the kind of each scanned YAML config, by MD5; nil if it has no rules
+	mu        sync.Mutex       // guards the following field
+	kindByMD5 map[string]*Kind // the kind of each scanned YAML config, by MD5; nil if it has no rules
 }
 
 // New returns a Service for the rules stored in configs.
 func New(configs *config.Service) *Service {
-	return &Service{configs: configs, catalog: sync.OnceValue(newCatalog), scanned: map[string]*Kind{}}
+	return &Service{configs: configs, catalog: sync.OnceValue(newCatalog), kindByMD5: map[string]*Kind{}}
 }
 
 // Catalog returns the kinds and presets.
@@ -51,8 +51,8 @@ type Rule struct {
 	Problems   []Problem `json:"problems"`
 	Unreadable string    `json:"unreadable,omitempty"` // the parse error message, in which case Value is nil
 
-	kind   *Kind
-	stored string // Content without masking
+	kind            *Kind
+	unmaskedContent string // Content without masking
 }
 
 // Get returns a rule. If its config does not exist, it returns the initial value of a new rule.
@@ -63,9 +63,9 @@ func (s *Service) Get(ctx context.Context, ref Ref) (*Rule, error) {
 	}
 	r := &Rule{MD5: config.ExpectAbsent, Problems: []Problem{}}
 	if row != nil {
-		r.MD5, r.stored, r.Content = row.MD5, row.Content, ref.Secrets.Show(ref.Key, row.Content)
+		r.MD5, r.unmaskedContent, r.Content = row.MD5, row.Content, ref.Secrets.Show(ref.Key, row.Content)
 	}
-	if r.kind, err = s.kindOf(ref, r.stored); err != nil {
+	if r.kind, err = s.kindOf(ref, r.unmaskedContent); err != nil {
 		return nil, err
 	}
 	r.Kind = r.kind.ID
@@ -89,7 +89,7 @@ func (r *Rule) parse(target string) {
 func (s *Service) kindOf(ref Ref, content string) (*Kind, error) {
 	c, id := s.catalog(), ref.Key.DataID
 	if ref.Kind == "" {
-		if k := cmp.Or(c.byName(id), c.byContent(content)); k != nil {
+		if k := cmp.Or(c.kindByDataID(id), c.kindByContent(content)); k != nil {
 			return k, nil
 		}
 	}
@@ -179,7 +179,7 @@ func (s *Service) presetOf(c *Change) (p *Preset, err error) {
 		return nil, err
 	}
 	p = all[i]
-	if named := s.catalog().byName(c.Key.DataID); c.Kind == "" && named != nil {
+	if named := s.catalog().kindByDataID(c.Key.DataID); c.Kind == "" && named != nil {
 		c.Kind = named.ID
 	}
 	if c.Kind = cmp.Or(c.Kind, p.Kind); c.Kind != p.Kind {
@@ -200,14 +200,14 @@ func (s *Service) Publish(ctx context.Context, c Change, author config.Author) (
 		return nil, err
 	}
 	if len(d.Problems) > 0 {
-		var all []string
+		var messages []string
 		for _, p := range d.Problems {
-			all = append(all, cmp.Or(p.Path, "content")+" "+p.Message)
+			messages = append(messages, cmp.Or(p.Path, "content")+" "+p.Message)
 		}
-		return nil, service.Errorf(service.BadParam, "%s", strings.Join(all, "; "))
+		return nil, service.Errorf(service.BadParam, "%s", strings.Join(messages, "; "))
 	}
-	if d.stored != d.Before {
-		if d.Content, err = d.kind.write(d.stored, d.Value); err != nil {
+	if d.unmaskedContent != d.Before {
+		if d.Content, err = d.kind.write(d.unmaskedContent, d.Value); err != nil {
 			return nil, notEditableError(errLayout) // the parser's error may quote a secret
 		}
 	}
@@ -216,14 +216,14 @@ func (s *Service) Publish(ctx context.Context, c Change, author config.Author) (
 
 // Check returns the problems of a config that holds rules. It returns the config's syntaxErrors
 // unchanged, except that it replaces those in Sentinel's JSON with more specific ones.
-func (s *Service) Check(k config.Key, content string, found []keypaths.Fault) []keypaths.Fault {
-	return s.checkExcept(k, content, found, func(*Kind, Problem) bool { return false })
+func (s *Service) Check(k config.Key, content string, syntaxErrors []keypaths.Fault) []keypaths.Fault {
+	return s.checkExcept(k, content, syntaxErrors, func(*Kind, Problem) bool { return false })
 }
 
 // CheckBlocking is like Check, but omits the problems that only Spring Cloud Alibaba has. Sentinel's
 // own data source reads such rules correctly, so they can be published. It is a config.Checker.
-func (s *Service) CheckBlocking(k config.Key, content string, found []keypaths.Fault) []keypaths.Fault {
-	return s.checkExcept(k, content, found, func(kind *Kind, p Problem) bool {
+func (s *Service) CheckBlocking(k config.Key, content string, syntaxErrors []keypaths.Fault) []keypaths.Fault {
+	return s.checkExcept(k, content, syntaxErrors, func(kind *Kind, p Problem) bool {
 		return kind.Format == formatJSON && (p.Key == "strictJSON" || p.Key == "null")
 	})
 }
@@ -236,17 +236,17 @@ func (s *Service) Warnings(k config.Key, content string) (all []service.Warning)
 	return all
 }
 
-func (s *Service) checkExcept(k config.Key, content string, found []keypaths.Fault, ignore func(*Kind, Problem) bool) (faults []keypaths.Fault) {
-	r := Rule{Content: content, kind: cmp.Or(s.catalog().byName(k.DataID), s.catalog().byContent(content))}
-	if r.kind == nil || len(content) > MaxBytes || len(found) > 0 && r.kind.Format != formatJSON {
-		return found
+func (s *Service) checkExcept(k config.Key, content string, syntaxErrors []keypaths.Fault, ignore func(*Kind, Problem) bool) (faults []keypaths.Fault) {
+	r := Rule{Content: content, kind: cmp.Or(s.catalog().kindByDataID(k.DataID), s.catalog().kindByContent(content))}
+	if r.kind == nil || len(content) > MaxBytes || len(syntaxErrors) > 0 && r.kind.Format != formatJSON {
+		return syntaxErrors
 	}
 	if r.kind.Format == formatJSON {
 		_, err := textfile.JSON("", content)
-		if f, ok := errors.AsType[textfile.Fault](err); ok && (len(found) == 0 || !strings.Contains(content, "<<<<<<< ")) {
+		if f, ok := errors.AsType[textfile.Fault](err); ok && (len(syntaxErrors) == 0 || !strings.Contains(content, "<<<<<<< ")) {
 			return []keypaths.Fault{{Line: f.Line, Cause: f.Cause}}
 		} else if ok {
-			return found // syntaxErrors already reports the merge conflict
+			return syntaxErrors // syntaxErrors already reports the merge conflict
 		}
 	}
 	if r.parse(r.kind.target(k.DataID)); r.Unreadable != "" && r.kind.Path == "" { // with a Path, the cause may lie outside the rules

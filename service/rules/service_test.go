@@ -86,7 +86,7 @@ func TestSecretsStayHiddenAndStored(t *testing.T) {
 
 		r, err := s.Get(t.Context(), ref)
 		st.Must(t, err)
-		st.Equal(t, "stored", r.stored, strings.Replace(d.Content, mask.Token, "hunter2", 1))
+		st.Equal(t, "stored", r.unmaskedContent, strings.Replace(d.Content, mask.Token, "hunter2", 1))
 		_, err = s.Publish(t.Context(), Change{Ref: ref, Value: r.Value}, config.Author{})
 		st.Refused(t, "a hidden secret written back", err, service.BadParam)
 		st.Refused(t, "removing an application's config", s.Remove(t.Context(), ref, r.MD5, config.Author{}), service.BadParam)

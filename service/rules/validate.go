@@ -34,12 +34,12 @@ func (p validator) item(i int) validator { return p.child(strconv.Itoa(i)) }
 
 // addProblem records a problem. The detail is not translated; it is appended to the message in
 // every language.
-func (p validator) fail(key, message string, detail ...string) {
+func (p validator) addProblem(key, message string, detail ...string) {
 	d := strings.Join(detail, ", ")
-	p.add(Problem{p.path, key, d, strings.TrimSpace(message + " " + d)})
+	p.appendProblem(Problem{p.path, key, d, strings.TrimSpace(message + " " + d)})
 }
 
-func (p validator) add(problem Problem) {
+func (p validator) appendProblem(problem Problem) {
 	if len(*p.problems) < maxProblems {
 		*p.problems = append(*p.problems, problem)
 	}
@@ -55,7 +55,7 @@ func (p validator) checkValue(f Field, v any) {
 	s, isText := v.(string)
 	if v == nil || isText && (f.Type == Text || f.Type == Code) && strings.TrimSpace(s) == "" {
 		if f.Required {
-			p.fail("required", "is required")
+			p.addProblem("required", "is required")
 		}
 		return
 	}
@@ -67,11 +67,11 @@ func (p validator) checkValue(f Field, v any) {
 		return
 	}
 	if !f.Type.accepts(v) {
-		p.add(Problem{p.path, "type", string(f.Type), f.Type.mismatchMessage(v)})
+		p.appendProblem(Problem{p.path, "type", string(f.Type), f.Type.mismatchMessage(v)})
 		return
 	}
 	if p.parser.misreadsInteger(f, v) {
-		p.fail("digits", "must be written as plain digits, without quotes")
+		p.addProblem("digits", "must be written as plain digits, without quotes")
 	}
 	p.checkBounds(f, v)
 	p.checkFields(f, v)
@@ -88,7 +88,7 @@ func (p validator) checkFields(f Field, v any) {
 	for _, c := range f.activeFields(v) {
 		x, given := members(v)[c.Name]
 		if given && x == nil && p.parser.misreadsNull(c) {
-			p.child(c.Name).fail("null", "must not be null, which Spring applications reject or read as 0 or false; omit the field to use its default")
+			p.child(c.Name).addProblem("null", "must not be null, which Spring applications reject or read as 0 or false; omit the field to use its default")
 		}
 		p.child(c.Name).checkValue(c, x)
 	}
@@ -97,7 +97,7 @@ func (p validator) checkFields(f Field, v any) {
 	}
 	for _, c := range f.ignoredFields(v) {
 		if !c.isConvertible(member(v, c.Name)) {
-			p.child(c.Name).fail("unused", "has the wrong type, so clients cannot load the rule; remove the field, which this rule does not use")
+			p.child(c.Name).addProblem("unused", "has the wrong type, so clients cannot load the rule; remove the field, which this rule does not use")
 		}
 	}
 }
@@ -138,13 +138,13 @@ func (p validator) checkBounds(f Field, v any) {
 	}
 	switch n, _ := parseNumber(v); {
 	case allowed != nil && !slices.Contains(allowed, scalarString(v)):
-		p.fail("choice", "must be one of", allowed...)
+		p.addProblem("choice", "must be one of", allowed...)
 	case f.Range != nil && n < float64(f.Range[0]):
-		p.fail("least", "must be at least", strconv.FormatInt(f.Range[0], 10))
+		p.addProblem("least", "must be at least", strconv.FormatInt(f.Range[0], 10))
 	case f.Range != nil && n > float64(f.Range[1]):
-		p.fail("most", "must be at most", strconv.FormatInt(f.Range[1], 10))
+		p.addProblem("most", "must be at most", strconv.FormatInt(f.Range[1], 10))
 	case f.Required && (f.Type == List || f.Type == Map) && len(items(v))+len(members(v)) == 0:
-		p.fail("empty", "must have at least one entry")
+		p.addProblem("empty", "must have at least one entry")
 	}
 }
 
@@ -156,7 +156,7 @@ func uniqueBy(name string) func(validator, any) {
 		for i, item := range items(v) {
 			id := memberString(item, name)
 			if id != "" && seen[id] {
-				at.item(i).child(name).fail("duplicate", "duplicates an earlier entry; the client would keep only one of them")
+				at.item(i).child(name).addProblem("duplicate", "duplicates an earlier entry; the client would keep only one of them")
 			}
 			seen[id] = true
 		}

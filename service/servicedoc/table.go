@@ -25,9 +25,9 @@ type Table[T any] struct{ t *doctable.Table[T] }
 
 // New returns an empty table that observes database writes. Call Reload next to load it. The table
 // calls onChange, which must not block, after each change, whichever node made it.
-func New[T any](store Store, kind string, changed func(naming.Key)) *Table[T] {
+func New[T any](store Store, kind string, onChange func(naming.Key)) *Table[T] {
 	return &Table[T]{doctable.Declare(doctable.Store(store), doctable.Kind{Name: kind, Plural: kind, Of: doctable.OfService, Total: 2000},
-		doctable.Hooks[T]{Changed: func(k doctable.Key, _ *T) { changed(naming.KeyOf(k)) }})}
+		doctable.Hooks[T]{Changed: func(k doctable.Key, _ *T) { onChange(naming.KeyOf(k)) }})}
 }
 
 // Reload loads all documents from the database.

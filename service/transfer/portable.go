@@ -33,7 +33,7 @@ func (s *Server) ensureRecordsCurrent(ctx context.Context) error {
 // ListRecords lists the portable records, such as catalog entries and intentions. List omits them
 // because most links do not replicate them. Listing.Entries is omitted if the checksum equals
 // knownChecksum.
-func (s *Server) ListRecords(ctx context.Context, known string) (l Listing, err error) {
+func (s *Server) ListRecords(ctx context.Context, knownChecksum string) (l Listing, err error) {
 	if err := s.ensureRecordsCurrent(ctx); err != nil {
 		return l, err
 	}
@@ -45,7 +45,7 @@ func (s *Server) ListRecords(ctx context.Context, known string) (l Listing, err 
 			l.Entries = append(l.Entries, Entry{Key{Governing, config.Namespace(k.Namespace), k.Group, k.Name, t.Kind().Name}, strconv.FormatInt(revision, 10)})
 		}
 	}
-	l.setChecksum(known)
+	l.setChecksum(knownChecksum)
 	return l, nil
 }
 

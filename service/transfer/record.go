@@ -77,7 +77,7 @@ func (k Key) As(kind Kind, part string) Key {
 	return k
 }
 
-func (k Key) config() config.Key {
+func (k Key) configKey() config.Key {
 	return config.Key{Tenant: k.Namespace, Group: k.Group, DataID: k.Name}
 }
 
@@ -161,10 +161,10 @@ const (
 // Newest reads the newest versions of a config up to the history limits, and returns them oldest
 // first. The IDs must be sorted newest first. The readVersion function returns nil for a version
 // that was purged after it was listed.
-func Newest[T any](ids []T, read func(T) (*Version, error)) (all []Version, _ error) {
+func Newest[T any](ids []T, readVersion func(T) (*Version, error)) (all []Version, _ error) {
 	size := len("[]")
 	for _, id := range ids[:min(len(ids), MaxVersions)] {
-		v, err := read(id)
+		v, err := readVersion(id)
 		if err != nil {
 			return nil, err
 		} else if v == nil {

@@ -29,15 +29,15 @@ func (r Rows) Namespaces(ctx context.Context) ([]string, error) {
 
 // List lists the records of all namespaces.
 func (r Rows) List(ctx context.Context, _ []string, _ []Kind) ([]Entry, error) {
-	const page = 5000
+	const pageSize = 5000
 	all, err := r.listNamespacesAndAccounts(ctx)
 	for after, more := int64(0), true; more && err == nil; {
 		var rows []persistence.ConfigInfo
-		rows, err = r.DB.ConfigPage(ctx, after, page, false)
+		rows, err = r.DB.ConfigPage(ctx, after, pageSize, false)
 		for _, c := range rows {
 			all, after = append(all, Entry{ConfigKey(c.ConfigKey), Sum(c)}), c.ID
 		}
-		more = len(rows) == page
+		more = len(rows) == pageSize
 	}
 	if err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ func (r Rows) List(ctx context.Context, _ []string, _ []Kind) ([]Entry, error) {
 
 // listNamespacesAndAccounts lists the namespaces, users, roles and permissions.
 func (r Rows) listNamespacesAndAccounts(ctx context.Context) (all []Entry, _ error) {
-	var every persistence.Match
+	var matchAll persistence.Match
 	tenants, err := r.DB.Tenants(ctx)
 	if err != nil {
 		return nil, err
@@ -59,15 +59,15 @@ func (r Rows) listNamespacesAndAccounts(ctx context.Context) (all []Entry, _ err
 	for _, t := range tenants {
 		all = append(all, Entry{Key{Kind: Namespace, Namespace: t.ID}, Sum(t)})
 	}
-	users, errUsers := r.DB.Users(ctx, every, 1, math.MaxInt32)
+	users, errUsers := r.DB.Users(ctx, matchAll, 1, math.MaxInt32)
 	for _, u := range users.Items {
 		all = append(all, Entry{Key{Kind: User, Name: u.Name}, Sum(u)})
 	}
-	roles, errRoles := r.DB.Roles(ctx, every, every, 1, math.MaxInt32)
+	roles, errRoles := r.DB.Roles(ctx, matchAll, matchAll, 1, math.MaxInt32)
 	for _, b := range roles.Items {
 		all = append(all, Entry{Key{Kind: Role, Name: b.Role, Part: b.User}, Sum(b)})
 	}
-	grants, err := r.DB.Permissions(ctx, every, 1, math.MaxInt32)
+	grants, err := r.DB.Permissions(ctx, matchAll, 1, math.MaxInt32)
 	for _, p := range grants.Items {
 		all = append(all, Entry{Key{Kind: Permission, Group: p.Role, Name: p.Resource, Part: p.Action}, Sum(p)})
 	}
@@ -85,7 +85,7 @@ func (r Rows) Get(ctx context.Context, k Key) (Record, error) {
 		}
 		return Record{"namespaceName": t.Name, "namespaceDesc": Text(t.Desc)}, err
 	case Config:
-		c, err := r.DB.LiveConfig(ctx, k.config())
+		c, err := r.DB.LiveConfig(ctx, k.configKey())
 		if c == nil {
 			return nil, err
 		}
@@ -94,7 +94,7 @@ func (r Rows) Get(ctx context.Context, k Key) (Record, error) {
 			"config_tags": Text(c.Tags), "use": Text(c.Use), "effect": Text(c.Effect), "schema": Text(c.Schema),
 		}, c.Err
 	case Gray:
-		all, err := r.DB.LiveGrays(ctx, k.config())
+		all, err := r.DB.LiveGrays(ctx, k.configKey())
 		for _, g := range all {
 			if g.Name == k.Part {
 				return Record{"content": g.Content, "encryptedDataKey": g.EncryptedDataKey, "rule": g.Rule}, g.Err
@@ -127,7 +127,7 @@ func presenceRecord[T comparable](rows []T, row T) Record {
 
 // History reads the newest versions of a config.
 func (r Rows) History(ctx context.Context, k Key) ([]Version, error) {
-	p, err := r.DB.HistoryOf(ctx, k.config(), 1, MaxVersions)
+	p, err := r.DB.HistoryOf(ctx, k.configKey(), 1, MaxVersions)
 	if err != nil {
 		return nil, err
 	}

@@ -66,7 +66,7 @@ type Listing struct {
 
 // List lists all namespaces, accounts and configs. Configs are read from memory. Listing.Entries is
 // omitted if the checksum equals knownChecksum.
-func (s *Server) List(ctx context.Context, known string) (l Listing, err error) {
+func (s *Server) List(ctx context.Context, knownChecksum string) (l Listing, err error) {
 	if err := s.ensureCurrent(ctx); err != nil {
 		return l, err
 	}
@@ -81,18 +81,18 @@ func (s *Server) List(ctx context.Context, known string) (l Listing, err error) 
 	if s.Config != nil {
 		l.Entries = appendConfigs(l.Entries, s.Config.Cache())
 	}
-	l.setChecksum(known)
+	l.setChecksum(knownChecksum)
 	return l, nil
 }
 
-func (l *Listing) setChecksum(known string) {
+func (l *Listing) setChecksum(knownChecksum string) {
 	var sum uint64 // addition makes the sum independent of order
 	for _, e := range l.Entries {
 		h := fnv.New64a()
 		_, _ = h.Write([]byte(e.String() + e.Stamp)) // a hash write never fails
 		sum += h.Sum64()
 	}
-	if l.Sum = strconv.FormatUint(sum, 16); l.Sum == known {
+	if l.Sum = strconv.FormatUint(sum, 16); l.Sum == knownChecksum {
 		l.Entries = nil
 	}
 }
@@ -127,7 +127,7 @@ func (s *Server) checkKey(k Key) error {
 	case k.Namespace == service.NamespaceID(""):
 		return service.Errorf(service.BadParam, "namespace ID public is reserved for the default namespace; on the source server, move that namespace's data to the default namespace first")
 	case k.Kind.IsConfig():
-		return config.CheckKey(k.config())
+		return config.CheckKey(k.configKey())
 	case k.Kind == Governing && s.portableTable(k.Part) != nil, k.Kind == Namespace && strings.TrimSpace(k.Namespace) != "", k.Kind == User && k.Name != "",
 		k.Kind == Role && k.Name != "" && k.Part != "", k.Kind == Permission && k.Group != "" && k.Name != "":
 		return nil
@@ -155,7 +155,7 @@ func (s *Server) History(ctx context.Context, k Key) ([]Version, error) {
 		return nil, err
 	}
 	all, err := s.Rows.History(ctx, k)
-	start := s.Config.HistoryStart(ctx, k.config().Tenant) // excludes a deleted namespace's versions, which the other server could not recognize
+	start := s.Config.HistoryStart(ctx, k.configKey().Tenant) // excludes a deleted namespace's versions, which the other server could not recognize
 	return slices.DeleteFunc(all, func(v Version) bool { return start.Excludes(&v) }), service.Stored(err)
 }
 
@@ -172,7 +172,7 @@ func (s *Server) Put(ctx context.Context, c Change, author config.Author) error 
 	case k.Kind == Governing:
 		return s.putRecord(ctx, c, author.User)
 	case r == nil:
-		return s.remove(ctx, c, author)
+		return s.applyDeletion(ctx, c, author)
 	case k.Kind.IsConfig():
 		return s.publish(ctx, c, author)
 	case k.Kind == Namespace && c.Expect == "":
@@ -187,12 +187,12 @@ func (s *Server) Put(ctx context.Context, c Change, author config.Author) error 
 	return auth.Importer{To: s.Auth}.Permission(ctx, k.Group, k.Name, k.Part)
 }
 
-func (s *Server) remove(ctx context.Context, c Change, author config.Author) error {
+func (s *Server) applyDeletion(ctx context.Context, c Change, author config.Author) error {
 	switch k := c.Key; k.Kind {
 	case Config:
-		return s.Config.RemoveExactly(ctx, k.config(), c.Expect, author)
+		return s.Config.RemoveExactly(ctx, k.configKey(), c.Expect, author)
 	case Gray:
-		return s.Config.RemoveGray(ctx, k.config(), k.Part, c.Expect, author)
+		return s.Config.RemoveGray(ctx, k.configKey(), k.Part, c.Expect, author)
 	case Namespace:
 		return s.Spaces.Remove(ctx, k.Namespace)
 	case User:
@@ -213,7 +213,7 @@ func (s *Server) publish(ctx context.Context, c Change, author config.Author) er
 		return new(r[name])
 	}
 	p := config.Publish{
-		Key: c.Key.config(), Content: r["content"], EncryptedKey: r["encryptedDataKey"],
+		Key: c.Key.configKey(), Content: r["content"], EncryptedKey: r["encryptedDataKey"],
 		CASMD5: c.Expect, Absent: c.Expect == "", Present: c.Expect != "", By: author,
 	}
 	if c.Key.Kind == Gray {

@@ -57,23 +57,23 @@ func newCacheEntry(m *dns.Msg) (c *cacheEntry, err error) {
 	return c, err
 }
 
-func (c *cacheEntry) expires() time.Time { return c.storedAt.Add(time.Duration(c.ttl) * time.Second) }
+func (e *cacheEntry) expires() time.Time { return e.storedAt.Add(time.Duration(e.ttl) * time.Second) }
 
-func (c *cacheEntry) isUsable() bool { return c != nil && time.Since(c.expires()) < staleWindow }
+func (e *cacheEntry) isUsable() bool { return e != nil && time.Since(e.expires()) < staleWindow }
 
 // needsRefresh reports whether the entry has expired and no refresh has failed recently.
-func (c *cacheEntry) needsRefresh() bool {
-	return time.Since(c.expires()) >= 0 && time.Since(time.Unix(0, c.failedAt.Load())) >= retryDelay
+func (e *cacheEntry) needsRefresh() bool {
+	return time.Since(e.expires()) >= 0 && time.Since(time.Unix(0, e.failedAt.Load())) >= retryDelay
 }
 
 // response returns the cached message with the remaining TTLs. Records for queryName get that
 // name's letter case.
-func (c *cacheEntry) response(name string) (*dns.Msg, error) {
+func (e *cacheEntry) response(queryName string) (*dns.Msg, error) {
 	m := new(dns.Msg)
-	if err := m.Unpack(c.wire); err != nil {
+	if err := m.Unpack(e.wire); err != nil {
 		return nil, err
 	}
-	age := uint32(time.Since(c.storedAt).Seconds())
+	age := uint32(time.Since(e.storedAt).Seconds())
 	for _, rr := range slices.Concat(m.Answer, m.Ns, m.Extra) {
 		h := rr.Header()
 		if age > 0 && age >= h.Ttl {
@@ -81,8 +81,8 @@ func (c *cacheEntry) response(name string) (*dns.Msg, error) {
 		} else {
 			h.Ttl -= age
 		}
-		if strings.EqualFold(h.Name, name) {
-			h.Name = name
+		if strings.EqualFold(h.Name, queryName) {
+			h.Name = queryName
 		}
 	}
 	return m, nil

@@ -43,9 +43,9 @@ func ParseRules(list []string) (Rules, error) {
 		if err != nil {
 			host, port = strings.Trim(server, "[]"), "53"
 		}
-		_, notAddress := netip.ParseAddr(host)
-		_, notName := zones.Canonical(host)
-		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || notAddress != nil && notName != nil {
+		_, addressErr := netip.ParseAddr(host)
+		_, nameErr := zones.Canonical(host)
+		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || addressErr != nil && nameErr != nil {
 			return nil, fmt.Errorf("invalid DNS server %q; use host, host:port, [ipv6]:port or zone=host", item)
 		}
 		rules[zone] = append(rules[zone], net.JoinHostPort(host, port))
@@ -116,11 +116,11 @@ func (q Question) key() string {
 // time, it serves an expired response from the cache (RFC 8767).
 func (f *Forwarder) Ask(ctx context.Context, q Question) (*dns.Msg, error) {
 	key := q.key()
-	old, _ := f.cache.GetIfPresent(key)
+	cached, _ := f.cache.GetIfPresent(key)
 	var serveStale <-chan time.Time
-	if old.isUsable() {
-		if !old.needsRefresh() {
-			return old.response(q.Name)
+	if cached.isUsable() {
+		if !cached.needsRefresh() {
+			return cached.response(q.Name)
 		}
 		serveStale = time.After(refreshTimeout)
 	}
@@ -146,8 +146,8 @@ func (f *Forwarder) Ask(ctx context.Context, q Question) (*dns.Msg, error) {
 		}
 	case <-serveStale:
 	}
-	old.failedAt.Store(time.Now().UnixNano())
-	return old.response(q.Name)
+	cached.failedAt.Store(time.Now().UnixNano())
+	return cached.response(q.Name)
 }
 
 // exchange tries the zone's servers in turn until one returns a usable response.
@@ -157,10 +157,10 @@ func (f *Forwarder) exchange(ctx context.Context, q Question) (m *dns.Msg, err e
 	g := f.groupOf(q.Name)
 	first, n := g.first.Load(), int64(len(g.servers))
 	for i := range n {
-		at, began := (first+i)%n, time.Now()
+		at, start := (first+i)%n, time.Now()
 		m, err = f.queryServer(ctx, g.servers[at], q)
 		if f.o.Tried != nil {
-			f.o.Tried(g.servers[at], time.Since(began), err)
+			f.o.Tried(g.servers[at], time.Since(start), err)
 		}
 		if err == nil {
 			return m, nil

@@ -91,8 +91,8 @@ func compileWithBIND(t *testing.T, program, text string) (records []string) {
 	}
 	p := dns.NewZoneParser(strings.NewReader(string(out)), "", "")
 	for rr, ok := p.Next(); ok; rr, ok = p.Next() {
-		if h := rr.Header(); h.Rrtype != dns.TypeSOA {
-			records = append(records, comparableLine(h.Name, h.Ttl, rr))
+		if raw := rr.Header(); raw.Rrtype != dns.TypeSOA {
+			records = append(records, comparableLine(raw.Name, raw.Ttl, rr))
 		}
 	}
 	st.Must(t, p.Err())

@@ -25,31 +25,31 @@ func (p Permit) checkEntry(e *Entry) error {
 }
 
 // requireZone wraps an edit so that it fails with NotFound if the zone does not exist.
-func requireZone(do func(old *Zone) (*Zone, error)) editFunc {
+func requireZone(edit func(old *Zone) (*Zone, error)) editFunc {
 	return func(name string, old *Zone) (*Zone, error) {
 		if old == nil {
 			return nil, zoneNotFound(name)
 		}
-		return do(old)
+		return edit(old)
 	}
 }
 
 // Create creates an empty zone.
-func (s *Service) Create(ctx context.Context, name string, set Settings) error {
+func (s *Service) Create(ctx context.Context, name string, settings Settings) error {
 	return s.modify(ctx, Ref{Name: name}, func(name string, old *Zone) (*Zone, error) {
 		if old != nil {
 			return nil, service.Errorf(service.Conflict, "zone %s already exists", name).Keyed("exists")
 		}
-		return newZone(name, set, nil)
+		return newZone(name, settings, nil)
 	})
 }
 
 // Update changes a zone's settings. The edit function is called again if the write conflicts and is
 // retried.
-func (s *Service) Update(ctx context.Context, ref Ref, set func(*Settings)) error {
+func (s *Service) Update(ctx context.Context, ref Ref, edit func(*Settings)) error {
 	return s.modify(ctx, ref, requireZone(func(old *Zone) (*Zone, error) {
 		next := old.Settings
-		set(&next)
+		edit(&next)
 		return newZone(old.Name, next, old.Entries)
 	}))
 }
@@ -61,21 +61,21 @@ func (s *Service) Remove(ctx context.Context, ref Ref) error {
 
 // PutRecord updates the record with the given ID, or adds a record of weight 1 if id is empty. The
 // edit function is called again if the write conflicts and is retried.
-func (s *Service) PutRecord(ctx context.Context, ref Ref, id string, set func(*Record), may Permit) (e *Entry, err error) {
+func (s *Service) PutRecord(ctx context.Context, ref Ref, id string, edit func(*Record), permit Permit) (e *Entry, err error) {
 	err = s.modify(ctx, ref, requireZone(func(old *Zone) (*Zone, error) {
 		entries, at := append(slices.Clone(old.Entries), &Entry{Record: Record{Weight: 1}}), len(old.Entries)
 		if id != "" {
 			entries = entries[:at]
-			if at, err = old.index(id); err != nil {
+			if at, err = old.indexOfRecord(id); err != nil {
 				return nil, err
 			}
 		}
 		r := entries[at].Record
-		set(&r)
+		edit(&r)
 		if e, err = newEntry(old.Name, r); err != nil {
 			return nil, err
 		}
-		if err := may.checkEntry(e); err != nil {
+		if err := permit.checkEntry(e); err != nil {
 			return nil, err
 		}
 		entries[at] = e
@@ -91,7 +91,7 @@ func (s *Service) PutRecord(ctx context.Context, ref Ref, id string, set func(*R
 // RemoveRecord deletes the record with the given ID.
 func (s *Service) RemoveRecord(ctx context.Context, ref Ref, id string) error {
 	return s.modify(ctx, ref, requireZone(func(old *Zone) (*Zone, error) {
-		at, err := old.index(id)
+		at, err := old.indexOfRecord(id)
 		if err != nil {
 			return nil, err
 		}
@@ -99,7 +99,7 @@ func (s *Service) RemoveRecord(ctx context.Context, ref Ref, id string) error {
 	}))
 }
 
-func (z *Zone) index(id string) (int, error) {
+func (z *Zone) indexOfRecord(id string) (int, error) {
 	at := slices.IndexFunc(z.Entries, func(e *Entry) bool { return e.ID == id })
 	if at < 0 {
 		return 0, service.Errorf(service.NotFound, "zone %s has no record with ID %.40q; reload the zone to get the current record IDs", z.Name, id)
@@ -154,7 +154,7 @@ func (s *Service) ImportFile(ctx context.Context, in Import) (r Report, err erro
 			base = &Zone{Name: name, Settings: Settings{TTL: DefaultTTL}}
 			r.Created, r.Near = true, s.similarZone(name)
 		}
-		file, err := parse(base, in, &r)
+		file, err := parseZoneFile(base, in, &r)
 		if err != nil {
 			return nil, err
 		}
@@ -215,25 +215,25 @@ func editDistance(a, b string) int {
 // mergeRecords counts the differences between the imported and the existing zone. Unless
 // removeMissing is set, it adds the records that exist only in the existing zone to the imported
 // zone.
-func mergeRecords(file, old *Zone, remove bool) (Imported, error) {
-	n, byID := Imported{}, map[string]*Entry{}
-	for _, e := range file.Entries {
+func mergeRecords(imported, existing *Zone, removeMissing bool) (Imported, error) {
+	counts, byID := Imported{}, map[string]*Entry{}
+	for _, e := range imported.Entries {
 		byID[e.ID] = e
 	}
-	for _, o := range old.Entries {
+	for _, o := range existing.Entries {
 		switch e := byID[o.ID]; {
-		case e == nil && remove:
-			n.Removed++
+		case e == nil && removeMissing:
+			counts.Removed++
 		case e == nil:
-			if err := file.add(o); err != nil {
-				return n, err
+			if err := imported.add(o); err != nil {
+				return counts, err
 			}
-		case sameEffect(file, e, old, o):
-			n.Unchanged++
+		case sameEffect(imported, e, existing, o):
+			counts.Unchanged++
 		default:
-			n.Changed++
+			counts.Changed++
 		}
 	}
-	n.Added = len(byID) - n.Changed - n.Unchanged
-	return n, nil
+	counts.Added = len(byID) - counts.Changed - counts.Unchanged
+	return counts, nil
 }

@@ -29,7 +29,7 @@ func (z *Zone) Beyond(other *Zone) *Excerpt {
 		known[e.ID] = e
 	}
 	for _, e := range z.Entries {
-		if twin := known[e.ID]; twin == nil || !reflect.DeepEqual(twin.Record, e.Record) {
+		if match := known[e.ID]; match == nil || !reflect.DeepEqual(match.Record, e.Record) {
 			x.Records = append(x.Records, e.Record)
 		}
 	}

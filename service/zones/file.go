@@ -35,8 +35,8 @@ func SOA(zone, nameServer string, serial, ttl uint32) *dns.SOA {
 
 // isPharosSOA reports whether soa looks like a record that SOA generated.
 func isPharosSOA(soa *dns.SOA) bool {
-	ours := SOA("", "", 0, negativeTTL)
-	return strings.HasPrefix(soa.Mbox, ours.Mbox) && soa.Refresh == ours.Refresh && soa.Retry == ours.Retry && soa.Expire == ours.Expire && soa.Minttl <= ours.Minttl
+	generated := SOA("", "", 0, negativeTTL)
+	return strings.HasPrefix(soa.Mbox, generated.Mbox) && soa.Refresh == generated.Refresh && soa.Retry == generated.Retry && soa.Expire == generated.Expire && soa.Minttl <= generated.Minttl
 }
 
 // SOA returns the SOA record of z. The primary server is the zone's first NS record, or else
@@ -132,18 +132,18 @@ func formatOptions(pairs []string) string {
 }
 
 // parseOptions parses the output of formatOptions. It rejects names that are not in allowedNames.
-func parseOptions(comment string, known ...string) (map[string]string, error) {
+func parseOptions(comment string, allowedNames ...string) (map[string]string, error) {
 	options := map[string]string{}
 	for part := range strings.SplitSeq(comment, ";") { // a multi-line record can have a comment on each line
-		text, ours := strings.CutPrefix(strings.TrimSpace(part), optionsMarker)
-		if !ours {
+		text, hasMarker := strings.CutPrefix(strings.TrimSpace(part), optionsMarker)
+		if !hasMarker {
 			continue
 		}
 		for word := range strings.FieldsSeq(text) {
 			name, escaped, _ := strings.Cut(word, "=")
 			value, err := url.PathUnescape(escaped)
-			if err != nil || value == "" || !slices.Contains(known, name) {
-				return nil, fmt.Errorf("invalid option %.60q in \"pharos:\" comment; expected name=value, where name is one of %s", word, strings.Join(known, ", "))
+			if err != nil || value == "" || !slices.Contains(allowedNames, name) {
+				return nil, fmt.Errorf("invalid option %.60q in \"pharos:\" comment; expected name=value, where name is one of %s", word, strings.Join(allowedNames, ", "))
 			}
 			options[name] = value
 		}

@@ -13,7 +13,7 @@ import (
 // so its responses reflect failures even while the cluster has no leader.
 type Checks struct {
 	scheduler *health.Scheduler
-	all       atomic.Pointer[map[health.Key]*checkState]
+	states    atomic.Pointer[map[health.Key]*checkState]
 }
 
 // checkState is the state of one health check. An address is healthy until a check fails.
@@ -28,11 +28,11 @@ func checkKeyOf(e *Entry) health.Key {
 
 func newChecks(s *Service) *Checks {
 	c := &Checks{}
-	c.all.Store(&map[health.Key]*checkState{})
+	c.states.Store(&map[health.Key]*checkState{})
 	c.scheduler = health.New(health.Options{
-		Services: func(yield func(health.Key) bool) { maps.Keys(*c.all.Load())(yield) },
+		Services: func(yield func(health.Key) bool) { maps.Keys(*c.states.Load())(yield) },
 		Targets: func(k health.Key) []health.Target {
-			x := (*c.all.Load())[k]
+			x := (*c.states.Load())[k]
 			if x == nil {
 				return nil
 			}
@@ -41,7 +41,7 @@ func newChecks(s *Service) *Checks {
 			return []health.Target{t}
 		},
 		Report: func(_ context.Context, t health.Target, healthy bool) error {
-			if x := (*c.all.Load())[t.Key]; x != nil {
+			if x := (*c.states.Load())[t.Key]; x != nil {
 				x.down.Store(!healthy)
 			}
 			return nil
@@ -57,7 +57,7 @@ func (c *Checks) Run(ctx context.Context) error { return c.scheduler.Run(ctx) }
 // syncTargets updates the set of health checks to match zones. Records with the same address and
 // check share their state.
 func (c *Checks) syncTargets(zones map[string]*Zone) {
-	old, next := *c.all.Load(), map[health.Key]*checkState{}
+	old, next := *c.states.Load(), map[health.Key]*checkState{}
 	for _, z := range zones {
 		for _, e := range z.Entries {
 			if e.Check == "" {
@@ -69,7 +69,7 @@ func (c *Checks) syncTargets(zones map[string]*Zone) {
 			}
 		}
 	}
-	c.all.Store(&next)
+	c.states.Store(&next)
 	for _, m := range []map[health.Key]*checkState{old, next} {
 		for k := range m {
 			if old[k] != next[k] {
@@ -90,7 +90,7 @@ func (c *Checks) Down(e *Entry) bool {
 	if e.Check == "" {
 		return false
 	}
-	x := (*c.all.Load())[checkKeyOf(e)]
+	x := (*c.states.Load())[checkKeyOf(e)]
 	return x != nil && x.down.Load()
 }
 

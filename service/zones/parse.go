@@ -52,14 +52,14 @@ type fileParser struct {
 	in              Import
 	z               *Zone
 	explicitDoubled map[string]bool   // the result of explicitDoubledNames
-	known           map[string]*Entry // the existing and the parsed entries, by foldedID
+	entriesByID     map[string]*Entry // the existing and the parsed entries, by foldedID
 	sets            map[string]*rrset // the record sets parsed so far, by owner and type
 
 	stmt                        statement
 	origin, owner               string
 	defaultTTL, lastTTL         *int
 	ownerRun                    int  // number of owner changes so far, including changes of letter case
-	records, generated          int  // records parsed, and bytes expanded by $GENERATE
+	recordCount, generatedBytes int  // records parsed, and bytes expanded by $GENERATE
 	exported                    bool // Pharos exported the file
 	cloudflare                  bool // the file is a Cloudflare export, and the TTL warning is still pending
 	errorCount                  int
@@ -69,7 +69,7 @@ type fileParser struct {
 // parseZoneFile parses a zone file into a new zone with the name and settings of the base zone, and
 // adds skipped lines and warnings to the report. If the zone is created or replaced, an SOA record
 // at the start of the file can change its settings.
-func parse(base *Zone, in Import, report *Report) (*Zone, error) {
+func parseZoneFile(base *Zone, in Import, report *Report) (*Zone, error) {
 	if len(in.File) > MaxBytes {
 		return nil, service.Errorf(service.TooLarge, "a zone file is limited to %d bytes", MaxBytes)
 	}
@@ -79,32 +79,32 @@ func parse(base *Zone, in Import, report *Report) (*Zone, error) {
 		return nil, err
 	}
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimSuffix(text, "\x1a")) // Ctrl-Z marks the end of a DOS file
-	r := &fileParser{in: in, origin: base.Name, explicitDoubled: explicitDoubledNames(text, base.Name), known: map[string]*Entry{}, sets: map[string]*rrset{}}
-	if r.z, err = newZone(base.Name, base.Settings, nil); err != nil {
+	parser := &fileParser{in: in, origin: base.Name, explicitDoubled: explicitDoubledNames(text, base.Name), entriesByID: map[string]*Entry{}, sets: map[string]*rrset{}}
+	if parser.z, err = newZone(base.Name, base.Settings, nil); err != nil {
 		return nil, err
 	}
 	for _, e := range base.Entries {
-		r.known[e.foldedID()] = e
+		parser.entriesByID[e.foldedID()] = e
 	}
 	all := splitStatements(text)
 	if strings.IndexAny(strings.TrimSpace(text), "{[") == 0 {
-		all, r.origin = parseRoute53(text), "."
+		all, parser.origin = parseRoute53(text), "."
 	}
-	r.cloudflare = strings.Contains(text, "cf_tags=") || strings.Contains(text, ".ns.cloudflare.com")
-	if err := r.parseAll(all); err != nil {
+	parser.cloudflare = strings.Contains(text, "cf_tags=") || strings.Contains(text, ".ns.cloudflare.com")
+	if err := parser.parseAll(all); err != nil {
 		return nil, err
 	}
-	report.Skipped, report.Warnings = r.skipped.list(), r.warnings.list()
-	return r.z, nil
+	report.Skipped, report.Warnings = parser.skipped.list(), parser.warnings.list()
+	return parser.z, nil
 }
 
-func (r *fileParser) parseAll(all iter.Seq[statement]) error {
-	for r.stmt = range all {
-		err := r.parseStatement()
+func (p *fileParser) parseAll(all iter.Seq[statement]) error {
+	for p.stmt = range all {
+		err := p.parseStatement()
 		if service.Is(err, service.Forbidden) {
 			return err
 		}
-		r.recordError(err)
+		p.recordError(err)
 		if _, final := errors.AsType[fatalError](err); final {
 			break
 		}
@@ -113,98 +113,98 @@ func (r *fileParser) parseAll(all iter.Seq[statement]) error {
 		return service.Errorf(service.BadParam, "%s", strings.Join(append(list.list(), "nothing was written: "+summary), "\n"))
 	}
 	switch {
-	case r.errorCount > 0:
-		return reject(&r.rejected, "fix the errors in the zone file; only unsupported records can be skipped")
-	case r.rejected.count > 0:
-		return reject(&r.rejected, "remove the unsupported records from the zone file, or skip them with skipUnsupported=true")
-	case r.skipped.count > 0 && len(r.z.Entries) == 0:
-		return reject(&r.skipped, "all records in the zone file would be skipped")
-	case r.records == 0:
-		return textfile.Fault{File: r.in.FileName, Cause: "the zone file has no records"}
+	case p.errorCount > 0:
+		return reject(&p.rejected, "fix the errors in the zone file; only unsupported records can be skipped")
+	case p.rejected.count > 0:
+		return reject(&p.rejected, "remove the unsupported records from the zone file, or skip them with skipUnsupported=true")
+	case p.skipped.count > 0 && len(p.z.Entries) == 0:
+		return reject(&p.skipped, "all records in the zone file would be skipped")
+	case p.recordCount == 0:
+		return textfile.Fault{File: p.in.FileName, Cause: "the zone file has no records"}
 	}
 	return nil
 }
 
-func (r *fileParser) fault(cause string) textfile.Fault {
-	return textfile.Fault{File: r.in.FileName, Line: r.stmt.line, Cause: cause}
+func (p *fileParser) fault(cause string) textfile.Fault {
+	return textfile.Fault{File: p.in.FileName, Line: p.stmt.line, Cause: cause}
 }
 
 // recordError records err against the current statement, as rejected or skipped. It ignores nil.
-func (r *fileParser) recordError(err error) {
+func (p *fileParser) recordError(err error) {
 	switch _, unsupported := errors.AsType[unsupportedError](err); {
 	case err == nil:
 	case !unsupported:
-		r.errorCount++
-		r.rejected.add(r.fault(err.Error()))
-	case r.in.SkipUnsupported:
-		r.skipped.add(r.fault(err.Error()))
+		p.errorCount++
+		p.rejected.add(p.fault(err.Error()))
+	case p.in.SkipUnsupported:
+		p.skipped.add(p.fault(err.Error()))
 	default:
-		r.rejected.add(r.fault(err.Error()))
+		p.rejected.add(p.fault(err.Error()))
 	}
 }
 
-func (r *fileParser) warnf(format string, args ...any) {
-	r.warnings.add(r.fault(fmt.Sprintf(format, args...)))
+func (p *fileParser) warnf(format string, args ...any) {
+	p.warnings.add(p.fault(fmt.Sprintf(format, args...)))
 }
 
-func (r *fileParser) parseStatement() error {
-	words := r.stmt.words
+func (p *fileParser) parseStatement() error {
+	words := p.stmt.words
 	switch {
 	case len(words) == 0:
-		return r.stmt.err
-	case strings.HasPrefix(words[0], "$") && !r.stmt.indented:
-		if r.stmt.err != nil {
-			return r.stmt.err
+		return p.stmt.err
+	case strings.HasPrefix(words[0], "$") && !p.stmt.indented:
+		if p.stmt.err != nil {
+			return p.stmt.err
 		}
-		return r.parseDirective(strings.ToUpper(words[0]), words[1:])
+		return p.parseDirective(strings.ToUpper(words[0]), words[1:])
 	case strings.HasPrefix(words[0], "#") || strings.HasPrefix(words[0], "//"):
 		return errors.New("comments must start with a semicolon (;)")
-	case !r.stmt.indented:
-		if owner := r.ownerOf(words[0]); owner != r.owner {
-			r.owner, r.ownerRun = owner, r.ownerRun+1
+	case !p.stmt.indented:
+		if owner := p.ownerOf(words[0]); owner != p.owner {
+			p.owner, p.ownerRun = owner, p.ownerRun+1
 		}
 		words = words[1:]
-	case r.owner == "":
+	case p.owner == "":
 		return errors.New("the first record has no name; remove the leading whitespace, or start the line with @")
 	}
-	if r.stmt.err != nil {
-		return r.stmt.err
+	if p.stmt.err != nil {
+		return p.stmt.err
 	}
-	h, err := r.parseFields(words)
+	raw, err := p.parseFields(words)
 	if err != nil {
 		return err
 	}
-	h.owner = strings.ToLower(r.owner)
-	return r.addRecord(h)
+	raw.owner = strings.ToLower(p.owner)
+	return p.addRecord(raw)
 }
 
 // absoluteName resolves a name against the current origin.
-func (r *fileParser) absoluteName(name string) string {
+func (p *fileParser) absoluteName(name string) string {
 	switch {
 	case name == "@":
-		return r.origin
+		return p.origin
 	case dns.IsFqdn(name):
 		return name
 	default:
-		return name + "." + strings.TrimPrefix(r.origin, ".")
+		return name + "." + strings.TrimPrefix(p.origin, ".")
 	}
 }
 
 // ownerOf is like absoluteName, but also decodes the octal escape with which Route 53 writes a
 // wildcard.
-func (r *fileParser) ownerOf(word string) string {
-	name := r.absoluteName(word)
+func (p *fileParser) ownerOf(word string) string {
+	name := p.absoluteName(word)
 	if rest, ok := strings.CutPrefix(name, `\052.`); ok {
-		r.warnf(`\052 is treated as the wildcard *, as in Route 53; BIND would read it as the character 4`)
+		p.warnf(`\052 is treated as the wildcard *, as in Route 53; BIND would read it as the character 4`)
 		return "*." + rest
 	}
 	return name
 }
 
-func (r *fileParser) parseDirective(name string, args []string) error {
+func (p *fileParser) parseDirective(name string, args []string) error {
 	switch {
 	case name == "$GENERATE":
-		return r.generate(args)
+		return p.generate(args)
 	case name == "$INCLUDE":
 		return unsupportedError{errors.New("$INCLUDE is not supported; replace it with the records from the included file")}
 	case name != "$TTL" && name != "$ORIGIN":
@@ -212,15 +212,15 @@ func (r *fileParser) parseDirective(name string, args []string) error {
 	case len(args) != 1:
 		return fmt.Errorf("%s requires exactly one value", name)
 	case name == "$ORIGIN":
-		origin := r.absoluteName(args[0])
+		origin := p.absoluteName(args[0])
 		if _, ok := dns.IsDomainName(origin); !ok {
 			return fatalError{fmt.Errorf("invalid domain name %.80q", args[0])}
 		}
-		r.origin = origin
+		p.origin = origin
 		return nil
 	}
 	ttl, err := parseTTL(args[0])
-	r.defaultTTL = &ttl
+	p.defaultTTL = &ttl
 	return err
 }
 
@@ -240,48 +240,48 @@ type rawRecord struct {
 var foreignTypes = []string{"ALIAS", "ANAME", "WINS", "WINSR", "WKS", "A6"}
 
 // parseFields parses the TTL, class and type that follow a record's owner name.
-func (r *fileParser) parseFields(words []string) (h rawRecord, err error) {
+func (p *fileParser) parseFields(words []string) (raw rawRecord, err error) {
 	class := ""
-	for ; len(words) > 0 && h.kind == ""; words = words[1:] {
+	for ; len(words) > 0 && raw.kind == ""; words = words[1:] {
 		switch word := strings.ToUpper(words[0]); {
 		case strings.HasPrefix(word, "[AGE:") && strings.HasSuffix(word, "]"): // a Windows DNS aging timestamp
-		case h.ttl == nil && word[0] >= '0' && word[0] <= '9':
+		case raw.ttl == nil && word[0] >= '0' && word[0] <= '9':
 			ttl, err := parseTTL(words[0])
 			if err != nil {
-				return h, err
+				return raw, err
 			}
-			h.ttl, r.lastTTL = &ttl, &ttl
+			raw.ttl, p.lastTTL = &ttl, &ttl
 		case class == "" && slices.Contains([]string{"IN", "CLASS1", "CH", "CS", "HS", "AWS"}, word):
 			class = word
 		default:
-			h.kind, h.value = word, words[1:]
+			raw.kind, raw.value = word, words[1:]
 		}
 	}
-	h.ttl = cmp.Or(h.ttl, r.defaultTTL, r.lastTTL)
-	return h, h.check(class)
+	raw.ttl = cmp.Or(raw.ttl, p.defaultTTL, p.lastTTL)
+	return raw, raw.check(class)
 }
 
-func (h *rawRecord) check(class string) error {
+func (r *rawRecord) check(class string) error {
 	var number uint16
-	if _, err := fmt.Sscanf(h.kind, "TYPE%d", &number); err == nil { // the generic type syntax of RFC 3597
-		h.kind = dns.Type(number).String()
+	if _, err := fmt.Sscanf(r.kind, "TYPE%d", &number); err == nil { // the generic type syntax of RFC 3597
+		r.kind = dns.Type(number).String()
 	}
 	switch {
-	case h.kind != "" && number == 0 && dns.StringToType[h.kind] == 0 && !slices.Contains(foreignTypes, h.kind):
-		return fmt.Errorf("unknown record type %.40q; expected NAME [TTL] [IN] TYPE VALUE, with NAME at the start of the line", h.kind)
-	case len(h.value) == 0:
+	case r.kind != "" && number == 0 && dns.StringToType[r.kind] == 0 && !slices.Contains(foreignTypes, r.kind):
+		return fmt.Errorf("unknown record type %.40q; expected NAME [TTL] [IN] TYPE VALUE, with NAME at the start of the line", r.kind)
+	case len(r.value) == 0:
 		return errors.New("record has no value; add the value, or check whether the file is truncated")
 	case class == "AWS":
-		return unsupportedError{fmt.Errorf("ALIAS records from Route 53 are not supported (%.120s); use a CNAME, A or AAAA record instead", strings.Join(h.value, " "))}
+		return unsupportedError{fmt.Errorf("ALIAS records from Route 53 are not supported (%.120s); use a CNAME, A or AAAA record instead", strings.Join(r.value, " "))}
 	case class != "" && class != "IN" && class != "CLASS1":
 		return unsupportedError{errors.New("only class IN is supported")}
-	case h.kind != "SOA" && !slices.Contains(Types(), h.kind):
-		return unsupportedError{fmt.Errorf("record type %q is not supported", h.kind)}
+	case r.kind != "SOA" && !slices.Contains(Types(), r.kind):
+		return unsupportedError{fmt.Errorf("record type %q is not supported", r.kind)}
 	}
 	return nil
 }
 
-func (r *fileParser) generate(args []string) error {
+func (p *fileParser) generate(args []string) error {
 	if len(args) < 2 {
 		return errors.New("incomplete $GENERATE directive; expected $GENERATE RANGE NAME [TTL] TYPE VALUE")
 	}
@@ -289,18 +289,18 @@ func (r *fileParser) generate(args []string) error {
 	if err != nil {
 		return err
 	}
-	h, err := r.parseFields(args[2:])
+	raw, err := p.parseFields(args[2:])
 	if err != nil {
 		return err
 	}
-	template := strings.Join(h.value, " ")
-	if len(h.value) == 1 && template[0] == '"' { // the quotes only group a multi-word value
+	template := strings.Join(raw.value, " ")
+	if len(raw.value) == 1 && template[0] == '"' { // the quotes only group a multi-word value
 		template = strings.ReplaceAll(template[1:len(template)-1], `\"`, `"`)
 	}
 	for n := first; n <= last; n += step {
-		err := r.generateOne(h, args[1], template, n)
+		err := p.generateOne(raw, args[1], template, n)
 		if _, unsupported := errors.AsType[unsupportedError](err); unsupported {
-			r.recordError(err)
+			p.recordError(err)
 		} else if err != nil {
 			return err
 		}
@@ -308,16 +308,16 @@ func (r *fileParser) generate(args []string) error {
 	return nil
 }
 
-func (r *fileParser) generateOne(h rawRecord, name, template string, n int) error {
-	owner, badName := expandTemplate(name, n)
-	value, badValue := expandTemplate(template, n)
-	if r.generated += len(name) + len(template) + len(owner) + len(value); r.generated > 4*MaxBytes {
+func (p *fileParser) generateOne(raw rawRecord, name, template string, n int) error {
+	owner, nameErr := expandTemplate(name, n)
+	value, valueErr := expandTemplate(template, n)
+	if p.generatedBytes += len(name) + len(template) + len(owner) + len(value); p.generatedBytes > 4*MaxBytes {
 		return fatalError{fmt.Errorf("a zone is limited to %d bytes; split it into smaller zones", MaxBytes)}
 	}
 	words, err := splitValue(value)
-	if err := cmp.Or(badName, badValue, err); err != nil {
+	if err := cmp.Or(nameErr, valueErr, err); err != nil {
 		return err
 	}
-	h.owner, h.value, h.generated = strings.ToLower(r.absoluteName(owner)), words, true
-	return r.addRecord(h)
+	raw.owner, raw.value, raw.generated = strings.ToLower(p.absoluteName(owner)), words, true
+	return p.addRecord(raw)
 }

@@ -58,12 +58,12 @@ var (
 )
 
 // maxNameLength is the maximum length of a name, including its final dot (RFC 1035, section 2.3.4).
-const maxName = 254
+const maxNameLength = 254
 
 // Canonical validates a domain name and returns it in lower case with a final dot.
 func Canonical(name string) (string, error) {
 	s := dns.Fqdn(strings.ToLower(strings.TrimSpace(name)))
-	if len(s) > maxName || !domainPattern.MatchString(s) {
+	if len(s) > maxNameLength || !domainPattern.MatchString(s) {
 		return "", fmt.Errorf("invalid domain name %.80q: a name is limited to 253 characters, and each label to 63 ASCII letters, digits, hyphens or underscores", name)
 	}
 	return s, nil
@@ -127,7 +127,7 @@ func (e *Entry) parseName(zone string) error {
 	case !strings.HasSuffix(name, "."):
 		name += "." + zone
 	}
-	if plain := strings.TrimPrefix(name, "*."); len(name) > maxName || !domainPattern.MatchString(plain) {
+	if plain := strings.TrimPrefix(name, "*."); len(name) > maxNameLength || !domainPattern.MatchString(plain) {
 		return fmt.Errorf("invalid record name %.80q; use a name such as www, *.dev or @, with each label limited to 63 ASCII letters, digits, hyphens or underscores", e.Name)
 	}
 	if !Below(name, zone) {
@@ -291,7 +291,7 @@ func (e *Entry) viewScore(client netip.Addr) int {
 
 // isCandidateFor reports whether e takes part in view selection for a query type. A and AAAA count
 // as one type, so that an IPv4-only view hides the IPv6 address of a wider view.
-func (e *Entry) competes(qtype uint16) bool {
+func (e *Entry) isCandidateFor(qtype uint16) bool {
 	address := qtype == dns.TypeA || qtype == dns.TypeAAAA
 	switch e.Kind {
 	case dns.TypeCNAME:
@@ -308,5 +308,5 @@ func (e *Entry) competes(qtype uint16) bool {
 // conflictsWith reports whether e is a CNAME or alias that cannot coexist with o, which has the
 // same name, in the same view.
 func (e *Entry) conflictsWith(o *Entry) bool {
-	return e.Kind != o.Kind && (e.Kind == dns.TypeCNAME || e.Kind == dns.TypeNone) && e.competes(o.Kind) && slices.Equal(e.Networks, o.Networks)
+	return e.Kind != o.Kind && (e.Kind == dns.TypeCNAME || e.Kind == dns.TypeNone) && e.isCandidateFor(o.Kind) && slices.Equal(e.Networks, o.Networks)
 }

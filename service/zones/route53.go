@@ -38,27 +38,27 @@ type route53Parser struct {
 
 	text         string
 	offset, line int
-	all          []statement
+	statements   []statement
 }
 
 // parseRoute53 converts a Route 53 JSON export to zone file statements with absolute names.
 func parseRoute53(text string) iter.Seq[statement] {
-	l := &route53Parser{Decoder: json.NewDecoder(strings.NewReader(text)), text: text, line: 1}
-	err := l.parseDocument()
-	if _, end := l.Token(); err == nil && !errors.Is(end, io.EOF) {
+	p := &route53Parser{Decoder: json.NewDecoder(strings.NewReader(text)), text: text, line: 1}
+	err := p.parseDocument()
+	if _, end := p.Token(); err == nil && !errors.Is(end, io.EOF) {
 		err = errNotRoute53
 	}
 	if err != nil {
-		l.all = append(l.all, statement{line: l.nextLine(), err: err})
+		p.statements = append(p.statements, statement{line: p.nextLine(), err: err})
 	}
-	return slices.Values(l.all)
+	return slices.Values(p.statements)
 }
 
 // nextLine returns the line of the next value.
-func (l *route53Parser) nextLine() int {
-	next := max(l.offset, len(l.text)-len(strings.TrimLeft(l.text[l.InputOffset():], ", \t\n")))
-	l.offset, l.line = next, l.line+strings.Count(l.text[l.offset:next], "\n")
-	return l.line
+func (p *route53Parser) nextLine() int {
+	next := max(p.offset, len(p.text)-len(strings.TrimLeft(p.text[p.InputOffset():], ", \t\n")))
+	p.offset, p.line = next, p.line+strings.Count(p.text[p.offset:next], "\n")
+	return p.line
 }
 
 // explainJSONError converts a JSON decoder error to a message for the user. It returns nil for nil.
@@ -72,47 +72,47 @@ func explainJSONError(err error) error {
 	return nil
 }
 
-func (l *route53Parser) parseDocument() error {
-	if strings.HasPrefix(strings.TrimSpace(l.text), "[") {
-		return l.parseRecordSets()
+func (p *route53Parser) parseDocument() error {
+	if strings.HasPrefix(strings.TrimSpace(p.text), "[") {
+		return p.parseRecordSets()
 	}
-	_, err := l.Token()
-	for err == nil && l.More() {
+	_, err := p.Token()
+	for err == nil && p.More() {
 		var key json.Token
-		if key, err = l.Token(); key != "ResourceRecordSets" {
-			err = cmp.Or(err, l.Decode(new(json.RawMessage)))
-		} else if err := l.parseRecordSets(); err != nil {
+		if key, err = p.Token(); key != "ResourceRecordSets" {
+			err = cmp.Or(err, p.Decode(new(json.RawMessage)))
+		} else if err := p.parseRecordSets(); err != nil {
 			return err
 		}
 		if key == "NextToken" || key == "NextRecordName" {
 			return errors.New("the file contains only one page of Route 53 records; export them again without --max-items or --no-paginate")
 		}
 	}
-	if _, end := l.Token(); err != nil || end != nil {
+	if _, end := p.Token(); err != nil || end != nil {
 		return explainJSONError(cmp.Or(err, end))
 	}
-	if len(l.all) == 0 {
+	if len(p.statements) == 0 {
 		return errNotRoute53
 	}
 	return nil
 }
 
-func (l *route53Parser) parseRecordSets() error {
-	if start, err := l.Token(); start != json.Delim('[') {
+func (p *route53Parser) parseRecordSets() error {
+	if start, err := p.Token(); start != json.Delim('[') {
 		return cmp.Or(explainJSONError(err), errNotRoute53)
 	}
-	for l.More() {
+	for p.More() {
 		var set recordSet
-		line := l.nextLine()
-		if err := l.Decode(&set); err != nil {
+		line := p.nextLine()
+		if err := p.Decode(&set); err != nil {
 			return explainJSONError(err)
 		}
 		if set.Name == "" || set.Type == "" || len(set.ResourceRecords) == 0 && set.AliasTarget.DNSName == "" {
 			return errNotRoute53
 		}
-		l.all = append(l.all, set.statements(line)...)
+		p.statements = append(p.statements, set.statements(line)...)
 	}
-	_, err := l.Token()
+	_, err := p.Token()
 	return explainJSONError(err)
 }
 

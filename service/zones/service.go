@@ -31,7 +31,7 @@ type Options struct {
 // Service manages zones. It serves them from memory, and updates them by observing database writes.
 type Service struct {
 	o         Options
-	all       atomic.Pointer[map[string]*Zone] // copy-on-write; database observers replace it one at a time
+	zones     atomic.Pointer[map[string]*Zone] // copy-on-write; database observers replace it one at a time
 	writeLock chan struct{}                    // serializes this node's writers, so that they do not conflict
 	Checks    *Checks
 }
@@ -39,11 +39,11 @@ type Service struct {
 // New loads the zones. Call it before the first write to the database.
 func New(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{o: o, writeLock: make(chan struct{}, 1)}
-	s.all.Store(&map[string]*Zone{})
+	s.zones.Store(&map[string]*Zone{})
 	s.Checks = newChecks(s)
 	o.DB.Observe(func(op persistence.Op, _ persistence.Result) {
 		if put, ok := op.(persistence.PutZone); ok {
-			s.publish(maps.Clone(*s.all.Load()), put.Zone)
+			s.publish(maps.Clone(*s.zones.Load()), put.Zone)
 		}
 	})
 	return s, s.Reload(ctx)
@@ -61,9 +61,9 @@ func (s *Service) Reload(ctx context.Context) error {
 
 // publish applies the rows to nextZones, and makes that map the current set of zones. A row with an
 // empty body deletes its zone.
-func (s *Service) publish(next map[string]*Zone, rows ...persistence.Zone) {
+func (s *Service) publish(nextZones map[string]*Zone, rows ...persistence.Zone) {
 	for _, row := range rows {
-		delete(next, row.Name)
+		delete(nextZones, row.Name)
 		if row.Body == "" {
 			continue
 		}
@@ -72,10 +72,10 @@ func (s *Service) publish(next map[string]*Zone, rows ...persistence.Zone) {
 			s.o.Log.Error("failed to parse stored DNS zone; not serving it", "zone", row.Name, "error", err)
 			continue
 		}
-		next[row.Name] = z
+		nextZones[row.Name] = z
 	}
-	s.all.Store(&next)
-	s.Checks.syncTargets(next)
+	s.zones.Store(&nextZones)
+	s.Checks.syncTargets(nextZones)
 }
 
 func decode(row persistence.Zone) (*Zone, error) {
@@ -114,7 +114,7 @@ func encode(z *Zone) (string, error) {
 
 // Enclosing returns the most specific zone that contains a lowercase name, or nil.
 func (s *Service) Enclosing(name string) *Zone {
-	for all := *s.all.Load(); name != ""; name = Parent(name) {
+	for all := *s.zones.Load(); name != ""; name = Parent(name) {
 		if z := all[name]; z != nil {
 			return z
 		}
@@ -124,7 +124,7 @@ func (s *Service) Enclosing(name string) *Zone {
 
 // AnyBelow reports whether any zone equals a lowercase name or is a subdomain of it.
 func (s *Service) AnyBelow(name string) bool {
-	for zone := range *s.all.Load() {
+	for zone := range *s.zones.Load() {
 		if Below(zone, name) {
 			return true
 		}
@@ -134,7 +134,7 @@ func (s *Service) AnyBelow(name string) bool {
 
 // List returns this node's zones, sorted by name.
 func (s *Service) List() []*Zone {
-	return slices.SortedFunc(maps.Values(*s.all.Load()), func(a, b *Zone) int { return strings.Compare(a.Name, b.Name) })
+	return slices.SortedFunc(maps.Values(*s.zones.Load()), func(a, b *Zone) int { return strings.Compare(a.Name, b.Name) })
 }
 
 // Get returns this node's version of a zone, or a NotFound error.
@@ -143,7 +143,7 @@ func (s *Service) Get(name string) (*Zone, error) {
 	if err != nil {
 		return nil, asBadParam(err)
 	}
-	if z := (*s.all.Load())[name]; z != nil {
+	if z := (*s.zones.Load())[name]; z != nil {
 		return z, nil
 	}
 	return nil, zoneNotFound(name)
@@ -176,7 +176,7 @@ type editFunc func(name string, old *Zone) (*Zone, error)
 const maxAttempts = 16
 
 // modify applies an edit to a zone and stores the result, retrying on conflicts.
-func (s *Service) modify(ctx context.Context, ref Ref, do editFunc) error {
+func (s *Service) modify(ctx context.Context, ref Ref, edit editFunc) error {
 	name, err := Canonical(ref.Name)
 	if err != nil {
 		return asBadParam(err)
@@ -189,7 +189,7 @@ func (s *Service) modify(ctx context.Context, ref Ref, do editFunc) error {
 		return service.Wrap(service.Unavailable, ctx.Err(), "timed out waiting for other zone changes to finish; this change was not saved")
 	}
 	for range maxAttempts {
-		switch err := s.tryModify(ctx, ref, do); {
+		switch err := s.tryModify(ctx, ref, edit); {
 		case errors.Is(err, persistence.ErrTooMany):
 			return service.Errorf(service.TooLarge, "a server is limited to %d zones", MaxZones)
 		case !errors.Is(err, persistence.ErrConflict):
@@ -199,14 +199,14 @@ func (s *Service) modify(ctx context.Context, ref Ref, do editFunc) error {
 	return service.Errorf(service.Conflict, "zone %s is being modified concurrently, so this change was not saved; try again", name)
 }
 
-func (s *Service) tryModify(ctx context.Context, ref Ref, do editFunc) error {
+func (s *Service) tryModify(ctx context.Context, ref Ref, edit editFunc) error {
 	if s.o.Current != nil {
 		if err := s.o.Current(ctx); err != nil {
 			return err
 		}
 	}
 	op := persistence.PutZone{Zone: persistence.Zone{Name: ref.Name}, Rows: MaxZones}
-	old := (*s.all.Load())[ref.Name]
+	old := (*s.zones.Load())[ref.Name]
 	if old != nil {
 		op.Expect = old.Serial
 	}
@@ -216,7 +216,7 @@ func (s *Service) tryModify(ctx context.Context, ref Ref, do editFunc) error {
 	if old == nil && Below(ref.Name, s.o.Reserved) {
 		return service.Errorf(service.BadParam, "names under %s are reserved for services; choose another zone name", s.o.Reserved)
 	}
-	z, err := do(ref.Name, old)
+	z, err := edit(ref.Name, old)
 	if err == nil && z != nil {
 		// The serial is based on the clock, so that a deleted and recreated zone does not restart
 		// at 1.

@@ -15,14 +15,14 @@ import (
 // Zone limits. Each change writes the whole zone as one Raft log entry. This makes changes atomic,
 // but requires zones to be small.
 const (
-	MaxZones    = 256
-	MaxRecords  = 5000    // records per zone
-	MaxPerName  = 256     // records per name
-	MaxBytes    = 1 << 20 // size of a stored zone or a zone file, in bytes
-	MaxValue    = 4096    // size of a record's value, in bytes
-	MaxNetworks = 32      // networks per view or zone
-	MaxTTL      = 604800  // in seconds: one week, the cap that RFC 8767 recommends
-	maxComment  = 256     // length of a zone's comment, in characters
+	MaxZones         = 256
+	MaxRecords       = 5000    // records per zone
+	MaxPerName       = 256     // records per name
+	MaxBytes         = 1 << 20 // size of a stored zone or a zone file, in bytes
+	MaxValue         = 4096    // size of a record's value, in bytes
+	MaxNetworks      = 32      // networks per view or zone
+	MaxTTL           = 604800  // in seconds: one week, the cap that RFC 8767 recommends
+	maxCommentLength = 256     // length of a zone's comment, in characters
 )
 
 // DefaultTTL is the TTL in seconds of a zone that does not specify one.
@@ -61,8 +61,8 @@ func newZone(name string, s Settings, entries []*Entry) (z *Zone, err error) {
 	if err := checkTTL(s.TTL); err != nil {
 		return nil, err
 	}
-	if utf8.RuneCountInString(s.Comment) > maxComment || !utf8.ValidString(s.Comment) {
-		return nil, fmt.Errorf("comment must be valid UTF-8 and is limited to %d characters", maxComment)
+	if utf8.RuneCountInString(s.Comment) > maxCommentLength || !utf8.ValidString(s.Comment) {
+		return nil, fmt.Errorf("comment must be valid UTF-8 and is limited to %d characters", maxCommentLength)
 	}
 	if z.Networks, z.allowed, err = parseNetworks(s.Networks); err != nil {
 		return nil, err
@@ -125,12 +125,12 @@ func (z *Zone) Find(name string, qtype uint16, client netip.Addr) (found []*Entr
 	}
 	best := 0
 	for _, e := range z.names[name] {
-		fit := e.viewScore(client)
-		if fit < best || e.Weight == 0 || !e.competes(qtype) {
+		score := e.viewScore(client)
+		if score < best || e.Weight == 0 || !e.isCandidateFor(qtype) {
 			continue
 		}
-		if fit > best {
-			best, found = fit, found[:0]
+		if score > best {
+			best, found = score, found[:0]
 		}
 		found = append(found, e)
 	}
