@@ -54,8 +54,8 @@ type Service struct {
 	admit   func(config.Key) error
 }
 
-// New returns a Service. admit returns an error for a config that requires approval. If masker is
-// nil, excerpts are masked with the default keywords.
+// New returns a Service. The checkApproval function returns an error for a config that requires
+// approval. If masker is nil, excerpts are masked with the default keywords.
 func New(configs *config.Service, use *usage.Service, masker *mask.Masker, admit func(config.Key) error) *Service {
 	if masker == nil {
 		masker, _ = mask.New(mask.DefaultKeys()) // the default keywords are valid
@@ -63,7 +63,8 @@ func New(configs *config.Service, use *usage.Service, masker *mask.Masker, admit
 	return &Service{configs, use, masker, admit}
 }
 
-// Copy identifies one version of a config: its stable content, or its rollout if Gray is set.
+// Copy identifies one version of a config: its main version, or a canary version if Gray (the Nacos
+// term for canary) is set.
 type Copy struct {
 	Namespace string `json:"namespaceId"`
 	Group     string `json:"groupName"`
@@ -76,7 +77,7 @@ func (c Copy) key() config.Key {
 	return config.Key{Tenant: config.Namespace(c.Namespace), Group: c.Group, DataID: c.DataID}
 }
 
-// compare orders copies by config, with the stable content before its rollouts.
+// compare orders copies by config, with the main version's content before its rollouts.
 func (c Copy) compare(o Copy) int {
 	return cmp.Or(cmp.Compare(c.Namespace, o.Namespace), cmp.Compare(c.DataID, o.DataID), cmp.Compare(c.Group, o.Group), cmp.Compare(c.Gray, o.Gray))
 }
@@ -121,8 +122,8 @@ func mergeSpans(a, b []span) []span {
 	return slices.SortedFunc(slices.Values(slices.Concat(a, b)), func(x, y span) int { return cmp.Compare(x[0], y[0]) })
 }
 
-// maskRange returns text[from:to], truncated, with each hidden span replaced by the mask token.
-// hidden must be sorted.
+// maskRange returns text[from:to], truncated, with each hidden span replaced by the mask token. The
+// spans must be sorted.
 func maskRange(text string, from, to int, hidden []span) string {
 	var b strings.Builder
 	end := min(to, from+maxMatchLength+2*maxContext)

@@ -29,7 +29,7 @@ type Transfer struct {
 // masked.
 type Key struct {
 	Path   string  `json:"path"`
-	Source *string `json:"source"` // nil if the config lacks the key
+	Source *string `json:"source"` // the value in the source config; nil if it lacks the key
 	Target *string `json:"target"`
 	Fixed  bool    `json:"fixed"` // the key cannot be copied individually
 }
@@ -37,7 +37,7 @@ type Key struct {
 // Compared lists the keys that differ between two configs.
 type Compared struct {
 	Keys      []Key  `json:"keys"`
-	Total     int    `json:"total"`
+	Total     int    `json:"total"`            // the number of differing keys; Keys may be truncated
 	Locked    string `json:"locked,omitempty"` // the reason why keys cannot be compared
 	SourceMD5 string `json:"sourceMd5"`
 	TargetMD5 string `json:"targetMd5"`
@@ -50,8 +50,8 @@ type Copied struct {
 	After  string `json:"after"`
 }
 
-// transferContents holds the source and target content of a Transfer. A non-empty locked is the
-// reason why keys cannot be copied.
+// copyContents holds the source and target content of a Transfer. If keys cannot be copied,
+// lockReason says why.
 type transferContents struct{ source, target, format, typ, locked string }
 
 func (s *Service) readContents(ctx context.Context, actor *bulk.Actor, t *Transfer) (x transferContents, _ error) {
@@ -104,7 +104,7 @@ func (s *Service) valueFormatter(text string) func(*span) *string {
 	}
 }
 
-// planTransfer validates a Transfer and returns the target's content before and after it.
+// planKeyCopy validates a Transfer and returns the target's content before and after it.
 func (s *Service) planTransfer(ctx context.Context, actor *bulk.Actor, t *Transfer) (before, after string, _ error) {
 	x, err := s.readContents(ctx, actor, t)
 	switch {

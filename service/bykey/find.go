@@ -19,7 +19,7 @@ import (
 // Limits of a search.
 const (
 	maxHits       = 1000
-	maxUsers      = 50 // per config
+	maxUsers      = 50 // the maximum number of clients listed for one config
 	searchTimeout = 20 * time.Second
 )
 
@@ -42,8 +42,8 @@ type Match struct {
 	Copy
 
 	Hits   []Hit                  `json:"hits"`
-	Locked string                 `json:"locked,omitempty"`
-	UsedBy peers.Rows[usage.Edge] `json:"usedBy"` // the config's clients, most recent first
+	Locked string                 `json:"locked,omitempty"` // the reason why the caller cannot change this version; empty if it can
+	UsedBy peers.Rows[usage.Edge] `json:"usedBy"`           // the config's clients, most recent first
 }
 
 // Found is the result of a search.
@@ -52,7 +52,7 @@ type Found struct {
 	Secret    bool     `json:"secret"`    // the value is a secret in some config, so it is masked in all results
 	Truncated bool     `json:"truncated"` // a limit was reached, so there may be more hits
 	Searched  int      `json:"searched"`  // number of config versions searched
-	Masked    int      `json:"masked"`    // number of those searched with their secrets masked
+	Masked    int      `json:"masked"`    // the number of versions that were searched with their secrets masked
 	Unread    int      `json:"unread"`    // number of versions that are encrypted or unreadable
 	Since     int64    `json:"since"`     // start of the period that UsedBy covers, in Unix milliseconds
 	Partial   bool     `json:"partial"`   // UsedBy may be incomplete: a node did not respond or dropped data
@@ -80,7 +80,7 @@ type search struct {
 	deadline time.Time
 }
 
-// Find searches the stable content and rollouts of all configs that the caller may read. A nil
+// Find searches the main version's content and rollouts of all configs that the caller may read. A nil
 // tenant searches all namespaces. If the caller may not reveal a config's secrets, Find searches
 // the masked text, so that a search cannot confirm a guessed secret.
 func (s *Service) Find(ctx context.Context, actor *bulk.Actor, tenant *string, q keypaths.Query) (*Found, error) {
@@ -182,8 +182,8 @@ func valueSpans(typ, name, text string, q keypaths.Query) (all []span) {
 	return all
 }
 
-// addUsers fills in UsedBy. It queries all namespaces concurrently, so that an unresponsive node
-// causes only one timeout.
+// addClients fills in Match.UsedBy. It queries all namespaces concurrently, so that an unresponsive
+// node causes only one timeout.
 func (f *search) addUsers(ctx context.Context) {
 	reports := map[string]*usage.Report{}
 	var wg sync.WaitGroup

@@ -35,7 +35,7 @@ type Chosen struct {
 // Replacement is a request to replace the chosen hits of a query with a new value.
 type Replacement struct {
 	Query  keypaths.Query
-	With   string
+	With   string // the new value
 	Chosen []Chosen
 }
 
@@ -50,10 +50,10 @@ type Line struct {
 type Change struct {
 	Copy
 
-	Lines   []Line `json:"lines"` // empty if the config already has the new value
-	Problem string `json:"problem,omitempty"`
-	Review  bool   `json:"review"` // the change requires approval
-	// Outdates lists the rollouts that would lack this change to the stable content, and so could
+	Lines   []Line `json:"lines"`             // empty if the config already has the new value
+	Problem string `json:"problem,omitempty"` // the reason why the change cannot be applied; empty if it can
+	Review  bool   `json:"review"`            // the change requires approval
+	// Outdates lists the rollouts that would lack this change to the main version's content, and so could
 	// no longer be promoted.
 	Outdates []string `json:"outdates"`
 

@@ -43,6 +43,9 @@ type denials struct {
 
 // NewGate loads the policies. The Gate calls onChange, which must not block, for each service whose
 // visibility to subscribers may have changed.
+//
+// A policy outlives its service, because a deleted service could otherwise reappear without
+// protection.
 func NewGate(ctx context.Context, store servicedoc.Store, onChange func(naming.Key)) (g *Gate, err error) {
 	g = &Gate{denied: map[naming.Key]*denials{}}
 	g.policies, err = doctable.Open(ctx, doctable.Store(store), doctable.Kind{

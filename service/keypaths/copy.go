@@ -14,14 +14,14 @@ import (
 type Difference struct {
 	Path           string
 	Source, Target *[2]int // byte range of the value; nil if the key is missing
-	Fixed          bool    // Copy cannot copy this key
+	Fixed          bool    // true if the Copy function cannot copy this key
 }
 
 // treePair holds the parsed source and target of a key copy. Both have the same format.
 type treePair struct {
 	source, target           *tree
 	sourceNodes, targetNodes map[string]*node     // nodes of the source and the target, by ID
-	lists                    map[string]listMatch // by list ID
+	lists                    map[string]listMatch // how the items of each list correspond, by list ID
 	exact                    map[string]bool      // relaxed paths that have several spellings in one text; those spellings stay distinct
 }
 
@@ -128,8 +128,8 @@ func Differences(format, source, target string) ([]Difference, error) {
 }
 
 // findDestination returns the target node that receives a source leaf, or nil if the leaf cannot be
-// copied. missing is the chain of source nodes to create under it, and is empty if the target has
-// the key.
+// copied. It also returns the chain of source nodes to create under that node, which is empty if
+// the target has the key.
 func (p *treePair) findDestination(leaf *node) (at *node, missing []*node) {
 	n := leaf
 	for ; n != nil && p.targetNodes[n.id] == nil; n = n.parent {

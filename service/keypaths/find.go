@@ -30,7 +30,7 @@ type Query struct {
 type Hit struct {
 	From, To int
 	Path     string // empty in a comment, or if the text has no keys
-	Fixed    bool   // the match is not a value, so it cannot be replaced
+	Fixed    bool   // not replaceable, because the match is not a value
 
 	node *node
 	at   occurrence // offsets in node's value, or in the text if node is nil
@@ -173,8 +173,8 @@ func (q Query) findInLine(line string, at int) (hits []Hit) {
 	return hits
 }
 
-// findOutsideNodes finds the occurrences of q.Value outside the nodes in found, such as in comments
-// and keys.
+// findOutsideNodes finds the occurrences of q.Value outside the nodes of nodeHits, such as in
+// comments and keys.
 func (q Query) findOutsideNodes(t *tree, text string, found []Hit, limit int) (hits []Hit) {
 	for _, o := range q.occurrences(text) {
 		for len(found) > 0 && found[0].node.to <= o.from {
@@ -191,7 +191,7 @@ func (t *tree) inComment(at int) bool {
 	if t.format == "json" {
 		return t.uncommented[at] != t.text[at]
 	}
-	from := 0 // the end of the last value before at
+	from := 0 // the end of the last value before the offset
 	for _, n := range t.nodes {
 		if n.start <= at && len(n.members) == 0 {
 			from = n.to

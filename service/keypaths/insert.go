@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// splice replaces the bytes from..to of a text with raw.
+// splice is an edit that replaces the byte range [from, to) of a text with the string raw.
 type splice struct {
 	from, to int
 	raw      string
@@ -23,8 +23,8 @@ func (t *tree) eol() string {
 	return "\n"
 }
 
-// inlineValue formats a source node on one line, for insertion into the target. flow reports
-// whether the destination is inside brackets.
+// inlineValue formats a source node on one line, for insertion into the target. Set inFlow if the
+// destination is inside brackets.
 func (p *treePair) inlineValue(n *node, flow bool) string {
 	raw := p.source.text[n.from:n.to]
 	switch oneLine := n.style != block && !strings.ContainsAny(raw, "\r\n"); {
@@ -53,8 +53,8 @@ func (n *node) formatFlow(members []string) string {
 	return "[" + strings.Join(members, ", ") + "]"
 }
 
-// overwrite returns the splice that replaces the target node at with the source node n, which is a
-// scalar or a whole list.
+// overwrite returns the splice that replaces targetNode with sourceNode, which is a scalar or a
+// whole list.
 func (p *treePair) overwrite(at, n *node) splice {
 	s, t := p.source, p.target
 	switch {
@@ -102,8 +102,8 @@ func (p *treePair) insertionIndex(in, member *node) int {
 	return len(in.members)
 }
 
-// insertMember returns the splice that adds the chain of missing nodes to in, at the given member
-// index.
+// insertMember returns the splice that adds the chain of missing nodes to a container, at the given
+// member index.
 func (t *tree) insertMember(in *node, index int, missing []*node, value string) splice {
 	eol, end := t.eol(), len(t.text)
 	switch {

@@ -82,8 +82,8 @@ func fieldsAfterScheme(scheme, rest string) (fields []urlField) {
 	return fields
 }
 
-// encodeReplacement returns the replacement as it must be written at this occurrence of old. It
-// returns false if the URL field cannot hold the replacement.
+// encodeReplacement returns the replacement as it must be written at this occurrence of oldValue.
+// It returns false if the URL field cannot hold the replacement.
 func (o occurrence) encodeReplacement(old, with string) (string, bool) {
 	f := o.field
 	if !f.encoded {
@@ -131,7 +131,8 @@ func encodedLength(s, value string) int {
 	return at
 }
 
-// indexes returns the offsets of the non-overlapping instances of part in s. part must not be empty.
+// allIndexes returns the offsets of the non-overlapping instances of substr in s. The substring
+// must not be empty.
 func indexes(s, part string) (all []int) {
 	for at := 0; ; at += len(part) {
 		i := strings.Index(s[at:], part)

@@ -20,7 +20,7 @@ const (
 	strTag = "!!str"
 )
 
-// style is the syntax in which a node is written. The scalar styles come before alias.
+// style is the syntax in which a node is written. The scalar styles come before styleAlias.
 type style uint8
 
 const (
@@ -45,7 +45,7 @@ type node struct {
 	style    style
 	tag      string // the value's YAML type tag, such as !!str
 	value    string // the decoded value
-	gap      string // separator to insert before a new value if the key has none
+	gap      string // the separator to insert before a new value, if the key is not followed by one
 
 	parent      *node
 	members     []*node
@@ -68,7 +68,7 @@ type tree struct {
 	nodes        []*node
 }
 
-// parse returns the tree of a text, or nil if the text cannot be parsed into keys.
+// parseTree returns the tree of a text, or nil if the text cannot be parsed into keys.
 func parse(format, text string) *tree {
 	read := map[string]func(*tree, int) bool{"yaml": (*tree).parseYAML, "json": (*tree).parseJSON, "properties": (*tree).parseProperties, "xml": (*tree).parseXML}[format]
 	t := &tree{format: format, text: text}
@@ -86,12 +86,13 @@ func (t *tree) add(n *node) bool {
 	return len(t.nodes) <= 2*MaxKeys && len(n.path) <= maxPath
 }
 
-// skip returns the offset of the first byte at or after at that is not in set.
+// skip returns the offset of the first byte, starting at offset, that is not in chars.
 func (t *tree) skip(at int, set string) int {
 	return len(t.text) - len(strings.TrimLeft(t.text[at:], set))
 }
 
-// until returns the offset of the first byte at or after at that is in set, or the text's length.
+// indexAny returns the offset of the first byte, starting at offset, that is in chars, or the
+// text's length.
 func (t *tree) until(at int, set string) int {
 	if i := strings.IndexAny(t.text[at:], set); i >= 0 {
 		return at + i

@@ -61,8 +61,8 @@ func (r *yamlReader) seek(y *yaml.Node) int {
 	return r.at
 }
 
-// skipTrivia advances from at past comments, bytes in set, and words that start with a byte in
-// prefixes, such as anchors and tags. It returns the new offset.
+// skipTrivia advances from offset past comments, bytes in chars, and words that start with a byte
+// in prefixes, such as anchors and tags. It returns the new offset.
 func (r *yamlReader) skipTrivia(at int, set, prefixes string) int {
 	for at = r.skip(at, set); at < len(r.text); at = r.skip(at, set) {
 		switch c := r.text[at]; {

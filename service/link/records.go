@@ -18,12 +18,12 @@ import (
 type verdict uint8
 
 const (
-	verdictUnresolved verdict = iota // not in sync; reread in every round
-	verdictAbsent
-	verdictEqual
-	verdictKept
-	verdictWritten
-	verdictPendingDeletion // to be deleted if the round's deletions are within the limit
+	verdictUnresolved      verdict = iota // not in sync; reread in every round
+	verdictAbsent                         // neither side has the record
+	verdictEqual                          // both sides have the same record
+	verdictKept                           // the record differs, and the rules preserve the target's version
+	verdictWritten                        // the record was just copied to one side
+	verdictPendingDeletion                // to be deleted if the round's deletions are within the limit
 )
 
 // syncItem is the sync state of a record that is listed by either side or stored in the state file.

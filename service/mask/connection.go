@@ -21,8 +21,9 @@ type connectionScanner struct {
 	text    string
 	isValue bool // text is a single decoded value, not a document
 	spans   []span
-	// rest is a copy of text in which the secret words of connection strings are misspelled, so
-	// that the line scanner does not mistake them for keys and hide the rest of the line.
+	// remainingText is a copy of text in which the secret words of connection strings are
+	// misspelled, so that the line scanner does not mistake them for keys and hide the rest of the
+	// line.
 	rest []byte
 
 	line   string // the current line, including its continuation lines
@@ -103,7 +104,7 @@ func (c *connectionScanner) hide(from, to int) {
 	}
 }
 
-// claim prevents the other scanners from finding secret words in a part of the line.
+// excludeFromScan prevents the other scanners from finding secret words in a part of the line.
 func (c *connectionScanner) claim(from, to int) {
 	part := c.line[from:to]
 	for _, at := range slices.Concat(c.m.keyword.FindAllStringIndex(part, -1), suffixWord.FindAllStringIndex(part, -1)) {
@@ -158,9 +159,9 @@ func isToken(scheme, user string) bool {
 	return !reference.MatchString(user) && (strings.HasPrefix(scheme, "redis") || strings.HasPrefix(scheme, "http") && len(user) >= shortestToken)
 }
 
-// hideUserinfo hides a password that starts at from and ends at an "@" before to, and reports
-// whether there is one. Real files rarely percent-encode passwords, so a password can contain
-// any character, including "@".
+// hideUserinfo hides a password that starts at offset from and ends at an "@" before offset to, and
+// reports whether there is one. Real files rarely percent-encode passwords, so a password can
+// contain any character, including "@".
 func (c *connectionScanner) hideUserinfo(from, to int, v valueRange) bool {
 	t := c.line[from:to]
 	if !v.closed {

@@ -182,8 +182,8 @@ func nameAt(t string, i int) string {
 	return t[from : i+to]
 }
 
-// hide adds a span from offset from in line i to the end of line last. It returns the last line
-// that it covers.
+// hide adds a span from offset from in line i to the end of lastLine. It returns the last line that
+// it covers.
 func (l *lineScanner) hide(i, from, last int, path string) int {
 	s := span{from: from, to: l.lines[last].to, path: path}
 	v := strings.TrimLeft(l.text[s.from:s.to], " \t")
@@ -225,8 +225,8 @@ func (l *lineScanner) sectionEnd(i int) int {
 }
 
 // blockEnd returns the last line of the block after line i that is indented by more than column.
-// Blank lines and comments do not end the block. With dashes, list items that start in that column
-// are included.
+// Blank lines and comments do not end the block. If includeListItems is set, list items that start
+// in that column are included.
 func (l *lineScanner) blockEnd(i, column int, dashes bool) int {
 	last := i
 	for j := i + 1; j < len(l.lines); j++ {

@@ -16,14 +16,15 @@ import (
 // unlikely to occur by chance.
 const Token = "___MASKED___"
 
-// Holds reports whether text contains Token, which suggests that it was copied from masked content.
+// Holds reports whether text contains the mask Token, which suggests that it was copied from masked
+// content.
 func Holds(text string) bool { return strings.Contains(text, Token) }
 
 // Limits on the keywords: their number, and the letters and digits in each.
 const (
-	MaxKeys   = 64
-	MinLetter = 3
-	MaxLetter = 64
+	MaxKeys   = 64 // the maximum number of keywords
+	MinLetter = 3  // the minimum number of letters and digits in a keyword
+	MaxLetter = 64 // the maximum number of letters and digits in a keyword
 )
 
 // DefaultKeys returns the default keywords. A value is secret if its key name contains one.
@@ -94,8 +95,8 @@ type Place struct {
 
 // Text is a masked text and the secrets that were removed from it.
 type Text struct {
-	Shown  string
-	Places []Place
+	Shown  string  // the text with each secret replaced by Token
+	Places []Place // the secrets, in text order
 }
 
 // span is the byte range of a secret.

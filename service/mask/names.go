@@ -39,8 +39,8 @@ var (
 	publicKinds = regexp.MustCompile(`^(?:public|pub|header|routing|cache|redis)$`)
 )
 
-// isSecret reports whether the value of the key name is secret. parent is the path of the
-// enclosing key, and may be empty.
+// isSecret reports whether the key with the given name has a secret value. The parentPath is the
+// path of the enclosing key, and may be empty.
 func (m *Masker) isSecret(parent, name string) bool {
 	return m.keyword.MatchString(name) || m.hasSecretSuffix(parent, name)
 }

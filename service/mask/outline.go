@@ -114,8 +114,8 @@ func (l *lineScanner) commentIndent(i int) int {
 	return -1
 }
 
-// commentBlock returns the last of the comment lines after line i whose content is indented
-// by more than column. With dashes, list items that start in that column are included.
+// commentBlock returns the last of the comment lines after line i whose content is indented by more
+// than column. If includeListItems is set, list items that start in that column are included.
 func (l *lineScanner) commentBlock(i, column int, dashes bool) int {
 	for ; i+1 < len(l.lines); i++ {
 		indent := l.commentIndent(i + 1)

@@ -18,8 +18,9 @@ type Viewer struct {
 	onReveal func(secrets auth.Resource, paths []string) // called when secrets are revealed; may be nil
 }
 
-// Viewer returns the Viewer for a user whose permissions are checked by allows. If hide is set,
-// secrets are masked even if the user may reveal them. A nil m disables masking.
+// Viewer returns the Viewer for a user whose permissions the isAllowed function checks. If
+// alwaysMask is set, secrets are masked even if the user may reveal them. A nil Masker disables
+// masking.
 func (m *Masker) Viewer(allows func(auth.Resource, auth.Action) bool, hide bool) Viewer {
 	return Viewer{masker: m, hide: hide, allows: allows}
 }
@@ -79,8 +80,8 @@ func (v Viewer) Finds(k config.Key, content, text []byte) bool {
 }
 
 // MayCopy returns nil if the user may copy a config. A config with secrets requires the permission
-// to reveal them, because the user may be able to read the copy's secrets. authorize checks one
-// permission.
+// to reveal them, because the user may be able to read the copy's secrets. The authorize function
+// checks one permission.
 func (v Viewer) MayCopy(ctx context.Context, configs *config.Service, k config.Key, authorize func(auth.Resource, auth.Action) error) error {
 	if err := authorize(config.Resource(k), auth.Read); err != nil || v.masker == nil || v.MayReveal(k) {
 		return err

@@ -11,8 +11,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// maxYAML is the size in bytes of the largest text that is parsed as YAML. Larger texts are masked
-// by indentation only.
+// maxYAMLBytes is the size of the largest text that is parsed as YAML. Larger texts are masked by
+// indentation only.
 const maxYAML = 1 << 20
 
 // findInYAML finds the YAML secrets that the line scanner misses: values behind an alias, values

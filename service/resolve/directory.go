@@ -13,7 +13,7 @@ import (
 
 // Scheme defines the DNS names of services: their suffix, and the defaults for short names.
 type Scheme struct {
-	Suffix    string // canonical, such as "nacos."
+	Suffix    string // the domain suffix in canonical form, such as "nacos."
 	Namespace string // the default for names that omit the namespace
 	Group     string // the default for names that omit the group
 }
@@ -106,7 +106,7 @@ func removeFromIndex[K comparable](m map[K][]*serviceEntry, k K, l *serviceEntry
 	}
 }
 
-// setAddresses replaces the addresses of l with a sorted list. d.mu must be held.
+// setAddresses replaces the addresses of an entry with a sorted list. d.mu must be held.
 func (d *Directory) setAddresses(l *serviceEntry, addresses []netip.Addr) {
 	for _, a := range l.addresses {
 		if _, stays := slices.BinarySearchFunc(addresses, a, netip.Addr.Compare); !stays {
@@ -121,8 +121,9 @@ func (d *Directory) setAddresses(l *serviceEntry, addresses []netip.Addr) {
 	l.addresses = addresses
 }
 
-// countParents adds delta to the reference counts of all ancestors of l's names. They must exist,
-// because resolvers apply NXDOMAIN to all subdomains of a name (RFC 8020). d.mu must be held.
+// countParents adds delta to the reference counts of all ancestors of an entry's names. They must
+// exist, because resolvers apply NXDOMAIN to all subdomains of a name (RFC 8020). d.mu must be
+// held.
 func (d *Directory) countParents(l *serviceEntry, delta int) {
 	for _, name := range d.composeNames(l, l.service.forms(), l.group.forms(), l.namespace.forms()) {
 		for _, above, ok := strings.Cut(name, "."); ok; _, above, ok = strings.Cut(above, ".") {
@@ -133,8 +134,8 @@ func (d *Directory) countParents(l *serviceEntry, delta int) {
 	}
 }
 
-// countQualifiers adds delta to the count of each spelling of l's group.namespace. d.mu must be
-// held.
+// countQualifiers adds delta to the count of each spelling of an entry's group.namespace. d.mu must
+// be held.
 func (d *Directory) countQualifiers(l *serviceEntry, delta int) {
 	for _, g := range l.group.forms() {
 		for _, n := range l.namespace.forms() {
@@ -161,8 +162,8 @@ func cutLastLabel(name string) (rest, last string) {
 	return name[:max(dot, 0)], name[dot+1:]
 }
 
-// composeNames returns the names of l for the given spellings, without the suffix. Short forms come
-// first.
+// composeNames returns the names of an entry for the given spellings, without the suffix. Short
+// forms come first.
 func (d *Directory) composeNames(l *serviceEntry, services, groups, namespaces []string) (names []string) {
 	home := l.key.Namespace == d.Namespace
 	for _, s := range services {

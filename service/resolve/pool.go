@@ -17,7 +17,7 @@ import (
 
 // Service metadata keys that override the server's DNS settings.
 const (
-	MetaTTL     = "dns.ttl"     // seconds
+	MetaTTL     = "dns.ttl"     // the TTL of the service's records, in seconds
 	MetaAnswers = "dns.answers" // maximum records per response; 0 means all
 )
 
@@ -56,8 +56,8 @@ func (e *endpoint) recordType() uint16 {
 	}
 }
 
-// poolOf returns the instances of v that an SDK would call. l holds the cached pool, and may be
-// nil.
+// poolOf returns the instances of v that an SDK would call. The entry holds the cached pool, and
+// may be nil.
 func (r *Resolver) poolOf(l *serviceEntry, v *naming.View, clusters string, client netip.Addr) *pool {
 	shared := l != nil && clusters == "" && (r.o.Labels == nil || !v.Selector().Label)
 	if shared {
@@ -91,7 +91,8 @@ func isHostName(host string) bool {
 	return err == nil && name == dns.CanonicalName(host)
 }
 
-// metadataInt returns an integer from a service's metadata, or def if it is missing or invalid.
+// metadataInt returns an integer from a service's metadata, or defaultValue if it is missing or
+// invalid.
 func metadataInt(v *naming.View, key string, def int) int {
 	text, _ := v.Metadata().Get(key)
 	if n, err := strconv.Atoi(text); err == nil && n >= 0 && n <= zones.MaxTTL {

@@ -38,10 +38,10 @@ type Options struct {
 	Zones     *zones.Service
 	Labels    naming.Labels
 	Servers   func() []netip.Addr          // the addresses of the name servers
-	Asked     func(naming.Key, netip.Addr) // called for each query for a service; must not block
+	Asked     func(naming.Key, netip.Addr) // a callback for each query for a service; must not block
 
-	// Hidden reports whether a service is hidden from a client. lookup is false for reverse and
-	// trial queries. Hidden may be nil, and must not block.
+	// Hidden reports whether a service is hidden from a client. Its lookup argument is false for
+	// reverse and trial queries. Hidden may be nil, and must not block.
 	Hidden func(k naming.Key, client netip.Addr, lookup bool) bool
 
 	TTL       int      // TTL of service records, in seconds
@@ -65,9 +65,9 @@ func New(o Options) *Resolver {
 
 // Question is a DNS query of class IN.
 type Question struct {
-	Name   string // absolute; the response preserves its letter case
+	Name   string // the absolute query name; the response preserves its letter case
 	Type   uint16
-	Client netip.Addr // without a zone, and not IPv4-mapped
+	Client netip.Addr // the client's address, without an IPv6 zone and not IPv4-mapped
 	Room   int        // maximum number of records worth building; 0 means no limit
 	Trial  bool       // a test query, in which an operator simulates Client
 

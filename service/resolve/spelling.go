@@ -12,7 +12,7 @@ import (
 // Length limits of DNS names (RFC 1035, section 2.3.4).
 const (
 	maxLabel = 63
-	maxName  = 254 // including the final dot
+	maxName  = 254 // bytes in a name, including the final dot
 )
 
 // toLabel converts text to a lowercase host name label. It replaces each character other than an
@@ -37,8 +37,8 @@ type spelling struct {
 	exact   bool   // the registered name was already in lower case
 }
 
-// newSpelling returns the spelling of text. If dots is set, which is only for service names, dots
-// separate labels.
+// newSpelling returns the spelling of a registered name. If splitAtDots is set, which is only for
+// service names, dots separate labels.
 func newSpelling(text string, dots bool) spelling {
 	s := spelling{literal: lowerASCII(text)}
 	s.exact = s.literal == text

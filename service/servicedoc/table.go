@@ -25,6 +25,8 @@ type Table[T any] struct{ t *doctable.Table[T] }
 
 // New returns an empty table that observes database writes. Call Reload next to load it. The table
 // calls onChange, which must not block, after each change, whichever node made it.
+//
+// Deprecated: Use doctable.Open with a Kind that is OfService.
 func New[T any](store Store, kind string, onChange func(naming.Key)) *Table[T] {
 	return &Table[T]{doctable.Declare(doctable.Store(store), doctable.Kind{Name: kind, Plural: kind, Of: doctable.OfService, Total: 2000},
 		doctable.Hooks[T]{Changed: func(k doctable.Key, _ *T) { onChange(naming.KeyOf(k)) }})}

@@ -55,7 +55,7 @@ func isNull(n *yaml.Node) bool {
 	return n.Kind != yaml.MappingNode && n.Kind != yaml.SequenceNode && n.ShortTag() == "!!null"
 }
 
-// decodeValue stores n in v. label names the value in error messages.
+// decodeValue stores n in v. The label names the value in error messages.
 func (d *decoder) decodeValue(n *yaml.Node, v reflect.Value, label string) {
 	n = resolveNode(n)
 	switch kind := v.Kind(); {

@@ -21,7 +21,7 @@ const (
 	maxBytes        = 16 << 20
 	maxValues       = 2_000_000
 	maxDepth        = 100
-	maxKeys         = 10_000    // per mapping
+	maxKeys         = 10_000    // the maximum number of keys in one mapping
 	maxReparseBytes = 256 << 10 // largest text, in bytes, that is reparsed to locate an error's line
 )
 

@@ -14,7 +14,7 @@ import (
 //
 //nolint:errname // a released name
 type Fault struct {
-	File  string // may be empty
+	File  string // the file name; may be empty
 	Line  int    // 1-based; 0 if unknown
 	Cause string
 }

@@ -71,8 +71,8 @@ func BlankJSONComments(text string) string {
 	return string(b)
 }
 
-// blankExtras overwrites comments and trailing commas with spaces. It leaves validation, including
-// the depth limit, to encoding/json. It returns the offset of an unclosed comment, or -1.
+// blankCommentsAndCommas overwrites comments and trailing commas with spaces. It leaves validation,
+// including the depth limit, to encoding/json. It returns the offset of an unclosed comment, or -1.
 func blankExtras(b []byte) int {
 	comma, last := -1, byte('[') // offset of a comma after a value, and the last significant byte
 	for i := 0; i < len(b); i++ {

@@ -62,8 +62,9 @@ func Encrypted(name string, contents ...Content) bool {
 	return strings.HasPrefix(name, "cipher-") || slices.ContainsFunc(contents, func(c Content) bool { return c.DataKey != "" })
 }
 
-// Config applies the change from base to other onto current, for a config of the given type and
-// name. It never merges encrypted content, and never turns valid content into invalid content.
+// Config performs a three-way merge of a config with the given type and name: it applies the
+// difference between base and other to the current content. It never merges encrypted content, and
+// never turns valid content into invalid content.
 func Config(kind, name string, base, current, other Content) (Content, *ConflictError) {
 	switch {
 	case base == other, current == other:
@@ -83,8 +84,9 @@ func Config(kind, name string, base, current, other Content) (Content, *Conflict
 	return Content{Text: text}, conflict
 }
 
-// Lines applies the change from base to other onto current. Changes to adjacent lines do not
-// conflict. The line ending style and the final newline are merged separately from the lines.
+// Lines performs a three-way merge by line: it applies the difference between base and other to the
+// current text. Changes to adjacent lines do not conflict. The line ending style and the final
+// newline are merged separately from the lines.
 func Lines(base, current, other string) (string, *ConflictError) {
 	texts := []string{base, current, other}
 	if slices.ContainsFunc(texts, func(s string) bool { return strings.Count(s, "\n") > maxLines }) {
@@ -102,7 +104,8 @@ func Lines(base, current, other string) (string, *ConflictError) {
 	return document{lines, Value(b.crlf, c.crlf, o.crlf), Value(b.finalNewline, c.finalNewline, o.finalNewline)}.String(), nil
 }
 
-// Value returns other if it differs from base, and current otherwise.
+// Value performs a three-way merge of a single value. It returns the other value if that differs
+// from the base, and the current value otherwise.
 func Value[T comparable](base, current, other T) T {
 	if other != base {
 		return other
@@ -235,7 +238,7 @@ type merger struct {
 	current, other side
 }
 
-// next returns the side whose next hunk comes first, and the opposite side.
+// nextSide returns the side whose next hunk comes first, and the opposite side.
 func (m *merger) next() (first, second *side) {
 	c, o := m.current.hunks, m.other.hunks
 	if len(o) == 0 || len(c) > 0 && (c[0].Start < o[0].Start || c[0].Start == o[0].Start && c[0].End <= o[0].End) {
