@@ -48,19 +48,19 @@ func lockedError(locked string, c Copy) error {
 
 // Service finds, replaces and copies values.
 type Service struct {
-	configs *config.Service
-	usage   *usage.Service
-	masker  *mask.Masker
-	admit   func(config.Key) error
+	configs       *config.Service
+	usage         *usage.Service
+	masker        *mask.Masker
+	checkApproval func(config.Key) error
 }
 
 // New returns a Service. The checkApproval function returns an error for a config that requires
 // approval. If masker is nil, excerpts are masked with the default keywords.
-func New(configs *config.Service, use *usage.Service, masker *mask.Masker, admit func(config.Key) error) *Service {
+func New(configs *config.Service, usageService *usage.Service, masker *mask.Masker, checkApproval func(config.Key) error) *Service {
 	if masker == nil {
 		masker, _ = mask.New(mask.DefaultKeys()) // the default keywords are valid
 	}
-	return &Service{configs, use, masker, admit}
+	return &Service{configs, usageService, masker, checkApproval}
 }
 
 // Copy identifies one version of a config: its main version, or a canary version if Gray (the Nacos
@@ -100,14 +100,14 @@ func (s *Service) lockReason(actor *bulk.Actor, k config.Key, content string) st
 // Size limits in bytes: for a search or replacement value, for the context on each side of a match
 // in an excerpt, and for the match itself.
 const (
-	maxValue       = 4096
-	maxContext     = 80
-	maxMatchLength = 400
+	maxValueBytes   = 4096
+	maxContextBytes = 80
+	maxMatchLength  = 400
 )
 
-func checkValue(what, value string) error {
-	if len(value) > maxValue || !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl) {
-		return service.Errorf(service.BadParam, "%s must be a single line of at most %d bytes, without tabs or other control characters", what, maxValue)
+func checkValue(label, value string) error {
+	if len(value) > maxValueBytes || !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl) {
+		return service.Errorf(service.BadParam, "%s must be a single line of at most %d bytes, without tabs or other control characters", label, maxValueBytes)
 	}
 	return nil
 }
@@ -126,7 +126,7 @@ func mergeSpans(a, b []span) []span {
 // spans must be sorted.
 func maskRange(text string, from, to int, hidden []span) string {
 	var b strings.Builder
-	end := min(to, from+maxMatchLength+2*maxContext)
+	end := min(to, from+maxMatchLength+2*maxContextBytes)
 	for _, s := range hidden {
 		if s[1] <= from || s[0] >= end || s[0] == s[1] {
 			continue
@@ -161,7 +161,7 @@ func excerptParts(text string, from, to int, hidden []span) *[3]string {
 }
 
 func excerptBounds(text string, from, to int) (left, right int) {
-	left, right = max(0, from-maxContext), min(len(text), to+maxContext)
+	left, right = max(0, from-maxContextBytes), min(len(text), to+maxContextBytes)
 	left += strings.LastIndexAny(text[left:from], "\r\n") + 1
 	if i := strings.IndexAny(text[to:right], "\r\n"); i >= 0 {
 		right = to + i

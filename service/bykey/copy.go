@@ -52,26 +52,26 @@ type Copied struct {
 
 // copyContents holds the source and target content of a Transfer. If keys cannot be copied,
 // lockReason says why.
-type transferContents struct{ source, target, format, typ, locked string }
+type copyContents struct{ source, target, format, typ, lockReason string }
 
-func (s *Service) readContents(ctx context.Context, actor *bulk.Actor, t *Transfer) (x transferContents, _ error) {
-	source, err := s.read(ctx, actor, t.Source)
+func (s *Service) readContents(ctx context.Context, actor *bulk.Actor, t *Transfer) (x copyContents, _ error) {
+	source, err := s.readVersion(ctx, actor, t.Source)
 	if err != nil {
 		return x, err
 	}
-	target, err := s.read(ctx, actor, t.Target)
+	target, err := s.readVersion(ctx, actor, t.Target)
 	if err != nil || source == nil || target == nil {
-		return transferContents{locked: lockedFormat}, err
+		return copyContents{lockReason: lockedFormat}, err
 	}
-	x = transferContents{source: string(source.Content), target: string(target.Content), format: keypaths.Format(target.Type, t.Target.DataID), typ: target.Type}
+	x = copyContents{source: string(source.Content), target: string(target.Content), format: keypaths.Format(target.Type, t.Target.DataID), typ: target.Type}
 	hides := func(c Copy, content string) bool {
 		return isMaskedFor(actor, c.key()) && len(s.masker.Spans(content)) > 0
 	}
 	switch {
 	case x.format == "" || x.format != keypaths.Format(source.Type, t.Source.DataID):
-		x.locked = lockedFormat
+		x.lockReason = lockedFormat
 	case hides(t.Source, x.source) || hides(t.Target, x.target):
-		x.locked = lockedSecrets
+		x.lockReason = lockedSecrets
 	}
 	return x, nil
 }
@@ -79,12 +79,12 @@ func (s *Service) readContents(ctx context.Context, actor *bulk.Actor, t *Transf
 // Compare returns the keys that a Transfer could copy, and the keys that only its target has.
 func (s *Service) Compare(ctx context.Context, actor *bulk.Actor, t *Transfer) (*Compared, error) {
 	x, err := s.readContents(ctx, actor, t)
-	if err != nil || x.locked != "" {
-		return &Compared{Keys: []Key{}, Locked: x.locked}, err
+	if err != nil || x.lockReason != "" {
+		return &Compared{Keys: []Key{}, Locked: x.lockReason}, err
 	}
-	all, unread := keypaths.Differences(x.format, x.source, x.target)
+	all, parseErr := keypaths.Differences(x.format, x.source, x.target)
 	out := &Compared{Keys: []Key{}, Total: len(all), SourceMD5: config.Digest(x.source), TargetMD5: config.Digest(x.target)}
-	if unread != nil {
+	if parseErr != nil {
 		out.Locked = lockedFormat
 	}
 	source, target := s.valueFormatter(x.source), s.valueFormatter(x.target)
@@ -105,13 +105,13 @@ func (s *Service) valueFormatter(text string) func(*span) *string {
 }
 
 // planKeyCopy validates a Transfer and returns the target's content before and after it.
-func (s *Service) planTransfer(ctx context.Context, actor *bulk.Actor, t *Transfer) (before, after string, _ error) {
+func (s *Service) planKeyCopy(ctx context.Context, actor *bulk.Actor, t *Transfer) (before, after string, _ error) {
 	x, err := s.readContents(ctx, actor, t)
 	switch {
 	case err != nil:
 		return "", "", err
-	case x.locked != "":
-		return "", "", lockedError(x.locked, t.Target)
+	case x.lockReason != "":
+		return "", "", lockedError(x.lockReason, t.Target)
 	case config.Digest(x.source) != t.Source.MD5 || config.Digest(x.target) != t.Target.MD5:
 		return "", "", lockedError(lockedChanged, t.Target)
 	}
@@ -131,7 +131,7 @@ func (s *Service) planTransfer(ctx context.Context, actor *bulk.Actor, t *Transf
 
 // PreviewCopy returns the result of a Transfer without writing it.
 func (s *Service) PreviewCopy(ctx context.Context, actor *bulk.Actor, t *Transfer) (*Copied, error) {
-	before, after, err := s.planTransfer(ctx, actor, t)
+	before, after, err := s.planKeyCopy(ctx, actor, t)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +148,7 @@ func (s *Service) Copy(ctx context.Context, actor *bulk.Actor, t *Transfer) (*co
 	if err := cmp.Or(config.CheckKey(k), actor.May(config.Resource(k), auth.Write)); err != nil {
 		return nil, err
 	}
-	_, after, err := s.planTransfer(ctx, actor, t)
+	_, after, err := s.planKeyCopy(ctx, actor, t)
 	if err != nil {
 		return nil, err
 	}

@@ -19,7 +19,7 @@ import (
 // Limits of a search.
 const (
 	maxHits       = 1000
-	maxUsers      = 50 // the maximum number of clients listed for one config
+	maxClients    = 50 // the maximum number of clients listed for one config
 	searchTimeout = 20 * time.Second
 )
 
@@ -74,9 +74,9 @@ type search struct {
 	*Service
 	Found
 
-	who      *bulk.Actor
-	q        keypaths.Query
-	hits     int
+	actor    *bulk.Actor
+	query    keypaths.Query
+	hitCount int
 	deadline time.Time
 }
 
@@ -87,7 +87,7 @@ func (s *Service) Find(ctx context.Context, actor *bulk.Actor, tenant *string, q
 	if err := checkQuery(q); err != nil {
 		return nil, err
 	}
-	f := &search{Service: s, Found: Found{Items: []*Match{}, Match: q.Match}, who: actor, q: q, deadline: time.Now().Add(searchTimeout)}
+	f := &search{Service: s, Found: Found{Items: []*Match{}, Match: q.Match}, actor: actor, query: q, deadline: time.Now().Add(searchTimeout)}
 	if err := f.run(ctx, tenant); err != nil {
 		return nil, err
 	}
@@ -97,74 +97,74 @@ func (s *Service) Find(ctx context.Context, actor *bulk.Actor, tenant *string, q
 			m.Hits[i].Snippet, m.Hits[i].Parts = m.Hits[i].maskedSnippet, nil
 		}
 	}
-	f.addUsers(ctx)
+	f.addClients(ctx)
 	return &f.Found, nil
 }
 
-func (f *search) run(ctx context.Context, tenant *string) error {
+func (s *search) run(ctx context.Context, tenant *string) error {
 	sees := func(k config.Key) bool {
-		return (tenant == nil || k.Tenant == *tenant) && f.who.Viewer.Sees(config.Resource(k))
+		return (tenant == nil || k.Tenant == *tenant) && s.actor.Viewer.Sees(config.Resource(k))
 	}
-	found := slices.DeleteFunc(f.configs.Configs(tenant), func(x config.Found) bool { return !sees(*x.Key) })
+	found := slices.DeleteFunc(s.configs.Configs(tenant), func(x config.Found) bool { return !sees(*x.Key) })
 	for _, x := range found {
-		f.Unread += 1 + len(x.Item.Grays())
+		s.Unread += 1 + len(x.Item.Grays())
 	}
-	err := f.configs.SearchCopies(ctx, found, func(x config.Found, gray string, content []byte) { f.searchConfig(*x.Key, gray, string(content)) })
+	err := s.configs.SearchCopies(ctx, found, func(x config.Found, gray string, content []byte) { s.searchConfig(*x.Key, gray, string(content)) })
 	if err != nil {
 		return err
 	}
-	for _, k := range f.configs.Cache().GrayOnly() {
+	for _, k := range s.configs.Cache().GrayOnly() {
 		if !sees(k) {
 			continue
 		}
-		for _, g := range f.configs.Cache().Get(k).Grays() {
-			f.Unread++
-			if t, err := f.configs.Text(ctx, k, g.Gray); err == nil && t != nil {
-				f.searchConfig(k, g.Gray, string(t.Content))
+		for _, g := range s.configs.Cache().Get(k).Grays() {
+			s.Unread++
+			if t, err := s.configs.Text(ctx, k, g.Gray); err == nil && t != nil {
+				s.searchConfig(k, g.Gray, string(t.Content))
 			}
 		}
 	}
 	return nil
 }
 
-func (f *search) searchConfig(k config.Key, gray, content string) {
-	c := f.configs.Copy(k, gray)
+func (s *search) searchConfig(k config.Key, gray, content string) {
+	c := s.configs.Copy(k, gray)
 	if c != nil && c.EncryptedKey != "" {
 		return
 	}
-	if f.Unread--; c == nil {
+	if s.Unread--; c == nil {
 		return
 	}
-	if f.Truncated = f.Truncated || time.Now().After(f.deadline); f.Truncated {
+	if s.Truncated = s.Truncated || time.Now().After(s.deadline); s.Truncated {
 		return
 	}
-	f.Searched++
+	s.Searched++
 	text := content
-	if isMaskedFor(f.who, k) {
-		if text = f.masker.Hide(content).Shown; text != content {
-			f.Masked++
+	if isMaskedFor(s.actor, k) {
+		if text = s.masker.Hide(content).Shown; text != content {
+			s.Masked++
 		}
 	}
-	hits := keypaths.Find(c.Type, k.DataID, text, f.q, maxHits+1)
+	hits := keypaths.Find(c.Type, k.DataID, text, s.query, maxHits+1)
 	if len(hits) == 0 {
 		return
 	}
-	secrets := f.masker.Spans(text)
-	discreet := mergeSpans(secrets, valueSpans(c.Type, k.DataID, text, f.q))
-	if f.Truncated = f.hits+len(hits) > maxHits; f.Truncated {
-		hits = hits[:maxHits-f.hits]
+	secrets := s.masker.Spans(text)
+	secretsAndValue := mergeSpans(secrets, valueSpans(c.Type, k.DataID, text, s.query))
+	if s.Truncated = s.hitCount+len(hits) > maxHits; s.Truncated {
+		hits = hits[:maxHits-s.hitCount]
 	}
-	m := &Match{Copy: Copy{service.NamespaceID(k.Tenant), k.Group, k.DataID, gray, config.Digest(content)}, Locked: f.lockReason(f.who, k, content)}
+	m := &Match{Copy: Copy{service.NamespaceID(k.Tenant), k.Group, k.DataID, gray, config.Digest(content)}, Locked: s.lockReason(s.actor, k, content)}
 	for _, h := range hits {
-		f.Secret = f.Secret || f.q.Value != "" && overlaps(secrets, h.From, h.To)
-		hit := Hit{Line: lineAt(text, h.From), Path: h.Path, Snippet: excerpt(text, h.From, h.To, secrets), Fixed: h.Fixed, maskedSnippet: excerpt(text, h.From, h.To, discreet)}
-		if f.q.Match != keypaths.MatchValue && f.q.Value != "" {
+		s.Secret = s.Secret || s.query.Value != "" && overlaps(secrets, h.From, h.To)
+		hit := Hit{Line: lineAt(text, h.From), Path: h.Path, Snippet: excerpt(text, h.From, h.To, secrets), Fixed: h.Fixed, maskedSnippet: excerpt(text, h.From, h.To, secretsAndValue)}
+		if s.query.Match != keypaths.MatchValue && s.query.Value != "" {
 			hit.Parts = excerptParts(text, h.From, h.To, secrets)
 		}
 		m.Hits = append(m.Hits, hit)
 	}
-	if f.hits += len(hits); len(hits) > 0 {
-		f.Items = append(f.Items, m)
+	if s.hitCount += len(hits); len(hits) > 0 {
+		s.Items = append(s.Items, m)
 	}
 }
 
@@ -184,23 +184,23 @@ func valueSpans(typ, name, text string, q keypaths.Query) (all []span) {
 
 // addClients fills in Match.UsedBy. It queries all namespaces concurrently, so that an unresponsive
 // node causes only one timeout.
-func (f *search) addUsers(ctx context.Context) {
+func (s *search) addClients(ctx context.Context) {
 	reports := map[string]*usage.Report{}
 	var wg sync.WaitGroup
-	for _, m := range f.Items {
+	for _, m := range s.Items {
 		if reports[m.Namespace] == nil {
 			r := new(usage.Report)
 			reports[m.Namespace] = r
-			wg.Go(func() { *r = *f.usage.Report(ctx, m.Namespace, usage.MaxDays, f.who.Viewer) })
+			wg.Go(func() { *r = *s.usage.Report(ctx, m.Namespace, usage.MaxDays, s.actor.Viewer) })
 		}
 	}
 	wg.Wait()
-	for _, m := range f.Items {
+	for _, m := range s.Items {
 		r, to := reports[m.Namespace], usage.OfConfig(m.key())
 		edges := r.Where(func(e *usage.Edge) bool { return e.To == to })
 		slices.SortStableFunc(edges, func(a, b usage.Edge) int { return cmp.Compare(b.Last, a.Last) })
-		m.UsedBy = peers.Rows[usage.Edge]{Total: len(edges), Rows: edges[:min(len(edges), maxUsers)]}
-		f.Since = max(f.Since, r.Since, time.Now().AddDate(0, 0, -usage.MaxDays).UnixMilli())
-		f.Partial = f.Partial || r.Lossy || slices.ContainsFunc(r.Answered, func(a peers.Answer) bool { return !a.OK })
+		m.UsedBy = peers.Rows[usage.Edge]{Total: len(edges), Rows: edges[:min(len(edges), maxClients)]}
+		s.Since = max(s.Since, r.Since, time.Now().AddDate(0, 0, -usage.MaxDays).UnixMilli())
+		s.Partial = s.Partial || r.Lossy || slices.ContainsFunc(r.Answered, func(a peers.Answer) bool { return !a.OK })
 	}
 }

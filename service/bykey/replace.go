@@ -17,9 +17,9 @@ import (
 
 // Limits on a replacement. The per-namespace limits match the capacity of a change request.
 const (
-	maxCopies   = 200
-	maxBytes    = 4 << 20
-	maxAllBytes = 32 << 20
+	maxVersionsPerNamespace = 200
+	maxBytes                = 4 << 20
+	maxTotalBytes           = 32 << 20
 )
 
 // Chosen is a config version from a search result, with the indexes of the hits to replace.
@@ -90,8 +90,8 @@ func (r *Replacement) check() error {
 		}
 	}
 	slices.SortFunc(r.Chosen, func(a, b Chosen) int { return a.compare(b.Copy) })
-	twice := len(slices.CompactFunc(slices.Clone(r.Chosen), func(a, b Chosen) bool { return a.compare(b.Copy) == 0 })) < len(r.Chosen)
-	if hits == 0 || hits > maxHits || twice {
+	hasDuplicates := len(slices.CompactFunc(slices.Clone(r.Chosen), func(a, b Chosen) bool { return a.compare(b.Copy) == 0 })) < len(r.Chosen)
+	if hits == 0 || hits > maxHits || hasDuplicates {
 		return service.Errorf(service.BadParam, "select 1 to %d matches, and list each config version only once", maxHits)
 	}
 	return nil
@@ -100,7 +100,7 @@ func (r *Replacement) check() error {
 // Preview validates a replacement in any number of namespaces and returns its effects, without
 // writing.
 func (s *Service) Preview(ctx context.Context, actor *bulk.Actor, r *Replacement) (*Plan, error) {
-	p, err := s.plan(ctx, actor, r)
+	p, err := s.planReplacement(ctx, actor, r)
 	if err != nil {
 		return nil, err
 	}
@@ -115,11 +115,11 @@ func (s *Service) Preview(ctx context.Context, actor *bulk.Actor, r *Replacement
 	return p, nil
 }
 
-func (s *Service) plan(ctx context.Context, actor *bulk.Actor, r *Replacement) (*Plan, error) {
+func (s *Service) planReplacement(ctx context.Context, actor *bulk.Actor, r *Replacement) (*Plan, error) {
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	p, copies, size, all := &Plan{}, map[string]int{}, map[string]int{}, 0
+	p, copies, size, totalBytes := &Plan{}, map[string]int{}, map[string]int{}, 0
 	for _, chosen := range r.Chosen {
 		c, err := s.planChange(ctx, actor, r, chosen)
 		if err != nil {
@@ -128,8 +128,8 @@ func (s *Service) plan(ctx context.Context, actor *bulk.Actor, r *Replacement) (
 		n := max(len(c.before), len(c.after))
 		copies[c.Namespace]++
 		size[c.Namespace] += n
-		if all += n; copies[c.Namespace] > maxCopies || size[c.Namespace] > maxBytes || all > maxAllBytes {
-			return nil, service.Errorf(service.TooLarge, "a replacement is limited to %d configs and %d MiB per namespace, and to %d MiB in total; select fewer configs", maxCopies, maxBytes>>20, maxAllBytes>>20)
+		if totalBytes += n; copies[c.Namespace] > maxVersionsPerNamespace || size[c.Namespace] > maxBytes || totalBytes > maxTotalBytes {
+			return nil, service.Errorf(service.TooLarge, "a replacement is limited to %d configs and %d MiB per namespace, and to %d MiB in total; select fewer configs", maxVersionsPerNamespace, maxBytes>>20, maxTotalBytes>>20)
 		}
 		secrets := s.masker.Spans(c.before)
 		p.Secret = p.Secret || slices.ContainsFunc(c.edits, func(e keypaths.Edit) bool { return overlaps(secrets, e.From, e.To) })
@@ -138,9 +138,9 @@ func (s *Service) plan(ctx context.Context, actor *bulk.Actor, r *Replacement) (
 	return p, nil
 }
 
-// read checks the caller's read permission and returns a config version. It returns nil if the
+// readVersion checks the caller's read permission and returns a config version. It returns nil if the
 // version does not exist or a client encrypted it.
-func (s *Service) read(ctx context.Context, actor *bulk.Actor, c Copy) (*config.Text, error) {
+func (s *Service) readVersion(ctx context.Context, actor *bulk.Actor, c Copy) (*config.Text, error) {
 	if err := cmp.Or(config.CheckKey(c.key()), actor.May(config.Resource(c.key()), auth.Read)); err != nil {
 		return nil, err
 	}
@@ -153,8 +153,8 @@ func (s *Service) read(ctx context.Context, actor *bulk.Actor, c Copy) (*config.
 
 func (s *Service) planChange(ctx context.Context, actor *bulk.Actor, r *Replacement, chosen Chosen) (*Change, error) {
 	k := chosen.key()
-	c := &Change{Copy: chosen.Copy, Lines: []Line{}, Outdates: []string{}, Review: s.admit(k) != nil}
-	t, err := s.read(ctx, actor, c.Copy)
+	c := &Change{Copy: chosen.Copy, Lines: []Line{}, Outdates: []string{}, Review: s.checkApproval(k) != nil}
+	t, err := s.readVersion(ctx, actor, c.Copy)
 	if err != nil {
 		return nil, err
 	}
@@ -200,8 +200,8 @@ func (s *Service) addLines(c *Change, q keypaths.Query, secret bool) {
 	}
 }
 
-func (s *Service) findOutdated(ctx context.Context, p *Plan, formal *Change) error {
-	k := formal.key()
+func (s *Service) findOutdated(ctx context.Context, p *Plan, mainChange *Change) error {
+	k := mainChange.key()
 	for _, g := range s.configs.Cache().Get(k).Grays() {
 		t, err := s.configs.Text(ctx, k, g.Gray)
 		if err != nil {
@@ -214,8 +214,8 @@ func (s *Service) findOutdated(ctx context.Context, p *Plan, formal *Change) err
 		if i := slices.IndexFunc(p.Changes, func(c *Change) bool { return c.key() == k && c.Gray == g.Gray }); i >= 0 {
 			content = cmp.Or(p.Changes[i].after, content)
 		}
-		if !config.GrayIncludes(formal.before, formal.after, content) {
-			formal.Outdates = append(formal.Outdates, g.Gray)
+		if !config.GrayIncludes(mainChange.before, mainChange.after, content) {
+			mainChange.Outdates = append(mainChange.Outdates, g.Gray)
 		}
 	}
 	return nil
@@ -232,7 +232,7 @@ func (s *Service) Replace(ctx context.Context, actor *bulk.Actor, tenant string,
 			return nil, err
 		}
 	}
-	p, err := s.plan(ctx, actor, r)
+	p, err := s.planReplacement(ctx, actor, r)
 	if err != nil {
 		return nil, err
 	}

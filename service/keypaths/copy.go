@@ -33,7 +33,7 @@ var propertyDocumentSeparator = regexp.MustCompile(`(?m)^[#!]---\s*$`)
 var profileKey = regexp.MustCompile(`^(?:#\d+\.)?spring\.(?:profiles$|profiles\[|config\.activate\.)`)
 
 func parsePair(format, source, target string) (*treePair, error) {
-	p := &treePair{source: parse(format, source), target: parse(format, target)}
+	p := &treePair{source: parseTree(format, source), target: parseTree(format, target)}
 	if p.source == nil || p.target == nil || format == "xml" {
 		return nil, ErrUnread
 	}
@@ -71,7 +71,7 @@ func (n *node) containsPinned() bool {
 // canonical returns a string that is equal for two nodes if clients read the same value from them.
 func (n *node) canonical() string {
 	switch {
-	case n.style >= object:
+	case n.style >= styleObject:
 		members := make([]string, len(n.members))
 		for i, m := range n.members {
 			content := m.canonical()
@@ -135,8 +135,8 @@ func (p *treePair) findDestination(leaf *node) (at *node, missing []*node) {
 	for ; n != nil && p.targetNodes[n.id] == nil; n = n.parent {
 		missing = slices.Insert(missing, 0, n)
 	}
-	if leaf.style == property && n == nil && !leaf.pinned {
-		return &node{style: property}, missing
+	if leaf.style == styleProperty && n == nil && !leaf.pinned {
+		return &node{style: styleProperty}, missing
 	}
 	if n == nil || leaf.containsPinned() {
 		return nil, nil
@@ -191,7 +191,7 @@ func (p *treePair) addItems(n *node) bool {
 		return false
 	}
 	key := p.lists[n.parent.id].key
-	return key == "" || n.parent.style != list || p.copyLeaf(n.member(key))
+	return key == "" || n.parent.style != styleList || p.copyLeaf(n.member(key))
 }
 
 func (p *treePair) copyLeaf(leaf *node) bool {
@@ -211,7 +211,7 @@ func (p *treePair) copyLeaf(leaf *node) bool {
 		s = p.overwrite(at, leaf)
 	}
 	want[leaf.id] = leaf.canonical()
-	if p.target = parse(t.format, t.text[:s.from]+s.raw+t.text[s.to:]); p.target == nil {
+	if p.target = parseTree(t.format, t.text[:s.from]+s.raw+t.text[s.to:]); p.target == nil {
 		return false
 	}
 	p.targetNodes = p.index(p.target)

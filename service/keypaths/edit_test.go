@@ -19,12 +19,12 @@ import (
 
 const rejected = "refused"
 
-func replaceAll(format, text string, q keypaths.Query, with string) string {
+func replaceAll(format, text string, q keypaths.Query, replacement string) string {
 	var chosen []int
 	for i := range keypaths.Find(format, "", text, q, 100) {
 		chosen = append(chosen, i)
 	}
-	after, _, err := keypaths.Replace(format, "", text, q, chosen, with)
+	after, _, err := keypaths.Replace(format, "", text, q, chosen, replacement)
 	if err != nil {
 		return rejected
 	}
@@ -33,7 +33,7 @@ func replaceAll(format, text string, q keypaths.Query, with string) string {
 
 func TestReplace(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct{ format, text, key, value, with, want string }{
+	for _, c := range []struct{ format, text, key, value, replacement, want string }{
 		{"yaml", "\ufeffa:   old # old\r\n---\r\n中: [old, 'old', \"x old\"]\r\n", "", "old", "new", "\ufeffa:   new # new\r\n---\r\n中: [new, 'new', \"x new\"]\r\n"},
 		{"yaml", "a: &p old\nb: *p\nc: 'old'\n", "", "old", "it's #1", "a: &p \"it's #1\"\nb: *p\nc: 'it''s #1'\n"},
 		{"yaml", "a: old\n", "", "old", "no", "a: \"no\"\n"},
@@ -61,7 +61,7 @@ func TestReplace(t *testing.T) {
 		{"yaml", "a:\n  max_size: 1\nmaxSize: 1\n", "maxSize", "", "2", "a:\n  max_size: 2\nmaxSize: 2\n"},
 		{"json", "{ // old\n\"a\": /* x */ \"old//\" /* y */}", "", "old", "new", "{ // new\n\"a\": /* x */ \"new//\" /* y */}"},
 	} {
-		if got := replaceAll(c.format, c.text, keypaths.Query{Key: c.key, Value: c.value}, c.with); got != c.want {
+		if got := replaceAll(c.format, c.text, keypaths.Query{Key: c.key, Value: c.value}, c.replacement); got != c.want {
 			t.Errorf("%q:\n got %q\nwant %q", c.text, got, c.want)
 		}
 	}
@@ -191,24 +191,24 @@ func (g generator) read(text string) map[string]any {
 
 func (g generator) checkReplace(text string) {
 	g.t.Helper()
-	q, with, want := keypaths.Query{Value: "old", Match: []string{keypaths.MatchValue, keypaths.MatchSubstring}[g.IntN(2)]}, "n"+g.value(), g.read(text)
+	q, replacement, want := keypaths.Query{Value: "old", Match: []string{keypaths.MatchValue, keypaths.MatchSubstring}[g.IntN(2)]}, "n"+g.value(), g.read(text)
 	if g.format == "properties" {
-		with = strings.ReplaceAll(with, "😀", "") // unlike Java, the library does not join surrogate pairs
+		replacement = strings.ReplaceAll(replacement, "😀", "") // unlike Java, the library does not join surrogate pairs
 	} else if g.IntN(2) == 0 {
-		with = strings.TrimSpace(g.value()) + "1"
+		replacement = strings.TrimSpace(g.value()) + "1"
 	}
 	var chosen []int
 	for i, h := range keypaths.Find(g.format, "", text, q, 100) {
 		if was, _ := want[h.Path].(string); g.IntN(2) == 0 {
-			chosen, want[h.Path] = append(chosen, i), strings.ReplaceAll(was, "old", with)
+			chosen, want[h.Path] = append(chosen, i), strings.ReplaceAll(was, "old", replacement)
 		}
 	}
 	if len(chosen) == 0 {
 		return
 	}
-	after, _, err := keypaths.Replace(g.format, "", text, q, chosen, with)
+	after, _, err := keypaths.Replace(g.format, "", text, q, chosen, replacement)
 	if err != nil || !cmp.Equal(want, g.read(after)) {
-		g.t.Fatalf("%q with %q at %v gives %q, %v", text, with, chosen, after, err)
+		g.t.Fatalf("%q with %q at %v gives %q, %v", text, replacement, chosen, after, err)
 	}
 }
 
@@ -242,14 +242,14 @@ func TestXMLReadsBackAsTyped(t *testing.T) {
 	t.Parallel()
 	g := generator{Rand: rand.New(rand.NewPCG(1, 0))}
 	for range 200 {
-		with := "x" + g.value() + "x"
+		replacement := "x" + g.value() + "x"
 		var got struct {
 			B string `xml:"b,attr"`
 			C string `xml:"c"`
 		}
-		after := replaceAll("xml", `<a b="old"><c>old</c></a>`, keypaths.Query{Value: "old"}, with)
-		if err := xml.Unmarshal([]byte(after), &got); err != nil || got.B != with || got.C != with {
-			t.Fatalf("%q gives %q, %v", with, after, err)
+		after := replaceAll("xml", `<a b="old"><c>old</c></a>`, keypaths.Query{Value: "old"}, replacement)
+		if err := xml.Unmarshal([]byte(after), &got); err != nil || got.B != replacement || got.C != replacement {
+			t.Fatalf("%q gives %q, %v", replacement, after, err)
 		}
 	}
 }

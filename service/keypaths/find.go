@@ -42,7 +42,7 @@ func Find(kind, name, text string, q Query, limit int) []Hit {
 	if !q.mayMatch(text) {
 		return nil
 	}
-	return q.find(parse(syntaxOf(kind, name), text), text, limit)
+	return q.find(parseTree(syntaxOf(kind, name), text), text, limit)
 }
 
 // mayMatch is a cheap prefilter that avoids parsing most texts.
@@ -127,10 +127,10 @@ func (t *tree) locate(n *node, all []occurrence) (places [][2]int) {
 	var inValue, inRaw []int
 	for _, o := range all {
 		if next := n.value[o.from:o.to]; next != part {
-			part, spelled, inValue, inRaw = next, next, indexes(n.value, next), indexes(raw, next)
+			part, spelled, inValue, inRaw = next, next, allIndexes(n.value, next), allIndexes(raw, next)
 			if len(inRaw) != len(inValue) {
 				spelled = t.escape(n.style, part)
-				inRaw = indexes(raw, spelled)
+				inRaw = allIndexes(raw, spelled)
 			}
 		}
 		i, found := slices.BinarySearch(inValue, o.from)
@@ -175,33 +175,33 @@ func (q Query) findInLine(line string, at int) (hits []Hit) {
 
 // findOutsideNodes finds the occurrences of q.Value outside the nodes of nodeHits, such as in
 // comments and keys.
-func (q Query) findOutsideNodes(t *tree, text string, found []Hit, limit int) (hits []Hit) {
+func (q Query) findOutsideNodes(t *tree, text string, nodeHits []Hit, limit int) (hits []Hit) {
 	for _, o := range q.occurrences(text) {
-		for len(found) > 0 && found[0].node.to <= o.from {
-			found = found[1:]
+		for len(nodeHits) > 0 && nodeHits[0].node.to <= o.from {
+			nodeHits = nodeHits[1:]
 		}
-		if len(hits) < limit && (len(found) == 0 || found[0].node.from >= o.to) {
+		if len(hits) < limit && (len(nodeHits) == 0 || nodeHits[0].node.from >= o.to) {
 			hits = append(hits, Hit{From: o.from, To: o.to, Fixed: t != nil && !t.inComment(o.from), at: o})
 		}
 	}
 	return hits
 }
 
-func (t *tree) inComment(at int) bool {
+func (t *tree) inComment(offset int) bool {
 	if t.format == "json" {
-		return t.uncommented[at] != t.text[at]
+		return t.uncommented[offset] != t.text[offset]
 	}
 	from := 0 // the end of the last value before the offset
 	for _, n := range t.nodes {
-		if n.start <= at && len(n.members) == 0 {
+		if n.start <= offset && len(n.members) == 0 {
 			from = n.to
 		}
 	}
-	if from > at {
+	if from > offset {
 		return false
 	}
 	if t.format == "xml" {
-		return strings.LastIndex(t.text[from:at], "<!--") > strings.LastIndex(t.text[from:at], "-->")
+		return strings.LastIndex(t.text[from:offset], "<!--") > strings.LastIndex(t.text[from:offset], "-->")
 	}
-	return strings.ContainsAny(t.text[max(from, t.lineStart(at)):at], map[string]string{"yaml": "#", "properties": "#!"}[t.format])
+	return strings.ContainsAny(t.text[max(from, t.lineStart(offset)):offset], map[string]string{"yaml": "#", "properties": "#!"}[t.format])
 }

@@ -16,16 +16,16 @@ import (
 )
 
 // addProperties adds the entries of a properties file. Escapes are not decoded.
-func (k valuesByPath) addProperties(text string) bool {
+func (m valuesByPath) addProperties(text string) bool {
 	for e := range properties.Entries(text) {
-		if !k.put(properties.Join(e.RawKey), properties.Join(e.RawValue)) {
+		if !m.put(properties.Join(e.RawKey), properties.Join(e.RawValue)) {
 			return false
 		}
 	}
 	return true
 }
 
-func (k valuesByPath) addJSON(text string) bool {
+func (m valuesByPath) addJSON(text string) bool {
 	in := json.NewDecoder(strings.NewReader(textfile.BlankJSONComments(text)))
 	in.UseNumber()
 	var v any
@@ -35,40 +35,40 @@ func (k valuesByPath) addJSON(text string) bool {
 	if _, err := in.Token(); !errors.Is(err, io.EOF) {
 		return false
 	}
-	return k.addJSONValue("", v, 0)
+	return m.addJSONValue("", v, 0)
 }
 
-func (k valuesByPath) addJSONValue(path string, v any, depth int) bool {
+func (m valuesByPath) addJSONValue(path string, v any, depth int) bool {
 	if depth > maxDepth {
 		return false
 	}
 	switch v := v.(type) {
 	case map[string]any:
 		for _, name := range slices.Sorted(maps.Keys(v)) { // sorted, because two names can yield the same path
-			if !k.addJSONValue(joinPath(path, name), v[name], depth+1) {
+			if !m.addJSONValue(joinPath(path, name), v[name], depth+1) {
 				return false
 			}
 		}
-		return len(v) > 0 || k.put(path, "{}")
+		return len(v) > 0 || m.put(path, "{}")
 	case []any:
 		for i, member := range v {
-			if !k.addJSONValue(path+"["+strconv.Itoa(i)+"]", member, depth+1) {
+			if !m.addJSONValue(path+"["+strconv.Itoa(i)+"]", member, depth+1) {
 				return false
 			}
 		}
-		return len(v) > 0 || k.put(path, "[]")
+		return len(v) > 0 || m.put(path, "[]")
 	case string:
-		return k.put(path, "s"+v)
+		return m.put(path, "s"+v)
 	case json.Number:
-		return k.put(path, "n"+v.String())
+		return m.put(path, "n"+v.String())
 	case bool:
-		return k.put(path, "b"+strconv.FormatBool(v))
+		return m.put(path, "b"+strconv.FormatBool(v))
 	default:
-		return k.put(path, "null")
+		return m.put(path, "null")
 	}
 }
 
-func (k valuesByPath) addYAML(text string) bool {
+func (m valuesByPath) addYAML(text string) bool {
 	in := yaml.NewDecoder(strings.NewReader(text))
 	for i := 0; ; i++ {
 		var doc yaml.Node
@@ -80,7 +80,7 @@ func (k valuesByPath) addYAML(text string) bool {
 		if i > 0 {
 			path = "#" + strconv.Itoa(i+1)
 		}
-		if err != nil || !k.addYAMLNode(path, &doc, 0) {
+		if err != nil || !m.addYAMLNode(path, &doc, 0) {
 			return false
 		}
 	}
@@ -88,39 +88,39 @@ func (k valuesByPath) addYAML(text string) bool {
 
 // addYAMLNode adds the keys under a YAML node. An alias is stored as a value and not expanded: its
 // anchor has its own keys, and expansion could multiply the size.
-func (k valuesByPath) addYAMLNode(path string, n *yaml.Node, depth int) bool {
+func (m valuesByPath) addYAMLNode(path string, n *yaml.Node, depth int) bool {
 	if depth > maxDepth {
 		return false
 	}
 	switch n.Kind {
 	case yaml.DocumentNode:
-		return len(n.Content) == 0 || k.addYAMLNode(path, n.Content[0], depth)
+		return len(n.Content) == 0 || m.addYAMLNode(path, n.Content[0], depth)
 	case yaml.MappingNode:
 		for i := 0; i+1 < len(n.Content); i += 2 {
-			if !k.addYAMLNode(joinPath(path, n.Content[i].Value), n.Content[i+1], depth+1) {
+			if !m.addYAMLNode(joinPath(path, n.Content[i].Value), n.Content[i+1], depth+1) {
 				return false
 			}
 		}
-		return len(n.Content) > 0 || k.put(path, "{}")
+		return len(n.Content) > 0 || m.put(path, "{}")
 	case yaml.SequenceNode:
 		for i, c := range n.Content {
-			if !k.addYAMLNode(path+"["+strconv.Itoa(i)+"]", c, depth+1) {
+			if !m.addYAMLNode(path+"["+strconv.Itoa(i)+"]", c, depth+1) {
 				return false
 			}
 		}
-		return len(n.Content) > 0 || k.put(path, "[]")
+		return len(n.Content) > 0 || m.put(path, "[]")
 	case yaml.AliasNode:
-		return k.put(path, "*"+n.Value)
+		return m.put(path, "*"+n.Value)
 	default:
-		return k.addYAMLScalar(path, n)
+		return m.addYAMLScalar(path, n)
 	}
 }
 
 // addYAMLScalar adds a scalar. A first document that is a bare scalar is not a YAML config, unless
 // it is empty.
-func (k valuesByPath) addYAMLScalar(path string, n *yaml.Node) bool {
+func (m valuesByPath) addYAMLScalar(path string, n *yaml.Node) bool {
 	if path == "" {
 		return n.ShortTag() == "!!null"
 	}
-	return k.put(path, n.ShortTag()+" "+n.Value)
+	return m.put(path, n.ShortTag()+" "+n.Value)
 }

@@ -14,7 +14,7 @@ type splice struct {
 
 // eol returns the line ending of the first line, or "\n" if there is none.
 func (t *tree) eol() string {
-	switch rest := t.text[t.until(0, "\r\n"):]; {
+	switch rest := t.text[t.indexAny(0, "\r\n"):]; {
 	case strings.HasPrefix(rest, "\r\n"):
 		return "\r\n"
 	case strings.HasPrefix(rest, "\r"):
@@ -25,10 +25,10 @@ func (t *tree) eol() string {
 
 // inlineValue formats a source node on one line, for insertion into the target. Set inFlow if the
 // destination is inside brackets.
-func (p *treePair) inlineValue(n *node, flow bool) string {
+func (p *treePair) inlineValue(n *node, inFlow bool) string {
 	raw := p.source.text[n.from:n.to]
-	switch oneLine := n.style != block && !strings.ContainsAny(raw, "\r\n"); {
-	case n.style >= object:
+	switch oneLine := n.style != styleBlock && !strings.ContainsAny(raw, "\r\n"); {
+	case n.style >= styleObject:
 		members := make([]string, len(n.members))
 		for i, m := range n.members {
 			if members[i] = p.inlineValue(m, true); m.name != "" {
@@ -36,18 +36,18 @@ func (p *treePair) inlineValue(n *node, flow bool) string {
 			}
 		}
 		return n.formatFlow(members)
-	case n.style == property && (!oneLine || strings.IndexAny(raw, "=:") == 0):
+	case n.style == styleProperty && (!oneLine || strings.IndexAny(raw, "=:") == 0):
 		return p.source.formatValue(n)
-	case n.gap == " ":
+	case n.missingSeparator == " ":
 		return "null"
-	case !oneLine, flow && n.style == plain && n.tag == strTag && strings.ContainsAny(raw, ",[]{}:?"):
-		return `"` + p.source.escape(doubleQuoted, n.value) + `"`
+	case !oneLine, inFlow && n.style == stylePlain && n.tag == strTag && strings.ContainsAny(raw, ",[]{}:?"):
+		return `"` + p.source.escape(styleDoubleQuoted, n.value) + `"`
 	}
 	return raw
 }
 
 func (n *node) formatFlow(members []string) string {
-	if n.style == object {
+	if n.style == styleObject {
 		return "{" + strings.Join(members, ", ") + "}"
 	}
 	return "[" + strings.Join(members, ", ") + "]"
@@ -55,25 +55,25 @@ func (n *node) formatFlow(members []string) string {
 
 // overwrite returns the splice that replaces targetNode with sourceNode, which is a scalar or a
 // whole list.
-func (p *treePair) overwrite(at, n *node) splice {
+func (p *treePair) overwrite(targetNode, sourceNode *node) splice {
 	s, t := p.source, p.target
 	switch {
-	case n.copyWhole && t.format == "json" && t.uncommented == t.text && s.uncommented[n.from:n.to] != s.text[n.from:n.to]:
-		return splice{at.from, at.to, p.inlineValue(n, true)} // the target's clients may reject comments
-	case n.copyWhole && t.format == "json":
-		return splice{at.from, at.to, reindent(s.text[n.from:n.to], "", "", t.eol())}
-	case !n.copyWhole || at.flow:
-		return splice{at.from, at.to, at.gap + p.inlineValue(n, at.parent != nil && at.parent.flow)}
+	case sourceNode.copyWhole && t.format == "json" && t.uncommented == t.text && s.uncommented[sourceNode.from:sourceNode.to] != s.text[sourceNode.from:sourceNode.to]:
+		return splice{targetNode.from, targetNode.to, p.inlineValue(sourceNode, true)} // the target's clients may reject comments
+	case sourceNode.copyWhole && t.format == "json":
+		return splice{targetNode.from, targetNode.to, reindent(s.text[sourceNode.from:sourceNode.to], "", "", t.eol())}
+	case !sourceNode.copyWhole || targetNode.flow:
+		return splice{targetNode.from, targetNode.to, targetNode.missingSeparator + p.inlineValue(sourceNode, targetNode.parent != nil && targetNode.parent.flow)}
 	}
-	indent, end := strings.Repeat(" ", at.column), t.until(at.to, "\r\n")
-	if !n.flow {
-		return splice{at.from, end, reindent(s.text[n.from:s.until(n.to, "\r\n")], strings.Repeat(" ", n.column), indent, t.eol())}
+	indent, end := strings.Repeat(" ", targetNode.column), t.indexAny(targetNode.to, "\r\n")
+	if !sourceNode.flow {
+		return splice{targetNode.from, end, reindent(s.text[sourceNode.from:s.indexAny(sourceNode.to, "\r\n")], strings.Repeat(" ", sourceNode.column), indent, t.eol())}
 	}
-	items := make([]string, len(n.members))
-	for i, m := range n.members {
+	items := make([]string, len(sourceNode.members))
+	for i, m := range sourceNode.members {
 		items[i] = "- " + p.inlineValue(m, false)
 	}
-	return splice{at.from, end, strings.Join(items, t.eol()+indent)}
+	return splice{targetNode.from, end, strings.Join(items, t.eol()+indent)}
 }
 
 // reindent changes the line endings of raw, and the indentation of all lines but the first.
@@ -90,35 +90,35 @@ func reindent(raw, from, to, eol string) string {
 // insertionIndex returns the index of a new member within a target node. A list item that is
 // matched by identity goes before the same item as in the source, because the order of routes and
 // rules matters. Any other member goes last.
-func (p *treePair) insertionIndex(in, member *node) int {
-	if in.style == list && p.lists[in.id].key != "" {
+func (p *treePair) insertionIndex(container, member *node) int {
+	if container.style == styleList && p.lists[container.id].key != "" {
 		siblings := member.parent.members
 		for _, next := range siblings[slices.Index(siblings, member)+1:] {
-			if m := p.targetNodes[next.id]; m != nil && m.parent == in {
-				return slices.Index(in.members, m)
+			if m := p.targetNodes[next.id]; m != nil && m.parent == container {
+				return slices.Index(container.members, m)
 			}
 		}
 	}
-	return len(in.members)
+	return len(container.members)
 }
 
 // insertMember returns the splice that adds the chain of missing nodes to a container, at the given
 // member index.
-func (t *tree) insertMember(in *node, index int, missing []*node, value string) splice {
+func (t *tree) insertMember(container *node, index int, missing []*node, value string) splice {
 	eol, end := t.eol(), len(t.text)
 	switch {
-	case in.flow:
-		return t.insertInFlow(in, index, missing, value)
-	case in.style == property && strings.TrimRight(t.text, "\r\n") == t.text:
+	case container.flow:
+		return t.insertInFlow(container, index, missing, value)
+	case container.style == styleProperty && strings.TrimRight(t.text, "\r\n") == t.text:
 		return splice{end, end, eol + missing[0].name + "=" + value}
-	case in.style == property:
+	case container.style == styleProperty:
 		return splice{end, end, missing[0].name + "=" + value + eol}
 	}
 	const step = 2
 	var b strings.Builder
 	for i, n := range missing {
 		if i == 0 || missing[i-1].name != "" { // a node after a dash stays on the dash's line
-			b.WriteString(eol + strings.Repeat(" ", in.column+i*step))
+			b.WriteString(eol + strings.Repeat(" ", container.column+i*step))
 		} else {
 			b.WriteString(" ")
 		}
@@ -131,16 +131,16 @@ func (t *tree) insertMember(in *node, index int, missing []*node, value string) 
 	raw := b.String() + " " + value
 	switch {
 	case index > 0:
-		end = t.until(in.members[index-1].to, "\r\n")
-	case in.name != "":
-		end = t.until(in.start, "\r\n")
+		end = t.indexAny(container.members[index-1].to, "\r\n")
+	case container.name != "":
+		end = t.indexAny(container.start, "\r\n")
 	default:
-		end, raw = in.from, strings.TrimLeft(raw, spaces)+eol+strings.Repeat(" ", in.column)
+		end, raw = container.from, strings.TrimLeft(raw, spaces)+eol+strings.Repeat(" ", container.column)
 	}
 	return splice{end, end, raw}
 }
 
-func (t *tree) insertInFlow(in *node, index int, missing []*node, raw string) splice {
+func (t *tree) insertInFlow(container *node, index int, missing []*node, raw string) splice {
 	for i, n := range slices.Backward(missing) {
 		brackets := "[]"
 		if n.name != "" {
@@ -150,17 +150,17 @@ func (t *tree) insertInFlow(in *node, index int, missing []*node, raw string) sp
 			raw = brackets[:1] + raw + brackets[1:]
 		}
 	}
-	if len(in.members) == 0 {
-		return splice{in.from + 1, in.from + 1, raw}
+	if len(container.members) == 0 {
+		return splice{container.from + 1, container.from + 1, raw}
 	}
-	neighbor := in.members[max(index-1, 0)]
+	neighbor := container.members[max(index-1, 0)]
 	before := t.text[:neighbor.start]
 	space := before[len(strings.TrimRight(before, spaces)):]
 	if index == 0 {
-		return splice{in.from + 1, in.from + 1, space + raw + ","}
+		return splice{container.from + 1, container.from + 1, space + raw + ","}
 	}
 	// A JSON comment at the end of the neighbor's line stays on that line.
-	end := t.until(neighbor.to, "\r\n")
+	end := t.indexAny(neighbor.to, "\r\n")
 	if rest := t.text[neighbor.to:end]; t.format == "json" && strings.ContainsAny(space, "\r\n") && strings.Count(rest, "/*") <= strings.Count(rest, "*/") {
 		switch strings.TrimSpace(t.uncommented[neighbor.to:end]) {
 		case "":

@@ -12,10 +12,10 @@ import (
 
 // Parsing limits: text size in bytes, number of keys, nesting depth, and key path length in bytes.
 const (
-	MaxText  = 1 << 20
-	MaxKeys  = 20_000
-	maxDepth = 100
-	maxPath  = 1024
+	MaxText      = 1 << 20
+	MaxKeys      = 20_000
+	maxDepth     = 100
+	maxPathBytes = 1024
 )
 
 // ErrUnread means that a text cannot be parsed into keys because it is invalid, too large or in an
@@ -105,9 +105,9 @@ func flatten(format, text string) (map[string]string, error) {
 type valuesByPath map[string]string
 
 // put stores a value. It returns false if there are too many keys or the path is too long.
-func (k valuesByPath) put(path, value string) bool {
-	k[path] = value
-	return len(k) <= MaxKeys && len(path) <= maxPath
+func (m valuesByPath) put(path, value string) bool {
+	m[path] = value
+	return len(m) <= MaxKeys && len(path) <= maxPathBytes
 }
 
 // joinPath returns the path of the member name under path.

@@ -55,7 +55,7 @@ func (p *treePair) matchNodes() {
 		p.sourceNodes, p.targetNodes, pending = p.index(p.source), p.index(p.target), false
 		for _, nodes := range []map[string]*node{p.sourceNodes, p.targetNodes} {
 			for id, n := range nodes {
-				if _, done := p.lists[id]; n.style == list && !done {
+				if _, done := p.lists[id]; n.style == styleList && !done {
 					p.lists[id], pending = matchLists(p.sourceNodes[id].items(), p.targetNodes[id].items()), true
 				}
 			}
@@ -73,8 +73,8 @@ func (p *treePair) index(t *tree) map[string]*node {
 		if n.id = p.idOf(n); n.id == "" {
 			continue
 		}
-		n.copyWhole = n.style == list && p.lists[n.id].whole
-		n.pinned = n.pinned || all[n.id] != nil && n.style != property // parsers disagree on which duplicate wins
+		n.copyWhole = n.style == styleList && p.lists[n.id].whole
+		n.pinned = n.pinned || all[n.id] != nil && n.style != styleProperty // parsers disagree on which duplicate wins
 		all[n.id] = n
 	}
 	return all
@@ -86,7 +86,7 @@ func (p *treePair) idOf(n *node) string {
 	if n.parent != nil {
 		prefix, name = n.parent.id, n.path[len(n.parent.path):]
 		m, matched := p.lists[prefix]
-		switch inList := n.parent.style == list; {
+		switch inList := n.parent.style == styleList; {
 		case prefix == "", inList && (!matched || m.whole):
 			return ""
 		case inList && m.key != "":
@@ -107,7 +107,7 @@ func (p *treePair) idOf(n *node) string {
 }
 
 func (n *node) items() []*node {
-	if n == nil || n.style != list {
+	if n == nil || n.style != styleList {
 		return nil
 	}
 	return n.members

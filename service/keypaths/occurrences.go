@@ -84,13 +84,13 @@ func fieldsAfterScheme(scheme, rest string) (fields []urlField) {
 
 // encodeReplacement returns the replacement as it must be written at this occurrence of oldValue.
 // It returns false if the URL field cannot hold the replacement.
-func (o occurrence) encodeReplacement(old, with string) (string, bool) {
+func (o occurrence) encodeReplacement(oldValue, replacement string) (string, bool) {
 	f := o.field
 	if !f.encoded {
-		return with, !strings.ContainsAny(with, f.separator)
+		return replacement, !strings.ContainsAny(replacement, f.separator)
 	}
-	typedEncoded := percentEscape.MatchString(old) && o.to-o.from == len(old)
-	return urlToken.ReplaceAllStringFunc(with, func(token string) string {
+	typedEncoded := percentEscape.MatchString(oldValue) && o.to-o.from == len(oldValue)
+	return urlToken.ReplaceAllStringFunc(replacement, func(token string) string {
 		c := token[0]
 		switch {
 		case len(token) > 1 && (c == '$' || c == '%' && typedEncoded):
@@ -133,9 +133,9 @@ func encodedLength(s, value string) int {
 
 // allIndexes returns the offsets of the non-overlapping instances of substr in s. The substring
 // must not be empty.
-func indexes(s, part string) (all []int) {
-	for at := 0; ; at += len(part) {
-		i := strings.Index(s[at:], part)
+func allIndexes(s, substr string) (all []int) {
+	for at := 0; ; at += len(substr) {
+		i := strings.Index(s[at:], substr)
 		if i < 0 {
 			return all
 		}
@@ -154,7 +154,7 @@ func (q Query) occurrences(s string) []occurrence {
 	if q.Match != MatchValue {
 		all = encodedOccurrences(s, q.Value, fields)
 	}
-	for _, from := range indexes(s, q.Value) {
+	for _, from := range allIndexes(s, q.Value) {
 		o := occurrence{from: from, to: from + len(q.Value)}
 		for len(fields) > 0 && fields[0].to < o.to {
 			fields = fields[1:]

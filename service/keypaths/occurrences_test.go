@@ -17,7 +17,7 @@ import (
 
 func TestReplaceWholeWordsAndURLFields(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct{ value, old, with, want string }{
+	for _, c := range []struct{ value, old, replacement, want string }{
 		{"10.0.0.1:80,10.0.0.12,110.0.0.1,10.0.0.1/8", "10.0.0.1", "X", "X:80,10.0.0.12,110.0.0.1,X/8"},
 		{"db db-2 db.example.com my_db db. (db) 主库db", "db", "X", "X db-2 db.example.com my_db X. (X) 主库X"},
 		{"1.9 1.9.2 11.9 1.9-rc1", "1.9", "X", "X 1.9.2 11.9 1.9-rc1"},
@@ -37,7 +37,7 @@ func TestReplaceWholeWordsAndURLFields(t *testing.T) {
 		{"jdbc:sqlserver://h;password=old;a=b", "old", "w;9", rejected},
 	} {
 		for format, prefix := range map[string]string{"yaml": "a: ", "properties": "a=", "text": ""} {
-			if got := replaceAll(format, prefix+c.value, keypaths.Query{Value: c.old, Match: keypaths.MatchWord}, c.with); strings.TrimPrefix(got, prefix) != c.want {
+			if got := replaceAll(format, prefix+c.value, keypaths.Query{Value: c.old, Match: keypaths.MatchWord}, c.replacement); strings.TrimPrefix(got, prefix) != c.want {
 				t.Errorf("%s %q:\n got %q\nwant %q", format, c.value, got, c.want)
 			}
 		}
@@ -50,9 +50,9 @@ func TestReplaceQuotesWhatSpringWouldMisread(t *testing.T) {
 		`"`: "1.10 82e4719 1e3 010 1_000 1:30 on off 0x_1 .5 +1 -0 1. 0.0001 12345678.5 0.12345678901234567890 2024-01-02 null",
 		"":  "2 -7 0 1.5 2.0 0.001 true 1.2.3 82f4719",
 	} {
-		for with := range strings.FieldsSeq(values) {
-			if got := replaceAll("yaml", "a: 1.9\n", keypaths.Query{Value: "1.9"}, with); got != "a: "+quote+with+quote+"\n" {
-				t.Errorf("%s: got %q", with, got)
+		for replacement := range strings.FieldsSeq(values) {
+			if got := replaceAll("yaml", "a: 1.9\n", keypaths.Query{Value: "1.9"}, replacement); got != "a: "+quote+replacement+quote+"\n" {
+				t.Errorf("%s: got %q", replacement, got)
 			}
 		}
 	}
@@ -70,12 +70,12 @@ func TestOnlyChosenOccurrencesChangeAndURLsReadBackAsTyped(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(300) {
 		g := generator{rand.New(rand.NewPCG(seed, 0)), t, "yaml"}
-		old, with := "old"+g.value()+"1", "new"+g.value()
+		old, replacement := "old"+g.value()+"1", "new"+g.value()
 		u := url.URL{Scheme: "db", User: url.UserPassword("u", old), Host: "h", RawQuery: url.Values{"a": {old}, "b": {old}}.Encode()}
 		text, _ := yaml.Marshal(map[string]map[string]string{"k": {"v": u.String()}})
 		want, chosen := []string{old, old, old}, g.IntN(3)
-		want[chosen] = with
-		after, _, err := keypaths.Replace("yaml", "", "# kept\n"+string(text), keypaths.Query{Value: old, Match: keypaths.MatchWord}, []int{chosen}, with)
+		want[chosen] = replacement
+		after, _, err := keypaths.Replace("yaml", "", "# kept\n"+string(text), keypaths.Query{Value: old, Match: keypaths.MatchWord}, []int{chosen}, replacement)
 		if err != nil {
 			t.Fatalf("%q in %q: %v", old, text, err)
 		}
@@ -85,7 +85,7 @@ func TestOnlyChosenOccurrencesChangeAndURLsReadBackAsTyped(t *testing.T) {
 			t.Fatal(err)
 		}
 		if password, _ := got.User.Password(); !slices.Equal(want, []string{password, got.Query().Get("a"), got.Query().Get("b")}) {
-			t.Fatalf("%q with %q at %d gives %q", text, with, chosen, after)
+			t.Fatalf("%q with %q at %d gives %q", text, replacement, chosen, after)
 		}
 	}
 }

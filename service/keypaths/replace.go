@@ -43,10 +43,10 @@ var safeUnquoted = regexp.MustCompile(`^[\pL\pN_][\pL\pN_./+=@-]*$`)
 // URL, the value is percent-encoded.
 //
 // Replace reparses the result, and returns ErrUnsafe if anything else changed.
-func Replace(kind, name, text string, q Query, chosen []int, with string) (string, []Edit, error) {
+func Replace(kind, name, text string, q Query, chosen []int, replacement string) (string, []Edit, error) {
 	format := syntaxOf(kind, name)
-	t := parse(format, text)
-	if len(chosen) == 0 || t == nil && format != "" && !safeUnquoted.MatchString(with) {
+	t := parseTree(format, text)
+	if len(chosen) == 0 || t == nil && format != "" && !safeUnquoted.MatchString(replacement) {
 		return "", nil, ErrUnsafe
 	}
 	groups := selectHits(q.find(t, text, slices.Max(chosen)+1), chosen)
@@ -57,7 +57,7 @@ func Replace(kind, name, text string, q Query, chosen []int, with string) (strin
 	var edits []Edit
 	at := 0
 	for _, hits := range groups {
-		s, ok := t.replacement(hits, q, with)
+		s, ok := t.replacement(hits, q, replacement)
 		if !ok || s.from < at {
 			return "", nil, ErrUnsafe
 		}
@@ -67,7 +67,7 @@ func Replace(kind, name, text string, q Query, chosen []int, with string) (strin
 		at = s.to
 	}
 	b.WriteString(text[at:])
-	if t != nil && !t.hasSameValues(parse(format, b.String())) {
+	if t != nil && !t.hasSameValues(parseTree(format, b.String())) {
 		return "", nil, ErrUnsafe
 	}
 	return b.String(), edits, nil
@@ -96,33 +96,33 @@ func (t *tree) hasSameValues(other *tree) bool {
 
 // replacement returns the change to the text for the hits in one value, or for one hit outside the
 // values. t is nil if the text has no keys.
-func (t *tree) replacement(hits []Hit, q Query, with string) (splice, bool) {
+func (t *tree) replacement(hits []Hit, q Query, replacement string) (splice, bool) {
 	n := hits[0].node
 	switch {
 	case n == nil:
-		raw, ok := hits[0].at.encodeReplacement(q.Value, with)
+		raw, ok := hits[0].at.encodeReplacement(q.Value, replacement)
 		return splice{hits[0].From, hits[0].To, raw}, ok
 	case q.Value == "":
-		n.value = with
-		return splice{n.from, n.to, n.gap + t.formatValue(n)}, true
+		n.value = replacement
+		return splice{n.from, n.to, n.missingSeparator + t.formatValue(n)}, true
 	case q.Match == MatchValue:
-		return t.rewrite(n, q.preferWords(n.value, q.occurrences(n.value)), q.Value, with)
+		return t.rewrite(n, q.preferWords(n.value, q.occurrences(n.value)), q.Value, replacement)
 	}
 	all := make([]occurrence, len(hits))
 	for i, h := range hits {
 		all[i] = h.at
 	}
-	return t.rewrite(n, all, q.Value, with)
+	return t.rewrite(n, all, q.Value, replacement)
 }
 
 // rewrite replaces occurrences in the value of a node, and returns the smallest change to the text.
-func (t *tree) rewrite(n *node, all []occurrence, old, with string) (splice, bool) {
+func (t *tree) rewrite(n *node, all []occurrence, old, replacement string) (splice, bool) {
 	places := t.locate(n, all)
 	var value, raw strings.Builder
 	inValue, inText := 0, n.from
 	escaped := map[string]string{}
 	for i, o := range all {
-		part, ok := o.encodeReplacement(old, with)
+		part, ok := o.encodeReplacement(old, replacement)
 		if !ok || value.Len() > MaxText {
 			return splice{}, false
 		}
@@ -148,21 +148,21 @@ func (t *tree) rewrite(n *node, all []occurrence, old, with string) (splice, boo
 func (t *tree) formatValue(n *node) string {
 	raw := t.escape(n.style, n.value)
 	switch n.style {
-	case property:
+	case styleProperty:
 		if strings.IndexAny(raw, " =:") == 0 {
 			return `\` + raw
 		}
 		return raw
-	case markup, cdata:
+	case styleMarkup, styleCDATA:
 		return raw
-	case singleQuoted:
+	case styleSingleQuoted:
 		raw = "'" + raw + "'"
 	default:
 	}
-	if n.style <= singleQuoted && t.decodesToValue(n, raw) {
+	if n.style <= styleSingleQuoted && t.decodesToValue(n, raw) {
 		return raw
 	}
-	return `"` + t.escape(doubleQuoted, n.value) + `"`
+	return `"` + t.escape(styleDoubleQuoted, n.value) + `"`
 }
 
 var (
@@ -187,18 +187,18 @@ func printsAsTyped(raw string) bool {
 // decodesToValue reports whether raw, written at the position of n, would be parsed as n.value.
 func (t *tree) decodesToValue(n *node, raw string) bool {
 	switch {
-	case n.style == block || n.style == cdata:
+	case n.style == styleBlock || n.style == styleCDATA:
 		return true // only reparsing the whole text can verify these
-	case n.style == markup:
+	case n.style == styleMarkup:
 		return html.UnescapeString(raw) == n.value
-	case n.style == property:
+	case n.style == styleProperty:
 		return strings.IndexAny(raw, " =:") != 0 && properties.Unescape(raw) == n.value
-	case n.style == plain && n.tag != strTag && boolOrNumber.MatchString(raw):
+	case n.style == stylePlain && n.tag != strTag && boolOrNumber.MatchString(raw):
 		return t.format == "json" || printsAsTyped(raw)
 	case t.format == "json":
 		var value string
-		return n.style == doubleQuoted && json.Unmarshal([]byte(raw), &value) == nil && value == n.value
-	case n.style == plain && (yaml11NonString.MatchString(raw) || n.parent.flow && strings.ContainsAny(raw, ",[]{}:?")):
+		return n.style == styleDoubleQuoted && json.Unmarshal([]byte(raw), &value) == nil && value == n.value
+	case n.style == stylePlain && (yaml11NonString.MatchString(raw) || n.parent.flow && strings.ContainsAny(raw, ",[]{}:?")):
 		return false
 	}
 	var doc yaml.Node
@@ -208,13 +208,13 @@ func (t *tree) decodesToValue(n *node, raw string) bool {
 // escape escapes a part of a value for the given style.
 func (t *tree) escape(s style, value string) string {
 	switch s {
-	case singleQuoted:
+	case styleSingleQuoted:
 		return strings.ReplaceAll(value, "'", "''")
-	case markup:
+	case styleMarkup:
 		return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", `"`, "&quot;", "'", "&apos;").Replace(value)
-	case doubleQuoted:
+	case styleDoubleQuoted:
 		return backslashEscape(value, `"\`, false)
-	case property: // keep an ASCII file ASCII, because Java may read it as Latin-1
+	case styleProperty: // keep an ASCII file ASCII, because Java may read it as Latin-1
 		return backslashEscape(value, `\`, !strings.ContainsFunc(t.text, func(c rune) bool { return c > unicode.MaxASCII }))
 	default:
 		return value

@@ -24,28 +24,28 @@ const (
 type style uint8
 
 const (
-	plain style = iota
-	singleQuoted
-	doubleQuoted
-	block
-	property
-	markup
-	cdata
-	alias
-	object
-	list
+	stylePlain style = iota
+	styleSingleQuoted
+	styleDoubleQuoted
+	styleBlock
+	styleProperty
+	styleMarkup
+	styleCDATA
+	styleAlias
+	styleObject
+	styleList
 )
 
 // node is a scalar, alias, object or list, with its byte offsets in the text.
 type node struct {
-	path     string
-	name     string // the key as written, including quotes
-	start    int    // offset of the key, or of the value if there is no key
-	from, to int    // byte range of the value
-	style    style
-	tag      string // the value's YAML type tag, such as !!str
-	value    string // the decoded value
-	gap      string // the separator to insert before a new value, if the key is not followed by one
+	path             string
+	name             string // the key as written, including quotes
+	start            int    // offset of the key, or of the value if there is no key
+	from, to         int    // byte range of the value
+	style            style
+	tag              string // the value's YAML type tag, such as !!str
+	value            string // the decoded value
+	missingSeparator string // the separator to insert before a new value, if the key is not followed by one
 
 	parent      *node
 	members     []*node
@@ -58,7 +58,7 @@ type node struct {
 	copyWhole bool   // the node is a list that is copied as one value
 }
 
-func (n *node) isScalar() bool { return n.style < alias }
+func (n *node) isScalar() bool { return n.style < styleAlias }
 
 // tree holds the nodes of a text in source order. Unlike valuesByPath, it records their offsets, so
 // that one value can be edited without reformatting the rest.
@@ -69,7 +69,7 @@ type tree struct {
 }
 
 // parseTree returns the tree of a text, or nil if the text cannot be parsed into keys.
-func parse(format, text string) *tree {
+func parseTree(format, text string) *tree {
 	read := map[string]func(*tree, int) bool{"yaml": (*tree).parseYAML, "json": (*tree).parseJSON, "properties": (*tree).parseProperties, "xml": (*tree).parseXML}[format]
 	t := &tree{format: format, text: text}
 	if read == nil || len(text) > MaxText || !read(t, len(text)-len(strings.TrimPrefix(text, bom))) {
@@ -83,26 +83,28 @@ func (t *tree) add(n *node) bool {
 	if t.nodes = append(t.nodes, n); n.parent != nil {
 		n.parent.members = append(n.parent.members, n)
 	}
-	return len(t.nodes) <= 2*MaxKeys && len(n.path) <= maxPath
+	return len(t.nodes) <= 2*MaxKeys && len(n.path) <= maxPathBytes
 }
 
 // skip returns the offset of the first byte, starting at offset, that is not in chars.
-func (t *tree) skip(at int, set string) int {
-	return len(t.text) - len(strings.TrimLeft(t.text[at:], set))
+func (t *tree) skip(offset int, chars string) int {
+	return len(t.text) - len(strings.TrimLeft(t.text[offset:], chars))
 }
 
 // indexAny returns the offset of the first byte, starting at offset, that is in chars, or the
 // text's length.
-func (t *tree) until(at int, set string) int {
-	if i := strings.IndexAny(t.text[at:], set); i >= 0 {
-		return at + i
+func (t *tree) indexAny(offset int, chars string) int {
+	if i := strings.IndexAny(t.text[offset:], chars); i >= 0 {
+		return offset + i
 	}
 	return len(t.text)
 }
 
 func (t *tree) lineStart(at int) int { return strings.LastIndexAny(t.text[:at], "\r\n") + 1 }
 
-func nextItemPath(of *node) string { return of.path + "[" + strconv.Itoa(len(of.members)) + "]" }
+func nextItemPath(parent *node) string {
+	return parent.path + "[" + strconv.Itoa(len(parent.members)) + "]"
+}
 
 // skipUncommented is like skip, but treats JSON comments as spaces.
 func (t *tree) skipUncommented(at int, set string) int {
@@ -132,11 +134,11 @@ func (t *tree) parseJSONValue(next func() (token json.Token, from, to int), n *n
 	}
 	switch v := token.(type) {
 	case string:
-		n.style, n.tag, n.value = doubleQuoted, strTag, v
+		n.style, n.tag, n.value = styleDoubleQuoted, strTag, v
 		return true
 	case json.Delim:
-		if n.style, n.flow = list, true; v == '{' {
-			n.style = object
+		if n.style, n.flow = styleList, true; v == '{' {
+			n.style = styleObject
 		}
 	default:
 		n.value = t.text[n.from:n.to]
@@ -144,7 +146,7 @@ func (t *tree) parseJSONValue(next func() (token json.Token, from, to int), n *n
 	}
 	for end := n.to; !strings.ContainsRune("]}", rune(t.uncommented[t.skipUncommented(end, spaces)])); {
 		m := &node{parent: n, path: nextItemPath(n)}
-		if n.style == object {
+		if n.style == styleObject {
 			key, from, to := next()
 			name, _ := key.(string)
 			m.path, m.name, m.start = joinPath(n.path, name), t.text[from:to], from
@@ -162,10 +164,10 @@ func (t *tree) parseProperties(begin int) bool {
 	for e := range properties.Entries(t.text[begin:]) {
 		n := &node{
 			path: properties.Join(e.RawKey), name: e.RawKey, start: begin + e.Start, from: begin + e.ValueStart, to: begin + e.End,
-			style: property, tag: strTag, value: properties.Unescape(e.RawValue),
+			style: styleProperty, tag: strTag, value: properties.Unescape(e.RawValue),
 		}
 		if e.ValueStart == e.Start+len(e.RawKey) {
-			n.gap = "="
+			n.missingSeparator = "="
 		}
 		if !t.add(n) {
 			return false
@@ -191,7 +193,7 @@ func (t *tree) parseXML(begin int) bool {
 		switch v := token.(type) {
 		case xml.StartElement:
 			path = joinPath(path, v.Name.Local)
-			open, ok = append(open, path), len(open) <= maxDepth && len(path) <= maxPath
+			open, ok = append(open, path), len(open) <= maxDepth && len(path) <= maxPathBytes
 			for _, m := range xmlAttribute.FindAllStringSubmatchIndex(t.text[from:to], -1) {
 				ok = ok && t.addMarkup(path+"@"+t.text[from+m[2]:from+m[3]], from+m[4]+1, from+m[5]-1)
 			}
@@ -209,12 +211,12 @@ func (t *tree) addCharData(path string, from, to int) bool {
 	raw := strings.Trim(t.text[from:to], spaces)
 	if strings.HasPrefix(raw, opens) && strings.HasSuffix(raw, closes) {
 		from, to = from+len(opens), to-len(closes)
-		return t.add(&node{path: path, start: from, from: from, to: to, style: cdata, tag: strTag, value: t.text[from:to]})
+		return t.add(&node{path: path, start: from, from: from, to: to, style: styleCDATA, tag: strTag, value: t.text[from:to]})
 	}
 	from = t.skip(from, spaces)
 	return raw == "" || t.addMarkup(path, from, from+len(raw))
 }
 
 func (t *tree) addMarkup(path string, from, to int) bool {
-	return t.add(&node{path: path, start: from, from: from, to: to, style: markup, tag: strTag, value: html.UnescapeString(t.text[from:to])})
+	return t.add(&node{path: path, start: from, from: from, to: to, style: styleMarkup, tag: strTag, value: html.UnescapeString(t.text[from:to])})
 }

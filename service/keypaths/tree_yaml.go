@@ -63,18 +63,18 @@ func (r *yamlReader) seek(y *yaml.Node) int {
 
 // skipTrivia advances from offset past comments, bytes in chars, and words that start with a byte
 // in prefixes, such as anchors and tags. It returns the new offset.
-func (r *yamlReader) skipTrivia(at int, set, prefixes string) int {
-	for at = r.skip(at, set); at < len(r.text); at = r.skip(at, set) {
-		switch c := r.text[at]; {
+func (r *yamlReader) skipTrivia(offset int, chars, prefixes string) int {
+	for offset = r.skip(offset, chars); offset < len(r.text); offset = r.skip(offset, chars) {
+		switch c := r.text[offset]; {
 		case c == '#':
-			at = r.until(at, "\r\n")
+			offset = r.indexAny(offset, "\r\n")
 		case strings.IndexByte(prefixes, c) >= 0:
-			at = r.until(at, spaces)
+			offset = r.indexAny(offset, spaces)
 		default:
-			return at
+			return offset
 		}
 	}
-	return at
+	return offset
 }
 
 func (r *yamlReader) read(y *yaml.Node, n *node, depth int) bool {
@@ -87,7 +87,7 @@ func (r *yamlReader) read(y *yaml.Node, n *node, depth int) bool {
 	}
 	switch y.Kind {
 	case yaml.AliasNode:
-		n.style, n.value, n.pinned, n.to = alias, "*"+y.Value, true, n.from+1+len(y.Value)
+		n.style, n.value, n.pinned, n.to = styleAlias, "*"+y.Value, true, n.from+1+len(y.Value)
 		return n.to <= len(r.text)
 	case yaml.ScalarNode:
 		return r.readScalar(y, n)
@@ -98,14 +98,14 @@ func (r *yamlReader) read(y *yaml.Node, n *node, depth int) bool {
 
 func (r *yamlReader) readMembers(y *yaml.Node, n *node, depth int) bool {
 	n.from = r.skipTrivia(n.from, spaces, "&!")
-	n.style, n.flow, n.to = list, y.Style&yaml.FlowStyle != 0, n.from+1
+	n.style, n.flow, n.to = styleList, y.Style&yaml.FlowStyle != 0, n.from+1
 	n.column = len(strings.TrimPrefix(r.text[r.lineStart(n.from):n.from], bom))
 	if y.Kind == yaml.MappingNode {
-		n.style = object
+		n.style = styleObject
 	}
 	for i := 0; i < len(y.Content); i++ {
 		m := &node{parent: n, path: nextItemPath(n)}
-		if n.style == object {
+		if n.style == styleObject {
 			key, k := y.Content[i], &node{}
 			if k.from = r.seek(key); key.Kind != yaml.ScalarNode || !r.readScalar(key, k) || k.from == k.to {
 				return false
@@ -128,7 +128,7 @@ func (r *yamlReader) readMembers(y *yaml.Node, n *node, depth int) bool {
 func (r *yamlReader) readScalar(y *yaml.Node, n *node) bool {
 	n.tag, n.value = y.ShortTag(), y.Value
 	if y.Value == "" && y.Style&^yaml.TaggedStyle == 0 {
-		n.to, n.gap, n.pinned = n.from, " ", n.pinned || y.Anchor != ""
+		n.to, n.missingSeparator, n.pinned = n.from, " ", n.pinned || y.Anchor != ""
 		return true
 	}
 	if n.from = r.skipTrivia(n.from, spaces, "&!"); n.from == len(r.text) {
@@ -136,13 +136,13 @@ func (r *yamlReader) readScalar(y *yaml.Node, n *node) bool {
 	}
 	switch n.to = n.from; {
 	case y.Style&yaml.DoubleQuotedStyle != 0:
-		n.style = doubleQuoted
+		n.style = styleDoubleQuoted
 		return r.scanQuoted(n, '"')
 	case y.Style&yaml.SingleQuotedStyle != 0:
-		n.style = singleQuoted
+		n.style = styleSingleQuoted
 		return r.scanQuoted(n, '\'')
 	case y.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0:
-		n.style, n.to = block, r.until(n.from, "\r\n")
+		n.style, n.to = styleBlock, r.indexAny(n.from, "\r\n")
 		n.pinned = n.pinned || strings.Contains(r.text[n.from:n.to], "#") // replacing the value would drop the header's comment
 	}
 	for word := range strings.FieldsFuncSeq(y.Value, func(c rune) bool { return strings.ContainsRune(spaces, c) }) {

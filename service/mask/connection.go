@@ -17,14 +17,14 @@ const maxCredentialsLength = 4096
 // connectionScanner finds the passwords in URLs and connection strings. It hides only the password,
 // so the host stays visible and the enclosing value keeps its quotes.
 type connectionScanner struct {
-	m       *Masker
+	masker  *Masker
 	text    string
 	isValue bool // text is a single decoded value, not a document
 	spans   []span
 	// remainingText is a copy of text in which the secret words of connection strings are
 	// misspelled, so that the line scanner does not mistake them for keys and hide the rest of the
 	// line.
-	rest []byte
+	remainingText []byte
 
 	line   string // the current line, including its continuation lines
 	offset int    // offset of line in text
@@ -40,8 +40,8 @@ type valueRange struct {
 // findInConnections returns the passwords of the connection strings in text, and a copy of text of
 // the same length for the other scanners. A parameter whose end is uncertain is left to those
 // scanners.
-func (m *Masker) findInConnections(text string, bare bool) (_ []span, rest string) {
-	c := connectionScanner{m: m, text: text, isValue: bare && !strings.Contains(text, "\n")}
+func (m *Masker) findInConnections(text string, isValue bool) (_ []span, rest string) {
+	c := connectionScanner{masker: m, text: text, isValue: isValue && !strings.Contains(text, "\n")}
 	start, end := 0, 0
 	for line := range strings.Lines(text) {
 		if end += len(line); end < len(text) && properties.IsContinued(line) {
@@ -50,10 +50,10 @@ func (m *Masker) findInConnections(text string, bare bool) (_ []span, rest strin
 		c.scanLine(start, end)
 		start = end
 	}
-	if c.rest == nil {
+	if c.remainingText == nil {
 		return c.spans, text
 	}
-	return c.spans, string(c.rest)
+	return c.spans, string(c.remainingText)
 }
 
 func (c *connectionScanner) scanLine(from, to int) {
@@ -100,19 +100,19 @@ func (c *connectionScanner) valueAt(i int) valueRange {
 func (c *connectionScanner) hide(from, to int) {
 	c.spans = append(c.spans, span{from: c.offset + from, to: c.offset + to})
 	if !strings.ContainsAny(c.line[from:to], "= \t") { // otherwise it may include the key of another secret
-		c.claim(from, to)
+		c.excludeFromScan(from, to)
 	}
 }
 
 // excludeFromScan prevents the other scanners from finding secret words in a part of the line.
-func (c *connectionScanner) claim(from, to int) {
+func (c *connectionScanner) excludeFromScan(from, to int) {
 	part := c.line[from:to]
-	for _, at := range slices.Concat(c.m.keyword.FindAllStringIndex(part, -1), suffixWord.FindAllStringIndex(part, -1)) {
-		if c.rest == nil {
-			c.rest = []byte(c.text)
+	for _, at := range slices.Concat(c.masker.keyword.FindAllStringIndex(part, -1), suffixWord.FindAllStringIndex(part, -1)) {
+		if c.remainingText == nil {
+			c.remainingText = []byte(c.text)
 		}
 		_, size := utf8.DecodeLastRuneInString(part[:at[1]])
-		copy(c.rest[c.offset+from+at[1]-size:], strings.Repeat("x", size))
+		copy(c.remainingText[c.offset+from+at[1]-size:], strings.Repeat("x", size))
 	}
 }
 
@@ -142,13 +142,13 @@ func (c *connectionScanner) scanURLs() {
 		}
 		url := c.line[from:to]
 		if user := urlUser.FindString(url); user != "" && !urlPort.MatchString(url[len(user):]) && c.hideUserinfo(from+len(user), to, v) {
-			c.claim(from, from+len(user))
+			c.excludeFromScan(from, from+len(user))
 			continue
 		}
 		if token := urlToken.FindStringSubmatch(url); token != nil && isToken(c.line[at[2]:at[3]], token[1]) {
 			c.hide(from, from+len(token[1]))
 		}
-		c.claim(from, from+len(urlHost.FindString(url)))
+		c.excludeFromScan(from, from+len(urlHost.FindString(url)))
 	}
 }
 
@@ -184,7 +184,7 @@ func (c *connectionScanner) hideUserinfo(from, to int, v valueRange) bool {
 	if !reference.MatchString(t[:last]) {
 		c.hide(from, from+last)
 	}
-	c.claim(from+last+1, from+last+1+len(urlHost.FindString(t[last+1:])))
+	c.excludeFromScan(from+last+1, from+last+1+len(urlHost.FindString(t[last+1:])))
 	return true
 }
 
@@ -261,7 +261,7 @@ func (c *connectionScanner) scanParameters() {
 	firstSeparator, done := strings.IndexAny(c.line, "=:<"), 0
 	for _, at := range parameter.FindAllStringSubmatchIndex(c.line, -1) {
 		name, from := at[2], at[1]
-		if name < done || !c.m.isSecret("", c.line[name:at[3]]) {
+		if name < done || !c.masker.isSecret("", c.line[name:at[3]]) {
 			continue
 		}
 		v := c.valueAt(name)
@@ -269,7 +269,7 @@ func (c *connectionScanner) scanParameters() {
 			continue
 		}
 		if end := c.hideParameter(from, v, c.separatorAfter(name, v)); end >= 0 {
-			c.claim(name, end)
+			c.excludeFromScan(name, end)
 			done = end
 		} else if !v.closed {
 			return // the line scanner hides the rest of the line

@@ -14,8 +14,8 @@ func (m *Masker) findInJSON(text string) ([]span, bool) {
 	if t := strings.TrimLeft(text, " \t\r\n"); t == "" || t[0] != '{' && t[0] != '[' || !json.Valid([]byte(text)) {
 		return nil, false
 	}
-	w := jsonScanner{m: m, text: text, in: json.NewDecoder(strings.NewReader(text))}
-	w.in.UseNumber()
+	w := jsonScanner{masker: m, text: text, decoder: json.NewDecoder(strings.NewReader(text))}
+	w.decoder.UseNumber()
 	for w.next() {
 	}
 	return w.spans, true
@@ -35,58 +35,58 @@ type jsonFrame struct {
 
 // jsonScanner reads a JSON document token by token and collects its secrets.
 type jsonScanner struct {
-	m     *Masker
-	text  string
-	in    *json.Decoder
-	stack []jsonFrame
-	spans []span
-	at    int // the end of the last token
+	masker  *Masker
+	text    string
+	decoder *json.Decoder
+	stack   []jsonFrame
+	spans   []span
+	at      int // the end of the last token
 }
 
 // next processes one token. It returns false at the end of the document.
-func (w *jsonScanner) next() bool {
-	t, err := w.in.Token()
+func (s *jsonScanner) next() bool {
+	t, err := s.decoder.Token()
 	if err != nil { // must be EOF, because the document is valid
 		return false
 	}
-	from := w.at
-	for isSpace(w.text[from]) || w.text[from] == ',' || w.text[from] == ':' {
+	from := s.at
+	for isSpace(s.text[from]) || s.text[from] == ',' || s.text[from] == ':' {
 		from++
 	}
-	w.at = int(w.in.InputOffset())
+	s.at = int(s.decoder.InputOffset())
 	switch t := t.(type) {
 	case json.Delim:
 		if t == '{' || t == '[' {
-			w.openContainer(t == '{', from)
+			s.openContainer(t == '{', from)
 		} else {
-			w.closeContainer()
+			s.closeContainer()
 		}
 	case string:
-		if top := w.top(); top != nil && top.object && !top.expectsValue {
+		if top := s.top(); top != nil && top.object && !top.expectsValue {
 			top.key, top.expectsValue = t, true
 			if !top.hidden && strings.Contains(t, "@") {
-				passwords, _ := w.m.findInConnections(t, true)
-				w.hideParts(t, from, top.path, passwords)
+				passwords, _ := s.masker.findInConnections(t, true)
+				s.hideParts(t, from, top.path, passwords)
 			}
 			return true
 		}
-		w.handleScalar(t, from)
+		s.handleScalar(t, from)
 	default: // a number, a boolean or null
-		w.handleScalar("", from)
+		s.handleScalar("", from)
 	}
 	return true
 }
 
-func (w *jsonScanner) top() *jsonFrame {
-	if len(w.stack) == 0 {
+func (s *jsonScanner) top() *jsonFrame {
+	if len(s.stack) == 0 {
 		return nil
 	}
-	return &w.stack[len(w.stack)-1]
+	return &s.stack[len(s.stack)-1]
 }
 
 // nextPath returns the path of the next value, and whether that value is secret.
-func (w *jsonScanner) nextPath() (path string, hidden bool) {
-	top := w.top()
+func (s *jsonScanner) nextPath() (path string, hidden bool) {
+	top := s.top()
 	if top == nil {
 		return "", false
 	}
@@ -96,36 +96,36 @@ func (w *jsonScanner) nextPath() (path string, hidden bool) {
 			path += "."
 		}
 		path += top.key
-		hidden = hidden || w.m.isSecret(top.path, top.key)
+		hidden = hidden || s.masker.isSecret(top.path, top.key)
 	}
 	return path, hidden
 }
 
-func (w *jsonScanner) openContainer(object bool, from int) {
-	path, hidden := w.nextPath()
-	if top := w.top(); top != nil {
+func (s *jsonScanner) openContainer(object bool, from int) {
+	path, hidden := s.nextPath()
+	if top := s.top(); top != nil {
 		if top.object && hidden && !top.hidden { // the container is one secret; closeContainer sets its end
-			w.spans = append(w.spans, span{from: from, to: -1, path: path, quote: `"`})
+			s.spans = append(s.spans, span{from: from, to: -1, path: path, quote: `"`})
 		}
 		top.expectsValue = false
 	}
-	w.stack = append(w.stack, jsonFrame{from: from, path: path, object: object, hidden: hidden})
+	s.stack = append(s.stack, jsonFrame{from: from, path: path, object: object, hidden: hidden})
 }
 
-func (w *jsonScanner) closeContainer() {
-	top := *w.top()
-	w.stack = w.stack[:len(w.stack)-1]
+func (s *jsonScanner) closeContainer() {
+	top := *s.top()
+	s.stack = s.stack[:len(s.stack)-1]
 	if top.namesSecret {
-		w.spans = append(w.spans, top.values...)
+		s.spans = append(s.spans, top.values...)
 	}
-	outer := w.top()
+	outer := s.top()
 	if outer != nil && outer.object && !top.hidden && isValueKey(outer.key) {
-		outer.values = append(outer.values, span{top.from, w.at, top.path, `"`})
+		outer.values = append(outer.values, span{top.from, s.at, top.path, `"`})
 	}
 	if top.hidden && (outer == nil || !outer.hidden) {
-		for i := len(w.spans) - 1; i >= 0; i-- {
-			if w.spans[i].to < 0 {
-				w.spans[i].to = w.at
+		for i := len(s.spans) - 1; i >= 0; i-- {
+			if s.spans[i].to < 0 {
+				s.spans[i].to = s.at
 				break
 			}
 		}
@@ -133,55 +133,55 @@ func (w *jsonScanner) closeContainer() {
 }
 
 // handleScalar handles a value that is neither an object nor an array.
-func (w *jsonScanner) handleScalar(t string, from int) {
-	path, hidden := w.nextPath()
-	raw := w.text[from:w.at]
-	s := span{from, w.at, path, `"`}
-	top := w.top()
+func (s *jsonScanner) handleScalar(t string, from int) {
+	path, hidden := s.nextPath()
+	raw := s.text[from:s.at]
+	secret := span{from, s.at, path, `"`}
+	top := s.top()
 	if top != nil {
 		defer func() { top.expectsValue = false }()
 	}
 	var passwords []span
-	if !hidden && w.m.mayHaveSecrets(t) {
+	if !hidden && s.masker.mayHaveSecrets(t) {
 		var rest string
-		passwords, rest = w.m.findInConnections(t, true)
-		hidden = w.m.containsSecrets(rest)
+		passwords, rest = s.masker.findInConnections(t, true)
+		hidden = s.masker.containsSecrets(rest)
 	}
 	if !hidden {
-		w.hideParts(t, from, path, passwords)
+		s.hideParts(t, from, path, passwords)
 	}
 	switch {
 	case raw == "null" || raw == `""` || top != nil && top.hidden: // empty, or hidden together with its object
 	case hidden:
-		w.spans = append(w.spans, s)
-	case top != nil && top.object && isNameKey(top.key) && w.m.isSecret("", t):
+		s.spans = append(s.spans, secret)
+	case top != nil && top.object && isNameKey(top.key) && s.masker.isSecret("", t):
 		top.namesSecret = true
 	case top != nil && top.object && isValueKey(top.key):
-		top.values = append(top.values, s)
+		top.values = append(top.values, secret)
 	}
 }
 
 // hideParts hides parts of the decoded string t, whose opening quote is at from.
-func (w *jsonScanner) hideParts(t string, from int, path string, parts []span) {
+func (s *jsonScanner) hideParts(t string, from int, path string, parts []span) {
 	decoded, raw := 0, from+1
 	rawOffset := func(offset int) int {
 		for decoded < offset {
 			r, size := utf8.DecodeRuneInString(t[decoded:])
 			decoded += size
 			switch {
-			case strings.HasPrefix(w.text[raw:], `\u`):
+			case strings.HasPrefix(s.text[raw:], `\u`):
 				size = len(`\u0000`) * utf16.RuneLen(r)
-			case w.text[raw] == '\\':
+			case s.text[raw] == '\\':
 				size = len(`\n`)
 			default:
-				_, size = utf8.DecodeRuneInString(w.text[raw:])
+				_, size = utf8.DecodeRuneInString(s.text[raw:])
 			}
 			raw += size
 		}
 		return raw
 	}
-	for _, s := range mergeSpans(t, parts) {
-		w.spans = append(w.spans, span{from: rawOffset(s.from), to: rawOffset(s.to), path: path})
+	for _, part := range mergeSpans(t, parts) {
+		s.spans = append(s.spans, span{from: rawOffset(part.from), to: rawOffset(part.to), path: path})
 	}
 }
 

@@ -14,12 +14,12 @@ const pemHeader = "-----BEGIN"
 
 // lineScanner finds secrets line by line, without knowing the text's format.
 type lineScanner struct {
-	m        *Masker
-	text     string
-	lines    []line
-	depth    int // number of brackets open before the current line
-	spans    []span
-	searched int // the last line that hideSiblingValues has searched
+	masker           *Masker
+	text             string
+	lines            []line
+	depth            int // number of brackets open before the current line
+	spans            []span
+	lastSearchedLine int // the last line that hideSiblingValues has searched
 }
 
 // line describes one line of a text, excluding its newline.
@@ -37,7 +37,7 @@ type line struct {
 // findInLines finds the secrets in any line-based format: properties, YAML, TOML, INI, invalid
 // JSON, scripts and prose.
 func (m *Masker) findInLines(text string) []span {
-	l := lineScanner{m: m, text: text, lines: splitLines(text)}
+	l := lineScanner{masker: m, text: text, lines: splitLines(text)}
 	for i := 0; i < len(l.lines); i++ {
 		last := l.scanLine(i)
 		for ; ; i++ { // skip the hidden lines, but still count their brackets
@@ -66,21 +66,21 @@ func (l *lineScanner) scanLine(i int) int {
 		return l.hidePEM(i, at)
 	}
 	hasSuffix := suffixWord.MatchString(t)
-	if !hasSuffix && !strings.Contains(t, `\`) && !l.m.keyword.MatchString(t) { // most lines need only this check
+	if !hasSuffix && !strings.Contains(t, `\`) && !l.masker.keyword.MatchString(t) { // most lines need only this check
 		return i
 	}
-	if l.m.section.MatchString(t) {
+	if l.masker.section.MatchString(t) {
 		return l.hide(i, n.to, l.sectionEnd(i), strings.Trim(strings.TrimSpace(t), "[]"))
 	}
-	if l.m.explicitKey.MatchString(t) {
-		return l.hide(i, n.to, l.blockEnd(i, n.column-1, true), l.m.keyword.FindString(t))
+	if l.masker.explicitKey.MatchString(t) {
+		return l.hide(i, n.to, l.blockEnd(i, n.column-1, true), l.masker.keyword.FindString(t))
 	}
-	if at := l.m.nameEntry.FindStringIndex(t); at != nil {
-		l.hideSiblingValues(i, at[1], l.path(i, l.m.keyword.FindString(t)))
+	if at := l.masker.nameEntry.FindStringIndex(t); at != nil {
+		l.hideSiblingValues(i, at[1], l.path(i, l.masker.keyword.FindString(t)))
 	}
 	from, path := l.findSecretValue(t)
 	if hasSuffix {
-		if name, end := l.m.findSuffix(suffixReference, t, ""); end >= 0 {
+		if name, end := l.masker.findSuffix(suffixReference, t, ""); end >= 0 {
 			l.hideSiblingValues(i, end-1, l.path(i, name))
 		}
 		if name, at := l.suffixValue(i, t); at >= 0 && (from < 0 || at < from) {
@@ -97,11 +97,11 @@ func (l *lineScanner) scanLine(i int) int {
 // offset of its value in t. The offset is -1 if there is no such name.
 func (l *lineScanner) suffixValue(i int, t string) (name string, from int) {
 	if at := suffixDirective.FindStringSubmatchIndex(t); at != nil {
-		if name = t[at[2]:at[3]]; !forwarding.MatchString(name) && l.m.hasSecretSuffix("", name) {
+		if name = t[at[2]:at[3]]; !forwarding.MatchString(name) && l.masker.hasSecretSuffix("", name) {
 			return name, at[3]
 		}
 	}
-	return l.m.findSuffix(suffixEntry, t, l.parentName(i))
+	return l.masker.findSuffix(suffixEntry, t, l.parentName(i))
 }
 
 // valueEntry matches a key such as "value:", whose meaning is given by a sibling such as "name:".
@@ -119,7 +119,7 @@ func (l *lineScanner) hideSiblingValues(i, at int, path string) {
 	if rest := l.text[n.from+at : n.to]; valueEntry.MatchString(rest) {
 		l.hide(i, n.from+at, i, path)
 	}
-	if i < l.searched { // this block is part of a block that was already searched
+	if i < l.lastSearchedLine { // this block is part of a block that was already searched
 		return
 	}
 	var last int
@@ -128,7 +128,7 @@ func (l *lineScanner) hideSiblingValues(i, at int, path string) {
 	} else {
 		last = l.blockEnd(i, n.column-1, false)
 	}
-	l.searched = last
+	l.lastSearchedLine = last
 	for j := i + 1; j <= last; j++ {
 		if at := valueEntry.FindStringIndex(l.text[l.lines[j].from:l.lines[j].to]); at != nil {
 			from := l.lines[j].from + at[1]
@@ -157,14 +157,14 @@ func unescapeKey(name string) string {
 // is -1 if there is none.
 func (l *lineScanner) findSecretValue(t string) (from int, path string) {
 	from = -1
-	if at := l.m.key.FindStringIndex(t); at != nil {
+	if at := l.masker.key.FindStringIndex(t); at != nil {
 		from, path = at[1], nameAt(t, at[0])
 	}
-	if at := l.m.directive.FindStringIndex(t); at != nil && (from < 0 || at[1] < from) && at[1] < len(t) && t[at[1]] != ':' && t[at[1]] != '=' {
-		from, path = at[1], nameAt(t, l.m.keyword.FindStringIndex(t)[0])
+	if at := l.masker.directive.FindStringIndex(t); at != nil && (from < 0 || at[1] < from) && at[1] < len(t) && t[at[1]] != ':' && t[at[1]] != '=' {
+		from, path = at[1], nameAt(t, l.masker.keyword.FindStringIndex(t)[0])
 	}
 	if at := escapedKey.FindStringIndex(t); at != nil && (from < 0 || at[1] < from) {
-		if name := unescapeKey(t[:at[1]-1]); l.m.keyword.MatchString(name) {
+		if name := unescapeKey(t[:at[1]-1]); l.masker.keyword.MatchString(name) {
 			from, path = at[1], strings.Trim(name, ` "'`)
 		}
 	}
@@ -184,22 +184,22 @@ func nameAt(t string, i int) string {
 
 // hide adds a span from offset from in line i to the end of lastLine. It returns the last line that
 // it covers.
-func (l *lineScanner) hide(i, from, last int, path string) int {
-	s := span{from: from, to: l.lines[last].to, path: path}
+func (l *lineScanner) hide(i, from, lastLine int, path string) int {
+	s := span{from: from, to: l.lines[lastLine].to, path: path}
 	v := strings.TrimLeft(l.text[s.from:s.to], " \t")
 	if v != "" && (v[0] == '"' || v[0] == '\'') {
 		s.quote = v[:1]
 	}
-	if last == i {
+	if lastLine == i {
 		s.to = l.lines[i].from + valueEnd(l.text[l.lines[i].from:s.to], from-l.lines[i].from)
 	}
-	if last > i && strings.TrimSpace(l.text[from:l.lines[i].to]) == "" && l.lines[i+1].dashed { // keep the dash, which YAML needs if the list is not indented
+	if lastLine > i && strings.TrimSpace(l.text[from:l.lines[i].to]) == "" && l.lines[i+1].dashed { // keep the dash, which YAML needs if the list is not indented
 		s.from = min(s.to, l.lines[i+1].from+l.lines[i+1].column)
 	}
 	if strings.TrimSpace(l.text[s.from:s.to]) != "" {
 		l.spans = append(l.spans, s)
 	}
-	return max(i, last)
+	return max(i, lastLine)
 }
 
 // hidePEM hides a PEM block through its END line, or through the end of the text if that line is
@@ -227,7 +227,7 @@ func (l *lineScanner) sectionEnd(i int) int {
 // blockEnd returns the last line of the block after line i that is indented by more than column.
 // Blank lines and comments do not end the block. If includeListItems is set, list items that start
 // in that column are included.
-func (l *lineScanner) blockEnd(i, column int, dashes bool) int {
+func (l *lineScanner) blockEnd(i, column int, includeListItems bool) int {
 	last := i
 	for j := i + 1; j < len(l.lines); j++ {
 		n := &l.lines[j]
@@ -238,7 +238,7 @@ func (l *lineScanner) blockEnd(i, column int, dashes bool) int {
 		if n.dashed {
 			at = n.column - len(strings.TrimLeft(l.text[n.from:n.from+n.column], " \t"))
 		}
-		if at <= column && (!dashes || !n.dashed || at < column) {
+		if at <= column && (!includeListItems || !n.dashed || at < column) {
 			if n.comment { // an unindented comment can be inside the block
 				continue
 			}
@@ -316,29 +316,29 @@ type nestingTracker struct {
 	depth    int
 }
 
-func (r *nestingTracker) read(t string) {
+func (n *nestingTracker) read(t string) {
 	open := true // a quote at this position starts a string
 	for k := 0; k < len(t); k++ {
-		if r.quote != "" {
-			k += r.readQuoted(t[k:])
+		if n.quote != "" {
+			k += n.readQuoted(t[k:])
 			continue
 		}
 		switch c := t[k]; c {
 		case '"', '\'', '`':
 			if open {
-				r.quote = t[k : k+1]
-				if strings.HasPrefix(t[k:], strings.Repeat(r.quote, 3)) {
-					r.quote = t[k : k+3]
+				n.quote = t[k : k+1]
+				if strings.HasPrefix(t[k:], strings.Repeat(n.quote, 3)) {
+					n.quote = t[k : k+3]
 					k += 2
 				}
 			}
 			open = false
 		case '{', '[':
-			if open = true; r.brackets {
-				r.depth++
+			if open = true; n.brackets {
+				n.depth++
 			}
 		case '}', ']':
-			r.depth = max(0, r.depth-1)
+			n.depth = max(0, n.depth-1)
 			open = false
 		default:
 			open = strings.IndexByte(" \t,:=!&|>(", c) >= 0
@@ -348,14 +348,14 @@ func (r *nestingTracker) read(t string) {
 
 // readQuoted consumes the first byte of t inside a quoted string, and returns the number of
 // additional bytes to skip.
-func (r *nestingTracker) readQuoted(t string) int {
+func (n *nestingTracker) readQuoted(t string) int {
 	switch {
-	case t[0] == '\\' && r.quote[0] != '\'':
+	case t[0] == '\\' && n.quote[0] != '\'':
 		return 1
-	case strings.HasPrefix(t, r.quote):
-		n := len(r.quote) - 1
-		r.quote = ""
-		return n
+	case strings.HasPrefix(t, n.quote):
+		skip := len(n.quote) - 1
+		n.quote = ""
+		return skip
 	}
 	return 0
 }

@@ -41,8 +41,8 @@ var (
 
 // isSecret reports whether the key with the given name has a secret value. The parentPath is the
 // path of the enclosing key, and may be empty.
-func (m *Masker) isSecret(parent, name string) bool {
-	return m.keyword.MatchString(name) || m.hasSecretSuffix(parent, name)
+func (m *Masker) isSecret(parentPath, name string) bool {
+	return m.keyword.MatchString(name) || m.hasSecretSuffix(parentPath, name)
 }
 
 // hasSecretSuffix reports whether name ends in "pass" or "key" and denotes a secret.

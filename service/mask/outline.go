@@ -116,10 +116,10 @@ func (l *lineScanner) commentIndent(i int) int {
 
 // commentBlock returns the last of the comment lines after line i whose content is indented by more
 // than column. If includeListItems is set, list items that start in that column are included.
-func (l *lineScanner) commentBlock(i, column int, dashes bool) int {
+func (l *lineScanner) commentBlock(i, column int, includeListItems bool) int {
 	for ; i+1 < len(l.lines); i++ {
 		indent := l.commentIndent(i + 1)
-		item := dashes && indent == column && strings.HasPrefix(l.text[l.lines[i+1].from+indent:], "- ")
+		item := includeListItems && indent == column && strings.HasPrefix(l.text[l.lines[i+1].from+indent:], "- ")
 		if indent <= column && !item {
 			break
 		}

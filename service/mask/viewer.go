@@ -12,17 +12,17 @@ import (
 // Viewer shows configs to one user. It masks their secrets unless the user has permission to reveal
 // them.
 type Viewer struct {
-	masker   *Masker // nil if masking is disabled
-	hide     bool    // mask secrets even if the user may reveal them
-	allows   func(auth.Resource, auth.Action) bool
-	onReveal func(secrets auth.Resource, paths []string) // called when secrets are revealed; may be nil
+	masker     *Masker // nil if masking is disabled
+	alwaysMask bool    // mask secrets even if the user may reveal them
+	isAllowed  func(auth.Resource, auth.Action) bool
+	onReveal   func(secrets auth.Resource, paths []string) // called when secrets are revealed; may be nil
 }
 
 // Viewer returns the Viewer for a user whose permissions the isAllowed function checks. If
 // alwaysMask is set, secrets are masked even if the user may reveal them. A nil Masker disables
 // masking.
-func (m *Masker) Viewer(allows func(auth.Resource, auth.Action) bool, hide bool) Viewer {
-	return Viewer{masker: m, hide: hide, allows: allows}
+func (m *Masker) Viewer(isAllowed func(auth.Resource, auth.Action) bool, alwaysMask bool) Viewer {
+	return Viewer{masker: m, alwaysMask: alwaysMask, isAllowed: isAllowed}
 }
 
 // Telling returns a copy of v that calls onReveal with the key paths whenever it reveals secrets.
@@ -35,10 +35,10 @@ func (v Viewer) Telling(onReveal func(secrets auth.Resource, paths []string)) Vi
 func (v Viewer) Masks() bool { return v.masker != nil }
 
 // MayReveal reports whether the user may see the secrets of a config.
-func (v Viewer) MayReveal(k config.Key) bool { return v.allows(config.Secrets(k), auth.Read) }
+func (v Viewer) MayReveal(k config.Key) bool { return v.isAllowed(config.Secrets(k), auth.Read) }
 
 // Hides reports whether the config's secrets are masked for this user.
-func (v Viewer) Hides(k config.Key) bool { return v.masker != nil && (v.hide || !v.MayReveal(k)) }
+func (v Viewer) Hides(k config.Key) bool { return v.masker != nil && (v.alwaysMask || !v.MayReveal(k)) }
 
 // Show returns a config's content, masked if Hides reports true.
 func (v Viewer) Show(k config.Key, content string) string {

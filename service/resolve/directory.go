@@ -39,7 +39,7 @@ type Directory struct {
 type serviceEntry struct {
 	key                       naming.Key
 	service, group, namespace spelling
-	unique                    string
+	uniqueLabel               string
 	addresses                 []netip.Addr         // sorted
 	pool                      atomic.Pointer[pool] // cached pool of the latest View
 }
@@ -63,34 +63,34 @@ func (d *Directory) Put(k naming.Key, instances []*naming.Instance) {
 	slices.SortFunc(addresses, netip.Addr.Compare)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	l := d.byKey[k]
-	if l == nil {
-		l = &serviceEntry{key: k, service: newSpelling(k.Service, true), group: newSpelling(k.Group, false), namespace: newSpelling(k.Namespace, false), unique: UniqueLabel(k)}
-		d.byKey[k] = l
-		for _, name := range append(l.service.forms(), l.unique) {
-			d.byName[name] = append(d.byName[name], l)
+	entry := d.byKey[k]
+	if entry == nil {
+		entry = &serviceEntry{key: k, service: newSpelling(k.Service, true), group: newSpelling(k.Group, false), namespace: newSpelling(k.Namespace, false), uniqueLabel: UniqueLabel(k)}
+		d.byKey[k] = entry
+		for _, name := range append(entry.service.forms(), entry.uniqueLabel) {
+			d.byName[name] = append(d.byName[name], entry)
 		}
-		d.countParents(l, 1)
-		d.countQualifiers(l, 1)
+		d.countParents(entry, 1)
+		d.countQualifiers(entry, 1)
 	}
-	d.setAddresses(l, slices.Compact(addresses))
+	d.setAddresses(entry, slices.Compact(addresses))
 }
 
 // Remove removes a service, if it exists.
 func (d *Directory) Remove(k naming.Key) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	l := d.byKey[k]
-	if l == nil {
+	entry := d.byKey[k]
+	if entry == nil {
 		return
 	}
 	delete(d.byKey, k)
-	for _, name := range append(l.service.forms(), l.unique) {
-		removeFromIndex(d.byName, name, l)
+	for _, name := range append(entry.service.forms(), entry.uniqueLabel) {
+		removeFromIndex(d.byName, name, entry)
 	}
-	d.countParents(l, -1)
-	d.countQualifiers(l, -1)
-	d.setAddresses(l, nil)
+	d.countParents(entry, -1)
+	d.countQualifiers(entry, -1)
+	d.setAddresses(entry, nil)
 }
 
 // Keys returns the keys of all services, in unspecified order.
@@ -100,32 +100,32 @@ func (d *Directory) Keys() []naming.Key {
 	return slices.Collect(maps.Keys(d.byKey))
 }
 
-func removeFromIndex[K comparable](m map[K][]*serviceEntry, k K, l *serviceEntry) {
-	if m[k] = slices.DeleteFunc(m[k], func(o *serviceEntry) bool { return o == l }); len(m[k]) == 0 {
+func removeFromIndex[K comparable](m map[K][]*serviceEntry, k K, entry *serviceEntry) {
+	if m[k] = slices.DeleteFunc(m[k], func(o *serviceEntry) bool { return o == entry }); len(m[k]) == 0 {
 		delete(m, k)
 	}
 }
 
 // setAddresses replaces the addresses of an entry with a sorted list. d.mu must be held.
-func (d *Directory) setAddresses(l *serviceEntry, addresses []netip.Addr) {
-	for _, a := range l.addresses {
+func (d *Directory) setAddresses(entry *serviceEntry, addresses []netip.Addr) {
+	for _, a := range entry.addresses {
 		if _, stays := slices.BinarySearchFunc(addresses, a, netip.Addr.Compare); !stays {
-			removeFromIndex(d.byAddress, a, l)
+			removeFromIndex(d.byAddress, a, entry)
 		}
 	}
 	for _, a := range addresses {
-		if _, known := slices.BinarySearchFunc(l.addresses, a, netip.Addr.Compare); !known {
-			d.byAddress[a] = append(d.byAddress[a], l)
+		if _, known := slices.BinarySearchFunc(entry.addresses, a, netip.Addr.Compare); !known {
+			d.byAddress[a] = append(d.byAddress[a], entry)
 		}
 	}
-	l.addresses = addresses
+	entry.addresses = addresses
 }
 
 // countParents adds delta to the reference counts of all ancestors of an entry's names. They must
 // exist, because resolvers apply NXDOMAIN to all subdomains of a name (RFC 8020). d.mu must be
 // held.
-func (d *Directory) countParents(l *serviceEntry, delta int) {
-	for _, name := range d.composeNames(l, l.service.forms(), l.group.forms(), l.namespace.forms()) {
+func (d *Directory) countParents(entry *serviceEntry, delta int) {
+	for _, name := range d.composeNames(entry, entry.service.forms(), entry.group.forms(), entry.namespace.forms()) {
 		for _, above, ok := strings.Cut(name, "."); ok; _, above, ok = strings.Cut(above, ".") {
 			if d.parents[above] += delta; d.parents[above] == 0 {
 				delete(d.parents, above)
@@ -136,9 +136,9 @@ func (d *Directory) countParents(l *serviceEntry, delta int) {
 
 // countQualifiers adds delta to the count of each spelling of an entry's group.namespace. d.mu must
 // be held.
-func (d *Directory) countQualifiers(l *serviceEntry, delta int) {
-	for _, g := range l.group.forms() {
-		for _, n := range l.namespace.forms() {
+func (d *Directory) countQualifiers(entry *serviceEntry, delta int) {
+	for _, g := range entry.group.forms() {
+		for _, n := range entry.namespace.forms() {
 			ending := g + "." + n
 			if d.qualifiers[ending] += delta; d.qualifiers[ending] == 0 {
 				delete(d.qualifiers, ending)
@@ -164,14 +164,14 @@ func cutLastLabel(name string) (rest, last string) {
 
 // composeNames returns the names of an entry for the given spellings, without the suffix. Short
 // forms come first.
-func (d *Directory) composeNames(l *serviceEntry, services, groups, namespaces []string) (names []string) {
-	home := l.key.Namespace == d.Namespace
+func (d *Directory) composeNames(entry *serviceEntry, services, groups, namespaces []string) (names []string) {
+	inDefaultNamespace := entry.key.Namespace == d.Namespace
 	for _, s := range services {
-		if home && l.key.Group == d.Group {
+		if inDefaultNamespace && entry.key.Group == d.Group {
 			names = append(names, s)
 		}
 		for _, g := range groups {
-			if home {
+			if inDefaultNamespace {
 				names = append(names, s+"."+g)
 			}
 			for _, n := range namespaces {
@@ -183,7 +183,7 @@ func (d *Directory) composeNames(l *serviceEntry, services, groups, namespaces [
 }
 
 // find resolves a name without the suffix to a target, and reports whether the name has subdomains.
-func (d *Directory) find(name string) (t target, inner bool) {
+func (d *Directory) find(name string) (t target, hasSubdomains bool) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	return d.parse(name), d.parents[name] > 0
@@ -194,7 +194,7 @@ func (d *Directory) find(name string) (t target, inner bool) {
 // equally well. d.mu must be held.
 func (d *Directory) lookUp(name string, qualified bool) *serviceEntry {
 	if looksUnique(name) {
-		if at := slices.IndexFunc(d.byName[name], func(l *serviceEntry) bool { return l.unique == name }); at >= 0 {
+		if at := slices.IndexFunc(d.byName[name], func(entry *serviceEntry) bool { return entry.uniqueLabel == name }); at >= 0 {
 			return d.byName[name][at]
 		}
 		return nil
@@ -202,8 +202,8 @@ func (d *Directory) lookUp(name string, qualified bool) *serviceEntry {
 	group, namespace := "", ""
 	for range 3 {
 		if !qualified || namespace != "" {
-			if l, claimed := d.bestMatch(name, group, namespace); claimed {
-				return l
+			if entry, matched := d.bestMatch(name, group, namespace); matched {
+				return entry
 			}
 		}
 		dot := strings.LastIndexByte(name, '.')
@@ -217,7 +217,7 @@ func (d *Directory) lookUp(name string, qualified bool) *serviceEntry {
 
 // bestMatch returns the best matching service, or nil for a tie, and whether any service matched.
 // An empty group or namespace means the default.
-func (d *Directory) bestMatch(service, group, namespace string) (best *serviceEntry, claimed bool) {
+func (d *Directory) bestMatch(service, group, namespace string) (best *serviceEntry, matched bool) {
 	part := func(s *spelling, queried string, isDefault bool) int {
 		switch {
 		case queried != "":
@@ -229,16 +229,16 @@ func (d *Directory) bestMatch(service, group, namespace string) (best *serviceEn
 		}
 	}
 	top := 0
-	for _, l := range d.byName[service] {
-		within := l.service.match(service) * part(&l.group, group, l.key.Group == d.Group)
-		space := part(&l.namespace, namespace, l.key.Namespace == d.Namespace)
-		if within == noMatch || space == noMatch {
+	for _, entry := range d.byName[service] {
+		nameScore := entry.service.match(service) * part(&entry.group, group, entry.key.Group == d.Group)
+		namespaceScore := part(&entry.namespace, namespace, entry.key.Namespace == d.Namespace)
+		if nameScore == noMatch || namespaceScore == noMatch {
 			continue
 		}
 		// The namespace match takes priority, because any provider can choose its group and service
 		// name.
-		if rank := space*exactMatch*exactMatch + within; rank > top {
-			top, best = rank, l
+		if rank := namespaceScore*exactMatch*exactMatch + nameScore; rank > top {
+			top, best = rank, entry
 		} else if rank == top {
 			best = nil
 		}
@@ -251,13 +251,13 @@ func (d *Directory) bestMatch(service, group, namespace string) (best *serviceEn
 func (d *Directory) Names(k naming.Key) []string {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
-	l := d.byKey[k]
-	if l == nil {
+	entry := d.byKey[k]
+	if entry == nil {
 		return nil
 	}
 	var names []string
-	for _, name := range append(d.composeNames(l, []string{l.service.host}, []string{l.group.host}, []string{l.namespace.host}), l.unique) {
-		if whole := name + "." + d.Suffix; len(whole) <= maxName && !strings.Contains("."+whole, "..") && d.parse(name) == (target{key: k, entry: l}) {
+	for _, name := range append(d.composeNames(entry, []string{entry.service.host}, []string{entry.group.host}, []string{entry.namespace.host}), entry.uniqueLabel) {
+		if whole := name + "." + d.Suffix; len(whole) <= maxNameLength && !strings.Contains("."+whole, "..") && d.parse(name) == (target{key: k, entry: entry}) {
 			names = append(names, whole)
 		}
 	}

@@ -40,7 +40,7 @@ func (r *Resolver) answerAddresses(q *Question, p *pool) Answer {
 // flatten returns a copy of p with host names replaced by their addresses. A host's addresses in
 // each family split its weight. If p has IP instances, hosts get only the address families that
 // those have. Otherwise a host would receive all clients that prefer the other family.
-func (r *Resolver) flatten(q *Question, p *pool) (flat *pool, pending error) {
+func (r *Resolver) flatten(q *Question, p *pool) (flat *pool, pendingErr error) {
 	flat = p.filter(func(e *endpoint) bool { return e.ip != nil && e.addressWeight > 0 })
 	at, kinds := map[netip.Addr]int{}, map[uint16]bool{}
 	for i := range flat.endpoints {
@@ -54,7 +54,7 @@ func (r *Resolver) flatten(q *Question, p *pool) (flat *pool, pending error) {
 			}
 			found, err := r.resolveHost(q, host.IP, kind)
 			if err != nil {
-				pending = err // continue, so that the other lookups start too
+				pendingErr = err // continue, so that the other lookups start too
 			}
 			for _, a := range found {
 				if _, known := at[a]; !known {
@@ -64,7 +64,7 @@ func (r *Resolver) flatten(q *Question, p *pool) (flat *pool, pending error) {
 			}
 		}
 	}
-	return flat, pending
+	return flat, pendingErr
 }
 
 // resolveHost returns a host name's A or AAAA addresses for the client of q. The only error is a

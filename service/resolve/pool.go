@@ -58,10 +58,10 @@ func (e *endpoint) recordType() uint16 {
 
 // poolOf returns the instances of v that an SDK would call. The entry holds the cached pool, and
 // may be nil.
-func (r *Resolver) poolOf(l *serviceEntry, v *naming.View, clusters string, client netip.Addr) *pool {
-	shared := l != nil && clusters == "" && (r.o.Labels == nil || !v.Selector().Label)
-	if shared {
-		if p := l.pool.Load(); p != nil && p.view == v {
+func (r *Resolver) poolOf(entry *serviceEntry, v *naming.View, clusters string, client netip.Addr) *pool {
+	cacheable := entry != nil && clusters == "" && (r.o.Labels == nil || !v.Selector().Label)
+	if cacheable {
+		if p := entry.pool.Load(); p != nil && p.view == v {
 			return p
 		}
 	}
@@ -80,8 +80,8 @@ func (r *Resolver) poolOf(l *serviceEntry, v *naming.View, clusters string, clie
 		p.endpoints[first].addressWeight += in.Weight
 		p.hasHostNames = p.hasHostNames || e.ip == nil
 	}
-	if shared {
-		l.pool.Store(p)
+	if cacheable {
+		entry.pool.Store(p)
 	}
 	return p
 }
@@ -93,19 +93,19 @@ func isHostName(host string) bool {
 
 // metadataInt returns an integer from a service's metadata, or defaultValue if it is missing or
 // invalid.
-func metadataInt(v *naming.View, key string, def int) int {
+func metadataInt(v *naming.View, key string, defaultValue int) int {
 	text, _ := v.Metadata().Get(key)
 	if n, err := strconv.Atoi(text); err == nil && n >= 0 && n <= zones.MaxTTL {
 		return n
 	}
-	return def
+	return defaultValue
 }
 
 // filter returns a copy of p with the endpoints for which keep returns true.
 func (p *pool) filter(keep func(*endpoint) bool) *pool {
-	some := *p
-	some.endpoints = slices.DeleteFunc(slices.Clone(p.endpoints), func(e endpoint) bool { return !keep(&e) })
-	return &some
+	filtered := *p
+	filtered.endpoints = slices.DeleteFunc(slices.Clone(p.endpoints), func(e endpoint) bool { return !keep(&e) })
+	return &filtered
 }
 
 // candidate is an item with a random sort key for weighted shuffling.
@@ -146,12 +146,12 @@ func (r *Resolver) orderEndpoints(candidates []candidate[*endpoint], p *pool, cl
 	for i := range p.endpoints {
 		e := &p.endpoints[i]
 		if w := weight(e); w > 0 {
-			l := newCandidate(e, w)
+			c := newCandidate(e, w)
 			if zone != "" {
 				own, _ := e.Metadata.Get(r.o.ZoneLabel)
-				l.remote = cmp.Or(r.o.Labels(e.IP)[r.o.ZoneLabel], own) != zone
+				c.remote = cmp.Or(r.o.Labels(e.IP)[r.o.ZoneLabel], own) != zone
 			}
-			candidates = append(candidates, l)
+			candidates = append(candidates, c)
 		}
 	}
 	sortCandidates(candidates)

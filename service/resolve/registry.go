@@ -51,17 +51,17 @@ func (r *Registry) markChanged(keys ...naming.Key) {
 
 // Run updates the directory until ctx is canceled.
 func (r *Registry) Run(ctx context.Context) error {
-	again := time.NewTimer(0)
-	defer again.Stop()
+	loadTimer := time.NewTimer(0)
+	defer loadTimer.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-again.C:
+		case <-loadTimer.C:
 			if r.naming.Ready() {
 				r.loadInitial()
 			} else {
-				again.Reset(batchDelay)
+				loadTimer.Reset(batchDelay)
 			}
 		case <-r.wake:
 			r.mu.Lock()

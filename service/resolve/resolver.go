@@ -176,14 +176,14 @@ func (r *Resolver) answerInSuffix(q *Question, name string) Answer {
 	case nameServer:
 		return Answer{Records: r.nameServerRecords(q)}
 	}
-	t, inner := d.find(name)
+	t, hasSubdomains := d.find(name)
 	a := Answer{Rcode: dns.RcodeNameError}
 	if t.entry != nil {
 		a = r.answerService(q, t)
-	} else if err := r.o.Source.Complete(); err != nil && !inner {
+	} else if err := r.o.Source.Complete(); err != nil && !hasSubdomains {
 		return serverFailure(err)
 	}
-	if inner && a.Rcode == dns.RcodeNameError {
+	if hasSubdomains && a.Rcode == dns.RcodeNameError {
 		a.Rcode = dns.RcodeSuccess
 	}
 	return a
@@ -233,10 +233,10 @@ func (r *Resolver) answerReverse(q *Question, name string) (a Answer, ok bool) {
 	}
 	var names []string
 	ttl := uint32(math.MaxUint32)
-	for _, l := range r.o.Directory.servicesAt(addr) {
-		p, err := r.poolFor(q, &target{entry: l, key: l.key, address: addr})
-		if err == nil && len(p.endpoints) > 0 && (r.o.Hidden == nil || !r.o.Hidden(l.key, q.Client, false)) {
-			names, ttl = append(names, r.o.Directory.hostName(l.key, addr)), min(ttl, p.ttl)
+	for _, entry := range r.o.Directory.servicesAt(addr) {
+		p, err := r.poolFor(q, &target{entry: entry, key: entry.key, address: addr})
+		if err == nil && len(p.endpoints) > 0 && (r.o.Hidden == nil || !r.o.Hidden(entry.key, q.Client, false)) {
+			names, ttl = append(names, r.o.Directory.hostName(entry.key, addr)), min(ttl, p.ttl)
 		}
 	}
 	if q.Type == dns.TypePTR {

@@ -54,14 +54,14 @@ func (d *Directory) lookUpInstance(name string, qualified bool, t *target) *serv
 	if !ok || !strings.Contains(first, "-") {
 		return nil
 	}
-	l := d.lookUp(rest, qualified)
-	if l == nil {
+	entry := d.lookUp(rest, qualified)
+	if entry == nil {
 		return nil
 	}
 	if t.address = parseAddressLabel(first); !t.address.IsValid() {
 		return nil
 	}
-	return l
+	return entry
 }
 
 // cutPort removes the leading _port and _proto labels (RFC 2782) from name, and records them in t.
@@ -85,7 +85,7 @@ func (t *target) cutPort(name string) string {
 func (d *Directory) hostName(k naming.Key, a netip.Addr) string {
 	for _, domain := range d.Names(k) {
 		name := addressLabel(a) + "." + domain
-		if t, _ := d.find(strings.TrimSuffix(name, "."+d.Suffix)); len(name) <= maxName && t.key == k {
+		if t, _ := d.find(strings.TrimSuffix(name, "."+d.Suffix)); len(name) <= maxNameLength && t.key == k {
 			return name
 		}
 	}
@@ -96,8 +96,8 @@ func (d *Directory) hostName(k naming.Key, a netip.Addr) string {
 // so no other service must be able to claim it. It is the unique name, unless the service is in the
 // default namespace and group and its name is already a valid label.
 func (d *Directory) targetDomain(k naming.Key) string {
-	own := k.Namespace == d.Namespace && k.Group == d.Group && k.Service == toLabel(k.Service)
-	if own && len(k.Service) <= maxLabel && !looksUnique(k.Service) {
+	isPlainName := k.Namespace == d.Namespace && k.Group == d.Group && k.Service == toLabel(k.Service)
+	if isPlainName && len(k.Service) <= maxLabelLength && !looksUnique(k.Service) {
 		return k.Service + "." + d.Suffix
 	}
 	return UniqueLabel(k) + "." + d.Suffix
@@ -155,8 +155,8 @@ func (r *Resolver) answerService(q *Question, t target) Answer {
 
 // addressRecords returns the A or AAAA records of a pool that has no host names.
 func (r *Resolver) addressRecords(q *Question, p *pool) []dns.RR {
-	var few [32]candidate[*endpoint]
-	candidates := r.orderEndpoints(few[:0], p, q.Client, func(e *endpoint) float64 {
+	var buf [32]candidate[*endpoint]
+	candidates := r.orderEndpoints(buf[:0], p, q.Client, func(e *endpoint) float64 {
 		if e.recordType() == q.Type {
 			return e.addressWeight
 		}
@@ -164,14 +164,14 @@ func (r *Resolver) addressRecords(q *Question, p *pool) []dns.RR {
 	})
 	candidates = candidates[:q.recordLimit(len(candidates))]
 	if s := q.Scratch; s != nil && q.Type == dns.TypeA && len(candidates) <= len(s.a) {
-		for i, l := range candidates {
-			s.a[i], s.records[i] = dns.A{Hdr: q.header(dns.TypeA, p.ttl), A: l.item.ip}, &s.a[i]
+		for i, c := range candidates {
+			s.a[i], s.records[i] = dns.A{Hdr: q.header(dns.TypeA, p.ttl), A: c.item.ip}, &s.a[i]
 		}
 		return s.records[:len(candidates)]
 	}
 	records := make([]dns.RR, len(candidates))
-	for i, l := range candidates {
-		records[i] = l.item.record(q.Name, p.ttl)
+	for i, c := range candidates {
+		records[i] = c.item.record(q.Name, p.ttl)
 	}
 	return records
 }
@@ -195,10 +195,10 @@ func byWeight(e *endpoint) float64 { return e.Weight }
 func (r *Resolver) answerSRV(q *Question, p *pool, t *target) (a Answer) {
 	candidates, scale, domain := r.orderEndpoints(nil, p, q.Client, byWeight), p.weightScale(), r.o.Directory.targetDomain(t.key)
 	ports := map[string][]uint16{} // by target
-	for _, l := range candidates {
-		e := l.item
+	for _, c := range candidates {
+		e := c.item
 		srv := &dns.SRV{Hdr: q.header(dns.TypeSRV, p.ttl), Weight: uint16(max(1, math.Round(e.Weight*scale))), Port: e.portOf(t.port)}
-		if l.remote != candidates[0].remote {
+		if c.remote != candidates[0].remote {
 			srv.Priority = 1
 		}
 		if e.ip == nil {
@@ -234,8 +234,8 @@ func (e *endpoint) portOf(name string) uint16 {
 func (r *Resolver) txtRecords(q *Question, p *pool) (records []dns.RR) {
 	const maxString = 255
 	all := slices.Contains(r.o.TXT, "*")
-	for _, l := range r.orderEndpoints(nil, p, q.Client, byWeight) {
-		e := l.item
+	for _, c := range r.orderEndpoints(nil, p, q.Client, byWeight) {
+		e := c.item
 		var texts []string
 		add := func(name, value string) {
 			if text := name + "=" + value; len(text) <= maxString {

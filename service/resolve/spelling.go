@@ -11,8 +11,8 @@ import (
 
 // Length limits of DNS names (RFC 1035, section 2.3.4).
 const (
-	maxLabel = 63
-	maxName  = 254 // bytes in a name, including the final dot
+	maxLabelLength = 63
+	maxNameLength  = 254 // bytes in a name, including the final dot
 )
 
 // toLabel converts text to a lowercase host name label. It replaces each character other than an
@@ -39,15 +39,15 @@ type spelling struct {
 
 // newSpelling returns the spelling of a registered name. If splitAtDots is set, which is only for
 // service names, dots separate labels.
-func newSpelling(text string, dots bool) spelling {
+func newSpelling(text string, splitAtDots bool) spelling {
 	s := spelling{literal: lowerASCII(text)}
 	s.exact = s.literal == text
 	labels := []string{text}
-	if dots {
+	if splitAtDots {
 		labels = strings.Split(text, ".")
 	}
 	for i, l := range labels {
-		if labels[i] = toLabel(l); labels[i] == "" || len(labels[i]) > maxLabel {
+		if labels[i] = toLabel(l); labels[i] == "" || len(labels[i]) > maxLabelLength {
 			return s
 		}
 	}
@@ -102,7 +102,7 @@ const digestLength = 16
 func UniqueLabel(k naming.Key) string {
 	sum := sha256.Sum256([]byte(k.Namespace + "##" + k.Grouped()))
 	start := toLabel(k.Service)
-	start = strings.TrimRight(start[:min(len(start), maxLabel-digestLength-2)], "-")
+	start = strings.TrimRight(start[:min(len(start), maxLabelLength-digestLength-2)], "-")
 	if len(start) <= 2 { // hyphens in positions 3 and 4 are reserved (RFC 5890, section 2.3.1)
 		start = "svc" + start
 	}

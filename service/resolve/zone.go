@@ -54,8 +54,8 @@ func (r *Resolver) answerEntries(q *Question, z *zones.Zone, entries []*zones.En
 		}
 	}
 	sortCandidates(candidates)
-	for _, l := range candidates {
-		switch e := l.item; {
+	for _, c := range candidates {
+		switch e := c.item; {
 		case e.RR != nil && e.Kind != dns.TypeCNAME:
 			a.Records = append(a.Records, copyRecord(e.RR, q.Name, ttl))
 		case len(a.Records) > 0: // skip a CNAME or alias from another view that matches equally well

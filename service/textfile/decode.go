@@ -34,7 +34,7 @@ type decoder struct {
 	faults Faults
 }
 
-func (d *decoder) fail(n *yaml.Node, format string, args ...any) {
+func (d *decoder) addFault(n *yaml.Node, format string, args ...any) {
 	const maxFaults = 1000
 	if len(d.faults) < maxFaults {
 		d.faults = append(d.faults, Fault{d.file, n.Line, fmt.Sprintf(format, args...)})
@@ -72,7 +72,7 @@ func (d *decoder) decodeValue(n *yaml.Node, v reflect.Value, label string) {
 		d.decodeValue(n, v.Elem(), label)
 	case hasUnmarshaler(v):
 		if err := n.Decode(v.Addr().Interface()); err != nil {
-			d.fail(n, "%s: %v", label, err)
+			d.addFault(n, "%s: %v", label, err)
 		}
 	case kind == reflect.Interface && n.Kind != yaml.ScalarNode:
 		typed := reflect.ValueOf(new([]any)).Elem()
@@ -88,7 +88,7 @@ func (d *decoder) decodeValue(n *yaml.Node, v reflect.Value, label string) {
 	case kind == reflect.Slice && n.Kind == yaml.SequenceNode:
 		d.decodeList(n, v, label)
 	case n.Kind != yaml.ScalarNode || !decodeScalar(*n, v):
-		d.fail(n, "%s must be %s, not %s", label, describeType(v.Type()), describeValue(n, v))
+		d.addFault(n, "%s must be %s, not %s", label, describeType(v.Type()), describeValue(n, v))
 	}
 }
 
@@ -133,14 +133,14 @@ func describeType(t reflect.Type) string {
 }
 
 func describeValue(n *yaml.Node, v reflect.Value) string {
-	switch _, notNumber := strconv.ParseFloat(n.Value, 64); {
+	switch _, parseErr := strconv.ParseFloat(n.Value, 64); {
 	case n.Kind == yaml.MappingNode:
 		return "a mapping"
 	case n.Kind == yaml.SequenceNode:
 		return "a list"
 	case n.ShortTag() != "!!str":
 		return truncate(n.Value)
-	case notNumber == nil && v.Type() != reflect.TypeFor[time.Duration]() && (v.CanInt() || v.CanUint() || v.CanFloat()),
+	case parseErr == nil && v.Type() != reflect.TypeFor[time.Duration]() && (v.CanInt() || v.CanUint() || v.CanFloat()),
 		v.Kind() == reflect.Bool && (n.Value == "true" || n.Value == "false"):
 		return strconv.Quote(truncate(n.Value)) + "; remove the quotes"
 	}
@@ -158,20 +158,20 @@ func (d *decoder) members(n *yaml.Node) (all []member) {
 		key, value := resolveNode(n.Content[i]), n.Content[i+1]
 		switch first, repeated := lines[key.Value]; {
 		case key.Kind != yaml.ScalarNode:
-			d.fail(key, "a key must be a string; quote any value that starts with { or [")
+			d.addFault(key, "a key must be a string; quote any value that starts with { or [")
 		case key.ShortTag() == "!!merge" && resolveNode(value).Kind == yaml.SequenceNode:
 			bases = append(bases, resolveNode(value).Content...)
 		case key.ShortTag() == "!!merge":
 			bases = append(bases, value)
 		case repeated:
-			d.fail(key, "key %s is already defined on line %d", truncate(key.Value), first)
+			d.addFault(key, "key %s is already defined on line %d", truncate(key.Value), first)
 		default:
 			all, lines[key.Value] = append(all, member{key, value}), key.Line
 		}
 	}
 	for _, base := range bases {
 		if resolveNode(base).Kind != yaml.MappingNode {
-			d.fail(base, "the merge key << requires a mapping or an alias of a mapping, such as *name")
+			d.addFault(base, "the merge key << requires a mapping or an alias of a mapping, such as *name")
 		}
 		for _, m := range d.members(resolveNode(base)) {
 			if _, own := lines[m.key.Value]; !own {
@@ -193,7 +193,7 @@ func (d *decoder) decodeStruct(n *yaml.Node, v reflect.Value) {
 		if quoted := strconv.Quote(name); quoted != `"`+name+`"` || name == "" { // quote names that are empty or have invisible characters
 			name = quoted
 		}
-		d.fail(m.key, "unknown key %s; valid keys are %s", name, strings.Join(slices.Sorted(maps.Keys(fields)), ", "))
+		d.addFault(m.key, "unknown key %s; valid keys are %s", name, strings.Join(slices.Sorted(maps.Keys(fields)), ", "))
 	}
 }
 
@@ -236,7 +236,7 @@ func (d *decoder) decodeList(n *yaml.Node, v reflect.Value, label string) {
 	for i, c := range items {
 		item := v.Index(i)
 		if isNull(resolveNode(c)) && item.Kind() != reflect.Interface && item.Type() != reflect.TypeFor[yaml.Node]() {
-			d.fail(c, "%s is empty", label)
+			d.addFault(c, "%s is empty", label)
 		}
 		d.decodeValue(c, item, label)
 	}

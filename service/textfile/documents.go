@@ -34,7 +34,7 @@ func Documents(ctx context.Context, name, text string) (docs []*yaml.Node, err e
 	}
 	if text = strings.TrimPrefix(text, bomUTF8); IsJSON(text) {
 		if docs, err = parseJSON(ctx, name, text); err != nil && name != "" {
-			if flow, notYAML := parseYAML(ctx, text); notYAML == nil && len(flow) == 1 && isPlainFlow(flow[0]) {
+			if flow, yamlErr := parseYAML(ctx, text); yamlErr == nil && len(flow) == 1 && isPlainFlow(flow[0]) {
 				docs, err = flow, nil
 			}
 		}
@@ -156,16 +156,16 @@ func yamlFault(ctx context.Context, name, text string, err error) error {
 	return explainYAML(name, text, err, func(s string) io.Reader { return contextReader(ctx, s) })
 }
 
-func explainYAML(name, text string, err error, open func(string) io.Reader) Fault {
+func explainYAML(name, text string, err error, newReader func(string) io.Reader) Fault {
 	if at := strings.IndexFunc(text, func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\t\r\n\u0085", r) }); at >= 0 {
 		return Fault{name, lineAt(text, at), "invalid YAML: found a control character; save the file as plain UTF-8 text"}
 	}
 	f := Fault{File: name, Cause: strings.TrimPrefix(err.Error(), "yaml: ")}
-	if _, none := fmt.Sscanf(f.Cause, "line %d:", &f.Line); none == nil {
+	if _, scanErr := fmt.Sscanf(f.Cause, "line %d:", &f.Line); scanErr == nil {
 		_, f.Cause, _ = strings.Cut(f.Cause, ": ")
 	}
 	if len(text) <= maxReparseBytes {
-		f.Line = findErrorLine(text, open)
+		f.Line = findErrorLine(text, newReader)
 	}
 	for _, a := range yamlHints {
 		if strings.Contains(f.Cause, a[0]) {
@@ -189,9 +189,9 @@ func explainYAML(name, text string, err error, open func(string) io.Reader) Faul
 // findErrorLine returns the first line at which a prefix of text fails with the same error as the
 // whole text. The parser itself reports the start of the enclosing block, or often the line before
 // it.
-func findErrorLine(text string, open func(string) io.Reader) int {
-	failure := func(end int) string {
-		_, err := decodeYAML(open("\n" + text[:end])) // the parser ignores the position of a block on the first line
+func findErrorLine(text string, newReader func(string) io.Reader) int {
+	prefixError := func(end int) string {
+		_, err := decodeYAML(newReader("\n" + text[:end])) // the parser ignores the position of a block on the first line
 		return fmt.Sprint(err)
 	}
 	var ends []int
@@ -200,21 +200,21 @@ func findErrorLine(text string, open func(string) io.Reader) int {
 			ends = append(ends, i+1)
 		}
 	}
-	whole := failure(len(text))
-	return 1 + sort.Search(len(ends)-1, func(i int) bool { return failure(ends[i]) == whole })
+	whole := prefixError(len(text))
+	return 1 + sort.Search(len(ends)-1, func(i int) bool { return prefixError(ends[i]) == whole })
 }
 
 // misindentedLine returns the line to fix when parsing fails at the given line. If the first entry
 // of a block lacks a space, parsing fails only at the second entry. Of those two lines, the line
 // whose indentation is rarer in the text is wrong.
-func misindentedLine(text string, failed int) int {
+func misindentedLine(text string, failedLine int) int {
 	type entry struct{ line, indent, key int }
 	var entries []entry // up to the line that failed
 	count := map[int]int{}
 	for i, line := range strings.Split(text, "\n") {
 		if rest := strings.TrimLeft(line, " "); strings.TrimSpace(rest) != "" && rest[0] != '#' {
 			e := entry{i + 1, len(line) - len(rest), len(line) - len(strings.TrimLeft(rest, "- "))}
-			if count[e.indent]++; e.line <= failed {
+			if count[e.indent]++; e.line <= failedLine {
 				entries = append(entries, e)
 			}
 		}
@@ -230,7 +230,7 @@ func misindentedLine(text string, failed int) int {
 		}
 		break
 	}
-	return failed
+	return failedLine
 }
 
 // jsonComment matches a JSON comment that YAML has parsed as a string. It does not match a path
@@ -244,23 +244,23 @@ type limitChecker struct {
 	values, bytes int
 }
 
-func (b *limitChecker) check(n *yaml.Node, depth int, inBrackets bool) error {
-	b.values++
-	b.bytes += len(n.Value)
+func (l *limitChecker) check(n *yaml.Node, depth int, inBrackets bool) error {
+	l.values++
+	l.bytes += len(n.Value)
 	switch {
 	case depth > maxDepth:
-		return Fault{b.file, n.Line, fmt.Sprintf("the value refers to itself or is nested more than %d levels deep", maxDepth)}
-	case b.values > maxValues || b.bytes > 2*maxBytes:
-		return Fault{b.file, n.Line, fmt.Sprintf("the content exceeds %d values or %d MiB when aliases are expanded; split it into smaller parts", maxValues, 2*maxBytes>>20)}
+		return Fault{l.file, n.Line, fmt.Sprintf("the value refers to itself or is nested more than %d levels deep", maxDepth)}
+	case l.values > maxValues || l.bytes > 2*maxBytes:
+		return Fault{l.file, n.Line, fmt.Sprintf("the content exceeds %d values or %d MiB when aliases are expanded; split it into smaller parts", maxValues, 2*maxBytes>>20)}
 	case n.Kind == yaml.MappingNode && len(n.Content) > 2*maxKeys:
-		return Fault{b.file, n.Line, fmt.Sprintf("the mapping has more than %d keys", maxKeys)}
+		return Fault{l.file, n.Line, fmt.Sprintf("the mapping has more than %d keys", maxKeys)}
 	case inBrackets && n.Style == 0 && strings.Contains(n.Value, "/") && jsonComment.MatchString(n.Value):
-		return Fault{b.file, n.Line, "this looks like a JSON comment, but YAML comments start with #; if the content is meant to be JSON, put all keys in double quotes"}
+		return Fault{l.file, n.Line, "this looks like a JSON comment, but YAML comments start with #; if the content is meant to be JSON, put all keys in double quotes"}
 	case n.Alias != nil:
-		return b.check(n.Alias, depth+1, false)
+		return l.check(n.Alias, depth+1, false)
 	}
 	for _, c := range n.Content {
-		if err := b.check(c, depth+1, n.Style&yaml.FlowStyle != 0); err != nil {
+		if err := l.check(c, depth+1, n.Style&yaml.FlowStyle != 0); err != nil {
 			return err
 		}
 	}

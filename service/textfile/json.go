@@ -25,7 +25,7 @@ func IsJSON(text string) bool {
 func JSON(name, text string) ([]byte, error) {
 	text = strings.TrimPrefix(text, bomUTF8)
 	b := []byte(text)
-	if open := blankExtras(b); open >= 0 {
+	if open := blankCommentsAndCommas(b); open >= 0 {
 		return nil, Fault{name, lineAt(text, open), "invalid JSON: the comment that starts here is missing its closing */"}
 	}
 	e, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(b, new(json.RawMessage)))
@@ -73,7 +73,7 @@ func BlankJSONComments(text string) string {
 
 // blankCommentsAndCommas overwrites comments and trailing commas with spaces. It leaves validation,
 // including the depth limit, to encoding/json. It returns the offset of an unclosed comment, or -1.
-func blankExtras(b []byte) int {
+func blankCommentsAndCommas(b []byte) int {
 	comma, last := -1, byte('[') // offset of a comma after a value, and the last significant byte
 	for i := 0; i < len(b); i++ {
 		c := b[i]
@@ -138,9 +138,9 @@ func endOfString(b []byte, start int) int {
 // jsonTree builds a yaml.Node tree from strict JSON. The YAML parser cannot be used, because it
 // rejects \/ and \u surrogate pairs.
 type jsonTree struct {
-	tokens     *json.Decoder
-	text       string
-	read, line int
+	tokens       *json.Decoder
+	text         string
+	offset, line int
 }
 
 func (t *jsonTree) next() (*yaml.Node, error) {
@@ -149,8 +149,8 @@ func (t *jsonTree) next() (*yaml.Node, error) {
 		return nil, err
 	}
 	end := int(t.tokens.InputOffset())
-	t.line += lineAt(t.text[t.read:], end-t.read) - 1
-	t.read = end
+	t.line += lineAt(t.text[t.offset:], end-t.offset) - 1
+	t.offset = end
 	n := &yaml.Node{Kind: yaml.ScalarNode, Line: t.line}
 	switch v := token.(type) {
 	case nil:
@@ -166,9 +166,9 @@ func (t *jsonTree) next() (*yaml.Node, error) {
 			n.Kind = yaml.MappingNode
 		}
 		for t.tokens.More() {
-			child, failed := t.next()
-			if failed != nil {
-				return nil, failed
+			child, childErr := t.next()
+			if childErr != nil {
+				return nil, childErr
 			}
 			n.Content = append(n.Content, child)
 		}

@@ -130,12 +130,12 @@ func splitLines(text string, uniform bool) (d document) {
 		return d
 	}
 	d.crlf = uniform && strings.Contains(text, "\r\n")
-	text, d.finalNewline = strings.CutSuffix(text, d.ending())
-	d.lines = strings.Split(text, d.ending())
+	text, d.finalNewline = strings.CutSuffix(text, d.lineEnding())
+	d.lines = strings.Split(text, d.lineEnding())
 	return d
 }
 
-func (d document) ending() string {
+func (d document) lineEnding() string {
 	if d.crlf {
 		return "\r\n"
 	}
@@ -143,9 +143,9 @@ func (d document) ending() string {
 }
 
 func (d document) String() string {
-	text := strings.Join(d.lines, d.ending())
+	text := strings.Join(d.lines, d.lineEnding())
 	if d.finalNewline && len(d.lines) > 0 {
-		text += d.ending()
+		text += d.lineEnding()
 	}
 	return text
 }
@@ -239,7 +239,7 @@ type merger struct {
 }
 
 // nextSide returns the side whose next hunk comes first, and the opposite side.
-func (m *merger) next() (first, second *side) {
+func (m *merger) nextSide() (first, second *side) {
 	c, o := m.current.hunks, m.other.hunks
 	if len(o) == 0 || len(c) > 0 && (c[0].Start < o[0].Start || c[0].Start == o[0].Start && c[0].End <= o[0].End) {
 		return &m.current, &m.other
@@ -250,7 +250,7 @@ func (m *merger) next() (first, second *side) {
 func (m *merger) merge() (out []string, _ *ConflictError) {
 	done := 0 // number of base lines processed
 	for len(m.current.hunks)+len(m.other.hunks) > 0 {
-		first, second := m.next()
+		first, second := m.nextSide()
 		start := first.hunks[0].Start
 		out = append(out, m.base[done:start]...)
 		c, o := Excerpt{From: start + m.current.offset}, Excerpt{From: start + m.other.offset}
@@ -273,7 +273,7 @@ func (m *merger) merge() (out []string, _ *ConflictError) {
 // extend consumes the hunks that overlap a region of the base, and returns the region's new end.
 func (m *merger) extend(end int) int {
 	for len(m.current.hunks)+len(m.other.hunks) > 0 {
-		s, _ := m.next()
+		s, _ := m.nextSide()
 		if s.hunks[0].Start >= end {
 			break
 		}
@@ -296,9 +296,11 @@ func (m *merger) collides(x hunk, xs *side, y hunk, ys *side) bool {
 	case yInserts && len(xAdded) > 0:
 		return xAdded[len(xAdded)-1] == yAdded[len(yAdded)-1]
 	case yInserts: // lines that were added to a removed block would become part of the previous block
-		return slices.ContainsFunc(removed, func(line string) bool { return strings.TrimSpace(line) != "" && indent(line) < indent(yAdded[0]) })
+		return slices.ContainsFunc(removed, func(line string) bool {
+			return strings.TrimSpace(line) != "" && indentWidth(line) < indentWidth(yAdded[0])
+		})
 	}
 	return false
 }
 
-func indent(line string) int { return len(line) - len(strings.TrimLeft(line, " \t")) }
+func indentWidth(line string) int { return len(line) - len(strings.TrimLeft(line, " \t")) }
