@@ -180,13 +180,13 @@ type alarmCollector struct {
 func (c alarmCollector) Describe(ch chan<- *prometheus.Desc) { ch <- c.desc }
 
 // Collect implements prometheus.Collector.
-func (m alarmCollector) Collect(ch chan<- prometheus.Metric) {
-	counts := m.alarms.Counts()
-	for _, c := range alarm.Table() {
+func (c alarmCollector) Collect(ch chan<- prometheus.Metric) {
+	counts := c.alarms.Counts()
+	for _, condition := range alarm.Table() {
 		nodes := map[string]int{"": 0}
-		maps.Copy(nodes, counts[c.ID])
+		maps.Copy(nodes, counts[condition.ID])
 		for node, n := range nodes {
-			ch <- prometheus.MustNewConstMetric(m.desc, prometheus.GaugeValue, float64(n), c.ID, c.Severity, node)
+			ch <- prometheus.MustNewConstMetric(c.desc, prometheus.GaugeValue, float64(n), condition.ID, condition.Severity, node)
 		}
 	}
 }

@@ -6,7 +6,7 @@ import "time"
 type Config struct {
 	RetentionDays      int           // nacos.config.retention.days: retention of config history
 	HistoryVersions    int           // pharos.config.history.versions: rows kept per config; 0 is no limit
-	MaxContent         int64         // maxContent: maximum config length in characters
+	MaxContent         int64         // maxContent: maximum config length in characters (UTF-16 code units)
 	Cache              int64         // pharos.config.cache: size of the content cache in bytes
 	ManageCapacity     bool          // isManageCapacity: count usage per group and namespace
 	CapacityLimitCheck bool          // isCapacityLimitCheck: reject writes that exceed a quota
