@@ -113,7 +113,7 @@ func TestAuditRecordsBatchDigests(t *testing.T) {
 
 func TestAuditOfV3BatchDelete(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
+	g := newEnforcingNode(t)
 	if w := g.send(t, "admin", http.MethodPost, "/v1/cs/configs", "application/x-www-form-urlencoded", []byte("group=G&content=x&dataId=a")); w.Code != http.StatusOK {
 		t.Fatal(w.Code, w.Body)
 	}
@@ -121,7 +121,7 @@ func TestAuditOfV3BatchDelete(t *testing.T) {
 	if w := g.send(t, "admin", http.MethodDelete, path+"?ids=1,99", "", nil); w.Code != http.StatusOK {
 		t.Fatal(w.Code, w.Body)
 	}
-	if r := g.audited(t, path); !strings.HasSuffix(r.Before, "a+G 9dd4e461268c8034f5c8564e155c67a6") || r.After != "" {
+	if r := g.lastAuditRecord(t, path); !strings.HasSuffix(r.Before, "a+G 9dd4e461268c8034f5c8564e155c67a6") || r.After != "" {
 		t.Errorf("before %q, after %q", r.Before, r.After)
 	}
 }

@@ -104,10 +104,9 @@ func (a Auth) Management() AuthMode {
 	return AuthEnforce
 }
 
-// AdminAPI returns the authorization mode of the admin API. It may return AuthObserve; the server
-// then allows unauthorized requests only until an administrator exists, because nobody can log in
-// before then.
-// @uajlz0
+// AdminAPI returns the configured authorization mode of the admin API, which may be AuthObserve.
+// The guard treats AuthObserve as AuthEnforce once an administrator or an identity provider
+// exists, because nobody can log in before then.
 func (a Auth) AdminAPI() AuthMode { return a.apiMode(a.Admin, a.Console) }
 
 // ConsoleAPI is like AdminAPI, for the console API.
