@@ -55,7 +55,7 @@ func TestManual(t *testing.T) {
 		for _, step := range strings.Split(transcript, "\n$ ")[1:] {
 			line, want, _ := strings.Cut(step, "\n")
 			cmd := exec.CommandContext(t.Context(), "sh", "-c", line)
-			cmd.Dir, cmd.Env = home, []string{"HOME=" + home, "PATH=" + home + ":" + os.Getenv("PATH"), "DATA=" + s.Dir}
+			cmd.Dir, cmd.Env = home, []string{"HOME=" + home, "PATH=" + home + ":" + os.Getenv("PATH"), "DATA=" + s.Dir, server.CoverEnv()}
 			out, _ := cmd.CombinedOutput()
 			if !regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "\n?$").Match(out) {
 				t.Errorf("$ %s\n%s\nwant\n%s", line, out, want)

@@ -189,7 +189,7 @@ type workspace struct {
 func newWorkspace(t *testing.T, env ...string) workspace {
 	t.Helper()
 	dir := t.TempDir()
-	return workspace{t, dir, append(env, "HOME="+dir)}
+	return workspace{t, dir, append(env, "HOME="+dir, server.CoverEnv())}
 }
 
 // run runs a pharos command and checks its exit status and that its output contains each of texts.

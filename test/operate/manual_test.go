@@ -50,7 +50,10 @@ func (d *workspace) write(name, text string) {
 }
 
 func (d *workspace) env() []string {
-	return []string{"HOME=" + d.home, "TMPDIR=" + d.home, "PATH=" + d.home + ":" + os.Getenv("PATH"), "PASSWORD=" + password, "PHAROS_SERVER=" + d.server.URL("")}
+	return []string{
+		"HOME=" + d.home, "TMPDIR=" + d.home, "PATH=" + d.home + ":" + os.Getenv("PATH"),
+		"PASSWORD=" + password, "PHAROS_SERVER=" + d.server.URL(""), server.CoverEnv(),
+	}
 }
 
 // runTranscript runs the commands of a transcript. Each command must succeed and print the lines

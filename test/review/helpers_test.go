@@ -123,7 +123,10 @@ func newWorkspace(t *testing.T) workspace {
 }
 
 func (d workspace) env() []string {
-	return []string{"HOME=" + d.home, "TMPDIR=" + d.home, "PATH=" + d.home + ":" + os.Getenv("PATH"), "PASSWORD=" + password, "PHAROS_SERVER=" + d.s.URL("")}
+	return []string{
+		"HOME=" + d.home, "TMPDIR=" + d.home, "PATH=" + d.home + ":" + os.Getenv("PATH"),
+		"PASSWORD=" + password, "PHAROS_SERVER=" + d.s.URL(""), server.CoverEnv(),
+	}
 }
 
 func (d workspace) run(line string) string {

@@ -151,3 +151,7 @@ func reserve(ports ...int) (release func()) {
 	}
 	return release
 }
+
+// CoverEnv returns the environment variable that an instrumented binary needs under "make cover".
+// Add it to an environment that is built from scratch; otherwise the binary prints a warning.
+func CoverEnv() string { return "GOCOVERDIR=" + os.Getenv("GOCOVERDIR") }
