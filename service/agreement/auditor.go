@@ -30,9 +30,9 @@ const (
 	// again, as an error.
 	escalationRounds = 12
 
-	// A comparison reads every key. While the nodes agree, the delay grows by one interval per
-	// keysPerInterval keys, so that an idle large node spends no more time on the check than a
-	// small one.
+	// A comparison reads every key. While the nodes agree, the delay between comparisons grows by
+	// one interval per keysPerInterval keys, up to maxIntervals intervals, so that an idle large
+	// node spends no more time on the check than a small one.
 	keysPerInterval = 20_000
 	maxIntervals    = 12
 
@@ -47,8 +47,8 @@ type Source struct {
 	// Each calls yield with every key and the nonzero digest of its state, until yield returns
 	// false. Nodes that would serve the same responses must yield the same digests.
 	Each func(yield func(key string, digest uint64) bool)
-	// Kept optionally holds incrementally maintained checksums of the keys that Each yields. If it
-	// is set, Each is called only after a checksum mismatch.
+	// Kept is an optional set of incrementally maintained checksums of the keys that Each yields.
+	// If it is set, Each is called only after a checksum mismatch.
 	Kept *Kept
 	// Off optionally reports whether the check is suspended because nodes are currently allowed to
 	// differ.
@@ -85,7 +85,7 @@ type peerState struct {
 	lastSuccess time.Time // time of the last successful comparison
 	err         error     // error of the last comparison, if it failed
 	diffs       map[diffKey]*Difference
-	truncated   bool // diffs is truncated
+	truncated   bool // diffs omits differences beyond a size limit
 }
 
 type diffKey struct{ kind, key string }
@@ -98,8 +98,8 @@ type Difference struct {
 	Addr   string // address of the peer
 	Mine   uint64 // local digest; 0 if this node lacks the key
 	Theirs uint64 // remote digest; 0 if the peer lacks the key
-	Since  time.Time
-	Looks  int
+	Since  time.Time // when this pair of digests was first found
+	Looks  int // number of consecutive comparisons that found this pair of digests
 }
 
 // isConfirmed reports whether at least two consecutive comparisons found d.
@@ -122,7 +122,8 @@ func New(o Options) *Auditor {
 // Run compares this node with its peers periodically until ctx is canceled.
 func (a *Auditor) Run(ctx context.Context) error {
 	// A ticker could fire twice in quick succession after the process stalls, and back-to-back
-	// comparisons would confirm a transient difference. A timer guarantees the gap.
+	// comparisons would confirm a transient difference. A timer guarantees a full delay between
+	// them.
 	timer := time.NewTimer(a.o.Every)
 	defer timer.Stop()
 	for {
@@ -206,7 +207,7 @@ func (a *Auditor) comparePeer(ctx context.Context, m *cluster.Member, now time.T
 		c.lastSuccess, c.truncated = now, found.truncated
 		c.diffs, toRepair = a.mergeDifferences(m.Addr, c.diffs, found.diffs, now)
 	} else {
-		c.diffs = nil // confirmation needs two consecutive comparisons
+		c.diffs = nil // a failure restarts confirmation, which needs two consecutive comparisons
 	}
 	a.mu.Unlock()
 	for kind, keys := range toRepair {

@@ -11,8 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 )
 
-// confirmDelay is the delay between the two comparisons of Now. It lets in-flight changes arrive
-// and the cached checksums expire.
+// confirmDelay is the delay between the two comparisons that Auditor.Now runs. It lets in-flight
+// changes arrive and the cached checksums expire.
 const confirmDelay = checksumTTL + checksumTTL/4
 
 // errDown is reported for a peer that was skipped because it is down.

@@ -33,7 +33,7 @@ type checksums []uint64
 // sumsResponse carries a node's checksums for all kinds. For compatibility between releases, fields
 // may only be added.
 type sumsResponse struct {
-	Ready bool                 `json:"ready"` // if false, Sums must be ignored
+	Ready bool                 `json:"ready"` // the node has finished its initial load; if false, Sums must be ignored
 	Sums  map[string]checksums `json:"sums,omitempty"`
 }
 
@@ -46,7 +46,7 @@ type keysRequest struct {
 // keysResponse maps keys to their digests.
 type keysResponse struct {
 	Keys map[string]uint64 `json:"keys"`
-	More bool              `json:"more,omitempty"` // Keys is truncated
+	More bool              `json:"more,omitempty"` // Keys was truncated to maxKeys entries
 }
 
 // bucketOf returns the hash and the bucket of key. Both are the same on every node.
@@ -172,7 +172,7 @@ func (a *Auditor) findDifferences(ctx context.Context, m *cluster.Member) (diffR
 	for i := range a.o.Sources {
 		s := &a.o.Sources[i]
 		remoteSums := remote.Sums[s.Kind]
-		if s.isSuspended() || len(remoteSums) != numBuckets { // the peer has suspended this kind, or its version lacks it
+		if s.isSuspended() || len(remoteSums) != numBuckets { // either node has suspended this kind, or the peer's release lacks it
 			continue
 		}
 		local := a.caches[i].get(s)
@@ -192,8 +192,8 @@ func (a *Auditor) findDifferences(ctx context.Context, m *cluster.Member) (diffR
 	return all, nil
 }
 
-// diffBuckets compares the keys of s in the given buckets with m, and appends the differences to
-// all.
+// diffBuckets compares the keys of s in the given buckets with those of member m, and appends the
+// differences to result.
 func (a *Auditor) diffBuckets(ctx context.Context, m *cluster.Member, s *Source, differ []int, all *diffResult) error {
 	remoteKeys, err := peer.Call[keysRequest, keysResponse](ctx, a.o.Peer, m.PeerAddr(), rpcKeys, keysRequest{s.Kind, differ})
 	if err != nil {

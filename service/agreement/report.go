@@ -20,11 +20,11 @@ type Compared struct {
 
 // Report holds the results of the latest comparisons.
 type Report struct {
-	Rounds      int64
+	Rounds      int64 // number of comparison rounds since startup
 	Peers       []Compared   // sorted by address
 	Differences []Difference // confirmed differences, sorted by kind, key and address
 	More        bool         // Differences is truncated
-	Repairs     map[string]int64
+	Repairs     map[string]int64 // number of repaired keys per kind
 }
 
 // Report returns the results of the last comparisons.
@@ -51,9 +51,9 @@ func (a *Auditor) Report() Report {
 	return r
 }
 
-// Odd returns an error if this node is the outlier, and clients should therefore avoid it. That is
-// the case when a key has differed for Patience from at least two peers, and all peers agree with
-// each other.
+// Odd is the outlier check. It returns an error if clients should avoid this node: a key has
+// differed from at least two peers for the grace period Patience, and all peers agree with each
+// other.
 //
 // If the nodes merely differ, no node is known to be correct and all continue to serve, because a
 // possibly stale response is better than none.

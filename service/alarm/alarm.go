@@ -59,7 +59,7 @@ func (c *Cause) resource() auth.Resource {
 // Facts holds the condition-specific details of a finding.
 type Facts struct {
 	Count   int64  `json:"count,omitempty"` // number of serving instances or outdated clients
-	Usual   int64  `json:"usual,omitempty"`
+	Usual   int64  `json:"usual,omitempty"` // baseline number of serving instances
 	Detail  string `json:"detail,omitempty"`  // the kind of node lag, or a certificate name
 	Expires int64  `json:"expires,omitempty"` // Unix ms
 	Params  string `json:"params,omitempty"`  // other template parameters, encoded as a URL query
@@ -73,7 +73,7 @@ type Finding struct {
 	Since int64 `json:"since"` // Unix ms, like all timestamps in this package
 }
 
-// Found returns a finding. The pairs are alternating names and values of template parameters.
+// Found returns a new Finding. The pairs are alternating names and values of template parameters.
 func Found(condition string, subject service.Subject, pairs ...string) Finding {
 	params := url.Values{}
 	for pair := range slices.Chunk(pairs, 2) {

@@ -24,7 +24,8 @@ const (
 	// changeInterval is the minimum time between two change notifications to a receiver. Together with
 	// alarms, a receiver gets at most 8 notifications a minute. Chat bots allow 20.
 	changeInterval = 10 * time.Second
-	// checkpointInterval is how often a position is stored if it has only skipped unwanted changes.
+	// checkpointInterval is how often a receiver's position is saved while it advances only past
+	// changes that the receiver does not subscribe to.
 	checkpointInterval = time.Minute
 	storageTimeout     = 10 * time.Second
 )
@@ -43,9 +44,9 @@ type subscriber struct {
 	progress     progress
 	unsaved      bool
 	saveAt       time.Time
-	readAt       time.Time // the earliest time of the next read
+	readAt       time.Time // the change history is not read again before this time
 	version      string    // history version at the last complete read
-	pendingSince time.Time // when the history first differed from version
+	pendingSince time.Time // when the change history first differed from the version field
 }
 
 // NotifyChanges sends change notifications while this node is the leader, until ctx is canceled.
@@ -115,8 +116,8 @@ func (s *Service) removeUnsubscribed(ctx context.Context, subscribers map[string
 	}
 }
 
-// serveReceiver sends a receiver's pending changes if they are due, and saves its position. The
-// quiet flag reports that the history has not grown since the last poll.
+// serveReceiver sends a receiver's pending changes if they are due, and saves its position.
+// historyIdle is true if the change history has not grown since the last poll.
 func (s *Service) serveReceiver(ctx context.Context, r *Receiver, sub *subscriber, version string, quiet bool) {
 	defer sub.busy.Store(false)
 	err := s.loadProgress(ctx, r, sub)

@@ -48,7 +48,7 @@ const (
 	Note = "note"    // the situation may be intended
 )
 
-// Words is a string in English and Chinese.
+// Words is a localized string, in English and Chinese.
 type Words struct{ English, Chinese string }
 
 // In returns the Chinese string if language is "zh", and the English string otherwise.
@@ -64,16 +64,16 @@ func (w Words) In(language string) string {
 type Condition struct {
 	ID                string
 	Severity          string
-	For               time.Duration // how long it must hold before it fires
+	For               time.Duration // how long the condition must hold before the alarm fires
 	Title, Text, Cure Words
 
 	Meaning, Threshold string // Markdown for docs/reference; Threshold is "" if there is none
 
 	Silent bool   // reported while it holds, but never fires
-	Outage bool   // requests fail or are about to, so it ranks above others of its severity
-	CaseOf string // for a silent condition, the alarm that fires if it lasts; "" if there is none
+	Outage bool   // requests fail or are about to; ranks above other conditions of the same severity
+	CaseOf string // for a silent condition, the ID of the alarm that fires if it lasts; may be ""
 
-	checks string // space-separated IDs of the doctor's checks that report it or one of its causes
+	checks string // space-separated IDs of the doctor checks that report this condition or one of its causes
 }
 
 // Table returns the conditions that can fire, the most urgent first.

@@ -112,8 +112,8 @@ func QuorumCondition(hasLeader bool, up, voters int) string {
 	}
 }
 
-// AccessConditions returns those of SetupNeeded and AuthOpen that hold, in this order. enforced is
-// whether clients must authenticate.
+// AccessConditions returns the IDs of the access control conditions that hold: SetupNeeded,
+// AuthOpen or both, in that order. The argument authRequired is true if clients must authenticate.
 func AccessConditions(users *auth.Service, enforced bool) (all []string) {
 	if !users.HasAdmin() {
 		all = append(all, SetupNeeded)

@@ -18,8 +18,8 @@ const (
 	// allow 20 messages a minute.
 	groupInterval  = 30 * time.Second
 	repeatInterval = 4 * time.Hour
-	// minFloodSize is the number of similar alarms at which a notification waits for the imminent
-	// ones.
+	// minFloodSize is the number of alarms with the same transition that counts as a flood. During
+	// a flood, a notification waits for the alarms that are about to fire or resolve.
 	minFloodSize = 20
 )
 
@@ -27,7 +27,7 @@ const (
 type transition struct{ condition, state string }
 
 // upcomingTransitions counts the alarms that are expected to fire or resolve within groupInterval
-// of at.
+// after evaluatedAt.
 func (s *Service) upcomingTransitions(at time.Time) map[transition]int {
 	all := map[transition]int{}
 	for c, since := range s.pendingSince {
@@ -121,7 +121,7 @@ func (s *Service) recordDelivery(receiver string, sent []*entry, at int64, arriv
 			continue
 		}
 		s.ledger.edit(sentEntry, func(e *entry) {
-			if !arrived { // so that the receiver is told even if the alarm resolves before it recovers
+			if !arrived { // record the attempt, so that the receiver is notified even if the alarm resolves first
 				e.Told[receiver] = 0
 				return
 			}

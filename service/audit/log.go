@@ -35,7 +35,7 @@ type Record struct {
 	Resource string            `json:"resource,omitempty"`
 	Params   map[string]string `json:"params,omitempty"` // secrets are redacted
 	Outcome  string            `json:"outcome"`
-	Error    string            `json:"error,omitempty"`  // the message returned to the caller
+	Error    string            `json:"error,omitempty"`  // the error message returned to the caller
 	Before   string            `json:"before,omitempty"` // MD5 of the old content
 	After    string            `json:"after,omitempty"`  // MD5 of the new content
 }
@@ -45,7 +45,7 @@ type Record struct {
 type Log struct {
 	path, deniedPath string
 	onCall           *func(*Record, *Act)
-	cleanFiles       *sync.Map // path to fs.FileInfo, for files known to contain no passwords
+	cleanFiles       *sync.Map // maps the path of each file known to contain no passwords to its fs.FileInfo
 
 	mu     sync.Mutex // guards the following fields and serializes writes
 	out    *timberjack.Logger
@@ -84,7 +84,7 @@ func (l *Log) Append(r Record) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	out := l.out
-	if r.Outcome == Denied || r.Outcome == Failed && r.User == "" && r.Resource == "" { // any caller can cause failures on a public endpoint
+	if r.Outcome == Denied || r.Outcome == Failed && r.User == "" && r.Resource == "" { // any caller could flood the main log with failures on a public endpoint
 		out = l.denied
 	}
 	_, err = out.Write(append(b, '\n'))

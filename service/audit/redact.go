@@ -29,7 +29,7 @@ func (r *Record) Redact(safe []string) {
 	for name, value := range r.Params {
 		switch {
 		case slices.Contains(safe, name), name == "content" && contentDigest.MatchString(value):
-		case name == "shown" && r.Resource == revealResource: // the keys of revealed secrets
+		case name == "shown" && r.Resource == revealResource: // this parameter lists the keys of revealed secrets, not their values
 		case value == "" || !IsParamName(name):
 			delete(r.Params, name)
 		default:
@@ -38,7 +38,7 @@ func (r *Record) Redact(safe []string) {
 	}
 }
 
-// revealResource is auth.Reveal, the resource of records about revealed secrets.
+// revealResource is the Resource of audit records about revealed secrets. It equals auth.Reveal.
 const revealResource = "reveal"
 
 // IsParamName reports whether s looks like the name of a parameter. Other names must not be
@@ -104,8 +104,8 @@ func (l *Log) fileHasPassword(ctx context.Context, path string) (bool, error) {
 // checkerCredential matches a health checker that has a password or request headers.
 var checkerCredential = regexp.MustCompile(`"(pwd|headers)"\s*:\s*"[^"]`)
 
-// hasPassword reports whether a line is a record of a password change or of a health checker
-// that contains the password.
+// hasPassword reports whether a log line contains a plain-text password, either from a password
+// change or in the settings of a health checker.
 func hasPassword(line []byte) bool {
 	if !bytes.Contains(line, []byte("/me/password")) && !bytes.Contains(line, []byte("healthChecker")) {
 		return false // avoids parsing almost every line

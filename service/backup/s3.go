@@ -23,8 +23,8 @@ import (
 
 const (
 	maxObjectSize    = 5 << 30 // S3 limit for a single PutObject, in bytes
-	maxListedObjects = 100_000 // objects in one listing
-	maxAttempts      = 6       // per request, spread over about four seconds
+	maxListedObjects = 100_000 // limit on the objects under the backup prefix
+	maxAttempts      = 6       // attempts per S3 request, spread over about four seconds
 )
 
 // S3Options configures access to an S3-compatible store. No other source of credentials is used.
@@ -32,7 +32,7 @@ type S3Options struct {
 	Endpoint, Region                   string
 	AccessKey, SecretKey, SessionToken string
 	VirtualHost                        bool   // put the bucket in the host name instead of the path
-	RoleEndpoint                       string // issues temporary credentials, instead of static keys
+	RoleEndpoint                       string // URL that issues temporary credentials; replaces the static keys
 	CAFile                             string // CA certificates to trust in addition to the system roots
 }
 
@@ -41,7 +41,7 @@ type bucket struct {
 	transport *signingTransport
 	target    string
 	name      string
-	prefix    string // empty, or ends with a slash
+	prefix    string // object key prefix; empty, or ends with a slash
 }
 
 // NewStore returns the Store for target, which is a directory or s3://bucket/prefix. It does not
@@ -121,7 +121,7 @@ func (b *bucket) translateError(method string, err error) error {
 	if e, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return fmt.Errorf("%w; to trust a private certificate authority, set pharos.backup.s3.ca-file", e)
 	}
-	if e, ok := errors.AsType[*url.Error](err); ok { // its URL contains the placeholder host
+	if e, ok := errors.AsType[*url.Error](err); ok { // omit the error's URL, which contains the placeholder host
 		return fmt.Errorf("%s %s: %w", method, b.transport.endpoint.Host, e.Err)
 	}
 	e, ok := errors.AsType[minio.ErrorResponse](err)

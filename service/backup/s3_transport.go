@@ -25,7 +25,7 @@ const (
 
 	connectTimeout  = 15 * time.Second
 	stallTimeout    = time.Minute // how long a request may go without progress
-	maxResponseSize = 4 << 20     // bytes; does not apply to backup downloads
+	maxResponseSize = 4 << 20     // limit in bytes on listing and credential responses
 )
 
 // signingTransport redirects the requests of the S3 library to the configured endpoint and signs

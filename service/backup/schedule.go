@@ -25,11 +25,11 @@ type Schedule struct {
 	Node     string `json:"node"`
 	Target   string `json:"target"`
 	Interval int64  `json:"intervalSeconds"` // 0 if scheduled backups are disabled
-	Keep     int    `json:"keep"`
-	Last     File   `json:"last,omitzero"`
+	Keep     int    `json:"keep"` // number of scheduled backups to retain
+	Last     File   `json:"last,omitzero"` // the newest scheduled backup
 	Error    string `json:"error,omitempty"` // error of the last attempt
 	Failures int    `json:"failures"`        // failed attempts since startup
-	Foreign  int    `json:"foreign"`         // scheduled backups of another installation, which are never deleted
+	Foreign  int    `json:"foreign"`         // number of scheduled backups from another installation, which are never deleted
 }
 
 // Schedule returns the status of scheduled backups.
@@ -68,12 +68,12 @@ func (s *Service) runSchedule(ctx context.Context, every time.Duration) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	loop := service.LeaderLoop{Name: "scheduled backups", Leads: s.o.Schedules, Every: every, Log: s.o.Log}
-	_ = loop.Run(ctx, func(term context.Context) error { // returns only when the term ends
+	_ = loop.Run(ctx, func(term context.Context) error { // the callback returns only when the leadership term ends
 		var next time.Time
 		for backoff := every; ; {
 			select {
 			case <-term.Done():
-				if ctx.Err() == nil { // the node that now runs the schedule reports failures
+				if ctx.Err() == nil { // clear the status, because another node now runs the schedule
 					s.recordAttempt(ctx, File{}, nil)
 					s.setForeignCount(0)
 				}
@@ -106,8 +106,9 @@ func (s *Service) recordAttempt(ctx context.Context, last File, err error) {
 	}
 }
 
-// backUpIfDue creates a backup unless the current interval already has one. Only then does it
-// delete this installation's backups that exceed the retention count.
+// backUpIfDue creates a backup unless the current interval already has one, and returns the newest
+// backup. Once that backup exists, it deletes this installation's backups that exceed the retention
+// count.
 func (s *Service) backUpIfDue(ctx context.Context) (last File, _ error) {
 	all, err := s.List(ctx)
 	if err != nil {
@@ -179,12 +180,12 @@ func splitTag(name string) (_, tag string) {
 	return rest[:at] + scheduledSuffix, rest[at+1:]
 }
 
-// ownBackups filters all to the scheduled backups of this installation, newest first. The others
-// must be preserved, because they may be the only copy of a lost disk.
+// ownBackups returns the scheduled backups that belong to this installation, newest first. The
+// others must be preserved, because they may be the only copy of a lost disk.
 //
-// Backups from earlier releases have no tag. They count as our own if no backup has a foreign tag
-// and the data predates the newest of them. This applies only to embedded storage, because the age
-// of an external database does not reveal the age of the data directory.
+// Backups from earlier releases have no tag. They belong to this installation if no backup has a
+// foreign tag and the data predates the newest of them. This applies only to embedded storage,
+// because the age of an external database does not reveal the age of the data directory.
 func (s *Service) ownBackups(ctx context.Context, all []File, tag string) ([]File, error) {
 	var own, legacy []File
 	for _, f := range all {

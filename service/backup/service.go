@@ -24,9 +24,9 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Timeout is how long a client waits for a server that works on a backup without responding.
-// The server does not limit the total time: a backup fails when the database, the store or the
-// downloading client stops making progress.
+// Timeout is how long a client waits for the response to a backup request. The server does not
+// limit the total time: a backup fails when the database, the store or the downloading client stops
+// making progress.
 const Timeout = time.Hour
 
 // maxManualBackups limits the number of manual backups, which retention never deletes.
@@ -34,7 +34,7 @@ const maxManualBackups = 100
 
 // Options configures a Service.
 type Options struct {
-	Embedded, Rows *persistence.DB // identical unless an external database is used
+	Embedded, Rows *persistence.DB // the embedded and the config database; identical unless the latter is external
 	Keys           *seal.Keyring
 	Current        func(context.Context) error // waits until writes from other nodes are visible
 	Store          Store
@@ -80,8 +80,8 @@ func exposeError(what string, err error) error {
 	return service.Errorf(service.Unavailable, "%s: %v", what, err).Keyed("backup")
 }
 
-// write writes a new backup to w. The backup contains every write acknowledged before the returned
-// time.
+// write writes a new backup to w and returns its creation time. The backup contains every database
+// write acknowledged before that time.
 func (s *Service) write(ctx context.Context, w io.Writer) (time.Time, error) {
 	if err := s.writing.Acquire(ctx, 1); err != nil {
 		return time.Time{}, err

@@ -1,5 +1,5 @@
-// Package callers merges three sources on the callers of a service: its subscribers, its recorded
-// dependencies, and the callers that its intentions deny.
+// Package callers lists the callers of a service. It merges three sources: the service's
+// subscribers, its recorded dependencies, and the callers that its intentions (access rules) deny.
 package callers
 
 import (
@@ -18,8 +18,8 @@ import (
 
 const (
 	rpcCallers    = "callers"
-	maxClients    = 100 // clients listed per Row
-	maxTextLength = 200 // bytes of a client-supplied application name or user agent
+	maxClients    = 100 // limit on the length of Row.Clients
+	maxTextLength = 200 // limit in bytes on a client-supplied application name or user agent
 )
 
 // Service lists callers across all nodes.
@@ -45,9 +45,9 @@ type Client struct {
 	Port       uint16 `json:"port,omitempty"`
 	Agent      string `json:"agent,omitempty"`
 	Subscribed bool   `json:"subscribed"`
-	Denied     bool   `json:"denied"`            // also set if intentions would deny the client but are not enforced
+	Denied     bool   `json:"denied"`            // intentions deny the client, or would if they were enforced
 	Lookups    int64  `json:"lookups,omitempty"` // number of denied lookups
-	Last       int64  `json:"lastSeen,omitempty"`
+	Last       int64  `json:"lastSeen,omitempty"` // time of the last denied lookup
 }
 
 // Call links a Client to a service. From identifies the client as the dependency graph does.
@@ -68,8 +68,8 @@ func (c *Call) Alias() string {
 	return c.App
 }
 
-// callsRequest requests a node's denied clients in Namespace or, if Namespace is empty, all clients
-// of Service.
+// callsRequest asks a node for the denied callers of all services in Namespace or, if Namespace is
+// empty, for all callers of Service.
 type callsRequest struct {
 	Service   naming.Key
 	Namespace string
@@ -77,7 +77,7 @@ type callsRequest struct {
 
 type callsResponse struct {
 	Calls []Call
-	Lossy bool
+	Lossy bool // some calls were dropped because of a limit
 }
 
 func (s *Service) localCalls(q callsRequest) (a callsResponse) {
@@ -167,8 +167,8 @@ func (s *Service) collectAll(ctx context.Context, q callsRequest, viewer auth.Vi
 // Denials are the calls in a namespace that intentions deny, or would deny.
 type Denials struct {
 	Calls    []Call
-	Lossy    bool
-	Answered []peers.Answer
+	Lossy    bool // a node could not report all of its calls
+	Answered []peers.Answer // response status of each node
 }
 
 // Denied returns the denied calls to the services in namespace that the viewer may see.
@@ -183,10 +183,10 @@ func (s *Service) Denied(ctx context.Context, namespace string, viewer auth.View
 // Row is one caller of a service: another service, an application or an address.
 type Row struct {
 	From     usage.Party `json:"from"`
-	Via      []string    `json:"via"`
-	Inferred bool        `json:"inferred"`
+	Via      []string    `json:"via"` // access methods; see usage.Edge
+	Inferred bool        `json:"inferred"` // the caller was inferred from its address
 	Queries  int64       `json:"queries"`
-	Last     int64       `json:"lastSeen"`
+	Last     int64       `json:"lastSeen"` // time of the last use, in Unix ms
 	Known    int         `json:"known"`   // total number of clients
 	Denied   int         `json:"denied"`  // number of denied clients
 	Clients  []Client    `json:"clients"` // at most maxClients, denied clients first

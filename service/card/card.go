@@ -23,11 +23,12 @@ const (
 	Retired    = "retired"
 )
 
-// Limits of a catalog entry. Lengths are in characters.
+// Limits of a catalog entry. Lengths are in characters, except for maxBytes, which limits the JSON
+// encoding. maxItems applies to each list field.
 const (
 	maxDescription = 2000
 	maxName        = 128
-	maxSuccessor   = 642 // fits group@@service
+	maxSuccessor   = 642 // long enough for a full group@@service name
 	maxURL         = 1000
 	maxItems       = 20
 	maxBytes       = 16 << 10
@@ -45,7 +46,7 @@ type Card struct {
 	Criticality string   `json:"criticality,omitempty"`
 	Lifecycle   string   `json:"lifecycle"`
 	Sunset      string   `json:"sunset,omitempty"`    // date on which the service will be shut down
-	Successor   string   `json:"successor,omitempty"` // group@@service, in the same namespace
+	Successor   string   `json:"successor,omitempty"` // the replacement service, as group@@service in the same namespace
 }
 
 // Link is a web page about a service.

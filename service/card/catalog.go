@@ -45,7 +45,7 @@ type Filter struct {
 	Unowned                           bool // match only entries with neither an owner nor a team
 }
 
-// Blank reports whether f selects every service.
+// Blank reports whether f is empty, and therefore selects every service in its namespace.
 func (f *Filter) Blank() bool {
 	return f.Text.Blank() && f.Lifecycle+f.Criticality+f.Team+f.Tag == "" && !f.Unowned
 }

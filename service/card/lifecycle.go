@@ -50,7 +50,7 @@ func (s *Service) Warnings(ctx context.Context, namespace string, viewer auth.Vi
 
 const (
 	pollInterval = 5 * time.Second
-	maxLogged    = 20 // instances, and callers, listed in one warning
+	maxLogged    = 20 // limit on the instances, and on the callers, listed in one warning
 )
 
 // Run logs a warning whenever a retired service gains instances, until ctx is canceled. It polls in
@@ -75,8 +75,8 @@ type instanceKey struct {
 	port    uint16
 }
 
-// warnRetiredInstances logs the instances of retired services that are not in warned. It returns
-// all their current instances, to be passed as warned next time.
+// warnRetiredInstances logs the instances of retired services, except those in alreadyLogged. It
+// returns the set of current instances, which the next call receives as alreadyLogged.
 func (s *Service) warnRetiredInstances(ctx context.Context, warned map[instanceKey]bool) map[instanceKey]bool {
 	present, calls := map[instanceKey]bool{}, map[string]map[naming.Key][]Call{}
 	for _, k := range s.savedKeys(func(_ naming.Key, v *Card) bool { return v.Lifecycle == Retired }) {

@@ -35,7 +35,7 @@ type Version struct {
 	Revision int64  `json:"revision"`           // 0 if the entry was never saved
 	Modified int64  `json:"modified,omitempty"` // Unix ms
 	Author   string `json:"author,omitempty"`
-	Removed  bool   `json:"removed,omitempty"`
+	Removed  bool   `json:"removed,omitempty"` // this revision deleted the entry
 }
 
 // Service stores and queries catalog entries.
@@ -121,7 +121,7 @@ func (s *Service) Save(ctx context.Context, ref Ref, change Change) (int64, erro
 			base = versionOf(old).Card
 		}
 		next, err := base.withChange(ref.Key, change)
-		if err != nil || old.Value != nil && slices.Equal(next.fieldValues(), base.fieldValues()) { // skip no-op saves, so that a CI pipeline does not flush the history
+		if err != nil || old.Value != nil && slices.Equal(next.fieldValues(), base.fieldValues()) { // skip no-op saves, so that a CI pipeline does not push old versions out of the history
 			return old.Value, err
 		}
 		if body, err := json.Marshal(next); err != nil || len(body) > maxBytes {

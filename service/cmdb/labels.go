@@ -27,9 +27,9 @@ const (
 
 // Options configures the source of the labels.
 type Options struct {
-	File     string        // optional
-	URL      string        // optional; ignored if File is set
-	Interval time.Duration // between fetches of URL; File is checked at least this often
+	File     string        // path of the label file; optional
+	URL      string        // URL of the labels; optional, and ignored if File is set
+	Interval time.Duration // time between fetches of URL; File is checked at least this often
 	Log      *slog.Logger
 }
 
@@ -121,7 +121,7 @@ func (l *Labels) Read(ctx context.Context) {
 	}
 }
 
-// update parses text and replaces the labels, unless text is unchanged.
+// update parses content and replaces the labels, unless content is unchanged since the last read.
 func (l *Labels) update(text []byte) error {
 	if bytes.Equal(text, l.text) && l.table.Load() != nil {
 		return nil

@@ -31,7 +31,7 @@ const (
 	peerTimeout        = 5 * time.Second
 	stepInterval       = 250 * time.Millisecond
 	redirectBatchSize  = 125              // clients redirected per step, to avoid overloading the other nodes
-	redirectRetryDelay = 10 * time.Second // before a client that is still connected is redirected again
+	redirectRetryDelay = 10 * time.Second // wait before redirecting a client that is still connected
 )
 
 // Options configures a Service.
@@ -74,7 +74,7 @@ func New(o Options) *Service {
 type Status struct {
 	Node        string `json:"node"`
 	Draining    bool   `json:"draining"`
-	Ready       bool   `json:"ready"`   // readiness, ignoring the drain
+	Ready       bool   `json:"ready"`   // the node would be ready if it were not draining
 	Current     bool   `json:"current"` // the node has a leader and can reach its database
 	Leader      bool   `json:"leader"`
 	Connections int    `json:"connections"` // gRPC connections from SDKs
@@ -146,8 +146,8 @@ func (s *Service) callNode(ctx context.Context, node string, on *bool) (Status, 
 	return st, nil
 }
 
-// availableVoters returns the peer addresses of the voters, other than without, that are ready and
-// not draining. It also returns the total number of voters.
+// availableVoters returns the peer addresses of the voters that are ready and not draining, except
+// the member at the address excluded. It also returns the total number of voters.
 func (s *Service) availableVoters(ctx context.Context, without string) (available []string, voters int) {
 	if s.o.Log == nil {
 		return nil, 1
@@ -204,7 +204,7 @@ func (s *Service) Run(ctx context.Context) error {
 }
 
 // transferLeadership hands leadership to an available voter. It picks a different voter on each
-// turn, in case one cannot take over.
+// attempt, in case one cannot take over.
 func (s *Service) transferLeadership(ctx context.Context, turn int) {
 	if !s.isLeader() {
 		return

@@ -17,8 +17,8 @@ import (
 var ErrEvacuating = errors.New("this node is moving its clients to healthier nodes because its data may be stale")
 
 const (
-	// evacuationDelay outlasts an election or a switch to a relay, so that neither disturbs
-	// clients.
+	// evacuationDelay is how long a node must be unhealthy before it evacuates. It outlasts an
+	// election or a switch to a relayed peer connection, so that neither disturbs clients.
 	evacuationDelay     = 10 * time.Second
 	healthCheckInterval = time.Second
 )

@@ -16,8 +16,8 @@ type ClientOptions struct {
 	Idle    time.Duration // how long an idle connection is kept; zero disables keep-alives
 	TLS     *tls.Config
 
-	Proxy     func(*http.Request) (*url.URL, error) // with a proxy, the rule applies to the proxy's address
-	Tunnelled func(context.Context, *url.URL, *http.Request, *http.Response) error
+	Proxy     func(*http.Request) (*url.URL, error) // with a proxy, the egress rule checks the proxy's address instead of the destination
+	Tunnelled func(context.Context, *url.URL, *http.Request, *http.Response) error // called with the proxy's response to CONNECT
 }
 
 // maxHeaderBytes limits the size of response headers.

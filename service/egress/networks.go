@@ -39,7 +39,7 @@ func namedNetworks(word string) ([]string, bool) {
 		return []string{"169.254.0.0/16", "fe80::/10"}, true
 	case Metadata:
 		return []string{
-			"169.254.169.0/24", "169.254.170.0/24", "fe80::a9fe:a9fe", // most clouds
+			"169.254.169.0/24", "169.254.170.0/24", "fe80::a9fe:a9fe", // metadata service of most clouds
 			"fd00:ec2::/32",                // Amazon
 			"fd20:ce::254",                 // Google
 			"100.100.100.200",              // Alibaba Cloud

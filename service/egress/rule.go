@@ -36,7 +36,7 @@ func New(allow, deny []string) (Rule, error) {
 // RefusalError is returned for an address that this server may not connect to.
 type RefusalError struct {
 	Addr netip.Addr
-	Why  string // completes the sentence "<address> is ..."
+	Why  string // the reason; completes the sentence "<address> is ..."
 }
 
 // Error returns the address and the reason that it is blocked.

@@ -58,7 +58,8 @@ func (l stallLimiter) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// requestBody signals each read. The transport reads more only after it has sent the previous part.
+// requestBody signals progress on each read, because the transport reads more only after it has
+// sent the previous part.
 type requestBody struct {
 	io.ReadCloser
 
@@ -73,7 +74,8 @@ func (b requestBody) Read(p []byte) (int, error) {
 	return b.ReadCloser.Read(p)
 }
 
-// responseBody limits each read, so the time that the caller spends between reads does not count.
+// responseBody applies the stall timeout to each read, so the time that the caller spends between
+// reads does not count.
 type responseBody struct {
 	io.ReadCloser
 

@@ -18,7 +18,7 @@ type cacheEntry struct {
 	tenants atomic.Pointer[[]persistence.Tenant] // nil until first loaded; the slice is immutable
 }
 
-// Keep enables caching of the namespace list, and obtains config counts from configs instead of
+// Keep enables caching of the namespace list, and obtains config counts from configCount instead of
 // counting rows. It is valid only if no other application writes to db, and must be called before
 // the first write.
 func (s *Service) Keep(db *persistence.DB, configs func(id string) (n int64, known bool)) {

@@ -19,9 +19,9 @@ type Consent struct {
 	Note      string   // the reason for the change
 }
 
-// Check returns an error if c does not satisfy the namespace policies for a write. Namespaces in
-// confirm must be confirmed if they are protected. Namespaces in noted have config changes, and may
-// require a note.
+// Check returns an error if c does not satisfy the namespace policies for a write. Each protected
+// namespace in toConfirm must be confirmed. Each namespace in withConfigChanges needs a note if its
+// policy requires one.
 func (s *Service) Check(ctx context.Context, c Consent, confirm, noted []string) error {
 	if !utf8.ValidString(c.Note) || utf8.RuneCountInString(c.Note) > maxNoteLength {
 		return service.Errorf(service.BadParam, "note must be valid UTF-8 and is limited to %d characters", maxNoteLength)
@@ -48,13 +48,13 @@ func (s *Service) Check(ctx context.Context, c Consent, confirm, noted []string)
 	return nil
 }
 
-// Known returns the namespaces for which isVisible returns true.
+// Known returns the visible namespaces: those for which isVisible returns true.
 func (s *Service) Known(ctx context.Context, isVisible func(id string) bool) ([]Namespace, error) {
 	all, err := s.List(ctx)
 	return slices.DeleteFunc(all, func(n Namespace) bool { return !isVisible(n.ID) }), err
 }
 
-// KnownNames is like Known, but omits the config counts as Named does.
+// KnownNames returns the visible namespaces like Known, but without their config counts.
 func (s *Service) KnownNames(ctx context.Context, isVisible func(id string) bool) ([]Namespace, error) {
 	all, err := s.Named(ctx)
 	return slices.DeleteFunc(all, func(n Namespace) bool { return !isVisible(n.ID) }), err

@@ -20,7 +20,7 @@ const (
 	TypeCustom = 2
 )
 
-// quota is the limit that consoles display for a namespace. It is not enforced.
+// quota is the config count limit that consoles display for a namespace. It is not enforced.
 const quota = 200
 
 // maxIDLength limits a namespace ID, in characters.
@@ -61,9 +61,8 @@ type Service struct {
 	lastDeleted func(id string) time.Time
 }
 
-// New returns a Service. The function current waits until writes from other nodes are visible in
-// store, and may be nil if they always are. The function services returns the number of services in
-// a namespace.
+// New returns a Service. waitCurrent waits until writes from other nodes are visible in store, and
+// may be nil if they always are. countServices returns the number of services in a namespace.
 func New(store Store, write Writer, current func(context.Context) error, services func(id string) int) *Service {
 	return &Service{store: store, write: write, waitCurrent: current, countServices: services}
 }
@@ -108,8 +107,8 @@ func publicNamespace(configs int64) Namespace {
 	return Namespace{Name: "public", Desc: &desc, Quota: quota, Configs: configs, Type: TypePublic}
 }
 
-// Get returns one namespace. A blank ID means the public namespace. As in Nacos 2.5, the ID
-// "public" does not.
+// Get returns one namespace. A blank ID selects the public namespace. As in Nacos 2.5, the ID
+// "public" is not an alias for it.
 func (s *Service) Get(ctx context.Context, id string) (Namespace, error) {
 	n, err := s.get(ctx, id)
 	if service.Is(err, service.NamespaceMissing) && s.waitCurrent != nil && s.waitCurrent(ctx) == nil { // another node may have just created it
@@ -166,7 +165,7 @@ func (s *Service) create(ctx context.Context, id, name string, desc *string, inh
 	id = strings.TrimSpace(id)
 	switch {
 	case id == "":
-		id, inherit = newUUID(), true // a new UUID has no predecessor to separate from
+		id, inherit = newUUID(), true // no deleted namespace can have had this ID, so skip prepareReuse
 	case !isValidID(id):
 		return service.Errorf(service.NamespaceInvalid, "namespaceId [%s] mismatch the pattern", id)
 	case len(id) > maxIDLength:

@@ -27,7 +27,7 @@ const (
 // same ID from inheriting them.
 type tombstone struct {
 	Deleted int64        `json:"deleted,omitempty"` // Unix ms of the last deletion; 0 once the ID is reused
-	Grants  []auth.Grant `json:"grants,omitempty"`  // the permissions that named the namespace at that time
+	Grants  []auth.Grant `json:"grants,omitempty"`  // the permissions on the namespace when it was deleted
 	// RevokeAll is set if Grants may be incomplete: an owner can grant more after the deletion.
 	RevokeAll bool `json:"revokeAll,omitempty"`
 
@@ -133,7 +133,7 @@ func (t *Tombstones) prepareReuse(ctx context.Context, id string, lastDeleted fu
 	switch {
 	case err != nil:
 		return storageError(err)
-	case syncErr != nil && len(grants)+len(last) > 0: // with an external database, an unused ID needs no quorum
+	case syncErr != nil && len(grants)+len(last) > 0: // a failed sync matters only if the ID was used, so an external database needs no quorum
 		return storageError(syncErr)
 	}
 	old := t.find(id, lastDeleted(id))
@@ -162,7 +162,7 @@ func (t *Tombstones) sync(ctx context.Context) error {
 }
 
 // find returns the tombstone of id, or nil if the ID is unused. Earlier releases wrote no
-// tombstones, so find synthesizes one from logged, the deletion time in the change history.
+// tombstones, so find synthesizes one from loggedAt, the deletion time in the change history.
 func (t *Tombstones) find(id string, logged time.Time) *tombstone {
 	ts := t.table.Get(id)
 	// A tombstone is written shortly before its deletion is logged.

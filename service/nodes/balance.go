@@ -29,8 +29,8 @@ type Clients interface {
 	Clients() []Client // sorted by ID, which is creation order
 	Count() int
 	Has(id string) bool
-	// Redirect asks a client to reconnect to the given server, or to any other server if to is
-	// empty. It does not block, and ignores unknown clients.
+	// Redirect asks a client to reconnect to the server at target, or to any other server if target
+	// is empty. It does not block, and ignores unknown clients.
 	Redirect(id, to string)
 }
 
@@ -49,7 +49,8 @@ func (s *Service) Redirect(id, to string) {
 	}
 }
 
-// Shed redirects the oldest clients so that at most keep remain, and returns the number redirected.
+// Shed redirects the oldest clients to target so that at most keepCount remain. It returns the
+// number of clients redirected.
 func (s *Service) Shed(keep int, to string) int {
 	all := s.Clients()
 	over := max(len(all)-max(keep, 0), 0)
@@ -61,10 +62,10 @@ func (s *Service) Shed(keep int, to string) int {
 
 // Metric is the load of a node. The values are strings, as in Nacos.
 type Metric struct {
-	Load string `json:"load"`
-	SDK  string `json:"sdkConCount"`
+	Load string `json:"load"` // one-minute load average
+	SDK  string `json:"sdkConCount"` // number of SDK connections
 	CPU  string `json:"cpu"`
-	All  string `json:"conCount"`
+	All  string `json:"conCount"` // number of all persistent connections
 }
 
 // NodeLoad is the address and load of one node.
@@ -87,9 +88,9 @@ type Loads struct {
 	Max       int            `json:"max"`
 	Members   int            `json:"memberCount"`
 	Metrics   int            `json:"metricsCount"` // number of nodes that responded
-	Threshold service.Double `json:"threshold"`
+	Threshold service.Double `json:"threshold"` // connection count above which a node is shown as overloaded
 	Detail    []NodeLoad     `json:"detail"`
-	Completed bool           `json:"completed"`
+	Completed bool           `json:"completed"` // every node responded
 }
 
 // overloadFactor is the multiple of the average above which Nacos shows a node as overloaded.
@@ -115,19 +116,20 @@ func (s *Service) Loads(ctx context.Context) Loads {
 	return out
 }
 
-// transfer instructs node From to keep Keep connections and redirect the rest to node To.
+// connectionMove instructs the node at From to retain Keep connections and redirect the rest to the
+// node at To.
 type transfer struct {
 	From string `json:"from"`
 	Keep int    `json:"keep"`
 	To   string `json:"to"`
 }
 
-// moveRequest is sent to all nodes. Each node performs the transfers of which it is the source.
+// moveRequest is sent to all nodes. Each node performs the moves of which it is the source.
 type moveRequest struct {
 	Moves []transfer `json:"moves"`
 }
 
-// moveResponse confirms that a node has performed its transfers.
+// moveResponse confirms that a node has performed its moves.
 type moveResponse struct {
 	Address string `json:"address"`
 	Asked   int    `json:"asked"` // number of clients redirected
@@ -156,7 +158,7 @@ func (s *Service) Balance(ctx context.Context, factor float64) bool {
 	return !slices.ContainsFunc(moves, func(m transfer) bool { return !slices.Contains(done, m.From) })
 }
 
-// planTransfers pairs the most loaded nodes with the least loaded ones.
+// planMoves pairs the most loaded nodes with the least loaded ones.
 func planTransfers(l Loads, factor float64) (out []transfer) {
 	upper, lower := int(float64(l.Avg)*(1+factor)), int(float64(l.Avg)*(1-factor))
 	var over, under []NodeLoad
@@ -220,8 +222,8 @@ type Moved struct {
 	To   string `json:"to"`
 }
 
-// Move redirects a gRPC client to the given node or, if to is empty, to the node with the fewest
-// connections. The SDK then registers and subscribes there under a new ID.
+// Move redirects a gRPC client to the node at target or, if target is empty, to the node with the
+// fewest connections. The SDK then registers and subscribes there under a new ID.
 func (s *Service) Move(ctx context.Context, id, to string) (Moved, error) {
 	from := s.relocate(ctx, relocation{ID: id})
 	if from == "" {
@@ -245,8 +247,8 @@ func (s *Service) Move(ctx context.Context, id, to string) (Moved, error) {
 // ErrNoClient returns the error for an unknown client.
 func ErrNoClient() error { return service.Errorf(service.NotFound, "client not found") }
 
-// chooseTarget returns the node to which a client of from moves. That is wanted or, if wanted is
-// empty, the other node with the fewest connections.
+// chooseTarget returns the node that a client should move to from the node at source. It returns
+// the requested node or, if none is requested, the other node with the fewest connections.
 func chooseTarget(nodes []NodeLoad, from, wanted string) (string, error) {
 	nodes = slices.DeleteFunc(nodes, func(n NodeLoad) bool { return n.Address == from })
 	if len(nodes) == 0 {

@@ -15,7 +15,7 @@ type Cluster struct {
 	Nodes      []State        `json:"nodes"`
 	Raft       *Log           `json:"raft"`
 	Divergence []Difference   `json:"divergence"`
-	Answered   map[string]int `json:"answered"`
+	Answered   map[string]int `json:"answered"` // node counts: "of" is the total, and "ok" is the number that responded
 }
 
 // Log is the state of the Raft log, aggregated over all nodes.
@@ -24,7 +24,7 @@ type Log struct {
 	Term      uint64 `json:"term"`
 	Voters    int    `json:"voters"`
 	Up        int    `json:"up"`
-	Tolerates int    `json:"tolerates"` // how many more nodes may fail before writes stop
+	Tolerates int    `json:"tolerates"` // fault tolerance: how many more nodes may fail before writes stop
 }
 
 // Difference is a disagreement between nodes.

@@ -22,7 +22,7 @@ type Comparison struct {
 	Nodes []peers.Answer `json:"nodes"`
 }
 
-// Unlike is a service or config that has diverged between nodes.
+// Unlike is a diverged item: a service or config that differs between nodes.
 type Unlike struct {
 	service.Subject
 

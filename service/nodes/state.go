@@ -92,7 +92,7 @@ type Raft struct {
 	Leader   string `json:"leader"` // HTTP address; empty if there is no leader
 	Commit   uint64 `json:"commit"`
 	Applied  uint64 `json:"applied"` // index of the last applied entry
-	Last     uint64 `json:"last"`
+	Last     uint64 `json:"last"` // index of the last log entry
 	Snapshot uint64 `json:"snapshot"`
 	Voters   int    `json:"voters"`
 	Contact  int64  `json:"lastContact"` // milliseconds since the last message from the leader; -1 if never
@@ -103,7 +103,7 @@ type Raft struct {
 type Distro struct {
 	Ready      bool    `json:"ready"`
 	Clients    int     `json:"clients"`
-	Owned      int     `json:"owned"`
+	Owned      int     `json:"owned"` // number of clients that this node owns
 	Sent       uint64  `json:"sent"`
 	Received   uint64  `json:"received"`
 	Errors     uint64  `json:"errors"`
@@ -118,7 +118,7 @@ type Queue struct {
 	Queue   int    `json:"queue"`
 }
 
-// Sight is one node's view of a peer.
+// Sight is a peer's state as seen by one node.
 type Sight struct {
 	Address string `json:"address"`
 	State   string `json:"state"`
@@ -190,7 +190,7 @@ func (s *Service) Others() (out []string) {
 }
 
 // All returns the state of every node, sorted by address, and the number of nodes that responded.
-// For an unresponsive node it returns this node's view instead.
+// An unresponsive node is described from this node's member list instead.
 func (s *Service) All(ctx context.Context) (all []State, responded int) {
 	if s.o.Members == nil {
 		return []State{s.This()}, 1

@@ -70,7 +70,7 @@ func (s Sender) sendMail(ctx context.Context, t *Target, u *url.URL, m Message) 
 	if err != nil {
 		return err
 	}
-	context.AfterFunc(ctx, func() { _ = raw.Close() }) // Send always cancels ctx
+	context.AfterFunc(ctx, func() { _ = raw.Close() }) // Send always cancels ctx, so the connection is always closed
 	var conn net.Conn = limitedConn{raw, io.LimitReader(raw, maxSMTPReadBytes)}
 	if implicit {
 		conn = tls.Client(conn, s.tlsConfig(u))

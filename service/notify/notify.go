@@ -111,7 +111,7 @@ type Message struct {
 	Alarms any    `json:"alarms"`
 
 	Changes        any `json:"changes,omitempty"`
-	OmittedChanges int `json:"omittedChanges,omitempty"` // the number of changes that exceed the limit of Changes
+	OmittedChanges int `json:"omittedChanges,omitempty"` // the number of changes left out of Changes because of its size limit
 }
 
 // Sender sends messages to the networks that its rule allows.

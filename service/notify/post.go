@@ -90,7 +90,7 @@ func (s Sender) post(ctx context.Context, t *Target, u *url.URL, m Message) erro
 }
 
 func (s Sender) client(t *Target) *http.Client {
-	o := egress.ClientOptions{Connect: sendTimeout, TLS: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: s.Roots}} // no ServerName, because a proxy has a different one
+	o := egress.ClientOptions{Connect: sendTimeout, TLS: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: s.Roots}} // ServerName is unset, because this config also applies to a proxy
 	if s.Proxy != nil && t.Type != Webhook {
 		o.Proxy, o.Tunnelled = s.proxyFor, checkConnectResponse
 	}

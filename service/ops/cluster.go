@@ -42,7 +42,7 @@ type Status struct {
 	ID      string         `json:"id"`
 	Addr    string         `json:"addr"`
 	State   string         `json:"state"`
-	Waits   string         `json:"waits,omitempty"` // why the node is not ready
+	Waits   string         `json:"waits,omitempty"` // why the node is not ready; empty if it is ready
 	Version string         `json:"version"`
 	Role    string         `json:"role"` // Leader, Follower, Learner or Candidate; empty before the node joins Raft
 	Leader  string         `json:"leader,omitempty"`
@@ -237,7 +237,7 @@ func (c *Cluster) runCommand(ctx context.Context, name, value string) error {
 		return c.removePeers(ctx, list)
 	case "changePeers", "restRaftCluster":
 		return c.changePeers(ctx, list)
-	default: // resetPeers
+	default: // "resetPeers"; Service.Raft has already rejected unknown commands
 		return service.Errorf(service.Internal, "cannot reset the peers of a running node; stop the node and run \"pharos recover\"")
 	}
 }

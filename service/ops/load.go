@@ -18,7 +18,7 @@ type Load struct {
 
 // Numbers returns CPU and Average as numbers.
 func (l *Load) Numbers() (cpu, average float64) {
-	cpu, _ = strconv.ParseFloat(l.CPU, 64)         // Service.Load sets both fields
+	cpu, _ = strconv.ParseFloat(l.CPU, 64)         // Service.Load always stores a number here
 	average, _ = strconv.ParseFloat(l.Average, 64) // 0 if the system reported a nonnumeric value
 	return cpu, average
 }
@@ -58,11 +58,11 @@ func (m *cpuMeter) utilization(stat string) float64 {
 	var busy, total uint64
 	for i, f := range strings.Fields(line) {
 		n, err := strconv.ParseUint(f, 10, 64)
-		if err != nil || i > 8 { // skip the label, and guest time, which user time already includes
+		if err != nil || i > 8 { // skip the "cpu" label, and guest time, which user time already includes
 			continue
 		}
 		total += n
-		if i != 4 && i != 5 { // idle and iowait
+		if i != 4 && i != 5 { // fields 4 and 5 are idle and iowait
 			busy += n
 		}
 	}

@@ -104,9 +104,9 @@ type Service struct {
 	cluster *Cluster // nil on a standalone node
 }
 
-// New returns a Service. The function ready returns why the node is not UP, level controls the
-// node's log, and c is nil on a standalone node. New registers peer handlers, so it must be called
-// before c.Peer runs.
+// New returns a Service. checkReady returns an error while the node is not UP, level controls the
+// node's log level, and c is nil on a standalone node. New registers peer handlers, so it must be
+// called before c.Peer runs.
 func New(self Self, ready func() error, level *slog.LevelVar, c *Cluster) *Service {
 	s := &Service{self: self, ready: ready, level: level, cluster: c}
 	if c != nil {

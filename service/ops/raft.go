@@ -30,7 +30,7 @@ func (s *Service) Raft(ctx context.Context, c RaftCommand) error {
 		if known, ok := errors.AsType[*service.Error](err); err == nil || ok {
 			return asError(known)
 		}
-		return service.Errorf(service.Internal, "%v", err) // operators may see internal errors
+		return service.Errorf(service.Internal, "%v", err) // the caller is an operator, so the internal error may be shown
 	case "":
 		return service.Errorf(service.Internal, "Not support command : null")
 	default:

@@ -61,8 +61,8 @@ func Handle[Q, A any](n *Nodes, name string, handler func(Q) A) {
 	}
 }
 
-// AnswerUnion handles the legacy RPC of nodes that run the first release. It will be removed in the
-// release after next.
+// AnswerUnion is the handler for legacyRPC, which nodes of the first release use for all requests.
+// It will be removed in the release after next.
 func (n *Nodes) AnswerUnion(body []byte) ([]byte, error) {
 	var q struct {
 		Kind string `json:"kind"`
@@ -77,7 +77,7 @@ func (n *Nodes) AnswerUnion(body []byte) ([]byte, error) {
 	return handler(body)
 }
 
-// Answer records whether a node responded.
+// Answer is the response status of one node: whether it responded and, if not, why.
 type Answer struct {
 	Address string `json:"address"`
 	OK      bool   `json:"ok"`

@@ -18,8 +18,8 @@ func (r *Rows[T]) Add(more Rows[T]) {
 	r.Rows = append(r.Rows, more.Rows...)
 }
 
-// Need returns how many leading rows each node must return so that the merged list contains the
-// requested page.
+// Need returns the per-node row limit for a page: how many leading rows each node must return so
+// that the merged list contains that page. In a cluster, the result is at most MaxRows.
 func (n *Nodes) Need(pageNo, size int) int {
 	limit := int64(MaxRows)
 	if n.members == nil {

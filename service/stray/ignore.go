@@ -22,7 +22,7 @@ type rule struct {
 	segments   []segment
 	onlyDirs   bool
 	negated    bool // the line starts with "!"
-	namesStray bool // the pattern names a stray file explicitly, like "*.bak" but unlike "shop/*"
+	namesStray bool // the pattern explicitly matches a stray file name, as "*.bak" does and "shop/*" does not
 	reason     string
 }
 

@@ -13,9 +13,9 @@ import (
 // Filter holds the rules of an ignore file. The zero value excludes only stray files.
 type Filter struct{ rules []rule }
 
-// Why returns the excluded prefix of a path, which is a parent directory or the whole path, and the
-// reason for excluding it. Both are empty if the path is included. A directory's path must end with
-// a slash.
+// Why reports whether and why the filter excludes a path. It returns the excluded prefix, which is
+// a parent directory or the whole path, and the reason. Both are empty if the path is included. A
+// directory's path must end with a slash.
 func (f Filter) Why(name string) (at, reason string) {
 	parts := strings.Split(strings.TrimSuffix(name, "/"), "/")
 	end := 0
@@ -61,7 +61,7 @@ func System(name string) bool {
 	return false
 }
 
-// mergeCopy matches the temporary files of git mergetool, whose names contain its process ID.
+// mergeTempFile matches the temporary files of git mergetool, whose names contain its process ID.
 var mergeCopy = regexp.MustCompile(`._(BACKUP|BASE|LOCAL|REMOTE)_\d{3,}(\.[^.]+)?$`)
 
 // strayReason describes the kind of stray file that base names, or returns "" for a regular name.

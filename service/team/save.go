@@ -26,15 +26,15 @@ type Change struct {
 	Name          string
 	Join, Leave   []string          // users to add and to remove
 	Passwords     map[string]string // passwords of the users in Join that must be created
-	Rights        []Rights
-	NewNamespaces []string // namespaces in Rights that may be created if missing
-	Tell, Untell  []string // receivers to assign and to unassign
+	Rights        []Rights // the new permissions, per namespace
+	NewNamespaces []string // IDs of the namespaces in the Rights field that may be created if missing
+	Tell, Untell  []string // alarm receivers to assign to the team and to unassign from it
 	// If Target has a URL, Target and Language define a new receiver that is named after the team.
 	Target   notify.Target
 	Language string
 }
 
-// plan is the ordered list of writes that apply a Change.
+// writePlan is the ordered list of writes that apply a Change.
 type plan []func() error
 
 func (p plan) run() error {
@@ -210,8 +210,7 @@ func (s *Service) planPermissions(ctx context.Context, c *Change) (revoke, grant
 	return revoke, grant
 }
 
-// planReplace plans the writes that replace the grants in old with those in next. It grants before
-// it revokes.
+// planReplace plans the writes that replace oldGrants with newGrants. It grants before it revokes.
 func (s *Service) planReplace(ctx context.Context, old, next []auth.Grant) (p plan) {
 	for _, g := range next {
 		if !slices.Contains(old, g) {

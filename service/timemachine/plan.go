@@ -87,8 +87,8 @@ func orZero[T any](row any) *T {
 	return cmp.Or(r, new(T))
 }
 
-// restoreOp returns the op that replaces the row now with the row then. The op is a compare-and-set
-// if the item's kind supports one.
+// restoreOp returns the op that replaces presentRow with pastRow. The op is a compare-and-set if
+// the item's kind supports one.
 func restoreOp(then, now any, content string, author persistence.Writer) (persistence.Op, error) {
 	switch r := then.(type) {
 	case *persistence.Tenant:

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	extraKind         = "restore" // change set kind for the non-config steps
+	extraKind         = "restore" // kind of the change set extra that holds the non-config steps
 	maxParallelWrites = 8
 	maxChosen         = 1000
 )
@@ -28,12 +28,12 @@ type Request struct {
 
 	Prune  bool   // also delete items that were added later
 	Expect string // Digest of the View that the user previewed; empty skips the check
-	By     config.Author
+	By     config.Author // the author of the restore
 }
 
 // Restored is the result of a restore.
 type Restored struct {
-	Done    int      `json:"done"`
+	Done    int      `json:"done"` // number of writes applied
 	Skipped []string `json:"skipped"` // each skipped item with the reason
 }
 
@@ -114,8 +114,8 @@ func (s *Service) buildPlan(ctx context.Context, r *Request, chosen []Key) (p *p
 	return p, skipped, err
 }
 
-// checkChosen returns a conflict unless chosen is nonempty and expect lists the current digest of
-// each chosen item.
+// checkChosen returns a conflict error unless at least one item is chosen and expectedDigests, a
+// comma-separated list, contains the current digest of each chosen item.
 func (c *comparison) checkChosen(expect string, chosen []Key) error {
 	if len(chosen) == 0 {
 		return service.Errorf(service.Conflict, "the namespace has changed since the restore was previewed, so nothing was written; preview the restore again").
@@ -131,8 +131,8 @@ func (c *comparison) checkChosen(expect string, chosen []Key) error {
 	return nil
 }
 
-// resumeLegacyPlan converts an interrupted restore, as journaled by commit 66254ba, into a change
-// set of its remaining steps.
+// resumeLegacyPlan converts an interrupted restore in the legacy journal format (commit 66254ba)
+// into a change set of its remaining steps.
 func (s *Service) resumeLegacyPlan(ctx context.Context, body []byte) (*config.Set, error) {
 	var p plan
 	if err := json.Unmarshal(body, &p); err != nil {
@@ -258,7 +258,7 @@ func (s *Service) clearAppliedSkips(ctx context.Context, p *plan, skipped []stri
 	return err
 }
 
-// applyStep applies st to an item whose current digest is now. If the step can never succeed, it
+// applyStep applies st to an item whose digest is currentDigest. If the step can never succeed, it
 // returns the reason for skipping it. A write made since planning wins, as it would if it had come
 // just after the restore.
 func (s *Service) applyStep(ctx context.Context, st *step, now string) (skipped string, _ error) {

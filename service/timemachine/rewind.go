@@ -28,7 +28,7 @@ func (st state) rewind(ctx context.Context, in persistence.Scope, t time.Time, r
 	}
 	for i := range changes {
 		switch h, k := &changes[i], configKey(changes[i].ConfigKey); {
-		case start.Excludes(h): // written by a node whose clock was ahead
+		case start.Excludes(h): // the row belongs to a deleted namespace, and came from a node whose clock was ahead
 			delete(st, k)
 		case !e.isFirstChange(h):
 			st[k] = item{unknown: true}
@@ -54,8 +54,8 @@ type historyCoverage struct {
 	at      time.Time
 	horizon time.Time // history rows before this time may have expired
 	now     state
-	lastOp  map[Key]string // operation of each config's last history row up to at
-	trimmed []persistence.ConfigKey
+	lastOp  map[Key]string // operation of each config's last history row at or before targetTime
+	trimmed []persistence.ConfigKey // configs whose history a retention rule has trimmed
 }
 
 func loadCoverage(ctx context.Context, in persistence.Scope, t time.Time, rules []persistence.Retention, now state) (*historyCoverage, error) {
@@ -90,8 +90,8 @@ func checkClock(ctx context.Context, in persistence.Scope) error {
 		ahead[0].DataID, ahead[0].Modified.UTC().Format(time.RFC3339))
 }
 
-// isFirstChange reports whether h, the earliest surviving history row after e.at, is really the
-// first change after that time.
+// isFirstChange reports whether h, the earliest surviving history row after the target time, is
+// really the first change after that time. It is not if earlier rows may have been pruned.
 func (e *historyCoverage) isFirstChange(h *persistence.History) bool {
 	k := configKey(h.ConfigKey)
 	last, anchored := e.lastOp[k]

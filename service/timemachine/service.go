@@ -27,25 +27,25 @@ import (
 type Options struct {
 	Backups                  *backup.Service
 	Config                   *config.Service // must have a journal; if nil, New builds one from Rows, WriteRows, Keys, Gate, Leads and Peers
-	Embedded, Rows           *persistence.DB // identical unless an external database is used
+	Embedded, Rows           *persistence.DB // the embedded and the config database; identical unless the latter is external
 	WriteEmbedded, WriteRows config.Writer
 	Records                  *doctable.Registry
 	Keys                     *seal.Keyring
 	Current                  func(context.Context) error // waits until writes from other nodes are visible
 	Gate                     config.Permit               // vetoes a restore that would change a given config; nil allows all
-	Leads                    func() bool
+	Leads                    func() bool // reports whether this node is the leader
 	Peers                    *peers.Nodes
 	Log                      *slog.Logger
 	Rollouts                 *rollout.Service // adds traffic percentages to previews; may be nil
 
 	Configs, Naming            bool // which modules are enabled
-	RetentionDays, HistoryKeep int  // as in config.Options
+	RetentionDays, HistoryKeep int  // history retention limits, as in config.Options
 }
 
 // Service previews and performs point-in-time restores.
 type Service struct {
 	o          Options
-	runJournal func(context.Context) error // runs the private journal; nil if Options.Config was set
+	runJournal func(context.Context) error // runs the change set journal that New created; nil if Options.Config was set
 }
 
 // New returns a Service. It must be called before the node serves requests.
@@ -95,20 +95,20 @@ const (
 type Entry struct {
 	Key
 
-	Since  string `json:"since"`
-	Digest string `json:"digest"` // covers both versions of the item; used by RestoreChosen
+	Since  string `json:"since"` // change status: same, changed, deleted, added or unknown
+	Digest string `json:"digest"` // hash of both versions of the item; used by RestoreChosen
 }
 
 // View compares a past state of a namespace with the present.
 type View struct {
 	Entries []Entry `json:"entries"`
-	Digest  string  `json:"digest"` // covers all differences; used by Restore
+	Digest  string  `json:"digest"` // hash of all differences; used by Restore
 }
 
 // comparison holds the past and present state of the selected items.
 type comparison struct {
 	then, now state
-	past      *persistence.DB // source of the config content for then
+	past      *persistence.DB // the database that holds the config content of the past state
 	tenant    string
 }
 
@@ -126,7 +126,7 @@ func (s *Service) withComparison(ctx context.Context, q *Query, fn func(*compari
 		if err != nil {
 			return err
 		}
-		if q.Tenant != "" && len(c.then) == 0 { // with prune, the wrong backup would empty the namespace
+		if q.Tenant != "" && len(c.then) == 0 { // with Request.Prune, the wrong backup would empty the namespace
 			return service.Errorf(service.NotFound, "nothing is known of the namespace %s at that time", q.Tenant)
 		}
 		c.filter(q)
@@ -285,7 +285,7 @@ type Versions struct {
 }
 
 // Item returns both versions of the item identified by kind, part, and the group and name in q.
-// Content is passed through show before it is returned.
+// Config content is passed through maskContent before it is returned.
 func (s *Service) Item(ctx context.Context, q *Query, kind, part string, show func(config.Key, string) string) (v Versions, err error) {
 	version := func(it item, db *persistence.DB) (out *Version, _ error) {
 		content, err := it.content(ctx, db)

@@ -17,7 +17,8 @@ import (
 	"github.com/pharos-registry/pharos/service/doctable"
 )
 
-// Built-in item kinds. Each portable record kind is an item kind too.
+// Built-in item kinds. kindGray is a canary version (Nacos: gray). Each portable record kind is an
+// item kind too.
 const (
 	kindNamespace = "namespace"
 	kindPolicy    = "policy"
@@ -37,7 +38,7 @@ func (s *Service) recordKinds() (all []*doctable.Kind) {
 		}
 	}
 	for _, name := range []string{"card", "intentions", "objective"} {
-		if s.o.Records == nil { // defaults for callers that predate the registry
+		if s.o.Records == nil { // default kinds for callers that do not set Options.Records
 			all = append(all, &doctable.Kind{Name: name, Of: doctable.OfService, History: 20})
 		}
 	}
@@ -55,7 +56,7 @@ type Key struct {
 	Kind  string `json:"kind"`
 	Group string `json:"groupName"`
 	Name  string `json:"name"` // data ID or service name
-	Part  string `json:"part"` // gray release name, cluster name or instance address
+	Part  string `json:"part"` // canary version name, cluster name or instance address
 }
 
 // String returns a human-readable form of the key.
@@ -74,8 +75,8 @@ func compareKeys(a, b Key) int {
 // item wraps a database row. The zero value represents an absent item.
 type item struct {
 	row     any
-	digest  string // covers the attributes and content
-	nid     int64  // history row that holds the content; 0 if the live row does
+	digest  string // hash of the attributes and content
+	nid     int64  // ID of the history row that holds the content; 0 if the live row holds it
 	unknown bool   // the history does not reach back far enough
 }
 
@@ -242,7 +243,7 @@ func itemBefore(ctx context.Context, db *persistence.DB, h *persistence.History)
 	return it, nil
 }
 
-// content reads the content of a config or gray release. It returns "" for other items.
+// content reads the content of a config's main or canary version. It returns "" for other items.
 func (it item) content(ctx context.Context, db *persistence.DB) (string, error) {
 	errModified := service.Errorf(service.Conflict, "a config was modified while it was being read; try again")
 	if it.nid != 0 {

@@ -14,7 +14,7 @@ import (
 type callerResolver struct {
 	naming *naming.Service // may be nil
 	seed   maphash.Seed
-	index  []addressEntry // sorted by address; much smaller than a map, and reusable
+	index  []addressEntry // sorted by address hash; a slice is much smaller than a map, and can be reused
 	built  time.Time      // when index was built; zero forces a rebuild on next use
 }
 
@@ -68,7 +68,8 @@ func (c *callerResolver) appendCaller(b, ip, app []byte) (_ []byte, inferred boo
 	return append(append(b, name...), '\n'), false
 }
 
-// PartyAt returns the Party that represents a caller that has registered no instances itself.
+// PartyAt returns the Party for the caller with the given address and application. It is meant for
+// callers that have registered no instances themselves.
 func (s *Service) PartyAt(ip, app string) Party {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -85,7 +86,7 @@ func (s *Service) PartyAt(ip, app string) Party {
 // available.
 func (s *Service) Namer(viewer auth.Viewer) func(ip, app string) string {
 	s.withLock(func(time.Time) {
-		if len(s.callers.index) < largeSampleSize { // a small index is cheap to rebuild, as a report also does
+		if len(s.callers.index) < largeSampleSize { // force a rebuild, which is cheap for a small index
 			s.callers.built = time.Time{}
 		}
 	})

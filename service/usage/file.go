@@ -44,7 +44,7 @@ func (t *table) load(path string) error {
 			upsertEdge(t.reads, []byte(key), s, readFields)
 		case key != headerKey:
 			upsertEdge(t.mapFor(key), []byte(key), s, keyFields)
-		case !file.Torn: // a truncated file lacks edges, so coverage then restarts now
+		case !file.Torn: // a truncated file lacks edges, so its recorded start time is ignored
 			t.since, t.lastLoss = s.First, s.Last
 		}
 	}

@@ -80,9 +80,9 @@ func tenantOf(namespace string) string {
 	return namespace
 }
 
-// An edge key is a string with one field per line: the via, then four fields each for the target
-// and the caller. It can be looked up without allocating, and has the same form in memory, on disk
-// and between nodes.
+// An edge key is a string with one field per line: the access method (see Edge.Via), then four
+// fields each for the target and the caller. It can be looked up without allocating, and has the
+// same form in memory, on disk and between nodes.
 const (
 	keyFields = 9
 	othersKey = KindOthers + "\n\n\n\n"
@@ -94,7 +94,7 @@ func (p Party) appendKey(b []byte) []byte {
 	return appendField(appendField(appendField(appendField(b, p.Kind), p.Namespace), p.Group), p.Name)
 }
 
-// appendTarget appends the via and target fields of an edge key to b.
+// appendTarget appends the access method and target fields of an edge key to b.
 func appendTarget(b []byte, via string, to Party) []byte { return to.appendKey(appendField(b, via)) }
 
 func parseKey(key string) (via string, from, to Party) {

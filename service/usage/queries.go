@@ -30,7 +30,7 @@ type Queries struct {
 
 type stripe struct {
 	mu    sync.Mutex       // guards the following fields
-	index map[uint64]int32 // hash to index in rows
+	index map[uint64]int32 // maps a query's hash to its index in rows
 	rows  []queryRow
 	text  []byte
 }

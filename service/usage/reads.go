@@ -36,7 +36,8 @@ type Read struct {
 }
 
 // ReadsHere returns the matching config reads that this node has served since the given time, in no
-// particular order. If full is true, the table is full and some reads may be missing.
+// particular order. If the result full is true, the table is at its limit and some reads may be
+// missing.
 func (s *Service) ReadsHere(since time.Time, match func(*Read) bool) (out []Read, full bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

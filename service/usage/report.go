@@ -21,14 +21,14 @@ type Edge struct {
 
 	From Party    `json:"from"`
 	To   Party    `json:"to"`
-	Via  []string `json:"via"`
+	Via  []string `json:"via"` // access methods, such as ViaQuery
 }
 
 // Coverage describes how complete a report is, and thus whether a missing edge means no use.
 type Coverage struct {
 	Since    int64          `json:"since"` // Unix ms since which all responding nodes have been recording
 	Lossy    bool           `json:"lossy"` // a node dropped some usage during the period
-	Answered []peers.Answer `json:"answered"`
+	Answered []peers.Answer `json:"answered"` // response status of each node
 }
 
 // Report holds the edges from all nodes that start or end in one namespace, filtered for one

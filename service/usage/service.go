@@ -167,7 +167,7 @@ type edgesRequest struct {
 type edgesResponse struct {
 	Edges []edgeRecord `json:"edges"`
 	Since int64        `json:"since"`
-	Lost  bool         `json:"lost"`
+	Lost  bool         `json:"lost"` // the node dropped some usage during the period
 }
 
 func (s *Service) localEdges(q edgesRequest) edgesResponse {

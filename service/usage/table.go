@@ -10,9 +10,8 @@ import (
 )
 
 const (
-	// MaxEdges limits a node's edges with named callers. The same number of additional edges can
-	// record that a target is used by "others", so that a full table does not make the target look
-	// unused.
+	// MaxEdges limits a node's edges with named callers. Up to MaxEdges additional edges can record
+	// that a target is used by "others", so that a full table does not make the target look unused.
 	MaxEdges = 20_000
 	// MaxDays is how long an edge is kept after it was last seen.
 	MaxDays = 90
@@ -20,7 +19,7 @@ const (
 	day = 24 * time.Hour
 )
 
-// Seen records when and how often a target was used.
+// Seen holds usage statistics: when and how often a target was used.
 type Seen struct {
 	First    int64 `json:"firstSeen"` // Unix ms
 	Last     int64 `json:"lastSeen"`
@@ -114,7 +113,7 @@ func (t *table) trim(now time.Time) {
 }
 
 // evictable returns up to a tenth of the keys of a full map, oldest first. Only keys last seen
-// before idle qualify.
+// before idleCutoff, in Unix ms, qualify.
 func evictable(edges map[string]*Seen, idle int64) (keys []string) {
 	if len(edges) < MaxEdges {
 		return nil
