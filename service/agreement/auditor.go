@@ -36,7 +36,7 @@ const (
 	keysPerInterval = 20_000
 	maxIntervals    = 12
 
-	callTimeout = 5 * time.Second
+	comparisonTimeout = 5 * time.Second
 	// maxDifferences limits the differences recorded per kind and peer.
 	maxDifferences = 1000
 )
@@ -95,11 +95,11 @@ type diffKey struct{ kind, key string }
 type Difference struct {
 	Kind   string
 	Key    string
-	Addr   string // address of the peer
-	Mine   uint64 // local digest; 0 if this node lacks the key
-	Theirs uint64 // remote digest; 0 if the peer lacks the key
+	Addr   string    // address of the peer
+	Mine   uint64    // local digest; 0 if this node lacks the key
+	Theirs uint64    // remote digest; 0 if the peer lacks the key
 	Since  time.Time // when this pair of digests was first found
-	Looks  int // number of consecutive comparisons that found this pair of digests
+	Looks  int       // number of consecutive comparisons that found this pair of digests
 }
 
 // isConfirmed reports whether at least two consecutive comparisons found d.
@@ -176,14 +176,14 @@ func (a *Auditor) runRound(ctx context.Context, now time.Time) {
 
 // prunePeers discards the results of all peers except those in active, because they may be stale.
 func (a *Auditor) prunePeers(active []cluster.Member) {
-	kept := make(map[string]bool, len(active))
+	isActive := make(map[string]bool, len(active))
 	for i := range active {
-		kept[active[i].Addr] = true
+		isActive[active[i].Addr] = true
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for addr := range a.peers {
-		if !kept[addr] {
+		if !isActive[addr] {
 			delete(a.peers, addr)
 		}
 	}
@@ -219,7 +219,7 @@ func (a *Auditor) comparePeer(ctx context.Context, m *cluster.Member, now time.T
 // returns the new set of differences, and the confirmed keys to repair, by kind.
 func (a *Auditor) mergeDifferences(addr string, before map[diffKey]*Difference, found []Difference, now time.Time) (after map[diffKey]*Difference, toRepair map[string][]string) {
 	after, toRepair = make(map[diffKey]*Difference, len(found)), map[string][]string{}
-	fresh, old := map[string][]*Difference{}, map[string][]*Difference{}
+	newlyConfirmed, escalated := map[string][]*Difference{}, map[string][]*Difference{}
 	for i := range found {
 		d := &found[i]
 		k := diffKey{d.Kind, d.Key}
@@ -233,15 +233,15 @@ func (a *Auditor) mergeDifferences(addr string, before map[diffKey]*Difference, 
 		}
 		switch d.Looks {
 		case 2:
-			fresh[d.Kind] = append(fresh[d.Kind], d)
+			newlyConfirmed[d.Kind] = append(newlyConfirmed[d.Kind], d)
 		case escalationRounds:
-			old[d.Kind] = append(old[d.Kind], d)
+			escalated[d.Kind] = append(escalated[d.Kind], d)
 		}
 	}
-	for kind, all := range fresh {
+	for kind, all := range newlyConfirmed {
 		a.o.Log.Warn("replicas diverged; repairing", "kind", kind, "member", addr, "keys", len(all), "one", all[0].Key)
 	}
-	for kind, all := range old {
+	for kind, all := range escalated {
 		a.o.Log.Error("replicas diverged; automatic repair failed", "kind", kind, "member", addr, "keys", len(all),
 			"one", all[0].Key, "mine", all[0].Mine, "theirs", all[0].Theirs, "since", all[0].Since)
 	}

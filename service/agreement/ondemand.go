@@ -64,7 +64,7 @@ func (a *Auditor) compareTwice(ctx context.Context, m *cluster.Member) (diffResu
 		return diffResult{}, ctx.Err()
 	case <-wait.C:
 	}
-	began := time.Now()
+	secondStart := time.Now()
 	second, err := a.findDifferences(ctx, m)
 	if err != nil {
 		return diffResult{}, err
@@ -76,7 +76,7 @@ func (a *Auditor) compareTwice(ctx context.Context, m *cluster.Member) (diffResu
 	confirmed := diffResult{truncated: second.truncated}
 	for _, d := range second.diffs {
 		if b, ok := before[diffKey{d.Kind, d.Key}]; ok && b.Mine == d.Mine && b.Theirs == d.Theirs {
-			d.Addr, d.Since, d.Looks = m.Addr, began, 2
+			d.Addr, d.Since, d.Looks = m.Addr, secondStart, 2
 			confirmed.diffs = append(confirmed.diffs, d)
 		}
 	}

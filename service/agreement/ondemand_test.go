@@ -13,11 +13,11 @@ import (
 
 // checkNow runs an on-demand check. It returns each difference as "key local remote peer", and the
 // peers that could not be compared.
-func (n *node) checkNow(ctx context.Context) (differ, silent []string) {
-	differ, silent = []string{}, []string{}
+func (n *node) checkNow(ctx context.Context) (mismatched, silent []string) {
+	mismatched, silent = []string{}, []string{}
 	r := n.Now(ctx)
 	for _, d := range r.Differences {
-		differ = append(differ, fmt.Sprint(d.Key, " ", d.Mine, " ", d.Theirs, " ", d.Addr))
+		mismatched = append(mismatched, fmt.Sprint(d.Key, " ", d.Mine, " ", d.Theirs, " ", d.Addr))
 	}
 	for _, p := range r.Peers {
 		if (p.Err != nil) != p.At.IsZero() {
@@ -27,7 +27,7 @@ func (n *node) checkNow(ctx context.Context) (differ, silent []string) {
 			silent = append(silent, p.Addr)
 		}
 	}
-	return differ, silent
+	return mismatched, silent
 }
 
 // An on-demand check finds lasting differences, ignores in-flight writes, lists unresponsive peers,
@@ -35,11 +35,11 @@ func (n *node) checkNow(ctx context.Context) (differ, silent []string) {
 func TestNow(t *testing.T) {
 	t.Parallel()
 	withCluster(t, 3, func(l *testCluster) {
-		want := func(what string, differ, silent []string) {
+		want := func(what string, mismatched, silent []string) {
 			t.Helper()
 			faketime.Pass(1100 * time.Millisecond) // let the cached checksums expire
 			d, s := l.nodes[0].checkNow(l.t.Context())
-			if diff := cmp.Diff([][]string{differ, silent}, [][]string{d, s}); diff != "" {
+			if diff := cmp.Diff([][]string{mismatched, silent}, [][]string{d, s}); diff != "" {
 				t.Errorf("%s: %s", what, diff)
 			}
 		}
@@ -49,16 +49,16 @@ func TestNow(t *testing.T) {
 		l.nodes[2].set("key8", 0)
 		l.nodes[2].set("new", 5)
 		calls := l.nodes[0].repairCalls.Load()
-		differ := []string{"key7 8 99 " + addr(1), "key8 9 0 " + addr(2), "new 0 5 " + addr(2)}
-		want("three keys", differ, none)
+		mismatched := []string{"key7 8 99 " + addr(1), "key8 9 0 " + addr(2), "new 0 5 " + addr(2)}
+		want("three keys", mismatched, none)
 		if l.nodes[0].repairCalls.Load() != calls {
 			t.Error("a comparison mends")
 		}
 		written := time.AfterFunc(1600*time.Millisecond, func() { l.nodes[2].set("key8", 9) })
-		want("while one is being written", []string{differ[0], differ[2]}, none)
+		want("while one is being written", []string{mismatched[0], mismatched[2]}, none)
 		written.Stop()
 		l.net.Isolate(host(1), host(0), host(2))
-		want("one that is cut off", differ[2:], []string{addr(1)})
+		want("one that is cut off", mismatched[2:], []string{addr(1)})
 		l.nodes[2].starting.Store(true)
 		want("one that starts", none, []string{addr(1), addr(2)})
 		l.nodes[0].starting.Store(true)

@@ -79,18 +79,18 @@ type checksumCache struct {
 	sums       checksums
 }
 
-func (t *checksumCache) get(s *Source) checksums {
+func (c *checksumCache) get(s *Source) checksums {
 	if s.Kept != nil {
 		return s.Kept.sums()
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if now := time.Now(); t.sums == nil || now.Sub(t.computedAt) >= checksumTTL {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now := time.Now(); c.sums == nil || now.Sub(c.computedAt) >= checksumTTL {
 		sums, keys := s.computeChecksums()
-		t.computedAt, t.sums = now, sums
-		t.keyCount.Store(keys)
+		c.computedAt, c.sums = now, sums
+		c.keyCount.Store(keys)
 	}
-	return t.sums
+	return c.sums
 }
 
 func (s *Source) computeChecksums() (out checksums, keys int64) {
@@ -104,9 +104,9 @@ func (s *Source) computeChecksums() (out checksums, keys int64) {
 	return out, keys
 }
 
-func (s *Source) digestsInBuckets(in []int) keysResponse {
+func (s *Source) digestsInBuckets(buckets []int) keysResponse {
 	var wanted [numBuckets]bool
-	for _, b := range in {
+	for _, b := range buckets {
 		if b >= 0 && b < numBuckets {
 			wanted[b] = true
 		}
@@ -159,7 +159,7 @@ type diffResult struct {
 // findDifferences fetches the checksums of m, and compares the keys in the buckets that do not
 // match the local checksums.
 func (a *Auditor) findDifferences(ctx context.Context, m *cluster.Member) (diffResult, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, comparisonTimeout)
 	defer cancel()
 	remote, err := peer.Call[struct{}, sumsResponse](ctx, a.o.Peer, m.PeerAddr(), rpcSums, struct{}{})
 	if err != nil {
@@ -168,7 +168,7 @@ func (a *Auditor) findDifferences(ctx context.Context, m *cluster.Member) (diffR
 	if !remote.Ready {
 		return diffResult{}, errNotReady
 	}
-	var all diffResult
+	var result diffResult
 	for i := range a.o.Sources {
 		s := &a.o.Sources[i]
 		remoteSums := remote.Sums[s.Kind]
@@ -176,30 +176,30 @@ func (a *Auditor) findDifferences(ctx context.Context, m *cluster.Member) (diffR
 			continue
 		}
 		local := a.caches[i].get(s)
-		var differ []int
+		var mismatched []int
 		for b := range numBuckets {
 			if local[b] != remoteSums[b] {
-				differ = append(differ, b)
+				mismatched = append(mismatched, b)
 			}
 		}
-		if len(differ) == 0 {
+		if len(mismatched) == 0 {
 			continue
 		}
-		if err := a.diffBuckets(ctx, m, s, differ, &all); err != nil {
+		if err := a.diffBuckets(ctx, m, s, mismatched, &result); err != nil {
 			return diffResult{}, err
 		}
 	}
-	return all, nil
+	return result, nil
 }
 
 // diffBuckets compares the keys of s in the given buckets with those of member m, and appends the
 // differences to result.
-func (a *Auditor) diffBuckets(ctx context.Context, m *cluster.Member, s *Source, differ []int, all *diffResult) error {
-	remoteKeys, err := peer.Call[keysRequest, keysResponse](ctx, a.o.Peer, m.PeerAddr(), rpcKeys, keysRequest{s.Kind, differ})
+func (a *Auditor) diffBuckets(ctx context.Context, m *cluster.Member, s *Source, mismatched []int, result *diffResult) error {
+	remoteKeys, err := peer.Call[keysRequest, keysResponse](ctx, a.o.Peer, m.PeerAddr(), rpcKeys, keysRequest{s.Kind, mismatched})
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.Kind, err)
 	}
-	localKeys := s.digestsInBuckets(differ)
+	localKeys := s.digestsInBuckets(mismatched)
 	keys := make([]string, 0, len(remoteKeys.Keys))
 	for key, remote := range remoteKeys.Keys {
 		if local := localKeys.Keys[key]; local != remote && (local != 0 || !localKeys.More) { // a truncated list does not prove that a key is absent
@@ -212,9 +212,9 @@ func (a *Auditor) diffBuckets(ctx context.Context, m *cluster.Member, s *Source,
 		}
 	}
 	slices.Sort(keys) // so that every comparison truncates to the same keys
-	all.truncated = all.truncated || localKeys.More || remoteKeys.More || len(keys) > maxDifferences
+	result.truncated = result.truncated || localKeys.More || remoteKeys.More || len(keys) > maxDifferences
 	for _, key := range keys[:min(len(keys), maxDifferences)] {
-		all.diffs = append(all.diffs, Difference{Kind: s.Kind, Key: key, Mine: localKeys.Keys[key], Theirs: remoteKeys.Keys[key]})
+		result.diffs = append(result.diffs, Difference{Kind: s.Kind, Key: key, Mine: localKeys.Keys[key], Theirs: remoteKeys.Keys[key]})
 	}
 	return nil
 }

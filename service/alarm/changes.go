@@ -18,9 +18,9 @@ import (
 // history, which is stored as a record after a delivery succeeds. Delivery is therefore at least once.
 const (
 	changePollInterval = 2 * time.Second
-	// changeMaxWait limits how long a notification waits for the history to stop growing. The wait
+	// maxChangeDelay limits how long a notification waits for the history to stop growing. The wait
 	// keeps a bulk change in one notification.
-	changeMaxWait = 30 * time.Second
+	maxChangeDelay = 30 * time.Second
 	// changeInterval is the minimum time between two change notifications to a receiver. Together with
 	// alarms, a receiver gets at most 8 notifications a minute. Chat bots allow 20.
 	changeInterval = 10 * time.Second
@@ -43,8 +43,8 @@ type subscriber struct {
 
 	progress     progress
 	unsaved      bool
-	saveAt       time.Time
-	readAt       time.Time // the change history is not read again before this time
+	nextSaveAt   time.Time
+	nextReadAt   time.Time // the change history is not read again before this time
 	version      string    // history version at the last complete read
 	pendingSince time.Time // when the change history first differed from the version field
 }
@@ -118,10 +118,10 @@ func (s *Service) removeUnsubscribed(ctx context.Context, subscribers map[string
 
 // serveReceiver sends a receiver's pending changes if they are due, and saves its position.
 // historyIdle is true if the change history has not grown since the last poll.
-func (s *Service) serveReceiver(ctx context.Context, r *Receiver, sub *subscriber, version string, quiet bool) {
+func (s *Service) serveReceiver(ctx context.Context, r *Receiver, sub *subscriber, version string, historyIdle bool) {
 	defer sub.busy.Store(false)
 	err := s.loadProgress(ctx, r, sub)
-	if err == nil && sub.isDue(version, quiet) {
+	if err == nil && sub.isDue(version, historyIdle) {
 		err = s.sendChanges(ctx, r, sub, version)
 	}
 	if err = errors.Join(err, s.saveProgress(ctx, r.Name, sub)); err != nil && ctx.Err() == nil {
@@ -129,14 +129,14 @@ func (s *Service) serveReceiver(ctx context.Context, r *Receiver, sub *subscribe
 	}
 }
 
-func (sub *subscriber) isDue(version string, quiet bool) bool {
+func (sub *subscriber) isDue(version string, historyIdle bool) bool {
 	if version == sub.version {
 		return false
 	}
 	if sub.pendingSince.IsZero() {
 		sub.pendingSince = time.Now()
 	}
-	return !time.Now().Before(sub.readAt) && (quiet || time.Since(sub.pendingSince) >= changeMaxWait)
+	return !time.Now().Before(sub.nextReadAt) && (historyIdle || time.Since(sub.pendingSince) >= maxChangeDelay)
 }
 
 // loadProgress reads the stored position at the start of a term or of a subscription.
@@ -152,7 +152,7 @@ func (s *Service) loadProgress(ctx context.Context, r *Receiver, sub *subscriber
 	}
 	sub.progress, sub.version, sub.unsaved = progress{Start: r.ChangesStart, Position: r.ChangesStart}, "", false
 	if p := stored.Value; p != nil && bytes.Equal(p.Start, r.ChangesStart) {
-		sub.progress, sub.readAt = *p, time.Now().Add(min(changeInterval, changeInterval-age(p.Sent)))
+		sub.progress, sub.nextReadAt = *p, time.Now().Add(min(changeInterval, changeInterval-age(p.Sent)))
 	}
 	return nil
 }
@@ -160,7 +160,7 @@ func (s *Service) loadProgress(ctx context.Context, r *Receiver, sub *subscriber
 func (s *Service) sendChanges(ctx context.Context, r *Receiver, sub *subscriber, version string) error {
 	reading, cancel := context.WithTimeout(ctx, storageTimeout)
 	defer cancel()
-	sub.readAt = time.Now().Add(groupInterval) // the retry delay, unless this attempt succeeds
+	sub.nextReadAt = time.Now().Add(groupInterval) // the retry delay, unless this attempt succeeds
 	batch, err := s.o.Changes.Read(reading, r, sub.progress.Position)
 	if err != nil {
 		return err
@@ -169,12 +169,12 @@ func (s *Service) sendChanges(ctx context.Context, r *Receiver, sub *subscriber,
 		return nil
 	}
 	sub.unsaved = sub.unsaved || !bytes.Equal(sub.progress.Position, batch.Next)
-	sub.progress.Position, sub.version, sub.pendingSince, sub.readAt = batch.Next, version, time.Time{}, time.Time{}
+	sub.progress.Position, sub.version, sub.pendingSince, sub.nextReadAt = batch.Next, version, time.Time{}, time.Time{}
 	if batch.Incomplete {
-		sub.version, sub.readAt = "", time.Now().Add(changeInterval)
+		sub.version, sub.nextReadAt = "", time.Now().Add(changeInterval)
 	}
 	if len(batch.Changes) > 0 {
-		sub.progress.Sent, sub.saveAt, sub.readAt = time.Now().UnixMilli(), time.Time{}, time.Now().Add(changeInterval)
+		sub.progress.Sent, sub.nextSaveAt, sub.nextReadAt = time.Now().UnixMilli(), time.Time{}, time.Now().Add(changeInterval)
 	}
 	return nil
 }
@@ -197,14 +197,14 @@ func (s *Service) deliverChanges(ctx context.Context, r *Receiver, changes []Cha
 // saveProgress stores the position even if the term has just ended, to prevent a duplicate. The write
 // has no audit.Act, so it is not in the change history.
 func (s *Service) saveProgress(ctx context.Context, name string, sub *subscriber) error {
-	if !sub.unsaved || time.Now().Before(sub.saveAt) {
+	if !sub.unsaved || time.Now().Before(sub.nextSaveAt) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), changePollInterval)
 	defer cancel()
 	err := s.positions.Update(ctx, name, func(*progress) (*progress, error) { return new(sub.progress), nil })
 	if err == nil {
-		sub.unsaved, sub.saveAt = false, time.Now().Add(checkpointInterval)
+		sub.unsaved, sub.nextSaveAt = false, time.Now().Add(checkpointInterval)
 	}
 	return err
 }

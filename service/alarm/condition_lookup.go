@@ -73,7 +73,7 @@ type Condition struct {
 	Outage bool   // requests fail or are about to; ranks above other conditions of the same severity
 	CaseOf string // for a silent condition, the ID of the alarm that fires if it lasts; may be ""
 
-	checks string // space-separated IDs of the doctor checks that report this condition or one of its causes
+	doctorChecks string // space-separated IDs of the doctor checks that report this condition or one of its causes
 }
 
 // Table returns the conditions that can fire, the most urgent first.
@@ -99,7 +99,7 @@ func Lookup(id string) Condition { return *conditionOf(id) }
 // there is none.
 func ForCheck(check string) Condition {
 	for i := range conditionTable {
-		if row := &conditionTable[i]; row.ID == check && !row.Silent || slices.Contains(strings.Fields(row.checks), check) {
+		if row := &conditionTable[i]; row.ID == check && !row.Silent || slices.Contains(strings.Fields(row.doctorChecks), check) {
 			return *row
 		}
 	}

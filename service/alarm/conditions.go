@@ -8,7 +8,7 @@ const restartGracePeriod = 2 * time.Minute
 //nolint:gochecknoglobals // read-only table
 var conditionTable = [...]Condition{
 	{
-		ID: NoLeader, Severity: Bad, For: time.Minute, Outage: true, checks: "no_quorum",
+		ID: NoLeader, Severity: Bad, For: time.Minute, Outage: true, doctorChecks: "no_quorum",
 		Title: Words{"No leader", "没有 Leader"},
 		Text:  Words{"The cluster has no leader", "集群没有 Leader"},
 		Cure: Words{
@@ -76,7 +76,7 @@ var conditionTable = [...]Condition{
 		Threshold: "By default, half of the usual count or less. Set the percentage with `minShare` in the service's objective; `atMinShare` also fires the alarm at exactly that percentage. Exactly that percentage counts only if instances failed or left, not if they were disabled or a deployment replaced them all.",
 	},
 	{
-		ID: NodeLagging, Severity: Warn, For: restartGracePeriod, checks: "member_name secret_mismatch peer_port_closed node_hangs node_down link_broken node_behind",
+		ID: NodeLagging, Severity: Warn, For: restartGracePeriod, doctorChecks: "member_name secret_mismatch peer_port_closed node_hangs node_down link_broken node_behind",
 		Title: Words{"Node lagging", "节点落后"},
 		Text:  Words{"Node {name} {lag}", "节点 {name} {lag}"},
 		Cure: Words{
@@ -108,7 +108,7 @@ var conditionTable = [...]Condition{
 		Meaning: "A connected client was notified of a config change but has not fetched it. Pharos stops tracking such a client after 30 minutes.",
 	},
 	{
-		ID: CertificateExpiring, Severity: Warn, checks: "certificate_invalid",
+		ID: CertificateExpiring, Severity: Warn, doctorChecks: "certificate_invalid",
 		Title: Words{"Certificate expiring", "证书即将过期"},
 		Text:  Words{"The certificate {file} expires on {until}", "证书 {file} 将于 {until} 过期"},
 		Cure: Words{
@@ -252,7 +252,7 @@ var conditionTable = [...]Condition{
 		Cure:  Words{"Check the node's process and network, then restart it.", "检查该节点的进程和网络，然后重新启动。"},
 	},
 	{
-		ID: NoReserve, Severity: Warn, Silent: true, checks: NoReserve,
+		ID: NoReserve, Severity: Warn, Silent: true, doctorChecks: NoReserve,
 		Title: Words{"No fault tolerance", "没有容错余量"},
 		Text: Words{
 			"The cluster has no fault tolerance: {up} of {all} voting nodes are reachable. Durable writes stop if another node fails",
@@ -292,7 +292,7 @@ var conditionTable = [...]Condition{
 		Cure: Words{"Create the namespace to see its contents, or correct the namespace ID in the clients.", "创建该命名空间即可查看其内容，或更正客户端中的命名空间 ID。"},
 	},
 	{
-		ID: SetupNeeded, Severity: Warn, Silent: true, checks: "no_admin",
+		ID: SetupNeeded, Severity: Warn, Silent: true, doctorChecks: "no_admin",
 		Title: Words{"No administrator", "尚无管理员"},
 		Text:  Words{"No administrator account exists", "尚未创建管理员账号"},
 		Cure: Words{
@@ -302,7 +302,7 @@ var conditionTable = [...]Condition{
 		Meaning: "The first administrator has not been created.",
 	},
 	{
-		ID: AuthOpen, Severity: Note, Silent: true, checks: AuthOpen,
+		ID: AuthOpen, Severity: Note, Silent: true, doctorChecks: AuthOpen,
 		Title: Words{"Client authentication off", "客户端鉴权未开启"},
 		Text:  Words{"Clients can read and write without authentication", "客户端无需鉴权即可读写"},
 		Cure: Words{

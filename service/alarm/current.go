@@ -36,12 +36,12 @@ func (s *Service) availabilityFindings() (all []Finding) {
 
 // ServiceFindings returns the availability conditions that hold now, whether or not they have lasted
 // long enough to fire. Like the alarms, it reports none while this node may be missing instances.
-func (s *Service) ServiceFindings(in naming.Scope) []Finding {
+func (s *Service) ServiceFindings(scope naming.Scope) []Finding {
 	if s.o.Incomplete != nil && s.o.Incomplete() {
 		return nil
 	}
 	return slices.DeleteFunc(s.availabilityFindings(), func(f Finding) bool {
-		return in.Namespace != "" && f.Subject.Namespace != in.Namespace || !in.Who.Sees(f.resource())
+		return scope.Namespace != "" && f.Subject.Namespace != scope.Namespace || !scope.Who.Sees(f.resource())
 	})
 }
 
@@ -66,12 +66,12 @@ func InstanceFinding(b *naming.Brief) (f Finding, found bool) {
 
 // NodeFindings returns the nodes that are down, and whether the cluster has lost its leader or its
 // fault tolerance.
-func NodeFindings(all []nodes.State) (found []Finding) {
-	hasLeader, lost := false, int64(0)
-	for i := range all {
-		n := &all[i]
+func NodeFindings(states []nodes.State) (found []Finding) {
+	hasLeader, lostAt := false, int64(0)
+	for i := range states {
+		n := &states[i]
 		if hasLeader = hasLeader || knowsLeader(n); n.State != ops.Up {
-			lost = max(lost, n.Seen)
+			lostAt = max(lostAt, n.Seen)
 		}
 		if isDown(n) {
 			f := Found(NodeDown, service.Subject{Kind: subjectNode, Name: n.Address}, "address", n.Address, "state", n.State)
@@ -79,7 +79,7 @@ func NodeFindings(all []nodes.State) (found []Finding) {
 			found = append(found, f)
 		}
 	}
-	log := nodes.LogOf(all)
+	log := nodes.LogOf(states)
 	if log == nil {
 		return found
 	}
@@ -87,8 +87,8 @@ func NodeFindings(all []nodes.State) (found []Finding) {
 	case NoLeader:
 		found = append(found, nodeFinding(NoLeader, "", Facts{}))
 	case NoReserve:
-		f := Found(NoReserve, service.Subject{Kind: subjectNode}, "up", strconv.Itoa(log.Up), "all", strconv.Itoa(log.Voters), "total", strconv.Itoa(len(all)))
-		f.Since = lost
+		f := Found(NoReserve, service.Subject{Kind: subjectNode}, "up", strconv.Itoa(log.Up), "all", strconv.Itoa(log.Voters), "total", strconv.Itoa(len(states)))
+		f.Since = lostAt
 		found = append(found, f)
 	}
 	return found
@@ -114,11 +114,11 @@ func QuorumCondition(hasLeader bool, up, voters int) string {
 
 // AccessConditions returns the IDs of the access control conditions that hold: SetupNeeded,
 // AuthOpen or both, in that order. The argument authRequired is true if clients must authenticate.
-func AccessConditions(users *auth.Service, enforced bool) (all []string) {
+func AccessConditions(users *auth.Service, authRequired bool) (all []string) {
 	if !users.HasAdmin() {
 		all = append(all, SetupNeeded)
 	}
-	if !enforced {
+	if !authRequired {
 		all = append(all, AuthOpen)
 	}
 	return all

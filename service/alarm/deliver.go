@@ -28,10 +28,10 @@ type transition struct{ condition, state string }
 
 // upcomingTransitions counts the alarms that are expected to fire or resolve within groupInterval
 // after evaluatedAt.
-func (s *Service) upcomingTransitions(at time.Time) map[transition]int {
+func (s *Service) upcomingTransitions(evaluatedAt time.Time) map[transition]int {
 	all := map[transition]int{}
 	for c, since := range s.pendingSince {
-		if remaining := time.UnixMilli(since).Add(conditionOf(c.Condition).For).Sub(at); remaining > 0 && remaining < groupInterval {
+		if remaining := time.UnixMilli(since).Add(conditionOf(c.Condition).For).Sub(evaluatedAt); remaining > 0 && remaining < groupInterval {
 			all[transition{c.Condition, Firing}]++
 		}
 	}
@@ -72,8 +72,8 @@ func (s *Service) deliver(ctx context.Context, minority bool, upcoming map[trans
 			continue
 		}
 		wg.Go(func() {
-			d, arrived := s.send(ctx, r, localizer(r.Language).message(due, s.o.Peers.Self(), s.o.Console, minority, r.MaxText()), false)
-			s.recordDelivery(r.Name, due, d.At, arrived)
+			d, delivered := s.send(ctx, r, localizer(r.Language).message(due, s.o.Peers.Self(), s.o.Console, minority, r.MaxText()), false)
+			s.recordDelivery(r.Name, due, d.At, delivered)
 			s.broadcastChanges(ctx) // do not wait for slower receivers
 		})
 	}
@@ -81,7 +81,7 @@ func (s *Service) deliver(ctx context.Context, minority bool, upcoming map[trans
 
 // send makes one delivery attempt. An email that reached only some recipients counts as arrived,
 // although d has an error.
-func (s *Service) send(ctx context.Context, r *Receiver, m notify.Message, test bool) (d Delivery, arrived bool) {
+func (s *Service) send(ctx context.Context, r *Receiver, m notify.Message, test bool) (d Delivery, delivered bool) {
 	err := s.o.Send(ctx, &r.Target, m)
 	d = Delivery{At: time.Now().UnixMilli(), Test: test}
 	if err != nil {
@@ -113,15 +113,15 @@ func (s *Service) dueAlarms(r *Receiver, silenced func(*Cause) bool, upcoming ma
 	return all
 }
 
-func (s *Service) recordDelivery(receiver string, sent []*entry, at int64, arrived bool) {
+func (s *Service) recordDelivery(receiver string, sent []*entry, at int64, delivered bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, sentEntry := range sent {
-		if _, wasNotified := sentEntry.Told[receiver]; wasNotified && !arrived {
+		if _, wasNotified := sentEntry.Told[receiver]; wasNotified && !delivered {
 			continue
 		}
 		s.ledger.edit(sentEntry, func(e *entry) {
-			if !arrived { // record the attempt, so that the receiver is notified even if the alarm resolves first
+			if !delivered { // record the attempt, so that the receiver is notified even if the alarm resolves first
 				e.Told[receiver] = 0
 				return
 			}

@@ -47,9 +47,9 @@ type Log struct {
 	onCall           *func(*Record, *Act)
 	cleanFiles       *sync.Map // maps the path of each file known to contain no passwords to its fs.FileInfo
 
-	mu     sync.Mutex // guards the following fields and serializes writes
-	out    *timberjack.Logger
-	denied *timberjack.Logger
+	mu         sync.Mutex // guards the following fields and serializes writes
+	mainFile   *timberjack.Logger
+	deniedFile *timberjack.Logger
 }
 
 // megabyte is the unit in which the rotation library measures file sizes.
@@ -72,7 +72,7 @@ func Open(path string, maxSize, maxTotal int64) (*Log, error) {
 			FileMode:   0o600,
 		}
 	}
-	return &Log{path: path, deniedPath: denied, out: open(path), denied: open(denied), cleanFiles: new(sync.Map)}, nil
+	return &Log{path: path, deniedPath: denied, mainFile: open(path), deniedFile: open(denied), cleanFiles: new(sync.Map)}, nil
 }
 
 // Append writes r to the file before it returns.
@@ -83,9 +83,9 @@ func (l *Log) Append(r Record) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	out := l.out
+	out := l.mainFile
 	if r.Outcome == Denied || r.Outcome == Failed && r.User == "" && r.Resource == "" { // any caller could flood the main log with failures on a public endpoint
-		out = l.denied
+		out = l.deniedFile
 	}
 	_, err = out.Write(append(b, '\n'))
 	return err
@@ -95,7 +95,7 @@ func (l *Log) Append(r Record) error {
 func (l *Log) Close() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return errors.Join(l.out.Close(), l.denied.Close())
+	return errors.Join(l.mainFile.Close(), l.deniedFile.Close())
 }
 
 // Query selects records. A filter with its zero value matches every record.
@@ -138,11 +138,11 @@ func (l *Log) Find(q Query) ([]Record, error) { return l.FindRedacted(q, func(*R
 func (l *Log) FindRedacted(q Query, redact func(*Record)) ([]Record, error) {
 	found := []Record{}
 	for _, path := range []string{l.path, l.deniedPath} {
-		in, err := searchLog(path, q, redact)
+		records, err := searchLog(path, q, redact)
 		if err != nil {
 			return nil, err
 		}
-		found = append(found, in...)
+		found = append(found, records...)
 	}
 	slices.SortStableFunc(found, func(a, b Record) int { return b.Time.Compare(a.Time) })
 	return found[:min(len(found), q.Limit)], nil
@@ -157,12 +157,12 @@ func searchLog(path string, q Query, redact func(*Record)) ([]Record, error) {
 	}
 	var found []Record
 	for _, f := range files {
-		in, err := searchFile(f, q, redact)
+		records, err := searchFile(f, q, redact)
 		if err != nil {
 			return nil, err
 		}
-		slices.Reverse(in)
-		found = append(found, in...)
+		slices.Reverse(records)
+		found = append(found, records...)
 		if len(found) >= q.Limit {
 			return found[:q.Limit], nil
 		}
@@ -174,13 +174,13 @@ func searchLog(path string, q Query, redact func(*Record)) ([]Record, error) {
 // timestamp, so they sort chronologically.
 func logFiles(path string) ([]string, error) {
 	ext := filepath.Ext(path)
-	old, err := filepath.Glob(strings.TrimSuffix(path, ext) + "-*" + ext)
+	rotated, err := filepath.Glob(strings.TrimSuffix(path, ext) + "-*" + ext)
 	if err != nil {
 		return nil, err
 	}
-	slices.Sort(old)
-	slices.Reverse(old)
-	return append([]string{path}, old...), nil
+	slices.Sort(rotated)
+	slices.Reverse(rotated)
+	return append([]string{path}, rotated...), nil
 }
 
 // searchFile returns the last q.Limit records of a file that match q, oldest first.

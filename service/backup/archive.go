@@ -160,13 +160,13 @@ func (a *Archive) readManifest(z *zip.ReadCloser) error {
 }
 
 // Fetch downloads a backup from a store and opens it with Open.
-func Fetch(ctx context.Context, from Store, name, temp string, keys *seal.Keyring) (*Archive, error) {
+func Fetch(ctx context.Context, store Store, name, temp string, keys *seal.Keyring) (*Archive, error) {
 	f, err := os.CreateTemp(temp, "backup-")
 	if err != nil {
 		return nil, err
 	}
 	defer removeTemp(f)
-	if _, err := download(ctx, f, from, name); err != nil {
+	if _, err := download(ctx, f, store, name); err != nil {
 		return nil, err
 	}
 	return Open(ctx, f.Name(), temp, keys)

@@ -36,7 +36,7 @@ type S3Options struct {
 	CAFile                             string // CA certificates to trust in addition to the system roots
 }
 
-type bucket struct {
+type s3Store struct {
 	s3        minio.Core
 	transport *signingTransport
 	target    string
@@ -58,7 +58,7 @@ func NewStore(target string, o S3Options, rule egress.Rule) (Store, error) {
 	case err != nil || u.Host == "" || u.User != nil || u.RawQuery+u.Fragment != "":
 		return nil, errors.New("pharos.backup.s3.endpoint must be the URL of the S3 service, such as https://s3.example.com")
 	}
-	b, lookup := &bucket{target: target}, minio.BucketLookupPath
+	b, lookup := &s3Store{target: target}, minio.BucketLookupPath
 	b.name, b.prefix, _ = strings.Cut(path+"/", "/")
 	if o.VirtualHost {
 		u.Host, lookup = b.name+"."+u.Host, minio.BucketLookupDNS
@@ -66,9 +66,9 @@ func NewStore(target string, o S3Options, rule egress.Rule) (Store, error) {
 	if b.transport, err = newSigningTransport(u, &o, rule); err != nil {
 		return nil, err
 	}
-	b.s3.Client, err = minio.New(placeholder, &minio.Options{
+	b.s3.Client, err = minio.New(placeholderHost, &minio.Options{
 		Transport: b.transport, Secure: true, BucketLookup: lookup, MaxRetries: maxAttempts,
-		Region: placeholder, Creds: credentials.NewStaticV4(placeholder, placeholder, ""),
+		Region: placeholderHost, Creds: credentials.NewStaticV4(placeholderHost, placeholderHost, ""),
 	})
 	if err != nil {
 		return nil, err
@@ -76,9 +76,9 @@ func NewStore(target string, o S3Options, rule egress.Rule) (Store, error) {
 	return b, nil
 }
 
-func (b *bucket) String() string { return b.target }
+func (s *s3Store) String() string { return s.target }
 
-func (b *bucket) Put(ctx context.Context, name string, r *io.SectionReader, sum []byte) error {
+func (s *s3Store) Put(ctx context.Context, name string, r *io.SectionReader, sum []byte) error {
 	if r.Size() > maxObjectSize {
 		return errors.New("the backup exceeds the S3 upload limit of 5 GiB; back up to a directory or retain less config history")
 	}
@@ -86,43 +86,43 @@ func (b *bucket) Put(ctx context.Context, name string, r *io.SectionReader, sum 
 	if _, err := io.Copy(h, io.NewSectionReader(r, 0, r.Size())); err != nil {
 		return err
 	}
-	_, err := b.s3.PutObject(ctx, b.name, b.prefix+name, r, r.Size(), base64.StdEncoding.EncodeToString(h.Sum(nil)), hex.EncodeToString(sum),
+	_, err := s.s3.PutObject(ctx, s.name, s.prefix+name, r, r.Size(), base64.StdEncoding.EncodeToString(h.Sum(nil)), hex.EncodeToString(sum),
 		minio.PutObjectOptions{ContentType: "application/zip"})
-	return b.translateError(http.MethodPut, err)
+	return s.translateError(http.MethodPut, err)
 }
 
-func (b *bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
-	body, _, _, err := b.s3.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
-	return body, b.translateError(http.MethodGet, err)
+func (s *s3Store) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	body, _, _, err := s.s3.GetObject(ctx, s.name, s.prefix+name, minio.GetObjectOptions{})
+	return body, s.translateError(http.MethodGet, err)
 }
 
-func (b *bucket) Delete(ctx context.Context, name string) error {
-	return b.translateError(http.MethodDelete, b.s3.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
+func (s *s3Store) Delete(ctx context.Context, name string) error {
+	return s.translateError(http.MethodDelete, s.s3.RemoveObject(ctx, s.name, s.prefix+name, minio.RemoveObjectOptions{}))
 }
 
-func (b *bucket) List(ctx context.Context) (all []File, _ error) {
+func (s *s3Store) List(ctx context.Context) (all []File, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
-	for o := range b.s3.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix}) {
+	for o := range s.s3.ListObjectsIter(ctx, s.name, minio.ListObjectsOptions{Prefix: s.prefix}) {
 		switch {
 		case o.Err != nil:
-			return nil, b.translateError(http.MethodGet, o.Err)
+			return nil, s.translateError(http.MethodGet, o.Err)
 		case len(all) == maxListedObjects:
 			return nil, errors.New("the S3 backup target contains too many objects; use a dedicated prefix for backups")
 		case !strings.HasSuffix(o.Key, "/"):
-			all = append(all, File{Name: strings.TrimPrefix(o.Key, b.prefix), Size: o.Size, Created: o.LastModified})
+			all = append(all, File{Name: strings.TrimPrefix(o.Key, s.prefix), Size: o.Size, Created: o.LastModified})
 		}
 	}
 	return all, ctx.Err() // the library ends a canceled listing without an error
 }
 
 // translateError converts an error of the S3 library into one that is safe and useful to show.
-func (b *bucket) translateError(method string, err error) error {
+func (s *s3Store) translateError(method string, err error) error {
 	if e, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return fmt.Errorf("%w; to trust a private certificate authority, set pharos.backup.s3.ca-file", e)
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok { // omit the error's URL, which contains the placeholder host
-		return fmt.Errorf("%s %s: %w", method, b.transport.endpoint.Host, e.Err)
+		return fmt.Errorf("%s %s: %w", method, s.transport.endpoint.Host, e.Err)
 	}
 	e, ok := errors.AsType[minio.ErrorResponse](err)
 	switch {
@@ -131,5 +131,5 @@ func (b *bucket) translateError(method string, err error) error {
 	case e.Code == minio.NoSuchKey:
 		return fs.ErrNotExist
 	}
-	return fmt.Errorf("S3 %s request failed with status %d %.64s: %.200s", method, e.StatusCode, b.transport.redact(e.Code), b.transport.redact(e.Message))
+	return fmt.Errorf("S3 %s request failed with status %d %.64s: %.200s", method, e.StatusCode, s.transport.redact(e.Code), s.transport.redact(e.Message))
 }

@@ -24,7 +24,7 @@ func pipedStore(t *testing.T, serve func(*http.Request, net.Conn)) Store {
 	t.Helper()
 	store, err := NewStore("s3://backups", S3Options{Endpoint: "http://127.0.0.1", AccessKey: "key", SecretKey: "secret"}, egress.Rule{})
 	st.Must(t, err)
-	store.(*bucket).transport.next = &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
+	store.(*s3Store).transport.next = &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
 		near, far := net.Pipe()
 		t.Cleanup(func() { _ = far.Close() })
 		go func() {

@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	// placeholder is the endpoint, region and key passed to the S3 library. The library rejects
+	// placeholderHost is the endpoint, region and key passed to the S3 library. The library rejects
 	// endpoints with a path and rewrites Amazon endpoints, so signingTransport substitutes the real
 	// values.
-	placeholder = "store.invalid"
+	placeholderHost = "store.invalid"
 
 	connectTimeout  = 15 * time.Second
 	stallTimeout    = time.Minute // how long a request may go without progress
@@ -43,13 +43,13 @@ func newSigningTransport(endpoint *url.URL, o *S3Options, rule egress.Rule) (*si
 	if err != nil {
 		return nil, fmt.Errorf("pharos.backup.s3.ca-file: %w", err)
 	}
-	trust := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
-	w := &signingTransport{endpoint: endpoint, region: o.Region, next: newEgressTransport(rule, trust)}
+	tlsConfig := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
+	w := &signingTransport{endpoint: endpoint, region: o.Region, next: newEgressTransport(rule, tlsConfig)}
 	switch {
 	case o.RoleEndpoint != "" && o.AccessKey+o.SecretKey+o.SessionToken != "":
 		err = errors.New("pharos.backup.s3.role-endpoint cannot be combined with an access key, secret key or session token; set either the endpoint or the keys")
 	case o.RoleEndpoint != "":
-		w.creds, err = roleCredentials(o.RoleEndpoint, rule, trust)
+		w.creds, err = roleCredentials(o.RoleEndpoint, rule, tlsConfig)
 	case o.AccessKey == "" || o.SecretKey == "":
 		err = errors.New("an S3 backup target requires either pharos.backup.s3.access-key and pharos.backup.s3.secret-key, or pharos.backup.s3.role-endpoint")
 	default:
@@ -58,29 +58,29 @@ func newSigningTransport(endpoint *url.URL, o *S3Options, rule egress.Rule) (*si
 	return w, err
 }
 
-func newEgressTransport(rule egress.Rule, trust *tls.Config) http.RoundTripper {
-	return rule.Client(egress.ClientOptions{Connect: connectTimeout, TLS: trust}).Transport
+func newEgressTransport(rule egress.Rule, tlsConfig *tls.Config) http.RoundTripper {
+	return rule.Client(egress.ClientOptions{Connect: connectTimeout, TLS: tlsConfig}).Transport
 }
 
-func (w *signingTransport) RoundTrip(req *http.Request) (*http.Response, error) {
-	key, err := w.creds.GetWithContext(&credentials.CredContext{Context: req.Context()})
+func (t *signingTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	key, err := t.creds.GetWithContext(&credentials.CredContext{Context: req.Context()})
 	if err == nil && (key.AccessKeyID == "" || key.SecretAccessKey == "") {
 		err = errors.New("the response is missing the access key or the secret key")
 	}
 	if err != nil {
-		w.creds.Expire()
+		t.creds.Expire()
 		return nil, fmt.Errorf("failed to get credentials from pharos.backup.s3.role-endpoint: %w", egress.WithoutURL(err))
 	}
-	w.lastCreds.Store(&key)
+	t.lastCreds.Store(&key)
 	out := req.Clone(req.Context())
-	out.Host, out.URL.Host, out.URL.Scheme = w.endpoint.Host, w.endpoint.Host, w.endpoint.Scheme
-	out.URL.Path, out.URL.RawPath = w.endpoint.Path+req.URL.Path, ""
-	resp, err := egress.LimitStalls(w.next, stallTimeout).RoundTrip(signer.SignV4(*out, key.AccessKeyID, key.SecretAccessKey, key.SessionToken, w.region))
+	out.Host, out.URL.Host, out.URL.Scheme = t.endpoint.Host, t.endpoint.Host, t.endpoint.Scheme
+	out.URL.Path, out.URL.RawPath = t.endpoint.Path+req.URL.Path, ""
+	resp, err := egress.LimitStalls(t.next, stallTimeout).RoundTrip(signer.SignV4(*out, key.AccessKeyID, key.SecretAccessKey, key.SessionToken, t.region))
 	if err != nil {
 		return nil, err
 	}
 	if resp.StatusCode == http.StatusBadRequest || resp.StatusCode == http.StatusForbidden {
-		w.creds.Expire() // the credentials may have expired earlier than the local clock indicates
+		t.creds.Expire() // the credentials may have expired earlier than the local clock indicates
 	}
 	if req.URL.Query().Has("list-type") {
 		resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponseSize)
@@ -89,8 +89,8 @@ func (w *signingTransport) RoundTrip(req *http.Request) (*http.Response, error) 
 }
 
 // redact collapses text from the store into one line and masks any credentials that it echoes.
-func (w *signingTransport) redact(text string) string {
-	if key := w.lastCreds.Load(); key != nil {
+func (t *signingTransport) redact(text string) string {
+	if key := t.lastCreds.Load(); key != nil {
 		for _, secret := range []string{key.SessionToken, key.SecretAccessKey, key.AccessKeyID} {
 			if secret != "" {
 				text = strings.ReplaceAll(text, secret, "******")
@@ -103,7 +103,7 @@ func (w *signingTransport) redact(text string) string {
 // roleCredentials returns credentials that are fetched from endpoint and refreshed before they
 // expire. The platform's environment variables select the method: web identity, container or
 // instance credentials.
-func roleCredentials(endpoint string, rule egress.Rule, trust *tls.Config) (*credentials.Credentials, error) {
+func roleCredentials(endpoint string, rule egress.Rule, tlsConfig *tls.Config) (*credentials.Credentials, error) {
 	u, err := url.Parse(endpoint)
 	if err != nil || u.Host == "" {
 		return nil, errors.New("pharos.backup.s3.role-endpoint must be a URL such as https://sts.example.com")
@@ -115,7 +115,7 @@ func roleCredentials(endpoint string, rule egress.Rule, trust *tls.Config) (*cre
 			return nil, err
 		}
 	}
-	client := &http.Client{Transport: originTransport{u, newEgressTransport(rule, trust)}, Timeout: connectTimeout}
+	client := &http.Client{Transport: originTransport{u, newEgressTransport(rule, tlsConfig)}, Timeout: connectTimeout}
 	return credentials.New(&credentials.IAM{Client: client, Endpoint: strings.TrimRight(endpoint, "/")}), nil
 }
 
@@ -126,11 +126,11 @@ type originTransport struct {
 	next   http.RoundTripper
 }
 
-func (p originTransport) RoundTrip(req *http.Request) (*http.Response, error) {
-	if req.URL.Scheme != p.origin.Scheme || req.URL.Host != p.origin.Host {
+func (t originTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	if req.URL.Scheme != t.origin.Scheme || req.URL.Host != t.origin.Host {
 		return nil, errors.New("blocked a request to an address other than the configured endpoint")
 	}
-	resp, err := p.next.RoundTrip(req)
+	resp, err := t.next.RoundTrip(req)
 	if err == nil {
 		resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponseSize)
 	}

@@ -25,8 +25,8 @@ type Schedule struct {
 	Node     string `json:"node"`
 	Target   string `json:"target"`
 	Interval int64  `json:"intervalSeconds"` // 0 if scheduled backups are disabled
-	Keep     int    `json:"keep"` // number of scheduled backups to retain
-	Last     File   `json:"last,omitzero"` // the newest scheduled backup
+	Keep     int    `json:"keep"`            // number of scheduled backups to retain
+	Last     File   `json:"last,omitzero"`   // the newest scheduled backup
 	Error    string `json:"error,omitempty"` // error of the last attempt
 	Failures int    `json:"failures"`        // failed attempts since startup
 	Foreign  int    `json:"foreign"`         // number of scheduled backups from another installation, which are never deleted
@@ -46,11 +46,11 @@ func (s *Service) Schedule() Schedule {
 func (s *Service) Run(ctx context.Context) error {
 	var schedule sync.WaitGroup
 	defer schedule.Wait()
-	every := min(cmp.Or(s.o.Interval, pollInterval), pollInterval)
+	checkInterval := min(cmp.Or(s.o.Interval, pollInterval), pollInterval)
 	if s.o.Interval != 0 {
-		schedule.Go(func() { s.runSchedule(ctx, every) })
+		schedule.Go(func() { s.runSchedule(ctx, checkInterval) })
 	}
-	tick := time.NewTicker(every)
+	tick := time.NewTicker(checkInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -64,13 +64,13 @@ func (s *Service) Run(ctx context.Context) error {
 
 // runSchedule checks for a due backup periodically while Options.Schedules reports true. Backups use
 // ctx instead of the term's context, so that an election does not abort an upload.
-func (s *Service) runSchedule(ctx context.Context, every time.Duration) {
-	tick := time.NewTicker(every)
+func (s *Service) runSchedule(ctx context.Context, checkInterval time.Duration) {
+	tick := time.NewTicker(checkInterval)
 	defer tick.Stop()
-	loop := service.LeaderLoop{Name: "scheduled backups", Leads: s.o.Schedules, Every: every, Log: s.o.Log}
+	loop := service.LeaderLoop{Name: "scheduled backups", Leads: s.o.Schedules, Every: checkInterval, Log: s.o.Log}
 	_ = loop.Run(ctx, func(term context.Context) error { // the callback returns only when the leadership term ends
 		var next time.Time
-		for backoff := every; ; {
+		for backoff := checkInterval; ; {
 			select {
 			case <-term.Done():
 				if ctx.Err() == nil { // clear the status, because another node now runs the schedule
@@ -87,7 +87,7 @@ func (s *Service) runSchedule(ctx context.Context, every time.Duration) {
 			if s.recordAttempt(ctx, last, err); err != nil {
 				next, backoff = time.Now().Add(backoff), min(2*backoff, maxBackoff, s.o.Interval)
 			} else {
-				next, backoff = last.Created.Truncate(s.o.Interval).Add(s.o.Interval), every
+				next, backoff = last.Created.Truncate(s.o.Interval).Add(s.o.Interval), checkInterval
 			}
 		}
 	})
@@ -110,34 +110,34 @@ func (s *Service) recordAttempt(ctx context.Context, last File, err error) {
 // backup. Once that backup exists, it deletes this installation's backups that exceed the retention
 // count.
 func (s *Service) backUpIfDue(ctx context.Context) (last File, _ error) {
-	all, err := s.List(ctx)
+	backups, err := s.List(ctx)
 	if err != nil {
 		return last, err
 	}
 	intervalStart := time.Now().Truncate(s.o.Interval)
 	// Ignore backups dated in the future by a wrong clock. They must not suspend the schedule or
 	// displace newer backups.
-	all = slices.DeleteFunc(all, func(f File) bool { return !f.Scheduled || f.Created.Sub(intervalStart) >= s.o.Interval })
+	backups = slices.DeleteFunc(backups, func(f File) bool { return !f.Scheduled || f.Created.Sub(intervalStart) >= s.o.Interval })
 	tag, tagErr := s.installationTag(ctx) // without a tag, backups are still created but none is deleted
 	if tagErr == nil {
-		if all, err = s.ownBackups(ctx, all, tag); err != nil {
+		if backups, err = s.ownBackups(ctx, backups, tag); err != nil {
 			return last, err
 		}
 	}
-	if len(all) > 0 {
-		last = all[0]
+	if len(backups) > 0 {
+		last = backups[0]
 	}
 	if last.Created.Before(intervalStart) {
 		f, err := s.create(ctx, scheduledLayout, tag)
 		if err != nil {
 			return last, err
 		}
-		last, all = f, slices.Insert(all, 0, f)
+		last, backups = f, slices.Insert(backups, 0, f)
 	}
 	if tagErr != nil {
 		return last, fmt.Errorf("old backups were not deleted because the server could not determine which backups are its own: %w", tagErr)
 	}
-	for _, f := range all[min(s.o.Keep, len(all)):] {
+	for _, f := range backups[min(s.o.Keep, len(backups)):] {
 		if err := s.o.Store.Delete(ctx, f.Name); err != nil {
 			return last, fmt.Errorf("failed to delete an old backup: %w", err)
 		}
@@ -186,24 +186,24 @@ func splitTag(name string) (_, tag string) {
 // Backups from earlier releases have no tag. They belong to this installation if no backup has a
 // foreign tag and the data predates the newest of them. This applies only to embedded storage,
 // because the age of an external database does not reveal the age of the data directory.
-func (s *Service) ownBackups(ctx context.Context, all []File, tag string) ([]File, error) {
+func (s *Service) ownBackups(ctx context.Context, scheduled []File, tag string) ([]File, error) {
 	var own, legacy []File
-	for _, f := range all {
-		switch _, has := splitTag(f.Name); has {
+	for _, f := range scheduled {
+		switch _, fileTag := splitTag(f.Name); fileTag {
 		case tag:
 			own = append(own, f)
 		case "":
 			legacy = append(legacy, f)
 		}
 	}
-	if len(legacy) > 0 && s.o.Rows == s.o.Embedded && len(own)+len(legacy) == len(all) {
-		if same, err := s.o.Rows.Predates(ctx, legacy[0].Created); err != nil {
+	if len(legacy) > 0 && s.o.Rows == s.o.Embedded && len(own)+len(legacy) == len(scheduled) {
+		if predates, err := s.o.Rows.Predates(ctx, legacy[0].Created); err != nil {
 			return nil, err
-		} else if same {
-			own = all
+		} else if predates {
+			own = scheduled
 		}
 	}
-	s.setForeignCount(len(all) - len(own))
+	s.setForeignCount(len(scheduled) - len(own))
 	return own, nil
 }
 

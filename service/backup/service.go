@@ -52,10 +52,10 @@ type Options struct {
 
 // Service manages the backups of one node.
 type Service struct {
-	o       Options
-	writing *semaphore.Weighted // serializes backups, because each needs temporary disk space
+	o         Options
+	writeLock *semaphore.Weighted // serializes backups, because each needs temporary disk space
 
-	reading    *semaphore.Weighted // guards the following fields
+	cacheLock  *semaphore.Weighted // guards the following fields
 	cached     *Archive            // the most recently read backup, still unpacked; may be nil
 	cachedFile File
 	lastUsed   time.Time
@@ -68,25 +68,25 @@ type Service struct {
 
 // New returns a Service. It does not access the store.
 func New(o Options) *Service {
-	return &Service{o: o, writing: semaphore.NewWeighted(1), reading: semaphore.NewWeighted(1)}
+	return &Service{o: o, writeLock: semaphore.NewWeighted(1), cacheLock: semaphore.NewWeighted(1)}
 }
 
 // exposeError wraps err so that its message reaches the caller, an administrator who needs the
 // cause to fix it.
-func exposeError(what string, err error) error {
+func exposeError(summary string, err error) error {
 	if _, ok := errors.AsType[*service.Error](err); ok || err == nil {
 		return err
 	}
-	return service.Errorf(service.Unavailable, "%s: %v", what, err).Keyed("backup")
+	return service.Errorf(service.Unavailable, "%s: %v", summary, err).Keyed("backup")
 }
 
 // write writes a new backup to w and returns its creation time. The backup contains every database
 // write acknowledged before that time.
 func (s *Service) write(ctx context.Context, w io.Writer) (time.Time, error) {
-	if err := s.writing.Acquire(ctx, 1); err != nil {
+	if err := s.writeLock.Acquire(ctx, 1); err != nil {
 		return time.Time{}, err
 	}
-	defer s.writing.Release(1)
+	defer s.writeLock.Release(1)
 	now := time.Now().UTC().Truncate(time.Millisecond)
 	if err := s.o.Current(ctx); err != nil {
 		return now, err
@@ -127,7 +127,7 @@ func (s *Service) Create(ctx context.Context) (File, error) {
 }
 
 func (s *Service) create(ctx context.Context, layout, tag string) (f File, _ error) {
-	if u := s.pendingUpload(); u != nil && layout == scheduledLayout {
+	if u := s.unverifiedUpload(); u != nil && layout == scheduledLayout {
 		return u.File, s.verifyUpload(ctx, *u)
 	}
 	temp, err := os.CreateTemp(s.o.Temp, "backup-")
@@ -160,7 +160,7 @@ func (s *Service) List(ctx context.Context) ([]File, error) {
 				f.Created, f.Scheduled = t, layout == scheduledLayout
 			}
 		}
-		if u := s.pendingUpload(); u != nil && u.Name == f.Name {
+		if u := s.unverifiedUpload(); u != nil && u.Name == f.Name {
 			f.Scheduled = false // an unverified backup must not displace a verified one
 		}
 		if checkName(f.Name) == nil {
@@ -219,10 +219,10 @@ func (s *Service) withArchive(ctx context.Context, name string, refetch bool, fn
 	if err != nil {
 		return err
 	}
-	if err := s.reading.Acquire(ctx, 1); err != nil {
+	if err := s.cacheLock.Acquire(ctx, 1); err != nil {
 		return err
 	}
-	defer s.reading.Release(1)
+	defer s.cacheLock.Release(1)
 	if refetch || s.cached == nil || s.cachedFile != f {
 		s.evict()
 		if s.cached, err = Fetch(ctx, s.o.Store, name, s.o.Temp, s.o.Keys); err != nil {
@@ -241,8 +241,8 @@ func (s *Service) evict() {
 }
 
 func (s *Service) evictIdle(idle time.Duration) {
-	if s.reading.TryAcquire(1) {
-		defer s.reading.Release(1)
+	if s.cacheLock.TryAcquire(1) {
+		defer s.cacheLock.Release(1)
 		if time.Since(s.lastUsed) >= idle {
 			s.evict()
 		}

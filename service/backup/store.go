@@ -53,18 +53,18 @@ func checkName(name string) error {
 	return nil
 }
 
-func notFoundError(in Store, name string) error {
-	return service.Errorf(service.NotFound, "backup %s not found in %s", name, in)
+func notFoundError(store Store, name string) error {
+	return service.Errorf(service.NotFound, "backup %s not found in %s", name, store)
 }
 
 // download copies a backup to w and returns its SHA-256.
-func download(ctx context.Context, w io.Writer, from Store, name string) (string, error) {
+func download(ctx context.Context, w io.Writer, store Store, name string) (string, error) {
 	if err := checkName(name); err != nil {
 		return "", err
 	}
-	r, err := from.Get(ctx, name)
+	r, err := store.Get(ctx, name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", notFoundError(from, name)
+		return "", notFoundError(store, name)
 	} else if err != nil {
 		return "", err
 	}

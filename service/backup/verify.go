@@ -39,9 +39,9 @@ func (s *Service) verifyUpload(ctx context.Context, u upload) error {
 	return nil
 }
 
-// pendingUpload returns the scheduled backup of the current interval if it was uploaded but could
+// unverifiedUpload returns the scheduled backup of the current interval if it was uploaded but could
 // not be verified, and nil otherwise.
-func (s *Service) pendingUpload() *upload {
+func (s *Service) unverifiedUpload() *upload {
 	if u := s.unverified.Load(); u != nil && !u.Created.Before(time.Now().Truncate(s.o.Interval)) {
 		return u
 	}

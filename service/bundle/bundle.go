@@ -65,13 +65,13 @@ func New(o Options) *Service {
 func (s *Service) Write(ctx context.Context, w io.Writer, viewer auth.Viewer) error {
 	states, _ := s.o.Nodes.All(ctx)
 	_, secrets := s.o.Settings()
-	all := fileSet{}
+	files := fileSet{}
 	for name, v := range map[string]any{"doctor.json": s.o.Doctor.Examine(ctx, viewer), "nodes.json": states} {
 		text, err := json.MarshalIndent(v, "", "  ")
 		if err != nil {
 			return err
 		}
-		all[name] = Scrub(string(text), secrets)
+		files[name] = Scrub(string(text), secrets)
 	}
 	responses := []cluster.Answer[fileSet]{{Address: s.o.Self, Value: s.localFiles()}}
 	if s.o.Peer != nil {
@@ -84,18 +84,18 @@ func (s *Service) Write(ctx context.Context, w io.Writer, viewer auth.Viewer) er
 			a.Value = fileSet{"error.txt": a.Err.Error()}
 		}
 		for name, text := range a.Value {
-			all[strings.ReplaceAll(a.Address, ":", "_")+"/"+name] = text // Windows forbids colons in file names
+			files[strings.ReplaceAll(a.Address, ":", "_")+"/"+name] = text // Windows forbids colons in file names
 		}
 	}
-	return all.writeZip(w)
+	return files.writeZip(w)
 }
 
-func (all fileSet) writeZip(w io.Writer) error {
+func (files fileSet) writeZip(w io.Writer) error {
 	z := zip.NewWriter(w)
-	for _, name := range slices.Sorted(maps.Keys(all)) {
+	for _, name := range slices.Sorted(maps.Keys(files)) {
 		f, err := z.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, Modified: time.Now()})
 		if err == nil {
-			_, err = io.WriteString(f, all[name])
+			_, err = io.WriteString(f, files[name])
 		}
 		if err != nil {
 			return err

@@ -45,8 +45,8 @@ type Client struct {
 	Port       uint16 `json:"port,omitempty"`
 	Agent      string `json:"agent,omitempty"`
 	Subscribed bool   `json:"subscribed"`
-	Denied     bool   `json:"denied"`            // intentions deny the client, or would if they were enforced
-	Lookups    int64  `json:"lookups,omitempty"` // number of denied lookups
+	Denied     bool   `json:"denied"`             // intentions deny the client, or would if they were enforced
+	Lookups    int64  `json:"lookups,omitempty"`  // number of denied lookups
 	Last       int64  `json:"lastSeen,omitempty"` // time of the last denied lookup
 }
 
@@ -80,19 +80,19 @@ type callsResponse struct {
 	Lossy bool // some calls were dropped because of a limit
 }
 
-func (s *Service) localCalls(q callsRequest) (a callsResponse) {
+func (s *Service) localCalls(q callsRequest) (resp callsResponse) {
 	if q.Namespace == "" {
-		s.appendCalls(&a, q.Service, true)
+		s.appendCalls(&resp, q.Service, true)
 	} else {
 		for _, k := range s.gate.Limited(q.Namespace) {
-			s.appendCalls(&a, k, false)
+			s.appendCalls(&resp, k, false)
 		}
 	}
-	if len(a.Calls) > peers.MaxRows {
-		slices.SortFunc(a.Calls, func(x, y Call) int { return deniedFirst(x.Denied, y.Denied) })
-		a.Calls, a.Lossy = a.Calls[:peers.MaxRows], true
+	if len(resp.Calls) > peers.MaxRows {
+		slices.SortFunc(resp.Calls, func(x, y Call) int { return deniedFirst(x.Denied, y.Denied) })
+		resp.Calls, resp.Lossy = resp.Calls[:peers.MaxRows], true
 	}
-	return a
+	return resp
 }
 
 func deniedFirst(x, y bool) int {
@@ -108,41 +108,41 @@ func deniedFirst(x, y bool) int {
 
 func truncate(s string) string { return strings.ToValidUTF8(s[:min(len(s), maxTextLength)], "") }
 
-func (s *Service) appendCalls(a *callsResponse, k naming.Key, includeAllowed bool) {
+func (s *Service) appendCalls(resp *callsResponse, k naming.Key, includeAllowed bool) {
 	lookups := s.gate.Lookups(k)
-	a.Lossy = a.Lossy || lookups.Lossy
+	resp.Lossy = resp.Lossy || lookups.Lossy
 	denials := map[naming.Caller]intention.Denial{}
 	for _, d := range lookups.Callers {
 		denials[d.Caller] = d
 	}
-	s.naming.EachSubscriber(k, func(b naming.Subscriber, own []naming.Key) {
-		c := Client{Caller: b.By, IP: b.IP, Port: b.Port, Agent: truncate(b.Agent), Subscribed: true, Denied: s.gate.Denies(k, b.By)}
+	s.naming.EachSubscriber(k, func(sub naming.Subscriber, ownServices []naming.Key) {
+		c := Client{Caller: sub.By, IP: sub.IP, Port: sub.Port, Agent: truncate(sub.Agent), Subscribed: true, Denied: s.gate.Denies(k, sub.By)}
 		if !c.Denied && !includeAllowed {
 			return
 		}
 		c.App = truncate(c.App)
 		c.Lookups, c.Last = denials[c.Caller].Lookups, denials[c.Caller].Last
 		delete(denials, c.Caller)
-		c.App = cmp.Or(c.App, truncate(b.App))
-		for _, from := range own {
-			a.Calls = append(a.Calls, Call{c, usage.OfService(from), k})
+		c.App = cmp.Or(c.App, truncate(sub.App))
+		for _, from := range ownServices {
+			resp.Calls = append(resp.Calls, Call{c, usage.OfService(from), k})
 		}
-		if len(own) == 0 {
-			a.Calls = append(a.Calls, Call{c, s.usage.PartyAt(b.IP, b.App), k})
+		if len(ownServices) == 0 {
+			resp.Calls = append(resp.Calls, Call{c, s.usage.PartyAt(sub.IP, sub.App), k})
 		}
 	})
 	for _, d := range denials {
 		c := Client{Caller: d.Caller, IP: d.Address, Denied: true, Lookups: d.Lookups, Last: d.Last}
-		a.Calls = append(a.Calls, Call{c, s.usage.PartyAt(d.Address, d.App), k})
+		resp.Calls = append(resp.Calls, Call{c, s.usage.PartyAt(d.Address, d.App), k})
 	}
 }
 
 // collectAll merges the calls from all nodes that the viewer may see. A caller that polls several
 // nodes yields a single Call.
-func (s *Service) collectAll(ctx context.Context, q callsRequest, viewer auth.Viewer) (all callsResponse, statuses []peers.Answer) {
+func (s *Service) collectAll(ctx context.Context, q callsRequest, viewer auth.Viewer) (merged callsResponse, statuses []peers.Answer) {
 	pollers := map[Call]int{}
 	merge := func(a callsResponse) {
-		all.Lossy = all.Lossy || a.Lossy
+		merged.Lossy = merged.Lossy || a.Lossy
 		for _, c := range a.Calls {
 			if !viewer.Sees(c.To.Resource()) {
 				continue
@@ -152,22 +152,22 @@ func (s *Service) collectAll(ctx context.Context, q callsRequest, viewer auth.Vi
 			}
 			key := Call{Client{Caller: c.Caller}, c.From, c.To}
 			if i, ok := pollers[key]; ok && !c.Subscribed {
-				all.Calls[i].Lookups, all.Calls[i].Last = all.Calls[i].Lookups+c.Lookups, max(all.Calls[i].Last, c.Last)
+				merged.Calls[i].Lookups, merged.Calls[i].Last = merged.Calls[i].Lookups+c.Lookups, max(merged.Calls[i].Last, c.Last)
 				continue
 			}
-			pollers[key] = len(all.Calls)
-			all.Calls = append(all.Calls, c)
+			pollers[key] = len(merged.Calls)
+			merged.Calls = append(merged.Calls, c)
 		}
 	}
 	merge(s.localCalls(q))
 	statuses = peers.Ask(ctx, s.peers, rpcCallers, q, merge)
-	return all, statuses
+	return merged, statuses
 }
 
 // Denials are the calls in a namespace that intentions deny, or would deny.
 type Denials struct {
 	Calls    []Call
-	Lossy    bool // a node could not report all of its calls
+	Lossy    bool           // a node could not report all of its calls
 	Answered []peers.Answer // response status of each node
 }
 
@@ -176,20 +176,20 @@ func (s *Service) Denied(ctx context.Context, namespace string, viewer auth.View
 	if len(s.gate.Limited(namespace)) == 0 {
 		return Denials{Answered: []peers.Answer{}}
 	}
-	all, statuses := s.collectAll(ctx, callsRequest{Namespace: namespace}, viewer)
-	return Denials{all.Calls, all.Lossy, statuses}
+	merged, statuses := s.collectAll(ctx, callsRequest{Namespace: namespace}, viewer)
+	return Denials{merged.Calls, merged.Lossy, statuses}
 }
 
 // Row is one caller of a service: another service, an application or an address.
 type Row struct {
 	From     usage.Party `json:"from"`
-	Via      []string    `json:"via"` // access methods; see usage.Edge
+	Via      []string    `json:"via"`      // access methods; see usage.Edge
 	Inferred bool        `json:"inferred"` // the caller was inferred from its address
 	Queries  int64       `json:"queries"`
 	Last     int64       `json:"lastSeen"` // time of the last use, in Unix ms
-	Known    int         `json:"known"`   // total number of clients
-	Denied   int         `json:"denied"`  // number of denied clients
-	Clients  []Client    `json:"clients"` // at most maxClients, denied clients first
+	Known    int         `json:"known"`    // total number of clients
+	Denied   int         `json:"denied"`   // number of denied clients
+	Clients  []Client    `json:"clients"`  // at most maxClients, denied clients first
 }
 
 // List holds the callers of a service, denied callers first.
@@ -206,20 +206,20 @@ type List struct {
 // of the namespace, with the current clients.
 func (s *Service) Of(ctx context.Context, k naming.Key, r *usage.Report, viewer auth.Viewer) List {
 	rows, to := map[usage.Party]*Row{}, usage.OfService(k)
-	named := map[string]usage.Party{}
+	callersByName := map[string]usage.Party{}
 	for _, e := range r.Where(func(e *usage.Edge) bool { return e.To == to }) {
-		named[e.From.Name] = e.From
+		callersByName[e.From.Name] = e.From
 		rows[e.From] = &Row{From: e.From, Via: e.Via, Inferred: e.Inferred, Queries: e.Queries, Last: e.Last, Clients: []Client{}}
 	}
-	all, statuses := s.collectAll(ctx, callsRequest{Service: k}, viewer)
-	slices.SortFunc(all.Calls, func(x, y Call) int {
+	merged, statuses := s.collectAll(ctx, callsRequest{Service: k}, viewer)
+	slices.SortFunc(merged.Calls, func(x, y Call) int {
 		return cmp.Or(deniedFirst(x.Denied, y.Denied), cmp.Compare(x.IP, y.IP), cmp.Compare(x.Port, y.Port), cmp.Compare(x.App, y.App))
 	})
-	list := List{Coverage: r.Coverage, Mode: s.gate.Mode(k), Incomplete: all.Lossy}
+	list := List{Coverage: r.Coverage, Mode: s.gate.Mode(k), Incomplete: merged.Lossy}
 	list.Answered = statuses
-	for i := range all.Calls {
-		c := &all.Calls[i]
-		if from, ok := named[c.Alias()]; ok && from.Name != "" && c.From.Name != from.Name {
+	for i := range merged.Calls {
+		c := &merged.Calls[i]
+		if from, ok := callersByName[c.Alias()]; ok && from.Name != "" && c.From.Name != from.Name {
 			c.From = from
 		}
 		if rows[c.From] == nil {

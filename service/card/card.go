@@ -26,12 +26,12 @@ const (
 // Limits of a catalog entry. Lengths are in characters, except for maxBytes, which limits the JSON
 // encoding. maxItems applies to each list field.
 const (
-	maxDescription = 2000
-	maxName        = 128
-	maxSuccessor   = 642 // long enough for a full group@@service name
-	maxURL         = 1000
-	maxItems       = 20
-	maxBytes       = 16 << 10
+	maxDescriptionLength = 2000
+	maxNameLength        = 128
+	maxSuccessorLength   = 642 // long enough for a full group@@service name
+	maxURLLength         = 1000
+	maxItems             = 20
+	maxBytes             = 16 << 10
 )
 
 // Card is the catalog entry of a service. Its slices are shared between copies, so replace them
@@ -108,11 +108,11 @@ func (c Card) withChange(k naming.Key, change Change) (Card, error) {
 func (c *Card) setField(field, text string) (err error) {
 	switch text = strings.TrimSpace(text); field {
 	case "description":
-		c.Description, err = text, checkText(field, text, maxDescription, "\r\n\t")
+		c.Description, err = text, checkText(field, text, maxDescriptionLength, "\r\n\t")
 	case "owner":
-		c.Owner, err = text, checkText(field, text, maxName, "")
+		c.Owner, err = text, checkText(field, text, maxNameLength, "")
 	case "team":
-		c.Team, err = text, checkText(field, text, maxName, "")
+		c.Team, err = text, checkText(field, text, maxNameLength, "")
 	case "contacts":
 		c.Contacts, err = parseList(field, text)
 	case "links":
@@ -129,7 +129,7 @@ func (c *Card) setField(field, text string) (err error) {
 			err = badParamf("sunset must be a date such as 2030-12-31")
 		}
 	case "successor":
-		c.Successor, err = text, checkText(field, text, maxSuccessor, "")
+		c.Successor, err = text, checkText(field, text, maxSuccessorLength, "")
 	}
 	return err
 }
@@ -138,12 +138,12 @@ func badParamf(format string, args ...any) error {
 	return service.Errorf(service.BadParam, format, args...)
 }
 
-func checkText(what, text string, limit int, controls string) error {
+func checkText(label, text string, limit int, allowedControls string) error {
 	switch {
 	case utf8.RuneCountInString(text) > limit:
-		return badParamf("%s is limited to %d characters", what, limit)
-	case !utf8.ValidString(text), strings.ContainsFunc(text, func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune(controls, r) }):
-		return badParamf("%s must be UTF-8 without control characters", what)
+		return badParamf("%s is limited to %d characters", label, limit)
+	case !utf8.ValidString(text), strings.ContainsFunc(text, func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune(allowedControls, r) }):
+		return badParamf("%s must be UTF-8 without control characters", label)
 	}
 	return nil
 }
@@ -160,7 +160,7 @@ func parseList(field, text string) (items []string, _ error) {
 		if item = strings.TrimSpace(item); item == "" || slices.Contains(items, item) {
 			continue
 		}
-		if err := checkText("each item in "+field, item, maxName, ""); err != nil {
+		if err := checkText("each item in "+field, item, maxNameLength, ""); err != nil {
 			return nil, err
 		}
 		if items = append(items, item); len(items) > maxItems {
@@ -181,7 +181,7 @@ func parseLinks(text string) (links []Link, _ error) {
 		if u, err := url.Parse(l.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 			return nil, badParamf("link %d must end with a URL that begins with http:// or https://", len(links)+1)
 		}
-		if err := cmp.Or(checkText("link title", l.Title, maxName, ""), checkText("link URL", l.URL, maxURL, "")); err != nil {
+		if err := cmp.Or(checkText("link title", l.Title, maxNameLength, ""), checkText("link URL", l.URL, maxURLLength, "")); err != nil {
 			return nil, err
 		}
 		if links = append(links, l); len(links) > maxItems {

@@ -51,8 +51,8 @@ func (f *Filter) Blank() bool {
 }
 
 func (f *Filter) match(e *Entry) bool {
-	is := func(want, have string) bool { return want == "" || want == have }
-	return is(f.Lifecycle, e.Lifecycle) && is(f.Criticality, e.Criticality) && is(f.Team, e.Team) &&
+	matches := func(want, have string) bool { return want == "" || want == have }
+	return matches(f.Lifecycle, e.Lifecycle) && matches(f.Criticality, e.Criticality) && matches(f.Team, e.Team) &&
 		(f.Tag == "" || slices.Contains(e.Tags, f.Tag)) && (!f.Unowned || e.Owner+e.Team == "") &&
 		(f.Text.Blank() || slices.ContainsFunc(append(e.fieldValues(), e.Service, e.Group), f.Text.Match))
 }

@@ -77,13 +77,13 @@ type instanceKey struct {
 
 // warnRetiredInstances logs the instances of retired services, except those in alreadyLogged. It
 // returns the set of current instances, which the next call receives as alreadyLogged.
-func (s *Service) warnRetiredInstances(ctx context.Context, warned map[instanceKey]bool) map[instanceKey]bool {
+func (s *Service) warnRetiredInstances(ctx context.Context, alreadyLogged map[instanceKey]bool) map[instanceKey]bool {
 	present, calls := map[instanceKey]bool{}, map[string]map[naming.Key][]Call{}
 	for _, k := range s.savedKeys(func(_ naming.Key, v *Card) bool { return v.Lifecycle == Retired }) {
 		var added, callers []string
 		for _, in := range s.o.Naming.View(k).Instances {
 			at := instanceKey{k, in.IP, in.Port}
-			if present[at] = true; !warned[at] {
+			if present[at] = true; !alreadyLogged[at] {
 				added = append(added, naming.Address(in.IP, in.Port))
 			}
 		}

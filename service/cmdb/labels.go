@@ -42,9 +42,9 @@ type Labels struct {
 	listeners []func()
 
 	// The following fields describe the last read. Only Read accesses them.
-	fileInfo  os.FileInfo
-	text      []byte
-	lastError string // suppresses repeated logging of the same error
+	fileInfo    os.FileInfo
+	lastContent []byte
+	lastError   string // suppresses repeated logging of the same error
 }
 
 // New returns an empty Labels, or nil if o specifies no source.
@@ -69,7 +69,7 @@ func (l *Labels) Of(address string) map[string]string {
 	if strings.IndexByte(address, ':') < 0 {
 		return nil
 	}
-	return (*t)[canonical(address)]
+	return (*t)[canonicalAddress(address)]
 }
 
 // All returns the labels of all addresses. Callers must not change them.
@@ -122,15 +122,15 @@ func (l *Labels) Read(ctx context.Context) {
 }
 
 // update parses content and replaces the labels, unless content is unchanged since the last read.
-func (l *Labels) update(text []byte) error {
-	if bytes.Equal(text, l.text) && l.table.Load() != nil {
+func (l *Labels) update(content []byte) error {
+	if bytes.Equal(content, l.lastContent) && l.table.Load() != nil {
 		return nil
 	}
-	t, err := Parse(text)
+	t, err := Parse(content)
 	if err != nil {
 		return err
 	}
-	l.text = text
+	l.lastContent = content
 	l.table.Store(&t)
 	for _, fn := range l.listeners {
 		fn()
@@ -147,16 +147,16 @@ func (l *Labels) readFile(context.Context) ([]byte, error) {
 		return nil, err
 	}
 	defer func() { _ = f.Close() }()
-	state, err := f.Stat()
+	info, err := f.Stat()
 	if err != nil {
 		return nil, err
 	}
-	if old := l.fileInfo; old != nil && os.SameFile(old, state) && old.ModTime().Equal(state.ModTime()) && old.Size() == state.Size() {
+	if old := l.fileInfo; old != nil && os.SameFile(old, info) && old.ModTime().Equal(info.ModTime()) && old.Size() == info.Size() {
 		return nil, nil
 	}
 	text, err := readAll(f)
 	if err == nil {
-		l.fileInfo = state
+		l.fileInfo = info
 	}
 	return text, err
 }

@@ -96,7 +96,7 @@ func parseList(list string) (map[string]string, error) {
 // add adds an address with its labels. Names and values are interned, because many addresses share
 // them.
 func (t Table) add(address string, labels map[string]string) error {
-	address = canonical(strings.TrimSpace(address))
+	address = canonicalAddress(strings.TrimSpace(address))
 	if address == "" {
 		return errors.New("labels: empty address")
 	}
@@ -114,8 +114,8 @@ func (t Table) add(address string, labels map[string]string) error {
 	return nil
 }
 
-// canonical returns the canonical form of an IP address. Host names are returned unchanged.
-func canonical(address string) string {
+// canonicalAddress returns the canonical form of an IP address. Host names are returned unchanged.
+func canonicalAddress(address string) string {
 	if ip, err := netip.ParseAddr(address); err == nil {
 		return ip.Unmap().String()
 	}

@@ -65,7 +65,7 @@ type Service struct {
 func New(o Options) *Service {
 	s := &Service{o, make(chan struct{}, 1)}
 	if o.Peer != nil {
-		peer.Handle(o.Peer, rpcStatus, func(_ context.Context, on *bool) (Status, error) { return s.applyLocal(on), nil })
+		peer.Handle(o.Peer, rpcStatus, func(_ context.Context, draining *bool) (Status, error) { return s.updateLocalStatus(draining), nil })
 	}
 	return s
 }
@@ -81,9 +81,9 @@ type Status struct {
 	Done        bool   `json:"done"`        // the node is draining, is not the leader, and has no connections
 }
 
-func (s *Service) applyLocal(on *bool) Status {
-	if on != nil && s.o.On.Swap(*on) != *on {
-		s.o.Logger.Info("drain state changed by operator", "drained", *on)
+func (s *Service) updateLocalStatus(draining *bool) Status {
+	if draining != nil && s.o.On.Swap(*draining) != *draining {
+		s.o.Logger.Info("drain state changed by operator", "drained", *draining)
 		s.wakeLoop()
 	}
 	st := Status{Node: s.o.Self, Draining: s.o.On.Load(), Ready: s.o.Ready() == nil, Leader: s.isLeader(), Connections: s.o.Clients.Count()}
@@ -126,9 +126,9 @@ func (s *Service) Start(ctx context.Context, node string, force bool) (Status, e
 	return s.callNode(ctx, node, new(true))
 }
 
-func (s *Service) callNode(ctx context.Context, node string, on *bool) (Status, error) {
+func (s *Service) callNode(ctx context.Context, node string, draining *bool) (Status, error) {
 	if cmp.Or(node, s.o.Self) == s.o.Self {
-		return s.applyLocal(on), nil
+		return s.updateLocalStatus(draining), nil
 	}
 	var m cluster.Member
 	if s.o.Members != nil {
@@ -139,7 +139,7 @@ func (s *Service) callNode(ctx context.Context, node string, on *bool) (Status, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	st, err := peer.Call[*bool, Status](ctx, s.o.Peer, m.PeerAddr(), rpcStatus, on)
+	st, err := peer.Call[*bool, Status](ctx, s.o.Peer, m.PeerAddr(), rpcStatus, draining)
 	if err != nil {
 		return st, service.Wrap(service.Unavailable, err, "node "+node+" is unreachable or its version does not support draining (run \"pharos doctor\" for details)")
 	}
@@ -148,13 +148,13 @@ func (s *Service) callNode(ctx context.Context, node string, on *bool) (Status, 
 
 // availableVoters returns the peer addresses of the voters that are ready and not draining, except
 // the member at the address excluded. It also returns the total number of voters.
-func (s *Service) availableVoters(ctx context.Context, without string) (available []string, voters int) {
+func (s *Service) availableVoters(ctx context.Context, excluded string) (available []string, voters int) {
 	if s.o.Log == nil {
 		return nil, 1
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	all := append(cluster.Ask[*bool, Status](ctx, s.o.Members, s.o.Peer, rpcStatus, nil), cluster.Answer[Status]{Address: s.o.Self, Value: s.applyLocal(nil)})
+	all := append(cluster.Ask[*bool, Status](ctx, s.o.Members, s.o.Peer, rpcStatus, nil), cluster.Answer[Status]{Address: s.o.Self, Value: s.updateLocalStatus(nil)})
 	for _, x := range s.o.Log.Stats().Servers {
 		member, err := peer.MemberOf(x.Addr)
 		if err != nil || !x.Voter {
@@ -164,7 +164,7 @@ func (s *Service) availableVoters(ctx context.Context, without string) (availabl
 		serves := func(a cluster.Answer[Status]) bool { // older versions lack the RPC and are never drained
 			return a.Address == member && (a.Value.Ready && !a.Value.Draining || errors.Is(a.Err, peer.ErrNoHandler))
 		}
-		if member != without && slices.ContainsFunc(all, serves) {
+		if member != excluded && slices.ContainsFunc(all, serves) {
 			available = append(available, x.Addr)
 		}
 	}
@@ -180,10 +180,10 @@ func (s *Service) Run(ctx context.Context) error {
 		wg.Go(func() { s.watchHealth(ctx) })
 	}
 	redirectedAt := map[string]time.Time{}
-	for turn := 0; ; turn++ {
+	for attempt := 0; ; attempt++ {
 		var next <-chan time.Time
 		if s.o.On.Load() {
-			s.transferLeadership(ctx, turn)
+			s.transferLeadership(ctx, attempt)
 		}
 		if s.isEvacuating() {
 			s.o.ReleasePolls()
@@ -205,12 +205,12 @@ func (s *Service) Run(ctx context.Context) error {
 
 // transferLeadership hands leadership to an available voter. It picks a different voter on each
 // attempt, in case one cannot take over.
-func (s *Service) transferLeadership(ctx context.Context, turn int) {
+func (s *Service) transferLeadership(ctx context.Context, attempt int) {
 	if !s.isLeader() {
 		return
 	}
 	if available, _ := s.availableVoters(ctx, s.o.Self); len(available) > 0 {
-		if err := s.o.Log.TransferLeadership(ctx, available[turn%len(available)]); err != nil && ctx.Err() == nil {
+		if err := s.o.Log.TransferLeadership(ctx, available[attempt%len(available)]); err != nil && ctx.Err() == nil {
 			s.o.Logger.Warn("failed to transfer leadership from drained node; will retry", "error", err)
 		}
 	}

@@ -48,11 +48,11 @@ func (s *Service) watchHealth(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		own := s.applyLocal(nil)
-		if own.healthRank() == rankHealthy {
+		local := s.updateLocalStatus(nil)
+		if local.healthRank() == rankHealthy {
 			lastHealthy = time.Now()
 		}
-		evacuate := !lastHealthy.IsZero() && time.Since(lastHealthy) >= evacuationDelay && s.hasHealthierPeer(ctx, own.healthRank())
+		evacuate := !lastHealthy.IsZero() && time.Since(lastHealthy) >= evacuationDelay && s.hasHealthierPeer(ctx, local.healthRank())
 		if ctx.Err() != nil || s.o.Evacuating.Swap(evacuate) == evacuate {
 			continue
 		}
@@ -65,11 +65,11 @@ func (s *Service) watchHealth(ctx context.Context) {
 	}
 }
 
-func (s *Service) hasHealthierPeer(ctx context.Context, own int) bool {
+func (s *Service) hasHealthierPeer(ctx context.Context, localRank int) bool {
 	ctx, cancel := context.WithTimeout(ctx, 2*healthCheckInterval)
 	defer cancel()
 	return slices.ContainsFunc(cluster.Ask[*bool, Status](ctx, s.o.Members, s.o.Peer, rpcStatus, nil), func(a cluster.Answer[Status]) bool {
-		return a.Err == nil && !a.Value.Draining && a.Value.healthRank() > own
+		return a.Err == nil && !a.Value.Draining && a.Value.healthRank() > localRank
 	})
 }
 

@@ -16,7 +16,7 @@ type ClientOptions struct {
 	Idle    time.Duration // how long an idle connection is kept; zero disables keep-alives
 	TLS     *tls.Config
 
-	Proxy     func(*http.Request) (*url.URL, error) // with a proxy, the egress rule checks the proxy's address instead of the destination
+	Proxy     func(*http.Request) (*url.URL, error)                                // with a proxy, the egress rule checks the proxy's address instead of the destination
 	Tunnelled func(context.Context, *url.URL, *http.Request, *http.Response) error // called with the proxy's response to CONNECT
 }
 
@@ -42,8 +42,8 @@ func (r Rule) Client(o ClientOptions) *http.Client {
 
 type viaTransport struct{ *http.Transport }
 
-func (r viaTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+func (t viaTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	req = req.Clone(req.Context()) // a RoundTripper must not change its argument
 	req.Header.Add("Via", "1.1 pharos")
-	return r.Transport.RoundTrip(req)
+	return t.Transport.RoundTrip(req)
 }

@@ -25,8 +25,8 @@ func Words() []string { return []string{Any, None, Loopback, Private, LinkLocal,
 
 // namedNetworks returns the networks that a name such as "private" stands for, and whether the name
 // is known.
-func namedNetworks(word string) ([]string, bool) {
-	switch word {
+func namedNetworks(name string) ([]string, bool) {
+	switch name {
 	case Any:
 		return []string{"0.0.0.0/0", "::/0"}, true
 	case None:

@@ -40,7 +40,7 @@ type RefusalError struct {
 }
 
 // Error returns the address and the reason that it is blocked.
-func (r *RefusalError) Error() string { return r.Addr.String() + " is " + r.Why }
+func (e *RefusalError) Error() string { return e.Addr.String() + " is " + e.Why }
 
 // Refused returns the RefusalError in err's chain, or nil.
 func Refused(err error) *RefusalError {

@@ -80,11 +80,11 @@ type responseBody struct {
 	io.ReadCloser
 
 	limit            time.Duration
-	stalled, release func()
+	onStall, release func()
 }
 
 func (b responseBody) Read(p []byte) (int, error) {
-	timer := time.AfterFunc(b.limit, b.stalled)
+	timer := time.AfterFunc(b.limit, b.onStall)
 	n, err := b.ReadCloser.Read(p)
 	if !timer.Stop() && err != nil && err != io.EOF { //nolint:errorlint // readers return io.EOF unwrapped
 		err = stallError(b.limit)

@@ -21,8 +21,8 @@ type cacheEntry struct {
 // Keep enables caching of the namespace list, and obtains config counts from configCount instead of
 // counting rows. It is valid only if no other application writes to db, and must be called before
 // the first write.
-func (s *Service) Keep(db *persistence.DB, configs func(id string) (n int64, known bool)) {
-	s.cache = &cache{configCount: configs}
+func (s *Service) Keep(db *persistence.DB, configCount func(id string) (n int64, known bool)) {
+	s.cache = &cache{configCount: configCount}
 	invalidate := func() { s.cache.entry.Store(&cacheEntry{}) }
 	invalidate()
 	db.ObserveRestore(invalidate)

@@ -22,25 +22,25 @@ type Consent struct {
 // Check returns an error if c does not satisfy the namespace policies for a write. Each protected
 // namespace in toConfirm must be confirmed. Each namespace in withConfigChanges needs a note if its
 // policy requires one.
-func (s *Service) Check(ctx context.Context, c Consent, confirm, noted []string) error {
+func (s *Service) Check(ctx context.Context, c Consent, toConfirm, withConfigChanges []string) error {
 	if !utf8.ValidString(c.Note) || utf8.RuneCountInString(c.Note) > maxNoteLength {
 		return service.Errorf(service.BadParam, "note must be valid UTF-8 and is limited to %d characters", maxNoteLength)
 	}
 	if service.DryRunOf(ctx) != nil { // users confirm and annotate a write only after its preview
 		return nil
 	}
-	all, err := s.Policies(ctx)
+	policies, err := s.Policies(ctx)
 	if err != nil {
 		return err
 	}
-	for _, tenant := range confirm {
-		if id := service.NamespaceID(tenant); all[tenant].Protected && !slices.Contains(c.Confirmed, id) {
+	for _, tenant := range toConfirm {
+		if id := service.NamespaceID(tenant); policies[tenant].Protected && !slices.Contains(c.Confirmed, id) {
 			// Released CLI versions match the last five words of this message.
 			return service.Errorf(service.BadParam, "the namespace is protected, so the request parameter confirm has to name it").Keyed("unconfirmed", "namespaceId", id)
 		}
 	}
-	for _, tenant := range noted {
-		if all[tenant].Note && strings.TrimSpace(c.Note) == "" {
+	for _, tenant := range withConfigChanges {
+		if policies[tenant].Note && strings.TrimSpace(c.Note) == "" {
 			return service.Errorf(service.BadParam, "changes in this namespace require a note that explains their purpose").
 				Keyed("note_required", "namespaceId", service.NamespaceID(tenant))
 		}

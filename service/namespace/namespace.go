@@ -20,8 +20,8 @@ const (
 	TypeCustom = 2
 )
 
-// quota is the config count limit that consoles display for a namespace. It is not enforced.
-const quota = 200
+// displayedQuota is the config count limit that consoles display for a namespace. It is not enforced.
+const displayedQuota = 200
 
 // maxIDLength limits a namespace ID, in characters.
 const maxIDLength = 128
@@ -63,8 +63,8 @@ type Service struct {
 
 // New returns a Service. waitCurrent waits until writes from other nodes are visible in store, and
 // may be nil if they always are. countServices returns the number of services in a namespace.
-func New(store Store, write Writer, current func(context.Context) error, services func(id string) int) *Service {
-	return &Service{store: store, write: write, waitCurrent: current, countServices: services}
+func New(store Store, write Writer, waitCurrent func(context.Context) error, countServices func(id string) int) *Service {
+	return &Service{store: store, write: write, waitCurrent: waitCurrent, countServices: countServices}
 }
 
 // List returns the public namespace, followed by the others in database order.
@@ -99,12 +99,12 @@ func (s *Service) Named(ctx context.Context) ([]Namespace, error) {
 }
 
 func customNamespace(r *persistence.Tenant, configs int64) Namespace {
-	return Namespace{ID: r.ID, Name: r.Name, Desc: r.Desc, Quota: quota, Configs: configs, Type: TypeCustom}
+	return Namespace{ID: r.ID, Name: r.Name, Desc: r.Desc, Quota: displayedQuota, Configs: configs, Type: TypeCustom}
 }
 
 func publicNamespace(configs int64) Namespace {
 	desc := "Default Namespace"
-	return Namespace{Name: "public", Desc: &desc, Quota: quota, Configs: configs, Type: TypePublic}
+	return Namespace{Name: "public", Desc: &desc, Quota: displayedQuota, Configs: configs, Type: TypePublic}
 }
 
 // Get returns one namespace. A blank ID selects the public namespace. As in Nacos 2.5, the ID

@@ -163,13 +163,13 @@ func (t *Tombstones) sync(ctx context.Context) error {
 
 // find returns the tombstone of id, or nil if the ID is unused. Earlier releases wrote no
 // tombstones, so find synthesizes one from loggedAt, the deletion time in the change history.
-func (t *Tombstones) find(id string, logged time.Time) *tombstone {
+func (t *Tombstones) find(id string, loggedAt time.Time) *tombstone {
 	ts := t.table.Get(id)
 	// A tombstone is written shortly before its deletion is logged.
-	if logged.IsZero() || ts != nil && logged.UnixMilli() <= max(ts.Start.Time, ts.Deleted+time.Minute.Milliseconds()) {
+	if loggedAt.IsZero() || ts != nil && loggedAt.UnixMilli() <= max(ts.Start.Time, ts.Deleted+time.Minute.Milliseconds()) {
 		return ts
 	}
-	return &tombstone{Deleted: logged.UnixMilli(), RevokeAll: true}
+	return &tombstone{Deleted: loggedAt.UnixMilli(), RevokeAll: true}
 }
 
 // revoke removes the permissions and token scopes of a deleted namespace. It retains permissions

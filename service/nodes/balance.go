@@ -43,26 +43,26 @@ func (s *Service) Clients() []Client {
 }
 
 // Redirect asks a client of this node to reconnect to another node. It ignores unknown clients.
-func (s *Service) Redirect(id, to string) {
+func (s *Service) Redirect(id, target string) {
 	if s.o.Clients != nil {
-		s.o.Clients.Redirect(id, to)
+		s.o.Clients.Redirect(id, target)
 	}
 }
 
 // Shed redirects the oldest clients to target so that at most keepCount remain. It returns the
 // number of clients redirected.
-func (s *Service) Shed(keep int, to string) int {
+func (s *Service) Shed(keepCount int, target string) int {
 	all := s.Clients()
-	over := max(len(all)-max(keep, 0), 0)
-	for i := range all[:over] {
-		s.Redirect(all[i].ID, to)
+	excess := max(len(all)-max(keepCount, 0), 0)
+	for i := range all[:excess] {
+		s.Redirect(all[i].ID, target)
 	}
-	return over
+	return excess
 }
 
 // Metric is the load of a node. The values are strings, as in Nacos.
 type Metric struct {
-	Load string `json:"load"` // one-minute load average
+	Load string `json:"load"`        // one-minute load average
 	SDK  string `json:"sdkConCount"` // number of SDK connections
 	CPU  string `json:"cpu"`
 	All  string `json:"conCount"` // number of all persistent connections
@@ -88,7 +88,7 @@ type Loads struct {
 	Max       int            `json:"max"`
 	Members   int            `json:"memberCount"`
 	Metrics   int            `json:"metricsCount"` // number of nodes that responded
-	Threshold service.Double `json:"threshold"` // connection count above which a node is shown as overloaded
+	Threshold service.Double `json:"threshold"`    // connection count above which a node is shown as overloaded
 	Detail    []NodeLoad     `json:"detail"`
 	Completed bool           `json:"completed"` // every node responded
 }
@@ -118,7 +118,7 @@ func (s *Service) Loads(ctx context.Context) Loads {
 
 // connectionMove instructs the node at From to retain Keep connections and redirect the rest to the
 // node at To.
-type transfer struct {
+type connectionMove struct {
 	From string `json:"from"`
 	Keep int    `json:"keep"`
 	To   string `json:"to"`
@@ -126,7 +126,7 @@ type transfer struct {
 
 // moveRequest is sent to all nodes. Each node performs the moves of which it is the source.
 type moveRequest struct {
-	Moves []transfer `json:"moves"`
+	Moves []connectionMove `json:"moves"`
 }
 
 // moveResponse confirms that a node has performed its moves.
@@ -135,9 +135,9 @@ type moveResponse struct {
 	Asked   int    `json:"asked"` // number of clients redirected
 }
 
-func (s *Service) applyTransfers(all []transfer) moveResponse {
+func (s *Service) applyMoves(moves []connectionMove) moveResponse {
 	m := moveResponse{Address: s.o.Ops.Address()}
-	for _, x := range all {
+	for _, x := range moves {
 		if x.From == m.Address {
 			m.Asked += s.Shed(x.Keep, x.To)
 		}
@@ -149,17 +149,17 @@ func (s *Service) applyTransfers(all []transfer) moveResponse {
 // (1+factor) times the average number of connections and redirects the rest to its partner. Balance
 // reports whether all overloaded nodes with a partner responded.
 func (s *Service) Balance(ctx context.Context, factor float64) bool {
-	moves := planTransfers(s.Loads(ctx), factor)
+	moves := planMoves(s.Loads(ctx), factor)
 	if len(moves) == 0 {
 		return true
 	}
-	done := []string{s.applyTransfers(moves).Address}
+	done := []string{s.applyMoves(moves).Address}
 	peers.Ask(ctx, s.o.Peers, rpcMove, moveRequest{moves}, func(m moveResponse) { done = append(done, m.Address) })
-	return !slices.ContainsFunc(moves, func(m transfer) bool { return !slices.Contains(done, m.From) })
+	return !slices.ContainsFunc(moves, func(m connectionMove) bool { return !slices.Contains(done, m.From) })
 }
 
 // planMoves pairs the most loaded nodes with the least loaded ones.
-func planTransfers(l Loads, factor float64) (out []transfer) {
+func planMoves(l Loads, factor float64) (out []connectionMove) {
 	upper, lower := int(float64(l.Avg)*(1+factor)), int(float64(l.Avg)*(1-factor))
 	var over, under []NodeLoad
 	for _, n := range l.Detail {
@@ -173,7 +173,7 @@ func planTransfers(l Loads, factor float64) (out []transfer) {
 	slices.SortStableFunc(over, func(x, y NodeLoad) int { return cmp.Compare(y.sdkConnections(), x.sdkConnections()) })
 	slices.SortStableFunc(under, func(x, y NodeLoad) int { return cmp.Compare(x.sdkConnections(), y.sdkConnections()) })
 	for i := range min(len(over), len(under)) {
-		out = append(out, transfer{From: over[i].Address, Keep: upper, To: under[i].Address})
+		out = append(out, connectionMove{From: over[i].Address, Keep: upper, To: under[i].Address})
 	}
 	return out
 }
@@ -224,7 +224,7 @@ type Moved struct {
 
 // Move redirects a gRPC client to the node at target or, if target is empty, to the node with the
 // fewest connections. The SDK then registers and subscribes there under a new ID.
-func (s *Service) Move(ctx context.Context, id, to string) (Moved, error) {
+func (s *Service) Move(ctx context.Context, id, target string) (Moved, error) {
 	from := s.relocate(ctx, relocation{ID: id})
 	if from == "" {
 		if s.o.Naming != nil {
@@ -234,14 +234,14 @@ func (s *Service) Move(ctx context.Context, id, to string) (Moved, error) {
 		}
 		return Moved{}, ErrNoClient()
 	}
-	to, err := chooseTarget(s.Loads(ctx).Detail, from, to)
+	target, err := chooseTarget(s.Loads(ctx).Detail, from, target)
 	if err != nil {
 		return Moved{}, err
 	}
-	if s.relocate(ctx, relocation{id, to}) == "" { // the client disconnected in the meantime
+	if s.relocate(ctx, relocation{id, target}) == "" { // the client disconnected in the meantime
 		return Moved{}, ErrNoClient()
 	}
-	return Moved{id, from, to}, nil
+	return Moved{id, from, target}, nil
 }
 
 // ErrNoClient returns the error for an unknown client.
@@ -249,18 +249,18 @@ func ErrNoClient() error { return service.Errorf(service.NotFound, "client not f
 
 // chooseTarget returns the node that a client should move to from the node at source. It returns
 // the requested node or, if none is requested, the other node with the fewest connections.
-func chooseTarget(nodes []NodeLoad, from, wanted string) (string, error) {
-	nodes = slices.DeleteFunc(nodes, func(n NodeLoad) bool { return n.Address == from })
+func chooseTarget(nodes []NodeLoad, source, requested string) (string, error) {
+	nodes = slices.DeleteFunc(nodes, func(n NodeLoad) bool { return n.Address == source })
 	if len(nodes) == 0 {
 		return "", service.Errorf(service.BadParam, "cannot move the client because no other node is reachable")
 	}
-	if wanted == "" {
+	if requested == "" {
 		return slices.MinFunc(nodes, func(x, y NodeLoad) int {
 			return cmp.Or(cmp.Compare(x.sdkConnections(), y.sdkConnections()), cmp.Compare(x.Address, y.Address))
 		}).Address, nil
 	}
-	if !slices.ContainsFunc(nodes, func(n NodeLoad) bool { return n.Address == wanted }) {
-		return "", service.Errorf(service.BadParam, "cannot move the client to %q; choose a reachable node other than its current node", wanted)
+	if !slices.ContainsFunc(nodes, func(n NodeLoad) bool { return n.Address == requested }) {
+		return "", service.Errorf(service.BadParam, "cannot move the client to %q; choose a reachable node other than its current node", requested)
 	}
-	return wanted, nil
+	return requested, nil
 }

@@ -22,9 +22,9 @@ type fakeClients struct {
 	redirected []string
 }
 
-func (c *fakeClients) Clients() []nodes.Client { return c.all }
-func (c *fakeClients) Count() int              { return len(c.all) }
-func (c *fakeClients) Redirect(id, to string)  { c.redirected = append(c.redirected, id+" "+to) }
+func (c *fakeClients) Clients() []nodes.Client    { return c.all }
+func (c *fakeClients) Count() int                 { return len(c.all) }
+func (c *fakeClients) Redirect(id, target string) { c.redirected = append(c.redirected, id+" "+target) }
 
 func (c *fakeClients) Has(id string) bool {
 	return slices.ContainsFunc(c.all, func(x nodes.Client) bool { return x.ID == id })
@@ -71,23 +71,23 @@ func TestBalanceAndMove(t *testing.T) {
 			servicetest.Equal(t, "answered", s.Balance(ctx, factor), true)
 			servicetest.Equal(t, fmt.Sprint("factor ", factor), redirected(), want)
 		}
-		for _, x := range []struct{ id, to, want string }{{"a", "", "10.0.0.2:8848"}, {"l", "", "10.0.0.0:8848"}, {"l", "10.0.0.1:8848", "10.0.0.1:8848"}} {
-			_, err := s.Move(ctx, x.id, x.to)
+		for _, x := range []struct{ id, target, want string }{{"a", "", "10.0.0.2:8848"}, {"l", "", "10.0.0.0:8848"}, {"l", "10.0.0.1:8848", "10.0.0.1:8848"}} {
+			_, err := s.Move(ctx, x.id, x.target)
 			servicetest.Must(t, err)
 			servicetest.Equal(t, "move", redirected(), []string{x.id + " " + x.want})
 		}
 		c.Nodes[0].Register(servicetest.Service("dev", "orders"), "10.1.0.1")
 		c.Nodes[2].Stop()
 		for name, x := range map[string]struct {
-			id, to string
-			code   service.Code
+			id, target string
+			code       service.Code
 		}{
 			"unknown client":  {"z", "", service.NotFound},
 			"HTTP client":     {"10.1.0.1:80#true", "", service.BadParam},
 			"to its own node": {"a", "10.0.0.0:8848", service.BadParam},
 			"to a lost node":  {"a", "10.0.0.2:8848", service.BadParam},
 		} {
-			_, err := s.Move(ctx, x.id, x.to)
+			_, err := s.Move(ctx, x.id, x.target)
 			servicetest.Refused(t, name, err, x.code)
 		}
 		servicetest.Equal(t, "after refusals", redirected(), nil)

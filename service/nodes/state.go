@@ -51,7 +51,7 @@ func New(o Options) *Service {
 	s := &Service{o}
 	peers.Handle(o.Peers, rpcState, func(struct{}) State { return s.This() })
 	peers.Handle(o.Peers, rpcLoad, func(struct{}) NodeLoad { return s.localLoad() })
-	peers.Handle(o.Peers, rpcMove, func(q moveRequest) moveResponse { return s.applyTransfers(q.Moves) })
+	peers.Handle(o.Peers, rpcMove, func(q moveRequest) moveResponse { return s.applyMoves(q.Moves) })
 	peers.Handle(o.Peers, rpcRelocate, func(q relocateRequest) relocateResponse { return s.relocateLocal(q.Relocate) })
 	return s
 }
@@ -92,7 +92,7 @@ type Raft struct {
 	Leader   string `json:"leader"` // HTTP address; empty if there is no leader
 	Commit   uint64 `json:"commit"`
 	Applied  uint64 `json:"applied"` // index of the last applied entry
-	Last     uint64 `json:"last"` // index of the last log entry
+	Last     uint64 `json:"last"`    // index of the last log entry
 	Snapshot uint64 `json:"snapshot"`
 	Voters   int    `json:"voters"`
 	Contact  int64  `json:"lastContact"` // milliseconds since the last message from the leader; -1 if never
@@ -141,15 +141,15 @@ func (s *Service) This() State {
 	if s.o.Self != nil {
 		n = s.o.Self()
 	}
-	busy := s.Busy()
-	cpu, average := busy.Numbers()
+	load := s.Busy()
+	cpu, average := load.Numbers()
 	n.Address, n.State, n.Self, n.Version, n.Seen = s.o.Ops.Address(), s.o.Ops.State(), true, s.o.Version, time.Now().UnixMilli()
 	n.Load = &Load{
 		CPU: cpu, Average: average, Memory: ops.ProcessMemory(), Goroutines: runtime.NumGoroutine(), Uptime: int64(time.Since(s.o.Started).Seconds()),
 	}
 	n.Sees = s.peerViews()
 	if s.o.Connections != nil {
-		n.Load.Connections = s.o.Connections() + busy.Connections
+		n.Load.Connections = s.o.Connections() + load.Connections
 	}
 	if s.o.Config != nil {
 		n.Load.Configs, n.Load.Listeners = s.o.Config.Cache().Len(), s.o.Polls()

@@ -37,8 +37,8 @@ const (
 var ErrPartial = errors.New("the other recipients received the email")
 
 var (
-	hostName     = regexp.MustCompile(`^[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*$`)
-	enhancedCode = regexp.MustCompile(`^[45]\.\d{1,3}\.\d{1,3}\b`) // RFC 3463
+	hostNamePattern     = regexp.MustCompile(`^[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*$`)
+	enhancedCodePattern = regexp.MustCompile(`^[45]\.\d{1,3}\.\d{1,3}\b`) // RFC 3463
 )
 
 func checkMailOptions(t *Target, u *url.URL) error {
@@ -47,7 +47,7 @@ func checkMailOptions(t *Target, u *url.URL) error {
 		return service.Errorf(service.BadParam, "the URL parameter tls must be %s or %s", tlsRequired, tlsOff)
 	case policy == tlsOff && (t.Secret != "" || u.Scheme == "smtps"):
 		return service.Errorf(service.BadParam, "tls=off cannot be combined with smtps:// or a password; remove tls=off from the URL")
-	case name != "" && !hostName.MatchString(name):
+	case name != "" && !hostNamePattern.MatchString(name):
 		return service.Errorf(service.BadParam, "the URL parameter helo must be a host name, such as pharos.example.com")
 	}
 	return nil
@@ -62,8 +62,8 @@ type limitedConn struct {
 func (c limitedConn) Read(p []byte) (int, error) { return c.r.Read(p) }
 
 func (s Sender) sendMail(ctx context.Context, t *Target, u *url.URL, m Message) error {
-	implicit, port := u.Scheme == "smtps", "25"
-	if implicit {
+	implicitTLS, port := u.Scheme == "smtps", "25"
+	if implicitTLS {
 		port = "465"
 	}
 	raw, err := s.Rule.Dialer(sendTimeout).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), port)))
@@ -72,7 +72,7 @@ func (s Sender) sendMail(ctx context.Context, t *Target, u *url.URL, m Message) 
 	}
 	context.AfterFunc(ctx, func() { _ = raw.Close() }) // Send always cancels ctx, so the connection is always closed
 	var conn net.Conn = limitedConn{raw, io.LimitReader(raw, maxSMTPReadBytes)}
-	if implicit {
+	if implicitTLS {
 		conn = tls.Client(conn, s.tlsConfig(u))
 	}
 	c, err := smtp.NewClient(conn, u.Hostname())
@@ -83,7 +83,7 @@ func (s Sender) sendMail(ctx context.Context, t *Target, u *url.URL, m Message) 
 	if err := c.Hello(name); err != nil {
 		return smtpError(err, "the HELO name "+name, "add ?helo=NAME to the URL")
 	}
-	if !implicit {
+	if !implicitTLS {
 		if err := s.startTLS(c, t, u); err != nil {
 			return smtpError(err, "STARTTLS", "check its certificate, or add ?tls=off to the URL")
 		}
@@ -93,14 +93,14 @@ func (s Sender) sendMail(ctx context.Context, t *Target, u *url.URL, m Message) 
 			return smtpError(err, "the login", "check the user name and password")
 		}
 	}
-	return submit(c, t, m)
+	return submitMail(c, t, m)
 }
 
 // heloName returns a HELO name that is valid under RFC 5321, section 4.1.4: the fully qualified
 // host name if there is one, or else an address literal.
 func heloName(local net.Addr) string {
 	name, _ := os.Hostname()
-	if strings.Contains(name, ".") && !strings.HasPrefix(name, "localhost") && hostName.MatchString(name) {
+	if strings.Contains(name, ".") && !strings.HasPrefix(name, "localhost") && hostNamePattern.MatchString(name) {
 		return name
 	}
 	own, _ := netip.ParseAddrPort(local.String())
@@ -137,9 +137,9 @@ func chooseAuth(c *smtp.Client, t *Target, u *url.URL) smtp.Auth {
 	return smtp.LoginAuth(user, t.Secret, u.Hostname(), false)
 }
 
-// submit sends the envelope and the message. It avoids the library's Send, which abandons all
+// submitMail sends the envelope and the message. It avoids the library's Send, which abandons all
 // recipients if one is rejected.
-func submit(c *smtp.Client, t *Target, m Message) error {
+func submitMail(c *smtp.Client, t *Target, m Message) error {
 	const hint = "check the addresses, check that the server relays email from this machine, or add ?helo=NAME to the URL"
 	if err := c.Mail("<" + t.From + ">"); err != nil {
 		return smtpError(err, "the sender "+t.From, hint)
@@ -196,5 +196,5 @@ func smtpError(err error, step, hint string) error {
 // replyCodes returns the numeric codes of an SMTP reply. It omits the reply text, which may echo a
 // password.
 func replyCodes(e *textproto.Error) string {
-	return strings.TrimSpace(fmt.Sprintf("%d %s", e.Code, enhancedCode.FindString(e.Msg)))
+	return strings.TrimSpace(fmt.Sprintf("%d %s", e.Code, enhancedCodePattern.FindString(e.Msg)))
 }

@@ -140,7 +140,7 @@ func (s Sender) Send(ctx context.Context, t *Target, m Message) error {
 	case ctx.Err() != nil:
 		return safeError("timed out waiting for the receiver to respond")
 	default:
-		return redact(err)
+		return redactError(err)
 	}
 }
 
@@ -153,7 +153,7 @@ type safeError string
 
 func (e safeError) Error() string { return string(e) }
 
-func redact(err error) error {
+func redactError(err error) error {
 	if e, ok := errors.AsType[safeError](err); ok {
 		return e
 	}

@@ -27,10 +27,10 @@ type Cluster struct {
 
 // Names of the peer RPCs, which the command line also uses.
 const (
-	rpcStatus   = "ops.status"
-	rpcRemove   = "ops.remove"
-	rpcSnapshot = "ops.snapshot"
-	rpcTransfer = "ops.transfer"
+	rpcStatus             = "ops.status"
+	rpcRemove             = "ops.remove"
+	rpcSnapshot           = "ops.snapshot"
+	rpcTransferLeadership = "ops.transfer"
 
 	codeRejected = peer.FirstFree + 120 // the operation was rejected; the message gives the reason
 
@@ -63,18 +63,18 @@ func (s *Service) registerHandlers() {
 	p := s.cluster.Peer
 	peer.Handle(p, rpcStatus, func(context.Context, struct{}) (Status, error) { return s.Status(), nil })
 	peer.Handle(p, rpcRemove, func(_ context.Context, addr string) (bool, error) {
-		return true, rejection(s.cluster.Members.Remove(addr))
+		return true, rejectionError(s.cluster.Members.Remove(addr))
 	})
 	peer.Handle(p, rpcSnapshot, func(ctx context.Context, _ struct{}) (bool, error) {
-		return true, rejection(s.cluster.Log.TakeSnapshot(ctx))
+		return true, rejectionError(s.cluster.Log.TakeSnapshot(ctx))
 	})
-	peer.Handle(p, rpcTransfer, func(ctx context.Context, addr string) (bool, error) {
-		return true, rejection(s.cluster.Log.TransferLeadership(ctx, addr))
+	peer.Handle(p, rpcTransferLeadership, func(ctx context.Context, addr string) (bool, error) {
+		return true, rejectionError(s.cluster.Log.TransferLeadership(ctx, addr))
 	})
 }
 
-// rejection wraps err so that its message reaches the remote caller. It returns nil if err is nil.
-func rejection(err error) error {
+// rejectionError wraps err so that its message reaches the remote caller. It returns nil if err is nil.
+func rejectionError(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -93,7 +93,7 @@ func (s *Service) Status() Status {
 			out.Role = "Learner"
 		}
 	}
-	if err := s.ready(); err != nil {
+	if err := s.checkReady(); err != nil {
 		out.Waits = err.Error()
 	}
 	for i := range v.Members {
@@ -116,11 +116,11 @@ type Node struct {
 // Survey fetches the member list from the first reachable seed, then queries the status of each
 // member. The result is sorted by address.
 func Survey(ctx context.Context, p *peer.Node, seeds []string) ([]Node, error) {
-	var seen Status
+	var seedStatus Status
 	err := service.Errorf(service.Unavailable, "no cluster member addresses are configured")
 	for _, addr := range seeds {
 		var askErr error
-		if seen, askErr = Ask(ctx, p, addr); askErr == nil {
+		if seedStatus, askErr = Ask(ctx, p, addr); askErr == nil {
 			err = nil
 			break
 		}
@@ -129,9 +129,9 @@ func Survey(ctx context.Context, p *peer.Node, seeds []string) ([]Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := make([]Node, len(seen.Members))
+	all := make([]Node, len(seedStatus.Members))
 	var wg sync.WaitGroup
-	for i, m := range seen.Members {
+	for i, m := range seedStatus.Members {
 		wg.Go(func() {
 			st, err := Ask(ctx, p, m.Addr)
 			if err != nil {
@@ -191,7 +191,7 @@ func (s *Service) members() []Member {
 		if x.Refresh.IsZero() {
 			m.ExtendInfo.LastRefreshTime = 0
 		}
-		if x.Addr == v.Self && s.ready() != nil && x.State == cluster.Up {
+		if x.Addr == v.Self && s.checkReady() != nil && x.State == cluster.Up {
 			m.State = Starting
 		}
 		all = append(all, m)
@@ -242,17 +242,17 @@ func (c *Cluster) runCommand(ctx context.Context, name, value string) error {
 	}
 }
 
-func (c *Cluster) takeSnapshot(ctx context.Context, at string) error {
-	if own, err := peer.AddrOf(c.Members.Self()); err == nil && (at == own || at == "") {
+func (c *Cluster) takeSnapshot(ctx context.Context, peerAddr string) error {
+	if own, err := peer.AddrOf(c.Members.Self()); err == nil && (peerAddr == own || peerAddr == "") {
 		return c.Log.TakeSnapshot(ctx)
 	}
-	if m, err := peer.MemberOf(at); err == nil {
+	if m, err := peer.MemberOf(peerAddr); err == nil {
 		if _, ok := c.Members.View().Member(m); ok {
-			_, err := peer.Call[struct{}, bool](ctx, c.Peer, at, rpcSnapshot, struct{}{})
+			_, err := peer.Call[struct{}, bool](ctx, c.Peer, peerAddr, rpcSnapshot, struct{}{})
 			return err
 		}
 	}
-	return service.Errorf(service.Internal, "%s is not a cluster member", at)
+	return service.Errorf(service.Internal, "%s is not a cluster member", peerAddr)
 }
 
 // removePeers removes members. As in Nacos, unknown members are ignored. The removal of this node
@@ -286,7 +286,7 @@ func (c *Cluster) removePeers(ctx context.Context, peers []string) error {
 // changePeers removes the members that are not in peers. It adds none, because new members join on
 // startup.
 func (c *Cluster) changePeers(ctx context.Context, peers []string) error {
-	wanted, gone := map[string]bool{}, []string{}
+	wanted, toRemove := map[string]bool{}, []string{}
 	v := c.Members.View()
 	for _, p := range peers {
 		addr, err := peer.MemberOf(p)
@@ -300,8 +300,8 @@ func (c *Cluster) changePeers(ctx context.Context, peers []string) error {
 	}
 	for i := range v.Members {
 		if m := &v.Members[i]; !wanted[m.Addr] {
-			gone = append(gone, m.PeerAddr())
+			toRemove = append(toRemove, m.PeerAddr())
 		}
 	}
-	return c.removePeers(ctx, gone)
+	return c.removePeers(ctx, toRemove)
 }

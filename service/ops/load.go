@@ -68,12 +68,12 @@ func (m *cpuMeter) utilization(stat string) float64 {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	db, dt := busy-m.busy, total-m.total
+	busyDelta, totalDelta := busy-m.busy, total-m.total
 	m.busy, m.total = busy, total
-	if dt == 0 || total < dt {
+	if totalDelta == 0 || total < totalDelta {
 		return 0
 	}
-	return float64(db) / float64(dt)
+	return float64(busyDelta) / float64(totalDelta)
 }
 
 // Memory returns the machine's memory utilization from 0 to 1, or 0 if it is unknown.

@@ -97,18 +97,18 @@ const configGroup = "nacos_config"
 
 // Service implements the operations endpoints. A standalone node appears as a one-node cluster.
 type Service struct {
-	self    Self
-	ready   func() error
-	level   *slog.LevelVar
-	cpu     cpuMeter
-	cluster *Cluster // nil on a standalone node
+	self       Self
+	checkReady func() error
+	level      *slog.LevelVar
+	cpu        cpuMeter
+	cluster    *Cluster // nil on a standalone node
 }
 
 // New returns a Service. checkReady returns an error while the node is not UP, level controls the
 // node's log level, and c is nil on a standalone node. New registers peer handlers, so it must be
 // called before c.Peer runs.
-func New(self Self, ready func() error, level *slog.LevelVar, c *Cluster) *Service {
-	s := &Service{self: self, ready: ready, level: level, cluster: c}
+func New(self Self, checkReady func() error, level *slog.LevelVar, c *Cluster) *Service {
+	s := &Service{self: self, checkReady: checkReady, level: level, cluster: c}
 	if c != nil {
 		s.registerHandlers()
 	}
@@ -123,7 +123,7 @@ func (s *Service) Port() int { return s.self.Port }
 
 // State returns the state of this node.
 func (s *Service) State() string {
-	if s.ready() != nil {
+	if s.checkReady() != nil {
 		return Starting
 	}
 	return Up

@@ -19,11 +19,11 @@ const (
 
 // rule is one pattern line of an ignore file.
 type rule struct {
-	segments   []segment
-	onlyDirs   bool
-	negated    bool // the line starts with "!"
-	namesStray bool // the pattern explicitly matches a stray file name, as "*.bak" does and "shop/*" does not
-	reason     string
+	segments         []segment
+	onlyDirs         bool
+	negated          bool // the line starts with "!"
+	matchesStrayName bool // the pattern explicitly matches a stray file name, as "*.bak" does and "shop/*" does not
+	reason           string
 }
 
 // segment matches one path element or, if it is "**", any number of them.
@@ -91,7 +91,7 @@ func newRule(line string) (r rule) {
 	}
 	for part := range strings.SplitSeq(strings.TrimPrefix(line, "/"), "/") {
 		r.segments = append(r.segments, segment{service.NewPattern(part), part == "**"})
-		r.namesStray = strayReason(part, r.onlyDirs) != ""
+		r.matchesStrayName = strayReason(part, r.onlyDirs) != ""
 	}
 	return r
 }

@@ -16,7 +16,7 @@ type Filter struct{ rules []rule }
 // Why reports whether and why the filter excludes a path. It returns the excluded prefix, which is
 // a parent directory or the whole path, and the reason. Both are empty if the path is included. A
 // directory's path must end with a slash.
-func (f Filter) Why(name string) (at, reason string) {
+func (f Filter) Why(name string) (prefix, reason string) {
 	parts := strings.Split(strings.TrimSuffix(name, "/"), "/")
 	end := 0
 	for i, part := range parts {
@@ -37,7 +37,7 @@ func (f Filter) exclusionReason(parts []string, dir bool) string {
 		case !r.matches(parts, dir):
 		case !r.negated:
 			return r.reason
-		case r.namesStray:
+		case r.matchesStrayName:
 			return ""
 		default:
 			return reason
@@ -62,7 +62,7 @@ func System(name string) bool {
 }
 
 // mergeTempFile matches the temporary files of git mergetool, whose names contain its process ID.
-var mergeCopy = regexp.MustCompile(`._(BACKUP|BASE|LOCAL|REMOTE)_\d{3,}(\.[^.]+)?$`)
+var mergeTempFile = regexp.MustCompile(`._(BACKUP|BASE|LOCAL|REMOTE)_\d{3,}(\.[^.]+)?$`)
 
 // strayReason describes the kind of stray file that base names, or returns "" for a regular name.
 func strayReason(base string, dir bool) string {
@@ -74,7 +74,7 @@ func strayReason(base string, dir bool) string {
 		return "version control or IDE metadata"
 	case dir:
 		return ""
-	case ext == ".orig", ext == ".rej", mergeCopy.MatchString(base):
+	case ext == ".orig", ext == ".rej", mergeTempFile.MatchString(base):
 		return "probably a file left over from a merge"
 	case ext == ".bak", ext == ".swp", ext == ".swo", strings.HasSuffix(base, "~"), strings.HasPrefix(base, "~$"), strings.HasPrefix(base, ".#"),
 		strings.HasPrefix(base, "#") && strings.HasSuffix(base, "#"):

@@ -26,18 +26,18 @@ type Change struct {
 	Name          string
 	Join, Leave   []string          // users to add and to remove
 	Passwords     map[string]string // passwords of the users in Join that must be created
-	Rights        []Rights // the new permissions, per namespace
-	NewNamespaces []string // IDs of the namespaces in the Rights field that may be created if missing
-	Tell, Untell  []string // alarm receivers to assign to the team and to unassign from it
+	Rights        []Rights          // the new permissions, per namespace
+	NewNamespaces []string          // IDs of the namespaces in the Rights field that may be created if missing
+	Tell, Untell  []string          // alarm receivers to assign to the team and to unassign from it
 	// If Target has a URL, Target and Language define a new receiver that is named after the team.
 	Target   notify.Target
 	Language string
 }
 
 // writePlan is the ordered list of writes that apply a Change.
-type plan []func() error
+type writePlan []func() error
 
-func (p plan) run() error {
+func (p writePlan) run() error {
 	for i, step := range p {
 		if err := step(); err != nil {
 			if e, ok := errors.AsType[*service.Error](err); ok && i > 0 {
@@ -56,14 +56,14 @@ func (s *Service) Save(ctx context.Context, viewer auth.Viewer, c *Change) error
 	if err := cmp.Or(c.authorize(viewer), s.Auth.CheckTeam(c.Name), c.validate()); err != nil {
 		return err
 	}
-	spaces, errSpaces := s.planNamespaces(ctx, c)
+	namespaces, errNamespaces := s.planNamespaces(ctx, c)
 	leave, join, errMembers := s.planMembers(ctx, c)
 	receivers, errReceivers := s.planReceivers(ctx, c)
-	if err := cmp.Or(errMembers, errSpaces, errReceivers); err != nil {
+	if err := cmp.Or(errMembers, errNamespaces, errReceivers); err != nil {
 		return err
 	}
 	revoke, grant := s.planPermissions(ctx, c)
-	if len(spaces) > 0 { // reusing a deleted namespace ID revokes permissions that this plan relies on
+	if len(namespaces) > 0 { // reusing a deleted namespace ID revokes permissions that this plan relies on
 		grant = append(grant, func() error {
 			_, missing := s.planPermissions(ctx, c)
 			return missing.run()
@@ -72,7 +72,7 @@ func (s *Service) Save(ctx context.Context, viewer auth.Viewer, c *Change) error
 	// The order ensures that no user temporarily gains permissions: revoke before anyone joins, and
 	// grant after everyone has left. Joins precede leaves because a role exists only while it has a
 	// user.
-	return slices.Concat(spaces, revoke, join, leave, grant, receivers).run()
+	return slices.Concat(namespaces, revoke, join, leave, grant, receivers).run()
 }
 
 // authorize returns an error unless the viewer may make the change. A namespace owner may grant any
@@ -136,7 +136,7 @@ func hasDuplicates(names []string) bool {
 	return len(slices.Compact(slices.Sorted(slices.Values(names)))) < len(names)
 }
 
-func (s *Service) planNamespaces(ctx context.Context, c *Change) (p plan, _ error) {
+func (s *Service) planNamespaces(ctx context.Context, c *Change) (p writePlan, _ error) {
 	for _, r := range c.Rights {
 		id := r.Namespace
 		if id == service.PublicNamespace || r.Config+r.Naming == accessNone && !r.Owner {
@@ -162,7 +162,7 @@ func isInvalidIDRune(r rune) bool {
 	return r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' && r != '-'
 }
 
-func (s *Service) planMembers(ctx context.Context, c *Change) (leave, join plan, _ error) {
+func (s *Service) planMembers(ctx context.Context, c *Change) (leave, join writePlan, _ error) {
 	var current []string
 	for _, b := range s.Auth.Roles("", c.Name, false) {
 		if current = append(current, b.User); slices.Contains(c.Leave, b.User) {
@@ -190,7 +190,7 @@ func (s *Service) planMembers(ctx context.Context, c *Change) (leave, join plan,
 // planPermissions plans the permission changes. It skips a namespace whose permissions are already
 // equivalent to the requested ones. Otherwise it first narrows them to the intersection of old and
 // new and then widens them, so that running applications are not denied in between.
-func (s *Service) planPermissions(ctx context.Context, c *Change) (revoke, grant plan) {
+func (s *Service) planPermissions(ctx context.Context, c *Change) (revoke, grant writePlan) {
 	stored := s.Auth.Permissions(c.Name, false)
 	for _, want := range c.Rights {
 		have, old := Rights{Namespace: want.Namespace}, []auth.Grant(nil)
@@ -202,8 +202,8 @@ func (s *Service) planPermissions(ctx context.Context, c *Change) (revoke, grant
 		if have == want {
 			continue
 		}
-		if both := (Rights{want.Namespace, min(have.Config, want.Config), min(have.Naming, want.Naming), have.Owner && want.Owner}); both != have {
-			revoke, old = append(revoke, s.planReplace(ctx, old, both.grants(c.Name))...), both.grants(c.Name)
+		if intersection := (Rights{want.Namespace, min(have.Config, want.Config), min(have.Naming, want.Naming), have.Owner && want.Owner}); intersection != have {
+			revoke, old = append(revoke, s.planReplace(ctx, old, intersection.grants(c.Name))...), intersection.grants(c.Name)
 		}
 		grant = append(grant, s.planReplace(ctx, old, want.grants(c.Name))...)
 	}
@@ -211,21 +211,21 @@ func (s *Service) planPermissions(ctx context.Context, c *Change) (revoke, grant
 }
 
 // planReplace plans the writes that replace oldGrants with newGrants. It grants before it revokes.
-func (s *Service) planReplace(ctx context.Context, old, next []auth.Grant) (p plan) {
-	for _, g := range next {
-		if !slices.Contains(old, g) {
+func (s *Service) planReplace(ctx context.Context, oldGrants, newGrants []auth.Grant) (p writePlan) {
+	for _, g := range newGrants {
+		if !slices.Contains(oldGrants, g) {
 			p = append(p, func() error { return s.Auth.AddPermission(ctx, g.Role, g.Resource, g.Action) })
 		}
 	}
-	for _, g := range old {
-		if !slices.Contains(next, g) {
+	for _, g := range oldGrants {
+		if !slices.Contains(newGrants, g) {
 			p = append(p, func() error { return s.Auth.RemovePermission(ctx, g.Role, g.Resource, g.Action) })
 		}
 	}
 	return p
 }
 
-func (s *Service) planReceivers(ctx context.Context, c *Change) (p plan, _ error) {
+func (s *Service) planReceivers(ctx context.Context, c *Change) (p writePlan, _ error) {
 	for _, name := range slices.Concat(c.Tell, c.Untell) {
 		step, err := s.Alarms.PlanTeam(ctx, name, c.Name, slices.Contains(c.Tell, name))
 		if err != nil {

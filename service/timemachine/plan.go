@@ -13,8 +13,8 @@ import (
 // maxPlanBytes limits the total size of a plan's encoded ops, which are held in memory.
 const maxPlanBytes = 64 << 20
 
-// plan holds the writes of a restore.
-type plan struct {
+// restorePlan holds the writes of a restore.
+type restorePlan struct {
 	Tenant string
 	Steps  []step
 }
@@ -66,8 +66,8 @@ func (c *comparison) planSteps(ctx context.Context, entries []Entry, prune bool,
 }
 
 func (c *comparison) planStep(ctx context.Context, k Key, author persistence.Writer) (step, error) {
-	then, now := c.then[k], c.now[k]
-	content, err := then.content(ctx, c.past)
+	then, now := c.pastState[k], c.presentState[k]
+	content, err := then.content(ctx, c.pastDB)
 	if err != nil {
 		return step{}, err
 	}
@@ -89,8 +89,8 @@ func orZero[T any](row any) *T {
 
 // restoreOp returns the op that replaces presentRow with pastRow. The op is a compare-and-set if
 // the item's kind supports one.
-func restoreOp(then, now any, content string, author persistence.Writer) (persistence.Op, error) {
-	switch r := then.(type) {
+func restoreOp(pastRow, presentRow any, content string, author persistence.Writer) (persistence.Op, error) {
+	switch r := pastRow.(type) {
 	case *persistence.Tenant:
 		return persistence.CreateTenant{ID: r.ID, Name: r.Name, Desc: r.Desc, Time: author.Time}, nil
 	case *persistence.Policy:
@@ -99,13 +99,13 @@ func restoreOp(then, now any, content string, author persistence.Writer) (persis
 		return persistence.PublishConfig{
 			ConfigKey: r.ConfigKey, Writer: author, Content: content, MD5: r.MD5, EncryptedDataKey: r.EncryptedDataKey, AppName: &r.AppName,
 			Tags: new(derefString(r.Tags)), Type: r.Type, Desc: r.Desc, Use: r.Use, Effect: r.Effect, Schema: r.Schema,
-			CAS: orZero[persistence.ConfigInfo](now).MD5, InsertOnly: now == nil, UpdateOnly: now != nil,
+			CAS: orZero[persistence.ConfigInfo](presentRow).MD5, InsertOnly: presentRow == nil, UpdateOnly: presentRow != nil,
 		}, nil
 	case *persistence.Gray:
 		rule, err := persistence.ParseGrayRule(r.Rule)
 		return persistence.PublishGray{
 			ConfigKey: r.ConfigKey, Writer: author, Name: r.Name, Rule: rule, Content: content, MD5: r.MD5, EncryptedDataKey: r.EncryptedDataKey, AppName: r.AppName,
-			CAS: orZero[persistence.Gray](now).MD5, InsertOnly: now == nil, UpdateOnly: now != nil,
+			CAS: orZero[persistence.Gray](presentRow).MD5, InsertOnly: presentRow == nil, UpdateOnly: presentRow != nil,
 		}, err
 	case *persistence.Service:
 		return persistence.PutService{Service: *r}, nil
@@ -113,21 +113,21 @@ func restoreOp(then, now any, content string, author persistence.Writer) (persis
 		return persistence.PutCluster{Cluster: *r, New: persistence.Service{ServiceKey: r.ServiceKey, Metadata: "{}"}}, nil
 	case *persistence.Instance:
 		op := persistence.PutInstance{Instance: *r}
-		if in, ok := now.(*persistence.Instance); ok {
+		if in, ok := presentRow.(*persistence.Instance); ok {
 			op.Healthy = in.Healthy
 		}
 		return op, nil
 	case *persistence.ServiceOverlay:
 		return persistence.PutOverlays{ServiceKey: r.ServiceKey, Overlays: []persistence.Overlay{r.Overlay}}, nil
 	default:
-		d := *orZero[record](then)
-		d.Revision = orZero[record](now).Revision
+		d := *orZero[record](pastRow)
+		d.Revision = orZero[record](presentRow).Revision
 		return putDocument(d, author), nil
 	}
 }
 
-func removeOp(now any, author persistence.Writer) persistence.Op {
-	switch r := now.(type) {
+func removeOp(presentRow any, author persistence.Writer) persistence.Op {
+	switch r := presentRow.(type) {
 	case *persistence.ConfigInfo:
 		return persistence.RemoveConfig{ConfigKey: r.ConfigKey, Writer: author, CAS: r.MD5, Grays: true}
 	case *persistence.Gray:
@@ -139,7 +139,7 @@ func removeOp(now any, author persistence.Writer) persistence.Op {
 	case *persistence.ServiceOverlay:
 		return persistence.RemoveOverlays{ServiceKey: r.ServiceKey, Overlays: []persistence.Overlay{r.Overlay}}
 	default:
-		d := *orZero[record](now)
+		d := *orZero[record](presentRow)
 		d.Body = ""
 		return putDocument(d, author)
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// kindRollout is the record kind of service rollouts.
-const kindRollout = "split"
+// kindServiceRollout is the record kind of service rollouts.
+const kindServiceRollout = "split"
 
 // previewStep adds the effect of a non-config step to the dry run in ctx, if there is one. The
 // effect of a service rollout includes its traffic; for other items, the View has the details.
@@ -25,7 +25,7 @@ func (s *Service) previewStep(ctx context.Context, tenant string, st *step) erro
 	}
 	e := service.Effect{Subject: service.Subject{Kind: k.Kind, Namespace: namespace, Group: k.Group, Name: k.Name}, Part: k.Part, Action: "update"}
 	switch put, isRecord := op.(persistence.PutDocument); {
-	case isRecord && k.Kind == kindRollout && s.o.Rollouts != nil:
+	case isRecord && k.Kind == kindServiceRollout && s.o.Rollouts != nil:
 		e, err = s.o.Rollouts.PreviewRecord(ctx, naming.Key{Namespace: namespace, Group: k.Group, Service: k.Name}, json.RawMessage(put.Body))
 	case st.From == "":
 		e.Action = "create"

@@ -19,21 +19,21 @@ import (
 const (
 	extraKind         = "restore" // kind of the change set extra that holds the non-config steps
 	maxParallelWrites = 8
-	maxChosen         = 1000
+	maxChosenItems    = 1000
 )
 
 // Request describes a restore.
 type Request struct {
 	Query
 
-	Prune  bool   // also delete items that were added later
-	Expect string // Digest of the View that the user previewed; empty skips the check
+	Prune  bool          // also delete items that were added later
+	Expect string        // Digest of the View that the user previewed; empty skips the check
 	By     config.Author // the author of the restore
 }
 
 // Restored is the result of a restore.
 type Restored struct {
-	Done    int      `json:"done"` // number of writes applied
+	Done    int      `json:"done"`    // number of writes applied
 	Skipped []string `json:"skipped"` // each skipped item with the reason
 }
 
@@ -48,8 +48,8 @@ func (s *Service) Restore(ctx context.Context, r *Request) (Restored, error) {
 // may also list the digests of those entries, separated by commas; changes to other items then
 // cause no conflict.
 func (s *Service) RestoreChosen(ctx context.Context, r *Request, chosen []Key) (Restored, error) {
-	if len(chosen) == 0 || len(chosen) > maxChosen {
-		return Restored{}, service.Errorf(service.BadParam, "select 1 to %d items, or restore the whole namespace", maxChosen)
+	if len(chosen) == 0 || len(chosen) > maxChosenItems {
+		return Restored{}, service.Errorf(service.BadParam, "select 1 to %d items, or restore the whole namespace", maxChosenItems)
 	}
 	return s.restore(ctx, r, chosen)
 }
@@ -90,12 +90,12 @@ func (s *Service) restore(ctx context.Context, r *Request, chosen []Key) (Restor
 	return Restored{out.Done, append(out.Skipped, slices.Concat(conflicts, skipped)...)}, nil
 }
 
-func (s *Service) buildPlan(ctx context.Context, r *Request, chosen []Key) (p *plan, skipped []string, err error) {
+func (s *Service) buildPlan(ctx context.Context, r *Request, chosen []Key) (p *restorePlan, skipped []string, err error) {
 	author := persistence.Writer{SrcIP: r.By.IP, Time: time.Now(), Note: r.By.Note}
 	if r.By.User != "" {
 		author.SrcUser = &r.By.User
 	}
-	p = &plan{Tenant: r.Tenant}
+	p = &restorePlan{Tenant: r.Tenant}
 	err = s.withComparison(ctx, &r.Query, func(c *comparison) (err error) {
 		v := c.view()
 		if r.Expect != "" && r.Expect != v.Digest {
@@ -116,12 +116,12 @@ func (s *Service) buildPlan(ctx context.Context, r *Request, chosen []Key) (p *p
 
 // checkChosen returns a conflict error unless at least one item is chosen and expectedDigests, a
 // comma-separated list, contains the current digest of each chosen item.
-func (c *comparison) checkChosen(expect string, chosen []Key) error {
+func (c *comparison) checkChosen(expectedDigests string, chosen []Key) error {
 	if len(chosen) == 0 {
 		return service.Errorf(service.Conflict, "the namespace has changed since the restore was previewed, so nothing was written; preview the restore again").
 			Keyed("conflict", "reason", "restore_namespace_changed")
 	}
-	seen := strings.SplitN(expect, ",", maxChosen+1)
+	seen := strings.SplitN(expectedDigests, ",", maxChosenItems+1)
 	for _, k := range chosen {
 		if !slices.Contains(seen, c.digestOf(k)) {
 			return service.Errorf(service.Conflict, "the preview of %s is out of date, so nothing was written; preview the restore again", k).
@@ -134,7 +134,7 @@ func (c *comparison) checkChosen(expect string, chosen []Key) error {
 // resumeLegacyPlan converts an interrupted restore in the legacy journal format (commit 66254ba)
 // into a change set of its remaining steps.
 func (s *Service) resumeLegacyPlan(ctx context.Context, body []byte) (*config.Set, error) {
-	var p plan
+	var p restorePlan
 	if err := json.Unmarshal(body, &p); err != nil {
 		return nil, err
 	}
@@ -149,10 +149,10 @@ func (s *Service) resumeLegacyPlan(ctx context.Context, body []byte) (*config.Se
 
 // buildChangeSet converts a plan to a change set. It also describes the steps that were skipped
 // because another request modified their item.
-func (s *Service) buildChangeSet(ctx context.Context, p *plan, author config.Author) (set *config.Set, conflicts []string, _ error) {
+func (s *Service) buildChangeSet(ctx context.Context, p *restorePlan, author config.Author) (set *config.Set, conflicts []string, _ error) {
 	set = s.o.Config.NewSet("restore", p.Tenant, author)
 	set.Lock = config.WholeNamespace
-	rest, descriptions := plan{Tenant: p.Tenant}, []string{}
+	rest, descriptions := restorePlan{Tenant: p.Tenant}, []string{}
 	for _, st := range p.Steps {
 		if st.Key.Kind != kindConfig && st.Key.Kind != kindGray {
 			rest.Steps, descriptions = append(rest.Steps, st), append(descriptions, st.String())
@@ -199,7 +199,7 @@ func (st *step) canRunWith(other *step) bool {
 // configs if beforeConfigs is set, and otherwise the rest. Steps of the same kind run in parallel.
 func (s *Service) finisher(beforeConfigs bool) func(context.Context, []byte, *config.Applied) error {
 	return func(ctx context.Context, data []byte, out *config.Applied) error {
-		var p plan
+		var p restorePlan
 		if err := json.Unmarshal(data, &p); err != nil {
 			return err
 		}
@@ -232,7 +232,7 @@ func (s *Service) finisher(beforeConfigs bool) func(context.Context, []byte, *co
 // recordLocks returns a lock for each non-config item in an encoded plan. This prevents intentions
 // from being saved after a restore has written their rules but before it writes their record.
 func recordLocks(data []byte) (all []string) {
-	var p plan
+	var p restorePlan
 	if json.Unmarshal(data, &p) != nil { // the finisher then rejects the set before any write
 		return nil
 	}
@@ -245,7 +245,7 @@ func recordLocks(data []byte) (all []string) {
 
 // clearAppliedSkips clears the skip reason of each step whose item has reached its target state,
 // which happens when another node completes the same change set.
-func (s *Service) clearAppliedSkips(ctx context.Context, p *plan, skipped []string) error {
+func (s *Service) clearAppliedSkips(ctx context.Context, p *restorePlan, skipped []string) error {
 	if cmp.Or(skipped...) == "" {
 		return nil
 	}
@@ -261,12 +261,12 @@ func (s *Service) clearAppliedSkips(ctx context.Context, p *plan, skipped []stri
 // applyStep applies st to an item whose digest is currentDigest. If the step can never succeed, it
 // returns the reason for skipping it. A write made since planning wins, as it would if it had come
 // just after the restore.
-func (s *Service) applyStep(ctx context.Context, st *step, now string) (skipped string, _ error) {
+func (s *Service) applyStep(ctx context.Context, st *step, currentDigest string) (skipped string, _ error) {
 	op, err := persistence.Unmarshal(st.Op)
 	switch {
-	case err != nil, ctx.Err() != nil, now == st.To:
+	case err != nil, ctx.Err() != nil, currentDigest == st.To:
 		return "", cmp.Or(err, ctx.Err())
-	case now != st.From:
+	case currentDigest != st.From:
 		return st.conflictMessage(), nil
 	case st.precedesConfigs():
 		_, err = s.o.WriteRows(ctx, op)

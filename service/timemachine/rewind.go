@@ -12,12 +12,12 @@ import (
 
 // rewind undoes the config changes in st that were made after t. Because st was read before the
 // history, the history covers every change in it.
-func (st state) rewind(ctx context.Context, in persistence.Scope, t time.Time, rules []persistence.Retention, start persistence.HistoryStart) error {
-	changes, err := in.FirstChanges(ctx, t)
+func (st state) rewind(ctx context.Context, scope persistence.Scope, t time.Time, rules []persistence.Retention, start persistence.HistoryStart) error {
+	changes, err := scope.FirstChanges(ctx, t)
 	if err != nil {
 		return err
 	}
-	e, err := loadCoverage(ctx, in, t, rules, maps.Clone(st))
+	coverage, err := loadCoverage(ctx, scope, t, rules, maps.Clone(st))
 	if err != nil {
 		return err
 	}
@@ -30,17 +30,17 @@ func (st state) rewind(ctx context.Context, in persistence.Scope, t time.Time, r
 		switch h, k := &changes[i], configKey(changes[i].ConfigKey); {
 		case start.Excludes(h): // the row belongs to a deleted namespace, and came from a node whose clock was ahead
 			delete(st, k)
-		case !e.isFirstChange(h):
+		case !coverage.isFirstChange(h):
 			st[k] = item{unknown: true}
 		case operation(h) == "I":
 			delete(st, k)
 		default:
-			if st[k], err = itemBefore(ctx, in.DB, h); err != nil {
+			if st[k], err = itemBefore(ctx, scope.DB, h); err != nil {
 				return err
 			}
 		}
 	}
-	for _, k := range e.trimmed {
+	for _, k := range coverage.trimmed {
 		st[configKey(k)] = item{unknown: true}
 	}
 	return nil
@@ -51,38 +51,38 @@ func operation(h *persistence.History) string { return strings.TrimSpace(h.Op) }
 // historyCoverage holds the data needed to decide whether a config's history is complete from a
 // given time on.
 type historyCoverage struct {
-	at      time.Time
-	horizon time.Time // history rows before this time may have expired
-	now     state
-	lastOp  map[Key]string // operation of each config's last history row at or before targetTime
-	trimmed []persistence.ConfigKey // configs whose history a retention rule has trimmed
+	targetTime   time.Time
+	horizon      time.Time // history rows before this time may have expired
+	presentState state
+	lastOp       map[Key]string          // operation of each config's last history row at or before targetTime
+	trimmed      []persistence.ConfigKey // configs whose history a retention rule has trimmed
 }
 
-func loadCoverage(ctx context.Context, in persistence.Scope, t time.Time, rules []persistence.Retention, now state) (*historyCoverage, error) {
-	if err := checkClock(ctx, in); err != nil {
+func loadCoverage(ctx context.Context, scope persistence.Scope, t time.Time, rules []persistence.Retention, now state) (*historyCoverage, error) {
+	if err := checkClock(ctx, scope); err != nil {
 		return nil, err
 	}
-	e := &historyCoverage{at: t, now: now, lastOp: map[Key]string{}}
+	coverage := &historyCoverage{targetTime: t, presentState: now, lastOp: map[Key]string{}}
 	for _, r := range rules {
-		trimmed, err := in.TrimmedBy(ctx, t, r)
+		trimmed, err := scope.TrimmedBy(ctx, t, r)
 		if err != nil {
 			return nil, err
 		}
-		if e.trimmed = append(e.trimmed, trimmed...); r.Horizon().After(e.horizon) {
-			e.horizon = r.Horizon()
+		if coverage.trimmed = append(coverage.trimmed, trimmed...); r.Horizon().After(coverage.horizon) {
+			coverage.horizon = r.Horizon()
 		}
 	}
-	rows, err := in.LastChanges(ctx, t)
+	rows, err := scope.LastChanges(ctx, t)
 	for i := range rows {
-		e.lastOp[configKey(rows[i].ConfigKey)] = operation(&rows[i])
+		coverage.lastOp[configKey(rows[i].ConfigKey)] = operation(&rows[i])
 	}
-	return e, err
+	return coverage, err
 }
 
 // checkClock rejects a history that contains future timestamps, because its other timestamps cannot
 // be trusted either.
-func checkClock(ctx context.Context, in persistence.Scope) error {
-	ahead, err := in.DB.HistoryPage(ctx, persistence.HistoryFilter{Tenant: &in.Tenant, From: time.Now().Add(time.Minute)}, 1)
+func checkClock(ctx context.Context, scope persistence.Scope) error {
+	ahead, err := scope.DB.HistoryPage(ctx, persistence.HistoryFilter{Tenant: &scope.Tenant, From: time.Now().Add(time.Minute)}, 1)
 	if len(ahead) == 0 {
 		return err
 	}
@@ -92,11 +92,11 @@ func checkClock(ctx context.Context, in persistence.Scope) error {
 
 // isFirstChange reports whether h, the earliest surviving history row after the target time, is
 // really the first change after that time. It is not if earlier rows may have been pruned.
-func (e *historyCoverage) isFirstChange(h *persistence.History) bool {
+func (cov *historyCoverage) isFirstChange(h *persistence.History) bool {
 	k := configKey(h.ConfigKey)
-	last, anchored := e.lastOp[k]
+	last, anchored := cov.lastOp[k]
 	switch {
-	case !anchored && e.at.Before(e.horizon):
+	case !anchored && cov.targetTime.Before(cov.horizon):
 		return false
 	case operation(h) == "I": // a migration from another server is not a creation
 		return !h.Arrived() && (!anchored || last == "D")
@@ -107,6 +107,6 @@ func (e *historyCoverage) isFirstChange(h *persistence.History) bool {
 	}
 	// The creation row is missing. If it is too recent to have expired, it was pruned, possibly
 	// along with later rows.
-	c, ok := e.now[k].row.(*persistence.ConfigInfo)
-	return !ok || c.ID != h.ID || !c.Created.After(e.horizon)
+	c, ok := cov.presentState[k].row.(*persistence.ConfigInfo)
+	return !ok || c.ID != h.ID || !c.Created.After(cov.horizon)
 }

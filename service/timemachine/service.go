@@ -33,7 +33,7 @@ type Options struct {
 	Keys                     *seal.Keyring
 	Current                  func(context.Context) error // waits until writes from other nodes are visible
 	Gate                     config.Permit               // vetoes a restore that would change a given config; nil allows all
-	Leads                    func() bool // reports whether this node is the leader
+	Leads                    func() bool                 // reports whether this node is the leader
 	Peers                    *peers.Nodes
 	Log                      *slog.Logger
 	Rollouts                 *rollout.Service // adds traffic percentages to previews; may be nil
@@ -95,7 +95,7 @@ const (
 type Entry struct {
 	Key
 
-	Since  string `json:"since"` // change status: same, changed, deleted, added or unknown
+	Since  string `json:"since"`  // change status: same, changed, deleted, added or unknown
 	Digest string `json:"digest"` // hash of both versions of the item; used by RestoreChosen
 }
 
@@ -107,9 +107,9 @@ type View struct {
 
 // comparison holds the past and present state of the selected items.
 type comparison struct {
-	then, now state
-	past      *persistence.DB // the database that holds the config content of the past state
-	tenant    string
+	pastState, presentState state
+	pastDB                  *persistence.DB // the database that holds the config content of the past state
+	tenant                  string
 }
 
 // withComparison calls fn with the comparison that q describes. The comparison is valid only during
@@ -126,7 +126,7 @@ func (s *Service) withComparison(ctx context.Context, q *Query, fn func(*compari
 		if err != nil {
 			return err
 		}
-		if q.Tenant != "" && len(c.then) == 0 { // with Request.Prune, the wrong backup would empty the namespace
+		if q.Tenant != "" && len(c.pastState) == 0 { // with Request.Prune, the wrong backup would empty the namespace
 			return service.Errorf(service.NotFound, "nothing is known of the namespace %s at that time", q.Tenant)
 		}
 		c.filter(q)
@@ -174,47 +174,47 @@ func (s *Service) checkQuery(ctx context.Context, q *Query) error {
 }
 
 func (s *Service) loadComparison(ctx context.Context, q *Query, past *persistence.DB) (c *comparison, err error) {
-	c = &comparison{past: past, tenant: q.Tenant}
-	if c.now, err = s.readState(ctx, s.o.Embedded, s.o.Rows, q.Tenant); err != nil {
+	c = &comparison{pastDB: past, tenant: q.Tenant}
+	if c.presentState, err = s.readState(ctx, s.o.Embedded, s.o.Rows, q.Tenant); err != nil {
 		return nil, err
 	}
 	if q.Backup != "" {
-		c.then, err = s.readState(ctx, past, past, q.Tenant)
+		c.pastState, err = s.readState(ctx, past, past, q.Tenant)
 		return c, err
 	}
-	maps.DeleteFunc(c.now, func(k Key, _ item) bool { return k.Kind != kindConfig && k.Kind != kindNamespace })
-	c.then = maps.Clone(c.now)
+	maps.DeleteFunc(c.presentState, func(k Key, _ item) bool { return k.Kind != kindConfig && k.Kind != kindNamespace })
+	c.pastState = maps.Clone(c.presentState)
 	rules, err := s.o.Embedded.Retentions(ctx)
 	if err != nil {
 		return nil, err
 	}
 	rules = append(rules, persistence.Retention{Days: s.o.RetentionDays, Keep: s.o.HistoryKeep})
-	return c, c.then.rewind(ctx, persistence.Scope{DB: past, Tenant: q.Tenant}, q.At, rules, q.Start)
+	return c, c.pastState.rewind(ctx, persistence.Scope{DB: past, Tenant: q.Tenant}, q.At, rules, q.Start)
 }
 
 // filter removes the items that q does not select. If the namespace exists, its name and policy are
 // excluded, so that a restore never lifts a protection.
 func (c *comparison) filter(q *Query) {
-	exists := c.now[Key{Kind: kindNamespace, Name: q.Tenant}].row != nil
-	other := func(k Key, _ item) bool {
+	exists := c.presentState[Key{Kind: kindNamespace, Name: q.Tenant}].row != nil
+	isExcluded := func(k Key, _ item) bool {
 		if k.Kind == kindNamespace || k.Kind == kindPolicy {
 			return exists
 		}
 		return q.Group != "" && k.Group != q.Group || q.Name != "" && k.Name != q.Name
 	}
-	maps.DeleteFunc(c.then, other)
-	maps.DeleteFunc(c.now, other)
+	maps.DeleteFunc(c.pastState, isExcluded)
+	maps.DeleteFunc(c.presentState, isExcluded)
 }
 
 func (c *comparison) statusOf(k Key) string {
-	switch then, now := c.then[k], c.now[k]; {
+	switch then, now := c.pastState[k], c.presentState[k]; {
 	case then.unknown:
 		return statusUnknown
 	case then.digest == now.digest:
 		return statusSame
 	case now.row == nil:
 		return statusDeleted
-	case then.row != nil, k.Kind == kindOverride && c.then[Key{kindInstance, k.Group, k.Name, k.Part}].row != nil:
+	case then.row != nil, k.Kind == kindOverride && c.pastState[Key{kindInstance, k.Group, k.Name, k.Part}].row != nil:
 		return statusChanged // a new override counts as a change to its instance
 	}
 	return statusAdded
@@ -222,18 +222,18 @@ func (c *comparison) statusOf(k Key) string {
 
 // digestOf identifies what restoring one item would do, including whether it recreates the namespace.
 func (c *comparison) digestOf(k Key) string {
-	recreated := c.then[Key{Kind: kindNamespace, Name: c.tenant}]
-	return digest(fmt.Sprintln(k, c.then[k].digest, c.now[k].digest, recreated.digest))
+	recreated := c.pastState[Key{Kind: kindNamespace, Name: c.tenant}]
+	return digest(fmt.Sprintln(k, c.pastState[k].digest, c.presentState[k].digest, recreated.digest))
 }
 
 func (c *comparison) view() View {
-	keys := slices.AppendSeq(slices.Collect(maps.Keys(c.then)), maps.Keys(c.now))
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(c.pastState)), maps.Keys(c.presentState))
 	slices.SortFunc(keys, compareKeys)
 	entries := []Entry{}
 	var differences strings.Builder
 	for _, k := range slices.Compact(keys) {
 		if entries = append(entries, Entry{k, c.statusOf(k), c.digestOf(k)}); c.statusOf(k) != statusSame {
-			fmt.Fprintln(&differences, k, c.then[k].digest, c.now[k].digest)
+			fmt.Fprintln(&differences, k, c.pastState[k].digest, c.presentState[k].digest)
 		}
 	}
 	return View{entries, digest(differences.String())}
@@ -286,11 +286,11 @@ type Versions struct {
 
 // Item returns both versions of the item identified by kind, part, and the group and name in q.
 // Config content is passed through maskContent before it is returned.
-func (s *Service) Item(ctx context.Context, q *Query, kind, part string, show func(config.Key, string) string) (v Versions, err error) {
+func (s *Service) Item(ctx context.Context, q *Query, kind, part string, maskContent func(config.Key, string) string) (v Versions, err error) {
 	version := func(it item, db *persistence.DB) (out *Version, _ error) {
 		content, err := it.content(ctx, db)
 		if it.row != nil {
-			out = &Version{Attributes: maskPassword(attributes(it.row)), Content: show(config.Key{Tenant: q.Tenant, Group: q.Group, DataID: q.Name}, content)}
+			out = &Version{Attributes: maskPassword(attributes(it.row)), Content: maskContent(config.Key{Tenant: q.Tenant, Group: q.Group, DataID: q.Name}, content)}
 		}
 		if c, ok := it.row.(*persistence.ConfigInfo); ok {
 			out.Type = derefString(c.Type)
@@ -299,11 +299,11 @@ func (s *Service) Item(ctx context.Context, q *Query, kind, part string, show fu
 	}
 	err = s.withComparison(ctx, q, func(c *comparison) (err error) {
 		k := Key{kind, q.Group, q.Name, part}
-		if c.then[k].unknown {
+		if c.pastState[k].unknown {
 			return service.Errorf(service.NotFound, "the history of %s does not go back to the requested time; specify a backup instead", q.Name)
 		}
-		if v.Past, err = version(c.then[k], c.past); err == nil {
-			v.Present, err = version(c.now[k], s.o.Rows)
+		if v.Past, err = version(c.pastState[k], c.pastDB); err == nil {
+			v.Present, err = version(c.presentState[k], s.o.Rows)
 		}
 		return err
 	})

@@ -12,26 +12,26 @@ import (
 
 // callerResolver identifies callers by their addresses.
 type callerResolver struct {
-	naming *naming.Service // may be nil
-	seed   maphash.Seed
-	index  []addressEntry // sorted by address hash; a slice is much smaller than a map, and can be reused
-	built  time.Time      // when index was built; zero forces a rebuild on next use
+	naming  *naming.Service // may be nil
+	seed    maphash.Seed
+	index   []addressEntry // sorted by address hash; a slice is much smaller than a map, and can be reused
+	builtAt time.Time      // when index was built; zero forces a rebuild on next use
 }
 
 // addressEntry maps an address to the service that has instances there.
 type addressEntry struct {
-	address uint64      // hash of the IP address
-	service *naming.Key // nil if several services share the address
+	addressHash uint64      // hash of the IP address
+	service     *naming.Key // nil if several services share the address
 }
 
 func (c *callerResolver) buildIndex() {
 	clear(c.index[:cap(c.index)]) // a stale key pointer would keep its service from being collected
 	all := c.index[:0]
 	c.naming.EachAddress(func(ip string, k *naming.Key) { all = append(all, addressEntry{maphash.String(c.seed, ip), k}) })
-	slices.SortFunc(all, func(a, b addressEntry) int { return cmp.Compare(a.address, b.address) })
-	c.index, c.built = all[:0], time.Now()
+	slices.SortFunc(all, func(a, b addressEntry) int { return cmp.Compare(a.addressHash, b.addressHash) })
+	c.index, c.builtAt = all[:0], time.Now()
 	for _, r := range all {
-		if n := len(c.index) - 1; n < 0 || c.index[n].address != r.address {
+		if n := len(c.index) - 1; n < 0 || c.index[n].addressHash != r.addressHash {
 			c.index = append(c.index, r)
 		} else if c.index[n].service != r.service {
 			c.index[n].service = nil
@@ -44,10 +44,10 @@ func (c *callerResolver) serviceAt(ip []byte) *naming.Key {
 	if c.naming == nil {
 		return nil
 	}
-	if c.built.IsZero() {
+	if c.builtAt.IsZero() {
 		c.buildIndex()
 	}
-	i, ok := slices.BinarySearchFunc(c.index, maphash.Bytes(c.seed, ip), func(r addressEntry, address uint64) int { return cmp.Compare(r.address, address) })
+	i, ok := slices.BinarySearchFunc(c.index, maphash.Bytes(c.seed, ip), func(r addressEntry, address uint64) int { return cmp.Compare(r.addressHash, address) })
 	if !ok {
 		return nil
 	}
@@ -73,8 +73,8 @@ func (c *callerResolver) appendCaller(b, ip, app []byte) (_ []byte, inferred boo
 func (s *Service) PartyAt(ip, app string) Party {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if time.Since(s.callers.built) > sampleTTL {
-		s.callers.built = time.Time{}
+	if time.Since(s.callers.builtAt) > sampleTTL {
+		s.callers.builtAt = time.Time{}
 	}
 	key, _ := s.callers.appendCaller(appendTarget(nil, "", Party{}), []byte(truncateName(ip)), []byte(truncateName(app)))
 	_, from, _ := parseKey(string(key))
@@ -87,7 +87,7 @@ func (s *Service) PartyAt(ip, app string) Party {
 func (s *Service) Namer(viewer auth.Viewer) func(ip, app string) string {
 	s.withLock(func(time.Time) {
 		if len(s.callers.index) < largeSampleSize { // force a rebuild, which is cheap for a small index
-			s.callers.built = time.Time{}
+			s.callers.builtAt = time.Time{}
 		}
 	})
 	return func(ip, app string) string {

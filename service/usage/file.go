@@ -8,8 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence/notes"
 )
 
-// headerKey is the key of the file's header record. Its First field holds table.since, and its Last
-// field holds table.lastLoss.
+// headerKey is the key of the file's header record. Its First field holds table.recordingSince, and
+// its Last field holds table.lastLoss.
 const headerKey = "table"
 
 func (s *Seen) encode(b []byte) []byte {
@@ -45,7 +45,7 @@ func (t *table) load(path string) error {
 		case key != headerKey:
 			upsertEdge(t.mapFor(key), []byte(key), s, keyFields)
 		case !file.Torn: // a truncated file lacks edges, so its recorded start time is ignored
-			t.since, t.lastLoss = s.First, s.Last
+			t.recordingSince, t.lastLoss = s.First, s.Last
 		}
 	}
 	return err
@@ -59,7 +59,7 @@ type edgeRecord struct {
 }
 
 func (t *table) records() []edgeRecord {
-	all := append(make([]edgeRecord, 0, 1+len(t.named)+len(t.others)), edgeRecord{Seen{First: t.since, Last: t.lastLoss}, headerKey})
+	all := append(make([]edgeRecord, 0, 1+len(t.named)+len(t.others)), edgeRecord{Seen{First: t.recordingSince, Last: t.lastLoss}, headerKey})
 	for key, s := range t.all {
 		all = append(all, edgeRecord{*s, key})
 	}

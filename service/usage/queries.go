@@ -29,10 +29,10 @@ type Queries struct {
 }
 
 type stripe struct {
-	mu    sync.Mutex       // guards the following fields
-	index map[uint64]int32 // maps a query's hash to its index in rows
-	rows  []queryRow
-	text  []byte
+	mu        sync.Mutex       // guards the following fields
+	index     map[uint64]int32 // maps a query's hash to its index in rows
+	rows      []queryRow
+	fieldData []byte
 }
 
 // queryRow counts identical queries. The fields target, ip and app are end offsets in stripe.text.
@@ -83,11 +83,11 @@ func countQuery[T string | []byte](q *Queries, hash uint64, via string, to Party
 			s.mu.Unlock()
 			return
 		}
-		room := len(s.rows) < maxStripeRows && len(s.text) < maxStripeBytes
+		room := len(s.rows) < maxStripeRows && len(s.fieldData) < maxStripeBytes
 		if room {
 			insertRow(s, hash, via, to, ip, app)
 		}
-		filling := len(s.rows) > maxStripeRows/2 || len(s.text) > maxStripeBytes/2
+		filling := len(s.rows) > maxStripeRows/2 || len(s.fieldData) > maxStripeBytes/2
 		s.mu.Unlock()
 		if filling {
 			select {
@@ -108,12 +108,12 @@ func insertRow[T string | []byte](s *stripe, hash uint64, via string, to Party, 
 		s.index = map[uint64]int32{}
 	}
 	s.index[hash] = int32(len(s.rows))
-	s.text = appendTarget(s.text, via, to)
-	row := queryRow{target: int32(len(s.text)), count: 1}
-	s.text = append(s.text, truncateName(ip)...)
-	row.ip = int32(len(s.text))
-	s.text = append(s.text, truncateName(app)...)
-	row.app = int32(len(s.text))
+	s.fieldData = appendTarget(s.fieldData, via, to)
+	row := queryRow{target: int32(len(s.fieldData)), count: 1}
+	s.fieldData = append(s.fieldData, truncateName(ip)...)
+	row.ip = int32(len(s.fieldData))
+	s.fieldData = append(s.fieldData, truncateName(app)...)
+	row.app = int32(len(s.fieldData))
 	s.rows = append(s.rows, row)
 }
 
@@ -127,11 +127,11 @@ func (q *Queries) drain(fn func(target, ip, app []byte, count int64)) {
 		s.mu.Lock()
 		var start int32
 		for _, r := range s.rows {
-			fn(s.text[start:r.target], s.text[r.target:r.ip], s.text[r.ip:r.app], int64(r.count))
+			fn(s.fieldData[start:r.target], s.fieldData[r.target:r.ip], s.fieldData[r.ip:r.app], int64(r.count))
 			start = r.app
 		}
 		clear(s.index)
-		s.rows, s.text = s.rows[:0], s.text[:0]
+		s.rows, s.fieldData = s.rows[:0], s.fieldData[:0]
 		s.mu.Unlock()
 	}
 }

@@ -20,9 +20,9 @@ const (
 // caller by service or application rather than by address.
 func (t *table) addRead(target, ip, app []byte, s Seen) {
 	if bytes.HasPrefix(target, []byte(configQueryPrefix)) {
-		t.key = append(append(t.key[:0], readKeyPrefix...), target...)
-		t.key = append(append(append(append(t.key, ip...), '\n'), app...), '\n')
-		upsertEdge(t.reads, t.key, s, readFields)
+		t.keyBuffer = append(append(t.keyBuffer[:0], readKeyPrefix...), target...)
+		t.keyBuffer = append(append(append(append(t.keyBuffer, ip...), '\n'), app...), '\n')
+		upsertEdge(t.reads, t.keyBuffer, s, readFields)
 	}
 }
 

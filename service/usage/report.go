@@ -26,8 +26,8 @@ type Edge struct {
 
 // Coverage describes how complete a report is, and thus whether a missing edge means no use.
 type Coverage struct {
-	Since    int64          `json:"since"` // Unix ms since which all responding nodes have been recording
-	Lossy    bool           `json:"lossy"` // a node dropped some usage during the period
+	Since    int64          `json:"since"`    // Unix ms since which all responding nodes have been recording
+	Lossy    bool           `json:"lossy"`    // a node dropped some usage during the period
 	Answered []peers.Answer `json:"answered"` // response status of each node
 }
 
@@ -150,16 +150,16 @@ func (r *Report) Impact(p Party) []Affected {
 // components, found with Tarjan's algorithm.
 func (r *Report) Cycles() [][]Party {
 	callers, cycles := r.callersByTarget(), [][]Party{}
-	place := map[Party]int{} // 1-based stack position; larger than any position once the component is complete
+	position := map[Party]int{} // 1-based stack position; larger than any position once the component is complete
 	var stack []Party
 	var visit func(Party) int
 	visit = func(p Party) int {
-		if at := place[p]; at > 0 {
+		if at := position[p]; at > 0 {
 			return at
 		}
 		stack = append(stack, p)
 		at := len(stack)
-		place[p] = at
+		position[p] = at
 		low := at
 		for _, c := range callers[p] {
 			low = min(low, visit(c))
@@ -169,7 +169,7 @@ func (r *Report) Cycles() [][]Party {
 		}
 		members := stack[at-1:]
 		for _, m := range members {
-			place[m] = len(r.Edges) + 2
+			position[m] = len(r.Edges) + 2
 		}
 		if len(members) > 1 {
 			cycles = append(cycles, slices.SortedFunc(slices.Values(members), Party.compare))

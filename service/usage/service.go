@@ -53,7 +53,7 @@ type Service struct {
 func New(o Options) *Service {
 	s := &Service{
 		o: o, callers: callerResolver{naming: o.Naming, seed: maphash.MakeSeed()},
-		table: table{named: map[string]*Seen{}, others: map[string]*Seen{}, reads: map[string]*Seen{}, since: time.Now().UnixMilli()},
+		table: table{named: map[string]*Seen{}, others: map[string]*Seen{}, reads: map[string]*Seen{}, recordingSince: time.Now().UnixMilli()},
 	}
 	if err := s.table.load(o.File); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		o.Log.Warn("failed to load recorded dependencies; recording starts from scratch", "file", o.File, "error", err)
@@ -104,8 +104,8 @@ func (s *Service) save() {
 
 // drainQueries moves the buffered queries to the table. The caller must hold s.mu.
 func (s *Service) drainQueries(now time.Time) {
-	if now.Sub(s.callers.built) > sampleTTL {
-		s.callers.built = time.Time{}
+	if now.Sub(s.callers.builtAt) > sampleTTL {
+		s.callers.builtAt = time.Time{}
 	}
 	ms := now.UnixMilli()
 	s.o.Queries.drain(func(target, ip, app []byte, count int64) {
@@ -126,33 +126,33 @@ func (s *Service) addEdge(target, ip, app []byte, seen Seen) {
 // sample updates the table from the buffered queries and the current subscriptions and listeners.
 // The caller must hold s.mu.
 func (s *Service) sample(now time.Time) {
-	s.sampledAt, s.sampleSize, s.callers.built = now, 0, time.Time{}
+	s.sampledAt, s.sampleSize, s.callers.builtAt = now, 0, time.Time{}
 	s.drainQueries(now)
 	for _, seen := range s.table.all {
 		seen.Clients = 0
 	}
 	one := Seen{First: now.UnixMilli(), Last: now.UnixMilli(), Clients: 1}
-	count := func(via string, to Party, own []*naming.Key, ip, app string) {
+	count := func(via string, to Party, ownServices []*naming.Key, ip, app string) {
 		s.sampleSize++
 		s.target = appendTarget(s.target[:0], via, to)
-		for _, k := range own {
+		for _, k := range ownServices {
 			s.caller = OfService(*k).appendKey(s.caller[:0])
 			s.table.add(s.target, s.caller, one)
 		}
-		if len(own) == 0 {
+		if len(ownServices) == 0 {
 			s.ip, s.app = append(s.ip[:0], truncateName(ip)...), append(s.app[:0], truncateName(app)...)
 			s.addEdge(s.target, s.ip, s.app, one)
 		}
 	}
 	if s.o.Naming != nil {
-		s.o.Naming.EachSubscription(func(to *naming.Key, own []*naming.Key, ip, app string) {
-			count(ViaSubscription, OfService(*to), own, ip, app)
+		s.o.Naming.EachSubscription(func(to *naming.Key, ownServices []*naming.Key, ip, app string) {
+			count(ViaSubscription, OfService(*to), ownServices, ip, app)
 		})
 	}
 	if s.o.Config != nil {
 		s.o.Config.Cache().EachListener(func(k *config.Key, c *config.Client) { count(ViaListener, OfConfig(*k), nil, c.IP, c.App) })
 	}
-	if s.callers.built.IsZero() { // this sample did not use the index, so free it
+	if s.callers.builtAt.IsZero() { // this sample did not use the index, so free it
 		s.callers.index = nil
 	}
 	s.sampleSize += len(s.callers.index)
@@ -178,7 +178,7 @@ func (s *Service) localEdges(q edgesRequest) edgesResponse {
 		s.sample(now)
 	}
 	start := now.Add(-time.Duration(q.Days) * day).UnixMilli()
-	a := edgesResponse{Since: s.table.since, Lost: s.table.lastLoss >= start}
+	a := edgesResponse{Since: s.table.recordingSince, Lost: s.table.lastLoss >= start}
 	for key, seen := range s.table.all {
 		if _, from, to := parseKey(key); seen.Last >= start && (to.Namespace == q.Namespace || from.Namespace == q.Namespace) {
 			a.Edges = append(a.Edges, edgeRecord{*seen, key})

@@ -34,25 +34,25 @@ func (s *Seen) add(o Seen) {
 
 // table holds the edges of one node, indexed by edge key.
 type table struct {
-	named, others map[string]*Seen
-	reads         map[string]*Seen // config reads per address and application
-	since         int64            // Unix ms when recording began
-	lastLoss      int64            // Unix ms of the latest use that was dropped
-	key           []byte
+	named, others  map[string]*Seen
+	reads          map[string]*Seen // config reads per address and application
+	recordingSince int64            // Unix ms when recording began
+	lastLoss       int64            // Unix ms of the latest use that was dropped
+	keyBuffer      []byte
 }
 
 // add merges s into the edge from caller to target, which are both key fragments. If the edge
 // cannot be stored, the use is attributed to "others".
 func (t *table) add(target, caller []byte, s Seen) {
-	t.key = append(append(t.key[:0], target...), caller...)
-	if !upsertEdge(t.named, t.key, s, keyFields) {
+	t.keyBuffer = append(append(t.keyBuffer[:0], target...), caller...)
+	if !upsertEdge(t.named, t.keyBuffer, s, keyFields) {
 		t.addOthers(target, s)
 	}
 }
 
 func (t *table) addOthers(target []byte, s Seen) {
-	t.key, s.Inferred = append(append(t.key[:0], target...), othersKey...), false
-	if !upsertEdge(t.others, t.key, s, keyFields) && len(t.others) >= MaxEdges {
+	t.keyBuffer, s.Inferred = append(append(t.keyBuffer[:0], target...), othersKey...), false
+	if !upsertEdge(t.others, t.keyBuffer, s, keyFields) && len(t.others) >= MaxEdges {
 		t.lastLoss = max(t.lastLoss, s.Last)
 	}
 }
@@ -91,21 +91,21 @@ func (t *table) mapFor(key string) map[string]*Seen {
 
 // trim removes expired entries, and evicts idle ones from maps that are full.
 func (t *table) trim(now time.Time) {
-	expired, idle := now.Add(-MaxDays*day).UnixMilli(), now.Add(-time.Hour).UnixMilli()
+	expiryCutoff, idleCutoff := now.Add(-MaxDays*day).UnixMilli(), now.Add(-time.Hour).UnixMilli()
 	for key, s := range t.all {
-		if s.Last < expired {
+		if s.Last < expiryCutoff {
 			delete(t.mapFor(key), key)
 		}
 	}
-	maps.DeleteFunc(t.reads, func(_ string, s *Seen) bool { return s.Last < expired })
-	for _, key := range evictable(t.reads, idle) {
+	maps.DeleteFunc(t.reads, func(_ string, s *Seen) bool { return s.Last < expiryCutoff })
+	for _, key := range evictable(t.reads, idleCutoff) {
 		delete(t.reads, key)
 	}
-	for _, key := range evictable(t.others, idle) {
+	for _, key := range evictable(t.others, idleCutoff) {
 		t.lastLoss = max(t.lastLoss, t.others[key].Last)
 		delete(t.others, key)
 	}
-	for _, key := range evictable(t.named, idle) {
+	for _, key := range evictable(t.named, idleCutoff) {
 		via, _, to := parseKey(key)
 		t.addOthers(appendTarget(nil, via, to), *t.named[key])
 		delete(t.named, key)
@@ -114,12 +114,12 @@ func (t *table) trim(now time.Time) {
 
 // evictable returns up to a tenth of the keys of a full map, oldest first. Only keys last seen
 // before idleCutoff, in Unix ms, qualify.
-func evictable(edges map[string]*Seen, idle int64) (keys []string) {
+func evictable(edges map[string]*Seen, idleCutoff int64) (keys []string) {
 	if len(edges) < MaxEdges {
 		return nil
 	}
 	for key, s := range edges {
-		if s.Last < idle {
+		if s.Last < idleCutoff {
 			keys = append(keys, key)
 		}
 	}
