@@ -18,7 +18,7 @@ const (
 	unknownServiceTTL = 24 * time.Hour
 )
 
-// evaluate fires, updates and ends alarms according to the findings in w.
+// evaluate fires, updates and ends alarms according to the findings of one observation.
 func (s *Service) evaluate(w *observation) {
 	incomplete := s.o.Incomplete != nil && s.o.Incomplete()
 	s.mu.Lock()

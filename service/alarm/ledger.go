@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	maxFiring      = 5000 // per condition
+	maxFiring      = 5000 // limit on firing alarms per condition
 	maxEnded       = 500
-	maxUndelivered = 2 * maxFiring // ended alarms awaiting delivery
+	maxUndelivered = 2 * maxFiring // limit on ended alarms whose notification is still pending
 	// retryWindow is how long the notification for an ended alarm is retried.
 	retryWindow = 24 * time.Hour
 )
@@ -28,8 +28,9 @@ type entry struct {
 	Alarm
 
 	Version int64 `json:"version"` // hybrid logical clock; the last writer wins
-	// Told maps each receiver to the time of its last firing notification, or to 0 if all attempts
-	// failed. A receiver is removed once it has been notified that the alarm ended.
+	// Told is the notification state. It maps each receiver to the time of its last firing
+	// notification, or to 0 if all attempts failed. A receiver is removed once it has been notified
+	// that the alarm ended.
 	Told map[string]int64 `json:"told,omitempty"`
 }
 
@@ -43,7 +44,8 @@ type digest [16]int64
 
 func (e *entry) bucket() int { return int(e.ID[0]) % len(digest{}) }
 
-// checksum covers the ID too, because two nodes can give different alarms the same version.
+// checksum returns the entry's contribution to the ledger digest. It covers the ID as well as the
+// version, because two nodes can give different alarms the same version.
 func (e *entry) checksum() int64 { return e.Version + int64(crc32.ChecksumIEEE([]byte(e.ID))) }
 
 // ledger is the replicated alarm state: a state-based CRDT of entries keyed by random ID.

@@ -81,7 +81,8 @@ func (w localizer) guardAction(action string) string {
 	return w.choose("rolled back", "回滚")
 }
 
-// guardReason describes the reason of a guard, which is "unhealthy" or the condition of an alarm.
+// guardReason describes why a rollout guard intervened. The reason is "unhealthy" or the ID of an
+// alarm condition.
 func (w localizer) guardReason(reason string) string {
 	if reason == "unhealthy" {
 		return w.choose("the new version's instances were unhealthy or gone", "新版本的实例不健康或已下线")
@@ -195,8 +196,8 @@ func (w localizer) title(all []View) string {
 	return "[Pharos] " + strings.Join(parts, w.choose(", ", "，"))
 }
 
-// groupAdvice is the advice for an alarm without the name of its service, so that a message does not
-// repeat it for each service.
+// groupAdvice returns an alarm's advice with a placeholder for the service name, so that a
+// notification need not repeat the advice for each service.
 func (w localizer) groupAdvice(v *View) string {
 	if v.Condition != ServiceDown {
 		return v.Advice

@@ -22,8 +22,8 @@ const (
 	lagInstances   = "instances"
 )
 
-// findings maps causes to findings. If Since is 0, the time at which the finding was first seen is
-// used.
+// findings maps causes to findings. If a finding's Since is 0, evaluate substitutes the time at
+// which it first saw the finding.
 type findings map[Cause]Finding
 
 // add stores f. If its cause is already present, add sums the counts and retains the earlier start.
@@ -143,7 +143,7 @@ func (s *Service) observeNodes(w *observation, all map[string]*nodeStatus) {
 		st := all[m.Address]
 		if st == nil {
 			w.unresponsive = append(w.unresponsive, m.Address)
-			if isDown(&m) { // otherwise it may run a release without alarms
+			if isDown(&m) { // a silent node that is not down may run a release without alarms
 				w.down++
 				w.addLag(m.Address, lagUnreachable)
 			}
@@ -154,7 +154,7 @@ func (s *Service) observeNodes(w *observation, all map[string]*nodeStatus) {
 		}
 		if r := st.Node.Raft; r != nil {
 			hasLeader, commit = hasLeader || knowsLeader(&st.Node), max(commit, r.Commit)
-			if r.Failure != "" || r.Applied < s.lastCommit { // a full round behind, regardless of the write rate
+			if r.Failure != "" || r.Applied < s.lastCommit { // not yet at the previous round's commit index, regardless of the write rate
 				w.addLag(m.Address, lagLog)
 			}
 		}

@@ -32,7 +32,7 @@ type Receiver struct {
 	// UpdateReceiver sets the following fields from its SubscriptionUpdate.
 	NoAlarms     bool            `json:"noAlarms,omitempty"`
 	Changes      []string        `json:"changes,omitempty"`      // the subscribed ChangeKinds; empty means none
-	ChangesStart json.RawMessage `json:"changesStart,omitempty"` // the position in the change history at which it subscribed
+	ChangesStart json.RawMessage `json:"changesStart,omitempty"` // position in the change history at which the subscription began
 }
 
 func (s *Service) matchesFilters(r *Receiver, a *Alarm) bool {

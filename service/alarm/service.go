@@ -46,8 +46,8 @@ type Options struct {
 	// Incomplete reports whether this node may be missing instances. If it is nil, the node never
 	// is.
 	Incomplete func() bool
-	Owner      func(naming.Key) (owner, team string)
-	Writes     func(role string, r auth.Resource) bool // if nil, only catalog entries assign teams
+	Owner      func(naming.Key) (owner, team string) // returns the owner and team in a service's catalog entry
+	Writes     func(role string, r auth.Resource) bool // reports whether role may write r; if nil, only catalog entries assign teams
 	Console    string                                  // console URL for links; "" disables links
 	Send       func(context.Context, *notify.Target, notify.Message) error
 	Store      doctable.Store
@@ -67,7 +67,7 @@ type Service struct {
 	silences  *doctable.Table[Silence]
 	positions *doctable.Table[progress] // change history positions of subscribed receivers
 	sources   []func() []Finding
-	deleted   sync.Map // when an operator last deleted each service, in Unix ms
+	deleted   sync.Map // maps a naming.Key to the time an operator last deleted the service, in Unix ms
 
 	// Only the Run goroutine uses the following fields.
 	vacantRounds int             // consecutive rounds without an active node
@@ -79,7 +79,8 @@ type Service struct {
 	ledger     ledger
 	active     bool
 	deliveries map[string]Delivery // latest attempt by receiver name
-	// changeDeliveries are separate so that change notifications do not delay alarms.
+	// changeDeliveries holds the latest change notification attempt per receiver. It is separate
+	// from deliveries so that change notifications do not delay alarms.
 	changeDeliveries map[string]Delivery
 }
 
@@ -144,10 +145,10 @@ type statusRequest struct {
 }
 
 type nodeStatus struct {
-	Ready, Acting bool
+	Ready, Acting bool // Ready: eligible to be the active node; Acting: is the active node
 	Node          nodes.State         `json:",omitzero"`
 	Findings      []Finding           `json:",omitempty"` // findings that only this node can detect
-	Watched       []Finding           `json:",omitempty"` // like Findings, for conditions unknown to build 66254ba
+	Watched       []Finding           `json:",omitempty"` // findings from Watch; separate because build 66254ba does not know their conditions
 	Entries       []*entry            `json:",omitempty"`
 	Deliveries    map[string]Delivery `json:",omitempty"`
 
@@ -242,7 +243,7 @@ func (s *Service) broadcastChanges(ctx context.Context) {
 	}
 }
 
-// List returns the alarms that who may see. If ended is false, it returns the firing alarms, most
+// List returns the alarms that the viewer may see. If ended is false, it returns the firing alarms, most
 // urgent first. Otherwise it returns the ended alarms, most recent first.
 func (s *Service) List(ended bool, language string, who auth.Viewer) []View {
 	s.mu.Lock()

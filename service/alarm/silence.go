@@ -21,7 +21,7 @@ type Silence struct {
 	Namespace string `json:"namespaceId,omitempty"`
 	Group     string `json:"groupName,omitempty"`
 	Name      string `json:"name,omitempty"` // may contain the wildcard *
-	Until     int64  `json:"until"`
+	Until     int64  `json:"until"` // expiry time in Unix ms
 	Comment   string `json:"comment,omitempty"`
 	Author    string `json:"author,omitempty"`
 }
@@ -34,7 +34,7 @@ func (x *Silence) matches(c *Cause) bool {
 		(is(x.Name, c.Subject.Name) || strings.Contains(x.Name, "*") && service.SearchFor(x.Name).Match(c.Subject.Name))
 }
 
-// Allows returns nil if who may view, create or end the silence. That requires ownership of its
+// Allows returns nil if the viewer may view, create or end the silence. That requires ownership of its
 // namespace, or an administrator if it covers all namespaces.
 func (x *Silence) Allows(who auth.Viewer) error {
 	if x.Namespace == "" && !who.Admin() {
@@ -70,7 +70,7 @@ func (s *Service) AddSilence(ctx context.Context, x Silence, length time.Duratio
 	if err != nil {
 		return nil, err
 	}
-	for _, old := range s.silences.All() { // expired silences count toward the limit
+	for _, old := range s.silences.All() { // remove expired silences first, because they count toward the limit
 		if old.isExpired() {
 			if err := s.RemoveSilence(ctx, old.ID); err != nil && !service.Is(err, service.NotFound) {
 				return nil, err
@@ -86,7 +86,7 @@ func (s *Service) RemoveSilence(ctx context.Context, id string) error {
 	return s.silences.Remove(ctx, id)
 }
 
-// EndSilence is like RemoveSilence, but reports a silence that who may not manage as not found.
+// EndSilence is like RemoveSilence, but reports a silence that the viewer may not manage as not found.
 func (s *Service) EndSilence(ctx context.Context, who auth.Viewer, id string) error {
 	return s.silences.Update(ctx, id, func(x *Silence) (none *Silence, _ error) {
 		if x == nil || x.Allows(who) != nil {

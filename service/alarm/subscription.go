@@ -22,7 +22,7 @@ type ChangeSource interface {
 	End(ctx context.Context) (json.RawMessage, error)
 	// Version returns a value that changes when the history grows. It must be cheap.
 	Version(ctx context.Context) string
-	// Read returns the changes after a position that the receiver may get, oldest first.
+	// Read returns the changes after position that the receiver is allowed to see, oldest first.
 	Read(ctx context.Context, r *Receiver, position json.RawMessage) (ChangeBatch, error)
 }
 
@@ -36,12 +36,12 @@ type ChangeBatch struct {
 // SubscriptionUpdate changes what a receiver subscribes to. A nil field keeps its stored value.
 type SubscriptionUpdate struct {
 	Changes *[]string // see ChangeKinds; an empty list unsubscribes
-	Alarms  *bool
-	By      auth.Viewer
+	Alarms  *bool // whether the receiver gets alarms
+	By      auth.Viewer // the user who makes the change
 }
 
-// startPosition validates the update. If it subscribes to changes, start returns the position at which a new
-// subscription begins.
+// startPosition validates the update. If the update subscribes to changes, it returns the position
+// in the change history at which a new subscription begins.
 func (u *SubscriptionUpdate) startPosition(ctx context.Context, source ChangeSource) (position json.RawMessage, _ error) {
 	if u.Changes == nil || len(*u.Changes) == 0 {
 		return position, nil
@@ -55,7 +55,8 @@ func (u *SubscriptionUpdate) startPosition(ctx context.Context, source ChangeSou
 	return source.End(ctx)
 }
 
-// apply sets the subscription of next, which replaces old. Old is nil for a new receiver.
+// apply sets the subscription fields of updated, the receiver that replaces stored. For a new
+// receiver, stored is nil.
 func (u *SubscriptionUpdate) apply(next, old *Receiver, start json.RawMessage) error {
 	if old == nil {
 		old = &Receiver{}

@@ -55,7 +55,8 @@ func (s *Service) PlanTeam(ctx context.Context, receiver, team string, subscribe
 	}, nil
 }
 
-// withTeam returns a copy of old with team added or removed. It returns nil if no team remains.
+// withTeam returns a copy of a receiver with team added or removed. It returns nil if no team
+// remains.
 func withTeam(old *Receiver, name, team string, subscribe bool) (next *Receiver, _ error) {
 	switch {
 	case old == nil && subscribe:

@@ -37,7 +37,7 @@ const (
 //nolint:gochecknoglobals // read-only table
 var compareOrder = map[string]int{Different: 0, OnlyLeft: 1, OnlyRight: 2, Same: 3}
 
-// Comparing selects the namespaces to compare and the rows to return.
+// Comparing is a comparison query. It selects the two namespaces and the rows to return.
 type Comparing struct {
 	Left, Right        string // namespaces; "" is the public namespace
 	Any, Group, DataID service.Search
@@ -67,7 +67,7 @@ type Side struct {
 	Modified  int64  `json:"modified"`
 	User      string `json:"user"`
 	Listeners int    `json:"listeners"`
-	May       string `json:"may"`
+	May       string `json:"may"` // the viewer's permissions on the config
 	Gray      string `json:"grayNames,omitempty"` // comma-separated names of its canary versions
 }
 
@@ -209,9 +209,9 @@ func (c Configs) fillPairs(ctx context.Context, who auth.Viewer, secrets mask.Vi
 	}
 }
 
-// keyChanges compares two configs by key, and subtracts their size from budget. If the user may not
-// see the secrets of one config, they are masked in both. Otherwise the user could test guesses on
-// the other side.
+// keyChanges compares two configs by key, and subtracts their size in bytes from budget. If the
+// user may not see the secrets of one config, they are masked in both. Otherwise the user could
+// guess a secret by writing candidates into the other config.
 func (c Configs) keyChanges(ctx context.Context, secrets mask.Viewer, left, right *config.Found, budget *int) *KeyChanges {
 	out := &KeyChanges{Added: []string{}, Removed: []string{}, Changed: []string{}}
 	l, r := left.Item.Formal, right.Item.Formal

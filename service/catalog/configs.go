@@ -69,7 +69,7 @@ type Configs struct {
 	Listeners *listeners.Service
 }
 
-// Find returns the unsorted configs of a namespace that match the filter and that who may see. A
+// Find returns the unsorted configs of a namespace that match the filter and that the viewer may see. A
 // nil tenant means all namespaces.
 func (c Configs) Find(ctx context.Context, who auth.Viewer, secrets mask.Viewer, f *ConfigFilter, n listeners.Counts, tenant *string) ([]config.Found, error) {
 	found := c.Config.Cache().Seen(who, tenant, func(x config.Found) bool { return f.matches(x, n) })

@@ -16,9 +16,9 @@ type ConfigQuery struct {
 	Filter   ConfigFilter
 	Tenant   *string // nil means all namespaces
 	By       string  // sort column; see CompareConfigs
-	Down     bool
+	Down     bool // sort in descending order
 	From, To int // row range; To is exclusive
-	Facets   bool
+	Facets   bool // also compute ConfigPage.Facets
 }
 
 // ConfigPage is the result of a ConfigQuery.

@@ -72,7 +72,8 @@ func scopeOf(all bool, namespace string, who auth.Viewer) naming.Scope {
 	return naming.Scope{Namespace: service.NamespaceID(namespace), Who: who}
 }
 
-// Rows selects the rows from From up to but excluding To, in a list sorted by the column By.
+// Rows selects a page of a sorted list. From and To are row indexes, To is exclusive, and By names
+// the sort column.
 type Rows struct {
 	From, To   int
 	By         string
@@ -98,7 +99,7 @@ func hasMetadata(m *naming.Metadata, want string) bool {
 	return ok && (!exact || v == strings.TrimSpace(value))
 }
 
-// Instances returns the unsorted instances that match the filter and that who may see.
+// Instances returns the unsorted instances that match the filter and that the viewer may see.
 func Instances(n *naming.Service, who auth.Viewer, f *InstanceFilter) (found []naming.Placed) {
 	f.forEachMatch(n.Briefs(scopeOf(f.All, f.Namespace, who)), func(p naming.Placed) { found = append(found, p) })
 	return found
@@ -216,7 +217,7 @@ func CheckServiceState(state string) error {
 	return nil
 }
 
-// Services returns the unsorted services that match the filter and that who may see.
+// Services returns the unsorted services that match the filter and that the viewer may see.
 func Services(n *naming.Service, who auth.Viewer, f *ServiceFilter) []*naming.View {
 	return viewsOf(n, slices.DeleteFunc(n.Briefs(scopeOf(f.All, f.Namespace, who)), func(b *naming.Brief) bool { return !f.matchesKey(b.Key()) || !f.matchesAttributes(b) }))
 }

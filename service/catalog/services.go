@@ -22,7 +22,7 @@ type ServiceQuery struct {
 
 	Name  string       // exact service name
 	Cards *card.Filter // if nil, services that have only a catalog entry are omitted
-	Also  []naming.Key // listed even if the registry has removed them
+	Also  []naming.Key // extra services to list even if the registry has removed them
 }
 
 // isEmpty reports whether q matches every service in its namespaces.
@@ -128,7 +128,7 @@ func (l *serviceList) summary(sums *naming.Sums, unregistered []*naming.Brief) S
 	return s
 }
 
-// Services returns the unsorted services that match q and that who may see. Besides registered
+// Services returns the unsorted services that match q and that the viewer may see. Besides registered
 // services, it includes those that are down and were removed as empty, and those that have only a
 // catalog entry.
 func (a Availability) Services(_ context.Context, n *naming.Service, who auth.Viewer, q *ServiceQuery) []*naming.View {
@@ -180,8 +180,9 @@ func (a Availability) hasState(b *naming.Brief, state string) bool {
 	return st.State == state || state == stateDegraded && st.HealthOf(b).Level == sla.LevelWarn
 }
 
-// Compare is like CompareServices, but also supports the columns "owner" and "sla", which puts the
-// worst service first. If ranked is not empty, it gives the order of an sla.Board.
+// Compare is like CompareServices, but also supports the columns "owner" and "sla". The "sla"
+// column puts the worst service first, using the order in ranked, the Keys of an sla.Board, if that
+// is not empty.
 func (a Availability) Compare(n *naming.Service, column string, _ []*naming.View, ranked []naming.Key) func(x, y *naming.View) int {
 	compare, brief := a.compare(column, ranked), memoize(func(v *naming.View) *naming.Brief { return n.Brief(v.Key) })
 	return func(x, y *naming.View) int { return compare(brief(x), brief(y)) }

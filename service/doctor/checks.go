@@ -1,12 +1,12 @@
 package doctor
 
-// checks has the ID, severity, text, fix and description of each check that is not an alarm.
-// A row with only an ID takes the rest from its silent condition in package alarm.
+// checks has the ID, severity, text, fix and description of each check that is not an alarm. A row
+// with only an ID takes the rest from its silent condition in package alarm.
 // ui/src/pages/cluster/doctor.zh.ts translates the checks that a server reports.
 //
 //nolint:gochecknoglobals // read-only table
 var checks = [...]Check{
-	// On the machine that runs the command.
+	// Checks of the connection from the machine that runs the command.
 	{
 		"server_name", Bad, "The host name {host} cannot be resolved from this machine.",
 		"Correct --server, or add the host name to DNS or /etc/hosts.",
@@ -58,7 +58,7 @@ var checks = [...]Check{
 		"The clocks of the command's machine and the server differ by more than 30 seconds.",
 	},
 
-	// Before startup.
+	// Preflight checks, which run before the server starts.
 	{
 		"settings_invalid", Bad, "The server cannot start with these settings: {error}.",
 		"Correct the setting. `pharos settings` shows the value and source of each setting.",
@@ -80,7 +80,7 @@ var checks = [...]Check{
 		"The embedded database file is damaged. Only the file header is checked.",
 	},
 
-	// Between nodes.
+	// Checks of the links and differences between nodes.
 	{
 		"member_name", Bad, "This node's host name cannot be resolved from {from}.",
 		"Correct the member list, or add the host name to DNS or /etc/hosts on every node.",
@@ -158,7 +158,7 @@ var checks = [...]Check{
 		"A node responds to probes, but does not return the results of its own checks.",
 	},
 
-	// On each node.
+	// Checks that each node runs on itself.
 	{
 		"data_unwritable", Bad, "The data directory {dir} is not writable: {error}.",
 		"Free up disk space, mount the volume read-write, and make the server's user the owner of the directory. Or choose another directory with --data.",
@@ -255,7 +255,7 @@ var checks = [...]Check{
 		"The log level is `debug`.",
 	},
 
-	// Access, switches and clients.
+	// Checks of access control, server switches and clients.
 	{ID: "no_admin"},
 	{
 		"default_password", Bad, "A user still has the default password of Nacos 1.x.",

@@ -53,7 +53,7 @@ func forEachPoller(cache *config.Cache, who auth.Viewer, fn func(ip, agent strin
 }
 
 // overprivilegedAccounts returns the application accounts that may also administer services. It
-// returns nil unless who may list users.
+// returns nil unless the viewer may list users.
 func (s *Service) overprivilegedAccounts(who auth.Viewer) []string {
 	if !s.canListUsers(who) {
 		return nil
@@ -142,7 +142,8 @@ func (s *Service) checkDeprecatedServices(ctx context.Context, found *Findings, 
 	}
 }
 
-// checkSwitches reports switches that operators change during an incident and may forget to reset.
+// checkSwitches reports server switches that operators change during an incident and may forget to
+// reset.
 func (all *Findings) checkSwitches(n *naming.Service) {
 	sw := n.Switches()
 	for name, on := range map[string]bool{"pushEnabled": sw.Push, "healthCheckEnabled": sw.Check, "distroEnabled": sw.Distro} {

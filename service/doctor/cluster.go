@@ -141,7 +141,7 @@ func describeGroups(byValue map[string][]string) string {
 func (all *Findings) checkQuorum(reports []nodeReport, voters []string, alive map[string]bool) {
 	up := len(slices.DeleteFunc(slices.Clone(voters), func(v string) bool { return !alive[v] }))
 	counts := []string{"up", strconv.Itoa(up), "all", strconv.Itoa(len(voters))}
-	confirmed := slices.ContainsFunc(reports, func(e nodeReport) bool { return e.Current }) // a leader has just been confirmed by a quorum
+	confirmed := slices.ContainsFunc(reports, func(e nodeReport) bool { return e.Current }) // a quorum has just confirmed some node's read, so a leader exists
 	switch condition := alarm.QuorumCondition(confirmed, up, len(voters)); {
 	case condition == alarm.NoLeader:
 		all.Add("no_quorum", "", counts...)

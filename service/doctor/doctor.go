@@ -26,8 +26,8 @@ const (
 )
 
 const (
-	probeTimeout  = 3 * time.Second  // for one RPC or connection attempt
-	reportTimeout = 4 * probeTimeout // for another node's complete report
+	probeTimeout  = 3 * time.Second  // limit for one RPC or connection attempt
+	reportTimeout = 4 * probeTimeout // limit for another node's complete report
 )
 
 // Dial opens a TCP connection, like net.Dialer.DialContext.
@@ -84,17 +84,17 @@ type Report struct {
 type nodeReport struct {
 	Node     string            `json:"node"`
 	Version  string            `json:"version"`
-	Shared   map[string]string `json:"shared"`
+	Shared   map[string]string `json:"shared"` // settings that must match on all nodes
 	Current  bool              `json:"current"` // a quorum has just confirmed that the node has all writes
 	Links    []link            `json:"links"`
 	Old      []string          `json:"old"`     // Nacos 1.x clients
 	Wide     []string          `json:"wide"`    // application accounts that may administer services
 	Holders  []string          `json:"holders"` // applications that use an administrator's password
-	Unsaved  bool              `json:"unsaved"`
+	Unsaved  bool              `json:"unsaved"` // the node has no backup schedule
 	Findings Findings          `json:"findings"`
 }
 
-// Examine runs the checks on all nodes. The report names only services and clients that who may
+// Examine runs the checks on all nodes. The report names only services and clients that the viewer may
 // see.
 func (s *Service) Examine(ctx context.Context, who auth.Viewer) Report {
 	var others []cluster.Answer[nodeReport]

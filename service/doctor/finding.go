@@ -27,8 +27,8 @@ type Finding struct {
 	Cure     string            `json:"cure"`
 	Params   map[string]string `json:"params"` // template parameters, for translation
 
-	Condition string `json:"condition,omitempty"` // the alarm condition that it reports or explains
-	Alarm     string `json:"alarm,omitempty"`     // the condition of the firing alarm that it duplicates
+	Condition string `json:"condition,omitempty"` // the alarm condition that this finding reports or explains
+	Alarm     string `json:"alarm,omitempty"`     // the condition of the firing alarm that this finding duplicates
 }
 
 // Findings is a list of findings.

@@ -20,9 +20,9 @@ const portOffset = 1000
 // link is the result of probing another member from one node.
 type link struct {
 	To      string        `json:"to"`
-	Answers bool          `json:"answers"`
+	Answers bool          `json:"answers"` // the member responded on its peer port
 	Fault   string        `json:"fault"` // ID of the failed check; "" if none
-	Ahead   time.Duration `json:"ahead"` // minimum offset of the member's clock; negative if it is behind
+	Ahead   time.Duration `json:"ahead"` // minimum offset of the member's clock from the local clock; negative if behind
 }
 
 // probeAll probes all other members. It includes members that are known to be down, to determine
@@ -69,9 +69,9 @@ func (s *Service) probe(ctx context.Context, m *cluster.Member) link {
 	return l
 }
 
-// offsetFromInterval returns how far t lies after the interval [from, to], a negative duration if
-// it lies before, or 0 if it lies within. A clock reading is correct anywhere within the RPC, so a
-// slow response never looks like clock skew.
+// offsetFromInterval returns how far t lies after the interval [start, end], a negative duration if
+// it lies before, or 0 if it lies within. A remote clock reading may have been taken at any time
+// during the RPC, so a slow response never looks like clock skew.
 func offsetFromInterval(t, from, to time.Time) time.Duration {
 	return min(t.Sub(from), 0) + max(t.Sub(to), 0)
 }

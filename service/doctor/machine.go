@@ -31,7 +31,7 @@ type Machine struct {
 
 // Certificate is a TLS certificate that a node presents.
 type Certificate struct {
-	Use           string // presented to clients or to peers
+	Use           string // whether it is presented to clients or to peers
 	File, KeyFile string
 	Served        *x509.Certificate // the certificate in use; if nil, File is checked instead
 }

@@ -12,21 +12,21 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// ConfigQuestion is a query for the version of a config that a client gets.
+// ConfigQuestion is a query for the version of a config that a client receives.
 type ConfigQuestion struct {
 	Client
 
 	Key    config.Key
 	MD5    string        // the expected version; "" accepts any
 	Tag    string        // the tag that the client requests
-	Labels config.Labels // "" means the labels of the client's listener
+	Labels config.Labels // the client's labels; "" means those of its listener
 
 	Connection string // ip:port that selects one listener at the address; "" means all
 	Language   string // "zh" for Chinese, otherwise English
 }
 
 // Config explains which version of a config a client gets. The result names other configs only if
-// who may see them, and never includes content.
+// the viewer may see them, and never includes content.
 func (s *Service) Config(ctx context.Context, q ConfigQuestion, who auth.Viewer) (Explanation, error) {
 	e := builder{language: q.Language}
 	if !s.checkPermission(&e, q.User, config.Resource(q.Key)) {
@@ -122,7 +122,7 @@ type listener struct {
 	Address string        `json:"address"` // connection address
 	Viewer  config.Viewer `json:"viewer"`
 	MD5     string        `json:"md5"`
-	Behind  bool          `json:"behind"`
+	Behind  bool          `json:"behind"` // the listener is outdated
 }
 
 func (s *Service) localListeners(q listenersRequest) (out []listener) {
@@ -143,8 +143,8 @@ func (s *Service) localListeners(q listenersRequest) (out []listener) {
 	return out
 }
 
-// addListenerSteps adds a step for each listener at the client's address, and returns the
-// attributes of the first listener.
+// addListenerSteps adds a step for each listener at the client's address. It returns the IP, tag
+// and labels of the first listener.
 func (s *Service) addListenerSteps(ctx context.Context, e *builder, q *ConfigQuestion, it *config.Item) config.Viewer {
 	if q.IP == "" {
 		return config.Viewer{}

@@ -47,7 +47,7 @@ type Client struct {
 
 // Explanation is a verdict with the steps that lead to it.
 type Explanation struct {
-	Gets    bool   `json:"gets"`
+	Gets    bool   `json:"gets"` // the verdict: the client receives the config or instance
 	Summary string `json:"summary"`
 	Steps   []Step `json:"steps"`
 }

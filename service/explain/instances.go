@@ -24,7 +24,7 @@ type InstanceQuestion struct {
 }
 
 // Instances explains which instances of a service a client gets. The result names other services
-// only if who may see them.
+// only if the viewer may see them.
 func (s *Service) Instances(ctx context.Context, q InstanceQuestion, who auth.Viewer) (Explanation, error) {
 	e := builder{language: q.Language}
 	if !s.checkPermission(&e, q.User, q.Key.Resource()) {

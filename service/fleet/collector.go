@@ -19,7 +19,8 @@ import (
 // other sign of life.
 const readerTTL = 24 * time.Hour
 
-// collector builds the partial client records of one node.
+// collector builds one node's partial client records, or parts. Merging the parts from all nodes
+// gives the complete records.
 type collector struct {
 	Options
 
@@ -28,7 +29,7 @@ type collector struct {
 	onlyIP    string // IP address to collect details for; "" collects all clients without details
 
 	parts    map[identity]*Client
-	conns    map[string]*nodes.Client // keyed by both ID and socket address
+	conns    map[string]*nodes.Client // gRPC connections, keyed by both ID and socket address
 	services map[naming.Key]*serviceState
 }
 
@@ -92,8 +93,8 @@ func (c *collector) partFor(id identity) *Client {
 	return p
 }
 
-// namingPart returns the part for a naming client, and maintains its Persistent flag. Persistent
-// instances never share a part with a denial.
+// namingPart returns the partial record for a naming client, and maintains its Persistent flag.
+// Persistent instances never share a record with a denial.
 func (c *collector) namingPart(id identity, persistent bool) *Client {
 	id.persistent = persistent && c.parts[id] != nil && c.parts[id].Denial != nil
 	isNew := c.parts[id] == nil
@@ -171,7 +172,7 @@ func (c *collector) addInstances(p *Client, id string) {
 type serviceState struct {
 	empty  bool
 	faults map[naming.At]string // states of the instances that receive no traffic
-	denied map[string]bool      // keyed by subscriber ID
+	denied map[string]bool      // whether an intention denies a subscriber, keyed by subscriber ID
 }
 
 func (o *serviceState) stateFor(subscriber string) string {

@@ -62,7 +62,7 @@ type deniedAttempt struct {
 type Denials struct {
 	seed   maphash.Seed
 	total  atomic.Int32
-	byHost [hostBuckets]atomic.Int32 // number of entries by the hash of their host
+	byHost [hostBuckets]atomic.Int32 // entry counts, indexed by the hash of the host
 
 	mu        sync.Mutex // guards the following fields
 	entries   map[Attempt]deniedAttempt
@@ -167,14 +167,15 @@ type Denial struct {
 // minDenialWindow is how long a denial that does not repeat is reported as a problem.
 const minDenialWindow = time.Minute
 
-// isOngoing reports whether d is still a problem. After its last occurrence, a denial remains one
-// for as long as it had been repeating, and at least for minDenialWindow.
+// isOngoing reports whether d is still reported as a problem. After its last occurrence, a denial
+// is reported for as long as it had been repeating, and at least for minDenialWindow.
 func (d *Denial) isOngoing() bool {
 	return time.Since(time.UnixMilli(d.At)) < max(minDenialWindow, time.Duration(d.At-d.since)*time.Millisecond)
 }
 
-// separateDenials prevents a denial from being attributed to the persistent instances at its address,
-// which send no requests. It removes the instances, or the denial if the viewer cannot see it.
+// separateDenials prevents a denial from being attributed to the persistent instances at the same
+// address, which send no requests. It drops the records of those instances or, if the viewer cannot
+// see the denial and the address has no other activity, the record of the denial.
 func separateDenials(parts []*Client) []*Client {
 	denied, active := map[string]bool{}, map[string]bool{}
 	for _, p := range parts {

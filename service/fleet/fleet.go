@@ -70,12 +70,12 @@ func New(o Options) *Service {
 // States of a client and of its instances, subscriptions and configs. The listener states also
 // apply.
 const (
-	stateDenied    = "denied"    // its requests lack a permission, or an intention denies one of its subscriptions
+	stateDenied    = "denied"    // the client lacks a permission, or an intention denies one of its subscriptions
 	stateEmpty     = "empty"     // a subscribed service has no serving instance
 	stateUnhealthy = "unhealthy" // a registered instance is unhealthy
 	stateDisabled  = "off"       // a registered instance is disabled or has weight 0
 	stateOK        = "ok"
-	stateReads     = "reads" // it reads configs without listening for changes
+	stateReads     = "reads" // the client reads configs without listening for changes
 )
 
 // stateRank returns the sort key of a state. Worse states have lower keys.
@@ -85,7 +85,7 @@ func stateRank(state string) int {
 
 // Client is an application at an IP address.
 type Client struct {
-	Name       string   `json:"name,omitempty"` // see usage.Service.Namer
+	Name       string   `json:"name,omitempty"` // display name; see usage.Service.Namer
 	App        string   `json:"app"`            // "" if the client reports none
 	IP         string   `json:"ip"`
 	Service    string   `json:"serviceName"` // one of the services that it registers
@@ -93,15 +93,15 @@ type Client struct {
 	Nodes      []string `json:"nodes"`
 	Seen       int64    `json:"lastSeen"` // Unix ms
 	State      string   `json:"state"`    // the worst of its states
-	Registers  int      `json:"registers"`
-	Subscribes int      `json:"subscribes"`
-	Listens    int      `json:"listens"`
-	Reads      int      `json:"reads"` // configs read without listening
+	Registers  int      `json:"registers"` // number of registered instances
+	Subscribes int      `json:"subscribes"` // number of subscribed services
+	Listens    int      `json:"listens"` // number of configs listened to
+	Reads      int      `json:"reads"` // number of configs read without listening
 
 	Denial     *Denial `json:"denial,omitempty"`
-	Hidden     bool    `json:"hidden,omitempty"`     // peer RPC only: it has only denials that the viewer cannot see
-	Within     bool    `json:"within,omitempty"`     // peer RPC only: it uses the requested namespace
-	Persistent bool    `json:"persistent,omitempty"` // peer RPC only: this part has only persistent instances
+	Hidden     bool    `json:"hidden,omitempty"`     // peer RPC only: the client has only denials that the viewer cannot see
+	Within     bool    `json:"within,omitempty"`     // peer RPC only: the client uses the requested namespace
+	Persistent bool    `json:"persistent,omitempty"` // peer RPC only: this partial record has only persistent instances
 	Detail     *Detail `json:"detail,omitempty"`
 }
 
@@ -209,9 +209,9 @@ type clientsRequest struct {
 // Found is the result of a client query. Clients in the worst state come first.
 type Found struct {
 	Clients   []*Client
-	More      int  // number of omitted clients; see First
+	More      int  // number of omitted clients; see Service.First
 	Truncated bool // a node exceeded its response limit
-	Nodes     []peers.Answer
+	Nodes     []peers.Answer // response status of each node
 }
 
 // collectClients queries all nodes and merges the results. It loads only the first n of this node's

@@ -32,11 +32,12 @@ type DeniedClient struct {
 	Since int64  `json:"since"` // Unix ms
 }
 
-// ConfigProblem is a config and the listeners that do not have it.
+// ConfigProblem is a config and its listeners that are outdated or, if the config is missing,
+// waiting for it.
 type ConfigProblem struct {
 	Key     config.Key `json:"key"`
 	Since   int64      `json:"since,omitempty"` // earliest time among the listeners, in Unix ms
-	Clients []string   `json:"clients"`         // IDs that are equal on all nodes
+	Clients []string   `json:"clients"`         // listener IDs, which are the same on every node
 }
 
 // LocalProblems returns the problems of this node's clients that a user may see, in one namespace
@@ -109,7 +110,7 @@ func (c *missingCache) get(source *listeners.Service) []listeners.Line {
 	if now := time.Now(); !now.Before(c.expires) {
 		all := source.AllHere(func(config.Key) bool { return true })
 		all = slices.DeleteFunc(all, func(l listeners.Line) bool { return listenerState(&l) != listeners.Missing })
-		c.lines, c.expires = append([]listeners.Line(nil), all...), now.Add(missingTTL) // the copy releases the other lines
+		c.lines, c.expires = append([]listeners.Line(nil), all...), now.Add(missingTTL) // copy, so that the unfiltered slice can be freed
 	}
 	return c.lines
 }

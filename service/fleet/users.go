@@ -19,18 +19,18 @@ const maxUsers = 1000
 
 // User is a client that listens to a config or has read it.
 type User struct {
-	Name    string `json:"name,omitempty"` // see usage.Service.Namer
+	Name    string `json:"name,omitempty"` // display name; see usage.Service.Namer
 	App     string `json:"app"`
 	IP      string `json:"ip"`
 	Listens bool   `json:"listens"`
 	Read    int64  `json:"lastRead"` // Unix ms; 0 if no read is recorded
-	Reads   int64  `json:"reads"`
+	Reads   int64  `json:"reads"` // number of recorded reads
 }
 
 // Users lists the clients that use a config, and the clients that probably intend to use it.
 type Users struct {
 	Items     []User          `json:"items"`  // clients that only read come first, because no other list shows them
-	Misses    []listeners.Row `json:"misses"` // listeners of a similar name that does not exist
+	Misses    []listeners.Row `json:"misses"` // listeners of a missing config whose name is similar
 	Truncated bool            `json:"truncated"`
 	Nodes     []peers.Answer  `json:"nodes"`
 }
@@ -75,7 +75,8 @@ func (s *Service) localUsers(k config.Key, who auth.Viewer) (u Users) {
 	return u
 }
 
-// normalize merges the rows of each client, sorts both lists, and truncates them to limit rows.
+// normalize merges the rows of each client, sorts both lists, and truncates each to at most limit
+// rows.
 func (u *Users) normalize(limit int) {
 	at, items := map[identity]int{}, []User{}
 	for _, x := range u.Items {

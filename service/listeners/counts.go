@@ -7,7 +7,8 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// Counts holds the number of listeners, and of outdated listeners, for each config.
+// Counts holds listener counts per config. All counts every listener, and Behind counts the
+// outdated listeners.
 type Counts struct{ All, Behind map[config.Key]int }
 
 // CountsHere counts this node's listeners, including clients that were notified of a change and

@@ -22,8 +22,9 @@ const (
 	Missing = "missing" // the config does not exist
 )
 
-// Trouble is a Filter state that selects the lines for which Troubled is true. With a namespace, it
-// also selects clients that request one of its configs from the wrong namespace.
+// Trouble is a value of Filter.State that selects the listeners with a problem; see Line.Troubled.
+// With a namespace, it also selects clients that request one of its configs from the wrong
+// namespace.
 const Trouble = "trouble"
 
 // stateForVersion returns the state of an up-to-date client that is served c. A nil c means that
@@ -79,7 +80,7 @@ func NewWithNamer(c *config.Service, p *peers.Nodes, users *auth.Service, namer 
 	return s
 }
 
-// SetNames sets the name of each line's client.
+// SetNames sets the client's display name in each listener.
 func (s *Service) SetNames(lines []Line, who auth.Viewer) {
 	if s.namer == nil {
 		return
@@ -176,7 +177,8 @@ func (s *Service) outdatedLine(l *config.Lag) Line {
 	return line
 }
 
-// OutdatedHere returns the lines of AllHere whose state is Behind, without scanning the others.
+// OutdatedHere returns this node's outdated listeners, whose state is Behind. Unlike AllHere, it
+// does not scan the other listeners.
 func (s *Service) OutdatedHere() (out []Line) {
 	for _, l := range s.configs.Lags().All() {
 		out = append(out, s.outdatedLine(&l))
@@ -213,15 +215,15 @@ type Filter struct {
 	Text      string  `json:"text,omitempty"`
 }
 
-// listRequest requests a node's first Rows listeners that match a filter.
+// listRequest requests a node's listeners that match a filter. Rows limits their number.
 type listRequest struct {
 	User      *string `json:"user,omitempty"` // the viewer; nil sees everything
 	Listeners Filter  `json:"listeners"`
 	Rows      int     `json:"rows"`
 }
 
-// List returns up to rows matching listeners from each node, and which nodes responded. Each node
-// selects its first rows in the order of Compare.
+// List returns up to maxRows matching listeners from each node, and the response status of each
+// node. Each node selects its first rows in the order of Compare.
 func (s *Service) List(ctx context.Context, f Filter, who auth.Viewer, rows int) (peers.Rows[Line], []peers.Answer) {
 	all := s.listLocal(&f, who, rows)
 	nodes := peers.Ask(ctx, s.peers, rpcList, listRequest{who.User, f, rows}, all.Add)
@@ -247,7 +249,7 @@ func (s *Service) listLocal(f *Filter, who auth.Viewer, rows int) (out peers.Row
 func (s *Service) AllHere(match func(config.Key) bool) (out []Line) {
 	keys := s.configs.Cache().Watching()
 	for k := range s.configs.Lags().Count() {
-		keys[k]++ // an outdated config may have no waiting client
+		keys[k]++ // include configs whose only listeners are outdated
 	}
 	for k := range keys {
 		if match(k) {
@@ -331,7 +333,7 @@ type Listened struct {
 	State     string `json:"state"`
 }
 
-// Listened returns the distinct configs that an IP address listens to on this node and that who may
+// Listened returns the distinct configs that an IP address listens to on this node and that the viewer may
 // see.
 func (s *Service) Listened(who auth.Viewer, ip string) []Listened {
 	out, listed := []Listened{}, map[config.Key]bool{}
@@ -341,7 +343,7 @@ func (s *Service) Listened(who auth.Viewer, ip string) []Listened {
 			out = append(out, Listened{service.NamespaceID(k.Tenant), k.Group, k.DataID, md5, state})
 		}
 	}
-	for _, l := range s.configs.Lags().All() { // first, because an outdated connection is also still waiting
+	for _, l := range s.configs.Lags().All() { // add outdated listeners first, because they also appear among the waiting ones
 		if l.Client.IP == ip {
 			add(l.Key, l.MD5, Behind)
 		}

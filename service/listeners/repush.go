@@ -32,7 +32,7 @@ type repushRequest struct {
 // Repushes is the result of Repush for all connections.
 type Repushes struct {
 	Results []Repushed     `json:"results"`
-	Told    int            `json:"told"`
+	Told    int            `json:"told"` // number of connections notified
 	Nodes   []peers.Answer `json:"nodes"`
 }
 

@@ -14,7 +14,7 @@ import (
 // rpcRollouts is the peer RPC that returns a node's listener counts for config rollouts.
 const rpcRollouts = "rollouts"
 
-// Reach counts a config's listeners for one of its canary versions.
+// Reach holds a canary version's listener counts. Total counts all listeners of the config.
 type Reach struct {
 	Total  int `json:"total"`
 	Chosen int `json:"chosen"` // listeners that are served the canary version
@@ -27,12 +27,12 @@ type Rollout struct {
 	Group     string   `json:"groupName"`
 	DataID    string   `json:"dataId"`
 	Name      string   `json:"name"`
-	Addresses []string `json:"addresses,omitempty"` // addresses and other target terms of a beta release
+	Addresses []string `json:"addresses,omitempty"` // addresses and other target terms of a beta rule
 	Tag       string   `json:"tag,omitempty"`
 	Rule      string   `json:"rule"`
 	MD5       string   `json:"md5"`
 	Modified  int64    `json:"modified"`
-	May       string   `json:"may"`
+	May       string   `json:"may"` // the viewer's permissions on the config
 	Reach
 }
 
@@ -52,8 +52,8 @@ func (s *Service) ResolveTarget(ctx context.Context, k config.Key, target string
 	})
 }
 
-// Holding is a listener with the canary version that it is served (Gets) and the one that it holds
-// (Has). An empty name means no canary version.
+// Holding is a listener's canary status. Gets names the canary version that it is served, and Has
+// the one that it holds. An empty name means no canary version.
 type Holding struct {
 	Line
 
@@ -79,7 +79,7 @@ func holdings(it *config.Item, lines []Line) []Holding {
 	return out
 }
 
-// rolloutsOf returns a config's rollouts, with their listener counts among all.
+// rolloutsOf returns a config's rollouts, with listener counts computed from the given listeners.
 func rolloutsOf(k config.Key, it *config.Item, all []Holding) []Rollout {
 	out := []Rollout{}
 	for _, g := range it.Grays() {
@@ -124,8 +124,8 @@ func (s *Service) localRollouts(keys []config.Key) []Rollout {
 	return out
 }
 
-// Rollouts returns the rollouts of up to limit configs that who may see, and the total number of
-// such configs. A nil tenant means all namespaces.
+// Rollouts returns the rollouts of at most limit configs that the viewer may see, and the total
+// number of such configs. A nil tenant means all namespaces.
 func (s *Service) Rollouts(ctx context.Context, tenant *string, who auth.Viewer, limit int) (all []Rollout, configs int, nodes []peers.Answer) {
 	keys := slices.DeleteFunc(s.configs.Cache().Grayed(), func(k config.Key) bool {
 		return tenant != nil && k.Tenant != *tenant || !who.Sees(config.Resource(k))

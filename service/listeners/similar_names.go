@@ -11,12 +11,12 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// Near is an existing config whose name is similar to that of a missing config.
+// Near is a suggestion: an existing config whose name is similar to that of a missing config.
 type Near struct {
 	Namespace string   `json:"namespaceId"`
 	Group     string   `json:"groupName"`
 	DataID    string   `json:"dataId"`
-	Differs   []string `json:"differs"` // any of namespace and group, and at most one of case, ending and spelling
+	Differs   []string `json:"differs"` // what differs: any of "namespace" and "group", and at most one of "case", "ending" and "spelling"
 }
 
 // Row is a listener, with similarly named configs if its config is missing.
@@ -33,7 +33,7 @@ const (
 	minTypoLength  = 4   // minimum name length in bytes for typo matching
 )
 
-// configName is a config key with its precomputed stem.
+// configName is a config key with its precomputed stem; see stemOf.
 type configName struct {
 	config.Key
 
@@ -105,7 +105,7 @@ func differences(a, b *configName) (out []string) {
 	if nameDifference == "" {
 		return out
 	}
-	if len(out) == 2 && nameDifference != "case" { // the namespace, group and name all differ
+	if len(out) == 2 && nameDifference != "case" { // too dissimilar: the namespace, group and name all differ
 		return nil
 	}
 	return append(out, nameDifference)
@@ -115,7 +115,7 @@ func newNear(k config.Key, differs []string) Near {
 	return Near{service.NamespaceID(k.Tenant), k.Group, k.DataID, differs}
 }
 
-// NearNames returns a function that suggests similarly named configs that who may see, most likely
+// NearNames returns a function that suggests similarly named configs that the viewer may see, most likely
 // first. The function reads all config names once, so use it for only one response.
 func NearNames(cache *config.Cache, who auth.Viewer) func(config.Key) []Near {
 	var all []configName
@@ -161,14 +161,15 @@ func (s *Service) WithNear(lines []Line, who auth.Viewer) []Row {
 	return rows
 }
 
-// Wants reports whether l's config is missing, but a config with the same group and data ID exists
-// in tenant and is visible to who.
+// Wants reports whether a listener probably uses the wrong namespace: its config is missing, but a
+// config with the same group and data ID exists in tenant and is visible to the viewer.
 func (s *Service) Wants(l *Line, tenant string, who auth.Viewer) bool {
 	k := config.Key{Tenant: tenant, Group: l.Group, DataID: l.DataID}
 	return l.State == Missing && s.configs.Cache().Get(k) != nil && who.Sees(config.Resource(k))
 }
 
-// MissesHere returns this node's listeners of missing configs whose names are similar to k.
+// MissesHere returns this node's near misses for k: the listeners of missing configs whose names
+// are similar to k.
 func (s *Service) MissesHere(k config.Key, who auth.Viewer) (out []Row) {
 	wanted := newConfigName(k)
 	for other := range s.configs.Cache().Watching() {

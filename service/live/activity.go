@@ -13,7 +13,8 @@ import (
 // rpcActivity is the peer RPC that returns a node's activity.
 const rpcActivity = "activity"
 
-// activityRequest requests a node's activity as User may see it. A nil User sees everything.
+// activityRequest requests a node's activity counters, filtered by the permissions of User. A nil
+// User sees everything.
 type activityRequest struct {
 	User *string `json:"user,omitempty"`
 
@@ -23,11 +24,11 @@ type activityRequest struct {
 // activity holds the counters that each node maintains separately.
 type activity struct {
 	Subscribers int         `json:"subscribers"`
-	Clients     int         `json:"clients"` // clients that the node owns
+	Clients     int         `json:"clients"` // number of naming clients that the node owns
 	Pushes      push.Counts `json:"pushes"`
-	Failing     int64       `json:"failing"` // recently failed pushes
+	Failing     int64       `json:"failing"` // number of recently failed pushes
 	Listeners   int         `json:"listeners"`
-	Behind      int         `json:"behind"`
+	Behind      int         `json:"behind"` // number of outdated config listeners
 	Listened    []uint64    `json:"listened"` // hashes of configs with listeners, at most maxListenedConfigs
 
 	// Release 0.3.0 does not return the following fields.

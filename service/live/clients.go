@@ -15,8 +15,9 @@ import (
 // maxExamples limits the clients or configs that a summary names.
 const maxExamples = 3
 
-// clientFindings converts the client problems of all nodes to findings, and records the affected
-// clients in counted. Denied clients and missing configs produce at most one finding each.
+// clientFindings converts the client problems of all nodes to findings, and records each subject's
+// affected clients in the map affected. Denied clients and missing configs produce at most one
+// finding each.
 func clientFindings(p *fleet.Problems, counted map[service.Subject]affectedClients) (all []alarm.Finding) {
 	add := func(f alarm.Finding, since int64, c affectedClients) {
 		f.Since, f.Count = since, int64(c.count)

@@ -54,7 +54,8 @@ const (
 	// readerBufferSize is the number of events queued for a slow reader. After an overflow, the
 	// reader receives Everything.
 	readerBufferSize = 16
-	// idleTimeout is how long events are still retained after the last reader or request.
+	// idleTimeout is how long events are still retained after the last reader has closed or the
+	// last call to Since.
 	idleTimeout = 2 * time.Minute
 )
 
@@ -76,7 +77,7 @@ type Events struct {
 type Reader struct {
 	events *Events
 	c      chan Event
-	missed bool // guarded by events.mu
+	missed bool // a change event was dropped; guarded by events.mu
 }
 
 // NewEvents returns an Events with no readers. The caller must start Run.
@@ -176,7 +177,7 @@ func (r *Reader) enqueue(ev Event) {
 }
 
 // Follow subscribes to future events, and returns the reader and the latest sequence number. The
-// reader is nil if limit readers already exist.
+// reader is nil if there are already maxReaders readers.
 func (e *Events) Follow(limit int) (*Reader, uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -209,8 +210,8 @@ func (r *Reader) Close() {
 }
 
 // Since returns the events after seq, and the latest sequence number. If some of those events are
-// no longer retained, known is false and the caller must assume that everything changed. The wake
-// channel is closed when the next event is published.
+// no longer retained, complete is false and the caller must assume that everything changed. The
+// wake channel is closed when the next event is published.
 func (e *Events) Since(seq uint64) (all []Event, last uint64, known bool, wake <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -61,7 +61,7 @@ func (g *Graph) Put(n GraphNode) {
 	}
 }
 
-// Add records n subscriptions of the node from to the node to.
+// Add adds an edge that stands for n subscriptions, directed from the subscriber to the service.
 func (g *Graph) Add(from, to GraphNode, n int, inferred bool) {
 	g.Merge(GraphEdge{From: from, To: to, Subscribers: n, Inferred: inferred})
 }
@@ -168,7 +168,7 @@ func (g *Graph) Around(n GraphNode, depth int) *Graph {
 }
 
 // Bounded returns a graph with at most limit nodes. It merges the nodes with the fewest neighbors
-// into one RestNode per kind, but never merges keep.
+// into one RestNode per kind, but never merges the focus node.
 func (g *Graph) Bounded(limit int, keep GraphNode) *Graph {
 	if g.Len() <= limit {
 		return g
@@ -207,8 +207,8 @@ func (g *Graph) Grouped() *Graph {
 	})
 }
 
-// mapNodes returns a copy of g in which each node is replaced by the result of to. If to returns
-// false, the node and its edges are omitted.
+// mapNodes returns a copy of g in which each node is replaced by the result of mapNode. If mapNode
+// returns false, the node and its edges are omitted.
 func (g *Graph) mapNodes(to func(GraphNode) (GraphNode, bool)) *Graph {
 	out := NewGraph()
 	for n, members := range g.members {

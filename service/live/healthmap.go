@@ -30,7 +30,7 @@ type ServiceHealth struct {
 	Total     int    `json:"total"` // see sla.Health.Expected
 }
 
-// HealthMap returns the health of the services that who may see in the namespace ns, or in all
+// HealthMap returns the health of the services that the viewer may see in the namespace ns, or in all
 // namespaces if ns is empty. It includes services that are down and that the registry has removed
 // as empty.
 func (s *Monitor) HealthMap(who auth.Viewer, ns string) HealthMap {

@@ -32,7 +32,7 @@ type Incident struct {
 // affectedClients describes the clients that a subject's problems affect.
 type affectedClients struct {
 	count  int
-	digest uint64 // equal for configs with the same outdated listeners, and 0 for other subjects
+	digest uint64 // hash of a config's outdated listeners, which groups configs; 0 for other subjects
 }
 
 // countSubscribers returns the cluster-wide subscriber counts of the services that have findings or

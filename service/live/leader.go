@@ -33,7 +33,7 @@ func (s *Monitor) observeLeader(now time.Time) <-chan struct{} {
 // Leader describes the Raft leader, from which the console learns whether the cluster accepts
 // writes.
 type Leader struct {
-	Needed bool   `json:"needed"` // false on a standalone server
+	Needed bool   `json:"needed"` // writes need a leader; false on a standalone server
 	All    bool   `json:"all"`    // all writes need a leader, not only persistent instance writes
 	Leader string `json:"leader"` // "" if there is no leader
 	Term   uint64 `json:"term"`
@@ -57,10 +57,10 @@ func (s *Monitor) Leader() Leader {
 	return v
 }
 
-// Marks are the events that annotate a chart.
+// Marks are the annotations of a chart: config changes and leader changes.
 type Marks struct {
-	Releases []Change     `json:"releases"` // newest first
-	Leaders  []LeaderMark `json:"leaders"`  // newest first
+	Releases []Change     `json:"releases"` // config changes, newest first
+	Leaders  []LeaderMark `json:"leaders"`  // leader changes, newest first
 	More     bool         `json:"more"`     // older config changes were omitted
 }
 
@@ -74,7 +74,7 @@ type LeaderMark struct {
 // maxMarks limits the config changes marked on a chart, to keep the chart readable.
 const maxMarks = 100
 
-// Marks returns the leader changes, and the config changes that who may see, between from and to.
+// Marks returns the leader changes, and the config changes that the viewer may see, between from and to.
 func (s *Monitor) Marks(ctx context.Context, who auth.Viewer, from, to time.Time) (Marks, error) {
 	v := Marks{Releases: []Change{}, Leaders: []LeaderMark{}}
 	for _, x := range s.leaders.Between(from, to) {

@@ -131,7 +131,7 @@ func seriesUnits() map[string]string {
 	}
 }
 
-// Figures holds one node's metric time series.
+// Figures holds one node's metric time series and their units.
 type Figures struct {
 	Node string `json:"node"`
 	Window

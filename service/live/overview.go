@@ -23,10 +23,10 @@ import (
 type Glance struct {
 	At       int64          `json:"at"` // Unix ms
 	Verdict  Verdict        `json:"verdict"`
-	Tiles    map[string]any `json:"tiles"`
+	Tiles    map[string]any `json:"tiles"` // summary counts, keyed by tile name
 	Problems []Problem      `json:"problems"`
 	Changes  []Change       `json:"changes"`
-	Asked    []peers.Answer `json:"nodes"`
+	Asked    []peers.Answer `json:"nodes"` // response status of each node
 
 	Incidents        []Incident `json:"incidents"`
 	OmittedIncidents int        `json:"omittedIncidents"`
@@ -39,7 +39,7 @@ type Verdict struct {
 	Reasons []Reason `json:"reasons"`
 }
 
-// Reason summarizes the problems of one kind.
+// Reason summarizes the problems of one kind. Key is the kind, and Params fills in its message.
 type Reason struct {
 	Key    string            `json:"key"`
 	Params map[string]string `json:"params"`
@@ -66,7 +66,7 @@ type Change struct {
 	Namespace string `json:"namespaceId"`
 	Group     string `json:"groupName"`
 	DataID    string `json:"dataId"`
-	NID       string `json:"nid"`
+	NID       string `json:"nid"` // ID of the history row
 }
 
 // Health levels and display limits.
@@ -81,8 +81,8 @@ const (
 	maxChanges  = 20
 )
 
-// Glance returns the overview that who may see, for the namespace ns. An empty ns means all
-// namespaces.
+// Glance returns the overview of the namespace ns, limited to what the viewer may see. An empty ns
+// means all namespaces.
 func (s *Monitor) Glance(ctx context.Context, who auth.Viewer, ns string) (Glance, error) {
 	return s.GlanceIn(ctx, who, ns, "en")
 }
@@ -158,7 +158,7 @@ func (s *Monitor) addConfigs(ctx context.Context, who auth.Viewer, o *Glance, ns
 	return err
 }
 
-// recentChanges returns the latest config changes that who may see, and whether more may exist.
+// recentChanges returns the latest config changes that the viewer may see, and whether more may exist.
 func (s *Monitor) recentChanges(ctx context.Context, who auth.Viewer, f config.HistoryFilter, limit int) (out []Change, more bool, err error) {
 	scanLimit := 5 * limit // the user may lack permission for some rows
 	rows, err := s.o.Config.Timeline(ctx, f, scanLimit)

@@ -15,13 +15,13 @@ const maxApprovals = 20
 
 // Pending summarizes the alarms and change requests that need an operator's attention.
 type Pending struct {
-	Errors    int             `json:"errors"` // like Warnings, counts firing alarms that are not silenced
-	Warnings  int             `json:"warnings"`
+	Errors    int             `json:"errors"` // number of unsilenced firing alarms of severity error
+	Warnings  int             `json:"warnings"` // number of unsilenced firing alarms of severity warning
 	Waiting   int             `json:"waiting"`   // number of open change requests
 	Approvals []*review.Draft `json:"approvals"` // the oldest open change requests
 }
 
-// Pending returns the firing alarms and open change requests that who may see. Every open console
+// Pending returns the firing alarms and open change requests that the viewer may see. Every open console
 // requests it, so it reads only this node's memory.
 func (s *Monitor) Pending(who auth.Viewer) Pending {
 	p := Pending{Approvals: []*review.Draft{}}

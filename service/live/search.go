@@ -68,7 +68,7 @@ type hitCollector struct {
 	hits     []Hit
 	typoHits []Hit // hits with a typo; used only if there are no exact hits
 
-	masker *mask.Masker // masks snippets if masking is disabled; created lazily
+	masker *mask.Masker // redacts snippets when the server's own masking is disabled; created lazily
 }
 
 // addIfContains records a hit if one of its names contains the whole query text.
@@ -84,7 +84,8 @@ func compareHits(a, b Hit) int {
 		cmp.Compare(a.Group, b.Group), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Detail, b.Detail), cmp.Compare(a.Gray, b.Gray))
 }
 
-// Search returns up to limit of the best hits that who may see, and whether more exist.
+// Search returns the best hits that the viewer may see, at most limit of them, and whether more
+// exist.
 func (s *Monitor) Search(ctx context.Context, who auth.Viewer, q Query, limit int) (hits []Hit, more bool, err error) {
 	f := &hitCollector{Query: q, who: who, words: strings.Fields(q.Text)}
 	if err := s.searchNamespacesAndUsers(ctx, f); err != nil {
@@ -219,8 +220,9 @@ func configDetail(x config.Found) string {
 	return strings.Join(parts, " · ")
 }
 
-// findLine returns the first line that contains text, which must be lowercase, and its 1-based
-// number. A long line is shortened to maxSnippet characters around the match.
+// findLine returns the first line that contains text, and its 1-based line number. The search
+// ignores case, but text must be lowercase. A long line is shortened to maxSnippetLength characters
+// around the match.
 func findLine(content []byte, text string) (n int, line string, ok bool) {
 	if !bytes.Contains(bytes.ToLower(content), []byte(text)) {
 		return 0, "", false

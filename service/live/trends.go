@@ -63,9 +63,9 @@ func addTrend(sum, values []*float64) []*float64 {
 	return sum
 }
 
-// trend returns one value of a series for each trendStep of the last hour: the mean of its samples
-// if mean is set, and otherwise the last sample. Steps count back from now, so nodes agree even if
-// their clocks differ.
+// trend returns one value of a series for each trendStep of the last hour: the mean of the step's
+// samples if useMean is set, and otherwise the last sample. Steps count back from now, so nodes
+// agree even if their clocks differ.
 func (s *Series) trend(name string, mean bool) []*float64 {
 	out, samples, now := make([]*float64, trendPoints), make([]float64, trendPoints), time.Now()
 	s.mu.Lock()

@@ -24,7 +24,7 @@ func (s *Monitor) unknownNamespaceFindings(who auth.Viewer, created []namespace.
 	return all
 }
 
-// unknownNamespaces counts the configs and services that who may see in each namespace that was
+// unknownNamespaces counts the configs and services that the viewer may see in each namespace that was
 // never created.
 func (s *Monitor) unknownNamespaces(who auth.Viewer, created []namespace.Namespace) map[string]namespaceUsage {
 	known, out := map[string]bool{}, map[string]namespaceUsage{}

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	saveInterval = minute // time lost in a crash counts as unobserved
+	saveInterval = minute // the time since the last save counts as unobserved after a crash
 	clockKey     = "clock"
 )
 
@@ -83,8 +83,8 @@ func (s *Service) save(file *notes.File) {
 	s.unsaved = map[naming.Key]*record{}
 }
 
-// fileEntries returns the encoded clock and the changed records, or all records if all is set. An
-// unchanged record stays valid, because elapsed time is accrued lazily.
+// fileEntries returns the encoded clock and the changed records, or all records if includeUnchanged
+// is set. An unchanged record stays valid, because elapsed time is accrued lazily.
 func (s *Service) fileEntries(all bool) iter.Seq2[string, []byte] {
 	records := s.unsaved
 	if all {

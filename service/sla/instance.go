@@ -12,8 +12,8 @@ const (
 	// returnWindow is the longest absence of an address that counts as downtime. An address that
 	// returns later is a new instance.
 	returnWindow = hour
-	// An instance or a service that drops flapDrops times within flapWindow is flapping for the
-	// next flapWindow.
+	// An instance or a service that fails flapThreshold times within flapWindow counts as flapping
+	// for the next flapWindow.
 	flapDrops  = 4
 	flapWindow = 10 * minute
 )
@@ -22,13 +22,13 @@ const (
 type instance struct {
 	IP    string // shares memory with the registry
 	Port  uint16
-	First Seconds
-	Past  *instanceFailures `json:",omitempty"`
+	First Seconds // when the address was first registered
+	Past  *instanceFailures `json:",omitempty"` // failure history; nil until the first failure
 }
 
 type instanceFailures struct {
-	Since  Seconds // when it became unhealthy or left; 0 if it is healthy
-	Left   Seconds // when it left; 0 if it is registered
+	Since  Seconds // when the instance became unhealthy or left; 0 if it is healthy
+	Left   Seconds // when the instance was deregistered; 0 if it is registered
 	Recent dropTimes
 	Days   []failureDay
 }
@@ -99,7 +99,7 @@ type Instance struct {
 	Availability *float64 `json:"availability"`
 	Observed     Seconds  `json:"observedSeconds"`
 	Down         Seconds  `json:"downSeconds"`
-	Drops        uint32   `json:"drops"`
+	Drops        uint32   `json:"drops"` // times the instance became unhealthy or left
 }
 
 func (in *instance) report(c *clock, firstDay uint32) Instance {

@@ -30,16 +30,16 @@ func orDefault(o *Objective) Objective {
 }
 
 // isShrunk reports whether too few of the usual instances are serving. A deployment that runs two
-// versions side by side also leaves exactly half, so exactly MinShare counts only if an instance
-// was lost.
+// versions side by side also ends with exactly half of its peak count, so a share of exactly
+// MinShare counts only if an instance was lost.
 func (r *record) isShrunk(o Objective, now Seconds) bool {
 	have, threshold := float64(r.Serving)*100, o.MinShare*float64(r.usualCount(now))
 	return have < threshold || have == threshold && o.AtMinShare && r.hasLostInstance(now)
 }
 
 // hasLostInstance reports whether an instance is unhealthy, or left recently without being
-// replaced. It counts as replaced if all remaining instances registered recently, and at least
-// minAgeGap seconds later than it did.
+// replaced. A departed instance counts as replaced if all remaining instances registered recently,
+// and at least minAgeGap seconds later than it did.
 func (r *record) hasLostInstance(now Seconds) bool {
 	const minAgeGap, recentWindow = 60, 2 * peakWindow
 	oldest := now

@@ -8,7 +8,7 @@ import (
 
 const (
 	maxOutages  = 50
-	minDeparted = 20 // departed instances retained per service; larger services retain more
+	minDeparted = 20 // minimum cap on the departed instances retained per service
 	peakWindow  = hour
 )
 
@@ -17,12 +17,12 @@ const (
 type record struct {
 	Days      calendar
 	Instances []instance       // sorted by address
-	Trouble   *serviceFailures `json:",omitempty"`
-	Booked    Seconds          // Days is complete up to this time
+	Trouble   *serviceFailures `json:",omitempty"` // failure history; nil until the first failure or capacity loss
+	Booked    Seconds          // time up to which elapsed time has been accrued in Days
 	Present   uint32           // number of registered addresses
-	Wanted    uint32           // registered addresses that are enabled and have a weight
-	Serving   uint32           // Wanted addresses that are healthy
-	Ended     bool             // no longer in use; not measured until it serves again
+	Wanted    uint32           // number of registered addresses that are enabled and have a positive weight
+	Serving   uint32           // number of Wanted addresses that are healthy
+	Ended     bool             // the service is no longer in use, and is not measured until it serves again
 }
 
 // serviceFailures is the part of a record that is allocated only after the first failure or
@@ -44,7 +44,7 @@ type peak struct {
 type Outage struct {
 	Start   int64   `json:"start"` // Unix ms
 	End     int64   `json:"end"`
-	Down    Seconds `json:"downSeconds"` // the observed part of the outage
+	Down    Seconds `json:"downSeconds"` // seconds of the outage that the node observed
 	Ongoing bool    `json:"ongoing,omitempty"`
 }
 
@@ -71,8 +71,8 @@ func (r *record) ensureFailures() *serviceFailures {
 
 func (r *record) isDown() bool { return r.Trouble != nil && r.Trouble.DownSince != 0 }
 
-// accrue adds the time elapsed since Booked to Days, and returns today's tally. It returns a
-// throwaway tally if the record has ended or the current second is unobserved.
+// accrue adds the time elapsed since r.Booked to the daily tallies, and returns today's tally. It
+// returns a throwaway tally if the record has ended or the current second is unobserved.
 func (r *record) accrue(c *clock) *Tally {
 	if r.Ended {
 		r.Booked = c.Now
@@ -120,7 +120,7 @@ func (r *record) update(c *clock, current []*naming.Instance, scratch []instance
 	return scratch
 }
 
-// mergeInstances merges the recorded instances with the current ones, appends the result to next,
+// mergeInstances merges the recorded instances with the current ones, appends the result to dst,
 // and recomputes the counts. Both lists are sorted by address.
 func (r *record) mergeInstances(c *clock, current []*naming.Instance, next []instance) []instance {
 	known := r.Instances
@@ -146,8 +146,8 @@ func (r *record) mergeInstances(c *clock, current []*naming.Instance, next []ins
 	return next
 }
 
-// resume continues the history of old, which has the same address, unless it left more than
-// returnWindow ago.
+// resume continues the history of previous, an earlier record of the same address, unless that
+// instance left more than returnWindow ago.
 func (in *instance) resume(c *clock, old *instance) {
 	if left := old.leftAt(); left != 0 {
 		if c.Now-left > returnWindow {
@@ -212,8 +212,8 @@ func (r *record) endOutage(c *clock) {
 	r.Trouble.DownSince = 0
 }
 
-// usualCount returns how many instances are expected to serve: the greater of Wanted and the recent
-// peak.
+// usualCount returns how many instances are expected to serve: the greater of r.Wanted and the
+// recent peak number of serving instances.
 func (r *record) usualCount(now Seconds) uint32 {
 	if r.Trouble != nil {
 		for _, p := range r.Trouble.Peaks {
@@ -247,7 +247,7 @@ func (r *record) pruneDeparted(c *clock) {
 	}
 }
 
-// removeDeparted removes up to limit instances that left at or before latest, and returns the
+// removeDeparted removes at most limit instances that left at or before cutoff, and returns the
 // number removed.
 func (r *record) removeDeparted(latest Seconds, limit int) (n int) {
 	rest := slices.DeleteFunc(r.Instances, func(in instance) bool {

@@ -26,8 +26,8 @@ type Summary struct {
 	Objective    Objective `json:"objective"`
 	Availability *float64  `json:"availability"`  // percent; nil if no time was observed
 	Budget       float64   `json:"budgetSeconds"` // error budget: the downtime that the objective allows
-	BudgetLeft   float64   `json:"budgetLeft"`    // percent; negative if overspent
-	BurnRate     float64   `json:"burnRate"`      // over the last hour; 1 spends the budget in exactly one window
+	BudgetLeft   float64   `json:"budgetLeft"`    // percentage of the error budget that remains; negative if overspent
+	BurnRate     float64   `json:"burnRate"`      // error budget burn rate over the last hour; 1 spends the budget in exactly one window
 	Subscribers  int       `json:"subscribers"`
 	Days         []Day     `json:"daily"` // oldest first
 }
@@ -78,7 +78,7 @@ type Report struct {
 
 	Recent    []Outage       `json:"recentOutages"`
 	Instances []Instance     `json:"instances"`
-	Answered  []peers.Answer `json:"answered"`
+	Answered  []peers.Answer `json:"answered"` // response status of each node
 }
 
 // Report returns a service's report from all nodes. For a service without records, the state is
@@ -89,13 +89,13 @@ func (s *Service) Report(ctx context.Context, k naming.Key) Report {
 	return Report{s.summarize(k, x, MaxDays), mergeOutages(x.Outages), worstInstances(x.Instances), answered}
 }
 
-// Board ranks the services of a namespace.
+// Board is a ranking of the services of a namespace by availability.
 type Board struct {
 	Keys     []naming.Key   `json:"-"` // worst first
 	Counts   Counts         `json:"counts"`
-	Settling bool           `json:"settling"`
+	Settling bool           `json:"settling"` // this node is in its reconnect grace period
 	Lossy    bool           `json:"lossy"` // some services were not recorded because of the service limit
-	Answered []peers.Answer `json:"answered"`
+	Answered []peers.Answer `json:"answered"` // response status of each node
 }
 
 // Counts holds the number of services in each category. A service counts only in the first category
@@ -104,11 +104,12 @@ type Counts struct {
 	Down      int `json:"down"`
 	Degraded  int `json:"degraded"` // shrunk, flapping, or with an instance that does not serve
 	Burning   int `json:"burning"`  // burn rate above 1
-	Overspent int `json:"overspent"`
-	Fine      int `json:"fine"`
+	Overspent int `json:"overspent"` // error budget exceeded
+	Fine      int `json:"fine"` // healthy and within the error budget
 }
 
-// add counts a service and returns its rank.
+// add counts a service in its category, and returns the category's sort key. Worse categories have
+// lower keys.
 func (c *Counts) add(s *Summary) int {
 	counters := [...]*int{&c.Down, &c.Degraded, &c.Burning, &c.Overspent, &c.Fine}
 	degraded := s.State == Shrunk || s.State == Flapping || s.Health.Level == LevelWarn
@@ -120,7 +121,7 @@ func (c *Counts) add(s *Summary) int {
 	return i
 }
 
-// Board ranks the services of a namespace that match search and that who may see.
+// Board ranks the services of a namespace that match search and that the viewer may see.
 func (s *Service) Board(ctx context.Context, ns string, search service.Search, who auth.Viewer) (b Board) {
 	all, answered := s.collectSnapshots(ctx, recordsRequest{Namespace: ns})
 	s.mu.RLock()

@@ -251,7 +251,7 @@ func (s *Service) sweepWatched() {
 	}
 }
 
-// pruneDeparted retains at most keep departed instances across all services, preferring those that
+// pruneDeparted retains at most limit departed instances across all services, preferring those that
 // left most recently.
 func (s *Service) pruneDeparted(keep int) {
 	times := make([]Seconds, 0, s.departed)
@@ -286,16 +286,16 @@ const (
 	Shrunk   = "shrunk" // fewer instances serve than the objective requires
 	Flapping = "flapping"
 	Up       = "up"
-	Unknown  = "unknown" // the service has never served, or this node is Settling
+	Unknown  = "unknown" // the service has never served, or this node is in its reconnect grace period
 	Gone     = "gone"    // no longer in use
 )
 
 // Status is the current state of a service.
 type Status struct {
 	State     string `json:"state"`
-	Flaps     bool   `json:"flaps"`
+	Flaps     bool   `json:"flaps"` // the service is flapping, whatever its State
 	Serving   uint32 `json:"serving"`
-	Usual     uint32 `json:"usual"`
+	Usual     uint32 `json:"usual"` // baseline: how many instances are expected to serve
 	DownSince int64  `json:"downSince,omitempty"` // Unix ms
 }
 

@@ -18,7 +18,7 @@ type recordsRequest struct {
 	Keys      []naming.Key
 	Instances bool
 
-	SubscribersOnly bool `json:",omitempty"` // older nodes ignore it
+	SubscribersOnly bool `json:",omitempty"` // request only subscriber counts; older nodes ignore this field
 }
 
 // snapshot is a copy of a service's record on one node, or the merged copies from several nodes.

@@ -23,7 +23,7 @@ func (s *Service) Subscribers(ctx context.Context, keys []naming.Key) (map[namin
 	return counts, nodes
 }
 
-// countSubscribers sets the subscribers of x on this node.
+// countSubscribers counts this node's subscribers of a service into its snapshot x.
 func (s *Service) countSubscribers(x *snapshot) {
 	s.o.Naming.Followers(x.Key, func(f naming.Follower) {
 		x.Subscribers++

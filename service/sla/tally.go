@@ -46,8 +46,8 @@ type Tally struct {
 	Down     Seconds `json:"downSeconds"`
 	Outages  uint32  `json:"outages"`
 	Drops    uint32  `json:"drops"` // healthy instances that became unhealthy or left
-	Detect   Timing  `json:"timeToDetect,omitzero"`
-	Notify   Timing  `json:"timeToNotify,omitzero"`
+	Detect   Timing  `json:"timeToDetect,omitzero"` // time to detect failed instances
+	Notify   Timing  `json:"timeToNotify,omitzero"` // time to notify subscribers of changes
 }
 
 func (t *Tally) add(o Tally) {
@@ -130,7 +130,7 @@ func (c *clock) observed(from, to Seconds) Seconds {
 	return n
 }
 
-// forEachDay calls fn with the observed time on each day between from and now.
+// forEachDay calls fn with the number of observed seconds on each day from start until now.
 func (c *clock) forEachDay(from Seconds, fn func(date uint32, observed Seconds)) {
 	for date := max(from/day, c.firstDay(MaxDays)); date <= c.Now/day; date++ {
 		if n := c.observed(max(from, date*day), min(c.Now, (date+1)*day)); n > 0 {
