@@ -20,10 +20,10 @@ type Compared struct {
 
 // Report holds the results of the latest comparisons.
 type Report struct {
-	Rounds      int64 // number of comparison rounds since startup
-	Peers       []Compared   // sorted by address
-	Differences []Difference // confirmed differences, sorted by kind, key and address
-	More        bool         // Differences is truncated
+	Rounds      int64            // number of comparison rounds since startup
+	Peers       []Compared       // sorted by address
+	Differences []Difference     // confirmed differences, sorted by kind, key and address
+	More        bool             // Differences is truncated
 	Repairs     map[string]int64 // number of repaired keys per kind
 }
 

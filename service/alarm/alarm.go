@@ -58,8 +58,8 @@ func (c *Cause) resource() auth.Resource {
 
 // Facts holds the condition-specific details of a finding.
 type Facts struct {
-	Count   int64  `json:"count,omitempty"` // number of serving instances or outdated clients
-	Usual   int64  `json:"usual,omitempty"` // baseline number of serving instances
+	Count   int64  `json:"count,omitempty"`   // number of serving instances or outdated clients
+	Usual   int64  `json:"usual,omitempty"`   // baseline number of serving instances
 	Detail  string `json:"detail,omitempty"`  // the kind of node lag, or a certificate name
 	Expires int64  `json:"expires,omitempty"` // Unix ms
 	Params  string `json:"params,omitempty"`  // other template parameters, encoded as a URL query

@@ -30,18 +30,18 @@ const (
 	storageTimeout     = 10 * time.Second
 )
 
-// progress records which changes a receiver has been notified of.
-type progress struct {
+// changeProgress records which changes a receiver has been notified of.
+type changeProgress struct {
 	Start    json.RawMessage `json:"start"` // identifies the subscription; see Receiver.ChangesStart
 	Position json.RawMessage `json:"position"`
 	Sent     int64           `json:"sent,omitempty"` // time of the last successful delivery, in Unix ms
 }
 
-// subscriber is the leader's state for one receiver.
-type subscriber struct {
+// changeSubscriber is the leader's state for one receiver.
+type changeSubscriber struct {
 	busy atomic.Bool // the goroutine that sets it owns the other fields
 
-	progress     progress
+	progress     changeProgress
 	unsaved      bool
 	nextSaveAt   time.Time
 	nextReadAt   time.Time // the change history is not read again before this time
@@ -63,7 +63,7 @@ func (s *Service) followChanges(ctx context.Context) error {
 	defer wg.Wait()
 	tick := time.NewTicker(changePollInterval)
 	defer tick.Stop()
-	subscribers, previous := map[string]*subscriber{}, ""
+	subscribers, previous := map[string]*changeSubscriber{}, ""
 	for {
 		select {
 		case <-ctx.Done():
@@ -79,7 +79,7 @@ func (s *Service) followChanges(ctx context.Context) error {
 				continue
 			}
 			if subscribers[r.Name] == nil {
-				subscribers[r.Name] = &subscriber{}
+				subscribers[r.Name] = &changeSubscriber{}
 			}
 			sub, version := subscribers[r.Name], currentVersion()
 			previous = version
@@ -97,7 +97,7 @@ func (s *Service) historyVersion(ctx context.Context) string {
 }
 
 // removeUnsubscribed discards the state of receivers that were deleted or no longer subscribe.
-func (s *Service) removeUnsubscribed(ctx context.Context, subscribers map[string]*subscriber) {
+func (s *Service) removeUnsubscribed(ctx context.Context, subscribers map[string]*changeSubscriber) {
 	unsubscribed := func(name string) bool {
 		r := s.receivers.Get(name)
 		return r == nil || len(r.Changes) == 0
@@ -118,7 +118,7 @@ func (s *Service) removeUnsubscribed(ctx context.Context, subscribers map[string
 
 // serveReceiver sends a receiver's pending changes if they are due, and saves its position.
 // historyIdle is true if the change history has not grown since the last poll.
-func (s *Service) serveReceiver(ctx context.Context, r *Receiver, sub *subscriber, version string, historyIdle bool) {
+func (s *Service) serveReceiver(ctx context.Context, r *Receiver, sub *changeSubscriber, version string, historyIdle bool) {
 	defer sub.busy.Store(false)
 	err := s.loadProgress(ctx, r, sub)
 	if err == nil && sub.isDue(version, historyIdle) {
@@ -129,7 +129,7 @@ func (s *Service) serveReceiver(ctx context.Context, r *Receiver, sub *subscribe
 	}
 }
 
-func (sub *subscriber) isDue(version string, historyIdle bool) bool {
+func (sub *changeSubscriber) isDue(version string, historyIdle bool) bool {
 	if version == sub.version {
 		return false
 	}
@@ -140,7 +140,7 @@ func (sub *subscriber) isDue(version string, historyIdle bool) bool {
 }
 
 // loadProgress reads the stored position at the start of a term or of a subscription.
-func (s *Service) loadProgress(ctx context.Context, r *Receiver, sub *subscriber) error {
+func (s *Service) loadProgress(ctx context.Context, r *Receiver, sub *changeSubscriber) error {
 	if sub.progress.Start != nil && bytes.Equal(sub.progress.Start, r.ChangesStart) {
 		return nil
 	}
@@ -150,14 +150,14 @@ func (s *Service) loadProgress(ctx context.Context, r *Receiver, sub *subscriber
 	if err != nil {
 		return err
 	}
-	sub.progress, sub.version, sub.unsaved = progress{Start: r.ChangesStart, Position: r.ChangesStart}, "", false
+	sub.progress, sub.version, sub.unsaved = changeProgress{Start: r.ChangesStart, Position: r.ChangesStart}, "", false
 	if p := stored.Value; p != nil && bytes.Equal(p.Start, r.ChangesStart) {
 		sub.progress, sub.nextReadAt = *p, time.Now().Add(min(changeInterval, changeInterval-age(p.Sent)))
 	}
 	return nil
 }
 
-func (s *Service) sendChanges(ctx context.Context, r *Receiver, sub *subscriber, version string) error {
+func (s *Service) sendChanges(ctx context.Context, r *Receiver, sub *changeSubscriber, version string) error {
 	reading, cancel := context.WithTimeout(ctx, storageTimeout)
 	defer cancel()
 	sub.nextReadAt = time.Now().Add(groupInterval) // the retry delay, unless this attempt succeeds
@@ -196,13 +196,13 @@ func (s *Service) deliverChanges(ctx context.Context, r *Receiver, changes []Cha
 
 // saveProgress stores the position even if the term has just ended, to prevent a duplicate. The write
 // has no audit.Act, so it is not in the change history.
-func (s *Service) saveProgress(ctx context.Context, name string, sub *subscriber) error {
+func (s *Service) saveProgress(ctx context.Context, name string, sub *changeSubscriber) error {
 	if !sub.unsaved || time.Now().Before(sub.nextSaveAt) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), changePollInterval)
 	defer cancel()
-	err := s.positions.Update(ctx, name, func(*progress) (*progress, error) { return new(sub.progress), nil })
+	err := s.positions.Update(ctx, name, func(*changeProgress) (*changeProgress, error) { return new(sub.progress), nil })
 	if err == nil {
 		sub.unsaved, sub.nextSaveAt = false, time.Now().Add(checkpointInterval)
 	}

@@ -115,13 +115,13 @@ func (x *ChangeSubject) name() string {
 }
 
 // changeSubjects returns a phrase such as "config a" or "12 configs (a, b, c, …)".
-func (w localizer) changeSubjects(c *Change) string {
+func (l localizer) changeSubjects(c *Change) string {
 	nouns, names := subjectNouns[c.Subjects[0].Kind], []string{}
 	for _, x := range c.Subjects[:min(len(c.Subjects), maxSummaryNames)] {
 		names = append(names, x.name())
 	}
 	if c.Count == 1 {
-		return w.choose(nouns[0], nouns[2]) + " " + names[0]
+		return l.choose(nouns[0], nouns[2]) + " " + names[0]
 	}
 	for _, x := range c.Subjects {
 		if x.Kind != c.Subjects[0].Kind {
@@ -131,33 +131,33 @@ func (w localizer) changeSubjects(c *Change) string {
 	if c.Count > len(names) {
 		names = append(names, "…")
 	}
-	return fmt.Sprintf(w.choose("%d %s (%s)", " %d 个%s（%s）"), c.Count, w.choose(nouns[1], nouns[2]), strings.Join(names, w.choose(", ", "、")))
+	return fmt.Sprintf(l.choose("%d %s (%s)", " %d 个%s（%s）"), c.Count, l.choose(nouns[1], nouns[2]), strings.Join(names, l.choose(", ", "、")))
 }
 
-func (w localizer) changeSummary(c *Change) string {
-	who := cmp.Or(c.User, "Pharos")
+func (l localizer) changeSummary(c *Change) string {
+	author := cmp.Or(c.User, "Pharos")
 	if c.User == "" && c.Address != "" {
-		who = fmt.Sprintf(w.choose("An anonymous user at %s", "来自 %s 的匿名用户"), c.Address)
+		author = fmt.Sprintf(l.choose("An anonymous user at %s", "来自 %s 的匿名用户"), c.Address)
 	}
 	action := cmp.Or(changeActions[c.Action], changeActions["update"])
-	text := oneLine(who) + " " + Fill(action.In(string(w)), map[string]string{"what": w.changeSubjects(c)})
+	text := oneLine(author) + " " + Fill(action.In(string(l)), map[string]string{"what": l.changeSubjects(c)})
 	if c.Percent != nil {
-		text += fmt.Sprintf(w.choose(" (%s%% of traffic)", "（%s%% 流量）"), strconv.FormatFloat(*c.Percent, 'f', -1, 64))
+		text += fmt.Sprintf(l.choose(" (%s%% of traffic)", "（%s%% 流量）"), strconv.FormatFloat(*c.Percent, 'f', -1, 64))
 	}
 	if c.Namespace != "" && c.Subjects[0].Name != "" {
-		text += w.choose(" in namespace ", "，命名空间：") + oneLine(c.Namespace)
+		text += l.choose(" in namespace ", "，命名空间：") + oneLine(c.Namespace)
 	}
 	if c.Approver != "" {
-		text += w.choose(", approved by ", "，审批人：") + oneLine(c.Approver)
+		text += l.choose(", approved by ", "，审批人：") + oneLine(c.Approver)
 	}
 	if c.Note != "" {
-		text += w.choose(". Note: ", "。备注：") + oneLine(c.Note)
+		text += l.choose(". Note: ", "。备注：") + oneLine(c.Note)
 	}
 	return text
 }
 
 // changeMessage describes changes in at most limit bytes of text. The title contains no user input.
-func (w localizer) changeMessage(changes []Change, node, console string, limit int) notify.Message {
+func (l localizer) changeMessage(changes []Change, node, console string, limit int) notify.Message {
 	link := func(route string) string {
 		if console == "" {
 			return ""
@@ -165,12 +165,12 @@ func (w localizer) changeMessage(changes []Change, node, console string, limit i
 		return strings.TrimSuffix(console, "/") + "/#" + route
 	}
 	const reserve = 80 // bytes for the line that counts omitted changes
-	footer, history := w.choose("Sent by ", "发送节点：")+node, link("/changes")
+	footer, history := l.choose("Sent by ", "发送节点：")+node, link("/changes")
 	var text strings.Builder
 	listed, shown := slices.Clone(changes[:min(len(changes), maxChanges)]), 0
 	for i, c := range listed {
 		c.Subjects = c.Subjects[:min(len(c.Subjects), maxChangeSubjects)]
-		c.Summary, c.Link = w.changeSummary(&c), link(c.Link)
+		c.Summary, c.Link = l.changeSummary(&c), link(c.Link)
 		listed[i] = c
 		line := strings.TrimSpace(formatTime(c.At)+" "+c.Summary+"\n"+c.Link) + "\n"
 		if shown == i && text.Len()+len(line)+len(footer)+len(history)+reserve <= limit {
@@ -179,11 +179,11 @@ func (w localizer) changeMessage(changes []Change, node, console string, limit i
 		}
 	}
 	if more := len(changes) - shown; more > 0 {
-		fmt.Fprintf(&text, w.choose("%d more in the change history: %s\n", "另有 %d 项变更，见变更历史：%s\n"), more, history)
+		fmt.Fprintf(&text, l.choose("%d more in the change history: %s\n", "另有 %d 项变更，见变更历史：%s\n"), more, history)
 	}
-	title := fmt.Sprintf(w.choose("[Pharos] %d changes", "[Pharos] %d 项变更"), len(changes))
+	title := fmt.Sprintf(l.choose("[Pharos] %d changes", "[Pharos] %d 项变更"), len(changes))
 	if len(changes) == 1 {
-		title = w.choose("[Pharos] 1 change", title)
+		title = l.choose("[Pharos] 1 change", title)
 	}
 	return notify.Message{Title: title, Text: text.String() + footer, Alarms: []View{}, Changes: listed, OmittedChanges: len(changes) - len(listed)}
 }

@@ -35,19 +35,19 @@ func (s *Service) Monitors(k naming.Key) bool {
 
 func (s *Service) recordDeletion(op persistence.Op, _ persistence.Result) {
 	if x, ok := op.(persistence.RemoveService); ok && x.ByHand {
-		s.deleted.Store(naming.Key{Namespace: x.Namespace, Group: x.Group, Service: x.Name}, time.Now().UnixMilli())
+		s.deletedServices.Store(naming.Key{Namespace: x.Namespace, Group: x.Group, Service: x.Name}, time.Now().UnixMilli())
 	}
 }
 
 func (s *Service) deletedSinceFiring(e *entry) bool {
-	at, ok := s.deleted.Load(e.serviceKey())
+	at, ok := s.deletedServices.Load(e.serviceKey())
 	return ok && at.(int64) >= e.Fired
 }
 
 func (s *Service) expireDeletions() {
-	for k, at := range s.deleted.Range {
+	for k, at := range s.deletedServices.Range {
 		if age(at.(int64)) > deletionTTL {
-			s.deleted.CompareAndDelete(k, at)
+			s.deletedServices.CompareAndDelete(k, at)
 		}
 	}
 }

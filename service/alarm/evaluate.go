@@ -19,23 +19,23 @@ const (
 )
 
 // evaluate fires, updates and ends alarms according to the findings of one observation.
-func (s *Service) evaluate(w *observation) {
+func (s *Service) evaluate(obs *observation) {
 	incomplete := s.o.Incomplete != nil && s.o.Incomplete()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now, firing, counts := time.Now().UnixMilli(), s.firingByCause(), map[string]int{}
-	maps.DeleteFunc(s.pendingSince, func(c Cause, _ int64) bool { return w.findings[c] == Finding{} })
+	maps.DeleteFunc(s.pendingSince, func(c Cause, _ int64) bool { return obs.findings[c] == Finding{} })
 	maps.DeleteFunc(s.absentSince, func(c Cause, _ int64) bool { return firing[c] == nil })
 	for c, e := range firing {
 		counts[c.Condition]++
-		s.updateFiring(e, w)
+		s.updateFiring(e, obs)
 	}
-	for c, f := range w.findings {
+	for c, f := range obs.findings {
 		if incomplete && (c.Condition == ServiceDown || c.Condition == ServiceShrunk || c.Condition == ServiceFlapping) {
 			continue // the missing instances may be registered on a node that cannot be reached
 		}
 		f.Since = cmp.Or(f.Since, s.pendingSince[c], now)
-		if firing[c] != nil || counts[c.Condition] >= maxFiring {
+		if firing[c] != nil || counts[c.Condition] >= maxFiringAlarms {
 			continue
 		}
 		if s.pendingSince[c] = f.Since; age(f.Since) < conditionOf(c.Condition).For {
@@ -46,8 +46,8 @@ func (s *Service) evaluate(w *observation) {
 				e.Owner, e.Team = s.o.Owner(c.serviceKey())
 			}
 		})
-		if counts[c.Condition]++; counts[c.Condition] == maxFiring {
-			s.o.Log.Warn("firing alarm limit reached; new alarms are delayed until others end", "condition", c.Condition, "count", maxFiring)
+		if counts[c.Condition]++; counts[c.Condition] == maxFiringAlarms {
+			s.o.Log.Warn("firing alarm limit reached; new alarms are delayed until others end", "condition", c.Condition, "count", maxFiringAlarms)
 		}
 	}
 }
@@ -79,16 +79,16 @@ func (s *Service) firingByCause() map[Cause]*entry {
 func markDropped(e *entry) { e.State, e.Ended, e.Told = Dropped, time.Now().UnixMilli(), nil }
 
 // updateFiring updates or ends a firing alarm. The caller must hold s.mu.
-func (s *Service) updateFiring(e *entry, w *observation) {
+func (s *Service) updateFiring(e *entry, obs *observation) {
 	since := cmp.Or(s.absentSince[e.Cause], time.Now().UnixMilli())
 	delete(s.absentSince, e.Cause)
-	if f, ok := w.findings[e.Cause]; ok {
+	if f, ok := obs.findings[e.Cause]; ok {
 		if f.Facts != e.Facts {
 			s.ledger.edit(e, func(e *entry) { e.Facts = f.Facts })
 		}
 		return
 	}
-	switch state := s.stateWithoutFinding(e, w); {
+	switch state := s.stateWithoutFinding(e, obs); {
 	case e.Subject.Kind == subjectChangeRequest, e.Condition == RolloutStopped: // a user has decided, so there is no recovery to report
 		s.ledger.edit(e, func(e *entry) { e.State, e.Ended, e.Told = Resolved, since, nil })
 	case state == Dropped:
@@ -104,8 +104,8 @@ func (s *Service) updateFiring(e *entry, w *observation) {
 // stateWithoutFinding returns the next state of a firing alarm that has no current finding. A
 // missing finding does not always mean recovery: the node may be unresponsive, or the service's
 // state unknown.
-func (s *Service) stateWithoutFinding(e *entry, w *observation) string {
-	if e.Subject.Kind == subjectNode && e.Condition != NodeLagging && slices.Contains(w.unresponsive, e.Subject.Name) {
+func (s *Service) stateWithoutFinding(e *entry, obs *observation) string {
+	if e.Subject.Kind == subjectNode && e.Condition != NodeLagging && slices.Contains(obs.unresponsive, e.Subject.Name) {
 		return Firing
 	}
 	if e.Subject.Kind != subjectService || e.Condition == PlanHeld {

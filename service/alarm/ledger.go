@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	maxFiring      = 5000 // limit on firing alarms per condition
-	maxEnded       = 500
-	maxUndelivered = 2 * maxFiring // limit on ended alarms whose notification is still pending
+	maxFiringAlarms = 5000 // limit on firing alarms per condition
+	maxEndedAlarms  = 500
+	maxUndelivered  = 2 * maxFiringAlarms // limit on ended alarms whose notification is still pending
 	// retryWindow is how long the notification for an ended alarm is retried.
 	retryWindow = 24 * time.Hour
 )
@@ -38,11 +38,11 @@ func (e *entry) isDone() bool {
 	return e.State != Firing && (len(e.Told) == 0 || age(e.Ended) > retryWindow)
 }
 
-// digest holds the sum of the entry checksums in each bucket, so that nodes exchange only the
+// ledgerDigest holds the sum of the entry checksums in each bucket, so that nodes exchange only the
 // buckets that differ.
-type digest [16]int64
+type ledgerDigest [16]int64
 
-func (e *entry) bucket() int { return int(e.ID[0]) % len(digest{}) }
+func (e *entry) bucket() int { return int(e.ID[0]) % len(ledgerDigest{}) }
 
 // checksum returns the entry's contribution to the ledger digest. It covers the ID as well as the
 // version, because two nodes can give different alarms the same version.
@@ -51,12 +51,12 @@ func (e *entry) checksum() int64 { return e.Version + int64(crc32.ChecksumIEEE([
 // ledger is the replicated alarm state: a state-based CRDT of entries keyed by random ID.
 // Service.mu guards it.
 type ledger struct {
-	all      map[string]*entry
-	active   map[string]*entry // entries that are firing or awaiting delivery
-	digest   digest
-	changed  []*entry          // local edits that have not been broadcast
-	unsaved  map[string]*entry // changes since the last save; nil marks a removal
-	onChange func()            // may be nil; see OnChange
+	all              map[string]*entry
+	active           map[string]*entry // entries that are firing or awaiting delivery
+	digest           ledgerDigest
+	pendingBroadcast []*entry          // local edits that have not been broadcast
+	unsaved          map[string]*entry // changes since the last save; nil marks a removal
+	onChange         func()            // may be nil; see OnChange
 }
 
 func (l *ledger) merge(entries ...*entry) {
@@ -93,10 +93,10 @@ func (l *ledger) edit(e *entry, change func(*entry)) {
 	maps.Copy(next.Told, e.Told)
 	change(next)
 	l.merge(next)
-	l.changed = append(l.changed, next)
+	l.pendingBroadcast = append(l.pendingBroadcast, next)
 }
 
-func (l *ledger) differingEntries(other digest) (out []*entry) {
+func (l *ledger) differingEntries(other ledgerDigest) (out []*entry) {
 	if other == l.digest {
 		return nil
 	}
@@ -112,8 +112,8 @@ func (l *ledger) differingEntries(other digest) (out []*entry) {
 // alarms.
 func (l *ledger) trim() {
 	maps.DeleteFunc(l.active, func(_ string, e *entry) bool { return e.isDone() })
-	if len(l.all)-len(l.active) > maxEnded {
-		l.keepLast(maxEnded, func(e *entry) bool { return l.active[e.ID] == nil })
+	if len(l.all)-len(l.active) > maxEndedAlarms {
+		l.keepLast(maxEndedAlarms, func(e *entry) bool { return l.active[e.ID] == nil })
 	}
 	if len(l.active) > maxUndelivered {
 		l.keepLast(maxUndelivered, func(e *entry) bool { return l.active[e.ID] != nil && e.State != Firing })
@@ -162,12 +162,12 @@ func (s *Service) save(file *notes.File) {
 	}
 }
 
-func (s *Service) fileEntries(all bool) iter.Seq2[string, any] {
+func (s *Service) fileEntries(includeUnchanged bool) iter.Seq2[string, any] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	entries, out := s.ledger.unsaved, map[string]any{}
 	s.ledger.unsaved = map[string]*entry{}
-	if all {
+	if includeUnchanged {
 		entries = s.ledger.all
 	}
 	for id, e := range entries {

@@ -9,7 +9,7 @@ import (
 // A receiver that is unreachable for a day must not make the ledger grow with every ended alarm.
 func TestLedgerIsBounded(t *testing.T) {
 	l := ledger{all: map[string]*entry{}, active: map[string]*entry{}, unsaved: map[string]*entry{}}
-	const each = 3 * maxFiring
+	const each = 3 * maxFiringAlarms
 	now := time.Now().UnixMilli()
 	for i := range int64(each) {
 		id := strconv.FormatInt(i, 10)
@@ -18,7 +18,7 @@ func TestLedgerIsBounded(t *testing.T) {
 	}
 	l.merge(&entry{Alarm: Alarm{ID: "fires", State: Firing}, Version: 1})
 	l.trim()
-	if want := 1 + maxEnded + maxUndelivered; len(l.all) != want || l.all["fires"] == nil || l.all["untold0"] == nil || l.all["told0"] == nil {
+	if want := 1 + maxEndedAlarms + maxUndelivered; len(l.all) != want || l.all["fires"] == nil || l.all["untold0"] == nil || l.all["told0"] == nil {
 		t.Errorf("%d alarms are kept, want %d: the one that fires, and those that ended last", len(l.all), want)
 	}
 }

@@ -15,8 +15,8 @@ import (
 // localizer formats alarm text in a language: Chinese for "zh", and English otherwise.
 type localizer string
 
-func (w localizer) choose(english, chinese string) string {
-	return Words{english, chinese}.In(string(w))
+func (l localizer) choose(english, chinese string) string {
+	return Words{english, chinese}.In(string(l))
 }
 
 // oneLine truncates text and replaces nonprintable characters, so that a name chosen by a client
@@ -47,59 +47,59 @@ func (c *Cause) displayName() string {
 
 // Parameters returns the finding's template parameters in the given language.
 func (f *Finding) Parameters(language string) map[string]string {
-	all := map[string]string{"name": f.displayName()}
+	params := map[string]string{"name": f.displayName()}
 	switch f.Condition { // these conditions derive parameters from the subject or Facts
 	case ServiceDown:
-		all["serviceArgs"] = serviceArgs(f.Subject)
+		params["serviceArgs"] = serviceArgs(f.Subject)
 	case ServiceShrunk, ConfigBehind:
-		all["count"], all["usual"] = strconv.FormatInt(f.Count, 10), strconv.FormatInt(f.Usual, 10)
+		params["count"], params["usual"] = strconv.FormatInt(f.Count, 10), strconv.FormatInt(f.Usual, 10)
 	case NodeLagging:
-		all["lag"] = localizer(language).describeLag(f.Detail)
+		params["lag"] = localizer(language).describeLag(f.Detail)
 	case CertificateExpiring:
-		all["file"], all["until"] = strconv.Quote(oneLine(f.Detail)), formatTime(f.Expires)
+		params["file"], params["until"] = strconv.Quote(oneLine(f.Detail)), formatTime(f.Expires)
 	}
 	if f.Subject.Kind == subjectNode {
-		all["node"] = all["name"]
+		params["node"] = params["name"]
 	}
 	more, _ := url.ParseQuery(f.Params) // malformed parameters are skipped
 	for name := range more {
-		all[name] = oneLine(more.Get(name))
+		params[name] = oneLine(more.Get(name))
 	}
 	if f.Condition == ServiceShrunk {
-		all["threshold"] = localizer(language).threshold(all["atMost"], all["below"])
+		params["threshold"] = localizer(language).threshold(params["atMost"], params["below"])
 	}
 	if f.Condition == RolloutStopped {
-		all["stop"], all["reason"] = localizer(language).guardAction(all["stop"]), localizer(language).guardReason(all["reason"])
+		params["stop"], params["reason"] = localizer(language).guardAction(params["stop"]), localizer(language).guardReason(params["reason"])
 	}
-	return all
+	return params
 }
 
-func (w localizer) guardAction(action string) string {
+func (l localizer) guardAction(action string) string {
 	if action == "hold" {
-		return w.choose("paused", "暂停")
+		return l.choose("paused", "暂停")
 	}
-	return w.choose("rolled back", "回滚")
+	return l.choose("rolled back", "回滚")
 }
 
 // guardReason describes why a rollout guard intervened. The reason is "unhealthy" or the ID of an
 // alarm condition.
-func (w localizer) guardReason(reason string) string {
+func (l localizer) guardReason(reason string) string {
 	if reason == "unhealthy" {
-		return w.choose("the new version's instances were unhealthy or gone", "新版本的实例不健康或已下线")
+		return l.choose("the new version's instances were unhealthy or gone", "新版本的实例不健康或已下线")
 	}
-	return fmt.Sprintf(w.choose("the alarm \"%s\" fired", "触发了“%s”告警"), conditionOf(reason).Title.In(string(w)))
+	return fmt.Sprintf(l.choose("the alarm \"%s\" fired", "触发了“%s”告警"), conditionOf(reason).Title.In(string(l)))
 }
 
 // threshold describes the ServiceShrunk threshold. It returns "" for a finding from an earlier
 // release, which has neither percentage.
-func (w localizer) threshold(atMost, below string) string {
+func (l localizer) threshold(atMost, below string) string {
 	switch {
 	case atMost == "50":
-		return w.choose(" (threshold: half or less)", "（阈值：一半及以下）")
+		return l.choose(" (threshold: half or less)", "（阈值：一半及以下）")
 	case atMost != "":
-		return fmt.Sprintf(w.choose(" (threshold: %s%% or less)", "（阈值：%s%% 及以下）"), atMost)
+		return fmt.Sprintf(l.choose(" (threshold: %s%% or less)", "（阈值：%s%% 及以下）"), atMost)
 	case below != "":
-		return fmt.Sprintf(w.choose(" (threshold: less than %s%%)", "（阈值：低于 %s%%）"), below)
+		return fmt.Sprintf(l.choose(" (threshold: less than %s%%)", "（阈值：低于 %s%%）"), below)
 	default:
 		return ""
 	}
@@ -133,11 +133,11 @@ func Fill(text string, params map[string]string) string {
 	return strings.NewReplacer(pairs...).Replace(text)
 }
 
-func (w localizer) view(a *Alarm) View {
-	c, language := conditionOf(a.Condition), string(w)
+func (l localizer) view(a *Alarm) View {
+	c, language := conditionOf(a.Condition), string(l)
 	text, params := c.Text.In(language), a.Parameters(language)
 	if params["node"] != "" && !strings.Contains(text, "{name}") {
-		text += w.choose(" (node {name})", "（节点 {name}）")
+		text += l.choose(" (node {name})", "（节点 {name}）")
 	}
 	title := c.Title
 	if a.Condition == NodeLagging && a.Detail == lagUnreachable {
@@ -146,26 +146,26 @@ func (w localizer) view(a *Alarm) View {
 	return View{Alarm: *a, Title: title.In(language), Severity: c.Severity, Summary: Fill(text, params), Advice: Fill(c.Cure.In(language), params)}
 }
 
-func (w localizer) describeLag(kind string) string {
+func (l localizer) describeLag(kind string) string {
 	switch kind {
 	case lagUnreachable:
-		return w.choose("is unreachable", "不可达")
+		return l.choose("is unreachable", "不可达")
 	case lagLog:
-		return w.choose("is behind on the Raft log", "的 Raft 日志落后")
+		return l.choose("is behind on the Raft log", "的 Raft 日志落后")
 	default:
-		return w.choose("is missing instances that are registered on other nodes", "尚未同步其他节点的实例")
+		return l.choose("is missing instances that are registered on other nodes", "尚未同步其他节点的实例")
 	}
 }
 
 func formatTime(at int64) string { return time.UnixMilli(at).UTC().Format("2006-01-02 15:04 UTC") }
 
-func (w localizer) formatLine(v *View) string {
+func (l localizer) formatLine(v *View) string {
 	if v.State != Firing {
-		return fmt.Sprintf(w.choose("Resolved after %s: %s\n", "已恢复（持续 %s）：%s\n"), time.Duration((v.Ended-v.Since)/1000)*time.Second, v.Summary)
+		return fmt.Sprintf(l.choose("Resolved after %s: %s\n", "已恢复（持续 %s）：%s\n"), time.Duration((v.Ended-v.Since)/1000)*time.Second, v.Summary)
 	}
-	line := v.Summary + w.choose(", since ", "，始于 ") + formatTime(v.Since)
-	if who := strings.Trim(v.Owner+", "+v.Team, ", "); who != "" {
-		line += " (" + oneLine(who) + ")"
+	line := v.Summary + l.choose(", since ", "，始于 ") + formatTime(v.Since)
+	if owners := strings.Trim(v.Owner+", "+v.Team, ", "); owners != "" {
+		line += " (" + oneLine(owners) + ")"
 	}
 	if v.Link != "" {
 		line += "\n" + v.Link
@@ -174,7 +174,7 @@ func (w localizer) formatLine(v *View) string {
 }
 
 // title returns a notification's title. It counts pending approvals separately from problems.
-func (w localizer) title(all []View) string {
+func (l localizer) title(all []View) string {
 	var firing, resolved, waiting int
 	for i := range all {
 		switch {
@@ -188,39 +188,39 @@ func (w localizer) title(all []View) string {
 	}
 	var parts []string
 	if firing+resolved > 0 {
-		parts = append(parts, fmt.Sprintf(w.choose("%d firing, %d resolved", "%d 条告警，%d 条恢复"), firing, resolved))
+		parts = append(parts, fmt.Sprintf(l.choose("%d firing, %d resolved", "%d 条告警，%d 条恢复"), firing, resolved))
 	}
 	if waiting > 0 {
-		parts = append(parts, fmt.Sprintf(w.choose("%d waiting for approval", "%d 个变更申请待审批"), waiting))
+		parts = append(parts, fmt.Sprintf(l.choose("%d waiting for approval", "%d 个变更申请待审批"), waiting))
 	}
-	return "[Pharos] " + strings.Join(parts, w.choose(", ", "，"))
+	return "[Pharos] " + strings.Join(parts, l.choose(", ", "，"))
 }
 
 // groupAdvice returns an alarm's advice with a placeholder for the service name, so that a
 // notification need not repeat the advice for each service.
-func (w localizer) groupAdvice(v *View) string {
+func (l localizer) groupAdvice(v *View) string {
 	if v.Condition != ServiceDown {
 		return v.Advice
 	}
-	return Fill(conditionOf(v.Condition).Cure.In(string(w)), map[string]string{"serviceArgs": placeholderServiceArgs})
+	return Fill(conditionOf(v.Condition).Cure.In(string(l)), map[string]string{"serviceArgs": placeholderServiceArgs})
 }
 
 // message builds a notification of at most limit bytes from sorted alarms. Consecutive alarms with
 // the same advice share one line of advice.
-func (w localizer) message(due []*entry, node, console string, minority bool, limit int) notify.Message {
+func (l localizer) message(due []*entry, node, console string, minority bool, limit int) notify.Message {
 	const reserve = 50 // bytes for the line that counts omitted alarms
-	footer := w.choose("Sent by ", "发送节点：") + node
+	footer := l.choose("Sent by ", "发送节点：") + node
 	if minority {
-		footer += w.choose(", which cannot reach a quorum, so its instance data may be incomplete", "（该节点无法连接多数派，实例数据可能不完整）")
+		footer += l.choose(", which cannot reach a quorum, so its instance data may be incomplete", "（该节点无法连接多数派，实例数据可能不完整）")
 	}
 	var text strings.Builder
 	views, more, advice := make([]View, len(due)), 0, ""
 	for i, e := range due {
-		views[i] = w.view(&e.Alarm)
+		views[i] = l.view(&e.Alarm)
 		views[i].Link = e.link(console)
-		line, next := w.formatLine(&views[i]), ""
+		line, next := l.formatLine(&views[i]), ""
 		if e.State == Firing {
-			next = "→ " + w.groupAdvice(&views[i]) + "\n"
+			next = "→ " + l.groupAdvice(&views[i]) + "\n"
 		}
 		if next != advice {
 			line = advice + line
@@ -234,7 +234,7 @@ func (w localizer) message(due []*entry, node, console string, minority bool, li
 	}
 	text.WriteString(advice)
 	if more > 0 {
-		fmt.Fprintf(&text, w.choose("%d more alarms are listed in the console\n", "另有 %d 条，见控制台\n"), more)
+		fmt.Fprintf(&text, l.choose("%d more alarms are listed in the console\n", "另有 %d 条，见控制台\n"), more)
 	}
-	return notify.Message{Title: w.title(views), Text: text.String() + footer, Alarms: views}
+	return notify.Message{Title: l.title(views), Text: text.String() + footer, Alarms: views}
 }

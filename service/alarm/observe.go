@@ -11,9 +11,9 @@ import (
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
-// maxQueue is the number of instance changes queued for a node above which the node counts as
+// maxDistroQueue is the number of instance changes queued for a node above which the node counts as
 // lagging.
-const maxQueue = 1000
+const maxDistroQueue = 1000
 
 // Values of Facts.Detail for NodeLagging.
 const (
@@ -27,11 +27,11 @@ const (
 type findings map[Cause]Finding
 
 // add stores f. If its cause is already present, add sums the counts and retains the earlier start.
-func (all findings) add(f Finding) {
-	if old, ok := all[f.Cause]; ok {
+func (m findings) add(f Finding) {
+	if old, ok := m[f.Cause]; ok {
 		f.Count, f.Since = f.Count+old.Count, min(f.Since, old.Since)
 	}
-	all[f.Cause] = f
+	m[f.Cause] = f
 }
 
 func nodeFinding(condition, address string, facts Facts) Finding {
@@ -72,10 +72,10 @@ func (s *Service) certificateFindings() []Finding {
 
 // Watch adds a source of findings. It is polled every few seconds, so it must be cheap. Findings
 // with the same cause are merged across nodes. Call Watch before Run.
-func (s *Service) Watch(source func() []Finding) { s.sources = append(s.sources, source) }
+func (s *Service) Watch(source func() []Finding) { s.findingSources = append(s.findingSources, source) }
 
 func (s *Service) watchedFindings() (all []Finding) {
-	for _, source := range s.sources {
+	for _, source := range s.findingSources {
 		all = append(all, source()...)
 	}
 	for _, r := range s.Receivers() {
@@ -90,27 +90,27 @@ func (s *Service) watchedFindings() (all []Finding) {
 type observation struct {
 	findings
 
-	members, down int
-	unresponsive  []string // members that did not respond
+	memberCount, downCount int
+	unresponsive           []string // members that did not respond
 }
 
-func (w *observation) isMinority() bool { return w.down > 0 && 2*w.down >= w.members }
+func (o *observation) isMinority() bool { return o.downCount > 0 && 2*o.downCount >= o.memberCount }
 
-func (s *Service) observe(all map[string]*nodeStatus) *observation {
-	w := &observation{findings: findings{}}
+func (s *Service) observe(statuses map[string]*nodeStatus) *observation {
+	obs := &observation{findings: findings{}}
 	for _, f := range s.availabilityFindings() {
-		w.add(f)
+		obs.add(f)
 	}
-	for _, st := range all {
+	for _, st := range statuses {
 		for _, f := range slices.Concat(st.Findings, st.Watched) {
-			w.add(f)
+			obs.add(f)
 		}
-		w.checkQueues(st.Node.Distro)
+		obs.checkQueues(st.Node.Distro)
 	}
 	if s.o.Members != nil {
-		s.observeNodes(w, all)
+		s.observeNodes(obs, statuses)
 	}
-	return w
+	return obs
 }
 
 func thresholdParams(o sla.Objective) string {
@@ -121,45 +121,45 @@ func thresholdParams(o sla.Objective) string {
 	return kind + "=" + strconv.FormatFloat(o.MinShare, 'f', -1, 64)
 }
 
-func (w *observation) addLag(address, kind string) {
-	w.add(nodeFinding(NodeLagging, address, Facts{Detail: kind}))
+func (o *observation) addLag(address, kind string) {
+	o.add(nodeFinding(NodeLagging, address, Facts{Detail: kind}))
 }
 
-func (w *observation) checkQueues(d *nodes.Distro) {
+func (o *observation) checkQueues(d *nodes.Distro) {
 	if d == nil {
 		return
 	}
 	for _, p := range d.Peers {
-		if p.Queue > maxQueue {
-			w.addLag(p.Address, lagInstances)
+		if p.Queue > maxDistroQueue {
+			o.addLag(p.Address, lagInstances)
 		}
 	}
 }
 
-func (s *Service) observeNodes(w *observation, all map[string]*nodeStatus) {
+func (s *Service) observeNodes(obs *observation, statuses map[string]*nodeStatus) {
 	hasLeader, commit := false, uint64(0)
 	for _, m := range s.o.Members() {
-		w.members++
-		st := all[m.Address]
+		obs.memberCount++
+		st := statuses[m.Address]
 		if st == nil {
-			w.unresponsive = append(w.unresponsive, m.Address)
+			obs.unresponsive = append(obs.unresponsive, m.Address)
 			if isDown(&m) { // a silent node that is not down may run a release without alarms
-				w.down++
-				w.addLag(m.Address, lagUnreachable)
+				obs.downCount++
+				obs.addLag(m.Address, lagUnreachable)
 			}
 			continue
 		}
 		if d := st.Node.Distro; d != nil && !d.Ready {
-			w.addLag(m.Address, lagInstances)
+			obs.addLag(m.Address, lagInstances)
 		}
 		if r := st.Node.Raft; r != nil {
 			hasLeader, commit = hasLeader || knowsLeader(&st.Node), max(commit, r.Commit)
 			if r.Failure != "" || r.Applied < s.lastCommit { // not yet at the previous round's commit index, regardless of the write rate
-				w.addLag(m.Address, lagLog)
+				obs.addLag(m.Address, lagLog)
 			}
 		}
 	}
 	if s.lastCommit = commit; !hasLeader {
-		w.add(nodeFinding(NoLeader, "", Facts{}))
+		obs.add(nodeFinding(NoLeader, "", Facts{}))
 	}
 }

@@ -142,9 +142,9 @@ func (s *Service) Test(ctx context.Context, name string) (Delivery, error) {
 	if r == nil {
 		return Delivery{}, service.Errorf(service.NotFound, "receiver not found")
 	}
-	w := localizer(r.Language)
-	m := w.message(nil, s.o.Peers.Self(), "", false, r.MaxText())
-	m.Title = w.choose("[Pharos] Test message", "[Pharos] 测试消息")
+	l := localizer(r.Language)
+	m := l.message(nil, s.o.Peers.Self(), "", false, r.MaxText())
+	m.Title = l.choose("[Pharos] Test message", "[Pharos] 测试消息")
 	d, _ := s.send(ctx, r, m, true)
 	return d, nil
 }

@@ -47,7 +47,7 @@ func formatDuration(d time.Duration) string {
 
 func reference() string {
 	var index, details strings.Builder
-	fmt.Fprintf(&index, referenceIntro, formatDuration(evaluationInterval), formatDuration(resolveDelay), maxFiring)
+	fmt.Fprintf(&index, referenceIntro, formatDuration(evaluationInterval), formatDuration(resolveDelay), maxFiringAlarms)
 	for _, c := range Table() {
 		fires := "immediately"
 		if c.For > 0 {

@@ -46,7 +46,7 @@ type Options struct {
 	// Incomplete reports whether this node may be missing instances. If it is nil, the node never
 	// is.
 	Incomplete func() bool
-	Owner      func(naming.Key) (owner, team string) // returns the owner and team in a service's catalog entry
+	Owner      func(naming.Key) (owner, team string)   // returns the owner and team in a service's catalog entry
 	Writes     func(role string, r auth.Resource) bool // reports whether role may write r; if nil, only catalog entries assign teams
 	Console    string                                  // console URL for links; "" disables links
 	Send       func(context.Context, *notify.Target, notify.Message) error
@@ -62,12 +62,12 @@ type Options struct {
 
 // Service manages alarms, receivers and silences.
 type Service struct {
-	o         Options
-	receivers *doctable.Table[Receiver]
-	silences  *doctable.Table[Silence]
-	positions *doctable.Table[progress] // change history positions of subscribed receivers
-	sources   []func() []Finding
-	deleted   sync.Map // maps a naming.Key to the time an operator last deleted the service, in Unix ms
+	o               Options
+	receivers       *doctable.Table[Receiver]
+	silences        *doctable.Table[Silence]
+	positions       *doctable.Table[changeProgress] // change history positions of subscribed receivers
+	findingSources  []func() []Finding
+	deletedServices sync.Map // maps a naming.Key to the time an operator last deleted the service, in Unix ms
 
 	// Only the Run goroutine uses the following fields.
 	vacantRounds int             // consecutive rounds without an active node
@@ -75,10 +75,10 @@ type Service struct {
 	pendingSince map[Cause]int64 // when each finding was first seen
 	absentSince  map[Cause]int64 // when the finding of each firing alarm disappeared
 
-	mu         sync.Mutex // guards the following fields; acquire it before other services' locks
-	ledger     ledger
-	active     bool
-	deliveries map[string]Delivery // latest attempt by receiver name
+	mu           sync.Mutex // guards the following fields; acquire it before other services' locks
+	ledger       ledger
+	isActiveNode bool
+	deliveries   map[string]Delivery // latest attempt by receiver name
 	// changeDeliveries holds the latest change notification attempt per receiver. It is separate
 	// from deliveries so that change notifications do not delay alarms.
 	changeDeliveries map[string]Delivery
@@ -104,7 +104,7 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 		return nil, err
 	}
 	// The limit leaves room for the positions of deleted receivers, which the leader removes later.
-	s.positions, err = doctable.Open(ctx, o.Store, doctable.Kind{Name: "receiver position", Plural: "receiver positions", Total: 2 * maxReceivers, Secret: true}, doctable.Hooks[progress]{})
+	s.positions, err = doctable.Open(ctx, o.Store, doctable.Kind{Name: "receiver position", Plural: "receiver positions", Total: 2 * maxReceivers, Secret: true}, doctable.Hooks[changeProgress]{})
 	if err != nil {
 		return nil, err
 	}
@@ -140,12 +140,12 @@ func (s *Service) Run(ctx context.Context) error {
 // statusRequest requests a node's status. The response includes the entries in the buckets that
 // differ from Digest, and the node's findings if Findings is set.
 type statusRequest struct {
-	Digest   digest
+	Digest   ledgerDigest
 	Findings bool
 }
 
 type nodeStatus struct {
-	Ready, Acting bool // Ready: eligible to be the active node; Acting: is the active node
+	Ready, Acting bool                // Ready: eligible to be the active node; Acting: is the active node
 	Node          nodes.State         `json:",omitzero"`
 	Findings      []Finding           `json:",omitempty"` // findings that only this node can detect
 	Watched       []Finding           `json:",omitempty"` // findings from Watch; separate because build 66254ba does not know their conditions
@@ -163,7 +163,7 @@ func (s *Service) localStatus(q statusRequest) *nodeStatus {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	st.Acting, st.Entries, st.Deliveries = s.active, s.ledger.differingEntries(q.Digest), maps.Clone(s.deliveries)
+	st.Acting, st.Entries, st.Deliveries = s.isActiveNode, s.ledger.differingEntries(q.Digest), maps.Clone(s.deliveries)
 	st.ChangeDeliveries = maps.Clone(s.changeDeliveries)
 	return st
 }
@@ -188,18 +188,18 @@ func (s *Service) mergeDeliveries(into, from map[string]Delivery) {
 
 func (s *Service) runRound(ctx context.Context) {
 	s.mu.Lock()
-	q := statusRequest{s.ledger.digest, s.active || s.o.Members == nil}
+	q := statusRequest{s.ledger.digest, s.isActiveNode || s.o.Members == nil}
 	s.mu.Unlock()
-	all := map[string]*nodeStatus{s.o.Peers.Self(): s.localStatus(q)}
+	statuses := map[string]*nodeStatus{s.o.Peers.Self(): s.localStatus(q)}
 	for _, a := range peers.Each[statusRequest, *nodeStatus](ctx, s.o.Peers, rpcStatus, q) {
 		if a.Err == nil {
-			all[a.Address] = a.Value
+			statuses[a.Address] = a.Value
 			s.mergeStatus(a.Value)
 		}
 	}
-	active := s.shouldBeActive(all)
+	active := s.shouldBeActive(statuses)
 	s.mu.Lock()
-	s.active = active
+	s.isActiveNode = active
 	s.mu.Unlock()
 	// A node that has just become active waits one round, in which it would detect another active
 	// node.
@@ -208,18 +208,18 @@ func (s *Service) runRound(ctx context.Context) {
 		clear(s.absentSince)
 		return
 	}
-	w, start := s.observe(all), time.Now()
-	s.evaluate(w)
-	s.deliver(ctx, w.isMinority(), s.upcomingTransitions(start))
+	obs, start := s.observe(statuses), time.Now()
+	s.evaluate(obs)
+	s.deliver(ctx, obs.isMinority(), s.upcomingTransitions(start))
 	s.broadcastChanges(ctx)
 }
 
 // shouldBeActive reports whether this node should be the active node. An active node stays active,
 // so a returning node causes no failover. The lowest address breaks ties.
-func (s *Service) shouldBeActive(all map[string]*nodeStatus) bool {
+func (s *Service) shouldBeActive(statuses map[string]*nodeStatus) bool {
 	self := s.o.Peers.Self()
-	me, hasActive, lowest := all[self], false, true
-	for address, st := range all {
+	me, hasActive, lowest := statuses[self], false, true
+	for address, st := range statuses {
 		hasActive = hasActive || st.Acting
 		if address < self && (st.Acting || st.Ready && !me.Acting) {
 			lowest = false
@@ -235,8 +235,8 @@ func (s *Service) shouldBeActive(all map[string]*nodeStatus) bool {
 // before they poll it.
 func (s *Service) broadcastChanges(ctx context.Context) {
 	s.mu.Lock()
-	changed := s.ledger.changed
-	s.ledger.changed = nil
+	changed := s.ledger.pendingBroadcast
+	s.ledger.pendingBroadcast = nil
 	s.mu.Unlock()
 	if len(changed) > 0 {
 		peers.Each[[]*entry, bool](context.WithoutCancel(ctx), s.o.Peers, rpcLedgerChanged, changed)
@@ -245,11 +245,11 @@ func (s *Service) broadcastChanges(ctx context.Context) {
 
 // List returns the alarms that the viewer may see. If ended is false, it returns the firing alarms, most
 // urgent first. Otherwise it returns the ended alarms, most recent first.
-func (s *Service) List(ended bool, language string, who auth.Viewer) []View {
+func (s *Service) List(ended bool, language string, viewer auth.Viewer) []View {
 	s.mu.Lock()
 	all := slices.Collect(maps.Values(s.ledger.all))
 	s.mu.Unlock()
-	all = slices.DeleteFunc(all, func(e *entry) bool { return (e.State == Firing) == ended || !who.Sees(e.resource()) })
+	all = slices.DeleteFunc(all, func(e *entry) bool { return (e.State == Firing) == ended || !viewer.Sees(e.resource()) })
 	slices.SortFunc(all, func(a, b *entry) int { return cmp.Or(cmp.Compare(b.Ended, a.Ended), compareUrgency(a, b)) })
 	out, silenced := make([]View, len(all)), s.Silencer()
 	for i, e := range all {

@@ -21,26 +21,26 @@ type Silence struct {
 	Namespace string `json:"namespaceId,omitempty"`
 	Group     string `json:"groupName,omitempty"`
 	Name      string `json:"name,omitempty"` // may contain the wildcard *
-	Until     int64  `json:"until"` // expiry time in Unix ms
+	Until     int64  `json:"until"`          // expiry time in Unix ms
 	Comment   string `json:"comment,omitempty"`
 	Author    string `json:"author,omitempty"`
 }
 
-func (x *Silence) isExpired() bool { return age(x.Until) >= 0 }
+func (s *Silence) isExpired() bool { return age(s.Until) >= 0 }
 
-func (x *Silence) matches(c *Cause) bool {
+func (s *Silence) matches(c *Cause) bool {
 	is := func(want, have string) bool { return want == "" || want == have }
-	return is(x.Condition, c.Condition) && is(x.Namespace, c.Subject.Namespace) && is(x.Group, c.Subject.Group) &&
-		(is(x.Name, c.Subject.Name) || strings.Contains(x.Name, "*") && service.SearchFor(x.Name).Match(c.Subject.Name))
+	return is(s.Condition, c.Condition) && is(s.Namespace, c.Subject.Namespace) && is(s.Group, c.Subject.Group) &&
+		(is(s.Name, c.Subject.Name) || strings.Contains(s.Name, "*") && service.SearchFor(s.Name).Match(c.Subject.Name))
 }
 
 // Allows returns nil if the viewer may view, create or end the silence. That requires ownership of its
 // namespace, or an administrator if it covers all namespaces.
-func (x *Silence) Allows(who auth.Viewer) error {
-	if x.Namespace == "" && !who.Admin() {
+func (s *Silence) Allows(viewer auth.Viewer) error {
+	if s.Namespace == "" && !viewer.Admin() {
 		return service.Errorf(service.Forbidden, "only an administrator can silence alarms in all namespaces; specify a namespace that you own")
 	}
-	return who.MustOwn(x.Namespace)
+	return viewer.MustOwn(s.Namespace)
 }
 
 // Silences returns the active silences, sorted by expiry.
@@ -87,9 +87,9 @@ func (s *Service) RemoveSilence(ctx context.Context, id string) error {
 }
 
 // EndSilence is like RemoveSilence, but reports a silence that the viewer may not manage as not found.
-func (s *Service) EndSilence(ctx context.Context, who auth.Viewer, id string) error {
+func (s *Service) EndSilence(ctx context.Context, viewer auth.Viewer, id string) error {
 	return s.silences.Update(ctx, id, func(x *Silence) (none *Silence, _ error) {
-		if x == nil || x.Allows(who) != nil {
+		if x == nil || x.Allows(viewer) != nil {
 			return x, service.Errorf(service.NotFound, "silence not found")
 		}
 		return none, nil

@@ -35,8 +35,8 @@ type ChangeBatch struct {
 
 // SubscriptionUpdate changes what a receiver subscribes to. A nil field keeps its stored value.
 type SubscriptionUpdate struct {
-	Changes *[]string // see ChangeKinds; an empty list unsubscribes
-	Alarms  *bool // whether the receiver gets alarms
+	Changes *[]string   // see ChangeKinds; an empty list unsubscribes
+	Alarms  *bool       // whether the receiver gets alarms
 	By      auth.Viewer // the user who makes the change
 }
 
@@ -57,26 +57,26 @@ func (u *SubscriptionUpdate) startPosition(ctx context.Context, source ChangeSou
 
 // apply sets the subscription fields of updated, the receiver that replaces stored. For a new
 // receiver, stored is nil.
-func (u *SubscriptionUpdate) apply(next, old *Receiver, start json.RawMessage) error {
-	if old == nil {
-		old = &Receiver{}
+func (u *SubscriptionUpdate) apply(updated, stored *Receiver, start json.RawMessage) error {
+	if stored == nil {
+		stored = &Receiver{}
 	}
-	next.Changes, next.ChangesStart, next.NoAlarms = old.Changes, old.ChangesStart, old.NoAlarms
+	updated.Changes, updated.ChangesStart, updated.NoAlarms = stored.Changes, stored.ChangesStart, stored.NoAlarms
 	if u.Changes != nil {
-		next.Changes = slices.DeleteFunc(ChangeKinds(), func(kind string) bool { return !slices.Contains(*u.Changes, kind) })
+		updated.Changes = slices.DeleteFunc(ChangeKinds(), func(kind string) bool { return !slices.Contains(*u.Changes, kind) })
 	}
 	if u.Alarms != nil {
-		next.NoAlarms = !*u.Alarms
+		updated.NoAlarms = !*u.Alarms
 	}
-	switch subscribed := len(next.Changes) > 0; {
-	case !subscribed && next.NoAlarms:
+	switch subscribed := len(updated.Changes) > 0; {
+	case !subscribed && updated.NoAlarms:
 		return service.Errorf(service.BadParam, "the receiver would get neither alarms nor changes; enable alarms, or subscribe to a kind of change")
 	case !subscribed:
-		next.Changes, next.ChangesStart = nil, nil
+		updated.Changes, updated.ChangesStart = nil, nil
 	case !u.By.Admin(): // any edit, such as a new URL or filter, could reveal changes to the caller
 		return service.Errorf(service.Forbidden, "only an administrator can save a receiver that subscribes to changes, because its notifications reveal the change history")
-	case len(old.Changes) == 0:
-		next.ChangesStart = start
+	case len(stored.Changes) == 0:
+		updated.ChangesStart = start
 	}
 	return nil
 }

@@ -54,14 +54,14 @@ func (a Availability) troubled() map[naming.Key]sla.Status {
 // Missed returns the vanished services: those that are down and that the registry has removed as
 // empty. That is the usual outage, because the instances of SDKs disappear instead of becoming
 // unhealthy.
-func (a Availability) Missed(_ context.Context, n *naming.Service, who auth.Viewer, f *ServiceFilter) []*naming.View {
-	return viewsOf(n, removedServices(n, who, f, a.troubled()))
+func (a Availability) Missed(_ context.Context, n *naming.Service, viewer auth.Viewer, f *ServiceFilter) []*naming.View {
+	return viewsOf(n, removedServices(n, viewer, f, a.troubled()))
 }
 
-func removedServices(n *naming.Service, who auth.Viewer, f *ServiceFilter, troubled map[naming.Key]sla.Status) (removed []*naming.Brief) {
+func removedServices(n *naming.Service, viewer auth.Viewer, f *ServiceFilter, troubled map[naming.Key]sla.Status) (removed []*naming.Brief) {
 	for k, st := range troubled {
 		b := n.Brief(k)
-		if st.State == sla.Down && !b.Exists && f.matchesKey(k) && who.Sees(k.Resource()) && (f.State == sla.Down || f.matchesAttributes(b)) {
+		if st.State == sla.Down && !b.Exists && f.matchesKey(k) && viewer.Sees(k.Resource()) && (f.State == sla.Down || f.matchesAttributes(b)) {
 			removed = append(removed, b)
 		}
 	}

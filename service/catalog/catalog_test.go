@@ -35,21 +35,21 @@ func TestFindConfigs(t *testing.T) {
 			servicetest.Must(t, n.Config.Publish(t.Context(), p))
 		}
 		c.Nodes[1].Listen(a, "10.1.0.1")
-		find := func(who auth.Viewer, f catalog.ConfigFilter, column string) []config.Found {
-			found, err := catalog.Configs{Config: n.Config, Listeners: n.Listeners}.FindIn(t.Context(), who, c.Masker.Viewer(who.Allows, false), &f, "dev")
+		find := func(viewer auth.Viewer, f catalog.ConfigFilter, column string) []config.Found {
+			found, err := catalog.Configs{Config: n.Config, Listeners: n.Listeners}.FindIn(t.Context(), viewer, c.Masker.Viewer(viewer.Allows, false), &f, "dev")
 			servicetest.Must(t, err)
 			slices.SortFunc(found, catalog.CompareConfigs(column, listeners.Counts{}))
 			return found
 		}
 		for name, x := range map[string]struct {
-			who          auth.Viewer
+			viewer       auth.Viewer
 			filter       catalog.ConfigFilter
 			column, want string
 		}{
 			"all":         {want: "a, b"},
 			"by size":     {column: "size", want: "b, a"},
 			"by type":     {column: "type", want: "b, a"},
-			"permissions": {who: c.User("r", "dev:G:config/b"), want: "b"},
+			"permissions": {viewer: c.User("r", "dev:G:config/b"), want: "b"},
 			"any field":   {filter: catalog.ConfigFilter{Any: service.SearchFor("bill")}, want: "b"},
 			"application": {filter: catalog.ConfigFilter{App: service.SearchFor("s*p")}, want: "a"},
 			"any type":    {filter: catalog.ConfigFilter{Types: []string{"json", "yaml"}}, want: "a"},
@@ -59,9 +59,9 @@ func TestFindConfigs(t *testing.T) {
 			"listened":    {filter: catalog.ConfigFilter{State: catalog.ConfigListened}, want: "a, b"},
 			"behind":      {filter: catalog.ConfigFilter{State: catalog.ConfigBehind}, want: "b"},
 			"content":     {filter: catalog.ConfigFilter{Content: []byte("hunter")}, want: "a, b"},
-			"a secret":    {who: c.User("r", "dev:*:*"), filter: catalog.ConfigFilter{Content: []byte("hunter")}, want: "b"},
+			"a secret":    {viewer: c.User("r", "dev:*:*"), filter: catalog.ConfigFilter{Content: []byte("hunter")}, want: "b"},
 		} {
-			servicetest.Equal(t, name, servicetest.Join(find(x.who, x.filter, x.column), func(f config.Found) string { return f.Key.DataID }), x.want)
+			servicetest.Equal(t, name, servicetest.Join(find(x.viewer, x.filter, x.column), func(f config.Found) string { return f.Key.DataID }), x.want)
 		}
 		servicetest.Equal(t, "facets", catalog.Facets(find(all, catalog.ConfigFilter{}, ""))["tags"], []catalog.Facet{{Value: "y", Count: 2}, {Value: "x", Count: 1}})
 	})
@@ -82,12 +82,12 @@ func TestCompareNamespaces(t *testing.T) {
 		}
 		what := catalog.Comparing{Left: "dev", Right: "prod", To: 10, States: []string{catalog.Different, catalog.OnlyLeft, catalog.OnlyRight}}
 		servicetest.Must(t, what.Check())
-		for want, who := range map[string]auth.Viewer{
+		for want, viewer := range map[string]auth.Viewer{
 			"d.yaml +[new] -[old] ~[password port], b left, c right": {},
 			"d.yaml +[new] -[old] ~[port], b left, c right":          c.User("r", "dev:*:*", "dev:*:reveal/*", "prod:*:*"),
 			"a left, b left, d.yaml left":                            c.User("r", "dev:*:*"),
 		} {
-			got, err := catalog.Configs{Config: n.Config, Listeners: n.Listeners}.Compare(t.Context(), who, c.Masker.Viewer(who.Allows, false), &what)
+			got, err := catalog.Configs{Config: n.Config, Listeners: n.Listeners}.Compare(t.Context(), viewer, c.Masker.Viewer(viewer.Allows, false), &what)
 			servicetest.Must(t, err)
 			servicetest.Equal(t, "pairs", servicetest.Join(got.Pairs, func(p *catalog.Pair) string {
 				if p.KeyChanges == nil {
@@ -114,12 +114,12 @@ func TestServiceAndInstanceFilters(t *testing.T) {
 		prod := c.User("r", "prod:*:*")
 		for _, x := range []struct {
 			filter       catalog.InstanceFilter
-			who          auth.Viewer
+			viewer       auth.Viewer
 			column, want string
 		}{
 			{filter: catalog.InstanceFilter{Namespace: "dev"}, want: "h1, h10, h2"},
 			{filter: catalog.InstanceFilter{All: true}, column: "weight", want: "h10, h2, h3, h1"},
-			{filter: catalog.InstanceFilter{All: true}, who: prod, want: "h3"},
+			{filter: catalog.InstanceFilter{All: true}, viewer: prod, want: "h3"},
 			{filter: catalog.InstanceFilter{All: true, Health: "unhealthy"}, want: "h10, h2"},
 			{filter: catalog.InstanceFilter{All: true, Enabled: "false"}, want: "h3"},
 			{filter: catalog.InstanceFilter{All: true, Host: "h1"}, want: "h1"},
@@ -128,24 +128,24 @@ func TestServiceAndInstanceFilters(t *testing.T) {
 			{filter: catalog.InstanceFilter{All: true, Metadata: "zone"}, want: "h1"},
 			{filter: catalog.InstanceFilter{All: true, Metadata: "zone=b"}},
 		} {
-			got := catalog.Instances(n.Naming, x.who, &x.filter)
+			got := catalog.Instances(n.Naming, x.viewer, &x.filter)
 			slices.SortFunc(got, catalog.CompareInstances(x.column))
 			servicetest.Equal(t, fmt.Sprintf("%+v", x.filter), servicetest.Join(got, func(p naming.Placed) string { return p.Shown.IP }), x.want)
 		}
 		for _, x := range []struct {
 			filter       catalog.ServiceFilter
-			who          auth.Viewer
+			viewer       auth.Viewer
 			column, want string
 		}{
 			{filter: catalog.ServiceFilter{Namespace: "dev"}, column: "instances", want: "new, mail, cart"},
-			{filter: catalog.ServiceFilter{All: true}, who: prod, want: "pay"},
+			{filter: catalog.ServiceFilter{All: true}, viewer: prod, want: "pay"},
 			{filter: catalog.ServiceFilter{All: true, Kind: catalog.Persistent}, want: "new"},
 			{filter: catalog.ServiceFilter{All: true, State: "unhealthy"}, want: "cart, mail"},
 			{filter: catalog.ServiceFilter{All: true, State: "down"}, want: "mail"},
 			{filter: catalog.ServiceFilter{All: true, State: "offline"}, want: "pay"},
 			{filter: catalog.ServiceFilter{All: true, State: "empty"}, want: "new"},
 		} {
-			got := catalog.Services(n.Naming, x.who, &x.filter)
+			got := catalog.Services(n.Naming, x.viewer, &x.filter)
 			slices.SortFunc(got, catalog.CompareServices(n.Naming, x.column))
 			servicetest.Equal(t, fmt.Sprintf("%+v", x.filter), servicetest.Join(got, func(v *naming.View) string { return v.Key.Service }), x.want)
 		}
@@ -156,17 +156,17 @@ func TestSearchAndCompareIncludeCanaryVersions(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 1)
-		n, who, k := c.Nodes[0], auth.Viewer{}, servicetest.Config("prod", "a")
-		all, secrets := catalog.Configs{Config: n.Config, Listeners: n.Listeners}, c.Masker.Viewer(who.Allows, false)
+		n, viewer, k := c.Nodes[0], auth.Viewer{}, servicetest.Config("prod", "a")
+		all, secrets := catalog.Configs{Config: n.Config, Listeners: n.Listeners}, c.Masker.Viewer(viewer.Allows, false)
 		n.Publish(servicetest.Config("dev", "a"), "host: new")
 		n.Publish(k, "host: new")
 		servicetest.Must(t, n.Config.Publish(t.Context(), config.Publish{Key: k, Content: "host: old", Tag: "blue"}))
 		for _, text := range []string{"old", "host"} {
-			found, err := all.FindIn(t.Context(), who, secrets, &catalog.ConfigFilter{Content: []byte(text)}, "prod")
+			found, err := all.FindIn(t.Context(), viewer, secrets, &catalog.ConfigFilter{Content: []byte(text)}, "prod")
 			servicetest.Must(t, err)
 			servicetest.Equal(t, text, len(found), 1)
 		}
-		got, err := all.Compare(t.Context(), who, secrets, &catalog.Comparing{Left: "dev", Right: "prod", To: 10, States: []string{catalog.Different}})
+		got, err := all.Compare(t.Context(), viewer, secrets, &catalog.Comparing{Left: "dev", Right: "prod", To: 10, States: []string{catalog.Different}})
 		servicetest.Must(t, err)
 		servicetest.Equal(t, "different", servicetest.Join(got.Pairs, func(p *catalog.Pair) string { return p.Left.Gray + "|" + p.Right.Gray }), "|tag_blue")
 	})

@@ -19,9 +19,9 @@ import (
 // Comparison limits: configs per namespace, bytes parsed per response, and keys listed per config
 // in each of the added, removed and changed lists.
 const (
-	maxCompared      = 100_000
-	maxComparedBytes = 8 << 20
-	maxKeysListed    = 50
+	maxComparedConfigs = 100_000
+	maxComparedBytes   = 8 << 20
+	maxKeysListed      = 50
 )
 
 // States of a config name in a comparison of two namespaces.
@@ -32,10 +32,10 @@ const (
 	Same      = "same"
 )
 
-// compareOrder maps every valid state to its sort key.
+// stateSortOrder maps every valid state to its sort key.
 //
 //nolint:gochecknoglobals // read-only table
-var compareOrder = map[string]int{Different: 0, OnlyLeft: 1, OnlyRight: 2, Same: 3}
+var stateSortOrder = map[string]int{Different: 0, OnlyLeft: 1, OnlyRight: 2, Same: 3}
 
 // Comparing is a comparison query. It selects the two namespaces and the rows to return.
 type Comparing struct {
@@ -48,7 +48,7 @@ type Comparing struct {
 // Check returns an error if a state is unknown or the two namespaces are the same.
 func (c *Comparing) Check() error {
 	for _, s := range c.States {
-		if _, ok := compareOrder[s]; !ok {
+		if _, ok := stateSortOrder[s]; !ok {
 			return service.Errorf(service.BadParam, "state must be one or more of different, left, right, same")
 		}
 	}
@@ -67,7 +67,7 @@ type Side struct {
 	Modified  int64  `json:"modified"`
 	User      string `json:"user"`
 	Listeners int    `json:"listeners"`
-	May       string `json:"may"` // the viewer's permissions on the config
+	May       string `json:"may"`                 // the viewer's permissions on the config
 	Gray      string `json:"grayNames,omitempty"` // comma-separated names of its canary versions
 }
 
@@ -79,8 +79,8 @@ type Pair struct {
 	Right  *Side  `json:"right"`
 	*KeyChanges
 
-	State string `json:"-"`
-	found [2]*config.Found
+	State   string `json:"-"`
+	configs [2]*config.Found
 }
 
 // KeyChanges lists the keys that were added, removed or changed from the left config to the right
@@ -110,8 +110,8 @@ type Comparison struct {
 }
 
 // Compare compares two namespaces. A config that the user may not read counts as missing.
-func (c Configs) Compare(ctx context.Context, who auth.Viewer, secrets mask.Viewer, query *Comparing) (*Comparison, error) {
-	rows, err := c.pairConfigs(who, query)
+func (c Configs) Compare(ctx context.Context, viewer auth.Viewer, secrets mask.Viewer, query *Comparing) (*Comparison, error) {
+	rows, err := c.pairConfigs(viewer, query)
 	if err != nil {
 		return nil, err
 	}
@@ -122,35 +122,35 @@ func (c Configs) Compare(ctx context.Context, who auth.Viewer, secrets mask.View
 	rows = slices.DeleteFunc(rows, func(r *Pair) bool { return !slices.Contains(query.States, r.State) })
 	out.Total = len(rows)
 	out.Pairs = service.Window(rows, query.From, query.To, func(x, y *Pair) int {
-		return cmp.Or(cmp.Compare(compareOrder[x.State], compareOrder[y.State]), cmp.Compare(x.DataID, y.DataID), cmp.Compare(x.Group, y.Group))
+		return cmp.Or(cmp.Compare(stateSortOrder[x.State], stateSortOrder[y.State]), cmp.Compare(x.DataID, y.DataID), cmp.Compare(x.Group, y.Group))
 	})
-	c.fillPairs(ctx, who, secrets, query.Right, out)
+	c.fillPairs(ctx, viewer, secrets, query.Right, out)
 	return out, nil
 }
 
 // pairConfigs matches the configs of two namespaces by group and data ID. The result is unsorted.
-func (c Configs) pairConfigs(who auth.Viewer, query *Comparing) ([]*Pair, error) {
+func (c Configs) pairConfigs(viewer auth.Viewer, query *Comparing) ([]*Pair, error) {
 	type name struct{ group, dataID string }
 	all := map[name]*Pair{}
 	for side, tenant := range []string{query.Left, query.Right} {
 		found := c.Config.Configs(&tenant)
-		if len(found) > maxCompared {
-			return nil, service.Errorf(service.TooLarge, "cannot compare a namespace that has more than %d configs", maxCompared)
+		if len(found) > maxComparedConfigs {
+			return nil, service.Errorf(service.TooLarge, "cannot compare a namespace that has more than %d configs", maxComparedConfigs)
 		}
 		for i := range found {
 			k := found[i].Key
-			if !query.DataID.Match(k.DataID) || !query.Group.Match(k.Group) || !query.Any.Match(k.DataID) && !query.Any.Match(k.Group) || !who.Sees(config.Resource(*k)) {
+			if !query.DataID.Match(k.DataID) || !query.Group.Match(k.Group) || !query.Any.Match(k.DataID) && !query.Any.Match(k.Group) || !viewer.Sees(config.Resource(*k)) {
 				continue
 			}
 			n := name{k.Group, k.DataID}
 			if all[n] == nil {
 				all[n] = &Pair{Group: k.Group, DataID: k.DataID}
 			}
-			all[n].found[side] = &found[i]
+			all[n].configs[side] = &found[i]
 		}
 	}
 	for _, r := range all {
-		r.State = pairState(r.found[0], r.found[1])
+		r.State = pairState(r.configs[0], r.configs[1])
 	}
 	return slices.Collect(maps.Values(all)), nil
 }
@@ -182,11 +182,11 @@ func canaryDigests(x *config.Found) map[string]string {
 }
 
 // fillPairs sets the config details, listener counts and key changes of each row.
-func (c Configs) fillPairs(ctx context.Context, who auth.Viewer, secrets mask.Viewer, tenant string, out *Comparison) {
+func (c Configs) fillPairs(ctx context.Context, viewer auth.Viewer, secrets mask.Viewer, tenant string, out *Comparison) {
 	keys := []config.Key{}
 	for _, r := range out.Pairs {
-		if r.found[1] != nil {
-			keys = append(keys, *r.found[1].Key)
+		if r.configs[1] != nil {
+			keys = append(keys, *r.configs[1].Key)
 		}
 	}
 	n := c.Listeners.CountsHere()
@@ -198,13 +198,13 @@ func (c Configs) fillPairs(ctx context.Context, who auth.Viewer, secrets mask.Vi
 			return nil
 		}
 		v, about, gray := x.Item.Formal, x.About(), strings.Join(slices.Sorted(maps.Keys(canaryDigests(x))), ",")
-		return &Side{strconv.FormatInt(about.ID, 10), v.MD5, v.Type, v.Size, v.Modified, about.User, n.All[*x.Key], who.Rights(config.Resource(*x.Key)), gray}
+		return &Side{strconv.FormatInt(about.ID, 10), v.MD5, v.Type, v.Size, v.Modified, about.User, n.All[*x.Key], viewer.Rights(config.Resource(*x.Key)), gray}
 	}
 	budget := maxComparedBytes
 	for _, r := range out.Pairs {
-		r.Left, r.Right = side(r.found[0]), side(r.found[1])
+		r.Left, r.Right = side(r.configs[0]), side(r.configs[1])
 		if r.State == Different {
-			r.KeyChanges = c.keyChanges(ctx, secrets, r.found[0], r.found[1], &budget)
+			r.KeyChanges = c.keyChanges(ctx, secrets, r.configs[0], r.configs[1], &budget)
 		}
 	}
 }

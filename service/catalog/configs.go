@@ -71,8 +71,8 @@ type Configs struct {
 
 // Find returns the unsorted configs of a namespace that match the filter and that the viewer may see. A
 // nil tenant means all namespaces.
-func (c Configs) Find(ctx context.Context, who auth.Viewer, secrets mask.Viewer, f *ConfigFilter, n listeners.Counts, tenant *string) ([]config.Found, error) {
-	found := c.Config.Cache().Seen(who, tenant, func(x config.Found) bool { return f.matches(x, n) })
+func (c Configs) Find(ctx context.Context, viewer auth.Viewer, secrets mask.Viewer, f *ConfigFilter, n listeners.Counts, tenant *string) ([]config.Found, error) {
+	found := c.Config.Cache().Seen(viewer, tenant, func(x config.Found) bool { return f.matches(x, n) })
 	if len(f.Content) == 0 {
 		return found, nil
 	}
@@ -87,13 +87,13 @@ func (c Configs) Find(ctx context.Context, who auth.Viewer, secrets mask.Viewer,
 }
 
 // FindIn is like Find for one namespace, but fetches the listener counts if the filter needs them.
-func (c Configs) FindIn(ctx context.Context, who auth.Viewer, secrets mask.Viewer, f *ConfigFilter, tenant string) ([]config.Found, error) {
+func (c Configs) FindIn(ctx context.Context, viewer auth.Viewer, secrets mask.Viewer, f *ConfigFilter, tenant string) ([]config.Found, error) {
 	var n listeners.Counts
 	if f.Counted() {
 		n = c.Listeners.CountsHere()
 		c.Listeners.AddOthers(ctx, n, tenant, nil)
 	}
-	return c.Find(ctx, who, secrets, f, n, &tenant)
+	return c.Find(ctx, viewer, secrets, f, n, &tenant)
 }
 
 // CompareConfigs returns a function that orders configs by a column and then by name. For an

@@ -16,9 +16,9 @@ type ConfigQuery struct {
 	Filter   ConfigFilter
 	Tenant   *string // nil means all namespaces
 	By       string  // sort column; see CompareConfigs
-	Down     bool // sort in descending order
-	From, To int // row range; To is exclusive
-	Facets   bool // also compute ConfigPage.Facets
+	Down     bool    // sort in descending order
+	From, To int     // row range; To is exclusive
+	Facets   bool    // also compute ConfigPage.Facets
 }
 
 // ConfigPage is the result of a ConfigQuery.
@@ -31,7 +31,7 @@ type ConfigPage struct {
 }
 
 // Page returns a page of the configs that the user may see.
-func (c Configs) Page(ctx context.Context, who auth.Viewer, secrets mask.Viewer, q *ConfigQuery) (p ConfigPage, err error) {
+func (c Configs) Page(ctx context.Context, viewer auth.Viewer, secrets mask.Viewer, q *ConfigQuery) (p ConfigPage, err error) {
 	tenant := ""
 	if q.Tenant != nil {
 		tenant = *q.Tenant
@@ -45,10 +45,10 @@ func (c Configs) Page(ctx context.Context, who auth.Viewer, secrets mask.Viewer,
 		p.Listeners = c.Listeners.CountsHere()
 		p.Nodes = c.Listeners.AddOthers(ctx, p.Listeners, tenant, keys)
 	}
-	if q.By == "dataId" && q.Filter.isEmpty() && config.SeesAll(who, q.Tenant) {
+	if q.By == "dataId" && q.Filter.isEmpty() && config.SeesAll(viewer, q.Tenant) {
 		p.fillFromIndex(c.Config.Cache(), q)
 	} else {
-		found, err := c.Find(ctx, who, secrets, &q.Filter, p.Listeners, q.Tenant)
+		found, err := c.Find(ctx, viewer, secrets, &q.Filter, p.Listeners, q.Tenant)
 		if err != nil {
 			return p, err
 		}

@@ -54,14 +54,14 @@ func TestIndexedConfigPagesMatchFullScan(t *testing.T) {
 		}
 		for range 1000 {
 			applyRandomChange(t, r, c.DB, pickRandom(r, keys...))
-			who := pickRandom(r, users...)
+			viewer := pickRandom(r, users...)
 			q := catalog.ConfigQuery{Tenant: pickRandom(r, nil, new(pickRandom(r, tenants...)), new("other")), By: "dataId", Down: r.IntN(2) == 0, From: pickRandom(r, 0, r.IntN(100)), Facets: true}
 			q.To = q.From + 20
 			var want []config.Found
 			var counts config.Counts
 			for i, k := range keys {
 				it := n.Config.Cache().Get(k)
-				if it == nil || q.Tenant != nil && k.Tenant != *q.Tenant || !who.Sees(config.Resource(k)) {
+				if it == nil || q.Tenant != nil && k.Tenant != *q.Tenant || !viewer.Sees(config.Resource(k)) {
 					continue
 				}
 				if counts.Gray += len(it.Grays()); it.Formal != nil {
@@ -72,13 +72,13 @@ func TestIndexedConfigPagesMatchFullScan(t *testing.T) {
 			if slices.SortFunc(want, catalog.CompareConfigs(q.By, listeners.Counts{})); q.Down {
 				slices.Reverse(want)
 			}
-			got, err := catalog.Configs{Config: n.Config, Listeners: n.Listeners}.Page(t.Context(), who, c.Masker.Viewer(who.Allows, false), &q)
+			got, err := catalog.Configs{Config: n.Config, Listeners: n.Listeners}.Page(t.Context(), viewer, c.Masker.Viewer(viewer.Allows, false), &q)
 			servicetest.Must(t, err)
 			row := func(x config.Found) string { return fmt.Sprintf("%v %p", *x.Key, x.Item) }
 			servicetest.Equal(t, "rows", servicetest.Join(got.Rows, row), servicetest.Join(want[min(q.From, len(want)):min(q.To, len(want))], row))
 			servicetest.Equal(t, "total", got.Total, len(want))
 			servicetest.Equal(t, "facets", fmt.Sprint(got.Facets), fmt.Sprint(catalog.Facets(want)))
-			servicetest.Equal(t, "counts", n.Config.Cache().CountsFor(who, q.Tenant), counts)
+			servicetest.Equal(t, "counts", n.Config.Cache().CountsFor(viewer, q.Tenant), counts)
 		}
 	})
 }

@@ -65,11 +65,11 @@ func (f *InstanceFilter) forEachMatch(services []*naming.Brief, fn func(naming.P
 }
 
 // scopeOf returns the viewer's scope for one namespace, or for all namespaces if all is set.
-func scopeOf(all bool, namespace string, who auth.Viewer) naming.Scope {
+func scopeOf(all bool, namespace string, viewer auth.Viewer) naming.Scope {
 	if all {
-		return naming.Scope{Who: who}
+		return naming.Scope{Who: viewer}
 	}
-	return naming.Scope{Namespace: service.NamespaceID(namespace), Who: who}
+	return naming.Scope{Namespace: service.NamespaceID(namespace), Who: viewer}
 }
 
 // Rows selects a page of a sorted list. From and To are row indexes, To is exclusive, and By names
@@ -100,14 +100,14 @@ func hasMetadata(m *naming.Metadata, want string) bool {
 }
 
 // Instances returns the unsorted instances that match the filter and that the viewer may see.
-func Instances(n *naming.Service, who auth.Viewer, f *InstanceFilter) (found []naming.Placed) {
-	f.forEachMatch(n.Briefs(scopeOf(f.All, f.Namespace, who)), func(p naming.Placed) { found = append(found, p) })
+func Instances(n *naming.Service, viewer auth.Viewer, f *InstanceFilter) (found []naming.Placed) {
+	f.forEachMatch(n.Briefs(scopeOf(f.All, f.Namespace, viewer)), func(p naming.Placed) { found = append(found, p) })
 	return found
 }
 
 // InstancePage returns one sorted page of Instances, and the total number of matches.
-func InstancePage(n *naming.Service, who auth.Viewer, f *InstanceFilter, r Rows) (page []naming.Placed, total int) {
-	in, first := scopeOf(f.All, f.Namespace, who), topN[naming.Placed]{n: r.To, compare: withDirection(r, CompareInstances(r.By))}
+func InstancePage(n *naming.Service, viewer auth.Viewer, f *InstanceFilter, r Rows) (page []naming.Placed, total int) {
+	in, first := scopeOf(f.All, f.Namespace, viewer), topN[naming.Placed]{n: r.To, compare: withDirection(r, CompareInstances(r.By))}
 	if f.isEmpty() && r.By == "ip" && !r.Descending { // the address index avoids visiting most services
 		f.forEachMatch(n.FirstByAddress(in, r.To), first.add)
 		return first.rowsFrom(r.From), n.Sum(in).Placed
@@ -218,8 +218,8 @@ func CheckServiceState(state string) error {
 }
 
 // Services returns the unsorted services that match the filter and that the viewer may see.
-func Services(n *naming.Service, who auth.Viewer, f *ServiceFilter) []*naming.View {
-	return viewsOf(n, slices.DeleteFunc(n.Briefs(scopeOf(f.All, f.Namespace, who)), func(b *naming.Brief) bool { return !f.matchesKey(b.Key()) || !f.matchesAttributes(b) }))
+func Services(n *naming.Service, viewer auth.Viewer, f *ServiceFilter) []*naming.View {
+	return viewsOf(n, slices.DeleteFunc(n.Briefs(scopeOf(f.All, f.Namespace, viewer)), func(b *naming.Brief) bool { return !f.matchesKey(b.Key()) || !f.matchesAttributes(b) }))
 }
 
 func viewsOf(n *naming.Service, services []*naming.Brief) (views []*naming.View) {

@@ -33,15 +33,15 @@ func TestPagesMatchTheSortedList(t *testing.T) {
 			time.Sleep(9 * time.Second)
 			synctest.Wait()
 			all, rows := round%2 == 0, catalog.Rows{From: round % 3 * 10, To: round%3*10 + 10, Descending: round%5 == 4}
-			for name, who := range viewers {
-				sees := func(k naming.Key) bool { return (all || k.Namespace == "a") && who.Sees(k.Resource()) }
+			for name, viewer := range viewers {
+				sees := func(k naming.Key) bool { return (all || k.Namespace == "a") && viewer.Sees(k.Resource()) }
 				for _, rows.By = range []string{"ip", "serviceName", "instances"} {
 					what := fmt.Sprint(round, name, rows)
 					placed, views := n.Placed(sees), n.Shown(sees)
-					page, total := catalog.InstancePage(n, who, &catalog.InstanceFilter{All: all, Namespace: "a"}, rows)
+					page, total := catalog.InstancePage(n, viewer, &catalog.InstanceFilter{All: all, Namespace: "a"}, rows)
 					st.Equal(t, what, fmt.Sprint(st.Join(page, place), total), fmt.Sprint(st.Join(pageOf(placed, rows, catalog.CompareInstances(rows.By)), place), len(placed)))
 					q := &catalog.ServiceQuery{ServiceFilter: catalog.ServiceFilter{All: all, Namespace: "a"}}
-					services, sum := catalog.Availability{}.ServicePage(t.Context(), n, who, q, rows)
+					services, sum := catalog.Availability{}.ServicePage(t.Context(), n, viewer, q, rows)
 					st.Equal(t, what, fmt.Sprint(st.Join(services, key), sum.Services), fmt.Sprint(st.Join(pageOf(views, rows, catalog.CompareServices(n, rows.By)), key), len(views)))
 				}
 			}

@@ -46,22 +46,22 @@ type serviceList struct {
 	Availability
 
 	registry       *naming.Service
-	who            auth.Viewer
+	viewer         auth.Viewer
 	q              *ServiceQuery
 	filter         ServiceFilter // q's filter without State
 	troubledStatus map[naming.Key]sla.Status
 }
 
-func (a Availability) newServiceList(n *naming.Service, who auth.Viewer, q *ServiceQuery) *serviceList {
-	l := &serviceList{a, n, who, q, q.ServiceFilter, a.troubled()}
+func (a Availability) newServiceList(n *naming.Service, viewer auth.Viewer, q *ServiceQuery) *serviceList {
+	l := &serviceList{a, n, viewer, q, q.ServiceFilter, a.troubled()}
 	l.filter.State = ""
 	return l
 }
 
-func (l *serviceList) scope() naming.Scope { return scopeOf(l.q.All, l.q.Namespace, l.who) }
+func (l *serviceList) scope() naming.Scope { return scopeOf(l.q.All, l.q.Namespace, l.viewer) }
 
 func (l *serviceList) matchesKey(k naming.Key) bool {
-	return (l.q.Name == "" || k.Service == l.q.Name) && l.filter.matchesKey(k) && l.who.Sees(k.Resource())
+	return (l.q.Name == "" || k.Service == l.q.Name) && l.filter.matchesKey(k) && l.viewer.Sees(k.Resource())
 }
 
 // matches reports whether a service passes the query's filters. It does not check that the service
@@ -79,7 +79,7 @@ func (l *serviceList) registered() []*naming.Brief {
 // were removed as empty, those in q.Also, and those that have only a catalog entry.
 func (l *serviceList) unregistered() (out []*naming.Brief) {
 	var keys []naming.Key
-	for _, b := range removedServices(l.registry, l.who, &l.filter, l.troubledStatus) {
+	for _, b := range removedServices(l.registry, l.viewer, &l.filter, l.troubledStatus) {
 		keys = append(keys, b.Key())
 	}
 	if l.q.State != "empty" { // the "empty" filter lists services that can be deleted
@@ -131,15 +131,15 @@ func (l *serviceList) summary(sums *naming.Sums, unregistered []*naming.Brief) S
 // Services returns the unsorted services that match q and that the viewer may see. Besides registered
 // services, it includes those that are down and were removed as empty, and those that have only a
 // catalog entry.
-func (a Availability) Services(_ context.Context, n *naming.Service, who auth.Viewer, q *ServiceQuery) []*naming.View {
-	l := a.newServiceList(n, who, q)
+func (a Availability) Services(_ context.Context, n *naming.Service, viewer auth.Viewer, q *ServiceQuery) []*naming.View {
+	l := a.newServiceList(n, viewer, q)
 	return viewsOf(n, append(l.registered(), l.unregistered()...))
 }
 
 // ServicePage returns one sorted page of Services, and the totals of all matches. See Compare for
 // the sort columns.
-func (a Availability) ServicePage(ctx context.Context, n *naming.Service, who auth.Viewer, q *ServiceQuery, r Rows) ([]*naming.View, Summary) {
-	l := a.newServiceList(n, who, q)
+func (a Availability) ServicePage(ctx context.Context, n *naming.Service, viewer auth.Viewer, q *ServiceQuery, r Rows) ([]*naming.View, Summary) {
+	l := a.newServiceList(n, viewer, q)
 	var (
 		candidates []*naming.Brief
 		sums       naming.Sums

@@ -11,14 +11,14 @@ type topN[T any] struct {
 	truncated bool // rows has been truncated, so its first n elements are sorted
 }
 
-func (f *topN[T]) add(row T) {
-	if f.n <= 0 || f.truncated && f.compare(row, f.rows[f.n-1]) > 0 {
+func (t *topN[T]) add(row T) {
+	if t.n <= 0 || t.truncated && t.compare(row, t.rows[t.n-1]) > 0 {
 		return
 	}
-	if f.rows = append(f.rows, row); len(f.rows)/2 > f.n {
-		f.rows, f.truncated = service.Window(f.rows, 0, f.n, f.compare), true
+	if t.rows = append(t.rows, row); len(t.rows)/2 > t.n {
+		t.rows, t.truncated = service.Window(t.rows, 0, t.n, t.compare), true
 	}
 }
 
 // rowsFrom returns the sorted rows from index start up to n.
-func (f *topN[T]) rowsFrom(start int) []T { return service.Window(f.rows, start, f.n, f.compare) }
+func (t *topN[T]) rowsFrom(start int) []T { return service.Window(t.rows, start, t.n, t.compare) }

@@ -17,31 +17,31 @@ const maxLegacyClients = 10_000
 
 // legacyClients returns this node's Nacos 1.x clients, which subscribe over UDP or listen with long
 // polling.
-func (s *Service) legacyClients(who auth.Viewer) []string {
-	old := map[string]bool{}
+func (s *Service) legacyClients(viewer auth.Viewer) []string {
+	clients := map[string]bool{}
 	add := func(ip, agent string) {
-		if name := ip + " (" + agent + ")"; len(old) < maxLegacyClients && len(name) < maxParam {
-			old[name] = true
+		if name := ip + " (" + agent + ")"; len(clients) < maxLegacyClients && len(name) < maxParamLength {
+			clients[name] = true
 		}
 	}
 	if s.o.Naming != nil {
-		for _, sub := range s.o.Naming.FindSubscribers(func(k naming.Key) bool { return who.Sees(k.Resource()) }) {
+		for _, sub := range s.o.Naming.FindSubscribers(func(k naming.Key) bool { return viewer.Sees(k.Resource()) }) {
 			if sub.Port != 0 {
 				add(sub.IP, sub.Agent)
 			}
 		}
 	}
 	if s.o.Config != nil {
-		forEachPoller(s.o.Config.Cache(), who, add)
+		forEachPoller(s.o.Config.Cache(), viewer, add)
 	}
-	return slices.Collect(maps.Keys(old))
+	return slices.Collect(maps.Keys(clients))
 }
 
 // forEachPoller calls fn for each long-polling listener. It skips the Pharos agent and command
 // line, which have no SDK to upgrade.
-func forEachPoller(cache *config.Cache, who auth.Viewer, fn func(ip, agent string)) {
+func forEachPoller(cache *config.Cache, viewer auth.Viewer, fn func(ip, agent string)) {
 	for k := range cache.Watching() {
-		if !who.Sees(config.Resource(k)) {
+		if !viewer.Sees(config.Resource(k)) {
 			continue
 		}
 		for _, w := range cache.WatchersOf(k) {
@@ -54,25 +54,25 @@ func forEachPoller(cache *config.Cache, who auth.Viewer, fn func(ip, agent strin
 
 // overprivilegedAccounts returns the application accounts that may also administer services. It
 // returns nil unless the viewer may list users.
-func (s *Service) overprivilegedAccounts(who auth.Viewer) []string {
-	if !s.canListUsers(who) {
+func (s *Service) overprivilegedAccounts(viewer auth.Viewer) []string {
+	if !s.canListUsers(viewer) {
 		return nil
 	}
 	return s.o.Auth.Governing()
 }
 
-func (all *Findings) checkOverprivilegedAccounts(reports []nodeReport) {
+func (list *Findings) checkOverprivilegedAccounts(reports []nodeReport) {
 	var users []string
 	for i := range reports {
 		users = append(users, reports[i].Wide...)
 	}
 	if len(users) > 0 {
-		all.Add("applications_govern", "", "users", abbreviateList(users))
+		list.Add("applications_govern", "", "users", abbreviateList(users))
 	}
 }
 
-func (s *Service) canListUsers(who auth.Viewer) bool {
-	return s.o.Auth != nil && who.Sees(auth.Resource{Fixed: "console/users"})
+func (s *Service) canListUsers(viewer auth.Viewer) bool {
+	return s.o.Auth != nil && viewer.Sees(auth.Resource{Fixed: "console/users"})
 }
 
 // tokenExpiryWindow is how long before its expiry a token is reported. The token must also have
@@ -81,8 +81,8 @@ const tokenExpiryWindow = 14 * 24 * time.Hour
 
 // checkCredentials reports applications that use an administrator's password, tokens in use that
 // expire soon, and permissions that never match.
-func (s *Service) checkCredentials(found *Findings, reports []nodeReport, who auth.Viewer) {
-	if !s.canListUsers(who) {
+func (s *Service) checkCredentials(found *Findings, reports []nodeReport, viewer auth.Viewer) {
+	if !s.canListUsers(viewer) {
 		return
 	}
 	var applications, expiring []string
@@ -125,33 +125,33 @@ func (s *Service) checkPermissions(found *Findings) {
 	}
 }
 
-// maxDeprecated limits the deprecated services that are reported.
-const maxDeprecated = 50
+// maxDeprecatedServices limits the deprecated services that are reported.
+const maxDeprecatedServices = 50
 
-func (s *Service) checkDeprecatedServices(ctx context.Context, found *Findings, who auth.Viewer) {
+func (s *Service) checkDeprecatedServices(ctx context.Context, found *Findings, viewer auth.Viewer) {
 	if s.o.Cards == nil {
 		return
 	}
 	callers := map[string][]string{}
-	for _, c := range s.o.Cards.AllDeprecatedCalls(ctx, who) {
+	for _, c := range s.o.Cards.AllDeprecatedCalls(ctx, viewer) {
 		name := c.To.Namespace + "/" + c.To.Key().Grouped()
 		callers[name] = append(callers[name], c.From.Name)
 	}
-	for _, name := range slices.Sorted(maps.Keys(callers))[:min(len(callers), maxDeprecated)] {
+	for _, name := range slices.Sorted(maps.Keys(callers))[:min(len(callers), maxDeprecatedServices)] {
 		found.Add("deprecated_service", "", "service", name, "clients", abbreviateList(callers[name]))
 	}
 }
 
 // checkSwitches reports server switches that operators change during an incident and may forget to
 // reset.
-func (all *Findings) checkSwitches(n *naming.Service) {
+func (list *Findings) checkSwitches(n *naming.Service) {
 	sw := n.Switches()
 	for name, on := range map[string]bool{"pushEnabled": sw.Push, "healthCheckEnabled": sw.Check, "distroEnabled": sw.Distro} {
 		if !on {
-			all.Add("switch_off", "", "name", name)
+			list.Add("switch_off", "", "name", name)
 		}
 	}
 	if st := sw.OverriddenStatus; st != nil && *st == n.Status() && *st != "UP" {
-		all.Add("status_overridden", "", "status", *st)
+		list.Add("status_overridden", "", "status", *st)
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/pharos-registry/pharos/service/alarm"
 )
 
-// maxSkew is the maximum tolerated clock difference between nodes.
-const maxSkew = time.Second
+// maxClockSkew is the maximum tolerated clock difference between nodes.
+const maxClockSkew = time.Second
 
 // checkCluster compares the reports of all nodes. The first report is this node's.
 func (s *Service) checkCluster(found *Findings, reports []nodeReport) {
@@ -51,7 +51,7 @@ func (s *Service) checkCluster(found *Findings, reports []nodeReport) {
 }
 
 // Addresses reports member addresses that mix loopback and remote hosts, or whose ports overlap.
-func (all *Findings) Addresses(members []string) {
+func (list *Findings) Addresses(members []string) {
 	loopback := func(member string) bool {
 		host, _ := splitAddress(member)
 		return host == "localhost" || net.ParseIP(host).IsLoopback()
@@ -59,11 +59,11 @@ func (all *Findings) Addresses(members []string) {
 	remote := slices.IndexFunc(members, func(m string) bool { return !loopback(m) })
 	for _, m := range members {
 		if remote >= 0 && loopback(m) {
-			all.Add("address_loopback", m, "other", members[remote])
+			list.Add("address_loopback", m, "other", members[remote])
 		}
 		for _, other := range []string{offsetAddress(m, portOffset), offsetAddress(m, 2*portOffset)} {
 			if slices.Contains(members, other) {
-				all.Add("ports_overlap", other, "other", m, "port", offsetPort(m, portOffset))
+				list.Add("ports_overlap", other, "other", m, "port", offsetPort(m, portOffset))
 			}
 		}
 	}
@@ -71,14 +71,14 @@ func (all *Findings) Addresses(members []string) {
 
 // checkLinks adds one finding for each connection fault of a node, listing the nodes that observe
 // it.
-func (all *Findings) checkLinks(reports []nodeReport, alive map[string]bool) {
-	from := map[link][]string{}
+func (list *Findings) checkLinks(reports []nodeReport, alive map[string]bool) {
+	from := map[linkProbe][]string{}
 	for i := range reports {
 		for _, l := range reports[i].Links {
 			if alive[l.To] && (l.Fault == "node_down" || l.Fault == "node_hangs") {
 				l.Fault = "link_broken"
 			}
-			if k := (link{To: l.To, Fault: l.Fault}); Known(l.Fault) {
+			if k := (linkProbe{To: l.To, Fault: l.Fault}); Known(l.Fault) {
 				from[k] = append(from[k], reports[i].Node)
 			}
 		}
@@ -88,24 +88,24 @@ func (all *Findings) checkLinks(reports []nodeReport, alive map[string]bool) {
 		if l.Fault == "grpc_port_closed" {
 			offset = portOffset
 		}
-		all.Add(l.Fault, l.To, "from", abbreviateList(nodes), "port", offsetPort(l.To, offset))
+		list.Add(l.Fault, l.To, "from", abbreviateList(nodes), "port", offsetPort(l.To, offset))
 	}
 }
 
 // checkClocks compares each clock with the median, so that the outlier is reported even if it is
 // this node.
-func (all *Findings) checkClocks(own *nodeReport) {
-	readings := slices.DeleteFunc(append([]link{{To: own.Node, Answers: true}}, own.Links...), func(l link) bool { return !l.Answers })
-	slices.SortStableFunc(readings, func(a, b link) int { return cmp.Compare(a.Ahead, b.Ahead) })
+func (list *Findings) checkClocks(local *nodeReport) {
+	readings := slices.DeleteFunc(append([]linkProbe{{To: local.Node, Answers: true}}, local.Links...), func(l linkProbe) bool { return !l.Answers })
+	slices.SortStableFunc(readings, func(a, b linkProbe) int { return cmp.Compare(a.Ahead, b.Ahead) })
 	median := readings[len(readings)/2]
 	for _, l := range readings {
-		if d := (l.Ahead - median.Ahead).Abs(); d > maxSkew {
-			all.Add("clock_skew", l.To, "other", median.To, "offset", d.Round(maxSkew/10).String())
+		if d := (l.Ahead - median.Ahead).Abs(); d > maxClockSkew {
+			list.Add("clock_skew", l.To, "other", median.To, "offset", d.Round(maxClockSkew/10).String())
 		}
 	}
 }
 
-func (all *Findings) checkDifferences(reports []nodeReport) {
+func (list *Findings) checkDifferences(reports []nodeReport) {
 	versions, settings := map[string][]string{}, map[string]map[string][]string{}
 	for i := range reports {
 		e := &reports[i]
@@ -118,11 +118,11 @@ func (all *Findings) checkDifferences(reports []nodeReport) {
 		}
 	}
 	if len(versions) > 1 {
-		all.Add("versions_differ", "", "groups", describeGroups(versions))
+		list.Add("versions_differ", "", "groups", describeGroups(versions))
 	}
 	for key, nodes := range settings {
 		if len(nodes) > 1 {
-			all.Add("settings_differ", "", "key", key, "groups", describeGroups(nodes))
+			list.Add("settings_differ", "", "key", key, "groups", describeGroups(nodes))
 		}
 	}
 }
@@ -138,22 +138,22 @@ func describeGroups(byValue map[string][]string) string {
 	return strings.Join(texts, " ≠ ")
 }
 
-func (all *Findings) checkQuorum(reports []nodeReport, voters []string, alive map[string]bool) {
+func (list *Findings) checkQuorum(reports []nodeReport, voters []string, alive map[string]bool) {
 	up := len(slices.DeleteFunc(slices.Clone(voters), func(v string) bool { return !alive[v] }))
 	counts := []string{"up", strconv.Itoa(up), "all", strconv.Itoa(len(voters))}
 	confirmed := slices.ContainsFunc(reports, func(e nodeReport) bool { return e.Current }) // a quorum has just confirmed some node's read, so a leader exists
 	switch condition := alarm.QuorumCondition(confirmed, up, len(voters)); {
 	case condition == alarm.NoLeader:
-		all.Add("no_quorum", "", counts...)
+		list.Add("no_quorum", "", counts...)
 		return
 	case condition == alarm.NoReserve:
-		all.Add(alarm.NoReserve, "", counts...)
+		list.Add(alarm.NoReserve, "", counts...)
 	case len(voters)%2 == 0:
-		all.Add("even_voters", "", counts...)
+		list.Add("even_voters", "", counts...)
 	}
 	for i := range reports {
 		if !reports[i].Current {
-			all.Add("node_behind", reports[i].Node)
+			list.Add("node_behind", reports[i].Node)
 		}
 	}
 }

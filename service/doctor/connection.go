@@ -42,36 +42,36 @@ func FromOutside(ctx context.Context, c *http.Client, server *url.URL, fetch fun
 
 // probeReadiness requests the readiness endpoint, which needs no authentication. It returns the
 // reason if the server is not ready, and whether a Pharos server responded.
-func (all *Findings) probeReadiness(ctx context.Context, c *http.Client, server *url.URL) (unready string, reached bool) {
+func (list *Findings) probeReadiness(ctx context.Context, c *http.Client, server *url.URL) (unready string, reached bool) {
 	sent := time.Now()
 	a, err := httpGet(ctx, c, server.JoinPath("v1/console/health/readiness").String())
 	_, unready, _ = strings.Cut(a.body, notReadyPrefix)
 	switch {
 	case err != nil:
-		all.diagnoseConnectionError(ctx, server, err)
+		list.diagnoseConnectionError(ctx, server, err)
 	case a.status == http.StatusBadRequest && strings.Contains(a.body, "HTTPS"): // Go and nginx respond like this to plain HTTP on a TLS port
-		all.Add("wrong_scheme", server.Host, "scheme", "plain HTTP", "other", "https")
+		list.Add("wrong_scheme", server.Host, "scheme", "plain HTTP", "other", "https")
 	case a.status == http.StatusTooManyRequests:
-		all.Add("connections_refused", server.Host)
+		list.Add("connections_refused", server.Host)
 	case a.status >= http.StatusBadGateway && unready == "":
-		all.Add("server_down", server.Host, "error", "a proxy returned HTTP status "+strconv.Itoa(a.status))
+		list.Add("server_down", server.Host, "error", "a proxy returned HTTP status "+strconv.Itoa(a.status))
 	case a.body != "OK" && unready == "":
-		all.Add("wrong_path", server.Host, "path", cmp.Or(server.Path, "/"), "status", strconv.Itoa(a.status))
+		list.Add("wrong_path", server.Host, "path", cmp.Or(server.Path, "/"), "status", strconv.Itoa(a.status))
 	default:
 		if d := offsetFromInterval(a.date, sent, time.Now()).Abs(); !a.date.IsZero() && d > maxClientSkew {
-			all.Add("client_clock", server.Host, "offset", d.Round(time.Second).String())
+			list.Add("client_clock", server.Host, "offset", d.Round(time.Second).String())
 		}
 		// An address without a port is assumed to be an ingress for browsers, which SDKs do not
 		// use.
 		if server.Port() != "" && probePort(ctx, new(net.Dialer).DialContext, offsetAddress(server.Host, portOffset)) != nil {
-			all.Add("grpc_unreachable", server.Host, "port", offsetPort(server.Host, portOffset))
+			list.Add("grpc_unreachable", server.Host, "port", offsetPort(server.Host, portOffset))
 		}
 		return strings.TrimRight(unready, ";\n"), true
 	}
 	return "", false
 }
 
-func (all *Findings) diagnoseConnectionError(ctx context.Context, server *url.URL, err error) {
+func (list *Findings) diagnoseConnectionError(ctx context.Context, server *url.URL, err error) {
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		err = e.Err
 	}
@@ -81,17 +81,17 @@ func (all *Findings) diagnoseConnectionError(ctx context.Context, server *url.UR
 	}
 	switch {
 	case hasErrorType[*net.DNSError](err):
-		all.Add("server_name", server.Host, "host", server.Hostname())
+		list.Add("server_name", server.Host, "host", server.Hostname())
 	case hasErrorType[*tls.CertificateVerificationError](err), op == "remote error":
-		all.Add("tls_refused", server.Host, "error", err.Error())
+		list.Add("tls_refused", server.Host, "error", err.Error())
 	case op == "dial", op == "proxyconnect", errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		all.Add("server_down", server.Host, "error", err.Error())
+		list.Add("server_down", server.Host, "error", err.Error())
 	case isAtConnectionLimit(ctx, server):
-		all.Add("connections_refused", server.Host)
+		list.Add("connections_refused", server.Host)
 	case errors.Is(err, http.ErrSchemeMismatch):
-		all.Add("wrong_scheme", server.Host, "scheme", "TLS", "other", "http")
+		list.Add("wrong_scheme", server.Host, "scheme", "TLS", "other", "http")
 	default:
-		all.Add("wrong_port", server.Host)
+		list.Add("wrong_port", server.Host)
 	}
 }
 
@@ -126,7 +126,7 @@ func httpGet(ctx context.Context, c *http.Client, address string) (httpResponse,
 	if err != nil {
 		return httpResponse{}, err
 	}
-	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxParam)) // a rejection may end with a connection reset
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxParamLength)) // a rejection may end with a connection reset
 	date, _ := http.ParseTime(resp.Header.Get("Date"))
 	return httpResponse{resp.StatusCode, string(body), date}, resp.Body.Close()
 }

@@ -84,9 +84,9 @@ type Report struct {
 type nodeReport struct {
 	Node     string            `json:"node"`
 	Version  string            `json:"version"`
-	Shared   map[string]string `json:"shared"` // settings that must match on all nodes
+	Shared   map[string]string `json:"shared"`  // settings that must match on all nodes
 	Current  bool              `json:"current"` // a quorum has just confirmed that the node has all writes
-	Links    []link            `json:"links"`
+	Links    []linkProbe       `json:"links"`
 	Old      []string          `json:"old"`     // Nacos 1.x clients
 	Wide     []string          `json:"wide"`    // application accounts that may administer services
 	Holders  []string          `json:"holders"` // applications that use an administrator's password
@@ -96,17 +96,17 @@ type nodeReport struct {
 
 // Examine runs the checks on all nodes. The report names only services and clients that the viewer may
 // see.
-func (s *Service) Examine(ctx context.Context, who auth.Viewer) Report {
+func (s *Service) Examine(ctx context.Context, viewer auth.Viewer) Report {
 	var others []cluster.Answer[nodeReport]
 	var wg sync.WaitGroup
 	if s.o.Peer != nil {
 		wg.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 			defer cancel()
-			others = cluster.Ask[*string, nodeReport](ctx, s.o.Members, s.o.Peer, rpcReport, who.User)
+			others = cluster.Ask[*string, nodeReport](ctx, s.o.Members, s.o.Peer, rpcReport, viewer.User)
 		})
 	}
-	reports := []nodeReport{s.localReport(ctx, who)}
+	reports := []nodeReport{s.localReport(ctx, viewer)}
 	wg.Wait()
 	for i := range others {
 		if a := &others[i]; a.Err == nil {
@@ -116,25 +116,25 @@ func (s *Service) Examine(ctx context.Context, who auth.Viewer) Report {
 	}
 	r := Report{At: s.o.Now().UnixMilli(), Skipped: append([]string{}, s.o.Skip...)}
 	var found Findings
-	var old []string
+	var legacyClients []string
 	for i := range reports {
-		r.Examined, found, old = append(r.Examined, reports[i].Node), append(found, reports[i].Findings...), append(old, reports[i].Old...)
+		r.Examined, found, legacyClients = append(r.Examined, reports[i].Node), append(found, reports[i].Findings...), append(legacyClients, reports[i].Old...)
 	}
-	if len(old) > 0 {
-		found.Add("old_clients", "", "clients", abbreviateList(old))
+	if len(legacyClients) > 0 {
+		found.Add("old_clients", "", "clients", abbreviateList(legacyClients))
 	}
 	found.checkOverprivilegedAccounts(reports)
-	s.checkCredentials(&found, reports, who)
+	s.checkCredentials(&found, reports, viewer)
 	s.checkProduction(&found, reports)
 	if s.o.Peer != nil {
 		s.checkCluster(&found, reports)
 	}
 	if s.o.Naming != nil {
 		found.checkSwitches(s.o.Naming)
-		s.checkDeprecatedServices(ctx, &found, who)
+		s.checkDeprecatedServices(ctx, &found, viewer)
 	}
 	if s.o.Alarms != nil {
-		found.addAlarms(s.o.Alarms.List(false, "en", who))
+		found.addAlarms(s.o.Alarms.List(false, "en", viewer))
 	}
 	slices.Sort(r.Examined)
 	r.Findings = found.Sorted(s.o.Skip)
@@ -147,21 +147,21 @@ func (s *Service) checkProduction(found *Findings, reports []nodeReport) {
 	if len(reports[0].Links) == 0 {
 		found.Add("single_node", "")
 	}
-	var unsaved []string
+	var withoutBackups []string
 	for i := range reports {
 		if reports[i].Unsaved {
-			unsaved = append(unsaved, reports[i].Node)
+			withoutBackups = append(withoutBackups, reports[i].Node)
 		}
 	}
-	if len(unsaved) > 0 {
-		found.Add("no_backups", "", "nodes", abbreviateList(unsaved))
+	if len(withoutBackups) > 0 {
+		found.Add("no_backups", "", "nodes", abbreviateList(withoutBackups))
 	}
 	if s.o.Alarms != nil && len(s.o.Alarms.Receivers()) == 0 {
 		found.Add("no_receiver", "")
 	}
 }
 
-func (s *Service) localReport(ctx context.Context, who auth.Viewer) nodeReport {
+func (s *Service) localReport(ctx context.Context, viewer auth.Viewer) nodeReport {
 	e := nodeReport{Node: s.o.Self, Version: s.o.Version, Shared: s.o.Shared, Unsaved: s.o.Unsaved}
 	var wg sync.WaitGroup
 	if s.o.Peer != nil {
@@ -174,8 +174,8 @@ func (s *Service) localReport(ctx context.Context, who auth.Viewer) nodeReport {
 			e.Current = s.o.Log.Read(ctx) == nil
 		})
 	}
-	e.Findings, e.Old, e.Wide = s.o.Local(ctx), s.legacyClients(who), s.overprivilegedAccounts(who)
-	if s.canListUsers(who) {
+	e.Findings, e.Old, e.Wide = s.o.Local(ctx), s.legacyClients(viewer), s.overprivilegedAccounts(viewer)
+	if s.canListUsers(viewer) {
 		e.Holders = s.o.Auth.Holders()
 	}
 	wg.Wait()

@@ -34,25 +34,25 @@ type Finding struct {
 // Findings is a list of findings.
 type Findings []Finding
 
-// maxParam limits the length of a parameter in characters, because clients control some values.
-const maxParam = 500
+// maxParamLength limits the length of a parameter in characters, because clients control some values.
+const maxParamLength = 500
 
 // Add appends a finding for one of the Checks. The pairs are alternating names and values of
 // template parameters.
-func (all *Findings) Add(check, node string, pairs ...string) {
+func (list *Findings) Add(check, node string, pairs ...string) {
 	c := Checks()[checkIndex(check)]
 	f := Finding{Check: check, Severity: c.Severity, Node: node, Params: map[string]string{"node": node}, Condition: conditionOf(check)}
 	for pair := range slices.Chunk(pairs, 2) {
 		value := []rune(strings.Join(strings.FieldsFunc(pair[1], unicode.IsControl), " "))
-		f.Params[pair[0]] = string(value[:min(len(value), maxParam)])
+		f.Params[pair[0]] = string(value[:min(len(value), maxParamLength)])
 	}
 	f.Text, f.Cure = alarm.Fill(c.Text, f.Params), alarm.Fill(c.Cure, f.Params)
-	*all = append(*all, f)
+	*list = append(*list, f)
 }
 
 // Sorted returns the distinct findings, most urgent first, without the checks listed in skip.
-func (all *Findings) Sorted(skip []string) Findings {
-	out := slices.DeleteFunc(append(Findings{}, *all...), func(f Finding) bool { return slices.Contains(skip, f.Check) })
+func (list *Findings) Sorted(skip []string) Findings {
+	out := slices.DeleteFunc(append(Findings{}, *list...), func(f Finding) bool { return slices.Contains(skip, f.Check) })
 	order := map[string]int{}
 	for i, c := range Checks() {
 		order[c.ID] = i
@@ -65,7 +65,7 @@ func (all *Findings) Sorted(skip []string) Findings {
 }
 
 // addAlarms adds the firing alarms, except those that the doctor's own checks already cover.
-func (all *Findings) addAlarms(firing []alarm.View) {
+func (list *Findings) addAlarms(firing []alarm.View) {
 	const maxPerCondition = 20 // the console lists the rest
 	counts := map[string]int{}
 	for i := range firing {
@@ -73,8 +73,8 @@ func (all *Findings) addAlarms(firing []alarm.View) {
 		if a.Subject.Kind == "node" {
 			node = a.Subject.Name
 		}
-		all.markAlarm(a, node)
-		explained := slices.ContainsFunc(*all, func(f Finding) bool { return f.Condition == a.Condition && f.Node == node && f.Check != a.Condition })
+		list.markAlarm(a, node)
+		explained := slices.ContainsFunc(*list, func(f Finding) bool { return f.Condition == a.Condition && f.Node == node && f.Check != a.Condition })
 		local := a.Subject.Kind == "receiver" || a.Subject.Kind == "node" && a.Condition != alarm.NodeLagging
 		if counts[a.Condition]++; explained || local || counts[a.Condition] > maxPerCondition || !Known(a.Condition) {
 			continue
@@ -83,8 +83,8 @@ func (all *Findings) addAlarms(firing []alarm.View) {
 		for name, value := range a.Parameters("en") {
 			pairs = append(pairs, name, value)
 		}
-		all.Add(a.Condition, node, pairs...)
-		added := &(*all)[len(*all)-1]
+		list.Add(a.Condition, node, pairs...)
+		added := &(*list)[len(*list)-1]
 		if added.Alarm = a.Condition; a.Silenced {
 			added.Severity = Note
 		}
@@ -92,9 +92,9 @@ func (all *Findings) addAlarms(firing []alarm.View) {
 }
 
 // markAlarm marks the doctor's own findings that repeat a firing alarm about a node.
-func (all *Findings) markAlarm(a *alarm.View, node string) {
-	for i := range *all {
-		if f := &(*all)[i]; node != "" && f.Node == node && f.Check == a.Condition {
+func (list *Findings) markAlarm(a *alarm.View, node string) {
+	for i := range *list {
+		if f := &(*list)[i]; node != "" && f.Node == node && f.Check == a.Condition {
 			f.Alarm = a.Condition
 		}
 	}
@@ -102,8 +102,8 @@ func (all *Findings) markAlarm(a *alarm.View, node string) {
 
 // Watched converts the findings that are also alarm conditions into node findings for
 // alarm.Service.Watch.
-func (all *Findings) Watched() (found []alarm.Finding) {
-	for _, f := range *all {
+func (list *Findings) Watched() (found []alarm.Finding) {
+	for _, f := range *list {
 		if f.Condition != f.Check {
 			continue
 		}
@@ -118,9 +118,9 @@ func (all *Findings) Watched() (found []alarm.Finding) {
 
 // Translate localizes the findings that are alarm conditions. The console translates the other
 // checks.
-func (all *Findings) Translate(language string) {
-	for i := range *all {
-		f := &(*all)[i]
+func (list *Findings) Translate(language string) {
+	for i := range *list {
+		f := &(*list)[i]
 		if c := alarm.ForCheck(f.Check); language == "zh" && (c.ID == f.Check || c.Silent) {
 			f.Text, f.Cure = alarm.Fill(c.Text.Chinese, f.Params)+"。", alarm.Fill(c.Cure.Chinese, f.Params)
 		}

@@ -17,20 +17,20 @@ import (
 // portOffset is the distance from the HTTP port up to the gRPC port, and down to the peer port.
 const portOffset = 1000
 
-// link is the result of probing another member from one node.
-type link struct {
+// linkProbe is the result of probing another member from one node.
+type linkProbe struct {
 	To      string        `json:"to"`
 	Answers bool          `json:"answers"` // the member responded on its peer port
-	Fault   string        `json:"fault"` // ID of the failed check; "" if none
-	Ahead   time.Duration `json:"ahead"` // minimum offset of the member's clock from the local clock; negative if behind
+	Fault   string        `json:"fault"`   // ID of the failed check; "" if none
+	Ahead   time.Duration `json:"ahead"`   // minimum offset of the member's clock from the local clock; negative if behind
 }
 
 // probeAll probes all other members. It includes members that are known to be down, to determine
 // why.
-func (s *Service) probeAll(ctx context.Context) []link {
+func (s *Service) probeAll(ctx context.Context) []linkProbe {
 	v := s.o.Members.View()
 	others := slices.DeleteFunc(slices.Clone(v.Members), func(m cluster.Member) bool { return m.Addr == v.Self })
-	links := make([]link, len(others))
+	links := make([]linkProbe, len(others))
 	var wg sync.WaitGroup
 	for i := range others {
 		wg.Go(func() { links[i] = s.probe(ctx, &others[i]) })
@@ -39,12 +39,12 @@ func (s *Service) probeAll(ctx context.Context) []link {
 	return links
 }
 
-func (s *Service) probe(ctx context.Context, m *cluster.Member) link {
+func (s *Service) probe(ctx context.Context, m *cluster.Member) linkProbe {
 	call, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	sent := s.o.Now()
 	remoteTime, err := peer.Call[struct{}, time.Time](call, s.o.Peer, m.PeerAddr(), rpcClock, struct{}{})
-	l := link{To: m.Addr, Answers: err == nil || errors.Is(err, peer.ErrNoHandler)}
+	l := linkProbe{To: m.Addr, Answers: err == nil || errors.Is(err, peer.ErrNoHandler)}
 	if err == nil {
 		l.Ahead = offsetFromInterval(remoteTime, sent, s.o.Now())
 	}
@@ -72,8 +72,8 @@ func (s *Service) probe(ctx context.Context, m *cluster.Member) link {
 // offsetFromInterval returns how far t lies after the interval [start, end], a negative duration if
 // it lies before, or 0 if it lies within. A remote clock reading may have been taken at any time
 // during the RPC, so a slow response never looks like clock skew.
-func offsetFromInterval(t, from, to time.Time) time.Duration {
-	return min(t.Sub(from), 0) + max(t.Sub(to), 0)
+func offsetFromInterval(t, start, end time.Time) time.Duration {
+	return min(t.Sub(start), 0) + max(t.Sub(end), 0)
 }
 
 // probePort returns an error unless a TCP port accepts a connection. It sends no data.

@@ -37,26 +37,26 @@ type Certificate struct {
 }
 
 // Machine checks a node's data directory, open file limit and certificates.
-func (all *Findings) Machine(m *Machine) {
+func (list *Findings) Machine(m *Machine) {
 	if err := tryWrite(m.Dir); err != nil {
-		all.Add("data_unwritable", m.Node, "dir", m.Dir, "error", err.Error())
+		list.Add("data_unwritable", m.Node, "dir", m.Dir, "error", err.Error())
 	}
-	all.Disk(m)
+	list.Disk(m)
 	if m.NetworkFS != "" {
-		all.Add("network_disk", m.Node, "type", m.NetworkFS)
+		list.Add("network_disk", m.Node, "type", m.NetworkFS)
 	}
 	if m.OpenFiles > 0 && m.OpenFiles < minOpenFiles {
-		all.Add("open_files", m.Node, "limit", strconv.Itoa(m.OpenFiles))
+		list.Add("open_files", m.Node, "limit", strconv.Itoa(m.OpenFiles))
 	}
 	for _, c := range m.Certificates {
-		all.checkCertificate(m.Node, c)
+		list.checkCertificate(m.Node, c)
 	}
 }
 
 // Disk adds a finding if the data directory is low on free space.
-func (all *Findings) Disk(m *Machine) {
+func (list *Findings) Disk(m *Machine) {
 	if free, known := FreeBytes(m.Dir); known && free < m.MinFree {
-		all.Add("disk_low", m.Node, "dir", m.Dir, "free", formatMegabytes(free))
+		list.Add("disk_low", m.Node, "dir", m.Dir, "free", formatMegabytes(free))
 	}
 }
 
@@ -72,10 +72,10 @@ func tryWrite(dir string) error {
 	return err
 }
 
-func (all *Findings) checkCertificate(node string, c Certificate) {
+func (list *Findings) checkCertificate(node string, c Certificate) {
 	pair, err := tls.LoadX509KeyPair(c.File, c.KeyFile)
 	if err != nil {
-		all.Add("certificate_files", node, "file", c.File, "error", err.Error())
+		list.Add("certificate_files", node, "file", c.File, "error", err.Error())
 	}
 	leaf := c.Served
 	if leaf == nil {
@@ -87,20 +87,20 @@ func (all *Findings) checkCertificate(node string, c Certificate) {
 	params := []string{"file", c.File, "from", leaf.NotBefore.Format(time.RFC3339), "until", leaf.NotAfter.Format(time.RFC3339)}
 	switch {
 	case time.Now().After(leaf.NotAfter) || time.Now().Before(leaf.NotBefore):
-		all.Add("certificate_invalid", node, params...)
+		list.Add("certificate_invalid", node, params...)
 	case alarm.ExpiresSoon(leaf):
-		all.Add("certificate_expiring", node, params...)
+		list.Add("certificate_expiring", node, params...)
 	}
 }
 
 // Load adds findings if this process is close to its connection limit or its memory limit.
-func (all *Findings) Load(node string, open, maxOpen int) {
+func (list *Findings) Load(node string, open, maxOpen int) {
 	if open > maxOpen-maxOpen*3/10 { // a single port may be limited to 80% of the total
-		all.Add("connections_high", node, "open", strconv.Itoa(open), "limit", strconv.Itoa(maxOpen))
+		list.Add("connections_high", node, "open", strconv.Itoa(open), "limit", strconv.Itoa(maxOpen))
 	}
 	limit := min(cgroupLimit(os.DirFS("/")), uint64(max(debug.SetMemoryLimit(-1), 0)))
 	if used := ops.ProcessMemory(); used > limit/10*9 {
-		all.Add("memory_high", node, "used", formatMegabytes(used), "limit", formatMegabytes(limit))
+		list.Add("memory_high", node, "used", formatMegabytes(used), "limit", formatMegabytes(limit))
 	}
 }
 

@@ -1,10 +1,10 @@
 package explain
 
-// chinese maps English format strings to their translations. A string without an entry is not
+// chineseTranslations maps English format strings to their translations. A string without an entry is not
 // translated.
 //
 //nolint:gochecknoglobals // read-only table
-var chinese = map[string]string{
+var chineseTranslations = map[string]string{
 	"permission":        "权限",
 	"name":              "名称",
 	"version":           "版本",

@@ -16,8 +16,8 @@ func TestEveryMessageIsTranslated(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, m := range formats.FindAllStringSubmatch(string(source), -1) {
-			if format := m[1] + m[2]; chinese[format] == "" || strings.Count(chinese[format], "%") != strings.Count(format, "%") {
-				t.Errorf("%s: %q is translated as %q", name, format, chinese[format])
+			if format := m[1] + m[2]; chineseTranslations[format] == "" || strings.Count(chineseTranslations[format], "%") != strings.Count(format, "%") {
+				t.Errorf("%s: %q is translated as %q", name, format, chineseTranslations[format])
 			}
 		}
 	}

@@ -27,7 +27,7 @@ type ConfigQuestion struct {
 
 // Config explains which version of a config a client gets. The result names other configs only if
 // the viewer may see them, and never includes content.
-func (s *Service) Config(ctx context.Context, q ConfigQuestion, who auth.Viewer) (Explanation, error) {
+func (s *Service) Config(ctx context.Context, q ConfigQuestion, viewer auth.Viewer) (Explanation, error) {
 	e := builder{language: q.Language}
 	if !s.checkPermission(&e, q.User, config.Resource(q.Key)) {
 		return e.Explanation, nil
@@ -45,7 +45,7 @@ func (s *Service) Config(ctx context.Context, q ConfigQuestion, who auth.Viewer)
 	}
 	if it == nil {
 		var names []string
-		for _, n := range listeners.NearNames(s.o.Config.Cache(), who)(q.Key) {
+		for _, n := range listeners.NearNames(s.o.Config.Cache(), viewer)(q.Key) {
 			names = append(names, n.Namespace+"/"+n.Group+"/"+n.DataID)
 		}
 		e.suggestNames(names)
@@ -61,48 +61,48 @@ func (s *Service) Config(ctx context.Context, q ConfigQuestion, who auth.Viewer)
 	return e.Explanation, nil
 }
 
-func (e *builder) versionName(c *config.Copy) string {
+func (b *builder) versionName(c *config.Copy) string {
 	if c.Gray == "" {
-		return e.sprintf("main version")
+		return b.sprintf("main version")
 	}
-	return e.sprintf("canary version %s", c.Gray)
+	return b.sprintf("canary version %s", c.Gray)
 }
 
 // addVersionSteps adds a step for each version of a config, and returns the MD5s of the versions.
-func (e *builder) addVersionSteps(it *config.Item, v config.Viewer, tag string, got *config.Text) (digests []string) {
+func (b *builder) addVersionSteps(it *config.Item, v config.Viewer, tag string, got *config.Text) (digests []string) {
 	first := it.View(v)
 	for _, c := range it.Candidates(v) {
 		digests = append(digests, c.MD5)
 		switch {
 		case !c.Matches:
-			e.add(outcomeNo, "no_match", e.versionName(c.Copy), "is a rollout to %s; the client has %s", e.describeTarget(c.Rule), e.describeClient(v))
+			b.add(outcomeNo, "no_match", b.versionName(c.Copy), "is a rollout to %s; the client has %s", b.describeTarget(c.Rule), b.describeClient(v))
 		case c.Copy != first:
-			e.add(outcomeNo, "outranked", e.versionName(c.Copy), "matches the client, but the %s takes precedence", e.versionName(first))
+			b.add(outcomeNo, "outranked", b.versionName(c.Copy), "matches the client, but the %s takes precedence", b.versionName(first))
 		default:
-			e.add(outcomeYes, "match", e.versionName(c.Copy), "is a rollout to %s; the client has %s", e.describeTarget(c.Rule), e.describeClient(v))
+			b.add(outcomeYes, "match", b.versionName(c.Copy), "is a rollout to %s; the client has %s", b.describeTarget(c.Rule), b.describeClient(v))
 		}
 	}
-	main := e.sprintf("main version")
+	main := b.sprintf("main version")
 	switch {
 	case it == nil || it.Formal == nil:
-		e.add(outcomeNo, "missing", main, "does not exist")
+		b.add(outcomeNo, "missing", main, "does not exist")
 		return digests
 	case first != it.Formal:
-		e.add(outcomeNo, "outranked", main, "is not served because the %s takes precedence", e.versionName(first))
+		b.add(outcomeNo, "outranked", main, "is not served because the %s takes precedence", b.versionName(first))
 	case got != nil:
-		e.add(outcomeYes, "main", main, "is served because no rollout matches the client")
+		b.add(outcomeYes, "main", main, "is served because no rollout matches the client")
 	case tag != "":
-		e.add(outcomeNo, "tag_missing", main, "is not served because the client requests the tag %q", tag)
+		b.add(outcomeNo, "tag_missing", main, "is not served because the client requests the tag %q", tag)
 	default:
-		e.add(outcomeNo, "blank", main, "contains only whitespace, so clients are told that the config does not exist")
+		b.add(outcomeNo, "blank", main, "contains only whitespace, so clients are told that the config does not exist")
 	}
 	return append(digests, it.Formal.MD5)
 }
 
-func (e *builder) describeClient(v config.Viewer) string {
-	has := []string{cmp.Or(v.IP, e.sprintf("no address"))}
+func (b *builder) describeClient(v config.Viewer) string {
+	has := []string{cmp.Or(v.IP, b.sprintf("no address"))}
 	if v.Tag != "" {
-		has = append(has, e.sprintf("the tag %s", v.Tag))
+		has = append(has, b.sprintf("the tag %s", v.Tag))
 	}
 	return strings.Join(append(has, strings.Fields(string(v.Labels))...), ", ")
 }

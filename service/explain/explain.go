@@ -82,15 +82,15 @@ type builder struct {
 }
 
 // sprintf is like fmt.Sprintf, but first translates format into the builder's language.
-func (e *builder) sprintf(format string, args ...any) string {
-	if e.language == "zh" {
-		format = cmp.Or(chinese[format], format)
+func (b *builder) sprintf(format string, args ...any) string {
+	if b.language == "zh" {
+		format = cmp.Or(chineseTranslations[format], format)
 	}
 	return fmt.Sprintf(format, args...)
 }
 
-func (e *builder) add(outcome, reason, subject, format string, args ...any) {
-	e.Steps = append(e.Steps, Step{outcome, reason, subject, e.sprintf(format, args...)})
+func (b *builder) add(outcome, reason, subject, format string, args ...any) {
+	b.Steps = append(b.Steps, Step{outcome, reason, subject, b.sprintf(format, args...)})
 }
 
 // checkPermission reports whether the client may read r. If authentication is enforced, it adds a
@@ -115,8 +115,8 @@ func (s *Service) checkPermission(e *builder, user string, r auth.Resource) bool
 
 // suggestNames adds a step that lists similar names, because a wrong namespace, group or letter
 // case is the most common mistake.
-func (e *builder) suggestNames(names []string) {
+func (b *builder) suggestNames(names []string) {
 	if len(names) > 0 {
-		e.add(outcomeNote, "elsewhere", e.sprintf("name"), "check the client's namespace, group and spelling; similar names: %s", strings.Join(names[:min(len(names), maxSuggestions)], ", "))
+		b.add(outcomeNote, "elsewhere", b.sprintf("name"), "check the client's namespace, group and spelling; similar names: %s", strings.Join(names[:min(len(names), maxSuggestions)], ", "))
 	}
 }

@@ -25,7 +25,7 @@ type InstanceQuestion struct {
 
 // Instances explains which instances of a service a client gets. The result names other services
 // only if the viewer may see them.
-func (s *Service) Instances(ctx context.Context, q InstanceQuestion, who auth.Viewer) (Explanation, error) {
+func (s *Service) Instances(ctx context.Context, q InstanceQuestion, viewer auth.Viewer) (Explanation, error) {
 	e := builder{language: q.Language}
 	if !s.checkPermission(&e, q.User, q.Key.Resource()) {
 		return e.Explanation, nil
@@ -43,11 +43,13 @@ func (s *Service) Instances(ctx context.Context, q InstanceQuestion, who auth.Vi
 		return e.Explanation, nil
 	}
 	v := s.o.Naming.View(q.Key)
-	listed, all := s.addInstanceSteps(ctx, &e, &q, v)
-	if all == 0 {
+	listed, total := s.addInstanceSteps(ctx, &e, &q, v)
+	if total == 0 {
 		e.add(outcomeNo, "not_registered", cmp.Or(q.Instance, e.sprintf("instances")), "not registered for %s in the namespace %s", v.Grouped, q.Key.Namespace)
 		var names []string
-		for _, other := range s.o.Naming.Shown(func(k naming.Key) bool { return strings.EqualFold(k.Service, q.Key.Service) && who.Sees(k.Resource()) }) {
+		for _, other := range s.o.Naming.Shown(func(k naming.Key) bool {
+			return strings.EqualFold(k.Service, q.Key.Service) && viewer.Sees(k.Resource())
+		}) {
 			if slices.ContainsFunc(other.Instances, q.selects) {
 				names = append(names, other.Key.Namespace+"/"+other.Grouped)
 			}
@@ -57,7 +59,7 @@ func (s *Service) Instances(ctx context.Context, q InstanceQuestion, who auth.Vi
 	}
 	switch e.Gets = listed > 0; {
 	case q.Instance == "":
-		e.Summary = e.sprintf("The client gets %d of %d instances.", listed, all)
+		e.Summary = e.sprintf("The client gets %d of %d instances.", listed, total)
 	case e.Gets:
 		e.Summary = e.sprintf("The client gets %s.", q.Instance)
 	default:
@@ -129,7 +131,7 @@ func (s *Service) resolveCaller(ctx context.Context, q callerRequest, given nami
 
 // addInstanceSteps adds a step for each instance that q selects. It returns how many of them the
 // client gets, and their total.
-func (s *Service) addInstanceSteps(ctx context.Context, e *builder, q *InstanceQuestion, v *naming.View) (listed, all int) {
+func (s *Service) addInstanceSteps(ctx context.Context, e *builder, q *InstanceQuestion, v *naming.View) (listed, total int) {
 	omissions, protected := v.Omissions(q.Clusters, q.HealthyOnly, q.IP, s.o.Naming.Labels())
 	if sel := v.Selector(); len(sel.Names) > 0 && !slices.Contains(omissions, naming.NotSelected) {
 		e.add(outcomeNote, "selector_idle", e.sprintf("selector"), "excludes no instances, because the client's labels (%s) match either all instances or none", s.selectorLabels(sel, q.IP))
@@ -143,7 +145,7 @@ func (s *Service) addInstanceSteps(ctx context.Context, e *builder, q *InstanceQ
 		if omissions[i] == naming.Listed {
 			listed++
 		}
-		if all++; all > maxInstances {
+		if total++; total > maxInstances {
 			continue
 		}
 		if !in.Healthy {
@@ -156,10 +158,10 @@ func (s *Service) addInstanceSteps(ctx context.Context, e *builder, q *InstanceQ
 			e.Steps[steps[i]].Text += " (" + c.Text + ")"
 		}
 	}
-	if all > maxInstances {
-		e.add(outcomeNote, "more", e.sprintf("instances"), "%d more are not shown; specify an address to check a single instance", all-maxInstances)
+	if total > maxInstances {
+		e.add(outcomeNote, "more", e.sprintf("instances"), "%d more are not shown; specify an address to check a single instance", total-maxInstances)
 	}
-	return listed, all
+	return listed, total
 }
 
 func (s *Service) addInstanceStep(e *builder, q *InstanceQuestion, v *naming.View, in *naming.Instance, omission naming.Omission, protected bool) {

@@ -7,26 +7,26 @@ import (
 )
 
 // describeTarget describes the clients that the stored rule of a canary version selects.
-func (e *builder) describeTarget(stored string) string {
+func (b *builder) describeTarget(stored string) string {
 	rule, err := persistence.ParseGrayRule(stored)
 	switch {
 	case err != nil:
-		return e.sprintf("clients that match %q", stored)
+		return b.sprintf("clients that match %q", stored)
 	case rule.Type == persistence.TagRule("").Type:
-		return e.sprintf("clients with the tag %q", rule.Expr)
+		return b.sprintf("clients with the tag %q", rule.Expr)
 	case rule.Type != persistence.BetaRule("").Type:
-		return e.sprintf("clients that match %q", rule.Expr)
+		return b.sprintf("clients that match %q", rule.Expr)
 	}
 	var groups, addresses []string
 	for item := range strings.SplitSeq(rule.Expr, ",") {
 		item = strings.TrimSpace(item)
 		switch kind, value, _ := strings.Cut(item, ":"); kind {
 		case "share":
-			groups = append(groups, e.sprintf("%s%% of clients", value))
+			groups = append(groups, b.sprintf("%s%% of clients", value))
 		case "label":
-			groups = append(groups, e.sprintf("clients with the label %s", value))
+			groups = append(groups, b.sprintf("clients with the label %s", value))
 		case "zone":
-			groups = append(groups, e.sprintf("clients in zone %s", value))
+			groups = append(groups, b.sprintf("clients in zone %s", value))
 		case "net":
 			addresses = append(addresses, value)
 		default:
@@ -36,10 +36,10 @@ func (e *builder) describeTarget(stored string) string {
 		}
 	}
 	if len(addresses) > 0 {
-		groups = append(groups, e.sprintf("clients at %s", strings.Join(addresses, ", ")))
+		groups = append(groups, b.sprintf("clients at %s", strings.Join(addresses, ", ")))
 	}
 	if len(groups) == 0 {
-		return e.sprintf("no clients")
+		return b.sprintf("no clients")
 	}
-	return strings.Join(groups, e.sprintf(" and "))
+	return strings.Join(groups, b.sprintf(" and "))
 }

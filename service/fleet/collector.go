@@ -24,19 +24,19 @@ const readerTTL = 24 * time.Hour
 type collector struct {
 	Options
 
-	who       auth.Viewer
+	viewer    auth.Viewer
 	namespace string // "" means all
 	onlyIP    string // IP address to collect details for; "" collects all clients without details
 
-	parts    map[identity]*Client
+	parts    map[clientIdentity]*Client
 	conns    map[string]*nodes.Client // gRPC connections, keyed by both ID and socket address
 	services map[naming.Key]*serviceState
 }
 
-func (s *Service) newCollector(q *clientsRequest, who auth.Viewer) *collector {
+func (s *Service) newCollector(q *clientsRequest, viewer auth.Viewer) *collector {
 	c := &collector{
-		Options: s.o, who: who, namespace: q.Namespace, onlyIP: q.Only,
-		parts: map[identity]*Client{}, conns: map[string]*nodes.Client{}, services: map[naming.Key]*serviceState{},
+		Options: s.o, viewer: viewer, namespace: q.Namespace, onlyIP: q.Only,
+		parts: map[clientIdentity]*Client{}, conns: map[string]*nodes.Client{}, services: map[naming.Key]*serviceState{},
 	}
 	all := s.o.Connections()
 	for i := range all {
@@ -47,7 +47,7 @@ func (s *Service) newCollector(q *clientsRequest, who auth.Viewer) *collector {
 
 // localClients returns this node's partial client records, and the number of plain addresses (see
 // naming.Roll) that it omitted.
-func (s *Service) localClients(q *clientsRequest, roll naming.Roll) (parts []*Client, more int) {
+func (s *Service) localClients(q *clientsRequest, roll naming.Roll) (parts []*Client, omitted int) {
 	c := s.newCollector(q, roll.Who)
 	if c.Naming != nil {
 		if info, err := c.Naming.Client(q.Only); err == nil {
@@ -62,26 +62,26 @@ func (s *Service) localClients(q *clientsRequest, roll naming.Roll) (parts []*Cl
 	switch {
 	case c.Naming == nil:
 	case c.onlyIP != "":
-		ids = c.Naming.ClientsAt(c.onlyIP, c.who)
+		ids = c.Naming.ClientsAt(c.onlyIP, c.viewer)
 	default:
 		for id := range c.parts {
 			roll.Also = append(roll.Also, id.ip)
 		}
-		ids, more = c.Naming.Roll(&roll)
+		ids, omitted = c.Naming.Roll(&roll)
 	}
 	for _, id := range ids {
 		c.addNamingClient(id)
 	}
-	return slices.Collect(maps.Values(c.parts)), more
+	return slices.Collect(maps.Values(c.parts)), omitted
 }
 
 func (c *collector) includesIP(ip string) bool { return c.onlyIP == "" || ip == c.onlyIP }
 
-func (c *collector) seesService(k naming.Key) bool { return c.who.Sees(k.Resource()) }
+func (c *collector) seesService(k naming.Key) bool { return c.viewer.Sees(k.Resource()) }
 
-func (c *collector) seesConfig(k config.Key) bool { return c.who.Sees(config.Resource(k)) }
+func (c *collector) seesConfig(k config.Key) bool { return c.viewer.Sees(config.Resource(k)) }
 
-func (c *collector) partFor(id identity) *Client {
+func (c *collector) partFor(id clientIdentity) *Client {
 	p := c.parts[id]
 	if p == nil {
 		p = &Client{IP: id.ip, App: id.app, State: stateReads, Nodes: []string{c.Peers.Self()}}
@@ -95,7 +95,7 @@ func (c *collector) partFor(id identity) *Client {
 
 // namingPart returns the partial record for a naming client, and maintains its Persistent flag.
 // Persistent instances never share a record with a denial.
-func (c *collector) namingPart(id identity, persistent bool) *Client {
+func (c *collector) namingPart(id clientIdentity, persistent bool) *Client {
 	id.persistent = persistent && c.parts[id] != nil && c.parts[id].Denial != nil
 	isNew := c.parts[id] == nil
 	p := c.partFor(id)
@@ -150,7 +150,7 @@ func (c *collector) addInstances(p *Client, id string) {
 	c.Naming.EachPublished(id, func(k *naming.Key, in *naming.Instance, allServing bool) {
 		if k.Namespace != namespace {
 			namespace = k.Namespace
-			_, seesAll = c.who.SeesIn(namespace, auth.Naming)
+			_, seesAll = c.viewer.SeesIn(namespace, auth.Naming)
 		}
 		if !seesAll && !c.seesService(*k) {
 			return
@@ -170,16 +170,16 @@ func (c *collector) addInstances(p *Client, id string) {
 
 // serviceState holds the facts about a service that determine the states of its clients.
 type serviceState struct {
-	empty  bool
-	faults map[naming.At]string // states of the instances that receive no traffic
-	denied map[string]bool      // whether an intention denies a subscriber, keyed by subscriber ID
+	hasNoServing bool
+	faults       map[naming.At]string // states of the instances that receive no traffic
+	denied       map[string]bool      // whether an intention denies a subscriber, keyed by subscriber ID
 }
 
-func (o *serviceState) stateFor(subscriber string) string {
+func (s *serviceState) stateFor(subscriber string) string {
 	switch {
-	case o.denied[subscriber]:
+	case s.denied[subscriber]:
 		return stateDenied
-	case o.empty:
+	case s.hasNoServing:
 		return stateEmpty
 	default:
 		return stateOK
@@ -210,7 +210,7 @@ func (c *collector) lookupService(k naming.Key) *serviceState {
 // addConfigs adds config listeners and clients that have recently read a config.
 func (c *collector) addConfigs() {
 	type pair struct {
-		client identity
+		client clientIdentity
 		config config.Key
 	}
 	listened, now := map[pair]bool{}, time.Now()
@@ -221,9 +221,9 @@ func (c *collector) addConfigs() {
 			continue
 		}
 		id := identify(l.IP, l.App)
-		p := c.addLine(id, l)
+		p := c.addListener(id, l)
 		p.Seen = max(p.Seen, c.lastSeen(l, now))
-		p.Within = p.Within || l.Troubled() && c.Listeners.Wants(l, config.Namespace(c.namespace), c.who)
+		p.Within = p.Within || l.Troubled() && c.Listeners.Wants(l, config.Namespace(c.namespace), c.viewer)
 		if !listened[pair{id, l.Key()}] {
 			p.Listens++
 		}
@@ -232,7 +232,7 @@ func (c *collector) addConfigs() {
 	reads, _ := c.Usage.ReadsHere(now.Add(-readerTTL), func(r *usage.Read) bool { return c.includesIP(r.IP) })
 	for _, r := range reads {
 		if id := identify(r.IP, r.App); !listened[pair{id, r.Key}] && c.seesConfig(r.Key) {
-			p := c.addLine(id, &listeners.Line{
+			p := c.addListener(id, &listeners.Line{
 				Namespace: service.NamespaceID(r.Key.Tenant), Group: r.Key.Group, DataID: r.Key.DataID, IP: r.IP, App: id.app, Node: c.Peers.Self(), State: stateReads, Since: r.Last,
 			})
 			p.Reads, p.Seen = p.Reads+1, max(p.Seen, r.Last)
@@ -240,7 +240,7 @@ func (c *collector) addConfigs() {
 	}
 }
 
-func (c *collector) addLine(id identity, l *listeners.Line) *Client {
+func (c *collector) addListener(id clientIdentity, l *listeners.Line) *Client {
 	p := c.partFor(id)
 	c.recordActivity(p, l.Namespace, listenerState(l))
 	if p.Agent = cmp.Or(p.Agent, l.Agent); p.Detail != nil {

@@ -53,9 +53,9 @@ func truncate(s string) string { return s[:min(len(s), maxDenialStringLength)] }
 type deniedAttempt struct {
 	Attempt
 
-	user  string // empty if authentication failed
-	at    time.Time
-	first time.Time // when the attempt was first denied
+	user        string // empty if authentication failed
+	lastDenied  time.Time
+	firstDenied time.Time // when the attempt was first denied
 }
 
 // Denials remembers the client requests that this node has recently denied.
@@ -92,9 +92,9 @@ func (d *Denials) Record(a *Attempt, user string) {
 	k, count := e.key(), d.bucket(e.Host)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.expire(e.at)
+	d.expire(e.lastDenied)
 	if old, known := d.entries[k]; known {
-		e.first = old.first
+		e.firstDenied = old.firstDenied
 	} else {
 		if len(d.entries) >= maxDenials || count.Load() >= maxDenialsPerHost {
 			return
@@ -129,7 +129,7 @@ func (d *Denials) expire(now time.Time) {
 	}
 	d.lastSweep = now
 	for k := range d.entries {
-		if now.Sub(d.entries[k].at) >= denialTTL {
+		if now.Sub(d.entries[k].lastDenied) >= denialTTL {
 			d.remove(&k)
 		}
 	}
@@ -208,7 +208,7 @@ func (c *Client) mergeDenial(d *Denial) {
 
 // namespaceIDs maps display names to namespace IDs, except for names that are also an ID.
 // The result only improves the description of denials, so it is empty after an error.
-func (s *Service) namespaceIDs(ctx context.Context, who auth.Viewer) map[string]string {
+func (s *Service) namespaceIDs(ctx context.Context, viewer auth.Viewer) map[string]string {
 	if s.o.Denials == nil || s.o.Namespaces == nil {
 		return nil
 	}
@@ -217,7 +217,7 @@ func (s *Service) namespaceIDs(ctx context.Context, who auth.Viewer) map[string]
 	all, _ := s.o.Namespaces.Named(ctx)
 	ids := map[string]string{}
 	for i := range all {
-		if who.Knows(all[i].ID) {
+		if viewer.Knows(all[i].ID) {
 			ids[all[i].Name] = service.NamespaceID(all[i].ID)
 		}
 	}
@@ -237,7 +237,7 @@ func (c *collector) addDenials(namespaceIDs map[string]string) {
 		if !ok || !c.includesIP(id.ip) || e.user != "" && c.Auth.Authorize(e.user, e.Resource, e.Action) == nil {
 			continue
 		}
-		d, target := &Denial{Action: string(e.Action), At: e.at.UnixMilli(), since: e.first.UnixMilli()}, e.Resource
+		d, target := &Denial{Action: string(e.Action), At: e.lastDenied.UnixMilli(), since: e.firstDenied.UnixMilli()}, e.Resource
 		if target.Kind == auth.Discovery {
 			target.Kind = auth.Naming
 		}
@@ -247,7 +247,7 @@ func (c *collector) addDenials(namespaceIDs map[string]string) {
 		}
 		known := c.parts[id] != nil
 		p := c.partFor(id)
-		if c.who.Sees(target) {
+		if c.viewer.Sees(target) {
 			d.User, d.Resource = e.user, c.Auth.DescribeDenial(e.user, e.Resource, e.Action, true).Resource
 			if misnamed {
 				d.NamespaceName, d.NamespaceID = e.Resource.Namespace, intended
@@ -266,7 +266,7 @@ func (c *collector) addDenials(namespaceIDs map[string]string) {
 
 // identifySender identifies the client that made an attempt. It reports false if the client's
 // connection has closed.
-func (c *collector) identifySender(a *Attempt) (id identity, agent string, ok bool) {
+func (c *collector) identifySender(a *Attempt) (id clientIdentity, agent string, ok bool) {
 	if a.Connection == "" {
 		if _, err := netip.ParseAddr(a.IP); err != nil {
 			return identify(a.Host, a.App), "", true
@@ -275,7 +275,7 @@ func (c *collector) identifySender(a *Attempt) (id identity, agent string, ok bo
 	}
 	conn := c.conns[a.Connection]
 	if conn == nil {
-		return identity{}, "", false
+		return clientIdentity{}, "", false
 	}
 	return identify(conn.IP, conn.App), conn.Version, true
 }

@@ -44,13 +44,13 @@ type Options struct {
 // Service lists the clients of all nodes.
 type Service struct {
 	o       Options
-	missing *missingCache
+	missing *missingConfigCache
 }
 
 // New returns a node's Service. It registers peer RPC handlers, so call it before the node starts
 // serving.
 func New(o Options) *Service {
-	s := &Service{o, new(missingCache)}
+	s := &Service{o, new(missingConfigCache)}
 	peers.Handle(o.Peers, rpcClients, func(q clientsRequest) peers.Rows[*Client] {
 		text := service.SearchFor(q.Text)
 		all, more := s.localClients(&q, naming.Roll{Scope: naming.Scope{Who: o.Auth.Viewer(q.User)}, First: peers.MaxRows, Text: text})
@@ -91,12 +91,12 @@ type Client struct {
 	Service    string   `json:"serviceName"` // one of the services that it registers
 	Agent      string   `json:"agent"`
 	Nodes      []string `json:"nodes"`
-	Seen       int64    `json:"lastSeen"` // Unix ms
-	State      string   `json:"state"`    // the worst of its states
-	Registers  int      `json:"registers"` // number of registered instances
+	Seen       int64    `json:"lastSeen"`   // Unix ms
+	State      string   `json:"state"`      // the worst of its states
+	Registers  int      `json:"registers"`  // number of registered instances
 	Subscribes int      `json:"subscribes"` // number of subscribed services
-	Listens    int      `json:"listens"` // number of configs listened to
-	Reads      int      `json:"reads"` // number of configs read without listening
+	Listens    int      `json:"listens"`    // number of configs listened to
+	Reads      int      `json:"reads"`      // number of configs read without listening
 
 	Denial     *Denial `json:"denial,omitempty"`
 	Hidden     bool    `json:"hidden,omitempty"`     // peer RPC only: the client has only denials that the viewer cannot see
@@ -158,39 +158,39 @@ func compareClients(a, b *Client) int {
 	return cmp.Or(stateRank(a.State)-stateRank(b.State), cmp.Compare(cmp.Or(a.App, a.Service), cmp.Or(b.App, b.Service)), service.CompareAddresses(a.IP, b.IP), cmp.Compare(a.App, b.App))
 }
 
-// identity is the map key of a client.
-type identity struct {
+// clientIdentity is the map key of a client.
+type clientIdentity struct {
 	ip, app    string
 	persistent bool // separates persistent instances from a denial at the same address
 }
 
 // identify returns a client's identity. It treats the placeholders that SDKs send for a missing
 // application name as empty.
-func identify(ip, app string) identity {
+func identify(ip, app string) clientIdentity {
 	if app == "unknown" || app == "-" {
 		app = ""
 	}
-	return identity{ip: ip, app: app}
+	return clientIdentity{ip: ip, app: app}
 }
 
 // mergeParts combines partial records into sorted clients. SDKs send their application name only in
 // some requests, so an unnamed part is assigned to the application at its address if there is
 // exactly one.
 func mergeParts(parts []*Client) []*Client {
-	all, apps := map[identity]*Client{}, map[string][]*Client{}
+	all, apps := map[clientIdentity]*Client{}, map[string][]*Client{}
 	for _, p := range parts {
-		if known := all[identity{ip: p.IP, app: p.App}]; known != nil {
+		if known := all[clientIdentity{ip: p.IP, app: p.App}]; known != nil {
 			known.mergeFrom(p)
 			continue
 		}
-		if all[identity{ip: p.IP, app: p.App}] = p; p.App != "" {
+		if all[clientIdentity{ip: p.IP, app: p.App}] = p; p.App != "" {
 			apps[p.IP] = append(apps[p.IP], p)
 		}
 	}
 	for ip, named := range apps {
-		if unnamed := all[identity{ip: ip}]; unnamed != nil && len(named) == 1 {
+		if unnamed := all[clientIdentity{ip: ip}]; unnamed != nil && len(named) == 1 {
 			named[0].mergeFrom(unnamed)
-			delete(all, identity{ip: ip})
+			delete(all, clientIdentity{ip: ip})
 		}
 	}
 	return slices.SortedFunc(maps.Values(all), compareClients)
@@ -209,16 +209,16 @@ type clientsRequest struct {
 // Found is the result of a client query. Clients in the worst state come first.
 type Found struct {
 	Clients   []*Client
-	More      int  // number of omitted clients; see Service.First
-	Truncated bool // a node exceeded its response limit
+	More      int            // number of omitted clients; see Service.First
+	Truncated bool           // a node exceeded its response limit
 	Nodes     []peers.Answer // response status of each node
 }
 
 // collectClients queries all nodes and merges the results. It loads only the first n of this node's
 // plain addresses, as defined by naming.Roll.
-func (s *Service) collectClients(ctx context.Context, q clientsRequest, n int, who auth.Viewer) (f Found) {
-	q.User, q.NamespaceIDs = who.User, s.namespaceIDs(ctx, who)
-	roll := naming.Roll{Scope: naming.Scope{Namespace: q.Namespace, Who: who}, First: n, Text: service.SearchFor(q.Text)}
+func (s *Service) collectClients(ctx context.Context, q clientsRequest, n int, viewer auth.Viewer) (f Found) {
+	q.User, q.NamespaceIDs = viewer.User, s.namespaceIDs(ctx, viewer)
+	roll := naming.Roll{Scope: naming.Scope{Namespace: q.Namespace, Who: viewer}, First: n, Text: service.SearchFor(q.Text)}
 	var remote []*Client
 	f.Nodes = peers.Ask(ctx, s.o.Peers, rpcClients, q, func(more peers.Rows[*Client]) {
 		remote, f.Truncated = append(remote, more.Rows...), f.Truncated || more.Total > len(more.Rows)
@@ -237,26 +237,26 @@ func (s *Service) collectClients(ctx context.Context, q clientsRequest, n int, w
 // List returns the clients that use a namespace and whose address, application or service matches
 // text. An empty namespace means all. Each client includes its visible activity in every namespace,
 // because using the wrong namespace is a common mistake.
-func (s *Service) List(ctx context.Context, namespace, text string, who auth.Viewer) Found {
-	return s.First(ctx, namespace, text, math.MaxInt, who)
+func (s *Service) List(ctx context.Context, namespace, text string, viewer auth.Viewer) Found {
+	return s.First(ctx, namespace, text, math.MaxInt, viewer)
 }
 
 // First is like List, but guarantees only the first n clients. Later clients may be omitted and
 // counted in Found.More.
-func (s *Service) First(ctx context.Context, namespace, text string, n int, who auth.Viewer) Found {
-	f, search := s.collectClients(ctx, clientsRequest{Namespace: namespace, Text: text}, n, who), service.SearchFor(text)
+func (s *Service) First(ctx context.Context, namespace, text string, n int, viewer auth.Viewer) Found {
+	f, search := s.collectClients(ctx, clientsRequest{Namespace: namespace, Text: text}, n, viewer), service.SearchFor(text)
 	f.Clients = slices.DeleteFunc(f.Clients, func(c *Client) bool { return !c.Within || !c.matches(search) })
 	for _, c := range f.Clients {
 		c.Within = false
 	}
-	s.setNames(who, f.Clients...)
+	s.setNames(viewer, f.Clients...)
 	return f
 }
 
 // setNames sets the display names of clients. A client with no other name is named after a service
 // that it registers.
-func (s *Service) setNames(who auth.Viewer, clients ...*Client) {
-	name := s.o.Usage.Namer(who)
+func (s *Service) setNames(viewer auth.Viewer, clients ...*Client) {
+	name := s.o.Usage.Namer(viewer)
 	for _, c := range clients {
 		if c.Denial != nil && c.Registers == 0 { // a service at the same address may be unrelated
 			c.Name = c.App
@@ -269,10 +269,10 @@ func (s *Service) setNames(who auth.Viewer, clients ...*Client) {
 // One returns a client with its details. The name is an IP address or a registry client ID. If app
 // is empty, One prefers the unnamed client at the address, and otherwise returns the first client
 // there.
-func (s *Service) One(ctx context.Context, name, app string, who auth.Viewer) (*Client, []peers.Answer, error) {
-	f := s.collectClients(ctx, clientsRequest{Only: name}, 0, who)
+func (s *Service) One(ctx context.Context, name, app string, viewer auth.Viewer) (*Client, []peers.Answer, error) {
+	f := s.collectClients(ctx, clientsRequest{Only: name}, 0, viewer)
 	if len(f.Clients) > 0 && f.Clients[0].IP != name { // name is a client ID, which not every node can resolve
-		f = s.collectClients(ctx, clientsRequest{Only: f.Clients[0].IP}, 0, who)
+		f = s.collectClients(ctx, clientsRequest{Only: f.Clients[0].IP}, 0, viewer)
 	}
 	app = identify("", app).app
 	at := slices.IndexFunc(f.Clients, func(c *Client) bool {
@@ -285,14 +285,14 @@ func (s *Service) One(ctx context.Context, name, app string, who auth.Viewer) (*
 		return nil, nil, service.Errorf(service.NotFound, "client not found; it may have stopped or changed its address, so look for it under Clients in the console")
 	}
 	c := f.Clients[max(at, 0)]
-	s.normalizeDetail(c, who)
-	s.setNames(who, c)
+	s.normalizeDetail(c, viewer)
+	s.setNames(viewer, c)
 	return c, f.Nodes, nil
 }
 
 // normalizeDetail deduplicates a client's detail rows, retaining the worst state of each, sorts
 // them worst first, and recomputes the counts.
-func (s *Service) normalizeDetail(c *Client, who auth.Viewer) {
+func (s *Service) normalizeDetail(c *Client, viewer auth.Viewer) {
 	d := c.Detail
 	useState := func(u Use) string { return u.State }
 	useName := func(a, b Use) int {
@@ -313,7 +313,7 @@ func (s *Service) normalizeDetail(c *Client, who auth.Viewer) {
 		}
 	}
 	if s.o.Listeners != nil {
-		d.Configs = s.o.Listeners.WithNear(lines, who)
+		d.Configs = s.o.Listeners.WithNear(lines, viewer)
 	}
 }
 

@@ -56,8 +56,8 @@ func TestOneRowForEachApplicationAndAddress(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, s := startCluster(t)
-		list := func(namespace, text string, who auth.Viewer) string {
-			return st.Join(s.List(t.Context(), namespace, text, who).Clients, func(c *fleet.Client) string { return c.App + "@" + c.IP + " " + c.State })
+		list := func(namespace, text string, viewer auth.Viewer) string {
+			return st.Join(s.List(t.Context(), namespace, text, viewer).Clients, func(c *fleet.Client) string { return c.App + "@" + c.IP + " " + c.State })
 		}
 		st.Equal(t, "all", list("prod", "", auth.Viewer{}), "cart@10.1.0.1 behind, @10.1.0.2 missing, @10.1.0.3 ok, report@10.1.0.4 reads")
 		st.Equal(t, "by its name", list("", "CART", auth.Viewer{}), "cart@10.1.0.1 behind")
@@ -101,17 +101,17 @@ func TestFirstMatchesPrefixOfFullList(t *testing.T) {
 			time.Sleep(time.Duration(round) * time.Second)
 			synctest.Wait()
 			namespace := []string{"", "a"}[round%2]
-			for name, who := range viewers {
-				what, all := fmt.Sprint(round, name), s.List(t.Context(), namespace, "", who).Clients
-				st.Equal(t, what+": addresses", addressesOf(all), addressesUsing(c, namespace, who))
+			for name, viewer := range viewers {
+				what, all := fmt.Sprint(round, name), s.List(t.Context(), namespace, "", viewer).Clients
+				st.Equal(t, what+": addresses", addressesOf(all), addressesUsing(c, namespace, viewer))
 				for _, n := range []int{1, len(all) / 2, len(all) * 3 / 4} {
-					first := s.First(t.Context(), namespace, "", n, who)
+					first := s.First(t.Context(), namespace, "", n, viewer)
 					st.Equal(t, what+": total", len(first.Clients)+first.More, len(all))
 					st.Equal(t, what, st.Join(first.Clients[:min(n, len(first.Clients))], row), st.Join(all[:min(n, len(all))], row))
 					omitted += first.More
 				}
 				for _, text := range []string{"s1", "10.0"} {
-					st.Equal(t, what+text, st.Join(s.First(t.Context(), namespace, text, 1, who).Clients, row), st.Join(s.List(t.Context(), namespace, text, who).Clients, row))
+					st.Equal(t, what+text, st.Join(s.First(t.Context(), namespace, text, 1, viewer).Clients, row), st.Join(s.List(t.Context(), namespace, text, viewer).Clients, row))
 				}
 			}
 		}
@@ -133,11 +133,11 @@ func addressesOf(all []*fleet.Client) map[string]bool {
 }
 
 // addressesUsing computes the expected addresses by scanning every registry.
-func addressesUsing(c *st.Cluster, namespace string, who auth.Viewer) map[string]bool {
+func addressesUsing(c *st.Cluster, namespace string, viewer auth.Viewer) map[string]bool {
 	out := map[string]bool{}
 	for _, n := range c.Nodes {
 		for _, id := range n.Naming.ClientsHere(func(*naming.ClientInfo) bool { return true }, func(k naming.Key) bool {
-			return (namespace == "" || k.Namespace == namespace) && who.Sees(k.Resource())
+			return (namespace == "" || k.Namespace == namespace) && viewer.Sees(k.Resource())
 		}) {
 			info, _ := n.Naming.Client(id)
 			out[info.IP] = true

@@ -14,8 +14,8 @@ import (
 const (
 	// maxProblemListeners limits the outdated listeners, and the listeners of missing configs, that a node reports.
 	maxProblemListeners = 10_000
-	// missingTTL is how long a node reuses its list of listeners of missing configs.
-	missingTTL = 10 * time.Second
+	// missingConfigTTL is how long a node reuses its list of listeners of missing configs.
+	missingConfigTTL = 10 * time.Second
 )
 
 // Problems are the clients that need attention.
@@ -42,24 +42,24 @@ type ConfigProblem struct {
 
 // LocalProblems returns the problems of this node's clients that a user may see, in one namespace
 // or, if namespace is "", in all.
-func (s *Service) LocalProblems(namespace string, who auth.Viewer) Problems {
-	p := Problems{Denied: s.deniedClients(namespace, who)}
+func (s *Service) LocalProblems(namespace string, viewer auth.Viewer) Problems {
+	p := Problems{Denied: s.deniedClients(namespace, viewer)}
 	if s.o.Listeners == nil {
 		return p
 	}
 	tenant := config.Namespace(namespace)
 	visible := func(l *listeners.Line) bool {
-		return (namespace == "" || l.Namespace == namespace || s.o.Listeners.Wants(l, tenant, who)) && who.Sees(config.Resource(l.Key()))
+		return (namespace == "" || l.Namespace == namespace || s.o.Listeners.Wants(l, tenant, viewer)) && viewer.Sees(config.Resource(l.Key()))
 	}
 	p.Outdated, p.Missing = groupByConfig(s.o.Listeners.OutdatedHere(), visible), groupByConfig(s.missing.get(s.o.Listeners), visible)
 	return p
 }
 
-func (s *Service) deniedClients(namespace string, who auth.Viewer) (all []DeniedClient) {
+func (s *Service) deniedClients(namespace string, viewer auth.Viewer) (all []DeniedClient) {
 	if !s.o.Denials.Any() {
 		return nil
 	}
-	c := s.newCollector(&clientsRequest{Namespace: namespace}, who)
+	c := s.newCollector(&clientsRequest{Namespace: namespace}, viewer)
 	c.addDenials(nil)
 	for _, p := range c.parts {
 		if p.Within && p.Denial.isOngoing() {
@@ -96,21 +96,21 @@ func listenerID(l *listeners.Line) string {
 	return cmp.Or(l.Address, l.IP)
 }
 
-// missingCache holds the listeners of missing configs, because finding them requires a scan of all listeners.
-type missingCache struct {
+// missingConfigCache holds the listeners of missing configs, because finding them requires a scan of all listeners.
+type missingConfigCache struct {
 	mu      sync.Mutex // guards the following fields
 	lines   []listeners.Line
 	expires time.Time
 }
 
 // get returns the listeners of missing configs that are not optional. The caller must not modify them.
-func (c *missingCache) get(source *listeners.Service) []listeners.Line {
+func (c *missingConfigCache) get(source *listeners.Service) []listeners.Line {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if now := time.Now(); !now.Before(c.expires) {
 		all := source.AllHere(func(config.Key) bool { return true })
 		all = slices.DeleteFunc(all, func(l listeners.Line) bool { return listenerState(&l) != listeners.Missing })
-		c.lines, c.expires = append([]listeners.Line(nil), all...), now.Add(missingTTL) // copy, so that the unfiltered slice can be freed
+		c.lines, c.expires = append([]listeners.Line(nil), all...), now.Add(missingConfigTTL) // copy, so that the unfiltered slice can be freed
 	}
 	return c.lines
 }

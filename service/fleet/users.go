@@ -24,7 +24,7 @@ type User struct {
 	IP      string `json:"ip"`
 	Listens bool   `json:"listens"`
 	Read    int64  `json:"lastRead"` // Unix ms; 0 if no read is recorded
-	Reads   int64  `json:"reads"` // number of recorded reads
+	Reads   int64  `json:"reads"`    // number of recorded reads
 }
 
 // Users lists the clients that use a config, and the clients that probably intend to use it.
@@ -42,13 +42,13 @@ type usersRequest struct {
 
 // UsersOf returns the clients of a config on all nodes. The caller must check that the viewer may
 // read the config.
-func (s *Service) UsersOf(ctx context.Context, k config.Key, who auth.Viewer) Users {
-	u := s.localUsers(k, who)
-	u.Nodes = peers.Ask(ctx, s.o.Peers, rpcUsers, usersRequest{who.User, k}, func(more Users) {
+func (s *Service) UsersOf(ctx context.Context, k config.Key, viewer auth.Viewer) Users {
+	u := s.localUsers(k, viewer)
+	u.Nodes = peers.Ask(ctx, s.o.Peers, rpcUsers, usersRequest{viewer.User, k}, func(more Users) {
 		u.Items, u.Misses, u.Truncated = append(u.Items, more.Items...), append(u.Misses, more.Misses...), u.Truncated || more.Truncated
 	})
 	u.normalize(maxUsers)
-	name := s.o.Usage.Namer(who)
+	name := s.o.Usage.Namer(viewer)
 	for i := range u.Items {
 		u.Items[i].Name = name(u.Items[i].IP, u.Items[i].App)
 	}
@@ -58,7 +58,7 @@ func (s *Service) UsersOf(ctx context.Context, k config.Key, who auth.Viewer) Us
 	return u
 }
 
-func (s *Service) localUsers(k config.Key, who auth.Viewer) (u Users) {
+func (s *Service) localUsers(k config.Key, viewer auth.Viewer) (u Users) {
 	if s.o.Listeners == nil {
 		return u
 	}
@@ -70,7 +70,7 @@ func (s *Service) localUsers(k config.Key, who auth.Viewer) (u Users) {
 	for _, r := range reads {
 		u.Items = append(u.Items, User{App: r.App, IP: r.IP, Read: r.Last, Reads: r.Count})
 	}
-	u.Misses, u.Truncated = s.o.Listeners.MissesHere(k, who), full
+	u.Misses, u.Truncated = s.o.Listeners.MissesHere(k, viewer), full
 	u.normalize(peers.MaxRows)
 	return u
 }
@@ -78,7 +78,7 @@ func (s *Service) localUsers(k config.Key, who auth.Viewer) (u Users) {
 // normalize merges the rows of each client, sorts both lists, and truncates each to at most limit
 // rows.
 func (u *Users) normalize(limit int) {
-	at, items := map[identity]int{}, []User{}
+	at, items := map[clientIdentity]int{}, []User{}
 	for _, x := range u.Items {
 		id := identify(x.IP, x.App)
 		i, ok := at[id]

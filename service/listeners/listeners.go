@@ -81,11 +81,11 @@ func NewWithNamer(c *config.Service, p *peers.Nodes, users *auth.Service, namer 
 }
 
 // SetNames sets the client's display name in each listener.
-func (s *Service) SetNames(lines []Line, who auth.Viewer) {
+func (s *Service) SetNames(lines []Line, viewer auth.Viewer) {
 	if s.namer == nil {
 		return
 	}
-	name := (*s.namer)(who)
+	name := (*s.namer)(viewer)
 	for i := range lines {
 		lines[i].Name = name(lines[i].IP, lines[i].App)
 	}
@@ -224,24 +224,24 @@ type listRequest struct {
 
 // List returns up to maxRows matching listeners from each node, and the response status of each
 // node. Each node selects its first rows in the order of Compare.
-func (s *Service) List(ctx context.Context, f Filter, who auth.Viewer, rows int) (peers.Rows[Line], []peers.Answer) {
-	all := s.listLocal(&f, who, rows)
-	nodes := peers.Ask(ctx, s.peers, rpcList, listRequest{who.User, f, rows}, all.Add)
+func (s *Service) List(ctx context.Context, f Filter, viewer auth.Viewer, maxRows int) (peers.Rows[Line], []peers.Answer) {
+	all := s.listLocal(&f, viewer, maxRows)
+	nodes := peers.Ask(ctx, s.peers, rpcList, listRequest{viewer.User, f, maxRows}, all.Add)
 	return all, nodes
 }
 
-func (s *Service) listLocal(f *Filter, who auth.Viewer, rows int) (out peers.Rows[Line]) {
+func (s *Service) listLocal(f *Filter, viewer auth.Viewer, maxRows int) (out peers.Rows[Line]) {
 	ip, text := service.SearchFor(f.IP), service.SearchFor(f.Text)
 	within := func(k config.Key) bool { return f.Namespace == nil || k.Tenant == *f.Namespace }
-	out.Rows = slices.DeleteFunc(s.AllHere(func(k config.Key) bool { return (within(k) || f.State == Trouble) && who.Sees(config.Resource(k)) }), func(l Line) bool {
+	out.Rows = slices.DeleteFunc(s.AllHere(func(k config.Key) bool { return (within(k) || f.State == Trouble) && viewer.Sees(config.Resource(k)) }), func(l Line) bool {
 		matches := f.State == "" || f.State == l.State
 		if f.State == Trouble {
-			matches = l.Troubled() && (within(l.Key()) || s.Wants(&l, *f.Namespace, who))
+			matches = l.Troubled() && (within(l.Key()) || s.Wants(&l, *f.Namespace, viewer))
 		}
 		return !matches || !ip.Match(l.IP) || !slices.ContainsFunc([]string{l.DataID, l.Group, l.App, l.Address, l.IP}, text.Match)
 	})
 	out.Total = len(out.Rows)
-	out.Rows = service.Window(out.Rows, 0, rows, Compare)
+	out.Rows = service.Window(out.Rows, 0, maxRows, Compare)
 	return out
 }
 
@@ -335,10 +335,10 @@ type Listened struct {
 
 // Listened returns the distinct configs that an IP address listens to on this node and that the viewer may
 // see.
-func (s *Service) Listened(who auth.Viewer, ip string) []Listened {
+func (s *Service) Listened(viewer auth.Viewer, ip string) []Listened {
 	out, listed := []Listened{}, map[config.Key]bool{}
 	add := func(k config.Key, md5, state string) {
-		if !listed[k] && who.Sees(config.Resource(k)) {
+		if !listed[k] && viewer.Sees(config.Resource(k)) {
 			listed[k] = true
 			out = append(out, Listened{service.NamespaceID(k.Tenant), k.Group, k.DataID, md5, state})
 		}

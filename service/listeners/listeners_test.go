@@ -55,7 +55,7 @@ func TestListFilters(t *testing.T) {
 		addListeners(t, c)
 		for name, x := range map[string]struct {
 			filter listeners.Filter
-			who    auth.Viewer
+			viewer auth.Viewer
 			total  int
 			want   string
 		}{
@@ -64,9 +64,9 @@ func TestListFilters(t *testing.T) {
 			"state":                      {filter: listeners.Filter{State: listeners.Gray}, total: 1, want: "10.1.0.3 app"},
 			"address":                    {filter: listeners.Filter{IP: "*.3"}, total: 2, want: "10.1.0.3 app"},
 			"text":                       {filter: listeners.Filter{Text: "DB"}, total: 1, want: "10.1.0.3 db"},
-			"permissions on each node":   {who: c.User("r", "prod:*:*"), total: 1, want: "10.1.0.3 db"},
+			"permissions on each node":   {viewer: c.User("r", "prod:*:*"), total: 1, want: "10.1.0.3 db"},
 		} {
-			got, _ := c.Nodes[0].Listeners.List(t.Context(), x.filter, x.who, 1)
+			got, _ := c.Nodes[0].Listeners.List(t.Context(), x.filter, x.viewer, 1)
 			servicetest.Equal(t, name, got.Total, x.total)
 			servicetest.Equal(t, name, servicetest.Join(got.Rows, func(l listeners.Line) string { return l.IP + " " + l.DataID }), x.want)
 		}

@@ -38,15 +38,15 @@ type Repushes struct {
 
 // Repush sends a change notification for a config to the given connections only, on whichever nodes
 // they listen.
-func (s *Service) Repush(ctx context.Context, k config.Key, wanted []string) Repushes {
-	out := Repushes{Results: s.repushLocal(k, wanted)}
-	out.Nodes = peers.Ask(ctx, s.peers, rpcRepush, repushRequest{k, wanted}, func(more []Repushed) { out.Results = append(out.Results, more...) })
+func (s *Service) Repush(ctx context.Context, k config.Key, addresses []string) Repushes {
+	out := Repushes{Results: s.repushLocal(k, addresses)}
+	out.Nodes = peers.Ask(ctx, s.peers, rpcRepush, repushRequest{k, addresses}, func(more []Repushed) { out.Results = append(out.Results, more...) })
 	for _, r := range out.Results {
 		if r.Result == repushSent {
 			out.Told++
 		}
 	}
-	for _, w := range wanted {
+	for _, w := range addresses {
 		if !slices.ContainsFunc(out.Results, func(r Repushed) bool { return r.Address == w }) {
 			out.Results = append(out.Results, Repushed{Address: w, Result: repushAbsent})
 		}
@@ -57,11 +57,11 @@ func (s *Service) Repush(ctx context.Context, k config.Key, wanted []string) Rep
 
 // repushLocal notifies this node's connections. A connection with several long polls is notified on
 // each, but listed once.
-func (s *Service) repushLocal(k config.Key, wanted []string) []Repushed {
+func (s *Service) repushLocal(k config.Key, addresses []string) []Repushed {
 	out := []Repushed{}
 	for _, l := range s.configs.Cache().FollowersOf(k) {
 		c := l.Client()
-		if c.Address == "" || !slices.Contains(wanted, c.Address) {
+		if c.Address == "" || !slices.Contains(addresses, c.Address) {
 			continue
 		}
 		r := Repushed{Address: c.Address, Node: s.peers.Self(), Result: repushSent}

@@ -80,18 +80,18 @@ func holdings(it *config.Item, lines []Line) []Holding {
 }
 
 // rolloutsOf returns a config's rollouts, with listener counts computed from the given listeners.
-func rolloutsOf(k config.Key, it *config.Item, all []Holding) []Rollout {
+func rolloutsOf(k config.Key, it *config.Item, holders []Holding) []Rollout {
 	out := []Rollout{}
 	for _, g := range it.Grays() {
 		r := Rollout{
 			Namespace: service.NamespaceID(k.Tenant), Group: k.Group, DataID: k.DataID, Name: g.Name,
-			Addresses: g.IPs, Tag: g.Tag, Rule: g.Rule, MD5: g.MD5, Modified: g.Modified, Reach: Reach{Total: len(all)},
+			Addresses: g.IPs, Tag: g.Tag, Rule: g.Rule, MD5: g.MD5, Modified: g.Modified, Reach: Reach{Total: len(holders)},
 		}
-		for i := range all {
-			if all[i].Gets == g.Name {
+		for i := range holders {
+			if holders[i].Gets == g.Name {
 				r.Chosen++
 			}
-			if all[i].Has == g.Name {
+			if holders[i].Has == g.Name {
 				r.Have++
 			}
 		}
@@ -102,7 +102,7 @@ func rolloutsOf(k config.Key, it *config.Item, all []Holding) []Rollout {
 
 // Rollout returns a config's rollouts and its listeners on all nodes. Listeners that are switching
 // versions come first, followed by listeners that hold a canary version.
-func (s *Service) Rollout(ctx context.Context, k config.Key, who auth.Viewer) ([]Rollout, []Holding, []peers.Answer) {
+func (s *Service) Rollout(ctx context.Context, k config.Key, viewer auth.Viewer) ([]Rollout, []Holding, []peers.Answer) {
 	lines, nodes := s.Of(ctx, k)
 	it := s.configs.Cache().Get(k)
 	all := holdings(it, lines)
@@ -110,7 +110,7 @@ func (s *Service) Rollout(ctx context.Context, k config.Key, who auth.Viewer) ([
 	slices.SortFunc(all, func(a, b Holding) int { return cmp.Or(cmp.Compare(rank(&a), rank(&b)), Compare(a.Line, b.Line)) })
 	running := rolloutsOf(k, it, all)
 	for i := range running {
-		running[i].May = who.Rights(config.Resource(k))
+		running[i].May = viewer.Rights(config.Resource(k))
 	}
 	return running, all, nodes
 }
@@ -126,19 +126,19 @@ func (s *Service) localRollouts(keys []config.Key) []Rollout {
 
 // Rollouts returns the rollouts of at most limit configs that the viewer may see, and the total
 // number of such configs. A nil tenant means all namespaces.
-func (s *Service) Rollouts(ctx context.Context, tenant *string, who auth.Viewer, limit int) (all []Rollout, configs int, nodes []peers.Answer) {
+func (s *Service) Rollouts(ctx context.Context, tenant *string, viewer auth.Viewer, limit int) (all []Rollout, configCount int, nodes []peers.Answer) {
 	keys := slices.DeleteFunc(s.configs.Cache().Grayed(), func(k config.Key) bool {
-		return tenant != nil && k.Tenant != *tenant || !who.Sees(config.Resource(k))
+		return tenant != nil && k.Tenant != *tenant || !viewer.Sees(config.Resource(k))
 	})
-	configs, keys = len(keys), keys[:min(len(keys), limit)]
+	configCount, keys = len(keys), keys[:min(len(keys), limit)]
 	if all = s.localRollouts(keys); len(all) == 0 {
-		return all, configs, []peers.Answer{}
+		return all, configCount, []peers.Answer{}
 	}
 	id := func(r *Rollout) [4]string { return [4]string{r.Namespace, r.Group, r.DataID, r.Name} }
 	known := map[[4]string]*Rollout{}
 	for i := range all {
 		r := &all[i]
-		known[id(r)], r.May = r, who.Rights(config.Resource(config.Key{Tenant: config.Namespace(r.Namespace), Group: r.Group, DataID: r.DataID}))
+		known[id(r)], r.May = r, viewer.Rights(config.Resource(config.Key{Tenant: config.Namespace(r.Namespace), Group: r.Group, DataID: r.DataID}))
 	}
 	nodes = peers.Ask(ctx, s.peers, rpcRollouts, keys, func(more []Rollout) {
 		for i := range more {
@@ -147,5 +147,5 @@ func (s *Service) Rollouts(ctx context.Context, tenant *string, who auth.Viewer,
 			}
 		}
 	})
-	return all, configs, nodes
+	return all, configCount, nodes
 }

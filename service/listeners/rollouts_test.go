@@ -18,8 +18,8 @@ func TestRolloutsOfAllNodes(t *testing.T) {
 		addListeners(t, c)
 		n, ctx := c.Nodes[0], t.Context()
 		servicetest.Must(t, n.Config.Publish(ctx, config.Publish{Key: db, Content: "2", BetaIPs: "share:100"}))
-		list := func(tenant *string, who auth.Viewer, limit int) string {
-			all, configs, _ := n.Listeners.Rollouts(ctx, tenant, who, limit)
+		list := func(tenant *string, viewer auth.Viewer, limit int) string {
+			all, configs, _ := n.Listeners.Rollouts(ctx, tenant, viewer, limit)
 			return fmt.Sprintf("%d: %s", configs, servicetest.Join(all, func(r listeners.Rollout) string { return fmt.Sprintf("%s %s %v", r.DataID, r.May, r.Reach) }))
 		}
 		servicetest.Equal(t, "all", list(nil, auth.Viewer{}, 9), "2: app rw {3 1 1}, db rw {1 1 0}")

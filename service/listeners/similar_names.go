@@ -117,7 +117,7 @@ func newNear(k config.Key, differs []string) Near {
 
 // NearNames returns a function that suggests similarly named configs that the viewer may see, most likely
 // first. The function reads all config names once, so use it for only one response.
-func NearNames(cache *config.Cache, who auth.Viewer) func(config.Key) []Near {
+func NearNames(cache *config.Cache, viewer auth.Viewer) func(config.Key) []Near {
 	var all []configName
 	found := map[config.Key][]Near{}
 	return func(k config.Key) []Near {
@@ -129,14 +129,14 @@ func NearNames(cache *config.Cache, who auth.Viewer) func(config.Key) []Near {
 				all = append(all, newConfigName(other))
 			}
 		}
-		found[k] = findSimilar(all, newConfigName(k), who)
+		found[k] = findSimilar(all, newConfigName(k), viewer)
 		return found[k]
 	}
 }
 
-func findSimilar(all []configName, requested configName, who auth.Viewer) (near []Near) {
+func findSimilar(all []configName, requested configName, viewer auth.Viewer) (near []Near) {
 	for i := range all {
-		if differs := differences(&requested, &all[i]); differs != nil && who.Sees(config.Resource(all[i].Key)) {
+		if differs := differences(&requested, &all[i]); differs != nil && viewer.Sees(config.Resource(all[i].Key)) {
 			near = append(near, newNear(all[i].Key, differs))
 		}
 	}
@@ -150,9 +150,9 @@ func findSimilar(all []configName, requested configName, who auth.Viewer) (near 
 
 // WithNear sets the client names of lines, and adds similarly named configs to the lines whose
 // config is missing.
-func (s *Service) WithNear(lines []Line, who auth.Viewer) []Row {
-	s.SetNames(lines, who)
-	near, rows := NearNames(s.configs.Cache(), who), make([]Row, len(lines))
+func (s *Service) WithNear(lines []Line, viewer auth.Viewer) []Row {
+	s.SetNames(lines, viewer)
+	near, rows := NearNames(s.configs.Cache(), viewer), make([]Row, len(lines))
 	for i := range lines {
 		if rows[i].Line = lines[i]; lines[i].State == Missing {
 			rows[i].Near = near(lines[i].Key())
@@ -163,18 +163,18 @@ func (s *Service) WithNear(lines []Line, who auth.Viewer) []Row {
 
 // Wants reports whether a listener probably uses the wrong namespace: its config is missing, but a
 // config with the same group and data ID exists in tenant and is visible to the viewer.
-func (s *Service) Wants(l *Line, tenant string, who auth.Viewer) bool {
+func (s *Service) Wants(l *Line, tenant string, viewer auth.Viewer) bool {
 	k := config.Key{Tenant: tenant, Group: l.Group, DataID: l.DataID}
-	return l.State == Missing && s.configs.Cache().Get(k) != nil && who.Sees(config.Resource(k))
+	return l.State == Missing && s.configs.Cache().Get(k) != nil && viewer.Sees(config.Resource(k))
 }
 
 // MissesHere returns this node's near misses for k: the listeners of missing configs whose names
 // are similar to k.
-func (s *Service) MissesHere(k config.Key, who auth.Viewer) (out []Row) {
-	wanted := newConfigName(k)
+func (s *Service) MissesHere(k config.Key, viewer auth.Viewer) (out []Row) {
+	target := newConfigName(k)
 	for other := range s.configs.Cache().Watching() {
-		differs := differences(new(newConfigName(other)), &wanted)
-		if differs == nil || !who.Sees(config.Resource(other)) {
+		differs := differences(new(newConfigName(other)), &target)
+		if differs == nil || !viewer.Sees(config.Resource(other)) {
 			continue
 		}
 		for _, l := range s.Here(other) {

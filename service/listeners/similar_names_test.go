@@ -18,8 +18,8 @@ func TestNearNames(t *testing.T) {
 		n := c.Nodes[0]
 		n.Publish(st.Config("prod", "cart.yaml"), "1")
 		n.Publish(st.Config("dev", "cart.yaml"), "1")
-		near := func(k config.Key, who auth.Viewer) string {
-			return st.Join(listeners.NearNames(n.Config.Cache(), who)(k), func(n listeners.Near) string { return n.Namespace + " " + strings.Join(n.Differs, "+") })
+		near := func(k config.Key, viewer auth.Viewer) string {
+			return st.Join(listeners.NearNames(n.Config.Cache(), viewer)(k), func(n listeners.Near) string { return n.Namespace + " " + strings.Join(n.Differs, "+") })
 		}
 		st.Equal(t, "the likelier namespace first", near(st.Config("production", "cart.yaml"), auth.Viewer{}), "prod namespace, dev namespace")
 		member := c.User("r", "prod:*:*")
@@ -45,8 +45,8 @@ func TestMissingConfigs(t *testing.T) {
 		}
 		b.Listen(st.Config("production", "cart.yaml"), "10.1.0.10")
 		b.Listen(st.Config("prod", "cart.yml"), "10.1.0.9")
-		list := func(state string, who auth.Viewer) string {
-			got, _ := a.Listeners.List(t.Context(), listeners.Filter{Namespace: new("prod"), State: state}, who, 10)
+		list := func(state string, viewer auth.Viewer) string {
+			got, _ := a.Listeners.List(t.Context(), listeners.Filter{Namespace: new("prod"), State: state}, viewer, 10)
 			return st.Join(got.Rows, func(l listeners.Line) string { return l.IP + " " + l.DataID })
 		}
 		st.Equal(t, "current", list(listeners.Current, auth.Viewer{}), "10.1.0.1 cart.yaml")

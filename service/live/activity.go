@@ -28,7 +28,7 @@ type activity struct {
 	Pushes      push.Counts `json:"pushes"`
 	Failing     int64       `json:"failing"` // number of recently failed pushes
 	Listeners   int         `json:"listeners"`
-	Behind      int         `json:"behind"` // number of outdated config listeners
+	Behind      int         `json:"behind"`   // number of outdated config listeners
 	Listened    []uint64    `json:"listened"` // hashes of configs with listeners, at most maxListenedConfigs
 
 	// Release 0.3.0 does not return the following fields.
@@ -41,24 +41,24 @@ type activity struct {
 const maxListenedConfigs = 20_000
 
 // localActivity returns this node's counters.
-func (s *Monitor) localActivity(namespace string, who auth.Viewer) (n activity) {
-	n.Trends = s.localTrends()
-	if s.o.Fleet != nil {
-		n.Problems = s.o.Fleet.LocalProblems(namespace, who)
+func (m *Monitor) localActivity(namespace string, viewer auth.Viewer) (n activity) {
+	n.Trends = m.localTrends()
+	if m.o.Fleet != nil {
+		n.Problems = m.o.Fleet.LocalProblems(namespace, viewer)
 	}
-	if s.o.Naming != nil {
-		c := s.o.Naming.Counts()
-		n.Subscribers, n.Clients, n.Pushes = c.Subscribers, c.Owned, s.o.Pushes.Ever()
-		n.Failing = s.o.Pushes.FailedLately()
+	if m.o.Naming != nil {
+		c := m.o.Naming.Counts()
+		n.Subscribers, n.Clients, n.Pushes = c.Subscribers, c.Owned, m.o.Pushes.Ever()
+		n.Failing = m.o.Pushes.FailedLately()
 	}
-	if s.o.Config == nil {
+	if m.o.Config == nil {
 		return n
 	}
-	n.Listeners = s.o.Config.Cache().Listeners()
-	for _, k := range s.o.Config.Cache().WatchedKeys(maxListenedConfigs) {
+	n.Listeners = m.o.Config.Cache().Listeners()
+	for _, k := range m.o.Config.Cache().WatchedKeys(maxListenedConfigs) {
 		n.Listened = append(n.Listened, hashStrings(k.Tenant, k.Group, k.DataID))
 	}
-	n.Behind = len(s.o.Config.Lags().All())
+	n.Behind = len(m.o.Config.Lags().All())
 	return n
 }
 
@@ -81,30 +81,30 @@ type clusterActivity struct {
 }
 
 // collectActivity queries all nodes and combines their activity.
-func (s *Monitor) collectActivity(ctx context.Context, namespace string, who auth.Viewer) *clusterActivity {
+func (m *Monitor) collectActivity(ctx context.Context, namespace string, viewer auth.Viewer) *clusterActivity {
 	e := &clusterActivity{listened: map[uint64]bool{}}
 	add := func(n activity) { e.add(&n) }
-	add(s.localActivity(namespace, who))
-	e.nodes = peers.Ask(ctx, s.o.Peers, rpcActivity, activityRequest{who.User, namespace}, add)
+	add(m.localActivity(namespace, viewer))
+	e.nodes = peers.Ask(ctx, m.o.Peers, rpcActivity, activityRequest{viewer.User, namespace}, add)
 	return e
 }
 
-func (e *clusterActivity) add(n *activity) {
-	e.Trends.add(&n.Trends)
-	e.Problems.Denied = append(e.Problems.Denied, n.Problems.Denied...)
-	e.Problems.Outdated = append(e.Problems.Outdated, n.Problems.Outdated...)
-	e.Problems.Missing = append(e.Problems.Missing, n.Problems.Missing...)
-	e.Subscribers += n.Subscribers
-	e.Clients += n.Clients
-	e.Listeners += n.Listeners
-	e.Behind += n.Behind
-	e.Failing += n.Failing
-	e.Pushes.Total += n.Pushes.Total
-	e.Pushes.Failed += n.Pushes.Failed
-	e.Pushes.Acked += n.Pushes.Acked
-	e.Pushes.Cost += n.Pushes.Cost
-	e.Pushes.MaxCost = max(e.Pushes.MaxCost, n.Pushes.MaxCost)
+func (a *clusterActivity) add(n *activity) {
+	a.Trends.add(&n.Trends)
+	a.Problems.Denied = append(a.Problems.Denied, n.Problems.Denied...)
+	a.Problems.Outdated = append(a.Problems.Outdated, n.Problems.Outdated...)
+	a.Problems.Missing = append(a.Problems.Missing, n.Problems.Missing...)
+	a.Subscribers += n.Subscribers
+	a.Clients += n.Clients
+	a.Listeners += n.Listeners
+	a.Behind += n.Behind
+	a.Failing += n.Failing
+	a.Pushes.Total += n.Pushes.Total
+	a.Pushes.Failed += n.Pushes.Failed
+	a.Pushes.Acked += n.Pushes.Acked
+	a.Pushes.Cost += n.Pushes.Cost
+	a.Pushes.MaxCost = max(a.Pushes.MaxCost, n.Pushes.MaxCost)
 	for _, d := range n.Listened {
-		e.listened[d] = true
+		a.listened[d] = true
 	}
 }

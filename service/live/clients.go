@@ -18,10 +18,10 @@ const maxExamples = 3
 // clientFindings converts the client problems of all nodes to findings, and records each subject's
 // affected clients in the map affected. Denied clients and missing configs produce at most one
 // finding each.
-func clientFindings(p *fleet.Problems, counted map[service.Subject]affectedClients) (all []alarm.Finding) {
+func clientFindings(p *fleet.Problems, affected map[service.Subject]affectedClients) (all []alarm.Finding) {
 	add := func(f alarm.Finding, since int64, c affectedClients) {
 		f.Since, f.Count = since, int64(c.count)
-		all, counted[f.Subject] = append(all, f), c
+		all, affected[f.Subject] = append(all, f), c
 	}
 	for subject, x := range mergeByConfig(p.Outdated) {
 		// The alarm ignores disconnected clients, so it would miss a frozen process, whose

@@ -49,8 +49,8 @@ const (
 	batchInterval = time.Second
 	// maxTopics limits the topics in an event. Beyond the limit, the event reports Everything.
 	maxTopics = 200
-	// maxHistory is the number of events retained for Since.
-	maxHistory = 256
+	// maxRetainedEvents is the number of events retained for Since.
+	maxRetainedEvents = 256
 	// readerBufferSize is the number of events queued for a slow reader. After an overflow, the
 	// reader receives Everything.
 	readerBufferSize = 16
@@ -151,7 +151,7 @@ func (e *Events) flush(at time.Time) {
 	}
 	clear(e.pending)
 	e.overflowed = false
-	if len(e.history) == maxHistory {
+	if len(e.history) == maxRetainedEvents {
 		e.history = append(e.history[:0], e.history[1:]...)
 	}
 	e.history = append(e.history, ev)
@@ -178,10 +178,10 @@ func (r *Reader) enqueue(ev Event) {
 
 // Follow subscribes to future events, and returns the reader and the latest sequence number. The
 // reader is nil if there are already maxReaders readers.
-func (e *Events) Follow(limit int) (*Reader, uint64) {
+func (e *Events) Follow(maxReaders int) (*Reader, uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if len(e.readers) >= limit {
+	if len(e.readers) >= maxReaders {
 		return nil, 0
 	}
 	r := &Reader{events: e, c: make(chan Event, readerBufferSize)}
@@ -212,7 +212,7 @@ func (r *Reader) Close() {
 // Since returns the events after seq, and the latest sequence number. If some of those events are
 // no longer retained, complete is false and the caller must assume that everything changed. The
 // wake channel is closed when the next event is published.
-func (e *Events) Since(seq uint64) (all []Event, last uint64, known bool, wake <-chan struct{}) {
+func (e *Events) Since(seq uint64) (all []Event, last uint64, complete bool, wake <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.lastRequest = time.Now()

@@ -41,23 +41,23 @@ type GraphEdge struct {
 
 // Graph is a directed graph of service dependencies.
 type Graph struct {
-	out, in map[GraphNode]map[GraphNode]*GraphEdge // edges indexed by source and by target
-	members map[GraphNode]int                      // number of original nodes that each node represents
-	self    map[GraphNode]int                      // number of self-subscriptions of each node
+	out, in           map[GraphNode]map[GraphNode]*GraphEdge // edges indexed by source and by target
+	mergedCounts      map[GraphNode]int                      // number of original nodes that each node represents
+	selfSubscriptions map[GraphNode]int                      // number of self-subscriptions of each node
 }
 
 // NewGraph returns an empty graph.
 func NewGraph() *Graph {
 	return &Graph{
 		out: map[GraphNode]map[GraphNode]*GraphEdge{}, in: map[GraphNode]map[GraphNode]*GraphEdge{},
-		members: map[GraphNode]int{}, self: map[GraphNode]int{},
+		mergedCounts: map[GraphNode]int{}, selfSubscriptions: map[GraphNode]int{},
 	}
 }
 
 // Put adds n if the graph does not contain it.
 func (g *Graph) Put(n GraphNode) {
-	if g.members[n] == 0 {
-		g.members[n] = 1
+	if g.mergedCounts[n] == 0 {
+		g.mergedCounts[n] = 1
 	}
 }
 
@@ -72,7 +72,7 @@ func (g *Graph) Merge(more GraphEdge) {
 	g.Put(from)
 	g.Put(to)
 	if from == to { // most services subscribe to themselves, which is not a dependency
-		g.self[to] += n
+		g.selfSubscriptions[to] += n
 		return
 	}
 	e := g.out[from][to]
@@ -95,16 +95,16 @@ func setEdge(m map[GraphNode]map[GraphNode]*GraphEdge, a, b GraphNode, e *GraphE
 }
 
 // Len returns the number of nodes.
-func (g *Graph) Len() int { return len(g.members) }
+func (g *Graph) Len() int { return len(g.mergedCounts) }
 
 // Has reports whether the graph contains n.
-func (g *Graph) Has(n GraphNode) bool { return g.members[n] > 0 }
+func (g *Graph) Has(n GraphNode) bool { return g.mergedCounts[n] > 0 }
 
 // Members returns the number of original nodes that n represents.
-func (g *Graph) Members(n GraphNode) int { return g.members[n] }
+func (g *Graph) Members(n GraphNode) int { return g.mergedCounts[n] }
 
 // Self returns the number of subscriptions of n to itself.
-func (g *Graph) Self(n GraphNode) int { return g.self[n] }
+func (g *Graph) Self(n GraphNode) int { return g.selfSubscriptions[n] }
 
 // Subscribers returns the number of subscribers of n, excluding self-subscriptions.
 func (g *Graph) Subscribers(n GraphNode) (sum int) {
@@ -116,7 +116,7 @@ func (g *Graph) Subscribers(n GraphNode) (sum int) {
 
 // Nodes returns all nodes, sorted by ID.
 func (g *Graph) Nodes() []GraphNode {
-	return slices.SortedFunc(maps.Keys(g.members), func(a, b GraphNode) int { return cmp.Compare(a.ID(), b.ID()) })
+	return slices.SortedFunc(maps.Keys(g.mergedCounts), func(a, b GraphNode) int { return cmp.Compare(a.ID(), b.ID()) })
 }
 
 // Edges returns all edges, sorted by descending subscriber count.
@@ -169,13 +169,13 @@ func (g *Graph) Around(n GraphNode, depth int) *Graph {
 
 // Bounded returns a graph with at most limit nodes. It merges the nodes with the fewest neighbors
 // into one RestNode per kind, but never merges the focus node.
-func (g *Graph) Bounded(limit int, keep GraphNode) *Graph {
+func (g *Graph) Bounded(limit int, focus GraphNode) *Graph {
 	if g.Len() <= limit {
 		return g
 	}
 	all := g.Nodes()
 	rank := func(n GraphNode) int {
-		if n == keep {
+		if n == focus {
 			return -1 << 31
 		}
 		return -len(g.out[n]) - len(g.in[n])
@@ -209,23 +209,23 @@ func (g *Graph) Grouped() *Graph {
 
 // mapNodes returns a copy of g in which each node is replaced by the result of mapNode. If mapNode
 // returns false, the node and its edges are omitted.
-func (g *Graph) mapNodes(to func(GraphNode) (GraphNode, bool)) *Graph {
+func (g *Graph) mapNodes(mapNode func(GraphNode) (GraphNode, bool)) *Graph {
 	out := NewGraph()
-	for n, members := range g.members {
-		if m, ok := to(n); ok {
-			out.members[m] += members
-			if g.self[n] > 0 {
-				out.self[m] += g.self[n]
+	for n, members := range g.mergedCounts {
+		if m, ok := mapNode(n); ok {
+			out.mergedCounts[m] += members
+			if g.selfSubscriptions[n] > 0 {
+				out.selfSubscriptions[m] += g.selfSubscriptions[n]
 			}
 		}
 	}
 	for from, all := range g.out {
-		a, ok := to(from)
+		a, ok := mapNode(from)
 		if !ok {
 			continue
 		}
 		for n, e := range all {
-			if b, ok := to(n); ok {
+			if b, ok := mapNode(n); ok {
 				moved := *e
 				moved.From, moved.To = a, b
 				out.Merge(moved)

@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
-const maxHealthMap = 20_000
+const maxHealthMapServices = 20_000
 
 // HealthMap lists the health of services, worst first.
 type HealthMap struct {
@@ -33,14 +33,14 @@ type ServiceHealth struct {
 // HealthMap returns the health of the services that the viewer may see in the namespace ns, or in all
 // namespaces if ns is empty. It includes services that are down and that the registry has removed
 // as empty.
-func (s *Monitor) HealthMap(who auth.Viewer, ns string) HealthMap {
-	if s.o.Naming == nil {
+func (m *Monitor) HealthMap(viewer auth.Viewer, ns string) HealthMap {
+	if m.o.Naming == nil {
 		return HealthMap{Services: []ServiceHealth{}}
 	}
-	briefs := s.listServices(naming.Scope{Namespace: ns, Who: who})
+	briefs := m.listServices(naming.Scope{Namespace: ns, Who: viewer})
 	all := make([]ServiceHealth, len(briefs))
 	for i, b := range briefs {
-		all[i] = s.healthOf(b)
+		all[i] = m.healthOf(b)
 	}
 	slices.SortFunc(all, func(a, b ServiceHealth) int {
 		if a.Level != b.Level {
@@ -48,25 +48,25 @@ func (s *Monitor) HealthMap(who auth.Viewer, ns string) HealthMap {
 		}
 		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Group, b.Group))
 	})
-	return HealthMap{all[:min(len(all), maxHealthMap)], len(all)}
+	return HealthMap{all[:min(len(all), maxHealthMapServices)], len(all)}
 }
 
 // listServices returns the registered services of a scope, followed by its removedServices.
-func (s *Monitor) listServices(in naming.Scope) []*naming.Brief {
-	return append(s.o.Naming.Briefs(in), s.removedServices(in)...)
+func (m *Monitor) listServices(in naming.Scope) []*naming.Brief {
+	return append(m.o.Naming.Briefs(in), m.removedServices(in)...)
 }
 
 // removedServices returns the services of a scope that are down and that the registry has removed
 // as empty. The service list includes the same services.
-func (s *Monitor) removedServices(in naming.Scope) (removed []*naming.Brief) {
-	if s.o.SLA == nil {
+func (m *Monitor) removedServices(in naming.Scope) (removed []*naming.Brief) {
+	if m.o.SLA == nil {
 		return nil
 	}
-	for k, status := range s.o.SLA.Troubled() {
+	for k, status := range m.o.SLA.Troubled() {
 		if status.State != sla.Down || in.Namespace != "" && k.Namespace != in.Namespace || !in.Who.Sees(k.Resource()) {
 			continue
 		}
-		if b := s.o.Naming.Brief(k); !b.Exists {
+		if b := m.o.Naming.Brief(k); !b.Exists {
 			removed = append(removed, b)
 		}
 	}
@@ -74,10 +74,10 @@ func (s *Monitor) removedServices(in naming.Scope) (removed []*naming.Brief) {
 }
 
 // healthOf returns the health of a service. The level is the same as in the service list.
-func (s *Monitor) healthOf(b *naming.Brief) ServiceHealth {
+func (m *Monitor) healthOf(b *naming.Brief) ServiceHealth {
 	k, status := b.Key(), sla.Status{State: sla.Unknown}
-	if s.o.SLA != nil {
-		status = s.o.SLA.Status(k)
+	if m.o.SLA != nil {
+		status = m.o.SLA.Status(k)
 	}
 	h := status.HealthOf(b)
 	return ServiceHealth{k.Namespace, k.Group, k.Service, status.State, h.Level, b.Healthy(), h.Serving, h.Expected}
@@ -85,10 +85,10 @@ func (s *Monitor) healthOf(b *naming.Brief) ServiceHealth {
 
 // hasRecovered reports whether v is an outage or capacity alarm whose service has left that state.
 // Such an alarm keeps firing for a while to avoid repeated notifications.
-func (s *Monitor) hasRecovered(v *alarm.View) bool {
-	if s.o.SLA == nil || v.Condition != alarm.ServiceDown && v.Condition != alarm.ServiceShrunk {
+func (m *Monitor) hasRecovered(v *alarm.View) bool {
+	if m.o.SLA == nil || v.Condition != alarm.ServiceDown && v.Condition != alarm.ServiceShrunk {
 		return false
 	}
-	state := s.o.SLA.Status(serviceKey(&v.Subject)).State
+	state := m.o.SLA.Status(serviceKey(&v.Subject)).State
 	return state == sla.Up || state == sla.Flapping || state == sla.Shrunk && v.Condition == alarm.ServiceDown
 }

@@ -37,10 +37,10 @@ type affectedClients struct {
 
 // countSubscribers returns the cluster-wide subscriber counts of the services that have findings or
 // alarms.
-func (s *Monitor) countSubscribers(ctx context.Context, current []alarm.Finding, firing []alarm.View) map[service.Subject]affectedClients {
-	counted, subjects := map[service.Subject]affectedClients{}, map[naming.Key]service.Subject{}
-	if s.o.SLA == nil {
-		return counted
+func (m *Monitor) countSubscribers(ctx context.Context, current []alarm.Finding, firing []alarm.View) map[service.Subject]affectedClients {
+	affected, subjects := map[service.Subject]affectedClients{}, map[naming.Key]service.Subject{}
+	if m.o.SLA == nil {
+		return affected
 	}
 	add := func(subject service.Subject) {
 		if subject.Kind == subjectService && len(subjects) < maxSubjects {
@@ -53,11 +53,11 @@ func (s *Monitor) countSubscribers(ctx context.Context, current []alarm.Finding,
 	for i := range firing {
 		add(firing[i].Subject)
 	}
-	counts, _ := s.o.SLA.Subscribers(ctx, slices.Collect(maps.Keys(subjects))) // the overview reports unreachable nodes
+	counts, _ := m.o.SLA.Subscribers(ctx, slices.Collect(maps.Keys(subjects))) // the overview reports unreachable nodes
 	for k, subject := range subjects {
-		counted[subject] = affectedClients{count: counts[k]}
+		affected[subject] = affectedClients{count: counts[k]}
 	}
-	return counted
+	return affected
 }
 
 // Ranks of incidents within one severity, most urgent first.
@@ -78,8 +78,8 @@ func problemRank(p *Problem) int {
 
 // groupIncidents groups problems into incidents, and sorts the incidents by their impact on
 // callers.
-func groupIncidents(problems []Problem, counted map[service.Subject]affectedClients) (all []Incident, omitted int) {
-	groups, idOf := map[string][]Problem{}, incidentIDs(problems, counted)
+func groupIncidents(problems []Problem, affected map[service.Subject]affectedClients) (all []Incident, omitted int) {
+	groups, idOf := map[string][]Problem{}, incidentIDs(problems, affected)
 	for i := range problems {
 		if p := &problems[i]; p.Kind != alarm.DraftWaiting {
 			id := idOf(p)
@@ -88,7 +88,7 @@ func groupIncidents(problems []Problem, counted map[service.Subject]affectedClie
 	}
 	all, critical := make([]Incident, 0, len(groups)), 0
 	for id, group := range groups {
-		x := newIncident(id, group, counted)
+		x := newIncident(id, group, affected)
 		if all = append(all, x); x.Severity == levelBad {
 			critical++
 		}
@@ -101,7 +101,7 @@ func groupIncidents(problems []Problem, counted map[service.Subject]affectedClie
 }
 
 // incidentIDs returns a function that assigns each problem to its incident.
-func incidentIDs(problems []Problem, counted map[service.Subject]affectedClients) func(*Problem) string {
+func incidentIDs(problems []Problem, affected map[service.Subject]affectedClients) func(*Problem) string {
 	degraded, lost := false, map[service.Subject]bool{}
 	for i := range problems {
 		p := &problems[i]
@@ -112,11 +112,11 @@ func incidentIDs(problems []Problem, counted map[service.Subject]affectedClients
 	return func(p *Problem) string {
 		switch {
 		case isClusterProblem(p), degraded && p.Target != nil && lost[*p.Target]:
-			return clusterID
+			return clusterProblemID
 		case p.Target == nil:
 			return p.ID
-		case counted[*p.Target].digest != 0:
-			return "clients/" + strconv.FormatUint(counted[*p.Target].digest, 16)
+		case affected[*p.Target].digest != 0:
+			return "clients/" + strconv.FormatUint(affected[*p.Target].digest, 16)
 		default:
 			return subjectID(p.Target)
 		}
@@ -125,7 +125,7 @@ func incidentIDs(problems []Problem, counted map[service.Subject]affectedClients
 
 func isClusterProblem(p *Problem) bool { return p.Kind == alarm.NoLeader || p.Kind == alarm.NoReserve }
 
-func newIncident(id string, group []Problem, counted map[service.Subject]affectedClients) Incident {
+func newIncident(id string, group []Problem, affected map[service.Subject]affectedClients) Incident {
 	if slices.ContainsFunc(group, func(p Problem) bool { return p.Kind == alarm.ServiceShrunk }) { // both problems count the same instances
 		group = slices.DeleteFunc(group, func(p Problem) bool { return p.Kind == alarm.UnhealthyInstances })
 	}
@@ -141,7 +141,7 @@ func newIncident(id string, group []Problem, counted map[service.Subject]affecte
 		if p.Kind == alarm.NoReserve {
 			x.rank = min(x.rank, ranksPerLevel*levelRank(p.Severity)+rankCluster)
 		}
-		x.Affected = max(x.Affected, counted[p.subject].count)
+		x.Affected = max(x.Affected, affected[p.subject].count)
 	}
 	return x
 }

@@ -41,19 +41,19 @@ func TestOverviewAndHealthMapRespectPermissions(t *testing.T) {
 		n.Register(st.Service("dev", "cart"), "h1")
 		n.Register(st.Service("public", "pay"), "h2", st.Unhealthy)
 		for name, x := range map[string]struct {
-			who                     auth.Viewer
+			viewer                  auth.Viewer
 			ns, incidents, services string
 			serviceTrend            bool
 		}{
 			"all":       {incidents: "service/public/G/pay, setup", services: "pay bad, cart ok", serviceTrend: true},
 			"namespace": {ns: "dev", incidents: "setup", services: "cart ok"},
-			"user":      {who: user, incidents: "setup", services: "cart ok"},
+			"user":      {viewer: user, incidents: "setup", services: "cart ok"},
 		} {
-			g, err := m.Glance(t.Context(), x.who, x.ns)
+			g, err := m.Glance(t.Context(), x.viewer, x.ns)
 			st.Must(t, err)
 			st.Equal(t, name+": incidents", st.Join(g.Incidents, func(x live.Incident) string { return x.ID }), x.incidents)
 			st.Equal(t, name+": trend of services", g.Trends.Services != nil, x.serviceTrend)
-			st.Equal(t, name+": health map", st.Join(m.HealthMap(x.who, x.ns).Services, func(h live.ServiceHealth) string { return h.Name + " " + h.Level }), x.services)
+			st.Equal(t, name+": health map", st.Join(m.HealthMap(x.viewer, x.ns).Services, func(h live.ServiceHealth) string { return h.Name + " " + h.Level }), x.services)
 		}
 	})
 }

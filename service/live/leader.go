@@ -19,13 +19,13 @@ type Leadership struct {
 // observeLeader records the current leader, and publishes an event if it changed. The returned
 // channel is closed when observeLeader should be called again. It is nil if the server does not use
 // Raft.
-func (s *Monitor) observeLeader(now time.Time) <-chan struct{} {
-	if s.o.Leader == nil {
+func (m *Monitor) observeLeader(now time.Time) <-chan struct{} {
+	if m.o.Leader == nil {
 		return nil
 	}
-	l := s.o.Leader()
-	if s.leaders.Observe(Lead{At: now, Leader: l.Address, Term: l.Term}) {
-		s.Events.Changed(Topic{Kind: Nodes}, Topic{Kind: Overview})
+	l := m.o.Leader()
+	if m.leaders.Observe(Lead{At: now, Leader: l.Address, Term: l.Term}) {
+		m.Events.Changed(Topic{Kind: Nodes}, Topic{Kind: Overview})
 	}
 	return l.Changed
 }
@@ -45,13 +45,13 @@ type Leader struct {
 
 // Leader returns the current leader. It queries no other node, because every console page needs the
 // result, even when the other nodes are unreachable.
-func (s *Monitor) Leader() Leader {
-	if s.o.Leader == nil {
+func (m *Monitor) Leader() Leader {
+	if m.o.Leader == nil {
 		return Leader{}
 	}
-	l := s.o.Leader()
-	v := Leader{Needed: true, All: l.All, Leader: l.Address, Term: l.Term, Self: s.o.Peers.Self(), Others: s.o.Nodes.Others()}
-	if last := s.leaders.Last(); !last.At.IsZero() && last.Leader == l.Address {
+	l := m.o.Leader()
+	v := Leader{Needed: true, All: l.All, Leader: l.Address, Term: l.Term, Self: m.o.Peers.Self(), Others: m.o.Nodes.Others()}
+	if last := m.leaders.Last(); !last.At.IsZero() && last.Leader == l.Address {
 		v.Since = last.At.UnixMilli()
 	}
 	return v
@@ -75,15 +75,15 @@ type LeaderMark struct {
 const maxMarks = 100
 
 // Marks returns the leader changes, and the config changes that the viewer may see, between from and to.
-func (s *Monitor) Marks(ctx context.Context, who auth.Viewer, from, to time.Time) (Marks, error) {
+func (m *Monitor) Marks(ctx context.Context, viewer auth.Viewer, from, to time.Time) (Marks, error) {
 	v := Marks{Releases: []Change{}, Leaders: []LeaderMark{}}
-	for _, x := range s.leaders.Between(from, to) {
+	for _, x := range m.leaders.Between(from, to) {
 		v.Leaders = append([]LeaderMark{{x.At.UnixMilli(), x.Leader, x.Term}}, v.Leaders...)
 	}
-	if s.o.Config == nil {
+	if m.o.Config == nil {
 		return v, nil
 	}
 	var err error
-	v.Releases, v.More, err = s.recentChanges(ctx, who, config.HistoryFilter{From: from, To: to}, maxMarks)
+	v.Releases, v.More, err = m.recentChanges(ctx, viewer, config.HistoryFilter{From: from, To: to}, maxMarks)
 	return v, err
 }

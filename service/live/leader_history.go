@@ -24,13 +24,13 @@ type Leaders struct {
 
 // Observe records the current leader and reports whether it changed. Having no leader before the
 // first election is not a change.
-func (l *Leaders) Observe(now Lead) bool {
+func (l *Leaders) Observe(current Lead) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if n := len(l.list); n == 0 && now.Leader == "" || n > 0 && l.list[n-1].Leader == now.Leader {
+	if n := len(l.list); n == 0 && current.Leader == "" || n > 0 && l.list[n-1].Leader == current.Leader {
 		return false
 	}
-	l.list = keepLast(append(l.list, now), maxLeaderChanges)
+	l.list = keepLast(append(l.list, current), maxLeaderChanges)
 	return true
 }
 

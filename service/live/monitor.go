@@ -63,61 +63,61 @@ func New(o Options) *Monitor {
 }
 
 // Run samples this node's metrics and publishes change events until ctx is canceled.
-func (s *Monitor) Run(ctx context.Context) error {
+func (m *Monitor) Run(ctx context.Context) error {
 	done := make(chan error, 1)
-	go func() { done <- s.Events.Run(ctx) }()
+	go func() { done <- m.Events.Run(ctx) }()
 	tick := time.NewTicker(Fine)
 	defer tick.Stop()
-	var m counterSnapshot
+	var previous counterSnapshot
 	for {
-		elected := s.observeLeader(time.Now())
+		elected := m.observeLeader(time.Now())
 		select {
 		case <-ctx.Done():
 			return <-done
 		case <-elected:
 		case now := <-tick.C:
-			v := s.sample(&m, now)
-			s.series.Add(now, v)
-			s.Events.Tick(now, v)
+			v := m.sample(&previous, now)
+			m.series.Add(now, v)
+			m.Events.Tick(now, v)
 		}
 	}
 }
 
 // counterSnapshot holds the counters of the previous sample, from which rates are computed.
 type counterSnapshot struct {
-	at                     time.Time
-	requests, failed, nano uint64
-	pushes                 push.Counts
+	at                           time.Time
+	requests, failed, totalNanos uint64
+	pushes                       push.Counts
 }
 
-// sample returns this node's current metrics and updates m. It must not be called concurrently.
-func (s *Monitor) sample(m *counterSnapshot, now time.Time) map[string]float64 {
-	load := s.o.Nodes.This().Load
+// sample returns this node's current metrics and updates previous. It must not be called concurrently.
+func (m *Monitor) sample(previous *counterSnapshot, now time.Time) map[string]float64 {
+	load := m.o.Nodes.This().Load
 	v := map[string]float64{
 		"cpu": load.CPU, "load": load.Average, "memory": float64(load.Memory), "goroutines": float64(load.Goroutines), "connections": float64(load.Connections),
 	}
-	requests, failed, nano := s.o.Requests()
-	pushes := s.o.Pushes.Ever()
-	if span := now.Sub(m.at).Seconds(); !m.at.IsZero() && span > 0 {
-		n := requests - m.requests
-		v["http.rate"], v["http.errors"] = float64(n)/span, float64(failed-m.failed)/span
+	requests, failed, nano := m.o.Requests()
+	pushes := m.o.Pushes.Ever()
+	if span := now.Sub(previous.at).Seconds(); !previous.at.IsZero() && span > 0 {
+		n := requests - previous.requests
+		v["http.rate"], v["http.errors"] = float64(n)/span, float64(failed-previous.failed)/span
 		if n > 0 {
-			v["http.millis"] = float64(nano-m.nano) / float64(n) / 1e6
+			v["http.millis"] = float64(nano-previous.totalNanos) / float64(n) / 1e6
 		}
-		v["push.rate"], v["push.failures"] = float64(pushes.Total-m.pushes.Total)/span, float64(pushes.Failed-m.pushes.Failed)/span
-		if acked := pushes.Acked - m.pushes.Acked; acked > 0 {
-			v["push.millis"] = float64((pushes.Cost - m.pushes.Cost).Microseconds()) / float64(acked) / 1e3
+		v["push.rate"], v["push.failures"] = float64(pushes.Total-previous.pushes.Total)/span, float64(pushes.Failed-previous.pushes.Failed)/span
+		if acked := pushes.Acked - previous.pushes.Acked; acked > 0 {
+			v["push.millis"] = float64((pushes.Cost - previous.pushes.Cost).Microseconds()) / float64(acked) / 1e3
 		}
 	}
-	m.at, m.requests, m.failed, m.nano, m.pushes = now, requests, failed, nano, pushes
-	if s.o.Naming != nil {
-		n := s.o.Naming.Counts()
+	previous.at, previous.requests, previous.failed, previous.totalNanos, previous.pushes = now, requests, failed, nano, pushes
+	if m.o.Naming != nil {
+		n := m.o.Naming.Counts()
 		v["services"], v["instances"], v["subscribers"], v["clients"] = float64(n.Services), float64(n.Instances), float64(n.Subscribers), float64(n.Clients)
-		sum := s.o.Naming.Sum(naming.Scope{})
-		v["instances.unhealthy"], v["instances.serving"] = float64(s.o.Naming.Unhealthy()), float64(sum.Serving)
+		sum := m.o.Naming.Sum(naming.Scope{})
+		v["instances.unhealthy"], v["instances.serving"] = float64(m.o.Naming.Unhealthy()), float64(sum.Serving)
 		v["instances.healthy"], v["clients.owned"] = float64(sum.Healthy), float64(n.Owned)
 	}
-	if s.o.Config != nil {
+	if m.o.Config != nil {
 		v["configs"], v["listeners"] = float64(load.Configs), float64(load.Listeners)
 	}
 	return v
@@ -140,9 +140,9 @@ type Figures struct {
 
 // Figures returns this node's time series for the most recent span. If names is empty, it returns
 // all series.
-func (s *Monitor) Figures(span time.Duration, names []string) Figures {
-	return Figures{s.o.Peers.Self(), s.series.Since(span, names), seriesUnits()}
+func (m *Monitor) Figures(span time.Duration, names []string) Figures {
+	return Figures{m.o.Peers.Self(), m.series.Since(span, names), seriesUnits()}
 }
 
 // Node returns the address of this node.
-func (s *Monitor) Node() string { return s.o.Peers.Self() }
+func (m *Monitor) Node() string { return m.o.Peers.Self() }

@@ -34,8 +34,8 @@ func TestOverviewVerdict(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 2)
 		m, n, app := startMonitors(c), c.Nodes[0], servicetest.Config("dev", "app")
-		glance := func(who auth.Viewer, ns string) (g live.Glance, verdict string) {
-			g, err := m.Glance(t.Context(), who, ns)
+		glance := func(viewer auth.Viewer, ns string) (g live.Glance, verdict string) {
+			g, err := m.Glance(t.Context(), viewer, ns)
 			servicetest.Must(t, err)
 			return g, g.Verdict.Level + ": " + servicetest.Join(g.Verdict.Reasons, func(r live.Reason) string { return r.Key })
 		}
@@ -49,15 +49,15 @@ func TestOverviewVerdict(t *testing.T) {
 		n.Register(servicetest.Service("prod", "mail"), "h3", servicetest.Unhealthy)
 		n.Register(servicetest.Service("prod", "pay"), "h4", servicetest.Disabled)
 		for name, x := range map[string]struct {
-			who      auth.Viewer
+			viewer   auth.Viewer
 			ns, want string
 			changes  int
 		}{
 			"all":       {want: "bad: no_healthy_instance, out_of_traffic, unhealthy_instances, setup_needed", changes: 1},
 			"namespace": {ns: "dev", want: "warn: unhealthy_instances, setup_needed", changes: 1},
-			"user":      {who: c.User("r", "prod:*:*"), want: "bad: no_healthy_instance, out_of_traffic, setup_needed"},
+			"user":      {viewer: c.User("r", "prod:*:*"), want: "bad: no_healthy_instance, out_of_traffic, setup_needed"},
 		} {
-			g, verdict := glance(x.who, x.ns)
+			g, verdict := glance(x.viewer, x.ns)
 			servicetest.Equal(t, name, verdict, x.want)
 			servicetest.Equal(t, name+": changes", len(g.Changes), x.changes)
 		}
@@ -71,8 +71,8 @@ func TestUnknownNamespaces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 1)
 		m, n := startMonitors(c), c.Nodes[0]
-		unknown := func(who auth.Viewer) string {
-			g, err := m.Glance(t.Context(), who, "public")
+		unknown := func(viewer auth.Viewer) string {
+			g, err := m.Glance(t.Context(), viewer, "public")
 			servicetest.Must(t, err)
 			return servicetest.Join(slices.DeleteFunc(g.Problems, func(p live.Problem) bool { return p.Kind != "unknown_namespace" }), func(p live.Problem) string {
 				return p.Target.Name + " " + p.Params["configs"] + " " + p.Params["services"]
@@ -102,24 +102,24 @@ func TestSearch(t *testing.T) {
 		servicetest.Must(t, n.Config.Publish(t.Context(), config.Publish{Key: servicetest.Config("dev", "a-shop"), Content: "password: hunter\npool: 9", Tag: "blue"}))
 		content := []string{"content"}
 		for name, x := range map[string]struct {
-			q    live.Query
-			who  auth.Viewer
-			want string
-			more bool
+			q      live.Query
+			viewer auth.Viewer
+			want   string
+			more   bool
 		}{
 			"prefixes first": {q: live.Query{Text: "shop"}, want: "service shop, namespace Shopping", more: true},
-			"permissions":    {q: live.Query{Text: "shop"}, who: dev, want: "config a-shop"},
+			"permissions":    {q: live.Query{Text: "shop"}, viewer: dev, want: "config a-shop"},
 			"namespace":      {q: live.Query{Text: "shop", Kinds: []string{"config", "service"}, Namespace: new("dev")}, want: "config a-shop"},
 			"address":        {q: live.Query{Text: "0.7:80"}, want: "instance shop"},
 			"users":          {q: live.Query{Text: "user"}, want: "user user1"},
-			"users, denied":  {q: live.Query{Text: "user"}, who: dev},
+			"users, denied":  {q: live.Query{Text: "user"}, viewer: dev},
 			"names only":     {q: live.Query{Text: "host"}},
 			"content":        {q: live.Query{Text: "host", Kinds: content}, want: "line 3 Host: db1"},
 			"a gray release": {q: live.Query{Text: "pool", Kinds: content}, want: "tag_blue line 2 pool: 9"},
 			"a secret":       {q: live.Query{Text: "hunter", Kinds: content}},
 			"a long line":    {q: live.Query{Text: "end", Kinds: content}, want: "line 1 " + strings.Repeat("Ⱥ", 100) + "end"},
 		} {
-			hits, more, err := m.Search(t.Context(), x.who, x.q, 2)
+			hits, more, err := m.Search(t.Context(), x.viewer, x.q, 2)
 			servicetest.Must(t, err)
 			servicetest.Equal(t, name+": more", more, x.more)
 			servicetest.Equal(t, name, servicetest.Join(hits, func(h live.Hit) string {

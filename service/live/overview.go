@@ -83,36 +83,36 @@ const (
 
 // Glance returns the overview of the namespace ns, limited to what the viewer may see. An empty ns
 // means all namespaces.
-func (s *Monitor) Glance(ctx context.Context, who auth.Viewer, ns string) (Glance, error) {
-	return s.GlanceIn(ctx, who, ns, "en")
+func (m *Monitor) Glance(ctx context.Context, viewer auth.Viewer, ns string) (Glance, error) {
+	return m.GlanceIn(ctx, viewer, ns, "en")
 }
 
 // GlanceIn is like Glance, but describes problems in the given language.
-func (s *Monitor) GlanceIn(ctx context.Context, who auth.Viewer, ns, language string) (Glance, error) {
+func (m *Monitor) GlanceIn(ctx context.Context, viewer auth.Viewer, ns, language string) (Glance, error) {
 	o := Glance{At: time.Now().UnixMilli(), Tiles: map[string]any{"nodes": nil, "services": nil, "instances": nil, "configs": nil, "listeners": nil}}
-	all, err := s.o.Namespaces.KnownNames(ctx, who.Knows)
+	all, err := m.o.Namespaces.KnownNames(ctx, viewer.Knows)
 	if err != nil {
 		return o, err
 	}
 	o.Tiles["namespaces"] = len(all)
-	states, _ := s.o.Nodes.All(ctx)
+	states, _ := m.o.Nodes.All(ctx)
 	o.addNodes(states)
-	in := naming.Scope{Namespace: ns, Who: who}
-	current := slices.Concat(alarm.NodeFindings(states), s.accessFindings(), s.unknownNamespaceFindings(who, all), s.serviceFindings(in))
-	firing := s.firingAlarms(in, language)
-	var counted map[service.Subject]affectedClients
+	in := naming.Scope{Namespace: ns, Who: viewer}
+	current := slices.Concat(alarm.NodeFindings(states), m.accessFindings(), m.unknownNamespaceFindings(viewer, all), m.serviceFindings(in))
+	firing := m.firingAlarms(in, language)
+	var affected map[service.Subject]affectedClients
 	var wg sync.WaitGroup // run both queries concurrently to wait only once for an unresponsive node
-	wg.Go(func() { counted = s.countSubscribers(ctx, current, firing) })
-	e := s.collectActivity(ctx, ns, who)
+	wg.Go(func() { affected = m.countSubscribers(ctx, current, firing) })
+	e := m.collectActivity(ctx, ns, viewer)
 	wg.Wait()
-	o.Problems = s.mergeProblems(language, append(current, clientFindings(&e.Problems, counted)...), firing)
-	o.Asked, o.Trends = e.nodes, s.trends(in, e)
-	o.Incidents, o.OmittedIncidents = groupIncidents(o.Problems, counted)
-	if s.o.Naming != nil {
-		s.addNaming(in, &o, e)
+	o.Problems = m.mergeProblems(language, append(current, clientFindings(&e.Problems, affected)...), firing)
+	o.Asked, o.Trends = e.nodes, m.trends(in, e)
+	o.Incidents, o.OmittedIncidents = groupIncidents(o.Problems, affected)
+	if m.o.Naming != nil {
+		m.addNaming(in, &o, e)
 	}
-	if s.o.Config != nil {
-		if err := s.addConfigs(ctx, who, &o, ns, e); err != nil {
+	if m.o.Config != nil {
+		if err := m.addConfigs(ctx, viewer, &o, ns, e); err != nil {
 			return o, err
 		}
 	}
@@ -121,19 +121,19 @@ func (s *Monitor) GlanceIn(ctx context.Context, who auth.Viewer, ns, language st
 }
 
 // addNodes adds the node count tile.
-func (o *Glance) addNodes(all []nodes.State) {
+func (g *Glance) addNodes(all []nodes.State) {
 	up := 0
 	for i := range all {
 		if all[i].State == ops.Up {
 			up++
 		}
 	}
-	o.Tiles["nodes"] = map[string]int{"up": up, "total": len(all)}
+	g.Tiles["nodes"] = map[string]int{"up": up, "total": len(all)}
 }
 
 // addNaming adds the service, instance, client and push tiles.
-func (s *Monitor) addNaming(in naming.Scope, o *Glance, e *clusterActivity) {
-	n, removed := s.o.Naming.Sum(in), len(s.removedServices(in))
+func (m *Monitor) addNaming(in naming.Scope, o *Glance, e *clusterActivity) {
+	n, removed := m.o.Naming.Sum(in), len(m.removedServices(in))
 	services := map[string]int{"total": n.Services + removed, "empty": n.Empty + removed, "unhealthy": n.Ailing, "offline": n.Offline, "protected": n.Protected}
 	instances := map[string]int{"total": n.Instances, "healthy": n.Healthy, "disabled": n.Disabled}
 	o.Tiles["services"], o.Tiles["instances"], o.Tiles["subscribers"], o.Tiles["clients"] = services, instances, e.Subscribers, e.Clients
@@ -145,26 +145,26 @@ func (s *Monitor) addNaming(in naming.Scope, o *Glance, e *clusterActivity) {
 }
 
 // addConfigs adds the config and listener tiles, and the most recent config changes.
-func (s *Monitor) addConfigs(ctx context.Context, who auth.Viewer, o *Glance, ns string, e *clusterActivity) error {
+func (m *Monitor) addConfigs(ctx context.Context, viewer auth.Viewer, o *Glance, ns string, e *clusterActivity) error {
 	filter := config.HistoryFilter{}
 	if ns != "" {
 		tenant := config.Namespace(ns)
 		filter.Tenant = &tenant
 	}
-	o.Tiles["configs"] = s.o.Config.Cache().CountsFor(who, filter.Tenant)
+	o.Tiles["configs"] = m.o.Config.Cache().CountsFor(viewer, filter.Tenant)
 	o.Tiles["listeners"] = map[string]int{"clients": e.Listeners, "configs": len(e.listened), "behind": e.Behind}
 	var err error
-	o.Changes, _, err = s.recentChanges(ctx, who, filter, maxChanges)
+	o.Changes, _, err = m.recentChanges(ctx, viewer, filter, maxChanges)
 	return err
 }
 
 // recentChanges returns the latest config changes that the viewer may see, and whether more may exist.
-func (s *Monitor) recentChanges(ctx context.Context, who auth.Viewer, f config.HistoryFilter, limit int) (out []Change, more bool, err error) {
+func (m *Monitor) recentChanges(ctx context.Context, viewer auth.Viewer, f config.HistoryFilter, limit int) (out []Change, more bool, err error) {
 	scanLimit := 5 * limit // the user may lack permission for some rows
-	rows, err := s.o.Config.Timeline(ctx, f, scanLimit)
+	rows, err := m.o.Config.Timeline(ctx, f, scanLimit)
 	out = []Change{}
 	for i := range rows {
-		if !who.Sees(config.Resource(rows[i].ConfigKey)) {
+		if !viewer.Sees(config.Resource(rows[i].ConfigKey)) {
 			continue
 		}
 		if len(out) == limit {
@@ -178,33 +178,33 @@ func (s *Monitor) recentChanges(ctx context.Context, who auth.Viewer, f config.H
 
 // computeVerdict sorts the problems, derives the verdict from them, and truncates the list to
 // maxProblems.
-func (o *Glance) computeVerdict() {
-	slices.SortStableFunc(o.Problems, func(a, b Problem) int {
+func (g *Glance) computeVerdict() {
+	slices.SortStableFunc(g.Problems, func(a, b Problem) int {
 		return cmp.Or(cmp.Compare(levelRank(a.Severity), levelRank(b.Severity)), cmp.Compare(a.ID, b.ID))
 	})
-	o.Verdict = Verdict{levelOK, []Reason{}}
+	g.Verdict = Verdict{levelOK, []Reason{}}
 	counts := map[string]int{}
-	for i := range o.Problems {
-		if counts[o.Problems[i].Kind]++; o.Problems[i].Severity == levelBad {
-			o.Verdict.Level = levelBad
-		} else if o.Verdict.Level == levelOK && o.Problems[i].Severity == levelWarn {
-			o.Verdict.Level = levelWarn
+	for i := range g.Problems {
+		if counts[g.Problems[i].Kind]++; g.Problems[i].Severity == levelBad {
+			g.Verdict.Level = levelBad
+		} else if g.Verdict.Level == levelOK && g.Problems[i].Severity == levelWarn {
+			g.Verdict.Level = levelWarn
 		}
 	}
-	for i := range o.Problems {
-		kind := o.Problems[i].Kind
+	for i := range g.Problems {
+		kind := g.Problems[i].Kind
 		if n := counts[kind]; n > 0 {
-			params := maps.Clone(o.Problems[i].Params) // from the first problem of this kind
+			params := maps.Clone(g.Problems[i].Params) // from the first problem of this kind
 			params["n"] = strconv.Itoa(n)
-			o.Verdict.Reasons = append(o.Verdict.Reasons, Reason{kind, params})
+			g.Verdict.Reasons = append(g.Verdict.Reasons, Reason{kind, params})
 			counts[kind] = 0
 		}
 	}
-	o.Problems = o.Problems[:min(len(o.Problems), maxProblems)]
-	if o.Problems == nil {
-		o.Problems = []Problem{}
+	g.Problems = g.Problems[:min(len(g.Problems), maxProblems)]
+	if g.Problems == nil {
+		g.Problems = []Problem{}
 	}
-	if o.Changes == nil {
-		o.Changes = []Change{}
+	if g.Changes == nil {
+		g.Changes = []Change{}
 	}
 }

@@ -15,18 +15,18 @@ const maxApprovals = 20
 
 // Pending summarizes the alarms and change requests that need an operator's attention.
 type Pending struct {
-	Errors    int             `json:"errors"` // number of unsilenced firing alarms of severity error
-	Warnings  int             `json:"warnings"` // number of unsilenced firing alarms of severity warning
+	Errors    int             `json:"errors"`    // number of unsilenced firing alarms of severity error
+	Warnings  int             `json:"warnings"`  // number of unsilenced firing alarms of severity warning
 	Waiting   int             `json:"waiting"`   // number of open change requests
 	Approvals []*review.Draft `json:"approvals"` // the oldest open change requests
 }
 
 // Pending returns the firing alarms and open change requests that the viewer may see. Every open console
 // requests it, so it reads only this node's memory.
-func (s *Monitor) Pending(who auth.Viewer) Pending {
+func (m *Monitor) Pending(viewer auth.Viewer) Pending {
 	p := Pending{Approvals: []*review.Draft{}}
-	if s.o.Alarms != nil {
-		firing := s.o.Alarms.List(false, "en", who)
+	if m.o.Alarms != nil {
+		firing := m.o.Alarms.List(false, "en", viewer)
 		for i := range firing {
 			switch a := &firing[i]; {
 			case a.Silenced:
@@ -37,14 +37,14 @@ func (s *Monitor) Pending(who auth.Viewer) Pending {
 			}
 		}
 	}
-	if s.o.Drafts == nil {
+	if m.o.Drafts == nil {
 		return p
 	}
 	visited := map[string]bool{}
-	for _, d := range s.o.Drafts.Waiting() {
-		if !visited[d.Namespace] && who.Knows(config.Namespace(d.Namespace)) {
+	for _, d := range m.o.Drafts.Waiting() {
+		if !visited[d.Namespace] && viewer.Knows(config.Namespace(d.Namespace)) {
 			visited[d.Namespace] = true
-			p.Approvals = append(p.Approvals, s.o.Drafts.List(review.Actor{Viewer: who}, d.Namespace, false)...)
+			p.Approvals = append(p.Approvals, m.o.Drafts.List(review.Actor{Viewer: viewer}, d.Namespace, false)...)
 		}
 	}
 	p.Approvals = slices.DeleteFunc(p.Approvals, func(d *review.Draft) bool { return d.State != review.Open })

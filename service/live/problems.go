@@ -18,8 +18,8 @@ const (
 	subjectConfig  = "config"
 )
 
-// clusterID identifies the problem and the incident of the cluster as a whole.
-const clusterID = "raft"
+// clusterProblemID identifies the problem and the incident of the cluster as a whole.
+const clusterProblemID = "raft"
 
 // levelRank returns the sort key of a level. Worse levels have lower keys.
 func levelRank(level string) int {
@@ -39,51 +39,51 @@ func levelOf(severity string) string {
 }
 
 // accessFindings reports a server that has no administrator or does not require authentication.
-func (s *Monitor) accessFindings() []alarm.Finding {
-	if all := alarm.AccessConditions(s.o.Auth, s.o.Enforced); len(all) > 0 {
+func (m *Monitor) accessFindings() []alarm.Finding {
+	if all := alarm.AccessConditions(m.o.Auth, m.o.Enforced); len(all) > 0 {
 		return []alarm.Finding{alarm.Found(all[0], service.Subject{})}
 	}
 	return nil
 }
 
 // serviceFindings returns the current findings for the services in a scope.
-func (s *Monitor) serviceFindings(in naming.Scope) (all []alarm.Finding) {
-	if s.o.Naming == nil {
+func (m *Monitor) serviceFindings(in naming.Scope) (all []alarm.Finding) {
+	if m.o.Naming == nil {
 		return nil
 	}
-	for _, b := range s.o.Naming.Faulty(in) {
+	for _, b := range m.o.Naming.Faulty(in) {
 		if f, found := alarm.InstanceFinding(b); found {
-			if f.Condition == alarm.UnhealthyInstances && s.o.SLA != nil {
-				f.Since = s.o.SLA.UnhealthySince(b.Key())
+			if f.Condition == alarm.UnhealthyInstances && m.o.SLA != nil {
+				f.Since = m.o.SLA.UnhealthySince(b.Key())
 			}
 			all = append(all, f)
 		}
 	}
-	if s.o.Alarms != nil {
-		all = append(all, s.o.Alarms.ServiceFindings(in)...)
+	if m.o.Alarms != nil {
+		all = append(all, m.o.Alarms.ServiceFindings(in)...)
 	}
 	return all
 }
 
 // firingAlarms returns the firing alarms of a scope.
-func (s *Monitor) firingAlarms(in naming.Scope, language string) []alarm.View {
-	if s.o.Alarms == nil {
+func (m *Monitor) firingAlarms(in naming.Scope, language string) []alarm.View {
+	if m.o.Alarms == nil {
 		return nil
 	}
-	return slices.DeleteFunc(s.o.Alarms.List(false, language, in.Who), func(v alarm.View) bool {
-		return s.hasRecovered(&v) || in.Namespace != "" && v.Subject.Namespace != "" && v.Subject.Namespace != in.Namespace
+	return slices.DeleteFunc(m.o.Alarms.List(false, language, in.Who), func(v alarm.View) bool {
+		return m.hasRecovered(&v) || in.Namespace != "" && v.Subject.Namespace != "" && v.Subject.Namespace != in.Namespace
 	})
 }
 
 // mergeProblems merges the current findings with the firing alarms. Findings and alarms with
 // the same cause become one problem, which has the kind of the first finding and the alarm's texts.
-func (s *Monitor) mergeProblems(language string, current []alarm.Finding, firing []alarm.View) []Problem {
+func (m *Monitor) mergeProblems(language string, current []alarm.Finding, firing []alarm.View) []Problem {
 	views, silenced := make([]alarm.View, len(current)), func(*alarm.Cause) bool { return false }
 	for i := range current {
 		views[i] = current[i].Describe(language)
 	}
-	if s.o.Alarms != nil {
-		silenced = s.o.Alarms.Silencer()
+	if m.o.Alarms != nil {
+		silenced = m.o.Alarms.Silencer()
 	}
 	views = append(views, firing...)
 	var all []Problem
@@ -135,7 +135,7 @@ func problemID(c *alarm.View) string {
 	}
 	switch c.Condition {
 	case alarm.NoLeader, alarm.NoReserve:
-		return clusterID
+		return clusterProblemID
 	case alarm.NodeDown:
 		return "node/" + c.Subject.Name
 	case alarm.SetupNeeded:

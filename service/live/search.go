@@ -31,8 +31,8 @@ type Hit struct {
 // maxHits is the number of best hits that a search retains. maxSnippet is the maximum length of a
 // snippet in characters.
 const (
-	maxHits    = 2000
-	maxSnippet = 200
+	maxHits          = 2000
+	maxSnippetLength = 200
 )
 
 // Hit kinds.
@@ -63,7 +63,7 @@ func (q *Query) includesKind(kind string) bool {
 type hitCollector struct {
 	Query
 
-	who      auth.Viewer
+	viewer   auth.Viewer
 	words    []string // Text split into words
 	hits     []Hit
 	typoHits []Hit // hits with a typo; used only if there are no exact hits
@@ -72,9 +72,9 @@ type hitCollector struct {
 }
 
 // addIfContains records a hit if one of its names contains the whole query text.
-func (f *hitCollector) addIfContains(h Hit, names ...string) {
-	if at := indexIn(names, f.Text); at >= 0 {
-		f.addHit(h, matchQuality{rank: min(at, rankSubstring)})
+func (c *hitCollector) addIfContains(h Hit, names ...string) {
+	if at := indexIn(names, c.Text); at >= 0 {
+		c.addHit(h, matchQuality{rank: min(at, rankSubstring)})
 	}
 }
 
@@ -86,23 +86,23 @@ func compareHits(a, b Hit) int {
 
 // Search returns the best hits that the viewer may see, at most limit of them, and whether more
 // exist.
-func (s *Monitor) Search(ctx context.Context, who auth.Viewer, q Query, limit int) (hits []Hit, more bool, err error) {
-	f := &hitCollector{Query: q, who: who, words: strings.Fields(q.Text)}
-	if err := s.searchNamespacesAndUsers(ctx, f); err != nil {
+func (m *Monitor) Search(ctx context.Context, viewer auth.Viewer, q Query, limit int) (hits []Hit, more bool, err error) {
+	f := &hitCollector{Query: q, viewer: viewer, words: strings.Fields(q.Text)}
+	if err := m.searchNamespacesAndUsers(ctx, f); err != nil {
 		return nil, false, err
 	}
-	if s.o.Naming != nil {
-		s.searchNaming(f, limit)
+	if m.o.Naming != nil {
+		m.searchNaming(f, limit)
 	}
-	if s.o.Config != nil {
-		if err := s.searchConfigs(ctx, f); err != nil {
+	if m.o.Config != nil {
+		if err := m.searchConfigs(ctx, f); err != nil {
 			return nil, false, err
 		}
 	}
-	if err := s.searchDeleted(ctx, f); err != nil {
+	if err := m.searchDeleted(ctx, f); err != nil {
 		return nil, false, err
 	}
-	if s.searchClients(ctx, f); len(f.hits) == 0 {
+	if m.searchClients(ctx, f); len(f.hits) == 0 {
 		f.hits = f.typoHits
 	}
 	more = len(f.hits) > limit
@@ -113,9 +113,9 @@ func (s *Monitor) Search(ctx context.Context, who auth.Viewer, q Query, limit in
 }
 
 // searchNamespacesAndUsers searches namespace names and IDs, and user names.
-func (s *Monitor) searchNamespacesAndUsers(ctx context.Context, f *hitCollector) error {
+func (m *Monitor) searchNamespacesAndUsers(ctx context.Context, f *hitCollector) error {
 	if f.includesKind(hitNamespace) {
-		all, err := s.o.Namespaces.KnownNames(ctx, f.who.Knows)
+		all, err := m.o.Namespaces.KnownNames(ctx, f.viewer.Knows)
 		if err != nil {
 			return err
 		}
@@ -124,8 +124,8 @@ func (s *Monitor) searchNamespacesAndUsers(ctx context.Context, f *hitCollector)
 			f.addIfMatches(Hit{Kind: hitNamespace, Namespace: id, Name: n.Name, Detail: id}, n.Name, id)
 		}
 	}
-	if f.includesKind(hitUser) && f.who.Sees(auth.Resource{Fixed: "console/users"}) {
-		for _, u := range s.o.Auth.UsersContaining("") {
+	if f.includesKind(hitUser) && f.viewer.Sees(auth.Resource{Fixed: "console/users"}) {
+		for _, u := range m.o.Auth.UsersContaining("") {
 			f.addIfMatches(Hit{Kind: hitUser, Name: u}, u)
 		}
 	}
@@ -133,48 +133,48 @@ func (s *Monitor) searchNamespacesAndUsers(ctx context.Context, f *hitCollector)
 }
 
 // searchConfigs searches config names and, if the query requests it, config content.
-func (s *Monitor) searchConfigs(ctx context.Context, f *hitCollector) error {
+func (m *Monitor) searchConfigs(ctx context.Context, f *hitCollector) error {
 	if !f.includesKind(hitConfig) && !f.includesKind(hitContent) {
 		return nil
 	}
 	var seen []config.Found
-	all, _ := s.o.Config.Cache().ByID(f.Namespace)
+	all, _ := m.o.Config.Cache().ByID(f.Namespace)
 	for x := range all {
 		if f.searchConfigName(x) {
 			seen = append(seen, x)
 		}
 	}
-	return s.o.Config.SearchCopies(ctx, seen, func(x config.Found, gray string, content []byte) { s.searchContent(f, x, gray, content) })
+	return m.o.Config.SearchCopies(ctx, seen, func(x config.Found, gray string, content []byte) { m.searchContent(f, x, gray, content) })
 }
 
 // searchConfigName matches a config's names against the query. It reports whether the config's
 // content should also be searched.
-func (f *hitCollector) searchConfigName(x config.Found) bool {
+func (c *hitCollector) searchConfigName(x config.Found) bool {
 	k, about := x.Key, x.About()
-	m, named := matchQuality{}, f.includesKind(hitConfig)
+	m, named := matchQuality{}, c.includesKind(hitConfig)
 	if named {
-		m, named = f.match(service.NamespaceID(k.Tenant), k.DataID, k.Group, about.AppName, about.Desc)
+		m, named = c.match(service.NamespaceID(k.Tenant), k.DataID, k.Group, about.AppName, about.Desc)
 	}
-	if !named && !f.includesKind(hitContent) || !f.who.Sees(config.Resource(*k)) {
+	if !named && !c.includesKind(hitContent) || !c.viewer.Sees(config.Resource(*k)) {
 		return false
 	}
 	if named {
-		f.addHit(configHit(x), m)
+		c.addHit(configHit(x), m)
 	}
-	return f.includesKind(hitContent)
+	return c.includesKind(hitContent)
 }
 
 func configHit(x config.Found) Hit {
 	return Hit{Kind: hitConfig, Namespace: service.NamespaceID(x.Key.Tenant), Group: x.Key.Group, Name: x.Key.DataID, Detail: configDetail(x)}
 }
 
-func (s *Monitor) searchContent(f *hitCollector, x config.Found, gray string, content []byte) {
+func (m *Monitor) searchContent(f *hitCollector, x config.Found, gray string, content []byte) {
 	line, text, ok := findLine(content, f.Text)
-	if ok && s.o.Masker != nil { // search hides secrets from all users
-		line, text, ok = findLine([]byte(s.o.Masker.Hide(string(content)).Shown), f.Text)
+	if ok && m.o.Masker != nil { // search hides secrets from all users
+		line, text, ok = findLine([]byte(m.o.Masker.Hide(string(content)).Shown), f.Text)
 	}
 	snippet := text
-	if ok && s.o.Masker == nil {
+	if ok && m.o.Masker == nil {
 		snippet = f.redactSnippet(string(content), line, text)
 	}
 	if ok {
@@ -189,9 +189,9 @@ func (s *Monitor) searchContent(f *hitCollector, x config.Found, gray string, co
 
 // redactSnippet returns the snippet for a line, cut off where a secret begins. When masking is
 // disabled, users can search for a secret, but a search for its key must not display it.
-func (f *hitCollector) redactSnippet(content string, line int, snippet string) string {
-	if f.masker == nil {
-		f.masker, _ = mask.New(mask.DefaultKeys()) // the default keys are valid
+func (c *hitCollector) redactSnippet(content string, line int, snippet string) string {
+	if c.masker == nil {
+		c.masker, _ = mask.New(mask.DefaultKeys()) // the default keys are valid
 	}
 	from, text := 0, ""
 	for l := range strings.Lines(content) {
@@ -200,10 +200,10 @@ func (f *hitCollector) redactSnippet(content string, line int, snippet string) s
 			break
 		}
 	}
-	for _, s := range f.masker.Spans(content) {
+	for _, s := range c.masker.Spans(content) {
 		if s[0] < from+len(text) && from < s[1] {
 			before := []rune(strings.TrimLeft(content[from:max(from, s[0])], " \t"))
-			return string(before[max(0, len(before)-maxSnippet+len(mask.Token)):]) + mask.Token
+			return string(before[max(0, len(before)-maxSnippetLength+len(mask.Token)):]) + mask.Token
 		}
 	}
 	return snippet
@@ -231,10 +231,10 @@ func findLine(content []byte, text string) (n int, line string, ok bool) {
 		n++
 		if bytes.Contains(bytes.ToLower(l), []byte(text)) {
 			line = strings.ToValidUTF8(strings.TrimSpace(string(l)), "\uFFFD")
-			if r := []rune(line); len(r) > maxSnippet {
+			if r := []rune(line); len(r) > maxSnippetLength {
 				lower := strings.ToLower(line) // preserves the rune count, but not always the byte count
-				at := max(0, len([]rune(lower[:max(0, strings.Index(lower, text))]))-maxSnippet/2)
-				line = string(r[at:min(len(r), at+maxSnippet)])
+				at := max(0, len([]rune(lower[:max(0, strings.Index(lower, text))]))-maxSnippetLength/2)
+				line = string(r[at:min(len(r), at+maxSnippetLength)])
 			}
 			return n, line, true
 		}

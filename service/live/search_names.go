@@ -39,16 +39,16 @@ type matchQuality struct {
 // match reports whether every search word occurs in one of the names or is a prefix of the
 // namespace. At least one word must match a name. Until an exact hit is found, the first name may
 // also match with a typo.
-func (f *hitCollector) match(ns string, names ...string) (m matchQuality, ok bool) {
+func (c *hitCollector) match(ns string, names ...string) (m matchQuality, ok bool) {
 	m.rank = rankSubstring
-	for _, word := range f.words {
+	for _, word := range c.words {
 		switch at := indexIn(names, word); {
 		case at == 0:
 			m.rank, ok = rankPrefix, true
 		case at > 0:
 			ok = true
 		case strings.HasPrefix(strings.ToLower(ns), word):
-		case len(f.hits) == 0 && containsWithTypo(strings.ToLower(names[0]), word):
+		case len(c.hits) == 0 && containsWithTypo(strings.ToLower(names[0]), word):
 			m.hasTypo, ok = true, true
 		default:
 			return m, false
@@ -96,13 +96,13 @@ func hasPrefixWithTypo(name, word string) bool {
 }
 
 // addHit records a hit. The caller must have checked that the user may see it.
-func (f *hitCollector) addHit(h Hit, m matchQuality) {
-	if h.rank, h.Near = m.rank, m.hasTypo; f.Prefer != "" && h.Namespace != f.Prefer {
+func (c *hitCollector) addHit(h Hit, m matchQuality) {
+	if h.rank, h.Near = m.rank, m.hasTypo; c.Prefer != "" && h.Namespace != c.Prefer {
 		h.rank += otherNamespacePenalty
 	}
-	list := &f.hits
+	list := &c.hits
 	if m.hasTypo {
-		list = &f.typoHits
+		list = &c.typoHits
 	}
 	if *list = append(*list, h); len(*list) == 2*maxHits {
 		*list = service.Window(*list, 0, maxHits, compareHits)
@@ -111,22 +111,22 @@ func (f *hitCollector) addHit(h Hit, m matchQuality) {
 
 // addIfMatches records a hit if its names match the query. The caller must have checked that the
 // user may see it.
-func (f *hitCollector) addIfMatches(h Hit, names ...string) {
-	if m, ok := f.match(h.Namespace, names...); ok {
-		f.addHit(h, m)
+func (c *hitCollector) addIfMatches(h Hit, names ...string) {
+	if m, ok := c.match(h.Namespace, names...); ok {
+		c.addHit(h, m)
 	}
 }
 
 // searchDeleted searches recently deleted configs that have not been recreated.
-func (s *Monitor) searchDeleted(ctx context.Context, f *hitCollector) error {
-	if s.o.Config == nil || !f.includesKind(hitDeleted) {
+func (m *Monitor) searchDeleted(ctx context.Context, f *hitCollector) error {
+	if m.o.Config == nil || !f.includesKind(hitDeleted) {
 		return nil
 	}
-	rows, err := s.o.Config.Timeline(ctx, config.HistoryFilter{Tenant: f.Namespace, Removals: true}, maxDeletionsSearched)
+	rows, err := m.o.Config.Timeline(ctx, config.HistoryFilter{Tenant: f.Namespace, Removals: true}, maxDeletionsSearched)
 	seen := map[config.Key]bool{}
 	for i := range rows {
 		k := rows[i].ConfigKey
-		if !seen[k] && s.o.Config.MD5(k, "") == "" && f.who.Sees(config.Resource(k)) {
+		if !seen[k] && m.o.Config.MD5(k, "") == "" && f.viewer.Sees(config.Resource(k)) {
 			f.addIfMatches(Hit{Kind: hitDeleted, Namespace: service.NamespaceID(k.Tenant), Group: k.Group, Name: k.DataID}, k.DataID, k.Group)
 		}
 		seen[k] = true
@@ -135,12 +135,12 @@ func (s *Monitor) searchDeleted(ctx context.Context, f *hitCollector) error {
 }
 
 // searchClients searches the addresses and application names of config listeners on all nodes.
-func (s *Monitor) searchClients(ctx context.Context, f *hitCollector) {
-	if s.o.Config == nil || s.o.Listeners == nil || !f.includesKind(hitClient) || len(f.words) == 0 {
+func (m *Monitor) searchClients(ctx context.Context, f *hitCollector) {
+	if m.o.Config == nil || m.o.Listeners == nil || !f.includesKind(hitClient) || len(f.words) == 0 {
 		return
 	}
 	longest := slices.MaxFunc(f.words, func(a, b string) int { return cmp.Compare(len(a), len(b)) })
-	lines, _ := s.o.Listeners.List(ctx, listeners.Filter{Namespace: f.Namespace, Text: longest}, f.who, maxHits)
+	lines, _ := m.o.Listeners.List(ctx, listeners.Filter{Namespace: f.Namespace, Text: longest}, f.viewer, maxHits)
 	seen := map[Hit]bool{}
 	for i := range lines.Rows {
 		l := &lines.Rows[i]

@@ -30,9 +30,9 @@ func TestNameSearch(t *testing.T) {
 		c.Nodes[1].Listen(servicetest.Config("prod", "card.yaml"), "10.2.0.9")
 		slow := []string{"deleted", "client"}
 		for name, x := range map[string]struct {
-			q    live.Query
-			who  auth.Viewer
-			want string
+			q      live.Query
+			viewer auth.Viewer
+			want   string
 		}{
 			"words in any order":    {q: live.Query{Text: "db order"}, want: "dev/order-db.yaml, prod/order-db.yaml"},
 			"the namespace first":   {q: live.Query{Text: "order", Prefer: "prod"}, want: "prod/order-db.yaml, dev/order-db.yaml"},
@@ -45,14 +45,14 @@ func TestNameSearch(t *testing.T) {
 			"two slips":             {q: live.Query{Text: "pyamnets"}},
 			"no slip beside a hit":  {q: live.Query{Text: "cart"}, want: "prod/cart.yaml"},
 			"no slip in a number":   {q: live.Query{Text: "10.1.0.8"}},
-			"slips and permissions": {q: live.Query{Text: "ordre"}, who: dev, want: "dev/order-db.yaml nearly"},
+			"slips and permissions": {q: live.Query{Text: "ordre"}, viewer: dev, want: "dev/order-db.yaml nearly"},
 			"deleted":               {q: live.Query{Text: "yaml", Kinds: slow}, want: "prod/gone.yaml"},
 			"deleted, unasked":      {q: live.Query{Text: "gone"}},
-			"deleted, denied":       {q: live.Query{Text: "gone", Kinds: slow}, who: dev},
+			"deleted, denied":       {q: live.Query{Text: "gone", Kinds: slow}, viewer: dev},
 			"client of a peer":      {q: live.Query{Text: "10.2.0", Kinds: slow}, want: "prod/10.2.0.9"},
-			"client, denied":        {q: live.Query{Text: "10.2.0", Kinds: slow}, who: dev},
+			"client, denied":        {q: live.Query{Text: "10.2.0", Kinds: slow}, viewer: dev},
 		} {
-			hits, _, err := m.Search(t.Context(), x.who, x.q, 10)
+			hits, _, err := m.Search(t.Context(), x.viewer, x.q, 10)
 			servicetest.Must(t, err)
 			servicetest.Equal(t, name, servicetest.Join(hits, func(h live.Hit) string {
 				if h.Kind == "client" {

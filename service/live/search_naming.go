@@ -19,17 +19,17 @@ type namingSearch struct {
 	group, lowerGroup string // caches the lowercase form of the previous group, which rarely changes
 }
 
-func (s *Monitor) searchNaming(f *hitCollector, limit int) {
+func (m *Monitor) searchNaming(f *hitCollector, limit int) {
 	services, instances := f.includesKind(hitService), f.includesKind(hitInstance) && strings.ContainsAny(f.Text, "0123456789")
 	if !services && !instances {
 		return
 	}
-	in := naming.Scope{Who: f.who}
+	in := naming.Scope{Who: f.viewer}
 	if f.Namespace != nil {
 		in.Namespace = service.NamespaceID(*f.Namespace)
 	}
 	n := namingSearch{hitCollector: f, limit: max(limit, 0) + 1} // one extra hit shows that more exist
-	for _, b := range s.listServices(in) {
+	for _, b := range m.listServices(in) {
 		k := b.Key()
 		if services {
 			n.matchService(k)

@@ -48,17 +48,17 @@ func newSeriesBuffer(step time.Duration, length int) seriesBuffer {
 }
 
 // add appends a sample, and discards the oldest one if the buffer is full.
-func (r *seriesBuffer) add(at time.Time, values map[string]float64) {
-	r.times = keepLast(append(r.times, at.UnixMilli()), r.length)
+func (b *seriesBuffer) add(at time.Time, values map[string]float64) {
+	b.times = keepLast(append(b.times, at.UnixMilli()), b.length)
 	for name := range values {
-		if r.values[name] == nil { // a new series has no earlier values
-			r.values[name], r.present[name] = make([]float64, len(r.times)-1, len(r.times)), make([]bool, len(r.times)-1, len(r.times))
+		if b.values[name] == nil { // a new series has no earlier values
+			b.values[name], b.present[name] = make([]float64, len(b.times)-1, len(b.times)), make([]bool, len(b.times)-1, len(b.times))
 		}
 	}
-	for name := range r.values {
+	for name := range b.values {
 		v, ok := values[name]
-		r.values[name] = keepLast(append(r.values[name], v), r.length)
-		r.present[name] = keepLast(append(r.present[name], ok), r.length)
+		b.values[name] = keepLast(append(b.values[name], v), b.length)
+		b.present[name] = keepLast(append(b.present[name], ok), b.length)
 	}
 }
 

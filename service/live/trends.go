@@ -22,24 +22,24 @@ type Trends struct {
 }
 
 // localTrends returns this node's contribution to the series that are summed over all nodes.
-func (s *Monitor) localTrends() Trends {
-	t := Trends{Requests: s.series.trend("http.rate", true)}
-	if s.o.Naming != nil {
-		t.Clients = s.series.trend("clients.owned", false)
+func (m *Monitor) localTrends() Trends {
+	t := Trends{Requests: m.series.trend("http.rate", true)}
+	if m.o.Naming != nil {
+		t.Clients = m.series.trend("clients.owned", false)
 	}
-	if s.o.Config != nil {
-		t.Listeners = s.series.trend("listeners", false)
+	if m.o.Config != nil {
+		t.Listeners = m.series.trend("listeners", false)
 	}
 	return t
 }
 
 // trends returns the trends of the cluster. Every node has all services, but their history is not
 // recorded by namespace, so it is returned only for a scope that includes every service.
-func (s *Monitor) trends(in naming.Scope, e *clusterActivity) Trends {
+func (m *Monitor) trends(in naming.Scope, e *clusterActivity) Trends {
 	t := e.Trends
 	t.Step = int(trendStep / time.Second)
-	if n := s.o.Naming; n != nil && n.Sum(in).Services == n.Sum(naming.Scope{}).Services {
-		t.Services, t.HealthyInstances = s.series.trend("services", false), s.series.trend("instances.healthy", false)
+	if n := m.o.Naming; n != nil && n.Sum(in).Services == n.Sum(naming.Scope{}).Services {
+		t.Services, t.HealthyInstances = m.series.trend("services", false), m.series.trend("instances.healthy", false)
 	}
 	return t
 }
@@ -66,7 +66,7 @@ func addTrend(sum, values []*float64) []*float64 {
 // trend returns one value of a series for each trendStep of the last hour: the mean of the step's
 // samples if useMean is set, and otherwise the last sample. Steps count back from now, so nodes
 // agree even if their clocks differ.
-func (s *Series) trend(name string, mean bool) []*float64 {
+func (s *Series) trend(name string, useMean bool) []*float64 {
 	out, samples, now := make([]*float64, trendPoints), make([]float64, trendPoints), time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -79,7 +79,7 @@ func (s *Series) trend(name string, mean bool) []*float64 {
 		if out[at] == nil {
 			out[at] = new(float64)
 		}
-		if samples[at]++; mean {
+		if samples[at]++; useMean {
 			*out[at] += (v - *out[at]) / samples[at]
 		} else {
 			*out[at] = v

@@ -16,8 +16,8 @@ type namespaceUsage struct{ configs, services int }
 // unknownNamespaceFindings reports each namespace that contains data but was never created. As in
 // Nacos, clients may write to such a namespace. The console cannot select it, so it is reported
 // regardless of the selected namespace.
-func (s *Monitor) unknownNamespaceFindings(who auth.Viewer, created []namespace.Namespace) (all []alarm.Finding) {
-	for id, h := range s.unknownNamespaces(who, created) {
+func (m *Monitor) unknownNamespaceFindings(viewer auth.Viewer, created []namespace.Namespace) (all []alarm.Finding) {
+	for id, h := range m.unknownNamespaces(viewer, created) {
 		all = append(all, alarm.Found(alarm.UnknownNamespace, service.Subject{Kind: "namespace", Namespace: id, Name: id},
 			"namespaceId", id, "configs", strconv.Itoa(h.configs), "services", strconv.Itoa(h.services)))
 	}
@@ -26,27 +26,27 @@ func (s *Monitor) unknownNamespaceFindings(who auth.Viewer, created []namespace.
 
 // unknownNamespaces counts the configs and services that the viewer may see in each namespace that was
 // never created.
-func (s *Monitor) unknownNamespaces(who auth.Viewer, created []namespace.Namespace) map[string]namespaceUsage {
+func (m *Monitor) unknownNamespaces(viewer auth.Viewer, created []namespace.Namespace) map[string]namespaceUsage {
 	known, out := map[string]bool{}, map[string]namespaceUsage{}
 	for _, n := range created {
 		known[service.NamespaceID(n.ID)] = true
 	}
-	if s.o.Config != nil {
-		cache := s.o.Config.Cache()
+	if m.o.Config != nil {
+		cache := m.o.Config.Cache()
 		for _, tenant := range cache.Tenants() {
 			if id := service.NamespaceID(tenant); !known[id] {
-				if n := cache.CountsFor(who, &tenant).Total; n > 0 {
+				if n := cache.CountsFor(viewer, &tenant).Total; n > 0 {
 					out[id] = namespaceUsage{configs: n}
 				}
 			}
 		}
 	}
-	if s.o.Naming != nil {
-		for _, id := range s.o.Naming.Namespaces() {
+	if m.o.Naming != nil {
+		for _, id := range m.o.Naming.Namespaces() {
 			if known[id] {
 				continue
 			}
-			if n := s.o.Naming.Sum(naming.Scope{Namespace: id, Who: who}).Services; n > 0 {
+			if n := m.o.Naming.Sum(naming.Scope{Namespace: id, Who: viewer}).Services; n > 0 {
 				out[id] = namespaceUsage{out[id].configs, n}
 			}
 		}

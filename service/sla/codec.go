@@ -9,25 +9,25 @@ import (
 // directions. Compared with JSON, the format needs a third of the space and avoids seconds of
 // startup time for a large registry.
 type coder struct {
-	b       []byte
-	reading bool
-	invalid bool // the input is truncated or invalid
+	buf      []byte
+	decoding bool
+	invalid  bool // the input is truncated or invalid
 }
 
 // codecVersion is the first byte of a record. Earlier releases stored JSON, which begins with {.
 const codecVersion = 1
 
 func codeNumber[T uint16 | uint32 | int64 | int](c *coder, x *T) {
-	if !c.reading {
-		c.b = binary.AppendVarint(c.b, int64(*x))
+	if !c.decoding {
+		c.buf = binary.AppendVarint(c.buf, int64(*x))
 		return
 	}
-	n, size := binary.Varint(c.b)
+	n, size := binary.Varint(c.buf)
 	if size <= 0 {
-		c.b, c.invalid = nil, true
+		c.buf, c.invalid = nil, true
 		return
 	}
-	*x, c.b = T(n), c.b[size:]
+	*x, c.buf = T(n), c.buf[size:]
 }
 
 func (c *coder) numbers(all ...*uint32) {
@@ -39,8 +39,8 @@ func (c *coder) numbers(all ...*uint32) {
 // length encodes or decodes an element count. Each element needs at least one byte, so a count
 // above the remaining input is invalid.
 func (c *coder) length(n int) int {
-	if codeNumber(c, &n); c.reading && (n < 0 || n > len(c.b)) {
-		c.b, c.invalid = nil, true
+	if codeNumber(c, &n); c.decoding && (n < 0 || n > len(c.buf)) {
+		c.buf, c.invalid = nil, true
 		return 0
 	}
 	return n
@@ -56,15 +56,15 @@ func (c *coder) flag(value bool) bool {
 }
 
 func (c *coder) text(s *string) {
-	if n := c.length(len(*s)); c.reading {
-		*s, c.b = string(c.b[:n]), c.b[n:]
+	if n := c.length(len(*s)); c.decoding {
+		*s, c.buf = string(c.buf[:n]), c.buf[n:]
 	} else {
-		c.b = append(c.b, *s...)
+		c.buf = append(c.buf, *s...)
 	}
 }
 
 func codeList[S ~[]T, T any](c *coder, all *S, each func(*T, *coder)) {
-	if n := c.length(len(*all)); c.reading && n > 0 {
+	if n := c.length(len(*all)); c.decoding && n > 0 {
 		*all = make(S, n)
 	}
 	for i := range *all {
@@ -76,7 +76,7 @@ func codeOptional[T any](c *coder, x **T, code func(*T, *coder)) {
 	if !c.flag(*x != nil) {
 		return
 	}
-	if c.reading {
+	if c.decoding {
 		*x = new(T)
 	}
 	code(*x, c)
@@ -87,7 +87,7 @@ func (r *record) code(c *coder) {
 	codeList(c, &r.Instances, (*instance).code)
 	codeOptional(c, &r.Trouble, (*serviceFailures).code)
 	c.numbers(&r.Booked, &r.Present, &r.Wanted, &r.Serving)
-	if ended := c.flag(r.Ended); c.reading {
+	if ended := c.flag(r.Ended); c.decoding {
 		r.Ended = ended
 	}
 }
@@ -101,7 +101,7 @@ func (r *dayRange) code(c *coder) {
 func (t *Timing) code(c *coder) {
 	mean, maxBits := math.Float32bits(t.Mean), math.Float32bits(t.Max)
 	codeNumber(c, &t.Count)
-	if c.numbers(&mean, &maxBits); c.reading {
+	if c.numbers(&mean, &maxBits); c.decoding {
 		t.Mean, t.Max = math.Float32frombits(mean), math.Float32frombits(maxBits)
 	}
 }
@@ -113,10 +113,10 @@ func (in *instance) code(c *coder) {
 	codeOptional(c, &in.Past, (*instanceFailures).code)
 }
 
-func (p *instanceFailures) code(c *coder) {
-	c.numbers(&p.Since, &p.Left)
-	p.Recent.code(c)
-	codeList(c, &p.Days, func(d *failureDay, c *coder) { c.numbers(&d.Date, &d.Drops, &d.Down) })
+func (f *instanceFailures) code(c *coder) {
+	c.numbers(&f.Since, &f.Left)
+	f.Recent.code(c)
+	codeList(c, &f.Days, func(d *failureDay, c *coder) { c.numbers(&d.Date, &d.Drops, &d.Down) })
 }
 
 func (d *dropTimes) code(c *coder) {
@@ -125,11 +125,11 @@ func (d *dropTimes) code(c *coder) {
 	}
 }
 
-func (t *serviceFailures) code(c *coder) {
-	c.numbers(&t.DownSince, &t.FlapUntil)
-	t.Recent.code(c)
-	codeList(c, &t.Peaks, func(p *peak, c *coder) { c.numbers(&p.Serving, &p.Until) })
-	codeList(c, &t.Outages, func(o *Outage, c *coder) { // stored outages are never ongoing
+func (f *serviceFailures) code(c *coder) {
+	c.numbers(&f.DownSince, &f.FlapUntil)
+	f.Recent.code(c)
+	codeList(c, &f.Peaks, func(p *peak, c *coder) { c.numbers(&p.Serving, &p.Until) })
+	codeList(c, &f.Outages, func(o *Outage, c *coder) { // stored outages are never ongoing
 		codeNumber(c, &o.Start)
 		codeNumber(c, &o.End)
 		codeNumber(c, &o.Down)

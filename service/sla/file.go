@@ -20,17 +20,17 @@ type fileEntry struct {
 	Record record
 }
 
-func (n *fileEntry) code(c *coder) {
-	c.text(&n.Key.Namespace)
-	c.text(&n.Key.Group)
-	c.text(&n.Key.Service)
-	n.Record.code(c)
+func (e *fileEntry) code(c *coder) {
+	c.text(&e.Key.Namespace)
+	c.text(&e.Key.Group)
+	c.text(&e.Key.Service)
+	e.Record.code(c)
 }
 
-func (n *fileEntry) append(b []byte) []byte {
-	c := coder{b: append(b, codecVersion)}
-	n.code(&c)
-	return c.b
+func (e *fileEntry) append(b []byte) []byte {
+	c := coder{buf: append(b, codecVersion)}
+	e.code(&c)
+	return c.buf
 }
 
 func parseFileEntry(b []byte) (n fileEntry, ok bool) {
@@ -38,7 +38,7 @@ func parseFileEntry(b []byte) (n fileEntry, ok bool) {
 		err := json.Unmarshal(b, &n)
 		return n, err == nil
 	}
-	c := coder{b: b[1:], reading: true}
+	c := coder{buf: b[1:], decoding: true}
 	n.code(&c)
 	return n, !c.invalid
 }
@@ -64,11 +64,11 @@ func (s *Service) load() {
 	for _, b := range file.All {
 		if n, ok := parseFileEntry(b); ok {
 			s.records[n.Key] = new(n.Record)
-			s.departed += n.Record.departedCount()
+			s.departedTotal += n.Record.departedCount()
 		}
 	}
 	savedClock.skipTo(max(savedClock.Now, s.clock.Now))
-	s.clock, s.graceEnd, s.resync = savedClock, savedClock.Now+reconnectGracePeriod, true
+	s.clock, s.graceEnd, s.needsResync = savedClock, savedClock.Now+reconnectGracePeriod, true
 }
 
 // save writes the changed records. It needs no lock, because only the Run goroutine calls it and
@@ -85,9 +85,9 @@ func (s *Service) save(file *notes.File) {
 
 // fileEntries returns the encoded clock and the changed records, or all records if includeUnchanged
 // is set. An unchanged record stays valid, because elapsed time is accrued lazily.
-func (s *Service) fileEntries(all bool) iter.Seq2[string, []byte] {
+func (s *Service) fileEntries(includeUnchanged bool) iter.Seq2[string, []byte] {
 	records := s.unsaved
-	if all {
+	if includeUnchanged {
 		records = s.records
 	}
 	return func(yield func(string, []byte) bool) {

@@ -83,7 +83,7 @@ func FuzzNote(f *testing.F) {
 // file stays small.
 func TestDepartedInstancesAreBounded(t *testing.T) {
 	s, _ := newLoadedService(t)
-	s.watched, s.o.Exempt = map[naming.Key]*record{}, func(naming.Key) bool { return false }
+	s.troubled, s.o.Exempt = map[naming.Key]*record{}, func(naming.Key) bool { return false }
 	const many, each, deployments = 2000, 50, 3
 	key := func(i int) naming.Key {
 		return naming.Key{Namespace: "public", Group: "G", Service: fmt.Sprint("s", i)}
@@ -110,8 +110,8 @@ func TestDepartedInstancesAreBounded(t *testing.T) {
 	for _, r := range s.records {
 		departed += r.departedCount()
 	}
-	if departed != s.departed || departed > maxDeparted || departed < maxDeparted/2 || s.records[key(0)].departedCount() > 0 || s.records[key(many)].departedCount() != each {
-		t.Errorf("%d instances that have left are remembered, and %d counted; want the last ones, at most %d", departed, s.departed, maxDeparted)
+	if departed != s.departedTotal || departed > maxDeparted || departed < maxDeparted/2 || s.records[key(0)].departedCount() > 0 || s.records[key(many)].departedCount() != each {
+		t.Errorf("%d instances that have left are remembered, and %d counted; want the last ones, at most %d", departed, s.departedTotal, maxDeparted)
 	}
 	file := notes.New(t.TempDir() + "/sla.bin")
 	defer func() { _ = file.Close() }()

@@ -14,15 +14,15 @@ const (
 	returnWindow = hour
 	// An instance or a service that fails flapThreshold times within flapWindow counts as flapping
 	// for the next flapWindow.
-	flapDrops  = 4
-	flapWindow = 10 * minute
+	flapThreshold = 4
+	flapWindow    = 10 * minute
 )
 
 // instance is the record of one address of a service. It uses 32 bytes until its first failure.
 type instance struct {
 	IP    string // shares memory with the registry
 	Port  uint16
-	First Seconds // when the address was first registered
+	First Seconds           // when the address was first registered
 	Past  *instanceFailures `json:",omitempty"` // failure history; nil until the first failure
 }
 
@@ -40,7 +40,7 @@ type failureDay struct {
 
 // dropTimes holds the times of the most recent drops, oldest first. A drop is a healthy instance
 // becoming unhealthy or leaving, or a service going down.
-type dropTimes [flapDrops - 1]Seconds
+type dropTimes [flapThreshold - 1]Seconds
 
 func (d *dropTimes) add(now Seconds) (flaps bool) {
 	flaps = now-d[0] <= flapWindow
@@ -49,11 +49,11 @@ func (d *dropTimes) add(now Seconds) (flaps bool) {
 	return flaps
 }
 
-func (p *instanceFailures) dayFor(date uint32) *failureDay {
-	if n := len(p.Days); n == 0 || p.Days[n-1].Date < date {
-		p.Days = append(lastN(p.Days, MaxDays-1), failureDay{Date: date})
+func (f *instanceFailures) dayFor(date uint32) *failureDay {
+	if n := len(f.Days); n == 0 || f.Days[n-1].Date < date {
+		f.Days = append(lastN(f.Days, MaxDays-1), failureDay{Date: date})
 	}
-	return &p.Days[len(p.Days)-1]
+	return &f.Days[len(f.Days)-1]
 }
 
 func (in *instance) compare(ip string, port uint16) int {
@@ -122,8 +122,8 @@ func (in *instance) report(c *clock, firstDay uint32) Instance {
 	return out
 }
 
-// maxReported limits the instances in a report.
-const maxReported = 200
+// maxReportedInstances limits the instances in a report.
+const maxReportedInstances = 200
 
 // worstInstances returns up to maxReported distinct addresses, sorted by descending downtime.
 func worstInstances(all []Instance) []Instance {
@@ -132,7 +132,7 @@ func worstInstances(all []Instance) []Instance {
 	})
 	out, seen := []Instance{}, map[Instance]bool{}
 	for _, in := range all {
-		if at := (Instance{IP: in.IP, Port: in.Port}); !seen[at] && len(out) < maxReported {
+		if at := (Instance{IP: in.IP, Port: in.Port}); !seen[at] && len(out) < maxReportedInstances {
 			out, seen[at] = append(out, in), true
 		}
 	}

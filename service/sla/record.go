@@ -122,7 +122,7 @@ func (r *record) update(c *clock, current []*naming.Instance, scratch []instance
 
 // mergeInstances merges the recorded instances with the current ones, appends the result to dst,
 // and recomputes the counts. Both lists are sorted by address.
-func (r *record) mergeInstances(c *clock, current []*naming.Instance, next []instance) []instance {
+func (r *record) mergeInstances(c *clock, current []*naming.Instance, dst []instance) []instance {
 	known := r.Instances
 	r.Present, r.Wanted, r.Serving = 0, 0, 0
 	for len(known)+len(current) > 0 {
@@ -131,7 +131,7 @@ func (r *record) mergeInstances(c *clock, current []*naming.Instance, next []ins
 				r.setHealth(c, in, false)
 				in.Past.Left = c.Now
 			}
-			next, known = append(next, known[0]), known[1:]
+			dst, known = append(dst, known[0]), known[1:]
 			continue
 		}
 		in := instance{IP: current[0].IP, Port: current[0].Port, First: c.Now}
@@ -141,21 +141,21 @@ func (r *record) mergeInstances(c *clock, current []*naming.Instance, next []ins
 		}
 		n, healthy := r.countAddress(current)
 		r.setHealth(c, &in, healthy)
-		next, current = append(next, in), current[n:]
+		dst, current = append(dst, in), current[n:]
 	}
-	return next
+	return dst
 }
 
 // resume continues the history of previous, an earlier record of the same address, unless that
 // instance left more than returnWindow ago.
-func (in *instance) resume(c *clock, old *instance) {
-	if left := old.leftAt(); left != 0 {
+func (in *instance) resume(c *clock, previous *instance) {
+	if left := previous.leftAt(); left != 0 {
 		if c.Now-left > returnWindow {
 			return
 		}
-		old.Past.Left = 0
+		previous.Past.Left = 0
 	}
-	in.First, in.Past = old.First, old.Past
+	in.First, in.Past = previous.First, previous.Past
 }
 
 // countAddress adds the first address in current to the record's counts. It returns the number of
@@ -249,9 +249,9 @@ func (r *record) pruneDeparted(c *clock) {
 
 // removeDeparted removes at most limit instances that left at or before cutoff, and returns the
 // number removed.
-func (r *record) removeDeparted(latest Seconds, limit int) (n int) {
+func (r *record) removeDeparted(cutoff Seconds, limit int) (n int) {
 	rest := slices.DeleteFunc(r.Instances, func(in instance) bool {
-		if n == limit || in.leftAt() == 0 || in.leftAt() > latest {
+		if n == limit || in.leftAt() == 0 || in.leftAt() > cutoff {
 			return false
 		}
 		n++

@@ -94,7 +94,7 @@ type Board struct {
 	Keys     []naming.Key   `json:"-"` // worst first
 	Counts   Counts         `json:"counts"`
 	Settling bool           `json:"settling"` // this node is in its reconnect grace period
-	Lossy    bool           `json:"lossy"` // some services were not recorded because of the service limit
+	Lossy    bool           `json:"lossy"`    // some services were not recorded because of the service limit
 	Answered []peers.Answer `json:"answered"` // response status of each node
 }
 
@@ -102,10 +102,10 @@ type Board struct {
 // that applies.
 type Counts struct {
 	Down      int `json:"down"`
-	Degraded  int `json:"degraded"` // shrunk, flapping, or with an instance that does not serve
-	Burning   int `json:"burning"`  // burn rate above 1
+	Degraded  int `json:"degraded"`  // shrunk, flapping, or with an instance that does not serve
+	Burning   int `json:"burning"`   // burn rate above 1
 	Overspent int `json:"overspent"` // error budget exceeded
-	Fine      int `json:"fine"` // healthy and within the error budget
+	Fine      int `json:"fine"`      // healthy and within the error budget
 }
 
 // add counts a service in its category, and returns the category's sort key. Worse categories have
@@ -122,7 +122,7 @@ func (c *Counts) add(s *Summary) int {
 }
 
 // Board ranks the services of a namespace that match search and that the viewer may see.
-func (s *Service) Board(ctx context.Context, ns string, search service.Search, who auth.Viewer) (b Board) {
+func (s *Service) Board(ctx context.Context, ns string, search service.Search, viewer auth.Viewer) (b Board) {
 	all, answered := s.collectSnapshots(ctx, recordsRequest{Namespace: ns})
 	s.mu.RLock()
 	for k := range s.records {
@@ -130,7 +130,7 @@ func (s *Service) Board(ctx context.Context, ns string, search service.Search, w
 			all[k] = snapshot{Status: s.status(k)}
 		}
 	}
-	b.Lossy = s.full
+	b.Lossy = s.atServiceLimit
 	s.mu.RUnlock()
 	b.Settling, b.Answered = s.Settling(), answered
 	type ranked struct {
@@ -141,7 +141,7 @@ func (s *Service) Board(ctx context.Context, ns string, search service.Search, w
 	}
 	var rows []ranked
 	for k, x := range all {
-		if search.Match(k.Service) && who.Sees(k.Resource()) {
+		if search.Match(k.Service) && viewer.Sees(k.Resource()) {
 			sum := s.summarize(k, x, 0)
 			rows = append(rows, ranked{k, b.Counts.add(&sum), sum.BudgetLeft})
 		}

@@ -52,23 +52,23 @@ type Options struct {
 // Service maintains one node's availability records. Client requests never acquire its lock, which
 // must be acquired before the registry's locks.
 type Service struct {
-	o          Options
-	objectives *doctable.Table[Objective]
-	deleted    sync.Map // services deleted by an operator, with the deadline for their instances to leave
+	o                Options
+	objectives       *doctable.Table[Objective]
+	pendingDeletions sync.Map // services deleted by an operator, with the deadline for their instances to leave
 
 	// Only the Run goroutine uses the following fields.
 	lastSweep, lastSave Seconds
-	minority            bool
-	resync              bool // the records were loaded from the file and may include vanished services
+	inMinority          bool
+	needsResync         bool // the records were loaded from the file and may include vanished services
 	unsaved             map[naming.Key]*record
-	departed            int // total departed instances in all records
+	departedTotal       int // total departed instances in all records
 
-	mu       sync.RWMutex // guards the following fields, which only Run writes
-	clock    clock
-	graceEnd Seconds // no samples are taken before this time
-	records  map[naming.Key]*record
-	watched  map[naming.Key]*record // services that are down, below their usual count or flapping
-	full     bool                   // a service was not recorded because of maxServices
+	mu             sync.RWMutex // guards the following fields, which only Run writes
+	clock          clock
+	graceEnd       Seconds // no samples are taken before this time
+	records        map[naming.Key]*record
+	troubled       map[naming.Key]*record // services that are down, below their usual count or flapping
+	atServiceLimit bool                   // a service was not recorded because of maxServices
 }
 
 // New loads the objectives. It registers a peer RPC handler, so call it before the node starts
@@ -77,7 +77,7 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	now := toUint32(time.Now().Unix())
 	s = &Service{
 		o: o, clock: clock{Now: now}, lastSave: now,
-		records: map[naming.Key]*record{}, watched: map[naming.Key]*record{}, unsaved: map[naming.Key]*record{},
+		records: map[naming.Key]*record{}, troubled: map[naming.Key]*record{}, unsaved: map[naming.Key]*record{},
 	}
 	peers.Handle(o.Peers, rpcRecords, s.localSnapshots)
 	o.Store.DB.Observe(func(op persistence.Op, _ persistence.Result) {
@@ -121,8 +121,8 @@ func (s *Service) Run(ctx context.Context) error {
 // sample.
 func (s *Service) advanceClock(now Seconds) bool {
 	minority := !s.o.Majority()
-	wasUnavailable := now-s.clock.Now > maxPause || s.minority && !minority || !s.o.Naming.Ready()
-	if s.minority = minority; wasUnavailable && len(s.records) > 0 {
+	wasUnavailable := now-s.clock.Now > maxPause || s.inMinority && !minority || !s.o.Naming.Ready()
+	if s.inMinority = minority; wasUnavailable && len(s.records) > 0 {
 		s.graceEnd = now + reconnectGracePeriod
 	}
 	// A partitioned node loses the other nodes' clients. It keeps sampling for the alarms, because
@@ -144,8 +144,8 @@ func (s *Service) sample(feed *naming.Feed) {
 	}
 	var scratch []instance
 	feed.Drain(func(k naming.Key, current []*naming.Instance) { scratch = s.update(k, current, scratch) })
-	if s.resync {
-		s.resync = false
+	if s.needsResync {
+		s.needsResync = false
 		for k, r := range s.records {
 			if r.Booked < now {
 				scratch = s.update(k, nil, scratch)
@@ -160,9 +160,9 @@ func (s *Service) sample(feed *naming.Feed) {
 		}
 	}
 	if now-s.lastSweep >= sweepInterval {
-		s.sweepWatched()
+		s.sweepTroubled()
 	}
-	if s.departed > maxDeparted {
+	if s.departedTotal > maxDeparted {
 		s.pruneDeparted(maxDeparted * 3 / 4)
 	}
 	if now/hour != before/hour {
@@ -177,7 +177,7 @@ func (s *Service) update(k naming.Key, current []*naming.Instance, scratch []ins
 	case !slices.ContainsFunc(current, receivesTraffic):
 		return scratch
 	case len(s.records) >= maxServices:
-		s.full = true
+		s.atServiceLimit = true
 		return scratch
 	default:
 		r = &record{Booked: s.clock.Now}
@@ -185,7 +185,7 @@ func (s *Service) update(k naming.Key, current []*naming.Instance, scratch []ins
 	}
 	down, departed := r.isDown(), r.departedCount()
 	scratch = r.update(&s.clock, current, scratch)
-	s.departed += r.departedCount() - departed
+	s.departedTotal += r.departedCount() - departed
 	if r.isDown() && !down && s.o.Exempt(k) {
 		if today := r.accrue(&s.clock); today.Outages > 0 {
 			today.Outages--
@@ -193,15 +193,15 @@ func (s *Service) update(k naming.Key, current []*naming.Instance, scratch []ins
 		r.end(&s.clock)
 	}
 	s.unsaved[k] = r
-	if r.needsWatching(s.clock.Now) {
-		s.watched[k] = r
+	if r.isTroubled(s.clock.Now) {
+		s.troubled[k] = r
 	}
 	return scratch
 }
 
 func (r *record) isFlapping(now Seconds) bool { return r.Trouble != nil && r.Trouble.FlapUntil > now }
 
-func (r *record) needsWatching(now Seconds) bool {
+func (r *record) isTroubled(now Seconds) bool {
 	return !r.Ended && (r.isDown() || r.isFlapping(now) || r.Serving < r.usualCount(now))
 }
 
@@ -217,12 +217,12 @@ func (s *Service) recordDeletion(k naming.Key) {
 	if len(s.o.Naming.View(k).Instances) > 0 {
 		until = time.Now().Add(replicationGrace)
 	}
-	s.deleted.Store(k, until)
+	s.pendingDeletions.Store(k, until)
 }
 
 // endDeleted stops measuring the services that an operator has deleted.
 func (s *Service) endDeleted() {
-	for key, until := range s.deleted.Range {
+	for key, until := range s.pendingDeletions.Range {
 		k := key.(naming.Key)
 		if r := s.records[k]; r != nil && r.isDown() {
 			r.end(&s.clock)
@@ -231,53 +231,53 @@ func (s *Service) endDeleted() {
 		} else if time.Now().Before(until.(time.Time)) {
 			continue
 		}
-		s.deleted.Delete(key)
+		s.pendingDeletions.Delete(key)
 	}
 }
 
-// sweepWatched stops measuring services that are no longer in use, and removes recovered services
-// from s.watched.
-func (s *Service) sweepWatched() {
+// sweepTroubled stops measuring services that are no longer in use, and removes recovered services
+// from s.troubled.
+func (s *Service) sweepTroubled() {
 	now := s.clock.Now
 	s.lastSweep = now
-	for k, r := range s.watched {
+	for k, r := range s.troubled {
 		if r.isDown() && (s.o.Exempt(k) || r.Present == 0 && now-r.Trouble.DownSince >= abandonTimeout && !s.Objective(k).Saved) {
 			r.end(&s.clock)
 			s.unsaved[k] = r
 		}
-		if !r.needsWatching(now) {
-			delete(s.watched, k)
+		if !r.isTroubled(now) {
+			delete(s.troubled, k)
 		}
 	}
 }
 
 // pruneDeparted retains at most limit departed instances across all services, preferring those that
 // left most recently.
-func (s *Service) pruneDeparted(keep int) {
-	times := make([]Seconds, 0, s.departed)
+func (s *Service) pruneDeparted(limit int) {
+	times := make([]Seconds, 0, s.departedTotal)
 	for _, r := range s.records {
 		times = r.appendDepartureTimes(times)
 	}
-	if s.departed = len(times); len(times) <= keep {
+	if s.departedTotal = len(times); len(times) <= limit {
 		return
 	}
 	slices.Sort(times)
-	latest := times[len(times)-keep-1]
+	latest := times[len(times)-limit-1]
 	for _, r := range s.records {
-		s.departed -= r.removeDeparted(latest, r.departedCount())
+		s.departedTotal -= r.removeDeparted(latest, r.departedCount())
 	}
 }
 
 func (s *Service) trim() {
-	s.departed = 0
+	s.departedTotal = 0
 	for k, r := range s.records {
-		if r.trim(&s.clock); r.Ended && (len(r.Days) == 0 || s.full) {
+		if r.trim(&s.clock); r.Ended && (len(r.Days) == 0 || s.atServiceLimit) {
 			delete(s.records, k)
 		} else {
-			s.departed += r.departedCount()
+			s.departedTotal += r.departedCount()
 		}
 	}
-	s.full = s.full && len(s.records) >= maxServices
+	s.atServiceLimit = s.atServiceLimit && len(s.records) >= maxServices
 }
 
 // Service states, worst first.
@@ -295,7 +295,7 @@ type Status struct {
 	State     string `json:"state"`
 	Flaps     bool   `json:"flaps"` // the service is flapping, whatever its State
 	Serving   uint32 `json:"serving"`
-	Usual     uint32 `json:"usual"` // baseline: how many instances are expected to serve
+	Usual     uint32 `json:"usual"`               // baseline: how many instances are expected to serve
 	DownSince int64  `json:"downSince,omitempty"` // Unix ms
 }
 
@@ -330,7 +330,7 @@ func (s *Service) Troubled() map[naming.Key]Status {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	all := map[naming.Key]Status{}
-	for k := range s.watched {
+	for k := range s.troubled {
 		if st := s.status(k); (st.State == Down || st.State == Shrunk || st.Flaps) && !s.o.Exempt(k) {
 			all[k] = st
 		}
@@ -351,7 +351,7 @@ func (s *Service) Settling() bool {
 func (s *Service) Measures(k naming.Key) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	_, deleted := s.deleted.Load(k)
+	_, deleted := s.pendingDeletions.Load(k)
 	r := s.records[k]
 	return r != nil && !r.Ended && !deleted
 }

@@ -50,7 +50,7 @@ func (s *Service) localSnapshots(q recordsRequest) (all []snapshot) {
 		return all
 	}
 	for k, r := range s.records {
-		if k.Namespace == q.Namespace && r.Trouble != nil && (r.needsWatching(s.clock.Now) || len(r.Trouble.Outages) > 0) {
+		if k.Namespace == q.Namespace && r.Trouble != nil && (r.isTroubled(s.clock.Now) || len(r.Trouble.Outages) > 0) {
 			x := s.takeSnapshot(k, r, false)
 			x.Days = slices.DeleteFunc(x.Days, func(d dayRange) bool { return d.Down == 0 })
 			all = append(all, x)

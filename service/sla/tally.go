@@ -45,7 +45,7 @@ type Tally struct {
 	Observed Seconds `json:"observedSeconds"`
 	Down     Seconds `json:"downSeconds"`
 	Outages  uint32  `json:"outages"`
-	Drops    uint32  `json:"drops"` // healthy instances that became unhealthy or left
+	Drops    uint32  `json:"drops"`                 // healthy instances that became unhealthy or left
 	Detect   Timing  `json:"timeToDetect,omitzero"` // time to detect failed instances
 	Notify   Timing  `json:"timeToNotify,omitzero"` // time to notify subscribers of changes
 }
@@ -131,9 +131,9 @@ func (c *clock) observed(from, to Seconds) Seconds {
 }
 
 // forEachDay calls fn with the number of observed seconds on each day from start until now.
-func (c *clock) forEachDay(from Seconds, fn func(date uint32, observed Seconds)) {
-	for date := max(from/day, c.firstDay(MaxDays)); date <= c.Now/day; date++ {
-		if n := c.observed(max(from, date*day), min(c.Now, (date+1)*day)); n > 0 {
+func (c *clock) forEachDay(start Seconds, fn func(date uint32, observed Seconds)) {
+	for date := max(start/day, c.firstDay(MaxDays)); date <= c.Now/day; date++ {
+		if n := c.observed(max(start, date*day), min(c.Now, (date+1)*day)); n > 0 {
 			fn(date, n)
 		}
 	}

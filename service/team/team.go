@@ -46,7 +46,7 @@ type Team struct {
 	Admin     bool         `json:"admin"` // the administrator role, which is read-only here
 	Members   []string     `json:"members"`
 	Rights    []Rights     `json:"rights"` // permissions per namespace
-	Other     []Permission `json:"other"` // permissions that the Rights type cannot express
+	Other     []Permission `json:"other"`  // permissions that the Rights type cannot express
 	Receivers []string     `json:"receivers"`
 	Staffed   bool         `json:"mayStaff"` // the caller may change the members and delete the team
 }
