@@ -28,7 +28,7 @@ type Hit struct {
 	rank int
 }
 
-// maxHits is the number of best hits that a search retains. maxSnippet is the maximum length of a
+// maxHits is the number of best hits that a search retains. maxSnippetLength is the maximum length of a
 // snippet in characters.
 const (
 	maxHits          = 2000

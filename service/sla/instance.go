@@ -125,7 +125,7 @@ func (in *instance) report(c *clock, firstDay uint32) Instance {
 // maxReportedInstances limits the instances in a report.
 const maxReportedInstances = 200
 
-// worstInstances returns up to maxReported distinct addresses, sorted by descending downtime.
+// worstInstances returns up to maxReportedInstances distinct addresses, sorted by descending downtime.
 func worstInstances(all []Instance) []Instance {
 	slices.SortFunc(all, func(a, b Instance) int {
 		return cmp.Or(cmp.Compare(b.Down, a.Down), strings.Compare(a.IP, b.IP), cmp.Compare(a.Port, b.Port), cmp.Compare(b.Observed, a.Observed))
