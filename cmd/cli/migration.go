@@ -101,7 +101,7 @@ func migrate(ctx context.Context, c *Call) error {
 
 func replicate(ctx context.Context, c *Call) error {
 	name := c.Arg(0)
-	for _, ignored := range []string{"server", "user", "ca", "timeout", "namespace", "n", "group", "g"} {
+	for _, ignored := range []string{"server", "user", "ca", "timeout", "namespace", "group"} {
 		if c.flagGiven(ignored) {
 			return Usagef("--%s is not supported by this command; set it in %s instead", ignored, name)
 		}
