@@ -19,14 +19,15 @@ import (
 
 func TestUnwritableDirectory(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	if err := errors.Join(os.Chmod(filepath.Dir(dir), 0o755), os.Chmod(dir, 0o555)); err != nil { // let any user enter the directory
+	dir, coverDir := t.TempDir(), t.TempDir() // under "make cover", the user nobody must be able to write counters
+	// Let any user enter the parent directory.
+	if err := errors.Join(os.Chmod(filepath.Dir(dir), 0o755), os.Chmod(dir, 0o555), os.Chmod(coverDir, 0o777)); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, server.Binary(t), "--data", dir)
-	cmd.Dir, cmd.Env = dir, server.Environ()
+	cmd.Dir, cmd.Env = dir, append(server.Environ(), "GOCOVERDIR="+coverDir)
 	if os.Getuid() == 0 { // root can write everywhere
 		runAsNobody(t, cmd)
 	}

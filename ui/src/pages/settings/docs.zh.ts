@@ -161,7 +161,7 @@ export const docs: Record<string, string> = {
   'nacos.naming.push.pushTaskRetryDelay': '推送失败后重试前的等待，毫秒',
   'nacos.naming.clean.empty-service.interval': '查找空服务的间隔，毫秒',
   'nacos.naming.clean.empty-service.expired-time': '服务为空多久后移除，毫秒',
-  'nacos.naming.clean.expired-metadata.interval': '查找无主元数据的间隔，毫秒',
+  'nacos.naming.clean.expired-metadata.interval': '对已移除的实例和服务，重新检查未能立即删除的过期元数据的间隔，毫秒',
   'nacos.naming.clean.expired-metadata.expired-time': '元数据无主多久后移除，毫秒',
   'nacos.naming.service.metadata.length': '一个实例所有元数据键和值的总字符数',
   'nacos.core.param.check.enabled': '首先检查参数的名称和长度',
