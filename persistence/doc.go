@@ -55,10 +55,10 @@
 //  2. a connection slot;
 //  3. the database's row locks, with the cluster's usage counter after the config's other rows.
 //
-// It holds the first two until the observers have returned. pharosTables.mu is taken briefly inside
-// transactions, and is held while a Pharos table is created, which happens before step 1.
-// readCache.mu and socketTracker.mu are leaf locks. Nodes serialize schema creation and restores
-// with a lock in the database; see withSchemaLock.
+// It holds the first two until the observers have returned. pharosTables.createMu is held while a
+// Pharos table is created, which happens before step 1. pharosTables.mu, readCache.mu and
+// socketTracker.mu are leaf locks. Nodes serialize schema creation and restores with a lock in the
+// database; see withSchemaLock.
 //
 // # Files
 //

@@ -38,9 +38,11 @@ const maxPharosTables = 8
 type pharosTables struct {
 	schemaFilter string // see dialect.schemaFilter
 
-	mu     sync.Mutex // guards the fields below
+	createMu sync.Mutex      // held while a table is created; guards denied
+	denied   map[string]bool // tables that the database user is not allowed to create
+
+	mu     sync.Mutex // guards tables; open transactions take it, so it is never held during a statement
 	tables map[string]bool
-	denied map[string]bool // tables that the database user is not allowed to create
 }
 
 func (p *pharosTables) has(table string) bool {
@@ -212,9 +214,12 @@ func execSchemaFile(ctx context.Context, g *gorm.DB, name string) error {
 // database user lacks the privilege.
 func (e *externalDB) ensurePharosTable(ctx context.Context, c *primaryHost, table string) error {
 	o := c.layout.pharosTables
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.tables[table] {
+	if o.has(table) {
+		return nil
+	}
+	o.createMu.Lock()
+	defer o.createMu.Unlock()
+	if o.has(table) { // another writer created it meanwhile
 		return nil
 	}
 	if o.denied[table] {
@@ -233,6 +238,8 @@ func (e *externalDB) ensurePharosTable(ctx context.Context, c *primaryHost, tabl
 	case err != nil:
 		return c.layout.translate(err)
 	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	o.tables[table] = true
 	return nil
 }
