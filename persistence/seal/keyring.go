@@ -16,6 +16,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"strings"
 )
@@ -36,6 +37,8 @@ const (
 	ErrTampered  Error = "it was sealed for another config or is damaged"
 	ErrMalformed Error = "it begins as sealed contents do and goes on otherwise"
 )
+
+var errReservedPrefix = errors.New("the content cannot be stored as plaintext, because it starts with the prefix that is reserved for encrypted content")
 
 // Error describes the reason.
 func (e Error) Error() string {
@@ -182,6 +185,9 @@ func (r *Keyring) Reseal(name []byte, stored string) (resealed string, same bool
 		return resealed, false, err
 	case !r.Seals():
 		text, err := r.Open(name, stored)
+		if strings.HasPrefix(string(text), Prefix) { // as plaintext, it would be mistaken for ciphertext
+			return stored, true, errReservedPrefix
+		}
 		return string(text), false, err
 	}
 	dataKey, text, err := r.unwrap(name, stored)
