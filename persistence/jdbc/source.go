@@ -207,7 +207,12 @@ func (p properties) address() (string, error) {
 	return net.JoinHostPort(host, port), nil
 }
 
+// errHost returns the error for an invalid host entry. It omits the text after the first ":" or
+// "=", which may be a misplaced password.
 func errHost(text string) error {
+	if i := strings.IndexAny(text, ":="); i >= 0 {
+		text = text[:i+1] + "…"
+	}
 	return fmt.Errorf("invalid host %q in the database URL: expected host:port", truncate(text))
 }
 
