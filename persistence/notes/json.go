@@ -25,7 +25,11 @@ func (f *File) SaveJSON(values func(all bool) iter.Seq2[string, any]) error {
 		return func(yield func(string, []byte) bool) {
 			for key, value := range values(all) {
 				b, err := json.Marshal(value)
-				if failed = errors.Join(failed, err); string(b) == "null" {
+				if err != nil { // a nil value would delete the key
+					failed = errors.Join(failed, err)
+					continue
+				}
+				if string(b) == "null" {
 					b = nil
 				}
 				if !yield(key, b) {
