@@ -184,3 +184,37 @@ func TestSinceSealed(t *testing.T) {
 		}
 	}
 }
+
+// Content that looks like ciphertext is unreadable if it is stored as plaintext. Turning encryption
+// off must leave it encrypted and report it.
+func TestResealKeepsContentWithEncryptionPrefix(t *testing.T) {
+	t.Parallel()
+	path, content := filepath.Join(t.TempDir(), "p.db"), seal.Prefix+"x"
+	db := must(persistence.OpenFile(path, persistence.Options{Replayed: true, Keys: newKeyring(t, false, "k")}))(t)
+	mustApply(t, db, publish("a", content))
+	if err := db.Close(); err != nil {
+		t.Fatal(err)
+	}
+	db = must(persistence.OpenFile(path, persistence.Options{Replayed: true, Keys: newKeyring(t, true, "k")}))(t)
+	defer func() { _ = db.Close() }()
+	if got, want := must(db.Reseal(t.Context()))(t), (persistence.Resealed{Failed: 2}); got != want { // the config and its history row
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+	if c := must(db.Config(t.Context(), key("a")))(t); c.Err != nil || c.Content != content {
+		t.Errorf("got content %q and error %v, want %q", c.Content, c.Err, content)
+	}
+}
+
+// Reseal must process rows beyond the first batch, whether the row limit or the size limit ends it.
+func TestResealContinuesAfterFullBatch(t *testing.T) {
+	t.Parallel()
+	const rows = 103
+	db := must(persistence.OpenFile(createWithSQL(t, "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 103) "+
+		"INSERT INTO config_info (data_id, group_id, tenant_id, content, gmt_create, gmt_modified) "+
+		"SELECT i, 'G', '', CASE i WHEN 1 THEN hex(zeroblob(2 << 20)) ELSE 'x' END, 0, 0 FROM n"),
+		persistence.Options{Replayed: true, Keys: newKeyring(t, false, "k")}))(t)
+	defer func() { _ = db.Close() }()
+	if got := must(persistence.ResealRows(t.Context(), db))(t); got != (persistence.Resealed{Rows: rows}) {
+		t.Errorf("got %+v, want %d rows", got, rows)
+	}
+}

@@ -97,3 +97,26 @@ func SessionValue(ctx context.Context, d *DB, expression string) (value string, 
 	}
 	return value, err
 }
+
+// AfterBegin returns an op that calls fn before op runs, while its transaction is open.
+func AfterBegin(op Op, fn func()) Op { return delayedOp{op, fn} }
+
+type delayedOp struct {
+	Op
+
+	fn func()
+}
+
+func (o delayedOp) run(tx *txn) (Result, error) {
+	o.fn()
+	return o.Op.run(tx)
+}
+
+// PoolWaits returns how many statements have had to wait for a connection to the first host.
+func PoolWaits(d *DB) int64 {
+	pool, err := d.external.sources[0].db.DB()
+	if err != nil {
+		return 0
+	}
+	return pool.Stats().WaitCount
+}

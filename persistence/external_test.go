@@ -57,8 +57,11 @@ func testOnExternal(t *testing.T, s database.Server) {
 		testConcurrentWriters(t, openExternal(t, o), openExternal(t, o), openExternal(t, o))
 	})
 	t.Run("copies of Nacos 3 follow", func(t *testing.T) { testCompatRowsAreMigrated(t, s) })
+	t.Run("full pool", func(t *testing.T) { testFullPool(t, s) })
 	t.Run("fenced write", func(t *testing.T) { testFencedExternalWrite(t, s) })
+	t.Run("restore in several statements", func(t *testing.T) { testRestoreInSeveralStatements(t, s) })
 	if m, ok := s.(*mariadb.Server); ok {
+		t.Run("interrupted schema creation", func(t *testing.T) { testInterruptedSchemaCreation(t, m) })
 		t.Run("one writer at a time may not create", func(t *testing.T) { testWithoutCreatePrivilege(t, m) })
 	}
 }

@@ -62,16 +62,25 @@ func TestLogAppliesOnce(t *testing.T) {
 // An op that the database rejects after it has written must not affect the other entries or the
 // applied index.
 func TestLogIsolatesLateRejection(t *testing.T) {
-	_, log := openLog(t)
+	// CreateUser inserts the user, and then the trigger rejects the role.
+	db := openWithSQL(t, "CREATE TRIGGER fault BEFORE INSERT ON roles BEGIN SELECT RAISE(ABORT, 'rejected'); END")
+	log, notified := persistence.NewLog(db), 0
+	db.Observe(func(persistence.Op, persistence.Result) { notified++ })
 	user := persistence.CreateUser{Name: "x", Password: "p", First: "ROLE_ADMIN"}
-	got := log.ApplyBatch(logEntries(t, 1, publish("a", "one"), persistence.AddRole{Role: "ROLE_X", User: "x"}, user, publish("b", "two")))
-	for i, a := range got {
-		if a.Err != nil {
-			t.Errorf("entry %d: %v", i, a.Err)
+	got := log.ApplyBatch(logEntries(t, 1, publish("a", "one"), user, publish("b", "two")))
+	for i, want := range []error{nil, persistence.ErrValue, nil} {
+		if !errors.Is(got[i].Err, want) {
+			t.Errorf("entry %d: got %v, want %v", i+1, got[i].Err, want)
 		}
 	}
-	if n := must(log.Applied())(t); n != 4 {
-		t.Errorf("applied %d", n)
+	if got, want := must(db.Contents(t.Context()))(t), (persistence.Contents{Configs: 2}); got != want {
+		t.Errorf("the database holds %+v, want %+v", got, want)
+	}
+	if h := must(db.HistoryOf(t.Context(), key("a"), 1, 10))(t); h.Total != 1 {
+		t.Errorf("the entry before the rejection has %d history rows, want 1", h.Total)
+	}
+	if n := must(log.Applied())(t); n != 3 || notified != 2 {
+		t.Errorf("applied index %d and %d notifications, want 3 and 2", n, notified)
 	}
 }
 

@@ -218,3 +218,19 @@ func must[T any](v T, err error) func(testing.TB) T {
 		return v
 	}
 }
+
+// A typo or an unescaped character can make the password look like part of a host.
+func TestInvalidHostErrorOmitsPassword(t *testing.T) {
+	for name, url := range map[string]string{
+		"slash in the password":       "jdbc:mysql://ann:hunter2/x@db/nacos",
+		"comma in the password":       "jdbc:mysql://ann:hunter2,x@db/nacos",
+		"missing host":                "jdbc:mysql://ann:hunter2/nacos",
+		"unclosed property list":      "jdbc:mysql://(host=db,password=hunter2/nacos",
+		"unclosed address properties": "jdbc:mysql://address=(host=db)(password=hunter2/nacos",
+	} {
+		_, err := jdbc.Source{URL: url}.Targets()
+		if err == nil || !strings.Contains(err.Error(), "expected host:port") || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s: got %v, want an error about the host without the password", name, err)
+		}
+	}
+}

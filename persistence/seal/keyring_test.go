@@ -87,3 +87,43 @@ func TestNewKeyringRejectsInvalidKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestCorruptValue(t *testing.T) {
+	name, ring := []byte("a"), newKeyring(t, false, "old")
+	split := func() []string {
+		sealed, err := ring.Seal(name, []byte("a secret"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strings.Split(strings.TrimPrefix(sealed, seal.Prefix), ":")
+	}
+	parts, other := split(), split()
+	for _, tt := range []struct {
+		name, dataKey, ciphertext string
+		want                      error
+		message                   string
+	}{
+		{"data key is not Base64", "!", parts[2], seal.ErrMalformed, "malformed"},
+		{"ciphertext is not Base64", parts[1], "!", seal.ErrMalformed, "malformed"},
+		{"empty data key", "", parts[2], seal.ErrTampered, "corrupt"},
+		{"empty ciphertext", parts[1], "", seal.ErrTampered, "corrupt"},
+		{"ciphertext of another value", parts[1], other[2], seal.ErrTampered, "corrupt"},
+	} {
+		got, err := ring.Open(name, seal.Prefix+"old:"+tt.dataKey+":"+tt.ciphertext)
+		if got != nil || !errors.Is(err, tt.want) || !strings.Contains(err.Error(), tt.message) {
+			t.Errorf("%s: got %q and error %v, want %v", tt.name, got, err, tt.want)
+		}
+	}
+}
+
+func TestResealReportsMissingKey(t *testing.T) {
+	sealed, err := newKeyring(t, false, "old").Seal([]byte("a"), []byte("a secret"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, ring := range map[string]*seal.Keyring{"rotation": newKeyring(t, false, "new"), "decryption": newKeyring(t, true, "new"), "no keyring": nil} {
+		if _, _, err := ring.Reseal([]byte("a"), sealed); !errors.Is(err, seal.ErrNoKey) || !strings.Contains(err.Error(), `not configured: "old"`) {
+			t.Errorf("%s: got %v, want ErrNoKey with the key ID", name, err)
+		}
+	}
+}
