@@ -108,7 +108,7 @@ func firstDifference(want, got []byte) string {
 // dialectName returns the lowercase name of the function that writes the route's responses.
 func dialectName(r *middleware.Route) string {
 	name := runtime.FuncForPC(reflect.ValueOf(r.Dialect).Pointer()).Name()
-	return strings.ToLower(name[strings.LastIndex(name, ".")+1:])
+	return strings.ToLower(strings.TrimSuffix(name[strings.LastIndex(name, ".")+1:], "Dialect"))
 }
 
 func describeAccess(a *middleware.Access) string {

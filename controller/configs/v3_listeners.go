@@ -7,8 +7,8 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// listenerStatusV3 maps the listeners of a config, or the configs of a listener, to their MD5s.
-type listenerStatusV3 struct {
+// watchingV3 maps the listeners of a config, or the configs of a listener, to their MD5s.
+type watchingV3 struct {
 	Query string            `json:"queryType"`
 	State map[string]string `json:"listenersStatus"`
 }
@@ -19,7 +19,7 @@ func (a *listenerAPI) listByConfigV3(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return listenerStatusV3{"config", a.Listeners.Watchers(q.Context(), k)}, nil
+	return watchingV3{"config", a.Listeners.Watchers(q.Context(), k)}, nil
 }
 
 // listByIPV3 returns the configs in the requested namespace that an address listens to. For the
@@ -32,7 +32,7 @@ func (a *listenerAPI) listByIPV3(q *middleware.Request) (any, error) {
 		return k.Tenant == tenant || tenant == "" && all
 	})
 	if s, ok := v.(listenerStatus); ok {
-		return listenerStatusV3{"ip", s.Listeners}, err
+		return watchingV3{"ip", s.Listeners}, err
 	}
 	return v, err
 }

@@ -163,7 +163,8 @@ func isStandardHeader(name string) bool {
 		slices.Contains([]string{"Authorization", "Accesstoken", "Content-Type", "User-Agent", "Client-Version", "X-Real-Ip", "X-Console"}, name)
 }
 
-// recordFormRead records a call to a method of form.Values.
+// recordFormRead records a call to a method of form.Values. It depends on the names of the method's
+// parameters: name, alias, kind and def.
 func (r *analysis) recordFormRead(fn *types.Func, args []value) {
 	sig, named := fn.Signature(), map[string]value{}
 	for i, v := range args[len(args)-sig.Params().Len():] {
@@ -189,7 +190,7 @@ func (r *analysis) recordFormRead(fn *types.Func, args []value) {
 	}
 	required := []string{"Required", "Declared", "Present", "Field", "FullText", "DeclaredInt", "PrimitiveInt", "Long", "IDs"}
 	r.recordParam(named["name"], s, slices.Contains(required, fn.Name()))
-	r.recordParam(named["other"], openapi.Typed("string"), false)
+	r.recordParam(named["alias"], openapi.Typed("string"), false)
 }
 
 // recordParam records a parameter. If a handler reads it several times, the most precise type wins.
