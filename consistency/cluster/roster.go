@@ -34,13 +34,14 @@ func (r roster) set(addr string, removed bool, id string) {
 	r[addr] = rosterEntry{Stamp: max(time.Now().UnixMilli(), r[addr].Stamp+1), Left: removed, ID: id}
 }
 
-// merge adopts the newer entries of other, and reports whether r changed.
+// merge adopts the newer entries of other, and reports whether r changed. Once r has maxMembers
+// entries, merge ignores new addresses but still updates the existing entries.
 func (r roster) merge(other roster) (changed bool) {
 	for addr, e := range other {
-		if _, err := parseAddr(addr, 0); err != nil || len(r) >= maxMembers {
+		if _, err := parseAddr(addr, 0); err != nil {
 			continue
 		}
-		if old, ok := r[addr]; !ok || e.supersedes(old) {
+		if old, ok := r[addr]; !ok && len(r) < maxMembers || ok && e.supersedes(old) {
 			r[addr], changed = e, true
 		}
 	}
