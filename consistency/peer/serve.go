@@ -6,12 +6,17 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 )
 
 // purposeCalls is the handshake purpose of a connection that carries calls. Any other purpose names
 // a stream.
 const purposeCalls = "calls"
+
+// acceptRetryDelay is the pause after Accept has run out of file descriptors. Returning that error
+// would shut down the server, which clients could cause just by opening many connections.
+const acceptRetryDelay = 500 * time.Millisecond
 
 type identKey struct{}
 
@@ -26,6 +31,11 @@ func (n *Node) acceptLoop(l net.Listener) error {
 		nc, err := l.Accept()
 		if err != nil {
 			if ne, ok := errors.AsType[net.Error](err); ok && ne.Timeout() {
+				continue
+			}
+			if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+				n.opt.Logger.Warn("failed to accept peer connection; will retry", "error", err)
+				time.Sleep(acceptRetryDelay)
 				continue
 			}
 			return err
