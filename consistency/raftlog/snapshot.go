@@ -2,6 +2,7 @@ package raftlog
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -91,22 +92,19 @@ func writeSection(w io.Writer, x section) error {
 	if _, err := w.Write([]byte{byte(x.kind)}); err != nil {
 		return err
 	}
-	buf := make([]byte, 4+maxChunkBytes)
+	buf := bytes.NewBuffer(make([]byte, 0, 4+maxChunkBytes+bytes.MinRead))
 	for {
-		n, err := io.ReadFull(x.r, buf[4:])
-		ended := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
-		if err != nil && !ended {
+		buf.Reset()
+		buf.Write(make([]byte, 4))
+		// Unlike io.ReadFull, ReadFrom distinguishes the end of the data from a source that fails
+		// with io.ErrUnexpectedEOF.
+		n, err := buf.ReadFrom(io.LimitReader(x.r, maxChunkBytes))
+		if err != nil {
 			return err
 		}
-		if n > 0 {
-			binary.BigEndian.PutUint32(buf, uint32(n)) //nolint:gosec // at most the size of the buffer
-			if _, err := w.Write(buf[:4+n]); err != nil {
-				return err
-			}
-		}
-		if ended {
-			_, err := w.Write(make([]byte, 4))
-			return err
+		binary.BigEndian.PutUint32(buf.Bytes(), uint32(n)) //nolint:gosec // at most maxChunkBytes
+		if _, err := w.Write(buf.Bytes()); err != nil || n == 0 {
+			return err // An empty chunk ends the section.
 		}
 	}
 }
