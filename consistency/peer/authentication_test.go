@@ -23,10 +23,9 @@ import (
 func TestAuthentication(t *testing.T) {
 	clusterCA, otherCA := newCA(t), newCA(t)
 	for _, tt := range []struct {
-		name         string
-		client, srv  Credentials
-		want         error
-		clientLearns bool
+		name        string
+		client, srv Credentials
+		want        error
 	}{
 		{name: "one secret", client: secretCredentials(t, secret), srv: secretCredentials(t, secret)},
 		{name: "two secrets", client: secretCredentials(t, secret), srv: secretCredentials(t, "another secret"), want: ErrUnauthenticated},

@@ -33,7 +33,6 @@ type disk struct {
 	history  []diskState
 	fail     error // if not nil, returned by Apply
 	restores int   // number of calls to Restore
-	applies  int   // number of calls to Apply
 
 	restoreDelay time.Duration // duration of Restore
 }
@@ -53,7 +52,6 @@ func newDisk() *disk { return &disk{state: diskState{Values: map[string]string{}
 func (d *disk) Apply(cmds []raftlog.Command) ([]raftlog.Answer, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.applies++
 	if d.fail != nil {
 		return nil, d.fail
 	}
