@@ -3,6 +3,7 @@ package middleware
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"net/textproto"
@@ -36,6 +37,10 @@ const (
 	// either node.
 	headerRevision = "Pharos-Revision"
 )
+
+// errResponseTooLarge replaces a response that exceeds maxResponseBytes. The owner has handled the
+// request, so it is not retried.
+var errResponseTooLarge = service.Errorf(service.Internal, "the response from the node that owns this instance is larger than %d bytes", maxResponseBytes)
 
 // DistroOptions configures a Distro.
 type DistroOptions struct {
@@ -165,6 +170,9 @@ func (d *Distro) forward(q *Request, next Handler, tag string, v *cluster.View) 
 		if err == nil {
 			return raw, nil
 		}
+		if errors.Is(err, errResponseTooLarge) {
+			return nil, err
+		}
 		if timedOut || ctx.Err() != nil {
 			return d.failForward(err)
 		}
@@ -210,9 +218,12 @@ func (d *Distro) sendToOwner(ctx context.Context, q *Request, v *cluster.View, o
 	}
 	defer func() { _ = resp.Body.Close() }()
 	d.observeRevision(resp.Header)
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
 	if err != nil {
 		return raw, ctx.Err() != nil, err
+	}
+	if len(body) > maxResponseBytes {
+		return raw, false, errResponseTooLarge
 	}
 	if resp.StatusCode == statusOwnerLeaving {
 		return raw, false, peer.ErrBusy

@@ -43,6 +43,7 @@ type member struct {
 	mu         sync.Mutex // guards the following fields
 	seen       []seenRequest
 	hold       chan struct{} // if not nil, handlers block until it is closed
+	response   []byte        // if not nil, replaces the default response body
 	useReplica bool
 	on         bool
 
@@ -176,10 +177,14 @@ func (n *member) handle(q *middleware.Request) (any, error) {
 	q.Params.Each(func(name, value string) { s.Body += name + "=" + value + ";" })
 	n.mu.Lock()
 	n.seen = append(n.seen, s)
+	body := n.response
 	n.mu.Unlock()
+	if body == nil {
+		body = fmt.Appendf(nil, "node %d", n.i)
+	}
 	return middleware.Raw{
 		Status: http.StatusAccepted, ContentType: []string{"text/x-test"}, Header: []middleware.Field{{Name: "X-Kept", Value: []string{"a", "b"}}},
-		Body: fmt.Appendf(nil, "node %d", n.i),
+		Body: body,
 	}, nil
 }
 

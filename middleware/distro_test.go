@@ -257,3 +257,37 @@ func TestPeersCanCallOnlyTaggedRoutes(t *testing.T) {
 		}
 	})
 }
+
+// The owner's response is relayed completely or not at all, and the write is not repeated.
+func TestForwardResponseLimit(t *testing.T) {
+	const limit = 1 << 20
+	for _, tt := range []struct {
+		name    string
+		size    int
+		relayed bool
+	}{
+		{"at the limit", limit, true},
+		{"over the limit", limit + 1, false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newTestCluster(t, 2)
+				owner := r.nodes[1]
+				owner.mu.Lock()
+				owner.response = bytes.Repeat([]byte("x"), tt.size)
+				owner.mu.Unlock()
+				w := r.post(0, "/do/x?tag="+r.tagOwnedBy(1), "")
+				ok := w.Code == http.StatusAccepted && w.Body.Len() == tt.size
+				if !tt.relayed {
+					ok = w.Code != http.StatusAccepted && strings.Contains(w.Body.String(), "larger than 1048576 bytes")
+				}
+				if !ok {
+					t.Errorf("got status %d and %d bytes: %.100q", w.Code, w.Body.Len(), w.Body)
+				}
+				if got := len(r.drainSeen(0)) + len(r.drainSeen(1)); got != 1 {
+					t.Errorf("the request was handled %d times, want once", got)
+				}
+			})
+		})
+	}
+}
