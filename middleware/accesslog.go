@@ -219,7 +219,7 @@ func appendHeader(b []byte, v string) []byte {
 }
 
 // appendRequest appends the HTTP request line. It redacts parameters that are not in safeParams,
-// and truncates a long query.
+// and truncates a long path or query.
 func appendRequest(b []byte, method string, u *url.URL, proto string, safeParams []string) []byte {
 	b = appendEscaped(b, method)
 	b = append(b, ' ')
@@ -234,9 +234,11 @@ func appendRequest(b []byte, method string, u *url.URL, proto string, safeParams
 		part = redactParam(part, safeParams)
 		b = appendEscaped(b, part[:min(len(part), maxRequestLineBytes)])
 		if len(b) > maxRequestLineBytes-64 {
-			b = append(b[:maxRequestLineBytes-64], "..."...)
 			break
 		}
+	}
+	if len(b) > maxRequestLineBytes-64 {
+		b = append(b[:maxRequestLineBytes-64], "..."...)
 	}
 	b = append(b, ' ')
 	return append(b, proto...)

@@ -58,6 +58,10 @@ func TestAccessLogLine(t *testing.T) {
 			"long", "/x?" + strings.Repeat("note=abc&", 5000), nil, func(http.ResponseWriter, *http.Request) {},
 			`"GET /x\?(note=abc&)+[note=abc&]*\.\.\. HTTP/1.1" 200 - \d+ - -`,
 		},
+		{
+			"long path", "/" + strings.Repeat("x", 5000), nil, func(http.ResponseWriter, *http.Request) {},
+			`"GET /x{1000}x{1,1000}\.\.\. HTTP/1.1" 200 - \d+ - -`,
+		},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
