@@ -66,7 +66,7 @@ func (s *Service) pruneSettings(rows *persistence.Naming) {
 		case e.meta == nil:
 		case !kept:
 			gone = append(gone, e.key)
-		case e.meta != nil && len(e.meta.Clusters) > 0:
+		case len(e.meta.Clusters) > 0:
 			m := *e.meta
 			m.Clusters = make(map[string]Cluster, len(named))
 			for name, c := range e.meta.Clusters {

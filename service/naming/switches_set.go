@@ -173,8 +173,6 @@ func setLimitedURLs(sw *Switches, v string) (string, error) {
 		switch {
 		case err != nil:
 			return "", notNumberError(status)
-		case n <= 0:
-			return "", badParam("illegal normal status code: %d", n)
 		case n < 100 || n > 999: // net/http accepts only this range
 			return "", badParam("illegal normal status code: %d", n)
 		}
