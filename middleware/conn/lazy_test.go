@@ -210,3 +210,36 @@ func setReadDeadline(t *testing.T, c net.Conn, at time.Time) {
 		t.Fatal(err)
 	}
 }
+
+func TestSetDeadlineInterruptsReadsAndWrites(t *testing.T) {
+	for name, op := range map[string]func(net.Conn, []byte) (int, error){"read": net.Conn.Read, "write": net.Conn.Write} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c, _, _ := acceptPipe(t)
+				if err := c.SetDeadline(time.Now().Add(time.Second)); err != nil {
+					t.Fatal(err)
+				}
+				if _, err := op(c, make([]byte, 2)); !errors.Is(err, os.ErrDeadlineExceeded) {
+					t.Errorf("got error %v, want a timeout", err)
+				}
+			})
+		})
+	}
+}
+
+// A watch that starts while the timer of an aborted watch is running still notices a disconnect.
+func TestWatchAfterAbortedWatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _, client := acceptPipe(t)
+		first := startWatch(c)
+		synctest.Wait()
+		setReadDeadline(t, c, longAgo)
+		<-first
+		setReadDeadline(t, c, time.Time{})
+		second := startWatch(c)
+		_ = client.Close()
+		if err := <-second; !errors.Is(err, io.EOF) {
+			t.Errorf("got error %v, want EOF", err)
+		}
+	})
+}
