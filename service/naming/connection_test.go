@@ -1,0 +1,74 @@
+package naming_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// startInMemory returns a service without a database.
+func startInMemory(t *testing.T) *naming.Service {
+	t.Helper()
+	s, err := naming.New(naming.Options{})
+	mustSucceed(t, err)
+	return s
+}
+
+func TestRejectedBatchKeepsPreviousInstances(t *testing.T) {
+	s := startInMemory(t)
+	s.Connect("conn", "10.0.0.1")
+	publish(t, s, "conn", "s", 1, 2)
+	for _, tt := range []struct {
+		name  string
+		batch []naming.Registration
+		code  service.Code
+	}{
+		{"too many instances", make([]naming.Registration, naming.MaxBatch+1), service.TooLarge},
+		{"invalid last instance", []naming.Registration{*reg("s", "10.0.0.1", 3), *reg("s", "10.0.0.1", 4, cluster("a_b"))}, service.BadInstance},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			if err := s.PublishBatch(t.Context(), "conn", keyOf("s"), tt.batch); !service.Is(err, tt.code) {
+				t.Errorf("got error %v, want code %d", err, tt.code)
+			}
+			assertEqual(t, portsOf(s, "s"), []uint16{1, 2})
+		})
+	}
+}
+
+// A request that arrives after its connection has closed must not change the registry, because no
+// later disconnect would undo the change.
+func TestClosedConnectionIsRejected(t *testing.T) {
+	s, k := startInMemory(t), keyOf("s")
+	s.Connect("reconnecting", "10.0.0.1")
+	publish(t, s, "reconnecting", "s", 1)
+	s.Connect("closed", "10.0.0.1")
+	publish(t, s, "closed", "s", 2)
+	s.Disconnect("reconnecting", true)
+	s.Disconnect("closed", false)
+	for name, request := range map[string]func(id string) error{
+		"publish":     func(id string) error { return s.Publish(id, k, []naming.Registration{*reg("s", "10.0.0.1", 3)}) },
+		"withdraw":    func(id string) error { return s.Withdraw(t.Context(), id, reg("s", "10.0.0.1", 1)) },
+		"subscribe":   func(id string) error { return s.Follow(id, naming.Subscriber{Key: k}) },
+		"unsubscribe": func(id string) error { return s.Unfollow(id, k) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, id := range []string{"reconnecting", "closed"} {
+				if err := request(id); !errors.Is(err, naming.ErrDisconnected) {
+					t.Errorf("connection %q: got error %v, want %v", id, err, naming.ErrDisconnected)
+				}
+			}
+			assertEqual(t, portsOf(s, "s"), []uint16{1})
+		})
+	}
+}
+
+func TestOversizedSubscriptionIsRejected(t *testing.T) {
+	s := startInMemory(t)
+	s.Connect("conn", "10.0.0.1")
+	mustSucceed(t, s.Follow("conn", naming.Subscriber{Key: keyOf("s"), Clusters: strings.Repeat("c", 4096)}))
+	wantCode(t, s.Follow("conn", naming.Subscriber{Key: keyOf("s"), Clusters: strings.Repeat("c", 4096), Agent: "a"}), service.BadParam,
+		"the cluster names, application name and user agent of a subscription are limited to 4096 bytes in total")
+}
