@@ -41,7 +41,7 @@ func (l *loadState) drainOrphans(remove func(persistence.RemoveGray) error) erro
 // the load take precedence over the loaded rows.
 func (s *Service) Load(ctx context.Context) error {
 	before := s.cache.snapshot()
-	seen := make(map[Key]bool, len(before))
+	seen := make(map[versionRef]bool, len(before))
 	if err := s.loadFormal(ctx, before, seen); err != nil {
 		return fmt.Errorf("load configs: %w", err)
 	}
@@ -49,15 +49,33 @@ func (s *Service) Load(ctx context.Context) error {
 		return fmt.Errorf("load gray configs: %w", err)
 	}
 	for k, it := range before {
-		if !seen[k] {
-			s.cache.compareAndSwap(k, it, nil)
+		if rest := withoutUnseen(k, it, seen); rest != it {
+			s.cache.compareAndSwap(k, it, rest)
 		}
 	}
 	s.loads.done.Store(true)
 	return nil
 }
 
-func (s *Service) loadFormal(ctx context.Context, before map[Key]*Item, seen map[Key]bool) error {
+// withoutUnseen returns the item without the versions that Load did not find in the database, or
+// nil if no version remains.
+func withoutUnseen(k Key, it *Item, seen map[versionRef]bool) *Item {
+	grays := it.grays
+	if it.Formal != nil && !seen[versionRef{key: k}] {
+		if len(grays) == 0 {
+			return nil
+		}
+		it = &Item{grays: grays}
+	}
+	for i := range grays {
+		if !seen[versionRef{k, grays[i].Gray}] {
+			it = it.withoutGray(grays[i].Gray)
+		}
+	}
+	return it
+}
+
+func (s *Service) loadFormal(ctx context.Context, before map[Key]*Item, seen map[versionRef]bool) error {
 	for after := int64(0); ; {
 		rows, err := s.db.ConfigSizes(ctx, after, loadPageSize)
 		if err != nil || len(rows) == 0 {
@@ -70,7 +88,7 @@ func (s *Service) loadFormal(ctx context.Context, before map[Key]*Item, seen map
 		for i := range rows {
 			after = rows[i].ID
 			k := rows[i].ConfigKey
-			seen[k] = true
+			seen[versionRef{key: k}] = true
 			c, err := s.copyFromSummary(ctx, &rows[i], tags[after])
 			if err != nil {
 				return err
@@ -104,7 +122,7 @@ func (s *Service) copyFromSummary(ctx context.Context, r *persistence.ConfigInfo
 	return s.copyFromRow(full, tags), nil
 }
 
-func (s *Service) loadGrays(ctx context.Context, before map[Key]*Item, seen map[Key]bool) error {
+func (s *Service) loadGrays(ctx context.Context, before map[Key]*Item, seen map[versionRef]bool) error {
 	for after := int64(0); ; {
 		rows, err := s.db.GraySizes(ctx, after, loadPageSize)
 		if err != nil {
@@ -122,12 +140,12 @@ func (s *Service) loadGrays(ctx context.Context, before map[Key]*Item, seen map[
 	}
 }
 
-func (s *Service) loadGray(ctx context.Context, r *persistence.Gray, before map[Key]*Item, seen map[Key]bool) error {
+func (s *Service) loadGray(ctx context.Context, r *persistence.Gray, before map[Key]*Item, seen map[versionRef]bool) error {
 	if orphaned, err := s.recordIfOrphaned(ctx, r); orphaned || err != nil {
 		return err
 	}
 	k := r.ConfigKey
-	seen[k] = true
+	seen[versionRef{k, r.Name}] = true
 	g, ok, err := s.grayFromSummary(ctx, r)
 	if err != nil || !ok {
 		return err

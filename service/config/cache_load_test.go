@@ -2,12 +2,15 @@ package config_test
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
+	"path/filepath"
 	"sync"
 	"testing"
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/config"
+	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
 // TestLoad checks that a newly loaded Service has the same configs as the Service that published
@@ -52,32 +55,117 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-// TestReloadSeesOtherWriters loads configs that another Service published.
+// openTwice returns two handles of one database file. Neither observes the commits of the other.
+func openTwice(t *testing.T) (local, external *persistence.DB) {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "pharos.db")
+	return openAt(t, path), openAt(t, path)
+}
+
+func openAt(t *testing.T, path string) *persistence.DB {
+	t.Helper()
+	db, err := persistence.Open(path)
+	st.Must(t, err)
+	t.Cleanup(func() { st.Must(t, db.Close()) })
+	return db
+}
+
+// servedContent returns the content that a client without a tag and a client with the tag "blue"
+// receive. A hyphen stands for a missing config.
+func servedContent(t *testing.T, s *config.Service, k config.Key) string {
+	t.Helper()
+	content := func(tag string) string {
+		if r := read(t, s, k, "", "", tag); r != nil {
+			return string(r.Content)
+		}
+		return "-"
+	}
+	return content("") + " " + content("blue")
+}
+
+// TestReloadSeesOtherWriters changes the database without the service's knowledge, as a Raft
+// snapshot or another program does.
 func TestReloadSeesOtherWriters(t *testing.T) {
-	db, err := persistence.Open(t.TempDir() + "/pharos.db")
-	if err != nil {
-		t.Fatal(err)
+	ctx := t.Context()
+	local, external := openTwice(t)
+	s, other := newServiceOn(t, local), newServiceOn(t, external)
+	put := func(content, tag string) func(config.Key) error {
+		return func(k config.Key) error {
+			return other.Publish(ctx, config.Publish{Key: k, Content: content, Tag: tag})
+		}
 	}
-	t.Cleanup(func() { _ = db.Close() })
-	behind := config.Key{Group: "g", DataID: "behind"}
-	first := newServiceOn(t, db)
-	publish(t, first, config.Publish{Key: behind, Content: "one"})
-	publish(t, first, config.Publish{Key: app, Content: "one"})
-	s := newServiceOn(t, db)
-	// A reload that finds no change must not notify listeners.
-	var e countingListener
-	var w config.Waiter
-	s.Cache().WatchAny(&w, app, &e)
-	if err := s.Load(context.Background()); err != nil {
-		t.Fatal(err)
+	remove := func(tag string) func(config.Key) error {
+		return func(k config.Key) error { return other.Remove(ctx, k, tag, config.Author{}) }
 	}
-	if n := e.notified.Load(); n != 0 {
-		t.Errorf("a reload that changed nothing was heard of %d times", n)
+	for method, reload := range map[string]func(context.Context, config.Key) error{
+		"Load":    func(ctx context.Context, _ config.Key) error { return s.Load(ctx) },
+		"Refresh": s.Refresh,
+		"CompareAll": func(ctx context.Context, _ config.Key) error {
+			_, err := s.CompareAll(ctx)
+			return err
+		},
+	} {
+		for name, c := range map[string]struct {
+			changes []func(config.Key) error
+			want    string
+		}{
+			"unchanged":      {nil, "main canary"},
+			"main-changed":   {[]func(config.Key) error{put("new", "")}, "new canary"},
+			"canary-changed": {[]func(config.Key) error{put("new", "blue")}, "main new"},
+			"canary-removed": {[]func(config.Key) error{remove("blue")}, "main main"},
+			"config-removed": {[]func(config.Key) error{remove("")}, "- -"},
+			"only-a-canary":  {[]func(config.Key) error{remove(""), put("new", "blue")}, "- new"},
+		} {
+			t.Run(method+"/"+name, func(t *testing.T) {
+				k := config.Key{Group: method, DataID: name}
+				publish(t, s, config.Publish{Key: k, Content: "main"})
+				publish(t, s, config.Publish{Key: k, Content: "canary", Tag: "blue"})
+				var plain countingListener
+				blue := countingListener{viewer: config.Viewer{Tag: "blue"}}
+				s.Cache().WatchAny(new(config.Waiter), k, &plain)
+				s.Cache().WatchAny(new(config.Waiter), k, &blue)
+				cached := s.Cache().Get(k)
+				for _, change := range c.changes {
+					st.Must(t, change(k))
+				}
+				st.Equal(t, "cache unchanged before the reload", s.Cache().Get(k) == cached, true)
+
+				st.Must(t, reload(ctx, k))
+				st.Equal(t, "notified", plain.notified.Load()+blue.notified.Load() > 0, c.changes != nil)
+				st.Equal(t, "content", servedContent(t, s, k), c.want)
+			})
+		}
 	}
-	if err := s.Refresh(context.Background(), behind); err != nil {
-		t.Fatal(err)
-	}
-	if r := read(t, s, behind, "", "", ""); r == nil || string(r.Content) != "one" {
-		t.Errorf("read %v", r)
+}
+
+// Rows that an operator edited by hand must not prevent startup or serve the wrong content.
+func TestLoadManuallyEditedRows(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "pharos.db")
+	db := openAt(t, path)
+	raw, err := sql.Open("sqlite3", "file:"+path+"?_pragma=busy_timeout(60000)")
+	st.Must(t, err)
+	t.Cleanup(func() { st.Must(t, raw.Close()) })
+	writer := newServiceOn(t, db)
+	for name, c := range map[string]struct{ update, want string }{
+		"main-without-md5":   {"config_info SET content = 'edited', md5 = NULL", "edited canary"},
+		"canary-without-md5": {"config_info_gray SET content = 'edited', md5 = NULL", "main edited"},
+		"malformed-rule":     {"config_info_gray SET gray_rule = '{'", "main main"},
+		"unknown-rule":       {`config_info_gray SET gray_rule = '{"type":"future","version":"9","expr":"blue","priority":1}'`, "main main"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := config.Key{Group: "g", DataID: name}
+			publish(t, writer, config.Publish{Key: k, Content: "main"})
+			publish(t, writer, config.Publish{Key: k, Content: "canary", Tag: "blue"})
+			_, err := raw.ExecContext(t.Context(), "UPDATE "+c.update+" WHERE data_id = ?", name)
+			st.Must(t, err)
+
+			s := newServiceOn(t, db)
+			st.Equal(t, "content", servedContent(t, s, k), c.want)
+			r := read(t, s, k, "", "", "blue")
+			st.Equal(t, "MD5", r.MD5, config.Digest(string(r.Content)))
+			stale, err := s.Compare(t.Context(), []config.Key{k})
+			st.Must(t, err)
+			st.Equal(t, "stale configs", stale, 0)
+		})
 	}
 }
