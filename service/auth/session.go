@@ -33,11 +33,12 @@ type ConsoleSession struct {
 type sessionTracker struct {
 	mu        sync.Mutex              // guards the following fields
 	loggedOut map[string]time.Time    // session ID → original expiry
+	pruneAt   int                     // twice the size of loggedOut after the last pruning
 	seen      map[string]*SeenSession // by session ID
 }
 
-// loggedOutPruneThreshold is the number of logged-out sessions at which expired entries are pruned.
-// It is not a hard limit, but each entry requires a successful login.
+// loggedOutPruneThreshold is the minimum number of logged-out sessions at which expired entries are
+// pruned. It is not a hard limit, but each entry requires a successful login.
 const loggedOutPruneThreshold = 100_000
 
 // markLoggedOut revokes a session on this node.
@@ -47,12 +48,13 @@ func (s *sessionTracker) markLoggedOut(c ConsoleSession, now time.Time) {
 	if s.loggedOut == nil {
 		s.loggedOut = map[string]time.Time{}
 	}
-	if len(s.loggedOut) >= loggedOutPruneThreshold {
+	if len(s.loggedOut) >= max(loggedOutPruneThreshold, s.pruneAt) {
 		for id, until := range s.loggedOut {
 			if until.Before(now) {
 				delete(s.loggedOut, id)
 			}
 		}
+		s.pruneAt = 2 * len(s.loggedOut) // amortizes the scan, which blocks every session check
 	}
 	s.loggedOut[c.ID] = c.Expires
 }

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -92,5 +93,28 @@ func TestSessionExpires(t *testing.T) {
 		if _, err := f.Session(text); (err == nil) != live {
 			t.Errorf("a session that ends in %s: %v", after, err)
 		}
+	}
+}
+
+// Pruning scans all logged-out sessions under the lock, so it must not run at every logout.
+func TestLoggedOutPruningIsAmortized(t *testing.T) {
+	var s sessionTracker
+	start := time.Now()
+	logOutUntil := func(size int, now time.Time) {
+		for i := len(s.loggedOut); i < size; i++ {
+			s.markLoggedOut(ConsoleSession{ID: strconv.Itoa(i), Expires: start.Add(time.Hour)}, now)
+		}
+	}
+	s.markLoggedOut(ConsoleSession{ID: "short", Expires: start.Add(time.Second)}, start)
+	logOutUntil(loggedOutPruneThreshold+1, start) // the last logout scans and finds nothing expired
+
+	later := start.Add(time.Minute)
+	logOutUntil(loggedOutPruneThreshold+2, later)
+	if !s.isLoggedOut("short") {
+		t.Fatal("the next logout scanned the sessions again")
+	}
+	logOutUntil(2*loggedOutPruneThreshold+1, later)
+	if s.isLoggedOut("short") || !s.isLoggedOut("1") {
+		t.Errorf("after the map doubled: expired session retained = %t, unexpired session retained = %t", s.isLoggedOut("short"), s.isLoggedOut("1"))
 	}
 }
