@@ -201,7 +201,6 @@ func writeFromOp(op persistence.Op) (*Write, precondition, bool) {
 // asCompareAndSet returns op with the current time and with expectedMD5, which may be ExpectAbsent
 // or ExpectAny, as its precondition. The history must show when the op took effect, which may be
 // long after planning if the set was interrupted.
-// @7n557az
 func asCompareAndSet(op persistence.Op, expectedMD5 string) persistence.Op {
 	md5, absent := expectedMD5, expectedMD5 == ExpectAbsent
 	if absent || expectedMD5 == ExpectAny {

@@ -190,33 +190,30 @@ func TestCachedMetadata(t *testing.T) {
 
 // TestExternalMetadataUpdate changes only a config's metadata, bypassing the service.
 func TestExternalMetadataUpdate(t *testing.T) {
-	memory, rows, db := cachedAndUncached(t)
+	local, external := openTwice(t)
+	s := newServiceOn(t, local, func(o *config.Options) { o.Shared = true })
 	k := config.Key{Group: "g", DataID: "d"}
-	publish(t, memory, config.Publish{Key: k, Content: "1"})
-	row, err := db.Config(t.Context(), k)
-	if err != nil || row == nil {
-		t.Fatal(row, err)
-	}
+	publish(t, s, config.Publish{Key: k, Content: "1"})
 	var e countingListener
-	var w config.Waiter
-	rows.Cache().WatchAny(&w, k, &e)
-	// Hold on to the cached item, to check that the update does not modify it in place.
-	it := rows.Cache().Get(k)
-	old := *it.Formal.About
-	if _, err := db.Apply(t.Context(), persistence.UpdateMetadata{ConfigKey: k, Tags: new("new")}); err != nil {
+	s.Cache().WatchAny(new(config.Waiter), k, &e)
+	if _, err := external.Apply(t.Context(), persistence.UpdateMetadata{ConfigKey: k, Tags: new("new"), Desc: new("edited")}); err != nil {
 		t.Fatal(err)
 	}
-	if it.Formal.About.Tags != old.Tags {
-		t.Error("what is shared was changed")
+	old := s.Cache().Get(k).Formal.About
+	if old.Tags != "" {
+		t.Fatal("the service saw the update before CompareAll")
 	}
-	if _, err := rows.CompareAll(t.Context()); err != nil {
+	if _, err := s.CompareAll(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if got := rows.Cache().Get(k).Formal.About.Tags; got != "new" {
-		t.Errorf("tags %q", got)
+	if got := s.Cache().Get(k).Formal.About; got.Tags != "new" || got.Desc != "edited" {
+		t.Errorf("metadata after CompareAll = %+v", got)
+	}
+	if old.Tags != "" {
+		t.Error("the cached item was modified in place")
 	}
 	if e.notified.Load() != 0 {
-		t.Error("a client was notified of a description")
+		t.Error("a client was notified of a metadata change")
 	}
 }
 
