@@ -174,7 +174,8 @@ func (a *Auditor) runRound(ctx context.Context, now time.Time) {
 	a.rounds.Add(1)
 }
 
-// prunePeers discards the results of all peers except those in active, because they may be stale.
+// prunePeers discards the results of the peers that are not in active, because those results may be
+// stale.
 func (a *Auditor) prunePeers(active []cluster.Member) {
 	isActive := make(map[string]bool, len(active))
 	for i := range active {

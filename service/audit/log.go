@@ -40,8 +40,9 @@ type Record struct {
 	After    string            `json:"after,omitempty"`  // MD5 of the new content
 }
 
-// Log is the audit log of one node. Denied requests go to a separate file, so that a flood of them
-// cannot rotate out the records of changes.
+// Log is the audit log of one node. Denied requests, and failed requests that have neither a user
+// nor a resource, go to a separate file, so that a flood of them cannot rotate out the records of
+// changes.
 type Log struct {
 	path, deniedPath string
 	onCall           *func(*Record, *Act)
@@ -98,7 +99,8 @@ func (l *Log) Close() error {
 	return errors.Join(l.mainFile.Close(), l.deniedFile.Close())
 }
 
-// Query selects records. A filter with its zero value matches every record.
+// Query selects records. A filter with its zero value matches every record, but Limit must be
+// positive.
 type Query struct {
 	User     string
 	Outcome  string

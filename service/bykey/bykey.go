@@ -18,7 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-// Reasons why a search result cannot be changed.
+// Reasons why a config version cannot be changed, or its keys compared.
 const (
 	lockedPermission = "rights"  // the caller lacks write permission
 	lockedSecrets    = "secrets" // a change could expose secrets that the caller may not see
@@ -77,7 +77,7 @@ func (c Copy) key() config.Key {
 	return config.Key{Tenant: config.Namespace(c.Namespace), Group: c.Group, DataID: c.DataID}
 }
 
-// compare orders copies by config, with the main version's content before its rollouts.
+// compare orders versions by config, with the main version before the canary versions.
 func (c Copy) compare(o Copy) int {
 	return cmp.Or(cmp.Compare(c.Namespace, o.Namespace), cmp.Compare(c.DataID, o.DataID), cmp.Compare(c.Group, o.Group), cmp.Compare(c.Gray, o.Gray))
 }
@@ -118,12 +118,12 @@ func overlaps(spans []span, from, to int) bool {
 	return slices.ContainsFunc(spans, func(s span) bool { return s[0] < to && from < s[1] })
 }
 
-func mergeSpans(a, b []span) []span {
+func concatSorted(a, b []span) []span {
 	return slices.SortedFunc(slices.Values(slices.Concat(a, b)), func(x, y span) int { return cmp.Compare(x[0], y[0]) })
 }
 
-// maskRange returns text[from:to], truncated, with each hidden span replaced by the mask token. The
-// spans must be sorted.
+// maskRange returns text[from:to], with each hidden span replaced by the mask token. It truncates a
+// long range. The spans must be sorted.
 func maskRange(text string, from, to int, hidden []span) string {
 	var b strings.Builder
 	end := min(to, from+maxMatchLength+2*maxContextBytes)

@@ -76,7 +76,8 @@ func (s *Service) readContents(ctx context.Context, actor *bulk.Actor, t *Transf
 	return x, nil
 }
 
-// Compare returns the keys that a Transfer could copy, and the keys that only its target has.
+// Compare returns the keys that differ between the source and the target of a Transfer, including
+// those that cannot be copied.
 func (s *Service) Compare(ctx context.Context, actor *bulk.Actor, t *Transfer) (*Compared, error) {
 	x, err := s.readContents(ctx, actor, t)
 	if err != nil || x.lockReason != "" {

@@ -30,8 +30,9 @@ type Hit struct {
 	Path    string `json:"path"`
 	Snippet string `json:"snippet"`
 	Fixed   bool   `json:"fixed"` // the match is not a value, so it cannot be replaced
-	// Parts is the snippet split into the text before the occurrence, the occurrence, and the text after
-	// it. It is nil if the query has no Match, or if the occurrence is a secret.
+	// Parts is the snippet split into the text before the occurrence, the occurrence, and the text
+	// after it. It is nil if the query has no Match or no Value, or if the value is a secret in any
+	// config found.
 	Parts *[3]string `json:"parts,omitempty"`
 
 	maskedSnippet string // Snippet with the search value masked
@@ -80,9 +81,9 @@ type search struct {
 	deadline time.Time
 }
 
-// Find searches the main version's content and rollouts of all configs that the caller may read. A nil
-// tenant searches all namespaces. If the caller may not reveal a config's secrets, Find searches
-// the masked text, so that a search cannot confirm a guessed secret.
+// Find searches the main and canary versions of the configs in a namespace that the caller may
+// read. A nil tenant searches all namespaces. If the caller may not reveal a config's secrets, Find
+// searches the masked text, so that a search cannot confirm a guessed secret.
 func (s *Service) Find(ctx context.Context, actor *bulk.Actor, tenant *string, q keypaths.Query) (*Found, error) {
 	if err := checkQuery(q); err != nil {
 		return nil, err
@@ -127,6 +128,8 @@ func (s *search) run(ctx context.Context, tenant *string) error {
 	return nil
 }
 
+// searchConfig adds the hits of one config version to the result. The caller has counted the
+// version as Unread, and searchConfig undoes that unless the version is encrypted.
 func (s *search) searchConfig(k config.Key, gray, content string) {
 	c := s.configs.Copy(k, gray)
 	if c != nil && c.EncryptedKey != "" {
@@ -150,7 +153,7 @@ func (s *search) searchConfig(k config.Key, gray, content string) {
 		return
 	}
 	secrets := s.masker.Spans(text)
-	secretsAndValue := mergeSpans(secrets, valueSpans(c.Type, k.DataID, text, s.query))
+	secretsAndValue := concatSorted(secrets, valueSpans(c.Type, k.DataID, text, s.query))
 	if s.Truncated = s.hitCount+len(hits) > maxHits; s.Truncated {
 		hits = hits[:maxHits-s.hitCount]
 	}

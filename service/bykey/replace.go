@@ -18,7 +18,7 @@ import (
 // Limits on a replacement. The per-namespace limits match the capacity of a change request.
 const (
 	maxVersionsPerNamespace = 200
-	maxBytes                = 4 << 20
+	maxBytesPerNamespace    = 4 << 20
 	maxTotalBytes           = 32 << 20
 )
 
@@ -53,8 +53,8 @@ type Change struct {
 	Lines   []Line `json:"lines"`             // empty if the config already has the new value
 	Problem string `json:"problem,omitempty"` // the reason why the change cannot be applied; empty if it can
 	Review  bool   `json:"review"`            // the change requires approval
-	// Outdates lists the rollouts that would lack this change to the main version's content, and so could
-	// no longer be promoted.
+	// Outdates lists the rollouts that would lack this change to the main version, and so could no
+	// longer be promoted.
 	Outdates []string `json:"outdates"`
 
 	before, after string
@@ -68,7 +68,9 @@ type Plan struct {
 	Secret  bool      `json:"secret"` // a secret changes, so the old and new values are masked everywhere
 }
 
-func (r *Replacement) check() error {
+// normalizeAndCheck validates r. It also sorts the chosen versions and their hits, and copies
+// Occurrences to Hits if the query has a Match.
+func (r *Replacement) normalizeAndCheck() error {
 	if err := cmp.Or(checkQuery(r.Query), checkValue("the new value", r.With)); err != nil {
 		return err
 	}
@@ -107,7 +109,7 @@ func (s *Service) Preview(ctx context.Context, actor *bulk.Actor, r *Replacement
 	for _, c := range p.Changes {
 		s.addLines(c, r.Query, p.Secret)
 		if c.Gray == "" && len(c.edits) > 0 {
-			if err := s.findOutdated(ctx, p, c); err != nil {
+			if err := s.addOutdatedRollouts(ctx, p, c); err != nil {
 				return nil, err
 			}
 		}
@@ -116,7 +118,7 @@ func (s *Service) Preview(ctx context.Context, actor *bulk.Actor, r *Replacement
 }
 
 func (s *Service) planReplacement(ctx context.Context, actor *bulk.Actor, r *Replacement) (*Plan, error) {
-	if err := r.check(); err != nil {
+	if err := r.normalizeAndCheck(); err != nil {
 		return nil, err
 	}
 	p, copies, size, totalBytes := &Plan{}, map[string]int{}, map[string]int{}, 0
@@ -128,8 +130,8 @@ func (s *Service) planReplacement(ctx context.Context, actor *bulk.Actor, r *Rep
 		n := max(len(c.before), len(c.after))
 		copies[c.Namespace]++
 		size[c.Namespace] += n
-		if totalBytes += n; copies[c.Namespace] > maxVersionsPerNamespace || size[c.Namespace] > maxBytes || totalBytes > maxTotalBytes {
-			return nil, service.Errorf(service.TooLarge, "a replacement is limited to %d configs and %d MiB per namespace, and to %d MiB in total; select fewer configs", maxVersionsPerNamespace, maxBytes>>20, maxTotalBytes>>20)
+		if totalBytes += n; copies[c.Namespace] > maxVersionsPerNamespace || size[c.Namespace] > maxBytesPerNamespace || totalBytes > maxTotalBytes {
+			return nil, service.Errorf(service.TooLarge, "a replacement is limited to %d configs and %d MiB per namespace, and to %d MiB in total; select fewer configs", maxVersionsPerNamespace, maxBytesPerNamespace>>20, maxTotalBytes>>20)
 		}
 		secrets := s.masker.Spans(c.before)
 		p.Secret = p.Secret || slices.ContainsFunc(c.edits, func(e keypaths.Edit) bool { return overlaps(secrets, e.From, e.To) })
@@ -192,15 +194,15 @@ func (s *Service) addLines(c *Change, q keypaths.Query, secret bool) {
 		for _, e := range c.edits {
 			oldSpans, newSpans = append(oldSpans, span{e.From, e.To}), append(newSpans, span{e.NewFrom, e.NewTo})
 		}
-		before = mergeSpans(before, append(oldSpans, valueSpans(c.typ, c.DataID, c.before, q)...))
-		after = mergeSpans(after, append(newSpans, valueSpans(c.typ, c.DataID, c.after, q)...))
+		before = concatSorted(before, append(oldSpans, valueSpans(c.typ, c.DataID, c.before, q)...))
+		after = concatSorted(after, append(newSpans, valueSpans(c.typ, c.DataID, c.after, q)...))
 	}
 	for _, e := range c.edits {
 		c.Lines = append(c.Lines, Line{lineAt(c.before, e.From), excerpt(c.before, e.From, e.To, before), excerpt(c.after, e.NewFrom, e.NewTo, after)})
 	}
 }
 
-func (s *Service) findOutdated(ctx context.Context, p *Plan, mainChange *Change) error {
+func (s *Service) addOutdatedRollouts(ctx context.Context, p *Plan, mainChange *Change) error {
 	k := mainChange.key()
 	for _, g := range s.configs.Cache().Get(k).Grays() {
 		t, err := s.configs.Text(ctx, k, g.Gray)

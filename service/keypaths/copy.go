@@ -194,6 +194,8 @@ func (p *treePair) addItems(n *node) bool {
 	return key == "" || n.parent.style != styleList || p.copyLeaf(n.member(key))
 }
 
+// copyLeaf copies one source leaf into the target and reparses the target. It returns false if the
+// leaf has no destination or any other value changed.
 func (p *treePair) copyLeaf(leaf *node) bool {
 	if leaf == nil {
 		return false
@@ -214,6 +216,6 @@ func (p *treePair) copyLeaf(leaf *node) bool {
 	if p.target = parseTree(t.format, t.text[:s.from]+s.raw+t.text[s.to:]); p.target == nil {
 		return false
 	}
-	p.targetNodes = p.index(p.target)
+	p.targetNodes = p.assignIDs(p.target)
 	return maps.Equal(leafValues(p.targetNodes), want)
 }

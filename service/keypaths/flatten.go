@@ -15,7 +15,8 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// addProperties adds the entries of a properties file. Escapes are not decoded.
+// addProperties adds the entries of a properties file. Continuation lines are joined, but escapes
+// are not decoded.
 func (m valuesByPath) addProperties(text string) bool {
 	for e := range properties.Entries(text) {
 		if !m.put(properties.Join(e.RawKey), properties.Join(e.RawValue)) {

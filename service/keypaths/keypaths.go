@@ -100,8 +100,8 @@ func flatten(format, text string) (map[string]string, error) {
 	return k, nil
 }
 
-// valuesByPath maps key paths to values. JSON and YAML values are prefixed with their type, so that
-// the number 1 and the string "1" differ.
+// valuesByPath maps key paths to values. JSON and YAML scalars are prefixed with their type, so
+// that the number 1 and the string "1" differ.
 type valuesByPath map[string]string
 
 // put stores a value. It returns false if there are too many keys or the path is too long.

@@ -52,7 +52,7 @@ func (p *treePair) matchNodes() {
 		}
 	}
 	for pending := true; pending; { // each round matches one more level of nested lists
-		p.sourceNodes, p.targetNodes, pending = p.index(p.source), p.index(p.target), false
+		p.sourceNodes, p.targetNodes, pending = p.assignIDs(p.source), p.assignIDs(p.target), false
 		for _, nodes := range []map[string]*node{p.sourceNodes, p.targetNodes} {
 			for id, n := range nodes {
 				if _, done := p.lists[id]; n.style == styleList && !done {
@@ -66,8 +66,9 @@ func (p *treePair) matchNodes() {
 	}
 }
 
-// index returns a tree's nodes by ID. If two nodes have the same ID, the later one wins.
-func (p *treePair) index(t *tree) map[string]*node {
+// assignIDs sets the id, copyWhole and pinned fields of a tree's nodes, and returns the nodes by
+// ID. If two nodes have the same ID, the later one wins.
+func (p *treePair) assignIDs(t *tree) map[string]*node {
 	all := make(map[string]*node, len(t.nodes))
 	for _, n := range t.nodes {
 		if n.id = p.idOf(n); n.id == "" {
@@ -129,6 +130,8 @@ func (n *node) identity(key string) string {
 	return ""
 }
 
+// matchLists matches the items of two lists by the first identity key that is unique in both.
+// Otherwise it matches them by position, unless they have shifted.
 func matchLists(source, target []*node) listMatch {
 	for _, key := range identityKeys() {
 		if numbers := map[string]int{}; numberItems(numbers, source, key) && numberItems(numbers, target, key) {

@@ -63,6 +63,8 @@ func prefixBefore(s, chars string) string {
 	return s
 }
 
+// fieldsAfterScheme returns the user name, password and parameter values of one URL, as offsets in
+// rest, the part after the scheme.
 func fieldsAfterScheme(scheme, rest string) (fields []urlField) {
 	const unreserved = "-._~"
 	parameter, field, from := urlParameter, urlField{encoded: true, safe: unreserved + "/:,"}, len(prefixBefore(rest, "?"))

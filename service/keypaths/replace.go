@@ -57,7 +57,7 @@ func Replace(kind, name, text string, q Query, chosen []int, replacement string)
 	var edits []Edit
 	at := 0
 	for _, hits := range groups {
-		s, ok := t.replacement(hits, q, replacement)
+		s, ok := t.spliceForHits(hits, q, replacement)
 		if !ok || s.from < at {
 			return "", nil, ErrUnsafe
 		}
@@ -94,9 +94,10 @@ func (t *tree) hasSameValues(other *tree) bool {
 	return other != nil && slices.EqualFunc(t.nodes, other.nodes, func(a, b *node) bool { return a.path == b.path && a.value == b.value })
 }
 
-// replacement returns the change to the text for the hits in one value, or for one hit outside the
-// values. t is nil if the text has no keys.
-func (t *tree) replacement(hits []Hit, q Query, replacement string) (splice, bool) {
+// spliceForHits returns the change to the text for the hits in one value, or for one hit outside
+// the values. It also stores the new value in the node, for hasSameValues. t is nil if the text has
+// no keys.
+func (t *tree) spliceForHits(hits []Hit, q Query, replacement string) (splice, bool) {
 	n := hits[0].node
 	switch {
 	case n == nil:

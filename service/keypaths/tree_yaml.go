@@ -125,6 +125,8 @@ func (r *yamlReader) readMembers(y *yaml.Node, n *node, depth int) bool {
 	return n.to <= len(r.text)
 }
 
+// readScalar sets the value, style and byte range of n. It returns false if it cannot locate the
+// scalar in the text.
 func (r *yamlReader) readScalar(y *yaml.Node, n *node) bool {
 	n.tag, n.value = y.ShortTag(), y.Value
 	if y.Value == "" && y.Style&^yaml.TaggedStyle == 0 {

@@ -49,7 +49,7 @@ func storeOf(k transfer.Key, id persistence.Identity) string {
 }
 
 // missingItems returns the items that a side has lost or deleted, and whether no other synced
-// records remain.
+// records remain, apart from accounts and settings.
 func (m *merger) missingItems() (all []*syncItem, emptied bool) {
 	emptied = true
 	for k, it := range m.items {

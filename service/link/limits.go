@@ -14,8 +14,8 @@ func (l *Link) replicatedKinds() []transfer.Kind {
 	})
 }
 
-// unsupportedReason returns the reason why a kind of the source cannot be replicated, or "" if it
-// can.
+// unsupportedReason returns the reason why the source's records of kind k cannot be replicated, or
+// "" if they can.
 func (l *Link) unsupportedReason(k transfer.Kind) string {
 	const accounts = "users, roles and permissions: "
 	switch src, dst := l.sides[sourceSide], l.sides[targetSide]; {

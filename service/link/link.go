@@ -87,7 +87,8 @@ func New(source, target *Side, rules Rules, state *State, log *slog.Logger) *Lin
 	return &Link{rules: rules, sides: [2]*Side{source, target}, state: state, log: log}
 }
 
-// Once runs a one-time sync, repeating until nothing is left to write. In compare-only mode it
+// Once runs a one-time sync. It repeats the merge of durable records until nothing is left to
+// write, for at most ten rounds, and then runs one round for instances. In compare-only mode it
 // compares once.
 func (l *Link) Once(ctx context.Context) error {
 	const rounds = 10 // a source that keeps changing must not keep the command running

@@ -11,7 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// merge reads one record from both sides and updates the outdated side.
+// merge reads one record from both sides and updates the outdated side. Unless mayDelete is set, it
+// returns verdictPendingDeletion instead of deleting the record.
 func (m *merger) merge(ctx context.Context, it *syncItem, mayDelete bool) (verdict, error) {
 	current, errs := callBoth(m.Link, func(i int) (transfer.Record, error) { return m.sides[i].Get(ctx, it.key) })
 	if err := cmp.Or(errs[:]...); err != nil {
@@ -51,8 +52,8 @@ func (m *merger) digest(r transfer.Record) string {
 	return r.Digest(m.ignoredFields...)
 }
 
-// healthField is the field that a persistent instance has if its server does not run a health check
-// for it.
+// healthField is the record field for the health of a persistent instance. It is present only if
+// the server does not run a health check for the instance.
 const healthField = "healthy"
 
 // comparableHealth removes healthField if only one side has it, because the other side runs its own
@@ -135,6 +136,9 @@ func (m *merger) describeDifference(current [2]transfer.Record) string {
 	return "differs in " + strings.Join(slices.Compact(fields), ", ")
 }
 
+// buildChange returns the change that copies the winner's record to the other side. It preserves
+// the fields that the winner cannot store, and includes the history of a new config if the rules
+// and the destination allow it.
 func (m *merger) buildChange(ctx context.Context, k transfer.Key, current [2]transfer.Record, winner int) (c transfer.Change, err error) {
 	src, old := m.sides[winner], current[1-winner]
 	c = transfer.Change{Key: k, Record: maps.Clone(current[winner]), Expect: old.MD5(), Origin: src.Name}
@@ -157,6 +161,8 @@ func (m *merger) buildChange(ctx context.Context, k transfer.Key, current [2]tra
 	return c, err
 }
 
+// write copies the winner's record to the other side. It saves the pending write in the state file
+// first, and advances the ancestor once the write is confirmed.
 func (m *merger) write(ctx context.Context, it *syncItem, current [2]transfer.Record, winner int) error {
 	dst, sent, old := m.sides[1-winner], m.digest(current[winner]), m.digest(current[1-winner])
 	c, err := m.buildChange(ctx, it.key, current, winner)

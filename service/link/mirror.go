@@ -131,7 +131,8 @@ func (m *mirrorer) mirrorOf(in Instance, origin int) Instance {
 }
 
 // planMirrors returns the steps that update the mirrors on a side, and the number of mirrors that
-// are up to date. The origin inventory is nil if the other side did not respond.
+// are up to date. The origin inventory is nil if the other side did not respond. The mirrors are
+// then left alone until Rules.Hold has passed.
 func (m *mirrorer) planMirrors(side int, local, origin *inventory) (steps []*mirrorStep, same int) {
 	if origin == nil {
 		if time.Since(m.listedAt[1-side]) < m.rules.Hold {
@@ -168,9 +169,9 @@ func (m *mirrorer) planMirrors(side int, local, origin *inventory) (steps []*mir
 	return append(steps, m.planRemovals(side, stale, served)...), same
 }
 
-// planRemovals removes a mirror once it is stale in two consecutive listings. The last mirrors of a
-// service wait for the grace period, because a restarted server is empty until its clients
-// reconnect.
+// planRemovals returns a step for each stale mirror, and updates staleSince. A step removes its
+// mirror once the mirror is stale in two consecutive listings. The last mirrors of a service wait
+// for the grace period, because a restarted server is empty until its clients reconnect.
 func (m *mirrorer) planRemovals(side int, stale map[transfer.Key]Instance, served map[transfer.Key]bool) (steps []*mirrorStep) {
 	orphans := map[transfer.Key]time.Time{}
 	for k, in := range stale {

@@ -18,7 +18,7 @@ import (
 type verdict uint8
 
 const (
-	verdictUnresolved      verdict = iota // not in sync; reread in every round
+	verdictUnresolved      verdict = iota // not in sync; reread in later rounds
 	verdictAbsent                         // neither side has the record
 	verdictEqual                          // both sides have the same record
 	verdictKept                           // the record differs, and the rules preserve the target's version
@@ -138,7 +138,8 @@ func (m *merger) refreshItems(ctx context.Context) (err error) {
 }
 
 // isOrphanedRole reports whether k is a role binding that Nacos retained for a deleted user. If it
-// were copied, a new user with that name would inherit it.
+// were copied, a new user with that name would inherit it. LDAP users have no user record, so their
+// bindings are never orphans.
 func (m *merger) isOrphanedRole(k transfer.Key) bool {
 	if k.Kind != transfer.Role || strings.HasPrefix(k.Part, "LDAP_") {
 		return false
@@ -147,8 +148,9 @@ func (m *merger) isOrphanedRole(k transfer.Key) bool {
 	return user == nil || user.stamps[sourceSide] == ""
 }
 
-// dueItems returns the items to read in this round: all that changed or differ, plus a rotating
-// sample of the others, because Nacos listings do not reveal every change.
+// dueItems returns the items to read in this round: those that changed or are not in sync, plus a
+// rotating sample of the others, because Nacos listings do not reveal every change. An unchanged
+// item that has failed three times in a row is retried only every 30 seconds.
 func (m *merger) dueItems() map[transfer.Kind][]*syncItem {
 	const maxSampled, minSampleInterval = 20, 5 * time.Second
 	const attempts, backOff = 3, 30 * time.Second

@@ -110,7 +110,8 @@ func (s *Selection) matches(k transfer.Key) bool {
 	})
 }
 
-// selection returns the Selection for a kind, or nil if the kind is not replicated.
+// selection returns the Selection for a kind, or nil if the kind is not replicated. Namespaces
+// always have one.
 func (r *Rules) selection(k transfer.Kind) *Selection {
 	switch {
 	case k.IsConfig():

@@ -93,8 +93,8 @@ func (l *lineScanner) scanLine(i int) int {
 	return i
 }
 
-// suffixValue returns the first secret name in line i that ends in "pass" or "key", and the
-// offset of its value in t. The offset is -1 if there is no such name.
+// suffixValue returns the first secret name in line i that ends in "pass" or "key", and the offset
+// of its value in t, the text of that line. The offset is -1 if there is no such name.
 func (l *lineScanner) suffixValue(i int, t string) (name string, from int) {
 	if at := suffixDirective.FindStringSubmatchIndex(t); at != nil {
 		if name = t[at[2]:at[3]]; !forwarding.MatchString(name) && l.masker.hasSecretSuffix("", name) {

@@ -124,6 +124,8 @@ func (m *Masker) Spans(text string) (all [][2]int) {
 	return all
 }
 
+// findSecrets returns the sorted, disjoint spans of the secrets in text. A valid JSON object or
+// array is read only as JSON, and any other text in all other formats.
 func (m *Masker) findSecrets(text string) []span {
 	spans, ok := m.findInJSON(text)
 	if !ok {

@@ -7,9 +7,9 @@ import (
 	"unicode"
 )
 
-// "pass" and "key" are too common to match anywhere in a name, as the configured words do
-// (passive, routing-key). The rules in this file match them only at the end of a name, and
-// apply regardless of the configured words.
+// "pass" and "key" are too common to match anywhere in a name, as the keywords do (passive,
+// routing-key). The rules in this file match them only at the end of a name, and apply regardless
+// of the keywords.
 
 // suffixName is a pattern for a name that ends in "pass" or "key", with an optional index.
 const suffixName = `[\pL\pN_.\[\]-]*(?i:pass|key)[\d_.\[\]-]*`

@@ -80,7 +80,8 @@ func (l *lineScanner) parentName(i int) string {
 // leadingKey matches the key at the start of a line.
 var leadingKey = regexp.MustCompile(`^[\s#-]*["'<]?([\pL\pN_.\[\]-]+)["']?[ \t]*(?:[=>]|:(?:[^/]|$))`)
 
-// withPaths sorts the passwords of connection strings, and gives each the path of its line's key.
+// withPaths sorts and merges the passwords of connection strings, and gives each the path of its
+// line's key.
 func withPaths(text string, passwords []span) []span {
 	if passwords = mergeSpans(text, passwords); len(passwords) == 0 {
 		return nil

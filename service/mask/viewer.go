@@ -69,7 +69,7 @@ func (v Viewer) ShowAny(k config.Key, content *string) *string {
 }
 
 // Text masks content regardless of the user's permissions, and returns the locations of its
-// secrets.
+// secrets. Masking must be enabled.
 func (v Viewer) Text(content string) Text { return v.masker.Hide(content) }
 
 // Finds reports whether content contains the search text in a part that the user may see. A search

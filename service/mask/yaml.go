@@ -11,8 +11,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// maxYAMLBytes is the size of the largest text that is parsed as YAML. Larger texts are masked by
-// indentation only.
+// maxYAMLBytes is the size of the largest text that is parsed as YAML. Only the other scanners
+// search larger texts.
 const maxYAMLBytes = 1 << 20
 
 // findInYAML finds the YAML secrets that the line scanner misses: values behind an alias, values

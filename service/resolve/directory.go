@@ -70,8 +70,8 @@ func (d *Directory) Put(k naming.Key, instances []*naming.Instance) {
 		for _, name := range append(entry.service.forms(), entry.uniqueLabel) {
 			d.byName[name] = append(d.byName[name], entry)
 		}
-		d.countParents(entry, 1)
-		d.countQualifiers(entry, 1)
+		d.adjustParentCounts(entry, 1)
+		d.adjustQualifierCounts(entry, 1)
 	}
 	d.setAddresses(entry, slices.Compact(addresses))
 }
@@ -88,8 +88,8 @@ func (d *Directory) Remove(k naming.Key) {
 	for _, name := range append(entry.service.forms(), entry.uniqueLabel) {
 		removeFromIndex(d.byName, name, entry)
 	}
-	d.countParents(entry, -1)
-	d.countQualifiers(entry, -1)
+	d.adjustParentCounts(entry, -1)
+	d.adjustQualifierCounts(entry, -1)
 	d.setAddresses(entry, nil)
 }
 
@@ -121,10 +121,10 @@ func (d *Directory) setAddresses(entry *serviceEntry, addresses []netip.Addr) {
 	entry.addresses = addresses
 }
 
-// countParents adds delta to the reference counts of all ancestors of an entry's names. They must
-// exist, because resolvers apply NXDOMAIN to all subdomains of a name (RFC 8020). d.mu must be
+// adjustParentCounts adds delta to the reference counts of all ancestors of an entry's names. They
+// must exist, because resolvers apply NXDOMAIN to all subdomains of a name (RFC 8020). d.mu must be
 // held.
-func (d *Directory) countParents(entry *serviceEntry, delta int) {
+func (d *Directory) adjustParentCounts(entry *serviceEntry, delta int) {
 	for _, name := range d.composeNames(entry, entry.service.forms(), entry.group.forms(), entry.namespace.forms()) {
 		for _, above, ok := strings.Cut(name, "."); ok; _, above, ok = strings.Cut(above, ".") {
 			if d.parents[above] += delta; d.parents[above] == 0 {
@@ -134,9 +134,9 @@ func (d *Directory) countParents(entry *serviceEntry, delta int) {
 	}
 }
 
-// countQualifiers adds delta to the count of each spelling of an entry's group.namespace. d.mu must
-// be held.
-func (d *Directory) countQualifiers(entry *serviceEntry, delta int) {
+// adjustQualifierCounts adds delta to the count of each spelling of an entry's group.namespace.
+// d.mu must be held.
+func (d *Directory) adjustQualifierCounts(entry *serviceEntry, delta int) {
 	for _, g := range entry.group.forms() {
 		for _, n := range entry.namespace.forms() {
 			ending := g + "." + n

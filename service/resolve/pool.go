@@ -56,9 +56,9 @@ func (e *endpoint) recordType() uint16 {
 	}
 }
 
-// poolOf returns the instances of v that an SDK would call. The entry holds the cached pool, and
+// viewPool returns the instances of v that an SDK would call. The entry holds the cached pool, and
 // may be nil.
-func (r *Resolver) poolOf(entry *serviceEntry, v *naming.View, clusters string, client netip.Addr) *pool {
+func (r *Resolver) viewPool(entry *serviceEntry, v *naming.View, clusters string, client netip.Addr) *pool {
 	cacheable := entry != nil && clusters == "" && (r.o.Labels == nil || !v.Selector().Label)
 	if cacheable {
 		if p := entry.pool.Load(); p != nil && p.view == v {

@@ -38,7 +38,7 @@ type Options struct {
 	Zones     *zones.Service
 	Labels    naming.Labels
 	Servers   func() []netip.Addr          // the addresses of the name servers
-	Asked     func(naming.Key, netip.Addr) // a callback for each query for a service; must not block
+	Asked     func(naming.Key, netip.Addr) // called for each non-trial query for a visible service; must not block
 
 	// Hidden reports whether a service is hidden from a client. Its lookup argument is false for
 	// reverse and trial queries. Hidden may be nil, and must not block.
@@ -224,8 +224,8 @@ func copyRecord(rr dns.RR, name string, ttl uint32) dns.RR {
 	return rr
 }
 
-// answerReverse answers a reverse query for the address of an instance that receives traffic. ok is
-// false for all other names.
+// answerReverse answers a reverse query for the address of an instance that receives traffic,
+// unless its service is hidden from the client. ok is false for all other names.
 func (r *Resolver) answerReverse(q *Question, name string) (a Answer, ok bool) {
 	addr := parseReverse(name)
 	if !addr.IsValid() {
@@ -234,7 +234,7 @@ func (r *Resolver) answerReverse(q *Question, name string) (a Answer, ok bool) {
 	var names []string
 	ttl := uint32(math.MaxUint32)
 	for _, entry := range r.o.Directory.servicesAt(addr) {
-		p, err := r.poolFor(q, &target{entry: entry, key: entry.key, address: addr})
+		p, err := r.targetPool(q, &target{entry: entry, key: entry.key, address: addr})
 		if err == nil && len(p.endpoints) > 0 && (r.o.Hidden == nil || !r.o.Hidden(entry.key, q.Client, false)) {
 			names, ttl = append(names, r.o.Directory.hostName(entry.key, addr)), min(ttl, p.ttl)
 		}

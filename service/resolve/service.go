@@ -103,8 +103,8 @@ func (d *Directory) targetDomain(k naming.Key) string {
 	return UniqueLabel(k) + "." + d.Suffix
 }
 
-// poolFor returns the instances of a target.
-func (r *Resolver) poolFor(q *Question, t *target) (*pool, error) {
+// targetPool returns the instances of a target.
+func (r *Resolver) targetPool(q *Question, t *target) (*pool, error) {
 	v, err := r.o.Source.View(t.key)
 	if err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ func (r *Resolver) poolFor(q *Question, t *target) (*pool, error) {
 			return &pool{}, nil
 		}
 	}
-	p := r.poolOf(t.entry, v, strings.Join(clusters, ","), q.Client)
+	p := r.viewPool(t.entry, v, strings.Join(clusters, ","), q.Client)
 	if t.address.IsValid() {
 		p = p.filter(func(e *endpoint) bool { return e.addr() == t.address })
 	}
@@ -126,7 +126,7 @@ func (r *Resolver) poolFor(q *Question, t *target) (*pool, error) {
 }
 
 // answerService answers a query for a service. As in Nacos 3.3, it returns NXDOMAIN if no instance
-// receives traffic.
+// receives traffic. A service that is hidden from the client gets the same response.
 func (r *Resolver) answerService(q *Question, t target) Answer {
 	if r.o.Hidden != nil && r.o.Hidden(t.key, q.Client, !q.Trial) {
 		return Answer{Rcode: dns.RcodeNameError}
@@ -134,7 +134,7 @@ func (r *Resolver) answerService(q *Question, t target) Answer {
 	if r.o.Asked != nil && !q.Trial {
 		r.o.Asked(t.key, q.Client)
 	}
-	p, err := r.poolFor(q, &t)
+	p, err := r.targetPool(q, &t)
 	switch {
 	case err != nil:
 		return serverFailure(err)

@@ -119,7 +119,8 @@ func looksUnique(name string) bool {
 // addressLabel returns the label of an instance, which is its address with hyphens as separators.
 func addressLabel(a netip.Addr) string { return toLabel(a.StringExpanded()) }
 
-// parseAddressLabel is the inverse of addressLabel. It returns the zero Addr for other labels.
+// parseAddressLabel is the inverse of addressLabel. It also accepts abbreviated IPv6 addresses, and
+// returns the zero Addr for a label that is not an address.
 func parseAddressLabel(l string) netip.Addr {
 	a, err := netip.ParseAddr(strings.ReplaceAll(l, "-", "."))
 	if err != nil {

@@ -19,8 +19,8 @@ import (
 // Decode stores a node from Documents in the value that into points to, using the fields' yaml
 // tags. Fields that the node omits are unchanged. A leading zero does not make a number octal.
 //
-// The error is a Faults that lists unknown keys, duplicate keys and type mismatches. All valid
-// values are stored even if there is an error.
+// The error is a Faults that lists unknown keys, duplicate keys and type mismatches, with name as
+// the file name. All valid values are stored even if there is an error.
 func Decode(name string, n *yaml.Node, into any) error {
 	d := decoder{file: name}
 	d.decodeValue(n, reflect.ValueOf(into).Elem(), "the file")

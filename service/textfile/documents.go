@@ -156,6 +156,8 @@ func yamlFault(ctx context.Context, name, text string, err error) error {
 	return explainYAML(name, text, err, func(s string) io.Reader { return contextReader(ctx, s) })
 }
 
+// explainYAML converts a parser error to a Fault with plain-language advice. It reparses a small
+// text through newReader to find the faulty line.
 func explainYAML(name, text string, err error, newReader func(string) io.Reader) Fault {
 	if at := strings.IndexFunc(text, func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\t\r\n\u0085", r) }); at >= 0 {
 		return Fault{name, lineAt(text, at), "invalid YAML: found a control character; save the file as plain UTF-8 text"}

@@ -12,8 +12,8 @@ import (
 
 const spaces = " \t\r\n"
 
-// IsJSON reports whether text starts like JSON: its opening brackets are followed by a quote or a
-// comment. Flow-style YAML such as [{a: 1}] does not.
+// IsJSON reports whether text starts like JSON: with a comment, or with opening brackets that are
+// followed by a double quote or a comment. Flow-style YAML such as [{a: 1}] does not.
 func IsJSON(text string) bool {
 	text = strings.TrimLeft(strings.TrimPrefix(text, bomUTF8), spaces)
 	rest := strings.TrimLeft(text, "[]{},"+spaces)
@@ -100,7 +100,7 @@ func blankCommentsAndCommas(b []byte) int {
 }
 
 // commentSize returns the length of the comment at the start of b: 0 if there is none, or -1 if it
-// is unclosed.
+// is an unclosed /* comment.
 func commentSize(b []byte) int {
 	switch {
 	case bytes.HasPrefix(b, []byte("//")):

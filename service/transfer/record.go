@@ -90,8 +90,9 @@ func ConfigKey(k config.Key) Key {
 // the Nacos API parameters that set them, and an empty field equals a missing field.
 type Record map[string]string
 
-// Digest returns a digest of all fields except the ignored ones, or "" for a nil record. It first
-// normalizes the type, tags and rollout rule, which servers format differently.
+// Digest returns a digest of the record, or "" for a nil record. It omits empty fields, the
+// password hash and the ignored fields. It first normalizes the type, tags and rollout rule, which
+// servers format differently.
 func (r Record) Digest(ignored ...string) string {
 	if r == nil {
 		return ""

@@ -56,7 +56,7 @@ func (s *Server) Namespaces(ctx context.Context) ([]string, error) {
 	return slices.Sorted(maps.Keys(all)), service.Stored(err)
 }
 
-// Listing holds the keys of all records on a server, and their checksum.
+// Listing holds the keys and stamps of a server's records, and their checksum.
 type Listing struct {
 	Sum     string  `json:"sum"`     // the checksum of Entries
 	Entries []Entry `json:"entries"` // omitted if the caller already has this checksum
@@ -85,6 +85,7 @@ func (s *Server) List(ctx context.Context, knownChecksum string) (l Listing, err
 	return l, nil
 }
 
+// setChecksum sets l.Sum, and drops the entries if it equals knownChecksum.
 func (l *Listing) setChecksum(knownChecksum string) {
 	var sum uint64 // addition makes the sum independent of order
 	for _, e := range l.Entries {
@@ -159,7 +160,7 @@ func (s *Server) History(ctx context.Context, k Key) ([]Version, error) {
 	return slices.DeleteFunc(all, func(v Version) bool { return start.Excludes(&v) }), service.Stored(err)
 }
 
-// Put applies a change. Configs and rollouts are written with compare-and-set.
+// Put applies a change. Configs, rollouts and Governing records are written with compare-and-set.
 func (s *Server) Put(ctx context.Context, c Change, author config.Author) error {
 	k, r := c.Key, c.Record
 	if err := s.checkKey(k); err != nil {

@@ -36,8 +36,8 @@ func newCache(bytes int64) service.Cache[string, *cacheEntry] {
 	})
 }
 
-// newCacheEntry prepares a response for the cache. A negative response gets its TTL from its SOA
-// record, and is not cached without one (RFC 2308, section 5).
+// newCacheEntry prepares a response for the cache, and modifies m in the process. A negative
+// response gets its TTL from its SOA record, and is not cached without one (RFC 2308, section 5).
 func newCacheEntry(m *dns.Msg) (c *cacheEntry, err error) {
 	m.Extra = slices.DeleteFunc(m.Extra, func(rr dns.RR) bool { return rr.Header().Rrtype == dns.TypeOPT })
 	c = &cacheEntry{storedAt: time.Now()}

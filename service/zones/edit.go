@@ -180,7 +180,7 @@ func (s *Service) ImportFile(ctx context.Context, in Import) (r Report, err erro
 
 // similarZone returns the existing zone for which name is most likely a typo, or "".
 func (s *Service) similarZone(name string) (near string) {
-	minDistance := 3 // only edit distances below this count
+	minDistance := 3 // names at this distance or more are not similar
 	for _, z := range s.List() {
 		n := editDistance(name, z.Name)
 		if strings.HasPrefix(z.Name, name) || strings.HasPrefix(name, z.Name) { // one name lacks the other's trailing labels

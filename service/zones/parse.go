@@ -21,13 +21,13 @@ type unsupportedError struct{ error }
 // fatalError marks an error that stops the parsing of a zone file.
 type fatalError struct{ error }
 
-// maxMessages limits the length of a messageList.
+// maxMessages limits the messages that a messageList stores.
 const maxMessages = 1000
 
 // messageList collects errors or warnings about the lines of a zone file.
 type messageList struct {
 	lines []string
-	count int
+	total int
 	last  textfile.Fault
 }
 
@@ -35,14 +35,14 @@ func (m *messageList) add(f textfile.Fault) {
 	if f == m.last { // the records of one $GENERATE repeat the same message
 		return
 	}
-	if m.last, m.count = f, m.count+1; m.count <= maxMessages {
+	if m.last, m.total = f, m.total+1; m.total <= maxMessages {
 		m.lines = append(m.lines, f.Error())
 	}
 }
 
 func (m *messageList) list() []string {
-	if m.count > maxMessages {
-		return append(m.lines, fmt.Sprintf("and %d more", m.count-maxMessages))
+	if m.total > maxMessages {
+		return append(m.lines, fmt.Sprintf("and %d more", m.total-maxMessages))
 	}
 	return m.lines
 }
@@ -61,7 +61,7 @@ type fileParser struct {
 	ownerRun                    int  // number of owner changes so far, including changes of letter case
 	recordCount, generatedBytes int  // records parsed, and bytes expanded by $GENERATE
 	exported                    bool // Pharos exported the file
-	cloudflare                  bool // the file is a Cloudflare export, and the TTL warning is still pending
+	needsCloudflareWarning      bool // the file is a Cloudflare export, and the TTL warning is still pending
 	errorCount                  int
 	rejected, skipped, warnings messageList
 }
@@ -90,7 +90,7 @@ func parseZoneFile(base *Zone, in Import, report *Report) (*Zone, error) {
 	if strings.IndexAny(strings.TrimSpace(text), "{[") == 0 {
 		all, parser.origin = parseRoute53(text), "."
 	}
-	parser.cloudflare = strings.Contains(text, "cf_tags=") || strings.Contains(text, ".ns.cloudflare.com")
+	parser.needsCloudflareWarning = strings.Contains(text, "cf_tags=") || strings.Contains(text, ".ns.cloudflare.com")
 	if err := parser.parseAll(all); err != nil {
 		return nil, err
 	}
@@ -115,9 +115,9 @@ func (p *fileParser) parseAll(all iter.Seq[statement]) error {
 	switch {
 	case p.errorCount > 0:
 		return reject(&p.rejected, "fix the errors in the zone file; only unsupported records can be skipped")
-	case p.rejected.count > 0:
+	case p.rejected.total > 0:
 		return reject(&p.rejected, "remove the unsupported records from the zone file, or skip them with skipUnsupported=true")
-	case p.skipped.count > 0 && len(p.z.Entries) == 0:
+	case p.skipped.total > 0 && len(p.z.Entries) == 0:
 		return reject(&p.skipped, "all records in the zone file would be skipped")
 	case p.recordCount == 0:
 		return textfile.Fault{File: p.in.FileName, Cause: "the zone file has no records"}
@@ -258,10 +258,10 @@ func (p *fileParser) parseFields(words []string) (raw rawRecord, err error) {
 		}
 	}
 	raw.ttl = cmp.Or(raw.ttl, p.defaultTTL, p.lastTTL)
-	return raw, raw.check(class)
+	return raw, raw.normalizeAndCheck(class)
 }
 
-func (r *rawRecord) check(class string) error {
+func (r *rawRecord) normalizeAndCheck(class string) error {
 	var number uint16
 	if _, err := fmt.Sscanf(r.kind, "TYPE%d", &number); err == nil { // the generic type syntax of RFC 3597
 		r.kind = dns.Type(number).String()

@@ -153,12 +153,14 @@ func (p *fileParser) warnProviderFeatures(e *Entry) {
 	if strings.Contains(comment, "cf-proxied:true") {
 		p.warnf("%s is proxied by Cloudflare, but Pharos returns the origin value, so clients bypass the proxy", e.Name)
 	}
-	if p.cloudflare && *e.TTL == 1 {
-		p.cloudflare = false
+	if p.needsCloudflareWarning && *e.TTL == 1 {
+		p.needsCloudflareWarning = false
 		p.warnf("TTL 1 on this and later lines is imported as 1 second; in Cloudflare it means automatic (300 seconds)")
 	}
 }
 
+// handleSOA checks that an SOA record belongs to the zone. If it is the first record of a file that
+// creates or replaces the zone, it also supplies the zone's settings.
 func (p *fileParser) handleSOA(raw rawRecord, soa *dns.SOA) error {
 	name := raw.owner
 	if written := strings.ToLower(p.stmt.words[0]); !p.stmt.indented && strings.Contains(written, ".") || written+"." == p.z.Name {

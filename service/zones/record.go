@@ -84,7 +84,8 @@ func Below(name, zone string) bool {
 	return ok && (rest == "" || zone == "." || strings.HasSuffix(rest, ".") && !strings.HasSuffix(rest, `\.`))
 }
 
-// Parent returns an absolute name without its first label, or "" for a top-level domain.
+// Parent returns an absolute name without its first label, or "" for a top-level domain or the
+// root.
 func Parent(name string) string {
 	next, end := dns.NextLabel(name, 0)
 	if end {
@@ -305,8 +306,8 @@ func (e *Entry) isCandidateFor(qtype uint16) bool {
 	}
 }
 
-// conflictsWith reports whether e is a CNAME or alias that cannot coexist with o, which has the
-// same name, in the same view.
+// conflictsWith reports whether e is a CNAME or alias that cannot coexist with o, an entry of the
+// same name. Only entries of different types in the same view can conflict.
 func (e *Entry) conflictsWith(o *Entry) bool {
 	return e.Kind != o.Kind && (e.Kind == dns.TypeCNAME || e.Kind == dns.TypeNone) && e.isCandidateFor(o.Kind) && slices.Equal(e.Networks, o.Networks)
 }

@@ -172,7 +172,8 @@ type Ref struct {
 // exist. Returning old writes nothing.
 type editFunc func(name string, old *Zone) (*Zone, error)
 
-// maxAttempts limits how often a change is tried when it conflicts with writes from other nodes.
+// maxAttempts limits how many times a change is tried when it conflicts with writes from other
+// nodes.
 const maxAttempts = 16
 
 // modify applies an edit to a zone and stores the result, retrying on conflicts.

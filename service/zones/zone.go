@@ -112,7 +112,8 @@ func (z *Zone) TTLOf(e *Entry) uint32 {
 }
 
 // Find returns the entries for a query from the view that best matches the client, and whether the
-// name exists for that client. Wildcards follow RFC 4592. name must be in lower case.
+// name exists for that client. It omits entries of weight 0, and returns both A and AAAA entries
+// for an address query. Wildcards follow RFC 4592. name must be in lower case.
 func (z *Zone) Find(name string, qtype uint16, client netip.Addr) (found []*Entry, exists bool) {
 	if !z.hasName(name, client) {
 		encloser := Parent(name)
