@@ -61,7 +61,7 @@ type Facts struct {
 	Count   int64  `json:"count,omitempty"`   // number of serving instances or outdated clients
 	Usual   int64  `json:"usual,omitempty"`   // baseline number of serving instances
 	Detail  string `json:"detail,omitempty"`  // the kind of node lag, or a certificate name
-	Expires int64  `json:"expires,omitempty"` // Unix ms
+	Expires int64  `json:"expires,omitempty"` // when the certificate expires, in Unix ms
 	Params  string `json:"params,omitempty"`  // other template parameters, encoded as a URL query
 }
 
@@ -70,7 +70,7 @@ type Finding struct {
 	Cause
 	Facts
 
-	Since int64 `json:"since"` // Unix ms, like all timestamps in this package
+	Since int64 `json:"since"` // when the condition began; Unix ms, like all timestamps in this package
 }
 
 // Found returns a new Finding. The pairs are alternating names and values of template parameters.

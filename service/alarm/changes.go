@@ -116,8 +116,8 @@ func (s *Service) removeUnsubscribed(ctx context.Context, subscribers map[string
 	}
 }
 
-// serveReceiver sends a receiver's pending changes if they are due, and saves its position.
-// historyIdle is true if the change history has not grown since the last poll.
+// serveReceiver sends a receiver's pending changes if they are due, saves its position, and clears
+// sub.busy. historyIdle is true if the change history has not grown since the last poll.
 func (s *Service) serveReceiver(ctx context.Context, r *Receiver, sub *changeSubscriber, version string, historyIdle bool) {
 	defer sub.busy.Store(false)
 	err := s.loadProgress(ctx, r, sub)
@@ -129,6 +129,8 @@ func (s *Service) serveReceiver(ctx context.Context, r *Receiver, sub *changeSub
 	}
 }
 
+// isDue reports whether the change history should be read for this receiver now. It sets
+// pendingSince when it first sees a new version.
 func (sub *changeSubscriber) isDue(version string, historyIdle bool) bool {
 	if version == sub.version {
 		return false
@@ -179,7 +181,8 @@ func (s *Service) sendChanges(ctx context.Context, r *Receiver, sub *changeSubsc
 	return nil
 }
 
-// deliverChanges makes one attempt, and reports whether the notification arrived.
+// deliverChanges makes one attempt to send changes to a receiver, and reports whether the
+// notification reached at least one recipient.
 func (s *Service) deliverChanges(ctx context.Context, r *Receiver, changes []Change) bool {
 	err := s.o.Send(ctx, &r.Target, localizer(r.Language).changeMessage(changes, s.o.Peers.Self(), s.o.Console, r.MaxText()))
 	if err != nil && ctx.Err() != nil { // the term has ended, which is not the receiver's failure

@@ -22,7 +22,7 @@ const (
 // for the percentage of a service rollout.
 type Change struct {
 	ID        string          `json:"id"` // the same in every delivery of this change
-	At        int64           `json:"at"` // Unix ms
+	At        int64           `json:"at"` // time of the change, in Unix ms
 	Kind      string          `json:"kind"`
 	Action    string          `json:"action"`
 	Namespace string          `json:"namespaceId,omitempty"`

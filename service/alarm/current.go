@@ -64,8 +64,8 @@ func InstanceFinding(b *naming.Brief) (f Finding, found bool) {
 	return Found(condition, serviceSubject(b.Key()), pairs...), true
 }
 
-// NodeFindings returns the nodes that are down, and whether the cluster has lost its leader or its
-// fault tolerance.
+// NodeFindings returns a finding for each node that is down, and one if the cluster has lost its
+// leader or its fault tolerance.
 func NodeFindings(states []nodes.State) (found []Finding) {
 	hasLeader, lostAt := false, int64(0)
 	for i := range states {
@@ -99,8 +99,8 @@ func isDown(n *nodes.State) bool { return n.State == ops.Down }
 
 func knowsLeader(n *nodes.State) bool { return n.Raft != nil && n.Raft.Leader != "" }
 
-// QuorumCondition returns NoLeader, NoReserve if a voting node is down and another failure would lose
-// the quorum, or "" if neither holds.
+// QuorumCondition returns NoLeader if hasLeader is false, NoReserve if a voting node is down and
+// another failure would lose the quorum, or "" if neither holds.
 func QuorumCondition(hasLeader bool, up, voters int) string {
 	switch {
 	case !hasLeader:

@@ -79,8 +79,8 @@ func (s *Service) deliver(ctx context.Context, minority bool, upcoming map[trans
 	}
 }
 
-// send makes one delivery attempt. An email that reached only some recipients counts as arrived,
-// although d has an error.
+// send makes one delivery attempt and records its result. An email that reached only some
+// recipients counts as delivered, although d has an error.
 func (s *Service) send(ctx context.Context, r *Receiver, m notify.Message, test bool) (d Delivery, delivered bool) {
 	err := s.o.Send(ctx, &r.Target, m)
 	d = Delivery{At: time.Now().UnixMilli(), Test: test}
@@ -92,6 +92,8 @@ func (s *Service) send(ctx context.Context, r *Receiver, m notify.Message, test 
 	return d, err == nil || errors.Is(err, notify.ErrPartial)
 }
 
+// dueAlarms returns the alarms to send to r now, the most urgent first. It returns none within
+// groupInterval of the last attempt, or until one of them is ready to send.
 func (s *Service) dueAlarms(r *Receiver, silenced func(*Cause) bool, upcoming map[transition]int) (all []*entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

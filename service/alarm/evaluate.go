@@ -23,7 +23,7 @@ func (s *Service) evaluate(obs *observation) {
 	incomplete := s.o.Incomplete != nil && s.o.Incomplete()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, firing, counts := time.Now().UnixMilli(), s.firingByCause(), map[string]int{}
+	now, firing, counts := time.Now().UnixMilli(), s.mergeFiringByCause(), map[string]int{}
 	maps.DeleteFunc(s.pendingSince, func(c Cause, _ int64) bool { return obs.findings[c] == Finding{} })
 	maps.DeleteFunc(s.absentSince, func(c Cause, _ int64) bool { return firing[c] == nil })
 	for c, e := range firing {
@@ -52,9 +52,10 @@ func (s *Service) evaluate(obs *observation) {
 	}
 }
 
-// firingByCause returns the firing alarms. If both sides of a partition fired an alarm for the same
-// cause, it merges the later alarm into the earlier one. The caller must hold s.mu.
-func (s *Service) firingByCause() map[Cause]*entry {
+// mergeFiringByCause returns the firing alarms by cause. If both sides of a partition fired an
+// alarm for the same cause, it merges the later alarm into the earlier one. The caller must hold
+// s.mu.
+func (s *Service) mergeFiringByCause() map[Cause]*entry {
 	all := map[Cause]*entry{}
 	for _, e := range slices.Collect(maps.Values(s.ledger.active)) {
 		if e.State != Firing {

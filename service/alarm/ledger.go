@@ -59,6 +59,7 @@ type ledger struct {
 	onChange         func()            // may be nil; see OnChange
 }
 
+// merge stores each entry that is newer than the ledger's version of it.
 func (l *ledger) merge(entries ...*entry) {
 	for _, e := range entries {
 		old := l.all[e.ID]
@@ -86,7 +87,8 @@ func (l *ledger) remove(e *entry) {
 	l.unsaved[e.ID] = nil
 }
 
-// edit applies change to a copy of the latest version of e, and stores the copy.
+// edit applies change to a copy of the latest version of e, stores the copy, and queues it for
+// broadcast.
 func (l *ledger) edit(e *entry, change func(*entry)) {
 	e = cmp.Or(l.all[e.ID], e)
 	next := &entry{e.Alarm, max(e.Version+1, time.Now().UnixMilli()), map[string]int64{}}
@@ -108,8 +110,8 @@ func (l *ledger) differingEntries(other ledgerDigest) (out []*entry) {
 	return out
 }
 
-// trim removes the oldest ended alarms. The order is deterministic, so every node removes the same
-// alarms.
+// trim deactivates the entries that are done, and removes the oldest ended alarms beyond the
+// limits. The order is deterministic, so every node removes the same alarms.
 func (l *ledger) trim() {
 	maps.DeleteFunc(l.active, func(_ string, e *entry) bool { return e.isDone() })
 	if len(l.all)-len(l.active) > maxEndedAlarms {
@@ -157,12 +159,14 @@ func (s *Service) save(file *notes.File) {
 	if idle {
 		return
 	}
-	if err := file.SaveJSON(s.fileEntries); err != nil {
+	if err := file.SaveJSON(s.takeEntriesToSave); err != nil {
 		s.o.Log.Warn("failed to save alarm state", "file", s.o.File, "error", err)
 	}
 }
 
-func (s *Service) fileEntries(includeUnchanged bool) iter.Seq2[string, any] {
+// takeEntriesToSave returns the unsaved entries, or all entries if includeUnchanged is set, and
+// marks them as saved. A nil entry is a removal.
+func (s *Service) takeEntriesToSave(includeUnchanged bool) iter.Seq2[string, any] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	entries, out := s.ledger.unsaved, map[string]any{}

@@ -105,8 +105,8 @@ func (l localizer) threshold(atMost, below string) string {
 	}
 }
 
-// link returns the console URL for an alarm whose advice refers to the console, and "" for other
-// alarms.
+// link returns the console URL for a DraftWaiting, ServiceShrunk or RolloutStopped alarm. It
+// returns "" for other alarms, or if the console's base URL is empty.
 func (c *Cause) link(console string) string {
 	s := c.Subject
 	in := strings.TrimSuffix(console, "/") + "/#/ns/" + url.PathEscape(s.Namespace)

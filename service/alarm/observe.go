@@ -105,7 +105,7 @@ func (s *Service) observe(statuses map[string]*nodeStatus) *observation {
 		for _, f := range slices.Concat(st.Findings, st.Watched) {
 			obs.add(f)
 		}
-		obs.checkQueues(st.Node.Distro)
+		obs.addQueueLags(st.Node.Distro)
 	}
 	if s.o.Members != nil {
 		s.observeNodes(obs, statuses)
@@ -125,7 +125,7 @@ func (o *observation) addLag(address, kind string) {
 	o.add(nodeFinding(NodeLagging, address, Facts{Detail: kind}))
 }
 
-func (o *observation) checkQueues(d *nodes.Distro) {
+func (o *observation) addQueueLags(d *nodes.Distro) {
 	if d == nil {
 		return
 	}
@@ -136,6 +136,8 @@ func (o *observation) checkQueues(d *nodes.Distro) {
 	}
 }
 
+// observeNodes adds the findings about lagging nodes and a missing leader to obs, and remembers the
+// highest commit index for the next round.
 func (s *Service) observeNodes(obs *observation, statuses map[string]*nodeStatus) {
 	hasLeader, commit := false, uint64(0)
 	for _, m := range s.o.Members() {
@@ -143,7 +145,7 @@ func (s *Service) observeNodes(obs *observation, statuses map[string]*nodeStatus
 		st := statuses[m.Address]
 		if st == nil {
 			obs.unresponsive = append(obs.unresponsive, m.Address)
-			if isDown(&m) { // a silent node that is not down may run a release without alarms
+			if isDown(&m) { // an unresponsive node that is not down may run a release without alarms
 				obs.downCount++
 				obs.addLag(m.Address, lagUnreachable)
 			}

@@ -81,8 +81,8 @@ func (r *Receiver) checkFilters() error {
 }
 
 // SaveReceiver creates or replaces a receiver, and preserves its change subscription. If r has no
-// URL, the stored URL is retained, as is the stored secret unless r has one. A stored secret is
-// never sent to a new URL.
+// URL and the type is unchanged, the stored URL is retained, as is the stored secret unless r has
+// one. A stored secret is never sent to a new URL.
 func (s *Service) SaveReceiver(ctx context.Context, r Receiver) error {
 	return s.UpdateReceiver(ctx, r, SubscriptionUpdate{})
 }

@@ -41,8 +41,9 @@ func (s *Service) Schedule() Schedule {
 	return out
 }
 
-// Run creates scheduled backups until ctx is canceled. The contents of the store determine whether
-// a backup is due, so restarts and elections neither skip nor repeat one.
+// Run creates scheduled backups and removes the unpacked backup when it is idle, until ctx is
+// canceled. The contents of the store determine whether a backup is due, so restarts and elections
+// neither skip nor repeat one.
 func (s *Service) Run(ctx context.Context) error {
 	var schedule sync.WaitGroup
 	defer schedule.Wait()
@@ -57,7 +58,7 @@ func (s *Service) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
-			s.evictIdle(unpackedTTL) // every node unpacks backups, so this is not the leader's task
+			s.removeUnpackedIfIdle(unpackedTTL) // every node unpacks backups, so this is not the leader's task
 		}
 	}
 }
@@ -73,7 +74,7 @@ func (s *Service) runSchedule(ctx context.Context, checkInterval time.Duration) 
 		for backoff := checkInterval; ; {
 			select {
 			case <-term.Done():
-				if ctx.Err() == nil { // clear the status, because another node now runs the schedule
+				if ctx.Err() == nil { // clear the error and foreign count, because another node now runs the schedule
 					s.recordAttempt(ctx, File{}, nil)
 					s.setForeignCount(0)
 				}

@@ -80,9 +80,9 @@ func exposeError(summary string, err error) error {
 	return service.Errorf(service.Unavailable, "%s: %v", summary, err).Keyed("backup")
 }
 
-// write writes a new backup to w and returns its creation time. The backup contains every database
+// writeBackup writes a new backup to w and returns its creation time. The backup contains every database
 // write acknowledged before that time.
-func (s *Service) write(ctx context.Context, w io.Writer) (time.Time, error) {
+func (s *Service) writeBackup(ctx context.Context, w io.Writer) (time.Time, error) {
 	if err := s.writeLock.Acquire(ctx, 1); err != nil {
 		return time.Time{}, err
 	}
@@ -106,7 +106,7 @@ func (s *Service) write(ctx context.Context, w io.Writer) (time.Time, error) {
 // it.
 func (s *Service) Download(ctx context.Context, w io.Writer, name string) (err error) {
 	if name == "" {
-		_, err = s.write(ctx, w)
+		_, err = s.writeBackup(ctx, w)
 	} else {
 		_, err = download(ctx, w, s.o.Store, name)
 	}
@@ -126,6 +126,9 @@ func (s *Service) Create(ctx context.Context) (File, error) {
 	return f, exposeError("backup failed", err)
 }
 
+// create writes a backup, stores it under a name built from layout and tag, and verifies the
+// upload. If this interval already has an unverified scheduled backup, a scheduled call only
+// retries its verification.
 func (s *Service) create(ctx context.Context, layout, tag string) (f File, _ error) {
 	if u := s.unverifiedUpload(); u != nil && layout == scheduledLayout {
 		return u.File, s.verifyUpload(ctx, *u)
@@ -136,7 +139,7 @@ func (s *Service) create(ctx context.Context, layout, tag string) (f File, _ err
 	}
 	defer removeTemp(temp)
 	h := sha256.New()
-	if f.Created, err = s.write(ctx, io.MultiWriter(temp, h)); err != nil {
+	if f.Created, err = s.writeBackup(ctx, io.MultiWriter(temp, h)); err != nil {
 		return f, err
 	}
 	if f.Size, err = temp.Seek(0, io.SeekCurrent); err != nil {
@@ -214,6 +217,8 @@ func (s *Service) Read(ctx context.Context, name string, fn func(*persistence.DB
 	return s.withArchive(ctx, name, false, func(a *Archive) error { return fn(a.Image.DB) })
 }
 
+// withArchive calls fn with an unpacked backup, while holding cacheLock. It reuses the cached
+// archive if that is the same file and refetch is false.
 func (s *Service) withArchive(ctx context.Context, name string, refetch bool, fn func(*Archive) error) error {
 	f, err := s.find(ctx, name)
 	if err != nil {
@@ -224,7 +229,7 @@ func (s *Service) withArchive(ctx context.Context, name string, refetch bool, fn
 	}
 	defer s.cacheLock.Release(1)
 	if refetch || s.cached == nil || s.cachedFile != f {
-		s.evict()
+		s.removeUnpacked()
 		if s.cached, err = Fetch(ctx, s.o.Store, name, s.o.Temp, s.o.Keys); err != nil {
 			return exposeError("failed to read the backup", err)
 		}
@@ -233,24 +238,24 @@ func (s *Service) withArchive(ctx context.Context, name string, refetch bool, fn
 	return fn(s.cached)
 }
 
-func (s *Service) evict() {
+func (s *Service) removeUnpacked() {
 	if s.cached != nil {
 		closeQuietly(s.cached)
 		s.cached = nil
 	}
 }
 
-func (s *Service) evictIdle(idle time.Duration) {
+func (s *Service) removeUnpackedIfIdle(idle time.Duration) {
 	if s.cacheLock.TryAcquire(1) {
 		defer s.cacheLock.Release(1)
 		if time.Since(s.lastUsed) >= idle {
-			s.evict()
+			s.removeUnpacked()
 		}
 	}
 }
 
 // Close removes the unpacked backup, if any. It must be called after the last request.
 func (s *Service) Close() error {
-	s.evictIdle(0)
+	s.removeUnpackedIfIdle(0)
 	return nil
 }

@@ -14,9 +14,9 @@ const mask = "******"
 // occurrence of a common word such as "nacos" would reveal that it is the secret.
 const minSecretLength = 8
 
-// Scrub masks the given secrets in text, along with the values of parameters whose names suggest a
-// secret. It also masks everything after the host of a URL, and any user info, because webhook URLs
-// carry tokens in the path.
+// Scrub masks the given secrets in text, unless they are shorter than 8 bytes, along with the
+// values of parameters whose names suggest a secret. It also masks everything after the host of a
+// URL, and any user info, because webhook URLs carry tokens in the path.
 func Scrub(text string, secrets []string) string {
 	for _, s := range slices.SortedFunc(slices.Values(secrets), func(a, b string) int { return len(b) - len(a) }) {
 		if quoted := strconv.Quote(s); len(s) >= minSecretLength {

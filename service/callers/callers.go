@@ -108,6 +108,8 @@ func deniedFirst(x, y bool) int {
 
 func truncate(s string) string { return strings.ToValidUTF8(s[:min(len(s), maxTextLength)], "") }
 
+// appendCalls adds this node's subscribers and denied lookups of service k to resp. Allowed
+// subscribers are added only if includeAllowed is set.
 func (s *Service) appendCalls(resp *callsResponse, k naming.Key, includeAllowed bool) {
 	lookups := s.gate.Lookups(k)
 	resp.Lossy = resp.Lossy || lookups.Lossy
@@ -183,7 +185,7 @@ func (s *Service) Denied(ctx context.Context, namespace string, viewer auth.View
 // Row is one caller of a service: another service, an application or an address.
 type Row struct {
 	From     usage.Party `json:"from"`
-	Via      []string    `json:"via"`      // access methods; see usage.Edge
+	Via      []string    `json:"via"`      // access methods, such as usage.ViaQuery
 	Inferred bool        `json:"inferred"` // the caller was inferred from its address
 	Queries  int64       `json:"queries"`
 	Last     int64       `json:"lastSeen"` // time of the last use, in Unix ms

@@ -33,7 +33,7 @@ type Version struct {
 	Card
 
 	Revision int64  `json:"revision"`           // 0 if the entry was never saved
-	Modified int64  `json:"modified,omitempty"` // Unix ms
+	Modified int64  `json:"modified,omitempty"` // time of the revision, in Unix ms
 	Author   string `json:"author,omitempty"`
 	Removed  bool   `json:"removed,omitempty"` // this revision deleted the entry
 }
@@ -66,7 +66,7 @@ func versionOf(r doctable.Record[Card]) *Version {
 }
 
 // Saved returns the saved entry of a service, or nil if there is none. The caller must not modify
-// it.
+// its slices.
 func (s *Service) Saved(k naming.Key) *Version {
 	if r := s.cards.Read(k.Record()); r.Value != nil {
 		return versionOf(r)
@@ -97,7 +97,7 @@ func (s *Service) History(ctx context.Context, k naming.Key) ([]*Version, error)
 // Ref identifies the entry to change and the author of the change.
 type Ref struct {
 	Key      naming.Key
-	Revision int64 // expected revision; a mismatch fails with Conflict
+	Revision int64 // expected revision, or AnyRevision; a mismatch fails with Conflict
 	Author   string
 }
 

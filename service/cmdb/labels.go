@@ -41,7 +41,7 @@ type Labels struct {
 	table     atomic.Pointer[Table]
 	listeners []func()
 
-	// The following fields describe the last read. Only Read accesses them.
+	// The following fields describe the last read. Only Read and its helpers access them.
 	fileInfo    os.FileInfo
 	lastContent []byte
 	lastError   string // suppresses repeated logging of the same error

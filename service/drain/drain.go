@@ -31,7 +31,7 @@ const (
 	peerTimeout        = 5 * time.Second
 	stepInterval       = 250 * time.Millisecond
 	redirectBatchSize  = 125              // clients redirected per step, to avoid overloading the other nodes
-	redirectRetryDelay = 10 * time.Second // wait before redirecting a client that is still connected
+	redirectRetryDelay = 10 * time.Second // wait before redirecting a client again if it is still connected
 )
 
 // Options configures a Service.
@@ -65,7 +65,7 @@ type Service struct {
 func New(o Options) *Service {
 	s := &Service{o, make(chan struct{}, 1)}
 	if o.Peer != nil {
-		peer.Handle(o.Peer, rpcStatus, func(_ context.Context, draining *bool) (Status, error) { return s.updateLocalStatus(draining), nil })
+		peer.Handle(o.Peer, rpcStatus, func(_ context.Context, draining *bool) (Status, error) { return s.applyAndGetStatus(draining), nil })
 	}
 	return s
 }
@@ -81,7 +81,8 @@ type Status struct {
 	Done        bool   `json:"done"`        // the node is draining, is not the leader, and has no connections
 }
 
-func (s *Service) updateLocalStatus(draining *bool) Status {
+// applyAndGetStatus sets this node's drain state, unless draining is nil, and returns its status.
+func (s *Service) applyAndGetStatus(draining *bool) Status {
 	if draining != nil && s.o.On.Swap(*draining) != *draining {
 		s.o.Logger.Info("drain state changed by operator", "drained", *draining)
 		s.wakeLoop()
@@ -126,9 +127,10 @@ func (s *Service) Start(ctx context.Context, node string, force bool) (Status, e
 	return s.callNode(ctx, node, new(true))
 }
 
+// callNode runs applyAndGetStatus on the given node. An empty address means this node.
 func (s *Service) callNode(ctx context.Context, node string, draining *bool) (Status, error) {
 	if cmp.Or(node, s.o.Self) == s.o.Self {
-		return s.updateLocalStatus(draining), nil
+		return s.applyAndGetStatus(draining), nil
 	}
 	var m cluster.Member
 	if s.o.Members != nil {
@@ -154,7 +156,7 @@ func (s *Service) availableVoters(ctx context.Context, excluded string) (availab
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	all := append(cluster.Ask[*bool, Status](ctx, s.o.Members, s.o.Peer, rpcStatus, nil), cluster.Answer[Status]{Address: s.o.Self, Value: s.updateLocalStatus(nil)})
+	all := append(cluster.Ask[*bool, Status](ctx, s.o.Members, s.o.Peer, rpcStatus, nil), cluster.Answer[Status]{Address: s.o.Self, Value: s.applyAndGetStatus(nil)})
 	for _, x := range s.o.Log.Stats().Servers {
 		member, err := peer.MemberOf(x.Addr)
 		if err != nil || !x.Voter {
@@ -172,7 +174,7 @@ func (s *Service) availableVoters(ctx context.Context, excluded string) (availab
 }
 
 // Run redirects clients while this node is drained or evacuating, until ctx is canceled. A drained
-// node also transfers its leadership.
+// node also transfers its leadership, and an evacuating node releases its long polls.
 func (s *Service) Run(ctx context.Context) error {
 	if s.o.Peer != nil && s.o.Evacuating != nil {
 		var wg sync.WaitGroup
@@ -203,8 +205,8 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// transferLeadership hands leadership to an available voter. It picks a different voter on each
-// attempt, in case one cannot take over.
+// transferLeadership hands leadership to an available voter, if this node is the leader. It rotates
+// through the voters by attempt, in case one cannot take over.
 func (s *Service) transferLeadership(ctx context.Context, attempt int) {
 	if !s.isLeader() {
 		return

@@ -48,7 +48,7 @@ func (s *Service) watchHealth(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		local := s.updateLocalStatus(nil)
+		local := s.applyAndGetStatus(nil)
 		if local.healthRank() == rankHealthy {
 			lastHealthy = time.Now()
 		}

@@ -49,7 +49,7 @@ func Refused(err error) *RefusalError {
 }
 
 // Judge checks a against the rule. It returns nil if a connection is allowed, and a *RefusalError
-// otherwise.
+// otherwise. Multicast and broadcast addresses are never allowed.
 func (r Rule) Judge(a netip.Addr) error {
 	dest := effectiveAddr(a)
 	switch {

@@ -19,7 +19,8 @@ type stallLimiter struct {
 	limit time.Duration
 }
 
-// stallError is a net.Error, like the error of any other timeout.
+// stallError reports that a transfer made no progress for this duration. It is a net.Error, like
+// the error of any other timeout.
 type stallError time.Duration
 
 func (e stallError) Error() string {

@@ -21,7 +21,7 @@ func HideURL(raw string) string {
 	return origin + "/" + hidden
 }
 
-// WithoutURL masks the URL in an HTTP client error with HideURL.
+// WithoutURL masks the URL in an HTTP client error with HideURL. It returns other errors unchanged.
 func WithoutURL(err error) error {
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		return &url.Error{Op: e.Op, URL: HideURL(e.URL), Err: e.Err}

@@ -21,7 +21,7 @@ type Consent struct {
 
 // Check returns an error if c does not satisfy the namespace policies for a write. Each protected
 // namespace in toConfirm must be confirmed. Each namespace in withConfigChanges needs a note if its
-// policy requires one.
+// policy requires one. A dry run needs neither.
 func (s *Service) Check(ctx context.Context, c Consent, toConfirm, withConfigChanges []string) error {
 	if !utf8.ValidString(c.Note) || utf8.RuneCountInString(c.Note) > maxNoteLength {
 		return service.Errorf(service.BadParam, "note must be valid UTF-8 and is limited to %d characters", maxNoteLength)

@@ -57,7 +57,7 @@ type Service struct {
 	beforeRemoval func(ctx context.Context, id string) error
 	cache         *cache // nil unless Keep was called
 
-	tombstones  *Tombstones // see TrackDeletions; may be nil
+	tombstones  *Tombstones // records deleted namespaces; nil unless TrackDeletions was called
 	lastDeleted func(id string) time.Time
 }
 
@@ -211,6 +211,8 @@ func (s *Service) Remove(ctx context.Context, id string) error {
 	return storageError(err)
 }
 
+// prepareRemoval checks that a namespace is empty, runs the BeforeRemoval hook, and writes the
+// tombstone.
 func (s *Service) prepareRemoval(ctx context.Context, id string) error {
 	if s.waitCurrent != nil {
 		if err := s.waitCurrent(ctx); err != nil {
@@ -269,7 +271,8 @@ func newUUID() string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[0:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
-// storageError translates a database error for the caller. See service.Stored.
+// storageError converts a database error to a service error. It is like service.Stored, with a
+// specific message for a value that the database cannot store.
 func storageError(err error) error {
 	if errors.Is(err, persistence.ErrValue) {
 		return service.Errorf(service.NamespaceInvalid, "namespaceName or namespaceDesc is too long or contains characters that the database cannot store, such as emoji")

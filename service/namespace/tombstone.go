@@ -128,7 +128,7 @@ func (t *Tombstones) evict(ctx context.Context) error {
 func (t *Tombstones) prepareReuse(ctx context.Context, id string, lastDeleted func(id string) time.Time) error {
 	t.o.Auth.Fresh(ctx, 0)
 	grants, _ := t.o.Auth.NamespaceGrants(id)
-	syncErr := t.sync(ctx)
+	syncErr := t.waitCurrent(ctx)
 	last, err := t.o.Rows.HistoryPage(ctx, persistence.HistoryFilter{Tenant: &id}, 1)
 	switch {
 	case err != nil:
@@ -152,7 +152,7 @@ func (t *Tombstones) prepareReuse(ctx context.Context, id string, lastDeleted fu
 	return t.put(ctx, id, &tombstone{Start: start})
 }
 
-func (t *Tombstones) sync(ctx context.Context) error {
+func (t *Tombstones) waitCurrent(ctx context.Context) error {
 	if t.o.Store.Current == nil {
 		return nil
 	}
@@ -172,8 +172,8 @@ func (t *Tombstones) find(id string, loggedAt time.Time) *tombstone {
 	return &tombstone{Deleted: loggedAt.UnixMilli(), RevokeAll: true}
 }
 
-// revoke removes the permissions and token scopes of a deleted namespace. It retains permissions
-// granted after the deletion, which are meant for the new namespace.
+// revoke removes the permissions and token scopes of a deleted namespace. Unless old.RevokeAll is
+// set, it retains permissions granted after the deletion, which are meant for the new namespace.
 func (t *Tombstones) revoke(ctx context.Context, id string, old *tombstone, grants []auth.Grant) error {
 	for _, g := range grants {
 		if !old.RevokeAll && !slices.Contains(old.Grants, g) {
@@ -196,7 +196,8 @@ func (s *Service) TrackDeletions(t *Tombstones, lastDeleted func(id string) time
 	s.tombstones, s.lastDeleted = t, lastDeleted
 }
 
-// prepareReuse calls Tombstones.prepareReuse, unless op is going to be rejected.
+// prepareReuse calls Tombstones.prepareReuse, unless deletions are not tracked, the ID is "public",
+// or op is going to be rejected.
 func (s *Service) prepareReuse(ctx context.Context, op persistence.CreateTenant) error {
 	if tooLong, _ := persistence.TooLong(op); s.tombstones == nil || tooLong != "" || op.ID == service.PublicNamespace {
 		return nil

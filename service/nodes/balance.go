@@ -29,8 +29,8 @@ type Clients interface {
 	Clients() []Client // sorted by ID, which is creation order
 	Count() int
 	Has(id string) bool
-	// Redirect asks a client to reconnect to the server at target, or to any other server if target
-	// is empty. It does not block, and ignores unknown clients.
+	// Redirect asks a client to reconnect to the server at the address to, or to any other server
+	// if to is empty. It does not block, and ignores unknown clients.
 	Redirect(id, to string)
 }
 
@@ -42,7 +42,8 @@ func (s *Service) Clients() []Client {
 	return s.o.Clients.Clients()
 }
 
-// Redirect asks a client of this node to reconnect to another node. It ignores unknown clients.
+// Redirect asks a client of this node to reconnect to target, or to any other node if target is
+// empty. It ignores unknown clients.
 func (s *Service) Redirect(id, target string) {
 	if s.o.Clients != nil {
 		s.o.Clients.Redirect(id, target)
@@ -222,8 +223,8 @@ type Moved struct {
 	To   string `json:"to"`
 }
 
-// Move redirects a gRPC client to the node at target or, if target is empty, to the node with the
-// fewest connections. The SDK then registers and subscribes there under a new ID.
+// Move redirects a gRPC client to the node at target or, if target is empty, to the other node with
+// the fewest connections. The SDK then registers and subscribes there under a new ID.
 func (s *Service) Move(ctx context.Context, id, target string) (Moved, error) {
 	from := s.relocate(ctx, relocation{ID: id})
 	if from == "" {

@@ -16,7 +16,7 @@ import (
 
 // Comparison is the result of an on-demand consistency check.
 type Comparison struct {
-	At    int64          `json:"at"` // Unix ms
+	At    int64          `json:"at"` // time of the check, in Unix ms
 	Items []Unlike       `json:"items"`
 	More  bool           `json:"more"` // Items is truncated
 	Nodes []peers.Answer `json:"nodes"`

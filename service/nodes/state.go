@@ -63,7 +63,7 @@ type State struct {
 	Self    bool    `json:"self"`
 	Leader  bool    `json:"leader"`
 	Version string  `json:"version"`
-	Seen    int64   `json:"lastSeen"` // Unix ms
+	Seen    int64   `json:"lastSeen"` // when the node was last seen, in Unix ms
 	Error   string  `json:"error"`    // why the node's details are missing
 	Load    *Load   `json:"load"`
 	Raft    *Raft   `json:"raft"`
@@ -78,7 +78,7 @@ type Load struct {
 	Memory      uint64  `json:"memory"` // process memory in bytes
 	Connections int     `json:"connections"`
 	Goroutines  int     `json:"goroutines"`
-	Uptime      int64   `json:"uptime"` // seconds
+	Uptime      int64   `json:"uptime"` // in seconds
 	Configs     int     `json:"configs"`
 	Services    int     `json:"services"`
 	Instances   int     `json:"instances"`

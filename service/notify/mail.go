@@ -128,7 +128,7 @@ func (s Sender) startTLS(c *smtp.Client, t *Target, u *url.URL) error {
 }
 
 // chooseAuth returns SASL PLAIN if the server offers it. Otherwise it returns LOGIN, the only
-// mechanism that Exchange offers.
+// password mechanism that Exchange offers.
 func chooseAuth(c *smtp.Client, t *Target, u *url.URL) smtp.Auth {
 	user := cmp.Or(t.User, t.From)
 	if _, offers := c.Extension("AUTH"); slices.Contains(strings.Fields(offers), "PLAIN") {

@@ -121,8 +121,9 @@ type Sender struct {
 	Proxy *url.URL       // optional; used only for chat bots
 }
 
-// Send makes one delivery attempt. The returned error is safe to display and log: it contains
-// neither the URL's path or query nor any response data except numeric codes.
+// Send makes one delivery attempt. The returned error is safe to display and log: it contains no
+// secret from the URL, and no response data except numeric codes. It wraps ErrPartial if an email
+// reached only some recipients.
 func (s Sender) Send(ctx context.Context, t *Target, m Message) error {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()

@@ -156,7 +156,7 @@ func Ask(ctx context.Context, p *peer.Node, addr string) (Status, error) {
 }
 
 // Remove removes the member at addr from its cluster. It sends the request to each seed other than
-// addr until one responds.
+// addr until one performs or rejects it.
 func Remove(ctx context.Context, p *peer.Node, seeds []string, addr string) error {
 	var err error = service.Errorf(service.Unavailable, "no other cluster member is known that could perform the removal")
 	for _, a := range seeds {
@@ -283,8 +283,8 @@ func (c *Cluster) removePeers(ctx context.Context, peers []string) error {
 	return nil
 }
 
-// changePeers removes the members that are not in peers. It adds none, because new members join on
-// startup.
+// changePeers removes the members that are not in peers, provided that more than half remain. It
+// adds none, because new members join on startup.
 func (c *Cluster) changePeers(ctx context.Context, peers []string) error {
 	wanted, toRemove := map[string]bool{}, []string{}
 	v := c.Members.View()

@@ -39,7 +39,7 @@ func (s *Service) Load() Load {
 		}
 	}
 	if b, err := os.ReadFile("/proc/stat"); err == nil {
-		l.CPU = strconv.FormatFloat(s.cpu.utilization(string(b)), 'f', -1, 64)
+		l.CPU = strconv.FormatFloat(s.cpu.measureUtilization(string(b)), 'f', -1, 64)
 	}
 	return l
 }
@@ -50,10 +50,10 @@ type cpuMeter struct {
 	busy, total uint64
 }
 
-// utilization returns the fraction of time that the CPUs were busy since the previous call. The
+// measureUtilization returns the fraction of time that the CPUs were busy since the previous call. The
 // first line of stat is "cpu" followed by the ticks spent in user, nice, system, idle, iowait, irq,
 // softirq and steal; see proc(5).
-func (m *cpuMeter) utilization(stat string) float64 {
+func (m *cpuMeter) measureUtilization(stat string) float64 {
 	line, _, _ := strings.Cut(stat, "\n")
 	var busy, total uint64
 	for i, f := range strings.Fields(line) {

@@ -84,8 +84,9 @@ type Answer struct {
 	Error   string `json:"error,omitempty"`
 }
 
-// Ask sends a request to all other nodes and passes each response to collect, sequentially. It
-// returns the response status of every node, including this one, sorted by address.
+// Ask sends a request to all other nodes that are not down, and passes each response to collect,
+// sequentially. It returns the response status of every node, including this one, sorted by
+// address.
 func Ask[Q, A any](ctx context.Context, n *Nodes, name string, q Q, collect func(A)) []Answer {
 	nodes := []Answer{{Address: n.self, OK: true}}
 	for _, a := range Each[Q, A](ctx, n, name, q) {

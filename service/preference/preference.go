@@ -103,7 +103,8 @@ func escapeNonASCII(text string) string {
 	return b.String()
 }
 
-// storageError translates a database error for the caller. See service.Stored.
+// storageError converts a database error to a service error. It is like service.Stored, with
+// specific messages for preferences.
 func storageError(err error) error {
 	switch {
 	case errors.Is(err, persistence.ErrTooMany):

@@ -60,7 +60,7 @@ type Service struct {
 
 // List returns the teams, sorted by name. A namespace owner sees only the permissions in the owned
 // namespaces, and only the members of teams that have such permissions or that the owner may
-// manage.
+// manage. Only administrators see receivers.
 func (s *Service) List(viewer auth.Viewer) []*Team {
 	byName := map[string]*Team{}
 	teamFor := func(role string) *Team {

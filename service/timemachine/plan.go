@@ -32,7 +32,8 @@ func planTooLargeError() error {
 }
 
 // planSteps returns the writes that undo the differences, and a message for each difference that
-// cannot be undone. Removals come last, so that no service is temporarily empty.
+// cannot be undone. Items that were added later are removed only if prune is set. Removals come
+// last, so that no service is temporarily empty.
 func (c *comparison) planSteps(ctx context.Context, entries []Entry, prune bool, author persistence.Writer) (puts []step, skipped []string, _ error) {
 	var removals []step
 	size := 0
@@ -145,8 +146,8 @@ func removeOp(presentRow any, author persistence.Writer) persistence.Op {
 	}
 }
 
-// putDocument returns the op that writes r. It lifts the row limit, because the record existed
-// before.
+// putDocument returns the op that writes r, or deletes it if its body is empty. It lifts the row
+// limit, because the record existed before.
 func putDocument(r record, author persistence.Writer) persistence.Op {
 	op := r.kind.Put(r.kind.Parse(r.Key), r.Revision, derefString(author.SrcUser), r.Body)
 	op.Rows = math.MaxInt32

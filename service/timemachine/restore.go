@@ -196,7 +196,8 @@ func (st *step) canRunWith(other *step) bool {
 }
 
 // finisher returns the change set hook that applies the non-config steps: those that precede the
-// configs if beforeConfigs is set, and otherwise the rest. Steps of the same kind run in parallel.
+// configs if beforeConfigs is set, and otherwise the rest. Consecutive writes, or consecutive
+// deletions, of one kind run in parallel.
 func (s *Service) finisher(beforeConfigs bool) func(context.Context, []byte, *config.Applied) error {
 	return func(ctx context.Context, data []byte, out *config.Applied) error {
 		var p restorePlan

@@ -129,7 +129,7 @@ func (s *Service) withComparison(ctx context.Context, q *Query, fn func(*compari
 		if q.Tenant != "" && len(c.pastState) == 0 { // with Request.Prune, the wrong backup would empty the namespace
 			return service.Errorf(service.NotFound, "nothing is known of the namespace %s at that time", q.Tenant)
 		}
-		c.filter(q)
+		c.removeUnselected(q)
 		return fn(c)
 	}
 	if q.Backup == "" {
@@ -192,9 +192,9 @@ func (s *Service) loadComparison(ctx context.Context, q *Query, past *persistenc
 	return c, c.pastState.rewind(ctx, persistence.Scope{DB: past, Tenant: q.Tenant}, q.At, rules, q.Start)
 }
 
-// filter removes the items that q does not select. If the namespace exists, its name and policy are
+// removeUnselected removes the items that q does not select. If the namespace exists, its name and policy are
 // excluded, so that a restore never lifts a protection.
-func (c *comparison) filter(q *Query) {
+func (c *comparison) removeUnselected(q *Query) {
 	exists := c.presentState[Key{Kind: kindNamespace, Name: q.Tenant}].row != nil
 	isExcluded := func(k Key, _ item) bool {
 		if k.Kind == kindNamespace || k.Kind == kindPolicy {

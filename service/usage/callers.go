@@ -39,7 +39,8 @@ func (c *callerResolver) buildIndex() {
 	}
 }
 
-// serviceAt returns the service with instances at ip, or nil unless there is exactly one.
+// serviceAt returns the service with instances at ip, or nil unless there is exactly one. It first
+// rebuilds the index if builtAt is zero.
 func (c *callerResolver) serviceAt(ip []byte) *naming.Key {
 	if c.naming == nil {
 		return nil
@@ -55,7 +56,8 @@ func (c *callerResolver) serviceAt(ip []byte) *naming.Key {
 }
 
 // appendCaller appends the caller part of an edge key to b. The caller is the service at its
-// address if there is one, else its application, else the address itself.
+// address if there is exactly one, else its application, else the address itself. inferred is true
+// in the first case.
 func (c *callerResolver) appendCaller(b, ip, app []byte) (_ []byte, inferred bool) {
 	if k := c.serviceAt(ip); k != nil {
 		return OfService(*k).appendKey(b), true

@@ -67,6 +67,8 @@ func (s *Service) Report(ctx context.Context, namespace string, days int, viewer
 	return r
 }
 
+// merge adds a node's edge to the merged edges. It attributes a caller that the viewer may not see
+// to "others", and drops an edge to such a target.
 func (r *Report) merge(into map[[2]Party]*Edge, n edgeRecord) {
 	via, from, to := parseKey(n.Key)
 	if !from.isVisibleTo(r.viewer) {

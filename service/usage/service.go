@@ -62,7 +62,8 @@ func New(o Options) *Service {
 	return s
 }
 
-// Run samples usage and saves the table periodically, and once more when ctx is canceled.
+// Run samples usage and saves the table periodically, and once more when ctx is canceled. It also
+// trims the table and drains the buffered queries.
 func (s *Service) Run(ctx context.Context) error {
 	sample, save := time.NewTicker(sampleInterval), time.NewTicker(saveInterval)
 	defer sample.Stop()
@@ -170,6 +171,8 @@ type edgesResponse struct {
 	Lost  bool         `json:"lost"` // the node dropped some usage during the period
 }
 
+// localEdges returns this node's edges for a report. It first takes a new sample, unless the last
+// one is large and recent.
 func (s *Service) localEdges(q edgesRequest) edgesResponse {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -21,7 +21,7 @@ const (
 
 // Seen holds usage statistics: when and how often a target was used.
 type Seen struct {
-	First    int64 `json:"firstSeen"` // Unix ms
+	First    int64 `json:"firstSeen"` // time of the first use, in Unix ms
 	Last     int64 `json:"lastSeen"`
 	Queries  int64 `json:"queries"`  // number of queries since First
 	Clients  int32 `json:"clients"`  // current subscribers or listeners
