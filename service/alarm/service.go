@@ -57,7 +57,7 @@ type Options struct {
 
 	Changes ChangeSource           // if nil, receivers cannot subscribe to changes
 	Leads   func() bool            // reports whether this node sends change notifications
-	Elected func() <-chan struct{} // see service.LeaderLoop
+	Elected func() <-chan struct{} // signals leader changes, as in service.LeaderLoop
 }
 
 // Service manages alarms, receivers and silences.
@@ -72,7 +72,7 @@ type Service struct {
 	// Only the Run goroutine uses the following fields.
 	vacantRounds int             // consecutive rounds without an active node
 	lastCommit   uint64          // highest Raft commit index in the previous round
-	pendingSince map[Cause]int64 // when each finding was first seen
+	pendingSince map[Cause]int64 // start time of each finding that is waiting to fire
 	absentSince  map[Cause]int64 // when the finding of each firing alarm disappeared
 
 	mu           sync.Mutex // guards the following fields; acquire it before other services' locks
@@ -186,6 +186,8 @@ func (s *Service) mergeDeliveries(into, from map[string]Delivery) {
 	maps.DeleteFunc(into, func(name string, _ Delivery) bool { return s.receivers.Get(name) == nil })
 }
 
+// runRound exchanges state with the other nodes and decides whether this node is active. An active
+// node then evaluates alarms and sends notifications.
 func (s *Service) runRound(ctx context.Context) {
 	s.mu.Lock()
 	q := statusRequest{s.ledger.digest, s.isActiveNode || s.o.Members == nil}
@@ -215,7 +217,8 @@ func (s *Service) runRound(ctx context.Context) {
 }
 
 // shouldBeActive reports whether this node should be the active node. An active node stays active,
-// so a returning node causes no failover. The lowest address breaks ties.
+// so a returning node causes no failover. The lowest address breaks ties. Call it once per round,
+// because it updates vacantRounds.
 func (s *Service) shouldBeActive(statuses map[string]*nodeStatus) bool {
 	self := s.o.Peers.Self()
 	me, hasActive, lowest := statuses[self], false, true

@@ -35,7 +35,7 @@ type ChangeBatch struct {
 
 // SubscriptionUpdate changes what a receiver subscribes to. A nil field keeps its stored value.
 type SubscriptionUpdate struct {
-	Changes *[]string   // see ChangeKinds; an empty list unsubscribes
+	Changes *[]string   // kinds from ChangeKinds; an empty list unsubscribes
 	Alarms  *bool       // whether the receiver gets alarms
 	By      auth.Viewer // the user who makes the change
 }

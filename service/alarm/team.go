@@ -8,8 +8,8 @@ import (
 )
 
 // belongsToTeam reports whether an alarm belongs to a team. It does if the service's catalog entry
-// names the team or, when no team is named, if the role with that name may write the alarm's
-// subject.
+// names the team or, when no team is named, if the subject is in a namespace and the role with that
+// name may write it.
 func (s *Service) belongsToTeam(team string, a *Alarm) bool {
 	if a.Team != "" || a.Subject.Namespace == "" || s.o.Writes == nil {
 		return a.Team == team
@@ -55,8 +55,8 @@ func (s *Service) PlanTeam(ctx context.Context, receiver, team string, subscribe
 	}, nil
 }
 
-// withTeam returns a copy of a receiver with team added or removed. It returns nil if no team
-// remains.
+// withTeam returns a copy of a receiver with team added or removed. It returns nil if the last team
+// is removed, and old itself when unsubscribing a receiver that has no team filter.
 func withTeam(old *Receiver, name, team string, subscribe bool) (next *Receiver, _ error) {
 	switch {
 	case old == nil && subscribe:

@@ -47,7 +47,7 @@ type Client struct {
 	Subscribed bool   `json:"subscribed"`
 	Denied     bool   `json:"denied"`             // intentions deny the client, or would if they were enforced
 	Lookups    int64  `json:"lookups,omitempty"`  // number of denied lookups
-	Last       int64  `json:"lastSeen,omitempty"` // time of the last denied lookup
+	Last       int64  `json:"lastSeen,omitempty"` // time of the last denied lookup, in Unix ms
 }
 
 // Call links a Client to a service. From identifies the client as the dependency graph does.

@@ -181,7 +181,8 @@ func canaryDigests(x *config.Found) map[string]string {
 	return digests
 }
 
-// fillPairs sets the config details, listener counts and key changes of each row.
+// fillPairs sets the config details, listener counts and key changes of each row. The other nodes
+// contribute listener counts only for the right-hand configs, which are in tenant.
 func (c Configs) fillPairs(ctx context.Context, viewer auth.Viewer, secrets mask.Viewer, tenant string, out *Comparison) {
 	keys := []config.Key{}
 	for _, r := range out.Pairs {

@@ -15,7 +15,7 @@ import (
 type ConfigQuery struct {
 	Filter   ConfigFilter
 	Tenant   *string // nil means all namespaces
-	By       string  // sort column; see CompareConfigs
+	By       string  // sort column, as in CompareConfigs
 	Down     bool    // sort in descending order
 	From, To int     // row range; To is exclusive
 	Facets   bool    // also compute ConfigPage.Facets

@@ -187,7 +187,7 @@ type ServiceFilter struct {
 	Any, Group service.Search
 	Kind       string
 	Metadata   string // key or key=value
-	State      string // see CheckServiceState
+	State      string // a state that CheckServiceState accepts
 }
 
 // serviceStates maps each valid ServiceFilter.State to its predicate.

@@ -48,7 +48,7 @@ type causesRequest struct {
 // Cause describes why an instance is unhealthy or is not being checked.
 type Cause struct {
 	Text  string `json:"cause"` // "" if unknown
-	Since int64  `json:"since"` // Unix ms; 0 if unknown
+	Since int64  `json:"since"` // when the cause began, in Unix ms; 0 if unknown
 }
 
 // Of returns one cause for each instance, in the same order.

@@ -34,7 +34,8 @@ func Checks() []Check {
 	return all
 }
 
-// conditionOf returns the alarm condition that a check reports or explains, or "" if there is none.
+// conditionOf returns the alarm condition that a check reports or explains, or "" if there is none
+// or it is silent.
 func conditionOf(check string) string {
 	if c := alarm.ForCheck(check); !c.Silent {
 		return c.ID

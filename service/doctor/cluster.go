@@ -34,7 +34,7 @@ func (s *Service) checkCluster(found *Findings, reports []nodeReport) {
 	found.Addresses(members)
 	found.checkLinks(reports, alive)
 	found.checkClocks(&reports[0])
-	found.checkDifferences(reports)
+	found.checkVersionsAndSettings(reports)
 	if s.o.Log == nil {
 		return
 	}
@@ -105,7 +105,7 @@ func (list *Findings) checkClocks(local *nodeReport) {
 	}
 }
 
-func (list *Findings) checkDifferences(reports []nodeReport) {
+func (list *Findings) checkVersionsAndSettings(reports []nodeReport) {
 	versions, settings := map[string][]string{}, map[string]map[string][]string{}
 	for i := range reports {
 		e := &reports[i]

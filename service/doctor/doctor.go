@@ -74,7 +74,7 @@ func New(o Options) *Service {
 
 // Report is the result of a doctor run.
 type Report struct {
-	At       int64    `json:"at"`       // Unix ms
+	At       int64    `json:"at"`       // time of the run, in Unix ms
 	Examined []string `json:"examined"` // nodes that returned their own report
 	Skipped  []string `json:"skipped"`  // IDs of the skipped checks
 	Findings Findings `json:"findings"`
@@ -165,7 +165,7 @@ func (s *Service) localReport(ctx context.Context, viewer auth.Viewer) nodeRepor
 	e := nodeReport{Node: s.o.Self, Version: s.o.Version, Shared: s.o.Shared, Unsaved: s.o.Unsaved}
 	var wg sync.WaitGroup
 	if s.o.Peer != nil {
-		wg.Go(func() { e.Links = s.probeAll(ctx) })
+		wg.Go(func() { e.Links = s.probeMembers(ctx) })
 	}
 	if s.o.Log != nil {
 		wg.Go(func() {

@@ -79,7 +79,7 @@ func TestMixedVersionCluster(t *testing.T) {
 }
 
 func TestCgroupLimit(t *testing.T) {
-	st.Equal(t, "limit", cgroupLimit(fstest.MapFS{
+	st.Equal(t, "limit", cgroupMemoryLimit(fstest.MapFS{
 		"proc/self/cgroup":               {Data: []byte("0::/a/b/c\n")},
 		"sys/fs/cgroup/a/b/c/memory.max": {Data: []byte("max\n")},
 		"sys/fs/cgroup/a/b/memory.max":   {Data: []byte("200\n")},

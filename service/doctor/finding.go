@@ -37,8 +37,8 @@ type Findings []Finding
 // maxParamLength limits the length of a parameter in characters, because clients control some values.
 const maxParamLength = 500
 
-// Add appends a finding for one of the Checks. The pairs are alternating names and values of
-// template parameters.
+// Add appends a finding for one of the Checks, and panics for an unknown ID. The pairs are
+// alternating names and values of template parameters.
 func (list *Findings) Add(check, node string, pairs ...string) {
 	c := Checks()[checkIndex(check)]
 	f := Finding{Check: check, Severity: c.Severity, Node: node, Params: map[string]string{"node": node}, Condition: conditionOf(check)}
@@ -64,7 +64,8 @@ func (list *Findings) Sorted(skip []string) Findings {
 	return slices.CompactFunc(out, func(a, b Finding) bool { return a.Node == b.Node && a.Text == b.Text })
 }
 
-// addAlarms adds the firing alarms, except those that the doctor's own checks already cover.
+// addAlarms adds the firing alarms, except those that the doctor's own checks already cover, and at
+// most 20 per condition. A silenced alarm becomes a note.
 func (list *Findings) addAlarms(firing []alarm.View) {
 	const maxPerCondition = 20 // the console lists the rest
 	counts := map[string]int{}

@@ -25,21 +25,23 @@ type linkProbe struct {
 	Ahead   time.Duration `json:"ahead"`   // minimum offset of the member's clock from the local clock; negative if behind
 }
 
-// probeAll probes all other members. It includes members that are known to be down, to determine
-// why.
-func (s *Service) probeAll(ctx context.Context) []linkProbe {
+// probeMembers probes all other members. It includes members that are known to be down, to
+// determine why.
+func (s *Service) probeMembers(ctx context.Context) []linkProbe {
 	v := s.o.Members.View()
 	others := slices.DeleteFunc(slices.Clone(v.Members), func(m cluster.Member) bool { return m.Addr == v.Self })
 	links := make([]linkProbe, len(others))
 	var wg sync.WaitGroup
 	for i := range others {
-		wg.Go(func() { links[i] = s.probe(ctx, &others[i]) })
+		wg.Go(func() { links[i] = s.probeMember(ctx, &others[i]) })
 	}
 	wg.Wait()
 	return links
 }
 
-func (s *Service) probe(ctx context.Context, m *cluster.Member) linkProbe {
+// probeMember reads a member's clock through its peer port. If that fails, it tries the member's
+// ports to identify the fault.
+func (s *Service) probeMember(ctx context.Context, m *cluster.Member) linkProbe {
 	call, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	sent := s.o.Now()

@@ -33,7 +33,7 @@ type Machine struct {
 type Certificate struct {
 	Use           string // whether it is presented to clients or to peers
 	File, KeyFile string
-	Served        *x509.Certificate // the certificate in use; if nil, File is checked instead
+	Served        *x509.Certificate // the certificate in use; if nil, the dates of File are checked instead
 }
 
 // Machine checks a node's data directory, open file limit and certificates.
@@ -98,14 +98,15 @@ func (list *Findings) Load(node string, open, maxOpen int) {
 	if open > maxOpen-maxOpen*3/10 { // a single port may be limited to 80% of the total
 		list.Add("connections_high", node, "open", strconv.Itoa(open), "limit", strconv.Itoa(maxOpen))
 	}
-	limit := min(cgroupLimit(os.DirFS("/")), uint64(max(debug.SetMemoryLimit(-1), 0)))
+	limit := min(cgroupMemoryLimit(os.DirFS("/")), uint64(max(debug.SetMemoryLimit(-1), 0)))
 	if used := ops.ProcessMemory(); used > limit/10*9 {
 		list.Add("memory_high", node, "used", formatMegabytes(used), "limit", formatMegabytes(limit))
 	}
 }
 
-// cgroupLimit returns the lowest memory limit of this process's cgroup and its ancestors.
-func cgroupLimit(root fs.FS) uint64 {
+// cgroupMemoryLimit returns the lowest memory limit of this process's cgroup and its ancestors, in
+// bytes, or math.MaxUint64 if there is none.
+func cgroupMemoryLimit(root fs.FS) uint64 {
 	files := []string{"memory/memory.limit_in_bytes", "memory.max"} // cgroup v1 and v2, as seen inside a container
 	own, _ := fs.ReadFile(root, "proc/self/cgroup")                 // Linux only
 	_, dir, _ := strings.Cut(string(own), "0::")

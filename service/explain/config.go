@@ -143,8 +143,8 @@ func (s *Service) localListeners(q listenersRequest) (out []listener) {
 	return out
 }
 
-// addListenerSteps adds a step for each listener at the client's address. It returns the IP, tag
-// and labels of the first listener.
+// addListenerSteps adds a step for each listener at the client's address, and for each node that
+// did not respond. It returns the IP, tag and labels of the first listener.
 func (s *Service) addListenerSteps(ctx context.Context, e *builder, q *ConfigQuestion, it *config.Item) config.Viewer {
 	if q.IP == "" {
 		return config.Viewer{}

@@ -94,7 +94,7 @@ func (b *builder) add(outcome, reason, subject, format string, args ...any) {
 }
 
 // checkPermission reports whether the client may read r. If authentication is enforced, it adds a
-// step with the result.
+// step with the result. An empty user is not checked, and counts as allowed.
 func (s *Service) checkPermission(e *builder, user string, r auth.Resource) bool {
 	if !s.o.Enforced {
 		return true

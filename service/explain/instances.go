@@ -129,8 +129,8 @@ func (s *Service) resolveCaller(ctx context.Context, q callerRequest, given nami
 	return naming.Caller{Address: cmp.Or(caller.Address, given.Address), User: cmp.Or(given.User, caller.User), App: cmp.Or(caller.App, given.App)}
 }
 
-// addInstanceSteps adds a step for each instance that q selects. It returns how many of them the
-// client gets, and their total.
+// addInstanceSteps adds a step for each instance that q selects, up to maxInstances. It returns how
+// many of the selected instances the client gets, and their total.
 func (s *Service) addInstanceSteps(ctx context.Context, e *builder, q *InstanceQuestion, v *naming.View) (listed, total int) {
 	omissions, protected := v.Omissions(q.Clusters, q.HealthyOnly, q.IP, s.o.Naming.Labels())
 	if sel := v.Selector(); len(sel.Names) > 0 && !slices.Contains(omissions, naming.NotSelected) {

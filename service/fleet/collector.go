@@ -81,6 +81,7 @@ func (c *collector) seesService(k naming.Key) bool { return c.viewer.Sees(k.Reso
 
 func (c *collector) seesConfig(k config.Key) bool { return c.viewer.Sees(config.Resource(k)) }
 
+// partFor returns the partial record of a client, creating it if necessary.
 func (c *collector) partFor(id clientIdentity) *Client {
 	p := c.parts[id]
 	if p == nil {
@@ -121,19 +122,19 @@ func (c *collector) addNamingClient(id string) {
 	subscribed = slices.DeleteFunc(subscribed, func(x naming.Subscriber) bool { return !c.seesService(x.Key) })
 	var app, agent string
 	if conn := c.conns[id]; conn != nil {
-		app, agent = identify("", conn.App).app, conn.Version
+		app, agent = newClientIdentity("", conn.App).app, conn.Version
 	}
 	for i := range subscribed {
-		app, agent = cmp.Or(app, identify("", subscribed[i].App).app), cmp.Or(agent, subscribed[i].Agent)
+		app, agent = cmp.Or(app, newClientIdentity("", subscribed[i].App).app), cmp.Or(agent, subscribed[i].Agent)
 	}
-	p := c.namingPart(identify(info.IP, app), !info.Ephemeral)
+	p := c.namingPart(newClientIdentity(info.IP, app), !info.Ephemeral)
 	p.Agent, p.Seen = cmp.Or(agent, p.Agent), max(p.Seen, info.Updated)
 	if p.Detail != nil {
 		p.Detail.Connections = append(p.Detail.Connections, Connection{id, c.Peers.Self(), info.Connected})
 	}
 	for i := range subscribed {
 		k := subscribed[i].Key
-		u := Use{Namespace: k.Namespace, Group: k.Group, Service: k.Service, State: c.lookupService(k).stateFor(id)}
+		u := Use{Namespace: k.Namespace, Group: k.Group, Service: k.Service, State: c.serviceStateOf(k).stateFor(id)}
 		c.recordActivity(p, k.Namespace, u.State)
 		if p.Subscribes++; p.Detail != nil {
 			p.Detail.Subscriptions = append(p.Detail.Subscriptions, u)
@@ -157,7 +158,7 @@ func (c *collector) addInstances(p *Client, id string) {
 		}
 		state := stateOK
 		if !allServing {
-			state = cmp.Or(c.lookupService(*k).faults[naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}], stateOK)
+			state = cmp.Or(c.serviceStateOf(*k).faults[naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}], stateOK)
 		}
 		if c.recordActivity(p, k.Namespace, state); p.Service == "" {
 			p.Service = k.Service
@@ -171,7 +172,7 @@ func (c *collector) addInstances(p *Client, id string) {
 // serviceState holds the facts about a service that determine the states of its clients.
 type serviceState struct {
 	hasNoServing bool
-	faults       map[naming.At]string // states of the instances that receive no traffic
+	faults       map[naming.At]string // states of the instances that are unhealthy, disabled or of weight 0
 	denied       map[string]bool      // whether an intention denies a subscriber, keyed by subscriber ID
 }
 
@@ -186,7 +187,8 @@ func (s *serviceState) stateFor(subscriber string) string {
 	}
 }
 
-func (c *collector) lookupService(k naming.Key) *serviceState {
+// serviceStateOf returns the state of a service, which it computes once per collector.
+func (c *collector) serviceStateOf(k naming.Key) *serviceState {
 	if o := c.services[k]; o != nil {
 		return o
 	}
@@ -220,7 +222,7 @@ func (c *collector) addConfigs() {
 		if !c.includesIP(l.IP) {
 			continue
 		}
-		id := identify(l.IP, l.App)
+		id := newClientIdentity(l.IP, l.App)
 		p := c.addListener(id, l)
 		p.Seen = max(p.Seen, c.lastSeen(l, now))
 		p.Within = p.Within || l.Troubled() && c.Listeners.Wants(l, config.Namespace(c.namespace), c.viewer)
@@ -231,7 +233,7 @@ func (c *collector) addConfigs() {
 	}
 	reads, _ := c.Usage.ReadsHere(now.Add(-readerTTL), func(r *usage.Read) bool { return c.includesIP(r.IP) })
 	for _, r := range reads {
-		if id := identify(r.IP, r.App); !listened[pair{id, r.Key}] && c.seesConfig(r.Key) {
+		if id := newClientIdentity(r.IP, r.App); !listened[pair{id, r.Key}] && c.seesConfig(r.Key) {
 			p := c.addListener(id, &listeners.Line{
 				Namespace: service.NamespaceID(r.Key.Tenant), Group: r.Key.Group, DataID: r.Key.DataID, IP: r.IP, App: id.app, Node: c.Peers.Self(), State: stateReads, Since: r.Last,
 			})

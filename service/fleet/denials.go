@@ -122,7 +122,8 @@ func (d *Denials) remove(k *Attempt) {
 	}
 }
 
-// expire removes old entries, at most once a second.
+// expire removes the entries that have not repeated for denialTTL, at most once a second. The
+// caller must hold d.mu.
 func (d *Denials) expire(now time.Time) {
 	if now.Sub(d.lastSweep) < time.Second {
 		return
@@ -155,7 +156,7 @@ type Denial struct {
 	User     string `json:"user"`     // empty if authentication failed
 	Resource string `json:"resource"` // as written in a permission
 	Action   string `json:"action"`
-	At       int64  `json:"at"` // Unix ms
+	At       int64  `json:"at"` // time of the latest denial, in Unix ms
 
 	// These fields are set if the client sent a namespace's display name instead of its ID.
 	NamespaceName string `json:"namespaceName,omitempty"`
@@ -175,7 +176,8 @@ func (d *Denial) isOngoing() bool {
 
 // separateDenials prevents a denial from being attributed to the persistent instances at the same
 // address, which send no requests. It drops the records of those instances or, if the viewer cannot
-// see the denial and the address has no other activity, the record of the denial.
+// see the denial and the address has no other activity, the record of the denial. It then clears
+// all Persistent flags.
 func separateDenials(parts []*Client) []*Client {
 	denied, active := map[string]bool{}, map[string]bool{}
 	for _, p := range parts {
@@ -269,13 +271,13 @@ func (c *collector) addDenials(namespaceIDs map[string]string) {
 func (c *collector) identifySender(a *Attempt) (id clientIdentity, agent string, ok bool) {
 	if a.Connection == "" {
 		if _, err := netip.ParseAddr(a.IP); err != nil {
-			return identify(a.Host, a.App), "", true
+			return newClientIdentity(a.Host, a.App), "", true
 		}
-		return identify(a.IP, a.App), "", true
+		return newClientIdentity(a.IP, a.App), "", true
 	}
 	conn := c.conns[a.Connection]
 	if conn == nil {
 		return clientIdentity{}, "", false
 	}
-	return identify(conn.IP, conn.App), conn.Version, true
+	return newClientIdentity(conn.IP, conn.App), conn.Version, true
 }

@@ -91,7 +91,7 @@ type Client struct {
 	Service    string   `json:"serviceName"` // one of the services that it registers
 	Agent      string   `json:"agent"`
 	Nodes      []string `json:"nodes"`
-	Seen       int64    `json:"lastSeen"`   // Unix ms
+	Seen       int64    `json:"lastSeen"`   // time of the last activity, in Unix ms
 	State      string   `json:"state"`      // the worst of its states
 	Registers  int      `json:"registers"`  // number of registered instances
 	Subscribes int      `json:"subscribes"` // number of subscribed services
@@ -164,9 +164,9 @@ type clientIdentity struct {
 	persistent bool // separates persistent instances from a denial at the same address
 }
 
-// identify returns a client's identity. It treats the placeholders that SDKs send for a missing
+// newClientIdentity returns a client's identity. It treats the placeholders that SDKs send for a missing
 // application name as empty.
-func identify(ip, app string) clientIdentity {
+func newClientIdentity(ip, app string) clientIdentity {
 	if app == "unknown" || app == "-" {
 		app = ""
 	}
@@ -266,15 +266,15 @@ func (s *Service) setNames(viewer auth.Viewer, clients ...*Client) {
 	}
 }
 
-// One returns a client with its details. The name is an IP address or a registry client ID. If app
-// is empty, One prefers the unnamed client at the address, and otherwise returns the first client
-// there.
+// One returns a client with its details. The name is an IP address or a registry client ID. At an
+// address, app selects the client. If app is empty, One prefers the unnamed client, and otherwise
+// returns the first client there.
 func (s *Service) One(ctx context.Context, name, app string, viewer auth.Viewer) (*Client, []peers.Answer, error) {
 	f := s.collectClients(ctx, clientsRequest{Only: name}, 0, viewer)
 	if len(f.Clients) > 0 && f.Clients[0].IP != name { // name is a client ID, which not every node can resolve
 		f = s.collectClients(ctx, clientsRequest{Only: f.Clients[0].IP}, 0, viewer)
 	}
-	app = identify("", app).app
+	app = newClientIdentity("", app).app
 	at := slices.IndexFunc(f.Clients, func(c *Client) bool {
 		return slices.ContainsFunc(c.Detail.Connections, func(x Connection) bool { return x.ID == name })
 	})

@@ -29,7 +29,7 @@ type Problems struct {
 type DeniedClient struct {
 	IP    string `json:"ip"`
 	App   string `json:"app,omitempty"`
-	Since int64  `json:"since"` // Unix ms
+	Since int64  `json:"since"` // time of the first denial, in Unix ms
 }
 
 // ConfigProblem is a config and its listeners that are outdated or, if the config is missing,
@@ -91,7 +91,7 @@ func groupByConfig(lines []listeners.Line, visible func(*listeners.Line) bool) (
 // listenerID identifies a listener. An HTTP client may use another connection and node for each poll.
 func listenerID(l *listeners.Line) string {
 	if l.Polls() {
-		return l.IP + " " + identify(l.IP, l.App).app
+		return l.IP + " " + newClientIdentity(l.IP, l.App).app
 	}
 	return cmp.Or(l.Address, l.IP)
 }

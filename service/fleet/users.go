@@ -23,7 +23,7 @@ type User struct {
 	App     string `json:"app"`
 	IP      string `json:"ip"`
 	Listens bool   `json:"listens"`
-	Read    int64  `json:"lastRead"` // Unix ms; 0 if no read is recorded
+	Read    int64  `json:"lastRead"` // time of the last read, in Unix ms; 0 if no read is recorded
 	Reads   int64  `json:"reads"`    // number of recorded reads
 }
 
@@ -80,7 +80,7 @@ func (s *Service) localUsers(k config.Key, viewer auth.Viewer) (u Users) {
 func (u *Users) normalize(limit int) {
 	at, items := map[clientIdentity]int{}, []User{}
 	for _, x := range u.Items {
-		id := identify(x.IP, x.App)
+		id := newClientIdentity(x.IP, x.App)
 		i, ok := at[id]
 		if !ok {
 			i, at[id], items = len(items), len(items), append(items, User{App: id.app, IP: id.ip})
@@ -90,7 +90,7 @@ func (u *Users) normalize(limit int) {
 	}
 	// A client that also listens to the correct name is not missing the config.
 	misses := slices.DeleteFunc(append([]listeners.Row{}, u.Misses...), func(r listeners.Row) bool {
-		i, ok := at[identify(r.IP, r.App)]
+		i, ok := at[newClientIdentity(r.IP, r.App)]
 		return ok && items[i].Listens
 	})
 	slices.SortFunc(items, compareUsers)

@@ -63,7 +63,8 @@ func (s *Service) AddOthers(ctx context.Context, n Counts, tenant string, keys [
 	})
 }
 
-// countsFor handles a countsRequest.
+// countsFor returns this node's nonzero listener counts for keys, or for all configs of tenant if
+// keys is empty.
 func (s *Service) countsFor(tenant string, keys []config.Key) []configCounts {
 	n, out := s.CountsOf(keys), []configCounts{}
 	if len(keys) == 0 {

@@ -106,7 +106,7 @@ type Line struct {
 	MD5       string `json:"md5"`
 	Version   string `json:"version"` // name of the version with that MD5; set by the caller
 	State     string `json:"state"`
-	Since     int64  `json:"since"` // Unix ms
+	Since     int64  `json:"since"` // Unix ms at which the client fell behind, or else its version was published
 
 	Name   string        `json:"name,omitempty"`   // client name; see SetNames
 	Labels config.Labels `json:"labels,omitempty"` // connection labels

@@ -33,7 +33,7 @@ const (
 	minTypoLength  = 4   // minimum name length in bytes for typo matching
 )
 
-// configName is a config key with its precomputed stem; see stemOf.
+// configName is a config key with the precomputed result of stemOf.
 type configName struct {
 	config.Key
 

@@ -59,7 +59,8 @@ const (
 	idleTimeout = 2 * time.Minute
 )
 
-// Events batches change notifications and sends them to readers. Changed is cheap and never blocks.
+// Events batches change notifications and sends them to readers. Changed is cheap and never waits
+// for a reader.
 type Events struct {
 	epoch string
 

@@ -36,7 +36,7 @@ type GraphEdge struct {
 	Subscribers int
 	Inferred    bool // derived from addresses instead of declared by clients
 	Queries     int64
-	LastSeen    int64 // Unix ms; 0 in a graph of current subscribers
+	LastSeen    int64 // time of the last use, in Unix ms; 0 in a graph of current subscribers
 }
 
 // Graph is a directed graph of service dependencies.
@@ -160,7 +160,8 @@ func (g *Graph) Dependents(n GraphNode) []GraphNode {
 	return slices.Collect(maps.Keys(all))
 }
 
-// Around returns the subgraph of n and its callers and dependencies within depth edges.
+// Around returns the subgraph of n and its callers and dependencies within depth edges. A depth of
+// 0 means no limit.
 func (g *Graph) Around(n GraphNode, depth int) *Graph {
 	kept := reachable(g.in, n, depth)
 	maps.Copy(kept, reachable(g.out, n, depth))

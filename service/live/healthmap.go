@@ -23,11 +23,11 @@ type ServiceHealth struct {
 	Namespace string `json:"namespaceId"`
 	Group     string `json:"groupName"`
 	Name      string `json:"name"`
-	State     string `json:"state"` // as in sla.Status
+	State     string `json:"state"` // an SLA state, such as sla.Down
 	Level     string `json:"level"`
 	Healthy   int    `json:"healthy"`
 	Serving   int    `json:"serving"`
-	Total     int    `json:"total"` // see sla.Health.Expected
+	Total     int    `json:"total"` // expected instances, as in sla.Health.Expected
 }
 
 // HealthMap returns the health of the services that the viewer may see in the namespace ns, or in all

@@ -77,7 +77,7 @@ func problemRank(p *Problem) int {
 }
 
 // groupIncidents groups problems into incidents, and sorts the incidents by their impact on
-// callers.
+// callers. It ignores pending approvals, and omits non-critical incidents beyond maxMinorIncidents.
 func groupIncidents(problems []Problem, affected map[service.Subject]affectedClients) (all []Incident, omitted int) {
 	groups, idOf := map[string][]Problem{}, incidentIDs(problems, affected)
 	for i := range problems {

@@ -37,7 +37,7 @@ type Leader struct {
 	All    bool   `json:"all"`    // all writes need a leader, not only persistent instance writes
 	Leader string `json:"leader"` // "" if there is no leader
 	Term   uint64 `json:"term"`
-	Since  int64  `json:"since"` // Unix ms; 0 if unknown
+	Since  int64  `json:"since"` // when Leader last changed, in Unix ms; 0 if unknown
 
 	Self   string   `json:"self,omitempty"`   // this node's address
 	Others []string `json:"others,omitempty"` // other nodes, for the console to offer if this node fails

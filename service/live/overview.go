@@ -21,7 +21,7 @@ import (
 
 // Glance is the console's overview: a snapshot of the cluster's health.
 type Glance struct {
-	At       int64          `json:"at"` // Unix ms
+	At       int64          `json:"at"` // time of the snapshot, in Unix ms
 	Verdict  Verdict        `json:"verdict"`
 	Tiles    map[string]any `json:"tiles"` // summary counts, keyed by tile name
 	Problems []Problem      `json:"problems"`
@@ -50,7 +50,7 @@ type Problem struct {
 	ID       string            `json:"id"`
 	Severity string            `json:"severity"`
 	Kind     string            `json:"kind"`
-	Since    int64             `json:"since"` // Unix ms; 0 if unknown
+	Since    int64             `json:"since"` // when the problem began, in Unix ms; 0 if unknown
 	Params   map[string]string `json:"params"`
 	Target   *service.Subject  `json:"target"`
 
@@ -106,7 +106,7 @@ func (m *Monitor) GlanceIn(ctx context.Context, viewer auth.Viewer, ns, language
 	e := m.collectActivity(ctx, ns, viewer)
 	wg.Wait()
 	o.Problems = m.mergeProblems(language, append(current, clientFindings(&e.Problems, affected)...), firing)
-	o.Asked, o.Trends = e.nodes, m.trends(in, e)
+	o.Asked, o.Trends = e.nodes, m.clusterTrends(in, e)
 	o.Incidents, o.OmittedIncidents = groupIncidents(o.Problems, affected)
 	if m.o.Naming != nil {
 		m.addNaming(in, &o, e)
@@ -116,7 +116,7 @@ func (m *Monitor) GlanceIn(ctx context.Context, viewer auth.Viewer, ns, language
 			return o, err
 		}
 	}
-	o.computeVerdict()
+	o.finalize()
 	return o, nil
 }
 
@@ -176,9 +176,9 @@ func (m *Monitor) recentChanges(ctx context.Context, viewer auth.Viewer, f confi
 	return out, len(rows) == scanLimit, err
 }
 
-// computeVerdict sorts the problems, derives the verdict from them, and truncates the list to
+// finalize sorts the problems, derives the verdict from them, and truncates the list to
 // maxProblems.
-func (g *Glance) computeVerdict() {
+func (g *Glance) finalize() {
 	slices.SortStableFunc(g.Problems, func(a, b Problem) int {
 		return cmp.Or(cmp.Compare(levelRank(a.Severity), levelRank(b.Severity)), cmp.Compare(a.ID, b.ID))
 	})

@@ -38,7 +38,8 @@ func levelOf(severity string) string {
 	}
 }
 
-// accessFindings reports a server that has no administrator or does not require authentication.
+// accessFindings reports a server that has no administrator or, failing that, does not require
+// authentication.
 func (m *Monitor) accessFindings() []alarm.Finding {
 	if all := alarm.AccessConditions(m.o.Auth, m.o.Enforced); len(all) > 0 {
 		return []alarm.Finding{alarm.Found(all[0], service.Subject{})}
@@ -65,7 +66,8 @@ func (m *Monitor) serviceFindings(in naming.Scope) (all []alarm.Finding) {
 	return all
 }
 
-// firingAlarms returns the firing alarms of a scope.
+// firingAlarms returns the firing alarms of a scope, including those without a namespace. It omits
+// alarms for which hasRecovered reports true.
 func (m *Monitor) firingAlarms(in naming.Scope, language string) []alarm.View {
 	if m.o.Alarms == nil {
 		return nil
@@ -75,8 +77,9 @@ func (m *Monitor) firingAlarms(in naming.Scope, language string) []alarm.View {
 	})
 }
 
-// mergeProblems merges the current findings with the firing alarms. Findings and alarms with
-// the same cause become one problem, which has the kind of the first finding and the alarm's texts.
+// mergeProblems merges the current findings with the firing alarms. Findings and alarms with the
+// same cause become one problem, which has the kind of the first finding. It has the alarm's texts
+// if the alarm's condition differs from that kind. A silenced problem has the level levelInfo.
 func (m *Monitor) mergeProblems(language string, current []alarm.Finding, firing []alarm.View) []Problem {
 	views, silenced := make([]alarm.View, len(current)), func(*alarm.Cause) bool { return false }
 	for i := range current {

@@ -9,7 +9,7 @@ import (
 )
 
 // namingSearch searches services and instances. It skips those that can no longer be among the best
-// hits, so a common search term costs no more than a rare one.
+// hits, so a common search term costs little more than a rare one.
 type namingSearch struct {
 	*hitCollector
 

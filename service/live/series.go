@@ -102,8 +102,8 @@ func (s *Series) flushMinute(at time.Time) {
 // Window is a time range of a Series. Each series has one value for each time in T, which is nil if
 // the sample is missing.
 type Window struct {
-	Step   int64                 `json:"step"` // milliseconds
-	T      []int64               `json:"t"`    // Unix ms
+	Step   int64                 `json:"step"` // sampling interval, in milliseconds
+	T      []int64               `json:"t"`    // sample times, in Unix ms
 	Values map[string][]*float64 `json:"series"`
 }
 

@@ -13,7 +13,7 @@ const (
 
 // Trends holds key metrics of the last hour, oldest first. A value is nil if the sample is missing.
 type Trends struct {
-	Step             int        `json:"step"` // seconds
+	Step             int        `json:"step"` // interval between values, in seconds
 	Services         []*float64 `json:"services,omitempty"`
 	HealthyInstances []*float64 `json:"healthyInstances,omitempty"`
 	Clients          []*float64 `json:"clients,omitempty"`
@@ -33,9 +33,9 @@ func (m *Monitor) localTrends() Trends {
 	return t
 }
 
-// trends returns the trends of the cluster. Every node has all services, but their history is not
+// clusterTrends returns the trends of the cluster. Every node has all services, but their history is not
 // recorded by namespace, so it is returned only for a scope that includes every service.
-func (m *Monitor) trends(in naming.Scope, e *clusterActivity) Trends {
+func (m *Monitor) clusterTrends(in naming.Scope, e *clusterActivity) Trends {
 	t := e.Trends
 	t.Step = int(trendStep / time.Second)
 	if n := m.o.Naming; n != nil && n.Sum(in).Services == n.Sum(naming.Scope{}).Services {

@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// returnWindow is the longest absence of an address that counts as downtime. An address that
+	// maxAbsence is the longest absence of an address that counts as downtime. An address that
 	// returns later is a new instance.
-	returnWindow = hour
+	maxAbsence = hour
 	// An instance or a service that fails flapThreshold times within flapWindow counts as flapping
 	// for the next flapWindow.
 	flapThreshold = 4
@@ -42,6 +42,8 @@ type failureDay struct {
 // becoming unhealthy or leaving, or a service going down.
 type dropTimes [flapThreshold - 1]Seconds
 
+// add records a drop, and reports whether there have now been flapThreshold drops within
+// flapWindow.
 func (d *dropTimes) add(now Seconds) (flaps bool) {
 	flaps = now-d[0] <= flapWindow
 	copy(d[:], d[1:])

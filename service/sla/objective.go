@@ -37,9 +37,9 @@ func (r *record) isShrunk(o Objective, now Seconds) bool {
 	return have < threshold || have == threshold && o.AtMinShare && r.hasLostInstance(now)
 }
 
-// hasLostInstance reports whether an instance is unhealthy, or left recently without being
-// replaced. A departed instance counts as replaced if all remaining instances registered recently,
-// and at least minAgeGap seconds later than it did.
+// hasLostInstance reports whether an enabled instance with a positive weight is unhealthy, or an
+// instance left recently without being replaced. A departed instance counts as replaced if all
+// remaining instances registered recently, and at least minAgeGap seconds later than it did.
 func (r *record) hasLostInstance(now Seconds) bool {
 	const minAgeGap, recentWindow = 60, 2 * peakWindow
 	oldest := now

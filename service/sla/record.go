@@ -42,20 +42,19 @@ type peak struct {
 
 // Outage is a period in which a service had no serving instance.
 type Outage struct {
-	Start   int64   `json:"start"` // Unix ms
+	Start   int64   `json:"start"` // Start and End are in Unix ms
 	End     int64   `json:"end"`
 	Down    Seconds `json:"downSeconds"` // seconds of the outage that the node observed
 	Ongoing bool    `json:"ongoing,omitempty"`
 }
 
 func isEnabledWithWeight(in *naming.Instance) bool { return in.Enabled && in.Weight > 0 }
-func receivesTraffic(in *naming.Instance) bool     { return in.Healthy && isEnabledWithWeight(in) }
+func isServingInstance(in *naming.Instance) bool   { return in.Healthy && isEnabledWithWeight(in) }
 
-// Serving counts the instances of a service that receive traffic: those that are healthy, enabled
-// and have a positive weight.
+// Serving counts the instances of a service that are healthy, enabled and have a positive weight.
 func Serving(v *naming.View) (n uint32) {
 	for _, in := range v.Instances {
-		if receivesTraffic(in) {
+		if isServingInstance(in) {
 			n++
 		}
 	}
@@ -147,10 +146,10 @@ func (r *record) mergeInstances(c *clock, current []*naming.Instance, dst []inst
 }
 
 // resume continues the history of previous, an earlier record of the same address, unless that
-// instance left more than returnWindow ago.
+// instance left more than maxAbsence ago.
 func (in *instance) resume(c *clock, previous *instance) {
 	if left := previous.leftAt(); left != 0 {
-		if c.Now-left > returnWindow {
+		if c.Now-left > maxAbsence {
 			return
 		}
 		previous.Past.Left = 0
@@ -163,7 +162,7 @@ func (in *instance) resume(c *clock, previous *instance) {
 func (r *record) countAddress(current []*naming.Instance) (n int, healthy bool) {
 	var isWanted, isServing bool
 	for ; n < len(current) && current[n].Port == current[0].Port && current[n].IP == current[0].IP; n++ {
-		healthy, isWanted, isServing = healthy || current[n].Healthy, isWanted || isEnabledWithWeight(current[n]), isServing || receivesTraffic(current[n])
+		healthy, isWanted, isServing = healthy || current[n].Healthy, isWanted || isEnabledWithWeight(current[n]), isServing || isServingInstance(current[n])
 	}
 	r.Present++
 	if isWanted {
@@ -175,6 +174,8 @@ func (r *record) countAddress(current []*naming.Instance) (n int, healthy bool) 
 	return n, healthy
 }
 
+// setHealth records a change of an instance's health. A failure counts as a drop, and can mark the
+// service as flapping.
 func (r *record) setHealth(c *clock, in *instance, healthy bool) {
 	switch {
 	case healthy == in.isHealthy():

@@ -99,7 +99,7 @@ type Board struct {
 }
 
 // Counts holds the number of services in each category. A service counts only in the first category
-// that applies.
+// that applies, and in none if it is Gone.
 type Counts struct {
 	Down      int `json:"down"`
 	Degraded  int `json:"degraded"`  // shrunk, flapping, or with an instance that does not serve

@@ -92,7 +92,8 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 // Reload reloads the objectives from storage.
 func (s *Service) Reload(ctx context.Context) error { return s.objectives.Reload(ctx) }
 
-// Run samples the changed services once a second until ctx is canceled.
+// Run loads the records and then samples the changed services once a second, until ctx is canceled.
+// It saves the records every minute and on exit.
 func (s *Service) Run(ctx context.Context) error {
 	s.load()
 	file := notes.New(s.o.File)
@@ -170,11 +171,13 @@ func (s *Service) sample(feed *naming.Feed) {
 	}
 }
 
+// update applies a service's current instances to its record, which it creates once an instance
+// serves. It returns the scratch buffer for reuse. The caller must hold s.mu.
 func (s *Service) update(k naming.Key, current []*naming.Instance, scratch []instance) []instance {
 	r := s.records[k]
 	switch {
 	case r != nil:
-	case !slices.ContainsFunc(current, receivesTraffic):
+	case !slices.ContainsFunc(current, isServingInstance):
 		return scratch
 	case len(s.records) >= maxServices:
 		s.atServiceLimit = true
@@ -190,7 +193,7 @@ func (s *Service) update(k naming.Key, current []*naming.Instance, scratch []ins
 		if today := r.accrue(&s.clock); today.Outages > 0 {
 			today.Outages--
 		}
-		r.end(&s.clock)
+		r.stopMeasuring(&s.clock)
 	}
 	s.unsaved[k] = r
 	if r.isTroubled(s.clock.Now) {
@@ -205,7 +208,7 @@ func (r *record) isTroubled(now Seconds) bool {
 	return !r.Ended && (r.isDown() || r.isFlapping(now) || r.Serving < r.usualCount(now))
 }
 
-func (r *record) end(c *clock) {
+func (r *record) stopMeasuring(c *clock) {
 	r.accrue(c)
 	r.endOutage(c)
 	r.Ended = true
@@ -225,7 +228,7 @@ func (s *Service) endDeleted() {
 	for key, until := range s.pendingDeletions.Range {
 		k := key.(naming.Key)
 		if r := s.records[k]; r != nil && r.isDown() {
-			r.end(&s.clock)
+			r.stopMeasuring(&s.clock)
 			s.unsaved[k] = r
 			s.lastSave = 0 // save now, or a crash would restore the outage
 		} else if time.Now().Before(until.(time.Time)) {
@@ -242,7 +245,7 @@ func (s *Service) sweepTroubled() {
 	s.lastSweep = now
 	for k, r := range s.troubled {
 		if r.isDown() && (s.o.Exempt(k) || r.Present == 0 && now-r.Trouble.DownSince >= abandonTimeout && !s.Objective(k).Saved) {
-			r.end(&s.clock)
+			r.stopMeasuring(&s.clock)
 			s.unsaved[k] = r
 		}
 		if !r.isTroubled(now) {
@@ -268,6 +271,8 @@ func (s *Service) pruneDeparted(limit int) {
 	}
 }
 
+// trim removes expired data, and the ended records that have no data left. At the service limit it
+// removes all ended records.
 func (s *Service) trim() {
 	s.departedTotal = 0
 	for k, r := range s.records {
@@ -296,7 +301,7 @@ type Status struct {
 	Flaps     bool   `json:"flaps"` // the service is flapping, whatever its State
 	Serving   uint32 `json:"serving"`
 	Usual     uint32 `json:"usual"`               // baseline: how many instances are expected to serve
-	DownSince int64  `json:"downSince,omitempty"` // Unix ms
+	DownSince int64  `json:"downSince,omitempty"` // start of the current outage, in Unix ms
 }
 
 func (s *Service) status(k naming.Key) Status {

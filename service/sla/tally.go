@@ -79,8 +79,8 @@ type dayRange struct {
 	First, Last uint32 // days since the Unix epoch, inclusive
 }
 
-// tallyFor returns the tally for date, adding it if needed. The date must not precede the last
-// recorded day.
+// tallyFor returns the tally for date, adding it if needed. A date that precedes the last recorded
+// day gets that day's tally.
 func (c *calendar) tallyFor(date uint32) *Tally {
 	all, n := *c, len(*c)
 	if n > 0 && all[n-1].Last >= date {
@@ -114,6 +114,7 @@ func (c *clock) skipTo(to Seconds) {
 // inGap reports whether the most recent second was unobserved.
 func (c *clock) inGap() bool { return len(c.Gaps) > 0 && c.Gaps[len(c.Gaps)-1][1] == c.Now }
 
+// observed returns the seconds between from and to that are not in a gap.
 func (c *clock) observed(from, to Seconds) Seconds {
 	if from >= to {
 		return 0
