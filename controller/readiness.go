@@ -10,9 +10,10 @@ import (
 // linearizable is the only valid value of middleware.ReadHeader.
 const linearizable = "linearizable"
 
-// requireReady returns the middleware that makes client routes respond with 503 until this node is
-// ready. Its data may be incomplete until then, and SDKs retry on the next node. The middleware
-// also handles requests for a linearizable read.
+// requireReady returns the middleware that makes the client routes of a module respond with 503
+// until the module is ready. Its data may be incomplete until then, and SDKs retry on the next
+// node. Requests forwarded by a peer are exempt. The middleware also handles requests for a
+// linearizable read.
 func (a *API) requireReady() middleware.Middleware {
 	return func(r *middleware.Route, next middleware.Handler) middleware.Handler {
 		if r.Module == middleware.Core || r.Access.Class != middleware.Client || a.o.Ready == nil {

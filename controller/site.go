@@ -25,7 +25,7 @@ func (a *API) serveIndex(w http.ResponseWriter, r *http.Request) bool {
 	switch {
 	case inContext && rest == "/":
 		return a.o.Site.Serve(w, r, "")
-	case inContext && rest == "": // "./" would resolve to the parent directory
+	case inContext && rest == "": // add the slash by repeating the last segment; "./" would lead to the parent
 		rawPath, _, _ := strings.Cut(r.RequestURI, "?")
 		redirect(w, rawPath[strings.LastIndexByte(rawPath, '/')+1:]+"/")
 	case p == "/":

@@ -16,8 +16,9 @@ import (
 const v1NamingPrefix = "/v1/ns/"
 
 // unmatchedHandler returns the handler for requests that match no route. It serves a console file
-// if there is one. Otherwise it responds like Nacos: 501 under /v1/ns, 500 for an unsupported
-// method (405 in the v3 client and admin APIs), or 404.
+// if there is one, and the preflight response to OPTIONS on a known path. Otherwise it responds
+// like Nacos: 501 under /v1/ns, 500 for an unsupported method (405 in the v3 client and admin
+// APIs), or 404.
 func (a *API) unmatchedHandler() gin.HandlerFunc {
 	serve := func(d middleware.Dialect) gin.HandlerFunc {
 		r := &middleware.Route{Dialect: d, Do: a.handleUnmatched}

@@ -104,8 +104,9 @@ func (h *auditHandlers) localRecords(query audit.Query) []audit.Record {
 	return found
 }
 
-// listCluster returns one page of the merged audit records of all nodes, newest first.
-func (h *auditHandlers) listCluster(q *middleware.Request) (any, error) {
+// listFromAllNodes returns one page of the merged audit records of all nodes, newest first. With
+// format=csv it returns up to maxAuditLimit records as a CSV file.
+func (h *auditHandlers) listFromAllNodes(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	query := audit.Query{
 		User: f.Text("user"), Outcome: f.Text("outcome"), Contains: f.Text("contains"), From: f.Moment("from"), To: f.Moment("to"), Limit: f.Limit(maxAuditPage),

@@ -17,8 +17,8 @@ func requireLogin(q *middleware.Request) error {
 	return dialect.Refuse(http.StatusUnauthorized, service.Unauthorized, "login", "not logged in")
 }
 
-// preferences returns the caller's preferences, by key.
-func (h *sessionHandlers) preferences(q *middleware.Request) (any, error) {
+// getPreferences returns the caller's preferences, by key.
+func (h *sessionHandlers) getPreferences(q *middleware.Request) (any, error) {
 	if err := requireLogin(q); err != nil {
 		return nil, err
 	}

@@ -157,12 +157,12 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 		{Method: post, Path: "/token", Access: selfAccess(middleware.Write, named).Closed().Always(), Do: t.create},
 		{Method: del, Path: "/token", Access: selfAccess(middleware.Write, named).Closed().Always(), Do: t.revoke},
 
-		{Method: get, Path: "/prefs", Access: selfAccess(middleware.Read, prefs).Open(), Do: s.preferences},
+		{Method: get, Path: "/prefs", Access: selfAccess(middleware.Read, prefs).Open(), Do: s.getPreferences},
 		{Method: put, Path: "/prefs", Access: selfAccess(middleware.Write, prefs).Open(), Unrecorded: true, Do: s.setPreference},
 
 		{Method: get, Path: "/rights/explain", Access: readPermissions.Open(), Do: unwrappedResult((&userHandlers{d}).explainPermission)},
 		{Method: get, Path: "/user/login", Access: readUsers.Open(), Do: (&ssoHandlers{sessionHandlers: *s}).explainLogin},
-		{Method: get, Path: "/audit", Access: readAudit.Open(), Do: r.listCluster},
+		{Method: get, Path: "/audit", Access: readAudit.Open(), Do: r.listFromAllNodes},
 	}))
 }
 

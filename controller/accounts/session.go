@@ -52,6 +52,8 @@ var globalResources = map[string]string{
 	"cluster": "/v1/core/cluster", "audit": "console/audit", "switches": "naming/switches", "settings": "nacos/admin",
 }
 
+// getIdentity returns the caller's identity. It also renews the caller's console session, if any,
+// and may set a new cookie.
 func (h *sessionHandlers) getIdentity(q *middleware.Request) (any, error) {
 	m, err := h.buildIdentity(q, q.User)
 	if err != nil {

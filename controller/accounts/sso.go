@@ -95,7 +95,7 @@ func consoleURL(q *middleware.Request, reported string) string {
 // setSSOCookie sets a browser-session cookie, or deletes it if value is empty. Path is omitted so
 // that the browser scopes the cookie to the SSO routes, including any proxy prefix.
 func setSSOCookie(q *middleware.Request, name, value string, site http.SameSite) {
-	c := &http.Cookie{Name: name, Value: value, HttpOnly: true, SameSite: site, Secure: isHTTPS(q.HTTP())} //nolint:gosec // see setCookie
+	c := &http.Cookie{Name: name, Value: value, HttpOnly: true, SameSite: site, Secure: isHTTPS(q.HTTP())} //nolint:gosec // a browser would not send a Secure cookie over plain HTTP
 	if value == "" {
 		c.MaxAge = -1
 	}

@@ -68,7 +68,8 @@ func (a *configAPI) readFromParams(q *middleware.Request) (*config.Text, error) 
 }
 
 // readForClient returns the main or canary version of a config, whichever applies to the caller, or
-// nil if there is none.
+// nil if there is none. It waits for a linearizable read if the request asks for one, records the
+// read for dependency tracking, and masks secrets on the console port.
 func (a *configAPI) readForClient(q *middleware.Request, k config.Key, tag string) (*config.Text, error) {
 	if err := config.CheckKey(k); err != nil {
 		return nil, err

@@ -192,7 +192,7 @@ func (a *consoleReadAPI) getConfig(q *middleware.Request) (any, error) {
 	return view, nil
 }
 
-// hiddenAt is the position of a masked secret.
+// hiddenAt is the position of a masked secret in a config's content: its line and key path.
 type hiddenAt struct {
 	Line int    `json:"line"`
 	Path string `json:"path"`

@@ -245,7 +245,7 @@ func v3APIRoutes(d Deps) []middleware.Route {
 		{Method: del, Path: cs + "config", Access: write, Do: c.removeV3},
 		{Method: put, Path: cs + "config/metadata", Access: write, Do: c.updateMetadata},
 		{Method: del, Path: cs + "config/batch", Access: writeEach, Do: c.removeByIDsV3},
-		{Method: get, Path: cs + "config/list", Access: read, Do: c.searchAdmin},
+		{Method: get, Path: cs + "config/list", Access: read, Do: c.searchByNameOrContent},
 		{Method: get, Path: cs + "config/beta", Access: read, Do: notFoundIfNil(withoutType(c.getBetaV3), "Config is not in beta.")},
 		{Method: del, Path: cs + "config/beta", Access: write, Do: c.stopBetaV3},
 		{Method: get, Path: cs + "config/gray", Access: read, Do: notFoundIfNil(c.getGray, "Config gray version not found.")},

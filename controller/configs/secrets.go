@@ -23,7 +23,7 @@ func rejectMasked(content string) error {
 }
 
 // masksAPIRoutes reports whether secrets are masked for q even on the routes meant for
-// applications. That is the case on the console port.
+// applications. That is the case on the console port, unless masking is disabled.
 func (d Deps) masksAPIRoutes(q *middleware.Request) bool { return d.Masker != nil && q.OnConsolePort() }
 
 // maskContent masks the secrets in content that the caller may not see.

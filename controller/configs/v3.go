@@ -158,9 +158,9 @@ func (a *configAPI) searchContentV3(q *middleware.Request) (any, error) {
 	return dialect.PageOf(p.Total, pageNo, size, p.Items, newConfigBasic), nil
 }
 
-// searchAdmin searches by content only if the request has a content filter, because few content
-// searches may run concurrently.
-func (a *configAPI) searchAdmin(q *middleware.Request) (any, error) {
+// searchByNameOrContent handles the config search of the v3 admin API. It searches by content only
+// if the request has a content filter, because few content searches may run concurrently.
+func (a *configAPI) searchByNameOrContent(q *middleware.Request) (any, error) {
 	if q.Params.Get("configDetail") == "" {
 		return a.searchV3(q)
 	}

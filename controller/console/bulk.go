@@ -44,7 +44,7 @@ func BulkRoutes(d BulkDeps) []middleware.Route {
 	read, write := middleware.ManageEach(middleware.Read, "console/bulk"), middleware.ManageEach(middleware.Write, "console/bulk")
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
 		{Method: post, Path: "/bulk/plan", Access: read.Open(), MaxBody: maxBulkBody, Do: a.createPlan}, // planning writes nothing
-		{Method: get, Path: "/bulk/:id", Access: read.Open(), Do: a.get},
+		{Method: get, Path: "/bulk/:id", Access: read.Open(), Do: a.getPlan},
 		{Method: post, Path: "/bulk/:id/apply", Access: write.Open(), Proposes: true, Action: "bulk", Do: a.apply},
 		{Method: post, Path: "/bulk/:id/undo-plan", Access: read.Open(), Do: a.planUndo},
 	}))
@@ -64,8 +64,8 @@ func (h *bulkHandlers) createPlan(q *middleware.Request) (any, error) {
 	return h.Acts.Plan(q.Context(), form.Actor(q, h.Masker), action, "", acts)
 }
 
-// get returns one of the caller's plans.
-func (h *bulkHandlers) get(q *middleware.Request) (any, error) {
+// getPlan returns one of the caller's plans.
+func (h *bulkHandlers) getPlan(q *middleware.Request) (any, error) {
 	p, err := h.Acts.Get(q.User, q.Gin.Param("id"))
 	if err != nil {
 		return nil, err

@@ -59,7 +59,7 @@ func topicName(t live.Topic) string {
 }
 
 // matchesTopic reports whether name matches one of the wanted topics, either exactly or by a prefix
-// that ends in "*". An empty list matches every topic.
+// that ends in "*". An empty list matches every topic, and live.Everything matches every list.
 func matchesTopic(wanted []string, name string) bool {
 	if len(wanted) == 0 || name == live.Everything {
 		return true
@@ -200,7 +200,8 @@ func forwardEvent(q *middleware.Request, s *eventStream, ev live.Event, wanted [
 // isStillAuthorized reports whether the request would still be authorized now.
 func (h *pageHandlers) isStillAuthorized(q *middleware.Request) bool { return q.StillIn() == nil }
 
-// pollChanges serves a long poll for the topics that changed after a sequence number.
+// pollChanges serves a long poll for the topics that changed after a sequence number. It sets
+// "reset" in the response if the epoch differs or the events since then are no longer known.
 func (h *pageHandlers) pollChanges(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted, epoch, wait := parseTopics(&f), f.Text("epoch"), f.Integer("wait", 0)

@@ -21,16 +21,16 @@ func FleetRoutes(f *fleet.Service) []middleware.Route {
 	a, each := &fleetHandlers{f}, middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, slices.Concat(
 		dialect.ExtRows(middleware.Core, []middleware.Route{ // available with either module
-			{Method: get, Path: "/fleet", Access: each.Open(), Do: a.list},
-			{Method: get, Path: "/fleet/client", Access: each.Open(), Do: a.get},
+			{Method: get, Path: "/fleet", Access: each.Open(), Do: a.listClients},
+			{Method: get, Path: "/fleet/client", Access: each.Open(), Do: a.getClient},
 		}),
 		dialect.ExtRows(middleware.Config, []middleware.Route{
-			{Method: get, Path: "/config/usedby", Access: middleware.Manage(middleware.Read, middleware.ConfigResource).Open(), Do: a.usedBy},
+			{Method: get, Path: "/config/usedby", Access: middleware.Manage(middleware.Read, middleware.ConfigResource).Open(), Do: a.listConfigUsers},
 		}),
 	))
 }
 
-func (h *fleetHandlers) list(q *middleware.Request) (any, error) {
+func (h *fleetHandlers) listClients(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
 	f.Search("q") // only validates the length
@@ -49,7 +49,7 @@ func (h *fleetHandlers) list(q *middleware.Request) (any, error) {
 	}{dialect.NewPage(len(found.Clients)+found.More, pageNo, size, append([]*fleet.Client{}, found.Clients[from:to]...)), found.Truncated, found.Nodes}, nil
 }
 
-func (h *fleetHandlers) get(q *middleware.Request) (any, error) {
+func (h *fleetHandlers) getClient(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, app := f.FullText("client"), f.Text("app")
 	f.Search("client") // only validates the length
@@ -67,7 +67,7 @@ func (h *fleetHandlers) get(q *middleware.Request) (any, error) {
 	}{c, answered}, nil
 }
 
-func (h *fleetHandlers) usedBy(q *middleware.Request) (any, error) {
+func (h *fleetHandlers) listConfigUsers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {

@@ -32,7 +32,7 @@ func KeyRoutes(keys *bykey.Service, spaces *namespace.Service, masker *mask.Mask
 	read, write := middleware.ManageEach(middleware.Read, middleware.ConfigResource), middleware.ManageEach(middleware.Write, middleware.ConfigResource)
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Config, []middleware.Route{
 		{Method: post, Path: "/keys/find", Access: read.Open(), Do: a.find},
-		{Method: post, Path: "/keys/replace/preview", Access: read.Open(), MaxBody: maxBulkBody, Do: a.preview},
+		{Method: post, Path: "/keys/replace/preview", Access: read.Open(), MaxBody: maxBulkBody, Do: a.previewReplace},
 		{Method: post, Path: "/keys/replace", Access: write.Open(), MaxBody: maxBulkBody, Proposes: true, Action: "replace", Do: a.replace},
 		{Method: get, Path: "/keys/compare", Access: read.Open(), Do: a.compare},
 		{Method: post, Path: "/keys/copy/preview", Access: read.Open(), MaxBody: maxBulkBody, Do: a.previewCopy},
@@ -62,7 +62,7 @@ func parseReplacement(q *middleware.Request) (*bykey.Replacement, error) {
 	return r, f.Err
 }
 
-func (h *keyHandlers) preview(q *middleware.Request) (any, error) {
+func (h *keyHandlers) previewReplace(q *middleware.Request) (any, error) {
 	r, err := parseReplacement(q)
 	if err != nil {
 		return nil, err

@@ -121,8 +121,8 @@ func (h *pageHandlers) metrics(q *middleware.Request) (any, error) {
 	return h.Monitor.Figures(span, names), nil
 }
 
-// chartAnnotations returns chart annotations: the releases and leader changes in a time range, by default the
-// last 24 hours.
+// chartAnnotations returns the releases and leader changes in a time range, by default the last 24
+// hours.
 func (h *pageHandlers) chartAnnotations(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	from, to := f.Moment("from"), f.Moment("to")

@@ -121,7 +121,8 @@ func writeValue(q *middleware.Request, v any) {
 	}
 }
 
-// writeCommonError writes err if it has the same form in every dialect, and reports whether it did.
+// writeCommonError writes err if it is a PageError or a BareError, which most dialects write alike,
+// and reports whether it did.
 func writeCommonError(q *middleware.Request, err error) bool {
 	if page, ok := as[*middleware.PageError](err); ok {
 		writeErrorPage(q, page.Status, page.Msg)

@@ -39,7 +39,9 @@ type hostEntry struct {
 	lookupDone <-chan struct{} // nil if idle; closed when the lookup ends or after hostWaitTimeout
 }
 
-// Addresses implements resolve.Hosts.
+// Addresses implements resolve.Hosts. It starts a background lookup if the entry is missing or due
+// for a refresh, and returns a resolve.PendingError if the query must wait for it. A new name gets
+// no addresses while the cache is full.
 func (c *hostCache) Addresses(name string) ([]netip.Addr, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -23,6 +23,7 @@ func newLimiter(perSecond int) *rateLimiter {
 	return &rateLimiter{perSecond: int64(perSecond), seed: maphash.MakeSeed()}
 }
 
+// allow counts one response to the client's network, and reports whether it is within the limit.
 func (l *rateLimiter) allow(client netip.Addr, now time.Time) bool {
 	if l.perSecond == 0 {
 		return true

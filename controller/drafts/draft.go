@@ -80,7 +80,7 @@ func (h *handlers) listPolicies(q *middleware.Request) (any, error) {
 	return slices.DeleteFunc(h.Gate.Policies(), func(p *review.Policy) bool { return !who.Knows(config.Namespace(p.Namespace)) }), nil
 }
 
-func (h *handlers) requireApproval(q *middleware.Request) (any, error) {
+func (h *handlers) setPolicy(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	f.FullText("namespaceId")
 	f.Keep(q.Viewer().MustOwn(form.Tenant(q)))

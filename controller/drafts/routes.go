@@ -42,7 +42,7 @@ func Routes(d Deps, routeTables [][]middleware.Route) []middleware.Route {
 		{Method: get, Path: base + "/rebase", Access: read.Open(), Do: a.rebase},
 		{Method: post, Path: base + "/resubmit", Access: write, MaxBody: maxResubmitBody, Do: a.resubmit},
 		{Method: get, Path: base + "/policy/list", Access: read.Open(), Do: a.listPolicies},
-		{Method: http.MethodPut, Path: base + "/policy", Access: owner, Do: a.requireApproval},
+		{Method: http.MethodPut, Path: base + "/policy", Access: owner, Do: a.setPolicy},
 		{Method: http.MethodDelete, Path: base + "/policy", Access: owner, Do: a.removePolicy},
 	})
 	rows = middleware.DeclareSafe(safeParams, rows)

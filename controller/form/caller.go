@@ -30,7 +30,8 @@ func Agent(q *middleware.Request) string {
 }
 
 // Author returns the author to record for a write. userParam is the name of a parameter that may
-// override the author. If authentication is enforced, only an administrator may use it.
+// override the author. If authentication is enforced, only an administrator may use it. Without an
+// override, the author is the logged-in user, or else the "username" parameter.
 func Author(q *middleware.Request, userParam string) config.Author {
 	a := config.Author{User: q.Viewer().Author(q.Params.Get(userParam)), IP: ClientIP(q)}
 	if strings.TrimSpace(a.User) == "" {
@@ -69,7 +70,8 @@ func PermitRequested(q *middleware.Request, action auth.Action) config.Permit {
 }
 
 // Secrets returns the viewer that masks secrets for the caller. Secrets that it shows are recorded
-// in the audit log. If m is nil, nothing is masked.
+// in the audit log. Nothing is masked if m is nil, or if the route is Unmasked and the request did
+// not arrive on the console port.
 func Secrets(q *middleware.Request, m *mask.Masker) mask.Viewer {
 	if q.Route.Unmasked && !q.OnConsolePort() {
 		m = nil

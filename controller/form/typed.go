@@ -278,7 +278,7 @@ func Number(s string) int {
 	return int(n)
 }
 
-// Millis returns a time in Unix milliseconds, or 0 if the parameter is missing.
+// Millis returns a time in Unix milliseconds, or 0 if the parameter is missing or blank.
 func (f *Values) Millis(name string) int64 {
 	if f.Optional(name, "") == "" {
 		return 0
@@ -286,7 +286,7 @@ func (f *Values) Millis(name string) int64 {
 	return f.Long(name)
 }
 
-// Moment is like Millis, but returns a time.Time, which is zero if the parameter is missing.
+// Moment is like Millis, but returns a time.Time, which is zero unless the parameter is positive.
 func (f *Values) Moment(name string) time.Time {
 	if n := f.Millis(name); n > 0 {
 		return time.UnixMilli(n)

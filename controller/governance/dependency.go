@@ -29,7 +29,7 @@ func truncateRows[T any](all []T) peers.Rows[T] {
 	return peers.Rows[T]{Total: len(all), Rows: all[:min(len(all), peers.MaxRows)]}
 }
 
-func (h *handlers) dependencies(q *middleware.Request) (any, error) {
+func (h *handlers) getDependencies(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	p := usage.OfService(parseServiceKey(&f))
 	r, err := h.usageReport(q, &f)
@@ -50,7 +50,7 @@ func (h *handlers) dependencies(q *middleware.Request) (any, error) {
 	}, nil
 }
 
-func (h *handlers) findings(q *middleware.Request) (any, error) {
+func (h *handlers) getFindings(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r, err := h.usageReport(q, &f)
 	if err != nil {

@@ -21,9 +21,9 @@ type recordHandlers struct {
 	namespaces *namespace.Service
 }
 
-// RecordRoutes returns the generic routes for per-service records of any kind. They require
-// permission on the service. Only kinds that validate their values can be written through these
-// routes.
+// RecordRoutes returns the generic routes for per-service records of any kind that is not secret.
+// They require permission on the service. Only kinds that validate their values can be written
+// through these routes.
 func RecordRoutes(registry *doctable.Registry, namespaces *namespace.Service) []middleware.Route {
 	const base = "/v3/admin/governance/record"
 	a := &recordHandlers{registry, namespaces}
@@ -36,6 +36,9 @@ func RecordRoutes(registry *doctable.Registry, namespaces *namespace.Service) []
 	}))
 }
 
+// parseTableAndKey returns the table for the "kind" parameter, and the service's key in it. If
+// these routes do not expose that kind for the access, it records an error in f and returns a nil
+// table.
 func (h *recordHandlers) parseTableAndKey(f *form.Form, writing bool) (doctable.Any, doctable.Key) {
 	kind, k := f.Required("kind"), parseServiceKey(f).Record()
 	var known []string
@@ -85,6 +88,7 @@ func (h *recordHandlers) remove(q *middleware.Request) (any, error) {
 	return h.write(q, &f, nil)
 }
 
+// write stores value as the requested record, or deletes the record if value is nil.
 func (h *recordHandlers) write(q *middleware.Request, f *form.Form, value []byte) (any, error) {
 	t, k := h.parseTableAndKey(f, true)
 	ref := doctable.Ref{Key: k, Revision: f.IntegerOrNil("revision"), Author: q.User}

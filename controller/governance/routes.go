@@ -70,14 +70,14 @@ func Routes(d Deps) []middleware.Route {
 			{Method: get, Path: base + "/card/history", Access: read.Open(), Do: a.cardHistory},
 			{Method: get, Path: base + "/card/list", Access: each.Open(), Do: a.listCards},
 			{Method: get, Path: base + "/card/export", Access: each.Open(), Do: a.exportCards},
-			{Method: get, Path: base + "/dependency", Access: read.Open(), Do: a.dependencies},
+			{Method: get, Path: base + "/dependency", Access: read.Open(), Do: a.getDependencies},
 		}),
 		dialect.V3Rows(middleware.Core, []middleware.Route{ // available with either module
-			{Method: get, Path: base + "/findings", Access: each.Open(), Do: a.findings},
+			{Method: get, Path: base + "/findings", Access: each.Open(), Do: a.getFindings},
 			{Method: get, Path: base + "/dependency/export", Access: each.Open(), Do: a.exportDependencies},
 		}),
 		dialect.ExtRows(middleware.Naming, []middleware.Route{
-			{Method: get, Path: "/topology", Access: each.Open(), Do: a.topology},
+			{Method: get, Path: "/topology", Access: each.Open(), Do: a.getTopology},
 			{Method: get, Path: "/callers", Access: read.Open(), Do: a.listCallers},
 			{Method: get, Path: "/callers/denied", Access: each.Open(), Do: a.countDenied},
 		}),

@@ -21,7 +21,7 @@ import (
 const (
 	maxGraphNodes = 150  // nodes in a response; a larger graph is unreadable
 	maxEdges      = 1000 // edges in a response; those with the most subscribers are kept
-	maxDepth      = 5    // hops from the focus node
+	maxFocusDepth = 5    // hops from the focus node
 	maxFocusBytes = 1024 // length of the focus node's ID
 )
 
@@ -111,15 +111,17 @@ func (h *handlers) localSubscriptions(f *topologyFilter, who auth.Viewer) (out p
 	return out
 }
 
-func (h *handlers) topology(q *middleware.Request) (any, error) {
+// getTopology returns the dependency graph of a namespace, or the part around the focus node. If an
+// ungrouped graph without a focus would be too large, services without edges are only counted.
+func (h *handlers) getTopology(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	filter := topologyFilter{Namespace: parseNamespace(&f)}
 	groupBy, focus, depth := f.Optional("groupBy", byApplication), f.Text("focus"), f.Integer("depth", 1)
 	if groupBy != byApplication && groupBy != byClient && groupBy != byGroup {
 		f.Fail(service.BadParam, "groupBy must be application, client or group")
 	}
-	if len(focus) > maxFocusBytes || depth < 1 || depth > maxDepth {
-		f.Fail(service.BadParam, "focus must be the ID of a graph node, and depth must be between 1 and %d", maxDepth)
+	if len(focus) > maxFocusBytes || depth < 1 || depth > maxFocusDepth {
+		f.Fail(service.BadParam, "focus must be the ID of a graph node, and depth must be between 1 and %d", maxFocusDepth)
 	}
 	if f.Err != nil {
 		return nil, f.Err

@@ -23,7 +23,8 @@ const (
 	maxIPLen          = 128
 )
 
-// Illegal returns the validation error for a parameter. Every dialect writes it the same way.
+// Illegal returns the validation error for a parameter: a 400 error whose message is sent without
+// an envelope, except to the Pharos console.
 func Illegal(name, reason string) error {
 	return &middleware.BareError{Status: http.StatusBadRequest, Msg: "Param '" + name + "' is illegal, " + reason}
 }

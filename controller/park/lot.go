@@ -20,7 +20,7 @@ import (
 // Errors returned by Reserve. The caller must then respond to the request itself.
 var (
 	// ErrUnable is returned for a connection that cannot be hijacked for parking, such as TLS,
-	// HTTP/1.0 and HTTP/2.
+	// HTTP/1.0 and HTTP/2, or whose server has no [Lot.Listener].
 	ErrUnable = errors.New("the connection cannot be parked")
 	// ErrFull is returned when Options.Max connections are parked.
 	ErrFull = errors.New("too many parked connections")
@@ -51,7 +51,7 @@ type Lot struct {
 
 	mu             sync.Mutex // guards the following fields
 	listeners      map[*http.Server]*listener
-	cond           *sync.Cond // signaled when ready grows and when the Lot closes
+	cond           *sync.Cond // signaled when readySpots grows or parkedCount falls, and on Close
 	first          *Spot      // head of the linked list of all spots, parked or idle
 	parkedCount    int        // number of parked spots
 	readySpots     []*Spot    // spots whose response can be written

@@ -40,7 +40,7 @@ type Spot struct {
 	pollState // guarded by poller.mu
 
 	expired    bool // the timer's callback has run; false while it is still pending
-	closeAfter bool // the client asked to close, or the Lot is closing
+	closeAfter bool // the client asked to close, or Release or Close was called
 
 	next, prev *Spot // guarded by lot.mu
 }
@@ -204,9 +204,10 @@ func (s *Spot) writeResponse(b []byte) []byte {
 	return b
 }
 
-// afterResponse closes the connection or keeps it for the next request. If the poller can watch it,
-// the connection idles in the Lot, where it needs no goroutine and the http.Server's header timeout
-// does not run.
+// afterResponse calls the guest's Gone method, and then closes the connection or keeps it for the
+// next request. If the poller can watch it, the connection idles in the Lot, where it needs no
+// goroutine and the http.Server's header timeout does not run. Otherwise it returns to the
+// http.Server.
 func (s *Spot) afterResponse() {
 	s.guest.Gone()
 	s.guest = nil

@@ -146,10 +146,11 @@ func newServiceWithInstances(v *naming.View) serviceWithInstances {
 	return out
 }
 
-// search returns up to limit services that match the request and that the caller may read, and the
-// total number of matches. It checks permission for each service, because the route is authorized
-// by groupName, which a search ignores. nonEmptyParam names the flag that excludes empty services.
-func (h *serviceHandlers) search(q *middleware.Request, f *form.Form, nonEmptyParam string, limit int) (first []naming.Key, total int) {
+// findServices returns up to limit services that match the request and that the caller may read,
+// and the total number of matches. Unless the caller may read the whole namespace and sets no
+// pattern, it checks permission for each service, because the route is authorized by groupName,
+// which a search ignores. nonEmptyParam names the flag that excludes empty services.
+func (h *serviceHandlers) findServices(q *middleware.Request, f *form.Form, nonEmptyParam string, limit int) (first []naming.Key, total int) {
 	namespace, only := f.Namespace(), f.Flag(nonEmptyParam, false)
 	group, name := f.Pattern("groupNameParam"), f.Pattern("serviceNameParam")
 	if f.Err != nil {
@@ -194,7 +195,7 @@ func (h *serviceHandlers) catalogServices(q *middleware.Request) (any, error) {
 	full := f.Flag("withInstances", false)
 	pageNo, size := f.PrimitiveInt("pageNo"), f.PrimitiveInt("pageSize")
 	_, end := dialect.Window(math.MaxInt32, pageNo, size)
-	all, total := h.search(q, &f, "hasIpCount", max(end, size))
+	all, total := h.findServices(q, &f, "hasIpCount", max(end, size))
 	if f.Err != nil {
 		return nil, f.Err
 	}

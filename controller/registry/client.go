@@ -130,9 +130,9 @@ func addressOf(s naming.Subscriber) string {
 	return naming.Address(s.IP, s.Port)
 }
 
-// publishersOf lists the clients that registered an instance of a service at an address. As in
+// listPublishers lists the clients that registered an instance of a service at an address. As in
 // Nacos, both ip and port must match.
-func (h *clientHandlers) publishersOf(q *middleware.Request) (any, error) {
+func (h *clientHandlers) listPublishers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	port := f.Integer("port", -1)
 	k, ip := f.BoundServiceKey(), f.Optional("ip", "")
@@ -152,7 +152,7 @@ func (h *clientHandlers) publishersOf(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-func (h *clientHandlers) subscribersOf(q *middleware.Request) (any, error) {
+func (h *clientHandlers) listSubscribers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted, k := addressFilter(&f), f.BoundServiceKey()
 	if f.Err != nil {

@@ -80,7 +80,7 @@ func addressFilter(f *form.Form) func(ip string, port uint16) bool {
 	}
 }
 
-func (h *clientHandlers) publishersV3(q *middleware.Request) (any, error) {
+func (h *clientHandlers) listPublishersV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted, out := addressFilter(&f), []clientPublisher{}
 	for _, p := range h.Naming.Publishers(f.ServiceKeyV2()) {
@@ -91,7 +91,7 @@ func (h *clientHandlers) publishersV3(q *middleware.Request) (any, error) {
 	return out, f.Err
 }
 
-func (h *clientHandlers) subscribersV3(q *middleware.Request) (any, error) {
+func (h *clientHandlers) listSubscribersV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted, out := addressFilter(&f), []clientSubscriber{}
 	for _, s := range h.Naming.Subscribers(f.ServiceKeyV2()) {

@@ -18,8 +18,8 @@ func PluginRoutes(d Deps) []middleware.Route {
 	access.Each = true
 	p, closed := &pluginHandlers{d}, v1Precheck(d.Naming)
 	return middleware.DeclareSafe(safeParams, d.withDefaults(dialect.V1, []middleware.Route{
-		{Method: http.MethodGet, Path: "/v1/ns/api/allDomNames", Access: access, Gate: closed, Do: p.names},
-		{Method: http.MethodGet, Path: "/v1/ns/api/srvIPXT", Access: access, Gate: closed, Lookup: pluginLookup, Do: p.hosts},
+		{Method: http.MethodGet, Path: "/v1/ns/api/allDomNames", Access: access, Gate: closed, Do: p.listNames},
+		{Method: http.MethodGet, Path: "/v1/ns/api/srvIPXT", Access: access, Gate: closed, Lookup: pluginLookup, Do: p.listHosts},
 	}))
 }
 
@@ -35,7 +35,7 @@ func isFromPlugin(q *middleware.Request) bool {
 	return strings.HasPrefix(q.Header("Client-Version"), "Nacos-DNS") || strings.HasPrefix(form.Agent(q), "Nacos-DNS")
 }
 
-func (p *pluginHandlers) names(q *middleware.Request) (any, error) {
+func (p *pluginHandlers) listNames(q *middleware.Request) (any, error) {
 	doms, count := map[string][]string{}, 0
 	for _, k := range p.Naming.Names("") {
 		if k.Group == naming.DefaultGroup && q.Sees(k.Resource()) && !p.isHidden(q, k) {
@@ -76,7 +76,7 @@ func pluginLookup(q *middleware.Request) (naming.Key, bool) {
 	return k, ok && q.Sees(k.Resource())
 }
 
-func (p *pluginHandlers) hosts(q *middleware.Request) (any, error) {
+func (p *pluginHandlers) listHosts(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := pluginKey(&f)
 	clusters, healthyOnly := f.Optional("clusters", ""), f.IsTrue("healthyOnly", false)

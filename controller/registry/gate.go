@@ -30,7 +30,7 @@ func v1Precheck(n *naming.Service) middleware.Middleware {
 
 // Closed returns the block check for requests under /v1/ns. The check reports whether the
 // limitedUrlMap switch or the server status blocks a request, and if so, returns the response to
-// send.
+// send. The server status does not block a request whose user agent is a Nacos server.
 func Closed(n *naming.Service) func(*middleware.Request) (response middleware.Raw, blocked bool) {
 	return func(q *middleware.Request) (middleware.Raw, bool) {
 		r, sw := q.HTTP(), n.Switches()

@@ -123,9 +123,9 @@ func (h *beatHandlers) validate(q *middleware.Request, info *naming.BeatInfo) er
 	return nil
 }
 
-// tag returns the Distro tag of a heartbeat: the address in its instance details, or else the
+// distroTag returns the Distro tag of a heartbeat: the address in its instance details, or else the
 // address in its parameters.
-func (h *beatHandlers) tag(q *middleware.Request) string {
+func (h *beatHandlers) distroTag(q *middleware.Request) string {
 	if info, err := parseBeat(q); err == nil && info != nil && info.IP != "" {
 		return naming.Address(info.IP, uint16(info.Port)) //nolint:gosec // parseBeat checks the range
 	}

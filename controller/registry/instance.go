@@ -162,6 +162,8 @@ func (h *instanceHandlers) batchMetadata(q *middleware.Request) (any, error) {
 	return h.applyBatch(q, &f, &b)
 }
 
+// applyBatch sets b's metadata on the requested instances, or removes it for a DELETE request. It
+// responds with the instances that were updated.
 func (h *instanceHandlers) applyBatch(q *middleware.Request, f *form.Form, b *naming.Batch) (any, error) {
 	b.By, b.Remove = q.User, q.HTTP().Method == http.MethodDelete
 	refs, err := parseInstanceRefs(f.Optional("instances", ""))

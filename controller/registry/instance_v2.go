@@ -13,14 +13,14 @@ import (
 // okV2 returns the response to a v2 write.
 func okV2(err error) (any, error) { return "ok", err }
 
-func (h *instanceHandlers) registrationV2(q *middleware.Request) (*naming.Registration, error) {
+func (h *instanceHandlers) parseRegistrationV2(q *middleware.Request) (*naming.Registration, error) {
 	f := form.Of(q)
 	r := parseRegistrationV2(q, &f, h.Naming.Switches().DefaultEphemeral)
 	return &r, f.Err
 }
 
 func (h *instanceHandlers) registerV2(q *middleware.Request) (any, error) {
-	r, err := h.registrationV2(q)
+	r, err := h.parseRegistrationV2(q)
 	if err != nil {
 		return nil, err
 	}
@@ -28,7 +28,7 @@ func (h *instanceHandlers) registerV2(q *middleware.Request) (any, error) {
 }
 
 func (h *instanceHandlers) deregisterV2(q *middleware.Request) (any, error) {
-	r, err := h.registrationV2(q)
+	r, err := h.parseRegistrationV2(q)
 	if err != nil {
 		return nil, err
 	}
@@ -36,7 +36,7 @@ func (h *instanceHandlers) deregisterV2(q *middleware.Request) (any, error) {
 }
 
 func (h *instanceHandlers) updateV2(q *middleware.Request) (any, error) {
-	r, err := h.registrationV2(q)
+	r, err := h.parseRegistrationV2(q)
 	if err != nil {
 		return nil, err
 	}
@@ -44,8 +44,8 @@ func (h *instanceHandlers) updateV2(q *middleware.Request) (any, error) {
 	return okV2(h.Naming.Update(q.Context(), r, specifiedFields(q, &f, "enabled")))
 }
 
-// patchV2 updates an instance. As in Nacos, every field is required and the response has no
-// envelope.
+// patchV2 updates an instance. As in Nacos, metadata, weight and enabled are all required, and the
+// response has no envelope.
 func (h *instanceHandlers) patchV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	p := naming.Patch{By: q.User, IP: f.Declared("ip", "String")}

@@ -51,8 +51,8 @@ func parseClusterFilter(f *form.Form) string {
 	return naming.DefaultCluster
 }
 
-// discover lists the instances that a consumer may call.
-func (h *instanceHandlers) discover(q *middleware.Request) (any, error) {
+// listForConsumer lists the instances that a consumer may call.
+func (h *instanceHandlers) listForConsumer(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	l := naming.List{Key: f.ServiceKeyV2(), Clusters: parseClusterFilter(&f)}
 	if f.Err != nil {
@@ -106,7 +106,7 @@ func (h *instanceHandlers) listV3(q *middleware.Request) (any, error) {
 }
 
 func (h *instanceHandlers) instanceV3(q *middleware.Request) (any, error) {
-	r, err := h.registrationV2(q)
+	r, err := h.parseRegistrationV2(q)
 	if err != nil {
 		return nil, err
 	}

@@ -18,7 +18,7 @@ import (
 // operatorHandlers serves the status, metrics and switches of service discovery.
 type operatorHandlers struct{ Deps }
 
-func (h *operatorHandlers) pushState(q *middleware.Request) (any, error) {
+func (h *operatorHandlers) getPushStats(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	detail, reset := f.Flag("detail", false), f.Flag("reset", false)
 	if f.Err != nil {
@@ -35,7 +35,7 @@ func (h *operatorHandlers) pushState(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-func (h *operatorHandlers) switches(*middleware.Request) (any, error) {
+func (h *operatorHandlers) getSwitches(*middleware.Request) (any, error) {
 	return h.Naming.Switches(), nil
 }
 
@@ -108,9 +108,9 @@ func (h *operatorHandlers) metricsV3(q *middleware.Request) (any, error) {
 	return m, f.Err
 }
 
-// servers lists the nodes in the format that Nacos used before 2.2. nacos-operator calls it without
-// authentication.
-func (h *operatorHandlers) servers(q *middleware.Request) (any, error) {
+// listServers lists the nodes in the format that Nacos used before 2.2. nacos-operator calls it
+// without authentication.
+func (h *operatorHandlers) listServers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	healthy := f.Flag("healthy", false)
 	all := slices.DeleteFunc(h.Ops.Members(""), func(m ops.Member) bool { return healthy && m.State != ops.Up })
@@ -122,8 +122,8 @@ func (h *operatorHandlers) servers(q *middleware.Request) (any, error) {
 	return map[string]any{"servers": all}, f.Err
 }
 
-// ownerOf returns the node that owns a client's address.
-func (h *operatorHandlers) ownerOf(q *middleware.Request) (any, error) {
+// getOwner returns the node that owns a client's address.
+func (h *operatorHandlers) getOwner(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ip, port := f.Declared("ip", "String"), f.Declared("port", "String")
 	if f.Err != nil {
@@ -178,10 +178,12 @@ type switchLine struct {
 	Value any    `json:"value"`
 }
 
-func (h *operatorHandlers) switchList(*middleware.Request) (any, error) { return h.switchLines(), nil }
+func (h *operatorHandlers) listSwitches(*middleware.Request) (any, error) {
+	return h.switchLines(), nil
+}
 
-// switchesV3 returns the naming switches, five of which have different names in v3.
-func (h *operatorHandlers) switchesV3(*middleware.Request) (any, error) {
+// getSwitchesV3 returns the naming switches, five of which have different names in v3.
+func (h *operatorHandlers) getSwitchesV3(*middleware.Request) (any, error) {
 	renamed := map[string]string{
 		"pushGoVersion": "pushVersionOfGo", "pushJavaVersion": "pushVersionOfJava", "pushPythonVersion": "pushVersionOfPython",
 		"pushCVersion": "pushVersionOfC", "pushCSharpVersion": "pushVersionOfCsharp",

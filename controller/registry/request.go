@@ -62,8 +62,9 @@ func parseSpecV2(q *middleware.Request, f *form.Form) naming.Spec {
 	return s
 }
 
-// tagV1 returns the Distro tag of a v1 write. See distroTag.
-func (h *instanceHandlers) tagV1(q *middleware.Request) string {
+// distroTagV1 returns the Distro tag of a v1 write: the instance's address, or "" if the instance
+// is persistent.
+func (h *instanceHandlers) distroTagV1(q *middleware.Request) string {
 	f := form.Of(q)
 	if !f.Bool("ephemeral", h.Naming.Switches().DefaultEphemeral) {
 		return ""
@@ -71,8 +72,8 @@ func (h *instanceHandlers) tagV1(q *middleware.Request) string {
 	return distroTag(&f)
 }
 
-// tagV2 returns the Distro tag of a v2 or v3 write. See distroTag.
-func (h *instanceHandlers) tagV2(q *middleware.Request) string {
+// distroTagV2 is like distroTagV1 for a v2 or v3 write.
+func (h *instanceHandlers) distroTagV2(q *middleware.Request) string {
 	f := form.Of(q)
 	if !f.Flag("ephemeral", h.Naming.Switches().DefaultEphemeral) {
 		return ""

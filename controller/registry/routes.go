@@ -79,11 +79,11 @@ func Routes(d Deps) []middleware.Route {
 
 // withDefaults assigns the routes to the naming module, and sets the dialect and parameter
 // validation of those that have none.
-func (d Deps) withDefaults(write middleware.Dialect, rows []middleware.Route) []middleware.Route {
+func (d Deps) withDefaults(defaultDialect middleware.Dialect, rows []middleware.Route) []middleware.Route {
 	for i := range rows {
 		rows[i].Module = middleware.Naming
 		if rows[i].Dialect == nil {
-			rows[i].Dialect = write
+			rows[i].Dialect = defaultDialect
 		}
 		if rows[i].Validate == nil {
 			rows[i].Validate = d.validateWith(false, (*validator).checkStandard)
@@ -101,12 +101,12 @@ func v1Routes(d Deps) []middleware.Route {
 	inList, batch := d.validateWith(true, (*validator).checkList), d.validateWith(true, (*validator).checkBatch)
 	operator := middleware.Below("/v1/ns/operator", "/v1/ns/ops")
 	rows := []middleware.Route{
-		{Method: post, Path: "/v1/ns/instance", Access: clientWrite, Tag: in.tagV1, Do: in.register},
-		{Method: del, Path: "/v1/ns/instance", Access: clientWrite, Tag: in.tagV1, Do: in.deregister},
+		{Method: post, Path: "/v1/ns/instance", Access: clientWrite, Tag: in.distroTagV1, Do: in.register},
+		{Method: del, Path: "/v1/ns/instance", Access: clientWrite, Tag: in.distroTagV1, Do: in.deregister},
 		{Method: put, Path: "/v1/ns/instance", Access: clientWrite, Do: in.update},
 		{Method: patch, Path: "/v1/ns/instance", Access: clientWrite, Do: in.patch},
 		{Method: get, Path: "/v1/ns/instance", Access: clientRead, Lookup: newLookup((*form.Form).ServiceKey), Do: in.instance},
-		{Method: put, Path: "/v1/ns/instance/beat", Access: clientWrite, Validate: skipValidation, Tag: beat.tag, Copy: beat.canServeLocally, Do: beat.beat},
+		{Method: put, Path: "/v1/ns/instance/beat", Access: clientWrite, Validate: skipValidation, Tag: beat.distroTag, Copy: beat.canServeLocally, Do: beat.beat},
 		{Method: get, Path: "/v1/ns/instance/list", Access: clientRead, Validate: inList, Lookup: newLookup((*form.Form).ServiceKey), Do: in.list},
 		{Method: get, Path: "/v1/ns/instance/statuses", Access: readEach, Do: in.statuses},
 		{Method: put, Path: "/v1/ns/instance/metadata/batch", Access: withoutDiscovery(clientWrite), Validate: batch, Do: in.batchMetadata},
@@ -117,8 +117,8 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: put, Path: "/v1/ns/service", Access: withoutDiscovery(clientWrite), Do: svc.update},
 		{Method: get, Path: "/v1/ns/service", Access: withoutDiscovery(clientRead), Lookup: newLookup((*form.Form).DeclaredServiceKey), Do: svc.service},
 		{Method: get, Path: "/v1/ns/service/list", Access: clientList, Do: svc.list},
-		{Method: get, Path: "/v1/ns/service/names", Access: clientList, Do: svc.names},
-		{Method: get, Path: "/v1/ns/service/subscribers", Access: read, Do: svc.subscribers},
+		{Method: get, Path: "/v1/ns/service/names", Access: clientList, Do: svc.searchNames},
+		{Method: get, Path: "/v1/ns/service/subscribers", Access: read, Do: svc.listSubscribers},
 		{Method: get, Path: "/v1/ns/service/selector/types", Access: publicAccess, Do: selectorTypes},
 
 		{Method: get, Path: "/v1/ns/catalog/service", Access: read, Do: svc.catalogService},
@@ -130,12 +130,12 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/v1/ns/health/server", Access: publicAccess, Do: op.healthServer},
 		{Method: get, Path: "/v1/ns/health/checkers", Access: publicAccess, Do: healthCheckers},
 
-		{Method: get, Paths: operator("/push/state"), Access: adminRead, Do: op.pushState},
-		{Method: get, Paths: operator("/switches"), Access: publicAccess, Do: op.switches},
+		{Method: get, Paths: operator("/push/state"), Access: adminRead, Do: op.getPushStats},
+		{Method: get, Paths: operator("/switches"), Access: publicAccess, Do: op.getSwitches},
 		{Method: put, Paths: operator("/switches"), Access: switchWrite, Do: op.setSwitch},
 		{Method: get, Paths: operator("/metrics"), Access: publicAccess, Do: op.metrics},
-		{Method: get, Paths: operator("/distro/client"), Access: publicAccess, Do: op.ownerOf},
-		{Method: get, Paths: operator("/servers"), Access: publicAccess, Do: op.servers},
+		{Method: get, Paths: operator("/distro/client"), Access: publicAccess, Do: op.getOwner},
+		{Method: get, Paths: operator("/servers"), Access: publicAccess, Do: op.listServers},
 		{Method: put, Paths: operator("/log"), Access: adminWrite, Do: op.setLogLevel},
 	}
 	closed, standard := v1Precheck(d.Naming), d.validateWith(true, (*validator).checkStandard)
@@ -159,13 +159,13 @@ func v2Routes(d Deps) []middleware.Route {
 	bareRead, bareWrite, bareList, bareEach, bareHealth := withBareName(clientRead), withBareName(clientWrite), withBareName(clientList), withBareName(readEach), withBareName(write)
 	operator := middleware.Below("/v2/ns/operator", "/v2/ns/ops")
 	rows := []middleware.Route{
-		{Method: post, Path: "/v2/ns/instance", Access: bareWrite, Tag: in.tagV2, Do: in.registerV2},
-		{Method: del, Path: "/v2/ns/instance", Access: bareWrite, Tag: in.tagV2, Do: in.deregisterV2},
+		{Method: post, Path: "/v2/ns/instance", Access: bareWrite, Tag: in.distroTagV2, Do: in.registerV2},
+		{Method: del, Path: "/v2/ns/instance", Access: bareWrite, Tag: in.distroTagV2, Do: in.deregisterV2},
 		{Method: put, Path: "/v2/ns/instance", Access: bareWrite, Do: in.updateV2},
 		{Method: patch, Path: "/v2/ns/instance", Access: clientWrite, Do: in.patchV2},
 		{Method: get, Path: "/v2/ns/instance", Access: bareRead, Lookup: newLookup((*form.Form).BoundServiceKey), Do: in.instanceV2},
 		{Method: get, Path: "/v2/ns/instance/list", Access: bareRead, Validate: inList, Lookup: newLookup((*form.Form).BoundServiceKey), Do: in.listV2},
-		{Method: put, Path: "/v2/ns/instance/beat", Access: clientWrite, Validate: skipValidation, Tag: beat.tag, Copy: beat.canServeLocally, Do: beat.beat},
+		{Method: put, Path: "/v2/ns/instance/beat", Access: clientWrite, Validate: skipValidation, Tag: beat.distroTag, Copy: beat.canServeLocally, Do: beat.beat},
 		{Method: middleware.Any, Path: "/v2/ns/instance/statuses/:key", Access: bareEach, Do: in.statusesV2},
 		{Method: put, Path: "/v2/ns/instance/metadata/batch", Access: withoutDiscovery(bareWrite), Validate: batch, Do: in.batchMetadataV2},
 		{Method: del, Path: "/v2/ns/instance/metadata/batch", Access: withoutDiscovery(bareWrite), Validate: batch, Do: in.batchMetadataV2},
@@ -181,12 +181,12 @@ func v2Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/v2/ns/client", Access: adminRead, Do: cl.client},
 		{Method: get, Path: "/v2/ns/client/publish/list", Access: adminRead, Do: cl.listPublications},
 		{Method: get, Path: "/v2/ns/client/subscribe/list", Access: adminRead, Do: cl.listSubscriptions},
-		{Method: get, Path: "/v2/ns/client/service/publisher/list", Access: adminRead, Do: cl.publishersOf},
-		{Method: get, Path: "/v2/ns/client/service/subscriber/list", Access: adminRead, Do: cl.subscribersOf},
+		{Method: get, Path: "/v2/ns/client/service/publisher/list", Access: adminRead, Do: cl.listPublishers},
+		{Method: get, Path: "/v2/ns/client/service/subscriber/list", Access: adminRead, Do: cl.listSubscribers},
 
 		{Method: put, Paths: []string{"/v2/ns/health", "/v2/ns/health/instance"}, Access: bareHealth, Do: in.forceHealthV2},
 
-		{Method: get, Paths: operator("/switches"), Access: publicAccess, Do: op.switches},
+		{Method: get, Paths: operator("/switches"), Access: publicAccess, Do: op.getSwitches},
 		{Method: put, Paths: operator("/switches"), Access: switchWrite, Do: op.setSwitchV2},
 		{Method: get, Paths: operator("/metrics"), Access: publicAccess, Do: op.metricsV2},
 	}
@@ -205,13 +205,13 @@ func v3Routes(d Deps) []middleware.Route {
 		{Method: del, Path: service, Access: bareWrite, Do: svc.removeV2},
 		{Method: get, Path: service, Access: bareRead, Do: svc.serviceV3(func(k naming.Key) (*naming.View, error) { return requireServiceV3(d.Naming, k) })},
 		{Method: get, Path: service + "/list", Access: listAccess, Do: svc.listV3(func(v *naming.View) any { return newServiceWithInstances(v) })},
-		{Method: get, Path: service + "/subscribers", Access: bareRead, Do: svc.subscribersV3},
+		{Method: get, Path: service + "/subscribers", Access: bareRead, Do: svc.listSubscribersV3},
 		{Method: get, Path: service + "/selector/types", Access: publicAccess, Do: selectorTypesV3},
 		{Method: put, Path: service + "/cluster", Access: bareWrite, Do: svc.updateClusterV3},
 
 		{Method: get, Path: instance + "/list", Access: bareRead, Validate: d.validateWith(false, (*validator).checkList), Do: in.listV3},
 		{Method: put, Path: instance, Access: bareWrite, Do: in.updateV3},
-		{Method: del, Path: instance, Access: bareWrite, Tag: in.tagV2, Do: in.deregisterV2},
+		{Method: del, Path: instance, Access: bareWrite, Tag: in.distroTagV2, Do: in.deregisterV2},
 	}))
 }
 
@@ -220,9 +220,9 @@ func clientRoutes(d Deps) []middleware.Route {
 	const instance = "/v3/client/ns/instance"
 	in := &instanceHandlers{d}
 	return d.withDefaults(dialect.V3, dialect.ProgramRows(middleware.Naming, []middleware.Route{
-		{Method: http.MethodPost, Path: instance, Access: withBareName(clientWrite), Tag: in.tagV2, Copy: in.canRenewLocally, Do: in.registerOrRenew},
-		{Method: http.MethodDelete, Path: instance, Access: withBareName(clientWrite), Tag: in.tagV2, Do: in.deregisterV2},
-		{Method: http.MethodGet, Path: instance + "/list", Access: withBareName(clientRead), Validate: d.validateWith(false, (*validator).checkList), Lookup: newLookup((*form.Form).ServiceKeyV2), Do: in.discover},
+		{Method: http.MethodPost, Path: instance, Access: withBareName(clientWrite), Tag: in.distroTagV2, Copy: in.canRenewLocally, Do: in.registerOrRenew},
+		{Method: http.MethodDelete, Path: instance, Access: withBareName(clientWrite), Tag: in.distroTagV2, Do: in.deregisterV2},
+		{Method: http.MethodGet, Path: instance + "/list", Access: withBareName(clientRead), Validate: d.validateWith(false, (*validator).checkList), Lookup: newLookup((*form.Form).ServiceKeyV2), Do: in.listForConsumer},
 	}))
 }
 
@@ -239,12 +239,12 @@ func adminRoutes(d Deps) []middleware.Route {
 		{Method: del, Path: ns + "service", Access: bareWrite, Do: svc.removeV3},
 		{Method: get, Path: ns + "service", Access: bareRead, Do: svc.serviceV3(svc.requireService)},
 		{Method: get, Path: ns + "service/list", Access: listAccess, Do: svc.listV3(newAdminServiceView)},
-		{Method: get, Path: ns + "service/subscribers", Access: bareRead, Do: svc.subscribersV3},
+		{Method: get, Path: ns + "service/subscribers", Access: bareRead, Do: svc.listSubscribersV3},
 		{Method: get, Path: ns + "service/selector/types", Access: publicAccess, Do: selectorTypesV3},
 		{Method: put, Path: ns + "cluster", Access: bareWrite, Do: svc.updateClusterV3},
 
-		{Method: post, Path: ns + "instance", Access: bareWrite, Tag: in.tagV2, Do: in.registerV2},
-		{Method: del, Path: ns + "instance", Access: bareWrite, Tag: in.tagV2, Do: in.deregisterV2},
+		{Method: post, Path: ns + "instance", Access: bareWrite, Tag: in.distroTagV2, Do: in.registerV2},
+		{Method: del, Path: ns + "instance", Access: bareWrite, Tag: in.distroTagV2, Do: in.deregisterV2},
 		{Method: put, Path: ns + "instance", Access: bareWrite, Do: in.updateV2},
 		{Method: get, Path: ns + "instance", Access: bareRead, Do: in.instanceV3},
 		{Method: get, Path: ns + "instance/list", Access: bareRead, Validate: d.validateWith(false, (*validator).checkList), Do: in.listAll},
@@ -259,11 +259,11 @@ func adminRoutes(d Deps) []middleware.Route {
 		{Method: get, Path: ns + "client", Access: adminRead, Do: cl.clientV3},
 		{Method: get, Path: ns + "client/publish/list", Access: adminRead, Do: cl.listPublicationsV3},
 		{Method: get, Path: ns + "client/subscribe/list", Access: adminRead, Do: cl.listSubscriptionsV3},
-		{Method: get, Path: ns + "client/service/publisher/list", Access: adminRead, Do: cl.publishersV3},
-		{Method: get, Path: ns + "client/service/subscriber/list", Access: adminRead, Do: cl.subscribersV3},
-		{Method: get, Path: ns + "client/distro", Access: adminRead, Do: op.ownerOf},
+		{Method: get, Path: ns + "client/service/publisher/list", Access: adminRead, Do: cl.listPublishersV3},
+		{Method: get, Path: ns + "client/service/subscriber/list", Access: adminRead, Do: cl.listSubscribersV3},
+		{Method: get, Path: ns + "client/distro", Access: adminRead, Do: op.getOwner},
 
-		{Method: get, Path: ns + "ops/switches", Access: adminRead, Do: op.switchesV3},
+		{Method: get, Path: ns + "ops/switches", Access: adminRead, Do: op.getSwitchesV3},
 		{Method: put, Path: ns + "ops/switches", Access: switchWrite, Do: op.setSwitchV2},
 		{Method: get, Path: ns + "ops/metrics", Access: adminRead, Do: op.metricsV3},
 		{Method: put, Path: ns + "ops/log", Access: adminWrite, Do: dialect.Saying("ok", op.setLogLevel)},

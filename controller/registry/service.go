@@ -141,7 +141,7 @@ func (h *serviceHandlers) list(q *middleware.Request) (any, error) {
 	}{count, names}, err
 }
 
-func (h *serviceHandlers) names(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) searchNames(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	namespace, re := f.Optional("namespaceId", ""), f.Pattern("expr")
 	if f.Err != nil {
@@ -173,8 +173,8 @@ type subscriberV1 struct {
 	Cluster   string `json:"cluster"`
 }
 
-// subscribers lists the subscribers of services whose names contain the requested names.
-func (h *serviceHandlers) subscribers(q *middleware.Request) (any, error) {
+// listSubscribers lists the subscribers of services whose names contain the requested names.
+func (h *serviceHandlers) listSubscribers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ServiceKey()
 	pageNo, size := f.Int("pageNo", 1), f.Int("pageSize", 1000)

@@ -105,7 +105,7 @@ func (h *serviceHandlers) listV3(detailView func(*naming.View) any) middleware.H
 		pageNo, size := f.Page()
 		full := f.Flag("withInstances", false)
 		_, end := dialect.Window(math.MaxInt32, pageNo, size)
-		all, total := h.search(q, &f, "ignoreEmptyService", end)
+		all, total := h.findServices(q, &f, "ignoreEmptyService", end)
 		if f.Err != nil {
 			return nil, f.Err
 		}
@@ -148,7 +148,7 @@ type subscriberV3 struct {
 	Address   string `json:"address"`
 }
 
-func (h *serviceHandlers) subscribersV3(q *middleware.Request) (any, error) {
+func (h *serviceHandlers) listSubscribersV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ServiceKeyV2()
 	pageNo, size := f.Page()

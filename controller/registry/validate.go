@@ -11,8 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// validateWith returns middleware that validates names and lengths after authorization. Its errors
-// are the same in every dialect.
+// validateWith returns middleware that validates names and lengths with check, unless NoParamCheck
+// is set. It runs after authorization. v1 selects the v1 wording of errors.
 func (d Deps) validateWith(v1 bool, check func(*validator) error) middleware.Middleware {
 	return func(_ *middleware.Route, next middleware.Handler) middleware.Handler {
 		if d.NoParamCheck {

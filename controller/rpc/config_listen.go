@@ -111,7 +111,7 @@ func (s *Configs) handleListen(ctx context.Context, c *Call, r *listenRequest) (
 		k := x.key()
 		switch {
 		case cache.Get(k).MD5(c.Conn.viewer) != string(x.MD5):
-			if !client.shouldDefer(x) {
+			if !client.deferReport(x) {
 				resp.Changed = append(resp.Changed, x.toChangedConfig())
 			}
 			if existed { // a new listener does not count as outdated

@@ -14,10 +14,10 @@ import (
 
 // Timeouts and retry limits for config change notifications. The timing matches Nacos.
 const (
-	notifyTimeout      = 3 * time.Second // how long to wait for the acknowledgment
-	notifyBackoffDelay = 2 * time.Second // each retry waits this much longer
-	maxNotifyAttempts  = 50              // after this many attempts, the connection is closed
-	maxReminders       = 3               // reminders per change, for a client that acknowledges but does not fetch
+	notifyTimeout         = 3 * time.Second // how long to wait for the acknowledgment
+	notifyBackoffDelay    = 2 * time.Second // each retry waits this much longer
+	maxNotifyAttempts     = 50              // after this many attempts, the connection is closed
+	maxAckedNotifications = 3               // notifications per change, including the first, for a client that acknowledges but does not fetch
 )
 
 // configClient holds the config listeners of one connection, and sends their notifications.
@@ -66,15 +66,15 @@ type configListener struct {
 	// gets reminders, as the Go SDK does.
 	deferred atomic.Bool
 
-	user       unique.Handle[string] // the user who sent the last listen request
-	denied     bool                  // user lost read permission, so notifications are suspended
-	removed    bool
-	queued     bool
-	reported   bool   // a listen response has reported a change since the last call to Turn
-	generation uint32 // incremented by each call to Turn, to detect outdated retries
-	attempts   int    // notifications sent for the latest change
-	retryTimer *time.Timer
-	done       func() // tells the round that the queued notification completed; may be nil
+	user           unique.Handle[string] // the user who sent the last listen request
+	denied         bool                  // user lost read permission, so notifications are suspended
+	removed        bool
+	queued         bool
+	reported       bool   // a listen response has reported a change since the last call to Turn
+	turnGeneration uint32 // incremented by each call to Turn, to detect outdated retries
+	attempts       int    // notifications sent for the latest change
+	retryTimer     *time.Timer
+	done           func() // tells the round that the queued notification completed; may be nil
 }
 
 // Changed implements config.Listener.
@@ -98,7 +98,7 @@ func (c *configClient) addListener(x *listenContext, user unique.Handle[string])
 	if w := c.listeners[n]; w != nil {
 		w.clientMD5.Store(&md5)
 		if w.denied || w.user != user {
-			c.authorize(w, user)
+			c.updatePermission(w, user)
 		}
 		return true, true
 	}
@@ -109,7 +109,7 @@ func (c *configClient) addListener(x *listenContext, user unique.Handle[string])
 		return false, false
 	}
 	w := &configListener{owner: c, name: n}
-	c.authorize(w, user)
+	c.updatePermission(w, user)
 	w.seat.Of = w
 	w.clientMD5.Store(&md5)
 	c.listeners[n] = w
@@ -119,9 +119,10 @@ func (c *configClient) addListener(x *listenContext, user unique.Handle[string])
 	return false, true
 }
 
-// authorize checks whether user may read w's config. The caller must hold c.mu. The check is
-// repeated after the request was authorized because Reauthorize may have run in between.
-func (c *configClient) authorize(w *configListener, user unique.Handle[string]) {
+// updatePermission sets w's user, and suspends or resumes w depending on whether that user may read
+// its config. The caller must hold c.mu. The check is repeated after the request was authorized
+// because Reauthorize may have run in between.
+func (c *configClient) updatePermission(w *configListener, user unique.Handle[string]) {
 	w.user, w.denied = user, !c.conn.server.o.Guard.MayFollow(user.Value(), config.Resource(w.name.Value().key()))
 }
 
@@ -132,17 +133,18 @@ func (c *configClient) reauthorize() (resumed []*configListener) {
 	defer c.mu.Unlock()
 	for _, w := range c.listeners {
 		wasDenied := w.denied
-		if c.authorize(w, w.user); wasDenied && !w.denied {
+		if c.updatePermission(w, w.user); wasDenied && !w.denied {
 			resumed = append(resumed, w)
 		}
 	}
 	return resumed
 }
 
-// shouldDefer reports whether a listen response should omit a stale config and leave it to the next
-// notification. SDKs keep fetching and listening while responses report changes, so each config is
-// reported only once between two notifications.
-func (c *configClient) shouldDefer(x *listenContext) bool {
+// deferReport reports whether a listen response should omit a stale config, because a notification
+// for it is already queued and an earlier response has reported the change. It records the decision
+// in the listener. SDKs would otherwise keep fetching and listening for as long as responses report
+// changes.
+func (c *configClient) deferReport(x *listenContext) bool {
 	c.mu.Lock()
 	w := c.listeners[x.name()]
 	alreadyReported := w != nil && w.reported
@@ -201,12 +203,13 @@ func (c *configClient) close() {
 	c.listeners, c.queue = nil, nil
 }
 
-// Turn implements pace.Listener. It resets the retry state.
+// Turn implements pace.Listener. It resets the retry state and queues a notification, unless the
+// listener is removed, suspended or already queued.
 func (l *configListener) Turn(done func()) bool {
 	client := l.owner
 	client.mu.Lock()
 	defer client.mu.Unlock()
-	l.generation++
+	l.turnGeneration++
 	l.attempts, l.reported = 0, false
 	if l.retryTimer != nil {
 		l.retryTimer.Stop()
@@ -246,7 +249,7 @@ func (c *configClient) sendQueued() {
 		c.queue = c.queue[1:]
 		w.queued = false
 		w.attempts++
-		generation, done := w.generation, w.done
+		generation, done := w.turnGeneration, w.done
 		w.done = nil
 		c.mu.Unlock()
 		c.conn.Push("ConfigChangeNotifyRequest", changeNotification(w.name.Value()), notifyTimeout, func(err error) {
@@ -262,8 +265,8 @@ func (c *configClient) sendQueued() {
 // after the last attempt.
 //
 // The Go SDK (2.3.5) acknowledges but drops a notification that arrives during its own listen
-// request, and then stays stale for five minutes. It therefore gets reminders, up to maxReminders,
-// until it reports the current MD5.
+// request, and then stays stale for five minutes. It is therefore notified again until it reports
+// the current MD5, up to maxAckedNotifications times in all. So is a listener with deferred set.
 func (c *configClient) handleNotifyResult(w *configListener, generation uint32, err error) {
 	if err == nil && !strings.HasPrefix(c.conn.Version, "Nacos-Go-Client") && !w.deferred.Load() || errors.Is(err, errClosed) {
 		return
@@ -271,8 +274,8 @@ func (c *configClient) handleNotifyResult(w *configListener, generation uint32, 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case w.removed || w.generation != generation: // removed, or superseded by a newer change
-	case err == nil && w.attempts >= maxReminders:
+	case w.removed || w.turnGeneration != generation: // removed, or superseded by a newer change
+	case err == nil && w.attempts >= maxAckedNotifications:
 	case w.attempts >= maxNotifyAttempts:
 		go c.conn.Close() // Close calls back into c, which is locked
 	default:
@@ -282,7 +285,7 @@ func (c *configClient) handleNotifyResult(w *configListener, generation uint32, 
 			}
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			if !w.removed && !w.denied && w.generation == generation && (err != nil || c.cache.Get(w.waiter.Key()).MD5(c.conn.viewer) != w.Held()) {
+			if !w.removed && !w.denied && w.turnGeneration == generation && (err != nil || c.cache.Get(w.waiter.Key()).MD5(c.conn.viewer) != w.Held()) {
 				c.enqueue(w)
 			}
 		})

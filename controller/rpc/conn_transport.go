@@ -65,7 +65,8 @@ type listener struct {
 	admission pace.Admission
 }
 
-// Accept implements net.Listener.
+// Accept implements net.Listener. It throttles new connections, and closes them while the server is
+// draining.
 func (l *listener) Accept() (net.Conn, error) {
 	l.admission.Await()
 	c, err := l.Listener.Accept()

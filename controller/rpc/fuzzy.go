@@ -91,6 +91,8 @@ func (h fuzzyHandler) handleWatch(ctx context.Context, c *Call, r *fuzzyRequest)
 	return nil, err
 }
 
+// startWatch registers the watch in r with the hub, and converts the hub's errors to their Nacos
+// form.
 func (h fuzzyHandler) startWatch(call *Call, r *fuzzyRequest, v auth.Viewer) error {
 	call.trackUser()
 	c := call.Conn

@@ -189,12 +189,13 @@ func (i *instance) validate(l *limits) error {
 	return nil
 }
 
-// registration converts i to a persistent registration for service k, made by user.
+// registration converts i to a registration for service k, made by user. It leaves Ephemeral false,
+// whatever i says.
 func (i *instance) registration(k naming.Key, user string) naming.Registration {
 	r := naming.Registration{
 		Key: k, IP: string(i.IP), Port: uint16(min(max(i.Port, 0), 65535)), Cluster: derefText(i.Cluster),
 		Weight: float64(i.Weight), Healthy: bool(i.Healthy), Enabled: bool(i.Enabled),
-		ShowID: true, ID: i.id(k), AnyWeight: true, By: user,
+		ShowID: true, ID: i.customID(k), AnyWeight: true, By: user,
 	}
 	if len(i.Metadata) > 0 {
 		if b, err := json.Marshal(i.Metadata); err == nil { // a map of strings always encodes
@@ -204,10 +205,11 @@ func (i *instance) registration(k naming.Key, user string) naming.Registration {
 	return r
 }
 
-// id returns the instanceId if it differs from the standard form, and "" otherwise. It differs if
-// the client chose it, or because of a Nacos quirk: Nacos builds the ID before applying the default
-// cluster name, and uses the service name inside the instance.
-func (i *instance) id(k naming.Key) string {
+// customID returns the instanceId if it differs from the standard form, and "" otherwise. It
+// differs if the client chose it, or because of a Nacos quirk: Nacos builds the ID before applying
+// the default cluster name, and uses the service name inside the instance. The quirk does not apply
+// if the metadata selects an ID generator.
+func (i *instance) customID(k naming.Key) string {
 	if i.ID != "" {
 		return string(i.ID)
 	}

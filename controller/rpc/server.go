@@ -115,7 +115,7 @@ type Server struct {
 
 	stopping    atomic.Bool
 	cleanups    sync.WaitGroup // goroutines that clean up closed connections
-	notifyPacer push.Pacer     // runs the senders of config change notifications
+	notifyPacer push.Pacer     // starts the goroutines that send config change notifications, a few at a time
 	onClosed    []func(*Conn)
 
 	mu    sync.Mutex // guards conns

@@ -32,7 +32,7 @@ func (h *memberHandlers) listV2(q *middleware.Request) (any, error) {
 	return h.Ops.InState(q.Params.Get("address"), q.Params.Get("state"))
 }
 
-func (h *memberHandlers) addresses(*middleware.Request) (any, error) {
+func (h *memberHandlers) listAddresses(*middleware.Request) (any, error) {
 	var all []string
 	for _, m := range h.Ops.Members("") {
 		if m.State == ops.Up || m.State == ops.Suspicious {
@@ -67,9 +67,9 @@ func (h *memberHandlers) health(*middleware.Request) (any, error) {
 
 func (h *memberHandlers) healthV2(*middleware.Request) (any, error) { return h.Ops.State(), nil }
 
-// report receives another node's state, and responds with this node's state as a JSON-encoded
-// string.
-func (h *memberHandlers) report(q *middleware.Request) (any, error) {
+// handleReport validates another node's state without storing it, and responds with this node's
+// state as a JSON-encoded string.
+func (h *memberHandlers) handleReport(q *middleware.Request) (any, error) {
 	var m ops.Member
 	if err := form.ReadJSON(q, &m); err != nil {
 		return nil, err
@@ -81,6 +81,7 @@ func (h *memberHandlers) report(q *middleware.Request) (any, error) {
 	return dialect.RestOK(string(b)), err
 }
 
+// updateV2 validates a member update and reports success, but changes nothing.
 func (h *memberHandlers) updateV2(q *middleware.Request) (any, error) {
 	var all []ops.Member
 	if err := cmp.Or(requireJSON(q), form.ReadJSON(q, &all)); err != nil {
@@ -158,7 +159,7 @@ func (h *memberHandlers) clusterStatus(q *middleware.Request) (any, error) {
 	return h.Nodes.Cluster(q.Context()), nil
 }
 
-// compare compares the data of all nodes.
-func (h *memberHandlers) compare(q *middleware.Request) (any, error) {
+// compareNodes compares the data of all nodes.
+func (h *memberHandlers) compareNodes(q *middleware.Request) (any, error) {
 	return h.Nodes.Compare(q.Context(), q.Viewer()), nil
 }

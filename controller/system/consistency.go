@@ -36,8 +36,8 @@ type differenceView struct {
 	Looks   int    `json:"looks"`
 }
 
-// divergence reports the data that differs between this node and its peers.
-func (h *operatorHandlers) divergence(*middleware.Request) (any, error) {
+// getDivergence reports the data that differs between this node and its peers.
+func (h *operatorHandlers) getDivergence(*middleware.Request) (any, error) {
 	v := agreementView{Agrees: true, Ready: true, Peers: []comparedView{}, Differences: []differenceView{}, Repairs: map[string]int64{}}
 	if h.Agreement == nil { // standalone mode
 		return dialect.RestOK(v), nil

@@ -96,8 +96,8 @@ func (h *loaderHandlers) redirect(q *middleware.Request) (any, error) {
 	return "success", nil
 }
 
-// cluster returns the load of every node.
-func (h *loaderHandlers) cluster(q *middleware.Request) (any, error) {
+// listLoads returns the load of every node.
+func (h *loaderHandlers) listLoads(q *middleware.Request) (any, error) {
 	return h.Nodes.Loads(q.Context()), nil
 }
 
@@ -129,8 +129,8 @@ func (h *loaderHandlers) balanceV3(q *middleware.Request) (any, error) {
 	return nil, err
 }
 
-// clusterV3 is like cluster, but flattens each item and encodes the threshold as a string.
-func (h *loaderHandlers) clusterV3(q *middleware.Request) (any, error) {
+// listLoadsV3 is like listLoads, but flattens each item and encodes the threshold as a string.
+func (h *loaderHandlers) listLoadsV3(q *middleware.Request) (any, error) {
 	type item struct {
 		Address string `json:"address"`
 		SDK     int    `json:"sdkConCount"`

@@ -25,9 +25,9 @@ type namespaceView struct {
 	Type    int     `json:"type"`
 }
 
-// read serves three v1 operations, selected by parameters: get one namespace, check whether one
-// exists, or list them all.
-func (h *namespaceHandlers) read(q *middleware.Request) (any, error) {
+// getOrList serves three v1 operations, selected by parameters: get one namespace, check whether
+// one exists, or list them all.
+func (h *namespaceHandlers) getOrList(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	all, exist := q.Params.Get("show") == "all", q.Params.Get("checkNamespaceIdExist") == "true"
 	switch {
@@ -80,8 +80,9 @@ func (h *namespaceHandlers) getV2(q *middleware.Request) (any, error) {
 	return namespaceView(n), err
 }
 
-// add creates a namespace. With inherit=true it continues a deleted namespace of the same ID.
-func (h *namespaceHandlers) add(q *middleware.Request, id, name string, desc *string) error {
+// createOrRestore creates a namespace. With inherit=true it restores a deleted namespace of the
+// same ID instead.
+func (h *namespaceHandlers) createOrRestore(q *middleware.Request, id, name string, desc *string) error {
 	f := form.Of(q)
 	switch inherit := f.Flag("inherit", false); {
 	case f.Err != nil:
@@ -100,7 +101,7 @@ func (h *namespaceHandlers) create(q *middleware.Request) (any, error) {
 	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkNamespaceName(name)); err != nil {
 		return nil, err
 	}
-	return falseIfInvalid(h.add(q, id, name, f.OrNil("namespaceDesc")))
+	return falseIfInvalid(h.createOrRestore(q, id, name, f.OrNil("namespaceDesc")))
 }
 
 func (h *namespaceHandlers) update(q *middleware.Request) (any, error) {
@@ -126,7 +127,7 @@ func (h *namespaceHandlers) createV2(q *middleware.Request) (any, error) {
 	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkNamespaceName(name)); err != nil {
 		return nil, err
 	}
-	return true, h.add(q, id, name, f.OrNil("namespaceDesc"))
+	return true, h.createOrRestore(q, id, name, f.OrNil("namespaceDesc"))
 }
 
 func (h *namespaceHandlers) updateV2(q *middleware.Request) (any, error) {

@@ -103,7 +103,7 @@ func (h *namespaceHandlers) createNew(q *middleware.Request, id, name string, de
 	case found, id == service.PublicNamespace:
 		return nil, namespaceExistsError(id)
 	}
-	return true, h.add(q, id, name, desc)
+	return true, h.createOrRestore(q, id, name, desc)
 }
 
 func (h *namespaceHandlers) updateAsAdmin(q *middleware.Request) (any, error) {
@@ -115,9 +115,9 @@ func (h *namespaceHandlers) updateAsAdmin(q *middleware.Request) (any, error) {
 	return true, h.Namespaces.Update(q.Context(), id, name, f.OrNil("namespaceDesc"))
 }
 
-// count returns 1 if a stored namespace has the requested ID, and otherwise 0. The public namespace
-// is not stored.
-func (h *namespaceHandlers) count(q *middleware.Request) (any, error) {
+// countByID returns 1 if a stored namespace that is visible to the caller has the requested ID, and
+// otherwise 0. The public namespace is not stored.
+func (h *namespaceHandlers) countByID(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("namespaceId", "String")
 	if f.Err != nil {

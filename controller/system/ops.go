@@ -32,9 +32,9 @@ func (h *operatorHandlers) idsV2(*middleware.Request) (any, error) {
 	return dialect.RestOK(all), nil
 }
 
-// raft runs a Raft maintenance command. Failures are reported in the envelope, not in the HTTP
-// status.
-func (h *operatorHandlers) raft(q *middleware.Request) (any, error) {
+// runRaftCommand runs a Raft maintenance command. Failures are reported in the envelope, not in the
+// HTTP status.
+func (h *operatorHandlers) runRaftCommand(q *middleware.Request) (any, error) {
 	var c ops.RaftCommand
 	if err := form.ReadJSON(q, &c); err != nil {
 		return nil, err
@@ -76,9 +76,9 @@ func (h *operatorHandlers) setLogLevelV3(q *middleware.Request) (any, error) {
 	return h.setLogLevelV2(q)
 }
 
-// raftV3 runs a Raft maintenance command given as JSON or a form. Unlike Nacos, it reports
-// failures.
-func (h *operatorHandlers) raftV3(q *middleware.Request) (any, error) {
+// runRaftCommandV3 runs a Raft maintenance command given as JSON or a form. Unlike Nacos, it
+// reports failures.
+func (h *operatorHandlers) runRaftCommandV3(q *middleware.Request) (any, error) {
 	c := ops.RaftCommand{Group: q.Params.Get("groupId"), Command: q.Params.Get("command"), Value: q.Params.Get("value")}
 	if c.Command == "" {
 		if err := form.ReadJSON(q, &c); err != nil {

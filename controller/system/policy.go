@@ -23,8 +23,8 @@ func policyViewOf(id string, p namespace.Policy) policyView {
 	return policyView{service.NamespaceID(id), p.Protected, p.Note, p.Color, p.Label}
 }
 
-// policies returns the policies of the namespaces that are visible to the caller.
-func (h *namespaceHandlers) policies(q *middleware.Request) (any, error) {
+// listPolicies returns the policies of the namespaces that are visible to the caller.
+func (h *namespaceHandlers) listPolicies(q *middleware.Request) (any, error) {
 	all, err := h.Namespaces.Policies(q.Context())
 	if err != nil {
 		return nil, err

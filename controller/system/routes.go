@@ -96,9 +96,9 @@ func clusterRoutes(d Deps) []middleware.Route {
 
 		{Method: get, Path: v1 + "cluster/self", Dialect: dialect.V1Core, Access: clusterRead, Do: c.self},
 		{Method: get, Path: v1 + "cluster/nodes", Dialect: dialect.V1Core, Access: clusterRead, Do: c.list},
-		{Method: get, Path: v1 + "cluster/simple/nodes", Dialect: dialect.V1Core, Access: clusterRead, Do: c.addresses},
+		{Method: get, Path: v1 + "cluster/simple/nodes", Dialect: dialect.V1Core, Access: clusterRead, Do: c.listAddresses},
 		{Method: get, Path: v1 + "cluster/health", Dialect: dialect.V1Core, Access: clusterRead, Do: c.health},
-		{Method: post, Path: v1 + "cluster/report", Dialect: dialect.V1Core, Access: clusterWrite, Do: c.report},
+		{Method: post, Path: v1 + "cluster/report", Dialect: dialect.V1Core, Access: clusterWrite, Do: c.handleReport},
 		{Method: post, Path: v1 + "cluster/switch/lookup", Dialect: dialect.V1Core, Access: clusterWrite, Do: c.switchLookup},
 		{Method: post, Path: v1 + "cluster/server/leave", Dialect: dialect.V1Core, Access: clusterWrite, Do: leaveHandler("/v1/core/cluster/server/leave")},
 
@@ -109,16 +109,16 @@ func clusterRoutes(d Deps) []middleware.Route {
 		{Method: put, Path: v2 + "cluster/lookup", Dialect: dialect.V2, Access: adminWrite, Do: c.switchLookupV2},
 		{Method: del, Path: v2 + "cluster/nodes", Dialect: dialect.V2Bare, Access: adminWrite, Do: leaveV2},
 
-		{Method: get, Path: v1 + "ops/divergence", Dialect: dialect.V1Core, Access: adminRead, Do: o.divergence},
+		{Method: get, Path: v1 + "ops/divergence", Dialect: dialect.V1Core, Access: adminRead, Do: o.getDivergence},
 		{Method: get, Path: v1 + "ops/idInfo", Dialect: dialect.V1Core, Access: publicAccess, Do: o.ids},
 		{Method: get, Path: v2 + "ops/ids", Dialect: dialect.V2Bare, Access: publicAccess, Do: o.idsV2},
-		{Method: post, Path: v1 + "ops/raft", Dialect: dialect.V1Core, Access: adminWrite, Do: o.raft},
-		{Method: post, Path: v2 + "ops/raft", Dialect: dialect.V2Bare, Access: adminWrite, Do: o.raft},
+		{Method: post, Path: v1 + "ops/raft", Dialect: dialect.V1Core, Access: adminWrite, Do: o.runRaftCommand},
+		{Method: post, Path: v2 + "ops/raft", Dialect: dialect.V2Bare, Access: adminWrite, Do: o.runRaftCommand},
 		{Method: put, Path: v1 + "ops/log", Dialect: dialect.V1Core, Access: adminWrite, Do: o.setLogLevel},
 		{Method: put, Path: v2 + "ops/log", Dialect: dialect.V2Bare, Access: adminWrite, Do: o.setLogLevelV2},
 
 		{Method: get, Path: v2 + "loader/current", Dialect: dialect.V2Bare, Access: loaderRead, Do: l.listConnections},
-		{Method: get, Path: v2 + "loader/cluster", Dialect: dialect.V2Bare, Access: loaderRead, Do: l.cluster},
+		{Method: get, Path: v2 + "loader/cluster", Dialect: dialect.V2Bare, Access: loaderRead, Do: l.listLoads},
 		{Method: get, Path: v2 + "loader/reloadCurrent", Dialect: dialect.V2Bare, Access: loaderWrite, Do: l.shedConnections},
 		{Method: get, Path: v2 + "loader/smartReloadCluster", Dialect: dialect.V2Bare, Access: loaderWrite, Do: l.balance},
 		{Method: get, Path: v2 + "loader/reloadClient", Dialect: dialect.V2Bare, Access: loaderWrite, Do: l.redirect},
@@ -130,7 +130,7 @@ func namespaceRoutes(d Deps) []middleware.Route {
 	const v1, v2 = "/v1/console/namespaces", "/v2/console/namespace"
 	a := &namespaceHandlers{d}
 	return []middleware.Route{
-		{Method: get, Path: v1, Dialect: dialect.V1Core, Access: namespaceList, Do: a.read},
+		{Method: get, Path: v1, Dialect: dialect.V1Core, Access: namespaceList, Do: a.getOrList},
 		{Method: post, Path: v1, Dialect: dialect.V1Core, Access: namespaceWrite, Do: a.create},
 		{Method: put, Path: v1, Dialect: dialect.V1Core, Access: namespaceWrite, Do: a.update},
 		{Method: del, Path: v1, Dialect: dialect.V1Core, Access: namespaceWrite, Do: a.remove},
@@ -179,7 +179,7 @@ func adminRoutes(d Deps) []middleware.Route {
 		{Method: get, Paths: []string{core + "state/readiness", core + "ops/readiness"}, Access: publicAccess, Do: s.readiness("ok")}, // the maintainer SDK uses ops/readiness
 
 		{Method: get, Path: core + "namespace/list", Access: namespaceList, Do: n.listV3},
-		{Method: get, Path: core + "namespace/check", Access: namespaceList, Do: n.count},
+		{Method: get, Path: core + "namespace/check", Access: namespaceList, Do: n.countByID},
 		{Method: get, Path: core + "namespace", Access: namespaceRead, Do: n.getV3},
 		{Method: post, Path: core + "namespace", Access: namespaceWrite, Do: n.createAsAdmin},
 		{Method: put, Path: core + "namespace", Access: namespaceWrite, Do: n.updateAsAdmin},
@@ -191,11 +191,11 @@ func adminRoutes(d Deps) []middleware.Route {
 		{Method: put, Path: core + "cluster/lookup", Access: adminWrite, Do: c.switchLookupV2},
 
 		{Method: get, Path: core + "ops/ids", Access: adminRead, Do: dialect.Unwrapped(o.idsV2)},
-		{Method: post, Path: core + "ops/raft", Access: adminWrite, Do: o.raftV3},
+		{Method: post, Path: core + "ops/raft", Access: adminWrite, Do: o.runRaftCommandV3},
 		{Method: put, Path: core + "ops/log", Access: adminWrite, Do: dialect.Saying(nil, o.setLogLevelV3)},
 
 		{Method: get, Path: core + "loader/current", Access: loaderRead, Do: l.listConnections},
-		{Method: get, Path: core + "loader/cluster", Access: loaderRead, Do: l.clusterV3},
+		{Method: get, Path: core + "loader/cluster", Access: loaderRead, Do: l.listLoadsV3},
 		{Method: post, Path: core + "loader/reloadCurrent", Access: loaderWrite, Do: dialect.Saying(nil, l.shedConnections)},
 		{Method: post, Path: core + "loader/smartReloadCluster", Access: loaderWrite, Do: l.balanceV3},
 		{Method: post, Path: core + "loader/reloadClient", Access: loaderWrite, Do: dialect.Saying(nil, l.redirect)},
@@ -206,10 +206,10 @@ func adminRoutes(d Deps) []middleware.Route {
 func consoleRoutes(d Deps) []middleware.Route {
 	n, s, c := &namespaceHandlers{d}, &serverHandlers{d}, &memberHandlers{d}
 	return dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: http.MethodGet, Path: "/namespace/policies", Access: namespaceList.Open(), Do: n.policies},
+		{Method: http.MethodGet, Path: "/namespace/policies", Access: namespaceList.Open(), Do: n.listPolicies},
 		{Method: http.MethodPut, Path: "/namespace/policy", Access: namespaceWrite.OrOwner(), Do: n.setPolicy},
-		{Method: http.MethodGet, Path: "/settings", Access: adminRead.Open(), Do: s.settings},
+		{Method: http.MethodGet, Path: "/settings", Access: adminRead.Open(), Do: s.getSettings},
 		{Method: http.MethodGet, Path: "/cluster", Access: clusterRead.Open(), Do: c.clusterStatus},
-		{Method: http.MethodGet, Path: "/cluster/compared", Access: clusterRead.Open(), Do: c.compare},
+		{Method: http.MethodGet, Path: "/cluster/compared", Access: clusterRead.Open(), Do: c.compareNodes},
 	})
 }

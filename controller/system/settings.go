@@ -26,7 +26,7 @@ type Setting struct {
 	Doc    string `json:"doc,omitempty"`
 }
 
-func (h *serverHandlers) settings(*middleware.Request) (any, error) {
+func (h *serverHandlers) getSettings(*middleware.Request) (any, error) {
 	if h.SetUp.Settings == nil {
 		return nil, service.Errorf(service.Unsupported, "settings are not available on this node")
 	}

@@ -126,6 +126,7 @@ func (s *Server) readAcks(ctx context.Context, c PacketConn) error {
 	}
 }
 
+// handleAck completes the push that id identifies, and reports whether it was pending.
 func (s *Server) handleAck(id ackID) bool {
 	s.mu.Lock()
 	e := s.pending[id]
@@ -232,8 +233,8 @@ func (s *Server) write(packet []byte, addr netip.AddrPort) error {
 	return err
 }
 
-// Peer returns the subscriber for a client ID of the form ip:port#true, creating it if necessary.
-// It returns nil for other IDs.
+// Peer returns the subscriber for a client ID such as ip:port#true, creating it if necessary. It
+// returns nil if the ID does not start with an IP address, a nonzero port and "#".
 func (s *Server) Peer(id string) push.Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -263,8 +264,8 @@ func (s *Server) logDenied(p *peer, reason error) {
 	s.log.Warn("cannot send UDP pushes to subscriber; it will get changes by polling", "to", p.addr, "error", reason)
 }
 
-// parseID parses a client ID of the form ip:port#true. Brackets around an IPv6 address are
-// optional.
+// parseID returns the address in a client ID such as ip:port#true, ignoring the text after "#".
+// Brackets around an IPv6 address are optional.
 func parseID(id string) (netip.AddrPort, bool) {
 	addr, _, ok := strings.Cut(id, "#")
 	colon := strings.LastIndexByte(addr, ':')

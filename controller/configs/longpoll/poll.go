@@ -45,14 +45,14 @@ var unchangedResponse = &middleware.Raw{ContentType: middleware.JSONUTF8}
 
 // listen handles a listen request. It responds immediately if a config has already changed or the
 // client does not want to wait. Otherwise it waits for a change or the timeout. In fixed polling
-// mode it always waits for the timeout.
+// mode, a client that wants to wait gets no response until the timeout, even after a change.
 func (h *handler) listen(q *middleware.Request) (any, error) {
 	entries, err := parseListening(q.Params.Get("Listening-Configs"))
 	if err != nil {
 		return nil, err
 	}
 	caller := q.Viewer()
-	generation := caller.Generation()
+	authGeneration := caller.Generation()
 	if entries, err = filterReadable(q, entries); err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (h *handler) listen(q *middleware.Request) (any, error) {
 	ms = min(max(ms, 0), int64(time.Hour/time.Millisecond))
 	own := cloneClient(c)
 	p := &poll{cache: cache, viewer: config.Viewer{IP: own.IP, Tag: own.Tag}, listenerCount: &h.listenerCount, client: own, aliases: aliases}
-	p.caller, p.generation = caller, generation
+	p.caller, p.authGeneration = caller, authGeneration
 	return h.wait(q, p, entries, w.Wait(time.Duration(ms)*time.Millisecond), w.Fixed)
 }
 
@@ -204,14 +204,14 @@ type poll struct {
 	fixedEntries  []listenEntry     // in fixed polling mode, the entries to compare at the timeout
 	wake          chan []config.Key // non-nil if the poll blocks in its handler instead of being parked
 
-	caller     auth.Viewer
-	generation uint64 // the version of the permissions that authorized the poll
+	caller         auth.Viewer
+	authGeneration uint64 // the version of the permissions that authorized the poll
 }
 
-// body returns the response body for changed configs, without those that the caller may no longer
-// read. It returns nil if none is left.
-func (p *poll) body(changed ...config.Key) []byte {
-	if p.caller.Generation() != p.generation {
+// changedBody returns the response body for changed configs, without those that the caller may no
+// longer read. It returns nil if none is left.
+func (p *poll) changedBody(changed ...config.Key) []byte {
+	if p.caller.Generation() != p.authGeneration {
 		changed = slices.DeleteFunc(slices.Clone(changed), func(k config.Key) bool { return !p.caller.Sees(config.Resource(k)) })
 	}
 	if len(changed) == 0 {
@@ -223,13 +223,13 @@ func (p *poll) body(changed ...config.Key) []byte {
 // response returns the response for the changed configs. It is used by a poll that blocks in its
 // handler.
 func (p *poll) response(changed []config.Key) *middleware.Raw {
-	if body := p.body(changed...); body != nil {
+	if body := p.changedBody(changed...); body != nil {
 		return &middleware.Raw{ContentType: middleware.JSONUTF8, Header: noCacheHeaders, Body: body}
 	}
 	return unchangedResponse
 }
 
-// Changed implements config.Listener.
+// Changed implements config.Listener. It wakes the poll, which then responds with k.
 func (p *poll) Changed(k *config.Key) {
 	if p.wake == nil {
 		p.spot.Wake(k)
@@ -251,11 +251,11 @@ func (p *poll) Client() *config.Client { return p.client }
 func (p *poll) Answer(b []byte, cause any) (head, body []byte) {
 	switch c := cause.(type) {
 	case *config.Key: // report only the config that woke the poll
-		body = p.body(*c)
+		body = p.changedBody(*c)
 	case []config.Key:
-		body = p.body(c...)
+		body = p.changedBody(c...)
 	default:
-		body = p.body(staleKeys(p.cache, p.viewer, p.fixedEntries)...)
+		body = p.changedBody(staleKeys(p.cache, p.viewer, p.fixedEntries)...)
 	}
 	b = append(b, "Content-Type: application/json;charset=UTF-8\r\n"...)
 	if body != nil {
@@ -269,7 +269,7 @@ func (p *poll) Answer(b []byte, cause any) (head, body []byte) {
 	return b, body
 }
 
-// Gone implements park.Guest.
+// Gone implements park.Guest. It unregisters the poll's listeners.
 func (p *poll) Gone() {
 	for i := range p.waiters {
 		p.waiters[i].Cancel()

@@ -83,7 +83,9 @@ func (h *handlers) localEvents(k naming.Key) instanceEvents {
 	return out
 }
 
-func (h *handlers) activity(q *middleware.Request) (any, error) {
+// listInstanceEvents returns a service's instance events from all nodes, newest first, and its
+// flapping instances.
+func (h *handlers) listInstanceEvents(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := naming.Key{Namespace: f.Namespace(), Group: f.Optional("groupName", naming.DefaultGroup), Service: f.FullText("serviceName")}
 	from, limit := f.Millis("from"), f.Integer("limit", defaultEventLimit)

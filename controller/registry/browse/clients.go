@@ -116,7 +116,7 @@ type clientQuery struct {
 	ID   string  `json:"id"`
 }
 
-func (h *handlers) clients(q *middleware.Request) (any, error) {
+func (h *handlers) listClients(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
 	filter := clientFilter{f.Text("namespaceId"), f.Text("kind"), f.Text("q")}
@@ -165,7 +165,8 @@ func kindOfClient(c *naming.ClientInfo) string {
 	}
 }
 
-func (h *handlers) client(q *middleware.Request) (any, error) {
+// getClient returns the details of one client, merged from the reports of all nodes.
+func (h *handlers) getClient(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.FullText("clientId")
 	if f.Err != nil {

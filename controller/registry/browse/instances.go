@@ -74,7 +74,7 @@ func newInstanceLine(k naming.Key, d *naming.Detail) instanceLine {
 	return l
 }
 
-func (h *handlers) instances(q *middleware.Request) (any, error) {
+func (h *handlers) listInstances(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	filter := f.InstanceFilter()
 	pageNo, size := f.Page()

@@ -77,7 +77,7 @@ func parseServiceQuery(f *form.Form, details bool) *catalog.ServiceQuery {
 	return query
 }
 
-func (h *handlers) services(q *middleware.Request) (any, error) {
+func (h *handlers) listServices(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
 	o := f.Order("serviceName", "groupName", "instances", "healthy", "subscribers", "kind", "owner", "sla")
