@@ -47,7 +47,7 @@ func Run(ctx context.Context, f *File, o Options) error {
 	var work sync.WaitGroup
 	defer work.Wait()
 	if f.DNS != nil {
-		names := newCache(f, servers, o.Log)
+		names := newServiceCache(f, servers, o.Log)
 		server := newDNSServer(f.DNS, names, o.Log)
 		sockets, err := server.Listen(ctx, f.DNS.Listen)
 		if err != nil {
@@ -77,7 +77,7 @@ func (f *File) hasState() bool { return f.DNS != nil || len(f.Configs) > 0 }
 
 // newDNSServer returns a DNS server backed by the cache, with the default limits of a Pharos
 // server.
-func newDNSServer(d *DNS, names *cache, log *slog.Logger) *dns.Server {
+func newDNSServer(d *DNS, names *serviceCache, log *slog.Logger) *dns.Server {
 	def := settings.Default().DNS
 	unlimited, _ := egress.Parse(def.Unlimited) // defaults are valid
 	return dns.New(dns.Options{

@@ -98,7 +98,7 @@ func TestCacheThroughAnOutage(t *testing.T) {
 		st.Must(t, err)
 		servers, err := newServerPool(t.Context(), f, Options{Dial: dialer(lab), Log: log})
 		st.Must(t, err)
-		c := newCache(f, servers, log)
+		c := newServiceCache(f, servers, log)
 		var work sync.WaitGroup
 		work.Go(func() { c.run(t.Context()) })
 		t.Cleanup(work.Wait)

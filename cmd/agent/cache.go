@@ -26,9 +26,10 @@ const (
 	outageGracePeriod   = 30 * time.Second // how long empty instance lists are ignored after an outage
 )
 
-// cache is the agent's resolve.Source. It holds the names of all services in the configured groups,
-// and the instances of queried or preloaded services. Entries never expire.
-type cache struct {
+// serviceCache is the agent's resolve.Source. It holds the names of all services in the configured
+// groups, and the instances of queried or preloaded services. Entries do not expire; one is removed
+// only when the servers no longer list its service and it has no instances.
+type serviceCache struct {
 	settings  *DNS
 	groups    []naming.Key // Service is empty in these keys
 	path      string
@@ -40,7 +41,7 @@ type cache struct {
 	mu         sync.Mutex // guards the following fields, and all entries
 	services   map[naming.Key]*cacheEntry
 	nameList   pollState
-	lastOutage time.Time // when a request last failed on all servers
+	lastOutage time.Time // when a fetch last failed without a response, or with a 5xx status
 	dirty      bool
 }
 
@@ -62,8 +63,8 @@ type pollState struct {
 	waitingSince time.Time     // when the first waiting query arrived
 }
 
-func newCache(f *File, s *serverPool, log *slog.Logger) *cache {
-	c := &cache{
+func newServiceCache(f *File, s *serverPool, log *slog.Logger) *serviceCache {
+	c := &serviceCache{
 		settings: f.DNS, path: filepath.Join(f.StateDir, "services.json"), servers: s, log: log,
 		wake: make(chan struct{}, 1), services: map[naming.Key]*cacheEntry{},
 	}
@@ -85,7 +86,7 @@ var errFetchFailed = errors.New("name is not cached and the agent failed to fetc
 
 // requestFetch schedules a fetch and returns a resolve.PendingError that a query can wait on. c.mu
 // must be held.
-func (c *cache) requestFetch(p *pollState) error {
+func (c *serviceCache) requestFetch(p *pollState) error {
 	if p.done == nil {
 		p.done, p.waitingSince = make(chan struct{}), time.Now()
 		c.wakePoller()
@@ -93,15 +94,17 @@ func (c *cache) requestFetch(p *pollState) error {
 	return &resolve.PendingError{Done: p.done}
 }
 
-func (c *cache) wakePoller() {
+func (c *serviceCache) wakePoller() {
 	select {
 	case c.wake <- struct{}{}:
 	default:
 	}
 }
 
-// View implements resolve.Source.
-func (c *cache) View(k naming.Key) (*naming.View, error) {
+// View implements resolve.Source. It marks the service as recently queried. If the instances are
+// unknown or stale and the last fetch did not fail, it schedules a fetch and returns a
+// resolve.PendingError.
+func (c *serviceCache) View(k naming.Key) (*naming.View, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e := c.services[k]
@@ -121,7 +124,7 @@ func (c *cache) View(k naming.Key) (*naming.View, error) {
 
 // Complete implements resolve.Source. A query for an unknown name refetches the name list if that
 // is older than DNS.Refresh.
-func (c *cache) Complete() error {
+func (c *serviceCache) Complete() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -135,7 +138,7 @@ func (c *cache) Complete() error {
 }
 
 // setInstances stores a service's instances. c.mu must be held.
-func (c *cache) setInstances(k naming.Key, e *cacheEntry, hosts []client.Instance) {
+func (c *serviceCache) setInstances(k naming.Key, e *cacheEntry, hosts []client.Instance) {
 	slices.SortFunc(hosts, func(a, b client.Instance) int { return cmp.Or(cmp.Compare(a.IP, b.IP), cmp.Compare(a.Port, b.Port)) })
 	if e.view != nil && reflect.DeepEqual(hosts, e.hosts) {
 		return
@@ -152,7 +155,7 @@ func (c *cache) setInstances(k naming.Key, e *cacheEntry, hosts []client.Instanc
 }
 
 // ensureEntry returns a service's entry, creating it if necessary. c.mu must be held.
-func (c *cache) ensureEntry(k naming.Key) *cacheEntry {
+func (c *serviceCache) ensureEntry(k naming.Key) *cacheEntry {
 	if c.services[k] == nil {
 		c.services[k], c.dirty = &cacheEntry{}, true
 		c.directory.Put(k, nil)
@@ -167,7 +170,7 @@ type savedService struct {
 	Hosts []client.Instance // nil if never fetched
 }
 
-func (c *cache) load() error {
+func (c *serviceCache) load() error {
 	b, err := os.ReadFile(c.path)
 	if err != nil {
 		return err
@@ -188,7 +191,7 @@ func (c *cache) load() error {
 }
 
 // save writes the cache if it has changed.
-func (c *cache) save() error {
+func (c *serviceCache) save() error {
 	c.mu.Lock()
 	if !c.dirty {
 		c.mu.Unlock()

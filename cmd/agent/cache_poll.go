@@ -20,7 +20,7 @@ const (
 var errFetchTimeout = errors.New("timed out waiting for the servers")
 
 // run refreshes the cache and saves it to disk until ctx is canceled.
-func (c *cache) run(ctx context.Context) {
+func (c *serviceCache) run(ctx context.Context) {
 	var work sync.WaitGroup
 	defer work.Wait()
 	work.Go(func() {
@@ -61,9 +61,10 @@ type fetchJob struct {
 	fetch  func(context.Context)
 }
 
-// dueFetches returns the fetches to start, and the error of a resource whose last fetch failed, if
-// any.
-func (c *cache) dueFetches() (jobs []fetchJob, failure error) {
+// dueFetches returns the fetches to start, which it marks as running, and the error of a resource
+// whose last fetch failed, if any. It also releases the queries that have waited for
+// staleWaitTimeout and can be given stale instances.
+func (c *serviceCache) dueFetches() (jobs []fetchJob, failure error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now, interval := time.Now(), idleRefreshInterval
@@ -114,7 +115,7 @@ func (p *pollState) release(err error) {
 }
 
 // finishFetch records the result of a fetch. c.mu must be held.
-func (c *cache) finishFetch(p *pollState, err error) {
+func (c *serviceCache) finishFetch(p *pollState, err error) {
 	p.running, p.lastFetch = false, time.Now()
 	p.release(err)
 	if e, rejected := errors.AsType[*client.Error](err); err != nil && (!rejected || e.Status >= http.StatusInternalServerError) {
@@ -122,7 +123,9 @@ func (c *cache) finishFetch(p *pollState, err error) {
 	}
 }
 
-func (c *cache) fetchNames(ctx context.Context) {
+// fetchNames lists the services of all groups and adds entries for them. After a complete listing,
+// it removes the unlisted services that have no instances.
+func (c *serviceCache) fetchNames(ctx context.Context) {
 	listed := map[naming.Key]bool{}
 	err := c.servers.call(ctx, requestTimeout, func(ctx context.Context, sdk client.SDK) error {
 		for _, k := range c.groups {
@@ -152,7 +155,7 @@ func (c *cache) fetchNames(ctx context.Context) {
 	}
 }
 
-func (c *cache) fetchInstances(ctx context.Context, k naming.Key, e *cacheEntry) {
+func (c *serviceCache) fetchInstances(ctx context.Context, k naming.Key, e *cacheEntry) {
 	var hosts []client.Instance
 	own, _ := c.servers.ownIP(ctx) // the address is needed only for label selectors
 	err := c.servers.call(ctx, requestTimeout, func(ctx context.Context, sdk client.SDK) (err error) {

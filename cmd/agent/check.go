@@ -53,7 +53,7 @@ func checkHTTP(ctx context.Context, url, instance string) error {
 		return err
 	}
 	req.Header.Set("User-Agent", "pharos-agent")
-	tlsConfig := &tls.Config{InsecureSkipVerify: isOwnHost(req.URL.Hostname(), instance)} //nolint:gosec // see isOwnHost
+	tlsConfig := &tls.Config{InsecureSkipVerify: isOwnHost(req.URL.Hostname(), instance)} //nolint:gosec // a certificate cannot be verified for this machine's own address
 	c := http.Client{
 		Transport:     &http.Transport{DisableKeepAlives: true, TLSClientConfig: tlsConfig},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

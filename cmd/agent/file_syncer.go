@@ -104,6 +104,7 @@ func (s *fileSyncer) run(ctx context.Context) {
 	}
 }
 
+// beginRound sets the content to write to each file, and makes failed reloads due again.
 func (s *fileSyncer) beginRound(contents map[client.ConfigKey][]byte) {
 	for _, f := range s.files {
 		f.pendingContent = contents[s.file.key(f.Config)]
@@ -164,7 +165,8 @@ func (s *fileSyncer) startWrite(ctx context.Context, f *syncedFile) {
 	})
 }
 
-// reloadAll starts the due reloads and reports whether any is still waiting for a file.
+// reloadAll starts the due reloads and reports whether any is still waiting for a file. It removes
+// the markers of reloads that have succeeded.
 func (s *fileSyncer) reloadAll(ctx context.Context) (waits bool) {
 	for _, r := range s.reloads {
 		writes := slices.ContainsFunc(r.files, func(f *syncedFile) bool { return !f.writeStarted.IsZero() })
@@ -197,6 +199,8 @@ func (s *fileSyncer) startReload(ctx context.Context, r *reload) {
 	})
 }
 
+// write replaces the file with verified content, and creates the reload marker first. If the file
+// already has that content, write only corrects its mode.
 func (s *fileSyncer) write(ctx context.Context, f *syncedFile, content []byte) (replaced bool, err error) {
 	if old, err := os.ReadFile(f.Path); err == nil && bytes.Equal(old, content) {
 		if info, err := os.Stat(f.Path); err != nil || f.mode == 0 || info.Mode().Perm() == f.mode {
@@ -205,7 +209,7 @@ func (s *fileSyncer) write(ctx context.Context, f *syncedFile, content []byte) (
 		return false, os.Chmod(f.Path, f.mode)
 	}
 	err = replaceFile(f.Path, content, f.mode, func(candidate string) error {
-		if err := s.verify(ctx, f.Config, candidate); err != nil || f.reload == nil {
+		if err := s.runVerifyCommand(ctx, f.Config, candidate); err != nil || f.reload == nil {
 			return err
 		}
 		return os.WriteFile(f.reload.markerPath, nil, 0o600)
@@ -213,10 +217,10 @@ func (s *fileSyncer) write(ctx context.Context, f *syncedFile, content []byte) (
 	return err == nil, err
 }
 
-// verify runs the verify command on the candidate file. Validators rely on the extension, so the
-// candidate gets the real one, but only while the command runs: an application may load every file
-// with that extension.
-func (s *fileSyncer) verify(ctx context.Context, c *Config, candidate string) error {
+// runVerifyCommand runs the config's verify command, if any, on the candidate file. Validators rely
+// on the extension, so the candidate gets the real one, but only while the command runs: an
+// application may load every file with that extension.
+func (s *fileSyncer) runVerifyCommand(ctx context.Context, c *Config, candidate string) error {
 	if len(c.Verify) == 0 {
 		return nil
 	}

@@ -13,7 +13,8 @@ const truncateInterval = 5 * time.Second
 // inherited it as soon as the agent stopped reading or restarted.
 type commandOutput struct{ reader, writer *os.File }
 
-// newCommandOutput returns nil if it cannot create a file in the temporary directory or in dir.
+// newCommandOutput creates an output file in the temporary directory, or else in dir. It returns
+// nil if both fail.
 func newCommandOutput(dir string) *commandOutput {
 	const pattern = ".pharos-agent-*"
 	reader, err := os.CreateTemp("", pattern)
@@ -23,7 +24,7 @@ func newCommandOutput(dir string) *commandOutput {
 		}
 	}
 	writer, err := os.OpenFile(reader.Name(), os.O_WRONLY|os.O_APPEND, 0)
-	_ = os.Remove(reader.Name()) // fails on Windows; see release
+	_ = os.Remove(reader.Name()) // fails on Windows, where release removes the file
 	if err != nil {
 		_ = reader.Close()
 		return nil

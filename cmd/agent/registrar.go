@@ -45,6 +45,8 @@ func newRegistrar(f *File, s *Service, servers *serverPool, log *slog.Logger) *r
 	}
 }
 
+// run keeps the registration in line with the health check until ctx is canceled, and then
+// deregisters the instance.
 func (r *registrar) run(ctx context.Context) {
 	calls := newFailureLogger(r.log, "register instance")
 	for r.instance.IP == "" {

@@ -30,12 +30,12 @@ const minLoginInterval = 5 * time.Second
 // serverPool sends requests to one server and fails over to the next when that server stops
 // responding.
 type serverPool struct {
-	file      *File
-	http      *http.Client
-	log       *slog.Logger
-	endpoints []*endpoint
-	current   atomic.Int64
-	ip        atomic.Pointer[string]
+	file         *File
+	http         *http.Client
+	log          *slog.Logger
+	endpoints    []*endpoint
+	currentIndex atomic.Int64
+	ip           atomic.Pointer[string]
 }
 
 // endpoint is one server in the pool.
@@ -103,14 +103,14 @@ func newServerPool(ctx context.Context, f *File, o Options) (*serverPool, error)
 		u, _ := url.Parse(address) // validated by client.New
 		p.endpoints = append(p.endpoints, &endpoint{SDK: c.SDK(), name: u.Redacted()})
 	}
-	p.current.Store(rand.Int64N(int64(len(p.endpoints)))) //nolint:gosec // spreads agents over the servers
+	p.currentIndex.Store(rand.Int64N(int64(len(p.endpoints)))) //nolint:gosec // spreads agents over the servers
 	return p, nil
 }
 
-// call runs attempt against each server in turn until one succeeds. A rejection may come from a
-// proxy, so it is returned only if all other servers fail too.
+// call runs attempt against each server in turn until one succeeds or returns client.ErrNotFound. A
+// rejection may come from a proxy, so it is returned only if all other servers fail too.
 func (p *serverPool) call(ctx context.Context, timeout time.Duration, attempt func(context.Context, client.SDK) error) error {
-	first, n := p.current.Load(), int64(len(p.endpoints))
+	first, n := p.currentIndex.Load(), int64(len(p.endpoints))
 	var failures []error
 	var rejected error
 	for i := range n {
@@ -127,7 +127,7 @@ func (p *serverPool) call(ctx context.Context, timeout time.Duration, attempt fu
 		case rejectionError(err) != nil:
 			rejected = cmp.Or(rejected, rejectionError(err))
 		default:
-			p.current.CompareAndSwap(at, (at+1)%n) // concurrent requests skip this server
+			p.currentIndex.CompareAndSwap(at, (at+1)%n) // concurrent requests skip this server
 		}
 		failures = append(failures, fmt.Errorf("%s: %w", p.endpoints[at].name, err))
 	}
@@ -153,7 +153,7 @@ func (p *serverPool) failOver(first int64, failures []error) {
 	next := (first + int64(len(failures))) % n
 	for i, err := range failures {
 		failed := p.endpoints[(first+int64(i))%n]
-		p.current.Store(next)
+		p.currentIndex.Store(next)
 		if last := failed.lastWarning.Load(); now.Sub(time.Unix(last, 0)) >= time.Minute && failed.lastWarning.CompareAndSwap(last, now.Unix()) {
 			p.log.Warn("server request failed; switching to the next server", "error", err, "next", p.endpoints[next].name)
 		}
@@ -170,7 +170,7 @@ func (p *serverPool) ownIP(ctx context.Context) (ip string, err error) {
 		return *known, nil
 	}
 	for _, server := range p.file.Servers {
-		u, _ := url.Parse(server) // validated by Load
+		u, _ := url.Parse(server) // validated by Read
 		var c net.Conn
 		if c, err = (&net.Dialer{Timeout: requestTimeout}).DialContext(ctx, "udp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80"))); err == nil {
 			ip, _, _ = net.SplitHostPort(c.LocalAddr().String())

@@ -56,11 +56,11 @@ func TestFailoverOnProxyResponses(t *testing.T) {
 			s.http.Transport = p
 			passes := func(what string, err error) {
 				t.Helper()
-				if at := s.current.Swap(0); err != nil || at != 1 {
+				if at := s.currentIndex.Swap(0); err != nil || at != 1 {
 					t.Errorf("%s after %d %q: server %d, %v", what, p.status, p.body, at, err)
 				}
 			}
-			s.current.Store(0)
+			s.currentIndex.Store(0)
 			instance := newRegistrar(f, &f.Services[0], s, log)
 			for _, what := range []string{"registration", "beat", "deregistration"} {
 				_, err = instance.syncRegistration(t.Context(), what != "deregistration")

@@ -76,8 +76,8 @@ func isHostPort(address string) bool {
 }
 
 var (
-	// hostName allows "_", which container names use. The last label must not be numeric, so that a
-	// mistyped IP address is not accepted as a name.
+	// hostName matches a host name. It allows "_", which container names use. The last label must
+	// not be numeric, so that a mistyped IP address is not accepted as a name.
 	hostName    = regexp.MustCompile(`^(\w[\w-]{0,62}\.)*(\d[\d-]*)?[A-Za-z_][\w-]*\.?$`)
 	clusterName = regexp.MustCompile(`^[0-9A-Za-z-]{1,64}$`)
 )

@@ -98,6 +98,8 @@ type planStep struct {
 	change client.Change
 }
 
+// newPlan compares want with the namespace's configs and returns the steps that make them match. A
+// config without a file is deleted only with --prune, and only if its name is not ignored.
 func newPlan(ctx context.Context, c *Call, want fileTree, isIgnored func(name string) bool) (*applyPlan, error) {
 	prune := Flag[bool](c, "prune")
 	differs := func(x *client.Config) bool {

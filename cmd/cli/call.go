@@ -19,7 +19,7 @@ const (
 type Call struct {
 	Process
 
-	Client    *client.Client // connects on first use
+	Client    *client.Client // nil for an Offline command until Connect is called
 	Server    string         // server address, or comma-separated node addresses
 	Namespace string         // empty means the public namespace
 	Group     string         // empty if not specified

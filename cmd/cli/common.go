@@ -133,7 +133,7 @@ func (v durationValue) Set(s string) error {
 	return v.Getter.Set(d.String())
 }
 
-// String must work on the zero value, which the help output uses.
+// String formats the duration. It must work on the zero value, which the help output uses.
 func (v durationValue) String() string {
 	if v.Getter == nil {
 		return time.Duration(0).String()

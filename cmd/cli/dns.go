@@ -123,8 +123,8 @@ func sendZone(ctx context.Context, c *Call, in *client.ZoneImport) (r client.Zon
 	return r, printZoneErrors(c, err)
 }
 
-// diffZone has the server compare the records, because different zone files can describe the same
-// zone.
+// diffZone prints the differences between a zone and a zone file. The server compares the records,
+// because different zone files can describe the same zone.
 func diffZone(ctx context.Context, c *Call, d *document) error {
 	in := client.ZoneImport{Replace: true, DryRun: true}
 	r, err := sendZone(ctx, c, &in)

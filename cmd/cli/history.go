@@ -138,14 +138,15 @@ func rollbackTarget(ctx context.Context, c *Call, all []client.Version, md5 stri
 		return !strings.HasPrefix(v.Kind, "gray") && v.MD5 != md5
 	})
 	if i < 0 {
-		noteRollout(ctx, c)
+		suggestRolloutUndo(ctx, c)
 		return client.Version{}, Exitf(ExitNotFound, "%s has no earlier version to roll back to", c.Args[0])
 	}
 	return historyOf(c).Version(ctx, all[i].TimelineEntry)
 }
 
-// noteRollout points to "rollout undo" if a rollback finds nothing to do while the config has a rollout.
-func noteRollout(ctx context.Context, c *Call) {
+// suggestRolloutUndo mentions "rollout undo" if the config has a rollout. It is called when a
+// rollback finds nothing to do.
+func suggestRolloutUndo(ctx context.Context, c *Call) {
 	k := configKey(c, c.Args[0])
 	if x, _ := c.Client.Rollouts().Config(ctx, k); x.Name != "" { // best effort; only used for the note
 		c.Notef("This config has a rollout. %s", undoRolloutHint(service.Subject{Namespace: k.Namespace, Group: k.Group, Name: k.DataID}))
@@ -178,7 +179,7 @@ func rollBack(ctx context.Context, c *Call) error {
 		return runDryRun(c, write)
 	case md5 == current.MD5:
 		c.Notef("No changes.")
-		noteRollout(ctx, c)
+		suggestRolloutUndo(ctx, c)
 		return nil
 	}
 	p, err := optionalPreview(ctx, c, write)

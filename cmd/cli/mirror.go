@@ -111,6 +111,7 @@ func (m *gitMirror) follow(ctx context.Context) error {
 // config history.
 var errPublished = Exitf(ExitConflict, "the branch keeps receiving new commits during the sync; try again")
 
+// sync runs a sync round, and repeats it after a conflict, up to maxSyncAttempts in all.
 func (m *gitMirror) sync(ctx context.Context) (err error) {
 	for range maxSyncAttempts {
 		if err = m.syncRound(ctx); ExitCode(err) != ExitConflict {
@@ -135,10 +136,10 @@ func (m *gitMirror) syncRound(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := m.checkLoss(pending); err != nil {
+	if err := m.checkDataLoss(pending); err != nil {
 		return err
 	}
-	if err := m.checkFilters(ctx, pending); err != nil {
+	if err := m.checkGitFilters(ctx, pending); err != nil {
 		return err
 	}
 	if m.rejection, err = m.publishPushed(ctx, pending); err != nil {
@@ -180,15 +181,15 @@ func (m *gitMirror) reportSkipped() {
 	}
 }
 
-// checkFilters fails if the round would commit plain text to a path that has a Git filter, such as
-// for encryption. Files already on the branch were checked when it was read.
-func (m *gitMirror) checkFilters(ctx context.Context, pending []client.TimelineEntry) error {
+// checkGitFilters fails if the round would commit plain text to a path that has a Git filter, such
+// as for encryption. Files already on the branch were checked when it was read.
+func (m *gitMirror) checkGitFilters(ctx context.Context, pending []client.TimelineEntry) error {
 	b := m.branch
 	if !b.tipTree.hasAttributes {
 		return nil
 	}
 	names := slices.DeleteFunc(sortedKeys(m.configs, latestByPath(pending)), func(name string) bool { return b.files[name] != "" })
-	faults, err := findFilteredPaths(ctx, b.dir, b.tip, names)
+	faults, err := findPathsWithGitFilter(ctx, b.dir, b.tip, names)
 	if len(faults) > 0 {
 		return faults
 	}
@@ -214,10 +215,14 @@ func (m *gitMirror) readServer(ctx context.Context) (pending []client.TimelineEn
 	return pending, err
 }
 
-// checkLoss fails if the round would delete files because the server may have lost data: the store
-// ID changed or all configs are missing, and the history records no removal. Nothing is committed,
-// so later rounds fail too.
-func (m *gitMirror) checkLoss(pending []client.TimelineEntry) error {
+// checkDataLoss fails if the round would delete files because the server seems to have lost data. A
+// file counts as lost if its config is gone and no pending history entry explains that. Lost files
+// are suspicious in two cases:
+//   - The server's store ID differs from the one in the mirror's commits.
+//   - All mirrored files are lost, and either they are more than two or a store ID is unknown.
+//
+// Every later round fails too, until the configs are back or --accept-loss names the branch's tip.
+func (m *gitMirror) checkDataLoss(pending []client.TimelineEntry) error {
 	const few, shortestCommit = 2, 7
 	b, last := m.branch, latestByPath(pending)
 	lost := slices.DeleteFunc(sortedKeys(b.base, fileTree{}), func(name string) bool {

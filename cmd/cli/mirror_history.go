@@ -12,8 +12,8 @@ import (
 )
 
 // mirrorBacklog is the number of pending changes above which a round shows progress and batches
-// commits. Git stores a group's full listing with each commit, so one commit per change would make
-// a large apply or restore quadratic.
+// commits. It also limits the changes in one batch. Git stores a group's full listing with each
+// commit, so one commit per change would make a large apply or restore quadratic.
 const mirrorBacklog = 500
 
 // commitPending commits the pending history entries, oldest first.

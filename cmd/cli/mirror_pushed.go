@@ -86,6 +86,8 @@ func (m *gitMirror) checkPublishable(name string, conflict bool) error {
 	return nil
 }
 
+// publish applies pushed changes to the server. It returns errPublished if any were applied, or the
+// reason if the server rejected the files.
 func (m *gitMirror) publish(ctx context.Context, changes []client.Change) (rejection string, _ error) {
 	if len(changes) == 0 {
 		return "", nil

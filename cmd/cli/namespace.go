@@ -163,7 +163,8 @@ func diffNamespaces(ctx context.Context, c *Call) (err error) {
 	return reportDiff(c, strings.Join(diffs, ""))
 }
 
-// deleteNamespace rejects the IDs for which the server would do nothing and report success.
+// deleteNamespace deletes a namespace. It rejects the public namespace and unknown IDs, for which
+// the server would do nothing and report success.
 func deleteNamespace(ctx context.Context, c *Call) error {
 	if isPublic(c.Args[0]) {
 		return errors.New("the public namespace cannot be deleted")

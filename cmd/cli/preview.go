@@ -49,8 +49,8 @@ func decodePreview(data json.RawMessage) (*service.Preview, error) {
 // optionalPreview returns the preview of a write for a command that also works without one. The
 // preview is nil if the server is too old, or if the user has only read permission.
 //
-// Other errors of the dry run are returned only with --dry-run. Otherwise the write follows and
-// reports them itself.
+// A failed login is always returned. Other errors of the dry run are returned only with --dry-run;
+// otherwise the write follows and reports them itself.
 func optionalPreview(ctx context.Context, c *Call, write writeFunc) (*service.Preview, error) {
 	if _, _, err := c.Client.Token(ctx); err != nil { // the write must not repeat a failed login
 		return nil, err

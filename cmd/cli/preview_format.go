@@ -35,7 +35,7 @@ func formatEffects(c *Call, effects []service.Effect) string {
 			fmt.Fprintln(&b, Printable(line))
 		}
 		b.WriteString(unifiedDiff(Printable(subjectName(e.Subject)), *cmp.Or(e.Before, new(string)), *cmp.Or(e.After, new(string))))
-		for _, line := range warningLines(c, e.Subject, e.Warnings) {
+		for _, line := range takeNewWarnings(c, e.Subject, e.Warnings) {
 			fmt.Fprintln(&b, Printable(line))
 		}
 	}
@@ -102,14 +102,15 @@ func noteWarnings(c *Call, p *service.Preview) {
 }
 
 func noteWarningsOf(c *Call, s service.Subject, warnings []service.Warning) {
-	for _, line := range warningLines(c, s, warnings) {
+	for _, line := range takeNewWarnings(c, s, warnings) {
 		c.Notef("%s", line)
 	}
 }
 
-// warningLines formats the warnings that the command has not shown yet. A rollout step would
-// otherwise show some twice, from its preview and from the status that follows.
-func warningLines(c *Call, s service.Subject, warnings []service.Warning) (lines []string) {
+// takeNewWarnings formats the warnings that the command has not shown yet, and marks them as shown.
+// A rollout step would otherwise show some twice, from its preview and from the status that
+// follows.
+func takeNewWarnings(c *Call, s service.Subject, warnings []service.Warning) (lines []string) {
 	if c.warned == nil {
 		c.warned = map[string]bool{}
 	}

@@ -25,7 +25,8 @@ func (c *Call) newProgress(verb string) *progressCounter {
 	return &progressCounter{c: c, verb: verb, started: now, next: now.Add(firstProgressDelay)}
 }
 
-func (p *progressCounter) due() bool {
+// takeTurn reports whether a progress line is due, and if so schedules the next one.
+func (p *progressCounter) takeTurn() bool {
 	now := time.Now()
 	if now.Before(p.next) {
 		return false
@@ -35,14 +36,14 @@ func (p *progressCounter) due() bool {
 }
 
 func (p *progressCounter) report(done, of int) {
-	if of >= minProgressItems && p.due() {
+	if of >= minProgressItems && p.takeTurn() {
 		p.c.Notef("%s %d of %d ...", p.verb, done, of)
 	}
 }
 
 // Write counts the bytes of a transfer.
 func (p *progressCounter) Write(b []byte) (int, error) {
-	if p.bytes += int64(len(b)); p.bytes>>20 > 0 && p.due() {
+	if p.bytes += int64(len(b)); p.bytes>>20 > 0 && p.takeTurn() {
 		p.c.Notef("%s %d MiB ...", p.verb, p.bytes>>20)
 	}
 	return len(b), nil

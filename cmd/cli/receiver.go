@@ -65,7 +65,8 @@ func listReceivers(ctx context.Context, c *Call) error {
 	})
 }
 
-// setReceiver sends the current values of omitted flags, because the API replaces the whole receiver.
+// setReceiver creates or updates a receiver. It sends the current values of omitted flags, because
+// the API replaces the whole receiver.
 func setReceiver(ctx context.Context, c *Call) error {
 	if c.flagGiven("namespace") {
 		return Usagef("--namespace does not apply to this command; use --namespaces to filter the receiver's alarms")

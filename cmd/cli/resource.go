@@ -154,7 +154,7 @@ type pendingImport struct {
 	at   textfile.Fault // the item's position in the file; Cause holds the item's name
 }
 
-// runImport parses all items before it writes any.
+// runImport implements the import command. It parses all items before it writes any.
 func (k resourceKind) runImport(ctx context.Context, c *Call) error {
 	text, err := readFile(ctx, c, c.Args[0])
 	if err != nil {

@@ -40,13 +40,13 @@ func rolloutCommands() []*Command {
 	const one = "KIND/NAME"
 	return []*Command{
 		{Name: "rollout list", Summary: "List service and config rollouts", Flags: allNamespacesFlag, Run: listRollouts},
-		{Name: "rollout status", Args: one, Summary: "Show the rollout status of service/NAME or config/NAME", Run: byKind(serviceStatus, configStatus)},
-		{Name: "rollout start", Args: one + " [FILE]", Summary: "Start a canary rollout of service instances or of new config content", Flags: combineFlags(targetFlags, skipCheckFlag), Run: byKind(startService, startConfig)},
-		{Name: "rollout set", Args: one, Summary: "Set the canary percentage, or add clients to a config rollout", Flags: targetFlags, Run: byKind(updateServiceRollout, updateConfigRollout)},
-		{Name: "rollout pause", Args: one, Summary: "Pause a service rollout at its current percentage", Flags: combineFlags(consentFlags, dryRun), Run: byKind(stopService("hold"), onlyServices)},
-		{Name: "rollout promote", Args: one, Summary: "Send the new version to all clients", Flags: stepFlags, Run: byKind(promoteService, promoteConfig)},
-		{Name: "rollout undo", Args: one, Summary: "Roll back all clients to the old version", Flags: combineFlags(changeRequestFlags, dryRun), Run: byKind(stopService("back"), rollBackConfig)},
-		{Name: "rollout end", Args: one, Summary: "Remove a service rollout, so that all instances use their own weights again", Flags: combineFlags(consentFlags, force, safe, dryRun), Run: byKind(stopService("end"), onlyServices)},
+		{Name: "rollout status", Args: one, Summary: "Show the rollout status of service/NAME or config/NAME", Run: dispatchByKind(showServiceRolloutStatus, showConfigRolloutStatus)},
+		{Name: "rollout start", Args: one + " [FILE]", Summary: "Start a canary rollout of service instances or of new config content", Flags: combineFlags(targetFlags, skipCheckFlag), Run: dispatchByKind(startServiceRollout, startConfigRollout)},
+		{Name: "rollout set", Args: one, Summary: "Set the canary percentage, or add clients to a config rollout", Flags: targetFlags, Run: dispatchByKind(updateServiceRollout, updateConfigRollout)},
+		{Name: "rollout pause", Args: one, Summary: "Pause a service rollout at its current percentage", Flags: combineFlags(consentFlags, dryRun), Run: dispatchByKind(stopServiceRollout("hold"), rejectConfigRollout)},
+		{Name: "rollout promote", Args: one, Summary: "Send the new version to all clients", Flags: stepFlags, Run: dispatchByKind(promoteServiceRollout, promoteConfigRollout)},
+		{Name: "rollout undo", Args: one, Summary: "Roll back all clients to the old version", Flags: combineFlags(changeRequestFlags, dryRun), Run: dispatchByKind(stopServiceRollout("back"), rollBackConfigRollout)},
+		{Name: "rollout end", Args: one, Summary: "Remove a service rollout, so that all instances use their own weights again", Flags: combineFlags(consentFlags, force, safe, dryRun), Run: dispatchByKind(stopServiceRollout("end"), rejectConfigRollout)},
 	}
 }
 
@@ -57,7 +57,7 @@ func stateName(state string) string {
 	return cmp.Or(map[string]string{"held": "paused", "back": "rolled back", "all": "promoted"}[state], state)
 }
 
-func byKind(service, config rolloutHandler) func(context.Context, *Call) error {
+func dispatchByKind(service, config rolloutHandler) func(context.Context, *Call) error {
 	return func(ctx context.Context, c *Call) error {
 		if name, ok := strings.CutPrefix(c.Args[0], servicePrefix); ok && name != "" {
 			if err := rejectFlags(c, "configs", "draft", "skip-check", "clients"); err != nil {
@@ -82,7 +82,7 @@ func rejectFlags(c *Call, owners string, names ...string) error {
 	return nil
 }
 
-func onlyServices(context.Context, *Call, string) error {
+func rejectConfigRollout(context.Context, *Call, string) error {
 	return Usagef("this command applies only to services; a config rollout does not advance until you run \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout undo\"")
 }
 
@@ -99,8 +99,8 @@ func noRolloutError(c *Call) error {
 	return Exitf(ExitNotFound, "%s has no rollout; run \"pharos rollout list\" to list rollouts, or \"pharos rollout start\" to start one", c.Args[0])
 }
 
-// confirmRollout prints the confirmation of a rollout change.
-func confirmRollout(c *Call) {
+// reportRolloutChange prints the one-line confirmation of a rollout change.
+func reportRolloutChange(c *Call) {
 	outcomes := map[string]string{"start": "started", "set": "updated", "pause": "paused", "promote": "promoted", "undo": "rolled back", "end": "ended"}
 	c.Notef("rollout %q %s", c.Args[0], outcomes[c.command.verb()])
 }

@@ -34,7 +34,7 @@ func runningRollout(ctx context.Context, c *Call, name string) (client.ConfigRol
 	return x, err
 }
 
-func configStatus(ctx context.Context, c *Call, name string) error {
+func showConfigRolloutStatus(ctx context.Context, c *Call, name string) error {
 	x, err := c.Client.Rollouts().Config(ctx, configKey(c, name))
 	if err == nil && x.Name == "" { // otherwise a typo would look like a finished rollout
 		_, err = c.Client.Config(ctx, configKey(c, name))
@@ -51,7 +51,7 @@ func showConfigRollout(ctx context.Context, c *Call, name string, err error) err
 	if err != nil {
 		return err
 	}
-	confirmRollout(c)
+	reportRolloutChange(c)
 	x, err := c.Client.Rollouts().Config(ctx, configKey(c, name))
 	if err != nil {
 		return fmt.Errorf("the change was applied, but reading the rollout status failed: %w", err)
@@ -80,15 +80,15 @@ func runConfigRolloutStep(ctx context.Context, c *Call, name string, targets []s
 	case dryRun && byCount:
 		return runDryRun(c, write)
 	case dryRun:
-		return previewConfig(ctx, c, name, targets, write)
+		return previewConfigRollout(ctx, c, name, targets, write)
 	case byCount: // an older server would store the count as an address
 		return showConfigRollout(ctx, c, name, previewAndWrite(c, "--clients", write))
 	}
 	return showConfigRollout(ctx, c, name, warnAndWrite(ctx, c, write))
 }
 
-// previewConfig prints the clients that a rollout would select, followed by the preview.
-func previewConfig(ctx context.Context, c *Call, name string, to []string, write writeFunc) error {
+// previewConfigRollout prints the clients that a rollout would select, followed by the preview.
+func previewConfigRollout(ctx context.Context, c *Call, name string, to []string, write writeFunc) error {
 	x, err := c.Client.Rollouts().PreviewConfig(ctx, configKey(c, name), to)
 	if err != nil {
 		return err
@@ -136,7 +136,7 @@ func canaryTargets(c *Call, current []string) ([]string, error) {
 	return to, nil
 }
 
-func startConfig(ctx context.Context, c *Call, name string) error {
+func startConfigRollout(ctx context.Context, c *Call, name string) error {
 	to, err := canaryTargets(c, nil)
 	if err != nil {
 		return err
@@ -175,7 +175,7 @@ func updateConfigRollout(ctx context.Context, c *Call, name string) error {
 	return runConfigRolloutStep(ctx, c, name, to, func(opts client.Consent) error { return c.Client.Rollouts().WidenConfig(ctx, now, to, opts) })
 }
 
-func promoteConfig(ctx context.Context, c *Call, name string) error {
+func promoteConfigRollout(ctx context.Context, c *Call, name string) error {
 	base, now, err := readRollout(ctx, c, name)
 	switch {
 	case err != nil:
@@ -188,7 +188,7 @@ func promoteConfig(ctx context.Context, c *Call, name string) error {
 	})
 }
 
-func rollBackConfig(ctx context.Context, c *Call, name string) error {
+func rollBackConfigRollout(ctx context.Context, c *Call, name string) error {
 	now, err := runningRollout(ctx, c, name)
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ func rolloutServiceKey(c *Call, name string) client.ServiceKey {
 	return client.ServiceKey{Namespace: c.Namespace, Group: cmp.Or(c.Group, defaultGroup), Name: name}
 }
 
-func serviceStatus(ctx context.Context, c *Call, name string) error {
+func showServiceRolloutStatus(ctx context.Context, c *Call, name string) error {
 	x, err := c.Client.Rollouts().Service(ctx, rolloutServiceKey(c, name))
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func printServiceRollout(c *Call, name string, x client.ServiceRollout, p *servi
 	return err
 }
 
-func startService(ctx context.Context, c *Call, name string) error {
+func startServiceRollout(ctx context.Context, c *Call, name string) error {
 	to := Flag[string](c, "to")
 	if to == "" || !c.flagGiven("share") || len(c.Args) > 1 {
 		return Usagef("a service rollout requires --to and --share and accepts no FILE, for example --to version=2 --share 10")
@@ -91,7 +91,7 @@ func updateServiceRollout(ctx context.Context, c *Call, name string) error {
 	return changeShare(ctx, c, name, Flag[float64](c, "share"))
 }
 
-func promoteService(ctx context.Context, c *Call, name string) error {
+func promoteServiceRollout(ctx context.Context, c *Call, name string) error {
 	return changeShare(ctx, c, name, fullPercent)
 }
 
@@ -138,8 +138,9 @@ func setShare(ctx context.Context, c *Call, name string, current client.ServiceR
 	return showServiceRollout(ctx, c, name)
 }
 
-// stopService returns the step that pauses (hold), rolls back (back) or ends (end) a rollout.
-func stopService(verb string) rolloutHandler {
+// stopServiceRollout returns the step that pauses (hold), rolls back (back) or ends (end) a
+// rollout.
+func stopServiceRollout(verb string) rolloutHandler {
 	return func(ctx context.Context, c *Call, name string) (err error) {
 		safe := c.isOn("safe") && !c.isOn("force")
 		write := func(opts client.Consent) error {
@@ -167,7 +168,7 @@ func stopService(verb string) rolloutHandler {
 
 // showServiceRollout prints the rollout status after a successful write.
 func showServiceRollout(ctx context.Context, c *Call, name string) error {
-	confirmRollout(c)
+	reportRolloutChange(c)
 	x, err := c.Client.Rollouts().Service(ctx, rolloutServiceKey(c, name))
 	if err != nil {
 		return fmt.Errorf("the change was applied, but reading the rollout status failed: %w", err)

@@ -19,8 +19,8 @@ func pathOf(k client.ConfigKey) string { return k.Group + "/" + k.DataID }
 // isHidden reports whether any element of a path starts with a dot, like .git.
 func isHidden(name string) bool { return strings.Contains("/"+name, "/.") }
 
-// write creates a directory atomically, because apply --prune would treat a missing file as a
-// deletion.
+// write saves the tree as the new directory dir. It creates the directory atomically, because apply
+// --prune would treat a missing file as a deletion.
 func (t fileTree) write(dir string) error {
 	dir = filepath.Clean(dir)
 	if _, err := os.Lstat(dir); err == nil {

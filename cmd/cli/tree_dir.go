@@ -66,7 +66,7 @@ func (s *treeSource) addDir(ctx context.Context, files fs.FS, dir string) error 
 		s.missing[dir] = "the directory is empty"
 	}
 	for _, e := range entries {
-		if err := s.add(ctx, files, dir+e.Name()); err != nil {
+		if err := s.addEntry(ctx, files, dir+e.Name()); err != nil {
 			return err
 		}
 		if depth > 1 && len(s.faults) > known { // report a too deeply nested directory only once
@@ -76,7 +76,9 @@ func (s *treeSource) addDir(ctx context.Context, files fs.FS, dir string) error 
 	return ctx.Err()
 }
 
-func (s *treeSource) add(ctx context.Context, files fs.FS, name string) error {
+// addEntry reads a file, or a directory with its contents, unless it is skipped. It returns only
+// fatal errors and records the others.
+func (s *treeSource) addEntry(ctx context.Context, files fs.FS, name string) error {
 	info, err := fs.Stat(files, name)
 	if err == nil && info.IsDir() {
 		if name += "/"; s.skip(name) || strings.Count(name, "/") > maxTreeDepth && s.checkTooDeep(name) {

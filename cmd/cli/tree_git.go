@@ -58,7 +58,7 @@ func (s *treeSource) readGit(ctx context.Context, dir, revision string) error {
 	if s.files, err = readBlobs(ctx, dir, all); err != nil || s.forMirror && !s.hasAttributes {
 		return err
 	}
-	faults, err := findFilteredPaths(ctx, dir, revision, sortedKeys(s.files, fileTree{}))
+	faults, err := findPathsWithGitFilter(ctx, dir, revision, sortedKeys(s.files, fileTree{}))
 	for _, f := range faults {
 		delete(s.files, f.File)
 	}
@@ -115,10 +115,10 @@ func readBlobs(ctx context.Context, dir string, all []gitEntry) (fileTree, error
 	return t, nil
 }
 
-// findFilteredPaths returns an error for each path that has a Git filter at a revision. It loads
-// the revision into a temporary index, because Git before 2.40 cannot read attributes from a
-// commit.
-func findFilteredPaths(ctx context.Context, dir, revision string, names []string) (faults textfile.Faults, _ error) {
+// findPathsWithGitFilter returns an error for each path that has a Git filter attribute at a
+// revision. It loads the revision into a temporary index, because Git before 2.40 cannot read
+// attributes from a commit.
+func findPathsWithGitFilter(ctx context.Context, dir, revision string, names []string) (faults textfile.Faults, _ error) {
 	if len(names) == 0 {
 		return nil, nil
 	}

@@ -22,8 +22,8 @@ func userCommands() []*Command {
 		{Name: "user delete", Args: "NAME", Summary: "Delete a user", Run: deleteUser},
 		{Name: "user password", Args: "NAME", Summary: "Change a user's password", Run: withNewPassword(client.Users.SetPassword, "password of user %q changed")},
 		{Name: "user permissions", Args: "[ROLE]", Summary: "List the permissions of one role or all roles", Run: listPermissions},
-		{Name: "user grant", Args: "ROLE RESOURCE r|w|rw", Summary: "Grant a permission to a role", Run: grant},
-		{Name: "user revoke", Args: "ROLE RESOURCE r|w|rw", Summary: "Revoke a permission from a role", Run: revoke},
+		{Name: "user grant", Args: "ROLE RESOURCE r|w|rw", Summary: "Grant a permission to a role", Run: grantPermission},
+		{Name: "user revoke", Args: "ROLE RESOURCE r|w|rw", Summary: "Revoke a permission from a role", Run: revokePermission},
 	}
 }
 
@@ -115,7 +115,7 @@ func permissionOf(c *Call) client.Permission {
 	return client.Permission{Role: c.Args[0], Resource: c.Args[1], Action: c.Args[2]}
 }
 
-func grant(ctx context.Context, c *Call) error {
+func grantPermission(ctx context.Context, c *Call) error {
 	warnings, err := c.Client.Users().Grant(ctx, permissionOf(c))
 	printWarnings(c, warnings)
 	return c.reportSuccess(err, "permission %q on %q granted to role %q", c.Args[2], c.Args[1], c.Args[0])
@@ -127,8 +127,9 @@ func printWarnings(c *Call, warnings []string) {
 	}
 }
 
-// revoke fails if the role lacks the permission, so that a typo does not look like success.
-func revoke(ctx context.Context, c *Call) error {
+// revokePermission removes a permission from a role. It fails if the role lacks the permission, so
+// that a typo does not look like success.
+func revokePermission(ctx context.Context, c *Call) error {
 	p := permissionOf(c)
 	if has, err := c.Client.Users().Permissions(ctx, p.Role); !slices.Contains(has, p) {
 		return cmp.Or(err, Exitf(ExitNotFound, "role %q does not have this permission; run \"pharos user permissions\" to list its permissions", p.Role))

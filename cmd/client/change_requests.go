@@ -115,7 +115,7 @@ func (d Drafts) Resubmit(ctx context.Context, id string, contents map[string]str
 	return Do[Draft](ctx, d.c, http.MethodPost, draftPath+"/resubmit", params)
 }
 
-// Policies lists the approval policies of all namespaces that have one.
+// Policies lists the approval policies of the namespaces that are visible to the user.
 func (d Drafts) Policies(ctx context.Context) ([]ReviewPolicy, error) {
 	return Do[[]ReviewPolicy](ctx, d.c, http.MethodGet, draftPath+"/policy/list", nil)
 }

@@ -94,7 +94,7 @@ type Error struct {
 	Status int    // HTTP status code
 	Code   int    // Nacos error code, or 0
 	Msg    string // the server's error message
-	Key    string // error identifier; set by Pharos-only endpoints
+	Key    string // error identifier; set by Pharos-only endpoints, and with Options.ErrorKeys
 
 	params *map[string]any // parameters of Key; a pointer keeps Error comparable
 }
@@ -196,7 +196,9 @@ func hasErrorKeys(path string) bool {
 	return strings.HasPrefix(path, configPath) || strings.HasPrefix(path, draftPath) || strings.HasPrefix(path, "/v3/admin/governance/")
 }
 
-// call sends a request and decodes the response's data field into a T.
+// call sends a request and decodes the response's data field into a T. A write that Consent marks
+// as a dry run or a change request goes to that variant of its endpoint, and returns a *DryRunError
+// or *DraftedError on success.
 func call[T any](ctx context.Context, c *Client, r request) (out T, err error) {
 	if r.params.Has(dryRunParam) {
 		return out, dryRun(ctx, c, r)
@@ -229,8 +231,8 @@ func call[T any](ctx context.Context, c *Client, r request) (out T, err error) {
 	return out, nil
 }
 
-// do sends an authenticated request. After a 401 or 403 response, it logs in again and retries
-// once.
+// do sends an authenticated request. If Options.User is set, a 401 or 403 response makes it renew
+// the token and retry once.
 func (c *Client) do(ctx context.Context, r *request) ([]byte, error) {
 	for renew := false; ; renew = true {
 		token, err := c.ensureToken(ctx, renew)

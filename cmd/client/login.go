@@ -32,7 +32,7 @@ func (c *Client) ensureToken(ctx context.Context, renew bool) (string, error) {
 	for {
 		p, initiator := c.joinLogin(renew)
 		if initiator {
-			c.finishLogin(ctx, p)
+			c.runLogin(ctx, p)
 		}
 		if initiator || p.done == nil {
 			return p.token, p.err
@@ -58,7 +58,7 @@ type pendingLogin struct {
 }
 
 // joinLogin returns the last result if it is still valid, and otherwise the login to wait for. If
-// initiator is true, the caller must call finishLogin.
+// initiator is true, the caller must call runLogin.
 func (c *Client) joinLogin(renew bool) (p *pendingLogin, initiator bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -74,7 +74,8 @@ func (c *Client) joinLogin(renew bool) (p *pendingLogin, initiator bool) {
 	return c.pending, true
 }
 
-func (c *Client) finishLogin(ctx context.Context, p *pendingLogin) {
+// runLogin requests a token, caches the result, and passes it to the calls that wait for p.
+func (c *Client) runLogin(ctx context.Context, p *pendingLogin) {
 	token, ttl, err := c.requestToken(ctx)
 	c.mu.Lock()
 	defer c.mu.Unlock()

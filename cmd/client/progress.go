@@ -17,7 +17,8 @@ func WithProgress(ctx context.Context, report func(done, total int)) context.Con
 // progressWriter is an io.Writer that parses a response's progress lines and reports their counts.
 type progressWriter func(done, of int)
 
-// Write ignores a line that is split across two writes, because another line follows shortly.
+// Write reports the counts of each progress line in b. It ignores a line that is split across two
+// writes, because another line follows shortly.
 func (w progressWriter) Write(b []byte) (int, error) {
 	for line := range bytes.Lines(b) {
 		var n struct{ Done, Of int }

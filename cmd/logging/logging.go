@@ -55,8 +55,9 @@ func Open(cfg settings.Log, stderr *os.File) (*Log, error) {
 	return l, nil
 }
 
-// OpenFile opens a log file that is rotated when it reaches maxSize bytes. The file and its rotated
-// copies use at most maxTotal bytes, to within one megabyte.
+// OpenFile opens a log file that is rotated when it reaches maxSize bytes, or half of maxTotal if
+// that is less, but not before one megabyte. The file and its rotated copies use at most maxTotal
+// bytes, or two megabytes if that is more.
 func OpenFile(path string, maxSize, maxTotal int64) (io.WriteCloser, error) {
 	// Check the path now: the library opens the file lazily, and its errors would be lost.
 	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o640) //nolint:gosec // the path is a setting
@@ -82,7 +83,7 @@ func OpenFile(path string, maxSize, maxTotal int64) (io.WriteCloser, error) {
 // log.
 type fallbackWriter struct{ primary, fallback io.Writer }
 
-// Write returns an error only if both writers fail.
+// Write writes p to primary, or else to fallback. It returns an error only if both fail.
 func (w *fallbackWriter) Write(p []byte) (int, error) {
 	if n, err := w.primary.Write(p); err == nil {
 		return n, nil

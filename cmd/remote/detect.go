@@ -47,7 +47,7 @@ func detect(ctx context.Context, a *apiClient, side *link.Side) error {
 		side.Source, side.Put, side.Product, side.Pharos, a.isPharos = p, p.Put, "Pharos", true, true
 		side.Identity = p.identity
 		side.Limits = []string{"DNS zones, policies and other Pharos-only data (use a backup to copy them, or --records for catalog entries, intentions and objectives)"}
-		if _, old := p.listing(ctx, "records", &p.cachedRecords); !isNoEndpoint(old) { // older releases have no such records to migrate
+		if _, old := p.fetchListing(ctx, "records", &p.cachedRecords); !isNoEndpoint(old) { // older releases have no such records to migrate
 			side.Kinds = append(side.Kinds, transfer.Governing)
 		}
 		return err
@@ -56,13 +56,13 @@ func detect(ctx context.Context, a *apiClient, side *link.Side) error {
 	side.Limits = []string{"config rollouts (Nacos gray releases) other than beta releases" + useDatabaseHint, "configs in namespaces that were never created and that --namespace does not list" + useDatabaseHint}
 	side.NoTOML = slices.ContainsFunc([]string{"1.", "2.0.", "2.1.", "2.2."}, func(old string) bool { return strings.HasPrefix(s.Version, old) })
 	if side.Registry != nil {
-		side.Count, side.Limits = n.registry.count, append(side.Limits, undeclaredNamespacesLimit)
+		side.Count, side.Limits = n.registry.countInstances, append(side.Limits, undeclaredNamespacesLimit)
 	}
 	if a.v3 {
 		side.Lacks = []string{"use", "effect", "schema"}
 		side.Limits = append(side.Limits, "the config fields use, effect and schema")
 	}
-	users, err := n.accounts(ctx, transfer.Key{Kind: transfer.User})
+	users, err := n.listAccounts(ctx, transfer.Key{Kind: transfer.User})
 	if errors.Is(err, link.ErrDown) {
 		return err
 	}

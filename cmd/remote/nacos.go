@@ -45,9 +45,9 @@ func (n *nacosClient) listNamespaces(ctx context.Context) (map[string]transfer.R
 	return all, err
 }
 
-// namespace reads one namespace. Up to Nacos 2.1.0, only the detail endpoint returns the
+// getNamespace reads one namespace. Up to Nacos 2.1.0, only the detail endpoint returns the
 // description.
-func (n *nacosClient) namespace(ctx context.Context, id string) (transfer.Record, error) {
+func (n *nacosClient) getNamespace(ctx context.Context, id string) (transfer.Record, error) {
 	all, err := n.listNamespaces(ctx)
 	r := all[id]
 	if _, shown := r["namespaceDesc"]; r == nil || shown || n.v3 || n.isRNacos {
@@ -82,7 +82,7 @@ func (n *nacosClient) List(ctx context.Context, namespaces []string, kinds []tra
 			}
 		case kind.IsAccount():
 			var rows []account
-			rows, err = n.accounts(ctx, transfer.Key{Kind: kind})
+			rows, err = n.listAccounts(ctx, transfer.Key{Kind: kind})
 			for _, a := range rows {
 				more = append(more, transfer.Entry{Key: a.key(kind), Stamp: transfer.Sum(a)})
 			}
@@ -97,11 +97,11 @@ func (n *nacosClient) Get(ctx context.Context, k transfer.Key) (transfer.Record,
 	case k.Kind.IsNaming():
 		return n.registry.get(ctx, k)
 	case k.Kind.IsConfig():
-		return n.config(ctx, k)
+		return n.getConfig(ctx, k)
 	case k.Kind == transfer.Namespace:
-		return n.namespace(ctx, k.Namespace)
+		return n.getNamespace(ctx, k.Namespace)
 	}
-	rows, err := n.accounts(ctx, k)
+	rows, err := n.listAccounts(ctx, k)
 	if i := slices.IndexFunc(rows, func(a account) bool { return a.key(k.Kind) == k }); i >= 0 {
 		return rows[i].record(k.Kind), nil
 	}
@@ -155,9 +155,9 @@ func (a account) record(kind transfer.Kind) transfer.Record {
 	return transfer.Record{}
 }
 
-// accounts lists the users, roles or permissions that may match k; the caller must filter them. If
-// only k.Kind is set, it lists all rows of that kind.
-func (n *nacosClient) accounts(ctx context.Context, k transfer.Key) ([]account, error) {
+// listAccounts lists the users, roles or permissions that may match k; the caller must filter them.
+// If only k.Kind is set, it lists all rows of that kind.
+func (n *nacosClient) listAccounts(ctx context.Context, k transfer.Key) ([]account, error) {
 	p := url.Values{"search": {"accurate"}, "role": {k.Group}}
 	if k.Kind != transfer.Permission {
 		p.Set("username", cmp.Or(k.Part, k.Name))

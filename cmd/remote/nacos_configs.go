@@ -77,7 +77,7 @@ func (n *nacosClient) fetchConfigRow(ctx context.Context, k transfer.Key) (r *co
 	return r, err
 }
 
-func (n *nacosClient) config(ctx context.Context, k transfer.Key) (transfer.Record, error) {
+func (n *nacosClient) getConfig(ctx context.Context, k transfer.Key) (transfer.Record, error) {
 	r, err := n.fetchConfigRow(ctx, k)
 	if r == nil || err != nil {
 		return nil, err

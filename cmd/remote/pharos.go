@@ -37,19 +37,19 @@ func (p *pharosClient) List(ctx context.Context, namespaces []string, kinds []tr
 		return nil, err
 	}
 	if slices.Contains(kinds, transfer.Governing) {
-		records, err := p.listing(ctx, "records", &p.cachedRecords)
+		records, err := p.fetchListing(ctx, "records", &p.cachedRecords)
 		if err != nil {
 			return nil, err
 		}
 		services = append(services, records...)
 	}
-	rest, err := p.listing(ctx, "list", &p.cachedList)
+	rest, err := p.fetchListing(ctx, "list", &p.cachedList)
 	return append(services, rest...), err
 }
 
-// listing returns the entries at path, downloading them only if they differ from the cached
+// fetchListing returns the entries at path, downloading them only if they differ from the cached
 // listing.
-func (p *pharosClient) listing(ctx context.Context, path string, cached *atomic.Pointer[transfer.Listing]) ([]transfer.Entry, error) {
+func (p *pharosClient) fetchListing(ctx context.Context, path string, cached *atomic.Pointer[transfer.Listing]) ([]transfer.Entry, error) {
 	last := cmp.Or(cached.Load(), &transfer.Listing{})
 	l, err := get[transfer.Listing](ctx, p.apiClient, transferPath+path, url.Values{"sum": {last.Sum}})
 	if err != nil {

@@ -58,8 +58,8 @@ func singlePageParams(p url.Values) url.Values {
 	return setParams(p, map[string]string{"pageNo": "1", "pageSize": "1000000"})
 }
 
-// hosts lists the instances of the service and cluster that k identifies.
-func (r *registryClient) hosts(ctx context.Context, k transfer.Key) (all []host, err error) {
+// listHosts lists the instances of the service and cluster that k identifies.
+func (r *registryClient) listHosts(ctx context.Context, k transfer.Key) (all []host, err error) {
 	if r.v3 {
 		all, err = get[[]host](ctx, r.apiClient, "/v3/admin/ns/instance/list", r.params(k))
 	} else {
@@ -78,7 +78,7 @@ func (r *registryClient) hosts(ctx context.Context, k transfer.Key) (all []host,
 // catalog maps the services of a namespace to their instances.
 type catalog map[transfer.Key][]host
 
-func (r *registryClient) catalog(ctx context.Context, namespace string) (_ catalog, err error) {
+func (r *registryClient) fetchCatalog(ctx context.Context, namespace string) (_ catalog, err error) {
 	type row struct {
 		ServiceName, GroupName string
 		ClusterMap             map[string]struct{ Hosts []host }
@@ -88,7 +88,7 @@ func (r *registryClient) catalog(ctx context.Context, namespace string) (_ catal
 	switch {
 	case namespace == service.NamespaceID(""): // "public" is distinct from "" only for configs
 	case r.isRNacos:
-		return r.catalogRNacos(ctx, namespace, p)
+		return r.fetchCatalogRNacos(ctx, namespace, p)
 	case r.v3:
 		rows, err = listAll[row](ctx, r.apiClient, "/v3/admin/ns/service/list", p)
 	default:
@@ -111,8 +111,9 @@ func (r *registryClient) catalog(ctx context.Context, namespace string) (_ catal
 	return all, r.resolveEphemeral(ctx, namespace, all)
 }
 
-// resolveEphemeral sets the Ephemeral field of each host. The v1 API reports it only per cluster,
-// so it is queried only for new hosts.
+// resolveEphemeral sets the Ephemeral field of each host, and drops the hosts that have disappeared
+// in the meantime. The v1 API reports the field only in the instance list of a cluster, so that
+// list is fetched only for hosts that are new since the last call.
 func (r *registryClient) resolveEphemeral(ctx context.Context, namespace string, all catalog) error {
 	stored, _ := r.ephemeralByNamespace.Load(namespace)
 	old, _ := stored.(map[transfer.Key]bool)
@@ -140,14 +141,14 @@ func (r *registryClient) fetchEphemeral(ctx context.Context, at transfer.Key, ep
 	if _, known := ephemeral[at]; known {
 		return nil
 	}
-	hosts, err := r.hosts(ctx, at)
+	hosts, err := r.listHosts(ctx, at)
 	for _, h := range hosts {
 		ephemeral[at.As("", h.key(at).Part)] = h.Ephemeral
 	}
 	return err
 }
 
-func (r *registryClient) catalogRNacos(ctx context.Context, namespace string, p url.Values) (catalog, error) {
+func (r *registryClient) fetchCatalogRNacos(ctx context.Context, namespace string, p url.Values) (catalog, error) {
 	type row struct{ Name, GroupName string }
 	a, err := get[struct{ ServiceList []row }](ctx, r.apiClient, "/v1/ns/catalog/services", singlePageParams(p))
 	if err != nil || a.ServiceList == nil {
@@ -156,7 +157,7 @@ func (r *registryClient) catalogRNacos(ctx context.Context, namespace string, p 
 	all := catalog{}
 	for _, s := range a.ServiceList {
 		k := transfer.Key{Kind: transfer.Service, Namespace: namespace, Group: s.GroupName, Name: s.Name}
-		if all[k], err = r.hosts(ctx, k); err != nil {
+		if all[k], err = r.listHosts(ctx, k); err != nil {
 			return nil, err
 		}
 	}
@@ -164,7 +165,7 @@ func (r *registryClient) catalogRNacos(ctx context.Context, namespace string, p 
 }
 
 func (r *registryClient) Instances(ctx context.Context, namespace string) (out []link.Instance, _ error) {
-	all, err := r.catalog(ctx, namespace)
+	all, err := r.fetchCatalog(ctx, namespace)
 	for k, hosts := range all {
 		for _, h := range hosts {
 			out = append(out, link.Instance{Key: h.key(k), Weight: h.Weight, Healthy: h.Healthy || h.Valid, Enabled: h.Enabled, Metadata: h.Metadata})
@@ -173,8 +174,8 @@ func (r *registryClient) Instances(ctx context.Context, namespace string) (out [
 	return out, err
 }
 
-// count returns how many instances the server has in all namespaces.
-func (r *registryClient) count(ctx context.Context) (int, error) {
+// countInstances returns how many instances the server has in all namespaces.
+func (r *registryClient) countInstances(ctx context.Context) (int, error) {
 	a, err := get[struct{ InstanceCount int }](ctx, r.apiClient, r.byVersion("/v1/ns/operator/metrics", "/v3/admin/ns/ops/metrics"), url.Values{"onlyStatus": {"false"}})
 	return a.InstanceCount, err
 }
@@ -195,8 +196,8 @@ func (r *registryClient) Register(ctx context.Context, in link.Instance) error {
 	return r.writeInstance(ctx, http.MethodPost, in.Key, (&host{Weight: in.Weight, Enabled: true, Metadata: in.Metadata}).record())
 }
 
-// Deregister includes the origin metadata, so that Pharos removes the instance only if it is a
-// mirrored copy.
+// Deregister removes an instance. It sends the origin metadata, so that Pharos removes the instance
+// only if it is a mirrored copy.
 func (r *registryClient) Deregister(ctx context.Context, in link.Instance) error {
 	mark := map[string]string{naming.MetaOrigin: in.Metadata[naming.MetaOrigin]}
 	return r.writeInstance(ctx, http.MethodDelete, in.Key, transfer.Record{"metadata": transfer.JSON(mark)})

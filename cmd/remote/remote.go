@@ -34,7 +34,7 @@ type Endpoint struct {
 
 	Password, Token string        `yaml:"-"`
 	Database        jdbc.Source   `yaml:"-"` // if set, read from the server's database instead of its API
-	Timeout         time.Duration `yaml:"-"` // response header timeout
+	Timeout         time.Duration `yaml:"-"` // response header timeout; dialing gets half of it, a whole request six times
 }
 
 // IsServer reports whether e is a running server.
@@ -94,7 +94,8 @@ type databaseBackedSource struct {
 	server link.Source
 }
 
-// Namespaces ignores database errors so that instances are still mirrored. List reports them.
+// Namespaces returns the namespaces of both the database and the server. It ignores database errors
+// so that instances are still mirrored; List reports them.
 func (s databaseBackedSource) Namespaces(ctx context.Context) ([]string, error) {
 	stored, _ := s.Source.Namespaces(ctx)
 	declared, err := s.server.Namespaces(ctx)

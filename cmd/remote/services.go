@@ -29,13 +29,13 @@ func (h *host) record() transfer.Record {
 }
 
 // list returns the persistent instances, and keys for the service and cluster settings that may
-// exist.
+// exist. It returns nothing unless kinds includes transfer.Persistent.
 func (r *registryClient) list(ctx context.Context, namespaces []string, kinds []transfer.Kind) (out []transfer.Entry, _ error) {
 	if !slices.Contains(kinds, transfer.Persistent) {
 		return nil, nil
 	}
 	for _, id := range namespaces {
-		all, err := r.catalog(ctx, id)
+		all, err := r.fetchCatalog(ctx, id)
 		if err != nil {
 			return nil, err
 		}
@@ -95,9 +95,11 @@ func (c *clusterSettings) record() transfer.Record {
 
 const serviceV3 = "/v3/admin/ns/service"
 
+// get reads a persistent instance, or the settings of a service or cluster. The record is nil if
+// the instance does not exist or the settings are the defaults.
 func (r *registryClient) get(ctx context.Context, k transfer.Key) (transfer.Record, error) {
 	if k.Kind == transfer.Persistent {
-		hosts, err := r.hosts(ctx, k)
+		hosts, err := r.listHosts(ctx, k)
 		if i := slices.IndexFunc(hosts, func(h host) bool { return h.key(k) == k }); i >= 0 {
 			return r.persistentRecord(ctx, k, &hosts[i])
 		}

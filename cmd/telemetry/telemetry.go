@@ -49,7 +49,8 @@ type SDK struct {
 	lastWarning    atomic.Int64 // time of the last warning, in Unix seconds
 }
 
-// Open starts exporting traces. It returns nil if both traces and metrics are disabled.
+// Open starts exporting traces if they are enabled; [SDK.Run] exports metrics. Open returns nil if
+// both are disabled.
 func Open(ctx context.Context, o Options) *SDK {
 	if !traces.isEnabled() && !metrics.isEnabled() {
 		return nil
@@ -75,7 +76,8 @@ func Open(ctx context.Context, o Options) *SDK {
 	return s
 }
 
-// Run exports metrics until ctx is canceled.
+// Run exports metrics until ctx is canceled. It returns immediately if metrics are disabled or
+// their exporter cannot be created.
 func (s *SDK) Run(ctx context.Context) error {
 	if !metrics.isEnabled() {
 		return nil
