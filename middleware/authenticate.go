@@ -9,7 +9,7 @@ import (
 
 // authenticate returns the user identified by the request's session, token, or user name and
 // password. Header and parameter names are case-insensitive, and a parameter takes precedence over
-// the corresponding header.
+// the corresponding header. It also records the use of a session or password.
 func (g *Guard) authenticate(q *Request) (string, error) {
 	if c := q.sessionCookie(); c != "" && !q.hasToken() {
 		s, err := g.opts.Auth.Session(c)

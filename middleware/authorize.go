@@ -86,7 +86,8 @@ var (
 )
 
 // Authorize returns the middleware that authenticates and authorizes requests. It decides by the
-// matched route, never by the request path.
+// matched route, never by the request path. Requests that a peer forwarded, or that carry the
+// server identity header, are not checked.
 func (g *Guard) Authorize() Middleware {
 	return func(r *Route, next Handler) Handler {
 		if r.Access.Class == Public {
@@ -142,6 +143,8 @@ func (g *Guard) hasServerIdentity(header func(name string) string) bool {
 	return v != "" && subtle.ConstantTimeCompare([]byte(v), []byte(g.opts.IdentityValue)) == 1
 }
 
+// checkRequest authenticates the caller, sets q.User, and checks the permission for every resource
+// that the request could name.
 func (g *Guard) checkRequest(q *Request) error {
 	user, err := g.authenticate(q)
 	if q.access.Credentials && q.configuredMode == Off && errors.Is(err, auth.ErrAnonymous) {
@@ -157,7 +160,8 @@ func (g *Guard) checkRequest(q *Request) error {
 	return eachResource(q, a, func(r auth.Resource) error { return g.checkPermission(user, a, r) })
 }
 
-// checkPermission returns nil if user may perform the Access's action on r.
+// checkPermission returns nil if user may perform the Access's action on r. It reports an allowed
+// write on a Discovery route to the auth service.
 func (g *Guard) checkPermission(user string, a *Access, r auth.Resource) error {
 	err := g.opts.Auth.Authorize(user, a.narrow(r), authAction(a.Action))
 	if err == nil && a.Discovery && a.Action == Write {
@@ -189,8 +193,8 @@ func (g *Guard) denyRequest(q *Request, err error) error {
 }
 
 // deny counts and logs a denial, and returns the error for the client, or nil in Observe mode.
-// Errors that are not denials are returned unchanged. attrs returns the log attributes that
-// describe the request.
+// Errors that are not denials are returned unchanged; in Observe mode, every *service.Error counts
+// as a denial. attrs returns the log attributes that describe the request.
 func (g *Guard) deny(ctx context.Context, class Class, mode Mode, err error, now time.Time, attrs func() []any) error {
 	e, ok := err.(*service.Error) //nolint:errorlint // the auth service does not wrap its errors
 	if !ok || mode != Observe && e.Code != service.Unauthorized && e.Code != service.Forbidden {
@@ -231,6 +235,7 @@ func (g *Guard) logDenial(ctx context.Context, mode Mode, reason string, now tim
 func (q *Request) Sees(r auth.Resource) bool { return q.Allows(r, auth.Read) }
 
 // Allows reports whether the caller may perform action on r, without counting or logging a denial.
+// It is always true unless authorization is enforced for this request.
 func (q *Request) Allows(r auth.Resource, action auth.Action) bool {
 	return q.guard == nil || q.mode == Observe || q.guard.opts.Auth.Authorize(q.User, q.access.narrow(r), action) == nil
 }

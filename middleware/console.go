@@ -103,7 +103,8 @@ const forwardHostHint = "configure the reverse proxy to forward the original Hos
 var errHostMismatch = service.Wrap(service.Forbidden, ErrForged, "the Origin header does not match the Host header; "+forwardHostHint).Keyed("csrf", "header", "Host")
 
 // Console returns a middleware that protects writes to console-only routes against cross-site
-// request forgery, even if authentication is off. It must run before Authorize.
+// request forgery, even if authentication is off. Requests with a token in a header are exempt. It
+// must run before Authorize.
 func Console() Middleware {
 	return func(r *Route, next Handler) Handler {
 		if !r.Ours || r.Method == http.MethodGet {

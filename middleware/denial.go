@@ -16,8 +16,9 @@ const (
 	warningHeader = "Pharos-Warning"
 )
 
-// May returns nil if the caller may perform action on r. Handlers call it when the route cannot
-// declare which resources a request accesses. A denial names r only if the caller can read it.
+// May returns nil if the caller may perform action on r, or if authorization is not enforced.
+// Handlers call it when the route cannot declare which resources a request accesses. A denial is
+// counted and logged, and names r only if the caller can read it.
 func (q *Request) May(r auth.Resource, action auth.Action) error {
 	return q.checkPermission(r, action, false)
 }
@@ -28,6 +29,8 @@ func (q *Request) MayRequested(r auth.Resource, action auth.Action) error {
 	return q.checkPermission(r, action, true)
 }
 
+// checkPermission implements May and MayRequested. It also records or clears the client's entry
+// among the recent denials.
 func (q *Request) checkPermission(r auth.Resource, action auth.Action, requested bool) error {
 	if q.guard == nil {
 		return nil

@@ -8,8 +8,8 @@ import (
 )
 
 // Local reports whether the request came from the loopback interface, was addressed to a loopback
-// host, and did not pass through a proxy. The server's own outbound requests count as proxied; see
-// egress.Client.
+// host, is not cross-origin, and did not pass through a proxy. The server's own outbound requests
+// count as proxied; see egress.Client.
 func (q *Request) Local() bool {
 	r := q.HTTP()
 	return isLoopback(q.Address()) && !isProxied(r) && isAddressedToLocalhost(r)

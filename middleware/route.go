@@ -73,8 +73,9 @@ type Access struct {
 	// Early is the policy during initial setup: it selects who may call a Management route until an
 	// administrator exists.
 	Early Callers
-	// Credentials marks a route that issues or sets credentials. Even if authorization is off, such
-	// a route is protected as in Observe mode.
+	// Credentials marks a route that issues or sets credentials. Such a route is protected even if
+	// authorization is off: until an administrator exists, Early selects who may call it, and
+	// afterward it requires a login and the permission.
 	Credentials bool
 
 	// The following flags describe how the handler of a NamingResource or ConfigResource route
@@ -245,7 +246,7 @@ const (
 	// Ignored never accepts the cookie.
 	Ignored Use = iota
 	// WithHeader accepts the cookie together with the X-Console header, which a cross-origin page
-	// cannot send.
+	// cannot send. A write must also come from the same origin.
 	WithHeader
 	// Alone accepts the cookie by itself, for requests to which a browser cannot add a header.
 	Alone

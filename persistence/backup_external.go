@@ -102,6 +102,8 @@ func (img Image) importSharedTables(ctx context.Context, from querier, columnsBy
 	return nil
 }
 
+// dumpDataKeys copies the keys in pharos_data_keys to the image's config_info rows, if the source's
+// config_info has no column for them.
 func dumpDataKeys(ctx context.Context, from querier, to *txn) error {
 	if from.layout.hasConfigDataKey {
 		return nil
@@ -193,8 +195,8 @@ func insertInto(table string, cols []string, rows int) string {
 }
 
 // Load restores the shared tables into an empty external database in one transaction, and calls
-// begin before it writes. It returns ErrExists if the database has rows, unless resumed is set and
-// the row counts show that an earlier call committed.
+// begin before it writes the rows. It returns ErrExists if the database has rows, unless resumed is
+// set and the row counts show that an earlier call committed.
 func (img Image) Load(ctx context.Context, to *DB, resumed bool, begin func() error) error {
 	c := to.external.primary.Load()
 	if c == nil {

@@ -26,8 +26,8 @@ func (d *DB) Contents(ctx context.Context) (c Contents, err error) {
 	return c, nil
 }
 
-// Blank reports whether the database holds no user data: no configs, namespaces, users, DNS zones,
-// documents, locks or service discovery state.
+// Blank reports whether the database holds no user data: no configs, canary versions, namespaces,
+// users, DNS zones, documents, locks or service discovery state.
 func (d *DB) Blank(ctx context.Context) (bool, error) {
 	c, err := d.Contents(ctx)
 	if err != nil || !c.Empty() {

@@ -12,7 +12,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
 
-// These limit the rows and bytes that one transaction re-encrypts.
+// These limit the rows and bytes that one transaction re-encrypts. A migration also reads configs
+// in pages of maxResealRows.
 const (
 	maxResealRows  = 100
 	maxResealBytes = 4 << 20

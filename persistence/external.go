@@ -79,9 +79,9 @@ type externalDB struct {
 	sources       []*dataSource
 	cache         *readCache  // nil if there is no read cache
 	writeLocks    stripedLock // keeps observer notifications in commit order
-	oneGrayModel  bool        // see ExternalOptions.OneGrayModel
-	foreign       bool        // see ExternalOptions.Foreign
-	layoutSetting string      // see ExternalOptions.Layout
+	oneGrayModel  bool        // do not update the legacy beta and tag tables
+	foreign       bool        // another server's database; create and migrate nothing
+	layoutSetting string      // "2" or "3" forces that Nacos layout; otherwise it is detected
 	zone          zoneResolver
 
 	primary   atomic.Pointer[primaryHost] // nil while the database is unavailable
@@ -339,12 +339,12 @@ func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
 	return res, nil
 }
 
-// transact runs fn in a transaction. It retries after a conflict with another transaction. If the
-// server has become read-only, as a former primary does after a failover, it retries on a new
-// connection.
+// transact runs fn in a transaction. It retries after a conflict with another transaction, and a
+// few times after a duplicate key. If the server has become read-only, as a former primary does
+// after a failover, it retries on a new connection.
 func (s *dataSource) transact(ctx context.Context, fn func(*gorm.DB) error) error {
 	var level isolationFallback
-	ctx = withIdleLimit(ctx)
+	ctx = withIdleTimeout(ctx)
 	for try := 1; ; try++ {
 		generation := s.connector.generation.Load()
 		err := translateExternal(s.db.WithContext(ctx).Transaction(fn, &sql.TxOptions{Isolation: level.next}))

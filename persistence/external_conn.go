@@ -124,9 +124,9 @@ type driverConn interface {
 type conn struct {
 	driverConn
 
-	connector        *connector
-	generation       int64
-	idleLimitSeconds int // the session's idle_transaction_timeout, in seconds
+	connector          *connector
+	generation         int64
+	idleTimeoutSeconds int // the session's idle_transaction_timeout
 }
 
 // ResetSession implements driver.SessionResetter.

@@ -106,8 +106,8 @@ func (s *dataSource) isStandby() bool {
 // probeTimeout is how long a host has to respond to a probe.
 const probeTimeout = 3 * time.Second
 
-// probe selects the first usable host as the primary. If there is no such host, it marks the
-// database unavailable.
+// probe selects the first usable host as the primary, and calls connect if that host was not the
+// primary before. If there is no such host, it marks the database unavailable.
 func (e *externalDB) probe(ctx context.Context) error {
 	var errs []error
 	for _, s := range e.sources {

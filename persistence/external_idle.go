@@ -12,37 +12,38 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// idleLimitKey is the context key for a transaction's idle timeout.
+// idleTimeoutKey is the context key for a transaction's idle timeout.
 //
 // A node that loses power leaves its transactions open, and they keep their row locks until the
 // database notices, which can take hours. Each write transaction therefore sets an idle timeout. It
 // also limits lock waits, or the dead node's transactions would acquire a contended lock one after
 // another.
 
-type idleLimitKey struct{}
+type idleTimeoutKey struct{}
 
-// withIdleLimit returns a context whose transactions the database aborts when they have been idle
-// for half of the time that ctx has left.
-func withIdleLimit(ctx context.Context) context.Context {
+// withIdleTimeout returns a context whose transactions the database aborts when they have been idle
+// for half of the time that ctx has left, but for at least half of writeTimeout. If ctx has no
+// deadline, it is returned unchanged.
+func withIdleTimeout(ctx context.Context) context.Context {
 	deadline, ok := ctx.Deadline()
 	if !ok {
 		return ctx
 	}
-	return context.WithValue(ctx, idleLimitKey{}, max(time.Until(deadline), writeTimeout)/2)
+	return context.WithValue(ctx, idleTimeoutKey{}, max(time.Until(deadline), writeTimeout)/2)
 }
 
-// idleSeconds returns the limit that withIdleLimit set, or 0 if there is no limit.
-func idleSeconds(ctx context.Context) int {
-	limit, _ := ctx.Value(idleLimitKey{}).(time.Duration)
+// idleTimeoutSeconds returns the timeout that withIdleTimeout set, or 0 if ctx has none.
+func idleTimeoutSeconds(ctx context.Context) int {
+	limit, _ := ctx.Value(idleTimeoutKey{}).(time.Duration)
 	return int(limit.Round(time.Second).Seconds())
 }
 
-// BeginTx begins a transaction with the idle limit of ctx.
+// BeginTx begins a transaction with the idle timeout of ctx.
 func (c *conn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, error) {
 	if _, postgres := c.driverConn.(*postgresConn); postgres {
 		return c.driverConn.BeginTx(ctx, o)
 	}
-	seconds := idleSeconds(ctx)
+	seconds := idleTimeoutSeconds(ctx)
 	restore, err := c.setMySQLTimeouts(ctx, seconds)
 	if err != nil {
 		return nil, err
@@ -61,11 +62,12 @@ func (c *conn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, erro
 // discard prevents the pool from reusing c.
 func (c *conn) discard() { c.generation = -1 }
 
-// setMySQLTimeouts sets the limits of the next transaction. MariaDB has a variable for idle transactions,
-// which can stay set. MySQL only has wait_timeout, which would also close the connection while it
-// is idle in the pool; restore is true if that variable was changed.
+// setMySQLTimeouts sets the idle timeout of the next transaction, and caps lock waits at five
+// seconds. MariaDB has a variable for idle transactions, which can stay set. MySQL only has
+// wait_timeout, which would also close the connection while it is idle in the pool; restore is true
+// if that variable was changed.
 func (c *conn) setMySQLTimeouts(ctx context.Context, seconds int) (restore bool, err error) {
-	if seconds == c.idleLimitSeconds {
+	if seconds == c.idleTimeoutSeconds {
 		return false, nil
 	}
 	n := strconv.Itoa(seconds)
@@ -74,9 +76,9 @@ func (c *conn) setMySQLTimeouts(ctx context.Context, seconds int) (restore bool,
 	if !c.connector.lacksIdleVariable.Load() {
 		_, err = c.ExecContext(ctx, "SET SESSION idle_transaction_timeout = "+n+lockWait, nil)
 		if err == nil {
-			c.idleLimitSeconds = seconds
+			c.idleTimeoutSeconds = seconds
 		}
-		if !rejectedByServer(err) {
+		if !isRejectedByServer(err) {
 			return false, err
 		}
 		c.connector.lacksIdleVariable.Store(true)
@@ -85,13 +87,13 @@ func (c *conn) setMySQLTimeouts(ctx context.Context, seconds int) (restore bool,
 		return false, nil
 	}
 	_, err = c.ExecContext(ctx, "SET @pharos_wait_timeout = @@session.wait_timeout, SESSION wait_timeout = "+n+lockWait, nil)
-	if rejectedByServer(err) { // a proxy or another product; continue without the limit
+	if isRejectedByServer(err) { // a proxy or another product; continue without the limit
 		return false, nil
 	}
 	return err == nil, err
 }
 
-func rejectedByServer(err error) bool {
+func isRejectedByServer(err error) bool {
 	_, ok := errors.AsType[*mysql.MySQLError](err)
 	return ok && classOf(err) != classUnavailable
 }
@@ -123,9 +125,10 @@ func (t *mysqlTx) restore() {
 	}
 }
 
-// beginWithIdleLimit begins a READ COMMITTED transaction with an idle timeout. The settings are
-// local to the transaction, so that they also work through a connection pooler.
-func (c *postgresConn) beginWithIdleLimit(ctx context.Context, seconds int) (driver.Tx, error) {
+// beginWithIdleTimeout begins a READ COMMITTED transaction with an idle timeout, if the server
+// supports one, and a statement timeout that is twice as long. The settings are local to the
+// transaction, so that they also work through a connection pooler.
+func (c *postgresConn) beginWithIdleTimeout(ctx context.Context, seconds int) (driver.Tx, error) {
 	conn := c.Conn.Conn()
 	if conn.IsClosed() {
 		return nil, driver.ErrBadConn

@@ -36,7 +36,7 @@ const maxPharosTables = 8
 // pharosTables tracks which Pharos tables exist in an external database. They are created on first
 // use.
 type pharosTables struct {
-	schemaFilter string // see dialect.schemaFilter
+	schemaFilter string // SQL condition that restricts information_schema to this database
 
 	createMu sync.Mutex      // held while a table is created; guards denied
 	denied   map[string]bool // tables that the database user is not allowed to create

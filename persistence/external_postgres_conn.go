@@ -81,8 +81,8 @@ func (c *postgresConn) IsValid() bool { return !c.Conn.Conn().IsClosed() }
 // a stricter server default would only abort concurrent updates of a usage counter.
 func (c *postgresConn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, error) {
 	if o.Isolation == driver.IsolationLevel(sql.LevelDefault) {
-		if seconds := idleSeconds(ctx); seconds > 0 && !o.ReadOnly {
-			return c.beginWithIdleLimit(ctx, seconds)
+		if seconds := idleTimeoutSeconds(ctx); seconds > 0 && !o.ReadOnly {
+			return c.beginWithIdleTimeout(ctx, seconds)
 		}
 		o.Isolation = driver.IsolationLevel(sql.LevelReadCommitted)
 	}

@@ -45,7 +45,8 @@ func (l *layout) readPostgresLayout(ctx context.Context, s querier) error {
 }
 
 // checkPostgres detects defects that tools leave behind when they convert a database from MySQL:
-// NULL tenants, and missing keys or sequences. It writes nothing.
+// NULL tenants, and missing keys or sequences. It checks tenants only until the read cache has been
+// filled, and only tenants in a foreign database. It writes nothing.
 func (e *externalDB) checkPostgres(ctx context.Context, s querier) error {
 	if !e.wasUsedBefore(ctx) {
 		if err := s.checkTenants(ctx); err != nil {
@@ -130,6 +131,7 @@ func (t *txn) advisoryLock(key int64) error {
 }
 
 // lockUsers serializes user creation on PostgreSQL, where the Nacos users table has no unique key.
+// It does nothing for other databases.
 func (t *txn) lockUsers() error {
 	if t.layout.dialect != postgresDialect {
 		return nil

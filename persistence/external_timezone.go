@@ -25,7 +25,7 @@ const (
 // chosen once per database, because a change would shift all history. It is recorded in
 // pharos_marks for other nodes, and in a local file in case the database user cannot create tables.
 type zoneResolver struct {
-	configured string // see ExternalOptions.Zone
+	configured string // the zone in which Nacos ran, from ExternalOptions.Zone; may be ""
 	file       string // local record of the zone; "" without a read cache
 	previous   string // zone that this server has used; "" on first startup
 	chosen     atomic.Pointer[time.Location]
@@ -58,8 +58,10 @@ func (e *externalDB) loadZone(ctx context.Context, o ExternalOptions) error {
 	return nil
 }
 
-// choose returns the database's time zone, determining it on the first call. c must have the
-// database selected.
+// choose returns the database's time zone, determining it on the first call. In order of
+// precedence, it uses the zone recorded in the database, the local zone if an earlier version
+// evidently used it, this server's previous zone, the configured zone, and the local zone. c must
+// have the database selected.
 func (z *zoneResolver) choose(ctx context.Context, c *conn, d *dialect) (*time.Location, error) {
 	if loc := z.chosen.Load(); loc != nil {
 		return loc, nil

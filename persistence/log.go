@@ -122,6 +122,8 @@ func (l Log) decode(data []byte) (d decodedEntry, _ error) {
 	return d, err
 }
 
+// applyEntries applies the entries beyond the applied index in one transaction, and advances that
+// index. succeeded marks the entries whose op took effect.
 func (l Log) applyEntries(entries []Entry, ops []decodedEntry, savepoints bool) (succeeded []bool, results []Answer, err error) {
 	f := l.db.file
 	succeeded, results = make([]bool, len(ops)), make([]Answer, len(ops))

@@ -20,7 +20,7 @@ func (l Log) Snapshot() (io.ReadCloser, error) {
 	s := &snapshot{done: make(chan struct{})}
 	go func() {
 		defer close(s.done)
-		s.file, s.err = l.copyTo(path)
+		s.file, s.err = l.openTempCopy(path)
 	}()
 	if awaitCopyStart(path, s.done) && s.err != nil {
 		return nil, s.err
@@ -57,9 +57,9 @@ func (f *sqliteDB) vacuumInto(path string) error {
 	return nil
 }
 
-// copyTo copies the database to path, opens the copy and unlinks it, so that a crash leaves no file
-// behind.
-func (l Log) copyTo(path string) (*os.File, error) {
+// openTempCopy copies the database to path, opens the copy and unlinks it, so that a crash leaves
+// no file behind. On Windows, the file remains.
+func (l Log) openTempCopy(path string) (*os.File, error) {
 	if err := l.db.file.vacuumInto(path); err != nil {
 		return nil, err
 	}

@@ -65,7 +65,8 @@ func (c *readCache) markFilled(ctx context.Context) error {
 
 func (c *readCache) close() error { return c.db.Close() }
 
-// recordWrite schedules the rows that a local op changed for the next sync.
+// recordWrite schedules the rows that a local op changed for the next sync, and holds published
+// content in the pending writes until then.
 func (c *readCache) recordWrite(op Op, res Result) {
 	c.mu.Lock()
 	switch op := op.(type) {
@@ -136,7 +137,8 @@ func (c *readCache) run(ctx context.Context) {
 	}
 }
 
-// sync copies the rows that are marked as changed. If it fails, the next sync is a full sync.
+// sync copies the rows that are marked as changed or, if a full sync is due, compares all rows. If
+// it fails, the next sync is a full sync.
 func (c *readCache) sync(ctx context.Context) error {
 	c.mu.Lock()
 	dirty, small, all, seq := c.dirty, c.smallTablesDirty, c.needsFullSync, c.pending.currentSeq()

@@ -74,8 +74,8 @@ func (c *readCache) content(ctx context.Context, k ConfigKey, gray, digest strin
 	return text, err == nil
 }
 
-// Seen updates the read cache with a config and its canary versions, which the caller has just read
-// after another node's write. The cache can then serve their content immediately.
+// Seen schedules a read cache update for a config and its canary versions, which the caller has
+// just read after another node's write. The cache can serve their content immediately.
 func (d *DB) Seen(k ConfigKey, row *ConfigInfo, grays []Gray) {
 	if d.external == nil || d.external.cache == nil {
 		return

@@ -80,8 +80,9 @@ func (c *Copy) Due() bool {
 }
 
 // Keep syncs the recovery copy. Only a leader or a standalone server may call it. It returns
-// ErrUnsupported if the database user cannot create tables, and nil during an outage, which only
-// delays the sync.
+// ErrUnsupported if the database user cannot create tables, and ErrForeignCopy if this database may
+// not write the copy. An outage or a concurrent writer only delays the sync, and Keep then returns
+// nil.
 func (c *Copy) Keep(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, copySyncTimeout)
 	defer cancel()
@@ -101,6 +102,8 @@ func (c *Copy) Keep(ctx context.Context) error {
 	return err
 }
 
+// sync checks this database's right to the copy, and then writes the changed rows, or only a
+// heartbeat if the copy is current. changed is true if the embedded database may have changed.
 func (c *Copy) sync(ctx context.Context, changed bool) error {
 	head, err := c.readHeader(ctx)
 	if err != nil {
@@ -123,7 +126,7 @@ func (c *Copy) sync(ctx context.Context, changed bool) error {
 	if !changed && head.owner == held.Token && head.version == c.version {
 		return c.writeHeartbeat(ctx, rand.Text())
 	}
-	if err := c.update(ctx, head, held.Token); err != nil || held.After == nil && held.Restores == "" {
+	if err := c.writeChanges(ctx, head, held.Token); err != nil || held.After == nil && held.Restores == "" {
 		return err
 	}
 	return c.embedded.putClaim(ctx, c.write, claim{Token: held.Token}) // a takeover right can be used only once
@@ -286,8 +289,8 @@ func (c *Copy) diff(ctx context.Context) (d copyDiff, err error) {
 	return d, err
 }
 
-// update writes the changed rows and the header in one transaction.
-func (c *Copy) update(ctx context.Context, head copyHeader, token string) error {
+// writeChanges writes the changed rows and the header in one transaction.
+func (c *Copy) writeChanges(ctx context.Context, head copyHeader, token string) error {
 	if err := c.loadRowIDs(ctx, head); err != nil {
 		return err
 	}

@@ -203,7 +203,7 @@ func advanceFencingToken(tx *txn) error {
 	if err := ensureLockTables(tx); err != nil {
 		return err
 	}
-	token, err := nextFencingToken(tx, time.Now())
+	token, err := issueFencingToken(tx, time.Now())
 	if err == nil {
 		_, err = tx.exec("UPDATE pharos_lock_fence SET token = ?", token+fencingTokenMargin.Microseconds())
 	}

@@ -108,7 +108,7 @@ func closeDB(g *gorm.DB) error {
 // query runs a query on a read connection, or in the current transaction if ctx belongs to a write
 // hook.
 func (c *sqliteConns) query(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
-	if tx, _ := ctx.Value(applyingKey{}).(*txn); tx != nil { // see Hooks.Write
+	if tx, _ := ctx.Value(applyingKey{}).(*txn); tx != nil { // a write hook reads from its op's transaction
 		return tx.querier().run(ctx, query, args, fn)
 	}
 	c.mu.RLock()

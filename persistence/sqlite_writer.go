@@ -118,8 +118,9 @@ func (f *sqliteDB) drainQueue(group []writeRequest) []writeRequest {
 	return group
 }
 
-// commit runs a group of ops in one transaction and responds to each request. If the transaction
-// fails, it retries the ops individually, so that one bad op does not fail the others.
+// commit runs a group of ops in one transaction, notifies the observers and responds to each
+// request. If the transaction fails, it retries the ops individually, so that one bad op does not
+// fail the others. It returns group for reuse.
 func (f *sqliteDB) commit(group []writeRequest) []writeRequest {
 	results := make([]writeResponse, len(group))
 	err := f.write.Transaction(func(g *gorm.DB) error {

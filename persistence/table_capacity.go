@@ -54,6 +54,8 @@ func (q *Quotas) adjustUsage(tx *txn, k ConfigKey, delta int, now time.Time) err
 	return q.adjustCounter(tx, CapacityOf{}, delta, now)
 }
 
+// adjustCounter changes a scope's usage by one, in the direction of delta. If the scope has no row,
+// it inserts one with the current number of configs.
 func (q *Quotas) adjustCounter(tx *txn, scope CapacityOf, delta int, now time.Time) error {
 	table, column := scope.table()
 	set := "`usage` + 1"
@@ -84,8 +86,8 @@ func (l *layout) capacityInsert(table, column string) (insert, zeros string) {
 	return "INSERT INTO " + table + " (" + column + ", quota, `usage`, gmt_create, gmt_modified, " + limits + ") ", zeros
 }
 
-// insertCapacity inserts a capacity row with the current usage. It does nothing if the row already
-// exists.
+// insertCapacity inserts a capacity row with the current usage, and with a quota if the usage has
+// reached the default; see [Quotas]. It does nothing if the row already exists.
 func (t *txn) insertCapacity(scope CapacityOf, q Quotas, now time.Time) (n int64, err error) {
 	table, column := scope.table()
 	usage, err := t.countUsage(scope)

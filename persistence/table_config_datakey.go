@@ -13,6 +13,8 @@ func (o PublishConfig) requiredTable(l *layout) string {
 	return "pharos_data_keys"
 }
 
+// setDataKey replaces the data key old with key in pharos_data_keys; an empty key deletes the row.
+// It does nothing if config_info has a column for the key.
 func (t *txn) setDataKey(k ConfigKey, old, key string) error {
 	if t.layout.hasConfigDataKey || old == key {
 		return nil

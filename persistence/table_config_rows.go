@@ -82,6 +82,9 @@ func (t *txn) addTags(id int64, tenant string, k ConfigKey, tags *string) error 
 	return err
 }
 
+// removeConfig deletes a config with its tags, data key and compatibility row, adds a history row,
+// and decrements the usage counters unless count is nil. If grays is set, it also deletes the
+// canary versions.
 func (t *txn) removeConfig(old *storedConfig, k ConfigKey, writer Writer, count *Quotas, grays bool) error {
 	if err := t.copyToHistory(old, writer, "D"); err != nil {
 		return err

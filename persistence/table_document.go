@@ -28,10 +28,11 @@ type Document struct {
 }
 
 // PutDocument adds a revision and returns its number in Result.ID. Revision must be the current
-// revision, or 0 if the document is absent or deleted; otherwise the op fails with ErrConflict.
+// revision, or 0 if the document is absent or deleted; otherwise the op fails with ErrConflict. An
+// empty Body deletes the document, and fails with ErrConflict if there is nothing to delete.
 //
-// If the kind already has Rows documents, the history of the longest-deleted document is evicted.
-// If no document is deleted, the op fails with ErrTooMany.
+// If the key is new and the kind already has Rows documents, including deleted ones, the history of
+// the longest-deleted document is evicted. If no document is deleted, the op fails with ErrTooMany.
 type PutDocument struct {
 	Document
 

@@ -130,10 +130,10 @@ func (d *DB) HistoryPage(ctx context.Context, f HistoryFilter, limit int) ([]His
 	return d.history(ctx, false, cond+" ORDER BY h.nid DESC LIMIT ?", append(args, limit)...)
 }
 
-// RemovedSince returns up to limit history rows for deletions from the given time on whose NID is
-// greater than afterNID, in NID order and without content. Nodes use it to discover deletions by
-// other nodes. An external database stores whole seconds, so callers should start a few seconds
-// early.
+// RemovedSince returns up to limit history rows for deletions at or after since whose NID is
+// greater than afterNID, in NID order and without content. Deletions of canary versions are
+// included. Nodes use it to discover deletions by other nodes. An external database stores whole
+// seconds, so callers should start a few seconds early.
 func (d *DB) RemovedSince(ctx context.Context, since time.Time, afterNID int64, limit int) ([]History, error) {
 	s, err := d.querier(liveOnly)
 	if err != nil {
@@ -143,7 +143,8 @@ func (d *DB) RemovedSince(ctx context.Context, since time.Time, afterNID int64, 
 }
 
 // RemovedAt returns when a config was last deleted, or the zero time if the history has no
-// deletion.
+// deletion. It also returns the zero time when it falls back to the read cache, which has no
+// history.
 func (d *DB) RemovedAt(ctx context.Context, k ConfigKey) (at time.Time, err error) {
 	s, err := d.querier(allowCache)
 	if err != nil {

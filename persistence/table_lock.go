@@ -63,7 +63,7 @@ func ensureLockTables(tx *txn) error {
 }
 
 // readLock returns the lock's row, or ErrConflict if another owner holds the lock. An expired lock
-// is free.
+// is free. It first creates the lock tables if they do not exist.
 func (c LockClaim) readLock(tx *txn) (r lockRow, err error) {
 	if err := ensureLockTables(tx); err != nil {
 		return r, err
@@ -85,6 +85,7 @@ func (c LockClaim) readHeldLock(tx *txn) (lockRow, error) {
 	return r, err
 }
 
+// writeLock stores the lock's row, or deletes it if the hold count is zero.
 func (c LockClaim) writeLock(tx *txn, r lockRow) (_ Result, err error) {
 	if r.holds == 0 {
 		_, err = tx.exec("DELETE FROM pharos_locks WHERE kind = ? AND name = ?", c.Kind, c.Name)
@@ -113,7 +114,7 @@ func (o AcquireLock) run(tx *txn) (Result, error) {
 	case err != nil:
 	case r.holds == 0:
 		if err = o.purgeIfFull(tx); err == nil {
-			r.token, err = nextFencingToken(tx, o.Now)
+			r.token, err = issueFencingToken(tx, o.Now)
 		}
 	case o.isDuplicate(r):
 		return r.result(), nil
@@ -139,9 +140,10 @@ func (o AcquireLock) purgeIfFull(tx *txn) error {
 	return err
 }
 
-// nextFencingToken returns a fencing token greater than all earlier ones. A token is at least the current
-// time in microseconds, so tokens keep increasing after an older backup is restored.
-func nextFencingToken(tx *txn, now time.Time) (token int64, err error) {
+// issueFencingToken stores and returns a fencing token greater than all earlier ones. A token is at
+// least the current time in microseconds, so tokens keep increasing after an older backup is
+// restored.
+func issueFencingToken(tx *txn, now time.Time) (token int64, err error) {
 	if _, err := tx.queryRow("SELECT token FROM pharos_lock_fence", nil, &token); err != nil {
 		return 0, err
 	}

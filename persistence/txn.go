@@ -110,7 +110,8 @@ func queryPage[T any](ctx context.Context, s querier, cols, rest string, args []
 	return p, err
 }
 
-// maxRows limits the rows in one result, as in Nacos.
+// maxRows limits the rows in one page of results, as in Nacos. Internal queries and ops use it as
+// their row limit too.
 const maxRows = 50000
 
 // timeScanner scans a timestamp or Unix milliseconds into a UTC time. NULL becomes the zero time.

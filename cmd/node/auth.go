@@ -266,7 +266,7 @@ func (p *authPart) canCreateAdmin(q *middleware.Request) bool {
 }
 
 // userRefreshInterval limits how often denied requests may trigger a reload of users and
-// permissions.
+// permissions from an external database. It also limits the wait for Raft at such a reload.
 const userRefreshInterval = 250 * time.Millisecond
 
 // userReadBarrier returns a function that brings the cached users up to date. The auth service
@@ -289,7 +289,7 @@ func (p *authPart) userReadBarrier() func(context.Context) error {
 }
 
 // watchAccounts refreshes the cached users and permissions when a Raft entry or snapshot changes
-// them.
+// them. It does nothing on a standalone server or with an external database.
 func (p *authPart) watchAccounts() {
 	if p.cluster.raft == nil || p.store.mainDB != p.store.embeddedDB {
 		return

@@ -60,8 +60,8 @@ func isFirstPod() bool {
 	return err != nil || number == 0
 }
 
-// checkMissingPods records whether too few members exist to form a quorum, and logs when that
-// becomes true.
+// checkMissingPods records whether too few members exist in DNS to form a quorum, and logs when
+// that becomes true.
 func (p *clusterPart) checkMissingPods(ctx context.Context) {
 	existing, memberCount := p.members.Existing(ctx)
 	if previous := p.awaitingPods.Swap(existing <= memberCount/2); !previous && p.awaitingPods.Load() {
@@ -70,9 +70,10 @@ func (p *clusterPart) checkMissingPods(ctx context.Context) {
 	}
 }
 
-// readinessProbe returns the result for readiness probes. Kubernetes creates the next pod of a
-// StatefulSet only after this pod is ready, so the probe passes while the node waits for members
-// that do not exist yet. Clients still get status 503.
+// readinessProbe returns the result for readiness probes, which is that of checkServing unless the
+// node is drained. Kubernetes creates the next pod of a StatefulSet only after this pod is ready,
+// so the probe passes while the node waits for members that do not exist yet. Clients still get
+// status 503.
 func (p *clusterPart) readinessProbe() error {
 	if p.drained.Load() {
 		return drain.ErrDrained

@@ -55,8 +55,8 @@ func (p *clusterPart) openRaft(ctx context.Context, joining bool, seed func(cont
 }
 
 // detachLocalData reports whether the embedded database has data that no Raft log covers. If the
-// node has no log, it also clears the database's applied index, which referred to a log that was
-// removed.
+// node has no log, it first renews the claim on the recovery copy and clears the applied index,
+// which referred to a log that was removed. A blank database also loses its identity.
 func (p *clusterPart) detachLocalData(ctx context.Context, dbLog persistence.Log, dir string) (bool, error) {
 	if member, err := raftlog.HasLog(dir); err != nil || member {
 		return false, err
@@ -116,7 +116,8 @@ func (m stateMachine) Snapshot() (io.ReadCloser, error) { return m.db.Snapshot()
 func (m stateMachine) Restore(r io.Reader) error { return m.db.Restore(r) }
 
 // replicate commits op through Raft. It returns the result after this node has applied op, which
-// gives callers read-your-writes consistency.
+// gives callers read-your-writes consistency. If a member is too old for op and op has an earlier
+// form, it commits that form instead.
 func (p *clusterPart) replicate(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 	if err := checkKindSupported(ctx, p.members.View(), p.peer, op); err != nil {
 		return persistence.Result{}, err

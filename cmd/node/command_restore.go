@@ -101,6 +101,8 @@ func (r Restore) openArchive(ctx context.Context) (*backup.Archive, error) {
 	return backup.Fetch(ctx, store, r.From, temp, keys)
 }
 
+// loadExternal restores the shared tables into the external database, unless KeepMySQL is set. It
+// writes restoreMarker before the first row.
 func (r Restore) loadExternal(ctx context.Context, a *backup.Archive) error {
 	o, err := External(*r.Settings)
 	if err != nil || r.KeepMySQL {

@@ -91,16 +91,16 @@ func (p *rpcPart) open(t *tlsPart) error {
 	p.server.OnClosed(p.configListeners.Closed)
 	p.server.OnClosed(watches.Closed)
 	p.server.OnClosed(locks.Closed)
-	p.reauthorizeSubscribers(watches)
+	p.reauthorizeOnChange(watches)
 	p.env.metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "pharos_grpc_connections", Help: "Number of open gRPC client connections.",
 	}, func() float64 { return float64(p.server.Count()) }))
 	return nil
 }
 
-// reauthorizeSubscribers rechecks subscriptions, listeners and fuzzy watches whenever permissions
-// change.
-func (p *rpcPart) reauthorizeSubscribers(watches rpc.Fuzzy) {
+// reauthorizeOnChange registers a loop that rechecks subscriptions, listeners and fuzzy watches
+// whenever permissions change. It does nothing unless client authorization is enforced.
+func (p *rpcPart) reauthorizeOnChange(watches rpc.Fuzzy) {
 	if !p.deps.guard.EnforcesClients() {
 		return
 	}

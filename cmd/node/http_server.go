@@ -46,8 +46,8 @@ func listenErrorHint(err error) string {
 	}
 }
 
-// maxConnections returns the limit on open connections across all ports. It defaults to the open
-// file limit minus a reserve for databases, logs and peers.
+// maxConnections returns the limit on open connections across all client ports. It defaults to the
+// open file limit minus a reserve for databases, logs and peers, but to at least 64.
 func maxConnections(l settings.Limits) int {
 	const reserve, minimum = 512, 64
 	if l.MaxConnections > 0 {
@@ -56,8 +56,9 @@ func maxConnections(l settings.Limits) int {
 	return max(maxOpenFiles()-reserve, minimum)
 }
 
-// serveHTTP serves h on l until ctx is canceled, and then shuts down gracefully.
-func (n *Node) serveHTTP(ctx context.Context, g *errgroup.Group, l net.Listener, h http.Handler) {
+// startHTTPServer adds goroutines to g that serve h on l until ctx is canceled, and then shut down
+// gracefully.
+func (n *Node) startHTTPServer(ctx context.Context, g *errgroup.Group, l net.Listener, h http.Handler) {
 	limits := n.env.settings.Limits
 	srv := &http.Server{
 		Handler:           n.withAccessLog(h),
@@ -103,9 +104,9 @@ func (n *Node) withAccessLog(h http.Handler) http.Handler {
 	return n.accessLog.WrapRoutes(h, n.api.SafeParams)
 }
 
-// listenConsole opens the separate console port. It returns nil if the port is disabled or cannot
-// be opened. A failure is only logged, because the port is fixed, so servers on the same machine
-// often conflict.
+// listenConsole opens the separate console port. It returns nil if the port is disabled, equals the
+// HTTP port, or cannot be opened. A failure is only logged, because the port does not follow the
+// HTTP port, so servers on the same machine often conflict.
 func (n *Node) listenConsole(ctx context.Context) net.Listener {
 	port := n.env.settings.Console.Port
 	if port == 0 || port == n.env.settings.Server.Port {

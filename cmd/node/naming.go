@@ -35,7 +35,7 @@ type namingPart struct {
 	causes        *causes.Service
 	intentions    *intention.Gate // enforces intentions for all protocols
 	timings       sla.Timings     // detection and push latencies, for availability reports
-	pauseDetector *conn.Pulse     // measures pauses of this process
+	pauseDetector *conn.Pulse     // detects pauses of this process
 
 	// These fields are nil on a standalone server.
 	syncer    *distro.Syncer     // replicates ephemeral instances

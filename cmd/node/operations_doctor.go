@@ -254,6 +254,8 @@ func (lc *localChecker) checkDivergence(found *doctor.Findings) {
 	}
 }
 
+// dumpSettings returns the effective settings as text for a support bundle, and the secrets to
+// scrub from the bundle.
 func (lc *localChecker) dumpSettings() (text string, secrets []string) {
 	if lc.env.loaded == nil {
 		return "", nil

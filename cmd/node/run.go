@@ -34,11 +34,11 @@ func (n *Node) Run(ctx context.Context) error {
 	for _, loop := range n.env.loops {
 		g.Go(func() error { return loop(gctx) })
 	}
-	n.serveHTTP(gctx, g, l, n.api)
+	n.startHTTPServer(gctx, g, l, n.api)
 	g.Go(func() error { return n.rpc.server.Serve(gctx, grpcListener) })
 	console := n.listenConsole(ctx)
 	if console != nil {
-		n.serveHTTP(gctx, g, console, n.consolePortHandler(n.api))
+		n.startHTTPServer(gctx, g, console, n.consolePortHandler(n.api))
 	}
 	n.logStarted(console)
 	if n.cluster.raft == nil {
@@ -137,7 +137,8 @@ func (p *clusterPart) stop(stack *loopStack) error {
 }
 
 // becomeReady waits until this node has caught up with the Raft log and completed the initial load
-// of ephemeral instances, and then marks it as ready.
+// of ephemeral instances, and then marks it as ready. In between, it waits to become a voter,
+// applies any pending password reset, and bootstraps the first administrator.
 func (n *Node) becomeReady(ctx context.Context) error {
 	for !n.cluster.catchUp(ctx) {
 		n.cluster.startedLeaderless.Store(true)

@@ -38,7 +38,7 @@ type Options struct {
 	Source Source      // nil means an empty member list
 	Join   []string    // additional members to send join requests to
 	Roster string      // file that stores joins and removals; empty disables it
-	Meta   func() Meta // called for each ping; must not block or call the Membership
+	Meta   func() Meta // returns this node's metadata for each ping and view; must not block or call the Membership
 	Logger *slog.Logger
 	Relay  bool // route through another member if a direct link is broken
 
@@ -364,7 +364,7 @@ func (m *Membership) reloadSource(ctx context.Context, immediate bool) error {
 //
 // If the source is authoritative, a dropped address is removed on all nodes through the roster;
 // otherwise, it stays listed until it is down. Listing a removed address again readmits it. The
-// first list after startup never changes the roster.
+// first nonempty list after startup never changes the roster.
 func (m *Membership) applyList(oldList, newList []string, authoritative bool) {
 	if oldList == nil {
 		m.listedAddrs = newList

@@ -330,6 +330,8 @@ func needsOperator(err error) bool {
 	return errors.Is(err, errDuplicateID) || errors.Is(err, peer.ErrUnauthenticated) || errors.Is(err, peer.ErrIncompatible)
 }
 
+// requestJoin sends a join request to the member at addr, and merges the roster and the members in
+// its response.
 func (m *Membership) requestJoin(ctx context.Context, addr string) error {
 	to, err := peer.AddrOf(addr)
 	if err != nil {

@@ -50,8 +50,9 @@ func (s *Syncer) verifyAll() {
 	wg.Wait()
 }
 
-// expireOrphans removes the records bound to a node that has been down for too long. It creates no
-// tombstones, because a node that was only partitioned still has valid records.
+// expireOrphans removes the records whose home node has left, has shut down or has been down for
+// Options.Hold, once nothing has renewed them for Options.Lost. It creates no tombstones, because a
+// node that was only partitioned still has valid records.
 func (s *Syncer) expireOrphans() {
 	v := s.opt.Members.View()
 	now := time.Now()
@@ -71,7 +72,7 @@ func (s *Syncer) expireOrphans() {
 // maxDigestAttempts limits the digests sent in one anti-entropy round.
 const maxDigestAttempts = 4
 
-// verifyPeer runs an anti-entropy round with one peer.
+// verifyPeer runs an anti-entropy round with one peer. It does nothing until this node is ready.
 func (s *Syncer) verifyPeer(ctx context.Context, l *link) {
 	if !s.Ready() { // This node's records may be incomplete.
 		return
@@ -97,8 +98,8 @@ func (s *Syncer) verifyPeer(ctx context.Context, l *link) {
 	}
 }
 
-// exchangeDigest sends the checksums of this node's records, and removes the buckets that match
-// from the mismatched set. It returns false if the call fails.
+// exchangeDigest sends the checksums of the records that this node owns, and removes the buckets
+// that match from the mismatched set. It returns false if the call fails.
 func (s *Syncer) exchangeDigest(ctx context.Context, l *link, v *cluster.View, roundStart uint64, mismatched *bucketSet) bool {
 	w := newWriter(8 * (numBuckets + 2))
 	w.uvarint(roundStart)
@@ -213,8 +214,9 @@ func readRepairPlan(b []byte) (a repairPlan, err error) {
 }
 
 // handleOffers resolves the records that a peer offered. If this node has a newer record or a
-// tombstone, it sends that to the peer. Otherwise, it fetches and adopts the peer's record, unless
-// the record is bound to this node.
+// tombstone, it sends that to the peer. Otherwise, it fetches and adopts the peer's record. A
+// record that is bound to this node is never adopted; it gets a tombstone once this node has run
+// for Options.Lost.
 func (s *Syncer) handleOffers(ctx context.Context, l *link, offers []recordHeader) {
 	var want []string
 	for _, m := range offers {

@@ -31,9 +31,9 @@ func (s *Syncer) Current(ctx context.Context) {
 	wg.Wait()
 }
 
-// Flush waits until the changes made so far have been sent to the members that are up, so that
-// they outlive this node. It does not wait for a member that is slow or unreachable. It returns
-// false after Handover, when removals are no longer replicated.
+// Flush waits until the changes made so far have been sent to the members that are up or starting,
+// so that they outlive this node. It skips a member whose last batch failed, and waits at most
+// flushTimeout. It returns false after Handover, when removals are no longer replicated.
 func (s *Syncer) Flush(ctx context.Context) bool {
 	v := s.opt.Members.View()
 	var sent []<-chan struct{}

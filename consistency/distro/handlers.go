@@ -133,7 +133,7 @@ func (s *Syncer) handleFetch(_ context.Context, b []byte) ([]byte, error) {
 	recs := newWriter(initialMessageBytes)
 	done := uint64(0)
 	for r.more() && len(recs.b) < maxChunkBytes {
-		if rec, ok := s.currentState(r.str()); ok {
+		if rec, ok := s.resolveState(r.str()); ok {
 			recs.record(rec)
 		}
 		done++

@@ -24,9 +24,9 @@ const (
 )
 
 // WarmUp performs the initial load: it copies all records from a peer before this node serves any.
-// It returns when a peer has sent the records, when it is clear that no peer has any, or when ctx
-// is canceled. [Syncer.Run] must already be running, so that changes made during the load are not
-// missed.
+// It marks this node as ready when a peer has sent the records, when it is clear that no peer has
+// any, or after warmUpTimeout. It fails only if ctx is canceled. [Syncer.Run] must already be
+// running, so that changes made during the load are not missed.
 func (s *Syncer) WarmUp(ctx context.Context) error {
 	start := time.Now()
 	for starting := 0; ; {
@@ -46,8 +46,8 @@ func (s *Syncer) WarmUp(ctx context.Context) error {
 	}
 }
 
-// markReady lets this node start serving records. completeFor is how long the source peer has had a
-// complete copy of the records.
+// markReady restores the checkpoint through Options.Recall, and lets this node start serving
+// records. completeFor is how long the source peer has had a complete copy of the records.
 func (s *Syncer) markReady(completeFor time.Duration) {
 	complete := s.opt.Recall == nil || s.opt.Recall(completeFor)
 	if s.completeSince = time.Now(); complete {
@@ -86,7 +86,8 @@ func (s *Syncer) loadFromAnyPeer(ctx context.Context) (peers, unresponsive int, 
 	return peers, unresponsive, 0, false
 }
 
-// loadFromPeer loads all records from m, a range of buckets at a time, and returns their number.
+// loadFromPeer loads all records and tombstones from m, a range of buckets at a time, and returns
+// how many it received.
 func (s *Syncer) loadFromPeer(ctx context.Context, m cluster.Member) (n int, err error) {
 	defer s.loading.Store(false)
 	for next := uint64(0); next < numBuckets; {
@@ -181,7 +182,7 @@ func (s *Syncer) handleDump(_ context.Context, b []byte) ([]byte, error) {
 	for ; next < to && len(recs.b) < maxDumpBytes; next++ {
 		slices.Sort(idsByBucket[next])
 		for _, id := range slices.Compact(idsByBucket[next]) { // An ID can have both a record and a tombstone.
-			if rec, ok := s.currentState(id); ok {
+			if rec, ok := s.resolveState(id); ok {
 				recs.record(rec)
 			}
 		}

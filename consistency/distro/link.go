@@ -60,8 +60,9 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// sendNow sends the pending changes without the usual delay, and returns a channel that is closed
-// after the attempt. It returns nil if nothing is pending, or if the link is failing.
+// sendNow makes the link send its pending changes without the usual delay, and returns a channel
+// that is closed after the attempt. It returns nil if nothing is pending, or if the link is
+// failing.
 func (l *link) sendNow() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -178,7 +179,7 @@ func (l *link) recordsToSend(ids map[string]struct{}) iter.Seq2[string, Record] 
 	return func(yield func(string, Record) bool) {
 		var gone []Record
 		for id := range ids {
-			switch r, ok := l.syncer.currentState(id); {
+			switch r, ok := l.syncer.resolveState(id); {
 			case !ok:
 				delete(ids, id)
 			case r.Gone:
@@ -195,6 +196,8 @@ func (l *link) recordsToSend(ids map[string]struct{}) iter.Seq2[string, Record] 
 	}
 }
 
+// sendChunk sends the records in w, deletes their IDs (chunk) from ids, and merges the newer
+// records that the peer returns. If the call fails, it queues all of ids again.
 func (l *link) sendChunk(w *messageWriter, ids map[string]struct{}, chunk []string) error {
 	ctx, cancel := context.WithTimeout(l.ctx, callTimeout)
 	defer cancel()

@@ -53,7 +53,7 @@ func (s *Syncer) appendRecent(w *messageWriter) {
 		if len(w.b) >= maxDumpBytes {
 			return
 		}
-		if rec, ok := s.currentState(id); ok {
+		if rec, ok := s.resolveState(id); ok {
 			w.record(rec)
 		}
 	}

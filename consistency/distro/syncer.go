@@ -79,7 +79,7 @@ type Syncer struct {
 	completeSince time.Time // when this node first had all records; written before ready is set
 	ready         atomic.Bool
 	readyCh       chan struct{} // closed when ready is set
-	loading       atomic.Bool   // an initial load is in progress
+	loading       atomic.Bool   // the initial load is receiving records from a peer
 	leaving       atomic.Bool
 	counters      counters
 
@@ -321,7 +321,7 @@ func (s *Syncer) mergeRecords(sender string, recs []Record) (rejected []Record) 
 }
 
 // resolveRetained returns the state of a record that the Store retained during a merge. Unlike
-// currentState, it discards a tombstone that the record has outlived.
+// resolveState, it discards a tombstone that the record has outlived.
 func (s *Syncer) resolveRetained(id string) (Record, bool) {
 	if r, ok := s.opt.Store.Encode(id); ok {
 		if at, superseded := s.tombstones.admit(id, r.Version); superseded {
@@ -329,7 +329,7 @@ func (s *Syncer) resolveRetained(id string) (Record, bool) {
 		}
 		return r, true
 	}
-	return s.currentState(id)
+	return s.resolveState(id)
 }
 
 // reapplyTombstones closes a race: a removal that runs while a record is being merged finds nothing
@@ -346,10 +346,10 @@ func (s *Syncer) reapplyTombstones(from string, recs []Record) (gone []Record) {
 	return gone
 }
 
-// currentState returns the record for id, or its tombstone if that supersedes the record. It also
+// resolveState returns the record for id, or its tombstone if that supersedes the record. It also
 // removes a superseded record from the Store: a backdated record can fall behind its tombstone,
 // which no peer would send again.
-func (s *Syncer) currentState(id string) (Record, bool) {
+func (s *Syncer) resolveState(id string) (Record, bool) {
 	r, ok := s.opt.Store.Encode(id)
 	at, superseded := s.tombstones.superseding(id, r.Version)
 	if !superseded {

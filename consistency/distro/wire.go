@@ -9,7 +9,8 @@ import (
 )
 
 // wireVersion is the first byte of every message. In the fields that follow, numbers are varints,
-// and strings and byte slices have a length prefix.
+// and strings and byte slices have a length prefix. Checksums and bucket sets are arrays of 8-byte
+// words.
 const wireVersion = 1
 
 // maxAgeMillis caps a decoded age at one day, in milliseconds.

@@ -20,7 +20,7 @@ type frameType byte
 const (
 	frameRequest  frameType = 1 // [timeout ms:4][len:1][kind][body]
 	frameResponse frameType = 2 // the payload is the response body
-	frameError    frameType = 3 // see encodeError
+	frameError    frameType = 3 // [code:2][text]
 	frameCancel   frameType = 4 // no payload; cancels the request with this ID
 	frameTrace    frameType = 5 // traceparent of the next request; ignored by earlier versions
 )

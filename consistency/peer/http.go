@@ -14,7 +14,7 @@ const (
 	streamHTTP     = "http"
 	headerCaller   = "Pharos-Forwarded-Caller" // the authenticated caller, in Base64
 	headerRemote   = "Pharos-Forwarded-Remote"
-	headerDeadline = "Pharos-Forwarded-Until" // start deadline; see clock.go
+	headerDeadline = "Pharos-Forwarded-Until" // start deadline, in the receiver's clock
 	headerClock    = "Pharos-Clock"           // in a response: the responder's clock
 	headerLate     = "Pharos-Forwarded-Late"  // in a response: the request was rejected as late
 	maxCallerBytes = 16 << 10

@@ -153,7 +153,7 @@ func (n *Node) relay(from *secureConn) {
 		return
 	}
 	abort := func() {
-		discardUnsent(to) // See secureConn.Close.
+		discardUnsent(to) // Drop undelivered data, so that an abandoned request is not executed later.
 		_ = to.Close()
 		_ = from.Close()
 	}

@@ -19,7 +19,8 @@ type Stream struct {
 
 var _ net.Listener = (*Stream)(nil)
 
-// Stream registers and returns a stream. Call it before Run. It panics if name is empty or in use.
+// Stream registers and returns a stream. Call it before Run. It panics if name is empty, reserved
+// for calls, or in use.
 func (n *Node) Stream(name string) *Stream {
 	if n.streams[name] != nil || name == purposeCalls || name == "" {
 		panic("peer: stream " + name + " cannot be registered")

@@ -59,7 +59,7 @@ type bootstrapResponse struct {
 	ID       string `json:"id"`
 	Addr     string `json:"addr"`     // the responder's peer address
 	HasState bool   `json:"hasState"` // the responder already belongs to a cluster
-	OwnData  bool   `json:"ownData"`  // see Options.OwnData
+	OwnData  bool   `json:"ownData"`  // the responder has data from before it belonged to a cluster
 	Joining  bool   `json:"joining"`
 	Follows  bool   `json:"follows,omitempty"` // the responder may not be the candidate
 	Granted  bool   `json:"granted"`
@@ -165,8 +165,9 @@ func sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// chooseCandidate returns the ID of the node that should bootstrap, or "" if no node is eligible.
-// It fails if several eligible nodes have their own data.
+// chooseCandidate returns the ID of the node that should bootstrap: the node that has its own data,
+// or else the one with the lowest address. Nodes with Joining or Follows set are not eligible. It
+// returns "" if no node is eligible, and fails if several eligible nodes have their own data.
 func chooseCandidate(responses []bootstrapResponse) (string, error) {
 	responses = slices.DeleteFunc(slices.Clone(responses), func(a bootstrapResponse) bool { return a.Joining || a.Follows })
 	slices.SortFunc(responses, func(a, b bootstrapResponse) int { return strings.Compare(a.Addr, b.Addr) })

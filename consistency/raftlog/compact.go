@@ -49,6 +49,8 @@ func (n *Node) runCompaction(ctx context.Context) {
 	}
 }
 
+// compactOnce limits the trailing entries to maxTrailingBytes, and takes a snapshot if the log has
+// grown enough since the last one.
 func (n *Node) compactOnce() error {
 	keep := n.logs.trailingCount(n.raft.LastIndex(), n.opt.raftConfig().TrailingLogs, maxTrailingBytes)
 	if err := n.updateConfig(func(c *raft.ReloadableConfig) { c.TrailingLogs = keep }); err != nil {

@@ -13,7 +13,7 @@ import (
 const (
 	formatSingle byte = 1 // [1][kind][data]
 	formatPacked byte = 2 // [2] then for each command [kind][length][data]
-	formatLarge  byte = 3 // a stub that exists only on disk; see blobStore
+	formatLarge  byte = 3 // [3][length]: an on-disk stub for data in the blobStore
 )
 
 var errMalformedEntry = errors.New("malformed Raft log entry")

@@ -41,8 +41,9 @@ func (n *Node) isLeaderDown() bool {
 	return ok && m.State == cluster.Down && string(id) != n.ID()
 }
 
-// suspectLeader makes the membership ping all members. It is called when an inbound Raft connection
-// closes, which can mean that the leader has died.
+// suspectLeader makes the membership ping all members, unless this node is the leader or Raft is
+// not running. It is called when an inbound Raft connection closes, which can mean that the leader
+// has died.
 func (n *Node) suspectLeader() {
 	select {
 	case <-n.stopped:

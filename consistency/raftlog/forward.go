@@ -120,6 +120,8 @@ func (n *Node) currentLeader() (id raft.ServerID, addr string) {
 	return id, string(at)
 }
 
+// leaderChanged returns a channel that is closed at the next change of the leader or of this node's
+// Raft state.
 func (n *Node) leaderChanged() <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()

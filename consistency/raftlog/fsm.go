@@ -235,6 +235,7 @@ func (f fsm) Restore(rc io.ReadCloser) error {
 	return errors.Join(err, rc.Close())
 }
 
+// restore passes each section of a snapshot to its Applier, and reloads the applied indexes.
 func (n *Node) restore(r io.Reader) error {
 	if _, err := readHeader(r); err != nil {
 		return fmt.Errorf("failed to restore the Raft snapshot: %w", err)

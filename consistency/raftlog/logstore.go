@@ -9,7 +9,7 @@ import (
 )
 
 // Byte limits for log data in memory. The Raft library limits only entry counts, but a single
-// command can be 24 MB.
+// command can be 24 MiB.
 const (
 	maxCachedBytes  = 8 << 20 // cache of the newest entries, which are about to be sent and applied
 	maxMessageBytes = 1 << 20 // per AppendEntries message; a single entry may exceed it

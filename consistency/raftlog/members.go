@@ -20,8 +20,9 @@ const (
 )
 
 // reconcile keeps the Raft configuration consistent with the cluster membership while this node is
-// the leader. It adds new members, updates changed addresses, and removes members that have left.
-// An unreachable member stays, and still counts toward the quorum size.
+// the leader. It adds new members, promotes those that have caught up, updates changed addresses,
+// and removes members that have left. An unreachable member stays, and an unreachable voter still
+// counts toward the quorum size.
 func (n *Node) reconcile(ctx context.Context) {
 	tick := time.NewTicker(reconcileInterval)
 	defer tick.Stop()

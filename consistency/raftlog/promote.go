@@ -25,7 +25,7 @@ const (
 )
 
 // progress reports a node's last and applied log indexes. Sum is the checksum of the entry at
-// Applied, or empty if that entry has been compacted.
+// Applied, or empty if that entry cannot be read, for example after compaction.
 type progress struct {
 	Last    uint64 `json:"last"`
 	Applied uint64 `json:"applied"`

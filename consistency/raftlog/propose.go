@@ -193,14 +193,14 @@ func (n *Node) runProposer(ctx context.Context) {
 		select {
 		case n.inFlight <- struct{}{}:
 		case <-ctx.Done():
-			n.failQueued(overflow)
+			n.stopAndFailQueued(overflow)
 			return
 		}
 		if overflow == nil {
 			select {
 			case overflow = <-n.queue:
 			case <-ctx.Done():
-				n.failQueued(nil)
+				n.stopAndFailQueued(nil)
 				return
 			}
 		}
@@ -232,8 +232,8 @@ func (n *Node) collectBatch(first *proposal) (batch []*proposal, overflow *propo
 	return batch, nil
 }
 
-// failQueued stops the node, and fails overflow, if not nil, and all queued commands.
-func (n *Node) failQueued(overflow *proposal) {
+// stopAndFailQueued stops the node, and fails overflow, if not nil, and all queued commands.
+func (n *Node) stopAndFailQueued(overflow *proposal) {
 	n.stop()
 	if overflow != nil {
 		overflow.done <- proposalOutcome{err: n.stopReason()}

@@ -156,7 +156,7 @@ type Node struct {
 
 	loggedForeign map[string]uint64    // applied index of each node logged as foreign, by ID; used only by reconcile
 	loggedTooOld  map[string]bool      // IDs of nodes logged as too old; used only by reconcile
-	downSince     map[string]time.Time // when each member outside the Raft group went down; used only by reconcile
+	downSince     map[string]time.Time // when each member outside the Raft group was first seen down; used only by reconcile
 
 	mu              sync.Mutex      // guards the following fields
 	store           *store          // nil while the log is closed
@@ -164,7 +164,7 @@ type Node struct {
 	appliedByKind   map[Kind]uint64 // applied index of each Applier
 	waiters         map[*waiter]struct{}
 	leaderCh        chan struct{} // closed and replaced when the leader changes
-	draining        bool          // submit rejects new requests
+	draining        bool          // true once shutdown has begun; Node.submit then rejects requests
 	pendingRequests sync.WaitGroup
 }
 

@@ -179,7 +179,7 @@ func (r *sectionReader) Read(b []byte) (int, error) {
 		b = b[:r.remaining]
 	}
 	n, err := r.r.Read(b)
-	r.remaining -= uint32(n) //nolint:gosec // n is at most c.remaining
+	r.remaining -= uint32(n) //nolint:gosec // n is at most r.remaining
 	if n > 0 {
 		err = nil
 	}

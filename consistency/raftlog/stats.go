@@ -21,7 +21,7 @@ type Stats struct {
 	Applied             uint64 // index of the last command in this node's state
 	Snapshot            uint64 // last index in the latest snapshot
 	LastContact         time.Duration
-	Failure             error // see Node.Failure
+	Failure             error // why this node cannot apply commands, or nil
 
 	Proposed, Entries, Forwarded, Failed uint64 // cumulative since startup
 	Queued                               int    // commands waiting to be packed

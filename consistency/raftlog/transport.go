@@ -202,7 +202,7 @@ func (t transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, ar
 		err = t.NetworkTransport.AppendEntries(id, target, args, resp)
 	}
 	for start := time.Now(); err == nil && isStoreFailure(args, resp); {
-		if time.Since(start) >= maxFollowerWait || !t.n.isLeaderAfter(storeRetryInterval) {
+		if time.Since(start) >= maxFollowerWait || !t.n.waitAndCheckLeader(storeRetryInterval) {
 			return errNotStored
 		}
 		*resp = raft.AppendEntriesResponse{}
@@ -224,8 +224,9 @@ func isStoreFailure(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesRes
 	return !resp.Success && !resp.NoRetryBackoff && resp.Term <= args.Term
 }
 
-// isLeaderAfter waits for d, and reports whether this node is still the leader.
-func (n *Node) isLeaderAfter(d time.Duration) bool {
+// waitAndCheckLeader waits for d, and reports whether this node is still the leader. It returns
+// false as soon as the node stops.
+func (n *Node) waitAndCheckLeader(d time.Duration) bool {
 	select {
 	case <-n.stopped:
 		return false
@@ -237,15 +238,15 @@ func (n *Node) isLeaderAfter(d time.Duration) bool {
 // waitForMemberReturn blocks while the member id is unreachable or has never responded. It returns true
 // only if the member was unreachable and has returned at addr. It gives up after maxFollowerWait,
 // or when this node stops or loses leadership.
-func (n *Node) waitForMemberReturn(id, addr string) (absent bool) {
+func (n *Node) waitForMemberReturn(id, addr string) (wasAbsent bool) {
 	timeout := time.NewTimer(maxFollowerWait)
 	defer timeout.Stop()
 	for n.raft.State() == raft.Leader {
 		v := n.opt.Members.View()
 		if m, ok := v.ByID(id); ok && m.State != cluster.Down && m.State != cluster.Suspicious {
-			return absent && m.PeerAddr() == addr
+			return wasAbsent && m.PeerAddr() == addr
 		}
-		absent = true
+		wasAbsent = true
 		n.mu.Lock()
 		leaderCh := n.leaderCh
 		n.mu.Unlock()

@@ -28,7 +28,7 @@ const (
 	targetFrameBytes = 256 << 10 // a frame is flushed once it reaches this size
 	maxFrameBytes    = 256 << 20 // larger frames are neither written nor read
 
-	minCompactionBytes = 1 << 20 // a file is not compacted until it is twice this size
+	minCompactionBytes = 1 << 20 // a file is not compacted until it exceeds twice this size
 )
 
 // Errors for files that cannot be read or written.
