@@ -149,8 +149,8 @@ func External(cfg settings.Settings) (persistence.ExternalOptions, error) {
 	return o, err
 }
 
-// Keys returns the keyring that encrypts content at rest. If only old keys are configured, the
-// keyring decrypts existing content but does not encrypt new content.
+// Keys returns the keyring that encrypts content at rest, or nil if no key is configured. If only
+// old keys are configured, the keyring decrypts existing content but does not encrypt new content.
 func Keys(set settings.Config) (*seal.Keyring, error) {
 	var keys []seal.Key
 	for _, text := range append([]string{set.EncryptionKey}, set.EncryptionOldKeys...) {

@@ -17,8 +17,8 @@ import (
 var errLocked = errors.New("locked by another process")
 
 // openDataDir creates and locks the data directory, so that two servers cannot overwrite each
-// other's data. The operating system releases the lock when the process exits, even after a crash.
-// The lock file is never removed.
+// other's data, and empties its temporary directory. The operating system releases the lock when
+// the process exits, even after a crash. The lock file is never removed.
 func openDataDir(dir string) (io.Closer, error) {
 	const hint = "set --data to a directory that the current user can write to"
 	if err := os.MkdirAll(dir, 0o750); err != nil {

@@ -9,8 +9,9 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// databaseID returns the unique ID of db. It returns "" while a member that runs an older version
-// prevents an ID from being assigned.
+// databaseID returns the unique ID of db, assigning it on first use. It returns "" while a member
+// that runs an older version prevents an ID from being assigned, or if the user of an external
+// database cannot create tables.
 func (s *dataStore) databaseID(ctx context.Context, db *persistence.DB) (string, error) {
 	id, err := db.Identity(ctx, s.writer(db))
 	if errors.Is(err, raftlog.ErrOldMember) {

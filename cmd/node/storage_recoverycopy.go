@@ -94,6 +94,8 @@ func (c *recoveryCopier) restore(ctx context.Context) error {
 	return nil
 }
 
+// run updates the recovery copy whenever this node is the leader. When ctx is canceled, a leader
+// copies the remaining changes once more.
 func (c *recoveryCopier) run(ctx context.Context) error {
 	err := service.LeaderLoop{
 		Name: "copy embedded data to the external database", Leads: c.cluster.isLeader,
@@ -161,6 +163,8 @@ func (c *recoveryCopier) close() error {
 	return nil
 }
 
+// copyChanges syncs the recovery copy if a sync is due or the last one failed. It records the
+// outcome in lastErr, and logs only the first of consecutive failures.
 func (c *recoveryCopier) copyChanges(ctx context.Context) {
 	if !c.recoveryCopy.Due() && c.lastErr.Load() == nil {
 		return

@@ -52,7 +52,8 @@ type tlsPart struct {
 	grpcConfig *tls.Config
 }
 
-// newTLS loads the server certificate. A generated certificate includes the address self.
+// newTLS loads the server certificate if TLS is enabled, generating one if none is configured. A
+// generated certificate includes the address self.
 func newTLS(e *env, self string) (*tlsPart, error) {
 	p := &tlsPart{env: e}
 	return p, p.open(self)
@@ -149,8 +150,8 @@ func (c *certReloader) latestModTime() (at time.Time, err error) {
 	return at, nil
 }
 
-// run renews a self-signed certificate and reloads changed files until ctx is canceled. If the
-// certificate and key do not match, the previous certificate stays in use.
+// run renews a self-signed certificate and reloads changed files until ctx is canceled. If the new
+// files cannot be loaded, the previous certificate stays in use.
 func (c *certReloader) run(ctx context.Context) error {
 	tick := time.NewTicker(certCheckInterval)
 	defer tick.Stop()

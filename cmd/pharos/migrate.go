@@ -13,8 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// migrate copies the configs, namespaces, users and quotas of the data directory to the
-// configured external database. The server that uses the directory must be stopped.
+// migrate copies the data directory's configs, canary versions, history, namespaces, accounts and
+// quotas to the configured external database. The server that uses the directory must be stopped.
 func migrate(ctx context.Context, c *cli.Call) (err error) {
 	move := persistence.Move
 	if cli.Flag[bool](c, "again") {

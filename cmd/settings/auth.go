@@ -26,9 +26,9 @@ type Auth struct {
 	AgentWhite    bool     // nacos.core.auth.enable.userAgentAuthWhite; ignored, as a User-Agent can be forged
 	IgnoreURLs    []string // nacos.security.ignore.urls; ignored with a warning
 
-	TokenSecret string        // nacos.core.auth.plugin.nacos.token.secret.key (secret): Base64; generated if empty
+	TokenSecret string        // nacos.core.auth.plugin.nacos.token.secret.key (secret): Base64; derived or generated if empty
 	TokenExpire time.Duration // nacos.core.auth.plugin.nacos.token.expire.seconds
-	TokenCache  bool          // nacos.core.auth.plugin.nacos.token.cache.enable
+	TokenCache  bool          // nacos.core.auth.plugin.nacos.token.cache.enable; has no effect
 
 	MaxTokenLifetime time.Duration // pharos.auth.token.max-lifetime: applies to named tokens
 
@@ -47,7 +47,7 @@ type LDAP struct {
 	Password      string        // nacos.core.auth.ldap.password (secret): the bind account's password
 	FilterPrefix  string        // nacos.core.auth.ldap.filter.prefix: the attribute that holds the user's name
 	CaseSensitive bool          // nacos.core.auth.ldap.case.sensitive
-	IgnorePartial bool          // nacos.core.auth.ldap.ignore.partial.result.exception
+	IgnorePartial bool          // nacos.core.auth.ldap.ignore.partial.result.exception; has no effect
 	InsecureTLS   bool          // pharos.auth.ldap.insecure: accept any certificate, as Nacos does
 	CAFile        string        // pharos.auth.ldap.ca: CA certificates for ldaps://
 

@@ -126,7 +126,7 @@ func (c *Cluster) addressKeys() []key {
 		},
 		{
 			name: "nacos.inetutils.prefer-hostname-over-ip", aliases: []string{"nacos.preferHostnameOverIp"}, env: []string{"PREFER_HOST_MODE"},
-			doc: "Advertise this node's hostname instead of its IP address.", value: preferHost(&c.PreferHost),
+			doc: "Advertise this node's hostname instead of its IP address.", value: preferHostValue(&c.PreferHost),
 		},
 		{name: "nacos.inetutils.use-only-site-local-interfaces", env: []string{"USE_ONLY_SITE_INTERFACES"}, doc: "Consider only private addresses when detecting this node's address.", value: boolean(&c.SiteLocal)},
 		{name: "nacos.inetutils.preferred-networks", env: []string{"PREFERRED_NETWORKS"}, doc: "Regular expressions or prefixes of the IP addresses to consider when detecting this node's address.", value: list(&c.Networks)},

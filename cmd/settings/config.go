@@ -24,7 +24,7 @@ type Config struct {
 	SearchThreads      int           // nacos.config.search.max_thread: maximum concurrent content searches
 	SearchWait         time.Duration // nacos.config.search.wait_timeout
 	PushMaxRetry       int           // nacos.config.push.maxRetryTime; has no effect
-	PushTimeout        time.Duration // nacos.config.push.timeout
+	PushTimeout        time.Duration // nacos.config.push.timeout; has no effect
 	PushBatch          int           // nacos.config.push.batchSize: fuzzy-watch keys in one message
 	FuzzyPatterns      int           // nacos.config.fuzzy.watch.max.pattern.count
 	FuzzyMatches       int           // nacos.config.fuzzy.watch.max.pattern.match.config.count

@@ -48,9 +48,9 @@ func (d *DNS) keys() []key {
 	const nacos, own = "nacos.naming.dns.", "pharos.dns."
 	return []key{
 		{name: nacos + "enabled", doc: "Enable the DNS server for services and DNS zones.", value: boolean(&d.Enabled)},
-		{name: nacos + "bind-address", doc: "IP address that the DNS server listens on. `0.0.0.0` means all IPv4 and IPv6 addresses.", value: address(&d.Bind)},
+		{name: nacos + "bind-address", doc: "IP address that the DNS server listens on. `0.0.0.0` means all IPv4 and IPv6 addresses.", value: listenAddress(&d.Bind)},
 		{name: nacos + "port", doc: "UDP and TCP port of the DNS server. 0 selects a free port.", value: number(&d.Port, 0, 65535)},
-		{name: nacos + "domain-suffix", doc: "Domain suffix of service names in DNS. With the default suffix, the service `orders` is `orders.nacos`.", value: suffix(&d.Suffix)},
+		{name: nacos + "domain-suffix", doc: "Domain suffix of service names in DNS. With the default suffix, the service `orders` is `orders.nacos`.", value: domainSuffix(&d.Suffix)},
 		{name: nacos + "default-group", doc: "Group to use when a DNS name does not specify a group.", value: nonEmptyText(&d.Group)},
 		{name: nacos + "namespace", doc: "ID of the namespace to use when a DNS name does not specify a namespace. Defaults to the public namespace.", value: text(&d.Namespace)},
 		{name: own + "namespaces", doc: "Additional namespaces whose services are resolvable through DNS, or `*` for all. If empty, all namespaces are resolvable, unless clients must authenticate; in that case only the default DNS namespace is.", value: list(&d.Namespaces)},
@@ -59,14 +59,14 @@ func (d *DNS) keys() []key {
 		{name: own + "zone-label", doc: "Name of the label that identifies an availability zone. DNS answers list instances in the client's zone first. If empty, zones do not affect the order.", value: text(&d.ZoneLabel)},
 		{name: own + "txt", doc: "Instance metadata keys to publish in TXT records, or `*` for all keys.", value: list(&d.TXT)},
 		{name: own + "bare-names", doc: "Also resolve services in the default group without the domain suffix.", value: boolean(&d.Bare)},
-		{name: own + "allow", doc: "Client networks that are allowed to send DNS queries.", value: networks(&d.Allow)},
+		{name: own + "allow", doc: "Client networks that are allowed to send DNS queries.", value: networkList(&d.Allow)},
 		{name: own + "rate-limit", doc: "Maximum number of UDP answers per second to each client network (/24 for IPv4, /56 for IPv6). Clients over the limit are told to retry over TCP. 0 means no limit.", value: number(&d.RateLimit, 0, 10_000_000)},
-		{name: own + "rate-limit.exempt", doc: "Client networks that are exempt from `pharos.dns.rate-limit`.", value: networks(&d.Unlimited)},
+		{name: own + "rate-limit.exempt", doc: "Client networks that are exempt from `pharos.dns.rate-limit`.", value: networkList(&d.Unlimited)},
 		{name: own + "log.every", doc: "Log one out of every N DNS queries. 0 disables query logging.", value: number(&d.LogEvery, 0, 1<<30)},
 		{name: nacos + "forward-enabled", doc: "Forward DNS queries for names that Pharos does not serve to the servers in `nacos.naming.dns.forward-servers`.", value: boolean(&d.Forward)},
-		{name: nacos + "forward-servers", doc: "Upstream DNS servers for forwarded queries, each as `host`, `host:port` or `[ipv6]:port`. To use a server for one DNS zone only, write `zone=host`.", value: upstreams(&d.ForwardServers)},
+		{name: nacos + "forward-servers", doc: "Upstream DNS servers for forwarded queries, each as `host`, `host:port` or `[ipv6]:port`. To use a server for one DNS zone only, write `zone=host`.", value: upstreamList(&d.ForwardServers)},
 		{name: nacos + "forward-timeout-ms", doc: "Timeout for each upstream DNS server, in milliseconds. A forwarded query is limited to twice this time across all servers.", value: millis(&d.ForwardTimeout, 100*time.Millisecond, time.Minute)},
-		{name: own + "forward.allow", doc: "Client networks whose DNS queries can be forwarded to upstream servers.", value: networks(&d.ForwardAllow)},
+		{name: own + "forward.allow", doc: "Client networks whose DNS queries can be forwarded to upstream servers.", value: networkList(&d.ForwardAllow)},
 		{name: own + "forward.cache", doc: "Size of the cache for answers from upstream DNS servers. 0 disables the cache.", value: size(&d.ForwardCache, 0, 4<<30)},
 	}
 }
@@ -90,14 +90,14 @@ func (d *DNS) port() int {
 	return d.Port
 }
 
-func suffix(ptr *string) value {
+func domainSuffix(ptr *string) value {
 	return field[string]{ptr: ptr, format: identity, allowed: "a domain name of at most 128 characters", parse: func(s string) (string, error) {
 		name, err := zones.Suffix(s)
 		return strings.TrimSuffix(name, "."), err
 	}}
 }
 
-func upstreams(ptr *[]string) value {
+func upstreamList(ptr *[]string) value {
 	f, _ := list(ptr).(field[[]string])
 	words := f.parse
 	f.parse = func(s string) ([]string, error) {

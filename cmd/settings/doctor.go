@@ -18,11 +18,11 @@ func defaultDoctor() Doctor { return Doctor{MinFree: 512 << 20} }
 func (d *Doctor) keys() []key {
 	return []key{
 		{name: "pharos.doctor.min-free-disk", doc: "The doctor warns when the disk of the data directory has less free space than this.", value: size(&d.MinFree, 0, 1<<50)},
-		{name: "pharos.doctor.skip", doc: "IDs of doctor checks whose findings are not reported, such as `auth_open`.", value: checkIDs(&d.Skip)},
+		{name: "pharos.doctor.skip", doc: "IDs of doctor checks whose findings are not reported, such as `auth_open`.", value: doctorCheckList(&d.Skip)},
 	}
 }
 
-func checkIDs(ptr *[]string) value {
+func doctorCheckList(ptr *[]string) value {
 	f, _ := list(ptr).(field[[]string])
 	words := f.parse
 	f.parse = func(s string) ([]string, error) {

@@ -33,9 +33,9 @@ func searchDirs(configPath, dataDir string) []string {
 	return dirs
 }
 
-// findFile reads the properties file at configPath or, if that is empty, the first one found in
-// dirs.
-func findFile(configPath string, dirs []string) (*propertiesFile, error) {
+// loadPropertiesFile reads the properties file at configPath, which may be its directory, or, if
+// that is empty, the first one found in dirs. If the search finds none, it returns an empty file.
+func loadPropertiesFile(configPath string, dirs []string) (*propertiesFile, error) {
 	paths := []string{configPath}
 	if st, err := os.Stat(configPath); err == nil && st.IsDir() {
 		paths[0] = filepath.Join(configPath, "application.properties")

@@ -19,7 +19,7 @@ type key struct {
 	doc            string   // Markdown sentences for docs/reference/settings.md and the console
 	secret         bool     // never shown
 	masked         bool     // shown with embedded secrets masked
-	exact          bool     // no other spelling is accepted
+	exact          bool     // Spring's relaxed spellings are not accepted
 	hideIfUnset    bool     // shown only when set
 	oidcOnly       bool     // an invalid value is ignored unless OIDC is enabled
 	inert          bool     // accepted, but without effect in this version

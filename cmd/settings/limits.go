@@ -2,8 +2,8 @@ package settings
 
 import "time"
 
-// Limits bounds the resources that a caller can make the server hold. A request that exceeds a
-// limit gets a 4xx response.
+// Limits bounds the resources that a caller can make the server hold: request sizes, time and
+// connections.
 type Limits struct {
 	Body           int64         // pharos.limits.body: request body bytes; the default equals Nacos's maxContent
 	Upload         int64         // pharos.limits.upload: import file bytes

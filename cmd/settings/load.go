@@ -64,7 +64,7 @@ func Load(args, environment []string) (*Loaded, error) {
 		config = r.env[pharosPrefix+"CONFIG"]
 	}
 	dirs := searchDirs(config, l.Settings.Data.Dir)
-	if r.file, err = findFile(config, dirs); err != nil {
+	if r.file, err = loadPropertiesFile(config, dirs); err != nil {
 		return nil, err
 	}
 	for _, k := range keys {
@@ -79,7 +79,7 @@ func Load(args, environment []string) (*Loaded, error) {
 			l.Ignored = append(l.Ignored, k.name+" ("+source+"; has no effect)")
 		}
 	}
-	l.lookUpMembers(dirs)
+	l.applyClusterConf(dirs)
 	l.Ignored = append(l.Ignored, findMisnamedFiles(dirs, r.file, l.Settings.Cluster.ConfFile)...)
 	if err := l.finalize(); err != nil {
 		return l, err
@@ -155,9 +155,10 @@ func (l *Loaded) read(r *sourceReader, k key) error {
 	return &Error{Source: e.source, Key: k.name, Value: detail, Allowed: k.value.Allowed()}
 }
 
-// lookUpMembers finds the cluster.conf file. As in Nacos, it overrides a member list in the
-// properties file. A member list from a flag or the environment overrides both.
-func (l *Loaded) lookUpMembers(dirs []string) {
+// applyClusterConf finds the cluster.conf file and sets Cluster.ConfFile. As in Nacos, the file
+// overrides a member list in the properties file. A member list from a flag or the environment
+// overrides both.
+func (l *Loaded) applyClusterConf(dirs []string) {
 	c := &l.Settings.Cluster
 	source := l.sources["nacos.member.list"]
 	fromFlagOrEnv := len(c.MemberList) > 0 && (strings.HasPrefix(source, "flag ") || strings.HasPrefix(source, "environment "))

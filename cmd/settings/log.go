@@ -31,7 +31,7 @@ func defaultLog() Log {
 
 func (l *Log) keys() []key {
 	return []key{
-		{name: "pharos.log.level", flag: "log-level", usage: "log level: debug, info, warn or error", doc: "Minimum severity of the messages to log.", value: level(&l.Level)},
+		{name: "pharos.log.level", flag: "log-level", usage: "log level: debug, info, warn or error", doc: "Minimum severity of the messages to log.", value: logLevel(&l.Level)},
 		{name: "pharos.log.format", doc: "Log format. `auto` selects `text` on a terminal and `json` otherwise.", value: oneOf(&l.Format, LogAuto, LogText, LogJSON)},
 		{name: "pharos.log.file", doc: "Path of the log file. If empty, Pharos logs to standard error.", value: text(&l.File)},
 		{name: "pharos.log.max-size", doc: "Size at which a log file is rotated.", value: size(&l.MaxSize, 1<<20, 1<<40)},

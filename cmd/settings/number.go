@@ -31,6 +31,7 @@ func seconds(ptr *time.Duration, minValue, maxValue time.Duration) value {
 	return duration(ptr, time.Second, minValue, maxValue)
 }
 
+// duration binds a duration within an inclusive range. A bare number is in the given unit.
 func duration(ptr *time.Duration, unit, minValue, maxValue time.Duration) value {
 	name := "milliseconds"
 	if unit == time.Second {

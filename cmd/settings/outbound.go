@@ -6,8 +6,9 @@ import (
 	"github.com/pharos-registry/pharos/service/egress"
 )
 
-// Outbound limits which addresses the server connects to on behalf of clients: for health
-// checks and their hook, UDP pushes, alarms, and an address server.
+// Outbound limits which addresses the server connects to for health checks and their hook, UDP
+// pushes, alarms, S3 backups, OpenTelemetry export, the OIDC provider, an address server and doctor
+// probes.
 type Outbound struct {
 	Allow []string // pharos.outbound.allow: CIDR ranges, IP addresses or service/egress keywords
 	Deny  []string // pharos.outbound.deny: same format; takes precedence over Allow
@@ -20,14 +21,14 @@ func defaultOutbound() Outbound {
 func (o *Outbound) keys() []key {
 	return []key{
 		{
-			name: egress.AllowKey, value: networks(&o.Allow),
+			name: egress.AllowKey, value: networkList(&o.Allow),
 			doc: "Networks that Pharos is allowed to connect to for health checks of instances and DNS records, UDP pushes, alarm notifications, S3 backups, OpenTelemetry export, the OpenID Connect provider, the address server and doctor probes.",
 		},
-		{name: egress.DenyKey, doc: "Networks that are blocked for outbound connections, even if `pharos.outbound.allow` includes them.", value: networks(&o.Deny)},
+		{name: egress.DenyKey, doc: "Networks that are blocked for outbound connections, even if `pharos.outbound.allow` includes them.", value: networkList(&o.Deny)},
 	}
 }
 
-func networks(ptr *[]string) value {
+func networkList(ptr *[]string) value {
 	f, _ := list(ptr).(field[[]string])
 	words := f.parse
 	f.parse = func(s string) ([]string, error) {

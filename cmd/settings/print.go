@@ -8,7 +8,8 @@ import (
 	"text/tabwriter"
 )
 
-// Print writes every key with its value and its source, secrets masked.
+// Print writes the keys with their values and sources, followed by the derived values. It masks
+// secrets, and skips unset keys that are shown only when set.
 func (l *Loaded) Print(w io.Writer) error {
 	var b bytes.Buffer // writes to a buffer never fail
 	tw := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
@@ -29,7 +30,7 @@ func (l *Loaded) Print(w io.Writer) error {
 		}
 	}
 	heading("Derived values")
-	l.printDerived(line)
+	l.eachDerived(line)
 	if err := tw.Flush(); err != nil {
 		return err
 	}
@@ -37,8 +38,8 @@ func (l *Loaded) Print(w io.Writer) error {
 	return err
 }
 
-// printDerived writes the values that are derived from the settings.
-func (l *Loaded) printDerived(line func(key, value, source string)) {
+// eachDerived calls line for each value that is derived from the settings.
+func (l *Loaded) eachDerived(line func(key, value, source string)) {
 	s := l.Settings
 	line("mode", s.Cluster.mode(), "")
 	line("properties file", orNone(l.File), "")

@@ -51,7 +51,7 @@ func (s *Server) keys() []key {
 			name: "server.port", aliases: []string{"nacos.server.main.port"}, env: []string{"NACOS_APPLICATION_PORT"}, flag: "port", usage: "HTTP port; gRPC uses this port plus 1000",
 			doc: "HTTP port. The gRPC port is this port plus 1000, and the port for traffic between nodes is this port minus 1000.", value: number(&s.Port, 1001, 64535),
 		},
-		{name: "pharos.server.bind", aliases: []string{"server.address"}, flag: "bind", usage: "IP address to listen on (default all addresses)", doc: "IP address to listen on. If empty, Pharos listens on all addresses.", value: address(&s.Bind)},
+		{name: "pharos.server.bind", aliases: []string{"server.address"}, flag: "bind", usage: "IP address to listen on (default all addresses)", doc: "IP address to listen on. If empty, Pharos listens on all addresses.", value: listenAddress(&s.Bind)},
 		{
 			name: "server.servlet.contextPath", aliases: []string{"nacos.server.contextPath"}, flag: "context-path", usage: "URL path prefix of all HTTP endpoints",
 			doc: "URL path prefix of all HTTP endpoints. Set it to `/` for no prefix.", value: contextPath(&s.ContextPath),

@@ -2,8 +2,8 @@
 // application.properties file, the environment and flags.
 package settings
 
-// Settings is the whole configuration of one server, validated. Each field's
-// comment names its key; docs/reference/settings.md lists them all.
+// Settings is the whole validated configuration of one server. Most field comments name the field's
+// key; docs/reference/settings.md lists them all.
 type Settings struct {
 	Server  Server
 	Console Console
@@ -100,7 +100,7 @@ func allKeys(sections []section) []key {
 type Data struct {
 	Dir string // pharos.data.dir; relative to the working directory
 
-	IgnoreDerby bool // pharos.data.ignore-derby
+	IgnoreDerby bool // pharos.data.ignore-derby: start even if a Nacos Derby database is present
 }
 
 func (d *Data) keys() []key {

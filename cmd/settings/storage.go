@@ -19,8 +19,8 @@ type Storage struct {
 	Number   int          // db.num: the length of Sources
 	Sources  []DataSource // empty with embedded storage
 	Pool     Pool
-	LogSQL   bool // nacos.plugin.datasource.log.enabled
-	DerbyOps bool // nacos.config.derby.ops.enabled: changes only an error message; raw SQL is never run
+	LogSQL   bool // nacos.plugin.datasource.log.enabled; only reported by the server/state endpoint
+	DerbyOps bool // nacos.config.derby.ops.enabled; has no effect, as raw SQL is never run
 	Embedded bool // embeddedStorage: confirms that a cluster without a platform should ignore db.url
 
 	Layout string // pharos.db.layout: "2" or "3"; detected if empty
@@ -31,7 +31,7 @@ type Storage struct {
 type DataSource struct {
 	URL      string // db.url.N: jdbc:mysql://host:port/database?parameters, or jdbc:postgresql://…
 	User     string // db.user.N, else db.user, else db.user.0
-	Password string // db.password.N (secret), with the same fallbacks as User
+	Password string // db.password.N (secret); a source without its own user has the first source's password
 }
 
 // Pool limits the connections to each external database.
@@ -82,7 +82,7 @@ func (s *Storage) keys() []key {
 		key{name: pool + "maxLifetime", doc: "Maximum lifetime of a database connection, in milliseconds.", value: millis(&s.Pool.MaxLifetime, 0, day)},
 		key{name: "nacos.plugin.datasource.log.enabled", inert: true, doc: "In Nacos, it enables logging for the data source plugin.", value: boolean(&s.LogSQL)},
 		key{name: "nacos.config.derby.ops.enabled", inert: true, doc: "Pharos never runs SQL submitted through the API.", value: boolean(&s.DerbyOps)},
-		key{name: "embeddedStorage", env: []string{"EMBEDDED_STORAGE"}, doc: "Confirm that a cluster should use embedded storage when `db.url.0` is set but `spring.sql.init.platform` is not. Without this confirmation, the first startup fails.", value: embedded(&s.Embedded)},
+		key{name: "embeddedStorage", env: []string{"EMBEDDED_STORAGE"}, doc: "Confirm that a cluster should use embedded storage when `db.url.0` is set but `spring.sql.init.platform` is not. Without this confirmation, the first startup fails.", value: embeddedValue(&s.Embedded)},
 	)
 }
 

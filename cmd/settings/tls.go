@@ -6,7 +6,7 @@ type TLS struct {
 	GRPC       bool   // nacos.remote.server.rpc.tls.enableTls: enables TLS for gRPC only
 	CertFile   string // certChainFile: PEM; generated in the data directory if empty
 	KeyFile    string // certPrivateKey: PEM
-	KeyPass    string // certPrivateKeyPassword (secret)
+	KeyPass    string // certPrivateKeyPassword (secret); unsupported, so TLS fails to start if it is set
 	ClientCA   string // trustCollectionCertFile: PEM CA certificates for verifying clients
 	ClientCert bool   // mutualAuthEnable: require a client certificate
 	AlsoPlain  bool   // compatibility: gRPC also accepts plaintext, as in Nacos

@@ -60,6 +60,7 @@ func nonEmptyText(ptr *string) value {
 	}}
 }
 
+// oneOf binds a string that must be one of the nonempty choices, ignoring case.
 func oneOf(ptr *string, choices ...string) value {
 	named := slices.DeleteFunc(slices.Clone(choices), func(s string) bool { return s == "" })
 	return field[string]{ptr: ptr, format: identity, allowed: "one of " + strings.Join(named, ", "), parse: func(s string) (string, error) {
@@ -106,8 +107,8 @@ func keywordBool(ptr *bool, yes string, no ...string) value {
 	}}
 }
 
-func preferHost(ptr *bool) value { return keywordBool(ptr, "hostname", "ip") }
-func embedded(ptr *bool) value   { return keywordBool(ptr, "embedded") }
+func preferHostValue(ptr *bool) value { return keywordBool(ptr, "hostname", "ip") }
+func embeddedValue(ptr *bool) value   { return keywordBool(ptr, "embedded") }
 
 // Choice is a boolean that may also be unset.
 type Choice uint8

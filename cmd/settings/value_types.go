@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/mask"
 )
 
-func address(ptr *string) value {
+func listenAddress(ptr *string) value {
 	return field[string]{ptr: ptr, format: identity, allowed: "an IP address, localhost, or an empty value for all addresses", allowEmpty: true, parse: func(s string) (string, error) {
 		if s == "" || s == "localhost" {
 			return s, nil
@@ -31,7 +31,7 @@ func contextPath(ptr *string) value {
 			return "", nil
 		}
 		for seg := range strings.SplitSeq(s, "/") {
-			if seg == "" || seg == "." || seg == ".." || strings.ContainsFunc(seg, notPathRune) {
+			if seg == "" || seg == "." || seg == ".." || strings.ContainsFunc(seg, isInvalidPathRune) {
 				return "", errInvalidValue
 			}
 		}
@@ -39,7 +39,7 @@ func contextPath(ptr *string) value {
 	}}
 }
 
-func notPathRune(r rune) bool {
+func isInvalidPathRune(r rune) bool {
 	return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("-._~", r)
 }
 
@@ -101,7 +101,7 @@ func aesKey(ptr *string) value {
 	}}
 }
 
-func level(ptr *slog.Level) value {
+func logLevel(ptr *slog.Level) value {
 	return field[slog.Level]{
 		ptr: ptr, format: func(l slog.Level) string { return strings.ToLower(l.String()) }, allowed: "one of debug, info, warn, error",
 		parse: func(s string) (slog.Level, error) {

@@ -24,5 +24,5 @@ func (l *Loaded) Each(fn func(Shown)) {
 
 // Derived calls fn for each value that is derived from the settings.
 func (l *Loaded) Derived(fn func(key, value string)) {
-	l.printDerived(func(key, value, _ string) { fn(key, value) })
+	l.eachDerived(func(key, value, _ string) { fn(key, value) })
 }
