@@ -73,12 +73,15 @@ func (s *Service) Password(ctx context.Context, user, password, address string) 
 	return s.checkPassword(ctx, user, password, address, true)
 }
 
-// Glance is the non-blocking form of Password: it fails where the login throttle would delay
-// Password. It is for requests that are served even without valid credentials.
+// Glance is like Password, but fails where the login throttle would delay Password, and does not
+// wait for the writes of other nodes. It is for requests that are served even without valid
+// credentials.
 func (s *Service) Glance(ctx context.Context, user, password, address string) (string, error) {
 	return s.checkPassword(ctx, user, password, address, false)
 }
 
+// checkPassword implements Password and Glance. If mayWait is set, it may be delayed by the
+// throttle, and retries a rejected password after catching up with other nodes.
 func (s *Service) checkPassword(ctx context.Context, user, password, address string, mayWait bool) (string, error) {
 	if user == "" || password == "" || len(user) > maxLoginNameBytes || IsNamed(password) { // never send a named token to LDAP
 		return "", ErrAnonymous
@@ -105,9 +108,9 @@ func (s *Service) checkPassword(ctx context.Context, user, password, address str
 	return name, err
 }
 
-// loginHash returns the hash against which to check a login, or "". Nacos creates a row for each
-// LDAP user with a shared password, "nacos" by default, which must not grant that user's roles and
-// groups.
+// loginHash returns the hash against which to check a login, or "" if no local password may match.
+// Nacos creates a row for each LDAP user with a shared password, "nacos" by default, which must not
+// grant that user's roles and groups.
 func (s *Service) loginHash(user, password string) string {
 	if strings.HasPrefix(user, ldapPrefix) && (s.GroupsOf(user) != nil || s.o.Second != nil && password == "nacos") {
 		return ""

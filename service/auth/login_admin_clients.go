@@ -17,7 +17,7 @@ const (
 
 // adminClients tracks the applications that have logged in with an administrator's password.
 type adminClients struct {
-	mu         sync.Mutex // guards last
+	mu         sync.Mutex // guards lastLogins
 	lastLogins map[adminClient]adminLogin
 }
 
@@ -56,13 +56,13 @@ func (c *adminClients) record(who adminClient, now adminLogin) {
 // application that recently logged in to this node with the current password. It also removes
 // outdated entries.
 func (s *Service) Holders() (all []string) {
-	return s.adminClients.list(func(who adminClient, last adminLogin) bool {
+	return s.adminClients.pruneAndList(func(who adminClient, last adminLogin) bool {
 		return time.Since(last.at) > max(adminClientTTL, s.o.Signer.ttl) || last.hash != s.hashOf(who.user) || !s.IsAdmin(who.user)
 	})
 }
 
-// list removes the outdated entries and describes the rest. It calls outdated with c.mu held.
-func (c *adminClients) list(outdated func(adminClient, adminLogin) bool) (all []string) {
+// pruneAndList removes the outdated entries and describes the rest. It calls outdated with c.mu held.
+func (c *adminClients) pruneAndList(outdated func(adminClient, adminLogin) bool) (all []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for who, last := range c.lastLogins {

@@ -70,7 +70,7 @@ func prefixedUsername(providerName string) (string, error) {
 }
 
 // verifyUncached verifies a token that is not in the cache. The token may be issued by Pharos or by
-// the identity provider.
+// the identity provider. For a provider token, it also registers the user and stores the groups.
 //
 //nolint:contextcheck,nolintlint // Token has no context, so bearerVerifyTimeout applies; contextcheck reads this line itself
 func (s *Service) verifyUncached(token string) (Token, error) {

@@ -116,7 +116,8 @@ func (s *Service) usernameOf(who *idp.Person, names []string) (string, error) {
 }
 
 // registerPerson records a person's groups and returns the username. It needs a quorum only for a
-// new user or a change of groups. The username is also returned with an error, if it is known.
+// new user, or a change of groups, subject or issuer. The username is also returned with an error,
+// if it is known.
 func (s *Service) registerPerson(ctx context.Context, who *idp.Person) (string, error) {
 	ctx = audit.With(ctx, nil) // the change history shows the login, and there is nothing to undo
 	names := s.recordedNames(who)

@@ -12,7 +12,7 @@ import (
 // can match. Such permissions are still accepted: Nacos accepts them, and a Nacos server on the same
 // database may interpret them differently.
 func (p Permission) Warning() string {
-	reason := neverMatches(p.Resource, p.Action)
+	reason := neverMatchReason(p.Resource, p.Action)
 	if reason == "" {
 		return ""
 	}
@@ -51,15 +51,15 @@ const (
 	regexpSyntax = `|()[]\^$`
 )
 
-// neverMatches returns the reason why [rule.allows] is false for every request, or "".
-func neverMatches(resource, action string) string {
+// neverMatchReason returns the reason why [rule.allows] is false for every request, or "".
+func neverMatchReason(resource, action string) string {
 	if !strings.ContainsAny(action, ReadWrite) {
 		return "the action must be r, w or rw"
 	}
 	pattern := strings.ReplaceAll(resource, ".*", "*")
 	parts := strings.SplitN(pattern, ":", 3)
 	if len(parts) < 3 {
-		return wholeNeverMatches(pattern)
+		return wholeNeverMatchReason(pattern)
 	}
 	namespace, group, name := parts[0], parts[1], parts[2]
 	switch {
@@ -70,12 +70,12 @@ func neverMatches(resource, action string) string {
 	case group == "":
 		return "the group is empty; use * for all groups"
 	}
-	return kindNeverMatches(namespace, group, name, action)
+	return kindNeverMatchReason(namespace, group, name, action)
 }
 
-// kindNeverMatches is the part of neverMatches that checks pattern, the kind/name part of a
+// kindNeverMatchReason is the part of neverMatchReason that checks pattern, the kind/name part of a
 // resource. It returns the reason, or "".
-func kindNeverMatches(namespace, group, pattern, action string) string {
+func kindNeverMatchReason(namespace, group, pattern, action string) string {
 	kind, name, _ := strings.Cut(pattern, "/")
 	switch kind {
 	case Owner:
@@ -102,9 +102,9 @@ func kindNeverMatches(namespace, group, pattern, action string) string {
 	return ""
 }
 
-// wholeNeverMatches is the part of neverMatches that checks a pattern with fewer than three parts,
+// wholeNeverMatchReason is the part of neverMatchReason that checks a pattern with fewer than three parts,
 // which is matched against [Resource.String] as a whole. It returns the reason, or "".
-func wholeNeverMatches(pattern string) string {
+func wholeNeverMatchReason(pattern string) string {
 	prefix, _, wildcard := strings.Cut(pattern, "*")
 	namespace, _, complete := strings.Cut(prefix, ":")
 	switch {

@@ -143,7 +143,8 @@ const catchUpTimeout = time.Second
 
 // Fresh is a read barrier: it catches up with the writes of other nodes, and reports whether the
 // auth data has changed since version, a result of Version. If so, the caller should reevaluate a
-// denial. If catching up fails, Fresh returns false and the current data stays in use.
+// denial. If catching up fails or Options.Current is nil, Fresh returns false and the current data
+// stays in use.
 func (s *Service) Fresh(ctx context.Context, version uint64) bool {
 	if s.o.Current == nil {
 		return false
@@ -195,6 +196,8 @@ func (s *Service) Token(token string) (string, error) {
 	return t.User, err
 }
 
+// validateToken verifies a token, using and filling the token cache, and checks that it is neither
+// expired nor revoked.
 func (s *Service) validateToken(token string) (Token, error) {
 	now := time.Now()
 	t, ok := s.tokens.GetIfPresent(token)

@@ -121,7 +121,7 @@ const maxSSOSessionTTL = 12 * time.Hour
 // be sent only to that user's browser.
 func (s *Service) OpenSession(user string) (text string, c ConsoleSession, err error) {
 	at := time.Now()
-	if cutoff := s.snapshots.Load().sessionCutoffOf(user); at.Unix() <= cutoff { // as in issueToken
+	if cutoff := s.snapshots.Load().sessionCutoffOf(user); at.Unix() <= cutoff { // a session from the cutoff second would already be revoked
 		if cutoff-at.Unix() > maxCutoffLeadSeconds {
 			return "", c, service.Errorf(service.TooMany, "too many logins and logouts; try again later")
 		}

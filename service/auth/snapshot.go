@@ -27,7 +27,7 @@ type snapshot struct {
 	namesByAccount map[accountID][]string             // the sorted usernames of each account at the identity provider
 	tokens         map[[sha256.Size]byte]*activeToken // named tokens, keyed by the SHA-256 of the secret
 
-	fingerprint, generation uint64 // see setGeneration
+	fingerprint, permissionGeneration uint64 // a hash of all permissions, and a counter of its changes
 }
 
 // account is a principal that can have permissions: a user, a group or a named token.
@@ -104,7 +104,7 @@ func newSnapshot(users []persistence.User, roles []persistence.Role, perms []per
 	return d
 }
 
-// isRevoked reports whether a token was issued before its user's cutoff or the global cutoff.
+// isRevoked reports whether a token was issued at or before its user's cutoff or the global cutoff.
 // Tokens have a resolution of one second, so a token from the cutoff second is also revoked. Login
 // avoids issuing such tokens.
 func (s *snapshot) isRevoked(t Token) bool {

@@ -15,7 +15,7 @@ var fingerprintSeed = maphash.MakeSeed() //nolint:gochecknoglobals // read only
 // setGeneration assigns the generation of s. The tables are reloaded periodically, so the
 // generation advances only if the permissions differ from previous, which may be nil.
 func (s *snapshot) setGeneration(previous *snapshot) {
-	s.fingerprint, s.generation = 0, 0
+	s.fingerprint, s.permissionGeneration = 0, 0
 	add := func(fact ...string) {
 		var key [4]string
 		copy(key[:], fact)
@@ -42,8 +42,8 @@ func (s *snapshot) setGeneration(previous *snapshot) {
 		}
 	}
 	if previous != nil {
-		if s.generation = previous.generation; s.fingerprint != previous.fingerprint {
-			s.generation++
+		if s.permissionGeneration = previous.permissionGeneration; s.fingerprint != previous.fingerprint {
+			s.permissionGeneration++
 		}
 	}
 }
@@ -60,7 +60,7 @@ func (s *Service) WatchPermissions(ctx context.Context, changed func()) error {
 			return nil
 		case <-tick.C:
 		}
-		if now := s.snapshots.Load().generation; now != seen {
+		if now := s.snapshots.Load().permissionGeneration; now != seen {
 			seen = now
 			changed()
 		}
@@ -72,7 +72,7 @@ func (v Viewer) Generation() uint64 {
 	if v.User == nil {
 		return 0
 	}
-	return v.auth.snapshots.Load().generation
+	return v.auth.snapshots.Load().permissionGeneration
 }
 
 // Exists reports whether name is a user who can log in, or a named token.

@@ -34,7 +34,7 @@ type tableLoader struct {
 	catchUp             singleflight.Group // merges concurrent calls to reloadIfStale
 	warnDefaultPassword sync.Once          // logs the warning about the Nacos 1.x default password
 
-	mu              sync.Mutex // guards installed; not held while reading the tables
+	mu              sync.Mutex // guards installedReload; not held while reading the tables
 	installedReload uint64     // the number of the reload whose result is in use
 }
 

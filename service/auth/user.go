@@ -126,6 +126,7 @@ func (s *Service) RemoveUser(ctx context.Context, name string) error {
 	return nil
 }
 
+// removeName deletes one username with its login tokens, roles and records.
 func (s *Service) removeName(ctx context.Context, name string) error {
 	if err := runHook(ctx, s.hooks.Deleting, name); err != nil {
 		return err
@@ -235,6 +236,8 @@ func (s *Service) RemoveRole(ctx context.Context, role, user string) error {
 	return translateDBError(s.commit(ctx, persistence.RemoveRole{Role: role, User: user}))
 }
 
+// isLastAdmin reports whether no administrator other than user exists. An empty user stands for all
+// users, so the result is then true.
 func (s *Service) isLastAdmin(user string) bool {
 	for name, u := range s.snapshots.Load().users {
 		if u.admin && user != "" && name != user {

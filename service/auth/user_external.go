@@ -106,8 +106,9 @@ func usableGroups(groups []string) []string {
 }
 
 // storeExternalUser stores the groups that LDAP or the provider reported for name, which includes
-// its prefix. It writes only if they changed, so a known user can log in without a quorum. It
-// ignores data older than the record, so an old token cannot restore a group.
+// its prefix. It writes only for a new user or if the groups or administrator status changed, so a
+// known user can log in without a quorum. It ignores data older than the record, so an old token
+// cannot restore a group.
 func (s *Service) storeExternalUser(ctx context.Context, name string, o externalUser) error {
 	switch o.Groups = usableGroups(o.Groups); {
 	case s.snapshots.externalUsers == nil:

@@ -195,7 +195,7 @@ func (e *entry) removeIfUnused() {
 	}
 }
 
-// setFormal replaces the main version. As in Nacos, listeners are notified only if the content
+// setMainVersion replaces the main version. As in Nacos, listeners are notified only if the content
 // changed.
 func (c *Cache) setFormal(k Key, n *Copy) {
 	c.update(k, func(it *Item) (*Item, bool) {
@@ -204,7 +204,7 @@ func (c *Cache) setFormal(k Key, n *Copy) {
 	})
 }
 
-// removeFormal removes the config with its canary versions.
+// removeConfig removes the config with its canary versions.
 func (c *Cache) removeFormal(k Key) {
 	c.update(k, func(it *Item) (*Item, bool) { return nil, it != nil })
 }

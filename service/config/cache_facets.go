@@ -49,6 +49,7 @@ func (f *facets) replace(old, now Found) {
 	f.count(now, 1)
 }
 
+// adjustCounts adds delta to the count of each facet that x has.
 func (f *facets) count(x Found, delta int) {
 	if !x.Item.isListed() {
 		return

@@ -84,6 +84,8 @@ func (x *index) replace(k *Key, oldItem, now *Item) {
 	}
 }
 
+// adjustCounts adds delta to the namespace and total counts that include the item, which may be
+// nil.
 func (x *index) count(tenant string, it *Item, delta int) {
 	if it == nil {
 		return

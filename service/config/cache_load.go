@@ -75,6 +75,8 @@ func withoutUnseen(k Key, it *Item, seen map[versionRef]bool) *Item {
 	return it
 }
 
+// loadMainVersions caches the metadata of all main versions. It adds them to seen, and updates
+// before, which holds the items that the cache is expected to have.
 func (s *Service) loadFormal(ctx context.Context, before map[Key]*Item, seen map[versionRef]bool) error {
 	for after := int64(0); ; {
 		rows, err := s.db.ConfigSizes(ctx, after, loadPageSize)

@@ -74,7 +74,7 @@ func (s *Service) readStored(ctx context.Context, k Key, old *Item) (r storedCon
 }
 
 // currentGrays reads the canary versions of a config, omitting orphans that a Nacos server left
-// behind when it removed the main version.
+// behind when it removed the main version. hasMain reports whether the main version exists.
 func (s *Service) currentGrays(ctx context.Context, k Key, formal bool) ([]persistence.Gray, error) {
 	grays, err := s.db.LiveGrays(ctx, k)
 	if err != nil || formal || len(grays) == 0 {

@@ -182,6 +182,8 @@ type precondition struct {
 	absent, present bool
 }
 
+// writeFromOp returns the Write for op and its precondition. It reports false if a change set does
+// not support op.
 func writeFromOp(op persistence.Op) (*Write, precondition, bool) {
 	switch o := op.(type) {
 	case persistence.PublishConfig:

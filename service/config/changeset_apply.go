@@ -31,8 +31,8 @@ func Transient(err error) bool {
 
 // Apply performs the planned writes. Once the set is in the journal, it is completed even if ctx is
 // canceled or this node crashes. A rejected write is skipped, together with later writes to the
-// same config, and the other writes continue. In a dry run, Apply passes the writes to the dry
-// run's recorder.
+// same config, and the other writes continue unless Halts is set. In a dry run, Apply passes the
+// writes to the dry run's recorder.
 func (c *Set) Apply(ctx context.Context) (*Applied, error) {
 	if IsDryRun(ctx) {
 		return &Applied{Done: len(c.Writes), Skipped: []string{}}, c.recordDryRun(ctx)
@@ -138,6 +138,8 @@ func (c *Set) runAfterHooks(ctx context.Context, e *journalEntry, out *Applied) 
 	return nil
 }
 
+// writeAll performs the writes, in order for each config and concurrently across configs. It
+// records each rejection in Write.Err, and returns only transient errors.
 func (c *Set) writeAll(ctx context.Context, e *journalEntry) error {
 	var order []Key
 	of := map[Key][]*Write{}

@@ -35,7 +35,7 @@ const (
 type Journal struct {
 	DB      *persistence.DB // always the embedded database, even if an external database is used
 	Write   Writer
-	Current func(context.Context) error // see Options.Current
+	Current func(context.Context) error // read barrier, as in Options.Current; may be nil
 	Keys    *seal.Keyring               // encrypts sets at rest, because they contain config content
 	Peers   *peers.Nodes                // used to ask whether a peer is applying a set; may be nil
 }
@@ -138,6 +138,8 @@ func (a *Applier) readDocument(ctx context.Context, kind, key string) (persisten
 	return all[0], nil
 }
 
+// addEntry writes c to the journal and marks it as in progress on this node. It returns ErrBusy if
+// another set holds one of its locks.
 func (a *Applier) addEntry(ctx context.Context, c *Set) (_ *journalEntry, err error) {
 	e := &journalEntry{kind: journalKind, key: journalKey(c.Tenant, cmp.Or(c.Lock, rand.Text()))}
 	if _, taken := a.inProgress.LoadOrStore(e.key, e); taken {
@@ -254,6 +256,8 @@ func (a *Applier) Run(ctx context.Context) error {
 	})
 }
 
+// resumeEntry completes the journaled set in d, unless a node is applying it or it is not this
+// node's turn yet.
 func (a *Applier) resumeEntry(ctx context.Context, d *persistence.Document) error {
 	const legacyGracePeriod = 5 * time.Second // for a node of an earlier release, which cannot be queried
 	const followerDelay = 30 * time.Second

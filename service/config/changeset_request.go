@@ -93,6 +93,8 @@ func (a *Applier) writeStep(ctx context.Context, c *ChangeSet, s *Step) error {
 	return a.s.Publish(ctx, c.toPublish(s))
 }
 
+// checkRequest validates the number of steps, their keys, permissions and approvals, and that the
+// namespace exists.
 func (a *Applier) checkKeys(ctx context.Context, c *ChangeSet, authorize Permit) error {
 	if len(c.Steps) == 0 || len(c.Steps) > MaxSteps {
 		return badParamf("a change set must contain 1 to %d changes, got %d", MaxSteps, len(c.Steps))

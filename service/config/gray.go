@@ -21,7 +21,7 @@ type GrayRule = persistence.GrayRule
 // compiledRule is a GrayRule compiled for matching.
 type compiledRule struct {
 	betaTargets []string
-	selectors   *selectorSet // the selectors in beta; nil if there are none
+	selectors   *selectorSet // the selectors in betaTargets; nil if there are none
 	tag         string
 	labels      labelRule
 	priority    int64

@@ -22,7 +22,8 @@ var wordOrSymbol = regexp.MustCompile(`[\pL\pN_]+|.`)
 
 // substituteMergedLines returns a copy of the lines in canary. Each line that combines a change
 // from latest with a change of its own is replaced by the line from latest. An example is a URL
-// whose password changed in latest and whose host also changed in canary.
+// whose password changed in latest and whose host also changed in canary. It returns canary
+// unchanged if base and latest differ in line count or the inputs are too large.
 func substituteMergedLines(base, latest, canary []string) []string {
 	if len(base) != len(latest) || len(base)*len(canary) > maxLinePairs {
 		return canary

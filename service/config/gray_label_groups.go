@@ -78,7 +78,8 @@ func (r *labelResolver) groupFor(k labelGroupKey) *labelGroup {
 	return p
 }
 
-// resolve returns the addresses that currently have p's label. It also updates p.registered.
+// resolve returns the addresses that currently have p's label, including those in their grace
+// period. It also updates p.registered.
 func (r *labelResolver) resolve(p *labelGroup) addressSet {
 	at := addressSet{}
 	if r.Machines != nil {
@@ -186,8 +187,8 @@ func (c *Cache) refreshLabelGroups() (lingers bool) {
 	return lingers
 }
 
-// collectLabelGroups returns the label groups of the active rollouts, and drops all other groups
-// from the resolver.
+// syncActiveGroups returns the label groups of the active rollouts, and drops all other groups from
+// the resolver.
 func (c *Cache) collectLabelGroups() map[*labelGroup]bool {
 	groups, used := map[*labelGroup]bool{}, map[labelGroupKey]*labelGroup{}
 	for _, k := range c.Grayed() {

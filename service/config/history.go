@@ -62,6 +62,8 @@ func (s *Service) Previous(ctx context.Context, k Key, id int64) (*HistoryRow, e
 	return s.checkHistoryAccess(ctx, k)(s.db.HistoryPrevious(ctx, id))
 }
 
+// historyRowFilter returns a function that checks the result of a history read. It hides rows of a
+// deleted namespace, and denies rows of a config other than k.
 func (s *Service) checkHistoryAccess(ctx context.Context, k Key) func(*HistoryRow, error) (*HistoryRow, error) {
 	return func(h *HistoryRow, err error) (*HistoryRow, error) {
 		switch {

@@ -295,7 +295,7 @@ type ReleasePage struct {
 	Items []Release `json:"items"`
 	Next  string    `json:"next"` // cursor of the next page; empty on the last page
 
-	Store string `json:"store,omitempty"` // see Service.Identity; set only on request
+	Store string `json:"store,omitempty"` // the ID of the config database; set only on request
 }
 
 // Identity returns the ID of the database that stores configs and their history, or "" if it has no

@@ -93,7 +93,8 @@ func (s *Service) Import(ctx context.Context, tenant string, file Source, opts I
 	return out, nil
 }
 
-// check authorizes every config in the archive and verifies that its content can be read.
+// check authorizes every config in the archive, verifies that its content can be read, and passes
+// it to opts.Look. It drops blank configs from the archive.
 func (a *archive) check(ctx context.Context, tenant string, opts *Importing) error {
 	for i := range a.configs {
 		if err := opts.May(a.configs[i].key(tenant)); err != nil {

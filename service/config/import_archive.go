@@ -137,7 +137,8 @@ type zipEntry struct {
 	file *zip.File
 }
 
-// read parses the archive's metadata and sorts the entries into configs and unrecognized files.
+// read parses the archive's ignore file and metadata, and sorts the entries into configs and
+// unrecognized files. It returns ErrNoConfigs if no entry is a config.
 func (a *archive) read(entries []zipEntry) (err error) {
 	var items []archivedConfig
 	var meta, metaName string

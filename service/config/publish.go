@@ -63,7 +63,7 @@ type Publish struct {
 	NewType      string // the type of a new config if Type is nil; defaults to text
 	Whole        bool   // full replacement: clear nil fields instead of retaining their values
 	EncryptedKey string // the wrapped data key if the client encrypted the content
-	CASMD5       string // if set, the required current MD5; see expectsContent
+	CASMD5       string // if set, the required current MD5; zeros also allow creation
 	BaseMD5      string // if set, the MD5 that the main version must have when PublishExpecting writes a canary version
 	Absent       bool   // create only: fail with service.Conflict if the config exists
 	Present      bool   // update only: fail with service.Stale if the config does not exist
@@ -145,7 +145,7 @@ func expectsContent(md5 string) bool {
 	return strings.Trim(md5, "0 ") != "" && !strings.EqualFold(md5, Digest(""))
 }
 
-// publishFormal writes the main version. With insertOnly, it returns service.Conflict if the config
+// publishMain writes the main version. With insertOnly, it returns service.Conflict if the config
 // exists.
 func (s *Service) publishFormal(ctx context.Context, p Publish, insertOnly bool) error {
 	if err := s.checkQuotas(ctx, p); err != nil {
@@ -209,7 +209,8 @@ func (s *Service) grayAppName(ctx context.Context, p Publish, name string) (stri
 	return g.AppName, nil
 }
 
-// quotas returns the quotas for ops that update the usage counters, or nil if usage is not counted.
+// usageQuotas returns the quotas for ops that update the usage counters, or nil if usage is not
+// counted.
 func (s *Service) quotas() *persistence.Quotas {
 	if !s.o.CountUsage {
 		return nil

@@ -114,8 +114,8 @@ func (s *Service) PublishExpecting(ctx context.Context, p Publish, expect string
 	return s.publishResult(ctx, p.Key, gray)
 }
 
-// prepareGray validates the publish of a canary version and fills in its defaults. formal may be
-// nil.
+// prepareGray validates the publish of a canary version and fills in its defaults. formal is the
+// main version's row, or nil.
 func (s *Service) prepareGray(ctx context.Context, p *Publish, formal *Row) (err error) {
 	if !isBlank(p.BetaIPs) {
 		if p.BetaIPs, err = normalizeTargetList(p.BetaIPs); err != nil {

@@ -152,7 +152,8 @@ func (c *Cache) FollowersOf(k Key) []Follower {
 }
 
 // Watched describes a client's subscription to a config. MD5 identifies the version that the client
-// has, which is current unless the client was just notified.
+// has: for a [Holder], the MD5 that it last reported, and otherwise the current MD5 for that
+// client.
 type Watched struct {
 	Key    Key
 	Viewer Viewer
@@ -160,7 +161,8 @@ type Watched struct {
 	Client *Client // nil if unknown
 }
 
-// WatchersOf returns the listeners to k on this node.
+// WatchersOf returns the listeners to k on this node, except long polls that were notified and are
+// about to return.
 func (c *Cache) WatchersOf(k Key) []Watched {
 	s := c.shard(k)
 	s.mu.RLock()
@@ -187,8 +189,8 @@ func (c *Cache) WatchedBy(ip string) []Watched {
 	return out
 }
 
-// appendWatched appends the subscriptions to e. If ip is not empty, it includes only clients at
-// that address.
+// appendWatched appends the subscriptions to e, except long polls that were already notified. If ip
+// is not empty, it includes only clients at that address.
 func (e *entry) appendWatched(out []Watched, ip string) []Watched {
 	for w := e.firstWaiter; w != nil; w = w.next {
 		if v := w.listener.Viewer(); !w.notified && (ip == "" || v.IP == ip) {

@@ -99,7 +99,8 @@ func (l *Lags) recordNotified(k Key, old *Item, listeners []Listener) {
 	w.notified, w.oldItem, w.notifiedAt = listeners, old, time.Now()
 }
 
-// getOrCreate returns the outdated clients of k, adding an empty set if needed. The caller holds
+// getOrCreate returns the outdated clients of k, adding an empty set if needed. At maxLagConfigs,
+// it first removes expired entries and, if necessary, evicts the oldest config. The caller holds
 // l.mu.
 func (l *Lags) getOrCreate(k Key) *configLags {
 	w := l.byConfig[k]
@@ -136,7 +137,8 @@ func (l *configLags) flushNotified(k Key) {
 	l.notified, l.oldItem = nil, nil
 }
 
-// add records an outdated client. A client that is already outdated retains its earlier entry.
+// add records an outdated client, unless maxLagClients is reached. A client that is already
+// outdated retains its earlier entry.
 func (l *configLags) add(lag Lag) {
 	ip := hostOf(lag.Client.Address)
 	at := l.byHost[ip]
@@ -167,7 +169,7 @@ func (l *Lags) Told(c Client, k Key, md5 string) {
 	l.getOrCreate(k).add(Lag{Key: k, Client: c, MD5: strings.Clone(md5), Since: time.Now()})
 }
 
-// Any reports whether any client is outdated. If not, callers can skip Caught.
+// Any reports whether any client may be outdated. If not, callers can skip Caught.
 func (l *Lags) Any() bool { return l.configCount.Load() > 0 }
 
 // Caught marks a client as up to date with the current content of k.

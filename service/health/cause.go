@@ -21,7 +21,8 @@ type outcome struct {
 	since          time.Time // start of the current run of failures, or time of the last pass
 }
 
-// next returns the outcome that follows o after a check of t with result r.
+// next returns the outcome to store after a check of t returned r. Across consecutive failures, it
+// keeps the time of the first one.
 func (o outcome) next(t *Target, r Result, now time.Time) outcome {
 	next := outcome{verdict: r.Verdict, since: now}
 	if r.Verdict == Pass {
@@ -94,7 +95,7 @@ func truncateLine(s string) string {
 }
 
 // Cause explains why an instance is unhealthy or could not be checked. text is "" for a healthy
-// instance. since is when the condition began, or zero if unknown.
+// instance whose checks can run. since is when the condition began, or zero if unknown.
 func (s *Scheduler) Cause(k Key, ip string, port uint16, healthy bool) (text string, since time.Time) {
 	sw := s.o.Switches()
 	s.mu.Lock()

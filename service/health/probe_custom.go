@@ -24,8 +24,8 @@ const (
 )
 
 // Command returns a probe that runs an operator's command. The line is split at white space and run
-// without a shell, and its output is discarded. Exit code 0 passes, 1 is a soft failure, and any
-// other code is a hard failure.
+// without a shell, and its output is discarded. Exit code 0 passes, 1 or a timeout is a soft
+// failure, and any other code is a hard failure.
 //
 // The environment variables PHAROS_CHECK_IP, _PORT, _ADDRESS, _CLUSTER, _SERVICE, _GROUP and
 // _NAMESPACE describe the instance.

@@ -12,8 +12,9 @@ import (
 // maxHeaders limits the number of custom headers in an HTTP check.
 const maxHeaders = 64
 
-// newHTTPProbe returns a probe that passes if a GET returns status 200. Like Nacos, it ignores the
-// configured expectedResponseCode.
+// newHTTPProbe returns a probe that passes if a GET returns status 200. Status 302 or 503 is a soft
+// failure, and any other is a hard failure. Like Nacos, it ignores the configured
+// expectedResponseCode.
 func newHTTPProbe(rule egress.Rule) Probe {
 	c := rule.Client(egress.ClientOptions{Connect: probeTimeout, Answer: probeTimeout, Timeout: 2 * probeTimeout})
 	return func(ctx context.Context, t *Target) Result {

@@ -258,7 +258,8 @@ func (a *addressState) delay() time.Duration {
 	return time.Duration(a.intervalMillis) * time.Millisecond
 }
 
-// startRound starts the checks of an address and schedules its next round.
+// startRound starts the idle checks of an address, if checks are enabled and this node owns it, and
+// schedules its next round.
 func (s *Scheduler) startRound(ctx context.Context, a *addressState) {
 	sw := s.o.Switches()
 	owned := sw.Check && (s.o.Owns == nil || s.o.Owns(a.ip, a.port))

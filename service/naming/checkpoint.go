@@ -72,6 +72,8 @@ func (m *Memory) Size() int64 { return m.size.Load() }
 // Errors returns the number of failed writes.
 func (m *Memory) Errors() uint64 { return m.errorCount.Load() }
 
+// handleChange removes the instances that a client's change has superseded, and queues the change
+// for the next checkpoint write.
 func (m *Memory) handleChange(client string, keys []Key) {
 	if client == "" || strings.HasSuffix(client, "#false") { // persistent instances are in the database
 		return
@@ -182,8 +184,9 @@ func (m *Memory) notesFor(keys map[publicationKey]struct{}) iter.Seq2[string, []
 	}
 }
 
-// allNotes yields the notes of all ephemeral instances and recent tombstones. It groups them by
-// service, which improves CPU cache locality during a restore.
+// allNotes yields the notes of all ephemeral instances, grouped by service to improve CPU cache
+// locality during a restore, and then the recent tombstones. It periodically calls catchUp, which
+// also writes to the old file.
 func (m *Memory) allNotes() iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		more, count, buf := true, 0, make([]byte, 0, typicalNoteSize)

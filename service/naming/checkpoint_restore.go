@@ -150,8 +150,8 @@ func (m *Memory) Rejoin(completeFor time.Duration) (complete bool) {
 	return false
 }
 
-// restoreRecords passes the checkpoint's records, or only its tombstones, to Distro and returns
-// their number.
+// restoreRecords passes the checkpoint's records, or only its tombstones, to Distro and returns how
+// many it passed.
 func (m *Memory) restoreRecords(file *notes.Reader, removalsOnly bool) (count int) {
 	replicas := m.s.replicas
 	recs := make([]distro.Record, 0, maxRestoreBatch)

@@ -72,8 +72,9 @@ func (s *Service) removeSuperseded(k Key) {
 	})
 }
 
-// replaceBatch removes all instances of k from each closed connection that shares an address with
-// c. It runs after c has published its complete batch, so any instance that c lacks is gone.
+// replaceBatch removes all instances of k from each orphaned or unreachable connection that shares
+// an address with c. It runs after c has published its complete batch, so any instance that c lacks
+// is gone.
 func (s *Service) replaceBatch(c *client, k Key) {
 	if s.orphans.count.Load() == 0 && len(s.unreachableMembers()) == 0 {
 		return
@@ -117,8 +118,9 @@ func (s *Service) Dismiss(k Key, ip string, port uint16) {
 	})
 }
 
-// removeOrphaned removes the registrations of k that choose returns, unless their connection may
-// still be open. choose is called with e.mu held.
+// removeOrphaned removes the registrations of k that choose returns, if their client is an orphan
+// or is connected to an unreachable node. Removing an orphan extends the deadline of the other
+// orphans. choose is called with e.mu held.
 func (s *Service) removeOrphaned(k Key, choose func(e *entry) []*registration) {
 	e := s.entry(k)
 	if e == nil {

@@ -33,14 +33,14 @@ type replication struct {
 	Spread
 
 	self   string
-	paused func() bool // see Options.Paused
+	paused func() bool // reports whether the process was suspended recently
 	log    *slog.Logger
 	index  *distro.Index[*registration]
 	beats  *workQueue[*registration] // registrations with a heartbeat to forward to the owner
 
 	unreachable     atomic.Pointer[[]string] // addresses of the unreachable members
 	lastPartitioned atomic.Int64             // the last time that a partition from any member was suspected, in Unix ms
-	lastIncomplete  atomic.Int64             // like partitioned, but only within maxIncompleteWindow of the member's last response
+	lastIncomplete  atomic.Int64             // like lastPartitioned, but ignores members silent for maxIncompleteWindow or longer
 	lastIsolated    atomic.Int64             // the last time that a partition from all members was suspected, in Unix ms
 }
 

@@ -135,7 +135,8 @@ func (r *Registry) mergeTombstone(name string, p slotKey, rec *distro.Record, no
 	return remove, reg != nil && !remove
 }
 
-// mergeRecord stores rec if it is newer than the local record.
+// mergeRecord stores rec if it is newer than the local record. If the revisions are equal, it only
+// updates the heartbeat and confirmation times. localWins is true if the local revision is newer.
 func (r *Registry) mergeRecord(name string, p slotKey, rec *distro.Record, parser *recordParser, now int64) (changed, localWins bool) {
 	c := r.lockClient([]byte(name))
 	if reg := c.registrationAt(p); reg != nil && !rec.Later(reg.version()) {

@@ -77,6 +77,8 @@ func (s *Service) persistentInstance(k Key, ip string, port uint16) *Instance {
 	return nil
 }
 
+// registerPersistent stores a persistent instance unless an equal one exists. It fails if the
+// service has ephemeral instances.
 func (s *Service) registerPersistent(ctx context.Context, k Key, in Instance, user string) error {
 	if e := s.entry(k); e != nil {
 		if v := e.currentView(); v.Ephemeral && len(v.Instances) > 0 {

@@ -185,7 +185,7 @@ func (s *Service) isExpiryDisabled(reg *registration) bool {
 }
 
 // checkIdleClient removes c if it has been idle for too long; otherwise it schedules the next
-// check.
+// check. If another node owns c's instances, only its subscriptions expire here.
 func (s *Service) checkIdleClient(c *client, second int64, now time.Time) {
 	if !s.wheel.claim(&c.checkDue, second) {
 		return

@@ -37,8 +37,9 @@ func (w *timerWheel) bucketAt(second int64) (*bucket, uint32) {
 	return b, uint32(second) //nolint:gosec // fits until the year 2106
 }
 
-// schedule schedules a check of reg for when its heartbeat becomes overdue. It does nothing if an
-// earlier check is pending, because that check schedules the next. entry.mu must be held.
+// schedule schedules a check of reg for when its heartbeat becomes overdue. It does nothing for a
+// persistent or connection client, or if an earlier check is pending, because that check schedules
+// the next. entry.mu must be held.
 func (w *timerWheel) schedule(reg *registration) { w.scheduleFrom(reg, reg.lastHeard()) }
 
 // scheduleFrom is like schedule, but measures the timeout from startMillis, a Unix time.
@@ -63,7 +64,8 @@ func (w *timerWheel) scheduleFrom(reg *registration, startMillis int64) {
 	b.regs = append(b.regs, reg)
 }
 
-// scheduleClient schedules an idle check of c no later than dueMillis, a Unix time.
+// scheduleClient schedules an idle check of c no later than dueMillis, a Unix time. It does nothing
+// for a persistent or connection client.
 func (w *timerWheel) scheduleClient(c *client, dueMillis int64) {
 	if !c.ephemeral || c.connected {
 		return

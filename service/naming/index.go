@@ -48,7 +48,7 @@ type index struct {
 type namespaceIndex struct {
 	sums   Sums
 	groups map[string]int      // number of services per group
-	faulty map[*entry]struct{} // services with an instance that receives no traffic
+	faulty map[*entry]struct{} // services with an instance that is unhealthy, disabled or has no weight
 
 	byName, byGroupedName sortedSet[*entry]     // existing services
 	byLowestAddress       sortedSet[addressKey] // services with instances, by lowest address

@@ -125,7 +125,7 @@ func (x *index) indexClient(c *client) {
 	x.countClient(c, 1)
 }
 
-// countClient adds c's indexed summary to the counts n times. An n of -1 subtracts it.
+// adjustClientCounts adds c's indexed summary to the counts n times. An n of -1 subtracts it.
 func (x *index) countClient(c *client, n int) {
 	if c.indexed == (summaryHandle{}) {
 		return

@@ -118,6 +118,8 @@ func (n *namespaceIndex) byAddress() iter.Seq[*entry] {
 	return func(yield func(*entry) bool) { n.byLowestAddress.all(func(l addressKey) bool { return yield(l.e) }) }
 }
 
+// firstBriefs returns the first n visible services of a scope. order yields the services of one
+// namespace, and compare merges the namespaces.
 func (r *Registry) first(in Scope, n int, order func(*namespaceIndex) iter.Seq[*entry], compare func(a, b *entry) int) (out []*Brief) {
 	defer r.index.lock().unlock()
 	for _, v := range r.index.visibleNamespaces(in) {

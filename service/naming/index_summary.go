@@ -80,7 +80,7 @@ func (b *Brief) add(in *Instance) {
 	b.bigrams.add(in.AppendAddress(buf[:0]))
 }
 
-// isFaulty reports whether i receives no traffic.
+// isFaulty reports whether i is unhealthy, disabled or has no weight.
 func (i *Instance) isFaulty() bool { return !i.Healthy || !i.Enabled || i.Weight <= 0 }
 
 // AppendAddress appends ip:port.
@@ -193,7 +193,7 @@ type Sums struct {
 // Add adds a service to the totals.
 func (s *Sums) Add(b *Brief) { s.count(b, 1) }
 
-// count adds b to the totals n times. An n of -1 subtracts it.
+// addTimes adds b to the totals n times. An n of -1 subtracts it.
 func (s *Sums) count(b *Brief, n int) {
 	s.merge(&Sums{
 		Services: oneIf(b.Exists), Empty: oneIf(b.Exists && b.instanceCount == 0), Offline: oneIf(b.Offline()), Ailing: oneIf(b.healthyCount < b.instanceCount && !b.Offline()),

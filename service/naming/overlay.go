@@ -50,8 +50,8 @@ func (o *Overlay) isEmpty() bool {
 }
 
 // isDue reports whether o should be deleted. limit is the retention, in ms, after an instance has
-// expired. owned is true if the instance was deregistered on this node, which then deletes the
-// overlay; otherwise the leader does.
+// expired. owned is true if the instance was deregistered on this node and the grace period has
+// passed; this node then deletes the overlay, and otherwise the leader does.
 func (o *Overlay) isDue(now, limit int64) (due, owned bool) {
 	owned = o.obsolete || o.deregistered && now-o.expiredAt >= overlayGraceWindow.Milliseconds()
 	return owned || o.expiredAt != 0 && now-o.expiredAt >= limit, owned

@@ -23,7 +23,7 @@ type Registry struct {
 	feed         Feed
 	index        index
 	orphans      orphanState
-	rankCounter  atomic.Uint64 // see nextRank
+	rankCounter  atomic.Uint64 // the last rank issued in standalone mode
 	servingSince int64         // Unix ms; used only by Run
 
 	cleanMetaAfter int64 // retention, in ms, of the settings and overlays of removed services and instances

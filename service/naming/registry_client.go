@@ -34,7 +34,7 @@ type client struct {
 	mu        sync.Mutex // guards the following fields
 	homeNode  string     // the node that holds the connection; "" means this node
 	regs      []*registration
-	inlineReg [1]*registration // see compactRegs
+	inlineReg [1]*registration // backing array of regs for a single registration
 	byKey     *slotIndex       // index of regs; nil if there are few
 	subs      []*subscription
 	removed   bool // no longer in the registry; look the ID up again
@@ -70,7 +70,7 @@ type registration struct {
 
 	beatSum   uint64                   // Sum of the last heartbeat; guarded by client.mu
 	reported  *Instance                // the client's values plus detected health; writes need client.mu and entry.mu
-	rank      uint64                   // see nextRank; guarded by entry.mu
+	rank      uint64                   // write order; among duplicates, the highest normally wins; guarded by entry.mu
 	effective atomic.Pointer[Instance] // reported with the overlay applied; writes need entry.mu
 
 	index  int32  // position in client.regs if byKey is set, -1 after removal; guarded by client.mu
@@ -230,7 +230,7 @@ type entry struct {
 	ephemeral   bool
 	lastChanged int64            // time of the last registration change, in Unix ms
 	regs        []*registration  // sorted by compareRegistrations
-	inlineReg   [1]*registration // see compactRegs
+	inlineReg   [1]*registration // backing array of regs for a single registration
 	subs        []*subscription
 	overlays    map[overlayKey]*Overlay
 	meta        *Meta  // stored service settings, or nil

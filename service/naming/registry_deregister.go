@@ -70,8 +70,8 @@ func (s *Service) replicateRemovals(ctx context.Context) error {
 	return nil
 }
 
-// deregisterEphemeral removes the ephemeral instance of an HTTP client and reports whether it
-// existed.
+// deregisterEphemeral removes the ephemeral instance of an HTTP client and reports whether it did.
+// If mirrorOnly is set, it removes the instance only if it is a mirror.
 func (s *Service) deregisterEphemeral(r *Registration, mirrorOnly bool) (removed bool) {
 	var buf [64]byte
 	id := appendClientID(buf[:0], r.IP, r.Port, true)
@@ -108,6 +108,8 @@ func (s *Service) deregisterEphemeral(r *Registration, mirrorOnly bool) (removed
 // leader election.
 const readBarrierTimeout = time.Second
 
+// deregisterPersistent removes the persistent instance at r's address and reports whether it
+// existed.
 func (s *Service) deregisterPersistent(ctx context.Context, r *Registration) (removed bool, err error) {
 	in := s.persistentInstance(r.Key, r.IP, r.Port)
 	if in == nil { // another node may have just registered it

@@ -49,8 +49,8 @@ type journal struct {
 	since          time.Time // when recording started
 	rings          [numShards]journalRing
 	observers      []func(Key)
-	operatorEvents func(Key) []Happening        // see KeptBy
-	visibleSince   func(namespace string) int64 // see Options.HistoryStart
+	operatorEvents func(Key) []Happening        // returns the operator events of a service; may be nil
+	visibleSince   func(namespace string) int64 // returns the Unix ms before which events are hidden; may be nil
 }
 
 type journalRing struct {

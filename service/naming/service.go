@@ -31,13 +31,13 @@ type Options struct {
 	// Recheck starts a health check of an unhealthy persistent instance that is being registered
 	// again as healthy. It returns false if the instance has no health check. It may be nil.
 	Recheck func(k Key, ip string, port uint16) bool
-	// Detected is called when an instance is marked unhealthy, with the time since its last
-	// heartbeat. It must not block, and may be nil.
+	// Detected is called when an instance is marked unhealthy after missed heartbeats, with the
+	// time since its last heartbeat. It must not block, and may be nil.
 	Detected func(k Key, silent time.Duration)
 	// Paused reports whether the process was suspended recently. It may be nil.
 	Paused func() bool
 	// MaySubscribe is the permission check of subscriptions. It is applied when a subscription is
-	// made and by Reauthorize, never during a push. Nil allows all subscriptions.
+	// made or renewed and by Reauthorize, never during a push. Nil allows all subscriptions.
 	MaySubscribe func(user string, k Key) bool
 	// HistoryStart returns the time, in Unix ms, before which Happenings omits the events of a
 	// namespace. It may be nil.
@@ -60,9 +60,9 @@ type Service struct {
 
 	switches       switchStore
 	subscribeHooks []func(Subscriber) // called for each new subscription
-	isMonitored    func(Key) bool     // see AllowDeleteIf; may be nil
+	isMonitored    func(Key) bool     // reports whether a cleaned-up service may still be deleted; may be nil
 	tombstones     tombstoneSet
-	locks          [numShards]sync.Mutex // see stripedLock
+	locks          [numShards]sync.Mutex // striped by service; serialize durable read-modify-writes
 	ids            snowflakeGenerator
 	cleanupQueue   *workQueue[Key] // services whose overlays or settings may have expired
 }
@@ -173,6 +173,8 @@ func (s *Service) Register(ctx context.Context, r *Registration) error {
 	return s.publishEphemeral(ctx, r.Key, &in, r.By)
 }
 
+// publishEphemeral registers the ephemeral instance of an HTTP client. It ignores a mirror that
+// would replace a healthy instance that registered directly.
 func (s *Service) publishEphemeral(ctx context.Context, k Key, in *Instance, user string) error {
 	var buf [64]byte
 	now := time.Now().UnixMilli()
@@ -222,8 +224,7 @@ func (s *Service) List(q List) *Answer {
 	return s.View(q.Key).response(listQuery{clusters: q.Clusters, healthyOnly: q.HealthyOnly, cacheMillis: s.switches.load().PushCacheMillis}, q.Consumer, s.o.Labels)
 }
 
-// PushData returns the JSON payload of a UDP push. It is rendered once per change, and callers must
-// not modify it.
+// PushData returns the JSON payload of a UDP push. It may be cached, so callers must not modify it.
 func (s *Service) PushData(k Key, clusters, consumer string) []byte {
 	q := listQuery{clusters: clusters, push: true, cacheMillis: s.switches.load().PushCacheMillis}
 	return s.View(k).response(q, consumer, s.o.Labels).Body

@@ -103,7 +103,8 @@ func (s *subscription) subscriber() Subscriber {
 func (s *Service) OnSubscribe(fn func(Subscriber)) { s.subscribeHooks = append(s.subscribeHooks, fn) }
 
 // Subscribe creates or renews a UDP subscription for the client at ip:port. The service need not
-// exist. It does nothing if pushes are disabled or the client's SDK does not support them.
+// exist. It does nothing if pushes are disabled, the client's SDK does not support them, the
+// address is not an IP and a nonzero port, or the subscription exceeds a limit.
 func (s *Service) Subscribe(sub Subscriber) {
 	sw := s.switches.load()
 	if sub.Port == 0 || !sw.Push || !sw.supportsUDPPush(sub.Agent) || len(sub.Clusters)+max(len(sub.App), len(sub.By.App))+len(sub.Agent) > maxSubscriptionBytes {
@@ -126,8 +127,9 @@ func (s *Service) Subscribe(sub Subscriber) {
 	}
 }
 
-// subscribe adds a subscription and reports whether it did. It returns false for an existing
-// subscription or at the limit. c.mu must be held.
+// subscribe adds a subscription and reports whether it did; if so, it overwrites *sub with the
+// stored values. It returns false at the limit, and for an existing subscription, whose caller it
+// updates. c.mu must be held.
 func (s *Service) subscribe(c *client, sub *Subscriber) bool {
 	for _, b := range c.subs {
 		if b.entry.key == sub.Key && b.clusters == sub.Clusters {

@@ -21,7 +21,8 @@ func badParam(format string, args ...any) error {
 
 func notNumberError(s string) error { return badParam("For input string: %q", s) }
 
-// setFlag returns the setter for a boolean switch that only "true" turns on.
+// flagSetter returns the setter for a boolean switch that only "true", in any letter case, turns
+// on.
 func setFlag(f func(*Switches) *bool) setter {
 	return func(sw *Switches, v string) (string, error) {
 		*f(sw) = strings.EqualFold(v, "true")
@@ -29,8 +30,8 @@ func setFlag(f func(*Switches) *bool) setter {
 	}
 }
 
-// setTruthyFlag returns the setter for a boolean switch that also accepts "yes", "on" and similar
-// values.
+// truthyFlagSetter returns the setter for a boolean switch that also accepts "yes", "on" and
+// similar values.
 func setTruthyFlag(f func(*Switches) *bool) setter {
 	return func(sw *Switches, v string) (string, error) {
 		*f(sw) = isTruthy(v)
@@ -38,7 +39,7 @@ func setTruthyFlag(f func(*Switches) *bool) setter {
 	}
 }
 
-// setLong returns the setter for an integer switch. If tooSmall is not empty, it is the error
+// int64Setter returns the setter for an integer switch. If tooSmall is not empty, it is the error
 // message for a value below minValue.
 func setLong(f func(*Switches) *int64, minValue int64, tooSmall string) setter {
 	return func(sw *Switches, v string) (string, error) {
@@ -54,7 +55,7 @@ func setLong(f func(*Switches) *int64, minValue int64, tooSmall string) setter {
 	}
 }
 
-// setHealthParams returns the setter for the HealthParams of one check type. check enables range
+// healthParamsSetter returns the setter for the HealthParams of one check type. check enables range
 // validation.
 func setHealthParams(f func(*Switches) *HealthParams, check bool) setter {
 	return func(sw *Switches, v string) (string, error) {
@@ -194,7 +195,7 @@ func setStatus(sw *Switches, v string) (string, error) {
 const maxSwitchValueBytes = 64 << 10
 
 // SetSwitch sets a switch durably on all nodes. If debug is set, the change applies only to this
-// node until it restarts. An unknown entry is ignored.
+// node and is not stored. An unknown entry is ignored.
 func (s *Service) SetSwitch(ctx context.Context, entry, value string, debug bool) error {
 	set, ok := setters[entry]
 	if !ok {
@@ -258,7 +259,7 @@ func (s *Service) Status() string {
 func (s *Service) Ready() bool { return s.replicas == nil || s.replicas.Ready() }
 
 // Gate returns the error message if the server state rejects a v1 request, and "" otherwise. write
-// is true for any method except GET.
+// is true for any method except GET and HEAD.
 func (s *Service) Gate(write bool) string {
 	st := s.Status()
 	if st == "UP" || st == "WRITE_ONLY" && write || st == "READ_ONLY" && !write {

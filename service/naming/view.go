@@ -76,7 +76,8 @@ func (e *entry) currentView() *View {
 	return v
 }
 
-// buildView creates a View of e. e.mu must be held.
+// buildView creates a View of e under split, which may be nil. overlay and shown supply each
+// instance's overlay and effective values. e.mu must be held.
 func (e *entry) buildView(split *Split, overlay func(overlayKey) *Overlay, shown func(*registration) *Instance) *View {
 	v := &View{
 		Key: e.key, Grouped: e.grouped, Exists: e.exists, Ephemeral: e.ephemeral,
@@ -143,9 +144,9 @@ type selection struct {
 	protected bool  // the protection threshold applies, so all are reported as healthy
 }
 
-// selectInstances filters by cluster, enabled state and health. If the service has settings, it
-// then applies the selector and the protection threshold. consumer is the caller's IP, for label
-// selectors.
+// selectInstances filters by cluster, enabled state and, if q.healthyOnly is set, health. If the
+// service has settings, it then applies the selector and the protection threshold. consumer is the
+// caller's IP, for label selectors.
 func (v *View) selectInstances(q listQuery, consumer string, labels Labels) selection {
 	s := selection{picked: make([]int, 0, len(v.Instances))}
 	healthy := 0

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Answer is an instance list response in JSON, rendered once per service change. Body omits the
-// opening brace and the lastRefTime field, which AppendHead supplies. In a push payload, Body is
-// complete.
+// Answer is an instance list response in JSON, normally rendered once per service change. Body
+// omits the opening brace and the lastRefTime field, which AppendHead supplies. In a push payload,
+// Body is complete.
 type Answer struct {
 	Body        []byte
 	Hosts       []byte   // the JSON array of instances; a subslice of Body
@@ -31,7 +31,7 @@ func AppendHead(b []byte, now time.Time) []byte {
 }
 
 // response returns the rendered instance list for q. It caches the result unless the list depends
-// on the consumer's labels.
+// on the consumer's labels or the cache is full.
 func (v *View) response(q listQuery, consumer string, labels Labels) *Answer {
 	v = v.servedIn(q.clusters)
 	v.renderUsage.markUsed()

@@ -106,7 +106,8 @@ func (v *View) servedIn(clusters string) *View {
 	return v.served
 }
 
-// Effective returns the weight that the split gives an instance, or nil if there is no split.
+// Effective returns the weight that the split gives an instance, which is 0 if the instance is
+// missing or excluded. It returns nil if no split divides the traffic.
 func (v *View) Effective(at At) *float64 {
 	if v.served == nil {
 		return nil
@@ -182,7 +183,8 @@ func (s *Split) shares(sums [numTiers]float64) (shares [numTiers]float64) {
 // unlistedWeight marks an instance that is omitted from lists.
 const unlistedWeight = -1
 
-// weights returns the effective weight of each instance.
+// weights returns the effective weight of each instance, or unlistedWeight if the split excludes
+// it. off[i] is true if an operator has switched off instance i.
 func (s *Split) weights(all []*Instance, off []bool) []float64 {
 	weights, tier := make([]float64, len(all)), make([]int, len(all))
 	var healthy, present [numTiers]float64

@@ -60,7 +60,7 @@ type Hub struct {
 	o       Options
 	seq     sequence
 	wake    chan struct{}
-	senders Pacer // runs the goroutines that send on attached connections
+	senders Pacer // starts the goroutines that drain the outboxes, a few at a time
 
 	mu          sync.Mutex // guards the following fields
 	topics      map[Topic]*topicState
@@ -157,10 +157,12 @@ func (h *Hub) Tell(id string, m Message) bool {
 	if l == nil {
 		return false
 	}
-	return h.enqueue(l, m)
+	return h.enqueueOrDetach(l, m)
 }
 
-func (h *Hub) enqueue(l *outbox, m Message) bool {
+// enqueueOrDetach queues m on l. If l is full or closed, it detaches the connection and returns
+// false.
+func (h *Hub) enqueueOrDetach(l *outbox, m Message) bool {
 	if l.enqueue(m) {
 		return true
 	}

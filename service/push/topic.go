@@ -244,7 +244,7 @@ func (f *fanOut) run(h *Hub, t Topic, recipients map[string]struct{}) (load time
 		}
 		if l := h.outboxOf(s.ID); l != nil {
 			m := f.message(h, t, audience{s.Clusters, s.Consumer, s.Unsaid, s.Hidden, Stream})
-			h.enqueue(l, m)
+			h.enqueueOrDetach(l, m)
 			load += m.load()
 		} else if c := h.peerConn(s.ID); c != nil {
 			m := f.message(h, t, audience{s.Clusters, s.Consumer, false, s.Hidden, Datagram})

@@ -32,6 +32,8 @@ func (s *Service) Run(ctx context.Context) error {
 	})
 }
 
+// expireAndReencrypt removes the expired change requests, and those whose submission never
+// finished. If reencrypt is set, it re-encrypts the rest with the current key.
 func (s *Service) expireAndReencrypt(ctx context.Context, reencrypt bool) (err error) {
 	for _, d := range s.drafts.All() {
 		age := time.Since(time.UnixMilli(max(d.Created, d.Decided)))
@@ -63,7 +65,7 @@ func (s *Service) applyAll(ctx context.Context) (firstErr error) {
 }
 
 // apply submits a change request to the journal as a change set, resuming any earlier attempt. The
-// change set moves the request to its final state.
+// change set moves the request to its final state; if the set is rejected, apply does.
 func (s *Service) apply(ctx context.Context, id string) error {
 	err := s.o.Store.Current(ctx) // a new leader may not have seen the request finish yet
 	d := s.drafts.Get(id)
@@ -123,6 +125,8 @@ type draftExtra struct {
 	Overtaken []string
 }
 
+// beforeApply moves the change request of a change set to Applying. It fails if the request is no
+// longer approved.
 func (s *Service) beforeApply(ctx context.Context, data []byte, out *config.Applied) error {
 	var extra draftExtra
 	if err := json.Unmarshal(data, &extra); err != nil {
@@ -144,6 +148,8 @@ func (s *Service) beforeApply(ctx context.Context, data []byte, out *config.Appl
 	})
 }
 
+// afterApply moves the change request of a change set to Applied, or to Failed if a change was
+// skipped.
 func (s *Service) afterApply(ctx context.Context, data []byte, out *config.Applied) error {
 	var extra draftExtra
 	if err := json.Unmarshal(data, &extra); err != nil {

@@ -20,8 +20,8 @@ const contentKind = "draft content"
 // contentStore stores the changes of each change request as one document, which is encrypted if
 // configs are.
 type contentStore struct {
-	store doctable.Store
-	keys  *seal.Keyring
+	store   doctable.Store
+	keyring *seal.Keyring
 }
 
 func encryptionContext(id string) []byte { return []byte(contentKind + " " + id) }
@@ -42,10 +42,10 @@ func (c contentStore) encode(id string, body draftBody) (string, error) {
 	switch {
 	case len(b) > maxBytes:
 		return "", tooLargeError()
-	case err != nil || !c.keys.Seals():
+	case err != nil || !c.keyring.Seals():
 		return string(b), err
 	}
-	return c.keys.Seal(encryptionContext(id), b)
+	return c.keyring.Seal(encryptionContext(id), b)
 }
 
 func (c contentStore) put(ctx context.Context, id string, oldRevision int64, text string) error {
@@ -71,7 +71,7 @@ func (c contentStore) read(ctx context.Context, id string) (body draftBody, err 
 	}
 	b := []byte(d.Body)
 	if strings.HasPrefix(d.Body, seal.Prefix) {
-		b, err = c.keys.Open(encryptionContext(id), d.Body)
+		b, err = c.keyring.Open(encryptionContext(id), d.Body)
 	}
 	var into any = &body.Changes
 	if bytes.HasPrefix(b, []byte("{")) {
@@ -98,7 +98,7 @@ func (c contentStore) reencrypt(ctx context.Context, id string) error {
 	if d.Body == "" {
 		return err
 	}
-	if text, same, err := c.keys.Reseal(encryptionContext(id), d.Body); err == nil && !same {
+	if text, same, err := c.keyring.Reseal(encryptionContext(id), d.Body); err == nil && !same {
 		return c.put(ctx, id, d.Revision, text)
 	}
 	return nil

@@ -71,7 +71,8 @@ func (c trafficChange) removesInstance() bool {
 	return slices.ContainsFunc(c.before.Served().Instances, func(in *naming.Instance) bool { return isServing(in) && !serving[addressOf(in)] })
 }
 
-// traffic returns the percentages of the instances that selector matches, and of all others.
+// traffic returns the percentages of the traffic that go to the instances that selector matches and
+// to all others, before and after the change.
 func (c trafficChange) traffic(selector string, canary bool) []service.TrafficChange {
 	selected := selectorMatcher(selector)
 	shares := func(v *naming.View) (own, others float64) {
@@ -191,7 +192,8 @@ func changedAttributes(all []service.AttributeChange) []service.AttributeChange 
 	return slices.DeleteFunc(all, func(a service.AttributeChange) bool { return a.Before == a.After })
 }
 
-func (s *Service) startEffect(k naming.Key, p Plan, callers Callers) service.Effect {
+// effectOfPlanStart returns the preview of running p to completion.
+func (s *Service) effectOfPlanStart(k naming.Key, p Plan, callers Callers) service.Effect {
 	last, grace := p.Steps, ""
 	if p.hasTarget(false) {
 		last, grace = p.Steps+1, strconv.Itoa(p.Grace)
@@ -208,7 +210,8 @@ func (s *Service) startEffect(k naming.Key, p Plan, callers Callers) service.Eff
 	return e
 }
 
-func (s *Service) undoEffect(k naming.Key, p Plan, action string, callers Callers) service.Effect {
+// effectOfPlanUndo returns the preview of undoing p.
+func (s *Service) effectOfPlanUndo(k naming.Key, p Plan, action string, callers Callers) service.Effect {
 	c := s.planChange(k, p, 0)
 	e := s.immediateEffect(c, action, callers)
 	e.Traffic = c.traffic(p.Instances, p.hasTarget(true))

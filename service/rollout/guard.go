@@ -29,8 +29,8 @@ type Alarm struct {
 	Fired     int64 // Unix milliseconds
 }
 
-// isGuarded reports whether the guard is active. It is inactive at 100%, because the old version is
-// then shut down.
+// isGuarded reports whether the guard is active. It is inactive at 0%, after it has triggered, and
+// at 100%, because the old version is then shut down.
 func (x *Split) isGuarded() bool {
 	return x.Guard != "" && x.Share > 0 && x.Share < fullShare && (x.Stopped == nil || x.Stopped.Reason == "")
 }
@@ -46,7 +46,7 @@ func lastDecisionTime(d doctable.Record[Split]) int64 {
 }
 
 // isCanaryUnhealthy reports whether the canary has no serving instance, or more unhealthy instances
-// than healthy ones.
+// than healthy ones. Disabled and zero-weight instances do not count.
 func (x *Split) isCanaryUnhealthy(v *naming.View) bool {
 	selected, healthy, unhealthy := selectorMatcher(x.Instances), 0, 0
 	for _, in := range v.Instances {

@@ -24,7 +24,7 @@ type Request struct {
 	Seconds   int     `json:"seconds"`          // the duration of the weight change, in seconds
 	Timeout   int     `json:"timeout"`          // seconds to wait for subscribers to acknowledge; 0 means no limit
 	Grace     int     `json:"grace"`            // seconds between the end of that wait and disabling the instances
-	Force     bool    `json:"force,omitempty"`  // continue even if no healthy instance would remain
+	Force     bool    `json:"force,omitempty"`  // continue even if targets are unhealthy or none would serve
 
 	// AutoGrace extends Grace if a subscriber may cache the instance list.
 	AutoGrace bool `json:"autoGrace,omitempty"`
@@ -82,6 +82,7 @@ func (r *Request) selectInstances(v *naming.View) (map[naming.At]bool, error) {
 	return selected, nil
 }
 
+// buildTargets returns the instances in v that the request ramps up or drains.
 func (r *Request) buildTargets(n *naming.Service, v *naming.View) (all []Target, err error) {
 	selected, err := r.selectInstances(v)
 	for i, in := range v.Instances {

@@ -79,6 +79,7 @@ func (p Plan) isDue() bool {
 	return p.State == Confirming || p.isRunning() && time.Now().UnixMilli() >= p.Due
 }
 
+// advancePlans performs one transition of each due plan of a service, and stores the progress.
 func (s *Service) advancePlans(ctx context.Context, k naming.Key) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()

@@ -28,7 +28,7 @@ type Options struct {
 	Hub     *push.Hub
 	Peers   *peers.Nodes
 	Leads   func() bool            // reports whether this node is the leader
-	Elected func() <-chan struct{} // see service.LeaderLoop
+	Elected func() <-chan struct{} // signals that this node has become the leader
 	Alarms  func() []Alarm         // returns the firing alarms, for rollout guards; may be nil
 }
 
@@ -121,11 +121,13 @@ func (s *Service) Start(ctx context.Context, k naming.Key, r Request, author str
 		return plans, err
 	})
 	if dry := service.DryRunOf(ctx); dry != nil && err == nil {
-		dry.Add(s.startEffect(k, p, callers))
+		dry.Add(s.effectOfPlanStart(k, p, callers))
 	}
 	return p, err
 }
 
+// addPlan validates r and returns plans with the new plan in front. It stores nothing, but may
+// modify plans.
 func (s *Service) addPlan(k naming.Key, plans []Plan, r Request, callers Callers) (_ []Plan, err error) {
 	if err = r.validate(); err != nil {
 		return nil, err
@@ -162,6 +164,8 @@ func unsafePlanError() error {
 	return service.Errorf(service.BadParam, "the instances that would receive the traffic are missing or unhealthy; fix them, or set force=true").Keyed("plan_unsafe")
 }
 
+// trimPlans drops the oldest finished plans until the limits are met. It fails if the running plans
+// alone exceed them.
 func trimPlans(plans []Plan) ([]Plan, error) {
 	targets := 0
 	for _, p := range plans {
@@ -207,7 +211,7 @@ func (s *Service) undo(ctx context.Context, k naming.Key, id int64, force bool, 
 		return plans, nil
 	})
 	if dry := service.DryRunOf(ctx); dry != nil && err == nil && undone != nil {
-		dry.Add(s.undoEffect(k, *undone, action, s.queryCallers(ctx, k)))
+		dry.Add(s.effectOfPlanUndo(k, *undone, action, s.queryCallers(ctx, k)))
 	}
 	return err
 }

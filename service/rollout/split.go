@@ -79,6 +79,7 @@ func (x *Split) validate() error {
 
 func (x *Split) hasCanary() bool { return x != nil && x.Instances != "" }
 
+// compile converts x to the registry's form. It returns nil if x is nil or invalid.
 func (x *Split) compile() *naming.Split {
 	if x == nil || x.validate() != nil {
 		return nil

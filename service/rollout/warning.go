@@ -86,8 +86,8 @@ func (s *Service) isIncomplete(callers Callers) bool {
 	return callers.SilentNodes > 0 || len(callers.Groups) >= maxCallers || s.o.Naming.Incomplete()
 }
 
-// extendGraceForCache extends the grace period of a draining plan, unless the user has set it, and
-// records the warning from callerCacheWarning, which may be nil.
+// extendGraceForCache extends the grace period of a draining plan if AutoGrace is set, and records
+// the warning from callerCacheWarning. It does nothing if that warning is nil.
 func (p *Plan) extendGraceForCache(cache *service.Warning) {
 	if cache == nil || !p.hasTarget(false) {
 		return

@@ -143,8 +143,8 @@ func (f *Follower) applyReports(ctx context.Context) {
 	}
 }
 
-// logFailure logs a failure to read changes. The changes are not lost, because the next poll finds
-// them.
+// logFailure logs a failure to read changes. The changes are not lost, because polling finds them
+// later.
 func (f *Follower) logFailure(ctx context.Context, err error) {
 	if ctx.Err() != nil || errors.Is(err, persistence.ErrUnavailable) { // a database outage has already been logged
 		return

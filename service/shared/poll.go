@@ -142,8 +142,8 @@ type watermark struct {
 }
 
 // readNew returns the distinct configs that have new history rows. It sets compareAll if every
-// config must be compared instead. That happens if there are too many rows, and on the first call,
-// because a write may have occurred since the cache was loaded.
+// config must be compared instead. That happens if there are too many rows, and whenever the tail
+// starts or restarts, because a write may have been missed.
 func (t *historyTail) readNew(ctx context.Context, now time.Time) (keys []config.Key, compareAll bool, err error) {
 	if !t.started {
 		if t.lowWatermark, err = t.db.LastHistory(ctx); err != nil {

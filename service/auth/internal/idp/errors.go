@@ -46,6 +46,7 @@ func truncateDetail(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), maxDetailBytes)], "")
 }
 
+// reportDown logs err, at most once per logInterval, and returns errDown.
 func (p *Provider) reportDown(err error) error {
 	if p.tryLog("down") {
 		p.log.Warn("identity provider is unavailable; local passwords and cached signing keys still work", "issuer", p.o.Issuer, "error", truncateDetail(err.Error()))

@@ -121,6 +121,8 @@ func (p *Provider) roleClaims(all sources) []string {
 	return []string{groupsClaim}
 }
 
+// groupClaims returns the role and group claims that are present, including those whose values
+// cannot be read.
 func (p *Provider) groupClaims(all sources) (found []GroupClaim) {
 	// A roles claim in UserInfo adds to the roles in the tokens; it does not hide them.
 	tokens := slices.DeleteFunc(slices.Clone(all), func(s claimSource) bool { return s.name == fromUserInfo })

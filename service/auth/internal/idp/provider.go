@@ -58,7 +58,7 @@ type Provider struct {
 	log *slog.Logger
 
 	discovery        atomic.Pointer[discovery]   // nil until the first successful fetch
-	generation       atomic.Uint64               // see Generation
+	generation       atomic.Uint64               // incremented when the provider removes a signing key
 	nextFetch        atomic.Pointer[fetchResult] // the next fetch, which has not started yet
 	refreshRequested service.Signal
 
@@ -160,6 +160,8 @@ func (p *Provider) discoveryWithin(ctx context.Context, maxAge time.Duration) (*
 	return p.refresh(ctx)
 }
 
+// fetchDiscovery fetches and installs the discovery document and the signing keys. It advances the
+// generation if a key was removed.
 func (p *Provider) fetchDiscovery(ctx context.Context) error {
 	// Nacos accepts the issuer with or without a trailing slash, so discovery.check compares it
 	// instead of the library.
