@@ -197,15 +197,15 @@ func (e *entry) removeIfUnused() {
 
 // setMainVersion replaces the main version. As in Nacos, listeners are notified only if the content
 // changed.
-func (c *Cache) setFormal(k Key, n *Copy) {
+func (c *Cache) setMainVersion(k Key, n *Copy) {
 	c.update(k, func(it *Item) (*Item, bool) {
 		same := it != nil && it.Formal != nil && it.Formal.MD5 == n.MD5
-		return it.withFormal(n), !same
+		return it.withMainVersion(n), !same
 	})
 }
 
 // removeConfig removes the config with its canary versions.
-func (c *Cache) removeFormal(k Key) {
+func (c *Cache) removeConfig(k Key) {
 	c.update(k, func(it *Item) (*Item, bool) { return nil, it != nil })
 }
 

@@ -208,7 +208,7 @@ func (s *Service) EachText(ctx context.Context, found []Found, fn func(x Found, 
 			return service.Stored(err)
 		}
 		for _, x := range found[:len(ids)] {
-			if err := s.visitFormal(ctx, x, read[x.About().ID], fn); err != nil {
+			if err := s.visitMainVersion(ctx, x, read[x.About().ID], fn); err != nil {
 				return err
 			}
 		}
@@ -217,7 +217,7 @@ func (s *Service) EachText(ctx context.Context, found []Found, fn func(x Found, 
 	return nil
 }
 
-func (s *Service) visitFormal(ctx context.Context, x Found, read persistence.Text, fn func(x Found, content []byte)) error {
+func (s *Service) visitMainVersion(ctx context.Context, x Found, read persistence.Text, fn func(x Found, content []byte)) error {
 	c := x.Item.Formal
 	if read.Err == nil && read.MD5 != "" && read.MD5 == c.MD5 {
 		fn(x, []byte(read.Content))

@@ -45,12 +45,12 @@ func (f *facets) replace(old, now Found) {
 		old.About().AppName == now.About().AppName && old.About().Tags == now.About().Tags {
 		return
 	}
-	f.count(old, -1)
-	f.count(now, 1)
+	f.adjustCounts(old, -1)
+	f.adjustCounts(now, 1)
 }
 
 // adjustCounts adds delta to the count of each facet that x has.
-func (f *facets) count(x Found, delta int) {
+func (f *facets) adjustCounts(x Found, delta int) {
 	if !x.Item.isListed() {
 		return
 	}

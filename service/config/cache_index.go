@@ -69,8 +69,8 @@ func (x *index) replace(k *Key, oldItem, now *Item) {
 	old, next := Found{k, oldItem}, Found{k, now}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.count(k.Tenant, oldItem, -1)
-	x.count(k.Tenant, now, 1)
+	x.adjustCounts(k.Tenant, oldItem, -1)
+	x.adjustCounts(k.Tenant, now, 1)
 	x.facets.replace(old, next)
 	if oldItem.isListed() && (!now.isListed() || old.About().ID != next.About().ID) {
 		x.byID.Delete(old)
@@ -86,7 +86,7 @@ func (x *index) replace(k *Key, oldItem, now *Item) {
 
 // adjustCounts adds delta to the namespace and total counts that include the item, which may be
 // nil.
-func (x *index) count(tenant string, it *Item, delta int) {
+func (x *index) adjustCounts(tenant string, it *Item, delta int) {
 	if it == nil {
 		return
 	}

@@ -42,7 +42,7 @@ func (l *loadState) drainOrphans(remove func(persistence.RemoveGray) error) erro
 func (s *Service) Load(ctx context.Context) error {
 	before := s.cache.snapshot()
 	seen := make(map[versionRef]bool, len(before))
-	if err := s.loadFormal(ctx, before, seen); err != nil {
+	if err := s.loadMainVersions(ctx, before, seen); err != nil {
 		return fmt.Errorf("load configs: %w", err)
 	}
 	if err := s.loadGrays(ctx, before, seen); err != nil {
@@ -77,7 +77,7 @@ func withoutUnseen(k Key, it *Item, seen map[versionRef]bool) *Item {
 
 // loadMainVersions caches the metadata of all main versions. It adds them to seen, and updates
 // before, which holds the items that the cache is expected to have.
-func (s *Service) loadFormal(ctx context.Context, before map[Key]*Item, seen map[versionRef]bool) error {
+func (s *Service) loadMainVersions(ctx context.Context, before map[Key]*Item, seen map[versionRef]bool) error {
 	for after := int64(0); ; {
 		rows, err := s.db.ConfigSizes(ctx, after, loadPageSize)
 		if err != nil || len(rows) == 0 {
@@ -99,7 +99,7 @@ func (s *Service) loadFormal(ctx context.Context, before map[Key]*Item, seen map
 				continue
 			}
 			if old := before[k]; old == nil || old.Formal == nil || old.Formal.MD5 != c.MD5 || !old.Formal.sameRow(c) {
-				before[k] = old.withFormal(c)
+				before[k] = old.withMainVersion(c)
 				s.cache.compareAndSwap(k, old, before[k])
 			}
 		}

@@ -41,7 +41,7 @@ func (s *Service) mergeAggregate(ctx context.Context, k Key) error {
 		texts[i] = parts[i].Content
 	}
 	app := parts[0].AppName
-	err = s.publishFormal(ctx, Publish{Key: k, Content: strings.Join(texts, aggregateSeparator), AppName: &app}, true)
+	err = s.publishMain(ctx, Publish{Key: k, Content: strings.Join(texts, aggregateSeparator), AppName: &app}, true)
 	var known *service.Error
 	if errors.As(err, &known) && known.Code == service.Conflict { // another node published it first
 		return nil

@@ -56,7 +56,7 @@ func (c *Cache) updateMetadata(o *persistence.UpdateMetadata) {
 		}
 		n := it.Formal.withType(it.Formal.Type)
 		n.About = &about
-		return it.withFormal(n), false
+		return it.withMainVersion(n), false
 	})
 }
 

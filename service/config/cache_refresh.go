@@ -63,7 +63,7 @@ func (s *Service) readStored(ctx context.Context, k Key, old *Item) (r storedCon
 			}
 			formal = old.Formal
 		}
-		r.item = (*Item)(nil).withFormal(formal)
+		r.item = (*Item)(nil).withMainVersion(formal)
 	}
 	for i := range r.grays {
 		if g, ok := s.grayFromRow(&r.grays[i]); ok {
@@ -75,9 +75,9 @@ func (s *Service) readStored(ctx context.Context, k Key, old *Item) (r storedCon
 
 // currentGrays reads the canary versions of a config, omitting orphans that a Nacos server left
 // behind when it removed the main version. hasMain reports whether the main version exists.
-func (s *Service) currentGrays(ctx context.Context, k Key, formal bool) ([]persistence.Gray, error) {
+func (s *Service) currentGrays(ctx context.Context, k Key, hasMain bool) ([]persistence.Gray, error) {
 	grays, err := s.db.LiveGrays(ctx, k)
-	if err != nil || formal || len(grays) == 0 {
+	if err != nil || hasMain || len(grays) == 0 {
 		return grays, err
 	}
 	removed, err := s.db.RemovedAt(ctx, k)

@@ -194,10 +194,10 @@ func (c *Set) write(ctx context.Context, e *journalEntry, w *Write, later []*Wri
 	op := asCompareAndSet(w.Op, w.Before)
 	switch o := op.(type) {
 	case persistence.PublishConfig:
-		o.Count, err = c.s.quotas(), c.s.checkQuotas(ctx, Publish{Key: o.ConfigKey, Content: o.Content})
+		o.Count, err = c.s.usageQuotas(), c.s.checkQuotas(ctx, Publish{Key: o.ConfigKey, Content: o.Content})
 		op = o
 	case persistence.RemoveConfig:
-		o.Count = c.s.quotas()
+		o.Count = c.s.usageQuotas()
 		op = o
 	}
 	if e.isFinished() { // another node finished the set, and the config may have been reverted since

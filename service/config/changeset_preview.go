@@ -23,7 +23,7 @@ func (s *Service) Project(k Key, it *Item, name, md5, rule string) *Item {
 	case name == "" && md5 == "":
 		return nil
 	case name == "":
-		return it.withFormal(&Copy{MD5: md5})
+		return it.withMainVersion(&Copy{MD5: md5})
 	case md5 == "":
 		return it.withoutGray(name)
 	}

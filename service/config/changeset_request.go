@@ -50,7 +50,7 @@ func (c *ChangeSet) toPublish(s *Step) Publish {
 
 // Apply validates all steps and applies them as a Set. If any step is rejected, nothing is written.
 func (a *Applier) Apply(ctx context.Context, c *ChangeSet, authorize Permit) (*Applied, error) {
-	if err := a.checkKeys(ctx, c, authorize); err != nil {
+	if err := a.checkRequest(ctx, c, authorize); err != nil {
 		return nil, err
 	}
 	set := a.s.NewSet("apply", c.Tenant, c.By)
@@ -95,7 +95,7 @@ func (a *Applier) writeStep(ctx context.Context, c *ChangeSet, s *Step) error {
 
 // checkRequest validates the number of steps, their keys, permissions and approvals, and that the
 // namespace exists.
-func (a *Applier) checkKeys(ctx context.Context, c *ChangeSet, authorize Permit) error {
+func (a *Applier) checkRequest(ctx context.Context, c *ChangeSet, authorize Permit) error {
 	if len(c.Steps) == 0 || len(c.Steps) > MaxSteps {
 		return badParamf("a change set must contain 1 to %d changes, got %d", MaxSteps, len(c.Steps))
 	}

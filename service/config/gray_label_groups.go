@@ -171,7 +171,7 @@ func (s *Service) FollowPlaces(ctx context.Context) error {
 // refreshLabelGroups resolves all label groups again and notifies the affected listeners. It
 // reports whether any address is in its grace period.
 func (c *Cache) refreshLabelGroups() (lingers bool) {
-	all := c.collectLabelGroups()
+	all := c.syncActiveGroups()
 	former := map[*labelGroup]*addressSet{}
 	for p := range all {
 		if now := c.labels.resolve(p); !maps.Equal(now, *p.addresses.Load()) {
@@ -189,7 +189,7 @@ func (c *Cache) refreshLabelGroups() (lingers bool) {
 
 // syncActiveGroups returns the label groups of the active rollouts, and drops all other groups from
 // the resolver.
-func (c *Cache) collectLabelGroups() map[*labelGroup]bool {
+func (c *Cache) syncActiveGroups() map[*labelGroup]bool {
 	groups, used := map[*labelGroup]bool{}, map[labelGroupKey]*labelGroup{}
 	for _, k := range c.Grayed() {
 		if a := c.Get(k).selectors(); a != nil {

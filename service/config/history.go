@@ -53,18 +53,18 @@ func (s *Service) History(ctx context.Context, k Key, pageNo, size int) (History
 // Version returns the history row nid with its content, or nil if it does not exist. k is the
 // config for which the caller is authorized; a row of another config is denied.
 func (s *Service) Version(ctx context.Context, k Key, nid int64) (*HistoryRow, error) {
-	return s.checkHistoryAccess(ctx, k)(s.db.History(ctx, nid))
+	return s.historyRowFilter(ctx, k)(s.db.History(ctx, nid))
 }
 
 // Previous returns the newest history row of the config with the given database ID. k is as in
 // Version.
 func (s *Service) Previous(ctx context.Context, k Key, id int64) (*HistoryRow, error) {
-	return s.checkHistoryAccess(ctx, k)(s.db.HistoryPrevious(ctx, id))
+	return s.historyRowFilter(ctx, k)(s.db.HistoryPrevious(ctx, id))
 }
 
 // historyRowFilter returns a function that checks the result of a history read. It hides rows of a
 // deleted namespace, and denies rows of a config other than k.
-func (s *Service) checkHistoryAccess(ctx context.Context, k Key) func(*HistoryRow, error) (*HistoryRow, error) {
+func (s *Service) historyRowFilter(ctx context.Context, k Key) func(*HistoryRow, error) (*HistoryRow, error) {
 	return func(h *HistoryRow, err error) (*HistoryRow, error) {
 		switch {
 		case err != nil:

@@ -284,7 +284,7 @@ func (s *Service) publishState(ctx context.Context, t versionRef, current, next 
 	if next.hasAttributes {
 		p.Type, p.Tags, p.Desc, p.Use, p.Effect, p.Schema, p.Whole = next.configType, new(deref(next.tags)), next.desc, next.use, next.effect, next.schema, true
 	}
-	return s.publishFormal(ctx, p, p.Absent)
+	return s.publishMain(ctx, p, p.Absent)
 }
 
 // hasRemainingGrays reports whether a config has a canary version that the change set in ctx does

@@ -43,7 +43,7 @@ func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, opt
 			progress(i, len(keys))
 		}
 		if err == nil && p != nil {
-			err = m.recordConflict(k, s.publishFormal(m.set.Plan(ctx), *p, m.policy != Overwrite))
+			err = m.recordConflict(k, s.publishMain(m.set.Plan(ctx), *p, m.policy != Overwrite))
 		}
 		if err != nil {
 			return nil, cmp.Or(m.flush(ctx), err)

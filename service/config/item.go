@@ -119,7 +119,7 @@ func (it *Item) MD5(v Viewer) string {
 
 // withMainVersion returns a new item with the main version c. Canary versions inherit the main
 // version's type, so they are replaced if the type changes.
-func (it *Item) withFormal(c *Copy) *Item {
+func (it *Item) withMainVersion(c *Copy) *Item {
 	n := &Item{Formal: c}
 	if it == nil {
 		return n

@@ -88,7 +88,7 @@ func (s *Service) Publish(ctx context.Context, p Publish) error {
 		tag := strings.TrimSpace(p.Tag)
 		return s.publishGray(ctx, p, persistence.TagPrefix+tag, persistence.TagRule(tag))
 	}
-	return s.publishFormal(ctx, p, p.Absent)
+	return s.publishMain(ctx, p, p.Absent)
 }
 
 func (s *Service) countPublish(ctx context.Context) {
@@ -147,7 +147,7 @@ func expectsContent(md5 string) bool {
 
 // publishMain writes the main version. With insertOnly, it returns service.Conflict if the config
 // exists.
-func (s *Service) publishFormal(ctx context.Context, p Publish, insertOnly bool) error {
+func (s *Service) publishMain(ctx context.Context, p Publish, insertOnly bool) error {
 	if err := s.checkQuotas(ctx, p); err != nil {
 		return err
 	}
@@ -155,7 +155,7 @@ func (s *Service) publishFormal(ctx context.Context, p Publish, insertOnly bool)
 		ConfigKey: p.Key, Writer: p.By.writer(),
 		Content: p.Content, MD5: Digest(p.Content), EncryptedDataKey: p.EncryptedKey,
 		AppName: p.AppName, Tags: p.Tags, Type: p.Type, Desc: p.Desc, Use: p.Use, Effect: p.Effect, Schema: p.Schema,
-		CAS: p.CASMD5, InsertOnly: insertOnly, UpdateOnly: p.Present || expectsContent(p.CASMD5), Count: s.quotas(),
+		CAS: p.CASMD5, InsertOnly: insertOnly, UpdateOnly: p.Present || expectsContent(p.CASMD5), Count: s.usageQuotas(),
 		Keep: !p.Whole, NewType: p.newType(),
 	})
 	switch {
@@ -211,7 +211,7 @@ func (s *Service) grayAppName(ctx context.Context, p Publish, name string) (stri
 
 // usageQuotas returns the quotas for ops that update the usage counters, or nil if usage is not
 // counted.
-func (s *Service) quotas() *persistence.Quotas {
+func (s *Service) usageQuotas() *persistence.Quotas {
 	if !s.o.CountUsage {
 		return nil
 	}
@@ -226,7 +226,7 @@ func (s *Service) Remove(ctx context.Context, k Key, tag string, author Author) 
 		return err
 	}
 	if isBlank(tag) {
-		_, err := s.o.Write(ctx, persistence.RemoveConfig{ConfigKey: k, Writer: author.writer(), Count: s.quotas(), Grays: true})
+		_, err := s.o.Write(ctx, persistence.RemoveConfig{ConfigKey: k, Writer: author.writer(), Count: s.usageQuotas(), Grays: true})
 		return ignoreNotFound(err)
 	}
 	tag = strings.TrimSpace(tag)
@@ -249,7 +249,7 @@ func (s *Service) RemoveExactly(ctx context.Context, k Key, md5 string, author A
 	if err := CheckKey(k); err != nil {
 		return err
 	}
-	_, err := s.o.Write(ctx, persistence.RemoveConfig{ConfigKey: k, Writer: author.writer(), Count: s.quotas(), CAS: md5, Grays: true})
+	_, err := s.o.Write(ctx, persistence.RemoveConfig{ConfigKey: k, Writer: author.writer(), Count: s.usageQuotas(), CAS: md5, Grays: true})
 	if errors.Is(err, persistence.ErrConflict) || md5 != "" && errors.Is(err, persistence.ErrNotFound) {
 		return service.Errorf(service.Stale, "modified or deleted by another request")
 	}
@@ -290,7 +290,7 @@ func (s *Service) RemoveAll(ctx context.Context, ids []int64, author Author, aut
 			return err
 		}
 	}
-	_, err = s.o.Write(ctx, persistence.RemoveConfigs{IDs: ids, Writer: author.writer(), Count: s.quotas(), Grays: true})
+	_, err = s.o.Write(ctx, persistence.RemoveConfigs{IDs: ids, Writer: author.writer(), Count: s.usageQuotas(), Grays: true})
 	return service.Stored(err)
 }
 

@@ -133,14 +133,14 @@ func (s *Service) handleCommit(op persistence.Op, res persistence.Result) {
 	case persistence.PublishConfig:
 		c := s.newCopy(&o.ConfigKey, o.Content, o.MD5, o.EncryptedDataKey, deref(res.Type), "", res.Time)
 		c.About = aboutAfterPublish(&o, &res)
-		s.cache.setFormal(o.ConfigKey, c)
+		s.cache.setMainVersion(o.ConfigKey, c)
 	case persistence.UpdateMetadata:
 		s.cache.updateMetadata(&o)
 	case persistence.RemoveConfig:
-		s.cache.removeFormal(o.ConfigKey)
+		s.cache.removeConfig(o.ConfigKey)
 	case persistence.RemoveConfigs:
 		for _, k := range res.Keys {
-			s.cache.removeFormal(k)
+			s.cache.removeConfig(k)
 		}
 	case persistence.PublishGray:
 		if r, ok := s.compileFor(o.ConfigKey, o.Rule); ok {

@@ -9,8 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// load applies the stored rows and subscribes to later database commits.
-func (s *Service) load() error {
+// loadDurable applies the stored rows and subscribes to later database commits.
+func (s *Service) loadDurable() error {
 	s.o.DB.Observe(s.applyCommitted)
 	rows, err := s.o.DB.Naming(context.Background())
 	if err != nil {

@@ -231,12 +231,12 @@ func (i *BeatInfo) set(name, raw string) bool {
 		i.rawMeta = raw
 		return isFlatObject(raw)
 	case "port", "weight", "ephemeral":
-		return i.setNumber(name, raw)
+		return i.setTypedField(name, raw)
 	}
 	return true
 }
 
-func (i *BeatInfo) setNumber(name, raw string) bool {
+func (i *BeatInfo) setTypedField(name, raw string) bool {
 	var s string
 	if !parseScalar(raw, &s) {
 		return false

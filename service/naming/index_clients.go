@@ -118,15 +118,15 @@ func (x *index) indexClient(c *client) {
 		x.unlistClient(c, previous)
 		x.listClient(c, current)
 	}
-	x.countClient(c, -1)
+	x.adjustClientCounts(c, -1)
 	if c.indexed = (summaryHandle{}); !gone {
 		c.indexed = unique.Make(st)
 	}
-	x.countClient(c, 1)
+	x.adjustClientCounts(c, 1)
 }
 
 // adjustClientCounts adds c's indexed summary to the counts n times. An n of -1 subtracts it.
-func (x *index) countClient(c *client, n int) {
+func (x *index) adjustClientCounts(c *client, n int) {
 	if c.indexed == (summaryHandle{}) {
 		return
 	}

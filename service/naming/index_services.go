@@ -105,13 +105,13 @@ func (r *Registry) Brief(k Key) *Brief {
 
 // FirstByName returns the first n services of a scope by name, group and namespace.
 func (r *Registry) FirstByName(in Scope, n int) []*Brief {
-	return r.first(in, n, func(sp *namespaceIndex) iter.Seq[*entry] { return sp.byName.all }, compareNames)
+	return r.firstBriefs(in, n, func(sp *namespaceIndex) iter.Seq[*entry] { return sp.byName.all }, compareNames)
 }
 
 // FirstByAddress returns the n services in a scope that have the lowest addresses. They contain the
 // first n instances by address, port, service, group and cluster, so no instance index is needed.
 func (r *Registry) FirstByAddress(in Scope, n int) []*Brief {
-	return r.first(in, n, (*namespaceIndex).byAddress, compareLowest)
+	return r.firstBriefs(in, n, (*namespaceIndex).byAddress, compareLowest)
 }
 
 func (n *namespaceIndex) byAddress() iter.Seq[*entry] {
@@ -120,7 +120,7 @@ func (n *namespaceIndex) byAddress() iter.Seq[*entry] {
 
 // firstBriefs returns the first n visible services of a scope. order yields the services of one
 // namespace, and compare merges the namespaces.
-func (r *Registry) first(in Scope, n int, order func(*namespaceIndex) iter.Seq[*entry], compare func(a, b *entry) int) (out []*Brief) {
+func (r *Registry) firstBriefs(in Scope, n int, order func(*namespaceIndex) iter.Seq[*entry], compare func(a, b *entry) int) (out []*Brief) {
 	defer r.index.lock().unlock()
 	for _, v := range r.index.visibleNamespaces(in) {
 		out = v.appendFirst(out, order(v.namespaceIndex), n)

@@ -191,10 +191,10 @@ type Sums struct {
 }
 
 // Add adds a service to the totals.
-func (s *Sums) Add(b *Brief) { s.count(b, 1) }
+func (s *Sums) Add(b *Brief) { s.addTimes(b, 1) }
 
 // addTimes adds b to the totals n times. An n of -1 subtracts it.
-func (s *Sums) count(b *Brief, n int) {
+func (s *Sums) addTimes(b *Brief, n int) {
 	s.merge(&Sums{
 		Services: oneIf(b.Exists), Empty: oneIf(b.Exists && b.instanceCount == 0), Offline: oneIf(b.Offline()), Ailing: oneIf(b.healthyCount < b.instanceCount && !b.Offline()),
 		Down: oneIf(b.Down()), Protected: oneIf(b.Overridden()), Kept: oneIf(b.Exists && (b.instanceCount > 0 || b.meta != nil)),

@@ -20,7 +20,7 @@ type Placed struct {
 	Key   *Key      // read-only
 	Shown *Instance // the effective instance that callers see
 
-	g *registration
+	reg *registration
 }
 
 // Placed returns the instances of the matching services, unsorted.
@@ -48,22 +48,22 @@ func (e *entry) appendPlaced(out []Placed) []Placed {
 // Heard returns the time of the client's last activity known to this node, in Unix ms. It returns 0
 // for a persistent instance.
 func (p Placed) Heard() int64 {
-	if !p.g.client.ephemeral {
+	if !p.reg.client.ephemeral {
 		return 0
 	}
-	if p.g.client.connected { // connections send no heartbeats
-		return max(p.g.lastHeard(), p.g.client.lastActive.Load())
+	if p.reg.client.connected { // connections send no heartbeats
+		return max(p.reg.lastHeard(), p.reg.client.lastActive.Load())
 	}
-	return p.g.lastHeard()
+	return p.reg.lastHeard()
 }
 
 // Detail returns the instance with the sources of its values.
 func (p Placed) Detail() Detail {
-	e := p.g.entry
+	e := p.reg.entry
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	d := Detail{Shown: p.Shown, Sent: p.g.reported, ClientID: p.g.client.id, Heard: p.Heard()}
-	if o := e.overlay(p.g.overlayKey()); !o.isEmpty() {
+	d := Detail{Shown: p.Shown, Sent: p.reg.reported, ClientID: p.reg.client.id, Heard: p.Heard()}
+	if o := e.overlay(p.reg.overlayKey()); !o.isEmpty() {
 		d.Set = o
 	}
 	return d
@@ -112,7 +112,7 @@ func (s *Service) DetailOf(k Key, at At) (Detail, bool) {
 		}
 	}
 	e.mu.Unlock()
-	if p.g == nil {
+	if p.reg == nil {
 		return Detail{}, false
 	}
 	return p.Detail(), true

@@ -106,7 +106,7 @@ func New(o Options) (*Service, error) {
 	if o.DB == nil {
 		return s, nil
 	}
-	return s, s.load()
+	return s, s.loadDurable()
 }
 
 // Registration is a request to register, update or deregister an instance.

@@ -23,7 +23,7 @@ func notNumberError(s string) error { return badParam("For input string: %q", s)
 
 // flagSetter returns the setter for a boolean switch that only "true", in any letter case, turns
 // on.
-func setFlag(f func(*Switches) *bool) setter {
+func flagSetter(f func(*Switches) *bool) setter {
 	return func(sw *Switches, v string) (string, error) {
 		*f(sw) = strings.EqualFold(v, "true")
 		return "", nil
@@ -32,7 +32,7 @@ func setFlag(f func(*Switches) *bool) setter {
 
 // truthyFlagSetter returns the setter for a boolean switch that also accepts "yes", "on" and
 // similar values.
-func setTruthyFlag(f func(*Switches) *bool) setter {
+func truthyFlagSetter(f func(*Switches) *bool) setter {
 	return func(sw *Switches, v string) (string, error) {
 		*f(sw) = isTruthy(v)
 		return "", nil
@@ -41,7 +41,7 @@ func setTruthyFlag(f func(*Switches) *bool) setter {
 
 // int64Setter returns the setter for an integer switch. If tooSmall is not empty, it is the error
 // message for a value below minValue.
-func setLong(f func(*Switches) *int64, minValue int64, tooSmall string) setter {
+func int64Setter(f func(*Switches) *int64, minValue int64, tooSmall string) setter {
 	return func(sw *Switches, v string) (string, error) {
 		n, err := strconv.ParseInt(v, 10, 64)
 		switch {
@@ -57,7 +57,7 @@ func setLong(f func(*Switches) *int64, minValue int64, tooSmall string) setter {
 
 // healthParamsSetter returns the setter for the HealthParams of one check type. check enables range
 // validation.
-func setHealthParams(f func(*Switches) *HealthParams, check bool) setter {
+func healthParamsSetter(f func(*Switches) *HealthParams, check bool) setter {
 	return func(sw *Switches, v string) (string, error) {
 		p := f(defaultSwitches()) // omitted fields keep their defaults
 		if err := json.Unmarshal([]byte(v), &p); err != nil || p == nil {
@@ -85,33 +85,33 @@ func ignoreSwitch(*Switches, string) (string, error) { return "", nil }
 //nolint:gochecknoglobals // a read-only table
 var setters = map[string]setter{
 	"distroThreshold":    setDistroThreshold,
-	"clientBeatInterval": setLong(func(s *Switches) *int64 { return &s.BeatInterval }, 0, ""),
+	"clientBeatInterval": int64Setter(func(s *Switches) *int64 { return &s.BeatInterval }, 0, ""),
 	"pushVersion":        setPushVersion,
-	"pushCacheMillis": setLong(func(s *Switches) *int64 { return &s.PushCacheMillis }, 10_000,
+	"pushCacheMillis": int64Setter(func(s *Switches) *int64 { return &s.PushCacheMillis }, 10_000,
 		"min cache time for http or tcp is too small(<10000)"),
-	"defaultCacheMillis": setLong(func(s *Switches) *int64 { return &s.CacheMillis }, 1_000,
+	"defaultCacheMillis": int64Setter(func(s *Switches) *int64 { return &s.CacheMillis }, 1_000,
 		"min default cache time  is too small(<1000)"),
 	"masters":     setMasters,
-	"distro":      setFlag(func(s *Switches) *bool { return &s.Distro }),
-	"check":       setFlag(func(s *Switches) *bool { return &s.Check }),
-	"pushEnabled": setFlag(func(s *Switches) *bool { return &s.Push }),
-	"serviceStatusSynchronizationPeriodMillis": setLong(func(s *Switches) *int64 { return &s.ServiceStatusSync }, 5_000,
+	"distro":      flagSetter(func(s *Switches) *bool { return &s.Distro }),
+	"check":       flagSetter(func(s *Switches) *bool { return &s.Check }),
+	"pushEnabled": flagSetter(func(s *Switches) *bool { return &s.Push }),
+	"serviceStatusSynchronizationPeriodMillis": int64Setter(func(s *Switches) *int64 { return &s.ServiceStatusSync }, 5_000,
 		"serviceStatusSynchronizationPeriodMillis is too small(<5000)"),
-	"serverStatusSynchronizationPeriodMillis": setLong(func(s *Switches) *int64 { return &s.ServerStatusSync }, 1_000,
+	"serverStatusSynchronizationPeriodMillis": int64Setter(func(s *Switches) *int64 { return &s.ServerStatusSync }, 1_000,
 		"serverStatusSynchronizationPeriodMillis is too small(<15000)"),
 	"healthCheckTimes":             setCheckTimes,
-	"disableAddIP":                 setFlag(func(s *Switches) *bool { return &s.DisableAddIP }),
-	"sendBeatOnly":                 setFlag(func(s *Switches) *bool { return &s.SendBeatOnly }),
+	"disableAddIP":                 flagSetter(func(s *Switches) *bool { return &s.DisableAddIP }),
+	"sendBeatOnly":                 flagSetter(func(s *Switches) *bool { return &s.SendBeatOnly }),
 	"limitedUrlMap":                setLimitedURLs,
 	"enableStandalone":             ignoreSwitch,
 	"overriddenServerStatus":       setStatus,
-	"defaultInstanceEphemeral":     setFlag(func(s *Switches) *bool { return &s.DefaultEphemeral }),
-	"distroServerExpiredMillis":    setLong(func(s *Switches) *int64 { return &s.DistroExpired }, 0, ""),
-	"lightBeatEnabled":             setTruthyFlag(func(s *Switches) *bool { return &s.LightBeat }),
-	"autoChangeHealthCheckEnabled": setTruthyFlag(func(s *Switches) *bool { return &s.AutoChangeHealthCheck }),
-	"httpHealthParams":             setHealthParams(func(s *Switches) *HealthParams { return &s.HTTPHealth }, true),
-	"tcpHealthParams":              setHealthParams(func(s *Switches) *HealthParams { return &s.TCPHealth }, true),
-	"mysqlHealthParams":            setHealthParams(func(s *Switches) *HealthParams { return &s.MySQLHealth }, false),
+	"defaultInstanceEphemeral":     flagSetter(func(s *Switches) *bool { return &s.DefaultEphemeral }),
+	"distroServerExpiredMillis":    int64Setter(func(s *Switches) *int64 { return &s.DistroExpired }, 0, ""),
+	"lightBeatEnabled":             truthyFlagSetter(func(s *Switches) *bool { return &s.LightBeat }),
+	"autoChangeHealthCheckEnabled": truthyFlagSetter(func(s *Switches) *bool { return &s.AutoChangeHealthCheck }),
+	"httpHealthParams":             healthParamsSetter(func(s *Switches) *HealthParams { return &s.HTTPHealth }, true),
+	"tcpHealthParams":              healthParamsSetter(func(s *Switches) *HealthParams { return &s.TCPHealth }, true),
+	"mysqlHealthParams":            healthParamsSetter(func(s *Switches) *HealthParams { return &s.MySQLHealth }, false),
 }
 
 func setDistroThreshold(sw *Switches, v string) (string, error) {
