@@ -60,6 +60,8 @@ func (l LeaderLoop) awaitLeadership(ctx context.Context, want bool) bool {
 	return false
 }
 
+// runTerm calls work at each interval or wakeup until ctx is canceled. If due is set, the first
+// call is immediate.
 func (l LeaderLoop) runTerm(ctx context.Context, due bool, work func(context.Context) error) {
 	tick := time.NewTicker(l.Every)
 	defer tick.Stop()

@@ -8,7 +8,7 @@ import (
 )
 
 // DecodeText converts a text file to UTF-8 with \n line endings. It accepts UTF-8, and UTF-16 with
-// a byte order mark. Its error reports the line of the first invalid byte.
+// a byte order mark. Its error reports the line of the first invalid byte, NUL or U+FFFD.
 func DecodeText(file []byte) (string, error) {
 	text, err := textfile.Text("", file)
 	f, _ := errors.AsType[textfile.Fault](err)

@@ -143,8 +143,8 @@ func (s *Acts) Get(user, id string) (*Plan[Act], error) {
 	return p, nil
 }
 
-// Apply executes the actions of a plan, and calls record after each. It returns ErrExpired if the
-// plan has expired.
+// Apply executes the actions of a plan, and calls record for each action that has an effect. It
+// returns ErrExpired if the plan has expired.
 func (s *Acts) Apply(ctx context.Context, actor *Actor, p *Plan[Act], record func(r Record, outcome Outcome, msg string)) error {
 	pending := p.Pending()
 	var results []actionResult

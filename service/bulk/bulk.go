@@ -231,7 +231,8 @@ type Plans[T any] struct {
 func New[T any]() *Plans[T] { return &Plans[T]{} }
 
 // Add creates a plan for a user. The caller must pass one action for each item, and at most
-// MaxItems. If there are too many plans, Add drops the oldest ones that are not being applied.
+// MaxItems. If there are too many plans, Add drops the oldest ones that are not being applied, and
+// returns ErrFull if that is not enough.
 func (s *Plans[T]) Add(user, action, undoes string, items []Item, acts []T) (*Plan[T], error) {
 	now := time.Now()
 	p := &Plan[T]{id: newID(), user: user, action: action, undoneID: undoes, created: now, expires: now.Add(Lifetime), state: Planned, items: items, acts: acts}
@@ -253,8 +254,9 @@ func (s *Plans[T]) Add(user, action, undoes string, items []Item, acts []T) (*Pl
 	return p, nil
 }
 
-// makeRoom drops the oldest matching plans until fewer than limit remain. It returns false if it
-// would have to drop a plan that is being applied. The caller must hold s.mu.
+// makeRoom drops the oldest matching plans, skipping those that are being applied, until fewer than
+// limit remain. It returns false if only plans that are being applied are left. The caller must
+// hold s.mu.
 func (s *Plans[T]) makeRoom(limit int, match func(*Plan[T]) bool) bool {
 	n := 0
 	for _, p := range s.plans {

@@ -25,7 +25,7 @@ type Options struct {
 	// Leads reports whether this node is the leader, which cleans up the history and recounts
 	// usage. If it is nil, this node always leads.
 	Leads   func() bool
-	Elected func() <-chan struct{} // signals that this node has become the leader
+	Elected func() <-chan struct{} // signals that leadership may have changed
 	// Current is a read barrier: it waits until the local database includes the writes made on
 	// other nodes. It is nil if no wait is ever needed.
 	Current func(context.Context) error

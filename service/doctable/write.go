@@ -56,6 +56,7 @@ func (t *Table[T]) Change(ctx context.Context, ref Ref, edit func(old Record[T])
 	return revision, err
 }
 
+// tryChange makes one attempt of Change while it holds the record's striped lock.
 func (t *Table[T]) tryChange(ctx context.Context, ref Ref, edit func(Record[T]) (*T, error)) (int64, error) {
 	lock := t.writeLocks[maphash.Comparable(t.seed, ref.Key)%uint64(len(t.writeLocks))]
 	select {

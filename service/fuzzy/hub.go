@@ -191,7 +191,8 @@ func (h *Hub) Reauthorize() {
 }
 
 // reportedNames returns the names in r.Known that match the pattern. It retains only a limited
-// number of names that no longer exist; the client reports the rest again later.
+// number of names that are missing or hidden; the client reports the rest again later. It fails if
+// the source's data is still incomplete.
 func (h *Hub) reportedNames(r Request) (nameSet, error) {
 	p, known, missingCount := Parse(r.Pattern), nameSet{}, 0
 	for _, n := range r.Known {

@@ -22,8 +22,8 @@ type Pattern struct {
 	group, name glob
 }
 
-// Parse parses a pattern of the form "namespace>>group>>name". Any other string yields a pattern
-// that matches nothing.
+// Parse parses a pattern of the form "namespace>>group>>name", ignoring any further parts. A string
+// with fewer parts yields a pattern that matches nothing.
 func Parse(text string) Pattern {
 	p := strings.SplitN(text, ">>", 4)
 	if len(p) < 3 {

@@ -105,6 +105,8 @@ func (g *Gate) Hidden(namespace, group string, c naming.Caller) map[string]bool 
 	return names
 }
 
+// enforcedServices returns the names of the services in a group that have an enforced policy. It
+// rebuilds g.enforced if necessary.
 func (g *Gate) enforcedServices(namespace, group string) []string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -174,6 +176,8 @@ func (g *Gate) recordDenial(k naming.Key, c naming.Caller) {
 	history.callers = append(history.callers, d)
 }
 
+// syncDenials updates a service's recorded denials for its new policy p. It starts the record for a
+// new policy, drops the callers that p allows, and deletes the record if p is nil.
 func (g *Gate) forgetAllowed(k naming.Key, p *Policy) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

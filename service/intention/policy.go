@@ -113,8 +113,8 @@ func Fields() []string {
 	return []string{"mode", "default", "allow", "deny", "sentinelApp", "sentinelResources", "dubbo"}
 }
 
-// applyTo returns a copy of old with the change applied. If old is nil, it starts from a policy in
-// observe mode that denies every caller.
+// applyTo returns a validated copy of old with the change applied. If old is nil, it starts from a
+// policy in observe mode whose default is deny.
 func (c Change) applyTo(old *Policy) (*Policy, error) {
 	p := *cmp.Or(old, &Policy{Mode: Observe, Default: Deny})
 	p.Mode, p.Default = cmp.Or(c["mode"], p.Mode), cmp.Or(c["default"], p.Default)
@@ -182,7 +182,8 @@ func (p *Policy) clientAccess() rules.Access {
 	return a
 }
 
-// generatedRules returns the access list that a policy writes to each rule config. p may be nil.
+// generatedRules returns the access list that a policy writes to each rule config. It is empty if p
+// is nil or not enforced.
 func (p *Policy) generatedRules(tenant string) map[config.Key]rules.Access {
 	all := map[config.Key]rules.Access{}
 	if p == nil || p.Mode != Enforce {

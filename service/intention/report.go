@@ -43,6 +43,7 @@ func (s *Service) localDenials(k naming.Key) Report {
 	return r.merged()
 }
 
+// merged returns r with one entry per caller, sorted and limited to maxDenials.
 func (r Report) merged() Report {
 	sums := map[naming.Caller]Denial{}
 	for _, d := range r.Callers {

@@ -64,7 +64,8 @@ func (s *Service) entry(k naming.Key) Entry {
 	return Entry{d.Value, k.Group, k.Service, d.Revision, d.Modified, d.Author, nil}
 }
 
-// List returns the policies of a namespace, without their Rules.
+// List returns the policies of a namespace that the viewer may see, without their Rules.
+// @1xxxxx
 func (s *Service) List(namespace string, viewer auth.Viewer) []Entry {
 	all := []Entry{}
 	for key := range s.gate.policies.Records {
@@ -76,7 +77,8 @@ func (s *Service) List(namespace string, viewer auth.Viewer) []Entry {
 	return all
 }
 
-// Get returns the policy of a service.
+// Get returns the policy of a service, with the status of each generated rule config that the
+// viewer may read.
 func (s *Service) Get(ctx context.Context, k naming.Key, viewer auth.Viewer) Entry {
 	e := s.entry(k)
 	generated := e.generatedRules(tenantOf(k))
@@ -263,6 +265,8 @@ func (s *Service) Restore(ctx context.Context, ref Ref, policyJSON []byte) error
 	return err
 }
 
+// prepareRuleCommits authorizes every rule config of the old and the new policy, and returns a
+// commit for each that must change.
 func (s *Service) prepareRuleCommits(ctx context.Context, ref Ref, old, next *Policy) (commits []rules.Commit, err error) {
 	oldRules, newRules := old.generatedRules(tenantOf(ref.Key)), next.generatedRules(tenantOf(ref.Key))
 	if s.rules == nil {

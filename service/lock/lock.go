@@ -47,7 +47,7 @@ type Options struct {
 	DB      *persistence.DB // the embedded database
 	Write   func(context.Context, persistence.Op) (persistence.Result, error)
 	Leads   func() bool            // reports whether this node is the leader
-	Elected func() <-chan struct{} // see service.LeaderLoop
+	Elected func() <-chan struct{} // signals that leadership may have changed
 	Log     *slog.Logger
 
 	Lease, MaxLease time.Duration // the default and the maximum lease
@@ -58,7 +58,7 @@ type Options struct {
 type Service struct {
 	o       Options
 	waiters *waiters
-	origin  string // a random ID of this process; see persistence.LockClaim
+	origin  string // a random ID of this process, which marks its claims
 	serial  atomic.Int64
 }
 
@@ -161,7 +161,8 @@ func (s *Service) Disconnect(client string) {
 }
 
 // write commits op. Lock ops are idempotent, so write retries an op that was in flight during a
-// leader change.
+// leader change. A conflict or a missing lock is not an error; it leaves Outcome.Done false, unless
+// an earlier attempt may have released the lock.
 func (s *Service) write(ctx context.Context, op persistence.Op) (Outcome, error) {
 	var unknownErr error
 	for range maxAttempts {

@@ -38,7 +38,7 @@ type Options struct {
 	Configs *config.Service
 	Keys    *seal.Keyring          // encrypts the content of change requests at rest; may be nil
 	Leads   func() bool            // reports whether this node is the leader
-	Elected func() <-chan struct{} // signals that this node has become the leader
+	Elected func() <-chan struct{} // signals that leadership may have changed
 
 	// Listeners finds the clients that a preview reports. If it is nil, previews omit them.
 	Listeners *listeners.Service

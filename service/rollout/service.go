@@ -28,7 +28,7 @@ type Options struct {
 	Hub     *push.Hub
 	Peers   *peers.Nodes
 	Leads   func() bool            // reports whether this node is the leader
-	Elected func() <-chan struct{} // signals that this node has become the leader
+	Elected func() <-chan struct{} // signals that leadership may have changed
 	Alarms  func() []Alarm         // returns the firing alarms, for rollout guards; may be nil
 }
 

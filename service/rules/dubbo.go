@@ -86,6 +86,7 @@ func stringMatch(name string) Field {
 	})
 }
 
+// paramMatchesField returns the schema of a list of conditions on call parameters.
 func paramMatches(name string) Field {
 	return list(name, object("condition", text("key").withLabel("parameter").required().withExample("env"), stringMatch("value").required())).withLabel("paramMatches")
 }

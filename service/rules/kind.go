@@ -34,7 +34,8 @@ func newCatalog() *Catalog {
 	return &Catalog{slices.Concat(sentinelKinds(), clusterKinds(), dubboKinds(), gatewayKinds()), presets()}
 }
 
-// kindByDataID returns the kind with the longest suffix that matches dataID, or nil.
+// kindByDataID returns the kind with the longest suffix that matches dataID, or nil. It ignores the
+// kinds that have a Path, which are recognized by content.
 func (c *Catalog) kindByDataID(dataID string) (found *Kind) {
 	shortest := dataID
 	for _, k := range c.Kinds {

@@ -53,6 +53,8 @@ func upsert(list any, match func(any) bool) ([]any, record) {
 	return append(items(list), added), added
 }
 
+// upsertAuthorityRule returns the rules and the authority rule for the input's resource, which it
+// adds if necessary.
 func authorityOf(rules, in any) ([]any, record) {
 	out, r := upsert(rules, func(r any) bool { return memberString(r, "resource") == memberString(in, "resource") })
 	r["resource"] = memberString(in, "resource")
@@ -131,6 +133,8 @@ func shiftTraffic(rules, in any) (any, error) {
 	return rule, nil
 }
 
+// keepZone adds a Dubbo condition that routes each call to providers with the consumer's value of a
+// parameter.
 func keepZone(rules, in any) (any, error) {
 	rule, name := members(rules), memberString(in, "parameter")
 	var c any = "=> " + name + "=$" + name

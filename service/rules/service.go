@@ -73,6 +73,7 @@ func (s *Service) Get(ctx context.Context, ref Ref) (*Rule, error) {
 	return r, nil
 }
 
+// parse decodes and validates r.Content. It sets Value and Problems, or Unreadable.
 func (r *Rule) parse(target string) {
 	switch v, problems, err := r.kind.decode(r.Content); {
 	case err != nil:
@@ -98,7 +99,7 @@ func (s *Service) kindOf(ref Ref, content string) (*Kind, error) {
 		switch {
 		case k.ID != ref.Kind:
 			known = append(known, k.ID)
-		case k.Product == "Dubbo" && !strings.HasSuffix(id, k.Suffixes[0]): // other clients have a configurable data ID
+		case k.Product == "Dubbo" && !strings.HasSuffix(id, k.Suffixes[0]): // only Dubbo requires a fixed data ID suffix
 			return nil, service.Errorf(service.BadParam, "dataId must end in %s for Dubbo to read this kind of rule", k.Suffixes[0])
 		default:
 			return k, nil
@@ -214,8 +215,9 @@ func (s *Service) Publish(ctx context.Context, c Change, author config.Author) (
 	return s.configs.PublishExpecting(ctx, config.Publish{Key: c.Key, Content: d.Content, NewType: d.kind.Format, By: author}, d.MD5)
 }
 
-// Check returns the problems of a config that holds rules. It returns the config's syntaxErrors
-// unchanged, except that it replaces those in Sentinel's JSON with more specific ones.
+// Check returns up to three problems of a config that holds rules. If the config has syntaxErrors,
+// it returns them instead, except that it replaces those in Sentinel's JSON with more specific
+// ones.
 func (s *Service) Check(k config.Key, content string, syntaxErrors []keypaths.Fault) []keypaths.Fault {
 	return s.checkExcept(k, content, syntaxErrors, func(*Kind, Problem) bool { return false })
 }
@@ -236,6 +238,7 @@ func (s *Service) Warnings(k config.Key, content string) (all []service.Warning)
 	return all
 }
 
+// checkExcept implements Check, omitting the problems for which ignore returns true.
 func (s *Service) checkExcept(k config.Key, content string, syntaxErrors []keypaths.Fault, ignore func(*Kind, Problem) bool) (faults []keypaths.Fault) {
 	r := Rule{Content: content, kind: cmp.Or(s.catalog().kindByDataID(k.DataID), s.catalog().kindByContent(content))}
 	if r.kind == nil || len(content) > MaxBytes || len(syntaxErrors) > 0 && r.kind.Format != formatJSON {

@@ -84,6 +84,7 @@ func parseID(id string) (run string, n uint64) {
 	return run, n
 }
 
+// bucketOf returns the name of the eviction bucket of e, which is normally its namespace.
 func bucketOf(e *Event) string {
 	switch { // any user can generate many logins and calls, so these get their own buckets
 	case e.Subject.Kind == kindLogin:
@@ -199,6 +200,8 @@ func (l *eventLog) cloneVersions() versionVector {
 	return maps.Clone(l.versions)
 }
 
+// eventsSince returns the events that a node with the versions remote lacks, up to about
+// maxFetchBytes.
 func (l *eventLog) eventsSince(remote versionVector) eventBatch {
 	local := l.cloneVersions()
 	maps.DeleteFunc(local, func(run string, n uint64) bool { return n <= remote[run] })

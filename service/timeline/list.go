@@ -71,7 +71,7 @@ func (q *Query) matches(e *Event) bool {
 }
 
 // canView reports whether a user may see an event. For a change set, the user must be able to read
-// every config in it.
+// every config that the event lists.
 func (s *Service) canView(viewer auth.Viewer, e *Event) bool {
 	if s.predatesNamespace(viewer, e, e.Subject.Namespace) {
 		return false
@@ -156,6 +156,8 @@ func (h *historyScan) nextTime() int64 {
 	return math.MinInt64
 }
 
+// scanConfigHistory returns the visible config events that match q, newest first, starting below
+// the row ID before.
 func (s *Service) scanConfigHistory(ctx context.Context, q *Query, before int64, viewer auth.Viewer) (scan historyScan, _ error) {
 	if !q.includesKind(kindConfig) {
 		return scan, nil

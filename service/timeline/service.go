@@ -95,6 +95,8 @@ func (s *Service) Close() error {
 	return s.log.file.Close()
 }
 
+// fetchFromPeers merges the events that other nodes have and this node lacks, and saves the log. It
+// returns each node's last response status.
 func (s *Service) fetchFromPeers(ctx context.Context) (responses []peers.Answer) {
 	for more := true; more; {
 		more = false

@@ -29,9 +29,10 @@ type Undoing struct {
 	May func(auth.Resource) error
 }
 
-// Undo reverts events, newest first. It writes nothing if the caller may not undo one of them, if a
-// config has a conflicting later change, or if any other subject has changed since its event. The
-// config changes form one change set, so they can be submitted as a change request.
+// Undo reverts events: first the config changes, and then the others, each newest first. It writes
+// nothing if the caller may not undo one of them, if a config has a conflicting later change, or if
+// any other subject has changed since its event. The config changes form one change set, so they
+// can be submitted as a change request.
 func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error) {
 	if len(u.IDs) == 0 || len(u.IDs) > MaxUndo {
 		return nil, service.Errorf(service.BadParam, "specify 1 to %d events to undo", MaxUndo)
@@ -67,7 +68,8 @@ func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error)
 }
 
 // selectEvents returns the events that u names, newest first. Each event in configs lists its
-// config changes in its Configs field.
+// config changes in its Configs field. It fails if an event is missing, hidden from the caller or
+// not undoable.
 func (s *Service) selectEvents(ctx context.Context, u *Undoing) (configs, others []*Event, _ error) {
 	ids := slices.Compact(slices.Sorted(slices.Values(u.IDs)))
 	found := s.log.find(func(e *Event) bool { return slices.Contains(ids, e.ID) })
@@ -159,6 +161,7 @@ func zoneExcerpts(e *Event) (before, after *zones.Excerpt, err error) {
 // restore.
 const kindIntentions = "intentions"
 
+// revert writes back the state that e replaced. It does not handle config changes.
 func (s *Service) revert(ctx context.Context, u *Undoing, e *Event) error {
 	x := &e.Subject
 	switch t := s.o.Records.Find(x.Kind); {

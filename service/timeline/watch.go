@@ -96,6 +96,7 @@ type eventsFunc func(context.Context, persistence.Result) []*Event
 // opaqueState returns the state of a subject that exists but whose details are not recorded.
 func opaqueState() json.RawMessage { return json.RawMessage("{}") }
 
+// redactState replaces an existing state with opaqueState, and leaves nil unchanged.
 func redactState(state json.RawMessage) json.RawMessage {
 	if state == nil {
 		return nil
@@ -114,8 +115,8 @@ func encode[T any](v *T) json.RawMessage {
 	return b
 }
 
-// prepareEvents reads the state that an op is about to change. It returns nil for an unknown op, in which
-// case the request itself is recorded as the event.
+// prepareEvents reads the state that an op is about to change. It returns nil for an unknown op, in
+// which case the request itself is recorded as the event.
 func (s *Service) prepareEvents(ctx context.Context, op persistence.Op) eventsFunc {
 	if inConfigHistory(op) {
 		return fixedEvents()
