@@ -54,7 +54,7 @@ func NewGate(ctx context.Context, store servicedoc.Store, onChange func(naming.K
 		g.mu.Lock()
 		g.enforced = nil
 		g.mu.Unlock()
-		g.forgetAllowed(naming.KeyOf(k), p)
+		g.syncDenials(naming.KeyOf(k), p)
 		onChange(naming.KeyOf(k))
 	}})
 	return g, err
@@ -178,7 +178,7 @@ func (g *Gate) recordDenial(k naming.Key, c naming.Caller) {
 
 // syncDenials updates a service's recorded denials for its new policy p. It starts the record for a
 // new policy, drops the callers that p allows, and deletes the record if p is nil.
-func (g *Gate) forgetAllowed(k naming.Key, p *Policy) {
+func (g *Gate) syncDenials(k naming.Key, p *Policy) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch history := g.denied[k]; {

@@ -147,7 +147,7 @@ func (k *Kind) write(content string, v any) (string, error) {
 	if current, problems, err := k.decode(content); err != nil || len(problems) == 0 && reflect.DeepEqual(current, v) {
 		return content, err
 	}
-	out, err := k.render(content, v)
+	out, err := k.renderContent(content, v)
 	if err != nil {
 		return "", err
 	}
@@ -164,7 +164,7 @@ func (k *Kind) write(content string, v any) (string, error) {
 	return out, nil
 }
 
-func (k *Kind) render(content string, v any) (string, error) {
+func (k *Kind) renderContent(content string, v any) (string, error) {
 	if k.Path != "" {
 		return setProperty(content, k.Path, v, k.Root)
 	}

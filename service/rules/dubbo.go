@@ -30,7 +30,7 @@ func dubboKind(id, suffix, target string, root Field, initialFields record) *Kin
 
 func dubboKinds() []*Kind {
 	script := object("rule",
-		configVersionField(), ruleKey(), boolean("enabled", false).required(), boolean("force", false), priorityField(),
+		configVersionField(), ruleKeyField(), boolean("enabled", false).required(), boolean("force", false), priorityField(),
 		text("type").exactType().withLabel("language").withDefault("javascript"), field("script", Code).exactType().required(),
 	)
 	return []*Kind{
@@ -68,9 +68,9 @@ func labelsField(name string) Field {
 	})
 }
 
-func ruleKey() Field { return text("key").withLabel("ruleKey").exactType().required().advanced() }
+func ruleKeyField() Field { return text("key").withLabel("ruleKey").exactType().required().advanced() }
 
-func ruleScope() Field {
+func ruleScopeField() Field {
 	return oneOf("scope", "application", "service").advanced().withCheck(func(at validator, v any) {
 		if scope, _ := scopeOf(at.target); scope != scalarString(v) {
 			at.addProblem("scope", "does not match the data ID; Dubbo expects the data ID of a service rule to start with interface:version:group (with both colons)")
@@ -78,7 +78,7 @@ func ruleScope() Field {
 	})
 }
 
-func stringMatch(name string) Field {
+func stringMatchField(name string) Field {
 	return object(name, text("exact"), text("prefix"), text("regex"), text("wildcard")).withCheck(func(at validator, v any) {
 		if len(members(v)) == 0 {
 			at.addProblem("empty", "must have at least one entry")
@@ -87,8 +87,8 @@ func stringMatch(name string) Field {
 }
 
 // paramMatchesField returns the schema of a list of conditions on call parameters.
-func paramMatches(name string) Field {
-	return list(name, object("condition", text("key").withLabel("parameter").required().withExample("env"), stringMatch("value").required())).withLabel("paramMatches")
+func paramMatchesField(name string) Field {
+	return list(name, object("condition", text("key").withLabel("parameter").required().withExample("env"), stringMatchField("value").required())).withLabel("paramMatches")
 }
 
 func addressesField(name string) Field {
@@ -103,12 +103,12 @@ func checkMatch(at validator, v any) {
 }
 
 func tagRule() Field {
-	tag := object("tag", text("name").exactType().required().withExample("gray"), paramMatches("match").withCheck(checkMatch), addressesField("addresses")).withCheck(func(at validator, v any) {
+	tag := object("tag", text("name").exactType().required().withExample("gray"), paramMatchesField("match").withCheck(checkMatch), addressesField("addresses")).withCheck(func(at validator, v any) {
 		if (len(items(member(v, "match"))) == 0) == (len(items(member(v, "addresses"))) == 0) {
 			at.addProblem("either", "must have either match or addresses, but not both")
 		}
 	})
-	return object("rule", configVersionField(), ruleKey(), boolean("enabled", true), boolean("force", false), priorityField(),
+	return object("rule", configVersionField(), ruleKeyField(), boolean("enabled", true), boolean("force", false), priorityField(),
 		list("tags", tag).required().withCheck(uniqueBy("name")))
 }
 
@@ -130,7 +130,7 @@ func conditionRule() Field {
 		list("to", object("destination", expression("match", "env=gray"), integer("weight", 0).withDefault(100))).withCheck(checkWeights),
 	)
 	return object("rule",
-		oneOf("configVersion", "v2.7", "v3.0", "v3.1").withDefault("v2.7"), ruleScope(), ruleKey(), boolean("enabled", true), boolean("force", false), priorityField(), boolean("runtime", true).advanced(),
+		oneOf("configVersion", "v2.7", "v3.0", "v3.1").withDefault("v2.7"), ruleScopeField(), ruleKeyField(), boolean("enabled", true), boolean("force", false), priorityField(), boolean("runtime", true).advanced(),
 		list("conditions", expression("condition", "method=get,list & zone=a => env!=gray")).required().when("configVersion", "v2.7", "v3.0"),
 		list("conditions", weighted).withLabel("routes").required().when("configVersion", "v3.1"),
 	)
@@ -165,20 +165,20 @@ func dropZeroWeights(rule any) {
 
 func configuratorRule() Field {
 	address := func(name string) Field { return object(name, text("exact"), text("wildcard"), text("cird")) } // "cird" is Dubbo's spelling
-	anyOf := func(name string) Field { return object(name, list("oneof", stringMatch("condition"))) }
+	anyOf := func(name string) Field { return object(name, list("oneof", stringMatchField("condition"))) }
 	override := object("override",
 		oneOf("side", "consumer", "provider").required().withDefault("consumer"), field("parameters", Map).required().withCheck(checkParameters),
-		object("match", address("address"), address("providerAddress"), anyOf("service").withLabel("interface"), anyOf("app").withLabel("application"), paramMatches("param")).
+		object("match", address("address"), address("providerAddress"), anyOf("service").withLabel("interface"), anyOf("app").withLabel("application"), paramMatchesField("param")).
 			advanced().withCheck(checkMatch),
 		addressesField("addresses").advanced(), addressesField("providerAddresses").advanced(),
 		list("applications", text("application")).advanced(), list("services", text("interface")).advanced(),
 	)
-	key := ruleKey().withCheck(func(at validator, v any) {
+	key := ruleKeyField().withCheck(func(at validator, v any) {
 		if _, want := scopeOf(at.target); scalarString(v) != want {
 			at.addProblem("key", "must match the data ID; expected", want)
 		}
 	})
-	return object("rule", configVersionField(), ruleScope().required(), key, boolean("enabled", true), list("configs", override).required())
+	return object("rule", configVersionField(), ruleScopeField().required(), key, boolean("enabled", true), list("configs", override).required())
 }
 
 // checkParameters reports parameters that would corrupt the URL into which Dubbo joins them without
@@ -194,7 +194,7 @@ func checkParameters(at validator, v any) {
 func meshRule() Field {
 	const version = "service.dubbo.apache.org/v1alpha1"
 	detail := object("route", text("name"),
-		list("match", object("condition", labelsField("sourceLabels"), object("method", stringMatch("name_match").withLabel("name")))),
+		list("match", object("condition", labelsField("sourceLabels"), object("method", stringMatchField("name_match").withLabel("name")))),
 		list("route", object("destination", object("destination", text("host"), text("subset").required()).required(), integer("weight", 0).exactType())).withLabel("to").required().withCheck(checkWeights),
 	)
 	return object("rule",
@@ -203,7 +203,7 @@ func meshRule() Field {
 		object("spec", text("host"), list("subsets", object("subset", text("name").required(), labelsField("labels"))).required().withCheck(uniqueBy("name"))).
 			withLabel("instances").required().when("kind", "DestinationRule"),
 		object("spec", list("hosts", text("host")), list("dubbo", object("rule",
-			text("name"), list("services", stringMatch("interface")), list("routedetail", detail).withLabel("routes").required(),
+			text("name"), list("services", stringMatchField("interface")), list("routedetail", detail).withLabel("routes").required(),
 		)).withLabel("rules").required()).withLabel("routing").required().when("kind", "VirtualService"),
 	)
 }

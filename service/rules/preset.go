@@ -55,14 +55,14 @@ func upsert(list any, match func(any) bool) ([]any, record) {
 
 // upsertAuthorityRule returns the rules and the authority rule for the input's resource, which it
 // adds if necessary.
-func authorityOf(rules, in any) ([]any, record) {
+func upsertAuthorityRule(rules, in any) ([]any, record) {
 	out, r := upsert(rules, func(r any) bool { return memberString(r, "resource") == memberString(in, "resource") })
 	r["resource"] = memberString(in, "resource")
 	return out, r
 }
 
 func allowCallers(rules, in any) (any, error) {
-	out, r := authorityOf(rules, in)
+	out, r := upsertAuthorityRule(rules, in)
 	r["strategy"], r["limitApp"] = 0.0, memberString(in, "callers")
 	return out, nil
 }
@@ -70,7 +70,7 @@ func allowCallers(rules, in any) (any, error) {
 // blockCaller edits the resource's existing authority rule, because Sentinel would ignore a second
 // one.
 func blockCaller(rules, in any) (any, error) {
-	out, r := authorityOf(rules, in)
+	out, r := upsertAuthorityRule(rules, in)
 	callerName, listed := memberString(in, "caller"), service.Items(memberString(r, "limitApp"))
 	if len(listed) > 0 && numberOr(r, "strategy", 0) == 0 {
 		listed = slices.DeleteFunc(listed, func(name string) bool { return name == callerName })

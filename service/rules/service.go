@@ -126,7 +126,7 @@ type Draft struct {
 // Preview returns the result of a change without publishing it. It operates on the masked content
 // that the reader sees, so it cannot reveal a secret.
 func (s *Service) Preview(ctx context.Context, c Change) (*Draft, error) {
-	preset, err := s.presetOf(&c)
+	preset, err := s.resolvePreset(&c)
 	if err != nil {
 		return nil, err
 	}
@@ -168,9 +168,9 @@ func (s *Service) Preview(ctx context.Context, c Change) (*Draft, error) {
 	return d, nil
 }
 
-// presetOf returns the change's preset, or nil if it has none. It also sets c.Kind to the preset's
+// resolvePreset returns the change's preset, or nil if it has none. It also sets c.Kind to the preset's
 // kind.
-func (s *Service) presetOf(c *Change) (p *Preset, err error) {
+func (s *Service) resolvePreset(c *Change) (p *Preset, err error) {
 	all := s.catalog().Presets
 	i := slices.IndexFunc(all, func(p *Preset) bool { return p.ID == c.Preset })
 	if i < 0 {
