@@ -10,7 +10,6 @@ import (
 
 // Session is the result of a login: an access token and its user. It is unrelated to
 // ConsoleSession.
-// @165eaugwd
 type Session struct {
 	User  string
 	Token string

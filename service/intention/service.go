@@ -65,7 +65,6 @@ func (s *Service) entry(k naming.Key) Entry {
 }
 
 // List returns the policies of a namespace that the viewer may see, without their Rules.
-// @1xxxxx
 func (s *Service) List(namespace string, viewer auth.Viewer) []Entry {
 	all := []Entry{}
 	for key := range s.gate.policies.Records {
