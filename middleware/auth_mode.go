@@ -17,9 +17,9 @@ func (g *Guard) consoleMode() Mode {
 // strictestMode returns the stricter of the configured modes of the console API and the admin API.
 func (g *Guard) strictestMode() Mode { return max(g.opts.Management, g.consoleMode()) }
 
-// configuredMode returns the configured mode for management access to r. Routes that belong to both
-// APIs use the stricter mode. These are the account and credential routes, which grant access to
-// both, and the admin routes that accept a console session.
+// configuredMode returns the authorization mode of the management route r. Routes that the console
+// API and the admin API share use the stricter of their two modes. These are the account and
+// credential routes, and the admin routes that accept a console session.
 func (g *Guard) configuredMode(r *Route) Mode {
 	_, rest, _ := strings.Cut(strings.TrimPrefix(r.Path, "/"), "/") // Skip the API version.
 	switch api, _, _ := strings.Cut(rest, "/"); {

@@ -167,7 +167,7 @@ func (o InitCapacity) run(tx *txn) (Result, error) {
 	} {
 		defaultQuota := t.defaultQuota
 		if defaultQuota <= 0 {
-			defaultQuota = math.MaxInt64 // no default quota, so it is never reached
+			defaultQuota = math.MaxInt64 // unlimited
 		}
 		insert, zeros := tx.layout.capacityInsert(t.table, t.column)
 		n, err := tx.exec(insert+"SELECT "+t.column+", CASE WHEN COUNT(*) >= ? THEN COUNT(*) + ? ELSE 0 END, COUNT(*), ?, ?, "+zeros+" FROM config_info WHERE "+t.of+

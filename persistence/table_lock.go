@@ -49,7 +49,8 @@ type lockRow struct {
 func (r lockRow) result() Result { return Result{ID: r.token, N: r.holds} }
 
 func (c LockClaim) isDuplicate(r lockRow) bool { return c.Origin == r.origin && c.Serial == r.serial }
-func (c LockClaim) isOutdated(r lockRow) bool  { return c.Origin == r.origin && c.Serial < r.serial }
+
+func (c LockClaim) isOutdated(r lockRow) bool { return c.Origin == r.origin && c.Serial < r.serial }
 
 func ensureLockTables(tx *txn) error {
 	if tx.layout.external {

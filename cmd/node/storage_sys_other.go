@@ -4,7 +4,7 @@ package node
 
 import "os"
 
-// lockFile does nothing on this platform, which relies on the database's own lock.
+// lockFile does nothing: the data directory is not locked on this platform.
 func lockFile(*os.File) error { return nil }
 
 // maxOpenFiles returns a conservative limit on open files.

@@ -17,7 +17,7 @@ type Config struct {
 	MaxAggrCount       int           // defaultMaxAggrCount: parts per aggregated config
 	MaxAggrSize        int           // defaultMaxAggrSize: bytes per part
 	CorrectUsage       time.Duration // correctUsageDelay: interval between usage recounts
-	ExpansionPercent   int           // initialExpansionPercent: headroom when a quota is first stored, as a percentage of the default
+	ExpansionPercent   int           // initialExpansionPercent: headroom for a scope that is already at its default quota, in percent of that quota
 	GrayVersions       int           // nacos.config.gray.version.max.count: canary versions per config
 	GrayCompatible     bool          // nacos.config.gray.compatible.model: also write the old beta and tag tables
 	SearchQueue        int           // nacos.config.search.max_capacity: maximum queued content searches

@@ -29,7 +29,7 @@ func (t *TLS) keys() []key {
 		{name: p + "enableTls", doc: "Enable TLS on the gRPC port only.", value: boolean(&t.GRPC)},
 		{name: p + "certChainFile", aliases: []string{"pharos.tls.cert"}, doc: "PEM file of the server's TLS certificate chain. If empty, Pharos generates a certificate in the data directory.", value: text(&t.CertFile)},
 		{name: p + "certPrivateKey", aliases: []string{"pharos.tls.key"}, doc: "PEM file of the private key for the server's TLS certificate.", value: text(&t.KeyFile)},
-		{name: p + "certPrivateKeyPassword", aliases: []string{"pharos.tls.key-password"}, secret: true, doc: "Password that decrypts the server's TLS private key.", value: text(&t.KeyPass)},
+		{name: p + "certPrivateKeyPassword", aliases: []string{"pharos.tls.key-password"}, secret: true, doc: "Not supported: with TLS enabled, the server does not start if this is set. Decrypt the private key instead.", value: text(&t.KeyPass)},
 		{name: p + "trustCollectionCertFile", aliases: []string{"pharos.tls.client-ca"}, doc: "PEM file of the CA certificates used to verify client certificates.", value: text(&t.ClientCA)},
 		{name: p + "mutualAuthEnable", aliases: []string{"pharos.tls.client-cert"}, doc: "Require clients to present a TLS certificate (mutual TLS).", value: boolean(&t.ClientCert)},
 		{name: p + "compatibility", doc: "Also accept plaintext connections on the gRPC port when TLS is enabled. Set it to `false` once every client uses TLS.", value: boolean(&t.AlsoPlain)},

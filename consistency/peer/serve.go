@@ -35,7 +35,10 @@ func (n *Node) acceptLoop(l net.Listener) error {
 			}
 			if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
 				n.opt.Logger.Warn("failed to accept peer connection; will retry", "error", err)
-				time.Sleep(acceptRetryDelay)
+				select {
+				case <-time.After(acceptRetryDelay):
+				case <-n.ctx.Done(): // the next Accept fails, because the listener is closed
+				}
 				continue
 			}
 			return err

@@ -30,8 +30,9 @@ func (s *nopApplier) Apply(c []raftlog.Command) ([]raftlog.Answer, error) {
 	s.applied = c[len(c)-1].Index
 	return make([]raftlog.Answer, len(c)), nil
 }
-func (s *nopApplier) Applied() (uint64, error)           { return s.applied, nil }
-func (*nopApplier) Snapshot() (io.ReadCloser, error)     { return io.NopCloser(&io.LimitedReader{}), nil }
+func (s *nopApplier) Applied() (uint64, error)       { return s.applied, nil }
+func (*nopApplier) Snapshot() (io.ReadCloser, error) { return io.NopCloser(&io.LimitedReader{}), nil }
+
 func (*nopApplier) Restore(r io.Reader) error            { _, err := io.Copy(io.Discard, r); return err }
 func (*nopApplier) ApplyBatch(l []*raft.Log) (out []any) { return make([]any, len(l)) }
 

@@ -28,7 +28,7 @@ const (
 	consoleRoot = "../../../"
 
 	ticketCookie  = "nc_sso"    // holds the state of a login in progress
-	idTokenCookie = "nc_sso_id" // holds the ID token that identifies the provider's session at logout
+	idTokenCookie = "nc_sso_id" //nolint:gosec // the name of the cookie whose ID token identifies the provider's session at logout
 
 	// Size limits in bytes, which keep each cookie within a browser's limit of 4096.
 	maxBaseURLBytes    = 512

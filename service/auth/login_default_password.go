@@ -1,7 +1,7 @@
 package auth
 
 // defaultPasswordHash is the hash of the default password "nacos" in the Nacos 1.x schema.
-const defaultPasswordHash = "$2a$10$EuWPZHzz32dJN7jexM34MOeYirDdFAZm2kuWj7VEOJhhZkDrxfvUu" // publicly known; used only for warnings
+const defaultPasswordHash = "$2a$10$EuWPZHzz32dJN7jexM34MOeYirDdFAZm2kuWj7VEOJhhZkDrxfvUu" //nolint:gosec // publicly known; used only for warnings
 
 // HasShippedPassword reports whether any user still has the default password that Nacos 1.x ships
 // with.

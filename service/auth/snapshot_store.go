@@ -39,8 +39,8 @@ func (s *snapshotStore) openTables(ctx context.Context, store doctable.Store) (e
 	return err
 }
 
-// tokenChanged invalidates the snapshot, unless a known token still has the same scope. Such a
-// change updates only its last-used time.
+// tokenChanged invalidates the snapshot, unless the token is already in it with the same scope, as
+// it is after an update of its last-used time.
 func (s *snapshotStore) tokenChanged(_ doctable.Key, t *tokenRecord) {
 	if d := s.current.Load(); t == nil || d == nil || !d.hasToken(t) {
 		s.changes.Add(1)

@@ -279,7 +279,7 @@ func (d *deleteService) plan(p *planner) Item {
 		if subscribers > 0 {
 			it.Warnings = append(it.Warnings, newWarning("subscribed", "n", strconv.Itoa(subscribers)))
 		}
-		if v.Meta != nil && len(v.Clusters()) > 0 {
+		if v.Meta != nil && len(v.Meta.Clusters) > 0 {
 			it.Warnings = append(it.Warnings, newWarning("clusters"))
 		}
 	}

@@ -150,8 +150,8 @@ func excerpt(text string, from, to int, hidden []span) string {
 
 const indentation = " \t\ufeff"
 
-// excerptParts is like excerpt, but returns the text before, inside and after from..to separately.
-// It returns nil if the inside is hidden.
+// excerptParts returns the left context, the match text[from:to] and the right context. It returns
+// nil if the match overlaps a hidden span.
 func excerptParts(text string, from, to int, hidden []span) *[3]string {
 	if overlaps(hidden, from, to) {
 		return nil

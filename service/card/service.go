@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-// AnyRevision, as Ref.Revision, disables the revision check.
+// AnyRevision is the value of Ref.Revision that disables the revision check.
 const AnyRevision = -1
 
 // Options configures a Service.

@@ -51,7 +51,8 @@ func (m *Monitor) HealthMap(viewer auth.Viewer, ns string) HealthMap {
 	return HealthMap{all[:min(len(all), maxHealthMapServices)], len(all)}
 }
 
-// listServices returns the registered services of a scope, followed by its removedServices.
+// listServices returns the registered services of a scope, followed by the services that are down
+// and were removed as empty.
 func (m *Monitor) listServices(in naming.Scope) []*naming.Brief {
 	return append(m.o.Naming.Briefs(in), m.removedServices(in)...)
 }

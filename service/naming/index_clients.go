@@ -32,7 +32,7 @@ func newClientIndex() clientIndex {
 // clientSummary is a client's contribution to the clientIndex. It is interned, because many clients
 // have equal summaries.
 type clientSummary struct {
-	namespace      string // the first namespace that the client uses
+	namespace      string // the alphabetically first of the client's namespaces
 	instances      int
 	owned, listed  bool
 	multiNamespace bool

@@ -78,7 +78,7 @@ export const docs: Record<string, string> = {
   'nacos.remote.server.rpc.tls.enableTls': '只在 gRPC 端口上启用 TLS',
   'nacos.remote.server.rpc.tls.certChainFile': '证书链的 PEM 文件；为空则自动生成',
   'nacos.remote.server.rpc.tls.certPrivateKey': '服务端 TLS 证书私钥的 PEM 文件',
-  'nacos.remote.server.rpc.tls.certPrivateKeyPassword': '服务端 TLS 私钥的密码',
+  'nacos.remote.server.rpc.tls.certPrivateKeyPassword': '不支持：启用 TLS 时若设置此项，服务端将无法启动。请先解密私钥',
   'nacos.remote.server.rpc.tls.trustCollectionCertFile': '用于校验客户端证书的 CA 证书（PEM 文件）',
   'nacos.remote.server.rpc.tls.mutualAuthEnable': '客户端必须出示证书',
   'nacos.remote.server.rpc.tls.compatibility': '启用 TLS 时 gRPC 端口仍接受明文连接；所有客户端都使用 TLS 后请设为 false',
