@@ -33,7 +33,7 @@ func (o mirrorRows) run(tx *txn) (Result, error) {
 		}
 	}
 	for _, c := range o.Configs {
-		if err := tx.putConfig(c); err != nil {
+		if err := tx.insertConfigWithID(c); err != nil {
 			return Result{}, err
 		}
 	}
@@ -62,8 +62,8 @@ func (t *txn) deleteConfigByID(id int64) error {
 	return err
 }
 
-// putConfig inserts a config unchanged, including its ID.
-func (t *txn) putConfig(c ConfigInfo) error {
+// insertConfigWithID inserts a config unchanged, including its ID.
+func (t *txn) insertConfigWithID(c ConfigInfo) error {
 	if c.Err != nil {
 		return c.Err
 	}

@@ -97,7 +97,7 @@ func runCompletion(ctx context.Context, request string, words []string, p Proces
 		m.rest = m.words
 	}
 	m.registerCompletions(ctx)
-	t.root().SetArgs(slices.Concat([]string{request}, m.args(), words[len(words)-1:]))
+	t.root().SetArgs(slices.Concat([]string{request}, m.cobraArgs(), words[len(words)-1:]))
 	return t.root().ExecuteContext(ctx)
 }
 

@@ -20,7 +20,7 @@ func parse(args []string, p Process, extra []*Command) (*Command, *Call, error) 
 		}
 		m = t.locate(slices.Concat(strings.Fields(m.def.Name), m.words[1:], []string{"--help"}), true)
 	}
-	t.root().SetArgs(m.args())
+	t.root().SetArgs(m.cobraArgs())
 	err := t.root().Execute()
 	i := slices.IndexFunc(t, func(b *binding) bool { return b.selected })
 	if err != nil || i < 0 {
@@ -42,7 +42,7 @@ type commandMatch struct {
 	missingValue bool     // the last flag has no value
 }
 
-func (m *commandMatch) args() []string { return append(strings.Fields(m.def.Name), m.rest...) }
+func (m *commandMatch) cobraArgs() []string { return append(strings.Fields(m.def.Name), m.rest...) }
 
 // locate returns the match for the longest command name in args. Cobra's own search cannot
 // distinguish a flag value from a command name unless a parent command declares the flag. finished

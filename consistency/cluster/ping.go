@@ -15,9 +15,9 @@ import (
 
 // Names of the peer RPCs.
 const (
-	callPing     = "cluster.ping"
-	callJoin     = "cluster.join"
-	callShutdown = "cluster.bye"
+	rpcPing     = "cluster.ping"
+	rpcJoin     = "cluster.join"
+	rpcShutdown = "cluster.bye"
 )
 
 // pingStatus is the body of both a ping and its response. It describes the sender.
@@ -47,15 +47,15 @@ const codeRemoved = peer.FirstFree - 1
 var ErrRemoved = &peer.Error{Code: codeRemoved, Msg: "this node was removed from the cluster; restart it with --join to rejoin"}
 
 func (m *Membership) registerHandlers() {
-	peer.Handle(m.opt.Peer, callPing, func(_ context.Context, s pingStatus) (pingStatus, error) {
+	peer.Handle(m.opt.Peer, rpcPing, func(_ context.Context, s pingStatus) (pingStatus, error) {
 		m.mergePingRoster(s)
 		return m.selfStatus(), nil
 	})
-	peer.Handle(m.opt.Peer, callJoin, m.handleJoin)
+	peer.Handle(m.opt.Peer, rpcJoin, m.handleJoin)
 	if m.opt.Relay {
 		m.opt.Peer.ServeRelay(m.mayRelay)
 	}
-	peer.Handle(m.opt.Peer, callShutdown, func(_ context.Context, addr string) (bool, error) {
+	peer.Handle(m.opt.Peer, rpcShutdown, func(_ context.Context, addr string) (bool, error) {
 		m.update(func() {
 			if x := m.members[addr]; x != nil {
 				x.State, x.Stopped = Down, true
@@ -126,7 +126,7 @@ func (m *Membership) runPingLoop(ctx context.Context) {
 
 func (m *Membership) pingMember(ctx context.Context, x Member) {
 	cctx, cancel := context.WithTimeout(ctx, m.opt.PingTimeout)
-	s, err := peer.Call[pingStatus, pingStatus](cctx, m.opt.Peer, x.PeerAddr(), callPing, m.selfStatus())
+	s, err := peer.Call[pingStatus, pingStatus](cctx, m.opt.Peer, x.PeerAddr(), rpcPing, m.selfStatus())
 	cancel()
 	m.mu.Lock()
 	delete(m.pinging, x.Addr)
@@ -340,7 +340,7 @@ func (m *Membership) requestJoin(ctx context.Context, addr string) error {
 	cctx, cancel := context.WithTimeout(ctx, 2*m.opt.PingTimeout)
 	defer cancel()
 	req := joinRequest{Addr: m.opt.Self, ID: m.opt.ID, Explicit: len(m.opt.Join) > 0}
-	a, err := peer.Call[joinRequest, joinResponse](cctx, m.opt.Peer, to, callJoin, req)
+	a, err := peer.Call[joinRequest, joinResponse](cctx, m.opt.Peer, to, rpcJoin, req)
 	if err != nil {
 		return err
 	}
@@ -371,7 +371,7 @@ func (m *Membership) Leave(ctx context.Context) {
 		wg.Go(func() {
 			cctx, cancel := context.WithTimeout(ctx, m.opt.PingTimeout)
 			defer cancel()
-			if _, err := peer.Call[string, bool](cctx, m.opt.Peer, x.PeerAddr(), callShutdown, m.opt.Self); err != nil {
+			if _, err := peer.Call[string, bool](cctx, m.opt.Peer, x.PeerAddr(), rpcShutdown, m.opt.Self); err != nil {
 				m.opt.Logger.Debug("failed to notify node of shutdown", "addr", x.Addr, "error", err)
 			}
 		})

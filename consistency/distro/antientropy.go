@@ -104,7 +104,7 @@ func (s *Syncer) exchangeDigest(ctx context.Context, l *link, v *cluster.View, r
 	w := newWriter(8 * (numBuckets + 2))
 	w.uvarint(roundStart)
 	w.checksums(s.records.checksums(ownedBy(v, v.Self)))
-	out, err := s.call(ctx, l, callDigest, w.b)
+	out, err := s.call(ctx, l, rpcDigest, w.b)
 	if err != nil {
 		return false
 	}
@@ -159,7 +159,7 @@ func (s *Syncer) exchangeVersions(ctx context.Context, l *link, v *cluster.View,
 		w.header(recordHeader{id: e.ID, home: e.Home, Version: e.Version})
 		return false
 	})
-	out, err := s.call(ctx, l, callList, w.b)
+	out, err := s.call(ctx, l, rpcList, w.b)
 	if err != nil {
 		return false
 	}
@@ -261,7 +261,7 @@ func (s *Syncer) fetchRecords(ctx context.Context, l *link, ids []string) (out [
 		for _, id := range ids {
 			w.str(id)
 		}
-		b, err := s.call(ctx, l, callFetch, w.b)
+		b, err := s.call(ctx, l, rpcFetch, w.b)
 		if err != nil {
 			return out, err
 		}
@@ -280,13 +280,13 @@ func (s *Syncer) fetchRecords(ctx context.Context, l *link, ids []string) (out [
 
 func (s *Syncer) registerHandlers() {
 	n := s.opt.Peer
-	n.Handle(callSync, s.handleSync)
-	n.Handle(callDigest, s.handleDigest)
-	n.Handle(callList, s.handleList)
-	n.Handle(callFetch, s.handleFetch)
-	n.Handle(callDump, s.handleDump)
-	n.Handle(callFlush, s.handleFlush)
-	n.Handle(callCompleteFor, s.handleCompleteFor)
+	n.Handle(rpcSync, s.handleSync)
+	n.Handle(rpcDigest, s.handleDigest)
+	n.Handle(rpcList, s.handleList)
+	n.Handle(rpcFetch, s.handleFetch)
+	n.Handle(rpcDump, s.handleDump)
+	n.Handle(rpcFlush, s.handleFlush)
+	n.Handle(rpcCompleteFor, s.handleCompleteFor)
 }
 
 // callerAddr returns the member address of the node that made the RPC.

@@ -23,7 +23,7 @@ func (s *Syncer) Current(ctx context.Context) {
 	var wg sync.WaitGroup
 	for _, m := range s.opt.Members.View().Peers() {
 		wg.Go(func() {
-			if _, err := s.opt.Peer.Call(ctx, m.PeerAddr(), callFlush, newWriter(1).b); err != nil {
+			if _, err := s.opt.Peer.Call(ctx, m.PeerAddr(), rpcFlush, newWriter(1).b); err != nil {
 				s.opt.Logger.Debug("failed to wait for pending instance changes from node", "node", m.Addr, "error", err)
 			}
 		})

@@ -102,7 +102,7 @@ func (l *testCluster) start(i int) *node {
 		l.tb.Fatal(err)
 	}
 	n.ring = distro.NewRing(m)
-	peer.Handle(p, callWrite, func(_ context.Context, w write) (bool, error) { return n.applyLocally(w), nil })
+	peer.Handle(p, rpcWrite, func(_ context.Context, w write) (bool, error) { return n.applyLocally(w), nil })
 	if _, err := p.Listen(l.tb.Context()); err != nil {
 		l.tb.Fatal(err)
 	}

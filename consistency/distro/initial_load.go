@@ -94,7 +94,7 @@ func (s *Syncer) loadFromPeer(ctx context.Context, m cluster.Member) (n int, err
 		w := newWriter(16)
 		w.uvarint(next)
 		cctx, cancel := context.WithTimeout(ctx, dumpTimeout)
-		b, err := s.opt.Peer.Call(cctx, m.PeerAddr(), callDump, w.b)
+		b, err := s.opt.Peer.Call(cctx, m.PeerAddr(), rpcDump, w.b)
 		cancel()
 		if err != nil {
 			return n, err
@@ -124,7 +124,7 @@ const assumedCompleteFor = time.Hour
 func (s *Syncer) fetchCompleteFor(ctx context.Context, m cluster.Member) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	b, err := s.opt.Peer.Call(ctx, m.PeerAddr(), callCompleteFor, newWriter(1).b)
+	b, err := s.opt.Peer.Call(ctx, m.PeerAddr(), rpcCompleteFor, newWriter(1).b)
 	if err != nil {
 		if errors.Is(err, peer.ErrNoHandler) {
 			return assumedCompleteFor

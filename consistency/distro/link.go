@@ -201,7 +201,7 @@ func (l *link) recordsToSend(ids map[string]struct{}) iter.Seq2[string, Record] 
 func (l *link) sendChunk(w *messageWriter, ids map[string]struct{}, chunk []string) error {
 	ctx, cancel := context.WithTimeout(l.ctx, callTimeout)
 	defer cancel()
-	out, err := l.syncer.opt.Peer.Call(ctx, l.peerAddr, callSync, w.b)
+	out, err := l.syncer.opt.Peer.Call(ctx, l.peerAddr, rpcSync, w.b)
 	if err != nil {
 		for id := range ids {
 			l.enqueue(id)

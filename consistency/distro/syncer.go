@@ -16,13 +16,13 @@ import (
 
 // Names of the peer RPCs, each described as request -> response.
 const (
-	callSync        = "distro.sync"   // records -> records that are newer on the receiver
-	callDigest      = "distro.digest" // bucket checksums -> buckets that differ
-	callList        = "distro.list"   // record versions in those buckets -> repairPlan
-	callFetch       = "distro.fetch"  // IDs -> records
-	callDump        = "distro.dump"   // first bucket -> next bucket and records
-	callFlush       = "distro.flush"  // returns once the caller has all pending changes
-	callCompleteFor = "distro.known"  // returns the age in ms of the receiver's complete copy
+	rpcSync        = "distro.sync"   // records -> records that are newer on the receiver
+	rpcDigest      = "distro.digest" // bucket checksums -> buckets that differ
+	rpcList        = "distro.list"   // record versions in those buckets -> repairPlan
+	rpcFetch       = "distro.fetch"  // IDs -> records
+	rpcDump        = "distro.dump"   // first bucket -> next bucket and records
+	rpcFlush       = "distro.flush"  // returns once the caller has all pending changes
+	rpcCompleteFor = "distro.known"  // returns the age in ms of the receiver's complete copy
 )
 
 // Default options and replication limits.

@@ -243,7 +243,7 @@ type write struct {
 	Op, ID, Value string
 }
 
-const callWrite = "toy.write"
+const rpcWrite = "toy.write"
 
 // handle executes w locally or forwards it to the owner, as the Distro middleware does.
 func (n *node) handle(ctx context.Context, w write) (bool, error) {
@@ -258,7 +258,7 @@ func (n *node) handle(ctx context.Context, w write) (bool, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	return peer.Call[write, bool](ctx, n.peer, m.PeerAddr(), callWrite, w)
+	return peer.Call[write, bool](ctx, n.peer, m.PeerAddr(), rpcWrite, w)
 }
 
 func (n *node) applyLocally(w write) bool {

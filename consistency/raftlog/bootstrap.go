@@ -205,7 +205,7 @@ func (n *Node) pollMembers(ctx context.Context, r bootstrapRequest) []bootstrapR
 			if m.Addr == v.Self {
 				a, err = n.handleBootstrap(ctx, r)
 			} else {
-				a, err = peer.Call[bootstrapRequest, bootstrapResponse](ctx, n.opt.Peer, m.PeerAddr(), callBootstrap, r)
+				a, err = peer.Call[bootstrapRequest, bootstrapResponse](ctx, n.opt.Peer, m.PeerAddr(), rpcBootstrap, r)
 			}
 			if err == nil {
 				responses[i] = &a

@@ -20,7 +20,7 @@ func (n *Node) forward(ctx context.Context, entry []byte) (uint64, []Answer, err
 	n.counters.forwarded.Add(1)
 	ctx, cancel := n.cancelOnLeaderChange(ctx, id)
 	defer cancel()
-	b, err := n.opt.Peer.Call(ctx, addr, callPropose, entry)
+	b, err := n.opt.Peer.Call(ctx, addr, rpcPropose, entry)
 	if err != nil {
 		switch {
 		case peer.CodeOf(err) == codeOldMember:

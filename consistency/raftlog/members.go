@@ -224,7 +224,7 @@ func (n *Node) runOnLeader(ctx context.Context, req adminRequest) error {
 	if addr == "" {
 		return ErrNoLeader
 	}
-	_, err := peer.Call[adminRequest, bool](ctx, n.opt.Peer, addr, callAdmin, req)
+	_, err := peer.Call[adminRequest, bool](ctx, n.opt.Peer, addr, rpcAdmin, req)
 	return err
 }
 

@@ -69,7 +69,7 @@ func (n *Node) entryChecksum(index uint64) ([]byte, error) {
 func (n *Node) fetchProgress(ctx context.Context, addr raft.ServerAddress) (p progress, unsupported bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
 	defer cancel()
-	p, err = peer.Call[struct{}, progress](ctx, n.opt.Peer, string(addr), callProgress, struct{}{})
+	p, err = peer.Call[struct{}, progress](ctx, n.opt.Peer, string(addr), rpcProgress, struct{}{})
 	if peer.CodeOf(err) == peer.NoHandler {
 		return p, true, nil
 	}

@@ -16,12 +16,12 @@ import (
 
 // Names and error codes of the peer RPCs.
 const (
-	callPropose   = "raft.propose"
-	callRead      = "raft.read"
-	callBootstrap = "raft.form"
-	callAdmin     = "raft.admin"
+	rpcPropose   = "raft.propose"
+	rpcRead      = "raft.read"
+	rpcBootstrap = "raft.form"
+	rpcAdmin     = "raft.admin"
 
-	callProgress = "raft.progress"
+	rpcProgress = "raft.progress"
 
 	codeNotLeader      = peer.FirstFree + 1 // nothing was written
 	codeOutcomeUnknown = peer.FirstFree + 2 // the entry may have been written

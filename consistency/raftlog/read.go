@@ -48,7 +48,7 @@ func (n *Node) readIndex(ctx context.Context) (uint64, error) {
 	if addr == "" {
 		return 0, ErrNoLeader
 	}
-	b, err := n.opt.Peer.Call(ctx, addr, callRead, nil)
+	b, err := n.opt.Peer.Call(ctx, addr, rpcRead, nil)
 	if err != nil {
 		return 0, err
 	}

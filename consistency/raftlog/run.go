@@ -17,11 +17,11 @@ import (
 const shutdownStepTimeout = 3 * time.Second
 
 func (n *Node) registerHandlers() {
-	n.opt.Peer.Handle(callPropose, n.handlePropose)
-	n.opt.Peer.Handle(callRead, n.handleReadIndex)
-	peer.Handle(n.opt.Peer, callProgress, n.handleProgress)
-	peer.Handle(n.opt.Peer, callBootstrap, n.handleBootstrap)
-	peer.Handle(n.opt.Peer, callAdmin, n.handleAdmin)
+	n.opt.Peer.Handle(rpcPropose, n.handlePropose)
+	n.opt.Peer.Handle(rpcRead, n.handleReadIndex)
+	peer.Handle(n.opt.Peer, rpcProgress, n.handleProgress)
+	peer.Handle(n.opt.Peer, rpcBootstrap, n.handleBootstrap)
+	peer.Handle(n.opt.Peer, rpcAdmin, n.handleAdmin)
 }
 
 // Run runs the Raft server until ctx is canceled or an entry cannot be applied. The peer node must

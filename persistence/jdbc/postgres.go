@@ -220,11 +220,11 @@ func setSocketTimeout(t *Target, v string) error {
 type readTimeoutConn struct {
 	net.Conn
 
-	limit time.Duration
+	timeout time.Duration
 }
 
 // Read implements net.Conn.
 func (c readTimeoutConn) Read(b []byte) (int, error) {
-	defer time.AfterFunc(c.limit, func() { _ = c.Close() }).Stop()
+	defer time.AfterFunc(c.timeout, func() { _ = c.Close() }).Stop()
 	return c.Conn.Read(b)
 }

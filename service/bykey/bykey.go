@@ -145,10 +145,10 @@ func maskRange(text string, from, to int, hidden []span) string {
 // excerpt is like maskRange, but includes context from the same line on both sides.
 func excerpt(text string, from, to int, hidden []span) string {
 	left, right := excerptBounds(text, from, to)
-	return strings.Trim(maskRange(text, left, right, hidden), indentation)
+	return strings.Trim(maskRange(text, left, right, hidden), blankCutset)
 }
 
-const indentation = " \t\ufeff"
+const blankCutset = " \t\ufeff"
 
 // excerptParts returns the left context, the match text[from:to] and the right context. It returns
 // nil if the match overlaps a hidden span.
@@ -157,7 +157,7 @@ func excerptParts(text string, from, to int, hidden []span) *[3]string {
 		return nil
 	}
 	left, right := excerptBounds(text, from, to)
-	return &[3]string{strings.TrimLeft(maskRange(text, left, from, hidden), indentation), maskRange(text, from, to, nil), maskRange(text, to, right, hidden)}
+	return &[3]string{strings.TrimLeft(maskRange(text, left, from, hidden), blankCutset), maskRange(text, from, to, nil), maskRange(text, to, right, hidden)}
 }
 
 func excerptBounds(text string, from, to int) (left, right int) {

@@ -35,7 +35,7 @@ type client struct {
 	homeNode  string     // the node that holds the connection; "" means this node
 	regs      []*registration
 	inlineReg [1]*registration // backing array of regs for a single registration
-	byKey     *slotIndex       // index of regs; nil if there are few
+	regIndex  *slotIndex       // index of regs; nil if there are few
 	subs      []*subscription
 	removed   bool // no longer in the registry; look the ID up again
 	stale     bool // queued for reindexing
@@ -138,8 +138,8 @@ func (x *slotIndex) insert(reg *registration, i int) {
 
 // oldestFirst sorts c.regs into insertion order and returns it. c.mu must be held.
 func (c *client) oldestFirst() []*registration {
-	if c.byKey != nil && c.byKey.unordered {
-		c.byKey.unordered = false
+	if c.regIndex != nil && c.regIndex.unordered {
+		c.regIndex.unordered = false
 		slices.SortFunc(c.regs, func(a, b *registration) int { return cmp.Compare(a.serial, b.serial) })
 		for i, reg := range c.regs {
 			reg.index = int32(i)
@@ -153,8 +153,8 @@ func (c *client) registration(k Key) *registration { return c.registrationAt(slo
 
 // registrationAt returns the client's registration at p, or nil. c.mu must be held.
 func (c *client) registrationAt(p slotKey) *registration {
-	if c.byKey != nil {
-		return c.byKey.find(maphash.Comparable(c.byKey.seed, p), func(reg *registration) bool { return reg.slotKey() == p })
+	if c.regIndex != nil {
+		return c.regIndex.find(maphash.Comparable(c.regIndex.seed, p), func(reg *registration) bool { return reg.slotKey() == p })
 	}
 	for _, reg := range c.regs {
 		if reg.slot == p.slot && reg.entry.key == p.Key {
@@ -170,12 +170,12 @@ func (reg *registration) slotKey() slotKey { return slotKey{reg.entry.key, reg.s
 func (c *client) add(reg *registration) {
 	c.regs = compactRegs(append(c.regs, reg), &c.inlineReg)
 	switch {
-	case c.byKey != nil:
-		c.byKey.insert(reg, len(c.regs)-1)
+	case c.regIndex != nil:
+		c.regIndex.insert(reg, len(c.regs)-1)
 	case len(c.regs) == minIndexedRegs:
-		c.byKey = &slotIndex{seed: maphash.MakeSeed()}
+		c.regIndex = &slotIndex{seed: maphash.MakeSeed()}
 		for i, reg := range c.regs {
-			c.byKey.insert(reg, i)
+			c.regIndex.insert(reg, i)
 		}
 	}
 }
@@ -183,17 +183,17 @@ func (c *client) add(reg *registration) {
 // removeRegistration removes reg, which must belong to c. c.mu must be held.
 func (c *client) removeRegistration(reg *registration) {
 	i := len(c.regs) - 1
-	if c.byKey == nil {
+	if c.regIndex == nil {
 		i = slices.Index(c.regs, reg)
 	} else { // swap with the last element to avoid shifting
-		c.byKey.remove(maphash.Comparable(c.byKey.seed, reg.slotKey()), reg)
+		c.regIndex.remove(maphash.Comparable(c.regIndex.seed, reg.slotKey()), reg)
 		last := c.regs[i]
 		c.regs[reg.index], last.index = last, reg.index
-		c.byKey.unordered = true
+		c.regIndex.unordered = true
 	}
 	c.regs, reg.index = compactRegs(slices.Delete(c.regs, i, i+1), &c.inlineReg), -1
 	if len(c.regs) == 0 {
-		c.byKey = nil
+		c.regIndex = nil
 	}
 }
 

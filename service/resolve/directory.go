@@ -256,7 +256,7 @@ func (d *Directory) Names(k naming.Key) []string {
 		return nil
 	}
 	var names []string
-	for _, name := range append(d.composeNames(entry, []string{entry.service.host}, []string{entry.group.host}, []string{entry.namespace.host}), entry.uniqueLabel) {
+	for _, name := range append(d.composeNames(entry, []string{entry.service.hostnameForm}, []string{entry.group.hostnameForm}, []string{entry.namespace.hostnameForm}), entry.uniqueLabel) {
 		if whole := name + "." + d.Suffix; len(whole) <= maxNameLength && !strings.Contains("."+whole, "..") && d.parse(name) == (target{key: k, entry: entry}) {
 			names = append(names, whole)
 		}

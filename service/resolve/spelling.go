@@ -32,9 +32,9 @@ func toLabel(text string) string {
 
 // spelling holds the forms of a service, group or namespace name in DNS.
 type spelling struct {
-	host    string // converted to a valid host name; "" if that is impossible
-	literal string // the registered name in lower case, which Nacos 3.3 resolves
-	exact   bool   // the registered name was already in lower case
+	hostnameForm string // converted to a valid host name; "" if that is impossible
+	literal      string // the registered name in lower case, which Nacos 3.3 resolves
+	exact        bool   // the registered name was already in lower case
 }
 
 // newSpelling returns the spelling of a registered name. If splitAtDots is set, which is only for
@@ -51,7 +51,7 @@ func newSpelling(text string, splitAtDots bool) spelling {
 			return s
 		}
 	}
-	s.host = strings.Join(labels, ".")
+	s.hostnameForm = strings.Join(labels, ".")
 	return s
 }
 
@@ -79,7 +79,7 @@ func (s *spelling) match(part string) int {
 		return exactMatch
 	case part == s.literal:
 		return caseInsensitiveMatch
-	case part == s.host:
+	case part == s.hostnameForm:
 		return hyphenatedMatch
 	default:
 		return noMatch
@@ -88,10 +88,10 @@ func (s *spelling) match(part string) int {
 
 // forms returns the distinct ways to write s.
 func (s *spelling) forms() []string {
-	if s.host == "" || s.host == s.literal {
+	if s.hostnameForm == "" || s.hostnameForm == s.literal {
 		return []string{s.literal}
 	}
-	return []string{s.host, s.literal}
+	return []string{s.hostnameForm, s.literal}
 }
 
 // digestLength is the number of hexadecimal digits in a unique label.

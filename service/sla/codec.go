@@ -82,23 +82,23 @@ func codeOptional[T any](c *coder, x **T, code func(*T, *coder)) {
 	code(*x, c)
 }
 
-func (r *record) code(c *coder) {
-	codeList(c, &r.Days, (*dayRange).code)
-	codeList(c, &r.Instances, (*instance).code)
-	codeOptional(c, &r.Trouble, (*serviceFailures).code)
+func (r *record) encodeOrDecode(c *coder) {
+	codeList(c, &r.Days, (*dayRange).encodeOrDecode)
+	codeList(c, &r.Instances, (*instance).encodeOrDecode)
+	codeOptional(c, &r.Trouble, (*serviceFailures).encodeOrDecode)
 	c.numbers(&r.Booked, &r.Present, &r.Wanted, &r.Serving)
 	if ended := c.flag(r.Ended); c.decoding {
 		r.Ended = ended
 	}
 }
 
-func (r *dayRange) code(c *coder) {
+func (r *dayRange) encodeOrDecode(c *coder) {
 	c.numbers(&r.First, &r.Last, &r.Observed, &r.Down, &r.Outages, &r.Drops)
-	r.Detect.code(c)
-	r.Notify.code(c)
+	r.Detect.encodeOrDecode(c)
+	r.Notify.encodeOrDecode(c)
 }
 
-func (t *Timing) code(c *coder) {
+func (t *Timing) encodeOrDecode(c *coder) {
 	mean, maxBits := math.Float32bits(t.Mean), math.Float32bits(t.Max)
 	codeNumber(c, &t.Count)
 	if c.numbers(&mean, &maxBits); c.decoding {
@@ -106,28 +106,28 @@ func (t *Timing) code(c *coder) {
 	}
 }
 
-func (in *instance) code(c *coder) {
+func (in *instance) encodeOrDecode(c *coder) {
 	c.text(&in.IP)
 	codeNumber(c, &in.Port)
 	codeNumber(c, &in.First)
-	codeOptional(c, &in.Past, (*instanceFailures).code)
+	codeOptional(c, &in.Past, (*instanceFailures).encodeOrDecode)
 }
 
-func (f *instanceFailures) code(c *coder) {
+func (f *instanceFailures) encodeOrDecode(c *coder) {
 	c.numbers(&f.Since, &f.Left)
-	f.Recent.code(c)
+	f.Recent.encodeOrDecode(c)
 	codeList(c, &f.Days, func(d *failureDay, c *coder) { c.numbers(&d.Date, &d.Drops, &d.Down) })
 }
 
-func (d *dropTimes) code(c *coder) {
+func (d *dropTimes) encodeOrDecode(c *coder) {
 	for i := range d {
 		codeNumber(c, &d[i])
 	}
 }
 
-func (f *serviceFailures) code(c *coder) {
+func (f *serviceFailures) encodeOrDecode(c *coder) {
 	c.numbers(&f.DownSince, &f.FlapUntil)
-	f.Recent.code(c)
+	f.Recent.encodeOrDecode(c)
 	codeList(c, &f.Peaks, func(p *peak, c *coder) { c.numbers(&p.Serving, &p.Until) })
 	codeList(c, &f.Outages, func(o *Outage, c *coder) { // stored outages are never ongoing
 		codeNumber(c, &o.Start)

@@ -20,16 +20,16 @@ type fileEntry struct {
 	Record record
 }
 
-func (e *fileEntry) code(c *coder) {
+func (e *fileEntry) encodeOrDecode(c *coder) {
 	c.text(&e.Key.Namespace)
 	c.text(&e.Key.Group)
 	c.text(&e.Key.Service)
-	e.Record.code(c)
+	e.Record.encodeOrDecode(c)
 }
 
 func (e *fileEntry) append(b []byte) []byte {
 	c := coder{buf: append(b, codecVersion)}
-	e.code(&c)
+	e.encodeOrDecode(&c)
 	return c.buf
 }
 
@@ -39,7 +39,7 @@ func parseFileEntry(b []byte) (n fileEntry, ok bool) {
 		return n, err == nil
 	}
 	c := coder{buf: b[1:], decoding: true}
-	n.code(&c)
+	n.encodeOrDecode(&c)
 	return n, !c.invalid
 }
 

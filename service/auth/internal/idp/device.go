@@ -101,7 +101,7 @@ func (p *Provider) deviceAuthStyles(d *discovery) []oauth2.AuthStyle {
 // post sends a form as the client and decodes the response. If the provider rejects the client's
 // credentials, post tries the next of styles.
 func (p *Provider) post(ctx context.Context, endpoint string, styles []oauth2.AuthStyle, into any, form url.Values) error {
-	if !p.deviceLimit.allow() {
+	if !p.deviceLimiter.allow() {
 		return errBusy
 	}
 	status, body, err := p.sendForm(ctx, endpoint, styles[0], maps.Clone(form)) //nolint:gosec // styles is never empty

@@ -76,7 +76,7 @@ func (a *Attempt) Answers(state string) bool {
 
 // Finish exchanges an authorization code, and returns the person and the ID token.
 func (p *Provider) Finish(ctx context.Context, a *Attempt, code string) (_ Person, idToken string, _ error) {
-	if !p.loginLimit.allow() {
+	if !p.loginLimiter.allow() {
 		return Person{}, "", errBusy
 	}
 	d, err := p.discoveryWithin(ctx, p.o.KeysKept)

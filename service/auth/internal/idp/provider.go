@@ -62,9 +62,9 @@ type Provider struct {
 	nextFetch        atomic.Pointer[fetchResult] // the next fetch, which has not started yet
 	refreshRequested service.Signal
 
-	loginLimit, deviceLimit rateLimiter
-	userInfoLimit           rateLimiter // UserInfo requests for bearer tokens
-	lastLogged              sync.Map    // reason → *atomic.Int64: when it was last logged, in Unix nanoseconds
+	loginLimiter, deviceLimiter rateLimiter
+	userInfoLimit               rateLimiter // UserInfo requests for bearer tokens
+	lastLogged                  sync.Map    // reason → *atomic.Int64: when it was last logged, in Unix nanoseconds
 }
 
 // discovery is the provider's discovery document, with its signing keys.
