@@ -112,8 +112,8 @@ func TestAccessLogHijackedConnection(t *testing.T) {
 // chanWriter sends each write to a channel.
 type chanWriter chan string
 
-func (l chanWriter) Write(p []byte) (int, error) {
-	l <- string(p)
+func (w chanWriter) Write(p []byte) (int, error) {
+	w <- string(p)
 	return len(p), nil
 }
 
@@ -124,11 +124,11 @@ type fullDisk struct {
 	full bool
 }
 
-func (s *fullDisk) Write(p []byte) (int, error) {
-	if s.full {
+func (d *fullDisk) Write(p []byte) (int, error) {
+	if d.full {
 		return 0, errors.New("no space left")
 	}
-	return s.Buffer.Write(p)
+	return d.Buffer.Write(p)
 }
 
 func TestAccessLogFlushInterval(t *testing.T) {

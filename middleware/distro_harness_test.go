@@ -87,22 +87,22 @@ func newTestCluster(tb testing.TB, size int) *testCluster {
 	return r
 }
 
-func (r *testCluster) start(i int, list cluster.Static, cred peer.Credentials) *member {
-	r.tb.Helper()
+func (c *testCluster) start(i int, list cluster.Static, cred peer.Credentials) *member {
+	c.tb.Helper()
 	log := slog.New(slog.DiscardHandler)
 	n := &member{i: i, on: true, engine: gin.New()}
 	var err error
 	n.peer, err = peer.New(peer.Options{
-		Self: peer.Ident{ID: strconv.Itoa(i), Member: mainAddr(i)}, Listen: peerAddr(i), Credentials: cred, Transport: r.net.Host(peerAddr(i)), Logger: log,
+		Self: peer.Ident{ID: strconv.Itoa(i), Member: mainAddr(i)}, Listen: peerAddr(i), Credentials: cred, Transport: c.net.Host(peerAddr(i)), Logger: log,
 	})
 	if err != nil {
-		r.tb.Fatal(err)
+		c.tb.Fatal(err)
 	}
 	n.members, err = cluster.New(cluster.Options{
 		ID: strconv.Itoa(i), Self: mainAddr(i), Peer: n.peer, Source: list, Logger: log, Meta: func() cluster.Meta { return cluster.Meta{} },
 	})
 	if err != nil {
-		r.tb.Fatal(err)
+		c.tb.Fatal(err)
 	}
 	d := middleware.NewDistro(middleware.DistroOptions{Members: n.members, Peer: n.peer, Clock: &n.clock, Reg: prometheus.NewRegistry(), On: func() bool {
 		n.mu.Lock()
@@ -139,29 +139,29 @@ func (r *testCluster) start(i int, list cluster.Static, cred peer.Credentials) *
 		n.engine.Handle(row.Method, row.Path, middleware.Serve(row, h, nil))
 	}
 	n.peer.HandleHTTP(n.engine)
-	if _, err := n.peer.Listen(r.tb.Context()); err != nil {
-		r.tb.Fatal(err)
+	if _, err := n.peer.Listen(c.tb.Context()); err != nil {
+		c.tb.Fatal(err)
 	}
-	if err := n.members.Load(r.tb.Context()); err != nil {
-		r.tb.Fatal(err)
+	if err := n.members.Load(c.tb.Context()); err != nil {
+		c.tb.Fatal(err)
 	}
 	var ctx context.Context
-	ctx, n.cancel = context.WithCancel(context.WithoutCancel(r.tb.Context()))
+	ctx, n.cancel = context.WithCancel(context.WithoutCancel(c.tb.Context()))
 	n.wg.Go(func() { _ = n.peer.Run(ctx) })
 	n.wg.Go(func() { _ = n.members.Run(ctx) })
 	n.members.SetState(cluster.Up)
 	return n
 }
 
-func (n *member) stop() {
-	n.cancel()
-	n.wg.Wait()
+func (m *member) stop() {
+	m.cancel()
+	m.wg.Wait()
 }
 
-func (n *member) handle(q *middleware.Request) (any, error) {
-	n.mu.Lock()
-	hold := n.hold
-	n.mu.Unlock()
+func (m *member) handle(q *middleware.Request) (any, error) {
+	m.mu.Lock()
+	hold := m.hold
+	m.mu.Unlock()
 	if hold != nil {
 		select {
 		case <-hold:
@@ -175,12 +175,12 @@ func (n *member) handle(q *middleware.Request) (any, error) {
 		Secrets: h.Header.Get("Authorization") + h.Header.Get("Accesstoken"),
 	}
 	q.Params.Each(func(name, value string) { s.Body += name + "=" + value + ";" })
-	n.mu.Lock()
-	n.seen = append(n.seen, s)
-	body := n.response
-	n.mu.Unlock()
+	m.mu.Lock()
+	m.seen = append(m.seen, s)
+	body := m.response
+	m.mu.Unlock()
 	if body == nil {
-		body = fmt.Appendf(nil, "node %d", n.i)
+		body = fmt.Appendf(nil, "node %d", m.i)
 	}
 	return middleware.Raw{
 		Status: http.StatusAccepted, ContentType: []string{"text/x-test"}, Header: []middleware.Field{{Name: "X-Kept", Value: []string{"a", "b"}}},
@@ -206,8 +206,8 @@ func testDialect(q *middleware.Request, v any, err error) {
 }
 
 // post sends a client's form to node i.
-func (r *testCluster) post(i int, path, body string, change ...func(*http.Request)) *httptest.ResponseRecorder {
-	req := httptest.NewRequestWithContext(r.tb.Context(), http.MethodPost, path, strings.NewReader(body))
+func (c *testCluster) post(i int, path, body string, change ...func(*http.Request)) *httptest.ResponseRecorder {
+	req := httptest.NewRequestWithContext(c.tb.Context(), http.MethodPost, path, strings.NewReader(body))
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	req.Header.Set("User-Agent", "Nacos-Java-Client:v1.4.6")
 	req.RemoteAddr = "192.0.2.7:4711"
@@ -215,25 +215,25 @@ func (r *testCluster) post(i int, path, body string, change ...func(*http.Reques
 		fn(req)
 	}
 	w := httptest.NewRecorder()
-	r.nodes[i].engine.ServeHTTP(w, req)
+	c.nodes[i].engine.ServeHTTP(w, req)
 	return w
 }
 
 // tagOwnedBy returns a tag that node i currently owns.
-func (r *testCluster) tagOwnedBy(i int) string {
+func (c *testCluster) tagOwnedBy(i int) string {
 	for k := range 10_000 {
 		tag := fmt.Sprintf("1.1.1.%d:80", k)
-		if distro.Owner(r.nodes[0].members.View(), tag) == mainAddr(i) {
+		if distro.Owner(c.nodes[0].members.View(), tag) == mainAddr(i) {
 			return tag
 		}
 	}
-	r.tb.Fatalf("node %d owns nothing among %v", i, r.nodes[0].members.View().Alive())
+	c.tb.Fatalf("node %d owns nothing among %v", i, c.nodes[0].members.View().Alive())
 	return ""
 }
 
 // drainSeen returns and clears the requests that node i has handled.
-func (r *testCluster) drainSeen(i int) []seenRequest {
-	n := r.nodes[i]
+func (c *testCluster) drainSeen(i int) []seenRequest {
+	n := c.nodes[i]
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	out := n.seen

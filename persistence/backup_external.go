@@ -55,10 +55,10 @@ func (e *externalDB) writeImage(ctx context.Context, path string, embedded *sqli
 
 // copyAtSnapshot copies the file as of tx's first read, which establishes tx's snapshot. The two
 // must be consistent, because the file holds journals of writes to the external database.
-func (f *sqliteDB) copyAtSnapshot(ctx context.Context, path string, tx querier) error {
+func (d *sqliteDB) copyAtSnapshot(ctx context.Context, path string, tx querier) error {
 	var copyErr error
 	done := make(chan struct{})
-	err := f.runExclusive(func() error {
+	err := d.runExclusive(func() error {
 		ctx, cancel := context.WithTimeout(ctx, writeTimeout/2) // writes to the file are blocked meanwhile
 		defer cancel()
 		if _, err := tx.queryRow(ctx, "SELECT id FROM config_info LIMIT 1", nil, new(int64)); err != nil {
@@ -66,7 +66,7 @@ func (f *sqliteDB) copyAtSnapshot(ctx context.Context, path string, tx querier) 
 		}
 		go func() {
 			defer close(done)
-			copyErr = f.vacuumInto(path)
+			copyErr = d.vacuumInto(path)
 		}()
 		awaitCopyStart(path, done)
 		return nil

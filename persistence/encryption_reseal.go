@@ -49,18 +49,18 @@ func (d *DB) Reseal(ctx context.Context) (counts Resealed, err error) {
 // certain; if it is missing, Reseal vacuums the database again.
 const sealedMarkerSuffix = ".sealed"
 
-func (f *sqliteDB) hasSealedMarker(ring *seal.Keyring) bool {
-	note, err := os.ReadFile(f.path + sealedMarkerSuffix)
+func (d *sqliteDB) hasSealedMarker(ring *seal.Keyring) bool {
+	note, err := os.ReadFile(d.path + sealedMarkerSuffix)
 	return err == nil && ring.Seals() && string(note) == ring.First()
 }
 
 // removeSealedMarker durably removes the marker file. It must be called before a write that would
 // invalidate the marker.
-func (f *sqliteDB) removeSealedMarker() error {
-	if removed, err := removeFile(f.path + sealedMarkerSuffix); !removed || err != nil {
+func (d *sqliteDB) removeSealedMarker() error {
+	if removed, err := removeFile(d.path + sealedMarkerSuffix); !removed || err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(f.path))
+	return syncDir(filepath.Dir(d.path))
 }
 
 func (d *DB) resealAll(ctx context.Context) (Resealed, error) {

@@ -68,9 +68,9 @@ type AddPart struct {
 
 func (AddPart) code() opCode { return 0 }
 
-func (o AddPart) run(tx *txn) (Result, error) {
+func (p AddPart) run(tx *txn) (Result, error) {
 	n, err := tx.exec("INSERT INTO config_info_aggr (data_id, group_id, tenant_id, datum_id, content, gmt_modified) VALUES (?,?,?,?,'part',?)",
-		o.DataID, o.Group, o.Tenant, o.Datum, tx.layout.timeValue(time.Unix(1e9, 0)))
+		p.DataID, p.Group, p.Tenant, p.Datum, tx.layout.timeValue(time.Unix(1e9, 0)))
 	return Result{N: n}, err
 }
 

@@ -17,15 +17,15 @@ func (putMark) code() opCode { return 0 }
 
 func (putMark) requiredTable(*layout) string { return marksTable }
 
-func (o putMark) run(tx *txn) (Result, error) {
+func (m putMark) run(tx *txn) (Result, error) {
 	if !tx.layout.external {
 		return Result{}, ErrUnsupported
 	}
-	found, err := tx.queryRow("SELECT 1 FROM pharos_marks WHERE name = ?", []any{o.Name}, new(int))
+	found, err := tx.queryRow("SELECT 1 FROM pharos_marks WHERE name = ?", []any{m.Name}, new(int))
 	if err != nil || found {
 		return Result{}, firstErr(err, ErrExists)
 	}
-	_, err = tx.exec("INSERT INTO pharos_marks (name, value) VALUES (?,?)", o.Name, o.Value)
+	_, err = tx.exec("INSERT INTO pharos_marks (name, value) VALUES (?,?)", m.Name, m.Value)
 	return Result{N: 1}, err
 }
 

@@ -133,37 +133,37 @@ type tcpProxy struct {
 }
 
 // listen starts the proxy if necessary and returns its port.
-func (a *tcpProxy) listen() string {
-	a.t.Helper()
-	if a.addr == nil {
+func (p *tcpProxy) listen() string {
+	p.t.Helper()
+	if p.addr == nil {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
-			a.t.Fatal(err)
+			p.t.Fatal(err)
 		}
-		a.addr = l
-		a.t.Cleanup(func() { _ = l.Close() })
-		go a.serve()
+		p.addr = l
+		p.t.Cleanup(func() { _ = l.Close() })
+		go p.serve()
 	}
-	_, port, _ := net.SplitHostPort(a.addr.Addr().String())
+	_, port, _ := net.SplitHostPort(p.addr.Addr().String())
 	return port
 }
 
-func (a *tcpProxy) serve() {
+func (p *tcpProxy) serve() {
 	for {
-		in, err := a.addr.Accept()
+		in, err := p.addr.Accept()
 		if err != nil {
 			return
 		}
-		out, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", a.to.Load()))
+		out, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", p.to.Load()))
 		if err != nil {
 			_ = in.Close()
 			continue
 		}
 		for _, way := range [][2]net.Conn{{in, out}, {out, in}} {
 			go func() {
-				_, _ = io.Copy(droppingWriter{way[0], a}, way[1]) // until either side closes
-				if a.silent.Load() {
-					<-a.t.Context().Done()
+				_, _ = io.Copy(droppingWriter{way[0], p}, way[1]) // until either side closes
+				if p.silent.Load() {
+					<-p.t.Context().Done()
 				}
 				_, _ = way[0].Close(), way[1].Close()
 			}()

@@ -82,31 +82,31 @@ func (t *socketTracker) closeStalled(d time.Duration) {
 }
 
 // Read implements net.Conn.
-func (c *socket) Read(b []byte) (int, error) {
-	c.blockedSince.Store(time.Now().UnixNano())
-	defer c.blockedSince.Store(0)
-	return c.Conn.Read(b)
+func (s *socket) Read(b []byte) (int, error) {
+	s.blockedSince.Store(time.Now().UnixNano())
+	defer s.blockedSince.Store(0)
+	return s.Conn.Read(b)
 }
 
 // Write implements net.Conn. It writes in pieces, so that a large value shows progress.
-func (c *socket) Write(b []byte) (n int, err error) {
+func (s *socket) Write(b []byte) (n int, err error) {
 	const piece = 256 << 10
-	defer c.blockedSince.Store(0)
+	defer s.blockedSince.Store(0)
 	for n < len(b) && err == nil {
-		c.blockedSince.Store(time.Now().UnixNano())
+		s.blockedSince.Store(time.Now().UnixNano())
 		var m int
-		m, err = c.Conn.Write(b[n:min(n+piece, len(b))])
+		m, err = s.Conn.Write(b[n:min(n+piece, len(b))])
 		n += m
 	}
 	return n, err
 }
 
 // Close implements net.Conn.
-func (c *socket) Close() error {
-	c.tracker.mu.Lock()
-	delete(c.tracker.open, c)
-	c.tracker.mu.Unlock()
-	return c.Conn.Close()
+func (s *socket) Close() error {
+	s.tracker.mu.Lock()
+	delete(s.tracker.open, s)
+	s.tracker.mu.Unlock()
+	return s.Conn.Close()
 }
 
 // rawSocket exposes the descriptor, by which MySQL's driver detects that the server has closed an
@@ -114,8 +114,8 @@ func (c *socket) Close() error {
 type rawSocket struct{ *socket }
 
 // SyscallConn implements syscall.Conn.
-func (c rawSocket) SyscallConn() (syscall.RawConn, error) {
-	raw, ok := c.Conn.(syscall.Conn)
+func (s rawSocket) SyscallConn() (syscall.RawConn, error) {
+	raw, ok := s.Conn.(syscall.Conn)
 	if !ok {
 		return nil, errors.ErrUnsupported
 	}

@@ -45,14 +45,14 @@ func awaitCopyStart(path string, done <-chan struct{}) (ended bool) {
 	}
 }
 
-func (f *sqliteDB) vacuumInto(path string) error {
-	f.mu.RLock()
-	defer f.mu.RUnlock()
-	if f.read == nil {
+func (d *sqliteDB) vacuumInto(path string) error {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	if d.read == nil {
 		return ErrClosed
 	}
-	if err := f.read.Exec("VACUUM INTO ?", fileURI(path, "")).Error; err != nil {
-		return errors.Join(f.layout.translate(err), os.RemoveAll(path))
+	if err := d.read.Exec("VACUUM INTO ?", fileURI(path, "")).Error; err != nil {
+		return errors.Join(d.layout.translate(err), os.RemoveAll(path))
 	}
 	return nil
 }

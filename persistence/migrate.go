@@ -188,15 +188,15 @@ type moveConfig struct{ Row ConfigInfo }
 
 func (moveConfig) code() opCode { return 0 }
 
-func (o moveConfig) run(tx *txn) (Result, error) {
-	old, err := tx.lockConfig(o.Row.ConfigKey)
+func (c moveConfig) run(tx *txn) (Result, error) {
+	old, err := tx.lockConfig(c.Row.ConfigKey)
 	if err != nil || old != nil {
 		return Result{}, firstErr(err, ErrExists)
 	}
 	op := PublishConfig{
-		ConfigKey: o.Row.ConfigKey, Writer: Writer{SrcUser: o.Row.SrcUser, SrcIP: deref(o.Row.SrcIP), Time: o.Row.Modified},
-		Content: o.Row.Content, MD5: o.Row.MD5, EncryptedDataKey: o.Row.EncryptedDataKey, AppName: &o.Row.AppName, Tags: o.Row.Tags, Type: o.Row.Type,
-		Desc: o.Row.Desc, Use: o.Row.Use, Effect: o.Row.Effect, Schema: o.Row.Schema,
+		ConfigKey: c.Row.ConfigKey, Writer: Writer{SrcUser: c.Row.SrcUser, SrcIP: deref(c.Row.SrcIP), Time: c.Row.Modified},
+		Content: c.Row.Content, MD5: c.Row.MD5, EncryptedDataKey: c.Row.EncryptedDataKey, AppName: &c.Row.AppName, Tags: c.Row.Tags, Type: c.Row.Type,
+		Desc: c.Row.Desc, Use: c.Row.Use, Effect: c.Row.Effect, Schema: c.Row.Schema,
 	}
 	sealed, err := tx.encrypt(op.ConfigKey, op.Content)
 	if err != nil {
@@ -206,7 +206,7 @@ func (o moveConfig) run(tx *txn) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if _, err := tx.exec("UPDATE config_info SET gmt_create = ? WHERE id = ?", tx.layout.timeValue(tx.layout.truncateTime(o.Row.Created)), id); err != nil {
+	if _, err := tx.exec("UPDATE config_info SET gmt_create = ? WHERE id = ?", tx.layout.timeValue(tx.layout.truncateTime(c.Row.Created)), id); err != nil {
 		return Result{}, err
 	}
 	return Result{ID: id}, tx.writeCompatRow(op, sealed)
@@ -216,8 +216,8 @@ type moveGray struct{ Row Gray }
 
 func (moveGray) code() opCode { return 0 }
 
-func (o moveGray) run(tx *txn) (Result, error) {
-	g := o.Row
+func (m moveGray) run(tx *txn) (Result, error) {
+	g := m.Row
 	old, err := tx.lockGray(g.ConfigKey, g.Name)
 	if err != nil || old != nil {
 		return Result{}, firstErr(err, ErrExists)
@@ -241,26 +241,26 @@ type moveHistory struct {
 
 func (moveHistory) code() opCode { return 0 }
 
-func (o moveHistory) run(tx *txn) (Result, error) {
+func (m moveHistory) run(tx *txn) (Result, error) {
 	var targetID int64
-	if old, err := tx.lockConfig(o.ConfigKey); err != nil {
+	if old, err := tx.lockConfig(m.ConfigKey); err != nil {
 		return Result{}, err
 	} else if old != nil {
 		targetID = old.id
 	}
-	for _, h := range o.Rows {
+	for _, h := range m.Rows {
 		if h.Err != nil {
 			return Result{}, h.Err
 		}
-		sealed, err := tx.encrypt(o.ConfigKey, h.Content)
+		sealed, err := tx.encrypt(m.ConfigKey, h.Content)
 		if err != nil {
 			return Result{}, err
 		}
 		row := historyRow{
-			key: o.ConfigKey, appName: h.AppName, storedContent: sealed, md5: h.MD5, dataKey: h.EncryptedDataKey,
+			key: m.ConfigKey, appName: h.AppName, storedContent: sealed, md5: h.MD5, dataKey: h.EncryptedDataKey,
 			writer: Writer{SrcUser: h.SrcUser, SrcIP: deref(h.SrcIP), Time: h.Modified}, op: strings.TrimSpace(h.Op), extInfo: h.ExtInfo,
 		}
-		if h.ID != 0 && h.ID == o.ID {
+		if h.ID != 0 && h.ID == m.ID {
 			row.id = targetID
 		}
 		if h.PublishType == "gray" {
@@ -270,7 +270,7 @@ func (o moveHistory) run(tx *txn) (Result, error) {
 			return Result{}, err
 		}
 	}
-	return Result{N: int64(len(o.Rows))}, nil
+	return Result{N: int64(len(m.Rows))}, nil
 }
 
 // markMoved records the time of a completed migration in an SQLite file.
@@ -278,8 +278,8 @@ type markMoved struct{ Time time.Time }
 
 func (markMoved) code() opCode { return 0 }
 
-func (o markMoved) run(tx *txn) (Result, error) {
-	n, err := tx.exec("UPDATE pharos_meta SET moved = ? WHERE id = 1", o.Time.UnixMilli())
+func (m markMoved) run(tx *txn) (Result, error) {
+	n, err := tx.exec("UPDATE pharos_meta SET moved = ? WHERE id = 1", m.Time.UnixMilli())
 	return Result{N: n}, err
 }
 

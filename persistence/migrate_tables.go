@@ -58,36 +58,36 @@ type moveTable struct {
 
 func (moveTable) code() opCode { return 0 }
 
-func (o moveTable) requiredTable(*layout) string {
-	if strings.HasPrefix(o.table, "pharos_") {
-		return o.table
+func (t moveTable) requiredTable(*layout) string {
+	if strings.HasPrefix(t.table, "pharos_") {
+		return t.table
 	}
 	return ""
 }
 
-func (o moveTable) run(tx *txn) (Result, error) {
-	if o.table == aggregatesTable && !tx.layout.hasAggr { // config_info has the merged content
+func (t moveTable) run(tx *txn) (Result, error) {
+	if t.table == aggregatesTable && !tx.layout.hasAggr { // config_info has the merged content
 		return Result{}, nil
 	}
 	ctx := tx.Statement.Context
-	cols, err := tx.columnsOf(ctx, o.table)
+	cols, err := tx.columnsOf(ctx, t.table)
 	if err != nil {
 		return Result{}, err
 	}
-	before, err := tx.querier().countRows(ctx, []string{o.table})
+	before, err := tx.querier().countRows(ctx, []string{t.table})
 	if err != nil {
 		return Result{}, err
 	}
-	if err := o.from.loadTable(ctx, tx, o.table, cols, true); err != nil {
+	if err := t.from.loadTable(ctx, tx, t.table, cols, true); err != nil {
 		return Result{}, err
 	}
-	if kind, ok := strings.CutSuffix(o.table, "_capacity"); ok {
-		if err := o.copyLimits(ctx, tx, kind+"_id"); err != nil {
+	if kind, ok := strings.CutSuffix(t.table, "_capacity"); ok {
+		if err := t.copyLimits(ctx, tx, kind+"_id"); err != nil {
 			return Result{}, err
 		}
 	}
-	after, err := tx.querier().countRows(ctx, []string{o.table})
-	return Result{N: after[o.table] - before[o.table]}, err
+	after, err := tx.querier().countRows(ctx, []string{t.table})
+	return Result{N: after[t.table] - before[t.table]}, err
 }
 
 // existingConfigs returns the configs that the database has, either whole or as aggregate parts.
@@ -104,10 +104,10 @@ func (t *txn) existingConfigs(ctx context.Context) (map[ConfigKey]bool, error) {
 
 // copyLimits copies the capacity limits that are still at their default in the target. Servers
 // create capacity rows automatically, so an existing row does not mean that an operator set it.
-func (o moveTable) copyLimits(ctx context.Context, tx *txn, key string) error {
+func (t moveTable) copyLimits(ctx context.Context, tx *txn, key string) error {
 	for _, col := range []string{"quota", "max_size", "max_aggr_count", "max_aggr_size"} {
-		err := o.from.querier().eachRawRow(ctx, []string{col, key}, o.table+" WHERE "+col+" <> 0", func(row []any) error {
-			_, err := tx.exec("UPDATE "+o.table+" SET "+col+" = ? WHERE "+key+" = ? AND "+col+" = 0", row...)
+		err := t.from.querier().eachRawRow(ctx, []string{col, key}, t.table+" WHERE "+col+" <> 0", func(row []any) error {
+			_, err := tx.exec("UPDATE "+t.table+" SET "+col+" = ? WHERE "+key+" = ? AND "+col+" = 0", row...)
 			return err
 		})
 		if err != nil {

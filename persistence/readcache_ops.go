@@ -14,13 +14,13 @@ type mirrorRows struct {
 
 func (mirrorRows) code() opCode { return 0 }
 
-func (o mirrorRows) run(tx *txn) (Result, error) {
-	for _, id := range o.IDs {
+func (r mirrorRows) run(tx *txn) (Result, error) {
+	for _, id := range r.IDs {
 		if err := tx.deleteConfigByID(id); err != nil {
 			return Result{}, err
 		}
 	}
-	for _, k := range o.Keys {
+	for _, k := range r.Keys {
 		var id int64
 		ok, err := tx.queryRow("SELECT id FROM config_info WHERE data_id = ? AND group_id = ? AND tenant_id = ?", []any{k.DataID, k.Group, k.Tenant}, &id)
 		if err != nil {
@@ -32,21 +32,21 @@ func (o mirrorRows) run(tx *txn) (Result, error) {
 			}
 		}
 	}
-	for _, c := range o.Configs {
+	for _, c := range r.Configs {
 		if err := tx.insertConfigWithID(c); err != nil {
 			return Result{}, err
 		}
 	}
-	return Result{N: int64(len(o.Configs))}, o.runGrays(tx)
+	return Result{N: int64(len(r.Configs))}, r.runGrays(tx)
 }
 
-func (o mirrorRows) runGrays(tx *txn) error {
-	for _, k := range o.GrayKeys {
+func (r mirrorRows) runGrays(tx *txn) error {
+	for _, k := range r.GrayKeys {
 		if _, err := tx.exec("DELETE FROM config_info_gray WHERE data_id = ? AND group_id = ? AND tenant_id = ?", k.DataID, k.Group, k.Tenant); err != nil {
 			return err
 		}
 	}
-	for _, g := range o.Grays {
+	for _, g := range r.Grays {
 		if err := tx.putGray(g); err != nil {
 			return err
 		}
@@ -102,21 +102,21 @@ type mirrorTable struct {
 
 func (mirrorTable) code() opCode { return 0 }
 
-func (o mirrorTable) run(tx *txn) (Result, error) {
-	if _, err := tx.exec("DELETE FROM " + o.Table); err != nil {
+func (t mirrorTable) run(tx *txn) (Result, error) {
+	if _, err := tx.exec("DELETE FROM " + t.Table); err != nil {
 		return Result{}, err
 	}
-	marks := "?" + strings.Repeat(",?", strings.Count(o.Columns, ","))
-	for _, row := range o.Rows {
+	marks := "?" + strings.Repeat(",?", strings.Count(t.Columns, ","))
+	for _, row := range t.Rows {
 		args := make([]any, len(row))
 		for i, v := range row {
 			if v != nullMarker {
 				args[i] = v
 			}
 		}
-		if _, err := tx.exec("INSERT INTO "+o.Table+" ("+o.Columns+") VALUES ("+marks+")"+ignoreDuplicateUsers(o.Table), args...); err != nil {
+		if _, err := tx.exec("INSERT INTO "+t.Table+" ("+t.Columns+") VALUES ("+marks+")"+ignoreDuplicateUsers(t.Table), args...); err != nil {
 			return Result{}, err
 		}
 	}
-	return Result{N: int64(len(o.Rows))}, nil
+	return Result{N: int64(len(t.Rows))}, nil
 }

@@ -53,11 +53,11 @@ func newSQLiteDB(path string, db *DB, syncCommits bool) *sqliteDB {
 	}
 }
 
-func (f *sqliteDB) apply(ctx context.Context, op Op) (Result, error) {
+func (d *sqliteDB) apply(ctx context.Context, op Op) (Result, error) {
 	r := writeRequest{op: op, response: make(chan writeResponse, 1)}
 	select {
-	case f.queue <- r:
-	case <-f.stop:
+	case d.queue <- r:
+	case <-d.stop:
 		return Result{}, ErrClosed
 	case <-ctx.Done():
 		return Result{}, ctx.Err()
@@ -65,7 +65,7 @@ func (f *sqliteDB) apply(ctx context.Context, op Op) (Result, error) {
 	select {
 	case a := <-r.response:
 		return a.res, a.err
-	case <-f.done:
+	case <-d.done:
 		select {
 		case a := <-r.response:
 			return a.res, a.err
@@ -78,38 +78,38 @@ func (f *sqliteDB) apply(ctx context.Context, op Op) (Result, error) {
 }
 
 // run is the writer goroutine.
-func (f *sqliteDB) run() {
-	defer close(f.done)
+func (d *sqliteDB) run() {
+	defer close(d.done)
 	tick := time.NewTicker(checkpointInterval)
 	defer tick.Stop()
 	group := make([]writeRequest, 0, maxGroupCommitOps)
 	wrote := false
 	for {
 		select {
-		case r := <-f.queue:
-			group = f.commit(f.drainQueue(append(group[:0], r)))
+		case r := <-d.queue:
+			group = d.commit(d.drainQueue(append(group[:0], r)))
 			wrote = true
-		case task := <-f.tasks:
+		case task := <-d.tasks:
 			task()
 		case <-tick.C:
 			if !wrote {
 				continue
 			}
 			wrote = false
-			if err := f.checkpoint(); err != nil {
-				f.db.log.Warn("failed to checkpoint SQLite write-ahead log", "file", f.path, "error", err)
+			if err := d.checkpoint(); err != nil {
+				d.db.log.Warn("failed to checkpoint SQLite write-ahead log", "file", d.path, "error", err)
 			}
-		case <-f.stop:
+		case <-d.stop:
 			return
 		}
 	}
 }
 
 // drainQueue appends queued requests to group, without blocking.
-func (f *sqliteDB) drainQueue(group []writeRequest) []writeRequest {
+func (d *sqliteDB) drainQueue(group []writeRequest) []writeRequest {
 	for len(group) < maxGroupCommitOps {
 		select {
-		case r := <-f.queue:
+		case r := <-d.queue:
 			group = append(group, r)
 		default:
 			return group
@@ -121,11 +121,11 @@ func (f *sqliteDB) drainQueue(group []writeRequest) []writeRequest {
 // commit runs a group of ops in one transaction, notifies the observers and responds to each
 // request. If the transaction fails, it retries the ops individually, so that one bad op does not
 // fail the others. It returns group for reuse.
-func (f *sqliteDB) commit(group []writeRequest) []writeRequest {
+func (d *sqliteDB) commit(group []writeRequest) []writeRequest {
 	results := make([]writeResponse, len(group))
-	err := f.write.Transaction(func(g *gorm.DB) error {
+	err := d.write.Transaction(func(g *gorm.DB) error {
 		for i, r := range group {
-			res, rejection, err := f.db.runOp(g, f.layout, r.op, false)
+			res, rejection, err := d.db.runOp(g, d.layout, r.op, false)
 			if err != nil {
 				return err
 			}
@@ -136,15 +136,15 @@ func (f *sqliteDB) commit(group []writeRequest) []writeRequest {
 	switch {
 	case err != nil && len(group) > 1:
 		for i := range group {
-			f.commit(group[i : i+1])
+			d.commit(group[i : i+1])
 		}
 		return group
 	case err != nil:
-		results[0] = writeResponse{err: f.translateWriteError(err)}
+		results[0] = writeResponse{err: d.translateWriteError(err)}
 	}
 	for i, r := range group {
 		if results[i].err == nil {
-			f.db.notify(r.op, results[i].res)
+			d.db.notify(r.op, results[i].res)
 		}
 		r.response <- results[i]
 	}
@@ -153,20 +153,20 @@ func (f *sqliteDB) commit(group []writeRequest) []writeRequest {
 
 // translateWriteError translates the error of a write. It checks the free space, because the driver
 // can report a full disk as a generic I/O error.
-func (f *sqliteDB) translateWriteError(err error) error {
-	if errors.Is(err, sqlite3.IOERR) && isDiskFull(filepath.Dir(f.path)) {
+func (d *sqliteDB) translateWriteError(err error) error {
+	if errors.Is(err, sqlite3.IOERR) && isDiskFull(filepath.Dir(d.path)) {
 		return fmt.Errorf("%w: %w: %w", ErrUnavailable, publicError("the disk is full"), err)
 	}
-	return f.layout.translate(err)
+	return d.layout.translate(err)
 }
 
 // vacuum rewrites the file to erase its free pages, which still contain deleted content. It blocks
 // all writes.
-func (f *sqliteDB) vacuum(ctx context.Context) error {
-	return f.runExclusive(func() error {
+func (d *sqliteDB) vacuum(ctx context.Context) error {
+	return d.runExclusive(func() error {
 		for _, q := range []string{"VACUUM", "PRAGMA wal_checkpoint(TRUNCATE)"} {
-			if err := runQuery(ctx, f.conn, q, nil, func(*sql.Rows) error { return nil }); err != nil {
-				return f.translateWriteError(err)
+			if err := runQuery(ctx, d.conn, q, nil, func(*sql.Rows) error { return nil }); err != nil {
+				return d.translateWriteError(err)
 			}
 		}
 		return nil
@@ -174,22 +174,22 @@ func (f *sqliteDB) vacuum(ctx context.Context) error {
 }
 
 // runExclusive runs fn on the writer goroutine, between commits, and returns its error.
-func (f *sqliteDB) runExclusive(fn func() error) error {
+func (d *sqliteDB) runExclusive(fn func() error) error {
 	errs := make(chan error, 1)
 	select {
-	case f.tasks <- func() { errs <- fn() }:
+	case d.tasks <- func() { errs <- fn() }:
 		return <-errs
-	case <-f.done:
+	case <-d.done:
 		return ErrClosed
 	}
 }
 
-func (f *sqliteDB) close() error {
-	return f.closed.do(func() error {
-		close(f.stop)
-		<-f.done
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		return errors.Join(f.closeFile())
+func (d *sqliteDB) close() error {
+	return d.closed.do(func() error {
+		close(d.stop)
+		<-d.done
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		return errors.Join(d.closeFile())
 	})
 }

@@ -133,11 +133,11 @@ type EnsureCapacity struct {
 func (EnsureCapacity) code() opCode  { return opEnsureCapacity }
 func (EnsureCapacity) rejectsEarly() {}
 
-func (o EnsureCapacity) run(tx *txn) (Result, error) {
-	if !fitsWidth(o.Of.Name, 128) {
+func (c EnsureCapacity) run(tx *txn) (Result, error) {
+	if !fitsWidth(c.Of.Name, 128) {
 		return Result{}, ErrValue
 	}
-	n, err := tx.insertCapacity(o.Of, o.Quotas, o.Time)
+	n, err := tx.insertCapacity(c.Of, c.Quotas, c.Time)
 	return Result{N: n}, err
 }
 
@@ -151,19 +151,19 @@ type InitCapacity struct {
 func (InitCapacity) code() opCode  { return opInitCapacity }
 func (InitCapacity) rejectsEarly() {}
 
-func (o InitCapacity) run(tx *txn) (Result, error) {
-	n, err := tx.insertCapacity(CapacityOf{}, o.Quotas, o.Time)
+func (c InitCapacity) run(tx *txn) (Result, error) {
+	n, err := tx.insertCapacity(CapacityOf{}, c.Quotas, c.Time)
 	if err != nil {
 		return Result{}, err
 	}
 	res := Result{N: n}
-	at := tx.layout.timeValue(tx.layout.truncateTime(o.Time))
+	at := tx.layout.timeValue(tx.layout.truncateTime(c.Time))
 	for _, t := range []struct {
 		table, column, of string
 		defaultQuota      int64
 	}{
-		{"group_capacity", "group_id", "tenant_id = '' AND group_id <> ''", o.Quotas.Group},
-		{"tenant_capacity", "tenant_id", "tenant_id <> ''", o.Quotas.Tenant},
+		{"group_capacity", "group_id", "tenant_id = '' AND group_id <> ''", c.Quotas.Group},
+		{"tenant_capacity", "tenant_id", "tenant_id <> ''", c.Quotas.Tenant},
 	} {
 		defaultQuota := t.defaultQuota
 		if defaultQuota <= 0 {
@@ -172,7 +172,7 @@ func (o InitCapacity) run(tx *txn) (Result, error) {
 		insert, zeros := tx.layout.capacityInsert(t.table, t.column)
 		n, err := tx.exec(insert+"SELECT "+t.column+", CASE WHEN COUNT(*) >= ? THEN COUNT(*) + ? ELSE 0 END, COUNT(*), ?, ?, "+zeros+" FROM config_info WHERE "+t.of+
 			" GROUP BY "+t.column+tx.layout.ignoreDuplicates(t.table+"."+t.column),
-			defaultQuota, t.defaultQuota*o.Quotas.Percent/100, at, at)
+			defaultQuota, t.defaultQuota*c.Quotas.Percent/100, at, at)
 		if err != nil {
 			return Result{}, err
 		}
@@ -190,21 +190,21 @@ type UpdateCapacity struct {
 
 func (UpdateCapacity) code() opCode { return opUpdateCapacity }
 
-func (o UpdateCapacity) run(tx *txn) (Result, error) {
-	if _, err := o.EnsureCapacity.run(tx); err != nil {
+func (c UpdateCapacity) run(tx *txn) (Result, error) {
+	if _, err := c.EnsureCapacity.run(tx); err != nil {
 		return Result{}, err
 	}
-	table, column := o.Of.table()
-	set, args := "gmt_modified = ?", []any{tx.layout.timeValue(tx.layout.truncateTime(o.Time))}
+	table, column := c.Of.table()
+	set, args := "gmt_modified = ?", []any{tx.layout.timeValue(tx.layout.truncateTime(c.Time))}
 	for _, c := range []struct {
 		name  string
 		value *int64
-	}{{"quota", o.Quota}, {"max_size", o.MaxSize}, {"max_aggr_count", o.MaxAggrCount}, {"max_aggr_size", o.MaxAggrSize}} {
+	}{{"quota", c.Quota}, {"max_size", c.MaxSize}, {"max_aggr_count", c.MaxAggrCount}, {"max_aggr_size", c.MaxAggrSize}} {
 		if c.value != nil {
 			set, args = set+", "+c.name+" = ?", append(args, *c.value)
 		}
 	}
-	n, err := tx.exec("UPDATE "+table+" SET "+set+" WHERE "+column+" = ?", append(args, o.Of.Name)...)
+	n, err := tx.exec("UPDATE "+table+" SET "+set+" WHERE "+column+" = ?", append(args, c.Of.Name)...)
 	return Result{N: n}, err
 }
 
@@ -214,8 +214,8 @@ type CorrectUsage struct{ Time time.Time }
 func (CorrectUsage) code() opCode  { return opCorrectUsage }
 func (CorrectUsage) rejectsEarly() {}
 
-func (o CorrectUsage) run(tx *txn) (Result, error) {
-	at := tx.layout.timeValue(tx.layout.truncateTime(o.Time))
+func (u CorrectUsage) run(tx *txn) (Result, error) {
+	at := tx.layout.timeValue(tx.layout.truncateTime(u.Time))
 	var res Result
 	for _, q := range []string{
 		"UPDATE group_capacity SET `usage` = (SELECT COUNT(*) FROM config_info), gmt_modified = ? WHERE group_id = ''",
@@ -272,11 +272,11 @@ type MergeAggregate struct{ ConfigKey }
 func (MergeAggregate) code() opCode  { return opMergeAggregate }
 func (MergeAggregate) rejectsEarly() {}
 
-func (o MergeAggregate) run(tx *txn) (Result, error) {
+func (a MergeAggregate) run(tx *txn) (Result, error) {
 	if !tx.layout.hasAggr {
 		return Result{}, ErrUnsupported
 	}
-	n, err := tx.exec("DELETE FROM config_info_aggr WHERE data_id = ? AND group_id = ? AND tenant_id = ?", o.DataID, o.Group, tx.layout.storedTenant(o.Tenant))
+	n, err := tx.exec("DELETE FROM config_info_aggr WHERE data_id = ? AND group_id = ? AND tenant_id = ?", a.DataID, a.Group, tx.layout.storedTenant(a.Tenant))
 	return Result{N: n}, err
 }
 

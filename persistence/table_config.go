@@ -70,8 +70,8 @@ type PublishConfig struct {
 	NewType string `json:",omitempty"` // type of a new config if Type is nil; "" stores NULL
 }
 
-func (o PublishConfig) code() opCode {
-	if o.Keep {
+func (c PublishConfig) code() opCode {
+	if c.Keep {
 		return opPublishConfigKeep
 	}
 	return opPublishConfig
@@ -79,68 +79,68 @@ func (o PublishConfig) code() opCode {
 
 // Earlier downgrades the op to log version 1, for a cluster that still has such members. In that
 // version, nil fields do not keep their stored values.
-func (o PublishConfig) Earlier() Op {
-	if o.Type == nil && o.NewType != "" {
-		o.Type = &o.NewType
+func (c PublishConfig) Earlier() Op {
+	if c.Type == nil && c.NewType != "" {
+		c.Type = &c.NewType
 	}
-	o.Keep, o.NewType = false, ""
-	return o
+	c.Keep, c.NewType = false, ""
+	return c
 }
 
 func (PublishConfig) rejectsEarly() {}
 
-func (o PublishConfig) run(tx *txn) (Result, error) {
-	if !fitsColumns(o) || !areTagsValid(o.Tags) { // enforce the column limits of an external database
+func (c PublishConfig) run(tx *txn) (Result, error) {
+	if !fitsColumns(c) || !areTagsValid(c.Tags) { // enforce the column limits of an external database
 		return Result{}, ErrValue
 	}
-	old, err := tx.lockConfig(o.ConfigKey)
+	old, err := tx.lockConfig(c.ConfigKey)
 	if err != nil {
 		return Result{}, err
 	}
 	switch {
-	case old == nil && o.UpdateOnly:
+	case old == nil && c.UpdateOnly:
 		return Result{}, ErrConflict
 	case old == nil:
-		return o.insert(tx)
-	case o.InsertOnly:
+		return c.insert(tx)
+	case c.InsertOnly:
 		return Result{}, ErrExists
-	case o.CAS != "" && old.md5 != "" && old.md5 != o.CAS:
+	case c.CAS != "" && old.md5 != "" && old.md5 != c.CAS:
 		return Result{}, ErrConflict
 	}
-	return o.update(tx, old)
+	return c.update(tx, old)
 }
 
-func (o PublishConfig) insert(tx *txn) (Result, error) {
-	if o.Type == nil && o.NewType != "" {
-		o.Type = &o.NewType
+func (c PublishConfig) insert(tx *txn) (Result, error) {
+	if c.Type == nil && c.NewType != "" {
+		c.Type = &c.NewType
 	}
-	res := Result{Created: true, Time: tx.layout.truncateTime(o.Time), AppName: deref(o.AppName), Tags: normalizeTags(o.Tags), Type: o.Type, Desc: o.Desc}
-	sealed, err := tx.encrypt(o.ConfigKey, o.Content)
+	res := Result{Created: true, Time: tx.layout.truncateTime(c.Time), AppName: deref(c.AppName), Tags: normalizeTags(c.Tags), Type: c.Type, Desc: c.Desc}
+	sealed, err := tx.encrypt(c.ConfigKey, c.Content)
 	if err != nil {
 		return Result{}, err
 	}
-	if res.ID, err = o.insertRow(tx, tx.layout.storedTenant(o.Tenant), sealed); err != nil {
+	if res.ID, err = c.insertRow(tx, tx.layout.storedTenant(c.Tenant), sealed); err != nil {
 		return Result{}, err
 	}
-	if err := tx.writeCompatRow(o, sealed); err != nil {
+	if err := tx.writeCompatRow(c, sealed); err != nil {
 		return Result{}, err
 	}
 	if err := tx.addHistory(historyRow{
-		key: o.ConfigKey, appName: deref(o.AppName), storedContent: sealed, md5: o.MD5, dataKey: o.EncryptedDataKey,
-		writer: o.Writer, op: "I", extInfo: o.extInfo(),
+		key: c.ConfigKey, appName: deref(c.AppName), storedContent: sealed, md5: c.MD5, dataKey: c.EncryptedDataKey,
+		writer: c.Writer, op: "I", extInfo: c.extInfo(),
 	}); err != nil {
 		return Result{}, err
 	}
-	return res, o.Count.adjustUsage(tx, o.ConfigKey, 1, o.Time)
+	return res, c.Count.adjustUsage(tx, c.ConfigKey, 1, c.Time)
 }
 
-func (o PublishConfig) insertRow(tx *txn, tenant, sealed string) (int64, error) {
+func (c PublishConfig) insertRow(tx *txn, tenant, sealed string) (int64, error) {
 	q := "INSERT INTO config_info (data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified, c_desc, c_use, effect, type, c_schema"
-	at := tx.layout.timeValue(tx.layout.truncateTime(o.Time))
-	args := append(make([]any, 0, 16), o.DataID, o.Group, tenant, deref(o.AppName), sealed, o.MD5, tx.layout.truncateAddress(o.SrcIP), o.SrcUser, at, at,
-		o.Desc, o.Use, o.Effect, o.Type, o.Schema)
+	at := tx.layout.timeValue(tx.layout.truncateTime(c.Time))
+	args := append(make([]any, 0, 16), c.DataID, c.Group, tenant, deref(c.AppName), sealed, c.MD5, tx.layout.truncateAddress(c.SrcIP), c.SrcUser, at, at,
+		c.Desc, c.Use, c.Effect, c.Type, c.Schema)
 	if tx.layout.hasConfigDataKey {
-		q, args = q+", encrypted_data_key) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)", append(args, o.EncryptedDataKey)
+		q, args = q+", encrypted_data_key) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)", append(args, c.EncryptedDataKey)
 	} else {
 		q += ") VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)"
 	}
@@ -148,61 +148,61 @@ func (o PublishConfig) insertRow(tx *txn, tenant, sealed string) (int64, error) 
 	if err != nil {
 		return 0, err
 	}
-	if err := tx.setDataKey(o.ConfigKey, "", o.EncryptedDataKey); err != nil {
+	if err := tx.setDataKey(c.ConfigKey, "", c.EncryptedDataKey); err != nil {
 		return 0, err
 	}
-	return id, tx.addTags(id, tenant, o.ConfigKey, o.Tags)
+	return id, tx.addTags(id, tenant, c.ConfigKey, c.Tags)
 }
 
-func (o PublishConfig) update(tx *txn, old *storedConfig) (Result, error) {
-	res := Result{ID: old.id, Time: tx.layout.truncateTime(o.Time)}
-	if err := tx.copyToHistory(old, o.Writer, "U"); err != nil {
+func (c PublishConfig) update(tx *txn, old *storedConfig) (Result, error) {
+	res := Result{ID: old.id, Time: tx.layout.truncateTime(c.Time)}
+	if err := tx.copyToHistory(old, c.Writer, "U"); err != nil {
 		return Result{}, err
 	}
-	sealed, err := tx.encrypt(o.ConfigKey, o.Content)
+	sealed, err := tx.encrypt(c.ConfigKey, c.Content)
 	if err != nil {
 		return Result{}, err
 	}
 	app := old.appName
-	if o.AppName != nil {
-		app = *o.AppName
+	if c.AppName != nil {
+		app = *c.AppName
 	}
-	if o.Keep {
-		o.fillFromStored(old)
+	if c.Keep {
+		c.fillFromStored(old)
 	}
 	q := "UPDATE config_info SET content = ?, md5 = ?, src_ip = ?, src_user = ?, gmt_modified = ?, app_name = ?, c_desc = ?, c_use = ?, effect = ?, type = ?, c_schema = ?"
-	args := append(make([]any, 0, 13), sealed, o.MD5, tx.layout.truncateAddress(o.SrcIP), o.SrcUser, tx.layout.timeValue(res.Time), app, o.Desc, o.Use, o.Effect, o.Type, o.Schema)
+	args := append(make([]any, 0, 13), sealed, c.MD5, tx.layout.truncateAddress(c.SrcIP), c.SrcUser, tx.layout.timeValue(res.Time), app, c.Desc, c.Use, c.Effect, c.Type, c.Schema)
 	if tx.layout.hasConfigDataKey {
-		q, args = q+", encrypted_data_key = ?", append(args, o.EncryptedDataKey)
+		q, args = q+", encrypted_data_key = ?", append(args, c.EncryptedDataKey)
 	}
 	if _, err := tx.exec(q+" WHERE id = ?", append(args, old.id)...); err != nil {
 		return Result{}, err
 	}
-	if err := tx.setDataKey(o.ConfigKey, old.dataKey, o.EncryptedDataKey); err != nil {
+	if err := tx.setDataKey(c.ConfigKey, old.dataKey, c.EncryptedDataKey); err != nil {
 		return Result{}, err
 	}
-	if o.Tags != nil {
+	if c.Tags != nil {
 		if old.tags != nil {
 			if _, err := tx.exec("DELETE FROM config_tags_relation WHERE id = ?", old.id); err != nil {
 				return Result{}, err
 			}
 		}
-		if err := tx.addTags(old.id, tx.layout.storedTenant(o.Tenant), o.ConfigKey, o.Tags); err != nil {
+		if err := tx.addTags(old.id, tx.layout.storedTenant(c.Tenant), c.ConfigKey, c.Tags); err != nil {
 			return Result{}, err
 		}
 	} else {
-		o.Tags = old.tags
+		c.Tags = old.tags
 	}
-	o.AppName, res.AppName, res.Tags, res.Type, res.Desc = &app, app, normalizeTags(o.Tags), o.Type, o.Desc
-	return res, tx.writeCompatRow(o, sealed)
+	c.AppName, res.AppName, res.Tags, res.Type, res.Desc = &app, app, normalizeTags(c.Tags), c.Type, c.Desc
+	return res, tx.writeCompatRow(c, sealed)
 }
 
 // fillFromStored replaces the nil fields with the stored values.
-func (o *PublishConfig) fillFromStored(old *storedConfig) {
+func (c *PublishConfig) fillFromStored(old *storedConfig) {
 	for _, f := range []struct {
 		info   **string
 		stored *string
-	}{{&o.Type, old.typ}, {&o.Desc, old.desc}, {&o.Use, old.use}, {&o.Effect, old.effect}, {&o.Schema, old.schema}} {
+	}{{&c.Type, old.typ}, {&c.Desc, old.desc}, {&c.Use, old.use}, {&c.Effect, old.effect}, {&c.Schema, old.schema}} {
 		if *f.info == nil {
 			*f.info = f.stored
 		}
@@ -220,33 +220,33 @@ type RemoveConfig struct {
 	Grays bool    `json:",omitempty"` // also delete its canary versions; requires log version 2
 }
 
-func (o RemoveConfig) code() opCode {
-	if o.Grays {
+func (c RemoveConfig) code() opCode {
+	if c.Grays {
 		return opRemoveConfigAndGrays
 	}
 	return opRemoveConfig
 }
 
 // Earlier downgrades the op to log version 1, which leaves canary versions in place.
-func (o RemoveConfig) Earlier() Op {
-	o.Grays = false
-	return o
+func (c RemoveConfig) Earlier() Op {
+	c.Grays = false
+	return c
 }
 
 func (RemoveConfig) rejectsEarly() {}
 
-func (o RemoveConfig) run(tx *txn) (Result, error) {
-	old, err := tx.lockConfig(o.ConfigKey)
+func (c RemoveConfig) run(tx *txn) (Result, error) {
+	old, err := tx.lockConfig(c.ConfigKey)
 	if err != nil {
 		return Result{}, err
 	}
 	switch {
 	case old == nil:
 		return Result{}, ErrNotFound
-	case o.CAS != "" && old.md5 != o.CAS:
+	case c.CAS != "" && old.md5 != c.CAS:
 		return Result{}, ErrConflict
 	}
-	return Result{ID: old.id, N: 1, Time: tx.layout.truncateTime(o.Time)}, tx.removeConfig(old, o.ConfigKey, o.Writer, o.Count, o.Grays)
+	return Result{ID: old.id, N: 1, Time: tx.layout.truncateTime(c.Time)}, tx.removeConfig(old, c.ConfigKey, c.Writer, c.Count, c.Grays)
 }
 
 // RemoveConfigs deletes configs by ID and ignores unknown IDs. Result.Keys lists the deleted
@@ -259,22 +259,22 @@ type RemoveConfigs struct {
 	Grays bool    `json:",omitempty"` // also delete their canary versions; requires log version 2
 }
 
-func (o RemoveConfigs) code() opCode {
-	if o.Grays {
+func (c RemoveConfigs) code() opCode {
+	if c.Grays {
 		return opRemoveConfigsAndGrays
 	}
 	return opRemoveConfigs
 }
 
 // Earlier downgrades the op to log version 1, which leaves canary versions in place.
-func (o RemoveConfigs) Earlier() Op {
-	o.Grays = false
-	return o
+func (c RemoveConfigs) Earlier() Op {
+	c.Grays = false
+	return c
 }
 
-func (o RemoveConfigs) run(tx *txn) (Result, error) {
-	res := Result{Time: tx.layout.truncateTime(o.Time)}
-	for _, id := range o.IDs {
+func (c RemoveConfigs) run(tx *txn) (Result, error) {
+	res := Result{Time: tx.layout.truncateTime(c.Time)}
+	for _, id := range c.IDs {
 		k, err := tx.configKeyByID(id)
 		if err != nil {
 			return Result{}, err
@@ -289,7 +289,7 @@ func (o RemoveConfigs) run(tx *txn) (Result, error) {
 		if old == nil {
 			continue
 		}
-		if err := tx.removeConfig(old, *k, o.Writer, o.Count, o.Grays); err != nil {
+		if err := tx.removeConfig(old, *k, c.Writer, c.Count, c.Grays); err != nil {
 			return Result{}, err
 		}
 		res.Keys = append(res.Keys, *k)
@@ -310,28 +310,28 @@ type UpdateMetadata struct {
 func (UpdateMetadata) code() opCode  { return opUpdateMetadata }
 func (UpdateMetadata) rejectsEarly() {}
 
-func (o UpdateMetadata) run(tx *txn) (Result, error) {
-	if !fitsWidthOrNil(o.Desc, 256) || !areTagsValid(o.Tags) {
+func (m UpdateMetadata) run(tx *txn) (Result, error) {
+	if !fitsWidthOrNil(m.Desc, 256) || !areTagsValid(m.Tags) {
 		return Result{}, ErrValue
 	}
-	old, err := tx.lockConfig(o.ConfigKey)
+	old, err := tx.lockConfig(m.ConfigKey)
 	if err != nil {
 		return Result{}, err
 	}
 	if old == nil {
 		return Result{}, ErrNotFound
 	}
-	if o.Desc != nil {
-		if _, err := tx.exec("UPDATE config_info SET c_desc = ? WHERE id = ?", *o.Desc, old.id); err != nil {
+	if m.Desc != nil {
+		if _, err := tx.exec("UPDATE config_info SET c_desc = ? WHERE id = ?", *m.Desc, old.id); err != nil {
 			return Result{}, err
 		}
 	}
-	if o.Tags != nil {
+	if m.Tags != nil {
 		if _, err := tx.exec("DELETE FROM config_tags_relation WHERE id = ?", old.id); err != nil {
 			return Result{}, err
 		}
 	}
-	return Result{ID: old.id}, tx.addTags(old.id, tx.layout.storedTenant(o.Tenant), o.ConfigKey, o.Tags)
+	return Result{ID: old.id}, tx.addTags(old.id, tx.layout.storedTenant(m.Tenant), m.ConfigKey, m.Tags)
 }
 
 func deref(s *string) string {

@@ -6,8 +6,8 @@ import "context"
 // those schemas, the key is stored in pharos_data_keys.
 
 // requiredTable returns pharos_data_keys if the op has a data key that config_info cannot store.
-func (o PublishConfig) requiredTable(l *layout) string {
-	if l.hasConfigDataKey || o.EncryptedDataKey == "" {
+func (c PublishConfig) requiredTable(l *layout) string {
+	if l.hasConfigDataKey || c.EncryptedDataKey == "" {
 		return ""
 	}
 	return "pharos_data_keys"

@@ -37,17 +37,17 @@ func (d *DB) EachKey(ctx context.Context, q ConfigExport, fn func(id int64, k Co
 	return nil
 }
 
-func (q ConfigExport) where(l *layout) (cond string, args []any) {
-	w, args := []string{"c.tenant_id = ?"}, []any{l.storedTenant(q.Tenant)}
-	if q.DataID != "" {
-		c, a := l.like("c.data_id", q.DataID, true, false)
+func (e ConfigExport) where(l *layout) (cond string, args []any) {
+	w, args := []string{"c.tenant_id = ?"}, []any{l.storedTenant(e.Tenant)}
+	if e.DataID != "" {
+		c, a := l.like("c.data_id", e.DataID, true, false)
 		w, args = append(w, c), append(args, a)
 	}
-	if q.Group != "" {
-		w, args = append(w, "c.group_id = ?"), append(args, q.Group)
+	if e.Group != "" {
+		w, args = append(w, "c.group_id = ?"), append(args, e.Group)
 	}
-	if q.AppName != "" {
-		w, args = append(w, l.padInsensitive.apply("c.app_name")+" = ?"), append(args, q.AppName)
+	if e.AppName != "" {
+		w, args = append(w, l.padInsensitive.apply("c.app_name")+" = ?"), append(args, e.AppName)
 	}
 	return strings.Join(w, " AND "), args
 }

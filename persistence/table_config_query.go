@@ -222,48 +222,48 @@ func (d *DB) SearchConfigs(ctx context.Context, q ConfigSearch, pageNo, size int
 	return p, s.addDataKeys(ctx, p.Items)
 }
 
-func (q ConfigSearch) where(l *layout) (from string, w []string, args []any) {
+func (s ConfigSearch) where(l *layout) (from string, w []string, args []any) {
 	from = " FROM config_info c"
-	tenant := l.storedTenant(q.Tenant)
-	for _, f := range []struct{ column, value string }{{"c.tenant_id", tenant}, {"c.data_id", q.DataID}, {"c.group_id", q.Group}} {
+	tenant := l.storedTenant(s.Tenant)
+	for _, f := range []struct{ column, value string }{{"c.tenant_id", tenant}, {"c.data_id", s.DataID}, {"c.group_id", s.Group}} {
 		switch {
 		case f.value == "" && f.column != "c.tenant_id":
-		case q.Blur && f.value != "":
+		case s.Blur && f.value != "":
 			c, a := l.like(f.column, f.value, true, false)
 			w, args = append(w, c), append(args, a)
 		default:
 			w, args = append(w, f.column+" = ?"), append(args, f.value)
 		}
 	}
-	if q.AppName != "" {
-		w, args = append(w, l.padInsensitive.apply("c.app_name")+" = ?"), append(args, q.AppName)
+	if s.AppName != "" {
+		w, args = append(w, l.padInsensitive.apply("c.app_name")+" = ?"), append(args, s.AppName)
 	}
-	if len(q.Types) > 0 {
-		w = append(w, "c.type IN (?"+strings.Repeat(",?", len(q.Types)-1)+")")
-		for _, t := range q.Types {
+	if len(s.Types) > 0 {
+		w = append(w, "c.type IN (?"+strings.Repeat(",?", len(s.Types)-1)+")")
+		for _, t := range s.Types {
 			args = append(args, t)
 		}
 	}
-	if q.Detail != "" {
-		c, a := l.like("c.content", q.Detail, q.Blur, q.Blur)
+	if s.Detail != "" {
+		c, a := l.like("c.content", s.Detail, s.Blur, s.Blur)
 		w, args = append(w, c), append(args, a)
 	}
-	if len(q.Tags) > 0 {
-		from, w, args = q.whereTags(l, from, w, args)
+	if len(s.Tags) > 0 {
+		from, w, args = s.whereTags(l, from, w, args)
 	}
 	return from, w, args
 }
 
-func (q ConfigSearch) whereTags(l *layout, from string, w []string, args []any) (string, []string, []any) {
-	if !q.TagPatterns {
-		w = append(w, l.padInsensitive.apply("r.tag_name")+" IN (?"+strings.Repeat(",?", len(q.Tags)-1)+")")
-		for _, t := range q.Tags {
+func (s ConfigSearch) whereTags(l *layout, from string, w []string, args []any) (string, []string, []any) {
+	if !s.TagPatterns {
+		w = append(w, l.padInsensitive.apply("r.tag_name")+" IN (?"+strings.Repeat(",?", len(s.Tags)-1)+")")
+		for _, t := range s.Tags {
 			args = append(args, t)
 		}
 		return from + " JOIN config_tags_relation r ON r.id = c.id", w, args
 	}
-	or := make([]string, 0, len(q.Tags))
-	for _, t := range q.Tags {
+	or := make([]string, 0, len(s.Tags))
+	for _, t := range s.Tags {
 		c, a := l.like("r.tag_name", t, true, false)
 		or, args = append(or, c), append(args, a)
 	}

@@ -30,7 +30,7 @@ type PutZone struct {
 
 func (PutZone) code() opCode { return opPutZone }
 
-func (o PutZone) run(tx *txn) (Result, error) {
+func (z PutZone) run(tx *txn) (Result, error) {
 	if tx.layout.external {
 		return Result{}, ErrUnsupported
 	}
@@ -38,19 +38,19 @@ func (o PutZone) run(tx *txn) (Result, error) {
 		return Result{}, err
 	}
 	var rows, serial int64
-	_, err := tx.queryRow("SELECT COUNT(*), COALESCE(MAX(CASE name WHEN ? THEN serial END), 0) FROM pharos_dns_zones", []any{o.Name}, &rows, &serial)
+	_, err := tx.queryRow("SELECT COUNT(*), COALESCE(MAX(CASE name WHEN ? THEN serial END), 0) FROM pharos_dns_zones", []any{z.Name}, &rows, &serial)
 	switch {
 	case err != nil:
-	case serial != int64(o.Expect):
+	case serial != int64(z.Expect):
 		err = ErrConflict
-	case o.Body == "":
-		_, err = tx.exec("DELETE FROM pharos_dns_zones WHERE name = ?", o.Name)
-	case serial == 0 && rows >= o.Rows:
+	case z.Body == "":
+		_, err = tx.exec("DELETE FROM pharos_dns_zones WHERE name = ?", z.Name)
+	case serial == 0 && rows >= z.Rows:
 		err = ErrTooMany
 	default:
-		_, err = tx.exec("INSERT OR REPLACE INTO pharos_dns_zones (name, serial, body) VALUES (?,?,?)", o.Name, int64(o.Serial), o.Body)
+		_, err = tx.exec("INSERT OR REPLACE INTO pharos_dns_zones (name, serial, body) VALUES (?,?,?)", z.Name, int64(z.Serial), z.Body)
 	}
-	return Result{Created: err == nil && serial == 0 && o.Body != ""}, err
+	return Result{Created: err == nil && serial == 0 && z.Body != ""}, err
 }
 
 // Zones lists all DNS zones, ordered by name.

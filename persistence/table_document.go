@@ -42,7 +42,7 @@ type PutDocument struct {
 
 func (PutDocument) code() opCode { return opPutDocument }
 
-func (o PutDocument) run(tx *txn) (Result, error) {
+func (d PutDocument) run(tx *txn) (Result, error) {
 	if tx.layout.external {
 		return Result{}, ErrUnsupported
 	}
@@ -53,51 +53,51 @@ func (o PutDocument) run(tx *txn) (Result, error) {
 	}
 	var last, current int64
 	_, err := tx.queryRow(`SELECT COALESCE(MAX(revision), 0), COALESCE(MAX(CASE state WHEN 'current' THEN revision END), 0)
-		FROM pharos_documents WHERE kind = ? AND name = ?`, []any{o.Kind, o.Key}, &last, &current)
+		FROM pharos_documents WHERE kind = ? AND name = ?`, []any{d.Kind, d.Key}, &last, &current)
 	switch {
 	case err != nil:
-	case current != o.Revision, current == 0 && o.Body == "":
+	case current != d.Revision, current == 0 && d.Body == "":
 		err = ErrConflict
 	case last == 0:
-		err = o.evictIfFull(tx)
+		err = d.evictIfFull(tx)
 	default:
-		err = o.supersede(tx, last)
+		err = d.supersede(tx, last)
 	}
 	if err != nil {
 		return Result{}, err
 	}
 	state := "current"
-	if o.Body == "" {
+	if d.Body == "" {
 		state = "removed"
 	}
 	_, err = tx.exec("INSERT INTO pharos_documents (kind, name, revision, state, modified, author, body) VALUES (?,?,?,?,?,?,?)",
-		o.Kind, o.Key, last+1, state, o.Modified, o.Author, o.Body)
+		d.Kind, d.Key, last+1, state, d.Modified, d.Author, d.Body)
 	return Result{ID: last + 1, Created: current == 0}, err
 }
 
-func (o PutDocument) supersede(tx *txn, last int64) error {
-	_, err := tx.exec("UPDATE pharos_documents SET state = 'past' WHERE kind = ? AND name = ? AND revision = ?", o.Kind, o.Key, last)
+func (d PutDocument) supersede(tx *txn, last int64) error {
+	_, err := tx.exec("UPDATE pharos_documents SET state = 'past' WHERE kind = ? AND name = ? AND revision = ?", d.Kind, d.Key, last)
 	if err == nil {
-		_, err = tx.exec("DELETE FROM pharos_documents WHERE kind = ? AND name = ? AND revision <= ?", o.Kind, o.Key, last-o.History)
+		_, err = tx.exec("DELETE FROM pharos_documents WHERE kind = ? AND name = ? AND revision <= ?", d.Kind, d.Key, last-d.History)
 	}
 	return err
 }
 
-func (o PutDocument) evictIfFull(tx *txn) error {
+func (d PutDocument) evictIfFull(tx *txn) error {
 	var rows int64
-	_, err := tx.queryRow("SELECT COUNT(*) FROM pharos_documents WHERE kind = ? AND state IN ('current', 'removed')", []any{o.Kind}, &rows)
-	if err != nil || rows < o.Rows {
+	_, err := tx.queryRow("SELECT COUNT(*) FROM pharos_documents WHERE kind = ? AND state IN ('current', 'removed')", []any{d.Kind}, &rows)
+	if err != nil || rows < d.Rows {
 		return err
 	}
 	var oldest string
-	found, err := tx.queryRow("SELECT name FROM pharos_documents WHERE kind = ? AND state = 'removed' ORDER BY modified, name LIMIT 1", []any{o.Kind}, &oldest)
+	found, err := tx.queryRow("SELECT name FROM pharos_documents WHERE kind = ? AND state = 'removed' ORDER BY modified, name LIMIT 1", []any{d.Kind}, &oldest)
 	if err != nil {
 		return err
 	}
 	if !found {
 		return ErrTooMany
 	}
-	_, err = tx.exec("DELETE FROM pharos_documents WHERE kind = ? AND name = ?", o.Kind, oldest)
+	_, err = tx.exec("DELETE FROM pharos_documents WHERE kind = ? AND name = ?", d.Kind, oldest)
 	return err
 }
 

@@ -89,86 +89,86 @@ type PublishGray struct {
 	Max              int    `json:",omitempty"` // maximum canary versions per config; 0 means no limit
 }
 
-func (o PublishGray) code() opCode {
-	if o.InsertOnly || o.UpdateOnly {
+func (g PublishGray) code() opCode {
+	if g.InsertOnly || g.UpdateOnly {
 		return opPublishGrayIf
 	}
 	return opPublishGray
 }
 
 // Earlier downgrades the op to log version 1, which lacks InsertOnly and UpdateOnly.
-func (o PublishGray) Earlier() Op {
-	o.InsertOnly, o.UpdateOnly = false, false
-	return o
+func (g PublishGray) Earlier() Op {
+	g.InsertOnly, g.UpdateOnly = false, false
+	return g
 }
 
 func (PublishGray) rejectsEarly() {}
 
-func (o PublishGray) run(tx *txn) (Result, error) {
-	if !fitsColumns(o) {
+func (g PublishGray) run(tx *txn) (Result, error) {
+	if !fitsColumns(g) {
 		return Result{}, ErrValue
 	}
-	old, err := tx.lockGray(o.ConfigKey, o.Name)
+	old, err := tx.lockGray(g.ConfigKey, g.Name)
 	switch {
 	case err != nil:
 		return Result{}, err
-	case old == nil && o.UpdateOnly, old != nil && o.CAS != "" && old.MD5 != "" && old.MD5 != o.CAS:
+	case old == nil && g.UpdateOnly, old != nil && g.CAS != "" && old.MD5 != "" && old.MD5 != g.CAS:
 		return Result{}, ErrConflict
-	case old != nil && o.InsertOnly:
+	case old != nil && g.InsertOnly:
 		return Result{}, ErrExists
-	case old == nil && o.Max > 0:
-		if n, err := tx.countGray(o.ConfigKey); err != nil || n >= o.Max {
+	case old == nil && g.Max > 0:
+		if n, err := tx.countGray(g.ConfigKey); err != nil || n >= g.Max {
 			return Result{}, firstErr(err, ErrTooMany)
 		}
 	}
-	res, err := o.upsert(tx, old)
+	res, err := g.upsert(tx, old)
 	if err != nil {
 		return Result{}, err
 	}
-	return res, o.addHistory(tx, old)
+	return res, g.addHistory(tx, old)
 }
 
 // upsert writes the canary version to config_info_gray and to the legacy tables, whichever exist.
-func (o PublishGray) upsert(tx *txn, old *Gray) (res Result, err error) {
-	sealed, err := tx.encrypt(o.ConfigKey, o.Content)
+func (g PublishGray) upsert(tx *txn, old *Gray) (res Result, err error) {
+	sealed, err := tx.encrypt(g.ConfigKey, g.Content)
 	if err != nil {
 		return Result{}, err
 	}
-	res = Result{Created: old == nil, Time: o.Time}
+	res = Result{Created: old == nil, Time: g.Time}
 	if !tx.layout.hasGray {
-		res.ID, res.Time, err = o.writeLegacy(tx, sealed)
+		res.ID, res.Time, err = g.writeLegacy(tx, sealed)
 		return res, err
 	}
-	if res.ID, err = o.upsertGrayRows(tx, old, sealed); err != nil {
+	if res.ID, err = g.upsertGrayRows(tx, old, sealed); err != nil {
 		return Result{}, err
 	}
-	if _, _, err := o.writeLegacy(tx, sealed); err != nil && !errors.Is(err, ErrUnsupported) {
+	if _, _, err := g.writeLegacy(tx, sealed); err != nil && !errors.Is(err, ErrUnsupported) {
 		return Result{}, err
 	}
 	return res, nil
 }
 
 // upsertSkippingLegacy is like upsert, but does not write the legacy tables.
-func (o PublishGray) upsertSkippingLegacy(tx *txn, old *Gray) (int64, error) {
-	sealed, err := tx.encrypt(o.ConfigKey, o.Content)
+func (g PublishGray) upsertSkippingLegacy(tx *txn, old *Gray) (int64, error) {
+	sealed, err := tx.encrypt(g.ConfigKey, g.Content)
 	if err != nil {
 		return 0, err
 	}
-	return o.upsertGrayRows(tx, old, sealed)
+	return g.upsertGrayRows(tx, old, sealed)
 }
 
 // addHistory records the new state for an insert, or the previous state for an update.
-func (o PublishGray) addHistory(tx *txn, old *Gray) error {
+func (g PublishGray) addHistory(tx *txn, old *Gray) error {
 	if old != nil {
-		return tx.addHistory(old.toHistoryRow(o.Writer, "U"))
+		return tx.addHistory(old.toHistoryRow(g.Writer, "U"))
 	}
-	sealed, err := tx.encrypt(o.ConfigKey, o.Content)
+	sealed, err := tx.encrypt(g.ConfigKey, g.Content)
 	if err != nil {
 		return err
 	}
 	return tx.addHistory(historyRow{
-		key: o.ConfigKey, appName: o.AppName, storedContent: sealed, md5: o.MD5, dataKey: o.EncryptedDataKey,
-		writer: o.Writer, op: "I", grayName: o.Name, extInfo: o.Rule.extInfo(o.Name, o.SrcUser),
+		key: g.ConfigKey, appName: g.AppName, storedContent: sealed, md5: g.MD5, dataKey: g.EncryptedDataKey,
+		writer: g.Writer, op: "I", grayName: g.Name, extInfo: g.Rule.extInfo(g.Name, g.SrcUser),
 	})
 }
 
@@ -187,34 +187,34 @@ func (g *Gray) toHistoryRow(writer Writer, op string) historyRow {
 
 // upsertGrayRows writes the row in config_info_gray and, in the Nacos 3 layout, its compatibility
 // row under tenant "".
-func (o PublishGray) upsertGrayRows(tx *txn, old *Gray, sealed string) (id int64, err error) {
-	if id, err = o.writeRow(tx, tx.layout.storedTenant(o.Tenant), old, sealed); err != nil || tx.layout.publicTenantID == "" || o.Tenant != "" {
+func (g PublishGray) upsertGrayRows(tx *txn, old *Gray, sealed string) (id int64, err error) {
+	if id, err = g.writeRow(tx, tx.layout.storedTenant(g.Tenant), old, sealed); err != nil || tx.layout.publicTenantID == "" || g.Tenant != "" {
 		return id, err
 	}
 	var compat Gray
 	ok, err := tx.queryRow("SELECT id FROM config_info_gray WHERE data_id = ? AND group_id = ? AND tenant_id = '' AND gray_name = ?",
-		[]any{o.DataID, o.Group, o.Name}, &compat.ID)
+		[]any{g.DataID, g.Group, g.Name}, &compat.ID)
 	if err != nil {
 		return 0, err
 	}
 	user := compatRowUser
-	o.SrcUser = &user
+	g.SrcUser = &user
 	if ok {
-		_, err = o.writeRow(tx, "", &compat, sealed)
+		_, err = g.writeRow(tx, "", &compat, sealed)
 	} else {
-		_, err = o.writeRow(tx, "", nil, sealed)
+		_, err = g.writeRow(tx, "", nil, sealed)
 	}
 	return id, err
 }
 
-func (o PublishGray) writeRow(tx *txn, tenant string, old *Gray, sealed string) (int64, error) {
-	at := tx.layout.timeValue(o.Time)
+func (g PublishGray) writeRow(tx *txn, tenant string, old *Gray, sealed string) (int64, error) {
+	at := tx.layout.timeValue(g.Time)
 	if old == nil {
 		return tx.insert("INSERT INTO config_info_gray (data_id, group_id, tenant_id, gray_name, gray_rule, app_name, content, md5, encrypted_data_key, src_ip, src_user, gmt_create, gmt_modified) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?)",
-			o.DataID, o.Group, tenant, o.Name, o.Rule.String(), o.AppName, sealed, o.MD5, o.EncryptedDataKey, o.SrcIP, o.SrcUser, at, at)
+			g.DataID, g.Group, tenant, g.Name, g.Rule.String(), g.AppName, sealed, g.MD5, g.EncryptedDataKey, g.SrcIP, g.SrcUser, at, at)
 	}
 	_, err := tx.exec("UPDATE config_info_gray SET gray_rule = ?, app_name = ?, content = ?, md5 = ?, encrypted_data_key = ?, src_ip = ?, src_user = ?, gmt_modified = ? WHERE id = ?",
-		o.Rule.String(), o.AppName, sealed, o.MD5, o.EncryptedDataKey, o.SrcIP, o.SrcUser, at, old.ID)
+		g.Rule.String(), g.AppName, sealed, g.MD5, g.EncryptedDataKey, g.SrcIP, g.SrcUser, at, old.ID)
 	return old.ID, err
 }
 
@@ -228,46 +228,46 @@ type RemoveGray struct {
 	CAS  string `json:",omitempty"` // required MD5, or the op fails with ErrConflict; "" matches any
 }
 
-func (o RemoveGray) code() opCode {
-	if o.CAS != "" {
+func (g RemoveGray) code() opCode {
+	if g.CAS != "" {
 		return opRemoveGrayIf
 	}
 	return opRemoveGray
 }
 
 // Earlier downgrades the op to log version 1, which lacks CAS.
-func (o RemoveGray) Earlier() Op {
-	o.CAS = ""
-	return o
+func (g RemoveGray) Earlier() Op {
+	g.CAS = ""
+	return g
 }
 
 func (RemoveGray) rejectsEarly() {}
 
-func (o RemoveGray) run(tx *txn) (Result, error) {
-	old, err := tx.lockGray(o.ConfigKey, o.Name)
+func (g RemoveGray) run(tx *txn) (Result, error) {
+	old, err := tx.lockGray(g.ConfigKey, g.Name)
 	if err != nil {
 		return Result{}, err
 	}
 	if old == nil {
 		return Result{}, ErrNotFound
 	}
-	if o.CAS != "" && old.MD5 != o.CAS {
+	if g.CAS != "" && old.MD5 != g.CAS {
 		return Result{}, ErrConflict
 	}
 	if tx.layout.hasGray {
 		if _, err := tx.exec("DELETE FROM config_info_gray WHERE id = ?", old.ID); err != nil {
 			return Result{}, err
 		}
-		if tx.layout.publicTenantID != "" && o.Tenant == "" {
-			if _, err := tx.exec("DELETE FROM config_info_gray WHERE data_id = ? AND group_id = ? AND tenant_id = '' AND gray_name = ?", o.DataID, o.Group, o.Name); err != nil {
+		if tx.layout.publicTenantID != "" && g.Tenant == "" {
+			if _, err := tx.exec("DELETE FROM config_info_gray WHERE data_id = ? AND group_id = ? AND tenant_id = '' AND gray_name = ?", g.DataID, g.Group, g.Name); err != nil {
 				return Result{}, err
 			}
 		}
 	}
-	if err := tx.removeLegacyGray(o.ConfigKey, o.Name); err != nil {
+	if err := tx.removeLegacyGray(g.ConfigKey, g.Name); err != nil {
 		return Result{}, err
 	}
-	return Result{ID: old.ID, N: 1, Time: o.Time}, tx.addHistory(old.toHistoryRow(o.Writer, "D"))
+	return Result{ID: old.ID, N: 1, Time: g.Time}, tx.addHistory(old.toHistoryRow(g.Writer, "D"))
 }
 
 // firstErr returns err, or fallback if err is nil.

@@ -90,31 +90,31 @@ func (t *txn) countGray(k ConfigKey) (n int, err error) {
 
 // writeLegacy writes the canary version to the legacy beta or tag table. It returns ErrUnsupported
 // if no such table can hold a version with this name.
-func (o PublishGray) writeLegacy(tx *txn, sealed string) (int64, time.Time, error) {
-	at := tx.layout.truncateTime(o.Time)
-	tag, isTag := strings.CutPrefix(o.Name, TagPrefix)
+func (g PublishGray) writeLegacy(tx *txn, sealed string) (int64, time.Time, error) {
+	at := tx.layout.truncateTime(g.Time)
+	tag, isTag := strings.CutPrefix(g.Name, TagPrefix)
 	var cols string
 	var args []any
 	switch {
-	case o.Name == BetaName && tx.layout.hasBeta:
-		cols, args = "beta_ips", []any{o.Rule.Expr}
+	case g.Name == BetaName && tx.layout.hasBeta:
+		cols, args = "beta_ips", []any{g.Rule.Expr}
 		if tx.layout.hasBetaDataKey {
-			cols, args = cols+", encrypted_data_key", append(args, o.EncryptedDataKey)
+			cols, args = cols+", encrypted_data_key", append(args, g.EncryptedDataKey)
 		}
-		id, err := o.upsertLegacy(tx, "config_info_beta", "", nil, cols, args, sealed, at)
+		id, err := g.upsertLegacy(tx, "config_info_beta", "", nil, cols, args, sealed, at)
 		return id * 2, at, err
 	case isTag && tx.layout.hasTag:
-		id, err := o.upsertLegacy(tx, "config_info_tag", " AND tag_id = ?", []any{tag}, "tag_id", []any{tag}, sealed, at)
+		id, err := g.upsertLegacy(tx, "config_info_tag", " AND tag_id = ?", []any{tag}, "tag_id", []any{tag}, sealed, at)
 		return id*2 + 1, at, err
 	}
 	return 0, at, ErrUnsupported
 }
 
-func (o PublishGray) upsertLegacy(tx *txn, table, more string, moreArgs []any, cols string, args []any, sealed string, at time.Time) (int64, error) {
-	tenant := tx.layout.storedTenant(o.Tenant)
+func (g PublishGray) upsertLegacy(tx *txn, table, more string, moreArgs []any, cols string, args []any, sealed string, at time.Time) (int64, error) {
+	tenant := tx.layout.storedTenant(g.Tenant)
 	var id int64
 	ok, err := tx.queryRow("SELECT id FROM "+table+" WHERE data_id = ? AND group_id = ? AND tenant_id = ?"+more,
-		append([]any{o.DataID, o.Group, tenant}, moreArgs...), &id)
+		append([]any{g.DataID, g.Group, tenant}, moreArgs...), &id)
 	if err != nil {
 		return 0, err
 	}
@@ -122,12 +122,12 @@ func (o PublishGray) upsertLegacy(tx *txn, table, more string, moreArgs []any, c
 	if ok {
 		set := strings.ReplaceAll(cols, ",", " = ?,") + " = ?"
 		_, err := tx.exec("UPDATE "+table+" SET "+set+", app_name = ?, content = ?, md5 = ?, src_ip = ?, src_user = ?, gmt_modified = ? WHERE id = ?",
-			append(args, o.AppName, sealed, o.MD5, tx.layout.truncateAddress(o.SrcIP), o.SrcUser, when, id)...)
+			append(args, g.AppName, sealed, g.MD5, tx.layout.truncateAddress(g.SrcIP), g.SrcUser, when, id)...)
 		return id, err
 	}
 	return tx.insert("INSERT INTO "+table+" ("+cols+", data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified) VALUES (?"+
 		strings.Repeat(",?", len(args)+9)+")",
-		append(args, o.DataID, o.Group, tenant, o.AppName, sealed, o.MD5, tx.layout.truncateAddress(o.SrcIP), o.SrcUser, when, when)...)
+		append(args, g.DataID, g.Group, tenant, g.AppName, sealed, g.MD5, tx.layout.truncateAddress(g.SrcIP), g.SrcUser, when, when)...)
 }
 
 func (t *txn) removeLegacyGray(k ConfigKey, name string) error {

@@ -84,17 +84,17 @@ type PurgeHistory struct {
 func (PurgeHistory) code() opCode  { return opPurgeHistory }
 func (PurgeHistory) rejectsEarly() {}
 
-func (o PurgeHistory) run(tx *txn) (Result, error) {
+func (h PurgeHistory) run(tx *txn) (Result, error) {
 	var res Result
-	if !o.Before.IsZero() {
-		n, err := tx.exec(tx.layout.purgeHistorySQL("gmt_modified < ?", "gmt_modified, nid"), tx.layout.timeValue(o.Before), o.Limit)
+	if !h.Before.IsZero() {
+		n, err := tx.exec(tx.layout.purgeHistorySQL("gmt_modified < ?", "gmt_modified, nid"), tx.layout.timeValue(h.Before), h.Limit)
 		if err != nil {
 			return Result{}, err
 		}
 		res.N = n
 	}
-	if o.Keep > 0 && res.N < int64(o.Limit) {
-		n, err := o.trim(tx, o.Limit-int(res.N))
+	if h.Keep > 0 && res.N < int64(h.Limit) {
+		n, err := h.trim(tx, h.Limit-int(res.N))
 		if err != nil {
 			return Result{}, err
 		}
@@ -104,10 +104,10 @@ func (o PurgeHistory) run(tx *txn) (Result, error) {
 }
 
 // trim deletes up to limit rows that are not among the Keep newest of their config.
-func (o PurgeHistory) trim(tx *txn, limit int) (n int64, err error) {
+func (h PurgeHistory) trim(tx *txn, limit int) (n int64, err error) {
 	keys, err := queryAll(tx.Statement.Context, tx.querier(),
 		"SELECT data_id, group_id, tenant_id FROM his_config_info GROUP BY data_id, group_id, tenant_id HAVING COUNT(*) > ? ORDER BY data_id, group_id, tenant_id LIMIT ?",
-		[]any{o.Keep, limit}, scanHistoryKey)
+		[]any{h.Keep, limit}, scanHistoryKey)
 	if err != nil {
 		return 0, err
 	}
@@ -118,7 +118,7 @@ func (o PurgeHistory) trim(tx *txn, limit int) (n int64, err error) {
 		args := []any{k.DataID, k.Group, k.Tenant}
 		const of = "data_id = ? AND group_id = ? AND tenant_id = ?"
 		var last int64
-		ok, err := tx.queryRow("SELECT nid FROM his_config_info WHERE "+of+" ORDER BY nid DESC LIMIT 1 OFFSET ?", append(args, o.Keep), &last)
+		ok, err := tx.queryRow("SELECT nid FROM his_config_info WHERE "+of+" ORDER BY nid DESC LIMIT 1 OFFSET ?", append(args, h.Keep), &last)
 		if err != nil || !ok {
 			return n, err
 		}
@@ -132,9 +132,9 @@ func (o PurgeHistory) trim(tx *txn, limit int) (n int64, err error) {
 }
 
 // extInfo returns the ext_info value for the history row of a new config.
-func (o PublishConfig) extInfo() *string {
-	return extInfo("src_user", deref(o.SrcUser), "c_schema", deref(o.Schema), "c_use", deref(o.Use), "effect", deref(o.Effect),
-		"type", deref(o.Type), "config_tags", deref(o.Tags), "c_desc", deref(o.Desc))
+func (c PublishConfig) extInfo() *string {
+	return extInfo("src_user", deref(c.SrcUser), "c_schema", deref(c.Schema), "c_use", deref(c.Use), "effect", deref(c.Effect),
+		"type", deref(c.Type), "config_tags", deref(c.Tags), "c_desc", deref(c.Desc))
 }
 
 // extInfo returns the ext_info value that records the config's attributes before a change.

@@ -36,12 +36,12 @@ type ImportHistory struct {
 
 func (ImportHistory) code() opCode { return opImportHistory }
 
-func (o ImportHistory) run(tx *txn) (Result, error) {
+func (h ImportHistory) run(tx *txn) (Result, error) {
 	var nid int64
 	found, err := tx.queryRow("SELECT nid FROM his_config_info WHERE data_id = ? AND group_id = ? AND tenant_id = ? LIMIT 1",
-		[]any{o.DataID, o.Group, tx.layout.storedTenant(o.Tenant)}, &nid)
+		[]any{h.DataID, h.Group, tx.layout.storedTenant(h.Tenant)}, &nid)
 	if err != nil || found {
 		return Result{}, firstErr(err, ErrExists)
 	}
-	return moveHistory{ConfigKey: o.ConfigKey, Rows: o.Rows}.run(tx)
+	return moveHistory{ConfigKey: h.ConfigKey, Rows: h.Rows}.run(tx)
 }

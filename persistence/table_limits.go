@@ -31,37 +31,37 @@ func (k ConfigKey) widths() []fieldLimit {
 	return []fieldLimit{{"dataId", k.DataID, 255}, {"group", k.Group, 128}, {"namespaceId", k.Tenant, 128}}
 }
 
-func (o PublishConfig) widths() []fieldLimit {
+func (c PublishConfig) widths() []fieldLimit {
 	return append(
-		o.ConfigKey.widths(), fieldLimit{"srcIp", o.SrcIP, maxAddressLength}, fieldLimit{"note", o.Note, maxNoteLength}, fieldLimit{"encryptedDataKey", o.EncryptedDataKey, 1024},
-		fieldLimit{"appName", deref(o.AppName), 128}, fieldLimit{"type", deref(o.Type), 64}, fieldLimit{"desc", deref(o.Desc), 256}, fieldLimit{"use", deref(o.Use), 64},
-		fieldLimit{"effect", deref(o.Effect), 64},
+		c.ConfigKey.widths(), fieldLimit{"srcIp", c.SrcIP, maxAddressLength}, fieldLimit{"note", c.Note, maxNoteLength}, fieldLimit{"encryptedDataKey", c.EncryptedDataKey, 1024},
+		fieldLimit{"appName", deref(c.AppName), 128}, fieldLimit{"type", deref(c.Type), 64}, fieldLimit{"desc", deref(c.Desc), 256}, fieldLimit{"use", deref(c.Use), 64},
+		fieldLimit{"effect", deref(c.Effect), 64},
 	)
 }
 
-func (o PublishGray) widths() []fieldLimit {
+func (g PublishGray) widths() []fieldLimit {
 	return append(
-		o.ConfigKey.widths(), fieldLimit{"srcIp", o.SrcIP, 100}, fieldLimit{"note", o.Note, maxNoteLength}, fieldLimit{"tag", o.Name, 50},
-		fieldLimit{"encryptedDataKey", o.EncryptedDataKey, 256}, fieldLimit{"appName", o.AppName, 128},
+		g.ConfigKey.widths(), fieldLimit{"srcIp", g.SrcIP, 100}, fieldLimit{"note", g.Note, maxNoteLength}, fieldLimit{"tag", g.Name, 50},
+		fieldLimit{"encryptedDataKey", g.EncryptedDataKey, 256}, fieldLimit{"appName", g.AppName, 128},
 	)
 }
 
-func (o CreateTenant) widths() []fieldLimit {
-	return append(UpdateTenant{Name: o.Name, Desc: o.Desc}.widths(), fieldLimit{"namespaceId", o.ID, 128})
+func (t CreateTenant) widths() []fieldLimit {
+	return append(UpdateTenant{Name: t.Name, Desc: t.Desc}.widths(), fieldLimit{"namespaceId", t.ID, 128})
 }
 
-func (o UpdateTenant) widths() []fieldLimit {
-	return []fieldLimit{{"namespaceName", o.Name, 128}, {"namespaceDesc", deref(o.Desc), 256}}
+func (t UpdateTenant) widths() []fieldLimit {
+	return []fieldLimit{{"namespaceName", t.Name, 128}, {"namespaceDesc", deref(t.Desc), 256}}
 }
 
-func (o CreateUser) widths() []fieldLimit {
-	return []fieldLimit{{"username", o.Name, 50}, {"password", o.Password, 500}, {"role", o.First, 50}}
+func (u CreateUser) widths() []fieldLimit {
+	return []fieldLimit{{"username", u.Name, 50}, {"password", u.Password, 500}, {"role", u.First, 50}}
 }
 
-func (o AddRole) widths() []fieldLimit {
-	return []fieldLimit{{"role", o.Role, 50}, {"username", o.User, 50}}
+func (r AddRole) widths() []fieldLimit {
+	return []fieldLimit{{"role", r.Role, 50}, {"username", r.User, 50}}
 }
 
-func (o AddPermission) widths() []fieldLimit {
-	return []fieldLimit{{"role", o.Role, 50}, {"resource", o.Resource, 512}, {"action", o.Action, 8}}
+func (p AddPermission) widths() []fieldLimit {
+	return []fieldLimit{{"role", p.Role, 50}, {"resource", p.Resource, 512}, {"action", p.Action, 8}}
 }

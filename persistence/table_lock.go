@@ -109,33 +109,33 @@ type AcquireLock struct {
 
 func (AcquireLock) code() opCode { return opAcquireLock }
 
-func (o AcquireLock) run(tx *txn) (Result, error) {
-	r, err := o.readLock(tx)
+func (l AcquireLock) run(tx *txn) (Result, error) {
+	r, err := l.readLock(tx)
 	switch {
 	case err != nil:
 	case r.holds == 0:
-		if err = o.purgeIfFull(tx); err == nil {
-			r.token, err = issueFencingToken(tx, o.Now)
+		if err = l.purgeIfFull(tx); err == nil {
+			r.token, err = issueFencingToken(tx, l.Now)
 		}
-	case o.isDuplicate(r):
+	case l.isDuplicate(r):
 		return r.result(), nil
-	case !o.Reentrant, o.isOutdated(r):
+	case !l.Reentrant, l.isOutdated(r):
 		err = ErrConflict
 	}
 	if err != nil {
 		return Result{}, err
 	}
-	r.origin, r.serial, r.holds, r.expires = o.Origin, o.Serial, r.holds+1, max(r.expires, o.Expires.UnixMilli())
-	return o.writeLock(tx, r)
+	r.origin, r.serial, r.holds, r.expires = l.Origin, l.Serial, r.holds+1, max(r.expires, l.Expires.UnixMilli())
+	return l.writeLock(tx, r)
 }
 
-func (o AcquireLock) purgeIfFull(tx *txn) error {
+func (l AcquireLock) purgeIfFull(tx *txn) error {
 	var rows int64
-	if _, err := tx.queryRow("SELECT COUNT(*) FROM pharos_locks", nil, &rows); err != nil || rows < o.Rows {
+	if _, err := tx.queryRow("SELECT COUNT(*) FROM pharos_locks", nil, &rows); err != nil || rows < l.Rows {
 		return err
 	}
-	purged, err := PurgeLocks{o.Now}.run(tx)
-	if err == nil && rows-purged.N >= o.Rows {
+	purged, err := PurgeLocks{l.Now}.run(tx)
+	if err == nil && rows-purged.N >= l.Rows {
 		return ErrTooMany
 	}
 	return err
@@ -163,13 +163,13 @@ type RenewLock struct {
 
 func (RenewLock) code() opCode { return opRenewLock }
 
-func (o RenewLock) run(tx *txn) (Result, error) {
-	r, err := o.readHeldLock(tx)
+func (l RenewLock) run(tx *txn) (Result, error) {
+	r, err := l.readHeldLock(tx)
 	if err != nil {
 		return Result{}, err
 	}
-	r.expires = max(r.expires, o.Expires.UnixMilli())
-	return o.writeLock(tx, r)
+	r.expires = max(r.expires, l.Expires.UnixMilli())
+	return l.writeLock(tx, r)
 }
 
 // ReleaseLock decrements the hold count, and frees the lock at zero. It fails like RenewLock.
@@ -177,18 +177,18 @@ type ReleaseLock struct{ LockClaim }
 
 func (ReleaseLock) code() opCode { return opReleaseLock }
 
-func (o ReleaseLock) run(tx *txn) (Result, error) {
-	r, err := o.readHeldLock(tx)
+func (l ReleaseLock) run(tx *txn) (Result, error) {
+	r, err := l.readHeldLock(tx)
 	switch {
 	case err != nil:
 		return Result{}, err
-	case o.isOutdated(r):
+	case l.isOutdated(r):
 		return Result{}, ErrConflict
-	case o.isDuplicate(r):
+	case l.isDuplicate(r):
 		return r.result(), nil
 	}
-	r.origin, r.serial, r.holds = o.Origin, o.Serial, r.holds-1
-	return o.writeLock(tx, r)
+	r.origin, r.serial, r.holds = l.Origin, l.Serial, r.holds-1
+	return l.writeLock(tx, r)
 }
 
 // PurgeLocks deletes expired locks. Result.N is the number of deleted locks.
@@ -196,11 +196,11 @@ type PurgeLocks struct{ Now time.Time }
 
 func (PurgeLocks) code() opCode { return opPurgeLocks }
 
-func (o PurgeLocks) run(tx *txn) (Result, error) {
+func (l PurgeLocks) run(tx *txn) (Result, error) {
 	if err := ensureLockTables(tx); err != nil {
 		return Result{}, err
 	}
-	n, err := tx.exec("DELETE FROM pharos_locks WHERE expires <= ?", o.Now.UnixMilli())
+	n, err := tx.exec("DELETE FROM pharos_locks WHERE expires <= ?", l.Now.UnixMilli())
 	return Result{N: n}, err
 }
 

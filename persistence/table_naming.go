@@ -41,17 +41,17 @@ type PutService struct {
 func (PutService) code() opCode  { return opPutService }
 func (PutService) rejectsEarly() {}
 
-func (o PutService) run(tx *txn) (Result, error) {
+func (s PutService) run(tx *txn) (Result, error) {
 	n, err := tx.exec("INSERT INTO pharos_service (namespace, grp, name, ephemeral, threshold, metadata, selector) VALUES (?,?,?,?,?,?,?) ON CONFLICT DO NOTHING",
-		o.args(o.Ephemeral, o.Threshold, o.Metadata, o.Selector)...)
+		s.args(s.Ephemeral, s.Threshold, s.Metadata, s.Selector)...)
 	switch {
 	case err != nil || n > 0:
 		return Result{N: n, Created: n > 0}, err
-	case o.Create:
+	case s.Create:
 		return Result{}, ErrExists
 	}
 	n, err = tx.exec("UPDATE pharos_service SET threshold = ?, metadata = ?, selector = ?"+whereService,
-		append([]any{o.Threshold, o.Metadata, o.Selector}, o.args()...)...)
+		append([]any{s.Threshold, s.Metadata, s.Selector}, s.args()...)...)
 	return Result{N: n}, err
 }
 
@@ -64,11 +64,11 @@ type RemoveService struct {
 func (RemoveService) code() opCode  { return opRemoveService }
 func (RemoveService) rejectsEarly() {}
 
-func (o RemoveService) run(tx *txn) (Result, error) {
-	if _, err := tx.exec("DELETE FROM pharos_cluster"+whereService, o.args()...); err != nil {
+func (s RemoveService) run(tx *txn) (Result, error) {
+	if _, err := tx.exec("DELETE FROM pharos_cluster"+whereService, s.args()...); err != nil {
 		return Result{}, err
 	}
-	n, err := tx.exec("DELETE FROM pharos_service"+whereService, o.args()...)
+	n, err := tx.exec("DELETE FROM pharos_service"+whereService, s.args()...)
 	return Result{N: n}, err
 }
 
@@ -92,14 +92,14 @@ type PutCluster struct {
 func (PutCluster) code() opCode  { return opPutCluster }
 func (PutCluster) rejectsEarly() {}
 
-func (o PutCluster) run(tx *txn) (Result, error) {
+func (c PutCluster) run(tx *txn) (Result, error) {
 	inserted, err := tx.exec("INSERT INTO pharos_service (namespace, grp, name, ephemeral, threshold, metadata, selector) VALUES (?,?,?,?,?,?,?) ON CONFLICT DO NOTHING",
-		o.args(o.New.Ephemeral, o.New.Threshold, o.New.Metadata, o.New.Selector)...)
+		c.args(c.New.Ephemeral, c.New.Threshold, c.New.Metadata, c.New.Selector)...)
 	if err != nil {
 		return Result{}, err
 	}
 	n, err := tx.exec("INSERT OR REPLACE INTO pharos_cluster (namespace, grp, name, cluster, check_port, use_instance_port, checker, metadata) VALUES (?,?,?,?,?,?,?,?)",
-		o.args(o.Cluster.Cluster, o.CheckPort, o.UseInstancePort, o.Checker, o.Metadata)...)
+		c.args(c.Cluster.Cluster, c.CheckPort, c.UseInstancePort, c.Checker, c.Metadata)...)
 	return Result{N: n, Created: inserted > 0}, err
 }
 
@@ -123,13 +123,13 @@ type PutInstance struct{ Instance }
 func (PutInstance) code() opCode  { return opPutInstance }
 func (PutInstance) rejectsEarly() {}
 
-func (o PutInstance) run(tx *txn) (Result, error) {
+func (i PutInstance) run(tx *txn) (Result, error) {
 	var ephemeral bool
-	if _, err := tx.queryRow("SELECT ephemeral FROM pharos_service"+whereService, o.args(), &ephemeral); err != nil || ephemeral {
+	if _, err := tx.queryRow("SELECT ephemeral FROM pharos_service"+whereService, i.args(), &ephemeral); err != nil || ephemeral {
 		return Result{}, firstErr(err, ErrConflict)
 	}
 	n, err := tx.exec("INSERT OR REPLACE INTO pharos_instance (namespace, grp, name, ip, port, cluster, weight, healthy, enabled, metadata, instance_id) VALUES (?,?,?,?,?,?,?,?,?,?,?)",
-		o.args(o.IP, o.Port, o.Cluster, o.Weight, o.Healthy, o.Enabled, o.Metadata, o.ID)...)
+		i.args(i.IP, i.Port, i.Cluster, i.Weight, i.Healthy, i.Enabled, i.Metadata, i.ID)...)
 	return Result{N: n}, err
 }
 
@@ -143,8 +143,8 @@ type RemoveInstance struct {
 func (RemoveInstance) code() opCode  { return opRemoveInstance }
 func (RemoveInstance) rejectsEarly() {}
 
-func (o RemoveInstance) run(tx *txn) (Result, error) {
-	n, err := tx.exec("DELETE FROM pharos_instance"+whereService+" AND ip = ? AND port = ?", o.args(o.IP, o.Port)...)
+func (i RemoveInstance) run(tx *txn) (Result, error) {
+	n, err := tx.exec("DELETE FROM pharos_instance"+whereService+" AND ip = ? AND port = ?", i.args(i.IP, i.Port)...)
 	return Result{N: n}, err
 }
 
@@ -160,9 +160,9 @@ type SetHealth struct {
 func (SetHealth) code() opCode  { return opSetHealth }
 func (SetHealth) rejectsEarly() {}
 
-func (o SetHealth) run(tx *txn) (Result, error) {
+func (h SetHealth) run(tx *txn) (Result, error) {
 	n, err := tx.exec("UPDATE pharos_instance SET healthy = ?"+whereService+" AND ip = ? AND port = ?",
-		append([]any{o.Healthy}, o.args(o.IP, o.Port)...)...)
+		append([]any{h.Healthy}, h.args(h.IP, h.Port)...)...)
 	return Result{N: n}, err
 }
 
@@ -225,7 +225,7 @@ type SetSwitch struct{ Entry, Value string }
 func (SetSwitch) code() opCode  { return opSetSwitch }
 func (SetSwitch) rejectsEarly() {}
 
-func (o SetSwitch) run(tx *txn) (Result, error) {
-	n, err := tx.exec("INSERT OR REPLACE INTO pharos_switch (entry, value) VALUES (?,?)", o.Entry, o.Value)
+func (s SetSwitch) run(tx *txn) (Result, error) {
+	n, err := tx.exec("INSERT OR REPLACE INTO pharos_switch (entry, value) VALUES (?,?)", s.Entry, s.Value)
 	return Result{N: n}, err
 }

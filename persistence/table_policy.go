@@ -22,22 +22,22 @@ func (PutPolicy) code() opCode { return opPutPolicy }
 
 func (PutPolicy) requiredTable(*layout) string { return policiesTable }
 
-func (o PutPolicy) run(tx *txn) (Result, error) {
-	if !fitsWidth(o.Tenant, 128) || !fitsWidth(o.Policy, 1024) {
+func (p PutPolicy) run(tx *txn) (Result, error) {
+	if !fitsWidth(p.Tenant, 128) || !fitsWidth(p.Policy, 1024) {
 		return Result{}, ErrValue
 	}
-	n, err := tx.exec("DELETE FROM pharos_namespace_policies WHERE tenant_id = ?", o.Tenant)
-	if err != nil || o.Policy == "" {
+	n, err := tx.exec("DELETE FROM pharos_namespace_policies WHERE tenant_id = ?", p.Tenant)
+	if err != nil || p.Policy == "" {
 		return Result{N: n}, err
 	}
 	var rows int64
 	if _, err := tx.queryRow("SELECT COUNT(*) FROM pharos_namespace_policies", nil, &rows); err != nil {
 		return Result{}, err
 	}
-	if rows >= o.Rows {
+	if rows >= p.Rows {
 		return Result{}, ErrTooMany
 	}
-	_, err = tx.exec("INSERT INTO pharos_namespace_policies (tenant_id, policy) VALUES (?,?)", o.Tenant, o.Policy)
+	_, err = tx.exec("INSERT INTO pharos_namespace_policies (tenant_id, policy) VALUES (?,?)", p.Tenant, p.Policy)
 	return Result{N: 1}, err
 }
 

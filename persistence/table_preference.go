@@ -29,25 +29,25 @@ func (PutPreference) code() opCode { return opPutPreference }
 
 func (PutPreference) requiredTable(*layout) string { return preferencesTable }
 
-func (o PutPreference) run(tx *txn) (Result, error) {
-	if !fitsWidth(o.User, 255) || !fitsWidth(o.Name, 64) {
+func (p PutPreference) run(tx *txn) (Result, error) {
+	if !fitsWidth(p.User, 255) || !fitsWidth(p.Name, 64) {
 		return Result{}, ErrValue
 	}
-	n, err := tx.exec("DELETE FROM pharos_preferences WHERE username = ? AND name = ?", o.User, o.Name)
-	if err != nil || o.Value == "" {
+	n, err := tx.exec("DELETE FROM pharos_preferences WHERE username = ? AND name = ?", p.User, p.Name)
+	if err != nil || p.Value == "" {
 		return Result{N: n}, err
 	}
 	var names, bytes, rows int64
-	if _, err := tx.queryRow("SELECT COUNT(*), COALESCE(SUM("+tx.layout.byteLength.apply("value")+"), 0) FROM pharos_preferences WHERE username = ?", []any{o.User}, &names, &bytes); err != nil {
+	if _, err := tx.queryRow("SELECT COUNT(*), COALESCE(SUM("+tx.layout.byteLength.apply("value")+"), 0) FROM pharos_preferences WHERE username = ?", []any{p.User}, &names, &bytes); err != nil {
 		return Result{}, err
 	}
 	if _, err := tx.queryRow("SELECT COUNT(*) FROM pharos_preferences", nil, &rows); err != nil {
 		return Result{}, err
 	}
-	if names >= o.Bounds.Names || bytes+int64(len(o.Value)) > o.Bounds.Bytes || rows >= o.Bounds.Rows {
+	if names >= p.Bounds.Names || bytes+int64(len(p.Value)) > p.Bounds.Bytes || rows >= p.Bounds.Rows {
 		return Result{}, ErrTooMany
 	}
-	_, err = tx.exec("INSERT INTO pharos_preferences (username, name, value) VALUES (?,?,?)", o.User, o.Name, o.Value)
+	_, err = tx.exec("INSERT INTO pharos_preferences (username, name, value) VALUES (?,?,?)", p.User, p.Name, p.Value)
 	return Result{N: 1}, err
 }
 

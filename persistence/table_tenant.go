@@ -27,17 +27,17 @@ type CreateTenant struct {
 func (CreateTenant) code() opCode  { return opCreateTenant }
 func (CreateTenant) rejectsEarly() {}
 
-func (o CreateTenant) run(tx *txn) (Result, error) {
-	if !fitsColumns(o) {
+func (t CreateTenant) run(tx *txn) (Result, error) {
+	if !fitsColumns(t) {
 		return Result{}, ErrValue
 	}
-	if n, err := tx.countTenant(o.ID); err != nil || n > 0 {
+	if n, err := tx.countTenant(t.ID); err != nil || n > 0 {
 		return Result{}, firstErr(err, ErrExists)
 	}
-	at := tx.layout.tenantTimeValue(o.Time)
+	at := tx.layout.tenantTimeValue(t.Time)
 	id, err := tx.insert("INSERT INTO tenant_info (kp, tenant_id, tenant_name, tenant_desc, create_source, gmt_create, gmt_modified) VALUES (?,?,?,?,?,?,?)",
-		namespaceKP, o.ID, o.Name, o.Desc, "nacos", at, at)
-	return Result{ID: id, N: 1, Time: o.Time}, err
+		namespaceKP, t.ID, t.Name, t.Desc, "nacos", at, at)
+	return Result{ID: id, N: 1, Time: t.Time}, err
 }
 
 func (t *txn) countTenant(id string) (n int64, err error) {
@@ -65,13 +65,13 @@ type UpdateTenant struct {
 func (UpdateTenant) code() opCode  { return opUpdateTenant }
 func (UpdateTenant) rejectsEarly() {}
 
-func (o UpdateTenant) run(tx *txn) (Result, error) {
-	if !fitsColumns(o) {
+func (t UpdateTenant) run(tx *txn) (Result, error) {
+	if !fitsColumns(t) {
 		return Result{}, ErrValue
 	}
 	n, err := tx.exec("UPDATE tenant_info SET tenant_name = ?, tenant_desc = ?, gmt_modified = ? WHERE tenant_id = ? AND kp = ?",
-		o.Name, o.Desc, tx.layout.tenantTimeValue(o.Time), o.ID, namespaceKP)
-	return Result{N: n, Time: o.Time}, err
+		t.Name, t.Desc, tx.layout.tenantTimeValue(t.Time), t.ID, namespaceKP)
+	return Result{N: n, Time: t.Time}, err
 }
 
 // RemoveTenant deletes a namespace and its policy, but not its configs or services. Result.N is 0
@@ -81,12 +81,12 @@ type RemoveTenant struct{ ID string }
 func (RemoveTenant) code() opCode  { return opRemoveTenant }
 func (RemoveTenant) rejectsEarly() {}
 
-func (o RemoveTenant) run(tx *txn) (Result, error) {
-	n, err := tx.exec("DELETE FROM tenant_info WHERE tenant_id = ? AND kp = ?", o.ID, namespaceKP)
+func (t RemoveTenant) run(tx *txn) (Result, error) {
+	n, err := tx.exec("DELETE FROM tenant_info WHERE tenant_id = ? AND kp = ?", t.ID, namespaceKP)
 	if err != nil {
 		return Result{}, err
 	}
-	return Result{N: n}, tx.deletePolicy(o.ID)
+	return Result{N: n}, tx.deletePolicy(t.ID)
 }
 
 // Tenants lists the namespaces in creation order, excluding the public namespace.

@@ -29,27 +29,27 @@ type CreateUser struct {
 func (CreateUser) code() opCode  { return opCreateUser }
 func (CreateUser) rejectsEarly() {}
 
-func (o CreateUser) run(tx *txn) (Result, error) {
-	if !fitsColumns(o) {
+func (u CreateUser) run(tx *txn) (Result, error) {
+	if !fitsColumns(u) {
 		return Result{}, ErrValue
 	}
 	if err := tx.lockUsers(); err != nil {
 		return Result{}, err
 	}
 	var n int64
-	if o.First != "" {
-		if _, err := tx.queryRow("SELECT COUNT(*) FROM roles WHERE role = ?", []any{o.First}, &n); err != nil || n > 0 {
+	if u.First != "" {
+		if _, err := tx.queryRow("SELECT COUNT(*) FROM roles WHERE role = ?", []any{u.First}, &n); err != nil || n > 0 {
 			return Result{}, firstErr(err, ErrConflict)
 		}
 	}
-	if _, err := tx.queryRow("SELECT COUNT(*) FROM users WHERE username = ?", []any{o.Name}, &n); err != nil || n > 0 {
+	if _, err := tx.queryRow("SELECT COUNT(*) FROM users WHERE username = ?", []any{u.Name}, &n); err != nil || n > 0 {
 		return Result{}, firstErr(err, ErrExists)
 	}
-	if _, err := tx.exec("INSERT INTO users (username, password, enabled) VALUES (?,?,?)", o.Name, o.Password, true); err != nil {
+	if _, err := tx.exec("INSERT INTO users (username, password, enabled) VALUES (?,?,?)", u.Name, u.Password, true); err != nil {
 		return Result{}, err
 	}
-	if o.First != "" {
-		if _, err := (AddRole{Role: o.First, User: o.Name}).run(tx); err != nil {
+	if u.First != "" {
+		if _, err := (AddRole{Role: u.First, User: u.Name}).run(tx); err != nil {
 			return Result{}, err
 		}
 	}
@@ -65,11 +65,11 @@ type UpdatePassword struct {
 func (UpdatePassword) code() opCode  { return opUpdatePassword }
 func (UpdatePassword) rejectsEarly() {}
 
-func (o UpdatePassword) run(tx *txn) (Result, error) {
-	if !fitsWidth(o.Password, 500) {
+func (p UpdatePassword) run(tx *txn) (Result, error) {
+	if !fitsWidth(p.Password, 500) {
 		return Result{}, ErrValue
 	}
-	n, err := tx.exec("UPDATE users SET password = ? WHERE username = ?", o.Password, o.Name)
+	n, err := tx.exec("UPDATE users SET password = ? WHERE username = ?", p.Password, p.Name)
 	return Result{N: n}, err
 }
 
@@ -83,13 +83,13 @@ type RemoveUser struct {
 func (RemoveUser) code() opCode  { return opRemoveUser }
 func (RemoveUser) rejectsEarly() {}
 
-func (o RemoveUser) run(tx *txn) (Result, error) {
-	n, err := tx.exec("DELETE FROM users WHERE username = ?", o.Name)
-	if err == nil && o.Roles {
-		_, err = tx.exec("DELETE FROM roles WHERE username = ?", o.Name)
+func (u RemoveUser) run(tx *txn) (Result, error) {
+	n, err := tx.exec("DELETE FROM users WHERE username = ?", u.Name)
+	if err == nil && u.Roles {
+		_, err = tx.exec("DELETE FROM roles WHERE username = ?", u.Name)
 	}
 	if err == nil {
-		err = tx.deletePreferences(o.Name)
+		err = tx.deletePreferences(u.Name)
 	}
 	return Result{N: n}, err
 }
@@ -100,15 +100,15 @@ type AddRole struct{ Role, User string }
 func (AddRole) code() opCode  { return opAddRole }
 func (AddRole) rejectsEarly() {}
 
-func (o AddRole) run(tx *txn) (Result, error) {
-	if !fitsColumns(o) {
+func (r AddRole) run(tx *txn) (Result, error) {
+	if !fitsColumns(r) {
 		return Result{}, ErrValue
 	}
 	var n int64
-	if _, err := tx.queryRow("SELECT COUNT(*) FROM roles WHERE username = ? AND role = ?", []any{o.User, o.Role}, &n); err != nil || n > 0 {
+	if _, err := tx.queryRow("SELECT COUNT(*) FROM roles WHERE username = ? AND role = ?", []any{r.User, r.Role}, &n); err != nil || n > 0 {
 		return Result{}, firstErr(err, ErrExists)
 	}
-	_, err := tx.exec("INSERT INTO roles (username, role) VALUES (?,?)", o.User, o.Role)
+	_, err := tx.exec("INSERT INTO roles (username, role) VALUES (?,?)", r.User, r.Role)
 	return Result{N: 1}, err
 }
 
@@ -118,10 +118,10 @@ type RemoveRole struct{ Role, User string }
 func (RemoveRole) code() opCode  { return opRemoveRole }
 func (RemoveRole) rejectsEarly() {}
 
-func (o RemoveRole) run(tx *txn) (Result, error) {
-	q, args := "DELETE FROM roles WHERE role = ?", []any{o.Role}
-	if o.User != "" {
-		q, args = q+" AND username = ?", append(args, o.User)
+func (r RemoveRole) run(tx *txn) (Result, error) {
+	q, args := "DELETE FROM roles WHERE role = ?", []any{r.Role}
+	if r.User != "" {
+		q, args = q+" AND username = ?", append(args, r.User)
 	}
 	n, err := tx.exec(q, args...)
 	return Result{N: n}, err
@@ -134,18 +134,18 @@ type AddPermission struct{ Role, Resource, Action string }
 func (AddPermission) code() opCode  { return opAddPermission }
 func (AddPermission) rejectsEarly() {}
 
-func (o AddPermission) run(tx *txn) (Result, error) {
-	if !fitsColumns(o) {
+func (p AddPermission) run(tx *txn) (Result, error) {
+	if !fitsColumns(p) {
 		return Result{}, ErrValue
 	}
-	if err := tx.checkResourceWidth(o.Resource); err != nil {
+	if err := tx.checkResourceWidth(p.Resource); err != nil {
 		return Result{}, err
 	}
 	var n int64
-	if _, err := tx.queryRow("SELECT COUNT(*) FROM permissions WHERE role = ? AND resource = ? AND action = ?", []any{o.Role, o.Resource, o.Action}, &n); err != nil || n > 0 {
+	if _, err := tx.queryRow("SELECT COUNT(*) FROM permissions WHERE role = ? AND resource = ? AND action = ?", []any{p.Role, p.Resource, p.Action}, &n); err != nil || n > 0 {
 		return Result{}, firstErr(err, ErrExists)
 	}
-	_, err := tx.exec("INSERT INTO permissions (role, resource, action) VALUES (?,?,?)", o.Role, o.Resource, o.Action)
+	_, err := tx.exec("INSERT INTO permissions (role, resource, action) VALUES (?,?,?)", p.Role, p.Resource, p.Action)
 	return Result{N: 1}, err
 }
 
@@ -174,8 +174,8 @@ type RemovePermission struct{ Role, Resource, Action string }
 func (RemovePermission) code() opCode  { return opRemovePermission }
 func (RemovePermission) rejectsEarly() {}
 
-func (o RemovePermission) run(tx *txn) (Result, error) {
-	n, err := tx.exec("DELETE FROM permissions WHERE role = ? AND resource = ? AND action = ?", o.Role, o.Resource, o.Action)
+func (p RemovePermission) run(tx *txn) (Result, error) {
+	n, err := tx.exec("DELETE FROM permissions WHERE role = ? AND resource = ? AND action = ?", p.Role, p.Resource, p.Action)
 	return Result{N: n}, err
 }
 
@@ -191,15 +191,15 @@ func (RevokeTokens) rejectsEarly() {}
 
 func (RevokeTokens) requiredTable(*layout) string { return "pharos_revocations" }
 
-func (o RevokeTokens) run(tx *txn) (Result, error) {
-	at := o.Before.UnixMilli()
+func (t RevokeTokens) run(tx *txn) (Result, error) {
+	at := t.Before.UnixMilli()
 	const raise = "UPDATE pharos_revocations SET issued_before = CASE WHEN issued_before < ? THEN ? ELSE issued_before END WHERE username = ?"
-	n, err := tx.exec(raise, at, at, o.User)
+	n, err := tx.exec(raise, at, at, t.User)
 	if err == nil && n == 0 {
-		_, err = tx.exec("INSERT INTO pharos_revocations (username, issued_before) VALUES (?,?)"+tx.layout.ignoreDuplicates("username"), o.User, at)
+		_, err = tx.exec("INSERT INTO pharos_revocations (username, issued_before) VALUES (?,?)"+tx.layout.ignoreDuplicates("username"), t.User, at)
 	}
 	if err == nil && n == 0 { // another node may have inserted an earlier time meanwhile
-		_, err = tx.exec(raise, at, at, o.User)
+		_, err = tx.exec(raise, at, at, t.User)
 	}
 	return Result{N: 1}, err
 }

@@ -16,8 +16,8 @@ func (d Double) MarshalJSON() ([]byte, error) { return AppendDouble(nil, float64
 type Float float32
 
 // MarshalJSON implements json.Marshaler.
-func (x Float) MarshalJSON() ([]byte, error) {
-	n, err := strconv.ParseFloat(strconv.FormatFloat(float64(x), 'g', -1, 32), 64)
+func (f Float) MarshalJSON() ([]byte, error) {
+	n, err := strconv.ParseFloat(strconv.FormatFloat(float64(f), 'g', -1, 32), 64)
 	return AppendDouble(nil, n), err
 }
 

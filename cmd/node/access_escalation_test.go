@@ -26,64 +26,64 @@ type escalationFuzzer struct {
 	scopes     map[string][]string
 }
 
-func (p *escalationFuzzer) pick(of ...string) string { return of[p.rng.IntN(len(of))] }
+func (f *escalationFuzzer) pick(of ...string) string { return of[f.rng.IntN(len(of))] }
 
-func (p *escalationFuzzer) namespace() string {
-	return p.pick("shop", "shop", "shop", "hall", "hall", "", "public", "null", "*", "sh*", "shop.*", "SHOP", " shop", "shop:*")
+func (f *escalationFuzzer) namespace() string {
+	return f.pick("shop", "shop", "shop", "hall", "hall", "", "public", "null", "*", "sh*", "shop.*", "SHOP", " shop", "shop:*")
 }
 
-func (p *escalationFuzzer) resource() string {
-	if p.rng.IntN(8) == 0 {
-		return p.pick("*", "*:*", "shop*", "console/users", "console/*", "nacos/admin")
+func (f *escalationFuzzer) resource() string {
+	if f.rng.IntN(8) == 0 {
+		return f.pick("*", "*:*", "shop*", "console/users", "console/*", "nacos/admin")
 	}
-	return p.namespace() + ":" + p.pick("*", "*", "G") + ":" + p.pick("*", "config/*", "config/a", "naming/*", "discovery/*", "reveal/*", "owner/*", "own*", "*/*")
+	return f.namespace() + ":" + f.pick("*", "*", "G") + ":" + f.pick("*", "config/*", "config/a", "naming/*", "discovery/*", "reveal/*", "owner/*", "own*", "*/*")
 }
 
 // attempt sends one random request. It returns the request's kind on success and "" otherwise.
-func (p *escalationFuzzer) attempt(step int) string {
-	caller, action := p.pick(p.names...), p.pick("r", "w", "rw", "rw")
-	role, user := p.pick("shop/a", "shop/b", "hall/a", "olga", "carl", "treasury", "shop/wide", auth.AdminRole), p.pick("olga", "carl", "dora", p.principals[caller])
-	scope, name := p.resource()+"="+action, fmt.Sprint("t", step)
+func (f *escalationFuzzer) attempt(step int) string {
+	caller, action := f.pick(f.names...), f.pick("r", "w", "rw", "rw")
+	role, user := f.pick("shop/a", "shop/b", "hall/a", "olga", "carl", "treasury", "shop/wide", auth.AdminRole), f.pick("olga", "carl", "dora", f.principals[caller])
+	scope, name := f.resource()+"="+action, fmt.Sprint("t", step)
 	calls := map[string]request{
 		"token":      formRequest(postToken, "name", name, "scope", scopeJSON(scope)),
 		"admin":      formRequest(postToken, "name", name, "admin", "true"),
-		"role":       formRequest("POST "+p.pick("/v1/auth/roles", "/v3/auth/role"), "role", role, "username", user),
-		"permission": formRequest("POST "+p.pick("/v1/auth/permissions", "/v3/auth/permission"), "role", role, "resource", p.resource(), "action", action),
-		"team": formRequest(putTeam, "name", role, "join", p.pick(`[]`, `["`+user+`"]`),
-			"rights", fmt.Sprintf(`[{"namespaceId":%q,"config":"rw","owner":%s}]`, p.namespace(), p.pick("true", "false"))),
-		"draft": formRequest("POST /v3/admin/cs/config/propose", "namespaceId", p.pick("shop", "hall", "public"), "groupName", "G", "dataId", name, "content", "1"),
+		"role":       formRequest("POST "+f.pick("/v1/auth/roles", "/v3/auth/role"), "role", role, "username", user),
+		"permission": formRequest("POST "+f.pick("/v1/auth/permissions", "/v3/auth/permission"), "role", role, "resource", f.resource(), "action", action),
+		"team": formRequest(putTeam, "name", role, "join", f.pick(`[]`, `["`+user+`"]`),
+			"rights", fmt.Sprintf(`[{"namespaceId":%q,"config":"rw","owner":%s}]`, f.namespace(), f.pick("true", "false"))),
+		"draft": formRequest("POST /v3/admin/cs/config/propose", "namespaceId", f.pick("shop", "hall", "public"), "groupName", "G", "dataId", name, "content", "1"),
 	}
-	kind := p.pick("token", "token", "admin", "role", "permission", "team", "draft", "draft")
-	status, body := p.sendAs(caller, calls[kind])
+	kind := f.pick("token", "token", "admin", "role", "permission", "team", "draft", "draft")
+	status, body := f.sendAs(caller, calls[kind])
 	if status != http.StatusOK {
 		return ""
 	}
 	switch kind {
 	case "token", "admin":
 		_, secret, _ := strings.Cut(body, `"secret":"`)
-		p.tokens[name], _, _ = strings.Cut(secret, `"`)
-		p.names, p.scopes[name] = append(p.names, name), strings.Split(scope, "=")
-		p.principals[name] = p.principals[caller] + " (token " + name + ")"
+		f.tokens[name], _, _ = strings.Cut(secret, `"`)
+		f.names, f.scopes[name] = append(f.names, name), strings.Split(scope, "=")
+		f.principals[name] = f.principals[caller] + " (token " + name + ")"
 	case "draft":
-		p.review(caller, name)
+		f.review(caller, name)
 	}
 	return kind
 }
 
 // review has a random caller try to approve the change request for a config, and checks that the
 // author and any successful approver were authorized.
-func (p *escalationFuzzer) review(author, name string) {
-	for _, d := range p.governance.changeRequests.List(review.Actor{}, "", false) {
+func (f *escalationFuzzer) review(author, name string) {
+	for _, d := range f.governance.changeRequests.List(review.Actor{}, "", false) {
 		if d.Targets[0].DataID != name {
 			continue
 		}
-		target, reviewer := config.Resource(config.Key{Tenant: config.Namespace(d.Namespace), Group: "G", DataID: name}), p.pick(p.names...)
-		if err := p.auth.service.Authorize(p.principals[author], target, auth.Write); err != nil {
-			p.t.Errorf("%s has proposed a change of %s", p.principals[author], target)
+		target, reviewer := config.Resource(config.Key{Tenant: config.Namespace(d.Namespace), Group: "G", DataID: name}), f.pick(f.names...)
+		if err := f.auth.service.Authorize(f.principals[author], target, auth.Write); err != nil {
+			f.t.Errorf("%s has proposed a change of %s", f.principals[author], target)
 		}
-		status, _ := p.sendAs(reviewer, formRequest("POST /v3/admin/cs/draft/approve", "draftId", d.ID))
-		if status == http.StatusOK && (p.scopes[reviewer] != nil || reviewer == auth.Person(p.principals[author]) || p.auth.service.Authorize(reviewer, target, auth.Write) != nil) {
-			p.t.Errorf("%s has approved the draft of %s", p.principals[reviewer], p.principals[author])
+		status, _ := f.sendAs(reviewer, formRequest("POST /v3/admin/cs/draft/approve", "draftId", d.ID))
+		if status == http.StatusOK && (f.scopes[reviewer] != nil || reviewer == auth.Person(f.principals[author]) || f.auth.service.Authorize(reviewer, target, auth.Write) != nil) {
+			f.t.Errorf("%s has approved the draft of %s", f.principals[reviewer], f.principals[author])
 		}
 	}
 }
@@ -100,10 +100,10 @@ func probeResources() []auth.Resource {
 }
 
 // permissionsOutsideShop returns the users' effective permissions outside the namespace shop.
-func (p *escalationFuzzer) permissionsOutsideShop() (rights []string) {
+func (f *escalationFuzzer) permissionsOutsideShop() (rights []string) {
 	for _, user := range []string{"olga", "carl", "dora"} {
 		for _, r := range probeResources() {
-			if may := p.auth.service.Actions(user, r); r.Namespace != "shop" && may != "" {
+			if may := f.auth.service.Actions(user, r); r.Namespace != "shop" && may != "" {
 				rights = append(rights, fmt.Sprint(user, " ", r, " ", may))
 			}
 		}
@@ -113,18 +113,18 @@ func (p *escalationFuzzer) permissionsOutsideShop() (rights []string) {
 
 // checkToken checks that a token's permissions are the intersection of its creator's permissions
 // and its scope. The user "model" stands in for the scope.
-func (p *escalationFuzzer) checkToken(name string) {
-	ctx, scope := p.t.Context(), p.scopes[name]
-	st.Must(p.t, p.auth.service.AddPermission(ctx, "model", scope[0], scope[1]))
+func (f *escalationFuzzer) checkToken(name string) {
+	ctx, scope := f.t.Context(), f.scopes[name]
+	st.Must(f.t, f.auth.service.AddPermission(ctx, "model", scope[0], scope[1]))
 	for _, r := range probeResources() {
 		for _, action := range []auth.Action{auth.Read, auth.Write} {
-			may := func(user string) bool { return p.auth.service.Authorize(user, r, action) == nil }
-			if got := may(p.principals[name]); got != (may("model") && may(auth.Person(p.principals[name]))) {
-				p.t.Errorf("%s with %v, %c on %s: %v", p.principals[name], scope, action, r, got)
+			may := func(user string) bool { return f.auth.service.Authorize(user, r, action) == nil }
+			if got := may(f.principals[name]); got != (may("model") && may(auth.Person(f.principals[name]))) {
+				f.t.Errorf("%s with %v, %c on %s: %v", f.principals[name], scope, action, r, got)
 			}
 		}
 	}
-	st.Must(p.t, p.auth.service.RemovePermission(ctx, "model", scope[0], scope[1]))
+	st.Must(f.t, f.auth.service.RemovePermission(ctx, "model", scope[0], scope[1]))
 }
 
 func TestNoPrivilegeEscalation(t *testing.T) {

@@ -15,11 +15,11 @@ import (
 )
 
 // addOwner creates and logs in a user who owns a namespace and has no other permission.
-func (f *shopNode) addOwner(user, namespace string) {
-	f.t.Helper()
-	f.insertUser(f.t, user, "")
-	f.mustSucceed("ann", formRequest(putTeam, "name", user, "join", `["`+user+`"]`, "rights", `[{"namespaceId":"`+namespace+`","owner":true}]`), nil)
-	f.login(f.t, user, user)
+func (s *shopNode) addOwner(user, namespace string) {
+	s.t.Helper()
+	s.insertUser(s.t, user, "")
+	s.mustSucceed("ann", formRequest(putTeam, "name", user, "join", `["`+user+`"]`, "rights", `[{"namespaceId":"`+namespace+`","owner":true}]`), nil)
+	s.login(s.t, user, user)
 }
 
 // TestRoutesForTokensAndOwners checks which callers each route admits for the namespace shop,

@@ -61,13 +61,13 @@ func typeRules() map[string]typeRule {
 
 // checkRPCAccess sends every gRPC request type as each caller, checks the outcome, and writes one
 // table row per type.
-func (g testNode) checkRPCAccess(t *testing.T, table io.Writer, callers []string) {
+func (tn testNode) checkRPCAccess(t *testing.T, table io.Writer, callers []string) {
 	t.Helper()
 	rules := typeRules()
-	address := g.serveRPC(t)
+	address := tn.serveRPC(t)
 	naming, config := dialRPC(t, address, "naming"), dialRPC(t, address, "config")
 	names := map[string]middleware.Module{}
-	for _, x := range g.rpc.server.Types() {
+	for _, x := range tn.rpc.server.Types() {
 		names[x.Name] = x.Module
 		if _, ok := rules[x.Name]; !ok {
 			t.Errorf("%s: nothing says here who may send it", x.Name)
@@ -85,7 +85,7 @@ func (g testNode) checkRPCAccess(t *testing.T, table io.Writer, callers []string
 		}
 		cells := []string{"gRPC " + name}
 		for _, c := range callers {
-			resp := client.call(name, rules[name].body, g.tokens[c])
+			resp := client.call(name, rules[name].body, tn.tokens[c])
 			passed := !strings.Contains(resp, `"errorCode":403`)
 			if passed != wantAllowed(rules[name].access, c) || passed && !strings.Contains(resp, `"resultCode":200`) && !strings.Contains(resp, `"errorCode":300`) {
 				t.Errorf("%s by %s: %s", name, c, resp)
@@ -97,7 +97,7 @@ func (g testNode) checkRPCAccess(t *testing.T, table io.Writer, callers []string
 }
 
 // serveRPC serves gRPC until the test ends and returns the listen address.
-func (g testNode) serveRPC(t *testing.T) string {
+func (tn testNode) serveRPC(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -105,7 +105,7 @@ func (g testNode) serveRPC(t *testing.T) string {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- g.rpc.server.Serve(ctx, l) }()
+	go func() { done <- tn.rpc.server.Serve(ctx, l) }()
 	t.Cleanup(func() {
 		stop()
 		if err := <-done; err != nil {

@@ -99,7 +99,7 @@ func TestAccessMatrix(t *testing.T) {
 
 // checkRouteAccess calls a route, or one of its variants, as each caller, checks the outcome, and
 // writes a table row.
-func (g testNode) checkRouteAccess(t *testing.T, table io.Writer, row *middleware.Route, access middleware.Access, callers []string, variant string) {
+func (tn testNode) checkRouteAccess(t *testing.T, table io.Writer, row *middleware.Route, access middleware.Access, callers []string, variant string) {
 	t.Helper()
 	method := row.Method
 	if method == middleware.Any {
@@ -113,8 +113,8 @@ func (g testNode) checkRouteAccess(t *testing.T, table io.Writer, row *middlewar
 	}
 	cells := []string{method + " " + row.Path + strings.Replace(variant, "&", "?", 1)}
 	for _, c := range callers {
-		path := g.env.settings.Server.ContextPath + strings.NewReplacer(":key", "G@@s", ":ns", "n", ":svc", "s").Replace(row.Path)
-		w := g.call(method, path+"?"+query, func(r *http.Request) {
+		path := tn.env.settings.Server.ContextPath + strings.NewReplacer(":key", "G@@s", ":ns", "n", ":svc", "s").Replace(row.Path)
+		w := tn.call(method, path+"?"+query, func(r *http.Request) {
 			if strings.HasSuffix(row.Path, "/events") { // the stream stays open until the client disconnects
 				ctx, leave := context.WithCancel(r.Context())
 				leave()
@@ -123,7 +123,7 @@ func (g testNode) checkRouteAccess(t *testing.T, table io.Writer, row *middlewar
 			if row.Ours { // required for console writes; see TestConsoleRejectsCSRF
 				r.Header.Set("X-Console", "1")
 			}
-			if t := g.tokens[c]; t != "" {
+			if t := tn.tokens[c]; t != "" {
 				r.Header.Set("Authorization", "Bearer "+t)
 			}
 		})
@@ -133,7 +133,7 @@ func (g testNode) checkRouteAccess(t *testing.T, table io.Writer, row *middlewar
 			t.Errorf("%s by %s: %d %s", cells[0], c, w.Code, w.Body)
 		}
 		if c == "admin" { // the request may have deleted users
-			g.login(t, "admin", auth.AdminName)
+			tn.login(t, "admin", auth.AdminName)
 		}
 	}
 	_, _ = fmt.Fprintln(table, strings.Join(cells, "\t"))

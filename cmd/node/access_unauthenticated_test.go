@@ -33,15 +33,15 @@ func isDenied(status int) bool {
 
 // probeRoutes calls every route and variant as an unauthenticated remote caller, and reports which
 // of them admit the caller. It sends no other parameters, so few handlers change any state.
-func (g testNode) probeRoutes() map[string]bool {
+func (tn testNode) probeRoutes() map[string]bool {
 	passed := map[string]bool{}
-	for _, row := range g.api.Routes() {
+	for _, row := range tn.api.Routes() {
 		paths := []string{row.Path}
 		for _, v := range row.Variants {
 			paths = append(paths, row.Path+"?"+v.Param+"="+v.Value)
 		}
 		for _, path := range paths {
-			w := g.call(strings.Replace(row.Method, middleware.Any, http.MethodGet, 1), "/nacos"+path, asConsole(func(r *http.Request) {
+			w := tn.call(strings.Replace(row.Method, middleware.Any, http.MethodGet, 1), "/nacos"+path, asConsole(func(r *http.Request) {
 				if strings.HasSuffix(path, "/events") { // the stream stays open until the client disconnects
 					ctx, leave := context.WithCancel(r.Context())
 					leave()

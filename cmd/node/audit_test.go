@@ -16,20 +16,20 @@ import (
 )
 
 // send sends a request with a body as the given user.
-func (g testNode) send(t *testing.T, caller, method, path, contentType string, body []byte) *httptest.ResponseRecorder {
+func (tn testNode) send(t *testing.T, caller, method, path, contentType string, body []byte) *httptest.ResponseRecorder {
 	t.Helper()
-	r := httptest.NewRequestWithContext(context.Background(), method, g.env.settings.Server.ContextPath+path, bytes.NewReader(body))
+	r := httptest.NewRequestWithContext(context.Background(), method, tn.env.settings.Server.ContextPath+path, bytes.NewReader(body))
 	r.Header.Set("Content-Type", contentType)
-	r.Header.Set("Authorization", "Bearer "+g.tokens[caller])
+	r.Header.Set("Authorization", "Bearer "+tn.tokens[caller])
 	w := httptest.NewRecorder()
-	g.api.ServeHTTP(w, r)
+	tn.api.ServeHTTP(w, r)
 	return w
 }
 
 // lastAuditRecord returns the newest audit record that contains path.
-func (g testNode) lastAuditRecord(t *testing.T, path string) audit.Record {
+func (tn testNode) lastAuditRecord(t *testing.T, path string) audit.Record {
 	t.Helper()
-	found, err := g.auth.audit.Find(audit.Query{Contains: path, Limit: 1})
+	found, err := tn.auth.audit.Find(audit.Query{Contains: path, Limit: 1})
 	if err != nil || len(found) == 0 {
 		t.Fatalf("%s is not in the audit log: %v", path, err)
 	}

@@ -17,10 +17,10 @@ import (
 	"github.com/pharos-registry/pharos/service/timeline"
 )
 
-func (f *shopNode) events(user, query string) []*timeline.Event {
-	f.t.Helper()
+func (s *shopNode) events(user, query string) []*timeline.Event {
+	s.t.Helper()
 	var p timeline.Page
-	f.mustSucceed(user, request{line: "GET /v3/console/ext/timeline?" + query}, &p)
+	s.mustSucceed(user, request{line: "GET /v3/console/ext/timeline?" + query}, &p)
 	return p.Items
 }
 

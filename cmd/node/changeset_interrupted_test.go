@@ -17,9 +17,9 @@ import (
 )
 
 // failWrites makes the writes of a config fail until resume is called.
-func (f *shopNode) failWrites(key config.Key) (resume func()) {
+func (s *shopNode) failWrites(key config.Key) (resume func()) {
 	var resumed atomic.Bool
-	f.interceptWrites(func(k config.Key, write func() error) error {
+	s.interceptWrites(func(k config.Key, write func() error) error {
 		if k != key || resumed.Load() {
 			return write()
 		}

@@ -101,13 +101,13 @@ type preparedChange struct {
 	Before [2]string
 }
 
-func (f *shopNode) prepare(changeMethod string) *preparedChange {
-	f.t.Helper()
-	f.seedConfig("shop", "a", "old")
-	f.seedConfig("shop", "b", "old")
+func (s *shopNode) prepare(changeMethod string) *preparedChange {
+	s.t.Helper()
+	s.seedConfig("shop", "a", "old")
+	s.seedConfig("shop", "b", "old")
 	p := &preparedChange{}
-	p.request, p.Keys = changeMethods[changeMethod](f)
-	p.Before = [2]string{f.config.service.MD5(p.Keys[0], ""), f.config.service.MD5(p.Keys[1], "")}
+	p.request, p.Keys = changeMethods[changeMethod](s)
+	p.Before = [2]string{s.config.service.MD5(p.Keys[0], ""), s.config.service.MD5(p.Keys[1], "")}
 	return p
 }
 
@@ -118,20 +118,20 @@ func (p *preparedChange) changed(f *shopNode) [2]bool {
 
 // submit enables approvals in shop, submits p as a change request, and returns the request that
 // approves it.
-func (f *shopNode) submit(p *preparedChange) request {
-	f.t.Helper()
-	f.mustDo("PUT /v3/admin/cs/draft/policy?namespaceId=shop")
+func (s *shopNode) submit(p *preparedChange) request {
+	s.t.Helper()
+	s.mustDo("PUT /v3/admin/cs/draft/policy?namespaceId=shop")
 	var d review.Draft
-	f.mustSucceed("ann", p.proposed(), &d)
-	f.run(f.governance.changeRequests.Run)
+	s.mustSucceed("ann", p.proposed(), &d)
+	s.run(s.governance.changeRequests.Run)
 	return request{line: "POST /v3/admin/cs/draft/approve?draftId=" + d.ID}
 }
 
 // interceptWrites routes every config publish and delete through fn, which calls write to perform
 // the operation.
-func (f *shopNode) interceptWrites(fn func(k config.Key, write func() error) error) {
-	next := f.store.recordWrite
-	f.store.recordWrite = func(ctx context.Context, op persistence.Op, write config.Writer) (r persistence.Result, err error) {
+func (s *shopNode) interceptWrites(fn func(k config.Key, write func() error) error) {
+	next := s.store.recordWrite
+	s.store.recordWrite = func(ctx context.Context, op persistence.Op, write config.Writer) (r persistence.Result, err error) {
 		var k config.Key
 		switch o := op.(type) {
 		case persistence.PublishConfig:
@@ -149,14 +149,14 @@ func (f *shopNode) interceptWrites(fn func(k config.Key, write func() error) err
 	}
 }
 
-func (f *shopNode) pendingChangeSets() int {
-	open, err := f.store.embeddedDB.Documents(f.t.Context(), "change set")
-	st.Must(f.t, err)
+func (s *shopNode) pendingChangeSets() int {
+	open, err := s.store.embeddedDB.Documents(s.t.Context(), "change set")
+	st.Must(s.t, err)
 	return len(open)
 }
 
-func (f *shopNode) hasIntentions() bool {
-	return f.naming.intentions.Covers(naming.Key{Namespace: "shop", Group: naming.DefaultGroup, Service: "pay"})
+func (s *shopNode) hasIntentions() bool {
+	return s.naming.intentions.Covers(naming.Key{Namespace: "shop", Group: naming.DefaultGroup, Service: "pay"})
 }
 
 func forEachChangeMethod(t *testing.T, test func(t *testing.T, changeMethod string)) {

@@ -54,17 +54,17 @@ func newHTTPNodeWith(tb testing.TB, set settings.Settings) *httpNode {
 }
 
 // handle serves a request and tracks the number of running handlers for waitParked.
-func (c *httpNode) handle(w http.ResponseWriter, r *http.Request) {
-	c.busy.Add(1)
-	c.api.ServeHTTP(w, r)
-	c.busy.Add(-1)
+func (h *httpNode) handle(w http.ResponseWriter, r *http.Request) {
+	h.busy.Add(1)
+	h.api.ServeHTTP(w, r)
+	h.busy.Add(-1)
 }
 
-func (c *httpNode) call(method, path, body string, header ...string) (int, http.Header, string) {
-	c.tb.Helper()
-	req, err := http.NewRequestWithContext(c.tb.Context(), method, c.url+path, strings.NewReader(body))
+func (h *httpNode) call(method, path, body string, header ...string) (int, http.Header, string) {
+	h.tb.Helper()
+	req, err := http.NewRequestWithContext(h.tb.Context(), method, h.url+path, strings.NewReader(body))
 	if err != nil {
-		c.tb.Fatal(err)
+		h.tb.Fatal(err)
 	}
 	if body != "" {
 		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -74,31 +74,31 @@ func (c *httpNode) call(method, path, body string, header ...string) (int, http.
 	}
 	res, err := http.DefaultClient.Do(req)
 	if err != nil {
-		c.tb.Fatal(err)
+		h.tb.Fatal(err)
 	}
 	defer func() { _ = res.Body.Close() }()
 	b, err := io.ReadAll(res.Body)
 	if err != nil {
-		c.tb.Fatal(err)
+		h.tb.Fatal(err)
 	}
 	return res.StatusCode, res.Header, string(b)
 }
 
-func (c *httpNode) publish(id, content string) {
-	c.tb.Helper()
+func (h *httpNode) publish(id, content string) {
+	h.tb.Helper()
 	form := url.Values{"dataId": {id}, "group": {"G"}, "content": {content}}
-	if status, _, body := c.call(http.MethodPost, "/v1/cs/configs", form.Encode()); status != http.StatusOK || body != "true" {
-		c.tb.Fatalf("publish %s: %d %s", id, status, body)
+	if status, _, body := h.call(http.MethodPost, "/v1/cs/configs", form.Encode()); status != http.StatusOK || body != "true" {
+		h.tb.Fatalf("publish %s: %d %s", id, status, body)
 	}
 }
 
 // waitParked waits until no handler is running and n long polls are parked. The count alone is not
 // enough: a poll is counted just before it registers its listeners, which is complete only when its
 // handler returns.
-func (c *httpNode) waitParked(n int) {
-	c.tb.Helper()
-	wait.Eventually(c.tb, func() error {
-		if busy, parked := c.busy.Load(), c.config.longPolls.Parked(); busy > 0 || parked != n {
+func (h *httpNode) waitParked(n int) {
+	h.tb.Helper()
+	wait.Eventually(h.tb, func() error {
+		if busy, parked := h.busy.Load(), h.config.longPolls.Parked(); busy > 0 || parked != n {
 			return fmt.Errorf("%d requests are handled and %d polls are parked, not %d", busy, parked, n)
 		}
 		return nil
@@ -112,47 +112,47 @@ type pollConn struct {
 	r    *bufio.Reader
 }
 
-func (c *httpNode) dial() *pollConn {
-	c.tb.Helper()
-	u, err := url.Parse(c.url)
+func (h *httpNode) dial() *pollConn {
+	h.tb.Helper()
+	u, err := url.Parse(h.url)
 	if err != nil {
-		c.tb.Fatal(err)
+		h.tb.Fatal(err)
 	}
 	conn, err := net.Dial("tcp", u.Host)
 	if err != nil {
-		c.tb.Fatal(err)
+		h.tb.Fatal(err)
 	}
-	c.tb.Cleanup(func() { _ = conn.Close() })
+	h.tb.Cleanup(func() { _ = conn.Close() })
 	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
-	return &pollConn{c.tb, conn, bufio.NewReader(conn)}
+	return &pollConn{h.tb, conn, bufio.NewReader(conn)}
 }
 
-func (w *pollConn) poll(proto, timeout string, records ...string) {
-	w.tb.Helper()
+func (c *pollConn) poll(proto, timeout string, records ...string) {
+	c.tb.Helper()
 	body := "Listening-Configs=" + url.QueryEscape(strings.Join(records, ""))
-	_, err := fmt.Fprintf(w.conn, "POST /nacos/v1/cs/configs/listener %s\r\nHost: x\r\nContent-Type: application/x-www-form-urlencoded\r\n"+
+	_, err := fmt.Fprintf(c.conn, "POST /nacos/v1/cs/configs/listener %s\r\nHost: x\r\nContent-Type: application/x-www-form-urlencoded\r\n"+
 		"Long-Pulling-Timeout: %s\r\nContent-Length: %d\r\n\r\n%s", proto, timeout, len(body), body)
 	if err != nil {
-		w.tb.Fatal(err)
+		c.tb.Fatal(err)
 	}
 }
 
-func (w *pollConn) wantResponse(body string) {
-	w.tb.Helper()
-	res, err := http.ReadResponse(w.r, nil)
+func (c *pollConn) wantResponse(body string) {
+	c.tb.Helper()
+	res, err := http.ReadResponse(c.r, nil)
 	if err != nil {
-		w.tb.Fatal(err)
+		c.tb.Fatal(err)
 	}
 	defer func() { _ = res.Body.Close() }()
 	b, err := io.ReadAll(res.Body)
 	if err != nil || res.StatusCode != http.StatusOK || string(b) != body {
-		w.tb.Fatalf("%s %q %v, want %q", res.Status, b, err, body)
+		c.tb.Fatalf("%s %q %v, want %q", res.Status, b, err, body)
 	}
 	if ct := res.Header.Get("Content-Type"); ct != "application/json;charset=UTF-8" {
-		w.tb.Errorf("Content-Type %q", ct)
+		c.tb.Errorf("Content-Type %q", ct)
 	}
 	if keep := res.Header.Get("Cache-Control"); (body == "") != (keep == "") {
-		w.tb.Errorf("Cache-Control %q of the answer %q", keep, body)
+		c.tb.Errorf("Cache-Control %q of the answer %q", keep, body)
 	}
 }
 
@@ -175,9 +175,9 @@ func TestPublishCompletesLongPoll(t *testing.T) {
 }
 
 // waitNoListeners waits until the test client listens to no config.
-func (c *httpNode) waitNoListeners() {
-	c.tb.Helper()
-	wait.True(c.tb, "nobody listens", func() bool { return len(c.config.service.Cache().WatchedBy("127.0.0.1")) == 0 })
+func (h *httpNode) waitNoListeners() {
+	h.tb.Helper()
+	wait.True(h.tb, "nobody listens", func() bool { return len(h.config.service.Cache().WatchedBy("127.0.0.1")) == 0 })
 }
 
 func TestPollOverHTTP10(t *testing.T) {
@@ -315,7 +315,7 @@ func (s *statusWriter) Write(b []byte) (int, error) { return len(b), nil }
 func (s *statusWriter) WriteHeader(status int)      { s.status = status }
 
 // benchmarkRequest benchmarks a request by calling the API handler directly.
-func (c *httpNode) benchmarkRequest(b *testing.B, method, target, body string, header http.Header) {
+func (h *httpNode) benchmarkRequest(b *testing.B, method, target, body string, header http.Header) {
 	b.Helper()
 	req := httptest.NewRequestWithContext(context.Background(), method, target, http.NoBody)
 	req.Header = header
@@ -329,7 +329,7 @@ func (c *httpNode) benchmarkRequest(b *testing.B, method, target, body string, h
 			r.Reset([]byte(body))
 			req.Body, req.ContentLength = io.NopCloser(r), int64(len(body))
 		}
-		c.api.ServeHTTP(w, req)
+		h.api.ServeHTTP(w, req)
 	}
 	if w.status != 0 && w.status != http.StatusOK {
 		b.Fatalf("status %d", w.status)

@@ -59,9 +59,9 @@ func (p *planResponse) summary() (out []string) {
 
 // callBulk calls a bulk plan endpoint and returns the plan, status and error key. An empty user
 // sends no credentials.
-func (g testNode) callBulk(t *testing.T, caller, method, path string, more url.Values) (p planResponse, status int, key string) {
+func (tn testNode) callBulk(t *testing.T, caller, method, path string, more url.Values) (p planResponse, status int, key string) {
 	t.Helper()
-	w := g.callAs(caller, method, "/v3/console/ext/bulk"+path, more)
+	w := tn.callAs(caller, method, "/v3/console/ext/bulk"+path, more)
 	var e struct {
 		Data  json.RawMessage
 		Error struct{ Key string }
@@ -78,19 +78,19 @@ func (g testNode) callBulk(t *testing.T, caller, method, path string, more url.V
 }
 
 // mustBulk posts to a bulk plan endpoint and fails the test unless the request succeeds.
-func (g testNode) mustBulk(t *testing.T, caller, path string, more url.Values) planResponse {
+func (tn testNode) mustBulk(t *testing.T, caller, path string, more url.Values) planResponse {
 	t.Helper()
-	p, status, key := g.callBulk(t, caller, http.MethodPost, path, more)
+	p, status, key := tn.callBulk(t, caller, http.MethodPost, path, more)
 	if status != http.StatusOK {
 		t.Fatal(path, status, key)
 	}
 	return p
 }
 
-func (g testNode) publish(t *testing.T, ns, dataID, content string, more ...string) {
+func (tn testNode) publish(t *testing.T, ns, dataID, content string, more ...string) {
 	t.Helper()
 	all := append([]string{"namespaceId", ns, "groupName", "G", "dataId", dataID, "content", content, "expect", "any"}, more...)
-	if w := g.callAs("admin", http.MethodPost, "/v3/console/ext/config/publish", form(all...)); w.Code != http.StatusOK {
+	if w := tn.callAs("admin", http.MethodPost, "/v3/console/ext/config/publish", form(all...)); w.Code != http.StatusOK {
 		t.Fatal(w)
 	}
 }
@@ -98,10 +98,10 @@ func (g testNode) publish(t *testing.T, ns, dataID, content string, more ...stri
 // configDetail is a config's content and metadata. Content is empty if the config does not exist.
 type configDetail struct{ Content, Type, Desc, AppName, ConfigTags string }
 
-func (g testNode) getConfig(t *testing.T, ns, dataID string) configDetail {
+func (tn testNode) getConfig(t *testing.T, ns, dataID string) configDetail {
 	t.Helper()
 	var e struct{ Data configDetail }
-	w := g.callAs("admin", http.MethodGet, "/v3/console/ext/config", form("namespaceId", ns, "groupName", "G", "dataId", dataID))
+	w := tn.callAs("admin", http.MethodGet, "/v3/console/ext/config", form("namespaceId", ns, "groupName", "G", "dataId", dataID))
 	if w.Code == http.StatusNotFound {
 		return configDetail{}
 	}

@@ -27,15 +27,15 @@ type compareResponse struct {
 }
 
 // seedTwoNamespaces creates the namespace dev and publishes left to public and right to dev.
-func (g testNode) seedTwoNamespaces(t *testing.T, left, right map[string]string) {
+func (tn testNode) seedTwoNamespaces(t *testing.T, left, right map[string]string) {
 	t.Helper()
-	if w := g.call(http.MethodPost, "/nacos/v1/console/namespaces?customNamespaceId=dev&namespaceName=dev", asConsole()); w.Code != http.StatusOK {
+	if w := tn.call(http.MethodPost, "/nacos/v1/console/namespaces?customNamespaceId=dev&namespaceName=dev", asConsole()); w.Code != http.StatusOK {
 		t.Fatal(w.Code, w.Body)
 	}
 	for ns, all := range map[string]map[string]string{"public": left, "dev": right} {
 		for name, content := range all {
 			kind := name[strings.LastIndexByte(name, '.')+1:]
-			if status, key := g.callConsole(t, http.MethodPost, "/config/publish", form("namespaceId", ns, "groupName", "G", "dataId", name, "content", content, "type", kind, "expect", "absent"), nil); status != http.StatusOK {
+			if status, key := tn.callConsole(t, http.MethodPost, "/config/publish", form("namespaceId", ns, "groupName", "G", "dataId", name, "content", content, "type", kind, "expect", "absent"), nil); status != http.StatusOK {
 				t.Fatal(name, status, key)
 			}
 		}

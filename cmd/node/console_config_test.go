@@ -12,9 +12,9 @@ import (
 
 // callConsole calls the console API from localhost and returns the status and error key. It decodes
 // the response's data field into data, unless data is nil.
-func (g testNode) callConsole(t *testing.T, method, path string, form url.Values, data any) (status int, key string) {
+func (tn testNode) callConsole(t *testing.T, method, path string, form url.Values, data any) (status int, key string) {
 	t.Helper()
-	w := g.call(method, consoleAPI+path+"?"+form.Encode(), asConsole(fromLocalhost))
+	w := tn.call(method, consoleAPI+path+"?"+form.Encode(), asConsole(fromLocalhost))
 	var e struct {
 		Data  json.RawMessage `json:"data"`
 		Error struct {

@@ -20,21 +20,21 @@ import (
 )
 
 // callConsolePort sends a request to the handler of the dedicated console port.
-func (g testNode) callConsolePort(t *testing.T, caller, method, target, body string) response {
+func (tn testNode) callConsolePort(t *testing.T, caller, method, target, body string) response {
 	t.Helper()
 	r := httptest.NewRequestWithContext(t.Context(), method, target, strings.NewReader(body))
-	if token := g.tokens[caller]; token != "" {
+	if token := tn.tokens[caller]; token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	w := httptest.NewRecorder()
-	g.consolePortHandler(g.api).ServeHTTP(w, r)
+	tn.consolePortHandler(tn.api).ServeHTTP(w, r)
 	return response{w.Code, w.Body.String()}
 }
 
 // revealRecords returns the audit records of the secrets that user has viewed, newest first.
-func (g testNode) revealRecords(t *testing.T, user string) (found []audit.Record) {
+func (tn testNode) revealRecords(t *testing.T, user string) (found []audit.Record) {
 	t.Helper()
-	all, err := g.auth.audit.Find(audit.Query{User: user, Limit: 1000})
+	all, err := tn.auth.audit.Find(audit.Query{User: user, Limit: 1000})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,15 +48,15 @@ func (g testNode) revealRecords(t *testing.T, user string) (found []audit.Record
 
 // secretQuery returns the ID of the config that newMaskingNode creates, and a query that selects
 // the config and its second version in every API version.
-func (g testNode) secretQuery(t *testing.T) (query, id string) {
+func (tn testNode) secretQuery(t *testing.T) (query, id string) {
 	t.Helper()
 	var versions struct {
 		Data struct{ PageItems []struct{ NID string } }
 	}
-	if err := json.Unmarshal([]byte(g.callAs("admin", http.MethodGet, "/v3/console/ext/config/versions", configForm("pageNo", "1", "pageSize", "9")).Body), &versions); err != nil {
+	if err := json.Unmarshal([]byte(tn.callAs("admin", http.MethodGet, "/v3/console/ext/config/versions", configForm("pageNo", "1", "pageSize", "9")).Body), &versions); err != nil {
 		t.Fatal(err)
 	}
-	id = strconv.FormatInt(g.config.service.Cache().Get(config.Key{Group: "G", DataID: "a.yaml"}).Formal.About.ID, 10)
+	id = strconv.FormatInt(tn.config.service.Cache().Get(config.Key{Group: "G", DataID: "a.yaml"}).Formal.About.ID, 10)
 	return "dataId=a.yaml&group=G&groupName=G&pageNo=1&pageSize=9&ids=&id=" + id + "&nid=" + versions.Data.PageItems[1].NID, id
 }
 
@@ -146,11 +146,11 @@ func TestSecretReadsAreAudited(t *testing.T) {
 
 // openEventStream opens the console's event stream and returns its body once the response headers
 // have arrived.
-func (g testNode) openEventStream(t *testing.T, caller string) io.Reader {
+func (tn testNode) openEventStream(t *testing.T, caller string) io.Reader {
 	t.Helper()
-	s := httptest.NewServer(g.api)
+	s := httptest.NewServer(tn.api)
 	t.Cleanup(s.Close)
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL+consoleAPI+"/events?accessToken="+g.tokens[caller], nil)
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL+consoleAPI+"/events?accessToken="+tn.tokens[caller], nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,10 +163,10 @@ func (g testNode) openEventStream(t *testing.T, caller string) io.Reader {
 }
 
 // announceChange notifies the event streams that the topics have changed.
-func (g testNode) announceChange(t *testing.T, topics ...live.Topic) {
+func (tn testNode) announceChange(t *testing.T, topics ...live.Topic) {
 	t.Helper()
-	g.operations.monitor.Events.Changed(topics...)
-	go func() { _ = g.operations.monitor.Events.Run(t.Context()) }()
+	tn.operations.monitor.Events.Changed(topics...)
+	go func() { _ = tn.operations.monitor.Events.Run(t.Context()) }()
 }
 
 func TestEventStreamOmitsHiddenNamespaces(t *testing.T) {

@@ -14,22 +14,22 @@ import (
 // eventReader reads the console's server-sent event stream.
 type eventReader struct{ s *bufio.Scanner }
 
-func (c *httpNode) openEvents(ctx context.Context, query string, cookie *http.Cookie) *eventReader {
-	c.tb.Helper()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, c.url+"/v3/console/ext/events?"+query, nil)
+func (h *httpNode) openEvents(ctx context.Context, query string, cookie *http.Cookie) *eventReader {
+	h.tb.Helper()
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, h.url+"/v3/console/ext/events?"+query, nil)
 	if err != nil {
-		c.tb.Fatal(err)
+		h.tb.Fatal(err)
 	}
 	if cookie != nil {
 		r.AddCookie(cookie)
 	}
 	res, err := http.DefaultClient.Do(r)
 	if err != nil {
-		c.tb.Fatal(err)
+		h.tb.Fatal(err)
 	}
-	c.tb.Cleanup(func() { _ = res.Body.Close() })
+	h.tb.Cleanup(func() { _ = res.Body.Close() })
 	if ct := res.Header.Get("Content-Type"); res.StatusCode != http.StatusOK || ct != "text/event-stream" {
-		c.tb.Fatalf("%s %s", res.Status, ct)
+		h.tb.Fatalf("%s %s", res.Status, ct)
 	}
 	return &eventReader{s: bufio.NewScanner(res.Body)}
 }
@@ -52,15 +52,15 @@ func (r *eventReader) next(t *testing.T) (name, data string) {
 
 // startMonitor runs the console's monitor until the test ends. The returned context is canceled at
 // that time.
-func (c *httpNode) startMonitor() context.Context {
-	c.tb.Helper()
-	ctx, cancel := context.WithCancel(c.tb.Context())
+func (h *httpNode) startMonitor() context.Context {
+	h.tb.Helper()
+	ctx, cancel := context.WithCancel(h.tb.Context())
 	done := make(chan error, 1)
-	go func() { done <- c.operations.monitor.Run(ctx) }()
-	c.tb.Cleanup(func() {
+	go func() { done <- h.operations.monitor.Run(ctx) }()
+	h.tb.Cleanup(func() {
 		cancel()
 		if err := <-done; err != nil {
-			c.tb.Error(err)
+			h.tb.Error(err)
 		}
 	})
 	return ctx

@@ -50,9 +50,9 @@ func asConsole(more ...func(*http.Request)) func(*http.Request) {
 
 func withCookie(c *http.Cookie) func(*http.Request) { return func(r *http.Request) { r.AddCookie(c) } }
 
-func (g testNode) openSession(t *testing.T, user string) *http.Cookie {
+func (tn testNode) openSession(t *testing.T, user string) *http.Cookie {
 	t.Helper()
-	c := sessionCookie(t, g.call(http.MethodPost, consoleAPI+"/session?username="+user+"&password="+strings.ReplaceAll(testPassword, " ", "+"), asConsole()))
+	c := sessionCookie(t, tn.call(http.MethodPost, consoleAPI+"/session?username="+user+"&password="+strings.ReplaceAll(testPassword, " ", "+"), asConsole()))
 	if !c.HttpOnly || c.SameSite != http.SameSiteStrictMode || c.Path != "/" {
 		t.Errorf("the cookie is not for the browser alone: %+v", c)
 	}

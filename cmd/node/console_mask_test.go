@@ -74,9 +74,9 @@ type response struct {
 	Body string
 }
 
-func (g testNode) callAs(caller, method, path string, form url.Values) response {
-	w := g.call(method, "/nacos"+path+"?"+form.Encode(), asConsole(func(r *http.Request) {
-		if token := g.tokens[caller]; token != "" {
+func (tn testNode) callAs(caller, method, path string, form url.Values) response {
+	w := tn.call(method, "/nacos"+path+"?"+form.Encode(), asConsole(func(r *http.Request) {
+		if token := tn.tokens[caller]; token != "" {
 			r.Header.Set("Authorization", "Bearer "+token)
 		}
 	}))

@@ -39,10 +39,10 @@ type instanceRow struct {
 	Since    int64
 }
 
-func (g testNode) instances(t *testing.T, more ...string) []instanceRow {
+func (tn testNode) instances(t *testing.T, more ...string) []instanceRow {
 	t.Helper()
 	var p struct{ PageItems []instanceRow }
-	if status, key := g.callConsole(t, http.MethodGet, "/instances", form(more...), &p); status != 200 {
+	if status, key := tn.callConsole(t, http.MethodGet, "/instances", form(more...), &p); status != 200 {
 		t.Fatal(status, key)
 	}
 	return p.PageItems

@@ -12,9 +12,9 @@ import (
 type noopListener struct{ viewer config.Viewer }
 
 func (*noopListener) Changed(*config.Key)     {}
-func (s *noopListener) Viewer() config.Viewer { return s.viewer }
-func (s *noopListener) Client() *config.Client {
-	return &config.Client{Address: s.viewer.IP + ":1", IP: s.viewer.IP}
+func (l *noopListener) Viewer() config.Viewer { return l.viewer }
+func (l *noopListener) Client() *config.Client {
+	return &config.Client{Address: l.viewer.IP + ":1", IP: l.viewer.IP}
 }
 
 // When a peer queries this node on behalf of a console user, the response contains only data that

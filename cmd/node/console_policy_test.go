@@ -16,12 +16,12 @@ type policyRow struct {
 }
 
 // setPolicy sets the policy of a namespace and returns all namespace policies.
-func (g testNode) setPolicy(t *testing.T, ns string, more ...string) (out []policyRow) {
+func (tn testNode) setPolicy(t *testing.T, ns string, more ...string) (out []policyRow) {
 	t.Helper()
-	if status, key := g.callConsole(t, http.MethodPut, "/namespace/policy", form(append([]string{"namespaceId", ns}, more...)...), nil); status != http.StatusOK {
+	if status, key := tn.callConsole(t, http.MethodPut, "/namespace/policy", form(append([]string{"namespaceId", ns}, more...)...), nil); status != http.StatusOK {
 		t.Fatal(status, key)
 	}
-	if status, key := g.callConsole(t, http.MethodGet, "/namespace/policies", nil, &out); status != http.StatusOK {
+	if status, key := tn.callConsole(t, http.MethodGet, "/namespace/policies", nil, &out); status != http.StatusOK {
 		t.Fatal(status, key)
 	}
 	return out
@@ -110,17 +110,17 @@ func TestProtectedNamespace(t *testing.T) {
 }
 
 // latestVersionID returns the history ID of the latest version of a.yaml in the public namespace.
-func (g testNode) latestVersionID(t *testing.T) string {
+func (tn testNode) latestVersionID(t *testing.T) string {
 	t.Helper()
-	return g.configVersions(t)[0].NID
+	return tn.configVersions(t)[0].NID
 }
 
 type noteRow struct{ NID, Kind, Note string }
 
-func (g testNode) configVersions(t *testing.T) []noteRow {
+func (tn testNode) configVersions(t *testing.T) []noteRow {
 	t.Helper()
 	var page struct{ PageItems []noteRow }
-	if status, key := g.callConsole(t, http.MethodGet, "/config/versions", configForm(), &page); status != http.StatusOK || len(page.PageItems) == 0 {
+	if status, key := tn.callConsole(t, http.MethodGet, "/config/versions", configForm(), &page); status != http.StatusOK || len(page.PageItems) == 0 {
 		t.Fatal(status, key)
 	}
 	return page.PageItems

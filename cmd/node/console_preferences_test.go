@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service/preference"
 )
 
-func (g testNode) putPreference(key, value string, set func(*http.Request)) *httptest.ResponseRecorder {
-	return g.call(http.MethodPut, consoleAPI+"/prefs?"+url.Values{"key": {key}, "value": {value}}.Encode(), set)
+func (tn testNode) putPreference(key, value string, set func(*http.Request)) *httptest.ResponseRecorder {
+	return tn.call(http.MethodPut, consoleAPI+"/prefs?"+url.Values{"key": {key}, "value": {value}}.Encode(), set)
 }
 
 // Preferences are per user, shared by all of the user's sessions, and deleted with the user.

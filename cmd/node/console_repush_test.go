@@ -27,14 +27,14 @@ func (c *countingListener) Client() *config.Client { return &c.client }
 
 // addListeners registers listeners for G/a.yaml and returns them by address. Each argument has the
 // form "ip:port" or "ip:port/tag".
-func (g testNode) addListeners(t *testing.T, addresses ...string) map[string]*countingListener {
+func (tn testNode) addListeners(t *testing.T, addresses ...string) map[string]*countingListener {
 	t.Helper()
 	out := map[string]*countingListener{}
 	for _, x := range addresses {
 		address, tag, _ := strings.Cut(x, "/")
 		ip, _, _ := strings.Cut(address, ":")
 		c := &countingListener{client: config.Client{Address: address, IP: ip, Tag: tag}}
-		g.config.service.Cache().WatchAny(&config.Waiter{}, config.Key{Group: "G", DataID: "a.yaml"}, c)
+		tn.config.service.Cache().WatchAny(&config.Waiter{}, config.Key{Group: "G", DataID: "a.yaml"}, c)
 		out[address] = c
 	}
 	return out

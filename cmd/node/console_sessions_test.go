@@ -20,9 +20,9 @@ type sessionsResponse struct {
 	Nodes []struct{ OK bool }
 }
 
-func (g testNode) sessions(t *testing.T, query string, set func(*http.Request)) (out sessionsResponse) {
+func (tn testNode) sessions(t *testing.T, query string, set func(*http.Request)) (out sessionsResponse) {
 	t.Helper()
-	w := g.call(http.MethodGet, consoleAPI+"/sessions?"+query, set)
+	w := tn.call(http.MethodGet, consoleAPI+"/sessions?"+query, set)
 	if err := json.Unmarshal(w.Body.Bytes(), &struct{ Data any }{&out}); err != nil || w.Code != http.StatusOK {
 		t.Fatal(w.Code, w.Body)
 	}
@@ -30,9 +30,9 @@ func (g testNode) sessions(t *testing.T, query string, set func(*http.Request)) 
 }
 
 // sessionID returns the ID of the session that the cookie belongs to.
-func (g testNode) sessionID(t *testing.T, c *http.Cookie) string {
+func (tn testNode) sessionID(t *testing.T, c *http.Cookie) string {
 	t.Helper()
-	s, err := g.auth.service.Session(c.Value)
+	s, err := tn.auth.service.Session(c.Value)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,11 +23,11 @@ type topologyResponse struct {
 	Answered []struct{ OK bool }
 }
 
-func (s *topologyResponse) describe() (nodes, edges []string) {
-	for _, n := range s.Nodes {
+func (r *topologyResponse) describe() (nodes, edges []string) {
+	for _, n := range r.Nodes {
 		nodes = append(nodes, n.ID+" "+n.Health)
 	}
-	for _, e := range s.Edges {
+	for _, e := range r.Edges {
 		edges = append(edges, fmt.Sprintf("%s > %s %d", e.From, e.To, e.Subscribers))
 	}
 	slices.Sort(edges)

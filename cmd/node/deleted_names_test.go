@@ -35,34 +35,34 @@ type deletedShop struct {
 
 // populateAndDeleteShop gives the namespace shop an owner (olga), a token (ci), a secret, a catalog
 // entry and a change request, and then deletes it.
-func (f *shopNode) populateAndDeleteShop() deletedShop {
-	f.t.Helper()
-	f.addOwner("olga", "shop")
-	f.createToken("ann", "ci", "shop:*:*=r", "other:*:*=r")
-	f.seedConfig("other", "db", "unrelated")
-	f.seedConfig("shop", "db", "old-secret")
+func (s *shopNode) populateAndDeleteShop() deletedShop {
+	s.t.Helper()
+	s.addOwner("olga", "shop")
+	s.createToken("ann", "ci", "shop:*:*=r", "other:*:*=r")
+	s.seedConfig("other", "db", "unrelated")
+	s.seedConfig("shop", "db", "old-secret")
 	card := doctable.Ref{Key: st.Service("shop", "pay").Record()}
-	_, err := f.store.records.Find("card").Write(audit.With(f.t.Context(), &audit.Act{User: "olga"}), card, []byte(`{"description":"old-secret"}`))
-	st.Must(f.t, err)
-	f.mustSucceed("olga", request{line: "POST /v3/admin/cs/config/propose?content=old-secret-2&note=old-secret&" + secretKey}, nil)
-	file, err := f.operations.backups.Create(f.t.Context())
-	st.Must(f.t, err)
+	_, err := s.store.records.Find("card").Write(audit.With(s.t.Context(), &audit.Act{User: "olga"}), card, []byte(`{"description":"old-secret"}`))
+	st.Must(s.t, err)
+	s.mustSucceed("olga", request{line: "POST /v3/admin/cs/config/propose?content=old-secret-2&note=old-secret&" + secretKey}, nil)
+	file, err := s.operations.backups.Create(s.t.Context())
+	st.Must(s.t, err)
 	old := deletedShop{at: strconv.FormatInt(time.Now().UnixMilli(), 10), backup: file.Name}
-	f.mustDo("DELETE /v3/admin/cs/config?"+secretKey, deleteShop)
-	rows, err := f.store.mainDB.HistoryOf(f.t.Context(), st.Config("shop", "db"), 1, 1)
-	st.Must(f.t, err)
+	s.mustDo("DELETE /v3/admin/cs/config?"+secretKey, deleteShop)
+	rows, err := s.store.mainDB.HistoryOf(s.t.Context(), st.Config("shop", "db"), 1, 1)
+	st.Must(s.t, err)
 	old.nid, old.id = rows.Items[0].NID, rows.Items[0].ID
 	return old
 }
 
-func (f *shopNode) isAllowed(user, line string) bool {
-	status, _ := f.sendAs(user, request{line: line})
+func (s *shopNode) isAllowed(user, line string) bool {
+	status, _ := s.sendAs(user, request{line: line})
 	return status == http.StatusOK
 }
 
 // responseContains reports whether the response to a request contains text.
-func (f *shopNode) responseContains(user, line, text string) bool {
-	_, body := f.sendAs(user, request{line: line})
+func (s *shopNode) responseContains(user, line, text string) bool {
+	_, body := s.sendAs(user, request{line: line})
 	return strings.Contains(body, text)
 }
 
@@ -218,10 +218,10 @@ func TestNamesDeletedByAnEarlierRelease(t *testing.T) {
 	st.Equal(t, "the approvers", strings.Join(f.config.approvalGate.Policies()[0].Approvers, ","), "lead (deleted),future")
 }
 
-func (f *shopNode) proposeChange(author string) request {
-	f.t.Helper()
+func (s *shopNode) proposeChange(author string) request {
+	s.t.Helper()
 	var d review.Draft
-	f.mustSucceed(author, request{line: "POST /v3/admin/cs/config/propose?content=by-" + author + "&" + secretKey}, &d)
+	s.mustSucceed(author, request{line: "POST /v3/admin/cs/config/propose?content=by-" + author + "&" + secretKey}, &d)
 	return formRequest("POST /v3/admin/cs/draft/approve", "draftId", d.ID)
 }
 

@@ -73,32 +73,32 @@ var cheapHash = sync.OnceValues(func() (string, error) {
 
 // insertUser writes a user directly to the database and reloads the auth service. If firstRole is
 // not empty, the user gets that role.
-func (g testNode) insertUser(t *testing.T, name, firstRole string) {
+func (tn testNode) insertUser(t *testing.T, name, firstRole string) {
 	t.Helper()
 	hash, err := cheapHash()
 	if err == nil {
-		_, err = g.store.mainDB.Apply(t.Context(), persistence.CreateUser{Name: name, Password: hash, First: firstRole})
+		_, err = tn.store.mainDB.Apply(t.Context(), persistence.CreateUser{Name: name, Password: hash, First: firstRole})
 	}
 	if err == nil {
-		err = g.auth.service.Reload(t.Context())
+		err = tn.auth.service.Reload(t.Context())
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-func (g testNode) login(t *testing.T, as, user string) {
+func (tn testNode) login(t *testing.T, as, user string) {
 	t.Helper()
-	s, err := g.auth.service.Login(context.Background(), user, testPassword, "")
+	s, err := tn.auth.service.Login(context.Background(), user, testPassword, "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	g.tokens[as] = s.Token
+	tn.tokens[as] = s.Token
 }
 
 // addInvalidTokens adds forged, expired and wrong-algorithm tokens, which the server must always
 // reject.
-func (g testNode) addInvalidTokens(t *testing.T) {
+func (tn testNode) addInvalidTokens(t *testing.T) {
 	t.Helper()
 	sign := func(secret string, at time.Time) string {
 		s, err := auth.NewSigner(secret, time.Hour)
@@ -111,14 +111,14 @@ func (g testNode) addInvalidTokens(t *testing.T) {
 		}
 		return token
 	}
-	good := strings.Split(g.tokens["admin"], ".")
-	g.tokens["forged"] = sign(otherSecret, time.Now())
-	g.tokens["expired"] = sign(testSecret, time.Now().Add(-2*time.Hour))
-	g.tokens["other algorithm"] = "eyJhbGciOiJSUzI1NiJ9." + good[1] + "." + good[2]
-	g.tokens["alg:none"] = "eyJhbGciOiJub25lIn0." + good[1] + "."
+	good := strings.Split(tn.tokens["admin"], ".")
+	tn.tokens["forged"] = sign(otherSecret, time.Now())
+	tn.tokens["expired"] = sign(testSecret, time.Now().Add(-2*time.Hour))
+	tn.tokens["other algorithm"] = "eyJhbGciOiJSUzI1NiJ9." + good[1] + "." + good[2]
+	tn.tokens["alg:none"] = "eyJhbGciOiJub25lIn0." + good[1] + "."
 }
 
-func (g testNode) call(method, path string, set func(*http.Request)) *httptest.ResponseRecorder {
+func (tn testNode) call(method, path string, set func(*http.Request)) *httptest.ResponseRecorder {
 	r := httptest.NewRequestWithContext(context.Background(), method, path, nil)
 	r.Header.Set("Long-Pulling-Timeout-No-Hangup", "true")
 	r.Header.Set("Long-Pulling-Timeout", "10000")
@@ -126,14 +126,14 @@ func (g testNode) call(method, path string, set func(*http.Request)) *httptest.R
 		set(r)
 	}
 	w := httptest.NewRecorder()
-	g.api.ServeHTTP(w, r)
+	tn.api.ServeHTTP(w, r)
 	return w
 }
 
-func (g testNode) resetNoRolePassword(t *testing.T) {
+func (tn testNode) resetNoRolePassword(t *testing.T) {
 	t.Helper()
-	if err := g.auth.service.ChangePassword(context.Background(), "no role", testPassword); err != nil {
+	if err := tn.auth.service.ChangePassword(context.Background(), "no role", testPassword); err != nil {
 		t.Fatal(err)
 	}
-	g.login(t, "no role", "no role")
+	tn.login(t, "no role", "no role")
 }

@@ -60,18 +60,18 @@ func newShopNode(t *testing.T) *shopNode {
 }
 
 // run runs background loops until the node is stopped.
-func (f *shopNode) run(loops ...func(context.Context) error) {
+func (s *shopNode) run(loops ...func(context.Context) error) {
 	for _, loop := range loops {
-		end, rest := st.Go(f.t, loop), f.stop
-		f.stop = func() { end(); rest() }
+		end, rest := st.Go(s.t, loop), s.stop
+		s.stop = func() { end(); rest() }
 	}
 }
 
 // restart stops the node and returns a new node with the same settings and data directory.
-func (f *shopNode) restart() *shopNode {
-	f.t.Helper()
-	f.stop()
-	return openShopNode(f.t, f.env.settings)
+func (s *shopNode) restart() *shopNode {
+	s.t.Helper()
+	s.stop()
+	return openShopNode(s.t, s.env.settings)
 }
 
 // request is an HTTP request. Its line holds the method and the target under /nacos, such as "POST
@@ -92,54 +92,54 @@ func (r request) proposed() request {
 	return r
 }
 
-func (f *shopNode) sendAs(user string, r request) (int, string) {
+func (s *shopNode) sendAs(user string, r request) (int, string) {
 	method, target, _ := strings.Cut(r.line, " ")
-	q := httptest.NewRequestWithContext(f.t.Context(), method, "/nacos"+target, bytes.NewReader(r.body))
+	q := httptest.NewRequestWithContext(s.t.Context(), method, "/nacos"+target, bytes.NewReader(r.body))
 	q.Header.Set("Content-Type", r.mediaType)
-	q.Header.Set("Accesstoken", f.tokens[user])
+	q.Header.Set("Accesstoken", s.tokens[user])
 	q.Header.Set("X-Console", "1")
 	w := httptest.NewRecorder()
-	f.Handler().ServeHTTP(w, q)
+	s.Handler().ServeHTTP(w, q)
 	return w.Code, w.Body.String()
 }
 
 // mustSucceed sends a request that must return status 200. It decodes the response's data field
 // into out, unless out is nil.
-func (f *shopNode) mustSucceed(user string, r request, out any) {
-	f.t.Helper()
-	status, body := f.sendAs(user, r)
+func (s *shopNode) mustSucceed(user string, r request, out any) {
+	s.t.Helper()
+	status, body := s.sendAs(user, r)
 	if status != http.StatusOK {
-		f.t.Fatalf("%s: %d %s", r.line, status, body)
+		s.t.Fatalf("%s: %d %s", r.line, status, body)
 	}
 	if out != nil {
-		st.Must(f.t, json.Unmarshal([]byte(body), &struct{ Data any }{out}))
+		st.Must(s.t, json.Unmarshal([]byte(body), &struct{ Data any }{out}))
 	}
 }
 
-func (f *shopNode) mustDo(lines ...string) {
-	f.t.Helper()
+func (s *shopNode) mustDo(lines ...string) {
+	s.t.Helper()
 	for _, line := range lines {
-		f.mustSucceed("ann", request{line: line}, nil)
+		s.mustSucceed("ann", request{line: line}, nil)
 	}
 }
 
 // wantError sends a request that must fail with a response that contains text.
-func (f *shopNode) wantError(user string, r request, text string) {
-	f.t.Helper()
-	if status, body := f.sendAs(user, r); status == http.StatusOK || !strings.Contains(body, text) {
-		f.t.Errorf("%s: %d %s, want a refusal with %q", r.line, status, body, text)
+func (s *shopNode) wantError(user string, r request, text string) {
+	s.t.Helper()
+	if status, body := s.sendAs(user, r); status == http.StatusOK || !strings.Contains(body, text) {
+		s.t.Errorf("%s: %d %s, want a refusal with %q", r.line, status, body, text)
 	}
 }
 
-func (f *shopNode) seedConfig(tenant, name, content string) {
-	f.t.Helper()
-	st.Must(f.t, f.config.service.Publish(config.Approved(f.t.Context()), config.Publish{Key: st.Config(tenant, name), Content: content}))
+func (s *shopNode) seedConfig(tenant, name, content string) {
+	s.t.Helper()
+	st.Must(s.t, s.config.service.Publish(config.Approved(s.t.Context()), config.Publish{Key: st.Config(tenant, name), Content: content}))
 }
 
 // addMember creates and logs in a user with read-write permission on one namespace.
-func (f *shopNode) addMember(user, namespace string) {
-	f.t.Helper()
-	f.insertUser(f.t, user, "")
-	st.Must(f.t, errors.Join(f.auth.service.AddRole(f.t.Context(), user, user), f.auth.service.AddPermission(f.t.Context(), user, namespace+":*:*", "rw")))
-	f.login(f.t, user, user)
+func (s *shopNode) addMember(user, namespace string) {
+	s.t.Helper()
+	s.insertUser(s.t, user, "")
+	st.Must(s.t, errors.Join(s.auth.service.AddRole(s.t.Context(), user, user), s.auth.service.AddPermission(s.t.Context(), user, namespace+":*:*", "rw")))
+	s.login(s.t, user, user)
 }

@@ -18,16 +18,16 @@ type benchWriter struct {
 	status int
 }
 
-func (d *benchWriter) Header() http.Header { return d.h }
+func (w *benchWriter) Header() http.Header { return w.h }
 
-func (d *benchWriter) Write(b []byte) (int, error) { return len(b), nil }
+func (w *benchWriter) Write(b []byte) (int, error) { return len(b), nil }
 
-func (d *benchWriter) WriteString(b string) (int, error) { return len(b), nil }
+func (w *benchWriter) WriteString(b string) (int, error) { return len(b), nil }
 
 // SetReadDeadline lets http.ResponseController set deadlines without an error.
-func (d *benchWriter) SetReadDeadline(time.Time) error { return nil }
+func (w *benchWriter) SetReadDeadline(time.Time) error { return nil }
 
-func (d *benchWriter) WriteHeader(code int) { d.status = code }
+func (w *benchWriter) WriteHeader(code int) { w.status = code }
 
 // BenchmarkHot measures the most frequent requests without a socket. It covers routing, parsing,
 // authorization with default settings, the handler and response encoding.

@@ -38,7 +38,7 @@ func TestHeadIsGetWithoutBody(t *testing.T) {
 
 // fetchHeaders sends a request as the administrator and closes the response without waiting for a
 // stream to end.
-func (g testNode) fetchHeaders(t *testing.T, url, method string) *http.Response {
+func (tn testNode) fetchHeaders(t *testing.T, url, method string) *http.Response {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
@@ -46,7 +46,7 @@ func (g testNode) fetchHeaders(t *testing.T, url, method string) *http.Response 
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Header.Set("Authorization", "Bearer "+g.tokens["admin"])
+	r.Header.Set("Authorization", "Bearer "+tn.tokens["admin"])
 	w, err := http.DefaultClient.Do(r)
 	if err != nil {
 		t.Fatal(err)

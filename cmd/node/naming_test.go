@@ -212,9 +212,9 @@ GET /v2/ns/operator/metrics /v2/ns/ops/metrics`
 // discardWriter is an http.ResponseWriter that discards the response.
 type discardWriter struct{ h http.Header }
 
-func (n discardWriter) Header() http.Header         { return n.h }
-func (n discardWriter) Write(b []byte) (int, error) { return len(b), nil }
-func (n discardWriter) WriteHeader(int)             {}
+func (w discardWriter) Header() http.Header         { return w.h }
+func (w discardWriter) Write(b []byte) (int, error) { return len(b), nil }
+func (w discardWriter) WriteHeader(int)             {}
 
 func benchmarkRoute(b *testing.B, method, path, form string) {
 	b.Helper()

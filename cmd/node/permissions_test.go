@@ -17,9 +17,9 @@ import (
 
 // sendPlain sends a request without the X-Console header, and returns the response body and the
 // value of the named header.
-func (f *shopNode) sendPlain(user, line, header string) (body, value string) {
+func (s *shopNode) sendPlain(user, line, header string) (body, value string) {
 	method, target, _ := strings.Cut(line, " ")
-	w := f.call(method, "/nacos"+target, func(q *http.Request) { q.Header.Set("Accesstoken", f.tokens[user]) })
+	w := s.call(method, "/nacos"+target, func(q *http.Request) { q.Header.Set("Accesstoken", s.tokens[user]) })
 	return w.Body.String(), w.Header().Get(header)
 }
 

@@ -28,10 +28,10 @@ func summarize(p *service.Preview) string {
 	})
 }
 
-func (f *shopNode) preview(user string, r request) *service.Preview {
-	f.t.Helper()
+func (s *shopNode) preview(user string, r request) *service.Preview {
+	s.t.Helper()
 	var p service.Preview
-	f.mustSucceed(user, r.dryRun(), &p)
+	s.mustSucceed(user, r.dryRun(), &p)
 	return &p
 }
 

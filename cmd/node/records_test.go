@@ -46,16 +46,16 @@ func sampleKey(kind *doctable.Kind, namespace, name string) doctable.Key {
 	}
 }
 
-func (f *shopNode) writeRecord(t doctable.Any, namespace, name string) error {
+func (s *shopNode) writeRecord(t doctable.Any, namespace, name string) error {
 	value := strings.ReplaceAll(cmp.Or(sampleRecords[t.Kind().Name], "{}"), "shop", namespace)
-	_, err := t.Write(f.t.Context(), doctable.Ref{Key: sampleKey(t.Kind(), namespace, name), Author: "ann"}, []byte(value))
+	_, err := t.Write(s.t.Context(), doctable.Ref{Key: sampleKey(t.Kind(), namespace, name), Author: "ann"}, []byte(value))
 	return err
 }
 
-func (f *shopNode) writeRecords() {
-	f.t.Helper()
-	for _, t := range f.store.records.Tables() {
-		st.Must(f.t, f.writeRecord(t, "shop", "pay"))
+func (s *shopNode) writeRecords() {
+	s.t.Helper()
+	for _, t := range s.store.records.Tables() {
+		st.Must(s.t, s.writeRecord(t, "shop", "pay"))
 	}
 }
 

@@ -17,18 +17,18 @@ const (
 )
 
 // teamState returns a snapshot of all state that a team update can modify.
-func (f *shopNode) teamState() string {
-	f.t.Helper()
-	spaces, err := f.operations.namespaces.List(f.t.Context())
-	st.Must(f.t, err)
-	return fmt.Sprint(f.auth.service.Users("", false), f.auth.service.Roles("", "", false), f.auth.service.Permissions("", false), len(spaces),
-		st.Join(f.alarms.service.Receivers(), func(r alarm.ReceiverView) string { return fmt.Sprint(r.Name, r.Teams) }))
+func (s *shopNode) teamState() string {
+	s.t.Helper()
+	spaces, err := s.operations.namespaces.List(s.t.Context())
+	st.Must(s.t, err)
+	return fmt.Sprint(s.auth.service.Users("", false), s.auth.service.Roles("", "", false), s.auth.service.Permissions("", false), len(spaces),
+		st.Join(s.alarms.service.Receivers(), func(r alarm.ReceiverView) string { return fmt.Sprint(r.Name, r.Teams) }))
 }
 
-func (f *shopNode) describeTeam(name string) string {
-	f.t.Helper()
+func (s *shopNode) describeTeam(name string) string {
+	s.t.Helper()
 	var all []team.Team
-	f.mustSucceed("ann", request{line: "GET /v3/console/ext/teams"}, &all)
+	s.mustSucceed("ann", request{line: "GET /v3/console/ext/teams"}, &all)
 	for _, t := range all {
 		if t.Name == name {
 			return strings.ReplaceAll(fmt.Sprint(t.Members, t.Rights, t.Other, t.Receivers), " false}", "}") // omits the owner flag when false

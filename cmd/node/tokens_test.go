@@ -35,11 +35,11 @@ func scopeJSON(permissions ...string) string {
 
 // createToken creates a named token and returns its secret. Later requests can use name as the
 // caller. Without a scope, the token has administrator permissions.
-func (f *shopNode) createToken(creator, name string, scope ...string) string {
-	f.t.Helper()
+func (s *shopNode) createToken(creator, name string, scope ...string) string {
+	s.t.Helper()
 	var made struct{ Secret string }
-	f.mustSucceed(creator, formRequest(postToken, "name", name, "scope", scopeJSON(scope...), "admin", strconv.FormatBool(len(scope) == 0)), &made)
-	f.tokens[name] = made.Secret
+	s.mustSucceed(creator, formRequest(postToken, "name", name, "scope", scopeJSON(scope...), "admin", strconv.FormatBool(len(scope) == 0)), &made)
+	s.tokens[name] = made.Secret
 	return made.Secret
 }
 

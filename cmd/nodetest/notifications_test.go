@@ -58,21 +58,21 @@ func newWebhooks(t *testing.T) *webhooks {
 }
 
 // receiver returns the request that creates a receiver.
-func (h *webhooks) receiver(name, params string) string {
-	return saveReceiver + name + "&secretUrl=" + h.url + "/" + name + "&" + params
+func (w *webhooks) receiver(name, params string) string {
+	return saveReceiver + name + "&secretUrl=" + w.url + "/" + name + "&" + params
 }
 
-func (h *webhooks) fail(name string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.failing = name
+func (w *webhooks) fail(name string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.failing = name
 }
 
-func (h *webhooks) take(name string) []notification {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	all := h.received[name]
-	delete(h.received, name)
+func (w *webhooks) take(name string) []notification {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	all := w.received[name]
+	delete(w.received, name)
 	return all
 }
 

@@ -56,31 +56,31 @@ func addrs(is ...int) []string {
 	return out
 }
 
-func (l *testCluster) start(i int, id string, o cluster.Options) *node {
-	l.t.Helper()
+func (c *testCluster) start(i int, id string, o cluster.Options) *node {
+	c.t.Helper()
 	p, err := peer.New(peer.Options{
-		Self: peer.Ident{ID: id, Member: addr(i)}, Listen: host(i), Credentials: l.cred, Transport: l.net.Host(host(i)), Logger: l.log,
+		Self: peer.Ident{ID: id, Member: addr(i)}, Listen: host(i), Credentials: c.cred, Transport: c.net.Host(host(i)), Logger: c.log,
 	})
 	if err != nil {
-		l.t.Fatal(err)
+		c.t.Fatal(err)
 	}
-	o.ID, o.Self, o.Peer, o.Logger = id, addr(i), p, l.log
+	o.ID, o.Self, o.Peer, o.Logger = id, addr(i), p, c.log
 	if o.Meta == nil {
 		o.Meta = func() cluster.Meta { return cluster.Meta{Version: "1", LogVersion: i} }
 	}
 	m, err := cluster.New(o)
 	if err != nil {
-		l.t.Fatal(err)
+		c.t.Fatal(err)
 	}
-	if _, err := p.Listen(l.t.Context()); err != nil {
-		l.t.Fatal(err)
+	if _, err := p.Listen(c.t.Context()); err != nil {
+		c.t.Fatal(err)
 	}
-	if err := m.Load(l.t.Context()); err != nil {
-		l.t.Fatal(err)
+	if err := m.Load(c.t.Context()); err != nil {
+		c.t.Fatal(err)
 	}
 	n := &node{Membership: m, peer: p, addr: addr(i), host: host(i)}
 	m.OnChange(func(_, after *cluster.View) { n.seen = append(n.seen, stateLine(after)) })
-	ctx, cancel := context.WithCancel(context.WithoutCancel(l.t.Context()))
+	ctx, cancel := context.WithCancel(context.WithoutCancel(c.t.Context()))
 	done := make(chan error, 2)
 	m.SetState(cluster.Up)
 	go func() { done <- p.Run(ctx) }()
@@ -89,41 +89,41 @@ func (l *testCluster) start(i int, id string, o cluster.Options) *node {
 		cancel()
 		for range 2 {
 			if err := <-done; err != nil {
-				l.t.Error(err)
+				c.t.Error(err)
 			}
 		}
 		n.stop = func() {}
 	}
-	l.t.Cleanup(func() { n.stop() })
+	c.t.Cleanup(func() { n.stop() })
 	return n
 }
 
-func (l *testCluster) startThree() []*node {
-	l.t.Helper()
+func (c *testCluster) startThree() []*node {
+	c.t.Helper()
 	out := make([]*node, 0, 3)
 	for i := range 3 {
-		out = append(out, l.start(i, fmt.Sprintf("id%d", i), cluster.Options{Source: cluster.Static(addrs(0, 1, 2))}))
+		out = append(out, c.start(i, fmt.Sprintf("id%d", i), cluster.Options{Source: cluster.Static(addrs(0, 1, 2))}))
 	}
 	for _, n := range out {
-		l.waitForStates(n, "UP UP UP", 2*time.Second)
+		c.waitForStates(n, "UP UP UP", 2*time.Second)
 		met := func(v *cluster.View) bool {
 			return !slices.ContainsFunc(v.Members, func(m cluster.Member) bool { return m.ID == "" })
 		}
-		if _, err := n.Wait(l.t.Context(), met); err != nil {
-			l.t.Fatal(err)
+		if _, err := n.Wait(c.t.Context(), met); err != nil {
+			c.t.Fatal(err)
 		}
 	}
 	return out
 }
 
 // waitForStates waits until n sees the member states want, and returns the elapsed time.
-func (l *testCluster) waitForStates(n *node, want string, within time.Duration) time.Duration {
-	l.t.Helper()
-	ctx, cancel := context.WithTimeout(l.t.Context(), within)
+func (c *testCluster) waitForStates(n *node, want string, within time.Duration) time.Duration {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(c.t.Context(), within)
 	defer cancel()
 	began := time.Now()
 	if v, err := n.Wait(ctx, func(v *cluster.View) bool { return stateLine(v) == want }); err != nil {
-		l.t.Fatalf("%s sees %q after %v, want %q", n.addr, stateLine(v), within, want)
+		c.t.Fatalf("%s sees %q after %v, want %q", n.addr, stateLine(v), within, want)
 	}
 	return time.Since(began)
 }

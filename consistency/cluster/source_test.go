@@ -212,8 +212,8 @@ func TestFileEncodingsAndTypos(t *testing.T) {
 // hostList is a Resolver for which only the listed hosts exist.
 type hostList []string
 
-func (n hostList) LookupHost(_ context.Context, host string) ([]string, error) {
-	if slices.Contains(n, host) {
+func (l hostList) LookupHost(_ context.Context, host string) ([]string, error) {
+	if slices.Contains(l, host) {
 		return []string{"10.0.0.1"}, nil
 	}
 	return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}

@@ -67,27 +67,27 @@ func newTestCluster(tb testing.TB, size int) *testCluster {
 }
 
 // waitReady waits until every node sees all nodes as up.
-func (l *testCluster) waitReady() {
-	l.tb.Helper()
-	all := make([]*cluster.Membership, 0, len(l.nodes))
-	for _, n := range l.nodes {
+func (c *testCluster) waitReady() {
+	c.tb.Helper()
+	all := make([]*cluster.Membership, 0, len(c.nodes))
+	for _, n := range c.nodes {
 		all = append(all, n.members)
 	}
-	faketime.Meet(l.tb, all...)
+	faketime.Meet(c.tb, all...)
 }
 
-func (l *testCluster) start(i int) *node {
-	l.tb.Helper()
+func (c *testCluster) start(i int) *node {
+	c.tb.Helper()
 	log := slog.New(slog.DiscardHandler)
 	p, err := peer.New(peer.Options{
-		Self: peer.Ident{ID: fmt.Sprintf("id%d", i), Member: addr(i)}, Listen: host(i), Credentials: l.cred,
-		Transport: l.net.Host(host(i)), Logger: log,
+		Self: peer.Ident{ID: fmt.Sprintf("id%d", i), Member: addr(i)}, Listen: host(i), Credentials: c.cred,
+		Transport: c.net.Host(host(i)), Logger: log,
 	})
 	if err != nil {
-		l.tb.Fatal(err)
+		c.tb.Fatal(err)
 	}
 	list := cluster.Static{}
-	for j := range l.size {
+	for j := range c.size {
 		list = append(list, addr(j))
 	}
 	m, err := cluster.New(cluster.Options{
@@ -95,22 +95,22 @@ func (l *testCluster) start(i int) *node {
 		Meta: func() cluster.Meta { return cluster.Meta{} },
 	})
 	if err != nil {
-		l.tb.Fatal(err)
+		c.tb.Fatal(err)
 	}
-	n := &node{cluster: l, i: i, peer: p, members: m, store: newTestStore()}
+	n := &node{cluster: c, i: i, peer: p, members: m, store: newTestStore()}
 	if n.syncer, err = distro.New(distro.Options{Peer: p, Members: m, Store: n.store, Logger: log}); err != nil {
-		l.tb.Fatal(err)
+		c.tb.Fatal(err)
 	}
 	n.ring = distro.NewRing(m)
 	peer.Handle(p, rpcWrite, func(_ context.Context, w write) (bool, error) { return n.applyLocally(w), nil })
-	if _, err := p.Listen(l.tb.Context()); err != nil {
-		l.tb.Fatal(err)
+	if _, err := p.Listen(c.tb.Context()); err != nil {
+		c.tb.Fatal(err)
 	}
-	if err := m.Load(l.tb.Context()); err != nil {
-		l.tb.Fatal(err)
+	if err := m.Load(c.tb.Context()); err != nil {
+		c.tb.Fatal(err)
 	}
 	var ctx context.Context
-	ctx, n.cancel = context.WithCancel(context.WithoutCancel(l.tb.Context()))
+	ctx, n.cancel = context.WithCancel(context.WithoutCancel(c.tb.Context()))
 	n.wg.Go(func() { _ = p.Run(ctx) })
 	n.wg.Go(func() { _ = m.Run(ctx) })
 	n.wg.Go(func() { _ = n.syncer.Run(ctx) })
@@ -132,10 +132,10 @@ func (n *node) stop() {
 }
 
 // restart crashes node i, and starts it again without state after the given downtime.
-func (l *testCluster) restart(i int, down time.Duration) {
-	l.nodes[i].stop()
+func (c *testCluster) restart(i int, down time.Duration) {
+	c.nodes[i].stop()
 	time.Sleep(down)
-	l.nodes[i] = l.start(i)
+	c.nodes[i] = c.start(i)
 }
 
 // list returns the node's sorted instance IDs, with "!" appended to unhealthy ones.
@@ -153,45 +153,45 @@ func (n *node) list() string {
 
 // waitForList waits until every node lists want, and returns the elapsed time. It fails the test
 // after within.
-func (l *testCluster) waitForList(want string, within time.Duration) time.Duration {
-	l.tb.Helper()
+func (c *testCluster) waitForList(want string, within time.Duration) time.Duration {
+	c.tb.Helper()
 	began := time.Now()
 	for {
 		ok := true
-		for _, n := range l.nodes {
+		for _, n := range c.nodes {
 			ok = ok && n.list() == want
 		}
 		if ok {
 			return time.Since(began)
 		}
 		if time.Since(began) > within {
-			for _, n := range l.nodes {
-				l.tb.Logf("%s: %s; sees %v", addr(n.i), n.list(), n.members.View().Alive())
+			for _, n := range c.nodes {
+				c.tb.Logf("%s: %s; sees %v", addr(n.i), n.list(), n.members.View().Alive())
 			}
-			l.tb.Fatalf("after %v not all list %q", within, want)
+			c.tb.Fatalf("after %v not all list %q", within, want)
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
 }
 
 // request sends a client request to node i.
-func (l *testCluster) request(i int, op, id string) bool {
-	l.tb.Helper()
-	ok, err := l.nodes[i].handle(l.tb.Context(), write{Op: op, ID: id, Value: "v"})
+func (c *testCluster) request(i int, op, id string) bool {
+	c.tb.Helper()
+	ok, err := c.nodes[i].handle(c.tb.Context(), write{Op: op, ID: id, Value: "v"})
 	if err != nil {
-		l.tb.Fatalf("%s %s at %d: %v", op, id, i, err)
+		c.tb.Fatalf("%s %s at %d: %v", op, id, i, err)
 	}
 	return ok
 }
 
 // idOwnedBy returns an ID that node i currently owns.
-func (l *testCluster) idOwnedBy(i int) string {
+func (c *testCluster) idOwnedBy(i int) string {
 	for k := range 10_000 {
 		id := fmt.Sprintf("1.1.1.%d:80", k)
-		if distro.Owner(l.nodes[i].members.View(), id) == addr(i) {
+		if distro.Owner(c.nodes[i].members.View(), id) == addr(i) {
 			return id
 		}
 	}
-	l.tb.Fatalf("node %d owns nothing among %v", i, l.nodes[i].members.View().Alive())
+	c.tb.Fatalf("node %d owns nothing among %v", i, c.nodes[i].members.View().Alive())
 	return ""
 }

@@ -56,10 +56,10 @@ func NewIndex[T any](s *Syncer, describe func(T) (Entry, bool)) *Index[T] {
 }
 
 // Put adds a record to the index, or updates it after its revision or home has changed.
-func (x *Index[T]) Put(l *Listing[T], record T, e Entry) {
+func (i *Index[T]) Put(l *Listing[T], record T, e Entry) {
 	h := fnv(e.ID)
 	owner, term := ownerKeyOf(e), checksumTerm(h, e.Rev)
-	p := &x.buckets[h%numBuckets]
+	p := &i.buckets[h%numBuckets]
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := l.cell.Load()
@@ -67,7 +67,7 @@ func (x *Index[T]) Put(l *Listing[T], record T, e Entry) {
 		c = p.allocCell()
 		c.confirmedAt.Store(0)
 		l.cell.Store(c)
-		x.count.Add(1)
+		i.count.Add(1)
 	}
 	c.record, c.owner, c.checksumTerm = record, owner, term
 }
@@ -87,13 +87,13 @@ func (p *indexBucket[T]) allocCell() *cell[T] {
 }
 
 // Drop removes the record with the given ID. It does nothing if the record is not indexed.
-func (x *Index[T]) Drop(l *Listing[T], id string) {
+func (i *Index[T]) Drop(l *Listing[T], id string) {
 	c := l.cell.Swap(nil)
 	if c == nil {
 		return
 	}
-	x.count.Add(-1)
-	p := &x.buckets[bucketOf(id)]
+	i.count.Add(-1)
+	p := &i.buckets[bucketOf(id)]
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var none T
@@ -116,24 +116,24 @@ func (p *indexBucket[T]) eachCell(match ownerFilter, fn func(*cell[T])) {
 	}
 }
 
-func (x *Index[T]) size() int { return int(x.count.Load()) }
+func (i *Index[T]) size() int { return int(i.count.Load()) }
 
-func (x *Index[T]) checksums(match ownerFilter) *checksums {
+func (i *Index[T]) checksums(match ownerFilter) *checksums {
 	out := new(checksums)
-	for b := range x.buckets {
-		x.buckets[b].eachCell(match, func(c *cell[T]) { out[b] += c.checksumTerm })
+	for b := range i.buckets {
+		i.buckets[b].eachCell(match, func(c *cell[T]) { out[b] += c.checksumTerm })
 	}
 	return out
 }
 
-func (x *Index[T]) confirm(match ownerFilter, in *bucketSet, at time.Time) {
+func (i *Index[T]) confirm(match ownerFilter, in *bucketSet, at time.Time) {
 	ms := at.UnixMilli()
 	for b := range in.all() {
-		x.buckets[b].eachCell(match, func(c *cell[T]) { c.confirmedAt.Store(ms) })
+		i.buckets[b].eachCell(match, func(c *cell[T]) { c.confirmedAt.Store(ms) })
 	}
 }
 
-func (x *Index[T]) each(match ownerFilter, in *bucketSet, fn func(Entry) (confirmed bool)) {
+func (i *Index[T]) each(match ownerFilter, in *bucketSet, fn func(Entry) (confirmed bool)) {
 	type found struct {
 		cell   *cell[T]
 		record T
@@ -141,11 +141,11 @@ func (x *Index[T]) each(match ownerFilter, in *bucketSet, fn func(Entry) (confir
 	var matches []found
 	for b := range in.all() {
 		matches = matches[:0]
-		x.buckets[b].eachCell(match, func(c *cell[T]) { matches = append(matches, found{c, c.record}) })
+		i.buckets[b].eachCell(match, func(c *cell[T]) { matches = append(matches, found{c, c.record}) })
 		for _, f := range matches {
 			// The cell may have been reused by now. Its new record has just arrived, so confirming
 			// that record is harmless.
-			if e, ok := x.describe(f.record); ok && fn(e) {
+			if e, ok := i.describe(f.record); ok && fn(e) {
 				f.cell.confirmedAt.Store(time.Now().UnixMilli())
 			}
 		}

@@ -25,27 +25,27 @@ type pausableTransport struct {
 	until time.Time
 }
 
-func (s *pausableTransport) pause(d time.Duration) {
-	s.mu.Lock()
-	s.until = time.Now().Add(d)
-	s.mu.Unlock()
+func (t *pausableTransport) pause(d time.Duration) {
+	t.mu.Lock()
+	t.until = time.Now().Add(d)
+	t.mu.Unlock()
 }
 
 // remaining returns the time until the pause is over.
-func (s *pausableTransport) remaining() time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return time.Until(s.until)
+func (t *pausableTransport) remaining() time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return time.Until(t.until)
 }
 
-func (s *pausableTransport) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	c, err := s.Transport.Dial(ctx, addr)
-	return pausableConn{c, s}, err
+func (t *pausableTransport) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	c, err := t.Transport.Dial(ctx, addr)
+	return pausableConn{c, t}, err
 }
 
-func (s *pausableTransport) Listen(ctx context.Context, addr string) (net.Listener, error) {
-	l, err := s.Transport.Listen(ctx, addr)
-	return pausableListener{l, s}, err
+func (t *pausableTransport) Listen(ctx context.Context, addr string) (net.Listener, error) {
+	l, err := t.Transport.Listen(ctx, addr)
+	return pausableListener{l, t}, err
 }
 
 type pausableListener struct {

@@ -26,11 +26,11 @@ const writers = 256
 // nopApplier discards commands, so that the benchmark measures only the log.
 type nopApplier struct{ applied uint64 }
 
-func (s *nopApplier) Apply(c []raftlog.Command) ([]raftlog.Answer, error) {
-	s.applied = c[len(c)-1].Index
+func (a *nopApplier) Apply(c []raftlog.Command) ([]raftlog.Answer, error) {
+	a.applied = c[len(c)-1].Index
 	return make([]raftlog.Answer, len(c)), nil
 }
-func (s *nopApplier) Applied() (uint64, error)       { return s.applied, nil }
+func (a *nopApplier) Applied() (uint64, error)       { return a.applied, nil }
 func (*nopApplier) Snapshot() (io.ReadCloser, error) { return io.NopCloser(&io.LimitedReader{}), nil }
 
 func (*nopApplier) Restore(r io.Reader) error            { _, err := io.Copy(io.Discard, r); return err }

@@ -69,29 +69,29 @@ func newTestCluster(tb testing.TB, size int, tune func(i int, o *raftlog.Options
 	return l
 }
 
-func (l *testCluster) newNode(i int, id string) *node {
-	return &node{cluster: l, i: i, id: id, dir: filepath.Join(l.dir, id), disk: newDisk()}
+func (c *testCluster) newNode(i int, id string) *node {
+	return &node{cluster: c, i: i, id: id, dir: filepath.Join(c.dir, id), disk: newDisk()}
 }
 
-func (l *testCluster) close() {
-	for _, n := range l.nodes {
+func (c *testCluster) close() {
+	for _, n := range c.nodes {
 		if n.Node != nil {
 			n.stop()
 		}
 	}
 }
 
-func (l *testCluster) addrs() []string {
+func (c *testCluster) addrs() []string {
 	var out []string
-	for _, n := range l.nodes {
+	for _, n := range c.nodes {
 		out = append(out, addr(n.i))
 	}
 	return out
 }
 
-func (l *testCluster) startAll() {
-	l.tb.Helper()
-	for _, n := range l.nodes {
+func (c *testCluster) startAll() {
+	c.tb.Helper()
+	for _, n := range c.nodes {
 		n.start()
 	}
 }
@@ -189,19 +189,19 @@ func (n *node) crash(pick func(int) int) {
 }
 
 // startAndSettle starts all nodes, and waits for a leader and for any competing election to finish.
-func (l *testCluster) startAndSettle() {
-	l.tb.Helper()
-	l.startAll()
-	l.leader()
+func (c *testCluster) startAndSettle() {
+	c.tb.Helper()
+	c.startAll()
+	c.leader()
 	time.Sleep(5 * time.Second)
 }
 
 // leader waits for a leader other than the excluded nodes.
-func (l *testCluster) leader(excluded ...*node) *node {
-	l.tb.Helper()
+func (c *testCluster) leader(excluded ...*node) *node {
+	c.tb.Helper()
 	for range 600 {
 	next:
-		for _, n := range l.nodes {
+		for _, n := range c.nodes {
 			for _, b := range excluded {
 				if b == n {
 					continue next
@@ -213,7 +213,7 @@ func (l *testCluster) leader(excluded ...*node) *node {
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
-	l.tb.Fatal("no leader within a minute")
+	c.tb.Fatal("no leader within a minute")
 	return nil
 }
 
@@ -243,12 +243,12 @@ func propose(n *raftlog.Node, within time.Duration, o op) (raftlog.Answer, error
 }
 
 // waitConverged waits until all running nodes have the same state, and returns that state.
-func (l *testCluster) waitConverged(within time.Duration) diskState {
-	l.tb.Helper()
+func (c *testCluster) waitConverged(within time.Duration) diskState {
+	c.tb.Helper()
 	deadline := time.Now().Add(within)
 	for {
 		var states []diskState
-		for _, n := range l.nodes {
+		for _, n := range c.nodes {
 			if n.Node != nil {
 				states = append(states, n.disk.currentState())
 			}
@@ -261,13 +261,13 @@ func (l *testCluster) waitConverged(within time.Duration) diskState {
 			return states[0]
 		}
 		if time.Now().After(deadline) {
-			for _, n := range l.nodes {
+			for _, n := range c.nodes {
 				if n.Node != nil {
 					s := n.disk.currentState()
-					l.tb.Logf("%s: applied %d, %d commands, chain %x, %+v", n.id, s.Applied, s.Count, s.Chain, n.Stats())
+					c.tb.Logf("%s: applied %d, %d commands, chain %x, %+v", n.id, s.Applied, s.Count, s.Chain, n.Stats())
 				}
 			}
-			l.tb.Fatalf("nodes differ after %v", within)
+			c.tb.Fatalf("nodes differ after %v", within)
 		}
 		time.Sleep(50 * time.Millisecond)
 	}

@@ -44,7 +44,7 @@ type exchange struct {
 	scratch *resolve.Scratch // resolver buffers, reused across queries
 }
 
-func (x *exchange) needsRemote() bool { return x.pending != nil || x.forwardName != "" }
+func (e *exchange) needsRemote() bool { return e.pending != nil || e.forwardName != "" }
 
 // startExchange parses the message b and resolves it as far as possible without other servers. It
 // returns nil if the message gets no response. It does not retain b.
@@ -84,10 +84,10 @@ func (s *Server) recoverPanic(x *exchange) {
 	}
 }
 
-func (x *exchange) fail(rcode int) {
-	m := &x.response
+func (e *exchange) fail(rcode int) {
+	m := &e.response
 	m.Rcode, m.Authoritative, m.Answer, m.Ns, m.Extra = rcode, false, nil, nil, nil
-	x.pending, x.forwardName = nil, ""
+	e.pending, e.forwardName = nil, ""
 }
 
 func (s *Server) reject(x *exchange, rcode int, reason string) {
@@ -197,10 +197,10 @@ func (s *Server) resolve(x *exchange) {
 
 // addExtendedError adds an extended DNS error (RFC 8914), which dig displays. It does nothing
 // without EDNS.
-func (x *exchange) addExtendedError(code uint16, text string) {
+func (e *exchange) addExtendedError(code uint16, text string) {
 	const maxTextBytes = 150 // fits in 512 bytes with the longest question and a cookie
-	if x.opt != nil {
-		x.opt.Option = append(x.opt.Option, &dns.EDNS0_EDE{InfoCode: code, ExtraText: text[:min(len(text), maxTextBytes)]})
+	if e.opt != nil {
+		e.opt.Option = append(e.opt.Option, &dns.EDNS0_EDE{InfoCode: code, ExtraText: text[:min(len(text), maxTextBytes)]})
 	}
 }
 
@@ -264,20 +264,20 @@ func (s *Server) finishExchange(x *exchange, buf []byte) []byte {
 }
 
 // pack encodes the response, truncating it to the size limit.
-func (x *exchange) pack(buf []byte) ([]byte, error) {
-	m := &x.response
-	if x.opt != nil {
-		m.Extra = append(slices.Clip(m.Extra), x.opt)
+func (e *exchange) pack(buf []byte) ([]byte, error) {
+	m := &e.response
+	if e.opt != nil {
+		m.Extra = append(slices.Clip(m.Extra), e.opt)
 	}
 	m.Compress = true
 	b, err := m.PackBuffer(buf)
-	if err != nil || len(b) <= x.maxSize {
+	if err != nil || len(b) <= e.maxSize {
 		return b, err
 	}
 	needed := len(m.Answer) + len(m.Ns)
-	m.Truncate(x.maxSize)
+	m.Truncate(e.maxSize)
 	// Set TC only if required records were dropped (RFC 2181, section 9), and never over TCP, where
 	// a retry cannot help.
-	m.Truncated = !x.tcp && len(m.Answer)+len(m.Ns) < needed
+	m.Truncated = !e.tcp && len(m.Answer)+len(m.Ns) < needed
 	return m.PackBuffer(buf)
 }

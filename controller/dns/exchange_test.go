@@ -22,7 +22,7 @@ import (
 // staticSource is a resolve.Source with a fixed set of services.
 type staticSource map[naming.Key]*naming.View
 
-func (v staticSource) View(k naming.Key) (*naming.View, error) { return v[k], nil }
+func (s staticSource) View(k naming.Key) (*naming.View, error) { return s[k], nil }
 func (staticSource) Complete() error                           { return nil }
 
 // newServer returns a server with services n10, n50 and n5000, named after their instance counts.

@@ -72,22 +72,22 @@ func newTestServer(t *testing.T, o park.Options) *testServer {
 	return h
 }
 
-func (h *testServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *testServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path != "/wait" {
 		_, _ = io.WriteString(w, "hello")
 		return
 	}
 	d, _ := time.ParseDuration(r.URL.Query().Get("for"))
 	g := &guest{gone: make(chan struct{})}
-	if err := h.lot.Reserve(w, r, &g.spot, g); err != nil {
+	if err := s.lot.Reserve(w, r, &g.spot, g); err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	if h.early != "" {
-		g.spot.Wake(h.early)
+	if s.early != "" {
+		g.spot.Wake(s.early)
 	}
 	g.spot.Wait(d)
-	h.guests <- g
+	s.guests <- g
 }
 
 // client is a raw HTTP connection.
@@ -97,15 +97,15 @@ type client struct {
 	r *bufio.Reader
 }
 
-func (h *testServer) dial() *client {
-	h.t.Helper()
-	c, err := net.Dial("tcp", h.addr)
+func (s *testServer) dial() *client {
+	s.t.Helper()
+	c, err := net.Dial("tcp", s.addr)
 	if err != nil {
-		h.t.Fatal(err)
+		s.t.Fatal(err)
 	}
-	h.t.Cleanup(func() { _ = c.Close() })
+	s.t.Cleanup(func() { _ = c.Close() })
 	_ = c.SetDeadline(time.Now().Add(wait.Limit))
-	return &client{h.t, c, bufio.NewReader(c)}
+	return &client{s.t, c, bufio.NewReader(c)}
 }
 
 func (c *client) send(paths ...string) {
@@ -148,9 +148,9 @@ func (c *client) expectUnavailable() {
 	}
 }
 
-func (h *testServer) nextGuest() *guest {
-	h.t.Helper()
-	return wait.Receive(h.t, "a parked request", h.guests)
+func (s *testServer) nextGuest() *guest {
+	s.t.Helper()
+	return wait.Receive(s.t, "a parked request", s.guests)
 }
 
 func TestWokenThenReused(t *testing.T) {

@@ -68,8 +68,8 @@ type configID struct {
 	Tenant Text  `json:"tenant"`
 }
 
-func (r *configID) validate(*limits) error {
-	return validateConfigKey(string(r.Tenant), derefText(r.DataID), derefText(r.Group))
+func (i *configID) validate(*limits) error {
+	return validateConfigKey(string(i.Tenant), derefText(i.DataID), derefText(i.Group))
 }
 
 func validateConfigKey(tenant, dataID, group string) error {
@@ -82,21 +82,21 @@ func validateConfigKey(tenant, dataID, group string) error {
 	return legal.Group(group)
 }
 
-func (r *configID) resource() auth.Resource {
-	k := r.key()
+func (i *configID) resource() auth.Resource {
+	k := i.key()
 	return auth.Resource{Namespace: k.Tenant, Group: k.Group, Name: k.DataID, Kind: middleware.ConfigResource}
 }
 
-func (r *configID) key() config.Key {
-	return config.Key{Tenant: config.Namespace(string(r.Tenant)), Group: derefText(r.Group), DataID: derefText(r.DataID)}
+func (i *configID) key() config.Key {
+	return config.Key{Tenant: config.Namespace(string(i.Tenant)), Group: derefText(i.Group), DataID: derefText(i.DataID)}
 }
 
 // missingField returns the name of the first omitted required field, or "" if there is none.
-func (r *configID) missingField() string {
+func (i *configID) missingField() string {
 	switch {
-	case r.DataID == nil:
+	case i.DataID == nil:
 		return "dataId"
-	case r.Group == nil:
+	case i.Group == nil:
 		return "group"
 	default:
 		return ""

@@ -40,12 +40,12 @@ type listenContext struct {
 	Tenant *Text `json:"tenant"`
 }
 
-func (x *listenContext) key() config.Key {
-	return config.Key{Tenant: config.Namespace(derefText(x.Tenant)), Group: string(x.Group), DataID: string(x.DataID)}
+func (l *listenContext) key() config.Key {
+	return config.Key{Tenant: config.Namespace(derefText(l.Tenant)), Group: string(l.Group), DataID: string(l.DataID)}
 }
 
-func (x *listenContext) resource() auth.Resource {
-	k := x.key()
+func (l *listenContext) resource() auth.Resource {
+	k := l.key()
 	return auth.Resource{Namespace: k.Tenant, Group: k.Group, Name: k.DataID, Kind: middleware.ConfigResource}
 }
 
@@ -150,10 +150,10 @@ func (s *Configs) readableConfigs(ctx context.Context, c *Call, r *listenRequest
 	return allowed, nil
 }
 
-func (x *listenContext) toChangedConfig() changedConfig {
-	out := changedConfig{Group: string(x.Group), DataID: string(x.DataID)}
-	if x.Tenant != nil {
-		t := string(*x.Tenant)
+func (l *listenContext) toChangedConfig() changedConfig {
+	out := changedConfig{Group: string(l.Group), DataID: string(l.DataID)}
+	if l.Tenant != nil {
+		t := string(*l.Tenant)
 		out.Tenant = &t
 	}
 	return out

@@ -46,12 +46,12 @@ type configName = unique.Handle[rawConfigName]
 
 type rawConfigName struct{ dataID, group, tenant string }
 
-func (x rawConfigName) key() config.Key {
-	return config.Key{Tenant: config.Namespace(x.tenant), Group: x.group, DataID: x.dataID}
+func (n rawConfigName) key() config.Key {
+	return config.Key{Tenant: config.Namespace(n.tenant), Group: n.group, DataID: n.dataID}
 }
 
-func (x *listenContext) name() configName {
-	return unique.Make(rawConfigName{string(x.DataID), string(x.Group), derefText(x.Tenant)})
+func (l *listenContext) name() configName {
+	return unique.Make(rawConfigName{string(l.DataID), string(l.Group), derefText(l.Tenant)})
 }
 
 // configListener is one client's subscription to one config.

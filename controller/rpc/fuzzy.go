@@ -31,22 +31,22 @@ type Fuzzy struct {
 }
 
 // Types returns the fuzzy watch request types.
-func (s Fuzzy) Types() []Type {
+func (f Fuzzy) Types() []Type {
 	reads := func(kind string) middleware.Access {
 		return middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: kind, Each: true, Discovery: kind == auth.Naming}
 	}
 	return []Type{
 		Handle(Type{Name: typeFuzzyConfigs, Answer: "ConfigFuzzyWatchResponse", Module: middleware.Config, Access: reads(auth.Config)},
-			fuzzyHandler{s.Configs, s.Guard, parseFuzzyConfigKey, pushConfigChanges}.handleWatch),
+			fuzzyHandler{f.Configs, f.Guard, parseFuzzyConfigKey, pushConfigChanges}.handleWatch),
 		Handle(Type{Name: typeFuzzyServices, Answer: "NamingFuzzyWatchResponse", Module: middleware.Naming, Access: reads(auth.Naming)},
-			fuzzyHandler{s.Services, s.Guard, parseFuzzyServiceKey, pushServiceChanges}.handleWatch),
+			fuzzyHandler{f.Services, f.Guard, parseFuzzyServiceKey, pushServiceChanges}.handleWatch),
 	}
 }
 
 // Closed cancels the watches of a closed connection.
-func (s Fuzzy) Closed(c *Conn) {
-	s.Configs.Disconnect(c.ID)
-	s.Services.Disconnect(c.ID)
+func (f Fuzzy) Closed(c *Conn) {
+	f.Configs.Disconnect(c.ID)
+	f.Services.Disconnect(c.ID)
 }
 
 type fuzzyRequest struct {

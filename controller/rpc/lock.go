@@ -25,13 +25,13 @@ const (
 type Locks struct{ Service *lock.Service }
 
 // Types returns the lock request type.
-func (s Locks) Types() []Type {
+func (l Locks) Types() []Type {
 	writes := middleware.Access{Class: middleware.Client, Action: middleware.Write, Resource: auth.Lock}
-	return []Type{Handle(Type{Name: typeLock, Answer: "LockOperationResponse", Access: writes, Failed: lockResponse{}}, s.handleOperation)}
+	return []Type{Handle(Type{Name: typeLock, Answer: "LockOperationResponse", Access: writes, Failed: lockResponse{}}, l.handleOperation)}
 }
 
 // Closed cancels the pending lock waits of a closed connection.
-func (s Locks) Closed(c *Conn) { s.Service.Disconnect(c.ID) }
+func (l Locks) Closed(c *Conn) { l.Service.Disconnect(c.ID) }
 
 type lockRequest struct {
 	Head
@@ -61,22 +61,22 @@ type lockDetail struct {
 	Token    int64  `json:"fencingToken,omitempty"` // fencing token, a Pharos extension
 }
 
-func (s Locks) handleOperation(ctx context.Context, c *Call, r *lockRequest) (_ any, err error) {
+func (l Locks) handleOperation(ctx context.Context, c *Call, r *lockRequest) (_ any, err error) {
 	if r.Lock.Lease == nil && (r.Operation == lockAcquire || r.Operation == lockRenew) {
 		return nil, newThrownError(codeInternal, "Param 'lockInstance.expiredTime' is missing")
 	}
 	q, out := r.toServiceRequest(c.Conn, c.User), lock.Outcome{Done: true}
 	switch r.Operation {
 	case lockAcquire:
-		if out, err = s.Service.Acquire(ctx, q); c.Conn.isClosed() { // Closed may already have run
-			s.Service.CancelWait(q)
+		if out, err = l.Service.Acquire(ctx, q); c.Conn.isClosed() { // Closed may already have run
+			l.Service.CancelWait(q)
 		}
 	case lockRenew:
-		out, err = s.Service.Renew(ctx, q)
+		out, err = l.Service.Renew(ctx, q)
 	case "RELEASE":
-		out, err = s.Service.Release(ctx, q)
+		out, err = l.Service.Release(ctx, q)
 	case "CANCEL_WAIT":
-		s.Service.CancelWait(q)
+		l.Service.CancelWait(q)
 	case "", "EXPIRE", "CLEANUP_CONNECTION":
 		err = &RefusalError{Msg: "There is no Handler of such operations!", Fields: lockResponse{}}
 	default:

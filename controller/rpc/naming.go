@@ -31,7 +31,7 @@ const (
 type Naming struct{ naming *naming.Service }
 
 // Types returns the service discovery request types.
-func (s *Naming) Types() []Type {
+func (n *Naming) Types() []Type {
 	newType := func(name, response string, action middleware.Action) Type {
 		return Type{
 			Name: name, Answer: response, Module: middleware.Naming,
@@ -39,12 +39,12 @@ func (s *Naming) Types() []Type {
 		}
 	}
 	return []Type{
-		Handle(newType("InstanceRequest", "InstanceResponse", middleware.Write), s.handleInstance),
-		Handle(newType("BatchInstanceRequest", "BatchInstanceResponse", middleware.Write), s.handleBatch),
-		Handle(newType("PersistentInstanceRequest", "InstanceResponse", middleware.Write), s.handlePersistentInstance),
-		Handle(newType("ServiceQueryRequest", "QueryServiceResponse", middleware.Read), s.handleServiceQuery),
-		Handle(newType("ServiceListRequest", "ServiceListResponse", middleware.Read), s.handleServiceList),
-		Handle(newType("SubscribeServiceRequest", "SubscribeServiceResponse", middleware.Read), s.handleSubscribe),
+		Handle(newType("InstanceRequest", "InstanceResponse", middleware.Write), n.handleInstance),
+		Handle(newType("BatchInstanceRequest", "BatchInstanceResponse", middleware.Write), n.handleBatch),
+		Handle(newType("PersistentInstanceRequest", "InstanceResponse", middleware.Write), n.handlePersistentInstance),
+		Handle(newType("ServiceQueryRequest", "QueryServiceResponse", middleware.Read), n.handleServiceQuery),
+		Handle(newType("ServiceListRequest", "ServiceListResponse", middleware.Read), n.handleServiceList),
+		Handle(newType("SubscribeServiceRequest", "SubscribeServiceResponse", middleware.Read), n.handleSubscribe),
 	}
 }
 
@@ -55,7 +55,7 @@ func instanceResponse(kind Text) Raw {
 
 // handleInstance registers or deregisters an ephemeral instance. The request type makes the
 // instance ephemeral; its own ephemeral flag is ignored.
-func (s *Naming) handleInstance(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
+func (n *Naming) handleInstance(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
 	k, err := r.requiredKey()
 	if err != nil {
 		return nil, err
@@ -64,10 +64,10 @@ func (s *Naming) handleInstance(ctx context.Context, c *Call, r *instanceRequest
 	case r.Type == deregisterInstance && r.Instance != nil:
 		reg := r.Instance.registration(k, c.User)
 		reg.Ephemeral, reg.ShowID = true, false
-		err = s.naming.Withdraw(ctx, c.Conn.ID, &reg)
-		s.naming.Dismiss(k, reg.IP, reg.Port)
+		err = n.naming.Withdraw(ctx, c.Conn.ID, &reg)
+		n.naming.Dismiss(k, reg.IP, reg.Port)
 	case r.Type == registerInstance && r.Instance != nil:
-		err = s.naming.Publish(c.Conn.ID, k, []naming.Registration{r.Instance.registration(k, c.User)})
+		err = n.naming.Publish(c.Conn.ID, k, []naming.Registration{r.Instance.registration(k, c.User)})
 	default:
 		err = r.validationError()
 	}
@@ -75,7 +75,7 @@ func (s *Naming) handleInstance(ctx context.Context, c *Call, r *instanceRequest
 }
 
 // handleBatch replaces all instances that the connection has registered for the service.
-func (s *Naming) handleBatch(ctx context.Context, c *Call, r *batchRequest) (any, error) {
+func (n *Naming) handleBatch(ctx context.Context, c *Call, r *batchRequest) (any, error) {
 	k, err := r.requiredKey()
 	switch {
 	case err != nil:
@@ -89,7 +89,7 @@ func (s *Naming) handleBatch(ctx context.Context, c *Call, r *batchRequest) (any
 	for i := range r.Instances {
 		all = append(all, r.Instances[i].registration(k, c.User))
 	}
-	err = s.naming.PublishBatch(ctx, c.Conn.ID, k, all)
+	err = n.naming.PublishBatch(ctx, c.Conn.ID, k, all)
 	if e, ok := errors.AsType[*service.Error](err); ok && e.Code == service.WrongKind {
 		err = service.Errorf(service.WrongKind, "%s", strings.Replace(e.Msg, "can't register", "can't batch register", 1))
 	}
@@ -98,7 +98,7 @@ func (s *Naming) handleBatch(ctx context.Context, c *Call, r *batchRequest) (any
 
 // handlePersistentInstance registers or deregisters a persistent instance, which outlives the
 // connection.
-func (s *Naming) handlePersistentInstance(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
+func (n *Naming) handlePersistentInstance(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
 	k, err := r.requiredKey()
 	if err != nil {
 		return nil, err
@@ -108,9 +108,9 @@ func (s *Naming) handlePersistentInstance(ctx context.Context, c *Call, r *insta
 	}
 	reg := r.Instance.registration(k, c.User)
 	if r.Type == registerInstance {
-		err = s.naming.Register(ctx, &reg)
+		err = n.naming.Register(ctx, &reg)
 	} else {
-		err = s.naming.Deregister(ctx, &reg)
+		err = n.naming.Deregister(ctx, &reg)
 	}
 	return instanceResponse(r.Type), err
 }
@@ -146,15 +146,15 @@ func convertDisconnected(c *Call, err error) error {
 
 // handleServiceQuery returns the instances of a service. If the service name or group is missing or
 // empty, the list is empty.
-func (s *Naming) handleServiceQuery(_ context.Context, c *Call, r *queryRequest) (any, error) {
+func (n *Naming) handleServiceQuery(_ context.Context, c *Call, r *queryRequest) (any, error) {
 	if r.Service == nil || r.Group == nil || *r.Service == "" || *r.Group == "" {
 		return c.Conn.adaptResponse(nil, emptyServiceInfo(&r.serviceName, string(r.Cluster))), nil
 	}
-	if err := cmp.Or(c.checkIntentions(r.key()), s.naming.Known(r.key())); err != nil {
+	if err := cmp.Or(c.checkIntentions(r.key()), n.naming.Known(r.key())); err != nil {
 		return nil, err
 	}
 	c.Conn.server.o.Queries.Service(r.key(), c.Conn.ClientIP, c.app())
-	return c.Conn.adaptResponse(serviceInfo(s.naming.Info(naming.List{
+	return c.Conn.adaptResponse(serviceInfo(n.naming.Info(naming.List{
 		Key: r.key(), Clusters: string(r.Cluster), HealthyOnly: bool(r.HealthyOnly), Consumer: c.Conn.ClientIP,
 	}, false))), nil
 }
@@ -199,14 +199,14 @@ type serviceListResponse struct {
 	Names []string `json:"serviceNames"`
 }
 
-func (s *Naming) handleServiceList(_ context.Context, c *Call, r *listRequest) (any, error) {
+func (n *Naming) handleServiceList(_ context.Context, c *Call, r *listRequest) (any, error) {
 	k := r.key()
 	if k.Group == "" {
 		return serviceListResponse{Names: []string{}}, nil
 	}
 	size, page := min(max(int(r.PageSize), 0), math.MaxInt32), min(max(int(r.PageNo), 1), math.MaxInt32)
 	end := int(min(int64(page)*int64(size), math.MaxInt32))
-	first, total := s.naming.FirstNames(k.Namespace, k.Group, end, c.Conn.server.o.Intentions.Hidden(k.Namespace, k.Group, c.caller()))
+	first, total := n.naming.FirstNames(k.Namespace, k.Group, end, c.Conn.server.o.Intentions.Hidden(k.Namespace, k.Group, c.caller()))
 	return serviceListResponse{total, first[min(int64(page-1)*int64(size), int64(len(first))):]}, nil
 }
 
@@ -235,7 +235,7 @@ func (c *Call) checkIntentions(k naming.Key) error {
 
 // handleSubscribe subscribes the connection to a service, or unsubscribes it, and returns the
 // current instances.
-func (s *Naming) handleSubscribe(_ context.Context, c *Call, r *subscribeRequest) (any, error) {
+func (n *Naming) handleSubscribe(_ context.Context, c *Call, r *subscribeRequest) (any, error) {
 	k, err := r.requiredKey()
 	if err != nil {
 		return nil, err
@@ -249,21 +249,21 @@ func (s *Naming) handleSubscribe(_ context.Context, c *Call, r *subscribeRequest
 			return nil, err
 		}
 		c.trackUser()
-		err = s.naming.Follow(c.Conn.ID, naming.Subscriber{
+		err = n.naming.Follow(c.Conn.ID, naming.Subscriber{
 			Key: k, Clusters: clusters, Unsaid: clustersOmitted, App: c.app(), Agent: c.Conn.Version, By: c.caller(),
 		})
 	} else {
-		err = s.naming.Unfollow(c.Conn.ID, k)
+		err = n.naming.Unfollow(c.Conn.ID, k)
 	}
 	if err != nil {
 		return nil, convertDisconnected(c, err)
 	}
-	if err := s.naming.Known(k); err != nil && r.Subscribe {
+	if err := n.naming.Known(k); err != nil && r.Subscribe {
 		return nil, err
 	}
 	if !bool(r.Subscribe) && c.Conn.server.o.Intentions.Hides(k, c.caller()) {
 		return Done{Message: "success", Fields: c.Conn.adaptResponse(nil, emptyServiceInfo(&r.serviceName, clusters))}, nil
 	}
-	info := s.naming.Info(naming.List{Key: k, Clusters: clusters, Consumer: c.Conn.ClientIP}, clustersOmitted)
+	info := n.naming.Info(naming.List{Key: k, Clusters: clusters, Consumer: c.Conn.ClientIP}, clustersOmitted)
 	return Done{Message: "success", Fields: c.Conn.adaptResponse(serviceInfo(info))}, nil
 }

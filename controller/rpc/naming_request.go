@@ -21,17 +21,17 @@ type serviceName struct {
 }
 
 // key returns the service key. The namespace defaults to the public one.
-func (r *serviceName) key() naming.Key {
-	ns := strings.TrimSpace(string(r.Namespace))
+func (n *serviceName) key() naming.Key {
+	ns := strings.TrimSpace(string(n.Namespace))
 	if ns == "" {
 		ns = naming.DefaultNamespace
 	}
-	return naming.Key{Namespace: ns, Group: derefText(r.Group), Service: derefText(r.Service)}
+	return naming.Key{Namespace: ns, Group: derefText(n.Group), Service: derefText(n.Service)}
 }
 
 // requiredKey is like key, but returns an error if the service name or group is blank.
-func (r *serviceName) requiredKey() (naming.Key, error) {
-	k := r.key()
+func (n *serviceName) requiredKey() (naming.Key, error) {
+	k := n.key()
 	for _, n := range []struct{ name, value string }{{"serviceName", k.Service}, {"groupName", k.Group}} {
 		if strings.TrimSpace(n.value) == "" {
 			return k, newThrownError(codeInternal, "Param '"+n.name+"' is illegal, "+n.name+" is blank")
@@ -40,13 +40,13 @@ func (r *serviceName) requiredKey() (naming.Key, error) {
 	return k, nil
 }
 
-func (r *serviceName) resource() auth.Resource {
-	k := r.key()
+func (n *serviceName) resource() auth.Resource {
+	k := n.key()
 	return auth.Resource{Namespace: k.Namespace, Group: k.Group, Kind: "naming", Name: k.Service}
 }
 
-func (r *serviceName) validate(*limits) error {
-	k := r.key()
+func (n *serviceName) validate(*limits) error {
+	k := n.key()
 	if err := legal.NamespaceID(k.Namespace); err != nil {
 		return err
 	}

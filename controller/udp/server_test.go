@@ -37,37 +37,37 @@ type datagram struct {
 
 func newMemConn() *memConn { return &memConn{in: make(chan datagram), closed: make(chan struct{})} }
 
-func (w *memConn) ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error) {
+func (c *memConn) ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error) {
 	select {
-	case d := <-w.in:
+	case d := <-c.in:
 		return copy(b, d.b), d.addr, nil
-	case <-w.closed:
+	case <-c.closed:
 		return 0, netip.AddrPort{}, net.ErrClosed
 	}
 }
 
-func (w *memConn) WriteToUDPAddrPort(b []byte, addr netip.AddrPort) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.writeErr != nil {
-		return 0, w.writeErr
+func (c *memConn) WriteToUDPAddrPort(b []byte, addr netip.AddrPort) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.writeErr != nil {
+		return 0, c.writeErr
 	}
-	w.out = append(w.out, datagram{bytes.Clone(b), addr, time.Now()})
+	c.out = append(c.out, datagram{bytes.Clone(b), addr, time.Now()})
 	return len(b), nil
 }
 
-func (w *memConn) Close() error { close(w.closed); return nil }
+func (c *memConn) Close() error { close(c.closed); return nil }
 
-func (w *memConn) sent() []datagram {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	out := w.out
-	w.out = nil
+func (c *memConn) sent() []datagram {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	out := c.out
+	c.out = nil
 	return out
 }
 
-func (w *memConn) ack(addr netip.AddrPort, seq int64) {
-	w.in <- datagram{b: fmt.Appendf(nil, `{"type": "push-ack", "lastRefTime":"%d", "data":""}`, seq), addr: addr}
+func (c *memConn) ack(addr netip.AddrPort, seq int64) {
+	c.in <- datagram{b: fmt.Appendf(nil, `{"type": "push-ack", "lastRefTime":"%d", "data":""}`, seq), addr: addr}
 	synctest.Wait()
 }
 

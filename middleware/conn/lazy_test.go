@@ -29,14 +29,14 @@ type countingConn struct {
 	reads, deadlines atomic.Int32
 }
 
-func (s *countingConn) Read(p []byte) (int, error) {
-	s.reads.Add(1)
-	return s.Conn.Read(p)
+func (c *countingConn) Read(p []byte) (int, error) {
+	c.reads.Add(1)
+	return c.Conn.Read(p)
 }
 
-func (s *countingConn) SetReadDeadline(t time.Time) error {
-	s.deadlines.Add(1)
-	return s.Conn.SetReadDeadline(t)
+func (c *countingConn) SetReadDeadline(t time.Time) error {
+	c.deadlines.Add(1)
+	return c.Conn.SetReadDeadline(t)
 }
 
 // acceptPipe returns a server connection from a Budget, its underlying connection, and the client's

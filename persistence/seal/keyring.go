@@ -109,18 +109,18 @@ func newGCM(key []byte) (cipher.AEAD, error) {
 }
 
 // Seals reports whether the keyring encrypts new values.
-func (r *Keyring) Seals() bool { return r != nil && !r.decryptOnly }
+func (k *Keyring) Seals() bool { return k != nil && !k.decryptOnly }
 
 // First returns the ID of the key that encrypts new values, or "" if encryption is off.
-func (r *Keyring) First() string {
-	if !r.Seals() {
+func (k *Keyring) First() string {
+	if !k.Seals() {
 		return ""
 	}
-	return r.primaryID
+	return k.primaryID
 }
 
 // Seal encrypts plaintext with name as associated data. Call it only if Seals returns true.
-func (r *Keyring) Seal(name, plaintext []byte) (string, error) {
+func (k *Keyring) Seal(name, plaintext []byte) (string, error) {
 	dataKey := make([]byte, 32)
 	rand.Read(dataKey) // never fails
 	aead, err := newGCM(dataKey)
@@ -128,13 +128,13 @@ func (r *Keyring) Seal(name, plaintext []byte) (string, error) {
 		return "", err
 	}
 	enc := base64.RawStdEncoding
-	return Prefix + r.primaryID + ":" + enc.EncodeToString(r.keys[r.primaryID].Seal(nil, nil, dataKey, name)) + //nolint:gosec // the cipher generates its own nonce
+	return Prefix + k.primaryID + ":" + enc.EncodeToString(k.keys[k.primaryID].Seal(nil, nil, dataKey, name)) + //nolint:gosec // the cipher generates its own nonce
 		":" + enc.EncodeToString(aead.Seal(nil, nil, plaintext, name)), nil //nolint:gosec // the cipher generates its own nonce
 }
 
 // Open decrypts a value that Seal returned for the same name. Every error is or wraps an [Error].
-func (r *Keyring) Open(name []byte, sealed string) ([]byte, error) {
-	dataKey, ciphertext, err := r.unwrap(name, sealed)
+func (k *Keyring) Open(name []byte, sealed string) ([]byte, error) {
+	dataKey, ciphertext, err := k.unwrap(name, sealed)
 	if err != nil {
 		return nil, err
 	}
@@ -154,20 +154,20 @@ func (r *Keyring) Open(name []byte, sealed string) ([]byte, error) {
 }
 
 // unwrap returns the decrypted data key of a value, and its ciphertext in Base64.
-func (r *Keyring) unwrap(name []byte, sealed string) (dataKey []byte, ciphertext string, err error) {
+func (k *Keyring) unwrap(name []byte, sealed string) (dataKey []byte, ciphertext string, err error) {
 	rest, ok := strings.CutPrefix(sealed, Prefix)
 	parts := strings.Split(rest, ":")
 	if !ok || len(parts) != 3 {
 		return nil, "", ErrMalformed
 	}
-	if r == nil || r.keys[parts[0]] == nil {
+	if k == nil || k.keys[parts[0]] == nil {
 		return nil, "", fmt.Errorf("%w: %.64q", ErrNoKey, parts[0])
 	}
 	wrapped, err := base64.RawStdEncoding.DecodeString(parts[1])
 	if err != nil {
 		return nil, "", ErrMalformed
 	}
-	if dataKey, err = r.keys[parts[0]].Open(nil, nil, wrapped, name); err != nil {
+	if dataKey, err = k.keys[parts[0]].Open(nil, nil, wrapped, name); err != nil {
 		return nil, "", ErrTampered
 	}
 	return dataKey, parts[2], nil
@@ -175,27 +175,27 @@ func (r *Keyring) unwrap(name []byte, sealed string) (dataKey []byte, ciphertext
 
 // Reseal converts a stored value, encrypted or not, to the form that the keyring now uses. For a
 // value under an older key, it rewraps only the data key. same reports that the value is unchanged.
-func (r *Keyring) Reseal(name []byte, stored string) (resealed string, same bool, err error) {
+func (k *Keyring) Reseal(name []byte, stored string) (resealed string, same bool, err error) {
 	sealed := strings.HasPrefix(stored, Prefix)
 	switch {
-	case !sealed && !r.Seals(), r.Seals() && strings.HasPrefix(stored, Prefix+r.primaryID+":"):
+	case !sealed && !k.Seals(), k.Seals() && strings.HasPrefix(stored, Prefix+k.primaryID+":"):
 		return stored, true, nil
 	case !sealed:
-		resealed, err = r.Seal(name, []byte(stored))
+		resealed, err = k.Seal(name, []byte(stored))
 		return resealed, false, err
-	case !r.Seals():
-		text, err := r.Open(name, stored)
+	case !k.Seals():
+		text, err := k.Open(name, stored)
 		if strings.HasPrefix(string(text), Prefix) { // as plaintext, it would be mistaken for ciphertext
 			return stored, true, errReservedPrefix
 		}
 		return string(text), false, err
 	}
-	dataKey, text, err := r.unwrap(name, stored)
+	dataKey, text, err := k.unwrap(name, stored)
 	if err != nil {
 		return stored, true, err
 	}
-	wrapped := r.keys[r.primaryID].Seal(nil, nil, dataKey, name) //nolint:gosec // the cipher generates its own nonce
-	return Prefix + r.primaryID + ":" + base64.RawStdEncoding.EncodeToString(wrapped) + ":" + text, false, nil
+	wrapped := k.keys[k.primaryID].Seal(nil, nil, dataKey, name) //nolint:gosec // the cipher generates its own nonce
+	return Prefix + k.primaryID + ":" + base64.RawStdEncoding.EncodeToString(wrapped) + ":" + text, false, nil
 }
 
 // Head is the number of leading bytes of a stored value that [Size] needs.

@@ -73,21 +73,21 @@ func withCluster(t *testing.T, size int, fn func(l *testCluster)) {
 	})
 }
 
-func (l *testCluster) start(ctx context.Context, group *sync.WaitGroup, i int, list cluster.Static) {
-	l.t.Helper()
+func (c *testCluster) start(ctx context.Context, group *sync.WaitGroup, i int, list cluster.Static) {
+	c.t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	cred, err := peer.SharedSecret("a secret of the test")
 	if err != nil {
-		l.t.Fatal(err)
+		c.t.Fatal(err)
 	}
 	id := fmt.Sprint("id", i)
-	p, err := peer.New(peer.Options{Self: peer.Ident{ID: id, Member: addr(i)}, Listen: host(i), Credentials: cred, Transport: l.net.Host(host(i)), Logger: log})
+	p, err := peer.New(peer.Options{Self: peer.Ident{ID: id, Member: addr(i)}, Listen: host(i), Credentials: cred, Transport: c.net.Host(host(i)), Logger: log})
 	if err != nil {
-		l.t.Fatal(err)
+		c.t.Fatal(err)
 	}
 	m, err := cluster.New(cluster.Options{ID: id, Self: addr(i), Peer: p, Source: list, Meta: func() cluster.Meta { return cluster.Meta{} }, Logger: log})
 	if err != nil {
-		l.t.Fatal(err)
+		c.t.Fatal(err)
 	}
 	n := &node{digests: map[string]uint64{}}
 	for k := range 500 {
@@ -113,18 +113,18 @@ func (l *testCluster) start(ctx context.Context, group *sync.WaitGroup, i int, l
 					return 0, errors.New("cannot")
 				}
 				for _, k := range keys {
-					l.nodes[0].mu.Lock()
-					d := l.nodes[0].digests[k]
-					l.nodes[0].mu.Unlock()
+					c.nodes[0].mu.Lock()
+					d := c.nodes[0].digests[k]
+					c.nodes[0].mu.Unlock()
 					n.set(k, d)
 				}
 				return len(keys), nil
 			},
 		}},
 	})
-	l.nodes = append(l.nodes, n)
+	c.nodes = append(c.nodes, n)
 	if err := m.Load(ctx); err != nil {
-		l.t.Fatal(err)
+		c.t.Fatal(err)
 	}
 	m.SetState(cluster.Up)
 	for _, run := range []func(context.Context) error{p.Run, m.Run, n.Run} {
@@ -141,13 +141,13 @@ func (n *node) differences() []string {
 	return out
 }
 
-func (l *testCluster) wantDifferences(i int, want ...string) {
-	l.t.Helper()
+func (c *testCluster) wantDifferences(i int, want ...string) {
+	c.t.Helper()
 	if want == nil {
 		want = []string{}
 	}
-	if d := cmp.Diff(want, l.nodes[i].differences()); d != "" {
-		l.t.Errorf("node %d: %s", i, d)
+	if d := cmp.Diff(want, c.nodes[i].differences()); d != "" {
+		c.t.Errorf("node %d: %s", i, d)
 	}
 }
 

@@ -103,13 +103,13 @@ var subjectNouns = map[string][3]string{
 	"switch":             {"switch", "switches", "开关"},
 }
 
-func (x *ChangeSubject) name() string {
-	name := cmp.Or(x.Name, x.Namespace)
-	if x.Group != "" && x.Group != naming.DefaultGroup {
-		name = x.Group + "/" + name
+func (s *ChangeSubject) name() string {
+	name := cmp.Or(s.Name, s.Namespace)
+	if s.Group != "" && s.Group != naming.DefaultGroup {
+		name = s.Group + "/" + name
 	}
-	if x.Part != "" {
-		name += " (" + x.Part + ")"
+	if s.Part != "" {
+		name += " (" + s.Part + ")"
 	}
 	return oneLine(name)
 }

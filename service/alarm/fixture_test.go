@@ -46,16 +46,16 @@ type inbox struct {
 	all []message
 }
 
-func (b *inbox) add(m message) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.all = append(b.all, m)
+func (i *inbox) add(m message) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.all = append(i.all, m)
 }
 
-func (b *inbox) drain() (all []message) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	all, b.all = b.all, nil
+func (i *inbox) drain() (all []message) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	all, i.all = i.all, nil
 	return all
 }
 
@@ -64,10 +64,10 @@ func describeAlarm(v alarm.View) string {
 }
 
 // expect advances time by within, and requires exactly the given notifications to arrive.
-func (b *inbox) expect(t *testing.T, within time.Duration, want ...string) []message {
+func (i *inbox) expect(t *testing.T, within time.Duration, want ...string) []message {
 	t.Helper()
 	faketime.Pass(within)
-	all := b.drain()
+	all := i.drain()
 	var got []string
 	for _, m := range all {
 		got = append(got, st.Join(m.Alarms, describeAlarm))

@@ -14,20 +14,20 @@ import (
 )
 
 // logIn performs a browser login with the given ID token claims.
-func (x *recordService) logIn(tb testing.TB, p *sso.Provider, user string, c sso.Claims) (string, error) {
+func (s *recordService) logIn(tb testing.TB, p *sso.Provider, user string, c sso.Claims) (string, error) {
 	tb.Helper()
-	at, ticket, err := x.BeginLogin(tb.Context(), "http://console/callback", "")
+	at, ticket, err := s.BeginLogin(tb.Context(), "http://console/callback", "")
 	if err != nil {
 		tb.Fatal(err)
 	}
 	back, _ := url.Parse(p.LogIn(at, user, c))
-	who, err := x.FinishLogin(tb.Context(), Callback{Ticket: ticket, State: back.Query().Get("state"), Code: back.Query().Get("code")})
+	who, err := s.FinishLogin(tb.Context(), Callback{Ticket: ticket, State: back.Query().Get("state"), Code: back.Query().Get("code")})
 	return who.User, err
 }
 
-func (x *recordService) mustLogIn(tb testing.TB, p *sso.Provider, user string, c sso.Claims) string {
+func (s *recordService) mustLogIn(tb testing.TB, p *sso.Provider, user string, c sso.Claims) string {
 	tb.Helper()
-	name, err := x.logIn(tb, p, user, c)
+	name, err := s.logIn(tb, p, user, c)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -44,8 +44,8 @@ func withDevs(t *testing.T) (*recordService, *sso.Provider) {
 	return s, p
 }
 
-func (x *recordService) readsDev(user string) bool {
-	return x.Authorize(user, Resource{Namespace: "dev", Group: "G", Kind: Config, Name: "d"}, Read) == nil
+func (s *recordService) readsDev(user string) bool {
+	return s.Authorize(user, Resource{Namespace: "dev", Group: "G", Kind: Config, Name: "d"}, Read) == nil
 }
 
 func ago(d time.Duration) int64 { return time.Now().Add(-d).Unix() }

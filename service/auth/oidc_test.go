@@ -70,11 +70,11 @@ func withProvider(tb testing.TB, change func(*OIDCOptions)) (*recordService, *ss
 }
 
 // mustAccept returns the user of a token. It retries timeouts, which can occur on a busy machine.
-func (x *recordService) mustAccept(tb testing.TB, token string) (user string) {
+func (s *recordService) mustAccept(tb testing.TB, token string) (user string) {
 	tb.Helper()
 	var err error
 	wait.True(tb, "a verdict", func() bool {
-		user, err = x.Token(token)
+		user, err = s.Token(token)
 		return !service.Is(err, service.Unavailable)
 	})
 	if err != nil {

@@ -19,18 +19,18 @@ type flakyStore struct {
 	down atomic.Bool
 }
 
-func (a *flakyStore) Users(ctx context.Context, m persistence.Match, no, size int) (persistence.Page[persistence.User], error) {
-	if a.down.Load() {
+func (s *flakyStore) Users(ctx context.Context, m persistence.Match, no, size int) (persistence.Page[persistence.User], error) {
+	if s.down.Load() {
 		return persistence.Page[persistence.User]{}, persistence.ErrUnavailable
 	}
-	return a.DB.Users(ctx, m, no, size)
+	return s.DB.Users(ctx, m, no, size)
 }
 
-func (a *flakyStore) write(ctx context.Context, op persistence.Op) (persistence.Result, error) {
-	if a.down.Load() {
+func (s *flakyStore) write(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+	if s.down.Load() {
 		return persistence.Result{}, persistence.ErrUnavailable
 	}
-	return a.Apply(ctx, op)
+	return s.Apply(ctx, op)
 }
 
 // Until the tables have been read, no login succeeds and management requires authentication. After

@@ -105,12 +105,12 @@ func errNotAllowed() error { return service.Errorf(service.Forbidden, "authoriza
 
 // Plan creates and stores a bulk plan for a user's actions. If the actions revert another plan,
 // undoneID is its ID; otherwise it is empty.
-func (s *Acts) Plan(ctx context.Context, actor *Actor, action, undoneID string, acts []Act) (View, error) {
-	p := planner{Acts: s, actor: actor, subscribers: s.countSubscribers(ctx, acts)}
-	if s.listeners != nil {
-		p.listenerCounts = s.listeners.CountsHere()
+func (a *Acts) Plan(ctx context.Context, actor *Actor, action, undoneID string, acts []Act) (View, error) {
+	p := planner{Acts: a, actor: actor, subscribers: a.countSubscribers(ctx, acts)}
+	if a.listeners != nil {
+		p.listenerCounts = a.listeners.CountsHere()
 		if keys := configsOf(acts); len(keys) > 0 { // with no keys, AddOthers would count all configs
-			s.listeners.AddOthers(ctx, p.listenerCounts, keys[0].Tenant, keys)
+			a.listeners.AddOthers(ctx, p.listenerCounts, keys[0].Tenant, keys)
 		}
 	}
 	check := func(r auth.Resource, do auth.Action) error {
@@ -122,12 +122,12 @@ func (s *Acts) Plan(ctx context.Context, actor *Actor, action, undoneID string, 
 	items := make([]Item, len(acts))
 	for i, act := range acts {
 		items[i] = act.plan(&p)
-		items[i].Allowed = act.authorize(ctx, s, actor, check) == nil
+		items[i].Allowed = act.authorize(ctx, a, actor, check) == nil
 	}
-	if s.naming != nil {
-		s.warnLastInstances(acts, items)
+	if a.naming != nil {
+		a.warnLastInstances(acts, items)
 	}
-	plan, err := s.plans.Add(strings.Clone(actor.User), strings.Clone(action), strings.Clone(undoneID), items, acts)
+	plan, err := a.plans.Add(strings.Clone(actor.User), strings.Clone(action), strings.Clone(undoneID), items, acts)
 	if err != nil {
 		return View{}, service.Wrap(service.Unavailable, err, "too many bulk operations are in progress; try again later")
 	}
@@ -135,8 +135,8 @@ func (s *Acts) Plan(ctx context.Context, actor *Actor, action, undoneID string, 
 }
 
 // Get returns one of the user's plans.
-func (s *Acts) Get(user, id string) (*Plan[Act], error) {
-	p, err := s.plans.Get(user, id)
+func (a *Acts) Get(user, id string) (*Plan[Act], error) {
+	p, err := a.plans.Get(user, id)
 	if err != nil {
 		return nil, service.Wrap(service.NotFound, err, "bulk operation plan not found: it has expired or was created on another node; create the plan again")
 	}
@@ -145,12 +145,12 @@ func (s *Acts) Get(user, id string) (*Plan[Act], error) {
 
 // Apply executes the actions of a plan, and calls record for each action that has an effect. It
 // returns ErrExpired if the plan has expired.
-func (s *Acts) Apply(ctx context.Context, actor *Actor, p *Plan[Act], record func(r Record, outcome Outcome, msg string)) error {
+func (a *Acts) Apply(ctx context.Context, actor *Actor, p *Plan[Act], record func(r Record, outcome Outcome, msg string)) error {
 	pending := p.Pending()
 	var results []actionResult
 	return p.Apply(func(act Act) Result[Act] {
 		if len(results) == 0 {
-			results = s.executeBatch(ctx, actor, pending)
+			results = a.executeBatch(ctx, actor, pending)
 		}
 		x := results[0]
 		results, pending = results[1:], pending[1:]
@@ -172,27 +172,27 @@ type actionResult struct {
 	err  error
 }
 
-func (s *Acts) execute(ctx context.Context, actor *Actor, act Act) (x actionResult) {
-	if x.err = act.authorize(ctx, s, actor, actor.May); x.err == nil {
-		x.undo, x.err = act.execute(ctx, s, actor)
+func (a *Acts) execute(ctx context.Context, actor *Actor, act Act) (x actionResult) {
+	if x.err = act.authorize(ctx, a, actor, actor.May); x.err == nil {
+		x.undo, x.err = act.execute(ctx, a, actor)
 	}
 	return x
 }
 
 // executeBatch executes the first action. If that is a config action, it also executes as many of
 // the following config actions as fit in the same change set.
-func (s *Acts) executeBatch(ctx context.Context, actor *Actor, acts []Act) (results []actionResult) {
+func (a *Acts) executeBatch(ctx context.Context, actor *Actor, acts []Act) (results []actionResult) {
 	first := configsOf(acts[:1])
 	if len(first) == 0 {
-		return []actionResult{s.execute(ctx, actor, acts[0])}
+		return []actionResult{a.execute(ctx, actor, acts[0])}
 	}
-	set, actionOfWrite := s.config.NewSet("bulk", first[0].Tenant, actor.By), []int{}
+	set, actionOfWrite := a.config.NewSet("bulk", first[0].Tenant, actor.By), []int{}
 	set.Anyway = true
 	for i, act := range acts {
 		if k := configsOf(acts[i : i+1]); len(k) == 0 || k[0].Tenant != set.Tenant || set.Full(0) {
 			break
 		}
-		for results = append(results, s.execute(set.Plan(ctx), actor, act)); len(actionOfWrite) < len(set.Writes); {
+		for results = append(results, a.execute(set.Plan(ctx), actor, act)); len(actionOfWrite) < len(set.Writes); {
 			actionOfWrite = append(actionOfWrite, i)
 		}
 	}

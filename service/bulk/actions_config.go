@@ -175,8 +175,8 @@ func (r *restoreConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act
 
 // replaceConfig publishes p if the config's digest is expectedMD5, and returns the inverse action.
 // An empty expectedMD5 means that the config must not exist.
-func (s *Acts) replaceConfig(ctx context.Context, p config.Publish, expectedMD5 string) (Act, error) {
-	previous, err := s.config.Detail(ctx, p.Key)
+func (a *Acts) replaceConfig(ctx context.Context, p config.Publish, expectedMD5 string) (Act, error) {
+	previous, err := a.config.Detail(ctx, p.Key)
 	switch {
 	case err != nil:
 		return nil, err
@@ -184,7 +184,7 @@ func (s *Acts) replaceConfig(ctx context.Context, p config.Publish, expectedMD5 
 		return nil, errStale()
 	}
 	p.Absent, p.CASMD5, p.Present = expectedMD5 == "", expectedMD5, expectedMD5 != ""
-	if err := s.config.Publish(ctx, p); err != nil {
+	if err := a.config.Publish(ctx, p); err != nil {
 		return nil, err
 	}
 	now := config.Digest(p.Content)

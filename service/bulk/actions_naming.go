@@ -32,23 +32,23 @@ type InstanceChange struct {
 }
 
 // Change changes an instance immediately, without a plan.
-func (s *Acts) Change(ctx context.Context, actor *Actor, k naming.Key, in Instance, c InstanceChange) error {
+func (a *Acts) Change(ctx context.Context, actor *Actor, k naming.Key, in Instance, c InstanceChange) error {
 	if err := actor.May(k.Resource(), auth.Write); err != nil {
 		return err
 	}
-	return s.changeInstance(ctx, actor.User, k, in, c)
+	return a.changeInstance(ctx, actor.User, k, in, c)
 }
 
-func (s *Acts) changeInstance(ctx context.Context, user string, k naming.Key, in Instance, c InstanceChange) error {
+func (a *Acts) changeInstance(ctx context.Context, user string, k naming.Key, in Instance, c InstanceChange) error {
 	switch {
-	case c.Deregister && in.Ephemeral && !s.isOwner(in.IP, in.Port):
+	case c.Deregister && in.Ephemeral && !a.isOwner(in.IP, in.Port):
 		return service.Errorf(service.Unavailable, "this ephemeral instance is managed by another node; deregister it individually")
 	case c.Deregister:
-		return s.naming.Deregister(ctx, &naming.Registration{Key: k, IP: in.IP, Port: in.Port, Cluster: in.Cluster, Weight: 1, Ephemeral: in.Ephemeral, By: user})
+		return a.naming.Deregister(ctx, &naming.Registration{Key: k, IP: in.IP, Port: in.Port, Cluster: in.Cluster, Weight: 1, Ephemeral: in.Ephemeral, By: user})
 	case c.Reset:
-		return s.naming.Reset(ctx, k, []naming.At{in.at()}, user)
+		return a.naming.Reset(ctx, k, []naming.At{in.at()}, user)
 	default:
-		return s.naming.Patch(ctx, &naming.Patch{Key: k, IP: in.IP, Port: in.Port, Cluster: in.Cluster, Enabled: c.Enabled, Weight: c.Weight, Metadata: c.Metadata, By: user})
+		return a.naming.Patch(ctx, &naming.Patch{Key: k, IP: in.IP, Port: in.Port, Cluster: in.Cluster, Enabled: c.Enabled, Weight: c.Weight, Metadata: c.Metadata, By: user})
 	}
 }
 
@@ -152,7 +152,7 @@ func (u *updateInstance) stateAfter(d *naming.Detail) instanceState {
 
 // warnLastInstances adds a warning to the actions that together take a service out of traffic, by
 // disabling or removing its last instances or its last healthy ones.
-func (s *Acts) warnLastInstances(acts []Act, items []Item) {
+func (a *Acts) warnLastInstances(acts []Act, items []Item) {
 	type loss struct {
 		at      []int
 		healthy int
@@ -174,7 +174,7 @@ func (s *Acts) warnLastInstances(acts []Act, items []Item) {
 		}
 	}
 	for k, l := range lost {
-		v := s.naming.View(k)
+		v := a.naming.View(k)
 		if len(l.at) < len(v.Instances)-v.Disabled() && (l.healthy == 0 || l.healthy < v.Serving()) {
 			continue
 		}
@@ -249,16 +249,16 @@ func (d *deleteService) authorize(_ context.Context, _ *Acts, _ *Actor, check pe
 }
 
 // countSubscribers counts the subscribers of the services that the actions delete.
-func (s *Acts) countSubscribers(ctx context.Context, acts []Act) map[naming.Key]int {
+func (a *Acts) countSubscribers(ctx context.Context, acts []Act) map[naming.Key]int {
 	var keys []naming.Key
 	counts := map[naming.Key]int{}
 	for _, act := range acts {
 		if e, ok := act.(*deleteService); ok {
-			keys, counts[e.key] = append(keys, e.key), s.naming.SubscriberCount(e.key)
+			keys, counts[e.key] = append(keys, e.key), a.naming.SubscriberCount(e.key)
 		}
 	}
-	if s.Subscribers != nil {
-		counts, _ = s.Subscribers(ctx, keys) // an unreachable node must not block the plan
+	if a.Subscribers != nil {
+		counts, _ = a.Subscribers(ctx, keys) // an unreachable node must not block the plan
 	}
 	return counts
 }

@@ -8,12 +8,12 @@ import (
 
 // DryRun executes config actions in a context from config.DryRun, and stops at the first error. It
 // does not change the plan that they belong to.
-func (s *Acts) DryRun(ctx context.Context, actor *Actor, acts []Act) error {
+func (a *Acts) DryRun(ctx context.Context, actor *Actor, acts []Act) error {
 	if len(configsOf(acts)) != len(acts) {
 		return service.Errorf(service.BadParam, "a change request or dry run of a bulk plan can contain only config changes")
 	}
 	for _, act := range acts {
-		if err := s.execute(ctx, actor, act).err; err != nil {
+		if err := a.execute(ctx, actor, act).err; err != nil {
 			return err
 		}
 	}

@@ -35,8 +35,8 @@ func run(t *testing.T, test func(*testing.T, fixture)) {
 	})
 }
 
-func (s fixture) actor(actor auth.Viewer) *bulk.Actor {
-	return &bulk.Actor{Viewer: actor, Secrets: s.c.Masker.Viewer(actor.Allows, false), May: func(r auth.Resource, do auth.Action) error {
+func (f fixture) actor(actor auth.Viewer) *bulk.Actor {
+	return &bulk.Actor{Viewer: actor, Secrets: f.c.Masker.Viewer(actor.Allows, false), May: func(r auth.Resource, do auth.Action) error {
 		if actor.Allows(r, do) {
 			return nil
 		}
@@ -45,11 +45,11 @@ func (s fixture) actor(actor auth.Viewer) *bulk.Actor {
 }
 
 // chooseAllHits searches for a value and returns a replacement of all its hits.
-func (s fixture) chooseAllHits(actor *bulk.Actor, value, with string) (*bykey.Found, *bykey.Replacement) {
-	s.t.Helper()
+func (f fixture) chooseAllHits(actor *bulk.Actor, value, with string) (*bykey.Found, *bykey.Replacement) {
+	f.t.Helper()
 	r := &bykey.Replacement{Query: keypaths.Query{Value: value}, With: with}
-	found, err := s.Find(s.t.Context(), actor, nil, r.Query)
-	servicetest.Must(s.t, err)
+	found, err := f.Find(f.t.Context(), actor, nil, r.Query)
+	servicetest.Must(f.t, err)
 	for _, m := range found.Items {
 		c := bykey.Chosen{Copy: m.Copy}
 		for i := range m.Hits {
@@ -60,10 +60,10 @@ func (s fixture) chooseAllHits(actor *bulk.Actor, value, with string) (*bykey.Fo
 	return found, r
 }
 
-func (s fixture) content(k config.Key) string {
-	s.t.Helper()
-	text, err := s.n.Config.Text(s.t.Context(), k, "")
-	servicetest.Must(s.t, err)
+func (f fixture) content(k config.Key) string {
+	f.t.Helper()
+	text, err := f.n.Config.Text(f.t.Context(), k, "")
+	servicetest.Must(f.t, err)
 	return string(text.Content)
 }
 

@@ -42,8 +42,8 @@ func withFixture(t *testing.T, test func(*fixture)) {
 
 func key(name string) naming.Key { return st.Service("public", name) }
 
-func (l *fixture) save(name string, change card.Change) error {
-	_, err := l.Save(l.t.Context(), card.Ref{Key: key(name), Revision: card.AnyRevision, Author: "ann"}, change)
+func (f *fixture) save(name string, change card.Change) error {
+	_, err := f.Save(f.t.Context(), card.Ref{Key: key(name), Revision: card.AnyRevision, Author: "ann"}, change)
 	return err
 }
 

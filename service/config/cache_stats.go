@@ -120,12 +120,12 @@ type Counts struct {
 }
 
 // add adds delta to each count that includes the item.
-func (n *Counts) add(it *Item, delta int) {
+func (c *Counts) add(it *Item, delta int) {
 	if it.Formal != nil {
-		n.Total += delta
+		c.Total += delta
 	}
 	if len(it.grays) > 0 {
-		n.Gray += delta
+		c.Gray += delta
 	}
 }
 

@@ -92,7 +92,7 @@ type setKey struct{}
 
 // Plan returns a context in which config writes are added to the set instead of being performed. It
 // is safe for concurrent use.
-func (c *Set) Plan(ctx context.Context) context.Context { return context.WithValue(ctx, setKey{}, c) }
+func (s *Set) Plan(ctx context.Context) context.Context { return context.WithValue(ctx, setKey{}, s) }
 
 // Propose returns a dry-run context that calls onWrite with every planned write, and stores
 // nothing. The returned set collects the non-config changes; see Extra.
@@ -103,33 +103,33 @@ func (s *Service) Propose(ctx context.Context, onWrite func(context.Context, *Wr
 }
 
 // Add appends an Extra with the JSON encoding of data.
-func (c *Set) Add(kind string, data any, descriptions ...string) error {
+func (s *Set) Add(kind string, data any, descriptions ...string) error {
 	b, err := json.Marshal(data)
-	c.Extras = append(c.Extras, Extra{kind, b, descriptions})
+	s.Extras = append(s.Extras, Extra{kind, b, descriptions})
 	return err
 }
 
 // Full reports whether the set should be applied before adding a write whose content has nextBytes
 // bytes. A long operation continues in a new set, which bounds its memory and the size of the
 // journal entry.
-func (c *Set) Full(nextBytes int) bool {
+func (s *Set) Full(nextBytes int) bool {
 	const maxWrites, maxBytes = 1000, 4 << 20
-	return len(c.Writes) >= maxWrites || len(c.Writes) > 0 && c.contentBytes+nextBytes > maxBytes
+	return len(s.Writes) >= maxWrites || len(s.Writes) > 0 && s.contentBytes+nextBytes > maxBytes
 }
 
 // record adds op to the set as a compare-and-set. It returns the error that the database would
 // return after the writes planned so far.
-func (c *Set) record(ctx context.Context, op persistence.Op) (none persistence.Result, err error) {
+func (s *Set) record(ctx context.Context, op persistence.Op) (none persistence.Result, err error) {
 	w, want, ok := writeFromOp(op)
 	if !ok {
 		return none, service.Errorf(service.Unsupported, "this operation is not supported in a change set")
 	}
-	if w.Before, err = c.s.storedMD5(ctx, w.Key, w.Gray); err != nil {
+	if w.Before, err = s.s.storedMD5(ctx, w.Key, w.Gray); err != nil {
 		return none, err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	w.Before = cmp.Or(c.plannedMD5[versionRef{w.Key, w.Gray}], w.Before)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w.Before = cmp.Or(s.plannedMD5[versionRef{w.Key, w.Gray}], w.Before)
 	w.After = cmp.Or(w.After, w.Before)
 	switch exists := w.Before != ExpectAbsent; {
 	case !exists && w.After == ExpectAbsent:
@@ -139,23 +139,23 @@ func (c *Set) record(ctx context.Context, op persistence.Op) (none persistence.R
 	case !exists && want.present, exists && want.md5 != "" && want.md5 != w.Before:
 		return none, persistence.ErrConflict
 	}
-	if w.Op = asCompareAndSet(op, w.Before); c.sink != nil {
-		if err := c.checkPlanned(w); err != nil {
+	if w.Op = asCompareAndSet(op, w.Before); s.sink != nil {
+		if err := s.checkPlanned(w); err != nil {
 			return none, err
 		}
 	}
-	return none, c.add(ctx, w)
+	return none, s.add(ctx, w)
 }
 
-func (c *Set) add(ctx context.Context, w *Write) error {
-	c.plannedMD5[versionRef{w.Key, w.Gray}] = w.After
-	if c.sink != nil {
-		return c.sink(ctx, w)
+func (s *Set) add(ctx context.Context, w *Write) error {
+	s.plannedMD5[versionRef{w.Key, w.Gray}] = w.After
+	if s.sink != nil {
+		return s.sink(ctx, w)
 	}
-	if w.Key.Tenant != c.Tenant {
+	if w.Key.Tenant != s.Tenant {
 		return badParamf("a change set cannot span namespaces; send a separate request for each namespace")
 	}
-	c.Writes, c.contentBytes = append(c.Writes, w), c.contentBytes+len(contentOf(w.Op))
+	s.Writes, s.contentBytes = append(s.Writes, w), s.contentBytes+len(contentOf(w.Op))
 	return nil
 }
 

@@ -68,9 +68,9 @@ func (a *Applier) checkKeyFree(ctx context.Context, key string) error {
 	return err
 }
 
-func (c *Set) locksOfExtras() (locks []string) {
-	for _, x := range c.Extras {
-		if of := c.s.finishers[x.Kind].Locks; of != nil {
+func (s *Set) locksOfExtras() (locks []string) {
+	for _, x := range s.Extras {
+		if of := s.s.finishers[x.Kind].Locks; of != nil {
 			locks = append(locks, of(x.Data)...)
 		}
 	}

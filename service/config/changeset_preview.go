@@ -37,7 +37,7 @@ func (s *Service) Project(k Key, it *Item, name, md5, rule string) *Item {
 
 // checkPlanned applies the limits that the database would apply to a planned write, so that a dry run
 // fails where the real write would.
-func (c *Set) checkPlanned(w *Write) error {
+func (s *Set) checkPlanned(w *Write) error {
 	if name, limit := persistence.TooLong(w.Op); name != "" {
 		return badParamf("too long %s, over %d", name, limit)
 	}
@@ -46,8 +46,8 @@ func (c *Set) checkPlanned(w *Write) error {
 		return nil
 	}
 	rollouts := 0
-	for _, g := range c.s.cache.Get(w.Key).Grays() {
-		if c.plannedMD5[versionRef{w.Key, g.Name}] != ExpectAbsent {
+	for _, g := range s.s.cache.Get(w.Key).Grays() {
+		if s.plannedMD5[versionRef{w.Key, g.Name}] != ExpectAbsent {
 			rollouts++
 		}
 	}

@@ -53,7 +53,7 @@ func (s *Service) Export(ctx context.Context, e Export, authorize Permit) (*Expo
 
 // WriteTo writes the archive: one entry with the current main version of each config, followed by
 // the metadata. If shown is nil, content is written unchanged.
-func (x *Exported) WriteTo(ctx context.Context, w io.Writer, v2 bool, shown Shown) error {
+func (e *Exported) WriteTo(ctx context.Context, w io.Writer, v2 bool, shown Shown) error {
 	z := zip.NewWriter(w)
 	name, describe := metadataFileV1, writeMetadataV1
 	var meta strings.Builder
@@ -62,7 +62,7 @@ func (x *Exported) WriteTo(ctx context.Context, w io.Writer, v2 bool, shown Show
 		meta.WriteString("metadata:\n")
 	}
 	headerLen := meta.Len()
-	err := x.service.db.EachConfig(ctx, x.ids, func(r *Row) error {
+	err := e.service.db.EachConfig(ctx, e.ids, func(r *Row) error {
 		if r.Err != nil {
 			return r.Err
 		}

@@ -72,10 +72,10 @@ func parseExtInfo(info *string) (n extInfo) {
 
 // approval returns the change request ID and the approver that Author.writer encoded, or empty
 // strings.
-func (n *extInfo) approval() (draft, approver string) {
-	rest, marked := strings.CutPrefix(n.Message, approvalIDPrefix)
+func (i *extInfo) approval() (draft, approver string) {
+	rest, marked := strings.CutPrefix(i.Message, approvalIDPrefix)
 	draft, approver, approved := strings.Cut(rest, approverSeparator)
-	if n.Note == "" || !marked || !approved {
+	if i.Note == "" || !marked || !approved {
 		return "", ""
 	}
 	return draft, approver

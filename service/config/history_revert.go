@@ -77,17 +77,17 @@ type versionState struct {
 	configType, tags, desc, use, effect, schema *string
 }
 
-func (c *versionState) attributes() []**string {
-	return []**string{&c.configType, &c.tags, &c.desc, &c.use, &c.effect, &c.schema}
+func (s *versionState) attributes() []**string {
+	return []**string{&s.configType, &s.tags, &s.desc, &s.use, &s.effect, &s.schema}
 }
 
 func sameAttribute(a, b *string) bool {
 	return strings.TrimSpace(deref(a)) == strings.TrimSpace(deref(b)) // the history stores trimmed values
 }
 
-func (c *versionState) equal(o *versionState) bool {
-	return c.content == o.content && c.app == o.app && c.rule == o.rule &&
-		slices.EqualFunc(c.attributes(), o.attributes(), func(a, b **string) bool { return sameAttribute(*a, *b) })
+func (s *versionState) equal(o *versionState) bool {
+	return s.content == o.content && s.app == o.app && s.rule == o.rule &&
+		slices.EqualFunc(s.attributes(), o.attributes(), func(a, b **string) bool { return sameAttribute(*a, *b) })
 }
 
 // stateOfRow returns the state that an update or a removal replaced.
@@ -259,10 +259,10 @@ func (s *Service) revertedState(ctx context.Context, h *HistoryRow, m Made, curr
 }
 
 // revertAttributes restores each attribute that changed from before to after and has not changed again.
-func (c *versionState) revertAttributes(before, after *versionState, m Made) {
+func (s *versionState) revertAttributes(before, after *versionState, m Made) {
 	old, became := before.attributes(), after.attributes()
-	for i, a := range c.attributes() {
-		edited := m.KeepDesc && a == &c.desc || m.KeepTags && a == &c.tags
+	for i, a := range s.attributes() {
+		edited := m.KeepDesc && a == &s.desc || m.KeepTags && a == &s.tags
 		if !edited && sameAttribute(*a, *became[i]) && !sameAttribute(*a, *old[i]) {
 			*a = *old[i]
 		}
@@ -295,10 +295,10 @@ func (s *Service) hasRemainingGrays(ctx context.Context, k Key) bool {
 	return it != nil && slices.ContainsFunc(it.grays, func(g grayEntry) bool { return c == nil || !c.removes(versionRef{k, g.Gray}) })
 }
 
-func (c *Set) removes(t versionRef) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.plannedMD5[t] == ExpectAbsent
+func (s *Set) removes(t versionRef) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.plannedMD5[t] == ExpectAbsent
 }
 
 // historyRowOf returns the history row of m, which holds the state that m replaced.

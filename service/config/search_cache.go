@@ -50,17 +50,17 @@ func trimTrailingSpaces(s string) string { return strings.TrimRight(s, " ") }
 
 // countMatches returns how many result rows x produces, ignoring the content filter. It is 0 or 1,
 // except that an exact tag search produces one row per matching tag.
-func (f *searchMatcher) countMatches(x Found) int {
+func (m *searchMatcher) countMatches(x Found) int {
 	k, c := x.Key, x.Item.Formal
 	switch {
-	case !f.singleTenant && !f.tenant.Match(k.Tenant),
-		!f.anyDataID && !matchName(f.dataID, f.q.DataID, k.DataID),
-		!f.anyGroup && !matchName(f.group, f.q.Group, k.Group),
-		f.q.AppName != "" && trimTrailingSpaces(c.About.AppName) != f.app,
-		len(f.q.Types) > 0 && (!c.About.Typed || !slices.Contains(f.q.Types, c.Type)):
+	case !m.singleTenant && !m.tenant.Match(k.Tenant),
+		!m.anyDataID && !matchName(m.dataID, m.q.DataID, k.DataID),
+		!m.anyGroup && !matchName(m.group, m.q.Group, k.Group),
+		m.q.AppName != "" && trimTrailingSpaces(c.About.AppName) != m.app,
+		len(m.q.Types) > 0 && (!c.About.Typed || !slices.Contains(m.q.Types, c.Type)):
 		return 0
 	}
-	return f.countTagMatches(c.About.Tags)
+	return m.countTagMatches(c.About.Tags)
 }
 
 func matchName(p *service.Pattern, want, name string) bool {
@@ -70,8 +70,8 @@ func matchName(p *service.Pattern, want, name string) bool {
 	return p.Match(name)
 }
 
-func (f *searchMatcher) countTagMatches(tags string) int {
-	if len(f.q.Tags) == 0 {
+func (m *searchMatcher) countTagMatches(tags string) int {
+	if len(m.q.Tags) == 0 {
 		return 1
 	}
 	if tags == "" {
@@ -79,11 +79,11 @@ func (f *searchMatcher) countTagMatches(tags string) int {
 	}
 	n := 0
 	for t := range strings.SplitSeq(tags, ",") {
-		if f.q.TagPatterns {
-			if slices.ContainsFunc(f.tags, func(p service.Pattern) bool { return p.Match(t) }) {
+		if m.q.TagPatterns {
+			if slices.ContainsFunc(m.tags, func(p service.Pattern) bool { return p.Match(t) }) {
 				return 1
 			}
-		} else if slices.Contains(f.exactTags, trimTrailingSpaces(t)) {
+		} else if slices.Contains(m.exactTags, trimTrailingSpaces(t)) {
 			n++
 		}
 	}
@@ -91,17 +91,17 @@ func (f *searchMatcher) countTagMatches(tags string) int {
 }
 
 // matchesAll reports whether the search returns every config in its namespace exactly once.
-func (f *searchMatcher) matchesAll() bool {
+func (m *searchMatcher) matchesAll() bool {
 	open := func(none bool, p *service.Pattern) bool { return none || p != nil && p.MatchesAll() }
-	return open(f.anyDataID, f.dataID) && open(f.anyGroup, f.group) && f.q.AppName == "" && len(f.q.Types)+len(f.q.Tags) == 0 && f.matchContent == nil
+	return open(m.anyDataID, m.dataID) && open(m.anyGroup, m.group) && m.q.AppName == "" && len(m.q.Types)+len(m.q.Tags) == 0 && m.matchContent == nil
 }
 
 // page returns the results in the range [from, to) and the total number of results. candidates
 // yields n configs in ID order.
-func (f *searchMatcher) page(candidates iter.Seq[Found], n int, from, to int64) (shown []Found, total int64) {
-	each := f.matchesAll()
+func (m *searchMatcher) page(candidates iter.Seq[Found], n int, from, to int64) (shown []Found, total int64) {
+	each := m.matchesAll()
 	for x := range candidates {
-		for range f.countMatches(x) {
+		for range m.countMatches(x) {
 			if from <= total && total < to {
 				shown = append(shown, x)
 			}

@@ -20,9 +20,9 @@ type countingListener struct {
 	last     atomic.Pointer[config.Key]
 }
 
-func (e *countingListener) Changed(k *config.Key) { e.last.Store(k); e.notified.Add(1) }
+func (l *countingListener) Changed(k *config.Key) { l.last.Store(k); l.notified.Add(1) }
 
-func (e *countingListener) Viewer() config.Viewer { return e.viewer }
+func (l *countingListener) Viewer() config.Viewer { return l.viewer }
 
 var app = config.Key{Tenant: "dev", Group: "G", DataID: "app.yaml"}
 
@@ -113,14 +113,14 @@ func TestNoWakeUpIsLost(t *testing.T) {
 
 type channelListener struct{ notified chan struct{} }
 
-func (o *channelListener) Changed(*config.Key) {
+func (l *channelListener) Changed(*config.Key) {
 	select {
-	case o.notified <- struct{}{}:
+	case l.notified <- struct{}{}:
 	default:
 	}
 }
 
-func (o *channelListener) Viewer() config.Viewer { return config.Viewer{} }
+func (l *channelListener) Viewer() config.Viewer { return config.Viewer{} }
 
 func TestListWatchers(t *testing.T) {
 	s := newService(t)

@@ -48,17 +48,17 @@ func newFixture(t *testing.T, enforced bool) *fixture {
 	return l
 }
 
-func (l *fixture) instances(q explain.InstanceQuestion) explain.Explanation {
-	l.t.Helper()
-	e, err := l.explain.Instances(l.t.Context(), q, l.who)
-	st.Must(l.t, err)
+func (f *fixture) instances(q explain.InstanceQuestion) explain.Explanation {
+	f.t.Helper()
+	e, err := f.explain.Instances(f.t.Context(), q, f.who)
+	st.Must(f.t, err)
 	return e
 }
 
-func (l *fixture) config(q explain.ConfigQuestion) explain.Explanation {
-	l.t.Helper()
-	e, err := l.explain.Config(l.t.Context(), q, l.who)
-	st.Must(l.t, err)
+func (f *fixture) config(q explain.ConfigQuestion) explain.Explanation {
+	f.t.Helper()
+	e, err := f.explain.Config(f.t.Context(), q, f.who)
+	st.Must(f.t, err)
 	return e
 }
 

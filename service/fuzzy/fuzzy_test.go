@@ -59,85 +59,85 @@ func forEachSource(t *testing.T, matches int, test func(*fixture)) {
 	}
 }
 
-func (l *fixture) watchConfigs(limits fuzzy.Limits) {
-	n, version := l.Nodes[0], 0
-	l.Hub = fuzzy.Configs(n.Config.Cache(), limits)
-	l.set = func(name string, exists bool) {
+func (f *fixture) watchConfigs(limits fuzzy.Limits) {
+	n, version := f.Nodes[0], 0
+	f.Hub = fuzzy.Configs(n.Config.Cache(), limits)
+	f.set = func(name string, exists bool) {
 		k := servicetest.Config("", name)
 		if version++; exists {
 			n.Publish(k, strconv.Itoa(version))
 		} else {
-			servicetest.Must(l.t, n.Config.Remove(l.t.Context(), k, "", config.Author{}))
+			servicetest.Must(f.t, n.Config.Remove(f.t.Context(), k, "", config.Author{}))
 		}
 	}
 }
 
-func (l *fixture) watchServices(limits fuzzy.Limits) {
-	n, weight := l.Nodes[0], 0.0
-	l.Hub = fuzzy.Services(n.Naming, limits)
-	l.set = func(name string, exists bool) {
+func (f *fixture) watchServices(limits fuzzy.Limits) {
+	n, weight := f.Nodes[0], 0.0
+	f.Hub = fuzzy.Services(n.Naming, limits)
+	f.set = func(name string, exists bool) {
 		weight++
 		r := &naming.Registration{Key: servicetest.Service("public", name), IP: "10.2.0.1", Port: 80, Cluster: naming.DefaultCluster, Weight: weight, Ephemeral: true}
 		if exists {
-			servicetest.Must(l.t, n.Naming.Register(l.t.Context(), r))
+			servicetest.Must(f.t, n.Naming.Register(f.t.Context(), r))
 		} else {
-			servicetest.Must(l.t, n.Naming.Deregister(l.t.Context(), r))
+			servicetest.Must(f.t, n.Naming.Deregister(f.t.Context(), r))
 		}
 	}
 }
 
 // apply creates and deletes names in order, as in "+a1 -a2".
-func (l *fixture) apply(changes string) {
+func (f *fixture) apply(changes string) {
 	for c := range strings.FieldsSeq(changes) {
-		l.set(c[1:], c[0] == '+')
+		f.set(c[1:], c[0] == '+')
 		synctest.Wait()
 	}
 }
 
-func (l *fixture) watch(r fuzzy.Request, want error, known ...string) {
-	l.t.Helper()
+func (f *fixture) watch(r fuzzy.Request, want error, known ...string) {
+	f.t.Helper()
 	for _, name := range known {
 		r.Known = append(r.Known, fuzzy.Name{Namespace: "public", Group: "G", Name: name})
 	}
-	r.Send = l.send
-	if err := l.Watch(r); !errors.Is(err, want) {
-		l.t.Fatalf("watch %s: %v, want %v", r.Pattern, err, want)
+	r.Send = f.send
+	if err := f.Watch(r); !errors.Is(err, want) {
+		f.t.Fatalf("watch %s: %v, want %v", r.Pattern, err, want)
 	}
 	synctest.Wait()
 }
 
-func (l *fixture) send(m fuzzy.Message) error {
+func (f *fixture) send(m fuzzy.Message) error {
 	of := fmt.Sprintf("%d/%d", m.Batch, m.Batches)
 	words := map[fuzzy.Kind][]string{fuzzy.Initial: {"init", of}, fuzzy.Difference: {"diff", of}, fuzzy.Finished: {"finished"}}[m.Kind]
 	for _, c := range m.Changes {
 		words = append(words, map[bool]string{false: "+", true: "-"}[c.Gone]+c.Name.Name)
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.fail == nil {
-		l.received = append(l.received, strings.Join(words, " "))
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.fail == nil {
+		f.received = append(f.received, strings.Join(words, " "))
 	}
-	return l.fail
+	return f.fail
 }
 
 // applyUnacked applies changes while the client acknowledges no messages.
-func (l *fixture) applyUnacked(changes string) {
-	l.mu.Lock()
-	l.fail = errors.New("no acknowledgement")
-	l.mu.Unlock()
-	l.apply(changes)
-	l.mu.Lock()
-	l.fail = nil
-	l.mu.Unlock()
+func (f *fixture) applyUnacked(changes string) {
+	f.mu.Lock()
+	f.fail = errors.New("no acknowledgement")
+	f.mu.Unlock()
+	f.apply(changes)
+	f.mu.Lock()
+	f.fail = nil
+	f.mu.Unlock()
 }
 
-func (l *fixture) expectMessages(want string) {
-	l.t.Helper()
+func (f *fixture) expectMessages(want string) {
+	f.t.Helper()
 	faketime.Pass(2 * time.Second)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	servicetest.Equal(l.t, "messages", strings.Join(l.received, ", "), want)
-	l.received = nil
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	servicetest.Equal(f.t, "messages", strings.Join(f.received, ", "), want)
+	f.received = nil
 }
 
 func TestWatch(t *testing.T) {

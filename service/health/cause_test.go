@@ -16,8 +16,8 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-func (w *fakeRegistry) setResult(v health.Verdict, err error) {
-	w.set(func() { w.verdict, w.reason = v, err })
+func (f *fakeRegistry) setResult(v health.Verdict, err error) {
+	f.set(func() { f.verdict, f.reason = v, err })
 }
 
 // TestCause checks that Cause reports why an instance is unhealthy, and since when.

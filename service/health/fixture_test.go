@@ -47,100 +47,100 @@ func newFakeRegistry(tb testing.TB) *fakeRegistry {
 	}
 }
 
-func (w *fakeRegistry) probe(ctx context.Context, _ *health.Target) health.Result {
-	w.mu.Lock()
-	w.checkTimes = append(w.checkTimes, time.Since(w.start))
-	w.running++
-	w.maxRunning = max(w.maxRunning, w.running)
-	takes := w.latency
-	w.mu.Unlock()
+func (f *fakeRegistry) probe(ctx context.Context, _ *health.Target) health.Result {
+	f.mu.Lock()
+	f.checkTimes = append(f.checkTimes, time.Since(f.start))
+	f.running++
+	f.maxRunning = max(f.maxRunning, f.running)
+	takes := f.latency
+	f.mu.Unlock()
 	select {
 	case <-time.After(takes):
 	case <-ctx.Done():
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.running--
-	if w.verdict == health.Pass {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.running--
+	if f.verdict == health.Pass {
 		return health.Result{Verdict: health.Pass}
 	}
-	return health.Result{Verdict: w.verdict, Err: cmp.Or(w.reason, errors.New("no"))}
+	return health.Result{Verdict: f.verdict, Err: cmp.Or(f.reason, errors.New("no"))}
 }
 
-func (w *fakeRegistry) options() health.Options {
+func (f *fakeRegistry) options() health.Options {
 	return health.Options{
 		Services: func(yield func(health.Key) bool) {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			for k := range w.targets {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			for k := range f.targets {
 				if !yield(k) {
 					return
 				}
 			}
 		},
 		Targets: func(k health.Key) []health.Target {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			return slices.Clone(w.targets[k])
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			return slices.Clone(f.targets[k])
 		},
 		Report: func(_ context.Context, t health.Target, healthy bool) error {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			if err := w.reportErr; err != nil {
-				w.reportErr = nil
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			if err := f.reportErr; err != nil {
+				f.reportErr = nil
 				return err
 			}
-			w.reports = append(w.reports, fmt.Sprintf("%s %v", t.Address, healthy))
-			for i := range w.targets[t.Key] {
-				if x := &w.targets[t.Key][i]; x.IP == t.IP && x.Port == t.Port {
+			f.reports = append(f.reports, fmt.Sprintf("%s %v", t.Address, healthy))
+			for i := range f.targets[t.Key] {
+				if x := &f.targets[t.Key][i]; x.IP == t.IP && x.Port == t.Port {
 					x.Healthy = healthy
 				}
 			}
 			return nil
 		},
 		Owns: func(string, uint16) bool {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			return !w.notOwner
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			return !f.notOwner
 		},
 		Switches: func() health.Switches {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			return w.switches
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			return f.switches
 		},
-		Probes: map[string]health.Probe{health.TCP: w.probe, health.HTTP: w.probe, health.MySQL: w.probe},
+		Probes: map[string]health.Probe{health.TCP: f.probe, health.HTTP: f.probe, health.MySQL: f.probe},
 		Log:    slog.New(slog.DiscardHandler),
 	}
 }
 
 // set calls fn with the lock held.
-func (w *fakeRegistry) set(fn func()) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+func (f *fakeRegistry) set(fn func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	fn()
 }
 
 // gaps returns the time of the first check and the milliseconds between checks, and clears the
 // history.
-func (w *fakeRegistry) gaps() (first time.Duration, gaps []int) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for i, at := range w.checkTimes {
+func (f *fakeRegistry) gaps() (first time.Duration, gaps []int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for i, at := range f.checkTimes {
 		if i == 0 {
 			first = at
 			continue
 		}
-		gaps = append(gaps, int((at - w.checkTimes[i-1]).Milliseconds()))
+		gaps = append(gaps, int((at - f.checkTimes[i-1]).Milliseconds()))
 	}
-	w.checkTimes = nil
+	f.checkTimes = nil
 	return first, gaps
 }
 
-func (w *fakeRegistry) takeReports() []string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	r := w.reports
-	w.reports = nil
+func (f *fakeRegistry) takeReports() []string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	r := f.reports
+	f.reports = nil
 	return r
 }
 
@@ -170,8 +170,8 @@ func withScheduler(t *testing.T, targets []health.Target, fn func(w *fakeRegistr
 	})
 }
 
-func (w *fakeRegistry) count() int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return len(w.checkTimes)
+func (f *fakeRegistry) count() int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.checkTimes)
 }

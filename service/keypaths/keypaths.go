@@ -105,9 +105,9 @@ func flatten(format, text string) (map[string]string, error) {
 type valuesByPath map[string]string
 
 // put stores a value. It returns false if there are too many keys or the path is too long.
-func (m valuesByPath) put(path, value string) bool {
-	m[path] = value
-	return len(m) <= MaxKeys && len(path) <= maxPathBytes
+func (p valuesByPath) put(path, value string) bool {
+	p[path] = value
+	return len(p) <= MaxKeys && len(path) <= maxPathBytes
 }
 
 // joinPath returns the path of the member name under path.

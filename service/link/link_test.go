@@ -34,64 +34,64 @@ func failIf(b bool) error {
 	return nil
 }
 
-func (m *fakeServer) Namespaces(context.Context) ([]string, error) { return nil, failIf(m.down) }
+func (s *fakeServer) Namespaces(context.Context) ([]string, error) { return nil, failIf(s.down) }
 
-func (m *fakeServer) History(context.Context, transfer.Key) ([]transfer.Version, error) {
+func (s *fakeServer) History(context.Context, transfer.Key) ([]transfer.Version, error) {
 	return nil, nil
 }
 
-func (m *fakeServer) List(context.Context, []string, []transfer.Kind) (all []transfer.Entry, _ error) {
-	for name, v := range m.configs {
-		if !m.emptyList {
+func (s *fakeServer) List(context.Context, []string, []transfer.Kind) (all []transfer.Entry, _ error) {
+	for name, v := range s.configs {
+		if !s.emptyList {
 			all = append(all, transfer.Entry{Key: transfer.Key{Kind: transfer.Config, Group: "G", Name: name}, Stamp: v})
 		}
 	}
 	return all, nil
 }
 
-func (m *fakeServer) Get(_ context.Context, k transfer.Key) (r transfer.Record, _ error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if v, ok := m.configs[k.Name]; ok && !m.emptyRead {
+func (s *fakeServer) Get(_ context.Context, k transfer.Key) (r transfer.Record, _ error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if v, ok := s.configs[k.Name]; ok && !s.emptyRead {
 		r = transfer.Record{"content": v}
 	}
 	return r, nil
 }
 
-func (m *fakeServer) set(name, v string) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.configs[name] = v; v == "" {
-		delete(m.configs, name)
+func (s *fakeServer) set(name, v string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.configs[name] = v; v == "" {
+		delete(s.configs, name)
 	}
 }
 
-func (m *fakeServer) put(_ context.Context, c transfer.Change) error {
-	if !m.lostWrite {
-		m.set(c.Key.Name, c.Record["content"])
+func (s *fakeServer) put(_ context.Context, c transfer.Change) error {
+	if !s.lostWrite {
+		s.set(c.Key.Name, c.Record["content"])
 	}
-	return failIf(m.lostResponse)
+	return failIf(s.lostResponse)
 }
 
-func (m *fakeServer) Instances(context.Context, string) ([]Instance, error) {
-	return slices.Collect(maps.Values(m.instances)), nil
+func (s *fakeServer) Instances(context.Context, string) ([]Instance, error) {
+	return slices.Collect(maps.Values(s.instances)), nil
 }
 
-func (m *fakeServer) Register(_ context.Context, in Instance) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.instances[in.Key] = in
+func (s *fakeServer) Register(_ context.Context, in Instance) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.instances[in.Key] = in
 	return nil
 }
 
-func (m *fakeServer) Deregister(_ context.Context, in Instance) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	delete(m.instances, in.Key)
+func (s *fakeServer) Deregister(_ context.Context, in Instance) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.instances, in.Key)
 	return nil
 }
 
-func (m *fakeServer) Renew(context.Context, Instance) error { return nil }
+func (s *fakeServer) Renew(context.Context, Instance) error { return nil }
 
 type fixture struct {
 	*Link
@@ -123,11 +123,11 @@ func withLink(t *testing.T, direction, conflict string, fn func(fixture)) {
 
 // syncAndExpect runs the link as a new process would, and checks "x on a|x on b|number of
 // differences".
-func (p fixture) syncAndExpect(want string) {
-	p.t.Helper()
-	_ = p.Once(p.t.Context())
-	if got := fmt.Sprintf("%s|%s|%d", p.a.configs["x"], p.b.configs["x"], len(p.Status().Differences)); got != want {
-		p.t.Errorf("got %s, want %s: %+v", got, want, p.Status())
+func (f fixture) syncAndExpect(want string) {
+	f.t.Helper()
+	_ = f.Once(f.t.Context())
+	if got := fmt.Sprintf("%s|%s|%d", f.a.configs["x"], f.b.configs["x"], len(f.Status().Differences)); got != want {
+		f.t.Errorf("got %s, want %s: %+v", got, want, f.Status())
 	}
 }
 

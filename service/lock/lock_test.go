@@ -44,10 +44,10 @@ func newFixture(t *testing.T) *fixture {
 	return l
 }
 
-func (l *fixture) write(ctx context.Context, op persistence.Op) (persistence.Result, error) {
-	res, err := l.db.Apply(ctx, op)
-	if l.dropResponses > 0 {
-		l.dropResponses, l.droppedOp = l.dropResponses-1, op
+func (f *fixture) write(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+	res, err := f.db.Apply(ctx, op)
+	if f.dropResponses > 0 {
+		f.dropResponses, f.droppedOp = f.dropResponses-1, op
 		return persistence.Result{}, lock.ErrUnknown
 	}
 	return res, err
@@ -57,9 +57,9 @@ func request(kind, name, owner string) lock.Request {
 	return lock.Request{Key: lock.Key{Kind: kind, Name: name}, Owner: owner, Client: owner, Lease: -1}
 }
 
-func (l *fixture) must(out lock.Outcome, err error) lock.Outcome {
-	l.t.Helper()
-	servicetest.Must(l.t, err)
+func (f *fixture) must(out lock.Outcome, err error) lock.Outcome {
+	f.t.Helper()
+	servicetest.Must(f.t, err)
 	return out
 }
 
@@ -69,33 +69,33 @@ func (l *fixture) must(out lock.Outcome, err error) lock.Outcome {
 //     hold count, or by "!" for a rejection.
 //   - "a?" waits, and is followed by the position in the queue.
 //   - "=ab" lists the waiters notified since the last "=".
-func (l *fixture) step(kind, word string) (got string) {
+func (f *fixture) step(kind, word string) (got string) {
 	if d, err := time.ParseDuration(word); err == nil {
 		faketime.Pass(d)
 		return word
 	}
-	ctx, r := l.t.Context(), request(kind, "k", word[:1])
+	ctx, r := f.t.Context(), request(kind, "k", word[:1])
 	switch {
 	case word == "lose":
-		l.dropResponses++
+		f.dropResponses++
 	case word == "again":
-		_, _ = l.db.Apply(ctx, l.droppedOp)
+		_, _ = f.db.Apply(ctx, f.droppedOp)
 	case word[0] == '=':
 		all := []string{"="}
-		for len(l.notified) > 0 {
-			all = append(all, <-l.notified)
+		for len(f.notified) > 0 {
+			all = append(all, <-f.notified)
 		}
 		return strings.Join(all, "")
 	case word[1:] == ".cancel":
-		l.CancelWait(r)
+		f.CancelWait(r)
 	case word[1:] == ".leave":
-		l.Disconnect(r.Client)
+		f.Disconnect(r.Client)
 	case word[1] == '?':
-		r.Wait, r.Notify = 5*time.Second, func() { l.notified <- r.Owner }
-		return fmt.Sprint(word[:2], l.must(l.Acquire(ctx, r)).Place)
+		r.Wait, r.Notify = 5*time.Second, func() { f.notified <- r.Owner }
+		return fmt.Sprint(word[:2], f.must(f.Acquire(ctx, r)).Place)
 	default:
-		do := map[byte]func(context.Context, lock.Request) (lock.Outcome, error){'+': l.Acquire, '~': l.Renew, '-': l.Release}[word[1]]
-		if out := l.must(do(ctx, r)); out.Done {
+		do := map[byte]func(context.Context, lock.Request) (lock.Outcome, error){'+': f.Acquire, '~': f.Renew, '-': f.Release}[word[1]]
+		if out := f.must(do(ctx, r)); out.Done {
 			return fmt.Sprint(word[:2], out.Holds)
 		}
 		return word[:2] + "!"

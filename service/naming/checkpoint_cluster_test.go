@@ -13,27 +13,27 @@ import (
 )
 
 // restartAll stops all nodes and starts them again after the given downtime.
-func (l *testCluster) restartAll(away time.Duration) {
-	l.tb.Helper()
-	for _, n := range l.nodes {
+func (c *testCluster) restartAll(away time.Duration) {
+	c.tb.Helper()
+	for _, n := range c.nodes {
 		n.stop()
 	}
 	time.Sleep(away)
-	for i := range l.nodes {
-		l.startAgain(i)
+	for i := range c.nodes {
+		c.startAgain(i)
 	}
 }
 
 // checkFirstLists waits until each node is ready, and fails the test if its first list is not want.
-func (l *testCluster) checkFirstLists(name, want string) {
-	l.tb.Helper()
-	for left := slices.Clone(l.nodes); len(left) > 0; time.Sleep(10 * time.Millisecond) {
+func (c *testCluster) checkFirstLists(name, want string) {
+	c.tb.Helper()
+	for left := slices.Clone(c.nodes); len(left) > 0; time.Sleep(10 * time.Millisecond) {
 		left = slices.DeleteFunc(left, func(n *node) bool {
 			if !n.syncer.Ready() {
 				return false
 			}
 			if got := n.list(name); got != want {
-				l.tb.Errorf("%s answers and lists %q, not %q", addr(n.i), got, want)
+				c.tb.Errorf("%s answers and lists %q, not %q", addr(n.i), got, want)
 			}
 			return true
 		})

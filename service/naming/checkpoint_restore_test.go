@@ -38,9 +38,9 @@ func startStandalone(t *testing.T, path string) standaloneServer {
 }
 
 // shown formats a service's instances as port, "!" if unhealthy, and metadata.
-func (r standaloneServer) shown(name string) string {
+func (s standaloneServer) shown(name string) string {
 	var out []string
-	for _, in := range r.View(keyOf(name)).Instances {
+	for _, in := range s.View(keyOf(name)).Instances {
 		s := strconv.Itoa(int(in.Port))
 		if !in.Healthy {
 			s += "!"
@@ -50,14 +50,14 @@ func (r standaloneServer) shown(name string) string {
 	return strings.Join(out, " ")
 }
 
-func (r standaloneServer) publish(t *testing.T, conn, name string, all ...*naming.Registration) {
+func (s standaloneServer) publish(t *testing.T, conn, name string, all ...*naming.Registration) {
 	t.Helper()
-	r.Connect(conn, "10.0.0.9")
+	s.Connect(conn, "10.0.0.9")
 	regs := make([]naming.Registration, 0, len(all))
 	for _, x := range all {
 		regs = append(regs, *x)
 	}
-	if err := r.Publish(conn, keyOf(name), regs); err != nil {
+	if err := s.Publish(conn, keyOf(name), regs); err != nil {
 		t.Fatal(err)
 	}
 }

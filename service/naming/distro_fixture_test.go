@@ -70,28 +70,28 @@ func newTestCluster(tb testing.TB, size int) *testCluster {
 }
 
 // waitReady waits until all nodes are up and see each other.
-func (l *testCluster) waitReady() {
-	l.tb.Helper()
-	all := make([]*members.Membership, 0, len(l.nodes))
-	for _, n := range l.nodes {
+func (c *testCluster) waitReady() {
+	c.tb.Helper()
+	all := make([]*members.Membership, 0, len(c.nodes))
+	for _, n := range c.nodes {
 		all = append(all, n.members)
 	}
-	faketime.Meet(l.tb, all...)
+	faketime.Meet(c.tb, all...)
 }
 
-func (l *testCluster) start(i int) *node {
-	l.tb.Helper()
+func (c *testCluster) start(i int) *node {
+	c.tb.Helper()
 	log := slog.New(slog.DiscardHandler)
 	id := fmt.Sprintf("id%d", i)
 	p, err := peer.New(peer.Options{
-		Self: peer.Ident{ID: id, Member: addr(i)}, Listen: peerAt(i), Credentials: l.cred,
-		Transport: l.net.Host(peerAt(i)), Logger: log,
+		Self: peer.Ident{ID: id, Member: addr(i)}, Listen: peerAt(i), Credentials: c.cred,
+		Transport: c.net.Host(peerAt(i)), Logger: log,
 	})
 	if err != nil {
-		l.tb.Fatal(err)
+		c.tb.Fatal(err)
 	}
 	list := members.Static{}
-	for j := range l.nodes {
+	for j := range c.nodes {
 		list = append(list, addr(j))
 	}
 	m, err := members.New(members.Options{
@@ -99,16 +99,16 @@ func (l *testCluster) start(i int) *node {
 		Meta: func() members.Meta { return members.Meta{} },
 	})
 	if err != nil {
-		l.tb.Fatal(err)
+		c.tb.Fatal(err)
 	}
-	n := &node{lab: l, i: i, peer: p, members: m, changed: make(chan struct{}, 1)}
+	n := &node{lab: c, i: i, peer: p, members: m, changed: make(chan struct{}, 1)}
 	if n.s, err = naming.New(naming.Options{Expire: true, Log: log}); err != nil {
-		l.tb.Fatal(err)
+		c.tb.Fatal(err)
 	}
-	memory := n.s.Remember(filepath.Join(l.dir, id), false)
+	memory := n.s.Remember(filepath.Join(c.dir, id), false)
 	o := distro.Options{Peer: p, Members: m, Store: n.s.Registry, Logger: log, Recall: memory.Rejoin}
 	if n.syncer, err = distro.New(o); err != nil {
-		l.tb.Fatal(err)
+		c.tb.Fatal(err)
 	}
 	n.s.Replicate(naming.Spread{Syncer: n.syncer, Ring: distro.NewRing(m), Members: m, Peer: p, Outdated: stallRequest})
 	n.s.Observe(func(string, []naming.Key) {
@@ -122,14 +122,14 @@ func (l *testCluster) start(i int) *node {
 		}
 	})
 	peer.Handle(p, callRequest, func(ctx context.Context, r request) (string, error) { return n.handle(ctx, r) })
-	if _, err := p.Listen(l.tb.Context()); err != nil {
-		l.tb.Fatal(err)
+	if _, err := p.Listen(c.tb.Context()); err != nil {
+		c.tb.Fatal(err)
 	}
-	if err := m.Load(l.tb.Context()); err != nil {
-		l.tb.Fatal(err)
+	if err := m.Load(c.tb.Context()); err != nil {
+		c.tb.Fatal(err)
 	}
 	var ctx context.Context
-	ctx, n.cancel = context.WithCancel(context.WithoutCancel(l.tb.Context()))
+	ctx, n.cancel = context.WithCancel(context.WithoutCancel(c.tb.Context()))
 	n.wg.Go(func() { _ = p.Run(ctx) })
 	n.wg.Go(func() { _ = m.Run(ctx) })
 	n.wg.Go(func() { _ = n.syncer.Run(ctx) })
@@ -152,26 +152,26 @@ func (n *node) stop() {
 }
 
 // restart kills node i and starts it again after the given downtime.
-func (l *testCluster) restart(i int, down time.Duration) {
-	l.nodes[i].stop()
+func (c *testCluster) restart(i int, down time.Duration) {
+	c.nodes[i].stop()
 	time.Sleep(down)
-	l.startAgain(i)
+	c.startAgain(i)
 }
 
 // startAgain starts node i, which must be stopped.
-func (l *testCluster) startAgain(i int) {
-	l.tb.Helper()
-	n := l.start(i)
-	l.swap.Lock()
-	defer l.swap.Unlock()
-	l.nodes[i] = n
+func (c *testCluster) startAgain(i int) {
+	c.tb.Helper()
+	n := c.start(i)
+	c.swap.Lock()
+	defer c.swap.Unlock()
+	c.nodes[i] = n
 }
 
 // node returns the current node i. It is safe to call from any goroutine.
-func (l *testCluster) node(i int) *node {
-	l.swap.Lock()
-	defer l.swap.Unlock()
-	return l.nodes[i]
+func (c *testCluster) node(i int) *node {
+	c.swap.Lock()
+	defer c.swap.Unlock()
+	return c.nodes[i]
 }
 
 // request is a simulated client request.
@@ -213,11 +213,11 @@ func (n *node) handle(ctx context.Context, r request) (string, error) {
 }
 
 // send sends a request to node i and fails the test on error.
-func (l *testCluster) send(i int, op, name, ip string) string {
-	l.tb.Helper()
-	out, err := l.nodes[i].route(l.tb.Context(), request{Op: op, Service: name, IP: ip, Port: 80})
+func (c *testCluster) send(i int, op, name, ip string) string {
+	c.tb.Helper()
+	out, err := c.nodes[i].route(c.tb.Context(), request{Op: op, Service: name, IP: ip, Port: 80})
 	if err != nil {
-		l.tb.Fatalf("%s %s %s at %d: %v", op, name, ip, i, err)
+		c.tb.Fatalf("%s %s %s at %d: %v", op, name, ip, i, err)
 	}
 	return out
 }
@@ -238,48 +238,48 @@ func (n *node) list(name string) string {
 
 // waitForList waits until every node lists want and returns the time taken. It fails the test after
 // within.
-func (l *testCluster) waitForList(name, want string, within time.Duration) time.Duration {
-	l.tb.Helper()
+func (c *testCluster) waitForList(name, want string, within time.Duration) time.Duration {
+	c.tb.Helper()
 	began := time.Now()
 	for {
 		ok := true
-		for _, n := range l.nodes {
+		for _, n := range c.nodes {
 			ok = ok && n.list(name) == want
 		}
 		if ok {
 			return time.Since(began)
 		}
 		if time.Since(began) > within {
-			for _, n := range l.nodes {
-				l.tb.Logf("%s: %s; sees %v", addr(n.i), n.list(name), n.members.View().Alive())
+			for _, n := range c.nodes {
+				c.tb.Logf("%s: %s; sees %v", addr(n.i), n.list(name), n.members.View().Alive())
 			}
-			l.tb.Fatalf("after %v not all list %q", within, want)
+			c.tb.Fatalf("after %v not all list %q", within, want)
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
 }
 
 // ownedBy returns an IP that node i owns while all nodes are alive.
-func (l *testCluster) ownedBy(i int) string {
+func (c *testCluster) ownedBy(i int) string {
 	for k := range 10_000 {
 		ip := fmt.Sprintf("1.1.%d.%d", k/256, k%256)
-		if distro.Owner(l.nodes[i].members.View(), naming.Address(ip, 80)) == addr(i) {
+		if distro.Owner(c.nodes[i].members.View(), naming.Address(ip, 80)) == addr(i) {
 			return ip
 		}
 	}
-	l.tb.Fatalf("node %d owns nothing among %v", i, l.nodes[i].members.View().Alive())
+	c.tb.Fatalf("node %d owns nothing among %v", i, c.nodes[i].members.View().Alive())
 	return ""
 }
 
 // startHeartbeats sends a heartbeat to node i() every 5 s until stop is called. It registers the
 // instance whenever the node reports it as unknown.
-func (l *testCluster) startHeartbeats(i func() int, name, ip string) (stop func()) {
-	ctx, cancel := context.WithCancel(l.tb.Context())
+func (c *testCluster) startHeartbeats(i func() int, name, ip string) (stop func()) {
+	ctx, cancel := context.WithCancel(c.tb.Context())
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		for {
-			n := l.node(i())
+			n := c.node(i())
 			r := request{Op: "beat", Service: name, IP: ip, Port: 80}
 			if out, err := n.route(ctx, r); err == nil && !strings.Contains(out, "10200") {
 				r.Op = "put"

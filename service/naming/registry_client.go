@@ -130,10 +130,10 @@ type slotIndex struct {
 }
 
 // insert indexes reg, which is at position i in client.regs.
-func (x *slotIndex) insert(reg *registration, i int) {
-	x.added++
-	reg.index, reg.serial = int32(i), x.added //nolint:gosec // memory runs out before i overflows
-	x.add(maphash.Comparable(x.seed, reg.slotKey()), reg)
+func (s *slotIndex) insert(reg *registration, i int) {
+	s.added++
+	reg.index, reg.serial = int32(i), s.added //nolint:gosec // memory runs out before i overflows
+	s.add(maphash.Comparable(s.seed, reg.slotKey()), reg)
 }
 
 // oldestFirst sorts c.regs into insertion order and returns it. c.mu must be held.

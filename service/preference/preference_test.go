@@ -109,12 +109,12 @@ func TestPutRejectsInvalidInput(t *testing.T) {
 // failingStore fails every operation with err.
 type failingStore struct{ err error }
 
-func (a failingStore) Preferences(context.Context, string) ([]persistence.Preference, error) {
-	return nil, a.err
+func (s failingStore) Preferences(context.Context, string) ([]persistence.Preference, error) {
+	return nil, s.err
 }
 
-func (a failingStore) write(context.Context, persistence.Op) (persistence.Result, error) {
-	return persistence.Result{}, a.err
+func (s failingStore) write(context.Context, persistence.Op) (persistence.Result, error) {
+	return persistence.Result{}, s.err
 }
 
 func TestFailures(t *testing.T) {

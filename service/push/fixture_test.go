@@ -28,47 +28,47 @@ type fakeRegistry struct {
 	peers   map[string]*recorder
 }
 
-func (w *fakeRegistry) subscribe(t push.Topic, id, clusters string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.subs[t] = append(w.subs[t], push.Subscriber{ID: id, Clusters: clusters})
+func (r *fakeRegistry) subscribe(t push.Topic, id, clusters string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.subs[t] = append(r.subs[t], push.Subscriber{ID: id, Clusters: clusters})
 }
 
-func (w *fakeRegistry) change(t push.Topic) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.version[t]++
+func (r *fakeRegistry) change(t push.Topic) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.version[t]++
 }
 
-func (w *fakeRegistry) options(window time.Duration) push.Options {
+func (r *fakeRegistry) options(window time.Duration) push.Options {
 	return push.Options{
 		Window: window,
 		Retry:  time.Second,
 		Subscribers: func(t push.Topic, into []push.Subscriber) []push.Subscriber {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			return append(into, w.subs[t]...)
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			return append(into, r.subs[t]...)
 		},
 		Render: func(t push.Topic, s push.Subscriber, f push.Form) (string, []byte) {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			w.renders++
-			return "kind", fmt.Appendf(nil, "%s[%s]%d/%d", t.Service, s.Clusters, w.version[t], f)
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.renders++
+			return "kind", fmt.Appendf(nil, "%s[%s]%d/%d", t.Service, s.Clusters, r.version[t], f)
 		},
 		Peer: func(id string) push.Conn {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			if p, ok := w.peers[id]; ok {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			if p, ok := r.peers[id]; ok {
 				return p
 			}
 			return nil
 		},
 		Enabled: func() bool {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			return !w.off
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			return !r.off
 		},
-		Stats: w.stats,
+		Stats: r.stats,
 		Log:   slog.New(slog.DiscardHandler),
 	}
 }

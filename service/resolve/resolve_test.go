@@ -53,8 +53,8 @@ func key(name string) naming.Key {
 	return st.Service("public", name)
 }
 
-func (l *fixture) add(name, ip string, changes ...func(*naming.Registration)) {
-	l.Register(key(name), ip, append([]func(*naming.Registration){func(r *naming.Registration) { r.Port = 80 }}, changes...)...)
+func (f *fixture) add(name, ip string, changes ...func(*naming.Registration)) {
+	f.Register(key(name), ip, append([]func(*naming.Registration){func(r *naming.Registration) { r.Port = 80 }}, changes...)...)
 	time.Sleep(50 * time.Millisecond)
 }
 
@@ -69,10 +69,10 @@ func (fakeHosts) Addresses(name string) ([]netip.Addr, error) {
 }
 
 // query resolves a query of the form "name [type [client]]".
-func (l *fixture) query(question string) resolve.Answer {
+func (f *fixture) query(question string) resolve.Answer {
 	w := strings.Fields(question)
 	w = append(w, []string{"A", "10.9.9.9"}[len(w)-1:]...)
-	return resolve.New(l.o).Resolve(resolve.Question{Name: dns.Fqdn(w[0]), Type: dns.StringToType[w[1]], Client: netip.MustParseAddr(w[2]), Hosts: fakeHosts{}})
+	return resolve.New(f.o).Resolve(resolve.Question{Name: dns.Fqdn(w[0]), Type: dns.StringToType[w[1]], Client: netip.MustParseAddr(w[2]), Hosts: fakeHosts{}})
 }
 
 func values(records []dns.RR) string {
@@ -84,20 +84,20 @@ func values(records []dns.RR) string {
 }
 
 // expect checks lines of the form "query -> sorted values or response code".
-func (l *fixture) expect(table string) {
-	l.t.Helper()
+func (f *fixture) expect(table string) {
+	f.t.Helper()
 	for line := range strings.Lines(strings.TrimSpace(table)) {
 		question, want, _ := strings.Cut(strings.TrimSpace(line), " -> ")
-		a := l.query(question)
+		a := f.query(question)
 		got := values(a.Records)
 		switch {
 		case a.Foreign != "":
 			got = "foreign " + a.Foreign
 		case got == "":
 			got = dns.RcodeToString[a.Rcode]
-			st.Equal(l.t, question+" has an SOA", len(a.Authority) == 1, got == "NOERROR" || got == "NXDOMAIN")
+			st.Equal(f.t, question+" has an SOA", len(a.Authority) == 1, got == "NOERROR" || got == "NXDOMAIN")
 		}
-		st.Equal(l.t, question, got, want)
+		st.Equal(f.t, question, got, want)
 	}
 }
 

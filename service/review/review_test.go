@@ -58,13 +58,13 @@ func newFixture(t *testing.T) *fixture {
 	return l
 }
 
-func (l *fixture) write(ctx context.Context, op persistence.Op) (res persistence.Result, err error) {
-	if p, ok := op.(persistence.PublishConfig); ok && p.DataID == "b" && l.failWrites.Load() {
+func (f *fixture) write(ctx context.Context, op persistence.Op) (res persistence.Result, err error) {
+	if p, ok := op.(persistence.PublishConfig); ok && p.DataID == "b" && f.failWrites.Load() {
 		return res, persistence.ErrValue
 	}
-	remaining := l.writesLeft.Add(-1)
+	remaining := f.writesLeft.Add(-1)
 	if remaining >= 0 {
-		res, err = l.c.DB.Apply(ctx, op)
+		res, err = f.c.DB.Apply(ctx, op)
 	}
 	if remaining <= 0 {
 		err = persistence.ErrUnavailable
@@ -72,61 +72,61 @@ func (l *fixture) write(ctx context.Context, op persistence.Op) (res persistence
 	return res, err
 }
 
-func (l *fixture) restart() {
-	l.stop()
+func (f *fixture) restart() {
+	f.stop()
 	synctest.Wait() // an abandoned write may still be running, and observers must be added before any write
-	l.writesLeft.Store(1 << 30)
-	ctx, cancel := context.WithCancel(l.t.Context())
-	s, err := review.New(ctx, l.o)
-	st.Must(l.t, err)
+	f.writesLeft.Store(1 << 30)
+	ctx, cancel := context.WithCancel(f.t.Context())
+	s, err := review.New(ctx, f.o)
+	st.Must(f.t, err)
 	var loop sync.WaitGroup
 	loop.Go(func() { _ = s.Run(ctx) })
-	l.Service, l.stop = s, func() { cancel(); loop.Wait() }
-	l.t.Cleanup(l.stop)
+	f.Service, f.stop = s, func() { cancel(); loop.Wait() }
+	f.t.Cleanup(f.stop)
 	time.Sleep(time.Second)
 }
 
-func (l *fixture) user(action string, resources ...string) review.Actor {
-	v := l.c.User(action, resources...)
-	return review.Actor{Viewer: v, Secrets: l.c.Masker.Viewer(v.Allows, false)}
+func (f *fixture) user(action string, resources ...string) review.Actor {
+	v := f.c.User(action, resources...)
+	return review.Actor{Viewer: v, Secrets: f.c.Masker.Viewer(v.Allows, false)}
 }
 
-func (l *fixture) publish(ctx context.Context, content string, names ...string) (err error) {
+func (f *fixture) publish(ctx context.Context, content string, names ...string) (err error) {
 	for _, name := range names {
-		err = errors.Join(err, l.o.Configs.Publish(ctx, config.Publish{Key: st.Config("prod", name), Content: content}))
+		err = errors.Join(err, f.o.Configs.Publish(ctx, config.Publish{Key: st.Config("prod", name), Content: content}))
 	}
 	return err
 }
 
-func (l *fixture) tryPropose(content string, names ...string) (*review.Draft, error) {
-	return l.Propose(l.t.Context(), l.ann, "", func(ctx context.Context) error { return l.publish(ctx, content, names...) })
+func (f *fixture) tryPropose(content string, names ...string) (*review.Draft, error) {
+	return f.Propose(f.t.Context(), f.ann, "", func(ctx context.Context) error { return f.publish(ctx, content, names...) })
 }
 
-func (l *fixture) propose(content string, names ...string) string {
-	d, err := l.tryPropose(content, names...)
-	st.Must(l.t, err)
+func (f *fixture) propose(content string, names ...string) string {
+	d, err := f.tryPropose(content, names...)
+	st.Must(f.t, err)
 	return d.ID
 }
 
-func (l *fixture) decide(actor review.Actor, id string, to review.State) error {
-	_, err := l.Decide(l.t.Context(), actor, id, to, "")
+func (f *fixture) decide(actor review.Actor, id string, to review.State) error {
+	_, err := f.Decide(f.t.Context(), actor, id, to, "")
 	return err
 }
 
-func (l *fixture) get(actor review.Actor, id string) review.View {
-	v, err := l.Get(l.t.Context(), actor, id)
-	st.Must(l.t, err)
+func (f *fixture) get(actor review.Actor, id string) review.View {
+	v, err := f.Get(f.t.Context(), actor, id)
+	st.Must(f.t, err)
 	return v
 }
 
 // outcome returns the state of a change request, and the content and version count of configs a and
 // b.
-func (l *fixture) outcome(id string) string {
-	return string(l.get(l.bob, id).State) + ": " + st.Join([]string{"a", "b"}, func(name string) string {
-		row, err := l.o.Configs.Detail(l.t.Context(), st.Config("prod", name))
-		st.Must(l.t, err)
-		history, err := l.o.Configs.History(l.t.Context(), row.ConfigKey, 1, 1)
-		st.Must(l.t, err)
+func (f *fixture) outcome(id string) string {
+	return string(f.get(f.bob, id).State) + ": " + st.Join([]string{"a", "b"}, func(name string) string {
+		row, err := f.o.Configs.Detail(f.t.Context(), st.Config("prod", name))
+		st.Must(f.t, err)
+		history, err := f.o.Configs.History(f.t.Context(), row.ConfigKey, 1, 1)
+		st.Must(f.t, err)
 		return fmt.Sprint(row.Content, " ", history.Total)
 	})
 }

@@ -16,43 +16,43 @@ func warningKeys(all []service.Warning) string {
 	return st.Join(all, func(w service.Warning) string { return w.Key })
 }
 
-func (l *fixture) expectWarnings(want string) {
-	l.t.Helper()
-	st.Equal(l.t, "warnings", warningKeys(l.services[1].Traffic(l.t.Context(), orders()).Warnings), want)
+func (f *fixture) expectWarnings(want string) {
+	f.t.Helper()
+	st.Equal(f.t, "warnings", warningKeys(f.services[1].Traffic(f.t.Context(), orders()).Warnings), want)
 }
 
-func (l *fixture) rollBack() {
-	l.t.Helper()
-	_, err := l.services[0].RollBackSplit(l.t.Context(), ref())
-	st.Must(l.t, err)
+func (f *fixture) rollBack() {
+	f.t.Helper()
+	_, err := f.services[0].RollBackSplit(f.t.Context(), ref())
+	st.Must(f.t, err)
 }
 
-func (l *fixture) subscribe() {
-	l.t.Helper()
-	l.Nodes[0].Naming.Connect("web", "10.1.0.1")
-	st.Must(l.t, l.Nodes[0].Naming.Follow("web", naming.Subscriber{Key: orders(), By: naming.Caller{Address: "10.1.0.1", App: "web"}}))
+func (f *fixture) subscribe() {
+	f.t.Helper()
+	f.Nodes[0].Naming.Connect("web", "10.1.0.1")
+	st.Must(f.t, f.Nodes[0].Naming.Follow("web", naming.Subscriber{Key: orders(), By: naming.Caller{Address: "10.1.0.1", App: "web"}}))
 }
 
 // checkDryRun runs a write as a dry run and then for real. It checks the effect, that the dry run
 // changes nothing, and that the write leads to the previewed percentage of version 2.
-func (l *fixture) checkDryRun(want string, write func(context.Context) error) {
-	l.t.Helper()
+func (f *fixture) checkDryRun(want string, write func(context.Context) error) {
+	f.t.Helper()
 	state := func() string {
-		traffic := l.services[1].Traffic(l.t.Context(), orders())
-		return fmt.Sprint(traffic.Revision, traffic.Instances, len(l.services[1].List(orders())), len(traffic.Plans))
+		traffic := f.services[1].Traffic(f.t.Context(), orders())
+		return fmt.Sprint(traffic.Revision, traffic.Instances, len(f.services[1].List(orders())), len(traffic.Plans))
 	}
 	before := state()
-	ctx, dry := service.WithDryRun(l.t.Context())
-	st.Must(l.t, write(ctx))
+	ctx, dry := service.WithDryRun(f.t.Context())
+	st.Must(f.t, write(ctx))
 	<-time.After(2 * time.Second)
-	st.Equal(l.t, "state after the dry run", state(), before)
-	st.Equal(l.t, "effects", len(dry.Effects()), 1)
+	st.Equal(f.t, "state after the dry run", state(), before)
+	st.Equal(f.t, "effects", len(dry.Effects()), 1)
 	e := dry.Effects()[0]
-	st.Equal(l.t, "effect", fmt.Sprintf("%s %v to %v [%s]", e.Action, e.Traffic[0].Before, e.Traffic[0].After, warningKeys(e.Warnings)), want)
+	st.Equal(f.t, "effect", fmt.Sprintf("%s %v to %v [%s]", e.Action, e.Traffic[0].Before, e.Traffic[0].After, warningKeys(e.Warnings)), want)
 
-	st.Must(l.t, write(l.t.Context()))
+	st.Must(f.t, write(f.t.Context()))
 	<-time.After(10 * time.Second)
-	st.Equal(l.t, "percentage after the write", l.services[1].Traffic(l.t.Context(), orders()).Versions[1].Share, e.Traffic[0].After)
+	st.Equal(f.t, "percentage after the write", f.services[1].Traffic(f.t.Context(), orders()).Versions[1].Share, e.Traffic[0].After)
 }
 
 func TestDryRunsMatchTheWrites(t *testing.T) {

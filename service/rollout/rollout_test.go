@@ -76,49 +76,49 @@ func runWithFixture(t *testing.T, test func(*testing.T, *fixture)) {
 	})
 }
 
-func (l *fixture) elect(node int32) {
-	l.leader.Store(node)
-	close(*l.changed.Swap(new(make(chan struct{}))))
+func (f *fixture) elect(node int32) {
+	f.leader.Store(node)
+	close(*f.changed.Swap(new(make(chan struct{}))))
 }
 
 func east(r *naming.Registration) { r.Cluster, r.Metadata = "east", "version=1" }
 
-func (l *fixture) write(ctx context.Context, op persistence.Op) (persistence.Result, error) {
-	if l.crashes.Swap(false) {
-		l.elect(-1)
+func (f *fixture) write(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+	if f.crashes.Swap(false) {
+		f.elect(-1)
 		return persistence.Result{}, errors.New("crashed")
 	}
-	return l.DB.Apply(ctx, op)
+	return f.DB.Apply(ctx, op)
 }
 
-func (l *fixture) register(host string, changes ...func(*naming.Registration)) {
-	for _, n := range l.Nodes {
+func (f *fixture) register(host string, changes ...func(*naming.Registration)) {
+	for _, n := range f.Nodes {
 		n.Register(orders(), host, changes...)
 	}
 }
 
-func (l *fixture) tryStart(r rollout.Request) error {
-	_, err := l.services[1].Start(l.t.Context(), orders(), r, "ann")
+func (f *fixture) tryStart(r rollout.Request) error {
+	_, err := f.services[1].Start(f.t.Context(), orders(), r, "ann")
 	synctest.Wait()
 	return err
 }
 
-func (l *fixture) start(r rollout.Request) { l.t.Helper(); st.Must(l.t, l.tryStart(r)) }
+func (f *fixture) start(r rollout.Request) { f.t.Helper(); st.Must(f.t, f.tryStart(r)) }
 
-func (l *fixture) undo(id int64, force bool) error {
-	return l.services[1].Undo(l.t.Context(), orders(), id, force, "bob")
+func (f *fixture) undo(id int64, force bool) error {
+	return f.services[1].Undo(f.t.Context(), orders(), id, force, "bob")
 }
 
 // expectPlan waits for some seconds, then checks the newest plan's state and all instance weights.
-func (l *fixture) expectPlan(seconds int, want string) {
-	l.t.Helper()
+func (f *fixture) expectPlan(seconds int, want string) {
+	f.t.Helper()
 	<-time.After(time.Duration(seconds) * time.Second)
 	synctest.Wait()
-	p := l.services[1].List(orders())[0]
+	p := f.services[1].List(orders())[0]
 	if p.Held != "" {
 		p.State = "held " + p.Held
 	}
-	st.Equal(l.t, "plan", p.State+": "+st.Join(l.Nodes[1].Naming.View(orders()).Instances, func(in *naming.Instance) string {
+	st.Equal(f.t, "plan", p.State+": "+st.Join(f.Nodes[1].Naming.View(orders()).Instances, func(in *naming.Instance) string {
 		return fmt.Sprint(in.IP, " ", in.Weight, map[bool]string{false: " off"}[in.Enabled])
 	}), want)
 }

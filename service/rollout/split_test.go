@@ -33,30 +33,30 @@ func runWithVersions(t *testing.T, test func(*fixture)) {
 	})
 }
 
-func (l *fixture) setSplit(r rollout.SplitRequest) {
-	l.t.Helper()
-	_, err := l.services[1].SetSplit(l.t.Context(), ref(), r)
-	st.Must(l.t, err)
+func (f *fixture) setSplit(r rollout.SplitRequest) {
+	f.t.Helper()
+	_, err := f.services[1].SetSplit(f.t.Context(), ref(), r)
+	st.Must(f.t, err)
 }
 
-func (l *fixture) deregister(host string) {
-	for _, n := range l.Nodes {
-		st.Must(l.t, n.Naming.Deregister(l.t.Context(), &naming.Registration{Key: orders(), IP: host, Port: 80, Cluster: naming.DefaultCluster, Ephemeral: true}))
+func (f *fixture) deregister(host string) {
+	for _, n := range f.Nodes {
+		st.Must(f.t, n.Naming.Deregister(f.t.Context(), &naming.Registration{Key: orders(), IP: host, Port: 80, Cluster: naming.DefaultCluster, Ephemeral: true}))
 	}
 }
 
 // expectSplit waits for some seconds, then checks the split's state and the instance list that a
 // caller receives.
-func (l *fixture) expectSplit(seconds int, want string) {
-	l.t.Helper()
+func (f *fixture) expectSplit(seconds int, want string) {
+	f.t.Helper()
 	<-time.After(time.Duration(seconds) * time.Second)
 	synctest.Wait()
-	traffic := l.services[1].Traffic(l.t.Context(), orders())
+	traffic := f.services[1].Traffic(f.t.Context(), orders())
 	if x := traffic.Split; x != nil && x.Stopped != nil {
 		traffic.State = strings.TrimSpace(traffic.State + " " + x.Stopped.Reason)
 	}
-	hosts, _ := l.Nodes[1].Naming.View(orders()).Select("", true, "", nil)
-	st.Equal(l.t, "split", traffic.State+": "+st.Join(hosts, func(in *naming.Instance) string { return fmt.Sprint(in.IP, " ", in.Weight) }), want)
+	hosts, _ := f.Nodes[1].Naming.View(orders()).Select("", true, "", nil)
+	st.Equal(f.t, "split", traffic.State+": "+st.Join(hosts, func(in *naming.Instance) string { return fmt.Sprint(in.IP, " ", in.Weight) }), want)
 }
 
 func TestSplitFollowsInstancesAndOperators(t *testing.T) {

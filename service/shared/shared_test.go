@@ -136,16 +136,16 @@ func startNode(t *testing.T, s database.Server, name string, net *peertest.Netwo
 	return x
 }
 
-func (x *node) publish(k config.Key, content string) {
-	x.t.Helper()
-	if err := x.config.Publish(x.t.Context(), config.Publish{Key: k, Content: content}); err != nil {
-		x.t.Fatal(err)
+func (n *node) publish(k config.Key, content string) {
+	n.t.Helper()
+	if err := n.config.Publish(n.t.Context(), config.Publish{Key: k, Content: content}); err != nil {
+		n.t.Fatal(err)
 	}
 }
 
 // content returns the content that the node serves to a client at ip, or "" if there is none.
-func (x *node) content(k config.Key, ip string) string {
-	c, err := x.config.Read(x.t.Context(), k, ip, "", "")
+func (n *node) content(k config.Key, ip string) string {
+	c, err := n.config.Read(n.t.Context(), k, ip, "", "")
 	if c == nil || err != nil {
 		return ""
 	}
@@ -158,29 +158,29 @@ type listener struct {
 	notified chan struct{}
 }
 
-func (e *listener) Changed(*config.Key) {
+func (l *listener) Changed(*config.Key) {
 	select {
-	case e.notified <- struct{}{}:
+	case l.notified <- struct{}{}:
 	default:
 	}
 }
 
-func (e *listener) Viewer() config.Viewer { return e.v }
+func (l *listener) Viewer() config.Viewer { return l.v }
 
 // awaitContent waits until the node serves want. It rechecks only when the config's listeners are
 // notified.
-func (x *node) awaitContent(k config.Key, ip, want string) {
-	x.t.Helper()
+func (n *node) awaitContent(k config.Key, ip, want string) {
+	n.t.Helper()
 	e := &listener{config.Viewer{IP: ip}, make(chan struct{}, 1)}
 	var w config.Waiter
-	x.config.Cache().WatchAny(&w, k, e)
+	n.config.Cache().WatchAny(&w, k, e)
 	defer w.Cancel()
 	end := time.After(wait.Limit)
-	for x.content(k, ip) != want {
+	for n.content(k, ip) != want {
 		select {
 		case <-e.notified:
 		case <-end:
-			x.t.Fatalf("%v is %q, want %q", k, x.content(k, ip), want)
+			n.t.Fatalf("%v is %q, want %q", k, n.content(k, ip), want)
 		}
 	}
 }

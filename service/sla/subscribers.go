@@ -35,9 +35,9 @@ func (s *Service) countSubscribers(x *snapshot) {
 
 // mergeSubscribers adds the subscribers of another node. An HTTP client subscribes on each node
 // that it polls, but counts once.
-func (x *snapshot) mergeSubscribers(other *snapshot) {
-	all := slices.Concat(x.Pollers, other.Pollers)
+func (s *snapshot) mergeSubscribers(other *snapshot) {
+	all := slices.Concat(s.Pollers, other.Pollers)
 	slices.Sort(all)
-	x.Pollers = slices.Compact(all)
-	x.Subscribers += other.Subscribers - (len(all) - len(x.Pollers))
+	s.Pollers = slices.Compact(all)
+	s.Subscribers += other.Subscribers - (len(all) - len(s.Pollers))
 }

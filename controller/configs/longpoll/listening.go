@@ -196,8 +196,8 @@ func cloneKey(k config.Key) config.Key {
 	return config.Key{Tenant: strings.Clone(k.Tenant), Group: strings.Clone(k.Group), DataID: strings.Clone(k.DataID)}
 }
 
-func (s tenantAliases) apply(k config.Key) config.Key {
-	if t, ok := s[k]; ok {
+func (a tenantAliases) apply(k config.Key) config.Key {
+	if t, ok := a[k]; ok {
 		k.Tenant = t
 	}
 	return k
