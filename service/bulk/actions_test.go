@@ -142,6 +142,9 @@ func TestServiceActions(t *testing.T) {
 		undo = o.apply(o.plan("none not_empty, delete", bulk.DeleteService(k), bulk.DeleteService(empty)), bulk.Done)
 		o.apply(o.plan("create", undo...), bulk.Done)
 		servicetest.Equal(t, "restored threshold", n.Naming.View(empty).Threshold(), 0.5)
+
+		servicetest.Must(t, n.Naming.UpdateCluster(ctx, &naming.ClusterSpec{Key: empty, Cluster: "c1", Checker: `{"type":"NONE"}`}))
+		o.plan("delete clusters", bulk.DeleteService(empty))
 	})
 }
 
