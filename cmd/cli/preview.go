@@ -62,8 +62,8 @@ func optionalPreview(ctx context.Context, c *Call, write writeFunc) (*service.Pr
 	return p, err
 }
 
-// runDryRun implements --dry-run: it prints the preview of a write, and returns ErrFindings if the
-// write would change anything.
+// runDryRun implements --dry-run: it prints the preview of a write. It returns ErrFindings if the
+// write would change anything, except for rollout commands.
 func runDryRun(c *Call, write writeFunc) error {
 	p, err := fetchPreview(c, write)
 	if err != nil {

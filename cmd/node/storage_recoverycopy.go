@@ -23,8 +23,8 @@ const (
 	// checked for a recovery copy.
 	newDirMarker = "begin.pending"
 
-	// embeddedOnlyData lists, for messages, the data that is lost with the data directory if there
-	// is no recovery copy.
+	// embeddedOnlyData is message text. It names the data that exists only in the data directory
+	// if there is no recovery copy.
 	embeddedOnlyData = "approval policies, change requests, intentions, alarm receivers, DNS zones, persistent instances and locks"
 )
 

@@ -278,7 +278,7 @@ func (s *Server) closeAfterGrace(t *transport) {
 const moveWindow = 10 * time.Second
 
 // handleTransportClosed unregisters the client of a closed transport. It is called once per
-// transport by the goroutine that closed it, so the cleanup runs in a new goroutine.
+// transport. The cleanup runs in a new goroutine, so that Close does not block.
 func (s *Server) handleTransportClosed(t *transport) {
 	t.mu.Lock()
 	c := t.conn

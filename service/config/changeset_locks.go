@@ -21,7 +21,7 @@ func RecordLock(kind, group, name string) string { return kind + " " + group + "
 
 func journalKey(tenant, lock string) string { return tenant + "\n" + lock }
 
-// Unlocked checks that a lock is free: it returns ErrBusy if a journaled set on any node holds the
+// Unlocked checks that a lock is free: it returns ErrBusy if an unfinished change set holds the
 // lock. A set that cannot be decoded is assumed to hold every lock in its namespace.
 func (s *Service) Unlocked(ctx context.Context, tenant, lock string) error {
 	if s.journal == nil {

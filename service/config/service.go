@@ -121,9 +121,9 @@ const defaultCacheSize = 32 << 20
 // Cache returns the cache of config metadata and listeners.
 func (s *Service) Cache() *Cache { return s.cache }
 
-// MaxBody returns the size limit of a publish form, in bytes. It allows MaxContent bytes of
-// content, each URL-encoded as three bytes, plus metadata. Multibyte content can exceed this limit
-// with fewer than MaxContent characters.
+// MaxBody returns the size limit of a publish form, in bytes. It allows three bytes for each of
+// MaxContent characters, because of URL encoding, plus 1 MiB. Multibyte content can reach this
+// limit before it reaches MaxContent.
 func (s *Service) MaxBody() int64 { return 3*s.o.MaxContent + 1<<20 }
 
 // handleCommit applies a committed op to the cache. The database calls it in commit order, before

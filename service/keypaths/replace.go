@@ -27,7 +27,8 @@ var ErrUnsafe = errors.New("the change cannot be applied safely")
 // text.
 type Edit struct{ From, To, NewFrom, NewTo int }
 
-// syntaxOf is like Format, but also recognizes XML, TOML and HTML.
+// syntaxOf returns a config's syntax, based on its type or file extension: yaml, json, properties,
+// xml, toml, html, or "" for any other.
 func syntaxOf(kind, name string) string {
 	if kind = strings.ToLower(kind); kind == "" || kind == "text" {
 		kind = extension(name)

@@ -142,7 +142,7 @@ func (s *State) addHolds(items []*syncItem, h deletionHold) error {
 // OpenState expects to be first.
 const (
 	identityBucket     = "\xffidentities"  // keyed by side name
-	mirrorBucketPrefix = "\xffmirrors at " // followed by the side name; values are empty
+	mirrorBucketPrefix = "\xffmirrors at " // followed by the side name; the bucket is a set of keys
 )
 
 // identity returns the store identity that a side last reported.

@@ -16,8 +16,8 @@ import (
 const maxExamples = 3
 
 // clientFindings converts the client problems of all nodes to findings, and records each subject's
-// affected clients in the map affected. Denied clients and missing configs produce at most one
-// finding each.
+// affected clients in the map affected. All denied clients share one finding, as do all missing
+// configs.
 func clientFindings(p *fleet.Problems, affected map[service.Subject]affectedClients) (all []alarm.Finding) {
 	add := func(f alarm.Finding, since int64, c affectedClients) {
 		f.Since, f.Count = since, int64(c.count)

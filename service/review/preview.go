@@ -237,8 +237,8 @@ func (c *configChange) setListenerCount(total int, incomplete bool) {
 	c.moves = map[move]int{{}: total}
 }
 
-// rolloutNameOf returns the rollout name of a canary version. It returns "" for the main version or
-// nil.
+// rolloutNameOf returns the rollout name of a canary version. It returns "" if c is nil or is the
+// main version.
 func rolloutNameOf(c *config.Copy) string {
 	if c == nil {
 		return ""

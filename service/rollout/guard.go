@@ -69,8 +69,8 @@ type splitMonitor struct {
 	lastCheck      time.Time
 }
 
-// checkSplits performs the due steps of gradual increases, and stops the splits whose guards have
-// triggered.
+// checkSplits advances the traffic ramp-ups that are due, and stops each guarded rollout whose
+// canary is unhealthy or has an alarm.
 func (m *splitMonitor) checkSplits(ctx context.Context) error {
 	before := m.unhealthySince
 	if time.Since(m.lastCheck) > unhealthyWindow { // another node has been the leader in the meantime
