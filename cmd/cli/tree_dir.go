@@ -81,13 +81,13 @@ func (s *treeSource) addDir(ctx context.Context, files fs.FS, dir string) error 
 func (s *treeSource) addEntry(ctx context.Context, files fs.FS, name string) error {
 	info, err := fs.Stat(files, name)
 	if err == nil && info.IsDir() {
-		if name += "/"; s.skip(name) || strings.Count(name, "/") > maxTreeDepth && s.checkTooDeep(name) {
+		if name += "/"; s.skip(name) || strings.Count(name, "/") > maxTreeDepth && s.rejectIfTooDeep(name) {
 			return nil
 		}
 		return s.addDir(ctx, files, name)
 	}
 	switch {
-	case s.skip(name), s.checkTooDeep(name):
+	case s.skip(name), s.rejectIfTooDeep(name):
 		return nil
 	case err != nil:
 		if _, notLink := fs.ReadLink(files, name); notLink == nil {

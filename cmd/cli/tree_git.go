@@ -91,7 +91,7 @@ func (s *treeSource) includeEntry(e gitEntry) bool {
 		s.addError(e.name, "symbolic links and submodules cannot be mirrored; remove it, or add it to "+stray.IgnoreFile)
 	case !e.regular:
 		s.addError(e.name, "symbolic links and submodules cannot be read with --git; apply a checkout instead, or add it to "+stray.IgnoreFile)
-	case !s.checkTooDeep(e.name):
+	case !s.rejectIfTooDeep(e.name):
 		s.size += int64(e.size)
 		return true
 	}

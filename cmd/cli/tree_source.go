@@ -99,9 +99,9 @@ func fileErrors(name string, err error) textfile.Faults {
 	return textfile.Faults{{File: name, Cause: err.Error()}}
 }
 
-// checkTooDeep reports whether a path is nested too deeply, and if so records an error for the
+// rejectIfTooDeep reports whether a path is nested too deeply, and if so records an error for the
 // topmost offending directory.
-func (s *treeSource) checkTooDeep(name string) bool {
+func (s *treeSource) rejectIfTooDeep(name string) bool {
 	parts := strings.SplitAfterN(name, "/", 3)
 	if len(parts) == 3 {
 		s.addError(parts[0]+parts[1], "files are nested too deeply (a config path is GROUP/NAME or NAME); move them, or add the directory to "+stray.IgnoreFile)

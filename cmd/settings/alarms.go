@@ -7,8 +7,8 @@ type Alarms struct {
 	Console string // pharos.alarm.console-url; defaults to this node's URL
 }
 
-func (a *Alarms) keys() []key {
-	return []key{
+func (a *Alarms) keys() []settingDef {
+	return []settingDef{
 		{name: "pharos.alarm.proxy", secret: true, doc: "HTTP proxy for notifications to DingTalk, WeCom, Feishu and Slack, in the form `http://user:password@host:port`. Webhooks do not use it.", value: webURL(&a.Proxy)},
 		{name: "pharos.alarm.ca-file", doc: "PEM file of CA certificates to trust for alarm receivers, in addition to the system CAs.", value: text(&a.CAFile)},
 		{name: "pharos.alarm.console-url", doc: "Console URL for the links in alarm notifications, such as `https://pharos.example.com/nacos`. Defaults to the address of the node that sends the notification.", value: webURL(&a.Console)},

@@ -125,9 +125,9 @@ func (a Auth) apiMode(own, other Choice) AuthMode {
 	}
 }
 
-func (a *Auth) keys() []key {
+func (a *Auth) keys() []settingDef {
 	const p, token = "nacos.core.auth.", "nacos.core.auth.plugin.nacos.token." //nolint:gosec // the names of settings
-	return []key{
+	return []settingDef{
 		{name: p + "system.type", env: []string{"NACOS_AUTH_SYSTEM_TYPE"}, doc: "Source of users in addition to local accounts: `nacos` (none), `ldap` (an LDAP directory) or `oidc` (an OpenID Connect provider).", value: oneOf(&a.SystemType, "nacos", "ldap", "oidc")},
 		{name: "pharos.auth.mode", doc: "Authorization mode for client requests. `off` allows them, `observe` allows them but logs and counts the unauthorized ones, and `enforce` denies the unauthorized ones. If unset, `nacos.core.auth.enabled` selects the mode. If both are unset, the mode is `observe`.", value: oneOf(&a.Mode, "", string(AuthOff), string(AuthObserve), string(AuthEnforce))},
 		{name: p + "enabled", env: []string{"NACOS_AUTH_ENABLE"}, doc: "Require clients to authenticate. `true` denies unauthorized requests. `false` allows all requests, except to endpoints that handle credentials. If unset, unauthorized client requests are allowed, but logged and counted. `pharos.auth.mode` takes precedence.", value: choice(&a.Enabled)},
@@ -158,9 +158,9 @@ func (a *Auth) keys() []key {
 	}
 }
 
-func (l *LDAP) keys() []key {
+func (l *LDAP) keys() []settingDef {
 	const p = "nacos.core.auth.ldap."
-	return []key{
+	return []settingDef{
 		{name: p + "url", doc: "URL of the LDAP server, in the form `ldap://host:port` or `ldaps://host:port`.", value: ldapURL(&l.URL)},
 		{name: p + "basedc", doc: "Base DN under which Pharos searches for users.", value: nonEmptyText(&l.BaseDC)},
 		{name: p + "timeout", doc: "Timeout for LDAP requests, in milliseconds.", value: millis(&l.Timeout, time.Millisecond, time.Minute)},

@@ -21,8 +21,8 @@ type S3 struct {
 
 func defaultBackup() Backup { return Backup{Keep: 14, S3: S3{Region: "us-east-1"}} }
 
-func (b *Backup) keys() []key {
-	return []key{
+func (b *Backup) keys() []settingDef {
+	return []settingDef{
 		{name: "pharos.backup.target", masked: true, doc: "Where backups are stored: a directory or `s3://bucket/prefix`. Defaults to `backups` in the data directory.", value: text(&b.Target)},
 		{name: "pharos.backup.interval", doc: "Interval between scheduled backups, in seconds or as a duration such as `24h`. 0 disables scheduled backups.", value: seconds(&b.Interval, 0, 31*24*time.Hour)},
 		{name: "pharos.backup.keep", doc: "Number of scheduled backups to retain.", value: number(&b.Keep, 1, 10000)},

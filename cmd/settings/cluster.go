@@ -92,15 +92,15 @@ func (c *Cluster) resolveMode() {
 	}
 }
 
-func (c *Cluster) keys() []key {
+func (c *Cluster) keys() []settingDef {
 	keys := append(c.memberKeys(), c.addressKeys()...)
 	keys = append(keys, c.Raft.keys()...)
 	keys = append(keys, c.Distro.keys()...)
 	return append(keys, c.TLS.keys()...)
 }
 
-func (c *Cluster) memberKeys() []key {
-	return []key{
+func (c *Cluster) memberKeys() []settingDef {
+	return []settingDef{
 		{name: "pharos.mode", env: []string{"MODE"}, flag: "mode", usage: "standalone, cluster or auto; auto selects cluster if members are configured", doc: "Whether to run as a standalone server or as a cluster node. `auto` selects `cluster` if any cluster members are configured.", value: oneOf(&c.Mode, ModeAuto, ModeStandalone, ModeCluster)},
 		{name: "nacos.standalone", doc: "Run as a standalone server (`true`) or as a cluster node (`false`). Applies only if `pharos.mode` is `auto`.", value: choice(&c.Said)},
 		{name: "nacos.member.list", env: []string{"NACOS_SERVERS", "MEMBER_LIST"}, doc: "Addresses of all cluster nodes, each as `host` or `host:port`. A `cluster.conf` file overrides this setting, unless the setting comes from a flag or an environment variable.", value: list(&c.MemberList)},
@@ -114,8 +114,8 @@ func (c *Cluster) memberKeys() []key {
 	}
 }
 
-func (c *Cluster) addressKeys() []key {
-	return []key{
+func (c *Cluster) addressKeys() []settingDef {
+	return []settingDef{
 		{name: "address.server.domain", env: []string{"address_server_domain"}, doc: "Hostname of the address server, an HTTP server that lists the cluster nodes. Used if `nacos.core.member.lookup.type` is `address-server`.", value: nonEmptyText(&c.Address.Domain)},
 		{name: "address.server.port", env: []string{"address_server_port"}, doc: "Port of the address server.", value: number(&c.Address.Port, 1, 65535)},
 		{name: "address.server.url", env: []string{"address_server_url"}, doc: "URL path of the node list on the address server.", value: nonEmptyText(&c.Address.URL)},
@@ -134,18 +134,18 @@ func (c *Cluster) addressKeys() []key {
 	}
 }
 
-func (r *Raft) keys() []key {
+func (r *Raft) keys() []settingDef {
 	const p = "nacos.core.protocol.raft.data."
-	return []key{
+	return []settingDef{
 		{name: p + "election_timeout_ms", doc: "How long a follower waits without hearing from the leader before it starts an election, in milliseconds. 0 means 500.", value: millis(&r.ElectionTimeout, 0, time.Minute)},
 		{name: p + "snapshot_interval_secs", doc: "Interval between checks for whether the Raft log needs a snapshot, in seconds. If left at the Nacos default of 1800, Pharos checks every 30 seconds.", value: seconds(&r.SnapshotInterval, time.Second, 30*24*time.Hour)},
 		{name: p + "rpc_request_timeout_ms", doc: "Timeout for committing a write to the Raft log, in milliseconds.", value: millis(&r.ApplyTimeout, 100*time.Millisecond, time.Hour)},
 	}
 }
 
-func (d *Distro) keys() []key {
+func (d *Distro) keys() []settingDef {
 	const p = "nacos.core.protocol.distro.data."
-	return []key{
+	return []settingDef{
 		{name: p + "sync.delayMs", inert: true, doc: "In Nacos, it sets the delay before changes to ephemeral instances are sent to other nodes.", value: millis(&d.SyncDelay, 0, time.Minute)},
 		{name: p + "sync.timeoutMs", inert: true, doc: "In Nacos, it sets the timeout for sending changes to ephemeral instances to another node.", value: millis(&d.SyncTimeout, 10*time.Millisecond, time.Minute)},
 		{name: p + "sync.retryDelayMs", inert: true, doc: "In Nacos, it sets the delay before a failed replication of ephemeral instances is retried.", value: millis(&d.RetryDelay, 10*time.Millisecond, time.Hour)},

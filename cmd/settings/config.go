@@ -53,13 +53,13 @@ func defaultConfig() Config {
 	}
 }
 
-func (c *Config) keys() []key {
+func (c *Config) keys() []settingDef {
 	keys := append(c.contentKeys(), c.quotaKeys()...)
 	return append(keys, c.watchKeys()...)
 }
 
-func (c *Config) contentKeys() []key {
-	return []key{
+func (c *Config) contentKeys() []settingDef {
+	return []settingDef{
 		{name: "nacos.config.retention.days", doc: "Number of days to retain config history.", value: number(&c.RetentionDays, 1, 36500)},
 		{name: "pharos.config.history.versions", doc: "Maximum number of history entries to retain per config. 0 means no limit.", value: number(&c.HistoryVersions, 0, 1<<30)},
 		{name: "maxContent", doc: "Maximum size of a config's content.", value: size(&c.MaxContent, 1<<10, 1<<30)},
@@ -74,9 +74,9 @@ func (c *Config) contentKeys() []key {
 	}
 }
 
-func (c *Config) quotaKeys() []key {
+func (c *Config) quotaKeys() []settingDef {
 	const maxValue = 1 << 30
-	return []key{
+	return []settingDef{
 		{name: "isManageCapacity", doc: "Track the number of configs in each group and namespace, for quotas.", value: boolean(&c.ManageCapacity)},
 		{name: "isCapacityLimitCheck", doc: "Reject config writes that exceed a quota.", value: boolean(&c.CapacityLimitCheck)},
 		{name: "defaultClusterQuota", doc: "Default quota for the total number of configs. Enforced only if `isCapacityLimitCheck` is `true`.", value: number(&c.ClusterQuota, 0, maxValue)},
@@ -90,8 +90,8 @@ func (c *Config) quotaKeys() []key {
 	}
 }
 
-func (c *Config) watchKeys() []key {
-	return []key{
+func (c *Config) watchKeys() []settingDef {
+	return []settingDef{
 		{name: "nacos.config.push.maxRetryTime", inert: true, doc: "In Nacos, it sets the maximum number of attempts to notify a gRPC listener of a config change.", value: number(&c.PushMaxRetry, 0, 10_000)},
 		{name: "nacos.config.push.timeout", inert: true, doc: "In Nacos, it sets the timeout for a gRPC listener to acknowledge a config change.", value: millis(&c.PushTimeout, time.Millisecond, time.Hour)},
 		{name: "nacos.config.push.batchSize", doc: "Maximum number of configs listed in one fuzzy watch notification.", value: number(&c.PushBatch, 1, 10_000)},

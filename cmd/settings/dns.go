@@ -44,9 +44,9 @@ func defaultDNS() DNS {
 	}
 }
 
-func (d *DNS) keys() []key {
+func (d *DNS) keys() []settingDef {
 	const nacos, own = "nacos.naming.dns.", "pharos.dns."
-	return []key{
+	return []settingDef{
 		{name: nacos + "enabled", doc: "Enable the DNS server for services and DNS zones.", value: boolean(&d.Enabled)},
 		{name: nacos + "bind-address", doc: "IP address that the DNS server listens on. `0.0.0.0` means all IPv4 and IPv6 addresses.", value: listenAddress(&d.Bind)},
 		{name: nacos + "port", doc: "UDP and TCP port of the DNS server. 0 selects a free port.", value: number(&d.Port, 0, 65535)},

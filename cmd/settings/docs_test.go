@@ -93,7 +93,7 @@ func tables(t *testing.T) string {
 	return b.String()
 }
 
-func row(t *testing.T, k key) string {
+func row(t *testing.T, k settingDef) string {
 	t.Helper()
 	names := k.spellings()
 	vars := []string{envName(k.name, "")}
@@ -129,7 +129,7 @@ var types = []struct{ allowed, short string }{
 	{`^(\w+), (\w+), or an empty value `, "`$1`, `$2`"},
 }
 
-func typeOf(t *testing.T, k key) string {
+func typeOf(t *testing.T, k settingDef) string {
 	t.Helper()
 	allowed := k.value.Allowed()
 	if choices, ok := strings.CutPrefix(allowed, "one of "); ok {

@@ -33,7 +33,7 @@ func isServiceLink(val string) bool {
 var serviceVariable = regexp.MustCompile(`_(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT_[0-9]+_(TCP|UDP|SCTP)(_.+)?)$`)
 
 // lookupImage looks up a key in the environment variables of the Nacos container image.
-func (e environ) lookupImage(k key) (entry, bool) {
+func (e environ) lookupImage(k settingDef) (entry, bool) {
 	for _, name := range k.env {
 		if v := e[name]; v != "" {
 			return entry{value: v, source: "environment " + name}, true
@@ -52,7 +52,7 @@ func (e environ) lookupImage(k key) (entry, bool) {
 // lookupMySQL looks up a key in the Nacos image's variables for the first database. Kubernetes also
 // sets MYSQL_SERVICE_HOST and MYSQL_SERVICE_PORT for a service named mysql, so they apply only if
 // the database name is set too.
-func (e environ) lookupMySQL(k key) (entry, bool) {
+func (e environ) lookupMySQL(k settingDef) (entry, bool) {
 	if e["MYSQL_SERVICE_HOST"] == "" || e["MYSQL_SERVICE_DB_NAME"] == "" {
 		return entry{}, false
 	}
@@ -91,7 +91,7 @@ func (e environ) mysqlURL() string {
 }
 
 // lookupSpring looks up a key in the environment using Spring's relaxed binding.
-func (e environ) lookupSpring(k key) (entry, bool) {
+func (e environ) lookupSpring(k settingDef) (entry, bool) {
 	for _, name := range k.springVariables() {
 		if strings.HasPrefix(name, pharosPrefix) {
 			continue // handled by lookupPharos, which has higher precedence
@@ -106,7 +106,7 @@ func (e environ) lookupSpring(k key) (entry, bool) {
 const pharosPrefix = "PHAROS_"
 
 // lookupPharos looks up a key in the PHAROS_ variables.
-func (e environ) lookupPharos(k key) (entry, bool) {
+func (e environ) lookupPharos(k settingDef) (entry, bool) {
 	for _, name := range k.pharosVariables() {
 		if v, found := e[name]; found && (v != "" || k.value.TakesEmpty()) {
 			return entry{value: v, source: "environment " + name}, true
@@ -116,7 +116,7 @@ func (e environ) lookupPharos(k key) (entry, bool) {
 }
 
 // pharosVariables returns a key's PHAROS_ variable names, derived from its flag and from its name.
-func (k key) pharosVariables() []string {
+func (k settingDef) pharosVariables() []string {
 	var all []string
 	if k.flag != "" {
 		all = append(all, pharosPrefix+envName(k.flag, "_"))
@@ -132,7 +132,7 @@ func (k key) pharosVariables() []string {
 
 // unknownVariables returns the unrecognized PHAROS_ variables, sorted. It omits the variables that
 // Kubernetes sets for a service named pharos.
-func (e environ) unknownVariables(keys []key) []string {
+func (e environ) unknownVariables(keys []settingDef) []string {
 	known := map[string]bool{pharosPrefix + "CONFIG": true}
 	for _, name := range []string{"SERVER", "USER", "PASSWORD", "NAMESPACE", "PROFILE", "CA"} { // used by the command line and the agent
 		known[pharosPrefix+name] = true

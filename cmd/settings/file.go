@@ -81,7 +81,7 @@ func (f *propertiesFile) source(line int) string { return f.path + ":" + strconv
 
 // lookup returns a key's unexpanded value. It prefers the first spelling with a non-empty value,
 // and returns an empty value only if the key accepts one.
-func (f *propertiesFile) lookup(k key) (entry, bool) {
+func (f *propertiesFile) lookup(k settingDef) (entry, bool) {
 	var blank *entry
 	for _, s := range k.spellings() {
 		p, found := f.lookupSpelling(s, k)
@@ -104,7 +104,7 @@ func (f *propertiesFile) lookup(k key) (entry, bool) {
 
 // lookupSpelling finds one spelling of a key: exactly, in a form that Spring treats as equivalent,
 // or as the list elements name[0], name[1] and so on.
-func (f *propertiesFile) lookupSpelling(spelling string, k key) (property, bool) {
+func (f *propertiesFile) lookupSpelling(spelling string, k settingDef) (property, bool) {
 	if p, found := f.byKey[spelling]; found || k.exact {
 		return p, found
 	}
@@ -131,7 +131,7 @@ func (f *propertiesFile) lookupSpelling(spelling string, k key) (property, bool)
 }
 
 // unknownKeys returns the unrecognized keys with their line numbers.
-func (f *propertiesFile) unknownKeys(keys []key) []string {
+func (f *propertiesFile) unknownKeys(keys []settingDef) []string {
 	var all []string
 	for _, p := range f.props {
 		base, _, _ := strings.Cut(p.key, "[")

@@ -19,7 +19,7 @@ type flags struct {
 
 // parseFlags parses the command line. The values are validated later, with those from other
 // sources.
-func parseFlags(args []string, keys []key) (flags, error) {
+func parseFlags(args []string, keys []settingDef) (flags, error) {
 	f := flags{values: map[string]entry{}}
 	set := flag.NewFlagSet("pharos", flag.ContinueOnError)
 	set.SetOutput(io.Discard)
@@ -53,7 +53,7 @@ func parseFlags(args []string, keys []key) (flags, error) {
 }
 
 // set handles --set key=value.
-func (f flags) set(kv string, keys []key) error {
+func (f flags) set(kv string, keys []settingDef) error {
 	name, v, found := strings.Cut(kv, "=")
 	if !found {
 		return errors.New("expected KEY=VALUE")
@@ -67,7 +67,7 @@ func (f flags) set(kv string, keys []key) error {
 }
 
 // findKey returns the key with the given name or alias.
-func findKey(name string, keys []key) (key, bool) {
+func findKey(name string, keys []settingDef) (settingDef, bool) {
 	for _, k := range keys {
 		for _, s := range k.spellings() {
 			if s == name || (!k.exact && normalizeName(s) == normalizeName(name)) {
@@ -75,7 +75,7 @@ func findKey(name string, keys []key) (key, bool) {
 			}
 		}
 	}
-	return key{}, false
+	return settingDef{}, false
 }
 
 // Flag describes a flag that [Load] accepts. Every flag requires a value.

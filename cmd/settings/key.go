@@ -8,8 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/service/egress"
 )
 
-// key defines one setting and binds it to its field.
-type key struct {
+// settingDef defines one setting and binds it to its field.
+type settingDef struct {
 	name           string   // the Nacos property name, or pharos.* if Nacos has none
 	aliases        []string // other spellings in a file; the name takes precedence
 	env            []string // variables of the Nacos container image
@@ -28,10 +28,10 @@ type key struct {
 }
 
 // spellings returns the key's name and aliases, in order of precedence.
-func (k key) spellings() []string { return append([]string{k.name}, k.aliases...) }
+func (k settingDef) spellings() []string { return append([]string{k.name}, k.aliases...) }
 
 // description returns the key's user-facing documentation.
-func (k key) description() string {
+func (k settingDef) description() string {
 	if k.inert {
 		return "Has no effect. " + k.doc
 	}
@@ -40,7 +40,7 @@ func (k key) description() string {
 
 // springVariables returns the environment variables that Spring reads for the key, in order of
 // precedence. Spring drops dashes, but also accepts them as underscores.
-func (k key) springVariables() []string {
+func (k settingDef) springVariables() []string {
 	var all []string
 	for _, s := range k.spellings() {
 		for _, v := range []string{envName(s, ""), envName(s, "_")} {
@@ -53,7 +53,7 @@ func (k key) springVariables() []string {
 }
 
 // displayValue returns the value with secrets masked.
-func (k key) displayValue() string {
+func (k settingDef) displayValue() string {
 	s := k.value.String()
 	switch {
 	case s == "":
@@ -70,7 +70,7 @@ func (k key) displayValue() string {
 }
 
 // quoteInvalid formats a rejected value for an error message, hiding it if it may be secret.
-func (k key) quoteInvalid(raw string) string {
+func (k settingDef) quoteInvalid(raw string) string {
 	if k.secret || k.masked {
 		return "(not shown)"
 	}

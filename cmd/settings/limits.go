@@ -27,8 +27,8 @@ func defaultLimits() Limits {
 	}
 }
 
-func (l *Limits) keys() []key {
-	return []key{
+func (l *Limits) keys() []settingDef {
+	return []settingDef{
 		{name: "pharos.limits.body", aliases: []string{"server.tomcat.max-http-form-post-size"}, doc: "Maximum size of an HTTP request body.", value: size(&l.Body, 1<<10, 1<<30)},
 		{
 			name: "pharos.limits.upload", aliases: []string{"spring.servlet.multipart.max-file-size"},

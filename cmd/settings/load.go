@@ -96,11 +96,11 @@ type sourceReader struct {
 }
 
 // lookup returns a key's value from the source with the highest precedence.
-func (r *sourceReader) lookup(k key) (entry, bool, error) {
+func (r *sourceReader) lookup(k settingDef) (entry, bool, error) {
 	if e, found := r.flags.values[k.name]; found {
 		return e, true, nil
 	}
-	for _, layer := range []func(key) (entry, bool){r.env.lookupPharos, r.env.lookupSpring, r.env.lookupImage} {
+	for _, layer := range []func(settingDef) (entry, bool){r.env.lookupPharos, r.env.lookupSpring, r.env.lookupImage} {
 		if e, found := layer(k); found {
 			return e, true, nil
 		}
@@ -130,7 +130,7 @@ func (r *sourceReader) resolvePlaceholder(name string) (string, bool) {
 }
 
 // read sets one key's field from its highest-precedence source.
-func (l *Loaded) read(r *sourceReader, k key) error {
+func (l *Loaded) read(r *sourceReader, k settingDef) error {
 	e, found, err := r.lookup(k)
 	if !found {
 		return nil

@@ -29,8 +29,8 @@ func defaultLog() Log {
 	return Log{Level: slog.LevelInfo, Format: LogAuto, MaxSize: 100 << 20, MaxTotal: 1 << 30}
 }
 
-func (l *Log) keys() []key {
-	return []key{
+func (l *Log) keys() []settingDef {
+	return []settingDef{
 		{name: "pharos.log.level", flag: "log-level", usage: "log level: debug, info, warn or error", doc: "Minimum severity of the messages to log.", value: logLevel(&l.Level)},
 		{name: "pharos.log.format", doc: "Log format. `auto` selects `text` on a terminal and `json` otherwise.", value: oneOf(&l.Format, LogAuto, LogText, LogJSON)},
 		{name: "pharos.log.file", doc: "Path of the log file. If empty, Pharos logs to standard error.", value: text(&l.File)},
@@ -50,8 +50,8 @@ type Metrics struct {
 
 func defaultMetrics() Metrics { return Metrics{Enabled: true} }
 
-func (m *Metrics) keys() []key {
-	return []key{
+func (m *Metrics) keys() []settingDef {
+	return []settingDef{
 		{name: "pharos.metrics.enabled", doc: "Serve Prometheus metrics at `/actuator/prometheus`.", value: boolean(&m.Enabled)},
 		{name: "nacos.prometheus.metrics.enabled", doc: "Serve Prometheus HTTP service discovery at `/prometheus`, which lists registered instances as scrape targets.", value: boolean(&m.Discovery)},
 	}

@@ -26,12 +26,12 @@ type nacosChecker struct {
 	*Loaded
 
 	reader *sourceReader
-	keys   []key
+	keys   []settingDef
 	values map[string]entry // by key name, or by normalized name for other properties
 }
 
 // checkNacosEnvironment sets Former and Storage.Zone. The settings must already be finalized.
-func (l *Loaded) checkNacosEnvironment(r *sourceReader, keys []key, config string, dirs []string) {
+func (l *Loaded) checkNacosEnvironment(r *sourceReader, keys []settingDef, config string, dirs []string) {
 	c := nacosChecker{Loaded: l, reader: r, keys: keys, values: map[string]entry{}}
 	c.readFiles(dirs)
 	c.readVariables()
@@ -132,7 +132,7 @@ func (c *nacosChecker) recordJSON(prefix string, tree map[string]any) {
 
 // compare records a warning if the value e, which only Nacos would read, differs from the effective
 // value of k. scratch is the same key bound to a throwaway field.
-func (c *nacosChecker) compare(k, scratch key, e entry) {
+func (c *nacosChecker) compare(k, scratch settingDef, e entry) {
 	value, err := expand(e.value, c.reader.resolvePlaceholder)
 	if err != nil || value == "" || k.inert {
 		return
@@ -192,7 +192,7 @@ func (c *nacosChecker) checkExtraFiles() {
 
 // nacosProperty returns the value of a Nacos property that is not a Pharos setting.
 func (c *nacosChecker) nacosProperty(name string) entry {
-	if e, found := c.reader.env.lookupSpring(key{name: name, value: nonEmptyText(new(string))}); found {
+	if e, found := c.reader.env.lookupSpring(settingDef{name: name, value: nonEmptyText(new(string))}); found {
 		return e
 	}
 	return c.values[normalizeName(name)]

@@ -46,9 +46,9 @@ func defaultNaming() Naming {
 	}
 }
 
-func (n *Naming) keys() []key {
+func (n *Naming) keys() []settingDef {
 	const day = 24 * time.Hour
-	return []key{
+	return []settingDef{
 		{name: "nacos.naming.expireInstance", doc: "Remove ephemeral instances that stop sending heartbeats.", value: boolean(&n.ExpireInstance)},
 		{name: "nacos.naming.client.expired.time", doc: "How long an HTTP client can be inactive before its instances are removed, in milliseconds. The instances of an unreachable node also stay listed for this long.", value: millis(&n.ClientExpired, time.Second, day)},
 		{

@@ -35,9 +35,9 @@ func defaultOIDC() OIDC {
 	}
 }
 
-func (o *OIDC) keys() []key {
+func (o *OIDC) keys() []settingDef {
 	const year = 365 * 24 * time.Hour
-	all := []key{
+	all := []settingDef{
 		{name: "issuer-uri", doc: "Issuer URL of the OpenID Connect provider. It must match the `iss` claim in the provider's tokens.", value: webURL(&o.Issuer)},
 		{name: "client-id", doc: "Client ID under which Pharos is registered with the OpenID Connect provider.", value: text(&o.ClientID)},
 		{name: "client-secret", secret: true, doc: "Client secret that the OpenID Connect provider issued for Pharos. Leave it empty for a public client.", value: text(&o.ClientSecret)},
@@ -57,7 +57,7 @@ func (o *OIDC) keys() []key {
 		k := &all[i]
 		k.name, k.aliases, k.oidcOnly = oidcPrefix+k.name, []string{"nacos.plugin.auth.oidc." + k.name}, true // the alias is the Nacos 3.3 name
 	}
-	return append(all, key{name: "pharos.auth.oidc.ca", doc: "PEM file of CA certificates to trust for the OpenID Connect provider, in addition to the system CAs.", value: text(&o.CAFile)})
+	return append(all, settingDef{name: "pharos.auth.oidc.ca", doc: "PEM file of CA certificates to trust for the OpenID Connect provider, in addition to the system CAs.", value: text(&o.CAFile)})
 }
 
 // validate rejects an incomplete OIDC configuration, and an external authorization endpoint, whose

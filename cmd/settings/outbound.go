@@ -18,8 +18,8 @@ func defaultOutbound() Outbound {
 	return Outbound{Allow: []string{egress.Any}, Deny: []string{egress.LinkLocal, egress.Metadata}}
 }
 
-func (o *Outbound) keys() []key {
-	return []key{
+func (o *Outbound) keys() []settingDef {
+	return []settingDef{
 		{
 			name: egress.AllowKey, value: networkList(&o.Allow),
 			doc: "Networks that Pharos is allowed to connect to for health checks of instances and DNS records, UDP pushes, alarm notifications, S3 backups, OpenTelemetry export, the OpenID Connect provider, the address server and doctor probes.",

@@ -45,8 +45,8 @@ func (s Server) HasNaming() bool { return s.Function != FunctionConfig }
 // HasConfig reports whether this process serves config management.
 func (s Server) HasConfig() bool { return s.Function != FunctionNaming }
 
-func (s *Server) keys() []key {
-	return []key{
+func (s *Server) keys() []settingDef {
+	return []settingDef{
 		{
 			name: "server.port", aliases: []string{"nacos.server.main.port"}, env: []string{"NACOS_APPLICATION_PORT"}, flag: "port", usage: "HTTP port; gRPC uses this port plus 1000",
 			doc: "HTTP port. The gRPC port is this port plus 1000, and the port for traffic between nodes is this port minus 1000.", value: number(&s.Port, 1001, 64535),
@@ -79,8 +79,8 @@ func defaultConsole() Console {
 	return Console{Port: 8080, UI: true, MaskKeys: mask.DefaultKeys()}
 }
 
-func (c *Console) keys() []key {
-	return []key{
+func (c *Console) keys() []settingDef {
+	return []settingDef{
 		{name: "nacos.console.port", doc: "Additional port for the console, as in Nacos 3. 0 disables this port. If the port is in use, Pharos logs a warning and starts without it.", value: number(&c.Port, 0, 65535)},
 		{name: "nacos.console.contextPath", doc: "URL path prefix of the console on `nacos.console.port`.", value: contextPath(&c.ContextPath)},
 		{name: "nacos.console.ui.enabled", doc: "Serve the web console.", value: boolean(&c.UI)},
@@ -108,9 +108,9 @@ func defaultGRPC() GRPC {
 	}
 }
 
-func (g *GRPC) keys() []key {
+func (g *GRPC) keys() []settingDef {
 	const prefix = "nacos.remote.server.grpc.sdk."
-	return []key{
+	return []settingDef{
 		{
 			name: prefix + "max-inbound-message-size", aliases: []string{"nacos.remote.server.grpc.maxinbound.message.size"},
 			doc: "Maximum size of an incoming gRPC message.", value: size(&g.MaxMessage, 64<<10, 256<<20),

@@ -57,7 +57,7 @@ func Default() Settings {
 // section is a titled group of settings.
 type section struct {
 	title string
-	keys  []key
+	keys  []settingDef
 }
 
 // sections binds every key to its field in s, in display order.
@@ -88,8 +88,8 @@ func (s *Settings) sections() []section {
 }
 
 // allKeys returns the keys of all sections.
-func allKeys(sections []section) []key {
-	var keys []key
+func allKeys(sections []section) []settingDef {
+	var keys []settingDef
 	for _, sec := range sections {
 		keys = append(keys, sec.keys...)
 	}
@@ -103,8 +103,8 @@ type Data struct {
 	IgnoreDerby bool // pharos.data.ignore-derby: start even if a Nacos Derby database is present
 }
 
-func (d *Data) keys() []key {
-	return []key{
+func (d *Data) keys() []settingDef {
+	return []settingDef{
 		{name: "pharos.data.dir", flag: "data", usage: "data directory", doc: "Directory for all persistent data, including the embedded database, keys and the Raft log.", value: nonEmptyText(&d.Dir)},
 		{name: "pharos.data.ignore-derby", doc: "Start even if the embedded Derby database of a Nacos server (`derby-data`) is present. Pharos does not read that database.", value: boolean(&d.IgnoreDerby)},
 	}

@@ -58,9 +58,9 @@ func (s Storage) External() bool { return s.Platform != "" }
 
 // keys returns keys for the maximum number of data sources. finalize truncates Sources once db.num
 // is known.
-func (s *Storage) keys() []key {
+func (s *Storage) keys() []settingDef {
 	s.Sources = append(slices.Grow(s.Sources, maxDataSources), make([]DataSource, maxDataSources-len(s.Sources))...)
-	keys := []key{
+	keys := []settingDef{
 		{
 			name: "spring.sql.init.platform", aliases: []string{"spring.datasource.platform"}, env: []string{"SPRING_DATASOURCE_PLATFORM"},
 			doc: "Type of the external database that the `db.*` settings describe. If empty, Pharos uses embedded storage.", value: platform(&s.Platform),
@@ -73,26 +73,26 @@ func (s *Storage) keys() []key {
 	const pool, day = "db.pool.config.", 24 * time.Hour
 	return append(
 		keys,
-		key{name: "pharos.db.layout", doc: "How the external database stores the public namespace: `2` as in Nacos 1 and 2, or `3` as in Nacos 3. If unset, Pharos detects the layout.", value: oneOf(&s.Layout, "", "2", "3")},
-		key{name: pool + "maximumPoolSize", doc: "Maximum number of connections to each external database.", value: number(&s.Pool.Max, 1, 10_000)},
-		key{name: pool + "minimumIdle", doc: "If greater than 0, all idle database connections stay open until they time out. If 0, at most 2 stay open.", value: number(&s.Pool.MinIdle, 0, 10_000)},
-		key{name: pool + "connectionTimeout", env: []string{"DB_POOL_CONNECTION_TIMEOUT"}, doc: "Timeout for obtaining a database connection, in milliseconds.", value: millis(&s.Pool.ConnectionTimeout, time.Millisecond, time.Hour)},
-		key{name: pool + "validationTimeout", doc: "Timeout for a database health check, in milliseconds. Values above 3000 are treated as 3000.", value: millis(&s.Pool.ValidationTimeout, time.Millisecond, time.Hour)},
-		key{name: pool + "idleTimeout", doc: "Time after which an idle database connection is closed, in milliseconds.", value: millis(&s.Pool.IdleTimeout, 0, day)},
-		key{name: pool + "maxLifetime", doc: "Maximum lifetime of a database connection, in milliseconds.", value: millis(&s.Pool.MaxLifetime, 0, day)},
-		key{name: "nacos.plugin.datasource.log.enabled", inert: true, doc: "In Nacos, it enables logging for the data source plugin.", value: boolean(&s.LogSQL)},
-		key{name: "nacos.config.derby.ops.enabled", inert: true, doc: "Pharos never runs SQL submitted through the API.", value: boolean(&s.DerbyOps)},
-		key{name: "embeddedStorage", env: []string{"EMBEDDED_STORAGE"}, doc: "Confirm that a cluster should use embedded storage when `db.url.0` is set but `spring.sql.init.platform` is not. Without this confirmation, the first startup fails.", value: embeddedValue(&s.Embedded)},
+		settingDef{name: "pharos.db.layout", doc: "How the external database stores the public namespace: `2` as in Nacos 1 and 2, or `3` as in Nacos 3. If unset, Pharos detects the layout.", value: oneOf(&s.Layout, "", "2", "3")},
+		settingDef{name: pool + "maximumPoolSize", doc: "Maximum number of connections to each external database.", value: number(&s.Pool.Max, 1, 10_000)},
+		settingDef{name: pool + "minimumIdle", doc: "If greater than 0, all idle database connections stay open until they time out. If 0, at most 2 stay open.", value: number(&s.Pool.MinIdle, 0, 10_000)},
+		settingDef{name: pool + "connectionTimeout", env: []string{"DB_POOL_CONNECTION_TIMEOUT"}, doc: "Timeout for obtaining a database connection, in milliseconds.", value: millis(&s.Pool.ConnectionTimeout, time.Millisecond, time.Hour)},
+		settingDef{name: pool + "validationTimeout", doc: "Timeout for a database health check, in milliseconds. Values above 3000 are treated as 3000.", value: millis(&s.Pool.ValidationTimeout, time.Millisecond, time.Hour)},
+		settingDef{name: pool + "idleTimeout", doc: "Time after which an idle database connection is closed, in milliseconds.", value: millis(&s.Pool.IdleTimeout, 0, day)},
+		settingDef{name: pool + "maxLifetime", doc: "Maximum lifetime of a database connection, in milliseconds.", value: millis(&s.Pool.MaxLifetime, 0, day)},
+		settingDef{name: "nacos.plugin.datasource.log.enabled", inert: true, doc: "In Nacos, it enables logging for the data source plugin.", value: boolean(&s.LogSQL)},
+		settingDef{name: "nacos.config.derby.ops.enabled", inert: true, doc: "Pharos never runs SQL submitted through the API.", value: boolean(&s.DerbyOps)},
+		settingDef{name: "embeddedStorage", env: []string{"EMBEDDED_STORAGE"}, doc: "Confirm that a cluster should use embedded storage when `db.url.0` is set but `spring.sql.init.platform` is not. Without this confirmation, the first startup fails.", value: embeddedValue(&s.Embedded)},
 	)
 }
 
-func (s *Storage) sourceKeys(i int) []key {
+func (s *Storage) sourceKeys(i int) []settingDef {
 	n, src := strconv.Itoa(i), &s.Sources[i]
 	user, password := []string{"db.user[" + n + "]"}, []string{"db.password[" + n + "]"}
 	if i == 0 {
 		user, password = append(user, "db.user"), append(password, "db.password")
 	}
-	return []key{
+	return []settingDef{
 		{name: "db.url." + n, aliases: []string{"db.url[" + n + "]"}, hideIfUnset: i > 0, externalDBOnly: true, masked: true, doc: "JDBC URL of external database " + n + ", such as `jdbc:mysql://host:3306/nacos` or `jdbc:postgresql://host:5432/nacos`.", value: jdbcURL(&src.URL)},
 		{name: "db.user." + n, aliases: user, hideIfUnset: i > 0, externalDBOnly: true, doc: "Username for external database " + n + ". Any database without its own username uses `db.user.0` and `db.password.0`.", value: text(&src.User)},
 		{name: "db.password." + n, aliases: password, hideIfUnset: i > 0, externalDBOnly: true, secret: true, doc: "Password for external database " + n + ".", value: text(&src.Password)},

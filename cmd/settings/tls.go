@@ -22,9 +22,9 @@ type PeerTLS struct {
 
 func defaultTLS() TLS { return TLS{AlsoPlain: true} }
 
-func (t *TLS) keys() []key {
+func (t *TLS) keys() []settingDef {
 	const p = "nacos.remote.server.rpc.tls."
-	return []key{
+	return []settingDef{
 		{name: "pharos.tls.enabled", aliases: []string{"server.ssl.enabled"}, doc: "Enable TLS on the HTTP, console and gRPC ports. The gRPC port still accepts plaintext unless `nacos.remote.server.rpc.tls.compatibility` is `false`.", value: boolean(&t.Enabled)},
 		{name: p + "enableTls", doc: "Enable TLS on the gRPC port only.", value: boolean(&t.GRPC)},
 		{name: p + "certChainFile", aliases: []string{"pharos.tls.cert"}, doc: "PEM file of the server's TLS certificate chain. If empty, Pharos generates a certificate in the data directory.", value: text(&t.CertFile)},
@@ -36,9 +36,9 @@ func (t *TLS) keys() []key {
 	}
 }
 
-func (t *PeerTLS) keys() []key {
+func (t *PeerTLS) keys() []settingDef {
 	const p = "nacos.remote.peer.rpc.tls."
-	return []key{
+	return []settingDef{
 		{name: p + "enableTls", doc: "Authenticate nodes to each other with certificates instead of the cluster secret. Traffic between nodes is encrypted either way.", value: boolean(&t.Enabled)},
 		{name: p + "certChainFile", doc: "PEM file of the certificate chain that this node presents to other nodes.", value: text(&t.CertFile)},
 		{name: p + "certPrivateKey", doc: "PEM file of the private key for the certificate that this node presents to other nodes.", value: text(&t.KeyFile)},

@@ -34,9 +34,9 @@ type hostCache struct {
 }
 
 type hostEntry struct {
-	addresses  []netip.Addr
-	updatedAt  time.Time       // when the last lookup finished
-	lookupDone <-chan struct{} // nil if idle; closed when the lookup ends or after hostWaitTimeout
+	addresses    []netip.Addr
+	lastLookupAt time.Time       // when the last lookup finished
+	lookupDone   <-chan struct{} // nil if idle; closed when the lookup ends or after hostWaitTimeout
 }
 
 // Addresses implements resolve.Hosts. It starts a background lookup if the entry is missing or due
@@ -53,7 +53,7 @@ func (c *hostCache) Addresses(name string) ([]netip.Addr, error) {
 		h = &hostEntry{}
 		c.entries[name] = h
 	}
-	age := time.Since(h.updatedAt)
+	age := time.Since(h.lastLookupAt)
 	if h.lookupDone == nil && age > hostRefreshInterval {
 		c.refresh(name, h)
 	}
@@ -71,7 +71,7 @@ func (c *hostCache) Addresses(name string) ([]netip.Addr, error) {
 // caller must hold c.mu.
 func (c *hostCache) makeRoom() bool {
 	if len(c.entries) >= maxHosts {
-		maps.DeleteFunc(c.entries, func(_ string, h *hostEntry) bool { return h.lookupDone == nil && time.Since(h.updatedAt) > hostTTL })
+		maps.DeleteFunc(c.entries, func(_ string, h *hostEntry) bool { return h.lookupDone == nil && time.Since(h.lastLookupAt) > hostTTL })
 	}
 	return len(c.entries) < maxHosts
 }
@@ -88,7 +88,7 @@ func (c *hostCache) refresh(name string, h *hostEntry) {
 		found, err := c.lookUp(ctx, name)
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if h.lookupDone, h.updatedAt = nil, time.Now(); err == nil {
+		if h.lookupDone, h.lastLookupAt = nil, time.Now(); err == nil {
 			h.addresses = found
 		}
 	}()

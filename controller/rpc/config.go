@@ -68,7 +68,7 @@ type configID struct {
 	Tenant Text  `json:"tenant"`
 }
 
-func (i *configID) validate(*limits) error {
+func (i *configID) check(*limits) error {
 	return validateConfigKey(string(i.Tenant), derefText(i.DataID), derefText(i.Group))
 }
 

@@ -49,7 +49,7 @@ func (l *listenContext) resource() auth.Resource {
 	return auth.Resource{Namespace: k.Tenant, Group: k.Group, Name: k.DataID, Kind: middleware.ConfigResource}
 }
 
-func (r *listenRequest) validate(*limits) error {
+func (r *listenRequest) check(*limits) error {
 	for i := range r.Contexts {
 		x := &r.Contexts[i]
 		if err := validateConfigKey(derefText(x.Tenant), string(x.DataID), string(x.Group)); err != nil {

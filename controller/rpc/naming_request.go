@@ -45,7 +45,7 @@ func (n *serviceName) resource() auth.Resource {
 	return auth.Resource{Namespace: k.Namespace, Group: k.Group, Kind: "naming", Name: k.Service}
 }
 
-func (n *serviceName) validate(*limits) error {
+func (n *serviceName) check(*limits) error {
 	k := n.key()
 	if err := legal.NamespaceID(k.Namespace); err != nil {
 		return err
@@ -74,8 +74,8 @@ type instanceRequest struct {
 	Instance *instance `json:"instance"`
 }
 
-func (r *instanceRequest) validate(l *limits) error {
-	err := r.serviceName.validate(l)
+func (r *instanceRequest) check(l *limits) error {
+	err := r.serviceName.check(l)
 	if err == nil && r.Instance != nil {
 		err = r.Instance.validate(l)
 	}
@@ -90,8 +90,8 @@ type batchRequest struct {
 	Instances []instance `json:"instances"`
 }
 
-func (r *batchRequest) validate(l *limits) error {
-	err := r.serviceName.validate(l)
+func (r *batchRequest) check(l *limits) error {
+	err := r.serviceName.check(l)
 	for i := 0; i < len(r.Instances) && err == nil; i++ {
 		err = r.Instances[i].validate(l)
 	}
@@ -106,8 +106,8 @@ type queryRequest struct {
 	HealthyOnly Bool `json:"healthyOnly"`
 }
 
-func (r *queryRequest) validate(l *limits) error {
-	if err := r.serviceName.validate(l); err != nil {
+func (r *queryRequest) check(l *limits) error {
+	if err := r.serviceName.check(l); err != nil {
 		return err
 	}
 	return validateClusters(string(r.Cluster))
@@ -135,8 +135,8 @@ type subscribeRequest struct {
 	Clusters  *Text `json:"clusters"`
 }
 
-func (r *subscribeRequest) validate(l *limits) error {
-	if err := r.serviceName.validate(l); err != nil {
+func (r *subscribeRequest) check(l *limits) error {
+	if err := r.serviceName.check(l); err != nil {
 		return err
 	}
 	return validateClusters(derefText(r.Clusters))

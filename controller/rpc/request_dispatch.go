@@ -119,7 +119,7 @@ func (s *Server) invokeTraced(ctx context.Context, c *Call) (any, error) {
 func (s *Server) invoke(ctx context.Context, c *Call) (v any, err error) {
 	t := c.Type
 	if !s.o.NoParamCheck {
-		if err := c.request.validate(&s.limits); err != nil {
+		if err := c.request.check(&s.limits); err != nil {
 			return nil, &RefusalError{Code: codeInvalidParam, Msg: "Param check invalid:" + err.Error(), Fields: t.Failed}
 		}
 	}

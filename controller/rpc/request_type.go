@@ -29,8 +29,8 @@ type Type struct {
 type Request interface {
 	// head returns the fields common to all requests.
 	head() *Head
-	// validate checks names and lengths against the Nacos limits.
-	validate(l *limits) error
+	// check validates names and lengths against the Nacos limits.
+	check(l *limits) error
 	// resource returns the resource that the request accesses, for the permission check.
 	resource() auth.Resource
 }
@@ -42,7 +42,7 @@ type Head struct {
 }
 
 func (h *Head) head() *Head           { return h }
-func (*Head) validate(*limits) error  { return nil }
+func (*Head) check(*limits) error     { return nil }
 func (*Head) resource() auth.Resource { return auth.Resource{} }
 
 // limits holds the configurable limits for Request.validate.

@@ -134,9 +134,9 @@ func (s *Service) saveLogin(ctx context.Context, name string, next *externalUser
 	}
 }
 
-// checkUnknownGroups logs the group claims that could not be read. It denies access if the user
+// checkUnreadableGroupClaims logs the group claims that could not be read. It denies access if the user
 // would otherwise keep roles that the provider last confirmed more than maxSSOSessionTTL ago.
-func (s *Service) checkUnknownGroups(name string, who *idp.Person, o *externalUser) (err error) {
+func (s *Service) checkUnreadableGroupClaims(name string, who *idp.Person, o *externalUser) (err error) {
 	d := s.snapshots.Load()
 	if _, stored := s.snapshots.newestRecord(d.linkedNames(name)); stored != nil && stored.Since > o.Since {
 		o = stored // an older token does not change the groups

@@ -142,7 +142,7 @@ func (s *Service) registerPerson(ctx context.Context, who *idp.Person) (string, 
 		return name, err
 	}
 	s.saveLogin(ctx, name, &next)
-	return name, s.checkUnknownGroups(name, who, &next)
+	return name, s.checkUnreadableGroupClaims(name, who, &next)
 }
 
 // relinkSubject moves records with a former subject or issuer to the person's current account.

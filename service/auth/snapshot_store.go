@@ -42,7 +42,7 @@ func (s *snapshotStore) openTables(ctx context.Context, store doctable.Store) (e
 // tokenChanged invalidates the snapshot, unless the token is already in it with the same scope, as
 // it is after an update of its last-used time.
 func (s *snapshotStore) tokenChanged(_ doctable.Key, t *tokenRecord) {
-	if d := s.current.Load(); t == nil || d == nil || !d.hasToken(t) {
+	if d := s.current.Load(); t == nil || d == nil || !d.hasTokenWithSameScope(t) {
 		s.changes.Add(1)
 	}
 }

@@ -53,7 +53,7 @@ func (s *snapshot) addToken(name string, t *tokenRecord, previous *snapshot) {
 		creator = &account{name: t.Maker}
 	}
 	p := &activeToken{tokenRecord: t, account: &account{name: name, creator: creator, admin: t.Admin && creator.admin}}
-	if previous != nil && previous.hasToken(t) {
+	if previous != nil && previous.hasTokenWithSameScope(t) {
 		known := previous.tokens[t.hash()]
 		p.lastUsed, p.account.rules = known.lastUsed, known.account.rules
 	} else {
@@ -66,8 +66,8 @@ func (s *snapshot) addToken(name string, t *tokenRecord, previous *snapshot) {
 	s.recordAccounts[name], s.tokens[t.hash()] = p.account, p
 }
 
-// hasToken reports whether s contains the token with the same scope.
-func (s *snapshot) hasToken(t *tokenRecord) bool {
+// hasTokenWithSameScope reports whether s contains the token with the same scope.
+func (s *snapshot) hasTokenWithSameScope(t *tokenRecord) bool {
 	known := s.tokens[t.hash()]
 	return known != nil && slices.Equal(known.Scope, t.Scope)
 }

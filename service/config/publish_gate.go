@@ -98,14 +98,14 @@ func (o *Options) checkGateByIDs(ctx context.Context, op persistence.RemoveConfi
 			return nil, err
 		}
 	}
-	known, err := o.checkExistingIDs(ctx, slices.Compact(slices.Sorted(slices.Values(op.IDs))))
+	known, err := o.filterAndGateIDs(ctx, slices.Compact(slices.Sorted(slices.Values(op.IDs))))
 	op.IDs = known
 	return op, err
 }
 
-// checkExistingIDs checks the configs with the given IDs against the approval gate, and returns the
+// filterAndGateIDs checks the configs with the given IDs against the approval gate, and returns the
 // IDs that exist. It finds unknown IDs by bisection.
-func (o *Options) checkExistingIDs(ctx context.Context, ids []int64) ([]int64, error) {
+func (o *Options) filterAndGateIDs(ctx context.Context, ids []int64) ([]int64, error) {
 	keys, err := o.DB.KeysByIDs(ctx, ids)
 	switch {
 	case err != nil, len(keys) == 0:
@@ -113,10 +113,10 @@ func (o *Options) checkExistingIDs(ctx context.Context, ids []int64) ([]int64, e
 	case len(keys) >= len(ids):
 		return ids, o.checkGate(ctx, keys...)
 	}
-	left, err := o.checkExistingIDs(ctx, ids[:len(ids)/2])
+	left, err := o.filterAndGateIDs(ctx, ids[:len(ids)/2])
 	if err != nil {
 		return nil, err
 	}
-	right, err := o.checkExistingIDs(ctx, ids[len(ids)/2:])
+	right, err := o.filterAndGateIDs(ctx, ids[len(ids)/2:])
 	return slices.Concat(left, right), err
 }

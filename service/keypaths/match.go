@@ -156,11 +156,11 @@ func numberItems(numbers map[string]int, items []*node, key string) bool {
 	return true
 }
 
-// itemSummary is the content of a list item and its identity, which may be empty or not unique.
-type itemSummary struct{ content, identity string }
+// itemSignature is the content of a list item and its identity, which may be empty or not unique.
+type itemSignature struct{ content, identity string }
 
-func summarizeItems(items []*node) []itemSummary {
-	all := make([]itemSummary, len(items))
+func summarizeItems(items []*node) []itemSignature {
+	all := make([]itemSignature, len(items))
 	for i, item := range items {
 		all[i].content = item.canonical()
 		for _, key := range identityKeys() {
@@ -171,7 +171,7 @@ func summarizeItems(items []*node) []itemSummary {
 }
 
 // isShifted reports whether the same position may hold unrelated items in two lists.
-func isShifted(source, target []itemSummary) bool {
+func isShifted(source, target []itemSignature) bool {
 	inTarget := map[string]bool{}
 	for _, item := range target {
 		inTarget[item.content] = true
@@ -218,7 +218,7 @@ func propertyLists(t *tree) map[string]map[int][]*node {
 	return lists
 }
 
-func propertySummaries(name string, items map[int][]*node) (all []itemSummary) {
+func propertySummaries(name string, items map[int][]*node) (all []itemSignature) {
 	for i := 0; items[i] != nil; i++ {
 		var content, identity []string
 		for _, n := range items[i] {
@@ -229,7 +229,7 @@ func propertySummaries(name string, items map[int][]*node) (all []itemSummary) {
 		}
 		slices.Sort(content)
 		slices.Sort(identity)
-		all = append(all, itemSummary{strings.Join(content, "\n"), strings.Join(identity, "\n")})
+		all = append(all, itemSignature{strings.Join(content, "\n"), strings.Join(identity, "\n")})
 	}
 	return all
 }

@@ -35,7 +35,7 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 	wg.Go(func() { s.runCleanup(ctx) })
 	wg.Go(func() { s.index.run(ctx) })
-	wg.Go(func() { s.runEviction(ctx) })
+	wg.Go(func() { s.pruneServicesAndViews(ctx) })
 	s.servingSince = time.Now().UnixMilli()
 	tick := time.NewTicker(sweepInterval)
 	defer tick.Stop()
@@ -50,9 +50,9 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// runEviction removes empty services and unused Views until ctx is canceled. It is separate from
+// pruneServicesAndViews removes empty services and unused Views until ctx is canceled. It is separate from
 // sweep because it may block on the index.
-func (s *Service) runEviction(ctx context.Context) {
+func (s *Service) pruneServicesAndViews(ctx context.Context) {
 	clean, evict := time.NewTimer(firstCleanupDelay), time.NewTicker(viewEvictionInterval)
 	defer clean.Stop()
 	defer evict.Stop()
