@@ -22,8 +22,8 @@ const (
 	// of instances, so the check rarely sees differences that anti-entropy repairs.
 	DefaultEvery = 5 * time.Second
 	// Patience is the grace period for which a node may differ from all other nodes before it
-	// reports itself as not ready. It spans twelve comparisons, ten of which follow a repair
-	// attempt.
+	// reports itself as not ready. At the default interval it spans twelve comparisons, ten of
+	// which follow a repair attempt.
 	Patience = time.Minute
 
 	// escalationRounds is the number of comparisons after which a lasting difference is logged
@@ -152,7 +152,8 @@ func (a *Auditor) nextDelay() time.Duration {
 	return a.o.Every * time.Duration(min(1+keys/keysPerInterval, maxIntervals))
 }
 
-// runRound compares this node with all peers that are up, in parallel.
+// runRound compares this node with all peers that are up, in parallel. Until this node's initial
+// load is done, it only discards earlier results.
 func (a *Auditor) runRound(ctx context.Context, now time.Time) {
 	if !a.o.Ready() {
 		a.prunePeers(nil)

@@ -51,12 +51,12 @@ func (a *Auditor) Report() Report {
 	return r
 }
 
-// Odd is the outlier check. It returns an error if clients should avoid this node: a key has
-// differed from at least two peers for the grace period Patience, and all peers agree with each
-// other.
+// Odd is the outlier check. It returns an error if clients should avoid this node: there are at
+// least two peers, and for the grace period Patience all of them have had the same digest for a key
+// that differs on this node.
 //
-// If the nodes merely differ, no node is known to be correct and all continue to serve, because a
-// possibly stale response is better than none.
+// Otherwise, or if the last comparison with any peer failed, no node is known to be correct and all
+// continue to serve, because a possibly stale response is better than none.
 func (a *Auditor) Odd(now time.Time) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()

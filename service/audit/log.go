@@ -135,8 +135,8 @@ const lineBufferSize = 256 << 10
 // earlier releases can contain secrets, so use FindRedacted for records that a user will see.
 func (l *Log) Find(q Query) ([]Record, error) { return l.FindRedacted(q, func(*Record) {}) }
 
-// FindRedacted is like Find, but calls redact on each record before matching it, so that a query
-// cannot be used to guess a hidden value.
+// FindRedacted returns the newest records that match q, newest first. It calls redact on each
+// record before matching it, so that a query cannot be used to guess a hidden value.
 func (l *Log) FindRedacted(q Query, redact func(*Record)) ([]Record, error) {
 	found := []Record{}
 	for _, path := range []string{l.path, l.deniedPath} {

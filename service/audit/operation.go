@@ -36,8 +36,8 @@ func ActOf(ctx context.Context) *Act {
 	return a
 }
 
-// Wrote marks the operation as having made a change that the change history records. The first
-// nonempty pair of before and after describes the operation in the audit log.
+// Wrote marks the operation as having made a change that the change history records. The audit log
+// shows the before and after values of the earliest call in which they are not both empty.
 func (a *Act) Wrote(before, after string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -159,7 +159,8 @@ func (a *Archive) readManifest(z *zip.ReadCloser) error {
 	return json.Unmarshal(b, &a.Manifest)
 }
 
-// Fetch downloads a backup from a store and opens it with Open.
+// Fetch downloads a backup from a store, unpacks it into a new directory under temp, and verifies
+// its checksum and structure.
 func Fetch(ctx context.Context, store Store, name, temp string, keys *seal.Keyring) (*Archive, error) {
 	f, err := os.CreateTemp(temp, "backup-")
 	if err != nil {

@@ -107,9 +107,9 @@ func (s *Service) recordAttempt(ctx context.Context, last File, err error) {
 	}
 }
 
-// backUpIfDue creates a backup unless the current interval already has one, and returns the newest
-// backup. Once that backup exists, it deletes this installation's backups that exceed the retention
-// count.
+// backUpIfDue creates a scheduled backup unless the current interval already has one, and returns
+// the newest scheduled backup. Once that backup exists, it deletes this installation's scheduled
+// backups that exceed the retention count.
 func (s *Service) backUpIfDue(ctx context.Context) (last File, _ error) {
 	backups, err := s.List(ctx)
 	if err != nil {
@@ -171,7 +171,8 @@ func withTag(name, tag string) string {
 	return strings.TrimSuffix(name, scheduledSuffix) + "-" + tag + scheduledSuffix
 }
 
-// splitTag is the inverse of withTag.
+// splitTag returns the name of a scheduled backup without its installation tag, and the tag. A name
+// that has no tag is returned unchanged, with an empty tag.
 func splitTag(name string) (_, tag string) {
 	const at = len(scheduledLayout) - len(scheduledSuffix)
 	rest, ok := strings.CutSuffix(name, scheduledSuffix)
@@ -181,12 +182,13 @@ func splitTag(name string) (_, tag string) {
 	return rest[:at] + scheduledSuffix, rest[at+1:]
 }
 
-// ownBackups returns the scheduled backups that belong to this installation, newest first. The
-// others must be preserved, because they may be the only copy of a lost disk.
+// ownBackups returns the scheduled backups that belong to this installation, newest first, and
+// records the number of the others. Those must be preserved, because they may be the only copy of a
+// lost disk.
 //
 // Backups from earlier releases have no tag. They belong to this installation if no backup has a
-// foreign tag and the data predates the newest of them. This applies only to embedded storage,
-// because the age of an external database does not reveal the age of the data directory.
+// foreign tag and the database predates the newest untagged backup. This applies only to embedded
+// storage, because the age of an external database does not reveal the age of the data directory.
 func (s *Service) ownBackups(ctx context.Context, scheduled []File, tag string) ([]File, error) {
 	var own, legacy []File
 	for _, f := range scheduled {

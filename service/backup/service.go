@@ -72,7 +72,7 @@ func New(o Options) *Service {
 }
 
 // exposeError wraps err so that its message reaches the caller, an administrator who needs the
-// cause to fix it.
+// cause to fix it. It returns nil and service errors unchanged.
 func exposeError(summary string, err error) error {
 	if _, ok := errors.AsType[*service.Error](err); ok || err == nil {
 		return err

@@ -18,7 +18,8 @@ type upload struct {
 }
 
 // verifyUpload reads an upload back and compares its checksum. It deletes the backup only on a
-// mismatch, because a read error does not prove corruption.
+// mismatch, because a read error does not prove corruption. A scheduled backup that exists but
+// cannot be read is remembered, so that the next attempt verifies it again.
 func (s *Service) verifyUpload(ctx context.Context, u upload) error {
 	sum, err := download(ctx, io.Discard, s.o.Store, u.Name)
 	if u.Scheduled {

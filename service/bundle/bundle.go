@@ -60,8 +60,8 @@ func New(o Options) *Service {
 	return s
 }
 
-// Write writes a bundle with the files of all nodes that respond. The doctor report in the bundle
-// lists the other nodes.
+// Write writes a bundle with the doctor report, the node states and the files of each node. A node
+// whose request fails gets an error.txt file instead.
 func (s *Service) Write(ctx context.Context, w io.Writer, viewer auth.Viewer) error {
 	states, _ := s.o.Nodes.All(ctx)
 	_, secrets := s.o.Settings()

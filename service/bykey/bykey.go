@@ -142,7 +142,8 @@ func maskRange(text string, from, to int, hidden []span) string {
 	return strings.ToValidUTF8(b.String(), "")
 }
 
-// excerpt is like maskRange, but includes context from the same line on both sides.
+// excerpt returns text[from:to] with some context from the same line on both sides. Each hidden
+// span is replaced by the mask token, and a long excerpt is truncated.
 func excerpt(text string, from, to int, hidden []span) string {
 	left, right := excerptBounds(text, from, to)
 	return strings.Trim(maskRange(text, left, right, hidden), blankCutset)

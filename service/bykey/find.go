@@ -128,8 +128,9 @@ func (s *search) run(ctx context.Context, tenant *string) error {
 	return nil
 }
 
-// searchConfig adds the hits of one config version to the result. The caller has counted the
-// version as Unread, and searchConfig undoes that unless the version is encrypted.
+// searchConfig adds the hits of one config version to the result, unless the search has reached its
+// hit limit or deadline. The version was already counted as Unread, and searchConfig undoes that
+// unless the version is encrypted.
 func (s *search) searchConfig(k config.Key, gray, content string) {
 	c := s.configs.Copy(k, gray)
 	if c != nil && c.EncryptedKey != "" {

@@ -27,8 +27,9 @@ type Chosen struct {
 	Copy
 
 	Hits []int `json:"hits"`
-	// Occurrences replaces Hits if the query has a Match. Version 0.3.0 numbers hits differently, so
-	// the separate name makes it reject the request instead of changing other values.
+	// Occurrences replaces Hits if the query has a Match. Version 0.3.0 numbers hits differently,
+	// so the separate field name makes a node of that version reject the request instead of
+	// changing the wrong values.
 	Occurrences []int `json:"occurrences,omitempty"`
 }
 
@@ -263,7 +264,8 @@ func (r *Replacement) In(text string) bool {
 	return r.Query.Value != "" && strings.Contains(text, r.Query.Value) || r.With != "" && strings.Contains(text, r.With)
 }
 
-// publish writes content if the config still has the MD5 in c. A rollout retains its rule.
+// publish writes content to the config version c if that version still has the MD5 in c. A canary
+// version retains its rollout rule.
 func (s *Service) publish(ctx context.Context, actor *bulk.Actor, c Copy, content string) error {
 	p := config.Publish{Key: c.key(), Content: content, CASMD5: c.MD5, Present: true, By: actor.By}
 	if c.Gray == "" {

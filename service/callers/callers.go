@@ -59,8 +59,8 @@ type Call struct {
 }
 
 // Alias returns the application name of a denied lookup, or "" for a subscriber. Behind a proxy,
-// the socket address differs from the one in the dependency graph, so only the name can match the
-// call to its edge.
+// the socket address differs from the address in the dependency graph, so only the application name
+// can match the call to its edge in that graph.
 func (c *Call) Alias() string {
 	if c.Subscribed {
 		return ""

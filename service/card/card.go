@@ -75,7 +75,8 @@ func (c *Card) fieldValues() []string {
 // Ending reports whether the service is deprecated or retired.
 func (c *Card) Ending() bool { return c.Lifecycle == Deprecated || c.Lifecycle == Retired }
 
-// Change maps field names (see Fields) to new values. A blank value clears the field.
+// Change maps the JSON names of Card fields to new values. A blank value clears the field, or
+// resets the lifecycle to Live.
 type Change map[string]string
 
 // withChange returns a validated copy of c, the entry of service k, with change applied.

@@ -110,7 +110,8 @@ func (r Ref) tableRef() doctable.Ref {
 }
 
 // Save updates the given fields of an entry and returns its revision. The first save also stores
-// the fields derived from metadata. The service need not exist.
+// the fields derived from metadata, and a later save that changes nothing creates no revision. The
+// service need not exist.
 func (s *Service) Save(ctx context.Context, ref Ref, change Change) (int64, error) {
 	if err := checkText("service name (including namespace and group)", ref.Key.Namespace+ref.Key.Grouped(), maxNameLength+maxSuccessorLength, ""); err != nil {
 		return 0, err

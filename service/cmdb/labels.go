@@ -121,7 +121,8 @@ func (l *Labels) Read(ctx context.Context) {
 	}
 }
 
-// update parses content and replaces the labels, unless content is unchanged since the last read.
+// update parses content, replaces the labels and calls the listeners. It does nothing if content
+// equals the content that was last loaded successfully.
 func (l *Labels) update(content []byte) error {
 	if bytes.Equal(content, l.lastContent) && l.table.Load() != nil {
 		return nil

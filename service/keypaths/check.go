@@ -22,9 +22,10 @@ type Fault struct {
 	Cause string
 }
 
-// Check returns the first syntax error in a config's content, or nil. It parses YAML, JSON,
-// properties, XML and TOML, as selected by the config's type or else its file extension. It detects
-// merge conflict markers in any format.
+// Check returns a one-element slice with the first syntax error in a config's content, or nil. It
+// parses YAML, JSON, properties, XML and TOML, as selected by kind, the config's type. If kind is
+// empty or "text", the extension of name selects the format. Check detects merge conflict markers
+// in any format.
 func Check(kind, name, text string) []Fault {
 	text = strings.TrimPrefix(text, "\ufeff")
 	f := findConflictMarker(text)

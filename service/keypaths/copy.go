@@ -45,8 +45,8 @@ func parsePair(format, source, target string) (*treePair, error) {
 	return p, nil
 }
 
-// documentSignature lists the roots and profile keys of a multi-document text. It returns nil for a
-// single document.
+// documentSignature lists the roots and profile keys of a multi-document text, so that two texts
+// can be checked for having the same documents. It returns nil for a single document.
 func (t *tree) documentSignature() (all []string) {
 	several := false
 	for _, n := range t.nodes {
@@ -95,9 +95,9 @@ func leafValues(nodes map[string]*node) map[string]string {
 	return all
 }
 
-// Differences returns the keys that differ between two texts of the given Format: first in source
-// order, then the keys that only the target has. It returns ErrUnread if the keys cannot be
-// matched.
+// Differences returns the keys that differ between two texts in the given format ("yaml",
+// "properties" or "json"): first in source order, then the keys that only the target has. It
+// returns ErrUnread if a text cannot be parsed or the documents of the two texts cannot be paired.
 //
 // In YAML and properties, keys match in any spelling that Spring accepts. List items match by id,
 // name or resource. A list whose items have moved and have no such identity is a single difference.
@@ -152,8 +152,9 @@ func (p *treePair) findDestination(leaf *node) (at *node, missing []*node) {
 // bytes of target are preserved. Copying a key of a new list item also copies the item's id, name
 // or resource.
 //
-// Copy reparses the target after each path, and returns ErrUnsafe with the path if anything else
-// changed.
+// Copy reparses the target after each path. It returns ErrUnsafe with the path if the path cannot
+// be copied or any other value changed, and ErrUnread if the keys of the two texts cannot be
+// matched.
 func Copy(format, source, target string, paths []string) (string, error) {
 	p, err := parsePair(format, source, target)
 	if err != nil {
@@ -182,7 +183,7 @@ func Copy(format, source, target string, paths []string) (string, error) {
 }
 
 // addItems creates the enclosing list items of n that the target lacks, by copying their identity
-// keys.
+// keys (id, name or resource). It returns false if such a key cannot be copied.
 func (p *treePair) addItems(n *node) bool {
 	if n.parent == nil || p.targetNodes[n.id] != nil {
 		return true

@@ -14,7 +14,8 @@ const (
 	MatchValue = ""
 	// MatchSubstring makes one hit of each occurrence, including percent-encoded ones in URLs.
 	MatchSubstring = "substring"
-	// MatchWord is like MatchSubstring, but skips occurrences inside a longer name or number.
+	// MatchWord makes one hit of each occurrence that is not part of a longer name or number,
+	// including percent-encoded occurrences in URLs.
 	MatchWord = "word"
 )
 
@@ -30,7 +31,7 @@ type Query struct {
 type Hit struct {
 	From, To int
 	Path     string // empty in a comment, or if the text has no keys
-	Fixed    bool   // not replaceable, because the match is not a value
+	Fixed    bool   // not replaceable, because the match is neither a scalar value nor in a comment
 
 	node *node
 	at   occurrence // offsets in node's value, or in the text if node is nil
@@ -45,7 +46,8 @@ func Find(kind, name, text string, q Query, limit int) []Hit {
 	return q.find(parseTree(syntaxOf(kind, name), text), text, limit)
 }
 
-// mayMatch is a cheap prefilter that avoids parsing most texts.
+// mayMatch returns false if text certainly has no hit for q. It is a cheap prefilter that avoids
+// parsing most texts.
 func (q Query) mayMatch(text string) bool {
 	if q.Value != "" {
 		return strings.Contains(text, q.Value) || strings.ContainsAny(text, `\&%`) || strings.ContainsAny(q.Value, " '")
@@ -60,7 +62,8 @@ func foldKey(s string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(strings.ToLower(s), "-", ""), "_", "")
 }
 
-// matchesKey reports whether s contains q.Key, and whether it does so only in another spelling.
+// matchesKey reports whether s contains q.Key, ignoring case. If it matches, respelled reports
+// whether hyphens and underscores also had to be ignored. An empty key matches any s.
 func (q Query) matchesKey(s string) (matches, respelled bool) {
 	if q.Key == "" || strings.Contains(strings.ToLower(s), strings.ToLower(q.Key)) {
 		return true, false
@@ -69,8 +72,9 @@ func (q Query) matchesKey(s string) (matches, respelled bool) {
 	return key != "" && strings.Contains(foldKey(s), key), true
 }
 
-// find returns hits in text order. Keys in another spelling come last, so that the other hits have
-// the same indexes as in version 0.3.0.
+// find returns up to limit hits in text order, except that keys that match only when hyphens and
+// underscores are ignored come last. The other hits therefore have the same indexes as in version
+// 0.3.0. t is nil if the text cannot be parsed into keys.
 func (q Query) find(t *tree, text string, limit int) []Hit {
 	if t == nil && q.Key != "" {
 		return q.findInLines(text, limit)

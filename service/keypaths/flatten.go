@@ -117,8 +117,8 @@ func (p valuesByPath) addYAMLNode(path string, n *yaml.Node, depth int) bool {
 	}
 }
 
-// addYAMLScalar adds a scalar. A first document that is a bare scalar is not a YAML config, unless
-// it is empty.
+// addYAMLScalar adds a scalar. It returns false if a limit is exceeded, or if the whole first
+// document is a non-null scalar, because such a text is not a YAML config.
 func (p valuesByPath) addYAMLScalar(path string, n *yaml.Node) bool {
 	if path == "" {
 		return n.ShortTag() == "!!null"

@@ -76,7 +76,8 @@ func (p *treePair) overwrite(targetNode, sourceNode *node) splice {
 	return splice{targetNode.from, end, strings.Join(items, t.eol()+indent)}
 }
 
-// reindent changes the line endings of raw, and the indentation of all lines but the first.
+// reindent converts the line endings of raw to eol. In all lines but the first, it replaces the
+// indentation prefix from with the prefix to.
 func reindent(raw, from, to, eol string) string {
 	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(raw), "\n")
 	for i := 1; i < len(lines); i++ {
@@ -87,9 +88,9 @@ func reindent(raw, from, to, eol string) string {
 	return strings.Join(lines, eol)
 }
 
-// insertionIndex returns the index of a new member within a target node. A list item that is
-// matched by identity goes before the same item as in the source, because the order of routes and
-// rules matters. Any other member goes last.
+// insertionIndex returns the index at which a source member is inserted into a target container. A
+// list item that is matched by identity goes before the next of its source siblings that the target
+// has, because the order of routes and rules matters. Any other member goes last.
 func (p *treePair) insertionIndex(container, member *node) int {
 	if container.style == styleList && p.lists[container.id].key != "" {
 		siblings := member.parent.members

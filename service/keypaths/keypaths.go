@@ -49,8 +49,8 @@ func Format(kind, name string) string {
 // extension returns the file extension of name, in lower case and without the dot.
 func extension(name string) string { return strings.ToLower(strings.TrimPrefix(path.Ext(name), ".")) }
 
-// Compare returns the keys that differ between before and after, which have the given Format. It
-// returns ErrUnread if either text cannot be parsed into keys.
+// Compare returns the keys that differ between before and after, which are in the given format
+// ("yaml", "properties" or "json"). It returns ErrUnread if either text cannot be parsed into keys.
 func Compare(format, before, after string) (Changes, error) {
 	old, err := flatten(format, before)
 	if err != nil {

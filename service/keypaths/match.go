@@ -130,8 +130,9 @@ func (n *node) identity(key string) string {
 	return ""
 }
 
-// matchLists matches the items of two lists by the first identity key that is unique in both.
-// Otherwise it matches them by position, unless they have shifted.
+// matchLists matches the items of two lists by the first of id, name and resource that every item
+// has and that is unique within each list. Without such a key it matches items by position, or
+// treats the list as one value if the items have shifted.
 func matchLists(source, target []*node) listMatch {
 	for _, key := range identityKeys() {
 		if numbers := map[string]int{}; numberItems(numbers, source, key) && numberItems(numbers, target, key) {
@@ -141,7 +142,8 @@ func matchLists(source, target []*node) listMatch {
 	return listMatch{whole: isShifted(summarizeItems(source), summarizeItems(target))}
 }
 
-// numberItems adds the identities of items to numbers. It reports whether each item has a unique one.
+// numberItems assigns a number to each new value that the items have under key. It reports whether
+// every item has a nonempty value that is unique among items.
 func numberItems(numbers map[string]int, items []*node, key string) bool {
 	seen := map[string]bool{}
 	for _, item := range items {
@@ -208,7 +210,7 @@ func propertyLists(t *tree) map[string]map[int][]*node {
 	for _, n := range t.nodes {
 		for _, m := range listIndex.FindAllStringIndex(n.id, maxDepth) {
 			name := n.id[:m[0]]
-			i, _ := strconv.Atoi(n.id[m[0]+1 : m[1]-1]) // an index that overflows is never reached
+			i, _ := strconv.Atoi(n.id[m[0]+1 : m[1]-1]) // an index that overflows is harmless, because items are read consecutively from 0
 			if lists[name] == nil {
 				lists[name] = map[int][]*node{}
 			}

@@ -41,9 +41,10 @@ var safeUnquoted = regexp.MustCompile(`^[\pL\pN_][\pL\pN_./+=@-]*$`)
 
 // Replace replaces the chosen hits of q with a new value. chosen holds ascending indexes into the
 // result of Find. All other bytes are preserved, except for quotes that the value needs. Inside a
-// URL, the value is percent-encoded.
+// URL, the value is percent-encoded if the URL's consumer decodes it.
 //
-// Replace reparses the result, and returns ErrUnsafe if anything else changed.
+// Replace returns ErrUnsafe if a chosen hit does not exist or cannot hold the value, or if
+// reparsing the result shows that anything else changed.
 func Replace(kind, name, text string, q Query, chosen []int, replacement string) (string, []Edit, error) {
 	format := syntaxOf(kind, name)
 	t := parseTree(format, text)
@@ -75,7 +76,7 @@ func Replace(kind, name, text string, q Query, chosen []int, replacement string)
 }
 
 // selectHits returns the chosen hits in text order, grouped by node. It returns nil if a chosen hit
-// does not exist or cannot be replaced.
+// does not exist or cannot be replaced, or if the indexes are not strictly ascending.
 func selectHits(hits []Hit, chosen []int) (groups [][]Hit) {
 	for k, i := range chosen {
 		switch {
@@ -117,7 +118,8 @@ func (t *tree) spliceForHits(hits []Hit, q Query, replacement string) (splice, b
 	return t.rewrite(n, all, q.Value, replacement)
 }
 
-// rewrite replaces occurrences in the value of a node, and returns the smallest change to the text.
+// rewrite replaces occurrences in n.value, and returns the smallest change to the text. It returns
+// false if a URL field cannot hold the replacement or the value grows too large.
 func (t *tree) rewrite(n *node, all []occurrence, old, replacement string) (splice, bool) {
 	places := t.locate(n, all)
 	var value, raw strings.Builder

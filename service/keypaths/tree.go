@@ -106,7 +106,8 @@ func nextItemPath(parent *node) string {
 	return parent.path + "[" + strconv.Itoa(len(parent.members)) + "]"
 }
 
-// skipUncommented is like skip, but treats JSON comments as spaces.
+// skipUncommented returns the offset of the first byte, starting at offset at, that is not in set.
+// It treats JSON comments as spaces.
 func (t *tree) skipUncommented(at int, set string) int {
 	return len(t.uncommented) - len(strings.TrimLeft(t.uncommented[at:], set))
 }

@@ -48,8 +48,8 @@ func storeOf(k transfer.Key, id persistence.Identity) string {
 	return id.Rows
 }
 
-// missingItems returns the items that a side has lost or deleted, and whether no other synced
-// records remain, apart from accounts and settings.
+// missingItems returns the previously synced items that a side has lost or deleted. emptied reports
+// whether no other synced record, apart from accounts and settings, is still listed on both sides.
 func (m *merger) missingItems() (all []*syncItem, emptied bool) {
 	emptied = true
 	for k, it := range m.items {

@@ -163,8 +163,8 @@ func callBoth[T any](l *Link, fetch func(side int) (T, error)) (out [2]T, errs [
 	return out, errs
 }
 
-// forEachParallel calls fn for all items concurrently. It stops at ErrDown or when ctx is canceled,
-// and ignores other errors.
+// forEachParallel calls fn for all items, at most maxParallel at a time. It stops and returns the
+// error if fn returns ErrDown or ctx is canceled, and ignores other errors.
 func forEachParallel[T any](ctx context.Context, items []T, fn func(T) error) error {
 	g, running := errgroup.WithContext(ctx)
 	g.SetLimit(maxParallel)

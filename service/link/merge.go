@@ -11,8 +11,9 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// merge reads one record from both sides and updates the outdated side. Unless mayDelete is set, it
-// returns verdictPendingDeletion instead of deleting the record.
+// merge reads one record from both sides and updates the outdated side, unless the link only
+// compares or the rules preserve the difference. Unless mayDelete is set, it returns
+// verdictPendingDeletion instead of deleting the record.
 func (m *merger) merge(ctx context.Context, it *syncItem, mayDelete bool) (verdict, error) {
 	current, errs := callBoth(m.Link, func(i int) (transfer.Record, error) { return m.sides[i].Get(ctx, it.key) })
 	if err := cmp.Or(errs[:]...); err != nil {
@@ -56,8 +57,8 @@ func (m *merger) digest(r transfer.Record) string {
 // the server does not run a health check for the instance.
 const healthField = "healthy"
 
-// comparableHealth removes healthField if only one side has it, because the other side runs its own
-// health check.
+// comparableHealth returns the records without healthField if both exist but only one has the
+// field, because the side without it runs its own health check.
 func comparableHealth(current [2]transfer.Record) [2]transfer.Record {
 	for i, r := range current {
 		if other := current[1-i]; r[healthField] != "" && other != nil && other[healthField] == "" {
@@ -81,7 +82,9 @@ func (m *merger) rebaseHealth(a ancestor, current [2]transfer.Record) ancestor {
 	return a
 }
 
-// advanceAncestor returns the new ancestor after a read has found the given digests.
+// advanceAncestor returns the new common ancestor after a read has found the given digests. The
+// ancestor advances if both sides agree, or if the last write is found on its destination side.
+// Otherwise the result is a.
 func (m *merger) advanceAncestor(a ancestor, digests [2]string) ancestor {
 	if digests[sourceSide] == digests[targetSide] {
 		return ancestor{Base: digests[sourceSide]}
@@ -150,7 +153,7 @@ func (m *merger) buildChange(ctx context.Context, k transfer.Key, current [2]tra
 	if src.NoTOML && old["type"] == "toml" && c.Record["type"] == "text" {
 		c.Record["type"] = "toml"
 	}
-	for _, name := range m.sides[1-winner].Lacks { // an empty value would erase one that was never read
+	for _, name := range m.sides[1-winner].Lacks { // writing an empty value would erase a value that the link cannot read
 		if c.Record[name] == "" {
 			delete(c.Record, name)
 		}

@@ -170,8 +170,9 @@ func (m *mirrorer) planMirrors(side int, local, origin *inventory) (steps []*mir
 }
 
 // planRemovals returns a step for each stale mirror, and updates staleSince. A step removes its
-// mirror once the mirror is stale in two consecutive listings. The last mirrors of a service wait
-// for the grace period, because a restarted server is empty until its clients reconnect.
+// mirror once the mirror is stale in two consecutive listings. The last mirrors of a service also
+// wait for the grace period, because a restarted origin server lists no instances until its clients
+// reconnect.
 func (m *mirrorer) planRemovals(side int, stale map[transfer.Key]Instance, served map[transfer.Key]bool) (steps []*mirrorStep) {
 	orphans := map[transfer.Key]time.Time{}
 	for k, in := range stale {
@@ -191,8 +192,8 @@ func (m *mirrorer) planRemovals(side int, stale map[transfer.Key]Instance, serve
 	return steps
 }
 
-// apply executes the steps on a side, and sends heartbeats for the side's other mirrors if they are
-// due.
+// apply executes the steps that have a fix on a side, and sends heartbeats for the side's other
+// mirrors if they are due. It does nothing in compare-only mode.
 func (m *mirrorer) apply(ctx context.Context, side int, local *inventory, steps []*mirrorStep) error {
 	if m.state == nil {
 		return nil

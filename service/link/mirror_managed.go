@@ -74,9 +74,10 @@ func (m *mirrorer) saveManaged(side int, local *inventory, steps []*mirrorStep) 
 	return nil
 }
 
-// restoreOrigin restores the origin metadata of a managed mirror if a user has edited it. The
-// timeouts distinguish a mirror from a real provider at the same address. The result is marked
-// unhealthy, so that the mirror is registered again.
+// restoreOrigin returns in with its origin metadata restored if it is a managed mirror whose origin
+// a user has edited, and unchanged otherwise. The heartbeat timeouts distinguish a mirror from a
+// real provider at the same address. A restored instance is marked unhealthy, so that the mirror is
+// registered again.
 func (m *mirrorer) restoreOrigin(side int, in Instance) Instance {
 	origin := m.sides[1-side].Name
 	if !m.managed[side][in.Key] || in.Metadata[naming.MetaOrigin] == origin || in.Metadata[beatTimeoutKey] != m.timeoutMillis() || in.Metadata[deleteTimeoutKey] != m.timeoutMillis() {

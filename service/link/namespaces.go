@@ -91,8 +91,9 @@ func (l *Link) listInstances(ctx context.Context, side *Side, namespaceIDs []str
 	return all, unlisted, err
 }
 
-// checkUnlisted replaces the mirroring round if the link does not mirror. It only reports instances
-// that cannot be listed.
+// checkUnlisted runs instead of the mirroring round if the link does not mirror. If the link
+// replicates the persistent instances of all namespaces, it reports the instances that the source
+// counts but does not list.
 func (l *Link) checkUnlisted(ctx context.Context) roundResult {
 	out, src := roundResult{start: time.Now()}, l.sides[sourceSide]
 	if src.Count == nil || src.Registry == nil || len(l.rules.Namespaces) > 0 || !slices.Contains(l.replicatedKinds(), transfer.Persistent) {

@@ -38,7 +38,7 @@ type Rules struct {
 	Services     *Selection    `yaml:"services"`
 	Records      *Selection    `yaml:"records"` // catalog entries, intentions and objectives; both sides must be Pharos
 	Conflict     string        `yaml:"conflict"`
-	MaxDeletions int           `yaml:"maxDeletions"` // the deletion limit per round; 0 uses the defaults of tooManyDeletions
+	MaxDeletions int           `yaml:"maxDeletions"` // the deletion limit per round; 0 means 20, or 2 if no synced records would remain
 	Interval     time.Duration `yaml:"interval"`
 	Grace        time.Duration `yaml:"grace"` // grace period before the last mirrors of a service are removed
 	Hold         time.Duration `yaml:"hold"`  // how long mirrors survive while their origin is unreachable

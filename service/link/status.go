@@ -43,6 +43,7 @@ type roundResult struct {
 }
 
 // recordResult stores a round's result, and reports whether the status changed enough to log it.
+// part is 0 for durable records and 1 for instances. A failed round stores only its error.
 func (l *Link) recordResult(part int, out roundResult) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

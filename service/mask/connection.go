@@ -37,9 +37,10 @@ type valueRange struct {
 	closed   bool // a delimiter marks the end, so the value cannot continue on the next line
 }
 
-// findInConnections returns the passwords of the connection strings in text, and a copy of text of
-// the same length for the other scanners. A parameter whose end is uncertain is left to those
-// scanners.
+// findInConnections returns the passwords of the connection strings in text. It also returns a copy
+// of text for the other scanners, with the same length but with the secret words that it has
+// handled misspelled. A parameter whose end is uncertain is left to those scanners. isValue means
+// that text is a single decoded value.
 func (m *Masker) findInConnections(text string, isValue bool) (_ []span, rest string) {
 	c := connectionScanner{masker: m, text: text, isValue: isValue && !strings.Contains(text, "\n")}
 	start, end := 0, 0
@@ -160,8 +161,9 @@ func isToken(scheme, user string) bool {
 }
 
 // hideUserinfo hides a password that starts at offset from and ends at an "@" before offset to, and
-// reports whether there is one. Real files rarely percent-encode passwords, so a password can
-// contain any character, including "@".
+// reports whether there is one. A reference such as ${DB_PASSWORD} counts as a password but stays
+// visible. Real files rarely percent-encode passwords, so a password can contain any character,
+// including "@".
 func (c *connectionScanner) hideUserinfo(from, to int, v valueRange) bool {
 	t := c.line[from:to]
 	if !v.closed {
@@ -277,7 +279,8 @@ func (c *connectionScanner) scanParameters() {
 	}
 }
 
-// separatorAfter returns the pattern that ends a parameter, judging by the separator before its name.
+// separatorAfter returns the pattern that ends the parameter whose name starts at offset name,
+// judging by the separator before that name.
 func (c *connectionScanner) separatorAfter(name int, v valueRange) *regexp.Regexp {
 	before := c.line[max(v.from, name-maxCredentialsLength):name]
 	trimmed := strings.TrimRight(before, " \t\r\n\\")

@@ -200,8 +200,8 @@ func isNameKey(key string) bool {
 	return false
 }
 
-// isValueKey reports whether a member with this key holds the value that a sibling names. See
-// isNameKey.
+// isValueKey reports whether a member with this key holds the value that a sibling names, as
+// "value" does in {"name": "DB_PASSWORD", "value": "…"}.
 func isValueKey(key string) bool {
 	switch strings.ToLower(key) {
 	case "value", "val", "values", "default", "content", "data", "text":

@@ -141,7 +141,7 @@ func (l *lineScanner) hideSiblingValues(i, at int, path string) {
 // separator.
 var escapedKey = regexp.MustCompile(`^[^:=\n]*\\[A-Za-z][^:=\n]*[:=]`)
 
-// escapeSequence matches one escape in such a key.
+// escapeSequence matches one backslash escape in a key.
 var escapeSequence = regexp.MustCompile(`\\(?:u[0-9A-Fa-f]{4}|U[0-9A-Fa-f]{8}|x[0-9A-Fa-f]{2}|.)`)
 
 func unescapeKey(name string) string {

@@ -138,7 +138,8 @@ func (m *Masker) findSecrets(text string) []span {
 	return mergeSpans(text, spans)
 }
 
-// mayHaveSecrets is a cheap prefilter. Most texts have no secrets, and need only this check.
+// mayHaveSecrets returns false if text certainly has no secrets. Most texts need only this cheap
+// check.
 func (m *Masker) mayHaveSecrets(text string) bool {
 	return strings.ContainsAny(text, `@\`) || strings.Contains(text, pemHeader) || m.keyword.MatchString(text) || suffixWord.MatchString(text)
 }

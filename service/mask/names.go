@@ -16,13 +16,15 @@ const suffixName = `[\pL\pN_.\[\]-]*(?i:pass|key)[\d_.\[\]-]*`
 
 var (
 	suffixWord = regexp.MustCompile(`(?i)pass|key`)
-	// suffixEntry matches such a name and its separator.
+	// suffixEntry matches a name that ends in "pass" or "key", and its separator.
 	suffixEntry = regexp.MustCompile(`(` + suffixName + `)[\\"'\x60]*[ \t]*[:=]=?>?`)
-	// suffixDirective matches such a name at the start of a line, followed by white space.
+	// suffixDirective matches a name that ends in "pass" or "key" at the start of a line, followed
+	// by white space.
 	suffixDirective = regexp.MustCompile(`^[ \t#]*(` + suffixName + `)[ \t]+[^\s:=]`)
-	// suffixReference matches such a name as the value of an entry, as in "name: DB_PASS".
+	// suffixReference matches an entry whose value is a name that ends in "pass" or "key", as in
+	// "name: DB_PASS".
 	suffixReference = regexp.MustCompile(`(?:^|[\s{,<"'-])(?i:name|key|id|property)["']?[ \t]*[:=][ \t]*["']?(` + suffixName + `)(?:["'\s,}]|$)`)
-	// suffixTag matches a tag with an attribute that has such a name as its value.
+	// suffixTag matches a tag whose name, key or id attribute ends in "pass" or "key".
 	suffixTag = regexp.MustCompile(`<([\pL_][\pL\pN_.:-]*)(\s(?:[^<>]*?\s)?(?i:name|key|id)\s*=\s*["'](` + suffixName + `)["'][^<>]*)>`)
 	// forwarding matches the directives of nginx and Apache that end in "pass".
 	forwarding = regexp.MustCompile(`^(?:(?:proxy|fastcgi|uwsgi|scgi|grpc|memcached)_pass|ProxyPass)$`)

@@ -128,8 +128,8 @@ func (l *lineScanner) commentBlock(i, column int, includeListItems bool) int {
 	return i
 }
 
-// valueEnd returns the end of a value that starts at from in line t and is hidden up to the end
-// of the line. It excludes the final quote and brackets that close what was opened before from.
+// valueEnd returns the offset at which to stop hiding a value that starts at offset from and runs
+// to the end of line t. A final quote or bracket stays visible if it was opened before the value.
 func valueEnd(t string, from int) int {
 	t = strings.TrimRight(t, " \t\r")
 	if values := delimitedValues(t); len(values) > 0 {

@@ -40,7 +40,8 @@ func (v Viewer) MayReveal(k config.Key) bool { return v.isAllowed(config.Secrets
 // Hides reports whether the config's secrets are masked for this user.
 func (v Viewer) Hides(k config.Key) bool { return v.masker != nil && (v.alwaysMask || !v.MayReveal(k)) }
 
-// Show returns a config's content, masked if Hides reports true.
+// Show returns a config's content, with its secrets masked if they are hidden from this user. If it
+// reveals any secrets, it passes their key paths to the onReveal callback.
 func (v Viewer) Show(k config.Key, content string) string {
 	if content == "" || v.masker == nil {
 		return content
@@ -59,7 +60,8 @@ func (v Viewer) Show(k config.Key, content string) string {
 	return content
 }
 
-// ShowAny is like Show, but accepts nil content.
+// ShowAny returns a config's content, with its secrets masked if they are hidden from this user. It
+// returns nil for nil content.
 func (v Viewer) ShowAny(k config.Key, content *string) *string {
 	if content == nil {
 		return nil
@@ -79,9 +81,9 @@ func (v Viewer) Finds(k config.Key, content, text []byte) bool {
 		(v.masker == nil || v.MayReveal(k) || strings.Contains(v.masker.Hide(string(content)).Shown, string(text)))
 }
 
-// MayCopy returns nil if the user may copy a config. A config with secrets requires the permission
-// to reveal them, because the user may be able to read the copy's secrets. The authorize function
-// checks one permission.
+// MayCopy returns nil if the user may copy a config, which requires read permission. If masking is
+// enabled, a config with secrets also requires the permission to reveal them, because the user may
+// be able to read the copy's secrets. The authorize function checks one permission.
 func (v Viewer) MayCopy(ctx context.Context, configs *config.Service, k config.Key, authorize func(auth.Resource, auth.Action) error) error {
 	if err := authorize(config.Resource(k), auth.Read); err != nil || v.masker == nil || v.MayReveal(k) {
 		return err

@@ -147,9 +147,10 @@ func (d *Directory) adjustQualifierCounts(entry *serviceEntry, delta int) {
 	}
 }
 
-// isQualified reports whether a name ends in a group and a namespace. Such a name and its
-// subdomains belong to that namespace even while the service is absent, so that a service with a
-// dotted name in another namespace cannot hijack them. d.mu must be held.
+// isQualified reports whether a name has the form service.group.namespace, with DEFAULT_GROUP as
+// the group or with the group and namespace of any existing service. Such a name and its subdomains
+// belong to that namespace even while the service is absent, so that a service with a dotted name
+// in another namespace cannot hijack them. d.mu must be held.
 func (d *Directory) isQualified(name string) bool {
 	rest, _ := cutLastLabel(name)
 	service, group := cutLastLabel(rest)
@@ -190,8 +191,8 @@ func (d *Directory) find(name string) (t target, hasSubdomains bool) {
 }
 
 // lookUp tries to read a name as service, service.group and service.group.namespace, in that order.
-// A qualified name has only the last form. It returns nil if no service matches or two match
-// equally well. d.mu must be held.
+// A qualified name has only the last form, and a name shaped like a unique label matches only that
+// label. It returns nil if no service matches or two match equally well. d.mu must be held.
 func (d *Directory) lookUp(name string, qualified bool) *serviceEntry {
 	if looksUnique(name) {
 		if at := slices.IndexFunc(d.byName[name], func(entry *serviceEntry) bool { return entry.uniqueLabel == name }); at >= 0 {

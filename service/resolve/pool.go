@@ -162,7 +162,8 @@ func (r *Resolver) orderEndpoints(candidates []candidate[*endpoint], p *pool, cl
 }
 
 // weightScale returns the factor that converts the weights of p to 16-bit integers. It is the
-// smallest power of ten that is exact, or else the largest factor that fits.
+// smallest power of ten that makes every weight an integer, or else the largest factor that keeps
+// the weights within 16 bits.
 func (p *pool) weightScale() float64 {
 	largest := 0.0
 	for i := range p.endpoints {

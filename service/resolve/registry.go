@@ -97,7 +97,8 @@ func (r *Registry) update(k naming.Key) {
 
 var errStarting = errors.New("server is starting and has not loaded all instances yet")
 
-// View implements Source.
+// View implements Source. It returns a service's current view, or an error while the server is
+// still loading instances.
 func (r *Registry) View(k naming.Key) (*naming.View, error) {
 	if !r.naming.Ready() {
 		return nil, errStarting
@@ -105,7 +106,8 @@ func (r *Registry) View(k naming.Key) (*naming.View, error) {
 	return r.naming.View(k), r.naming.Known(k)
 }
 
-// Complete implements Source.
+// Complete implements Source. It returns an error until the server and the directory have finished
+// their initial load.
 func (r *Registry) Complete() error {
 	r.mu.Lock()
 	complete := r.complete

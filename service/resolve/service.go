@@ -92,9 +92,10 @@ func (d *Directory) hostName(k naming.Key, a netip.Addr) string {
 	return addressLabel(a) + "." + UniqueLabel(k) + "." + d.Suffix
 }
 
-// targetDomain returns the parent domain of a service's SRV targets. Clients resolve targets later,
-// so no other service must be able to claim it. It is the unique name, unless the service is in the
-// default namespace and group and its name is already a valid label.
+// targetDomain returns the parent domain of a service's SRV targets. Clients resolve the targets
+// later, so the domain must be one that no other service can claim. It is the service's unique
+// name, or its short name if the service is in the default namespace and group and its name is
+// already a valid label.
 func (d *Directory) targetDomain(k naming.Key) string {
 	isPlainName := k.Namespace == d.Namespace && k.Group == d.Group && k.Service == toLabel(k.Service)
 	if isPlainName && len(k.Service) <= maxLabelLength && !looksUnique(k.Service) {

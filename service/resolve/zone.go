@@ -33,8 +33,8 @@ func (r *Resolver) answerInZone(q *Question, z *zones.Zone, name string) Answer 
 	return a
 }
 
-// enclosesZone reports whether the service suffix or a managed zone is under name. If so, the name
-// exists.
+// enclosesZone reports whether the service suffix or a managed zone is at or under name. Such a
+// name must not get NXDOMAIN, even if it has no records.
 func (r *Resolver) enclosesZone(name string) bool {
 	return zones.Below(r.o.Directory.Suffix, name) || r.o.Zones.AnyBelow(name)
 }
@@ -82,8 +82,8 @@ func (r *Resolver) answerAlias(q *Question, z *zones.Zone, e *zones.Entry) Answe
 	return a
 }
 
-// Names returns the absolute names that resolve to a service: its own names (see Directory.Names)
-// and its aliases in managed zones.
+// Names returns the absolute names that resolve to a service: its own names under the service
+// suffix, shortest first, and its aliases of nonzero weight in managed zones, sorted.
 func (r *Resolver) Names(k naming.Key) (own, aliases []string) {
 	if r.o.Zones != nil {
 		for _, z := range r.o.Zones.List() {

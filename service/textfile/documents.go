@@ -25,9 +25,10 @@ const (
 	maxReparseBytes = 256 << 10 // largest text, in bytes, that is reparsed to locate an error's line
 )
 
-// Documents returns the root node of each non-empty document in text. The text is parsed as JSON,
-// with comments and trailing commas allowed, if IsJSON reports true, and otherwise as YAML. If name
-// is not empty, flow-style YAML that only starts like JSON is also accepted.
+// Documents returns the root node of each non-empty document in text. A text that starts like JSON
+// is parsed as JSON, with comments and trailing commas allowed, and any other text as YAML. name is
+// the file name in errors. If name is not empty, flow-style YAML that only starts like JSON is also
+// accepted.
 func Documents(ctx context.Context, name, text string) (docs []*yaml.Node, err error) {
 	if len(text) > maxBytes {
 		return nil, Fault{File: name, Cause: fmt.Sprintf("the content is larger than %d MiB; split it into smaller parts", maxBytes>>20)}
@@ -55,7 +56,8 @@ func Documents(ctx context.Context, name, text string) (docs []*yaml.Node, err e
 	return docs, nil
 }
 
-// Document is like Documents, but requires exactly one document.
+// Document parses text as JSON or YAML and returns the root node of its only document. It returns a
+// Fault if the text is invalid, is empty or has several documents.
 func Document(ctx context.Context, name, text string) (*yaml.Node, error) {
 	switch docs, err := Documents(ctx, name, text); {
 	case err != nil:

@@ -13,7 +13,7 @@ import (
 const spaces = " \t\r\n"
 
 // IsJSON reports whether text starts like JSON: with a comment, or with opening brackets that are
-// followed by a double quote or a comment. Flow-style YAML such as [{a: 1}] does not.
+// followed by a double quote or a comment. It returns false for flow-style YAML such as [{a: 1}].
 func IsJSON(text string) bool {
 	text = strings.TrimLeft(strings.TrimPrefix(text, bomUTF8), spaces)
 	rest := strings.TrimLeft(text, "[]{},"+spaces)

@@ -18,8 +18,8 @@ const (
 	bomUTF16BE = "\xfe\xff"
 )
 
-// Read reads a file of at most limit bytes and decodes it with Text. It returns when ctx is
-// canceled, even if path is a pipe.
+// Read reads a file of at most limit bytes and decodes it as UTF-8, or as UTF-16 if it has that
+// byte order mark. It returns when ctx is canceled, even if path is a pipe.
 func Read(ctx context.Context, path string, limit int64) (string, error) {
 	type result struct {
 		b   []byte

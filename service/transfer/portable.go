@@ -30,9 +30,9 @@ func (s *Server) ensureRecordsCurrent(ctx context.Context) error {
 	return s.CurrentRecords(ctx)
 }
 
-// ListRecords lists the portable records, such as catalog entries and intentions. List omits them
-// because most links do not replicate them. Listing.Entries is omitted if the checksum equals
-// knownChecksum.
+// ListRecords lists the doctable records that can be replicated, such as catalog entries and
+// intentions. They have a separate listing because most links do not replicate them.
+// Listing.Entries is omitted if the checksum equals knownChecksum.
 func (s *Server) ListRecords(ctx context.Context, knownChecksum string) (l Listing, err error) {
 	if err := s.ensureRecordsCurrent(ctx); err != nil {
 		return l, err

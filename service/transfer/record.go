@@ -25,12 +25,12 @@ type Kind string
 const (
 	Namespace  Kind = "namespace"  // uses Namespace
 	Config     Kind = "config"     // uses Namespace, Group and Name
-	Gray       Kind = "gray"       // a canary version; like Config, and Part is the rollout name
+	Gray       Kind = "gray"       // a canary version; uses Namespace, Group, Name and Part (the rollout name)
 	Service    Kind = "service"    // a service's settings; uses Namespace, Group and Name
-	Cluster    Kind = "cluster"    // a cluster's settings; like Service, and Part is the cluster name
-	Persistent Kind = "persistent" // a persistent instance; like Service, and Part is cluster/ip:port
-	Ephemeral  Kind = "instance"   // an ephemeral instance; like Persistent
-	Governing  Kind = "record"     // a doctable record, such as a catalog entry; like Service, and Part is its kind
+	Cluster    Kind = "cluster"    // a cluster's settings; uses Namespace, Group, Name and Part (the cluster name)
+	Persistent Kind = "persistent" // a persistent instance; uses Namespace, Group, Name and Part (cluster/ip:port)
+	Ephemeral  Kind = "instance"   // an ephemeral instance; uses Namespace, Group, Name and Part (cluster/ip:port)
+	Governing  Kind = "record"     // a doctable record, such as a catalog entry; uses Namespace, Group, Name and Part (its kind)
 	User       Kind = "user"       // uses Name
 	Role       Kind = "role"       // a role binding; Name is the role and Part is the user
 	Permission Kind = "permission" // Group is the role, Name the resource, Part the action

@@ -29,7 +29,7 @@ type Server struct {
 	Write          func(context.Context, persistence.Op) (persistence.Result, error)
 	Gate           func(config.Key) error      // rejects a config that requires approval, before its history is written
 	Current        func(context.Context) error // waits for the writes of other nodes; may be nil
-	CurrentRecords func(context.Context) error // like Current, for Records, which are never in an external database
+	CurrentRecords func(context.Context) error // waits for other nodes' writes to Records, which are always in the embedded database; may be nil
 	Config         *config.Service             // Config and Naming are nil if disabled
 	Naming         *naming.Service
 	Spaces         *namespace.Service // the namespace service
@@ -111,8 +111,8 @@ func appendConfigs(all []Entry, cache *config.Cache) []Entry {
 	return all
 }
 
-// ensureCurrent fails if reads could be stale, because there is no leader or the external database
-// is unreachable.
+// ensureCurrent waits until the writes of other nodes are visible. It fails if reads could be
+// stale, because there is no leader or the database is unreachable.
 func (s *Server) ensureCurrent(ctx context.Context) error {
 	if s.Current == nil {
 		_, err := s.Rows.DB.LastHistory(ctx)
@@ -156,7 +156,7 @@ func (s *Server) History(ctx context.Context, k Key) ([]Version, error) {
 		return nil, err
 	}
 	all, err := s.Rows.History(ctx, k)
-	start := s.Config.HistoryStart(ctx, k.configKey().Tenant) // excludes a deleted namespace's versions, which the other server could not recognize
+	start := s.Config.HistoryStart(ctx, k.configKey().Tenant) // hide versions from a deleted namespace with this ID; the other server could not tell them apart
 	return slices.DeleteFunc(all, func(v Version) bool { return start.Excludes(&v) }), service.Stored(err)
 }
 

@@ -112,8 +112,9 @@ func (q Question) key() string {
 	return fmt.Sprint(strings.ToLower(q.Name), " ", q.Type, q.DNSSEC, q.CheckingDisabled)
 }
 
-// Ask returns a NOERROR or NXDOMAIN response, which the caller may modify. If no server responds in
-// time, it serves an expired response from the cache (RFC 8767).
+// Ask returns a NOERROR or NXDOMAIN response, which the caller may modify. If the servers fail or
+// take longer than a second, it serves a cached response that expired less than a day ago (RFC
+// 8767). Without such a response, it waits for the servers and returns their error.
 func (f *Forwarder) Ask(ctx context.Context, q Question) (*dns.Msg, error) {
 	key := q.key()
 	cached, _ := f.cache.GetIfPresent(key)

@@ -36,8 +36,9 @@ func (z *Zone) Beyond(other *Zone) *Excerpt {
 	return x
 }
 
-// Has reports whether a change, given as its excerpts before and after, is still in effect in z,
-// which may be nil.
+// Has reports whether a change, given as its excerpts before and after, is still in effect in z. A
+// nil zone or excerpt means that the zone does not exist. A change that created the zone is in
+// effect only while the zone has no other records.
 func (z *Zone) Has(before, after *Excerpt) bool {
 	if z == nil || after == nil {
 		return z == nil && after == nil

@@ -33,7 +33,8 @@ func SOA(zone, nameServer string, serial, ttl uint32) *dns.SOA {
 	}
 }
 
-// isPharosSOA reports whether soa looks like a record that SOA generated.
+// isPharosSOA reports whether soa has the mailbox and timers of an SOA record that Pharos
+// generated.
 func isPharosSOA(soa *dns.SOA) bool {
 	generated := SOA("", "", 0, negativeTTL)
 	return strings.HasPrefix(soa.Mbox, generated.Mbox) && soa.Refresh == generated.Refresh && soa.Retry == generated.Retry && soa.Expire == generated.Expire && soa.Minttl <= generated.Minttl
@@ -131,7 +132,8 @@ func formatOptions(pairs []string) string {
 	return " ; " + optionsMarker + b.String()
 }
 
-// parseOptions parses the output of formatOptions. It rejects names that are not in allowedNames.
+// parseOptions returns the name=value options that follow "pharos:" in a zone file comment. It
+// rejects empty values and names that are not in allowedNames.
 func parseOptions(comment string, allowedNames ...string) (map[string]string, error) {
 	options := map[string]string{}
 	for part := range strings.SplitSeq(comment, ";") { // a multi-line record can have a comment on each line

@@ -51,7 +51,7 @@ func (m *messageList) list() []string {
 type fileParser struct {
 	in              Import
 	z               *Zone
-	explicitDoubled map[string]bool   // the result of explicitDoubledNames
+	explicitDoubled map[string]bool   // names that intentionally repeat the zone name
 	entriesByID     map[string]*Entry // the existing and the parsed entries, by foldedID
 	sets            map[string]*rrset // the record sets parsed so far, by owner and type
 
@@ -190,8 +190,8 @@ func (p *fileParser) absoluteName(name string) string {
 	}
 }
 
-// ownerOf is like absoluteName, but also decodes the octal escape with which Route 53 writes a
-// wildcard.
+// ownerOf resolves an owner name against the current origin. It also decodes the octal escape with
+// which Route 53 writes a wildcard, and adds a warning if it does.
 func (p *fileParser) ownerOf(word string) string {
 	name := p.absoluteName(word)
 	if rest, ok := strings.CutPrefix(name, `\052.`); ok {

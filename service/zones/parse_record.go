@@ -15,7 +15,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// addRecord parses a record's value and adds the record to the zone.
+// addRecord parses a record's value and adds the record to the zone. It does not add SOA records,
+// duplicates, or the implicit NS record of a Pharos export.
 func (p *fileParser) addRecord(raw rawRecord) error {
 	if p.recordCount++; p.recordCount > 2*MaxRecords { // $GENERATE can produce duplicates, which the zone's limit does not count
 		return fatalError{fmt.Errorf("a zone is limited to %d records", MaxRecords)}
@@ -94,7 +95,8 @@ func (z *Zone) setTTL(e *Entry, ttl int) {
 	}
 }
 
-// foldedID is like the ID, but ignores the letter case of the target name.
+// foldedID returns a key that identifies e by its name, type, value and view. It ignores letter
+// case in a value that ends in a domain name.
 func (e *Entry) foldedID() string {
 	if !hasTarget(e.Kind) {
 		return e.ID

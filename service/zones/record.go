@@ -69,7 +69,8 @@ func Canonical(name string) (string, error) {
 	return s, nil
 }
 
-// Suffix is like Canonical for the service domain suffix, which must leave room for service names.
+// Suffix validates the service domain suffix and returns it in lower case with a final dot. The
+// suffix is limited to 128 characters, to leave room for service names.
 func Suffix(name string) (string, error) {
 	const maxLength = 128
 	if name = strings.Trim(name, "."); len(name) > maxLength {

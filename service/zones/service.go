@@ -60,7 +60,7 @@ func (s *Service) Reload(ctx context.Context) error {
 }
 
 // publish applies the rows to nextZones, and makes that map the current set of zones. A row with an
-// empty body deletes its zone.
+// empty body deletes its zone. A row that cannot be parsed is logged, and its zone is not served.
 func (s *Service) publish(nextZones map[string]*Zone, rows ...persistence.Zone) {
 	for _, row := range rows {
 		delete(nextZones, row.Name)
@@ -137,7 +137,8 @@ func (s *Service) List() []*Zone {
 	return slices.SortedFunc(maps.Values(*s.zones.Load()), func(a, b *Zone) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// Get returns this node's version of a zone, or a NotFound error.
+// Get returns this node's version of a zone. It fails with BadParam for an invalid name, and with
+// NotFound if the zone does not exist.
 func (s *Service) Get(name string) (*Zone, error) {
 	name, err := Canonical(name)
 	if err != nil {

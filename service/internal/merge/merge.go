@@ -57,14 +57,16 @@ type Content struct {
 	DataKey string // set if the client encrypted the text
 }
 
-// Encrypted reports whether a client encrypted any of these contents of the named config.
+// Encrypted reports whether a client encrypted the named config: its name starts with "cipher-", or
+// any of the contents has a data key.
 func Encrypted(name string, contents ...Content) bool {
 	return strings.HasPrefix(name, "cipher-") || slices.ContainsFunc(contents, func(c Content) bool { return c.DataKey != "" })
 }
 
 // Config performs a three-way merge of a config with the given type and name: it applies the
-// difference between base and other to the current content. It never merges encrypted content, and
-// never turns valid content into invalid content.
+// difference between base and other to the current content. It reports a conflict if the changes
+// overlap, if encrypted content changed differently on both sides, or if the merge would yield
+// empty content or turn two valid texts into an invalid one.
 func Config(kind, name string, base, current, other Content) (Content, *ConflictError) {
 	switch {
 	case base == other, current == other:

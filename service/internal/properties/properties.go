@@ -113,7 +113,8 @@ func InvalidEscape(text string) int {
 	return -1
 }
 
-// hasHexDigits reports whether four hex digits follow at. Line continuations may separate them.
+// hasHexDigits reports whether four hex digits start at offset at. Line continuations may separate
+// them.
 func hasHexDigits(text string, at int) bool {
 	for range escapeLength - len(`\u`) {
 		if at = skip(text, at, ""); at == len(text) || !contains("0123456789abcdefABCDEF", text[at]) {
@@ -157,7 +158,8 @@ func advance(text string, at int) int {
 	return at + 2
 }
 
-// skip advances from at past line continuations and the bytes in set.
+// skip returns the first offset, starting with at, that holds neither a line continuation nor a
+// byte in set.
 func skip(text string, at int, set string) int {
 	for at < len(text) && (contains(set, text[at]) || continuationLength(text[at:]) > 0) {
 		at = advance(text, at)
@@ -165,7 +167,8 @@ func skip(text string, at int, set string) int {
 	return at
 }
 
-// until advances from at to the first unescaped byte in set, or to the end of text.
+// until returns the offset of the first unescaped byte of text[at:] that is in set, or len(text) if
+// there is none. The offset is relative to text.
 func until(text string, at int, set string) int {
 	for at < len(text) && !contains(set, text[at]) {
 		at = advance(text, at)
