@@ -53,8 +53,9 @@ func (e *externalDB) writeImage(ctx context.Context, path string, embedded *sqli
 	}, &sql.TxOptions{Isolation: sql.LevelRepeatableRead, ReadOnly: true})
 }
 
-// copyAtSnapshot copies the file as of tx's first read, which establishes tx's snapshot. The two
-// must be consistent, because the file holds journals of writes to the external database.
+// copyAtSnapshot makes tx's first read, which establishes tx's snapshot, and copies the SQLite file
+// to path as of that moment. The copy and the snapshot must be consistent, because the file holds
+// journals of writes to the external database.
 func (d *sqliteDB) copyAtSnapshot(ctx context.Context, path string, tx querier) error {
 	var copyErr error
 	done := make(chan struct{})
@@ -195,8 +196,9 @@ func insertInto(table string, cols []string, rows int) string {
 }
 
 // Load restores the shared tables into an empty external database in one transaction, and calls
-// begin before it writes the rows. It returns ErrExists if the database has rows, unless resumed is
-// set and the row counts show that an earlier call committed.
+// begin before it writes the rows. It returns ErrExists if the database has rows. If resumed is set
+// and the row counts already match the image, an earlier call committed, and Load returns nil
+// without writing.
 func (img Image) Load(ctx context.Context, to *DB, resumed bool, begin func() error) error {
 	c := to.external.primary.Load()
 	if c == nil {
@@ -233,7 +235,7 @@ func (img Image) prepareLoad(ctx context.Context, e *externalDB, c *primaryHost)
 		switch isPharosTable := strings.HasPrefix(table, "pharos_"); {
 		case isPharosTable && rows > 0:
 			err = errors.Join(err, e.ensurePharosTable(ctx, c, table))
-		case isPharosTable, table == "config_info_gray" && !c.layout.hasGray, table == aggregatesTable && !c.layout.hasAggr: // config_info has the merged content
+		case isPharosTable, table == "config_info_gray" && !c.layout.hasGray, table == aggregatesTable && !c.layout.hasAggr: // aggregate parts are optional: config_info has the merged content
 			delete(want, table)
 		}
 	}

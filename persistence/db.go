@@ -49,7 +49,8 @@ func (o Options) logger() *slog.Logger {
 	return o.Log
 }
 
-// Open calls [OpenFile] with default options, so every write is durable when Apply returns.
+// Open opens the SQLite file at path with default options, so every write is durable when Apply
+// returns.
 func Open(path string) (*DB, error) { return OpenFile(path, Options{}) }
 
 // OpenFile opens the SQLite file at path, migrates its schema, and starts the writer goroutine.
@@ -107,7 +108,8 @@ func (d *DB) Apply(ctx context.Context, op Op) (res Result, err error) {
 }
 
 // logWriteFailure logs a write that failed for a reason the operator can fix, such as a full disk
-// or a missing privilege. Outages of an external database are logged by monitorPrimary instead.
+// or a missing privilege. It logs at most once per failureLogInterval. Outages of an external
+// database are logged by monitorPrimary instead.
 func (d *DB) logWriteFailure(op Op, err error) {
 	var r Refusal
 	switch {

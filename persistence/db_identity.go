@@ -13,8 +13,8 @@ import (
 // count as user data.
 const kindStore = "store"
 
-// identityName is the key of the database identity, both as a store document and as a mark in an
-// external database.
+// identityName is the key under which a database's random ID is stored: in a document of kindStore
+// if the database is embedded, and in pharos_marks if it is external.
 const identityName = "id"
 
 // generationName is the key of the store document that changes on each restore from a backup.
@@ -89,7 +89,8 @@ func putStoreDocument(ctx context.Context, write func(context.Context, Op) (Resu
 }
 
 // ForgetIdentity deletes all metadata documents from a blank embedded database. Call it before
-// attaching the database to a Raft log, or it would permanently differ from the other members.
+// attaching the database to a Raft log, or this database would permanently differ from those of the
+// other members.
 func (d *DB) ForgetIdentity(ctx context.Context) error {
 	if found, err := d.Documents(ctx, kindStore); err != nil || len(found) == 0 {
 		return err

@@ -75,8 +75,8 @@ func (d *dialect) ignoreDuplicates(column string) string {
 	return " ON CONFLICT DO NOTHING"
 }
 
-// purgeHistorySQL returns a statement that deletes the first history rows that match cond. Its last
-// placeholder is the row limit.
+// purgeHistorySQL returns a statement that deletes the history rows that match cond, in the given
+// order. Its last placeholder is the maximum number of rows to delete.
 func (d *dialect) purgeHistorySQL(cond, order string) string {
 	rows := " FROM his_config_info WHERE " + cond + " ORDER BY " + order + " LIMIT ?"
 	if d == mysqlDialect { // only MySQL allows LIMIT in a DELETE, and it forbids LIMIT in this subquery

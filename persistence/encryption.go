@@ -47,8 +47,7 @@ const sealedOp opCode = 1
 // logAssociatedData is the AEAD associated data of encrypted log entries.
 const logAssociatedData = "log"
 
-// Seal encodes op for the Raft log like Marshal, and encrypts the result if encryption at rest is
-// enabled.
+// Seal encodes op for the Raft log, and encrypts the result if encryption at rest is enabled.
 func (d *DB) Seal(op Op) ([]byte, error) {
 	b, err := Marshal(op)
 	if err != nil || !d.keyring.Seals() {

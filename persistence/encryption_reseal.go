@@ -44,9 +44,9 @@ func (d *DB) Reseal(ctx context.Context) (counts Resealed, err error) {
 	return counts, err
 }
 
-// sealedMarkerSuffix is appended to a database's path to name its marker file. The marker holds the
-// ID of the key that encrypts all content, including free pages. It exists only while that is
-// certain; if it is missing, Reseal vacuums the database again.
+// sealedMarkerSuffix is appended to a database's path to name its marker file. The marker holds a
+// key ID, and exists only while all content, including free pages, is known to be encrypted with
+// that key. If the marker is missing, Reseal vacuums the database again.
 const sealedMarkerSuffix = ".sealed"
 
 func (d *sqliteDB) hasSealedMarker(ring *seal.Keyring) bool {

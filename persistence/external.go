@@ -50,8 +50,8 @@ type MySQLOptions struct {
 	// Keys encrypts content at rest, including in the read cache. If it is nil, content is stored
 	// as plaintext.
 	Keys *seal.Keyring
-	// Foreign selects read-only mode, for another server's database: no tables are created and no
-	// rows are migrated.
+	// Foreign marks the database as another server's: opening it creates no tables and migrates no
+	// rows.
 	Foreign bool
 	// Layout is "2" or "3", the Nacos version whose storage of the public namespace the database
 	// uses. With any other value the layout is detected, and opening fails if it is ambiguous.
@@ -116,7 +116,8 @@ type primaryHost struct {
 
 // OpenExternal opens a MySQL or PostgreSQL database that has the Nacos schema, or creates the
 // schema in an empty database. If the database is unavailable but the read cache has been filled
-// before, OpenExternal succeeds and serves reads from the cache.
+// before, OpenExternal succeeds and serves reads from the cache. It still fails if there is only
+// one host and that host is misconfigured, for example with a wrong password.
 func OpenExternal(ctx context.Context, o ExternalOptions) (*DB, error) {
 	d := &DB{log: Options{Log: o.Log}.logger(), keyring: o.Keys}
 	e := &externalDB{db: d, pool: o.Pool, oneGrayModel: o.OneGrayModel, foreign: o.Foreign, layoutSetting: o.Layout, writeLocks: stripedLock{seed: maphash.MakeSeed()}, probeNow: make(chan struct{}, 1)}
@@ -274,7 +275,8 @@ func (e *externalDB) querier(mode readMode) (querier, error) {
 	}, nil
 }
 
-// acquireSlot waits up to Pool.Wait for a free connection. The caller must call free afterward.
+// acquireSlot waits for a free connection, for at most Pool.Wait if that is set. On success, the
+// caller must call free afterward.
 func (e *externalDB) acquireSlot(ctx context.Context) (free func(), err error) {
 	if e.slots == nil {
 		return func() {}, nil

@@ -31,7 +31,7 @@ type connector struct {
 
 	generation  atomic.Int64 // incremented to replace all pooled connections
 	lastRecycle atomic.Int64 // time of the last recycle, in Unix nanoseconds
-	recycled    atomic.Bool  // connections were recycled, and monitorPrimary has not handled that yet
+	recycled    atomic.Bool  // set by recycle; cleared by monitorPrimary once the host is writable
 }
 
 // minRecycleInterval is the minimum time between two replacements of all connections.

@@ -58,8 +58,9 @@ func (d *DB) Doubts(ctx context.Context) (Doubts, error) {
 }
 
 // CheckLayout returns the error that OpenExternal would return on first startup for an ambiguous
-// layout or an incomplete PostgreSQL schema. It writes nothing, and leaves other failures to
-// PingExternal. It skips the check once the read cache at o.Mirror has been filled.
+// layout or an incomplete PostgreSQL schema. It also fails for a missing or invalid URL, but leaves
+// connection failures to PingExternal. It writes nothing, and skips the check once the read cache
+// at o.Mirror has been filled.
 func CheckLayout(ctx context.Context, o ExternalOptions) error {
 	if !isCacheUnused(ctx, o.Mirror) {
 		return nil

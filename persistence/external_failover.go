@@ -79,8 +79,9 @@ func (e *externalDB) monitorPrimary(ctx context.Context) {
 	}
 }
 
-// closeDeadConnections aborts the statements that are waiting for a host that failed its probe.
-// before and after are the primary before and after the probe.
+// closeDeadConnections discards the connections to each host that failed its probe, other than a
+// standby. After a failover it aborts all statements on the failed host, and otherwise only the
+// stalled ones. before and after are the primary before and after the probe.
 func (e *externalDB) closeDeadConnections(before, after *primaryHost) {
 	for _, s := range e.sources {
 		switch {
@@ -211,7 +212,8 @@ func (e *externalDB) ensureSchema(ctx context.Context, g *gorm.DB, s *dataSource
 }
 
 // connect prepares a host to be the primary: it creates the schema if needed, detects the layout,
-// and runs the startup migrations.
+// and runs the startup migrations. For another server's database (e.foreign), it only detects the
+// layout.
 func (e *externalDB) connect(ctx context.Context, s *dataSource) (*primaryHost, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

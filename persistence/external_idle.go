@@ -21,9 +21,9 @@ import (
 
 type idleTimeoutKey struct{}
 
-// withIdleTimeout returns a context whose transactions the database aborts when they have been idle
-// for half of the time that ctx has left, but for at least half of writeTimeout. If ctx has no
-// deadline, it is returned unchanged.
+// withIdleTimeout returns a context whose transactions the database aborts when they stay idle too
+// long. The timeout is half of the time that ctx has left, or half of writeTimeout if that is
+// longer. If ctx has no deadline, it is returned unchanged.
 func withIdleTimeout(ctx context.Context) context.Context {
 	deadline, ok := ctx.Deadline()
 	if !ok {
@@ -64,8 +64,8 @@ func (c *conn) discard() { c.generation = -1 }
 
 // setMySQLTimeouts sets the idle timeout of the next transaction, and caps lock waits at five
 // seconds. MariaDB has a variable for idle transactions, which can stay set. MySQL only has
-// wait_timeout, which would also close the connection while it is idle in the pool; restore is true
-// if that variable was changed.
+// wait_timeout, which would also close the connection while it is idle in the pool. restore is true
+// if wait_timeout was changed and must be reset after the transaction.
 func (c *conn) setMySQLTimeouts(ctx context.Context, seconds int) (restore bool, err error) {
 	if seconds == c.idleTimeoutSeconds {
 		return false, nil

@@ -288,8 +288,9 @@ func (e *externalDB) migrateLegacyGrays(ctx context.Context, s *dataSource, lay 
 
 var errNoDatabase = errors.New("no external database is configured; set db.num and db.url.0")
 
-// isSchemaPartial reports whether createSchema was interrupted: the database has only the first few
-// tables, and no configs. This can happen because MySQL has no transactional DDL.
+// isSchemaPartial reports whether createSchema was interrupted: the database has no configs, and
+// only the tables at the start of the schema file. This can happen because MySQL has no
+// transactional DDL.
 func isSchemaPartial(ctx context.Context, g *gorm.DB) bool {
 	text, _ := schemas.ReadFile(dialectOf(g).schemaFile) // the file is embedded
 	tables := strings.Split(string(text), "CREATE TABLE IF NOT EXISTS ")[1:]

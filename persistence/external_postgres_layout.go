@@ -45,8 +45,9 @@ func (l *layout) readPostgresLayout(ctx context.Context, s querier) error {
 }
 
 // checkPostgres detects defects that tools leave behind when they convert a database from MySQL:
-// NULL tenants, and missing keys or sequences. It checks tenants only until the read cache has been
-// filled, and only tenants in a foreign database. It writes nothing.
+// NULL tenants, and missing keys or sequences. It skips the tenant check once the read cache has
+// been filled, and skips the key and sequence checks for another server's database. It writes
+// nothing.
 func (e *externalDB) checkPostgres(ctx context.Context, s querier) error {
 	if !e.wasUsedBefore(ctx) {
 		if err := s.checkTenants(ctx); err != nil {
@@ -82,7 +83,8 @@ func (q querier) checkTenants(ctx context.Context) error {
 	return nil
 }
 
-// preparePostgres validates a PostgreSQL database and advances its sequences.
+// preparePostgres validates a PostgreSQL database and, unless the database is another server's,
+// advances its sequences. A failure to advance them is only logged.
 func (e *externalDB) preparePostgres(ctx context.Context, s querier) error {
 	if err := e.checkPostgres(ctx, s); err != nil || e.foreign {
 		return err
@@ -139,8 +141,8 @@ func (t *txn) lockUsers() error {
 	return t.advisoryLock(usersLock)
 }
 
-// withPostgresSchemaLock implements withSchemaLock for PostgreSQL. It runs fn in a single
-// transaction.
+// withPostgresSchemaLock runs fn in a single PostgreSQL transaction that holds the advisory lock
+// for schema changes.
 func withPostgresSchemaLock(ctx context.Context, g *gorm.DB, fn func(g *gorm.DB) error) error {
 	return g.WithContext(ctx).Transaction(func(g *gorm.DB) error {
 		tx := &txn{g, &layout{dialect: postgresDialect, external: true}, nil}

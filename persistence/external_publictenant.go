@@ -102,9 +102,10 @@ func (ps publicPairs) hasCompatRows() bool {
 	})
 }
 
-// isMisdetected reports whether the first compatibility row was written by an earlier Pharos
+// isMisdetected reports whether the oldest compatibility row was written by an earlier Pharos
 // version, which treated any row under publicTenant as a sign of Nacos 3. Unlike Nacos, that
-// version also copied the creation time.
+// version gave the row the creation time of its original. In a schema without config_info_gray,
+// which predates Nacos 3, any compatibility row counts.
 func (ps publicPairs) isMisdetected(lay *layout) bool {
 	if !lay.hasGray {
 		return ps.hasCompatRows()
@@ -206,7 +207,8 @@ func (e *externalDB) detectPublicTenant(ctx context.Context, s *dataSource, lay 
 }
 
 // checkCompatRows returns errAmbiguous if the rows under the tenants "" and "public" contradict
-// each other.
+// each other. It skips the check if Pharos has served the database before, unless the database is
+// opened as another server's.
 func (e *externalDB) checkCompatRows(ctx context.Context, lay *layout, all publicPairs) error {
 	isSuspect := publicPair.isInconsistent
 	switch {

@@ -115,7 +115,9 @@ func (z *zoneResolver) inferFromLastWrite(ctx context.Context, c *conn) (string,
 	return "", err
 }
 
-// saveZone records the chosen time zone in the database and in the local file.
+// saveZone records the chosen time zone in the database and in the local file. It does nothing if
+// the zone was neither configured nor used before, or if the database is another server's. Without
+// a local file, it records the zone only in an empty database.
 func (e *externalDB) saveZone(ctx context.Context) error {
 	z := &e.zone
 	loc := z.chosen.Load()

@@ -59,7 +59,8 @@ func (a *Answer) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// Apply applies one entry. See [Log.ApplyBatch].
+// Apply applies one entry and returns its result. It skips an entry that was already applied, and
+// panics if the entry cannot be decoded or written.
 func (l Log) Apply(index uint64, data []byte) Answer {
 	return l.ApplyBatch([]Entry{{index, data}})[0]
 }

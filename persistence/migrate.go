@@ -36,7 +36,8 @@ func Move(ctx context.Context, from, to *DB, now time.Time) (Moved, error) {
 	return MoveAgain(ctx, from, to, now)
 }
 
-// MoveAgain is like Move, but runs even if the rows were migrated before.
+// MoveAgain migrates the shared tables from an embedded database to another database, even if they
+// were migrated before. Rows that already exist in the target are preserved.
 func MoveAgain(ctx context.Context, from, to *DB, now time.Time) (Moved, error) {
 	var m Moved
 	// Clear the record of any earlier migration, so that this one does not look complete if it is

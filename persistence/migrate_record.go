@@ -11,7 +11,7 @@ import (
 )
 
 // fingerprintRows is how many of a table's oldest rows identify a file. One is not enough, because
-// a lagging replica may have rows that the others have deleted.
+// a lagging replica may have rows that the other replicas have deleted.
 const fingerprintRows = 8
 
 // fingerprint is a row that identifies an SQLite file and its replicas. It consists of a name and a
@@ -63,8 +63,9 @@ func recordMigration(ctx context.Context, from, to *DB, at time.Time) error {
 }
 
 // MovedTo returns when the source database, or a replica of it, was migrated to the target. It
-// returns the zero time if it never was. If only one of the databases has a record of the
-// migration, MovedTo adds the record to the other.
+// returns the zero time if that never happened. If only one of the databases has a record of the
+// migration, MovedTo adds the record to the other. A record that only the source has counts only if
+// the target contains one of the source's oldest rows.
 func MovedTo(ctx context.Context, source, target *DB) (time.Time, error) {
 	fingerprints, err := readFingerprints(ctx, source)
 	if err != nil {

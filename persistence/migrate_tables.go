@@ -103,7 +103,8 @@ func (t *txn) existingConfigs(ctx context.Context) (map[ConfigKey]bool, error) {
 }
 
 // copyLimits copies the capacity limits that are still at their default in the target. Servers
-// create capacity rows automatically, so an existing row does not mean that an operator set it.
+// create capacity rows automatically, so an existing row does not mean that an operator set its
+// limits.
 func (t moveTable) copyLimits(ctx context.Context, tx *txn, key string) error {
 	for _, col := range []string{"quota", "max_size", "max_aggr_count", "max_aggr_size"} {
 		err := t.from.querier().eachRawRow(ctx, []string{col, key}, t.table+" WHERE "+col+" <> 0", func(row []any) error {

@@ -25,8 +25,8 @@ type Result struct {
 	Time    time.Time   // the op's time, at the precision that the database stores
 	Keys    []ConfigKey // affected configs, if the op does not name them
 
-	// These are the stored values of the fields that PublishConfig may leave unchanged. They are
-	// for local observers and are not sent between nodes.
+	// The following fields are set by PublishConfig to the values that the config has after the
+	// write. They are for local observers and are not sent between nodes.
 	AppName string  `json:"-"`
 	Tags    *string `json:"-"` // comma-separated; nil if there are no tags
 	Type    *string `json:"-"`

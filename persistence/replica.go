@@ -102,8 +102,9 @@ func (c *Copy) Keep(ctx context.Context) error {
 	return err
 }
 
-// sync checks this database's right to the copy, and then writes the changed rows, or only a
-// heartbeat if the copy is current. changed is true if the embedded database may have changed.
+// sync checks the embedded database's right to the copy, and then writes the changed rows, or only
+// a heartbeat if the copy is current. It writes nothing if the embedded database is blank and has
+// never claimed a copy. changed is true if the embedded database may have changed.
 func (c *Copy) sync(ctx context.Context, changed bool) error {
 	head, err := c.readHeader(ctx)
 	if err != nil {

@@ -57,8 +57,9 @@ func (d *DB) putClaim(ctx context.Context, write func(context.Context, Op) (Resu
 	return putStoreDocument(ctx, write, doc)
 }
 
-// ensureClaim returns the embedded database's claim. It creates a claim if the database has data
-// and no copy exists yet.
+// ensureClaim returns the embedded database's claim. If there is no claim, it returns
+// ErrForeignCopy if a copy exists, sets c.idle if the database is blank, and otherwise creates a
+// claim.
 func (c *Copy) ensureClaim(ctx context.Context, head copyHeader) (claim, error) {
 	held, err := c.embedded.readClaim(ctx)
 	if err != nil || held.Token != "" {
@@ -74,9 +75,10 @@ func (c *Copy) ensureClaim(ctx context.Context, head copyHeader) (claim, error) 
 	return held, c.embedded.putClaim(ctx, c.write, held)
 }
 
-// checkTakeover returns nil if the claim allows replacing the copy now. If the current writer turns
-// out to be alive, the takeover right is revoked, so that a restore drill cannot take over when
-// that writer next restarts.
+// checkTakeover returns nil if held allows replacing the copy now, errCopyModified while it is
+// unknown whether the copy's writer is alive, and ErrForeignCopy otherwise. If the writer turns out
+// to be alive, the takeover right is revoked, so that a server restored as a test cannot take over
+// when that writer next restarts.
 func (c *Copy) checkTakeover(ctx context.Context, held claim, head copyHeader) error {
 	switch {
 	case !held.canTakeOver(head):

@@ -63,8 +63,8 @@ func Reclaim(ctx context.Context, path string) (from string, err error) {
 	return from, nil
 }
 
-// removeFile removes a file if it exists. It checks first, because a read-only file system fails
-// even for a missing file.
+// removeFile removes a file if it exists. It checks first, because on a read-only file system,
+// os.Remove fails even for a missing file.
 func removeFile(path string) (removed bool, err error) {
 	if _, err := os.Lstat(path); err != nil {
 		return false, ignoreAbsent(err)

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// Quotas holds the default limits on the number of configs. If a new usage counter starts at or
-// above its default, it gets a quota of its usage plus Percent percent of the default.
+// Quotas holds the default limits on the number of configs. If a group, a namespace or the cluster
+// is already at or above its default limit when its capacity row is created, the row gets a quota
+// of the current usage plus Percent percent of that limit.
 type Quotas struct {
 	Cluster int64 // configs in the whole cluster (Nacos: defaultClusterQuota)
 	Group   int64 // configs per group (Nacos: defaultGroupQuota)
@@ -86,8 +87,9 @@ func (l *layout) capacityInsert(table, column string) (insert, zeros string) {
 	return "INSERT INTO " + table + " (" + column + ", quota, `usage`, gmt_create, gmt_modified, " + limits + ") ", zeros
 }
 
-// insertCapacity inserts a capacity row with the current usage, and with a quota if the usage has
-// reached the default; see [Quotas]. It does nothing if the row already exists.
+// insertCapacity inserts a capacity row with the current usage. If the usage has reached the
+// default quota, the row gets its own quota: the usage plus q.Percent percent of the default. It
+// does nothing if the row already exists.
 func (t *txn) insertCapacity(scope CapacityOf, q Quotas, now time.Time) (n int64, err error) {
 	table, column := scope.table()
 	usage, err := t.countUsage(scope)

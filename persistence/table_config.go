@@ -44,8 +44,9 @@ type Writer struct {
 // PublishConfig inserts or replaces a config and adds a history row.
 //
 // The Result has the config's ID, whether the config was created, and its modification time. The op
-// fails with ErrConflict if CAS does not match, with ErrExists if InsertOnly is set and the config
-// exists, and with ErrValue if a value is too long.
+// fails with ErrConflict if CAS does not match or if UpdateOnly is set and the config is missing,
+// with ErrExists if InsertOnly is set and the config exists, and with ErrValue if a value is too
+// long or a tag is repeated.
 type PublishConfig struct {
 	ConfigKey
 	Writer
@@ -77,8 +78,9 @@ func (c PublishConfig) code() opCode {
 	return opPublishConfig
 }
 
-// Earlier downgrades the op to log version 1, for a cluster that still has such members. In that
-// version, nil fields do not keep their stored values.
+// Earlier downgrades the op to log version 1, for a cluster in which some members support only that
+// version. The downgraded op stores NULL for a nil Type, Desc, Use, Effect or Schema instead of
+// keeping the stored value.
 func (c PublishConfig) Earlier() Op {
 	if c.Type == nil && c.NewType != "" {
 		c.Type = &c.NewType
@@ -197,7 +199,7 @@ func (c PublishConfig) update(tx *txn, old *storedConfig) (Result, error) {
 	return res, tx.writeCompatRow(c, sealed)
 }
 
-// fillFromStored replaces the nil fields with the stored values.
+// fillFromStored sets each of Type, Desc, Use, Effect and Schema that is nil to its stored value.
 func (c *PublishConfig) fillFromStored(old *storedConfig) {
 	for _, f := range []struct {
 		info   **string

@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// HoldWriters blocks this node's writes to a config until release is called, so that a read in
-// between is no older than the last observer notification. It does not block other nodes.
+// HoldWriters blocks this node's writes to a config in an external database until release is
+// called, so that a read in between is no older than the last observer notification. It does not
+// block other nodes, and does nothing for an embedded database.
 func (d *DB) HoldWriters(k ConfigKey) (release func()) {
 	if d.external == nil {
 		return func() {} // SQLite observers are already notified in commit order

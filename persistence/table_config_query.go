@@ -26,7 +26,8 @@ func (l *layout) configCols(content, tags bool) string {
 	return l.configColsWith(body, tags)
 }
 
-// configColsWith is like configCols, but selects the SQL expression body instead of the content.
+// configColsWith returns the select list of a config query, with the SQL expression body in place
+// of the content. It selects the tags only if tags is set.
 func (l *layout) configColsWith(body string, tags bool) string {
 	tagCol := "NULL"
 	if tags {
@@ -44,7 +45,7 @@ func (q querier) scanConfig(r *sql.Rows, c *ConfigInfo) error {
 	return nil
 }
 
-// scanRawConfig is like scanConfig, but does not decrypt the content.
+// scanRawConfig scans a config row into c without decrypting the content.
 func (q querier) scanRawConfig(r *sql.Rows, c *ConfigInfo) error {
 	err := r.Scan(&c.ID, &c.DataID, stringScanner{&c.Group}, stringScanner{&c.Tenant}, &c.Content, stringScanner{&c.MD5}, stringScanner{&c.EncryptedDataKey}, stringScanner{&c.AppName},
 		&c.Type, &c.SrcUser, &c.SrcIP, &c.Desc, &c.Use, &c.Effect, &c.Schema, timeScanner{&c.Created}, timeScanner{&c.Modified}, &c.Tags)
@@ -79,7 +80,8 @@ func (d *DB) Config(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
 	return s.config(ctx, k)
 }
 
-// LiveConfig is like Config, but never falls back to the read cache.
+// LiveConfig returns a config with its content and tags, or nil if it does not exist. It never
+// falls back to the read cache.
 func (d *DB) LiveConfig(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
 	s, err := d.querier(liveOnly)
 	if err != nil {
@@ -117,7 +119,8 @@ func (d *DB) ConfigPage(ctx context.Context, afterID int64, limit int, withConte
 	return d.configs(ctx, withContent, false, "c.id > ?", []any{afterID, limit}, " ORDER BY c.id LIMIT ?")
 }
 
-// ConfigSizes is like ConfigPage, but returns the size of each config instead of its content.
+// ConfigSizes returns up to limit configs whose ID is greater than afterID, in ID order. Each has
+// its Size set, but no content or tags.
 func (d *DB) ConfigSizes(ctx context.Context, afterID int64, limit int) ([]ConfigInfo, error) {
 	s, err := d.querier(allowCache)
 	if err != nil {

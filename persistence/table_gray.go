@@ -71,8 +71,12 @@ func (r GrayRule) extInfo(name string, user *string) *string {
 }
 
 // PublishGray inserts or replaces a canary version and adds a history row. The config itself need
-// not exist. The op fails like PublishConfig, and with ErrTooMany if the config already has Max
-// other canary versions.
+// not exist.
+//
+// The op fails with ErrConflict if CAS does not match or if UpdateOnly is set and the version is
+// missing, with ErrExists if InsertOnly is set and the version exists, with ErrValue if a value is
+// too long, and with ErrTooMany if the version is new and the config already has Max canary
+// versions.
 type PublishGray struct {
 	ConfigKey
 	Writer
@@ -83,7 +87,7 @@ type PublishGray struct {
 	MD5              string
 	EncryptedDataKey string
 	AppName          string
-	CAS              string `json:",omitempty"` // this and the next two fields work as in PublishConfig
+	CAS              string `json:",omitempty"` // MD5 that an existing version must have; "" matches any
 	InsertOnly       bool   `json:",omitempty"`
 	UpdateOnly       bool   `json:",omitempty"`
 	Max              int    `json:",omitempty"` // maximum canary versions per config; 0 means no limit
@@ -148,7 +152,8 @@ func (g PublishGray) upsert(tx *txn, old *Gray) (res Result, err error) {
 	return res, nil
 }
 
-// upsertSkippingLegacy is like upsert, but does not write the legacy tables.
+// upsertSkippingLegacy writes the canary version to config_info_gray but not to the legacy beta and
+// tag tables, and returns the row's ID.
 func (g PublishGray) upsertSkippingLegacy(tx *txn, old *Gray) (int64, error) {
 	sealed, err := tx.encrypt(g.ConfigKey, g.Content)
 	if err != nil {

@@ -56,7 +56,8 @@ func (d *DB) GraysOf(ctx context.Context, k ConfigKey) ([]Gray, error) {
 	return d.grays(ctx, allowCache, k.grayCondition)
 }
 
-// LiveGrays is like GraysOf, but never falls back to the read cache.
+// LiveGrays returns all canary versions of a config, ordered by name. It never falls back to the
+// read cache.
 func (d *DB) LiveGrays(ctx context.Context, k ConfigKey) ([]Gray, error) {
 	return d.grays(ctx, liveOnly, k.grayCondition)
 }
@@ -66,7 +67,8 @@ func (d *DB) GrayPage(ctx context.Context, afterID int64, limit int) ([]Gray, er
 	return d.grays(ctx, allowCache, func(*layout) (string, []any) { return "g.id > ? ORDER BY g.id LIMIT ?", []any{afterID, limit} })
 }
 
-// GraySizes is like GrayPage, but returns the size of each version instead of its content.
+// GraySizes returns up to limit canary versions whose ID is greater than afterID, in ID order. Each
+// has its Size set, but no content.
 func (d *DB) GraySizes(ctx context.Context, afterID int64, limit int) ([]Gray, error) {
 	s, err := d.querier(allowCache)
 	if err != nil {

@@ -23,7 +23,8 @@ type historyRow struct {
 	extInfo       *string
 }
 
-// addHistory inserts a history row whose content the caller supplies.
+// addHistory inserts a history row whose content the caller supplies. It skips a canary version's
+// row if the history table has no publish_type column.
 func (t *txn) addHistory(h historyRow) error {
 	if h.grayName != "" && !t.layout.hasHistoryExt {
 		return nil // without publish_type, the row would look like a change to the main version

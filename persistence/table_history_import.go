@@ -12,9 +12,9 @@ const opImportHistory opCode = 225
 const ArrivalNote = "from "
 
 // importedRowID marks an imported config in a history table that has no ext_info column for
-// ArrivalNote. It goes in the id column of the insert's row, where Nacos writes 0, so it needs no
-// extra table and is backed up and purged with the row. No config has this ID, and JavaScript can
-// represent it exactly.
+// ArrivalNote. It is stored in the id column of the history row that records the insert, where
+// Nacos writes 0. The mark thus needs no extra table, and is backed up and purged with the row. No
+// config has this ID, and JavaScript can represent it exactly.
 const importedRowID = 1<<53 - 1
 
 // Arrived reports whether the row records a migration or replication from another server.

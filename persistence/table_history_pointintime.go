@@ -30,13 +30,13 @@ func (sc Scope) Configs(ctx context.Context) ([]ConfigInfo, []Gray, error) {
 	return configs, grays, err
 }
 
-// FirstChanges returns each config's first history row after t. Unless that row is an insert, it
-// holds the config's state at t.
+// FirstChanges returns each config's first history row after t, ignoring canary versions. Unless
+// that row is an insert, it holds the config's state at t.
 func (sc Scope) FirstChanges(ctx context.Context, t time.Time) ([]History, error) {
 	return sc.changes(ctx, "MIN", ">", t)
 }
 
-// LastChanges returns each config's last history row at or before t.
+// LastChanges returns each config's last history row at or before t, ignoring canary versions.
 func (sc Scope) LastChanges(ctx context.Context, t time.Time) ([]History, error) {
 	return sc.changes(ctx, "MAX", "<=", t)
 }
@@ -61,7 +61,8 @@ func (sc Scope) Trimmed(ctx context.Context, t time.Time, maxRowsPerConfig int) 
 	return sc.TrimmedBy(ctx, t, Retention{Keep: maxRowsPerConfig})
 }
 
-// TrimmedBy is like Trimmed, but for a retention policy that may no longer be in effect.
+// TrimmedBy returns the configs that may have lost history rows newer than t to the per-config row
+// limit of r. The policy r need not still be in effect.
 func (sc Scope) TrimmedBy(ctx context.Context, t time.Time, r Retention) ([]ConfigKey, error) {
 	s, err := sc.DB.querier(liveOnly)
 	if err != nil || r.Keep == 0 {

@@ -31,7 +31,9 @@ func (hs HistoryStart) Excludes(h *History) bool {
 	return hs.Time != 0 && (h.Modified.Before(earliest) || h.NID <= hs.LastNID && !h.Modified.After(latest))
 }
 
-// HistoryFrom is like HistoryOf, but omits the rows for which start.Excludes is true.
+// HistoryFrom returns one page of the history of a config and its canary versions, newest first and
+// without content. It omits the rows for which start.Excludes is true, which belong to a deleted
+// namespace with the same ID.
 func (d *DB) HistoryFrom(ctx context.Context, k ConfigKey, start HistoryStart, pageNo, size int) (Page[History], error) {
 	s, err := d.querier(liveOnly)
 	if err != nil {

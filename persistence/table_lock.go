@@ -77,7 +77,8 @@ func (c LockClaim) readLock(tx *txn) (r lockRow, err error) {
 	return r, err
 }
 
-// readHeldLock is like readLock, but returns ErrNotFound if the lock is free.
+// readHeldLock returns the row of a lock that c.Owner holds. It returns ErrNotFound if the lock is
+// free, and ErrConflict if another owner holds it.
 func (c LockClaim) readHeldLock(tx *txn) (lockRow, error) {
 	r, err := c.readLock(tx)
 	if err == nil && r.holds == 0 {
@@ -97,8 +98,9 @@ func (c LockClaim) writeLock(tx *txn, r lockRow) (_ Result, err error) {
 	return r.result(), err
 }
 
-// AcquireLock acquires a lock. It fails with ErrConflict if the lock is held, and with ErrTooMany
-// if Rows other locks are held.
+// AcquireLock acquires a lock. It fails with ErrConflict if the lock is held, unless Owner holds it
+// and either Reentrant is set or the op is a retry. It fails with ErrTooMany if the lock is free
+// and Rows other locks are held.
 type AcquireLock struct {
 	LockClaim
 
@@ -172,7 +174,9 @@ func (l RenewLock) run(tx *txn) (Result, error) {
 	return l.writeLock(tx, r)
 }
 
-// ReleaseLock decrements the hold count, and frees the lock at zero. It fails like RenewLock.
+// ReleaseLock decrements the hold count, and frees the lock at zero. It fails with ErrNotFound if
+// the lock is free, and with ErrConflict if another owner holds it or a newer op from the same
+// Origin has acquired or released it.
 type ReleaseLock struct{ LockClaim }
 
 func (ReleaseLock) code() opCode { return opReleaseLock }

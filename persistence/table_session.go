@@ -13,7 +13,7 @@ const opEndSession opCode = 440
 
 // EndSession revokes one console session, or all of a user's sessions if ID is empty. It also
 // deletes expired revocations. Revoking a single session fails with ErrTooMany if the user already
-// has Max rows.
+// has Max revocations.
 type EndSession struct {
 	User    string
 	ID      string    `json:",omitempty"` // "" revokes all sessions issued up to Before
@@ -68,8 +68,9 @@ func (o EndSession) run(tx *txn) (Result, error) {
 	return Result{N: 1}, err
 }
 
-// survivingSession returns o.Kept, or "" if an earlier op has revoked that session. If two sessions
-// concurrently revoke all others, the second op thus cannot revive its own session.
+// survivingSession returns o.Kept, the session to exempt, or "" if o revokes a single session or an
+// earlier revocation of all the user's sessions covers o.Kept. If two sessions concurrently revoke
+// all others, the second op thus cannot revive its own session.
 func (o EndSession) survivingSession(tx *txn) (string, error) {
 	if o.ID != "" || o.Kept == "" {
 		return "", nil

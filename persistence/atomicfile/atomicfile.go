@@ -11,8 +11,9 @@ import (
 // Write atomically replaces the file at path with content. Only the owner can read the new file.
 func Write(path string, content []byte) error { return WriteIf(path, content, nil) }
 
-// WriteIf is like Write, but first calls prepare, if it is not nil, with the path of the temporary
-// file. prepare may change the file's mode or owner, or return an error to abort.
+// WriteIf atomically replaces the file at path with content. Before the replacement, it calls
+// prepare, if not nil, with the path of the temporary file. prepare may change that file's mode or
+// owner, or return an error to abort.
 func WriteIf(path string, content []byte, prepare func(candidate string) error) error {
 	dir := filepath.Dir(path)
 	f, err := os.CreateTemp(dir, "."+filepath.Base(path)+".*") // a pattern such as "include *.conf" must not match it

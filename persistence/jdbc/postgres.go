@@ -114,8 +114,9 @@ func (s Source) postgresTargets(rest string) ([]*Target, error) {
 	return out, nil
 }
 
-// postgresAddresses returns host:port of each host in a URL. As in pgJDBC, the parameters host and
-// port are lists that replace those in front of the database name.
+// postgresAddresses returns host:port of each host in list, the host part of a URL. As in pgJDBC,
+// the URL parameters host and port are comma-separated lists that override the hosts and ports in
+// list.
 func (p properties) postgresAddresses(list string) ([]string, error) {
 	var hosts, ports []string
 	for address := range strings.SplitSeq(list, ",") {

@@ -70,9 +70,10 @@ func (p properties) postgresTLS(c *pgconn.Config) (err error) {
 	return err
 }
 
-// postgresRoots returns the CAs in sslrootcert or its default file. Without either file it uses the
-// system roots, but only if the host name is verified, because anyone can get a certificate from a
-// public CA.
+// postgresRoots returns the CAs in sslrootcert or, if that is unset, in ~/.postgresql/root.crt. If
+// the default file is missing, it uses the system roots, but only if the host name is verified,
+// because anyone can get a certificate from a public CA. With DefaultJavaSSLFactory, it always uses
+// the system roots.
 func (p properties) postgresRoots(verifiesHost bool) (*x509.CertPool, error) {
 	home, _ := os.UserHomeDir() // on error, the default file is simply not found
 	text, err := keyStore{property: "sslrootcert", url: cmp.Or(p["sslrootcert"], filepath.Join(home, ".postgresql", "root.crt"))}.read()

@@ -65,7 +65,7 @@ func (s Source) Targets() ([]*Target, error) {
 	out := make([]*Target, 0, len(hosts))
 	for _, h := range hosts {
 		p := maps.Clone(common)
-		if p["user"] == "" { // the first host's credentials apply to all hosts
+		if p["user"] == "" { // default to the first host's credentials
 			p["user"], p["password"] = hosts[0]["user"], hosts[0]["password"]
 		}
 		maps.Copy(p, h)
@@ -176,7 +176,7 @@ func parseHost(text string) (properties, error) {
 }
 
 // primaryHosts returns the writable hosts of a replication URL: those of type source or master, or
-// else the first host without a type.
+// else the first host without a type, or else the first host.
 func primaryHosts(hosts []properties) []properties {
 	named := slices.DeleteFunc(slices.Clone(hosts), func(h properties) bool {
 		return !strings.EqualFold(h["type"], "source") && !strings.EqualFold(h["type"], "master")

@@ -17,8 +17,9 @@ func (f *File) Save(values func(all bool) iter.Seq2[string, []byte]) error {
 	return nil
 }
 
-// SaveJSON is like Save, but encodes each value as JSON. A value that encodes as null deletes its
-// key.
+// SaveJSON encodes each value as JSON and saves the records. It appends values(false), the changed
+// records, or rewrites the file with values(true), all records. A value that encodes as null
+// deletes its key. A value that cannot be encoded is skipped and reported in the error.
 func (f *File) SaveJSON(values func(all bool) iter.Seq2[string, any]) error {
 	var failed error
 	encoded := func(all bool) iter.Seq2[string, []byte] {

@@ -58,7 +58,7 @@ func New(path string) *File { return &File{path: path} }
 func (f *File) Size() int64 { return f.size }
 
 // Rewrite replaces the file's content with the given records. The old file remains until the new
-// one is complete, and the iterator may call Append on it meanwhile.
+// one is complete, and the iterator may call Append meanwhile, which writes to the old file.
 func (f *File) Rewrite(records iter.Seq2[string, []byte]) error {
 	tempPath := f.path + ".new"
 	file, err := os.OpenFile(tempPath, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600) //nolint:gosec // the path comes from the settings

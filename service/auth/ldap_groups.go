@@ -131,7 +131,7 @@ func (s *Service) authenticateExternal(ctx context.Context, user, password strin
 }
 
 // storedGrantsMore reports whether the user's stored record grants administrator status or a
-// group's roles that o does not.
+// group's roles that the new record o does not grant.
 func (s *Service) storedGrantsMore(name string, o *externalUser) bool {
 	old, d := s.snapshots.externalUsers.Get(name), s.snapshots.Load()
 	return old != nil && (old.Admin && !o.Admin || slices.ContainsFunc(old.Groups, func(g string) bool {

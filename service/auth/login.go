@@ -53,7 +53,7 @@ func (s *Service) issueToken(name string) (Session, error) {
 const maxCutoffLeadSeconds = 60
 
 // Resume logs in with an existing token instead of a password. It returns the same token with its
-// remaining lifetime.
+// remaining lifetime, which for a named token is capped at the lifetime of an access token.
 func (s *Service) Resume(token string) (Session, error) {
 	if IsNamed(token) {
 		p, err := s.useNamedToken(token)
@@ -72,9 +72,9 @@ func (s *Service) Password(ctx context.Context, user, password, address string) 
 	return s.checkPassword(ctx, user, password, address, true)
 }
 
-// Glance is like Password, but fails where the login throttle would delay Password, and does not
-// wait for the writes of other nodes. It is for requests that are served even without valid
-// credentials.
+// Glance verifies a password without waiting, and returns the name to which the user's roles are
+// bound. It fails if the login throttle would delay the check, and does not wait for the writes of
+// other nodes. It is for requests that are served even without valid credentials.
 func (s *Service) Glance(ctx context.Context, user, password, address string) (string, error) {
 	return s.checkPassword(ctx, user, password, address, false)
 }

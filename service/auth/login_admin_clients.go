@@ -38,7 +38,8 @@ func (s *Service) NotePassword(user, address, agent string) {
 	s.adminClients.record(adminClient{user, address, agent[:min(len(agent), maxAdminClientAgentBytes)]}, adminLogin{time.Now(), s.hashOf(user)})
 }
 
-// record stores a login. It skips a repeat within a minute, and new clients once the map is full.
+// record stores a login. It skips a repeat with the same password hash within a minute, and skips
+// new clients once the map is full.
 func (c *adminClients) record(who adminClient, now adminLogin) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

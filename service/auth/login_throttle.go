@@ -85,7 +85,9 @@ func (t *loginThrottle) begin(ctx context.Context, p throttleKey, mayWait bool) 
 	}
 }
 
-// reserve counts a login as pending, and returns how long it must wait.
+// reserve counts a login as pending, and returns how long it must wait. If the login would have to
+// wait, reserve fails instead if mayWait is false, too many logins are waiting, or the wait would
+// exceed maxQueueDelay.
 func (t *loginThrottle) reserve(p throttleKey, now time.Time, mayWait bool) (*loginAttempts, time.Duration, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -24,7 +24,8 @@ const everyoneGroup = "everyone"
 // and for the Raft log. SDKs time out after three seconds.
 const bearerVerifyTimeout = 2500 * time.Millisecond
 
-// FollowProvider refreshes the identity provider's signing keys until ctx is canceled.
+// FollowProvider refreshes the identity provider's signing keys until ctx is canceled. It returns
+// immediately if single sign-on is not configured.
 func (s *Service) FollowProvider(ctx context.Context) error {
 	if s.provider == nil {
 		return nil

@@ -42,7 +42,8 @@ func (u *externalUser) groupClaims() []groupClaim {
 	return u.Login.GroupClaims
 }
 
-// lastKnown returns the stored values of a claim that is now unknown. u may be nil.
+// lastKnown returns the stored values of the named claim, whose current values could not be read. u
+// may be nil.
 func (u *externalUser) lastKnown(name string, current []idp.GroupClaim) (last groupClaim) {
 	for _, c := range u.groupClaims() {
 		if c.Name == name {
@@ -103,9 +104,10 @@ func (s *Service) recordFor(who *idp.Person, old *externalUser) externalUser {
 }
 
 // saveLogin stores the details of a login that changed no group. This prevents an older token from
-// changing the groups, and lets an administrator inspect the claims. A bearer token is stored only
-// if its group claims differ, or hourly if they come from UserInfo, so that they count as recently
-// confirmed during a provider outage. A failed write does not fail the login.
+// changing the groups, and lets an administrator inspect the claims. The details of a bearer token
+// are stored only if its group claims differ from the stored claims, or hourly if the claims come
+// from UserInfo, so that they count as recently confirmed during a provider outage. A failed write
+// does not fail the login.
 func (s *Service) saveLogin(ctx context.Context, name string, next *externalUser) {
 	due := func() bool {
 		_, old := s.snapshots.newestRecord(s.snapshots.Load().linkedNames(name))

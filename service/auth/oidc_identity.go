@@ -178,8 +178,8 @@ func revocationName(subject string) string {
 // subject had the username user.
 func formerNameKey(subject, user string) string { return revocationName(subject + "\n" + user) }
 
-// revokeSubject revokes the provider's current tokens for a user who is being deleted, whichever name
-// they carry. Otherwise a token with a newer name would recreate the user.
+// revokeSubject revokes the provider's current tokens for a user who is being deleted, whichever
+// username those tokens carry. Otherwise a token with a newer name would recreate the user.
 func (s *Service) revokeSubject(ctx context.Context, user string) error {
 	u := s.snapshots.Load().recordAccounts[user]
 	if u == nil || u.external == nil || u.external.Subject == "" {

@@ -51,7 +51,8 @@ const (
 	regexpSyntax = `|()[]\^$`
 )
 
-// neverMatchReason returns the reason why [rule.allows] is false for every request, or "".
+// neverMatchReason returns the reason why a permission with this resource and action can match no
+// request, or "" if it can match.
 func neverMatchReason(resource, action string) string {
 	if !strings.ContainsAny(action, ReadWrite) {
 		return "the action must be r, w or rw"
@@ -73,8 +74,8 @@ func neverMatchReason(resource, action string) string {
 	return kindNeverMatchReason(namespace, group, name, action)
 }
 
-// kindNeverMatchReason is the part of neverMatchReason that checks pattern, the kind/name part of a
-// resource. It returns the reason, or "".
+// kindNeverMatchReason returns the reason why a permission can match no request because of pattern,
+// the kind/name part of its resource. It returns "" if the permission can match.
 func kindNeverMatchReason(namespace, group, pattern, action string) string {
 	kind, name, _ := strings.Cut(pattern, "/")
 	switch kind {
@@ -102,8 +103,9 @@ func kindNeverMatchReason(namespace, group, pattern, action string) string {
 	return ""
 }
 
-// wholeNeverMatchReason is the part of neverMatchReason that checks a pattern with fewer than three parts,
-// which is matched against [Resource.String] as a whole. It returns the reason, or "".
+// wholeNeverMatchReason returns the reason why a pattern with fewer than three colon-separated
+// parts can match no request, or "" if it can match. Such a pattern is matched against
+// [Resource.String] as a whole.
 func wholeNeverMatchReason(pattern string) string {
 	prefix, _, wildcard := strings.Cut(pattern, "*")
 	namespace, _, complete := strings.Cut(prefix, ":")

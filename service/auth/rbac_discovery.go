@@ -11,8 +11,8 @@ func (s *Service) Discovers(user, namespace string) bool {
 	}) != nil
 }
 
-// Registers tracks providers for [Service.Governing]: it records that user has registered an
-// instance of the service r.
+// Registers records that user has registered an instance of the service r, if the user also has
+// management access to r. It keeps one service per user. [Service.Governing] lists these users.
 func (s *Service) Registers(user string, r Resource) {
 	r.Kind = Naming
 	if known, _ := s.registrants.Load(user); s.canManage(user, known) || s.Actions(user, r) == "" {

@@ -83,8 +83,8 @@ func patternAsResource(pattern string) Resource {
 }
 
 // MayDismiss returns an error unless the user may remove members from a role. A namespace owner may
-// do so only for roles named after the namespace, such as "shop/readers". Any other role may
-// represent a team in alarms, or later gain permissions elsewhere.
+// do so only for roles named after the namespace, such as "shop/readers", because any other role
+// may represent a team in alarms, or later gain permissions elsewhere.
 func (v Viewer) MayDismiss(role string) error {
 	if v.Admin() {
 		return nil
@@ -109,8 +109,9 @@ func (v Viewer) isConfusable(stored, requested, separator string) bool {
 	return strings.EqualFold(storedNamespace, ownNamespace) && !v.Owns(storedNamespace) && utf8.RuneCountInString(stored) == utf8.RuneCountInString(requested)
 }
 
-// MayStaff returns an error unless the user may add members to a role. In addition to the
-// conditions of MayDismiss, the role must have no permissions outside the owner's namespaces.
+// MayStaff returns an error unless the user may add members to a role. An administrator always may.
+// A namespace owner may only if the role is named after the namespace, such as "shop/readers", and
+// has no permissions outside the owner's namespaces.
 func (v Viewer) MayStaff(role string) error {
 	if err := v.MayDismiss(role); err != nil || v.Admin() {
 		return err

@@ -44,8 +44,8 @@ const Reveal = "reveal"
 const Discovery = "discovery"
 
 // Owner is the kind for managing a namespace. Only a permission like "prod:*:owner/*" with the
-// action "rw" grants it. That permission also grants everything else in the namespace, which an
-// owner could grant anyway.
+// action "rw" grants it. That permission also grants everything else in the namespace, because
+// owners could grant those permissions to themselves anyway.
 const Owner = "owner"
 
 // consolePrefix marks the fixed resources that only administrators can access.

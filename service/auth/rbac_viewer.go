@@ -6,7 +6,7 @@ type Viewer struct {
 	auth *Service
 }
 
-// Viewer returns the Viewer for user, which is nil if login is disabled.
+// Viewer returns the Viewer for user. Pass a nil user if login is disabled.
 func (s *Service) Viewer(user *string) Viewer { return Viewer{user, s} }
 
 // Sees reports whether the user may read r.

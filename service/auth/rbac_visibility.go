@@ -20,7 +20,8 @@ func (v Viewer) SeesIn(namespace, kind string) (some, all bool) {
 	})
 }
 
-// allowsReadIn is like [Viewer.SeesIn] for a single rule.
+// allowsReadIn summarizes the rule's read access to the resources of a kind in a namespace. some is
+// true if the rule may allow reading any of them, and all is true if it allows reading every one.
 func (p *rule) allowsReadIn(namespace, kind string) (some, all bool) {
 	switch {
 	case strings.IndexByte(p.action, byte(Read)) < 0:

@@ -233,7 +233,7 @@ func (s *Service) Authorize(user string, r Resource, action Action) error {
 	return errDenied
 }
 
-// Explain is like Authorize, but returns the decision with its reason.
+// Explain decides whether user may perform action on r, and returns the decision with its reason.
 func (s *Service) Explain(user string, r Resource, action Action) Decision {
 	return s.snapshots.Load().decide(user, r, action)
 }
@@ -257,7 +257,8 @@ func (s *Service) commit(ctx context.Context, op persistence.Op) error {
 	return nil
 }
 
-// translateDBError converts a database error to a service error; see service.Stored.
+// translateDBError converts a database error to a service error. A value that is too long for its
+// column becomes a service.BadParam error.
 func translateDBError(err error) error {
 	if errors.Is(err, persistence.ErrNarrow) {
 		return service.Errorf(service.BadParam, "resource is too long for the database column; on PostgreSQL, run ALTER TABLE permissions ALTER resource TYPE varchar(512); "+

@@ -12,8 +12,9 @@ const permissionPollInterval = 250 * time.Millisecond
 // fingerprintSeed seeds snapshot fingerprints, which are never shared with another process.
 var fingerprintSeed = maphash.MakeSeed() //nolint:gochecknoglobals // read only
 
-// setGeneration assigns the generation of s. The tables are reloaded periodically, so the
-// generation advances only if the permissions differ from previous, which may be nil.
+// setGeneration assigns the permission generation of s. The generation advances only if the
+// permissions differ from those in previous, which may be nil, so that a periodic reload does not
+// count as a change.
 func (s *snapshot) setGeneration(previous *snapshot) {
 	s.fingerprint, s.permissionGeneration = 0, 0
 	add := func(fact ...string) {

@@ -67,7 +67,9 @@ func (l *tableLoader) reload(ctx context.Context) error {
 	return nil
 }
 
-// install makes d the current snapshot. changes is the value of l.changes when the reload started.
+// install makes d the current snapshot, unless a reload that started later has already installed
+// one. reload is the number of the reload that read d, and changes is the value of l.changes when
+// that reload started.
 func (l *tableLoader) install(d *snapshot, reload, changes uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -21,13 +21,14 @@ func (s *Service) DefaultTokenLifetime() time.Duration {
 	return min(defaultTokenLifetime, s.MaxTokenLifetime())
 }
 
-// expiryOf returns when a token expires, in Unix milliseconds. The limit is applied on each
-// use, so it also covers the tokens that were created before it was set.
+// expiryOf returns when a token expires, in Unix milliseconds. MaxTokenLifetime is applied on each
+// use, so it also covers the tokens that were created before that limit was set.
 func (s *Service) expiryOf(t *NamedToken) int64 {
 	return min(t.Expires, t.Created+s.MaxTokenLifetime().Milliseconds())
 }
 
-// withEffectiveExpiry returns a stored token with the expiry that this server enforces.
+// withEffectiveExpiry returns t with Expires capped by this server's lifetime limit. If the limit
+// applies, RequestedExpiry holds the original expiry.
 func (s *Service) withEffectiveExpiry(t NamedToken) NamedToken {
 	if expiry := s.expiryOf(&t); expiry < t.Expires {
 		t.Expires, t.RequestedExpiry = expiry, t.Expires
@@ -35,7 +36,8 @@ func (s *Service) withEffectiveExpiry(t NamedToken) NamedToken {
 	return t
 }
 
-// checkLifetime rejects a lifetime that exceeds the configured limit.
+// checkLifetime rejects a lifetime that exceeds the configured limit, if that limit is below the
+// built-in maxNamedTokenTTL.
 func (s *Service) checkLifetime(lifetime time.Duration) error {
 	limit := s.MaxTokenLifetime()
 	if lifetime <= limit || limit == maxNamedTokenTTL { // NamedToken.check reports the built-in limit

@@ -107,8 +107,8 @@ func (s *Service) sessionOf(p *activeToken, secret string) Session {
 	return Session{User: p.account.name, Token: secret, TTL: max(time.Second, remaining), Admin: p.account.admin}
 }
 
-// storeLastUsed writes this node's last-used times to the token records. After a failure, the next
-// call retries.
+// storeLastUsed writes this node's last-used times to the token records that lag by at least
+// lastUsedStoreInterval. After a failure, the next call retries.
 func (s *Service) storeLastUsed(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, bestEffortWriteTimeout)
 	defer cancel()

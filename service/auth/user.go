@@ -200,7 +200,7 @@ func (s *Service) advanceCutoff(ctx context.Context, name string) error {
 	return s.commit(ctx, persistence.RevokeTokens{User: name, Before: at})
 }
 
-// AddRole assigns a role to a user, which implicitly creates the role.
+// AddRole assigns a role to a user, which implicitly creates the role. It rejects AdminRole.
 func (s *Service) AddRole(ctx context.Context, role, user string) error {
 	s.Fresh(ctx, 0) // the checks below use local data
 	switch {

@@ -83,8 +83,9 @@ func (s *snapshot) addExternalUser(names []string, o *externalUser) {
 	}
 }
 
-// reflectsRecord reports whether s already reflects the record o. While another request stores a
-// record, it can be readable shortly before the snapshot includes it.
+// reflectsRecord reports whether s already has the groups, administrator status, subject and issuer
+// of the record o. A record that another request is storing can be readable shortly before the
+// snapshot includes it.
 func (s *snapshot) reflectsRecord(name string, o *externalUser) bool {
 	u := s.recordAccounts[name]
 	return u != nil && u.external != nil && u.external.samePermissions(o) && u.external.Subject == o.Subject && u.external.Issuer == o.Issuer
@@ -105,10 +106,10 @@ func usableGroups(groups []string) []string {
 	return slices.Compact(groups)
 }
 
-// storeExternalUser stores the groups that LDAP or the provider reported for name, which includes
-// its prefix. It writes only for a new user or if the groups or administrator status changed, so a
-// known user can log in without a quorum. It ignores data older than the record, so an old token
-// cannot restore a group.
+// storeExternalUser stores the groups that LDAP or the provider reported for name, a username with
+// its LDAP_ or OIDC_ prefix. It writes only for a new user or if the groups or administrator status
+// changed, so a known user can log in without a quorum. It ignores data older than the record, so
+// an old token cannot restore a group.
 func (s *Service) storeExternalUser(ctx context.Context, name string, o externalUser) error {
 	switch o.Groups = usableGroups(o.Groups); {
 	case s.snapshots.externalUsers == nil:

@@ -26,8 +26,9 @@ func runHook(ctx context.Context, hook func(context.Context, string) error, name
 	return hook(ctx, name)
 }
 
-// removeOrphanedRoles removes the roles of a deleted user, which Nacos leaves in the table. The roles
-// of external users and groups have no user row by design, and the last administrator role stays.
+// removeOrphanedRoles removes the roles of a deleted user, which Nacos leaves in the table. It
+// skips external users and groups, which have no user row by design, and keeps AdminRole if no
+// other user has it.
 func (s *Service) removeOrphanedRoles(ctx context.Context, name string) error {
 	external := slices.ContainsFunc([]string{ldapPrefix, oidcPrefix, groupPrefix}, func(p string) bool { return strings.HasPrefix(name, p) })
 	u := s.snapshots.Load().users[name]
@@ -46,8 +47,8 @@ func (s *Service) removeOrphanedRoles(ctx context.Context, name string) error {
 	return nil
 }
 
-// inNamespace reports whether a resource pattern names exactly this namespace. The IDs "public"
-// and "null" stand for the default namespace in patterns, so no pattern names a namespace with them.
+// inNamespace reports whether a resource pattern names exactly this namespace. It returns false for
+// the IDs "", "public" and "null", which in a pattern all stand for the public namespace.
 func inNamespace(pattern, id string) bool {
 	return canonicalNamespace(id) != "" && strings.HasPrefix(pattern, id+":")
 }

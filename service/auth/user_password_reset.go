@@ -43,8 +43,9 @@ func (s *Service) PreparePasswordReset(user, password string) (PasswordReset, er
 	return PasswordReset{User: user, Hash: hash, Replaces: sha256Hex(s.hashOf(user))}, err
 }
 
-// ResetPassword applies a reset and ends the user's sessions, as ChangePassword does. It is
-// idempotent. It returns a service.Conflict if the password has changed since the reset was prepared.
+// ResetPassword applies a reset, and revokes the user's login tokens and sessions. It is
+// idempotent. It returns a service.Conflict if the user was deleted or the password has changed
+// since the reset was prepared.
 func (s *Service) ResetPassword(ctx context.Context, r PasswordReset) error {
 	if err := s.Reload(ctx); err != nil {
 		return translateDBError(err)

@@ -57,7 +57,8 @@ func (c claims) lookup(path string) any {
 }
 
 // namesIn returns the names in a claim value, which is a string, a list of strings, or a list of
-// objects with a name, like Casdoor's roles. It returns nil for any other value.
+// objects with a name, like Casdoor's roles. It skips objects whose isEnabled is false, and returns
+// nil for any other kind of value.
 func namesIn(value any) []string {
 	if s, ok := value.(string); ok {
 		return []string{s}
@@ -91,7 +92,8 @@ const (
 	maxClaimNameBytes = 128 // bytes
 )
 
-// keys returns the sorted claim names, within the limits.
+// keys returns up to maxClaimNames claim names in sorted order, omitting names longer than
+// maxClaimNameBytes.
 func (c claims) keys() []string {
 	all := slices.DeleteFunc(slices.Sorted(maps.Keys(c)), func(name string) bool { return len(name) > maxClaimNameBytes })
 	return all[:min(len(all), maxClaimNames)]

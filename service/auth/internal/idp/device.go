@@ -86,10 +86,11 @@ func (p *Provider) PollDevice(ctx context.Context, a *Attempt) (Person, error) {
 	return p.personFromLogin(ctx, tokens.ID, tokens.Access, "")
 }
 
-// deviceAuthStyles returns the ways to send the client secret to the device authorization
-// endpoint, in the order to try them. Providers publish their methods only for the token endpoint.
-// Dex lists both, but accepts a secret in the header here and then fails the login in the browser,
-// so the form comes first. Providers that allow each client only one method reject the wrong one.
+// deviceAuthStyles returns the ways to send the client secret to the device authorization endpoint,
+// in the order to try them. Providers publish their methods only for the token endpoint. Dex lists
+// both the header and the form, but accepts a secret in the header here and then fails the login in
+// the browser, so the form comes first. The header follows, because providers that allow each
+// client only one method may reject the form.
 func (p *Provider) deviceAuthStyles(d *discovery) []oauth2.AuthStyle {
 	style := p.oauthConfig(d, "").Endpoint.AuthStyle
 	if style == oauth2.AuthStyleInHeader && slices.Contains(d.Methods, "client_secret_post") {

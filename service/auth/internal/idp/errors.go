@@ -54,8 +54,8 @@ func (p *Provider) reportDown(err error) error {
 	return errDown
 }
 
-// rejectToken logs why a token is rejected and returns the error. The messages start like those of
-// Nacos, which clients recognize.
+// rejectToken logs why a token is rejected, at most once per logInterval for each reason, and
+// returns the error. The error messages start like those of Nacos, which clients recognize.
 func (p *Provider) rejectToken(reason, detail string) error {
 	if p.tryLog(reason) {
 		p.log.Warn("rejected single sign-on token", "reason", reason, "detail", truncateDetail(detail))

@@ -74,7 +74,8 @@ func (a *Attempt) Answers(state string) bool {
 	return time.Now().Unix() <= a.Expires && subtle.ConstantTimeCompare([]byte(state), []byte(a.State)) == 1
 }
 
-// Finish exchanges an authorization code, and returns the person and the ID token.
+// Finish exchanges an authorization code, and returns the person and the ID token. The ID token is
+// empty if Options.NoNonce is set.
 func (p *Provider) Finish(ctx context.Context, a *Attempt, code string) (_ Person, idToken string, _ error) {
 	if !p.loginLimiter.allow() {
 		return Person{}, "", errBusy

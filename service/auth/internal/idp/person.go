@@ -48,7 +48,8 @@ func (c GroupClaim) FromUserInfo() bool { return c.Source == fromUserInfo }
 func (p *Person) Unnamed() bool { return p.Name == p.Subject }
 
 // Misses reports whether a claim from an earlier login is unavailable now, because its source was
-// not consulted. Any other absent claim counts as an empty list, which providers omit.
+// not consulted. Any other absent claim counts as an empty list, because providers omit empty
+// lists.
 func (p *Person) Misses(earlier GroupClaim) bool {
 	if p.userInfoRead || slices.ContainsFunc(p.GroupClaims, func(c GroupClaim) bool { return c.Name == earlier.Name }) {
 		return false
@@ -56,7 +57,8 @@ func (p *Person) Misses(earlier GroupClaim) bool {
 	return earlier.FromUserInfo() || p.isOktaAccessToken && earlier.Source == fromIDToken
 }
 
-// NeedsUserInfo reports whether a bearer token lacks a name or groups that UserInfo may provide.
+// NeedsUserInfo reports whether a bearer token has the openid scope and lacks a name or groups that
+// UserInfo may provide.
 func (p *Person) NeedsUserInfo() bool {
 	c := p.sources[0].claims
 	scopes := strings.Fields(strings.Join(slices.Concat(c.list("scope"), c.list("scp")), " "))
