@@ -134,7 +134,7 @@ func (v *View) Member(addr string) (Member, bool) {
 }
 
 // ByID returns the member with the given node ID. If the node has moved and both addresses are
-// listed, it returns the healthier entry.
+// listed, it returns the entry whose State comes first in the order Starting, Up, Suspicious, Down.
 func (v *View) ByID(id string) (m Member, ok bool) {
 	for i := range v.Members {
 		if id != "" && v.Members[i].ID == id && (!ok || v.Members[i].State < m.State) {

@@ -44,7 +44,7 @@ type Options struct {
 
 	Resolver Resolver // used by Existing; nil means the system resolver
 
-	PingEvery   time.Duration // ping interval; here and below, 0 selects the default
+	PingEvery   time.Duration // ping interval; 0 selects the default, as in the next three fields
 	PingTimeout time.Duration
 	FailLimit   int // missed pings beyond which a member is down
 	FirstLoads  int // attempts to load the initial member list
@@ -183,7 +183,8 @@ func (m *Membership) Remove(addr string) error {
 	return nil
 }
 
-// Dismiss removes the member at addr unless the source lists it, and reports whether it did.
+// Dismiss removes the member at addr from the cluster, unless the source lists it or it is this
+// node. It reports whether a member was removed.
 func (m *Membership) Dismiss(addr string) (removed bool) {
 	m.mu.Lock()
 	listed := slices.Contains(m.listedAddrs, addr)
@@ -292,7 +293,8 @@ func (m *Membership) Load(ctx context.Context) error {
 	return fmt.Errorf("failed to load the cluster member list: %w", err)
 }
 
-// Run joins the cluster, and then pings the members and polls the source until ctx is canceled.
+// Run joins the cluster, pings the members and polls the source, all concurrently, until ctx is
+// canceled. On a standalone node, it only waits for ctx.
 func (m *Membership) Run(ctx context.Context) error {
 	if m.opt.Peer == nil {
 		<-ctx.Done()
@@ -362,9 +364,9 @@ func (m *Membership) reloadSource(ctx context.Context, immediate bool) error {
 
 // applyList replaces the member list oldList with newList. The caller must hold m.mu.
 //
-// If the source is authoritative, a dropped address is removed on all nodes through the roster;
-// otherwise, it stays listed until it is down. Listing a removed address again readmits it. The
-// first nonempty list after startup never changes the roster.
+// If the source is authoritative, a dropped address is removed on all nodes through the roster.
+// Otherwise, a dropped address stays listed unless its member is down. Listing a removed address
+// again readmits it. The first nonempty list after startup never changes the roster.
 func (m *Membership) applyList(oldList, newList []string, authoritative bool) {
 	if oldList == nil {
 		m.listedAddrs = newList

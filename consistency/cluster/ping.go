@@ -250,8 +250,8 @@ func equalMeta(a, b Meta) bool {
 // a copy, or its old process is still running.
 var errDuplicateID = &peer.Error{Code: codeRemoved - 1, Msg: "another running node has the same node ID; each node needs its own data directory, not a copy"}
 
-// handleJoin handles a join request. Any authenticated node may join, unless its ID is in use, or
-// it was removed and the request is not explicit.
+// handleJoin handles a join request. Any authenticated node may join, with two exceptions: a node
+// whose ID another running member has, and a removed node whose request is not explicit.
 func (m *Membership) handleJoin(_ context.Context, r joinRequest) (joinResponse, error) {
 	if _, err := parseAddr(r.Addr, 0); err != nil || r.ID == "" {
 		return joinResponse{}, peer.Errorf(peer.BadRequest, "malformed join request: %v", err)
@@ -288,8 +288,8 @@ func (m *Membership) handleJoin(_ context.Context, r joinRequest) (joinResponse,
 	return joinResponse{Roster: maps.Clone(m.roster), Members: append(all, m.opt.Self)}, nil
 }
 
-// joinCluster sends join requests to the other members until one accepts, or reports that this node
-// was removed. It returns immediately if no other member is known.
+// joinCluster sends join requests to the other members until a member either accepts the request or
+// responds that this node was removed. It returns immediately if no other member is known.
 func (m *Membership) joinCluster(ctx context.Context) {
 	var lastLogged string
 	for {

@@ -34,8 +34,9 @@ func (r roster) set(addr string, removed bool, id string) {
 	r[addr] = rosterEntry{Stamp: max(time.Now().UnixMilli(), r[addr].Stamp+1), Left: removed, ID: id}
 }
 
-// merge adopts the newer entries of other, and reports whether r changed. Once r has maxMembers
-// entries, merge ignores new addresses but still updates the existing entries.
+// merge adopts the newer entries of other, skipping invalid addresses, and reports whether r
+// changed. Once r has maxMembers entries, merge ignores new addresses but still updates the
+// existing entries.
 func (r roster) merge(other roster) (changed bool) {
 	for addr, e := range other {
 		if _, err := parseAddr(addr, 0); err != nil {
@@ -77,8 +78,8 @@ func (r roster) save(path string) error {
 	return atomicfile.Write(path, b)
 }
 
-// Known returns the sorted addresses of the current members in a roster file. A missing file has no
-// members.
+// Known returns the sorted addresses in the roster file at path, except those of removed members. A
+// missing file has no members.
 func Known(path string) ([]string, error) {
 	r, err := loadRoster(path)
 	var out []string

@@ -194,5 +194,5 @@ func (a *AddressServer) Healthy() bool { return a.Fails() < maxAddressServerFail
 // Every implements Source.
 func (*AddressServer) Every() time.Duration { return addressServerPollInterval }
 
-// Decides implements Source.
+// Decides implements Source. An address server is not authoritative.
 func (*AddressServer) Decides() bool { return false }

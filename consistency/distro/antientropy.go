@@ -69,7 +69,7 @@ func (s *Syncer) expireOrphans() {
 	}
 }
 
-// maxDigestAttempts limits the digests sent in one anti-entropy round.
+// maxDigestAttempts limits the digests sent to one peer in an anti-entropy round.
 const maxDigestAttempts = 4
 
 // verifyPeer runs an anti-entropy round with one peer. It does nothing until this node is ready.
@@ -214,9 +214,9 @@ func readRepairPlan(b []byte) (a repairPlan, err error) {
 }
 
 // handleOffers resolves the records that a peer offered. If this node has a newer record or a
-// tombstone, it sends that to the peer. Otherwise, it fetches and adopts the peer's record. A
-// record that is bound to this node is never adopted; it gets a tombstone once this node has run
-// for Options.Lost.
+// superseding tombstone, it sends that state to the peer. If it lacks the record or has an older
+// one, it fetches and adopts the peer's record. A record that is bound to this node is never
+// adopted; it gets a tombstone once this node has run for Options.Lost.
 func (s *Syncer) handleOffers(ctx context.Context, l *link, offers []recordHeader) {
 	var want []string
 	for _, m := range offers {

@@ -37,7 +37,8 @@ type ownerFilter func(ownerKey) bool
 
 func anyOwner(ownerKey) bool { return true }
 
-// ownedBy selects the records that the member at addr owns in v. It must agree with Owner.
+// ownedBy selects the records that the member at addr owns in v: those bound to it, and the unbound
+// records whose tag hashes to it. For tags, the result must agree with the function Owner.
 func ownedBy(v *cluster.View, addr string) ownerFilter {
 	alive := v.Alive()
 	if len(alive) == 0 {

@@ -30,8 +30,8 @@ func (s *Syncer) handleSync(ctx context.Context, b []byte) ([]byte, error) {
 }
 
 // handleDigest compares the caller's bucket checksums with those of the local replicas of the
-// caller's records. It confirms the replicas in matching buckets, and responds with the other
-// buckets.
+// caller's records. It confirms the replicas in matching buckets, and responds with the buckets
+// that differ. During the initial load, it compares nothing and reports no differences.
 func (s *Syncer) handleDigest(ctx context.Context, b []byte) ([]byte, error) {
 	from, err := callerAddr(ctx)
 	if err != nil {
@@ -85,8 +85,9 @@ func (s *Syncer) handleList(ctx context.Context, b []byte) ([]byte, error) {
 // planRepair compares the local records in the given buckets with ownerRecords, the versions that
 // their owner has listed. It modifies ownerRecords.
 //
-// An unlisted replica is offered back to its owner only if it predates roundStart, the owner's
-// clock when the round began, and is either bound to the owner or was renewed recently.
+// An unlisted replica is offered back to its owner only if two conditions hold. Its revision
+// predates roundStart, the owner's clock when the round began; and it is bound to the owner or was
+// renewed recently.
 func (s *Syncer) planRepair(v *cluster.View, owner string, roundStart uint64, buckets *bucketSet, ownerRecords map[string]recordHeader) (plan repairPlan) {
 	now, remote := time.Now(), ownedBy(v, owner)
 	s.records.each(anyOwner, buckets, func(e Entry) (confirmed bool) {
@@ -115,9 +116,10 @@ func (s *Syncer) planRepair(v *cluster.View, owner string, roundStart uint64, bu
 	return plan
 }
 
-// queueTombstone queues the tombstone of a member's own record on that member's link, so that it
-// follows any pending replacement. Until the link has finished its first anti-entropy round,
-// queueTombstone does nothing, and a later round finds the record again.
+// queueTombstone queues the tombstone of a record that is bound to member on that member's link, so
+// that the tombstone is sent after any pending record that replaces the removed one. Until the link
+// has finished its first anti-entropy round, queueTombstone does nothing, and a later round finds
+// the record again.
 func (s *Syncer) queueTombstone(member, id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

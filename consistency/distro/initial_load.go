@@ -47,7 +47,8 @@ func (s *Syncer) WarmUp(ctx context.Context) error {
 }
 
 // markReady restores the checkpoint through Options.Recall, and lets this node start serving
-// records. completeFor is how long the source peer has had a complete copy of the records.
+// records. completeFor is how long the peer that supplied the initial load has had a complete copy
+// of the records, or 0 if no peer supplied it.
 func (s *Syncer) markReady(completeFor time.Duration) {
 	complete := s.opt.Recall == nil || s.opt.Recall(completeFor)
 	if s.completeSince = time.Now(); complete {
@@ -119,8 +120,8 @@ func (s *Syncer) loadFromPeer(ctx context.Context, m cluster.Member) (n int, err
 // copy has been complete. It exceeds every timeout that it is compared with.
 const assumedCompleteFor = time.Hour
 
-// fetchCompleteFor returns how long m has had a complete copy of the records, or 0 if the request
-// fails.
+// fetchCompleteFor returns how long m has had a complete copy of the records. It returns
+// assumedCompleteFor if m is too old to support the request, and 0 after any other failure.
 func (s *Syncer) fetchCompleteFor(ctx context.Context, m cluster.Member) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

@@ -119,9 +119,9 @@ func (l *link) lag(now time.Time) time.Duration {
 	return now.Sub(l.oldestChange)
 }
 
-// run sends changes until the link is canceled. The first change is sent immediately, and later
-// changes are batched. Failed sends are retried with exponential backoff; anti-entropy repairs any
-// changes that are still queued when the link is canceled.
+// run sends changes until the link is canceled. A change on an idle link is sent immediately, and
+// the changes that follow are batched. Failed sends are retried with exponential backoff;
+// anti-entropy repairs any changes that are still queued when the link is canceled.
 func (l *link) run() {
 	retry := minRetryDelay
 	for {

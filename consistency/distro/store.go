@@ -47,9 +47,10 @@ func (v Version) Later(other Version) bool {
 	return v.Rev > other.Rev
 }
 
-// Ends reports whether a tombstone with version v supersedes a record with version other. It does
-// if the publisher removed the record after that version, or if the record expired and has had
-// neither a heartbeat nor a confirmation since.
+// Ends reports whether a tombstone with version v supersedes a record with version other. That is
+// the case if v stems from a later publisher write than other. If both stem from the same write,
+// the tombstone marks an expiry, and wins unless the record has had a later heartbeat or
+// confirmation.
 func (v Version) Ends(other Version) bool {
 	if v.Rev>>quietBits != other.Rev>>quietBits {
 		return v.Rev > other.Rev
@@ -81,7 +82,7 @@ type Record struct {
 	Version
 
 	ID   string
-	Home string // the node that the record is bound to; see Entry.Home
+	Home string // the node that the record is bound to; empty if its tag selects the owner
 	Gone bool   // true for a tombstone; Version is that of the removal
 	Data []byte // nil when Gone
 }
@@ -94,10 +95,10 @@ type Store interface {
 	// Encode returns the current state of a record. ok is false if the record does not exist.
 	Encode(id string) (rec Record, ok bool)
 	// Merge applies records from another node, which need not be their owner. A record replaces the
-	// local one if it is newer (see [Version.Later]), and a tombstone removes the local record if
-	// it supersedes it (see [Version.Ends]). A stored record retains its Heard time. Its Seen time
-	// is set to the current time, even if the revisions are equal. Merge returns the IDs for which
-	// it retained a local record that differs.
+	// local record if [Version.Later] finds it newer, and a tombstone removes the local record if
+	// [Version.Ends] reports true. A stored record retains its Heard time. Its Seen time is set to
+	// the current time, even if the revisions are equal. Merge returns the IDs for which it
+	// retained a local record that differs.
 	Merge(from string, recs []Record) (later []string)
 	// Renew sets the Seen time of all matching records, which their owner has confirmed.
 	Renew(match func(Entry) bool, at time.Time)

@@ -27,8 +27,8 @@ const (
 
 // Default options and replication limits.
 const (
-	// DefaultBatch is the delay between messages to a peer, during which changes are batched. The
-	// first change is sent immediately.
+	// DefaultBatch is the delay between messages to a peer, during which changes are batched. A
+	// change on an idle link is sent immediately.
 	DefaultBatch = 20 * time.Millisecond
 	// DefaultVerify is the anti-entropy interval, the same as in Nacos.
 	DefaultVerify = 5 * time.Second
@@ -85,8 +85,9 @@ type Syncer struct {
 
 	mu    sync.Mutex // guards the following fields
 	links map[string]*link
-	// allLinked reports whether every other member has a link. A restarted member loads the records
-	// and serves clients before this node notices it, so a new link starts with the recent changes.
+	// allLinked reports whether every other member has a link. While it is false, changes are also
+	// recorded in recent, and a new link starts by sending them. A restarted member needs those
+	// changes, because it loads the records and serves clients before this node notices it.
 	allLinked bool
 	recent    recentChanges
 }
@@ -292,7 +293,8 @@ func (s *Syncer) EachGone(fn func(id string, at Version) bool) {
 }
 
 // mergeRecords applies records and tombstones that another node sent. It returns the local state of
-// the records that it rejected, so that the sender can catch up.
+// the records that it rejected, so that the sender can catch up. Once this node is ready, live
+// records that are bound to it are ignored and not returned.
 func (s *Syncer) mergeRecords(sender string, recs []Record) (rejected []Record) {
 	accepted := make([]Record, 0, len(recs))
 	now, self := time.Now(), s.opt.Members.Self()
@@ -320,8 +322,9 @@ func (s *Syncer) mergeRecords(sender string, recs []Record) (rejected []Record) 
 	return rejected
 }
 
-// resolveRetained returns the state of a record that the Store retained during a merge. Unlike
-// resolveState, it discards a tombstone that the record has outlived.
+// resolveRetained returns the state of a record that the Store retained during a merge: its
+// tombstone if that supersedes the record, and otherwise the record. It discards a tombstone that
+// the record has outlived.
 func (s *Syncer) resolveRetained(id string) (Record, bool) {
 	if r, ok := s.opt.Store.Encode(id); ok {
 		if at, superseded := s.tombstones.admit(id, r.Version); superseded {
@@ -346,9 +349,10 @@ func (s *Syncer) reapplyTombstones(from string, recs []Record) (gone []Record) {
 	return gone
 }
 
-// resolveState returns the record for id, or its tombstone if that supersedes the record. It also
-// removes a superseded record from the Store: a backdated record can fall behind its tombstone,
-// which no peer would send again.
+// resolveState returns the record for id, or its tombstone if that supersedes the record. It
+// returns false if neither exists. It also removes a superseded record from the Store, because a
+// backdated record can be stored after its tombstone has arrived, and no peer would send that
+// tombstone again.
 func (s *Syncer) resolveState(id string) (Record, bool) {
 	r, ok := s.opt.Store.Encode(id)
 	at, superseded := s.tombstones.superseding(id, r.Version)

@@ -58,7 +58,8 @@ func (t *tombstoneSet) superseding(id string, v Version) (at Version, ok bool) {
 	return at, ok && at.Ends(v)
 }
 
-// admit is like superseding, but also deletes a tombstone that version v has outlived.
+// admit returns the tombstone for id, and reports whether it supersedes version v. A tombstone that
+// does not supersede v is obsolete, and admit deletes it.
 func (t *tombstoneSet) admit(id string, v Version) (at Version, superseded bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -22,8 +22,8 @@ func Call[Req, Resp any](ctx context.Context, n *Node, addr, kind string, req Re
 	return resp, nil
 }
 
-// Handle registers fn as the handler for calls of the given kind. It encodes bodies in the same way
-// as Call.
+// Handle registers fn as the handler for calls of the given kind. Request and response bodies are
+// encoded as JSON, except that a []byte is passed unchanged.
 func Handle[Req, Resp any](n *Node, kind string, fn func(context.Context, Req) (Resp, error)) {
 	n.Handle(kind, func(ctx context.Context, body []byte) ([]byte, error) {
 		var req Req

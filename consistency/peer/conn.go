@@ -130,9 +130,10 @@ func (c *clientConn) forget(id uint64) {
 	c.mu.Unlock()
 }
 
-// abandon cancels request id on the peer. Unless a later request has received a response, the
-// request may still be in transit; if it is at least a second old, abandon closes the connection
-// instead. Otherwise, TCP could deliver the stale request after a partition heals.
+// abandon cancels request id on the peer. If the request is at least a second old and neither it
+// nor a later request has received a response, it may be stuck in transit. In that case, abandon
+// closes the connection instead, so that TCP cannot deliver the stale request after a partition
+// heals.
 func (c *clientConn) abandon(id uint64, began time.Time) {
 	c.mu.Lock()
 	lost := c.lastResponseID < id && time.Since(began) >= time.Second

@@ -109,7 +109,7 @@ func wrap(sentinel *Error, cause error) *Error {
 	return &Error{Code: sentinel.Code, Msg: sentinel.Msg, Err: cause}
 }
 
-// encodeError writes err as [code:2][text].
+// encodeError encodes err as [code:2][text], truncating the text to maxErrorBytes.
 func encodeError(err error) []byte {
 	msg := err.Error()
 	if len(msg) > maxErrorBytes {
@@ -122,7 +122,7 @@ func encodeError(err error) []byte {
 	return append(b, msg...)
 }
 
-// decodeError is the inverse of encodeError.
+// decodeError parses the payload of an error frame, [code:2][text], into an *Error.
 func decodeError(b []byte) error {
 	if len(b) < 2 {
 		return Errorf(Internal, "peer sent a malformed error response")

@@ -210,8 +210,8 @@ func writeHello(w io.Writer, hello, mac []byte) error {
 	return err
 }
 
-// readHello is the inverse of writeHello. It leaves the hello unparsed, because the sender is not
-// authenticated yet.
+// readHello reads [length:2][hello][proof], and returns the hello and the proof. It leaves the
+// hello unparsed, because the sender is not authenticated yet.
 func readHello(r io.Reader) (hello, mac []byte, err error) {
 	var n [2]byte
 	if _, err := io.ReadFull(r, n[:]); err != nil {

@@ -29,7 +29,7 @@ func AddrOf(member string) (string, error) {
 	return net.JoinHostPort(host, strconv.Itoa(p+PortOffset)), nil
 }
 
-// MemberOf is the inverse of AddrOf.
+// MemberOf converts a peer address to the member's HTTP address.
 func MemberOf(peerAddr string) (string, error) {
 	host, port, err := net.SplitHostPort(peerAddr)
 	if err != nil {
@@ -90,8 +90,8 @@ type Options struct {
 	Tracer      Tracer // nil disables tracing
 }
 
-// Handler serves one kind of call, and may retain body. The caller receives the code of an *Error,
-// Timeout for a context error, and Internal for any other error.
+// Handler serves one kind of call, and may retain body. If it fails, the caller receives an error
+// code: Timeout for a context error, the error's own code for an *Error, and Internal otherwise.
 type Handler func(ctx context.Context, body []byte) ([]byte, error)
 
 // Node manages all of this node's peer connections. Register handlers and streams before Run. Calls

@@ -37,7 +37,8 @@ func (s *Stream) Dial(addr string, timeout time.Duration) (net.Conn, error) {
 	return s.DialContext(ctx, addr)
 }
 
-// DialContext is like Dial, but ctx limits the connection attempt.
+// DialContext connects to the stream of the same name on the peer at addr. ctx limits the
+// connection attempt.
 func (s *Stream) DialContext(ctx context.Context, addr string) (net.Conn, error) {
 	sc, err := s.n.dial(ctx, addr, s.name)
 	if err != nil {

@@ -9,13 +9,13 @@ type Tracer interface {
 	Send(ctx context.Context, kind, addr string) (parent string, end func(error))
 	// Receive starts the server span of a traced call.
 	Receive(ctx context.Context, kind, parent string) (_ context.Context, end func(error))
-	// Join adds ctx to the trace that the request context belongs to, unless ctx already has a
-	// trace.
+	// Join returns ctx with the trace of the context named request attached. If ctx already has a
+	// trace, Join returns ctx unchanged.
 	Join(ctx, request context.Context) context.Context
 }
 
-// OnBehalf adds ctx to the trace of requestCtx. A background loop uses it for the calls that it
-// makes on a request's behalf.
+// OnBehalf returns ctx with the trace of requestCtx attached, unless tracing is off or ctx already
+// has a trace. A background loop uses it for the calls that it makes on a request's behalf.
 func (n *Node) OnBehalf(ctx, requestCtx context.Context) context.Context {
 	if n.opt.Tracer == nil {
 		return ctx

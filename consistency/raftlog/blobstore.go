@@ -60,8 +60,8 @@ func (b blobStore) each(fn func(index, term uint64, path string) error) error {
 	return err
 }
 
-// store writes the data of large commands to files, and returns logs with stubs in their place. It
-// does not modify logs.
+// store writes the data of large commands to files, and returns the entries with stubs in place of
+// that data. It does not modify the slice logs or its entries.
 func (b blobStore) store(logs []*raft.Log) ([]*raft.Log, error) {
 	out, wrote := logs, false
 	for i, l := range logs {

@@ -61,7 +61,7 @@ type bootstrapResponse struct {
 	HasState bool   `json:"hasState"` // the responder already belongs to a cluster
 	OwnData  bool   `json:"ownData"`  // the responder has data from before it belonged to a cluster
 	Joining  bool   `json:"joining"`
-	Follows  bool   `json:"follows,omitempty"` // the responder may not be the candidate
+	Follows  bool   `json:"follows,omitempty"` // the responder is barred from being the candidate
 	Granted  bool   `json:"granted"`
 }
 
@@ -143,7 +143,9 @@ func (n *Node) checkCanJoin(member *bootstrapResponse) error {
 	}
 }
 
-// tryBootstrap bootstraps the cluster if this node is the candidate, and reports whether it did.
+// tryBootstrap bootstraps the cluster if this node is the candidate and a quorum grants it, and
+// reports whether it did. It returns ErrForeignData if both this node and another node have their
+// own data.
 func (n *Node) tryBootstrap(ctx context.Context, s *store, responses []bootstrapResponse, memberCount int) (bool, error) {
 	first, err := chooseCandidate(responses)
 	switch {

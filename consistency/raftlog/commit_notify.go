@@ -71,8 +71,9 @@ func (n *Node) notifyFollower(ctx context.Context, s raft.Server, wake <-chan st
 	}
 }
 
-// sendCommitIndex sends one notification. It returns false if the follower rejected it, typically
-// because it does not have the entry yet.
+// sendCommitIndex sends the commit index to s once. It returns false only if the follower rejected
+// the request, typically because it does not have the entry yet. If there is nothing to send or the
+// call fails, it returns true, so that the caller does not retry.
 func (n *Node) sendCommitIndex(s raft.Server) bool {
 	index, term := n.raft.CommitIndex(), n.raft.CurrentTerm()
 	var l raft.Log

@@ -44,7 +44,7 @@ func encodeEntry(items []entryItem) []byte {
 	return b
 }
 
-// decodeEntry is the inverse of encodeEntry. The items' data aliases b.
+// decodeEntry unpacks the commands in a log entry. The items' data aliases b.
 func decodeEntry(b []byte) ([]entryItem, error) {
 	if len(b) == 0 {
 		return nil, errMalformedEntry
@@ -100,7 +100,8 @@ func encodeResults(index uint64, results []Answer) []byte {
 	return b
 }
 
-// decodeResults is the inverse of encodeResults.
+// decodeResults decodes the response to a forwarded entry: its log index, and one result for each
+// command.
 func decodeResults(b []byte) (index uint64, results []Answer, err error) {
 	if len(b) < 8 {
 		return 0, nil, errMalformedEntry

@@ -39,8 +39,8 @@ func (f fsm) ApplyBatch(logs []*raft.Log) []any {
 	return out
 }
 
-// applyNextBatch applies as many of the leading entries as fit in maxApplyBytes, and removes them
-// from *logs.
+// applyNextBatch applies as many of the leading entries as fit in maxApplyBytes, but at least one,
+// and removes them from *logs. If the leading entries were already applied, it only removes those.
 func (n *Node) applyNextBatch(logs *[]*raft.Log) ([]any, error) {
 	if applied := n.minApplied(); (*logs)[0].Index <= applied { // Skip replayed entries; no caller waits for their results.
 		i := 0
@@ -235,7 +235,8 @@ func (f fsm) Restore(rc io.ReadCloser) error {
 	return errors.Join(err, rc.Close())
 }
 
-// restore passes each section of a snapshot to its Applier, and reloads the applied indexes.
+// restore passes each section of a snapshot to its Applier, and reloads the applied indexes. A
+// section of an unknown kind is an error, unless the kind is ignorable.
 func (n *Node) restore(r io.Reader) error {
 	if _, err := readHeader(r); err != nil {
 		return fmt.Errorf("failed to restore the Raft snapshot: %w", err)

@@ -42,7 +42,8 @@ func (n *Node) reconcile(ctx context.Context) {
 	}
 }
 
-// reconcileOnce makes at most one configuration change.
+// reconcileOnce makes at most one change to the Raft configuration. If this node was removed from
+// the cluster, it transfers leadership instead.
 func (n *Node) reconcileOnce(ctx context.Context) error {
 	f := n.raft.GetConfiguration()
 	if err := f.Error(); err != nil {
@@ -108,8 +109,8 @@ func (n *Node) planConfigChange(
 	}
 }
 
-// canAdd reports whether a member may be added to the Raft group: it must be recent enough, and
-// must not have data from another cluster.
+// canAdd reports whether a member may be added to the Raft group: its log version must not be too
+// old, and it must not have data from another cluster.
 func (n *Node) canAdd(ctx context.Context, v *cluster.View, m cluster.Member, addr raft.ServerAddress) bool {
 	if !n.isTooOld(v, m) {
 		return n.sharesHistory(ctx, m.ID, addr)
@@ -195,7 +196,8 @@ func (n *Node) TransferLeadership(ctx context.Context, addr string) error {
 }
 
 // RemoveServer removes the server with the peer address addr from the Raft group. The leader adds
-// it again if it is still a cluster member; see cluster.Membership.Remove.
+// the server again if it is still a cluster member, so a permanent removal needs
+// cluster.Membership.Remove.
 func (n *Node) RemoveServer(ctx context.Context, addr string) error {
 	return n.runOnLeader(ctx, adminRequest{Op: adminRemoveServer, Addr: addr})
 }

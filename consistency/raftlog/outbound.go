@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	transportTimeout = 3 * time.Second // base timeout of a message; see timeoutFor
+	transportTimeout = 3 * time.Second // base timeout of a message; timeoutFor adds time for its size
 	minTransportRate = 1 << 20         // assumed minimum of the network and a follower's disk, in bytes per second
 
 	// restoreTimeout is the extra time that a follower gets to restore a snapshot, which takes many
@@ -71,7 +71,8 @@ func (c *outboundConn) Close() error {
 }
 
 // deadlineFor returns the deadline for a message of the given size, to use instead of
-// libraryDeadline. If the library's deadline is the later one, the message is a snapshot. A
+// libraryDeadline. A zero libraryDeadline is returned unchanged. If libraryDeadline is later than
+// the size-based deadline, the message is a snapshot and gets restoreTimeout in addition. A
 // snapshot has a dedicated connection, which deadlineFor arranges to close when this node stops.
 func (c *outboundConn) deadlineFor(libraryDeadline time.Time, bytes int) time.Time {
 	own := time.Now().Add(timeoutFor(bytes))

@@ -76,17 +76,21 @@ func (n *Node) fetchProgress(ctx context.Context, addr raft.ServerAddress) (p pr
 	return p, false, err
 }
 
-// hasCaughtUp reports whether the node at addr is within maxPromoteLag entries of the commit index.
+// hasCaughtUp reports whether the node at addr has a nonempty log that is within maxPromoteLag
+// entries of the commit index. A node that is too old to report its progress counts as caught up.
 func (n *Node) hasCaughtUp(ctx context.Context, addr raft.ServerAddress) bool {
 	commit := n.raft.CommitIndex()
 	p, unsupported, err := n.fetchProgress(ctx, addr)
 	return err == nil && (unsupported || p.Last > 0 && p.Last+maxPromoteLag >= commit)
 }
 
-// sharesHistory reports whether the entries that the node at addr has applied come from this log. A
-// node skips indexes that it has already applied, so a node from another log would silently
-// diverge. This can happen if two of three nodes lose their data and bootstrap a new cluster while
-// the third is down.
+// sharesHistory reports whether the entries that the node at addr has applied come from this log.
+// It returns false if the node does not respond, and true if the node is too old to report its
+// progress.
+//
+// A node skips indexes that it has already applied, so a node from another log would silently
+// diverge. Such a node exists if two of three nodes lose their data and bootstrap a new cluster
+// while the third is down.
 func (n *Node) sharesHistory(ctx context.Context, id string, addr raft.ServerAddress) bool {
 	p, unsupported, err := n.fetchProgress(ctx, addr)
 	if err != nil {

@@ -77,8 +77,9 @@ func (n *Node) Propose(ctx context.Context, k Kind, minVersion int, data []byte)
 }
 
 // awaitOutcome waits for the outcome of a queued proposal. The Raft library blocks until the leader
-// has applied the entry, which never happens while its disk is full, so awaitOutcome also checks
-// periodically for that condition.
+// has applied the entry, which never happens while the leader's disk is full. awaitOutcome
+// therefore checks periodically whether this node is failing to apply entries, and if so returns
+// ErrUnknown.
 func (n *Node) awaitOutcome(ctx context.Context, p *proposal) proposalOutcome {
 	check := time.NewTicker(n.opt.ProposeTimeout)
 	defer check.Stop()
@@ -103,9 +104,9 @@ func (n *Node) awaitOutcome(ctx context.Context, p *proposal) proposalOutcome {
 	}
 }
 
-// checkVersion returns ErrOldMember unless every server in the Raft group supports the given log
-// version. A server that has never responded is assumed not to. Members outside the group are
-// ignored; isTooOld checks them when they join.
+// checkVersion returns ErrOldMember unless every server in the Raft group supports log version
+// minVersion. A server that has never responded is assumed to support only version 1. Members
+// outside the group are ignored; isTooOld checks them when they join.
 func (n *Node) checkVersion(minVersion int) error {
 	v := n.opt.Members.View()
 	if minVersion <= 1 || minVersion <= v.LogVersion() {
@@ -248,7 +249,8 @@ func (n *Node) stopAndFailQueued(overflow *proposal) {
 	}
 }
 
-// commit commits a batch of proposals as one entry, and delivers their outcomes.
+// commit commits a batch of proposals as one entry, and delivers their outcomes. It drops the
+// proposals whose callers are no longer waiting.
 func (n *Node) commit(ctx context.Context, batch []*proposal) {
 	live := batch[:0]
 	items := make([]entryItem, 0, len(batch))

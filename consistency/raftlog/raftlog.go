@@ -99,9 +99,9 @@ type Options struct {
 	Appliers map[Kind]Applier
 	Logger   *slog.Logger
 
-	// Since returns the log version that introduced a command (see Propose), or an error if this
-	// node does not support the command. The leader calls it before it appends an entry. If Since
-	// is nil, all commands have version 1.
+	// Since returns the log version that introduced a command, or an error if this node does not
+	// support the command. The leader calls it before it appends an entry, to check that every
+	// server can apply the command. If Since is nil, all commands have version 1.
 	Since func(Kind, []byte) (int, error)
 	// Fatal is called once, on a separate goroutine, if this node cannot apply a committed command.
 	// The node has already stopped by then.
@@ -199,7 +199,8 @@ func (n *Node) ID() string { return n.opt.Peer.Self().ID }
 
 func (n *Node) stop() { n.stopOnce.Do(func() { close(n.stopped) }) }
 
-// waitStarted blocks until Raft has started. It returns ErrNoLeader if ctx is canceled first.
+// waitStarted blocks until Raft has started. It returns ErrStopped if the node stops first, and
+// ErrNoLeader if ctx is canceled first.
 func (n *Node) waitStarted(ctx context.Context) error {
 	select {
 	case <-n.started:

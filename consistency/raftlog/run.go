@@ -142,7 +142,8 @@ func (n *Node) watchLeader(ctx context.Context) {
 }
 
 // transferBeforeShutdown transfers leadership, so that the other nodes need not wait for an
-// election timeout.
+// election timeout. It does nothing if this node is not the leader, has failed to apply an entry,
+// or sees fewer than two live members.
 func (n *Node) transferBeforeShutdown() {
 	if n.failure.Load() != nil || n.raft.State() != raft.Leader || len(n.opt.Members.View().Alive()) < 2 {
 		return

@@ -72,8 +72,8 @@ func (n *Node) Stats() Stats {
 	return out
 }
 
-// Leader returns the leader's peer address, which is empty if no leader is known, the current term,
-// and a channel that is closed when either may have changed.
+// Leader returns the leader's peer address, the current term, and a channel that is closed when
+// either may have changed. The address is empty if no leader is known.
 func (n *Node) Leader() (addr string, term uint64, changed <-chan struct{}) {
 	changed = n.leaderChanged() // Get the channel first, so that no change is missed.
 	select {

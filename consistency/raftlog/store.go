@@ -155,9 +155,9 @@ func orDefault[T comparable](v, d T) T {
 	return v
 }
 
-// isStateCurrent reports whether every Applier is at least as recent as the latest snapshot. Only
-// then may Raft skip restoring the snapshot at startup. Otherwise, a crash between receiving and
-// restoring a snapshot would lose entries permanently.
+// isStateCurrent reports whether every Applier is at least as recent as the latest snapshot, or
+// there is no snapshot. Only then may Raft skip restoring the snapshot at startup. Otherwise, a
+// crash between receiving and restoring a snapshot would lose entries permanently.
 func (n *Node) isStateCurrent(s *store) (bool, error) {
 	list, err := s.snaps.List()
 	if err != nil || len(list) == 0 {

@@ -185,9 +185,10 @@ func (transport) EncodePeer(_ raft.ServerID, addr raft.ServerAddress) []byte { r
 // library sends the remainder next.
 //
 // After failures, the library backs off for up to ten seconds, which would leave a restarted
-// follower that far behind. AppendEntries therefore blocks while the follower is unreachable, and
-// resends as soon as it returns. If the follower returns at a new address, AppendEntries fails so
-// that the library resolves the address again.
+// follower that far behind. Except for heartbeats, AppendEntries therefore blocks for up to
+// maxFollowerWait while the follower is unreachable, and resends as soon as the follower is back.
+// If the follower is back at a new address, AppendEntries fails so that the library resolves the
+// address again.
 func (t transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	batch, _, err := t.n.logs.loadBatch(args.Entries, maxMessageBytes)
 	if err != nil {
@@ -273,9 +274,9 @@ func (t transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAdd
 
 // pipeline wraps the library's pipeline, and closes it if a send blocks for too long. When a
 // follower rejects an entry, the library stops reading responses, but may send one more message and
-// block forever. That follower would receive no entries until the next election, and this node
-// could not shut down. After the close, the library falls back to plain RPCs and opens a new
-// pipeline later.
+// block forever. Without the close, that follower would receive no entries until the next election,
+// and this node could not shut down. After the close, the library falls back to plain RPCs and
+// opens a new pipeline later.
 type pipeline struct {
 	raft.AppendPipeline
 

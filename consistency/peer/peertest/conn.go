@@ -183,7 +183,8 @@ type memConn struct {
 	abortOnClose                atomic.Bool // Close discards the data in flight
 }
 
-// SetLinger behaves like net.TCPConn.SetLinger(0), regardless of its argument.
+// SetLinger makes Close discard the data in flight, as a linger time of 0 does in TCP. It ignores
+// its argument.
 func (c *memConn) SetLinger(int) error {
 	c.abortOnClose.Store(true)
 	return nil

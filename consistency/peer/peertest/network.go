@@ -73,13 +73,13 @@ func (n *Network) link(from, to string) *link {
 // Cut blocks traffic from one host to another, in that direction only.
 func (n *Network) Cut(from, to string) { n.link(from, to).update(func(l *link) { l.cut = true }) }
 
-// Heal undoes Cut.
+// Heal unblocks traffic from one host to another, in that direction only.
 func (n *Network) Heal(from, to string) { n.link(from, to).update(func(l *link) { l.cut = false }) }
 
 // Part creates a network partition between two hosts by cutting both directions.
 func (n *Network) Part(a, b string) { n.Cut(a, b); n.Cut(b, a) }
 
-// Join heals the partition between two hosts; it undoes [Network.Part].
+// Join heals the partition between two hosts by unblocking both directions.
 func (n *Network) Join(a, b string) { n.Heal(a, b); n.Heal(b, a) }
 
 // Isolate partitions host from each of the others.
