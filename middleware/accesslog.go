@@ -245,7 +245,7 @@ func appendRequest(b []byte, method string, u *url.URL, proto string, safeParams
 }
 
 // redactParam redacts the value of a URL-encoded name=value pair, unless the name is in safeParams.
-// If the pair does not look like a parameter, it redacts the name too.
+// If the value is empty or the name does not look like a parameter name, it redacts the name too.
 func redactParam(pair string, safeParams []string) string {
 	name, value, _ := strings.Cut(pair, "=")
 	switch {

@@ -45,8 +45,8 @@ func Audit(l *audit.Log, log *slog.Logger) Middleware {
 	}
 }
 
-// isAttributable reports whether r can make changes that are attributed to a user or a job.
-// Instance registrations and heartbeats, whose routes have a Tag, are excluded.
+// isAttributable reports whether r can make changes that are attributed to a user or a job. Dry
+// runs are excluded. So are instance registrations and heartbeats, whose routes have a Tag.
 func isAttributable(r *Route) bool {
 	a := &r.Access
 	return !r.DryRun && (r.Audited && a.Action != Read || a.Action == Write && (a.Class == Management || r.Module == Config || r.Tag == nil))
@@ -74,8 +74,9 @@ func (g *Guard) Acting() Middleware {
 	}
 }
 
-// completeRecord fills in rec's before and after states from the request's writes. A successful
-// management request without recorded writes is reported through [audit.Log.Called] instead.
+// completeRecord fills in rec's before and after states from the request's writes, unless the
+// handler has set them. It also passes a successful non-client request that recorded no writes to
+// [audit.Log.Called], unless the route is marked Unrecorded.
 func completeRecord(l *audit.Log, q *Request, rec *audit.Record) {
 	if q.act == nil {
 		return
@@ -138,8 +139,8 @@ func isDenial(err error) bool {
 	return service.Is(err, service.Unauthorized) || service.Is(err, service.Forbidden)
 }
 
-// truncate returns a copy of s that is cut off after maxAuditValueBytes. The copy does not retain
-// the request body.
+// truncate returns a copy of s. If s is longer than maxAuditValueBytes, the copy is cut there and
+// ends in an ellipsis. The copy does not keep the request body in memory.
 func truncate(s string) string {
 	if len(s) > maxAuditValueBytes {
 		return s[:maxAuditValueBytes] + "…"

@@ -35,9 +35,9 @@ func (g *Guard) configuredMode(r *Route) Mode {
 }
 
 // effectiveMode returns the mode that currently applies to an Access, given the configured
-// management mode. Client access always uses the client mode. Credential routes are at least
-// observed. Observe becomes Enforce once an administrator exists, and always for routes declared
-// with [Access.Closed].
+// management mode. Client access always uses the client mode. For a route that handles credentials,
+// Off becomes Observe. Observe becomes Enforce once an administrator exists, and always for routes
+// declared with [Access.Closed].
 func (g *Guard) effectiveMode(configured Mode, a *Access) Mode {
 	if a.Class == Client {
 		return g.opts.Client

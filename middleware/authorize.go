@@ -86,8 +86,8 @@ var (
 )
 
 // Authorize returns the middleware that authenticates and authorizes requests. It decides by the
-// matched route, never by the request path. Requests that a peer forwarded, or that carry the
-// server identity header, are not checked.
+// matched route, never by the request path. A request is not checked if its route is public, its
+// mode is Off, a peer forwarded it, or it carries the server identity header.
 func (g *Guard) Authorize() Middleware {
 	return func(r *Route, next Handler) Handler {
 		if r.Access.Class == Public {
@@ -121,9 +121,9 @@ func (g *Guard) Authorize() Middleware {
 	}
 }
 
-// checkWithRefresh returns the result of check. If check fails in a way that a recent change on
-// another node could have fixed, it refreshes the users and permissions and, if they changed, calls
-// check again.
+// checkWithRefresh returns the result of check. In Enforce mode, a missing permission or an expired
+// token may be due to stale data, so it then refreshes the users and permissions and, if they
+// changed, calls check again.
 func (g *Guard) checkWithRefresh(ctx context.Context, mode Mode, check func() error) error {
 	version := g.opts.Auth.Version()
 	err := check()
@@ -144,7 +144,8 @@ func (g *Guard) hasServerIdentity(header func(name string) string) bool {
 }
 
 // checkRequest authenticates the caller, sets q.User, and checks the permission for every resource
-// that the request could name.
+// that the request could name. It skips the permission check if the route's Access leaves that to
+// the handler.
 func (g *Guard) checkRequest(q *Request) error {
 	user, err := g.authenticate(q)
 	if q.access.Credentials && q.configuredMode == Off && errors.Is(err, auth.ErrAnonymous) {
@@ -230,8 +231,8 @@ func (g *Guard) logDenial(ctx context.Context, mode Mode, reason string, now tim
 	g.opts.Log.Log(ctx, level, msg, append([]any{"calls", n, "reason", reason}, attrs()...)...) //nolint:sloglint // msg is one of two constants
 }
 
-// Sees reports whether the caller has read permission for r. Handlers use it to filter lists.
-// Unlike [Request.May], it neither counts nor logs a denial.
+// Sees reports whether the caller has read permission for r, and is always true unless
+// authorization is enforced. Handlers use it to filter lists. It neither counts nor logs a denial.
 func (q *Request) Sees(r auth.Resource) bool { return q.Allows(r, auth.Read) }
 
 // Allows reports whether the caller may perform action on r, without counting or logging a denial.
@@ -260,7 +261,8 @@ func (q *Request) Viewer() auth.Viewer {
 }
 
 // StillIn reauthenticates the caller of a long-running request. It returns an error if the
-// credentials are no longer valid, or if authentication has since become required.
+// credentials are no longer valid, or if authentication has since become required. It returns nil
+// while authorization is not enforced for the request.
 func (q *Request) StillIn() error {
 	if q.guard == nil || q.guard.effectiveMode(q.configuredMode, q.access) != Enforce {
 		return nil

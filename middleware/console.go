@@ -124,8 +124,8 @@ func Console() Middleware {
 }
 
 // LogHostMismatch returns a middleware that logs a warning when a console write is denied and its
-// Origin does not match its Host. That includes the routes shared with Nacos, which ignore the
-// session cookie of such a request. It must run before the Console middleware.
+// Origin does not match its Host. It also covers the routes shared with Nacos, which deny such a
+// write because they ignore its session cookie. It must run before the Console middleware.
 func (g *Guard) LogHostMismatch() Middleware {
 	return func(r *Route, next Handler) Handler {
 		if r.Method == http.MethodGet || !r.Ours && r.Session != WithHeader {

@@ -23,14 +23,16 @@ func (q *Request) May(r auth.Resource, action auth.Action) error {
 	return q.checkPermission(r, action, false)
 }
 
-// MayRequested is like [Request.May], for a resource whose namespace, group and name all come from
-// the request. A denial always names r, because the caller already knows the name.
+// MayRequested returns nil if the caller may perform action on r, or if authorization is not
+// enforced. Use it if the namespace, group and name of r all come from the request. A denial is
+// counted and logged, and always names r, because the caller already knows the name.
 func (q *Request) MayRequested(r auth.Resource, action auth.Action) error {
 	return q.checkPermission(r, action, true)
 }
 
-// checkPermission implements May and MayRequested. It also records or clears the client's entry
-// among the recent denials.
+// checkPermission returns an error if the caller may not perform action on r and authorization is
+// enforced. requested means that the request itself named r, so the error may name it too. It also
+// records or clears the client's entry among the recent denials.
 func (q *Request) checkPermission(r auth.Resource, action auth.Action, requested bool) error {
 	if q.guard == nil {
 		return nil
@@ -104,7 +106,9 @@ func (c *Call) newAttempt() *fleet.Attempt {
 	return &fleet.Attempt{Host: hostOf(c.Remote), Connection: c.Remote, Resource: c.Access.narrow(c.Resource), Action: authAction(c.Access.Action)}
 }
 
-// recordRouteDenial records the first resource of a denied request that the caller cannot access.
+// recordRouteDenial adds a denied request to the recent denials, under the first of its resources
+// that the caller cannot access. It ignores management requests, and requests from the console or a
+// browser.
 func (g *Guard) recordRouteDenial(q *Request, err error) {
 	if !g.shouldRecordDenial(q.access, err) || q.isInteractive() {
 		return
@@ -138,8 +142,8 @@ func (q *Request) setDeniedHeader(err error) error {
 	return err
 }
 
-// Warn adds a warning to the response, unless text is empty. Callers of Nacos endpoints
-// opt in with the X-Console header.
+// Warn adds a warning header to the response, unless text is empty. On routes that are not
+// console-only, it does so only if the caller opts in with the X-Console header.
 func (q *Request) Warn(text string) {
 	if text != "" && FromConsole(q) {
 		q.Gin.Writer.Header().Add(warningHeader, escapeHeader(text))

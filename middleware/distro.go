@@ -49,7 +49,7 @@ type DistroOptions struct {
 	Clock   *distro.Clock // issues the record revisions
 	On      func() bool   // the distroEnabled switch; if false, nothing is forwarded
 	Leaving func() bool   // reports whether this node is shutting down
-	Skipped func() bool   // reports whether the process was recently paused; see conn.Pulse
+	Skipped func() bool   // reports whether the process was recently paused
 	Reg     prometheus.Registerer
 }
 
@@ -139,8 +139,9 @@ func (d *Distro) Forward() Middleware {
 	}
 }
 
-// Outdated returns an error if the caller of a write is no longer waiting for it. Executing the
-// write could undo a later one that the caller has since sent to another node.
+// Outdated returns an error if the caller of a write is no longer waiting for it: a forwarded
+// request is past its deadline, or a client disconnected around a recent pause of this process.
+// Executing the write could undo a later write that the caller has since sent to another node.
 func (d *Distro) Outdated(ctx context.Context) error {
 	if f, ok := peer.ForwardedFrom(ctx); ok {
 		if f.Late() {

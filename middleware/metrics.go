@@ -15,7 +15,7 @@ import (
 type Metrics struct {
 	latency *prometheus.HistogramVec
 
-	requests, failed, totalNanos atomic.Uint64 // across all routes; see Totals
+	requests, failed, totalNanos atomic.Uint64 // totals across all routes
 }
 
 // Totals returns the number of responses since startup, the number of server errors among them, and

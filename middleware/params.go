@@ -96,7 +96,8 @@ func (p *Params) Lookup(name string) (string, bool) {
 	return "", false
 }
 
-// Fold is like Get, but compares names case-insensitively.
+// Fold returns the first value of name, comparing names case-insensitively. It returns "" if name
+// is absent.
 func (p *Params) Fold(name string) string {
 	for i := range p.pairs {
 		if strings.EqualFold(p.pairs[i].name, name) {
@@ -106,8 +107,8 @@ func (p *Params) Fold(name string) string {
 	return ""
 }
 
-// hasCredentials reports whether a username, accessToken or Authorization parameter is present. It
-// needs a single scan, instead of one for each name.
+// hasCredentials reports whether a username, accessToken or Authorization parameter is present,
+// ignoring case. It scans the parameters once, instead of once for each name.
 func (p *Params) hasCredentials() bool {
 	for i := range p.pairs {
 		switch n := p.pairs[i].name; len(n) {
@@ -338,8 +339,9 @@ func (p *Params) parseEncoded(s string) error {
 	return nil
 }
 
-// unescape is a single-pass url.QueryUnescape, which matters because a heartbeat has about a
-// hundred escapes. It does not allocate if s has nothing to decode.
+// unescape decodes the percent escapes and plus signs in s, and returns false if an escape is
+// malformed. Unlike url.QueryUnescape, it decodes in a single pass, which matters because a
+// heartbeat has about a hundred escapes. It does not allocate if s has nothing to decode.
 func unescape(s string) (string, bool) {
 	i := strings.IndexByte(s, '%')
 	if j := strings.IndexByte(s, '+'); i < 0 || j >= 0 && j < i {

@@ -48,7 +48,7 @@ type Request struct {
 	onGuardedConsole bool           // received on the console port while the console requires a login
 	act              *audit.Act     // attributes the request's writes to the caller; set by Guard.Acting
 	secretAccesses   []secretAccess // secrets in the response, for the audit log
-	configuredMode   Mode           // the configured management mode; see Guard.effectiveMode
+	configuredMode   Mode           // the configured management mode, from which the effective mode is derived
 }
 
 // Handler serves a request by returning a value or an error, which the route's Dialect then writes.

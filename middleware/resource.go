@@ -124,7 +124,8 @@ func configNamespace(q *Request, name string) string {
 
 func trimmedParam(q *Request, name string) string { return strings.TrimSpace(q.Params.Get(name)) }
 
-// trimmedBoth is like Params.Both, but trims white space.
+// trimmedBoth returns the first value of a parameter and all its values joined by commas, each
+// result without surrounding white space.
 func trimmedBoth(q *Request, name string) (first, joined string) {
 	first, joined = q.Params.Both(name)
 	return strings.TrimSpace(first), strings.TrimSpace(joined)

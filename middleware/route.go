@@ -52,8 +52,9 @@ const (
 type Access struct {
 	Class  Class
 	Action Action
-	// Resource is NamingResource or ConfigResource if the request's parameters name the resource.
-	// Otherwise, it is a fixed resource such as "console/users". It is empty for a Public route.
+	// Resource is NamingResource, ConfigResource or RevealResource if the request's parameters name
+	// the resource. Otherwise, it is a fixed resource such as "console/users". It is empty for a
+	// Public route.
 	Resource string
 	// Each selects per-resource checks, for a route whose handler alone knows which resources a
 	// request accesses. The handler must call Request.May for each of them.
@@ -91,8 +92,9 @@ func Manage(action Action, resource string) Access {
 	return Access{Class: Management, Action: action, Resource: resource}
 }
 
-// ManageEach is like Manage, but the handler checks each resource itself. Use it if the resources
-// come from IDs, a file or a list, and can require different permissions.
+// ManageEach returns the Access of a management route whose handler checks the permission for each
+// resource itself. Use it if the resources come from IDs, a file or a list, and can require
+// different permissions.
 func ManageEach(action Action, resource string) Access {
 	a := Manage(action, resource)
 	a.Each = true

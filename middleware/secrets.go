@@ -9,10 +9,10 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// Reveals reports whether the caller may see the secrets of r unmasked. It is like
-// [Request.Allows], except on the console port while the console requires a login: there it demands
-// an authenticated user with the permission, even on client routes that otherwise need no
-// authentication.
+// Reveals reports whether the caller may see the secrets of r unmasked. The caller needs permission
+// for action on r if authorization is enforced for the request. On the console port, while the
+// console requires a login, the caller must always be an authenticated user with that permission,
+// even on client routes that otherwise need no authentication.
 func (q *Request) Reveals(r auth.Resource, action auth.Action) bool {
 	if q.onGuardedConsole {
 		return q.guard != nil && q.User != "" && q.guard.opts.Auth.Authorize(q.User, r, action) == nil

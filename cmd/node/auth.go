@@ -191,9 +191,11 @@ func guardMode(m settings.AuthMode) middleware.Mode {
 	}
 }
 
-// bootstrapAdmin creates the first administrator with the configured password. Without a password,
-// it generates the one-time code that lets a remote caller create the administrator. It runs even
-// if authorization is off, because credentials require an administrator.
+// bootstrapAdmin creates the first administrator with the configured password, unless an
+// administrator exists. Without a password, it generates the one-time code that lets a remote
+// caller create the administrator. It also falls back to the code if creation fails while client
+// authorization is off. It runs even if authorization is off, because issuing credentials requires
+// an administrator.
 func (p *authPart) bootstrapAdmin(ctx context.Context) error {
 	if p.service.HasAdmin() {
 		p.logIgnoredPassword()
@@ -269,8 +271,9 @@ func (p *authPart) canCreateAdmin(q *middleware.Request) bool {
 // permissions from an external database. It also limits the wait for Raft at such a reload.
 const userRefreshInterval = 250 * time.Millisecond
 
-// userReadBarrier returns a function that brings the cached users up to date. The auth service
-// calls it before it denies a request, in case another node has just created the user.
+// userReadBarrier returns a function that brings the cached users up to date, or nil on a
+// standalone server with an embedded database. The auth service calls the function before it denies
+// a request, in case another node has just created the user.
 func (p *authPart) userReadBarrier() func(context.Context) error {
 	if !p.store.mainDB.Shared() {
 		return p.store.readBarrier(p.store.mainDB)

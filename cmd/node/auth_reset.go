@@ -130,8 +130,9 @@ func auditReset(auditLog *audit.Log, user string, failure error) error {
 	return nil
 }
 
-// applyPendingReset commits the reset that ResetPassword stored, if any. A cluster member must have
-// caught up with the log. A failure is logged and does not stop the server.
+// applyPendingReset commits the reset that ResetPassword stored, if any. On a cluster member, call
+// it only after the node has caught up with the Raft log. A failure is logged and does not stop the
+// server.
 func (p *authPart) applyPendingReset(ctx context.Context) {
 	path := filepath.Join(p.env.settings.Data.Dir, pendingResetFile)
 	content, err := os.ReadFile(path) //nolint:gosec // the directory is a setting

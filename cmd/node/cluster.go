@@ -62,8 +62,8 @@ type clusterPart struct {
 
 	notReady          atomic.Pointer[error] // why the node is not ready during startup or shutdown; nil otherwise
 	caughtUp          atomic.Bool           // Raft has caught up at least once since startup
-	startedLeaderless atomic.Bool           // no leader was found at startup; see checkConfigsReady
-	awaitingPods      atomic.Bool           // too few members exist for a quorum; see readinessProbe
+	startedLeaderless atomic.Bool           // no leader was found at startup; an external database's configs are served anyway
+	awaitingPods      atomic.Bool           // too few pods exist for a quorum, so the readiness probe passes early
 	reloadFailing     atomic.Bool           // a reload after a snapshot has failed and is being retried
 	drained           atomic.Bool           // an operator has drained this node
 	evacuating        atomic.Bool           // this node is moving its clients to healthier nodes

@@ -60,8 +60,9 @@ func peerCredentials(set settings.Settings) (peer.Credentials, error) {
 	return peer.SharedSecret(secret)
 }
 
-// commandCredentials returns the credentials for a command that calls the nodes of an existing cluster.
-// Unlike a new cluster, such a command cannot use a newly generated secret.
+// commandCredentials returns the credentials for a command that calls the nodes of an existing
+// cluster. If no secret is set, its error asks for the cluster's existing secret, because a newly
+// generated secret would not work.
 func commandCredentials(set settings.Settings) (peer.Credentials, error) {
 	credentials, err := peerCredentials(set)
 	if errors.Is(err, errNoSecret) {

@@ -50,7 +50,7 @@ func exists(path string) bool {
 
 // isFirstPod reports whether this is pod 0 of a StatefulSet, the only pod that may bootstrap a
 // cluster. Pods appear in DNS one at a time, so two pods could otherwise each conclude that they
-// are alone.
+// are alone. It also returns true if the host name is unknown or does not end in a number.
 func isFirstPod() bool {
 	name, err := os.Hostname()
 	if err != nil {
@@ -70,10 +70,10 @@ func (p *clusterPart) checkMissingPods(ctx context.Context) {
 	}
 }
 
-// readinessProbe returns the result for readiness probes, which is that of checkServing unless the
-// node is drained. Kubernetes creates the next pod of a StatefulSet only after this pod is ready,
-// so the probe passes while the node waits for members that do not exist yet. Clients still get
-// status 503.
+// readinessProbe returns an error if this node is drained or should not receive clients, with one
+// exception: it returns nil while the node waits for members that do not exist yet. Kubernetes
+// creates the next pod of a StatefulSet only after this pod is ready, so a quorum could otherwise
+// never form. Clients still get status 503 during that wait.
 func (p *clusterPart) readinessProbe() error {
 	if p.drained.Load() {
 		return drain.ErrDrained

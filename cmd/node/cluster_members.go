@@ -98,7 +98,8 @@ func addressServerSource(set settings.Settings) (cluster.Source, error) {
 
 // advertisedAddress returns the address or host name that identifies this node to other members. It
 // uses the first of these that applies: the configured address, the member list entry for this
-// machine and port, the bind address, and the result of detectAddress.
+// machine and port, a specific bind address, the loopback address if all members use loopback, and
+// the address detected from the host name or network interfaces.
 func advertisedAddress(ctx context.Context, set settings.Settings, src cluster.Source, join []string) (string, error) {
 	if set.Cluster.SelfIP != "" {
 		return set.Cluster.SelfIP, nil

@@ -54,9 +54,10 @@ func (p *clusterPart) openRaft(ctx context.Context, joining bool, seed func(cont
 	return err
 }
 
-// detachLocalData reports whether the embedded database has data that no Raft log covers. If the
-// node has no log, it first renews the claim on the recovery copy and clears the applied index,
-// which referred to a log that was removed. A blank database also loses its identity.
+// detachLocalData reports whether the embedded database has data although the node has no Raft log.
+// If the node has no log, it first renews the claim on the recovery copy and clears the applied
+// index, which may refer to a log that was removed. If the database is also blank, it clears the
+// database's ID.
 func (p *clusterPart) detachLocalData(ctx context.Context, dbLog persistence.Log, dir string) (bool, error) {
 	if member, err := raftlog.HasLog(dir); err != nil || member {
 		return false, err
@@ -182,7 +183,8 @@ func toWriteError(err error) error {
 }
 
 // awaitCurrent is a read barrier: it waits until this node has applied every write that any node
-// acknowledged before the call.
+// acknowledged before the call. It returns immediately on a standalone server, and if
+// persistence.Applying reports true for ctx.
 func (p *clusterPart) awaitCurrent(ctx context.Context) error {
 	if p.raft == nil || persistence.Applying(ctx) {
 		return nil

@@ -52,8 +52,8 @@ func (p *clusterPart) checkReady() error {
 	return p.raft.Failure()
 }
 
-// checkServing is like checkReady, but also fails while this node is moving its clients to
-// healthier nodes.
+// checkServing returns the reason why this node should not receive clients, or nil. The node is
+// either not ready, or is moving its clients to healthier nodes.
 func (p *clusterPart) checkServing() error {
 	err := p.checkReady()
 	if err == nil && p.evacuating.Load() {
@@ -62,8 +62,10 @@ func (p *clusterPart) checkServing() error {
 	return err
 }
 
-// checkConfigsReady returns an error if this node cannot serve configs yet. Configs in an external
-// database do not depend on Raft, so a node that found no leader at startup serves them anyway.
+// checkConfigsReady returns an error if this node cannot serve configs. A node that is not ready
+// still serves them in two cases. If it found no leader at startup, it serves the configs of an
+// external database, which do not depend on Raft. If it temporarily cannot apply writes, it serves
+// the configs that it has, unless it is moving its clients away.
 func (p *clusterPart) checkConfigsReady() error {
 	err := p.checkServing()
 	if p.mainDB != p.embeddedDB && p.startedLeaderless.Load() && (errors.Is(err, errCatchingUp) || errors.Is(err, errLoading)) {
@@ -87,8 +89,8 @@ func (p *clusterPart) checkPoliciesLoaded() error {
 }
 
 // awaitVoter waits until this node counts toward the quorum, because an operator may remove another
-// node as soon as this node reports ready. The wait is limited, because a nonvoter can still serve
-// clients.
+// node as soon as this node reports ready. The wait is limited to voterTimeout, because a nonvoter
+// can still serve clients. A learner does not wait for a vote.
 func (p *clusterPart) awaitVoter(ctx context.Context) {
 	wait, cancel := context.WithTimeout(ctx, voterTimeout)
 	defer cancel()

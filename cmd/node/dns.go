@@ -31,7 +31,7 @@ type dnsPart struct {
 	deps    dnsDeps
 
 	routeDeps domains.Deps
-	server    *dns.Server // nil if DNS is disabled
+	server    *dns.Server // nil if DNS or service discovery is disabled
 }
 
 type dnsDeps struct {

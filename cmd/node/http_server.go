@@ -46,8 +46,9 @@ func listenErrorHint(err error) string {
 	}
 }
 
-// maxConnections returns the limit on open connections across all client ports. It defaults to the
-// open file limit minus a reserve for databases, logs and peers, but to at least 64.
+// maxConnections returns the limit on open connections across all client ports. Unless a limit is
+// configured, it is the open file limit minus a reserve for databases, logs and peers, but at least
+// 64.
 func maxConnections(l settings.Limits) int {
 	const reserve, minimum = 512, 64
 	if l.MaxConnections > 0 {
@@ -105,8 +106,8 @@ func (n *Node) withAccessLog(h http.Handler) http.Handler {
 }
 
 // listenConsole opens the separate console port. It returns nil if the port is disabled, equals the
-// HTTP port, or cannot be opened. A failure is only logged, because the port does not follow the
-// HTTP port, so servers on the same machine often conflict.
+// HTTP port, or cannot be opened. A failure is only logged, because the console port is not derived
+// from the HTTP port, so servers on the same machine often compete for it.
 func (n *Node) listenConsole(ctx context.Context) net.Listener {
 	port := n.env.settings.Console.Port
 	if port == 0 || port == n.env.settings.Server.Port {

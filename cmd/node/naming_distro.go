@@ -71,7 +71,8 @@ func (p *namingPart) openDistro() error {
 
 // newReadinessCheck returns a function that reports whether instances can be queried. Queries
 // require the initial load of ephemeral instances and a local copy of the persistent data, even a
-// stale one. No leader is required, so discovery works without a quorum.
+// stale one. No leader is required, so discovery works without a quorum. The function also returns
+// false during shutdown, and while a reload after a snapshot is failing.
 func (p *namingPart) newReadinessCheck() func() bool {
 	var everReady atomic.Bool
 	return func() bool {
@@ -102,7 +103,8 @@ func (p *namingPart) readBarrier() func(context.Context) error {
 	}
 }
 
-// ownerAddress returns the address of the node that owns the client with the given Distro tag.
+// ownerAddress returns the address of the node that owns the client with the given Distro tag. On a
+// standalone server, or if Distro is switched off, that is this node.
 func (p *namingPart) ownerAddress(tag string) string {
 	if p.cluster.members == nil || !p.service.Switches().Distro {
 		return p.cluster.ops.Address()

@@ -39,7 +39,8 @@ type consistencyDeps struct {
 	syncer *distro.Syncer
 }
 
-// newConsistencyCheck registers the check's loop and metrics. It returns nil on a standalone server.
+// newConsistencyCheck returns the auditor that compares this node's data with the other nodes, and
+// registers its loop and metrics. It returns nil on a standalone server.
 func newConsistencyCheck(e *env, c *clusterPart, deps consistencyDeps) *agreement.Auditor {
 	if c.peer == nil {
 		return nil

@@ -33,7 +33,8 @@ func (n *Node) buildConsole() {
 	n.operations.monitor = live.New(o)
 }
 
-// publishLiveEvents notifies open consoles of changes. members is nil on a standalone server.
+// publishLiveEvents registers the observers that notify open consoles of changes. members is nil on
+// a standalone server.
 func publishLiveEvents(console *live.Monitor, store *dataStore, members *cluster.Membership, configs *config.Service, registry *naming.Service) {
 	events := console.Events
 	store.mainDB.Observe(func(op persistence.Op, _ persistence.Result) {

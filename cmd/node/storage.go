@@ -126,7 +126,7 @@ func (p *storagePart) openMainDB(ctx context.Context) error {
 	return restrictPermissions(o.Mirror)
 }
 
-// MySQL is the former name of External.
+// MySQL returns the connection options for the configured external database.
 //
 // Deprecated: use [External].
 func MySQL(cfg settings.Settings) (persistence.ExternalOptions, error) { return External(cfg) }
@@ -214,9 +214,9 @@ func (p *storagePart) warnOfUnmigratedData(ctx context.Context) error {
 	return nil
 }
 
-// markNewDir marks the data directory of a standalone server as new, so that it is still treated as
-// new if the first startup fails. A directory that has been used is never restored from the
-// recovery copy, which may belong to another stopped server.
+// markNewDir marks the data directory of a standalone server as new if it had no database before
+// this startup, so that it is still treated as new if the first startup fails. Only a new directory
+// is restored from the recovery copy, because that copy may belong to another stopped server.
 func (p *storagePart) markNewDir() error {
 	if p.dbExisted || !p.env.settings.Cluster.Standalone {
 		return nil

@@ -24,8 +24,8 @@ func checkNacosSettings(l *settings.Loaded) error {
 	return fmt.Errorf("the settings do not match the Nacos server that this server replaces: %s", strings.Join(all, "; "))
 }
 
-// warnOfNacosDifferences logs the findings of checkNacosDifferences, and warns about Nacos data
-// files that Pharos ignores.
+// warnOfNacosDifferences logs each difference from the Nacos server that this server replaces. On
+// the first startup, it also warns about Nacos data files that Pharos ignores.
 func (p *storagePart) warnOfNacosDifferences(ctx context.Context) {
 	var found doctor.Findings
 	p.checkNacosDifferences(ctx, "", &found)

@@ -39,8 +39,9 @@ type recoveryCopier struct {
 	lastErr      atomic.Pointer[error] // why the last attempt failed; nil after a success
 }
 
-// newRecoveryCopier registers the copier's loops. A standalone server with a new data directory is
-// restored from the copy here; a cluster is restored by seedCluster.
+// newRecoveryCopier returns a copier and registers its loops. If a standalone server has a new data
+// directory, it also restores that directory from the recovery copy. A cluster is restored later,
+// by seedCluster.
 func newRecoveryCopier(ctx context.Context, e *env, store *dataStore, c *clusterPart) (*recoveryCopier, error) {
 	write := func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 		return store.writer(store.embeddedDB)(ctx, op) // resolved per write, because Raft is not open yet
@@ -149,7 +150,8 @@ func (c *recoveryCopier) copyWhileLeader(ctx context.Context) error {
 	return err
 }
 
-// close copies the final writes of a standalone server and releases the recovery copy.
+// close copies the final writes of a standalone server and releases the recovery copy. It does
+// nothing if the server never started copying.
 func (c *recoveryCopier) close() error {
 	if !c.leading {
 		return nil

@@ -66,8 +66,8 @@ func (s *dataStore) writer(db *persistence.DB) func(context.Context, persistence
 	}
 }
 
-// readBarrier returns clusterPart.awaitCurrent if Raft replicates db. Otherwise reads need no
-// barrier, and it returns nil.
+// readBarrier returns a function that waits until this node has applied all acknowledged writes to
+// db. It returns nil if Raft does not replicate db, because reads then need no barrier.
 func (s *dataStore) readBarrier(db *persistence.DB) func(context.Context) error {
 	if s.cluster.raft == nil || db != s.embeddedDB {
 		return nil

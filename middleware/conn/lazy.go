@@ -79,8 +79,8 @@ func (c *lazyConn) Read(p []byte) (int, error) {
 	return c.Conn.Read(p)
 }
 
-// parkWatch blocks a one-byte read. It returns true if the read must proceed to the socket, and
-// false if its deadline has passed. The caller must hold c.mu.
+// parkWatch blocks a one-byte read until it is aborted or released. It returns true if the read
+// must proceed to the socket, and false if its deadline has passed. The caller must hold c.mu.
 func (c *lazyConn) parkWatch() bool {
 	if c.isPastDeadline() {
 		return false
