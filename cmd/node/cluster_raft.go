@@ -183,8 +183,8 @@ func toWriteError(err error) error {
 }
 
 // awaitCurrent is a read barrier: it waits until this node has applied every write that any node
-// acknowledged before the call. It returns immediately on a standalone server, and if
-// persistence.Applying reports true for ctx.
+// acknowledged before the call. It returns immediately on a standalone server, and inside a hook
+// that runs while a log entry is applied, where waiting would deadlock.
 func (p *clusterPart) awaitCurrent(ctx context.Context) error {
 	if p.raft == nil || persistence.Applying(ctx) {
 		return nil

@@ -72,7 +72,8 @@ func newRemoteClocks() *remoteClocks {
 }
 
 // observe records the timestamp in a response that has just arrived from addr. It ignores a
-// malformed timestamp, and one that gives a lower bound than a recent reading of the same clock.
+// malformed timestamp, and a timestamp that is less precise than a recent reading of the same
+// clock.
 func (c *remoteClocks) observe(addr, text string) {
 	processID, at, ok := parseTimestamp(text)
 	if !ok {
