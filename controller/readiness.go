@@ -11,9 +11,9 @@ import (
 const linearizable = "linearizable"
 
 // requireReady returns the middleware that makes the client routes of a module respond with 503
-// until the module is ready. Its data may be incomplete until then, and SDKs retry on the next
-// node. Requests forwarded by a peer are exempt. The middleware also handles requests for a
-// linearizable read.
+// until the module is ready. The module's data may be incomplete until then, and SDKs retry a 503
+// on the next node. Requests forwarded by a peer are exempt. If a request asks for a linearizable
+// read, the middleware also waits until this node is up to date.
 func (a *API) requireReady() middleware.Middleware {
 	return func(r *middleware.Route, next middleware.Handler) middleware.Handler {
 		if r.Module == middleware.Core || r.Access.Class != middleware.Client || a.o.Ready == nil {

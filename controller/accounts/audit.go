@@ -17,8 +17,8 @@ import (
 // auditHandlers serves the audit log.
 type auditHandlers struct{ Deps }
 
-// redact hides the parameters that the record's route does not declare safe. Earlier releases
-// recorded some of them.
+// redact hides the parameters that the record's route does not declare safe. Records written by
+// earlier releases may contain such parameters.
 func (h *auditHandlers) redact(r *audit.Record) {
 	var safe []string
 	if h.SafeParams != nil {
@@ -84,7 +84,8 @@ func writeAuditCSV(q *middleware.Request, records []audit.Record) (any, error) {
 	return middleware.Raw{ContentType: []string{"text/csv;charset=UTF-8"}, Body: b.Bytes()}, nil
 }
 
-// auditPage is one page of the audit log. Next is the cursor of the following page.
+// auditPage is one page of the audit log. Next is the cursor of the following page, or "" if this
+// page is not full.
 type auditPage struct {
 	Items []audit.Record `json:"items"`
 	Next  string         `json:"next"`
@@ -97,7 +98,7 @@ const maxAuditPage = 500
 // queryAudit is the name of the peer query for audit records.
 const queryAudit = "audit"
 
-// localRecords returns this node's matching audit records for a peer's query.
+// localRecords returns this node's matching audit records, redacted, for a peer's query.
 func (h *auditHandlers) localRecords(query audit.Query) []audit.Record {
 	query.Limit = min(max(query.Limit, 1), maxAuditLimit)
 	found, _ := h.Audit.FindRedacted(query, h.redact) // read errors are not reported to peers

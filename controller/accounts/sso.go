@@ -55,8 +55,8 @@ func redirect(to string) middleware.Raw {
 }
 
 // browserDialect is the response format for routes that a browser is redirected through. It
-// redirects failures to the login page with an error key rather than a message, so that a crafted
-// link cannot display arbitrary text.
+// redirects service errors other than NotFound to the login page. The redirect carries an error key
+// rather than a message, so that a crafted link cannot display arbitrary text.
 func browserDialect(q *middleware.Request, v any, err error) {
 	if e, ok := errors.AsType[*service.Error](err); ok && e.Code != service.NotFound {
 		key := e.Key
@@ -69,8 +69,9 @@ func browserDialect(q *middleware.Request, v any, err error) {
 }
 
 // consoleURL returns the console's URL as the browser sees it, without a trailing slash. Behind a
-// proxy only the page knows this URL, so the reported value is used if the request is same-origin
-// or the hosts match.
+// proxy only the page knows this URL, so the URL that the page reported is used if it is valid and
+// either the request is same-origin or its host matches the request's. Otherwise the URL is derived
+// from the request.
 func consoleURL(q *middleware.Request, reported string) string {
 	r := q.HTTP()
 	forwarded, _, _ := strings.Cut(r.Header.Get("X-Forwarded-Host"), ",")
@@ -140,8 +141,9 @@ func (h *ssoHandlers) finishLogin(q *middleware.Request) (any, error) {
 	return redirect(consoleRoot + "#" + who.Page), nil
 }
 
-// logout redirects the browser to the identity provider's logout page, after its Pharos session has
-// ended.
+// logout redirects the browser to the identity provider's logout page, or back to the console if
+// the provider has no such page or is unavailable. It does not end the Pharos session, which the
+// console ends first.
 func (h *ssoHandlers) logout(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	setSSOCookie(q, idTokenCookie, "", http.SameSiteStrictMode)

@@ -151,7 +151,7 @@ type userView struct {
 	Name     string   `json:"username"`
 	Password string   `json:"password"`
 	Groups   []string `json:"groups,omitempty"` // identity provider groups; set only for external users
-	Admin    bool     `json:"admin,omitempty"`  // an external administrator, who has no role binding to show it
+	Admin    bool     `json:"admin,omitempty"`  // set for an external administrator, because no role binding shows that status
 }
 
 func (h *userHandlers) list(q *middleware.Request) (any, error) {

@@ -34,8 +34,8 @@ type handlers struct{ Deps }
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = "at backup expect items kind name part prune"
 
-// Routes returns the backup and restore routes. They require an administrator, except that
-// namespace owners may list backups and restore their own namespaces.
+// Routes returns the backup and restore routes. They require permission to manage backups, except
+// that namespace owners may list backups and restore their own namespaces.
 func Routes(d Deps) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
 	a := &handlers{d}
@@ -59,7 +59,7 @@ func Routes(d Deps) []middleware.Route {
 
 func (h *handlers) list(q *middleware.Request) (any, error) {
 	all, err := h.Backups.List(q.Context())
-	var schedule backup.Schedule // left empty for namespace owners, who need only the backup names
+	var schedule backup.Schedule // left empty for non-administrators, who need only the backup names
 	if q.Viewer().Admin() {
 		schedule = h.Backups.Schedule()
 	}

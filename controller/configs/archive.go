@@ -48,8 +48,8 @@ func (a *archiveAPI) downloadArchive(q *middleware.Request, selection config.Exp
 	})
 }
 
-// exportFiltered is like exportV3, but with query=true it exports every config that matches the
-// console's list filter.
+// exportFiltered responds with a ZIP archive of configs. With query=true it exports every config
+// that matches the console's list filter. Otherwise it reads the parameters of a v3 export request.
 func (a *archiveAPI) exportFiltered(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	if !f.Bool("query", false) {
@@ -81,8 +81,8 @@ func (a *archiveAPI) importFile(q *middleware.Request) (any, error) {
 	return a.importValidated(q, nil)
 }
 
-// importValidated implements importFile. If validate is not nil, it is called with the content of
-// each config.
+// importValidated publishes the configs in an uploaded archive. If validate is not nil, it is
+// called with the content of each config.
 func (a *archiveAPI) importValidated(q *middleware.Request, validate func(content string) error) (any, error) {
 	f := form.Of(q)
 	policy := parsePolicy(q, &f)

@@ -41,7 +41,7 @@ func (a *configAPI) get(q *middleware.Request) (any, error) {
 	return cachedResponse(c), nil
 }
 
-// getV2 is like get, but wraps the content in the v2 envelope.
+// getV2 serves a config's content to a v2 client, wrapped in the v2 envelope.
 func (a *configAPI) getV2(q *middleware.Request) (any, error) {
 	c, err := a.readFromParams(q)
 	switch {
@@ -57,7 +57,8 @@ func (a *configAPI) getV2(q *middleware.Request) (any, error) {
 	return &middleware.Raw{ContentType: middleware.JSONUTF8, Header: cachedResponse(c).Header, Body: body}, nil
 }
 
-// readFromParams calls readForClient with the parameters of a v1 or v2 request.
+// readFromParams returns the version of a config that applies to the caller of a v1 or v2 request,
+// or nil if the config does not exist.
 func (a *configAPI) readFromParams(q *middleware.Request) (*config.Text, error) {
 	f := form.Of(q)
 	k, tag := f.ConfigKey(), f.Text("tag")
@@ -147,7 +148,7 @@ func (a *configAPI) publishV2(q *middleware.Request) (any, error) {
 	return a.finishPublish(q, &f, p)
 }
 
-// finishPublish adds the parameters that all API versions share to p, and publishes it.
+// finishPublish adds the parameters that all API versions share to p, and publishes the config.
 func (a *configAPI) finishPublish(q *middleware.Request, f *form.Form, p config.Publish) (any, error) {
 	if a.masksAPIRoutes(q) {
 		if err := rejectMasked(p.Content); err != nil {
@@ -208,7 +209,8 @@ func (a *configAPI) removeByIDs(q *middleware.Request) (any, error) {
 }
 
 // toRestResult converts a service error to a failure body with HTTP status 200, as some v1
-// endpoints require. An Unavailable error keeps its error status.
+// endpoints require. It returns an Unavailable error, or any error that is not a service error,
+// unchanged.
 func toRestResult(err error) (any, error) {
 	_, isServiceErr := errors.AsType[*service.Error](err)
 	if !isServiceErr || service.CodeOf(err) == service.Unavailable {

@@ -14,8 +14,8 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// consoleWriteAPI handles the Pharos console's config writes. They use optimistic concurrency: each
-// write names the version that it is based on.
+// consoleWriteAPI handles the Pharos console's config writes. Most use optimistic concurrency: the
+// request names the version that it is based on.
 type consoleWriteAPI struct{ Deps }
 
 // parseExpect returns the write's precondition from the "expect" parameter: the MD5 that the config
@@ -44,7 +44,8 @@ func (a *consoleWriteAPI) writeResult(q *middleware.Request, k config.Key, v any
 	return nil, e
 }
 
-// publishResult is like writeResult, and also records the new MD5 for the audit log.
+// publishResult returns the result of a publish, with a conflict converted to a 409 error. On
+// success it records the new MD5 for the audit log.
 func (a *consoleWriteAPI) publishResult(q *middleware.Request, k config.Key, p *config.Published, err error) (any, error) {
 	if err == nil {
 		q.After = p.MD5

@@ -82,8 +82,8 @@ func (a *consoleWriteAPI) previewImport(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-// addDiffContent adds the archived and the current content to item if both fit in budget. It
-// returns the number of bytes added.
+// addDiffContent adds the archived and the current content to item, if neither exceeds
+// maxPreviewBytes and together they fit in budget. It returns the number of bytes added.
 func (a *consoleWriteAPI) addDiffContent(q *middleware.Request, c *config.Planned, item *plannedItem, budget int) int {
 	if len(c.Content) > min(budget, maxPreviewBytes) {
 		return 0

@@ -38,7 +38,8 @@ func (a *consoleReadAPI) listListeners(q *middleware.Request) (any, error) {
 // listeners.
 const maxVersionLookups = 100
 
-// fillVersionNames sets the name of the config version that each listener holds.
+// fillVersionNames sets the name of the config version that each listener holds. It looks up at
+// most maxVersionLookups configs, and leaves the name empty for listeners of the others.
 func (a *consoleReadAPI) fillVersionNames(ctx context.Context, lines []listeners.Line) error {
 	names := map[config.Key]map[string]string{}
 	for i := range lines {

@@ -79,8 +79,8 @@ func (a *historyAPI) detail(q *middleware.Request) (any, error) {
 	return newHistoryDetail(h, after), nil
 }
 
-// javaLongType is the Java type name in the error for a missing parameter. The error for a malformed
-// value uses the qualified name; see qualifyLongError.
+// javaLongType is the Java type name in the error for a missing parameter. The error for a
+// malformed value needs "java.lang.Long" instead, which qualifyLongError substitutes.
 const javaLongType = "Long"
 
 func qualifyLongError(err error) error {

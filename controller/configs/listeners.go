@@ -19,7 +19,8 @@ type listenerStatus struct {
 	Listeners     map[string]string `json:"lisentersGroupkeyStatus"`
 }
 
-// watcherStatus is the single-node form of listenerStatus.
+// watcherStatus maps the listeners of a config, or the configs of a listener, to their MD5s. It
+// covers only this node.
 type watcherStatus struct {
 	Listeners map[string]string `json:"lisentersGroupkeyStatus"`
 }
@@ -61,7 +62,7 @@ func (a *listenerAPI) listByIPFiltered(q *middleware.Request, include func(k con
 	return listenerStatus{http.StatusOK, m}, nil
 }
 
-// listLocalByConfig is like listByConfig, but covers only this node.
+// listLocalByConfig returns the addresses that listen to a config on this node.
 func (a *listenerAPI) listLocalByConfig(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKey()

@@ -68,7 +68,7 @@ func markUnmasked(rows []middleware.Route) []middleware.Route {
 }
 
 // prepareRoutes sets the module of each route and the body limit of POST routes. If validation is
-// enabled, a non-nil check function runs before each handler.
+// enabled and check is not nil, check runs before each handler, except for wildcard searches.
 func (d Deps) prepareRoutes(check func(*middleware.Request) error, rows []middleware.Route) []middleware.Route {
 	for i := range rows {
 		if rows[i].Method == http.MethodPost {
@@ -102,8 +102,8 @@ func checkNames(q *middleware.Request) error {
 	return cmp.Or(legal.NamespaceID(ns), legal.DataID(p.Get("dataId")), legal.Group(p.Get("group")), legal.IP(p.Get("ip")))
 }
 
-// checkNamesV3 is like checkNames, and also validates groupName. The v3 console sends both group
-// parameters.
+// checkNamesV3 validates the namespace, data ID, IP, group and groupName parameters against the
+// Nacos limits. The v3 console sends both group parameters.
 func checkNamesV3(q *middleware.Request) error {
 	return cmp.Or(checkNames(q), legal.Group(q.Params.Get("groupName")))
 }

@@ -31,8 +31,8 @@ func (d Deps) maskContent(q *middleware.Request, k config.Key, content string) s
 	return form.Secrets(q, d.Masker).Show(k, content)
 }
 
-// authorizeContentSearch denies a content search if secrets are masked for the caller, because the
-// matches would reveal them.
+// authorizeContentSearch denies a content search if secrets are masked and the caller may not
+// reveal them in the whole namespace, because the matches would disclose the secrets.
 func (d Deps) authorizeContentSearch(q *middleware.Request, s *config.Search) error {
 	all := config.Key{Tenant: s.Tenant}
 	if viewer := form.Secrets(q, d.Masker); s.Detail == "" || !viewer.Masks() || viewer.MayReveal(all) {

@@ -159,7 +159,8 @@ func (a *configAPI) searchContentV3(q *middleware.Request) (any, error) {
 }
 
 // searchByNameOrContent handles the config search of the v3 admin API. It searches by content only
-// if the request has a content filter, because few content searches may run concurrently.
+// if the request has a content filter, because the number of concurrent content searches is
+// limited.
 func (a *configAPI) searchByNameOrContent(q *middleware.Request) (any, error) {
 	if q.Params.Get("configDetail") == "" {
 		return a.searchV3(q)

@@ -29,8 +29,8 @@ func (a *archiveAPI) importV3(q *middleware.Request) (any, error) {
 	return toImportResultV3(a.importValidated(q, rejectMasked))
 }
 
-// importAdmin is like importV3, but translates the reasons for unrecognized items to English, as
-// the Nacos admin API does.
+// importAdmin imports an archive for the v3 admin API. As in Nacos, it translates the reasons for
+// unrecognized items to English.
 func (a *archiveAPI) importAdmin(q *middleware.Request) (any, error) {
 	v, err := a.importV3(q)
 	if out, ok := v.(*config.Imported); ok {

@@ -100,8 +100,8 @@ func (h *bulkHandlers) apply(q *middleware.Request) (any, error) {
 }
 
 // auditOperation writes one operation of a plan to the audit log as if it were a separate request.
-// Write errors are ignored here, because the record for the whole request then fails too, and that
-// failure is logged.
+// It ignores write errors, because writing the audit record of the whole request would fail too,
+// and that failure is logged.
 func (h *bulkHandlers) auditOperation(q *middleware.Request, act bulk.Record, outcome bulk.Outcome, msg string) {
 	r := audit.Record{
 		Time: time.Now(), User: q.User, Address: q.Address(), Method: q.HTTP().Method, Path: q.HTTP().URL.Path, Resource: act.Resource,

@@ -42,7 +42,8 @@ func parseTopics(f *form.Form) []string {
 }
 
 // topicName returns the wire name of a topic: its kind, followed by the escaped namespace, group
-// and name as path segments.
+// and name as path segments. The name ends before the first empty part, except that config and
+// service topics spell an empty namespace as the public one.
 func topicName(t live.Topic) string {
 	var name strings.Builder
 	name.WriteString(t.Kind)
@@ -59,7 +60,7 @@ func topicName(t live.Topic) string {
 }
 
 // matchesTopic reports whether name matches one of the wanted topics, either exactly or by a prefix
-// that ends in "*". An empty list matches every topic, and live.Everything matches every list.
+// that ends in "*". It always returns true if wanted is empty or name is live.Everything.
 func matchesTopic(wanted []string, name string) bool {
 	if len(wanted) == 0 || name == live.Everything {
 		return true
@@ -201,7 +202,8 @@ func forwardEvent(q *middleware.Request, s *eventStream, ev live.Event, wanted [
 func (h *pageHandlers) isStillAuthorized(q *middleware.Request) bool { return q.StillIn() == nil }
 
 // pollChanges serves a long poll for the topics that changed after a sequence number. It sets
-// "reset" in the response if the epoch differs or the events since then are no longer known.
+// "reset" in the response if the request's epoch is not the current one, or if the events after
+// that sequence number are no longer known.
 func (h *pageHandlers) pollChanges(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted, epoch, wait := parseTopics(&f), f.Text("epoch"), f.Integer("wait", 0)

@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// V1cs is the dialect of the Nacos v1 config API. Unlike V1, its default content type is JSON, an
-// error lists all its causes, and a missing parameter is a 500 error.
+// V1cs is the dialect of the Nacos v1 config API. It writes a string as text and any other value as
+// JSON. Unlike in V1, an error lists all its causes, and a missing parameter is a 500 error.
 func V1cs(q *middleware.Request, v any, err error) {
 	if err != nil {
 		writeV1csError(q, err)
@@ -79,7 +79,8 @@ func formatCauses(err error) string {
 	return b.String()
 }
 
-// V2cs is the dialect of the Nacos v2 config API. Unlike V2, it sends HTML error pages to browsers.
+// V2cs is the dialect of the Nacos v2 config API. It wraps values and errors in the envelope {code,
+// message, data}, but sends most errors to browsers as HTML pages.
 func V2cs(q *middleware.Request, v any, err error) {
 	if err == nil {
 		V2(q, v, nil)
@@ -97,7 +98,8 @@ func V2cs(q *middleware.Request, v any, err error) {
 	V2(q, v, err)
 }
 
-// V2csBare is like V2cs, but writes a successful value without the envelope.
+// V2csBare is a dialect of the Nacos v2 config API that writes a successful value as JSON without
+// the envelope. It writes errors like V2cs.
 func V2csBare(q *middleware.Request, v any, err error) {
 	if err != nil {
 		V2cs(q, v, err)
@@ -116,7 +118,7 @@ func writeConfigJSON(q *middleware.Request, status int, v any) {
 }
 
 // writeConfigText writes s with a content type derived from the first type in the Accept header.
-// The body is the same for all types, except that it is HTML-escaped for a browser.
+// The body is HTML-escaped if that type is HTML or XML.
 func writeConfigText(q *middleware.Request, status int, s string) {
 	ct := middleware.TextPlain
 	first, _, _ := strings.Cut(q.Header("Accept"), ",")

@@ -15,8 +15,9 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// V1 is the default v1 dialect. It writes a string or an error as plain text, and any other value
-// as JSON.
+// V1 is the default v1 dialect. It writes a string or an error as plain text, except for a
+// PageError, which becomes an error page. A middleware.Raw is sent as is, and any other value as
+// JSON.
 func V1(q *middleware.Request, v any, err error) {
 	if err == nil {
 		writeValue(q, v)
@@ -36,7 +37,7 @@ func V1(q *middleware.Request, v any, err error) {
 }
 
 // V1Core is the dialect of the Nacos v1 console, core and auth APIs. Unlike V1, it writes an error
-// as "caused: ...;", and a missing parameter is a 500 error.
+// other than a 403 as "caused: ...;", and a missing parameter is a 500 error.
 func V1Core(q *middleware.Request, v any, err error) {
 	if err == nil {
 		writeValue(q, v)
@@ -73,7 +74,8 @@ func V2Bare(q *middleware.Request, v any, err error) {
 	writeJSON(q, http.StatusInternalServerError, Result{http.StatusInternalServerError, html.EscapeString("caused: " + msg + ";"), nil})
 }
 
-// V2 is the default v2 dialect. It wraps values and errors in the envelope {code, message, data}.
+// V2 is the default v2 dialect. It wraps values and errors in the envelope {code, message, data},
+// except for a middleware.Raw, a PageError or a BareError.
 func V2(q *middleware.Request, v any, err error) {
 	if err != nil {
 		if writeCommonError(q, err) {
@@ -97,8 +99,8 @@ func V2(q *middleware.Request, v any, err error) {
 	}
 }
 
-// V2Catalog writes values like V2 and errors like V1, because the Nacos controller lacks the
-// annotation for v2 error handling.
+// V2Catalog is the dialect of the v2 catalog API. It wraps values in the v2 envelope but writes
+// errors in the v1 format, because the Nacos controller lacks the annotation for v2 error handling.
 func V2Catalog(q *middleware.Request, v any, err error) {
 	if err != nil {
 		V1(q, nil, err)

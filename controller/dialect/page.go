@@ -18,7 +18,8 @@ func NewPage[T any](total, pageNo, size int, items []T) Page[T] {
 	return Page[T]{int64(total), pageNo, int64((total + size - 1) / size), items}
 }
 
-// PageOf is like NewPage, but converts each row with view.
+// PageOf returns the page that holds rows, each converted with view. total is the length of the
+// whole list.
 func PageOf[R, T any](total int64, pageNo, size int, rows []R, view func(*R) T) Page[T] {
 	items := make([]T, 0, len(rows))
 	for i := range rows {
@@ -43,9 +44,9 @@ type Gathered[T any] struct {
 	Nodes []peers.Answer `json:"nodes"`
 }
 
-// Gather merges the rows from all nodes and returns the requested page. rowsPerNode is the number
-// requested from each node (see peers.Nodes.Need). Only that many entries of the merged list are
-// used.
+// Gather sorts the rows collected from all nodes and returns the requested page. rowsPerNode is the
+// number of rows requested from each node. Only that many rows of the merged list are used, because
+// the list may have gaps beyond them.
 func Gather[T any](all peers.Rows[T], rowsPerNode, pageNo, size int, compare func(a, b T) int, nodes []peers.Answer) Gathered[T] {
 	from, to := Window(min(len(all.Rows), rowsPerNode), pageNo, size)
 	shown := service.Window(all.Rows, from, to, compare)

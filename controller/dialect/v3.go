@@ -62,8 +62,8 @@ func V3Auth(q *middleware.Request, v any, err error) {
 	}
 }
 
-// V3Login is like V3Auth, but writes a successful value without the envelope, which a login
-// response never had.
+// V3Login is the dialect of the v3 login endpoint. It writes a successful value without the
+// envelope, as all Nacos versions do, and writes errors like V3Auth.
 func V3Login(q *middleware.Request, v any, err error) {
 	if err != nil {
 		V3Auth(q, v, err)
@@ -73,7 +73,8 @@ func V3Login(q *middleware.Request, v any, err error) {
 	writeValue(q, v)
 }
 
-// V3Bare is like V3, but writes a successful value without the envelope.
+// V3Bare is the dialect of v3 routes that write a successful value without the envelope. It writes
+// errors like V3.
 func V3Bare(q *middleware.Request, v any, err error) {
 	if err != nil {
 		V3(q, v, err)
@@ -83,9 +84,9 @@ func V3Bare(q *middleware.Request, v any, err error) {
 	writeValue(q, v)
 }
 
-// V3Rows applies the v3 defaults to route table rows, in place. It sets the module, defaults the
-// dialect to V3, and accepts console sessions that send the console header. The routes stay
-// registered if the module is disabled.
+// V3Rows applies the v3 defaults to routes, in place. It sets the module to m. Unless a route
+// specifies otherwise, it uses the V3 dialect and accepts console sessions that send the console
+// header. The routes stay registered if the module is disabled.
 func V3Rows(m middleware.Module, rows []middleware.Route) []middleware.Route {
 	for i := range rows {
 		rows[i].Module, rows[i].Stays = m, true
@@ -110,8 +111,9 @@ func V3Client(q *middleware.Request, v any, err error) {
 	}
 }
 
-// ProgramRows applies the defaults of the v3 client and admin APIs to routes. It is like V3Rows,
-// but these APIs do not mask secrets, so they do not accept console sessions.
+// ProgramRows applies the defaults of the v3 client and admin APIs to routes, in place. It sets the
+// module to m and defaults the dialect to V3. These APIs do not mask secrets, so they do not accept
+// console sessions.
 func ProgramRows(m middleware.Module, rows []middleware.Route) []middleware.Route {
 	for i := range V3Rows(m, rows) {
 		rows[i].Session = middleware.Ignored
@@ -137,8 +139,8 @@ func NacosRows(rows []middleware.Route) []middleware.Route {
 	return rows
 }
 
-// Saying gives a handler a fixed response: the returned handler calls the given one and replaces
-// its successful result with v.
+// Saying returns a handler that calls the given handler and replaces its successful result with the
+// fixed value v.
 func Saying(v any, handler middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		_, err := handler(q)
@@ -149,7 +151,8 @@ func Saying(v any, handler middleware.Handler) middleware.Handler {
 // ExtPath is the path prefix of the Pharos extension API, which the Pharos console uses.
 const ExtPath = "/v3/console/ext"
 
-// ExtRows prefixes each route's path with ExtPath and applies V3Rows.
+// ExtRows returns the routes as part of the Pharos extension API: one route per path, prefixed with
+// ExtPath and with the v3 defaults applied.
 func ExtRows(m middleware.Module, rows []middleware.Route) []middleware.Route {
 	var out []middleware.Route
 	for i := range rows {
@@ -162,7 +165,7 @@ func ExtRows(m middleware.Module, rows []middleware.Route) []middleware.Route {
 }
 
 // Unwrapped adapts a v1 handler to a newer dialect by removing the RestResult envelope from its
-// value.
+// value. A failed RestResult becomes a Result with the same code and message.
 func Unwrapped(do middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		v, err := do(q)

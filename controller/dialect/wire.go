@@ -74,8 +74,8 @@ type Result struct {
 	Data    any    `json:"data"`
 }
 
-// Verdict implements middleware.Verdict. Code 0 maps to 200; every other code is above the range of
-// success statuses.
+// Verdict implements middleware.Verdict. Code 0 maps to 200. Any other code is returned unchanged,
+// and counts as a failure because it is larger than any success status.
 func (r Result) Verdict() (status int, msg string) { return cmp.Or(r.Code, http.StatusOK), r.Message }
 
 // Success wraps v in a successful Result.

@@ -19,8 +19,8 @@ type cookieSigner struct{ secret []byte }
 
 func newCookieSigner() *cookieSigner { return &cookieSigner{[]byte(rand.Text())} }
 
-// renew returns the cookie for the response, and whether sent is a valid cookie from this server.
-// ok is false if sent has an invalid length.
+// renew returns the cookie for the response, and whether the client's cookie, sent, is a valid
+// cookie from this server. ok is false if that cookie has an invalid length.
 func (c *cookieSigner) renew(sent string, client netip.Addr, now time.Time) (next string, verified, ok bool) {
 	if n := len(sent) - clientCookieLen; n != 0 && (n < minServerCookieLen || n > maxServerCookieLen) {
 		return "", false, false

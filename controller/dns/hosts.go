@@ -76,8 +76,8 @@ func (c *hostCache) makeRoom() bool {
 	return len(c.entries) < maxHosts
 }
 
-// refresh starts a background lookup. It serves later queries too, so it does not use any query's
-// context. The caller must hold c.mu.
+// refresh starts a background lookup. Later queries share the lookup, so it does not use any
+// query's context. The caller must hold c.mu.
 func (c *hostCache) refresh(name string, h *hostEntry) {
 	waitCtx, release := context.WithTimeout(context.Background(), hostWaitTimeout)
 	h.lookupDone = waitCtx.Done()

@@ -33,7 +33,7 @@ type Options struct {
 	Log      *slog.Logger
 }
 
-// maxWaiting limits the UDP queries that are waiting for another server.
+// maxWaiting limits the number of UDP queries that are waiting for another server.
 const maxWaiting = 1024
 
 // Server is a DNS server.

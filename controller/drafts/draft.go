@@ -18,8 +18,8 @@ func (h *handlers) actor(q *middleware.Request) review.Actor {
 	return review.Actor{Viewer: q.Viewer(), Secrets: form.Secrets(q, h.Masker), Address: q.Address()}
 }
 
-// auditChangeRequest adds a summary of a change request to the audit record, because the audit log outlives
-// the change request.
+// auditChangeRequest adds a summary of d to the audit record, because the audit log outlives the
+// change request. It does nothing if d is nil.
 func auditChangeRequest(q *middleware.Request, d *review.Draft) {
 	const maxListed = 20
 	if d != nil {

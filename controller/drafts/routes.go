@@ -26,8 +26,8 @@ const safeParams = "all approvers closed draftId exempt"
 
 // Routes returns the change request routes under /v3/admin/cs/draft. It also derives variants from
 // the routes in routeTables: a route that sets Proposes gets a /propose path, and a route with an
-// Action gets a /dry-run path. These are paths and not parameters, because an older server would
-// ignore a parameter and write.
+// Action gets a /dry-run path. The variants are paths rather than parameters, because an older
+// server would ignore an unknown parameter and perform the write.
 func Routes(d Deps, routeTables [][]middleware.Route) []middleware.Route {
 	const get, post, base = http.MethodGet, http.MethodPost, "/v3/admin/cs/draft"
 	a := &handlers{d}

@@ -17,8 +17,8 @@ import (
 	"github.com/pharos-registry/pharos/service/namespace"
 )
 
-// ClientIP returns the address that the caller reports, or else its remote address. It selects beta
-// versions, and must not be trusted.
+// ClientIP returns the address that the caller reports, or else its remote address. The address is
+// used to select beta versions. Callers can forge it, so it must not be used for access control.
 func ClientIP(q *middleware.Request) string { return q.ClientIP() }
 
 // Agent returns the client's name and version.
@@ -64,7 +64,8 @@ func Permit(q *middleware.Request, action auth.Action) config.Permit {
 	return func(k config.Key) error { return q.May(config.Resource(k), action) }
 }
 
-// PermitRequested is like Permit for configs whose names come from the request. A denial names the config.
+// PermitRequested returns the permission check for configs that a request names directly. A denial
+// includes the config's name.
 func PermitRequested(q *middleware.Request, action auth.Action) config.Permit {
 	return func(k config.Key) error { return q.MayRequested(config.Resource(k), action) }
 }

@@ -101,8 +101,8 @@ func (f *Values) Optional(name, def string) string {
 	return def
 }
 
-// Either is like Optional for a parameter that also has an alias. The primary name takes
-// precedence.
+// Either returns the trimmed value of the parameter name, or else of its alias. It returns def if
+// both are missing or blank.
 func (f *Values) Either(name, alias, def string) string {
 	if v := f.Optional(name, ""); v != "" {
 		return v
@@ -154,7 +154,7 @@ func (f *Values) Text(name string) string {
 	return v
 }
 
-// FullText is like Text, but the parameter must not be missing or blank.
+// FullText returns a required parameter without trimming it. A missing or blank value is an error.
 func (f *Values) FullText(name string) string {
 	v := f.Text(name)
 	if strings.TrimSpace(v) == "" {
@@ -163,7 +163,7 @@ func (f *Values) FullText(name string) string {
 	return v
 }
 
-// TextOrNil is like Text, but returns nil if the parameter is missing.
+// TextOrNil returns an optional parameter without trimming it, or nil if it is missing.
 func (f *Values) TextOrNil(name string) *string {
 	if v, ok := f.q.Params.Joined(name); ok {
 		return &v

@@ -15,7 +15,9 @@ import (
 // form group@@service, or else from groupName.
 func (f *Form) ServiceKey() naming.Key { return f.parseServiceKey(f.Required("serviceName")) }
 
-// DeclaredServiceKey is like ServiceKey, but reads serviceName with Declared.
+// DeclaredServiceKey returns the service named by a v1 request, and reports a missing serviceName
+// as a MissingError. The group comes from a serviceName of the form group@@service, or else from
+// groupName.
 func (f *Form) DeclaredServiceKey() naming.Key {
 	return f.parseServiceKey(strings.TrimSpace(f.Declared("serviceName", "String")))
 }
@@ -38,14 +40,15 @@ func (f *Form) parseServiceKey(name string) naming.Key {
 }
 
 // ServiceKeyV2 returns the service named by a v2 request. The group always comes from groupName. If
-// serviceName contains "@@", only the part before it is used.
+// serviceName contains "@@", only the part before the "@@" is used.
 func (f *Form) ServiceKeyV2() naming.Key {
 	name := f.Field("serviceName", "String")
 	name, _, _ = strings.Cut(name, "@@")
 	return naming.Key{Namespace: f.Namespace(), Group: f.Optional("groupName", naming.DefaultGroup), Service: name}
 }
 
-// BoundServiceKey is like ServiceKeyV2, but reports a missing serviceName as Declared does.
+// BoundServiceKey returns the service named by a v2 request, and reports a missing serviceName as a
+// MissingError. The group always comes from groupName.
 func (f *Form) BoundServiceKey() naming.Key {
 	f.Declared("serviceName", "String")
 	if f.Err != nil {
@@ -100,7 +103,8 @@ func (f *Form) ConfigKeyV3() config.Key {
 	return config.Key{Tenant: Tenant(f.q), Group: f.FullText("groupName"), DataID: f.FullText("dataId")}
 }
 
-// CheckedConfigKey is like ConfigKeyV3, but also validates the key. It returns Err if that is set.
+// CheckedConfigKey returns the config named by a v3 request. The error is Err if that is set, and
+// otherwise the result of validating the key.
 func (f *Form) CheckedConfigKey() (config.Key, error) {
 	k := f.ConfigKeyV3()
 	if f.Err != nil {

@@ -64,7 +64,8 @@ type Order struct {
 	descending bool
 }
 
-// Order returns the requested sort order. The column must be in columns, and defaults to the first.
+// Order returns the requested sort order. The sort column must be in columns, and defaults to
+// columns[0].
 func (f *Form) Order(columns ...string) Order {
 	o := Order{By: f.Optional("sort", columns[0]), descending: f.Text("order") == "desc"}
 	if !slices.Contains(columns, o.By) {

@@ -223,7 +223,8 @@ func (f *Values) Flag(name string, def bool) bool {
 	}
 }
 
-// FlagOrNil is like Flag, but returns nil if the parameter is missing or blank.
+// FlagOrNil returns an optional boolean as Spring converts it, or nil if the parameter is missing
+// or blank.
 func (f *Values) FlagOrNil(name string) *bool {
 	if f.Optional(name, "") == "" {
 		return nil
@@ -286,7 +287,8 @@ func (f *Values) Millis(name string) int64 {
 	return f.Long(name)
 }
 
-// Moment is like Millis, but returns a time.Time, which is zero unless the parameter is positive.
+// Moment returns a parameter in Unix milliseconds as a time.Time. The result is the zero time
+// unless the parameter is positive.
 func (f *Values) Moment(name string) time.Time {
 	if n := f.Millis(name); n > 0 {
 		return time.UnixMilli(n)
@@ -297,7 +299,9 @@ func (f *Values) Moment(name string) time.Time {
 // maxPatternBytes limits the length of a regular expression.
 const maxPatternBytes = 1024
 
-// Pattern compiles a parameter as an unanchored regular expression.
+// Pattern compiles a parameter as an unanchored regular expression. A missing or blank parameter
+// matches everything. For an invalid or overlong expression, Pattern records an error and returns
+// nil.
 func (f *Values) Pattern(name string) *regexp.Regexp {
 	expr := f.Optional(name, "")
 	if len(expr) > maxPatternBytes {

@@ -55,8 +55,8 @@ func (h *handlers) countDenied(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-// markDenied sets Denied on each edge that includes a denied caller, to the intention mode of the
-// target service.
+// markDenied marks each edge that includes a denied caller, by setting its Denied field to the
+// intention mode of the target service.
 func (h *handlers) markDenied(q *middleware.Request, view *topologyView, ns, groupBy string) {
 	nodeID := func(n live.GraphNode) string {
 		if groupBy == byGroup && n.Kind == live.ServiceNode {

@@ -36,9 +36,9 @@ func RecordRoutes(registry *doctable.Registry, namespaces *namespace.Service) []
 	}))
 }
 
-// parseTableAndKey returns the table for the "kind" parameter, and the service's key in it. If
-// these routes do not expose that kind for the access, it records an error in f and returns a nil
-// table.
+// parseTableAndKey returns the table for the "kind" parameter, and the service's key in that table.
+// If the kind is unknown or secret, or if writing is true and the kind does not validate its
+// values, it records an error in f and returns a nil table.
 func (h *recordHandlers) parseTableAndKey(f *form.Form, writing bool) (doctable.Any, doctable.Key) {
 	kind, k := f.Required("kind"), parseServiceKey(f).Record()
 	var known []string

@@ -32,7 +32,8 @@ const (
 	byGroup       = "group"
 )
 
-// topologyFilter selects the subscriptions that each node contributes to the dependency graph.
+// topologyFilter selects the subscriptions that each cluster node contributes to the dependency
+// graph.
 type topologyFilter struct {
 	Namespace string `json:"namespace,omitempty"`
 	ByAddress bool   `json:"byAddress,omitempty"`
@@ -161,7 +162,7 @@ func (h *handlers) getTopology(q *middleware.Request) (any, error) {
 
 // buildGraph builds the graph from recorded dependencies if the request specifies days, and
 // otherwise from current subscriptions. Grouping by address always uses current subscriptions,
-// because only they include every address.
+// because the recorded dependencies do not include every address.
 func (h *handlers) buildGraph(q *middleware.Request, f *form.Form, filter topologyFilter, view *topologyView) (*live.Graph, error) {
 	if who := q.Viewer(); f.Optional("days", "") == "" || filter.ByAddress {
 		all := h.localSubscriptions(&filter, who)
@@ -223,7 +224,8 @@ func serviceNode(k naming.Key) live.GraphNode {
 	return live.GraphNode{Kind: live.ServiceNode, Group: k.Group, Name: k.Service}
 }
 
-// parseNodeID is the inverse of live.GraphNode.ID.
+// parseNodeID parses a graph node ID of the form kind:name. For a service, the name has the form
+// group@@service.
 func parseNodeID(id string) live.GraphNode {
 	kind, name, _ := strings.Cut(id, ":")
 	n := live.GraphNode{Kind: kind, Name: name}

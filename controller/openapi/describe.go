@@ -39,7 +39,7 @@ type section struct {
 // param describes one or more parameters with the same text.
 type param struct {
 	names []string
-	extra []string // the entries of names that handlers.json lacks
+	extra []string // the names that only the description declares, because handlers.json lacks them
 	text  string
 }
 
@@ -73,7 +73,8 @@ func (d *descriptions) parseFile(files fs.FS, name string) error {
 	return nil
 }
 
-// parseLine adds a line to the current section, and returns the section of the next line.
+// parseLine parses one line of a description file, and returns the section that the next line
+// belongs to. A heading selects another section; other content is added to current.
 func (d *descriptions) parseLine(current *section, line string, root bool) (*section, error) {
 	switch {
 	case strings.HasPrefix(line, "//"):
@@ -152,7 +153,8 @@ func (s *section) ownParam(name string) *param {
 	return nil
 }
 
-// lookup returns the nearest description of a parameter, or nil.
+// lookup returns the description of a parameter in s or in its nearest ancestor that has one, or
+// nil.
 func (s *section) lookup(name string) *param {
 	for ; s != nil; s = s.parent {
 		if p := s.ownParam(name); p != nil {

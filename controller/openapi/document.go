@@ -103,7 +103,7 @@ func parameter(doc *section, in, name string, s Schema, required bool) object {
 }
 
 // operation builds the OpenAPI operation for a route. h is nil if handlers.json has no entry for
-// it.
+// the route.
 func operation(method string, r *middleware.Route, h *Handler, doc *section, variables []string) object {
 	op := object{
 		"operationId": method + camelCase(r.Path), "tags": tags(r.Path, doc), "security": securityRequirements(&r.Access),
@@ -143,7 +143,7 @@ func operation(method string, r *middleware.Route, h *Handler, doc *section, var
 	return op
 }
 
-// withExtra returns a copy of h that also has the parameters that only doc declares.
+// withExtra returns a copy of h, extended with the parameters that doc declares and h lacks.
 func (h *Handler) withExtra(doc *section) *Handler {
 	all := *h
 	all.Params = map[string]Schema{}
@@ -262,8 +262,8 @@ func describePermission(a *middleware.Access) string {
 	return text + ", once an administrator exists"
 }
 
-// tags returns the group of a path, followed by its subject. Generated clients name their classes
-// after the first tag.
+// tags returns the OpenAPI tags of an operation: the group of its path, followed by its subject if
+// it has one. Generated clients name their classes after the first tag.
 func tags(path string, doc *section) []string {
 	if doc.parent == nil {
 		return []string{pathGroup(path)}

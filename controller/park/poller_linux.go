@@ -82,7 +82,8 @@ func (p *poller) run() {
 	}
 }
 
-// watchParked starts watching s for a client disconnect.
+// watchParked starts watching s for a client disconnect. It does nothing if the connection has no
+// file descriptor.
 func (p *poller) watchParked(s *Spot) error {
 	c, ok := s.conn.(syscall.Conn)
 	if !ok {

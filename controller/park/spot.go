@@ -116,7 +116,8 @@ func (s *Spot) Wait(timeout time.Duration) {
 	}
 }
 
-// Wake schedules the response. It does not block, and only the first call has an effect.
+// Wake schedules the response. It does not block, and has no effect if the request was already
+// woken, has timed out or has been disconnected.
 func (s *Spot) Wake(cause any) {
 	s.mu.Lock()
 	switch s.state {

@@ -147,9 +147,10 @@ func newServiceWithInstances(v *naming.View) serviceWithInstances {
 }
 
 // findServices returns up to limit services that match the request and that the caller may read,
-// and the total number of matches. Unless the caller may read the whole namespace and sets no
-// pattern, it checks permission for each service, because the route is authorized by groupName,
-// which a search ignores. nonEmptyParam names the flag that excludes empty services.
+// and the total number of matches. nonEmptyParam names the flag that excludes empty services.
+//
+// The route's own permission check uses groupName, which a search ignores. findServices therefore
+// checks each service, unless the caller may read the whole namespace and sets no pattern.
 func (h *serviceHandlers) findServices(q *middleware.Request, f *form.Form, nonEmptyParam string, limit int) (first []naming.Key, total int) {
 	namespace, only := f.Namespace(), f.Flag(nonEmptyParam, false)
 	group, name := f.Pattern("groupNameParam"), f.Pattern("serviceNameParam")

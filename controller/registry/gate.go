@@ -9,7 +9,8 @@ import (
 )
 
 // v1Precheck returns the middleware that runs before authorization on every v1 route. It checks the
-// URLs that an operator has blocked, the server status, and the service name format.
+// URLs that an operator has blocked, the server status, and the service name format. Requests
+// forwarded by a peer are not checked again.
 func v1Precheck(n *naming.Service) middleware.Middleware {
 	closed := Closed(n)
 	return func(_ *middleware.Route, next middleware.Handler) middleware.Handler {
@@ -52,8 +53,8 @@ func Closed(n *naming.Service) func(*middleware.Request) (response middleware.Ra
 	}
 }
 
-// checkGroupedName rejects a GROUP@@NAME value with an empty group or name. A name without a group gets
-// one later, and the handler reports a missing name.
+// checkGroupedName rejects a GROUP@@NAME value with an empty group or name. It accepts any value
+// without "@@", because the handler supplies the group and reports a missing name.
 func checkGroupedName(name string) error {
 	if !strings.Contains(name, "@@") {
 		return nil

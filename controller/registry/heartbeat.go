@@ -134,7 +134,7 @@ func (h *beatHandlers) distroTag(q *middleware.Request) string {
 }
 
 // canServeLocally reports whether this node may handle a heartbeat even though another node owns
-// the client.
+// the client. It returns true for a malformed heartbeat, which any node can reject.
 func (h *beatHandlers) canServeLocally(q *middleware.Request) bool {
 	f := form.Of(q)
 	info, err := parseBeat(q)

@@ -31,7 +31,8 @@ func (h *instanceHandlers) registerOrRenew(q *middleware.Request) (any, error) {
 }
 
 // canRenewLocally reports whether the request is a heartbeat that this node may handle even though
-// another node owns the client.
+// another node owns the client. It returns true for a malformed heartbeat, which any node can
+// reject.
 func (h *instanceHandlers) canRenewLocally(q *middleware.Request) bool {
 	f := form.Of(q)
 	if !f.Flag("heartBeat", false) {
@@ -66,8 +67,9 @@ func (h *instanceHandlers) listForConsumer(q *middleware.Request) (any, error) {
 	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Head: head, Body: h.Naming.List(l).Hosts, Tail: []byte(envelopeTail)}), nil
 }
 
-// adminInstances returns the instances in cluster, or in all clusters if it is empty. Unlike a
-// client's list, it includes disabled instances and reports actual health.
+// adminInstances returns the instances in cluster, or in all clusters if cluster is "". Unlike a
+// client's list, the result includes disabled instances and reports actual health. It is an error
+// if the service does not exist or the named cluster has no instances.
 func (h *instanceHandlers) adminInstances(f *form.Form, cluster string) (*naming.View, []*naming.Instance, error) {
 	k, healthy := f.ServiceKeyV2(), f.Flag("healthyOnly", false)
 	if f.Err != nil {
@@ -93,7 +95,7 @@ func (h *instanceHandlers) listAll(q *middleware.Request) (any, error) {
 	return v.List(all), nil
 }
 
-// listV3 is the paginated form of listAll.
+// listV3 returns one page of the instances in a cluster, including disabled ones.
 func (h *instanceHandlers) listV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Integer("pageNo", 1), min(max(f.Integer("pageSize", form.DefaultRows), 1), form.MaxRows)
@@ -117,7 +119,7 @@ func (h *instanceHandlers) instanceV3(q *middleware.Request) (any, error) {
 	return h.Naming.View(r.Key).JSON(in), nil
 }
 
-// updateV3 is like updateV2, but ephemeral defaults to false.
+// updateV3 updates an instance for the Nacos 3 console API, in which ephemeral defaults to false.
 func (h *instanceHandlers) updateV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r := parseRegistrationV2(q, &f, false)

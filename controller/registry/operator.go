@@ -142,7 +142,8 @@ func (h *operatorHandlers) setLogLevel(q *middleware.Request) (any, error) {
 	return okV1(q, nil)
 }
 
-// setSwitchV2 is like setSwitch, but reports an invalid value as an internal server error.
+// setSwitchV2 sets a naming switch. Unlike v1, it reports an invalid value as an internal server
+// error.
 func (h *operatorHandlers) setSwitchV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	debug := f.Flag("debug", false)

@@ -72,7 +72,8 @@ func (h *instanceHandlers) distroTagV1(q *middleware.Request) string {
 	return distroTag(&f)
 }
 
-// distroTagV2 is like distroTagV1 for a v2 or v3 write.
+// distroTagV2 returns the Distro tag of a v2 or v3 write: the instance's address, or "" if the
+// instance is persistent.
 func (h *instanceHandlers) distroTagV2(q *middleware.Request) string {
 	f := form.Of(q)
 	if !f.Flag("ephemeral", h.Naming.Switches().DefaultEphemeral) {
@@ -81,8 +82,9 @@ func (h *instanceHandlers) distroTagV2(q *middleware.Request) string {
 	return distroTag(&f)
 }
 
-// distroTag returns the Distro tag of a request: the client address that determines its owner node. For
-// a persistent instance, callers use an empty tag instead, because any node may write it.
+// distroTag returns the Distro tag of a request: the client address that determines its owner node,
+// or "null:0" if the request has no ip parameter. For a persistent instance, callers use an empty
+// tag instead, because any node may write such an instance.
 func distroTag(f *form.Form) string {
 	ip := f.Optional("ip", "")
 	if ip == "" {

@@ -50,8 +50,8 @@ var (
 	adminWrite  = middleware.Manage(middleware.Write, "nacos/admin")
 )
 
-// withBareName sets Access.Bare. It is for handlers that use ServiceKeyV2, which keeps only the
-// first part of a name that contains "@@".
+// withBareName returns a with Bare set. It is for handlers that use ServiceKeyV2, which ignores
+// everything from the first "@@" in a service name.
 func withBareName(a middleware.Access) middleware.Access {
 	a.Bare = true
 	return a

@@ -173,7 +173,8 @@ type subscriberV1 struct {
 	Cluster   string `json:"cluster"`
 }
 
-// listSubscribers lists the subscribers of services whose names contain the requested names.
+// listSubscribers lists the subscribers of services whose group and name contain the requested
+// group and name.
 func (h *serviceHandlers) listSubscribers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ServiceKey()

@@ -57,8 +57,8 @@ func (h *handlers) setObjective(q *middleware.Request) (any, error) {
 		if o.Revision = int64(f.Int("revision", int(o.Revision))); f.Err != nil {
 			return service.Errorf(service.BadParam, "target and minShare must be numbers, such as 99.9; days and revision must be integers")
 		}
-		// For compatibility, changing minShare without atMinShare selects a strict "less than"
-		// comparison.
+		// For compatibility, changing minShare without passing atMinShare clears AtMinShare, which
+		// selects a strict "less than" comparison.
 		o.AtMinShare = o.AtMinShare && o.MinShare == oldMinShare
 		if f.Text("atMinShare") != "" {
 			o.AtMinShare = f.Strict("atMinShare")

@@ -251,8 +251,8 @@ func (s *Configs) handleRemove(ctx context.Context, c *Call, r *configRemoveRequ
 	return nil, nil
 }
 
-// toRefusal converts a config service error to a RefusalError, which SDKs do not retry. It logs the
-// underlying cause, if any.
+// toRefusal converts a service error to a RefusalError with the given code, which SDKs do not
+// retry, and logs the underlying cause, if any. It returns other errors unchanged.
 func (s *Configs) toRefusal(code int, err error) error {
 	e, ok := errors.AsType[*service.Error](err)
 	if !ok {

@@ -172,7 +172,8 @@ func (s *Configs) Closed(c *Conn) {
 }
 
 // Reauthorize suspends the listeners whose users may no longer read their config, and resumes
-// those whose permission is back. Call it after permissions have changed.
+// listeners whose users have regained permission. A resumed listener is notified if its config has
+// changed. Call Reauthorize after permissions have changed.
 func (s *Configs) Reauthorize() {
 	s.clients.mu.Lock()
 	all := slices.Collect(maps.Values(s.clients.byConn))

@@ -62,8 +62,8 @@ type configListener struct {
 	clientMD5 atomic.Pointer[string] // the MD5 that the client last reported
 	seat      pace.Seat
 	// deferred records that a listen response reported the config as unchanged although the client
-	// was stale. An SDK may trust that response over a notification that overtook it, so the client
-	// gets reminders, as the Go SDK does.
+	// was stale. An SDK may trust that response over a notification that arrived before it, so the
+	// notification is repeated even after it is acknowledged.
 	deferred atomic.Bool
 
 	user           unique.Handle[string] // the user who sent the last listen request
@@ -89,8 +89,9 @@ func (l *configListener) Client() *config.Client { return &l.owner.client }
 // Held implements config.Holder.
 func (l *configListener) Held() string { return *l.clientMD5.Load() }
 
-// addListener subscribes the client to a config, or updates its MD5 if it is already subscribed.
-// existed reports the latter case. ok is false if a listener limit is reached.
+// addListener subscribes the client to a config, or updates the listener's MD5 if the client is
+// already subscribed. existed reports the latter case. ok is false if a listener limit is reached.
+// No listener is added to a closed client, but ok is then true.
 func (c *configClient) addListener(x *listenContext, user unique.Handle[string]) (existed, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -120,8 +121,8 @@ func (c *configClient) addListener(x *listenContext, user unique.Handle[string])
 }
 
 // updatePermission sets w's user, and suspends or resumes w depending on whether that user may read
-// its config. The caller must hold c.mu. The check is repeated after the request was authorized
-// because Reauthorize may have run in between.
+// its config. The caller must hold c.mu. A listen request has already been authorized, but the
+// check is repeated here because Reauthorize may have run since.
 func (c *configClient) updatePermission(w *configListener, user unique.Handle[string]) {
 	w.user, w.denied = user, !c.conn.server.o.Guard.MayFollow(user.Value(), config.Resource(w.name.Value().key()))
 }
@@ -142,8 +143,8 @@ func (c *configClient) reauthorize() (resumed []*configListener) {
 
 // deferReport reports whether a listen response should omit a stale config, because a notification
 // for it is already queued and an earlier response has reported the change. It records the decision
-// in the listener. SDKs would otherwise keep fetching and listening for as long as responses report
-// changes.
+// in the listener. Without the omission, SDKs would keep fetching and listening for as long as
+// responses report changes.
 func (c *configClient) deferReport(x *listenContext) bool {
 	c.mu.Lock()
 	w := c.listeners[x.name()]
@@ -265,8 +266,9 @@ func (c *configClient) sendQueued() {
 // after the last attempt.
 //
 // The Go SDK (2.3.5) acknowledges but drops a notification that arrives during its own listen
-// request, and then stays stale for five minutes. It is therefore notified again until it reports
-// the current MD5, up to maxAckedNotifications times in all. So is a listener with deferred set.
+// request, and then stays stale for five minutes. A Go client, or any listener with deferred set,
+// is therefore notified again until it reports the current MD5, up to maxAckedNotifications times
+// in all.
 func (c *configClient) handleNotifyResult(w *configListener, generation uint32, err error) {
 	if err == nil && !strings.HasPrefix(c.conn.Version, "Nacos-Go-Client") && !w.deferred.Load() || errors.Is(err, errClosed) {
 		return

@@ -16,8 +16,8 @@ func (r *setupRequest) isV3() bool {
 	return err == nil && n >= 3 || bool(r.Abilities["fuzzyWatch"] || r.Abilities["lock"])
 }
 
-// abilityTable returns the server's ability table for c as JSON. It lists an ability only if the
-// client's version supports it and its request type is registered.
+// abilityTable returns the server's ability table for c as JSON. It lists an ability only if its
+// request type is registered, and lists fuzzy watches and locks only for 3.x clients.
 func (s *Server) abilityTable(c *Conn) string {
 	var abilities []string
 	if s.types["PersistentInstanceRequest"] != nil {
@@ -32,8 +32,8 @@ func (s *Server) abilityTable(c *Conn) string {
 	return "{" + strings.Join(abilities, ",") + "}"
 }
 
-// noHandlerError returns the error for an unregistered request type. Each Nacos release adds types
-// to its AI registry, so those are recognized by keyword.
+// noHandlerError returns the error for an unregistered request type. AI registry types get a
+// specific message. They are recognized by keyword, because each Nacos release adds more of them.
 func noHandlerError(kind string) error {
 	for _, noun := range [...]string{"Mcp", "Agent", "Prompt", "Skill"} {
 		if strings.Contains(kind, noun) {
@@ -57,8 +57,9 @@ func (c *Conn) adaptResponse(head, list []byte) rawParts {
 	return rawParts{head, list}
 }
 
-// adaptPush is like adaptResponse for an encoded push. It does not modify or copy b, which all
-// subscribers share.
+// adaptPush returns the encoded push b in the form to send to c. For a 3.x client, it renames the
+// allIPs field of a service notification. It does not modify or copy b, which all subscribers
+// share.
 func (c *Conn) adaptPush(kind string, b []byte) any {
 	if c.v3 && kind == typeNotify {
 		if i := bytes.LastIndex(b, []byte(allIPsV2)); i >= 0 {

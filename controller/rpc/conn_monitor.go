@@ -25,7 +25,7 @@ func (s *Server) monitor(ctx context.Context, failed <-chan error) error {
 	}
 }
 
-// snapshot is like Connections but does not sort.
+// snapshot returns the registered connections in no particular order.
 func (s *Server) snapshot() []*Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -68,8 +68,8 @@ func transportOf(ctx context.Context) *transport {
 // and closes only with its transport.
 //
 // On success serveStream exits its goroutine instead of returning, because returning would end the
-// stream. It hands the stream to a new goroutine without gRPC's server frames, whose idle stack is
-// 4 KB instead of 8 KB.
+// stream. It first hands the stream to a new goroutine. That goroutine has no gRPC server frames,
+// so its idle stack is 4 KB instead of 8 KB.
 func (s *Server) serveStream(stream grpc.ServerStream) error {
 	t := transportOf(stream.Context())
 	writer, ok := grpc.ServerTransportStreamFromContext(stream.Context()).(statusWriter)
@@ -138,8 +138,9 @@ func (sr *streamReader) readLoop() {
 	}
 }
 
-// handleSetup registers the connection if it is not registered yet. It returns false if the stream
-// should end.
+// handleSetup registers the connection if it is not registered yet, and ignores a request that
+// cannot be decoded. It returns false if the stream should end, as when the server is starting or
+// stopping.
 func (sr *streamReader) handleSetup(p *Payload) bool {
 	s := sr.server
 	var r setupRequest

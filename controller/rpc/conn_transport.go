@@ -85,7 +85,8 @@ func (l *listener) Accept() (net.Conn, error) {
 
 // nextID returns a connection ID in the Nacos format, time_host_port. The time is advanced as
 // needed to keep IDs unique across the cluster. A proxy may reach two nodes from the same port in
-// the same millisecond, so each node uses only times that equal its index modulo the node count.
+// the same millisecond, so each node uses only times whose remainder modulo the node count is the
+// node's index.
 func (s *Server) nextID(remote string, now time.Time) string {
 	host, port, err := net.SplitHostPort(remote)
 	if err != nil { // an in-memory connection has no port

@@ -188,7 +188,8 @@ func pushServiceChanges(c *Conn, m fuzzy.Message) (err error) {
 	return err
 }
 
-// pushAndWait is like Push, but blocks until the push is acknowledged or fails.
+// pushAndWait pushes a request with the fields in o to the client, and blocks until the push is
+// acknowledged or fails.
 func (c *Conn) pushAndWait(kind string, o jsonObject) error {
 	fields, err := encodeFields(o)
 	if err != nil {

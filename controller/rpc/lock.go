@@ -111,8 +111,8 @@ func (r *lockRequest) toServiceRequest(c *Conn, user string) lock.Request {
 	}
 }
 
-// millisToDuration converts n milliseconds to a duration. It clamps n, because Java clients send
-// Long.MAX_VALUE to mean forever.
+// millisToDuration converts n milliseconds to a duration, or returns 0 if n is nil. It clamps n,
+// because Java clients send Long.MAX_VALUE to mean forever.
 func millisToDuration(n *Int) time.Duration {
 	if n == nil {
 		return 0

@@ -29,7 +29,7 @@ func (n *serviceName) key() naming.Key {
 	return naming.Key{Namespace: ns, Group: derefText(n.Group), Service: derefText(n.Service)}
 }
 
-// requiredKey is like key, but returns an error if the service name or group is blank.
+// requiredKey returns the service key, or an error if the service name or group is blank.
 func (n *serviceName) requiredKey() (naming.Key, error) {
 	k := n.key()
 	for _, n := range []struct{ name, value string }{{"serviceName", k.Service}, {"groupName", k.Group}} {
@@ -189,8 +189,8 @@ func (i *instance) validate(l *limits) error {
 	return nil
 }
 
-// registration converts i to a registration for service k, made by user. It leaves Ephemeral false,
-// whatever i says.
+// registration converts i to a registration for service k, made by user. It ignores i.Ephemeral and
+// leaves the result's Ephemeral field false.
 func (i *instance) registration(k naming.Key, user string) naming.Registration {
 	r := naming.Registration{
 		Key: k, IP: string(i.IP), Port: uint16(min(max(i.Port, 0), 65535)), Cluster: derefText(i.Cluster),
@@ -207,8 +207,8 @@ func (i *instance) registration(k naming.Key, user string) naming.Registration {
 
 // customID returns the instanceId if it differs from the standard form, and "" otherwise. It
 // differs if the client chose it, or because of a Nacos quirk: Nacos builds the ID before applying
-// the default cluster name, and uses the service name inside the instance. The quirk does not apply
-// if the metadata selects an ID generator.
+// the default cluster name, and from the instance's own serviceName field rather than from k. The
+// quirk does not apply if the metadata selects an ID generator.
 func (i *instance) customID(k naming.Key) string {
 	if i.ID != "" {
 		return string(i.ID)

@@ -142,8 +142,8 @@ func (c *Call) authorize(ctx context.Context, g *middleware.Guard, r auth.Resour
 	return c.authorizeCall(ctx, g, c.guardCall(r))
 }
 
-// authorizeCall is like authorize for a call built by guardCall. It sets c.User, and records the
-// named token that was used.
+// authorizeCall returns an error unless the caller may perform the described call. It sets c.User,
+// and on success adds the named token that was used, if any, to the connection's tokens.
 func (c *Call) authorizeCall(ctx context.Context, g *middleware.Guard, call *middleware.Call) (err error) {
 	if c.User, err = g.Admit(ctx, call); err == nil {
 		c.Conn.tokens.Add(call.Named)
@@ -152,7 +152,8 @@ func (c *Call) authorizeCall(ctx context.Context, g *middleware.Guard, call *mid
 }
 
 // trackUser arranges for the connection to close if the calling user is deleted, so that a new user
-// with the same name cannot resume its subscriptions.
+// with the same name cannot resume the connection's subscriptions. It does nothing unless clients
+// must authenticate.
 func (c *Call) trackUser() {
 	if c.Conn.server.o.Guard.EnforcesClients() {
 		c.Conn.users.Add(c.User)
@@ -164,8 +165,8 @@ func (c *Call) guardCall(r auth.Resource) *middleware.Call {
 	return &middleware.Call{Name: c.Type.Name, Access: &c.Type.Access, Resource: r, Header: c.Header, Remote: c.Conn.Remote}
 }
 
-// toForbidden converts an authorization error to a RefusalError with code 403. Receiving it in the
-// request's own response type makes Java clients log in again.
+// toForbidden converts an authorization error to a RefusalError with code 403, and returns other
+// errors unchanged. A 403 in the request's own response type makes Java clients log in again.
 func toForbidden(t *Type, err error) error {
 	p, ok := errors.AsType[*middleware.PageError](err)
 	if !ok {
@@ -213,12 +214,13 @@ func (s *Server) writeAudit(c *Call, err error) {
 	}
 }
 
-// unregisteredError returns the error for a request on a connection without a setup request.
+// unregisteredError returns the error for a request on a connection without a setup request. The
+// code is normally 301.
 //
 // The Python (2.x) and Go (2.3.5) SDKs can miss the end of their stream, and treat a 3xx health
-// check response as success, so they would never reconnect after a server restart. They get code
-// 500 instead. The Python SDK is recognized by its user agent, and the Go SDK by repeating the
-// health check.
+// check response as success, so they would never reconnect after a server restart. Their health
+// checks get code 500 instead. The Python SDK is recognized by its user agent, and the Go SDK by
+// health checks that continue for longer than resetTimeout.
 func unregisteredError(ctx context.Context, t *Type, tr *transport) error {
 	if t.Name != "HealthCheckRequest" {
 		return errUnregistered

@@ -45,7 +45,7 @@ func (h *Head) head() *Head           { return h }
 func (*Head) check(*limits) error     { return nil }
 func (*Head) resource() auth.Resource { return auth.Resource{} }
 
-// limits holds the configurable limits for Request.validate.
+// limits holds the configurable limits for Request.check.
 type limits struct {
 	maxMetadata int // maximum metadata length per instance, in characters
 }
@@ -83,8 +83,8 @@ func (c *Call) Header(name string) string {
 	return ""
 }
 
-// Handle returns a copy of t that uses the given handler. The handler's result becomes the
-// response. On success it returns nil, a struct, a [Raw] or a [Done]. On failure it returns a
+// Handle returns a copy of t that uses the given handler, whose result becomes the response. On
+// success the handler returns nil, a struct, a [Raw] or a [Done]. On failure the handler returns a
 // [RefusalError], a [ThrownError] or any other error.
 func Handle[R any, P interface {
 	*R

@@ -45,7 +45,7 @@ const (
 )
 
 // maxStreams limits the concurrent calls per connection; a client queues further calls. SDKs make a
-// few hundred.
+// few hundred concurrent calls.
 const maxStreams = 1024
 
 // Buffer and window sizes, in bytes.
@@ -88,7 +88,7 @@ type Options struct {
 	Place func() (i, of int) // returns this node's index and the node count; nil for a single node
 
 	Drained    *atomic.Bool // while true, new connections are closed; may be nil
-	Evacuating *atomic.Bool // like Drained, but set by the node itself rather than an operator
+	Evacuating *atomic.Bool // while true, new connections are closed; set by the node itself rather than an operator; may be nil
 
 	MaxMessage       int           // limit on a received message, in bytes
 	MaxMetadata      int           // limit on one instance's metadata, in characters
@@ -182,7 +182,8 @@ func (s *Server) Types() []*Type {
 func (s *Server) OnClosed(fn func(*Conn)) { s.onClosed = append(s.onClosed, fn) }
 
 // Serve accepts connections on l until ctx is canceled. It then asks clients to reconnect to
-// another node, and closes the connections that remain after Options.Leave.
+// another node, and closes the connections that remain after Options.Leave. If accepting fails,
+// Serve closes all connections immediately and returns the error.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	failed := make(chan error, 1)
 	go func() { failed <- s.grpc.Serve(&listener{Listener: l, server: s}) }() // exits on Stop

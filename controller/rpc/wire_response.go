@@ -59,8 +59,8 @@ type RefusalError struct {
 // Error implements error.
 func (r *RefusalError) Error() string { return r.Msg }
 
-// toRefusal converts a service error to a RefusalError. It returns internal errors unchanged so
-// that they are logged.
+// toRefusal converts a service error to a RefusalError. It returns an Internal service error
+// unchanged so that the error is logged, and likewise returns any other kind of error, or nil.
 func toRefusal(err error, fields any) error {
 	if e, ok := errors.AsType[*service.Error](err); ok && e.Code != service.Internal {
 		return &RefusalError{Code: nacosCode(e.Code), Msg: e.Msg, Fields: fields}

@@ -129,7 +129,8 @@ func (h *loaderHandlers) balanceV3(q *middleware.Request) (any, error) {
 	return nil, err
 }
 
-// listLoadsV3 is like listLoads, but flattens each item and encodes the threshold as a string.
+// listLoadsV3 returns the load of every node in the v3 format, which flattens each item and encodes
+// the threshold as a string.
 func (h *loaderHandlers) listLoadsV3(q *middleware.Request) (any, error) {
 	type item struct {
 		Address string `json:"address"`

@@ -16,8 +16,8 @@ import (
 // state returns the settings that consoles need. Values are strings, or null if unset.
 func (h *serverHandlers) state(*middleware.Request) (any, error) { return h.SetUp.State(), nil }
 
-// stateV3 is like state, but also reports AI features as disabled. Otherwise the Nacos 3.2 console
-// shows their menus.
+// stateV3 returns the settings that consoles need, and reports AI features as disabled so that the
+// Nacos 3.2 console hides their menus.
 func (h *serverHandlers) stateV3(*middleware.Request) (any, error) {
 	state := h.SetUp.State()
 	state["ai_enabled"], state["copilot_enabled"] = new("false"), new("false")

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// minCompressSize is the size in bytes at which a datagram is gzipped.
+	// minCompressSize is the size in bytes from which a datagram is gzipped.
 	minCompressSize = 1024
 	// maxDatagramSize is the largest UDP payload over IPv4. It fits the 64 KiB buffer of the SDKs.
 	maxDatagramSize = 65_507

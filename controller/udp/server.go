@@ -1,5 +1,5 @@
 // Package udp pushes service changes to Nacos 1.x SDKs over UDP. An unacknowledged datagram is
-// resent once.
+// resent once, unless a newer push has superseded it.
 package udp
 
 import (

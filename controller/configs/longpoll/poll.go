@@ -154,7 +154,8 @@ func changedResponse(s tenantAliases, changed []config.Key) *middleware.Raw {
 }
 
 // shortPoll returns the changed configs in response headers, for SDKs that predate long polling.
-// For client versions from 2.0.4 on, Nacos returns an empty response, and no SDK uses this path.
+// Like Nacos, it returns an empty response for client versions from 2.0.4 on, which never poll this
+// way.
 func shortPoll(q *middleware.Request, s tenantAliases, changed []config.Key) *middleware.Raw {
 	r := &middleware.Raw{ContentType: middleware.JSONUTF8, Header: dialect.NoCache(2)}
 	if versionNumber(q.Header("Client-Version")) >= 204 {
@@ -208,8 +209,8 @@ type poll struct {
 	authGeneration uint64 // the version of the permissions that authorized the poll
 }
 
-// changedBody returns the response body for changed configs, without those that the caller may no
-// longer read. It returns nil if none is left.
+// changedBody returns the response body for the changed configs, omitting any that the caller may
+// no longer read. It returns nil if no config is left.
 func (p *poll) changedBody(changed ...config.Key) []byte {
 	if p.caller.Generation() != p.authGeneration {
 		changed = slices.DeleteFunc(slices.Clone(changed), func(k config.Key) bool { return !p.caller.Sees(config.Resource(k)) })
@@ -279,7 +280,7 @@ func (p *poll) Gone() {
 }
 
 // subscribe registers p as a listener of every entry. It returns the configs that changed after the
-// initial comparison.
+// initial comparison, or nil in fixed polling mode.
 func (p *poll) subscribe(entries []listenEntry, fixed bool) (changed []config.Key) {
 	p.waiters = make([]config.Waiter, len(entries))
 	p.listenerCount.Add(int64(len(entries)))
@@ -319,8 +320,9 @@ func (l passiveListener) Held() string { return l.md5 }
 // clients with 100 configs each.
 const maxListeners = 4_000_000
 
-// wait parks p's connection until a change or the timeout. If the connection cannot be parked, wait
-// blocks in this goroutine instead.
+// wait parks p's connection until a change or the timeout. If the connection does not support
+// parking, wait blocks in this goroutine instead. It returns an error if the node has too many
+// listeners or parked connections.
 func (h *handler) wait(q *middleware.Request, p *poll, entries []listenEntry, timeout time.Duration, fixed bool) (any, error) {
 	if h.listenerCount.Load()+int64(len(entries)) > maxListeners {
 		return nil, service.Errorf(service.Unavailable, "this node has too many config listeners; try another node")

@@ -60,7 +60,7 @@ type flap struct {
 	Port    uint16 `json:"port"`
 	Cluster string `json:"clusterName"`
 	Changes int    `json:"changes"`
-	First   int64  `json:"first"` // time of the first change, in Unix milliseconds
+	First   int64  `json:"first"` // time of the earliest change, in Unix milliseconds
 	Last    int64  `json:"last"`
 }
 

@@ -59,7 +59,8 @@ type placeOf struct {
 }
 
 // namingClient returns a naming client with the registrations and subscriptions that the viewer may
-// see. It returns false if there are none.
+// see in namespace ns, or in any namespace if ns is empty. It returns false if the client is
+// unknown or has nothing visible.
 func (h *handlers) namingClient(who auth.Viewer, id, ns string) (clientDetail, bool) {
 	c, err := h.Naming.Client(id)
 	if err != nil {
@@ -103,7 +104,7 @@ type clientFilter struct {
 	Text      string `json:"text,omitempty"`
 }
 
-// clientsQuery requests matching clients from a peer. Rows limits their number.
+// clientsQuery requests matching clients from a peer. Rows limits the number of clients returned.
 type clientsQuery struct {
 	User    *string      `json:"user,omitempty"` // the user whose permissions apply; nil means unrestricted
 	Clients clientFilter `json:"clients"`
@@ -213,8 +214,9 @@ func reportPriority(d *clientDetail) int {
 	}
 }
 
-// localClient returns this node's details for a client. The ID is empty if the node knows only the
-// config listeners at the client's address.
+// localClient returns this node's details for a client. If the client has no visible registration
+// or subscription on this node, the ID is empty and the result holds only the config listeners at
+// the client's address.
 func (h *handlers) localClient(id string, who auth.Viewer) clientDetail {
 	d, ok := h.namingClient(who, id, "")
 	if !ok {

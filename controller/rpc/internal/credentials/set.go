@@ -28,7 +28,8 @@ func (s *Set) Add(credential string) {
 	}
 }
 
-// Revoked reports whether a credential is no longer valid, or the set has exceeded its limit.
+// Revoked reports whether any credential in the set is no longer valid, or the set has exceeded its
+// limit.
 func (s *Set) Revoked(valid func(credential string) bool) bool {
 	all := s.entries.Load()
 	return all != nil && (len(*all) > maxCredentials || slices.ContainsFunc(*all, func(c string) bool { return !valid(c) }))

@@ -52,7 +52,7 @@ type inFlight struct {
 // Listener is a client's subscription to one config.
 type Listener interface {
 	// Turn notifies the client and must not block. It reports whether it started a new
-	// notification, in which case it must call done when that completes.
+	// notification, in which case it must call done when the notification completes.
 	Turn(done func()) bool
 }
 
@@ -137,8 +137,9 @@ func (rs *Rounds[K]) dispatchAndUnlock(r *round) {
 	}
 }
 
-// checkRound adjusts the in-flight limit, and stops waiting for notifications if few were
-// acknowledged. If r is finished, it schedules the next round or removes r.
+// checkRound adjusts the in-flight limit of r. If few notifications completed since the last check,
+// those still in flight stop counting toward the limit. If r's queue is empty, checkRound instead
+// schedules the next round, or removes r if no listener is waiting for one.
 func (rs *Rounds[K]) checkRound(key K, r *round) {
 	busy := measureSchedulerDelay() > maxSchedulerDelay
 	rs.mu.Lock()
