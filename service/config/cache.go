@@ -26,8 +26,8 @@ type Cache struct {
 	onReplace func(was, now *Item)     // called after each update; may be nil
 }
 
-// OnChange registers fn to be called with the key of each changed config. fn must not block. Call
-// OnChange before the first change.
+// OnChange registers fn to be called with a config's key after each cache update, even an update
+// that changed nothing. fn must not block. Call OnChange before the first update.
 func (c *Cache) OnChange(fn func(Key)) { c.onChange = append(c.onChange, fn) }
 
 type shard struct {
@@ -107,7 +107,8 @@ func (c *Cache) forEach(fn func(*entry)) {
 	}
 }
 
-// forEachGrayed is like forEach, but visits only entries with canary versions.
+// forEachGrayed calls fn for the entry of every config that has canary versions, with the entry's
+// shard locked for reading.
 func (c *Cache) forEachGrayed(fn func(*entry)) {
 	for i := range c.shards {
 		s := &c.shards[i]
@@ -120,8 +121,8 @@ func (c *Cache) forEachGrayed(fn func(*entry)) {
 }
 
 // update replaces the item of k with the result of change, and notifies the listeners if change
-// returns true. The listeners are collected under the same lock, so a new listener either sees the
-// new item or is notified.
+// returns true. It collects the listeners under the same lock as the replacement, so a listener
+// that subscribes concurrently either sees the new item or is notified.
 func (c *Cache) update(k Key, change func(*Item) (*Item, bool)) {
 	s := c.shard(k)
 	s.mu.Lock()
@@ -226,7 +227,8 @@ func (c *Cache) removeGray(k Key, name string) {
 	})
 }
 
-// compareAndSwap replaces the item of k with n if it is still old, and reports whether it did.
+// compareAndSwap stores n as the item of k if the current item is still old, and reports whether it
+// did.
 func (c *Cache) compareAndSwap(k Key, old, n *Item) (done bool) {
 	c.update(k, func(now *Item) (*Item, bool) {
 		if done = now == old; !done {

@@ -63,14 +63,16 @@ func newContentCache(db *persistence.DB, maxBytes int64) contentCache {
 // put stores the content of a version that was just written or read.
 func (cc contentCache) put(c *Copy, content string) { cc.cache.Set(c, newText(c, content)) }
 
-// get returns the content of c. Concurrent callers share one database read. An error that satisfies
-// persistence.IsMoved means that the stored config no longer matches c.
+// get returns the content of c, reading the database on a cache miss. Concurrent callers share one
+// read. An error that satisfies persistence.IsMoved means that the stored config no longer matches
+// c.
 func (cc contentCache) get(ctx context.Context, k Key, c *Copy) (*Text, error) {
 	if x, ok := cc.cache.GetIfPresent(c); ok {
 		return x, nil
 	}
 	return cc.load(ctx, c, func(ctx context.Context, c *Copy) (*Text, error) {
-		// Other callers may still be waiting after the first caller cancels.
+		// Ignore the first caller's cancellation, because other callers may be waiting for the same
+		// read.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), contentReadTimeout)
 		defer cancel()
 		content, err := cc.db.Text(ctx, k, c.Gray, c.MD5)
@@ -98,7 +100,7 @@ func (cc contentCache) evictReplaced(old, now *Item) {
 }
 
 // readChosen returns the content of the version that choose selects, or nil if choose returns nil.
-// It retries if the config changes during the read.
+// If the config changes during the read, it tries again, up to maxReadAttempts times in total.
 func (s *Service) readChosen(ctx context.Context, k Key, choose func(*Item) *Copy) (*Text, error) {
 	for range maxReadAttempts {
 		it := s.cache.Get(k)
@@ -137,14 +139,16 @@ func contentReadError(err error) error {
 	return service.Stored(err)
 }
 
-// Read returns the config content that a client receives, or nil if it is missing or blank. tag is
-// a tag that the request names explicitly; if no canary version matches, Read then returns nil.
-// clientTag is the client's own tag, for which Read falls back to the main version.
+// Read returns the content that the client at ip receives, or nil if the content is missing or
+// blank. tag is a tag that the request names explicitly, and clientTag is the client's own tag,
+// which applies if tag is blank. If no canary version matches, Read falls back to the main version
+// only if tag is blank.
 func (s *Service) Read(ctx context.Context, k Key, ip, tag, clientTag string) (*Text, error) {
 	return s.ReadAs(ctx, k, Viewer{IP: ip, Tag: clientTag}, tag)
 }
 
-// ReadAs is like Read, for a client that may have labels.
+// ReadAs returns the content that client v receives, or nil if the content is missing or blank. A
+// nonblank tag replaces v.Tag and disables the fallback to the main version.
 func (s *Service) ReadAs(ctx context.Context, k Key, v Viewer, tag string) (*Text, error) {
 	s.reads.Add(1)
 	explicitTag := !isBlank(tag)
@@ -241,7 +245,8 @@ func (s *Service) visitCopy(ctx context.Context, x Found, gray string, fn func(x
 	return nil
 }
 
-// SearchTexts is like SearchCopies, but passes only main versions to fn.
+// SearchTexts calls fn with the content of each readable main version in found. It counts toward
+// the limit on concurrent searches.
 func (s *Service) SearchTexts(ctx context.Context, found []Found, fn func(x Found, content []byte)) error {
 	return s.SearchCopies(ctx, found, func(x Found, gray string, content []byte) {
 		if gray == "" {
@@ -250,9 +255,9 @@ func (s *Service) SearchTexts(ctx context.Context, found []Found, fn func(x Foun
 	})
 }
 
-// SearchCopies calls fn for the main versions in found, with an empty canary name, and then for
-// their canary versions. It may read every config, so it counts toward the limit on concurrent
-// searches.
+// SearchCopies calls fn with the content of each main version in found, with an empty canary name,
+// and then of each canary version. It skips removed and unreadable versions. It may read every
+// config, so it counts toward the limit on concurrent searches.
 func (s *Service) SearchCopies(ctx context.Context, found []Found, fn func(x Found, gray string, content []byte)) error {
 	if len(found) == 0 {
 		return nil

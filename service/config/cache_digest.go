@@ -32,9 +32,9 @@ func (c *Cache) Digests(yield func(Key, uint64) bool) {
 	})
 }
 
-// FollowDigests calls changed for every existing config, as if it were just created, and then for
+// FollowDigests calls changed for every cached config, as if it were just created, and then for
 // every change. A missing config has the digest 0. changed runs under a shard lock, concurrently
-// for different shards. A second call replaces the first callback.
+// for different shards. Calling FollowDigests again replaces the callback.
 func (c *Cache) FollowDigests(changed func(k Key, old, now uint64)) {
 	for i := range c.shards {
 		s := &c.shards[i]

@@ -109,7 +109,7 @@ func (x *index) countsOf(tenant *string) Counts {
 }
 
 // scan returns an iterator over a snapshot of tree t, and the number of configs that it yields. A
-// non-nil tenant limits the scan to that namespace.
+// non-nil tenant limits the scan to that namespace, and down reverses the order.
 func (x *index) scan(t *tree, tenant *string, down bool) (all iter.Seq[Found], total int) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -139,7 +139,8 @@ func (c *Cache) ByID(tenant *string) (all iter.Seq[Found], total int) {
 	return c.index.scan(c.index.byID, tenant, false)
 }
 
-// ByName is like ByID, but sorts by data ID, group and namespace. down reverses the order.
+// ByName returns the configs of a namespace, sorted by data ID, group and namespace, and their
+// count. A nil tenant means all namespaces, and down reverses the order.
 func (c *Cache) ByName(tenant *string, down bool) (all iter.Seq[Found], total int) {
 	if tenant == nil {
 		return c.index.scan(c.index.byNameAcrossTenants, nil, down)
@@ -147,7 +148,7 @@ func (c *Cache) ByName(tenant *string, down bool) (all iter.Seq[Found], total in
 	return c.index.scan(c.index.byName, tenant, down)
 }
 
-// Len returns the number of configs.
+// Len returns the number of configs, including those that have only canary versions.
 func (c *Cache) Len() int {
 	c.index.mu.Lock()
 	defer c.index.mu.Unlock()

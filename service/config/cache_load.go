@@ -110,7 +110,8 @@ func (s *Service) loadMainVersions(ctx context.Context, before map[Key]*Item, se
 }
 
 // copyFromSummary builds a Copy from a row that was read without content. It reads the content only
-// if the row has no MD5 or is the switch config.
+// if the row has no MD5 or is the switch config, and then returns nil if the config is gone or
+// unreadable.
 func (s *Service) copyFromSummary(ctx context.Context, r *persistence.ConfigInfo, tags string) (*Copy, error) {
 	if r.MD5 != "" && r.DataID != switchDataID {
 		c := newCopyWithoutContent(r.Size, r.MD5, r.EncryptedDataKey, deref(r.Type), "", r.Modified)
@@ -159,8 +160,8 @@ func (s *Service) loadGray(ctx context.Context, r *persistence.Gray, before map[
 }
 
 // recordIfOrphaned reports whether a canary version predates the removal of its config, and if so
-// records it for deletion. Earlier releases left such rows behind. Only the first Load checks for
-// them.
+// records the version for deletion. Earlier releases left such rows behind. After the first Load,
+// it always reports false.
 func (s *Service) recordIfOrphaned(ctx context.Context, r *persistence.Gray) (bool, error) {
 	if s.loads.done.Load() {
 		return false, nil
@@ -188,7 +189,9 @@ func (s *Service) removeOrphanedGrays(ctx context.Context) error {
 	})
 }
 
-// grayFromSummary is like grayFromRow, for a row that was read without content.
+// grayFromSummary builds a canary version from a row that was read without content. It reads the
+// content only if the row has no MD5. It reports false if the rule is unsupported, or if that read
+// finds the version gone or unreadable.
 func (s *Service) grayFromSummary(ctx context.Context, r *persistence.Gray) (grayEntry, bool, error) {
 	if r.MD5 != "" {
 		match, ok := s.ruleFromRow(r)

@@ -12,8 +12,8 @@ import (
 const aggregateSeparator = "\r\n"
 
 // mergeAggregates publishes the aggregate configs that a Nacos 1.x database holds only as parts.
-// Nacos 1.x merges them at startup, but it may have stopped after writing the last parts. Existing
-// configs and the parts are left unchanged.
+// Nacos 1.x merges the parts at startup, but it may have stopped before merging the latest parts.
+// Existing configs and the parts are left unchanged.
 func (s *Service) mergeAggregates(ctx context.Context) error {
 	keys, err := s.db.Aggregated(ctx)
 	if err != nil {

@@ -95,8 +95,8 @@ func (s *Service) Configs(tenant *string) []Found {
 	return slices.AppendSeq(make([]Found, 0, total), all)
 }
 
-// readPageWithTags reads the next page of config rows, without content, and their tags by config
-// ID.
+// readPageWithTags reads the page of config rows whose IDs follow after, without content, and their
+// tags by config ID.
 func (s *Service) readPageWithTags(ctx context.Context, after int64) ([]Row, map[int64]string, error) {
 	rows, err := s.db.ConfigPage(ctx, after, loadPageSize, false)
 	if err != nil || len(rows) == 0 {

@@ -74,7 +74,7 @@ func (s *Service) readStored(ctx context.Context, k Key, old *Item) (r storedCon
 }
 
 // currentGrays reads the canary versions of a config, omitting orphans that a Nacos server left
-// behind when it removed the main version. hasMain reports whether the main version exists.
+// behind when it removed the main version. The caller sets hasMain if the main version exists.
 func (s *Service) currentGrays(ctx context.Context, k Key, hasMain bool) ([]persistence.Gray, error) {
 	grays, err := s.db.LiveGrays(ctx, k)
 	if err != nil || hasMain || len(grays) == 0 {
@@ -84,8 +84,8 @@ func (s *Service) currentGrays(ctx context.Context, k Key, hasMain bool) ([]pers
 	return slices.DeleteFunc(grays, func(g persistence.Gray) bool { return removed.After(g.Modified) }), err
 }
 
-// replaceItem stores now in the cache if it differs from old. It returns false if the cache entry
-// changed concurrently.
+// replaceItem stores now in the cache if it differs from old. It returns false if it could not
+// store now, because the cached item is no longer old.
 func (s *Service) replaceItem(k Key, old, now *Item) bool {
 	if old == now || sameContent(old, now) && (old.Formal == nil || old.Formal.sameRow(now.Formal)) {
 		return true // keeping the old item preserves its cached responses
@@ -166,8 +166,8 @@ func isSupportedRule(stored string) bool {
 	return ok
 }
 
-// CompareAll is like Compare for every config in the database or the cache. It also compares
-// metadata.
+// CompareAll refreshes every config whose cached state differs from the database, and returns how
+// many were stale. A config that differs only in metadata is refreshed but not counted.
 func (s *Service) CompareAll(ctx context.Context) (stale int, err error) {
 	seen := map[Key]bool{}
 	for after := int64(0); ; {

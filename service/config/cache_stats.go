@@ -140,10 +140,12 @@ func (c *Cache) CountsOf(match func(Key) bool) (n Counts) {
 	return n
 }
 
-// HistoryFilter selects history rows; see [persistence.HistoryFilter].
+// HistoryFilter holds the criteria that select rows of the config history.
 type HistoryFilter = persistence.HistoryFilter
 
-// Timeline returns the history rows that match f, newest first and without content.
+// Timeline returns at most limit history rows that match f, newest first and without content. It
+// caps limit at MaxHistoryPage, and omits the rows of a deleted namespace that the caller may not
+// see.
 func (s *Service) Timeline(ctx context.Context, f HistoryFilter, limit int) ([]HistoryRow, error) {
 	rows, err := s.db.HistoryPage(ctx, f, min(limit, MaxHistoryPage))
 	return slices.DeleteFunc(rows, func(h HistoryRow) bool { return s.isHidden(ctx, &h) }), service.Stored(err)

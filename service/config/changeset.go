@@ -12,10 +12,10 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Set is a change set: a group of config writes in one namespace. Operations on several configs use
-// it. An operation first runs in the context returned by Plan, where its writes are validated and
-// return their usual results, but are only recorded. Apply then performs them through the journal,
-// or adds them to a change request.
+// Set is a change set: a group of config writes in one namespace. An operation on several configs
+// first runs in the context returned by Plan, where its writes are validated and return their usual
+// results, but are only recorded. Apply then performs the writes through the journal, or adds them
+// to a change request.
 type Set struct {
 	Tenant string
 	Name   string // the operation, such as "import"
@@ -24,11 +24,11 @@ type Set struct {
 	Extras []Extra
 	Halts  bool `json:",omitempty"` // stop on error: abort at the first write that fails for a reason other than a conflict
 
-	// Lock, if not empty, names a lock that excludes other sets in the namespace while this set is
-	// applied.
+	// Lock, if not empty, names a lock that this set holds while it is in the journal. It excludes
+	// the other sets in the namespace that need the same lock.
 	Lock string `json:"-"`
 	// Anyway makes journaling best-effort: if the journal is unavailable, the set is applied
-	// without it. Nacos endpoints use this because they must work without a quorum.
+	// without it. Nacos endpoints set Anyway because they must work without a quorum.
 	Anyway bool `json:"-"`
 
 	s    *Service
@@ -75,8 +75,8 @@ type Extra struct {
 type Finisher struct {
 	Before, After func(ctx context.Context, data []byte, out *Applied) error
 
-	// Locks returns the locks that an extra holds in addition to its set's Lock, so that it retains
-	// them when it becomes part of another set, such as a change request. It may be nil.
+	// Locks returns the locks that an extra holds in addition to its set's Lock. The extra retains
+	// these locks when it becomes part of another set, such as a change request. Locks may be nil.
 	Locks func(data []byte) []string
 }
 
@@ -90,12 +90,12 @@ func (s *Service) NewSet(name, tenant string, author Author) *Set {
 
 type setKey struct{}
 
-// Plan returns a context in which config writes are added to the set instead of being performed. It
-// is safe for concurrent use.
+// Plan returns a context in which config writes are added to the set instead of being performed.
+// Several goroutines may write in that context concurrently.
 func (s *Set) Plan(ctx context.Context) context.Context { return context.WithValue(ctx, setKey{}, s) }
 
 // Propose returns a dry-run context that calls onWrite with every planned write, and stores
-// nothing. The returned set collects the non-config changes; see Extra.
+// nothing. The returned set collects the non-config changes in its Extras field.
 func (s *Service) Propose(ctx context.Context, onWrite func(context.Context, *Write) error) (context.Context, *Set) {
 	c := s.NewSet("proposal", "", Author{})
 	c.sink = onWrite
@@ -159,8 +159,9 @@ func (s *Set) add(ctx context.Context, w *Write) error {
 	return nil
 }
 
-// storedMD5 returns the MD5 of a version in the database, or ExpectAbsent. It ignores content
-// errors, so that a version that cannot be decrypted can still be replaced.
+// storedMD5 returns the MD5 of a version in the database, ExpectAbsent if the version does not
+// exist, or ExpectAny if its row has no MD5. It ignores content errors, so that a version that
+// cannot be decrypted can still be replaced.
 func (s *Service) storedMD5(ctx context.Context, k Key, gray string) (string, error) {
 	if gray != "" {
 		g, err := s.db.Gray(ctx, k, gray)
@@ -200,9 +201,9 @@ func writeFromOp(op persistence.Op) (*Write, precondition, bool) {
 	return nil, precondition{}, false
 }
 
-// asCompareAndSet returns op with the current time and with expectedMD5, which may be ExpectAbsent
-// or ExpectAny, as its precondition. The history must show when the op took effect, which may be
-// long after planning if the set was interrupted.
+// asCompareAndSet returns op with expectedMD5, which may be ExpectAbsent or ExpectAny, as its
+// precondition. It also sets the op's time to now, because the history must show when the op took
+// effect, which may be long after planning. A metadata update is returned unchanged.
 func asCompareAndSet(op persistence.Op, expectedMD5 string) persistence.Op {
 	md5, absent := expectedMD5, expectedMD5 == ExpectAbsent
 	if absent || expectedMD5 == ExpectAny {

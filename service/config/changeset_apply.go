@@ -30,9 +30,9 @@ func Transient(err error) bool {
 }
 
 // Apply performs the planned writes. Once the set is in the journal, it is completed even if ctx is
-// canceled or this node crashes. A rejected write is skipped, together with later writes to the
-// same config, and the other writes continue unless Halts is set. In a dry run, Apply passes the
-// writes to the dry run's recorder.
+// canceled or this node crashes. A set with a single write and no extras bypasses the journal. A
+// rejected write is skipped, together with later writes to the same config, and the other writes
+// continue unless Halts is set. In a dry run, Apply passes the writes to the dry run's recorder.
 func (s *Set) Apply(ctx context.Context) (*Applied, error) {
 	if IsDryRun(ctx) {
 		return &Applied{Done: len(s.Writes), Skipped: []string{}}, s.recordDryRun(ctx)
@@ -81,8 +81,8 @@ func (s *Set) withAuthor(ctx context.Context) context.Context {
 	return audit.With(ctx, &audit.Act{User: s.By.User, Address: s.By.IP, Job: s.Name, Note: s.By.Note, ID: rand.Text()})
 }
 
-// execute performs the outstanding writes and extras. Several nodes may run it concurrently for the
-// same set. e is nil if the set is not journaled.
+// execute performs the outstanding writes and extras. Several nodes may execute the same set
+// concurrently. e is nil if the set is not journaled.
 func (s *Set) execute(ctx context.Context, e *journalEntry) (*Applied, error) {
 	out := &Applied{Skipped: []string{}}
 	if err := s.runBeforeHooks(ctx, out); err != nil {
@@ -185,8 +185,8 @@ func Overtook(err error) bool {
 }
 
 // write performs w. A conflict counts as success if the config already shows the result of w or of
-// a later write, because an earlier attempt applied it. Any other change since planning wins, as it
-// would if it had arrived just after w.
+// a write in later, because an earlier attempt applied that write. Any other change since planning
+// is retained, and write returns the conflict.
 func (s *Set) write(ctx context.Context, e *journalEntry, w *Write, later []*Write) (err error) {
 	if ctx.Err() != nil {
 		return service.Stored(ctx.Err())

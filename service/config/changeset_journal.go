@@ -63,8 +63,9 @@ type journalEntry struct {
 
 func (e *journalEntry) isFinished() bool { return e != nil && e.removedAt.Load() > e.revision }
 
-// withFence returns a context whose writes fail with ErrConflict once e has left the journal.
-// Without it, a write that was delayed on a paused node could follow an undo of the whole set.
+// withFence returns a context whose writes fail with ErrConflict once e has left the journal, so
+// that a write delayed on a paused node cannot follow an undo of the whole set. It returns ctx
+// unchanged if no other node could finish the set.
 func (a *Applier) withFence(ctx context.Context, e *journalEntry) context.Context {
 	if e == nil || a.j.Current == nil { // no other node could finish the set
 		return ctx
@@ -101,8 +102,9 @@ func NewApplier(s *Service, j Journal) *Applier {
 	return a
 }
 
-// Adopt registers a Reader for an earlier release's journal, so that the leader completes its
-// entries. Call it before the node serves requests.
+// Adopt registers a Reader for an earlier release's journal, so that the leader completes that
+// journal's entries. It does nothing if s has no journal. Call Adopt before the node serves
+// requests.
 func (s *Service) Adopt(kind string, read Reader) {
 	if s.journal != nil {
 		s.journal.legacyReaders[kind] = read
@@ -230,9 +232,9 @@ func (a *Applier) documentJSON(d *persistence.Document) (b []byte, err error) {
 	return io.ReadAll(z)
 }
 
-// Run completes journaled sets that no node is applying, until ctx is canceled. The leader does so
-// immediately. Followers do so after a delay, because a leader running release 66254ba ignores this
-// journal.
+// Run completes journaled sets that no node is applying, until ctx is canceled. The leader
+// completes them immediately. Followers take over after a delay, in case the leader runs release
+// 66254ba, which ignores this journal.
 func (a *Applier) Run(ctx context.Context) error {
 	o := &a.s.o
 	return service.LeaderLoop{Name: "change set recovery", Leads: func() bool { return true }, Every: resumeInterval, Log: o.Log}.Run(ctx, func(ctx context.Context) (all error) {
@@ -256,8 +258,8 @@ func (a *Applier) Run(ctx context.Context) error {
 	})
 }
 
-// resumeEntry completes the journaled set in d, unless a node is applying it or it is not this
-// node's turn yet.
+// resumeEntry completes the journaled set in d, unless a node is applying it. A follower completes
+// only entries of the current journal, and only after followerDelay.
 func (a *Applier) resumeEntry(ctx context.Context, d *persistence.Document) error {
 	const legacyGracePeriod = 5 * time.Second // for a node of an earlier release, which cannot be queried
 	const followerDelay = 30 * time.Second

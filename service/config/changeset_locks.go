@@ -77,7 +77,8 @@ func (s *Set) locksOfExtras() (locks []string) {
 	return locks
 }
 
-// blockedBy returns the error for a write that must wait for the set in d. It wraps ErrBusy.
+// blockedBy returns the error for a write that must wait for the set in d: ErrBusy, wrapped with
+// the reason if the set is known to be stuck.
 func (a *Applier) blockedBy(d *persistence.Document) error {
 	cause := a.blockingError(d)
 	if cause == nil {

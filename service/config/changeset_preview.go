@@ -15,9 +15,10 @@ func (s *Service) CatchUp(ctx context.Context) error {
 	return service.Stored(s.o.Current(ctx))
 }
 
-// Project simulates a write without changing the cache. It returns the item of k as it would be if
-// the version called name had the given md5, or was removed if md5 is empty. An empty name means
-// the main version. For a canary version, rule is its rule as stored.
+// Project simulates a write to config k, whose item is it, without changing the cache. It returns
+// the item as it would be if the version called name had the given md5, or was removed if md5 is
+// empty. An empty name means the main version, whose removal yields nil. For a canary version, rule
+// is its rule as stored.
 func (s *Service) Project(k Key, it *Item, name, md5, rule string) *Item {
 	switch {
 	case name == "" && md5 == "":

@@ -48,7 +48,8 @@ func (c *ChangeSet) toPublish(s *Step) Publish {
 	return p
 }
 
-// Apply validates all steps and applies them as a Set. If any step is rejected, nothing is written.
+// Apply validates all steps and applies them as a Set. If any step fails validation, nothing is
+// written.
 func (a *Applier) Apply(ctx context.Context, c *ChangeSet, authorize Permit) (*Applied, error) {
 	if err := a.checkRequest(ctx, c, authorize); err != nil {
 		return nil, err
@@ -79,8 +80,8 @@ func (a *Applier) Apply(ctx context.Context, c *ChangeSet, authorize Permit) (*A
 // per namespace at a time.
 const WholeNamespace = "namespace"
 
-// Check is a dry run of Apply. It returns the same errors, except that it does not require
-// approval.
+// Check validates all steps of c as a dry run, and writes nothing. It returns the validation errors
+// that Apply would return, but does not require approval.
 func (a *Applier) Check(ctx context.Context, c *ChangeSet, authorize Permit) (*Applied, error) {
 	ctx, _ = a.s.Propose(ctx, func(context.Context, *Write) error { return nil })
 	return a.Apply(ctx, c, authorize)
@@ -118,7 +119,7 @@ func (a *Applier) checkRequest(ctx context.Context, c *ChangeSet, authorize Perm
 }
 
 // checkStep verifies a step's precondition and returns the config type with which to validate its
-// content.
+// content. It rejects a publish to a config that uses client-side encryption.
 func (a *Applier) checkStep(ctx context.Context, c *ChangeSet, s *Step) (typ string, _ error) {
 	now, err := a.s.Detail(ctx, c.key(s))
 	switch {

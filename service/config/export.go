@@ -26,7 +26,8 @@ type Exported struct {
 }
 
 // Export selects the configs that match e, and fails if authorize denies any of them. If configs in
-// different namespaces have the same group and data ID, only the first is exported.
+// different namespaces have the same group and data ID, only the one that the database returns
+// first is exported.
 func (s *Service) Export(ctx context.Context, e Export, authorize Permit) (*Exported, error) {
 	x := &Exported{service: s}
 	names := map[string]bool{}
@@ -52,7 +53,7 @@ func (s *Service) Export(ctx context.Context, e Export, authorize Permit) (*Expo
 }
 
 // WriteTo writes the archive: one entry with the current main version of each config, followed by
-// the metadata. If shown is nil, content is written unchanged.
+// the metadata, in the v2 format if v2 is set. shown filters each config's content, and may be nil.
 func (e *Exported) WriteTo(ctx context.Context, w io.Writer, v2 bool, shown Shown) error {
 	z := zip.NewWriter(w)
 	name, describe := metadataFileV1, writeMetadataV1
@@ -121,8 +122,9 @@ func nonBlank(s *string) *string {
 	return s
 }
 
-// writeMetadataV1 writes a config's metadata in the v1 format. The application name is written as
-// Nacos does. Other values are URL-encoded, because a line may contain only one equals sign.
+// writeMetadataV1 writes a config's metadata in the v1 format. The application name is written
+// verbatim, as in Nacos, unless it contains an equals sign or a line break. All other values are
+// URL-encoded, because a line may contain only one equals sign.
 func writeMetadataV1(b *strings.Builder, r *Row) {
 	name, m := metaKeyPrefix(r.Group, r.DataID), metaOf(r)
 	if !strings.ContainsAny(r.AppName, "=\r\n") {

@@ -51,7 +51,7 @@ const (
 )
 
 // checkGray validates the name and rule of a canary version. Clients recognize beta and tag
-// versions by name, so those two kinds must use their conventional names.
+// versions by name, so they must be named "beta" and "tag_" plus the tag.
 func checkGray(name string, r GrayRule) error {
 	if name == "" || !isValidName(name) || utf16Length(name) > maxGrayNameLength {
 		return badParamf("invalid grayName: must consist of 1 to %d letters, digits, underscores, hyphens, dots or colons", maxGrayNameLength)

@@ -34,7 +34,8 @@ func (s *Service) BaseOf(ctx context.Context, k Key, name string) (Base, error) 
 }
 
 // computeBase finds the base of g in the history. formal is the main version's current row, or nil.
-// The caller must read it before this call, so that the history includes it.
+// The caller must read formal before this call, so that the history read here includes the write of
+// formal.
 func (s *Service) computeBase(ctx context.Context, g *GrayRow, formal *Row) (Base, error) {
 	if formal == nil {
 		return Base{}, nil
@@ -61,9 +62,9 @@ func (s *Service) computeBase(ctx context.Context, g *GrayRow, formal *Row) (Bas
 }
 
 // rowsSince returns the history rows written after the canary version g was created, oldest first.
-// rows is newest first, and complete reports whether it reaches back that far. Later updates of g
-// do not move its base, because an update such as adding an address merges nothing from the main
-// version.
+// rows is newest first; if it does not reach back to the creation, since is nil and complete is
+// false. Later updates of g do not move its base, because an update such as adding an address
+// merges nothing from the main version.
 func rowsSince(g *GrayRow, rows []HistoryRow) (since []HistoryRow, complete bool) {
 	n := slices.IndexFunc(rows, func(h HistoryRow) bool {
 		return h.PublishType == "gray" && strings.TrimSpace(h.Op) != "U" && ReleaseOf(&h).Gray == g.Name
@@ -88,8 +89,9 @@ func precedes(a, b time.Time) bool {
 }
 
 // includesChanges reports whether the content canary contains every change from the content base to
-// the content latest. It does if latest lies on a shortest path of line insertions and deletions
-// from base to canary.
+// the content latest. The test is whether latest lies on a shortest path of line insertions and
+// deletions from base to canary. A line that both latest and canary changed is compared word by
+// word.
 func includesChanges(base, latest, canary string) bool {
 	if latest == base || latest == canary {
 		return true

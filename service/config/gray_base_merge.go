@@ -12,7 +12,7 @@ import (
 func GrayIncludes(base, latest, canary string) bool { return includesChanges(base, latest, canary) }
 
 // onShortestEditPath reports whether latest lies on a shortest path of insertions and deletions
-// from base to canary.
+// from base to canary. It reports false if the inputs are too large to compare.
 func onShortestEditPath(base, latest, canary []string) bool {
 	first, second, whole := editDistance(base, latest), editDistance(latest, canary), editDistance(base, canary)
 	return min(first, second, whole) >= 0 && first+second == whole

@@ -43,7 +43,8 @@ func checkClientAddress(item string) error {
 
 // ResolveCount replaces the rollout target count:N by the addresses of N listeners of a config, and
 // returns any other target unchanged. It selects the clients of the current rollout first, and then
-// follows the order of share:PERCENT. Listeners with the same address count as one client.
+// the clients that a growing share:PERCENT would reach next. Listeners with the same address count
+// as one client.
 func (s *Service) ResolveCount(k Key, list string, listeners func() []Viewer) (string, error) {
 	items := strings.Split(strings.Trim(list, ", "), ",")
 	if !slices.ContainsFunc(items, func(item string) bool { return strings.HasPrefix(strings.TrimSpace(item), countPrefix) }) {

@@ -8,7 +8,8 @@ type Candidate struct {
 	Matches bool
 }
 
-// Candidates returns the canary versions in the order in which View tries them.
+// Candidates returns the canary versions in order of precedence, each with whether its rule matches
+// client v.
 func (it *Item) Candidates(v Viewer) []Candidate {
 	if it == nil {
 		return nil

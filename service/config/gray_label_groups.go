@@ -99,8 +99,9 @@ func (r *labelResolver) resolve(p *labelGroup) addressSet {
 	return at
 }
 
-// scanInstances returns the new value of p.registered. It scans only the config's namespace, so
-// that other namespaces can neither influence the rollout nor be probed through it.
+// scanInstances returns the new value of p.registered: the addresses whose instances have p's
+// label, and those in their grace period. It scans only the config's namespace, so that other
+// namespaces can neither influence the rollout nor be probed through it.
 func (r *labelResolver) scanInstances(p *labelGroup) map[netip.Addr]time.Time {
 	found, missing := map[netip.Addr]time.Time{}, maps.Clone(p.registered)
 	r.Instances(service.NamespaceID(p.tenant), func(ip, cluster string, metadata Metadata) {
@@ -224,8 +225,8 @@ func (c *Cache) notifyRelabeled(k Key, former map[*labelGroup]*addressSet) {
 	}
 }
 
-// withAddresses returns a copy of the item in which the given label groups have other addresses. It
-// returns the item itself if it uses none of those groups.
+// withAddresses returns a copy of the item in which each label group in at has the addresses that
+// at maps it to. It returns the item itself if the item uses none of those groups.
 func (it *Item) withAddresses(at map[*labelGroup]*addressSet) *Item {
 	a := it.selectors()
 	if a == nil || !slices.ContainsFunc(a.groups, func(p *labelGroup) bool { return at[p] != nil }) {

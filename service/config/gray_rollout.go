@@ -62,8 +62,8 @@ func (c *Cache) Grayed() []Key {
 }
 
 // listenersToNotify returns the listeners to notify after e.item replaced old, and records them as
-// outdated. As in Nacos, all listeners are notified, except that a rollout with selectors skips
-// those whose content is unchanged. The caller holds the shard lock.
+// outdated. As in Nacos, all listeners are notified. If either item has selectors, however,
+// listeners whose content is unchanged are skipped. The caller holds the shard lock.
 func (c *Cache) listenersToNotify(e *entry, old *Item) []Listener {
 	affected := func(Listener) bool { return true }
 	if old.selectors() != nil || e.item.selectors() != nil {

@@ -47,8 +47,9 @@ func badTarget(reason, target string, limit int, format string, args ...any) err
 		Keyed("invalid", "reason", reason, "target", fmt.Sprintf("%.80s", target), "limit", strconv.Itoa(limit))
 }
 
-// parseSelectors returns the selectors in an address list, or nil if there are none. It ignores
-// malformed items, because the Nacos endpoints accept any list.
+// parseSelectors returns the selectors in an address list, or nil if there are none or the list
+// exceeds maxTargetListBytes. It ignores malformed items, because the Nacos endpoints accept any
+// list.
 func parseSelectors(list string) *selectorSet {
 	if len(list) > maxTargetListBytes || !strings.Contains(list, ":") {
 		return nil
@@ -94,7 +95,8 @@ func normalizeTargetList(list string) (string, error) {
 	return list, nil
 }
 
-// add parses one item of an address list and reports whether it is a selector.
+// add parses one item of an address list and reports whether it is a selector. It adds a valid
+// selector to s.
 func (s *selectorSet) add(item string) (isSelector bool, _ error) {
 	switch kind, arg, _ := strings.Cut(item, ":"); {
 	case kind == item && !strings.ContainsAny(item, "/=%"): // an IPv4 address or a host name
@@ -177,8 +179,9 @@ func (s *selectorSet) matches(v Viewer) bool {
 	return slices.ContainsFunc(s.groups, func(p *labelGroup) bool { return p.has(ip) || v.label(p.key) == p.value })
 }
 
-// rank maps a client to a number below fullShare. A share selects the clients ranked below it.
-// Nodes of all releases must agree on ranks, so this function must never change.
+// rank maps a client to a number below fullShare. A share selects the clients whose rank is less
+// than the share. name is used if ip is invalid. Nodes of all releases must agree on ranks, so this
+// function must never change.
 func (s *selectorSet) rank(ip netip.Addr, name string) uint64 {
 	switch {
 	case ip.IsValid():
@@ -212,7 +215,8 @@ func hashOf(s string) uint64 {
 
 func seedOf(k Key) uint64 { return hashOf(k.Tenant + "\x00" + k.Group + "\x00" + k.DataID) }
 
-// compileFor is like compileRule, but also resolves the selectors of a beta rule for config k.
+// compileFor compiles a stored rule of config k for matching, and resolves the selectors of a beta
+// rule. It reports false for an invalid or unknown rule.
 func (s *Service) compileFor(k Key, stored GrayRule) (compiledRule, bool) {
 	r, ok := compileRule(stored)
 	if r.betaTargets == nil {

@@ -21,8 +21,8 @@ const MaxHistoryPage = 500
 
 type fullHistoryKey struct{}
 
-// WithFullHistory returns a context for an administrator's request. Without it, the history of a
-// namespace omits the versions of a deleted namespace that had the same ID.
+// WithFullHistory returns a context for an administrator's request. In any other context, the
+// history of a namespace omits the versions of a deleted namespace that had the same ID.
 func WithFullHistory(ctx context.Context) context.Context {
 	return context.WithValue(ctx, fullHistoryKey{}, true)
 }
@@ -50,14 +50,16 @@ func (s *Service) History(ctx context.Context, k Key, pageNo, size int) (History
 	return p, service.Stored(err)
 }
 
-// Version returns the history row nid with its content, or nil if it does not exist. k is the
-// config for which the caller is authorized; a row of another config is denied.
+// Version returns the history row nid with its content, or nil if the row does not exist or is
+// hidden from the caller. k is the config for which the caller is authorized; a row of another
+// config is denied.
 func (s *Service) Version(ctx context.Context, k Key, nid int64) (*HistoryRow, error) {
 	return s.historyRowFilter(ctx, k)(s.db.History(ctx, nid))
 }
 
-// Previous returns the newest history row of the config with the given database ID. k is as in
-// Version.
+// Previous returns the newest history row of the config with the given database ID, or nil if no
+// row is visible. k is the config for which the caller is authorized; a row of another config is
+// denied.
 func (s *Service) Previous(ctx context.Context, k Key, id int64) (*HistoryRow, error) {
 	return s.historyRowFilter(ctx, k)(s.db.HistoryPrevious(ctx, id))
 }
@@ -131,8 +133,8 @@ const (
 	historyCleanupBatchSize = 1000
 )
 
-// Run performs background maintenance until ctx is canceled: it cleans up the history, recounts
-// capacity usage and handles Reload requests.
+// Run performs background maintenance until ctx is canceled. It handles Reload requests and, on the
+// leader, cleans up the history and legacy data and recounts capacity usage.
 func (s *Service) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
 	defer loops.Wait()
@@ -163,7 +165,7 @@ func (s *Service) leaderLoop(name string, every time.Duration) service.LeaderLoo
 }
 
 // cleanUpLegacyData removes orphaned canary versions and merges aggregate configs. The leader runs
-// it once. Failures are only logged; it returns false if ctx was canceled.
+// it once. It only logs failures, and returns false only if ctx was canceled.
 func (s *Service) cleanUpLegacyData(ctx context.Context) bool {
 	if err := s.removeOrphanedGrays(ctx); err != nil && ctx.Err() == nil {
 		s.o.Log.Warn("failed to remove rollouts of deleted configs from the database", "error", err)

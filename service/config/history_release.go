@@ -118,7 +118,8 @@ func ReleaseOf(h *HistoryRow) Release {
 // so its result comes from the next row of the same version, or from the current config.
 //
 // rows belong to config k, newest first. replacedByNewer maps each canary name, and "" for the main
-// version, to the MD5 that the first release after rows replaced.
+// version, to the MD5 that its earliest release newer than rows replaced. linkReleases modifies
+// that map.
 func (s *Service) linkReleases(k Key, rows []Release, replacedByNewer map[string]string) {
 	for i := range rows {
 		r := &rows[i]
@@ -156,10 +157,9 @@ func (s *Service) Releases(ctx context.Context, k Key, pageNo, size int) (total 
 	return p.Total, rows, nil
 }
 
-// replacedAfter builds the map that linkReleases takes as replacedByNewer. It looks at the config's
-// n newest history rows, which precede the page in rows. For each canary name, and "" for the main
-// version, it returns the MD5 that the oldest of these rows replaced. It stops reading once every
-// version in rows is covered.
+// replacedAfter reads the config's n newest history rows, which are newer than the page in rows.
+// For each canary name, and "" for the main version, it returns the MD5 that the oldest of those n
+// rows for that version replaced. It stops reading once every version in rows is covered.
 func (s *Service) replacedAfter(ctx context.Context, k Key, n int, rows []Release) (map[string]string, error) {
 	newer := map[string]string{}
 	unknown := func(r Release) bool { _, ok := newer[r.Gray]; return !ok }
@@ -281,7 +281,8 @@ func (s *Service) Release(ctx context.Context, k Key, nid int64) (ReleaseText, e
 	return r, nil
 }
 
-// requireVersion is like Version, but returns service.NotFound instead of nil.
+// requireVersion returns the history row nid of config k with its content, or service.NotFound if
+// the row does not exist or is hidden from the caller.
 func (s *Service) requireVersion(ctx context.Context, k Key, nid int64) (*HistoryRow, error) {
 	h, err := s.Version(ctx, k, nid)
 	if err == nil && h == nil {

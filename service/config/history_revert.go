@@ -38,9 +38,9 @@ func (s *Service) MadeBy(ctx context.Context, nid int64) (_ *Release, m Made, _ 
 	return &r.Release, Made{Group: h.Group, DataID: h.DataID, Gray: r.Gray, Before: cmp.Or(r.Previous, ExpectAbsent), After: cmp.Or(r.MD5, ExpectAbsent), NID: nid}, err
 }
 
-// Locate returns the history row ID of a change that a change set made, or 0 if it is not found. If
-// the same change was made several times, it prefers the latest row written no later than atMillis,
-// a Unix time in milliseconds.
+// Locate returns the history row ID of a change that a change set made, or 0 if it is not among the
+// config's MaxHistoryPage newest rows. If the same change was made several times, it returns the
+// latest row written no later than atMillis, a Unix time in milliseconds, or else the oldest row.
 func (s *Service) Locate(ctx context.Context, tenant string, m Made, atMillis int64) (nid int64, _ error) {
 	page, err := s.History(ctx, Key{Tenant: tenant, Group: m.Group, DataID: m.DataID}, 1, MaxHistoryPage)
 	matches := func(want, md5 string) bool { return want == ExpectAny || want == cmp.Or(md5, ExpectAbsent) }
@@ -121,7 +121,8 @@ func (s *Service) storedState(ctx context.Context, t versionRef) (*versionState,
 	}, nil
 }
 
-// plannedState returns the state after the reverts that the change set of ctx already contains.
+// plannedState returns the state of t after the writes that the change set in ctx already contains,
+// or nil if t would not exist.
 func (s *Service) plannedState(ctx context.Context, t versionRef) (*versionState, error) {
 	switch o := lastPlanned(ctx, t).(type) {
 	case nil:
@@ -269,7 +270,8 @@ func (s *versionState) revertAttributes(before, after *versionState, m Made) {
 	}
 }
 
-// publishState replaces the state current, which is nil for a missing version, by the state next.
+// publishState publishes the state next, on the condition that t still has the state current.
+// current is nil if t does not exist.
 func (s *Service) publishState(ctx context.Context, t versionRef, current, next *versionState, author Author) error {
 	p := Publish{Key: t.key, Content: next.content.Text, EncryptedKey: next.content.DataKey, AppName: &next.app, Absent: current == nil, By: author}
 	if current != nil {

@@ -94,7 +94,7 @@ func (s *Service) Import(ctx context.Context, tenant string, file Source, opts I
 }
 
 // check authorizes every config in the archive, verifies that its content can be read, and passes
-// it to opts.Look. It drops blank configs from the archive.
+// the content to opts.Look. It drops blank configs from the archive.
 func (a *archive) check(ctx context.Context, tenant string, opts *Importing) error {
 	for i := range a.configs {
 		if err := opts.May(a.configs[i].key(tenant)); err != nil {
@@ -125,8 +125,8 @@ type Chosen struct {
 	DataID string
 }
 
-// Clone copies configs into a namespace; see [Copied]. mayRead authorizes each source, and mayWrite
-// each destination.
+// Clone copies the content and metadata of configs into a namespace, without their canary versions.
+// mayRead authorizes each source, and mayWrite each destination.
 func (s *Service) Clone(ctx context.Context, tenant string, chosen []Chosen, policy Policy, author Author, mayRead, mayWrite Permit) (*Imported, error) {
 	if len(chosen) == 0 {
 		return nil, ErrNoneChosen

@@ -270,7 +270,8 @@ func escapeEntryName(name string) string {
 	return name
 }
 
-// unescapeEntryName is the inverse of escapeEntryName.
+// unescapeEntryName returns the group or data ID for a name in an archive. It decodes "%2E" and
+// "%2E%2E" to "." and "..".
 func unescapeEntryName(name string) string {
 	if name == "%2E" || name == "%2E%2E" {
 		return strings.ReplaceAll(name, "%2E", ".")
@@ -284,7 +285,8 @@ func (a *archive) readContent(m *archivedConfig) (string, error) {
 }
 
 // forEachConfig extracts the configs one at a time and passes them to fn. Blank configs, which no
-// client could read, are removed from the archive's list and reported as unrecognized.
+// client could read, are instead removed from the archive's list and reported as unrecognized. It
+// returns ErrNoConfigs if all configs are blank.
 func (a *archive) forEachConfig(ctx context.Context, fn func(m *archivedConfig, content string) error) error {
 	nonEmpty := a.configs[:0]
 	for _, m := range a.configs {

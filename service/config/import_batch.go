@@ -15,8 +15,8 @@ type batchPublisher struct {
 }
 
 // publishBatch publishes the configs in keys. read returns the request for keys[i], or nil if the
-// source was removed. Existing configs are handled according to the policy. Any other error stops
-// the batch, without rolling back earlier configs.
+// source was removed. opts.Policy determines how existing configs are handled. Any error other than
+// a conflict stops the batch, without rolling back earlier configs.
 func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, opts *Importing, read func(i int) (*Publish, error)) (*Imported, error) {
 	if err := s.o.checkGate(ctx, keys...); err != nil {
 		return nil, err

@@ -47,7 +47,7 @@ func (m *metaItem) allFields() []metaField {
 	}
 }
 
-// optionalFields returns all fields except the data ID and the group.
+// optionalFields returns all fields except the data ID and the group, sorted by name.
 func (m *metaItem) optionalFields() []metaField {
 	return slices.DeleteFunc(m.allFields(), func(f metaField) bool { return f.name == "dataId" || f.name == "group" })
 }
@@ -169,7 +169,7 @@ const (
 )
 
 // parseMetadata parses the list under the first key of v2 metadata, whatever the key's name. It
-// splits a long list into chunks if each item starts a line.
+// parses a long list in chunks if each item starts on a new line.
 func parseMetadata(s string) ([]metaItem, error) {
 	key, list, ok := strings.Cut(s, "\n")
 	indent := list[:len(list)-len(strings.TrimLeft(list, " "))]

@@ -30,7 +30,8 @@ func GroupKey(k Key) string {
 	return s
 }
 
-// ParseGroupKey is the inverse of GroupKey. It reports false if s is malformed.
+// ParseGroupKey parses a Nacos group key: the escaped data ID, group and optional namespace, joined
+// by '+'. It reports false if s is malformed.
 func ParseGroupKey(s string) (k Key, ok bool) {
 	dataID, rest, ok := strings.Cut(s, "+")
 	if !ok {
@@ -56,7 +57,7 @@ func escapeKey(s string) string {
 }
 
 // Namespace normalizes a namespace ID. Blank, "public" and "null", in any letter case, become "".
-// Nacos skips this on half of its endpoints, but every Pharos adapter applies it.
+// Nacos skips this normalization on half of its endpoints, but every Pharos adapter applies it.
 func Namespace(s string) string {
 	s = strings.TrimSpace(s)
 	if strings.EqualFold(s, "public") || strings.EqualFold(s, "null") {

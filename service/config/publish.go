@@ -19,13 +19,14 @@ type Author struct {
 	IP   string
 	Note string // the reason for the change; optional
 
-	Message string // like Note, from the changeMessage parameter of Nacos 3.3
+	Message string // the reason from the changeMessage parameter of Nacos 3.3; ignored if Note is set
 
 	Draft, Approver string // the change request ID and its approver, for an approved change
 }
 
-// The history stores an approval as a message together with a note. A request can never store both,
-// so an approval cannot be forged, and nodes of earlier releases write the same row.
+// The history stores an approval as a message together with a note. An ordinary request can store
+// only a message or a note, so it cannot forge an approval. Nodes of earlier releases write the
+// same row.
 const (
 	approvalIDPrefix  = "draft "
 	approverSeparator = ", approved by "
@@ -70,8 +71,8 @@ type Publish struct {
 	By           Author // the author
 }
 
-// Publish writes a new version of a config. When it returns, the version is readable on this node
-// and its listeners are being notified.
+// Publish writes a new version of a config. When it succeeds, outside a dry run or a planned change
+// set, the version is readable on this node and any affected listeners are being notified.
 func (s *Service) Publish(ctx context.Context, p Publish) error {
 	s.countPublish(ctx)
 	if err := p.check(s.o.MaxContent); err != nil {
@@ -243,8 +244,8 @@ func (s *Service) Remove(ctx context.Context, k Key, tag string, author Author) 
 	return nil
 }
 
-// RemoveExactly removes a config if its MD5 equals md5, and returns service.Stale otherwise. An
-// empty md5 removes it unconditionally.
+// RemoveExactly removes a config and its canary versions if the main version's MD5 equals md5, and
+// returns service.Stale otherwise. An empty md5 removes the config unconditionally.
 func (s *Service) RemoveExactly(ctx context.Context, k Key, md5 string, author Author) error {
 	if err := CheckKey(k); err != nil {
 		return err
@@ -257,7 +258,7 @@ func (s *Service) RemoveExactly(ctx context.Context, k Key, md5 string, author A
 }
 
 // RemoveGray removes the named canary version. It returns service.Stale if md5 is not empty and
-// differs from the version's MD5.
+// differs from the version's MD5. A version that is not found is not an error.
 func (s *Service) RemoveGray(ctx context.Context, k Key, name, md5 string, author Author) error {
 	_, err := s.o.Write(ctx, persistence.RemoveGray{ConfigKey: k, Writer: author.writer(), Name: name, CAS: md5})
 	if errors.Is(err, persistence.ErrConflict) {

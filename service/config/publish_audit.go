@@ -8,8 +8,8 @@ import (
 // maxTouched limits the configs listed in one audit log record.
 const maxTouched = 20
 
-// Touched is an audit collector. It records the configs that a request affects, along with their
-// MD5s, if the request selects them by ID or in a file.
+// Touched is an audit collector for a request that selects configs by ID or in a file. It records
+// the affected configs with their MD5s.
 type Touched struct {
 	service *Service
 	keys    []Key    // the first maxTouched configs

@@ -40,8 +40,8 @@ func (e *OvertakenError) Unwrap() error {
 	return service.Errorf(service.Conflict, "%s", e.Error())
 }
 
-// Overtaken returns a conflict error, an [OvertakenError], with the current state of the config. If
-// gray is not empty, the error describes that canary version.
+// Overtaken returns an [OvertakenError] with the current state of the config, or the error from
+// reading that state. If gray is not empty, the error describes that canary version.
 func (s *Service) Overtaken(ctx context.Context, k Key, gray string) error {
 	if gray != "" {
 		g, err := s.Gray(ctx, k, gray)
@@ -148,8 +148,8 @@ func (s *Service) publishResult(ctx context.Context, k Key, gray string) (*Publi
 	return out, err
 }
 
-// RemoveExpecting is like RemoveExactly, but accepts ExpectAny and returns an [OvertakenError] on a
-// mismatch.
+// RemoveExpecting removes a config and its canary versions if expect is ExpectAny or the main
+// version's MD5. On a mismatch, it returns an [OvertakenError].
 func (s *Service) RemoveExpecting(ctx context.Context, k Key, expect string, author Author) error {
 	if expect == ExpectAny {
 		expect = ""
@@ -162,8 +162,9 @@ func (s *Service) RemoveExpecting(ctx context.Context, k Key, expect string, aut
 }
 
 // Promote publishes the content of a canary version as the main version, and then removes the
-// canary version. canaryMD5, if not empty, is the MD5 that the canary version must have, and expect
-// is as in PublishExpecting. Promote returns service.Conflict if the canary's Base is outdated.
+// canary version. canaryMD5, if not empty, is the MD5 that the canary version must have. expect is
+// the required state of the main version: an MD5, ExpectAbsent or ExpectAny. Promote returns
+// service.Conflict if the canary's Base is outdated.
 //
 // If the server stops between the two writes, both versions have the same content, and the canary
 // version can be removed later.
@@ -197,8 +198,8 @@ func (s *Service) Promote(ctx context.Context, k Key, name, canaryMD5, expect st
 	return out, nil
 }
 
-// Restore republishes the version of a config with history ID nid. expect is as in
-// PublishExpecting.
+// Restore publishes the content of history row nid as the main version. expect is the required
+// state of the main version: an MD5, ExpectAbsent or ExpectAny.
 func (s *Service) Restore(ctx context.Context, k Key, nid int64, expect string, author Author) (*Published, error) {
 	h, err := s.requireVersion(ctx, k, nid)
 	if err != nil {

@@ -34,9 +34,9 @@ func IsDryRun(ctx context.Context) bool {
 // that build config ops themselves.
 func GatedWriter(s *Service) Writer { return s.o.Write }
 
-// checkGate returns an error if changing any of the configs requires an approval that ctx lacks. An
-// operation on several configs checks all of them first, so that a rejection leaves no partial
-// result.
+// checkGate returns an error if changing any of the configs requires an approval that ctx lacks. A
+// dry run needs no approval. An operation on several configs checks all of them first, so that a
+// rejection leaves no partial result.
 func (o *Options) checkGate(ctx context.Context, keys ...Key) error {
 	if o.Gate == nil {
 		return nil
@@ -65,8 +65,8 @@ func (s *Service) gatedWriter(write Writer) Writer {
 		case persistence.PublishGray:
 			err = o.checkGate(ctx, x.ConfigKey)
 		case persistence.RemoveGray:
-			// Aborting a rollout returns its clients to the main version, which is already
-			// approved.
+			// Aborting a rollout needs no approval if its clients return to a main version, which
+			// is already approved.
 			if s.Copy(x.ConfigKey, "") == nil {
 				err = o.checkGate(ctx, x.ConfigKey)
 			}

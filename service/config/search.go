@@ -18,7 +18,7 @@ type GrayRow = persistence.Gray
 // RowPage is one page of a search.
 type RowPage = persistence.Page[persistence.ConfigInfo]
 
-// Search holds search criteria; see [persistence.ConfigSearch].
+// Search holds the criteria of a config search.
 type Search = persistence.ConfigSearch
 
 // maxPageSize limits the rows of one search page. It equals Nacos's row limit for a SQL statement.
@@ -75,8 +75,8 @@ func (s *Service) Search(ctx context.Context, q Search, pageNo, size int) (RowPa
 	return p, service.Stored(err)
 }
 
-// SearchContent is like Search, for queries that filter by content. Such a query may read every
-// config, so its concurrency and duration are limited.
+// SearchContent returns one page of the configs that match q, a query that filters by content. Such
+// a query may read every config, so its concurrency and duration are limited.
 func (s *Service) SearchContent(ctx context.Context, q Search, pageNo, size int) (p RowPage, err error) {
 	if err := checkPage(pageNo, size); err != nil {
 		return p, errSearchBusy
@@ -140,7 +140,7 @@ func (l *searchLimiter) release() {
 	<-l.admitted
 }
 
-// Health returns "UP" if all databases are reachable. Otherwise it names an unreachable database,
+// Health returns "UP" if all databases are reachable. Otherwise it names one unreachable database,
 // in Nacos's wording.
 func (s *Service) Health(ctx context.Context) string {
 	for _, d := range s.db.Health(ctx) {

@@ -48,8 +48,8 @@ func newSearchMatcher(q Search) *searchMatcher {
 // and tags.
 func trimTrailingSpaces(s string) string { return strings.TrimRight(s, " ") }
 
-// countMatches returns how many result rows x produces, ignoring the content filter. It is 0 or 1,
-// except that an exact tag search produces one row per matching tag.
+// countMatches returns how many result rows x produces, ignoring the content filter. The count is 0
+// or 1, except that an exact tag search produces one row per matching tag.
 func (m *searchMatcher) countMatches(x Found) int {
 	k, c := x.Key, x.Item.Formal
 	switch {

@@ -7,8 +7,8 @@ import (
 )
 
 // SeesAll reports whether a user may read every config in a namespace, or in all namespaces if
-// tenant is nil. It tests the literal name "*": only a wildcard permission matches that, and such a
-// permission matches every other name too.
+// tenant is nil. It checks the literal name "*", because only a wildcard permission matches that
+// name, and a wildcard permission matches every other name too.
 func SeesAll(who auth.Viewer, tenant *string) bool {
 	if tenant == nil {
 		tenant = new("*")

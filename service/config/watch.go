@@ -36,9 +36,9 @@ type Waiter struct {
 	notified   bool // the long poll was notified and is about to return; guarded by shard.mu
 }
 
-// Watch subscribes l to k through w. If the MD5 of l's version differs from md5, it returns true
-// instead of subscribing. The comparison and the subscription are atomic, so no change is missed.
-// The subscription lasts until Cancel.
+// Watch subscribes l to k through w, until w is canceled. If md5 differs from the MD5 of the
+// version that l should receive, Watch returns true instead of subscribing. The comparison and the
+// subscription are atomic, so no change is missed.
 func (c *Cache) Watch(w *Waiter, k Key, md5 string, l Listener) (changed bool) {
 	s := c.shard(k)
 	s.mu.Lock()
@@ -51,7 +51,8 @@ func (c *Cache) Watch(w *Waiter, k Key, md5 string, l Listener) (changed bool) {
 	return false
 }
 
-// WatchAny is like Watch, but subscribes unconditionally.
+// WatchAny subscribes l to k through w, until w is canceled, regardless of which version the client
+// has.
 func (c *Cache) WatchAny(w *Waiter, k Key, l Listener) {
 	s := c.shard(k)
 	s.mu.Lock()

@@ -47,7 +47,7 @@ func (l *Lag) Connected() bool { return l.closedAt.IsZero() }
 // connection.
 func (l *Lag) isLongPoll() bool { return l.Client.Transport == "" }
 
-// mayBeSameClient reports whether c could be the same client on another connection.
+// mayBeSameClient reports whether c could be l's client on another connection.
 func (l *Lag) mayBeSameClient(c *Client) bool {
 	x := &l.Client
 	return x.Transport == c.Transport && x.IP == c.IP && x.App == c.App && x.Agent == c.Agent && x.Tag == c.Tag
@@ -161,7 +161,8 @@ func hostOf(address string) string {
 	return host
 }
 
-// Told marks a client as outdated: it sent an old MD5, and the response reported the change.
+// Told marks a client as outdated: it sent the old MD5 md5, and the response reported that k has
+// changed.
 func (l *Lags) Told(c Client, k Key, md5 string) {
 	c = Client{strings.Clone(c.Address), strings.Clone(c.IP), strings.Clone(c.App), strings.Clone(c.Agent), strings.Clone(c.Tag), c.Labels, c.Transport}
 	l.mu.Lock()
@@ -186,8 +187,8 @@ func (l *Lags) Caught(c Client, k Key) {
 }
 
 // markCaughtUp marks client as up to date. If its connection is not tracked, the client may have
-// reconnected, so the similar client on the same host that has been outdated longest is marked
-// instead.
+// reconnected. markCaughtUp then marks the longest-outdated similar client on the same host that
+// uses long polling or whose connection has closed.
 func (l *configLags) markCaughtUp(client *Client) {
 	ip := hostOf(client.Address)
 	at := l.byHost[ip]
@@ -235,8 +236,8 @@ func (l *Lags) removeIfEmpty(k Key, w *configLags) {
 	}
 }
 
-// Closed records that the connection from address has closed. A long-polling client is no longer
-// tracked, because it may return on any connection to any node, or never.
+// Closed records that the connection from address has closed. It stops tracking a long-polling
+// client, because that client may return on any connection to any node, or never.
 func (l *Lags) Closed(address string) {
 	if !l.Any() {
 		return

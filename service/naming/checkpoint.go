@@ -57,7 +57,7 @@ type publicationKey struct {
 	key    Key
 }
 
-// Remember creates the checkpoint of s at path. hasRunBefore reports whether the server has run
+// Remember creates the checkpoint of s at path. The caller sets hasRunBefore if the server has run
 // before, even without a checkpoint. Call Remember before registering other observers, and call
 // [Memory.Run] after restoring the instances.
 func (s *Service) Remember(path string, hasRunBefore bool) *Memory {
@@ -72,8 +72,9 @@ func (m *Memory) Size() int64 { return m.size.Load() }
 // Errors returns the number of failed writes.
 func (m *Memory) Errors() uint64 { return m.errorCount.Load() }
 
-// handleChange removes the instances that a client's change has superseded, and queues the change
-// for the next checkpoint write.
+// handleChange removes the instances that a client's change has superseded and, once tracking has
+// started, queues the change for the next checkpoint write. It ignores changes to persistent
+// instances and to the service itself.
 func (m *Memory) handleChange(client string, keys []Key) {
 	if client == "" || strings.HasSuffix(client, "#false") { // persistent instances are in the database
 		return
@@ -126,7 +127,7 @@ func (m *Memory) resume() bool {
 	return file != nil && m.file.Resume(file) == nil
 }
 
-// Close writes the remaining changes, if Run was called, and closes the file.
+// Close writes the remaining changes, if Run has written the file, and closes the file.
 func (m *Memory) Close() error {
 	if m.size.Load() > 0 {
 		m.write(false)
@@ -184,9 +185,9 @@ func (m *Memory) notesFor(keys map[publicationKey]struct{}) iter.Seq2[string, []
 	}
 }
 
-// allNotes yields the notes of all ephemeral instances, grouped by service to improve CPU cache
-// locality during a restore, and then the recent tombstones. It periodically calls catchUp, which
-// also writes to the old file.
+// allNotes yields the notes of all ephemeral instances, and then, in a cluster, the recent
+// tombstones. The notes are grouped by service to improve CPU cache locality during a restore. It
+// periodically saves concurrent changes to both the old file and the new file.
 func (m *Memory) allNotes() iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		more, count, buf := true, 0, make([]byte, 0, typicalNoteSize)
@@ -242,8 +243,8 @@ func (m *Memory) yieldTombstones(yield func(string, []byte) bool) {
 }
 
 // openPrevious opens the checkpoint of the previous run. file is nil if there is nothing to
-// restore. ok is false if the previous instances are unknown, because the file is unreadable or
-// unexpectedly missing.
+// restore, or the checkpoint is older than checkpointTTL. ok is false if the previous instances are
+// unknown, because the file is unreadable or unexpectedly missing.
 func (m *Memory) openPrevious() (file *notes.Reader, ok bool) {
 	file, err := notes.Open(m.path)
 	switch {

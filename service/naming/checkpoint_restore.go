@@ -91,7 +91,8 @@ func (r *restorer) selectService(names []byte) bool {
 	return ok
 }
 
-// restoreNote registers the instances in r.note for the given client and the current service.
+// restoreNote registers the instances in r.note for the given client and the current service. For a
+// tombstone, it only sets r.fromCluster.
 func (r *restorer) restoreNote(client []byte) error {
 	if r.note.tombstone {
 		r.fromCluster = true
@@ -126,9 +127,10 @@ const warmPeerWindow = DefaultDelete * time.Millisecond
 const maxRestoreBatch = 1000
 
 // Rejoin restores the checkpoint on a cluster node; it implements distro's Options.Recall.
-// completeFor is how long the peer that supplied the initial load has had all records. If that
-// exceeds this node's downtime or warmPeerWindow, the peer is trusted and the checkpoint's
-// instances are ignored. If all nodes were down, each contributes its checkpoint.
+// completeFor is how long the peer that supplied the initial load has had all records. If
+// completeFor exceeds this node's downtime or reaches warmPeerWindow, Rejoin trusts the peer,
+// ignores the checkpoint's instances and returns true. If all nodes were down, each node
+// contributes its checkpoint.
 func (m *Memory) Rejoin(completeFor time.Duration) (complete bool) {
 	if completeFor >= warmPeerWindow {
 		return true
@@ -136,7 +138,8 @@ func (m *Memory) Rejoin(completeFor time.Duration) (complete bool) {
 	file, ok := m.openPrevious()
 	if file != nil && completeFor > time.Since(file.At) {
 		// The source node started recently and received no changes until its peers noticed. In a
-		// rolling restart, removals from that period may exist only in their checkpoints.
+		// rolling restart, removals from that period may exist only in the peers' checkpoints, so
+		// restore the tombstones.
 		m.restoreRecords(file, true)
 		return true
 	}

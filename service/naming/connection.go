@@ -94,8 +94,9 @@ func (s *Service) Publish(id string, k Key, all []Registration) error {
 	return err
 }
 
-// PublishBatch is like Publish, but waits until the change has reached all reachable nodes, as a
-// deregistration does. SDKs deregister part of a batch by publishing the remainder.
+// PublishBatch replaces the ephemeral instances that a connection publishes for k, and waits until
+// the change has reached all reachable nodes. It waits because SDKs deregister part of a batch by
+// publishing the remainder.
 func (s *Service) PublishBatch(ctx context.Context, id string, k Key, all []Registration) error {
 	if err := s.Publish(id, k, all); err != nil {
 		return err
@@ -160,8 +161,8 @@ func (s *Service) Unfollow(id string, k Key) error {
 }
 
 // Disconnect removes a connection's client with its instances and subscriptions. Set keep if the
-// client is about to reconnect: its instances then remain until another node, or this node after a
-// restart, removes them.
+// client is about to reconnect: only its subscriptions are then removed, and its instances remain
+// for later removal by this node or a peer.
 func (s *Service) Disconnect(id string, keep bool) {
 	c, err := s.lockConnection(id)
 	if err != nil {
@@ -188,7 +189,8 @@ func (s *Service) Info(q List, omitClusters bool) *Answer {
 	}, q.Consumer, s.o.Labels)
 }
 
-// StreamData is like PushData, but for a subscriber with a gRPC connection.
+// StreamData returns the JSON payload of a push to a subscriber with a gRPC connection. The payload
+// may be cached, so callers must not modify it.
 func (s *Service) StreamData(k Key, clusters, consumer string, omitClusters bool) []byte {
 	q := listQuery{clusters: clusters, push: true, stream: true, omitClusters: omitClusters, cacheMillis: s.switches.load().PushCacheMillis}
 	return s.View(k).response(q, consumer, s.o.Labels).Body

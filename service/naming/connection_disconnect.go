@@ -66,8 +66,9 @@ func (w *disconnectWindow) slide(start time.Time) []string {
 }
 
 // Lose handles a lost connection: one that closed while this node is running. openCount is the
-// number of remaining connections. Unlike Disconnect, on a node with many connections it delays
-// removing the instances until a mass disconnect is ruled out.
+// number of remaining connections. On a node with many connections, Lose delays removing the
+// instances until a mass disconnect is ruled out. In a mass disconnect, or if this node was
+// recently paused or isolated, the instances remain until the client has had time to reconnect.
 func (s *Service) Lose(id string, openCount int) {
 	if s.mayBeStale() { // the client may have moved to a node whose updates have not arrived yet
 		s.Moving(id)
@@ -178,8 +179,8 @@ func (s *Service) Moving(id string) {
 	s.awaitReconnect(c)
 }
 
-// awaitReconnect marks c as an orphan, whose instances remain until they are registered again. It
-// unlocks c.
+// awaitReconnect marks c as an orphan, whose instances remain until they are registered again or
+// the orphans expire. c.mu must be held, and awaitReconnect unlocks it.
 func (s *Service) awaitReconnect(c *client) {
 	s.markOrphaned(c)
 	keys := make([]Key, len(c.regs))

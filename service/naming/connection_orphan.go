@@ -73,8 +73,8 @@ func (s *Service) removeSuperseded(k Key) {
 }
 
 // replaceBatch removes all instances of k from each orphaned or unreachable connection that shares
-// an address with c. It runs after c has published its complete batch, so any instance that c lacks
-// is gone.
+// an address with c. It runs after c has published its complete batch, so the provider no longer
+// has any instance that c's batch lacks.
 func (s *Service) replaceBatch(c *client, k Key) {
 	if s.orphans.count.Load() == 0 && len(s.unreachableMembers()) == 0 {
 		return
@@ -90,7 +90,8 @@ func (s *Service) replaceBatch(c *client, k Key) {
 	})
 }
 
-// registrationsOf returns the registrations of some clients. e.mu must be held.
+// registrationsOf returns the registrations in e that belong to the given clients. e.mu must be
+// held.
 func (e *entry) registrationsOf(clients []*client) (all []*registration) {
 	for _, reg := range e.regs {
 		if slices.Contains(clients, reg.client) {
@@ -101,8 +102,8 @@ func (e *entry) registrationsOf(clients []*client) (all []*registration) {
 }
 
 // Dismiss removes orphaned instances after a reconnected client deregisters ip:port. It removes all
-// instances of k from the orphaned connections that publish this address, because they belonged to
-// the same client.
+// instances of k from the orphaned connections that publish this address, because those connections
+// belonged to the same client.
 func (s *Service) Dismiss(k Key, ip string, port uint16) {
 	if s.orphans.count.Load() == 0 {
 		return
@@ -161,8 +162,9 @@ func (s *Service) removeOrphaned(k Key, choose func(e *entry) []*registration) {
 	}
 }
 
-// relaySuccessors replicates the instances that replace those in old. A peer that received the
-// removal first would briefly list neither.
+// relaySuccessors replicates the instances that replace those in old, before old is removed.
+// Otherwise a peer could receive the removal first, and briefly list neither the old nor the new
+// instance.
 func (s *Service) relaySuccessors(e *entry, old []*registration) {
 	if s.replicas == nil {
 		return
@@ -195,8 +197,8 @@ func (r *Registry) relayDuplicates(reg *registration) {
 	}
 }
 
-// releaseOrphan is like releaseClient, but first clears the orphan mark of a client without
-// instances.
+// releaseOrphan clears the orphan mark of c if c has no instances, and unlocks c. It removes c from
+// the registry if c has no instances, subscriptions, open connection or scheduled check.
 func (r *Registry) releaseOrphan(c *client) {
 	if len(c.regs) == 0 && c.orphaned.CompareAndSwap(true, false) {
 		r.orphans.count.Add(-1)
@@ -241,8 +243,9 @@ func (s *Service) endUnknownPeriod() {
 	})
 }
 
-// expireOrphans removes the remaining orphans after their deadline. The countdown starts when this
-// node serves clients.
+// expireOrphans removes the remaining orphans after their deadline, and stops Known from returning
+// errors. It starts the countdown if no deadline is set. It does nothing during the initial load,
+// or if this node was recently paused or isolated.
 func (s *Service) expireOrphans(now time.Time) {
 	switch ms := now.UnixMilli(); {
 	case s.orphans.count.Load() == 0 && !s.orphans.restoreFailed.Load() || !s.Ready() || s.mayBeStale():

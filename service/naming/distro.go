@@ -40,7 +40,7 @@ type replication struct {
 
 	unreachable     atomic.Pointer[[]string] // addresses of the unreachable members
 	lastPartitioned atomic.Int64             // the last time that a partition from any member was suspected, in Unix ms
-	lastIncomplete  atomic.Int64             // like lastPartitioned, but ignores members silent for maxIncompleteWindow or longer
+	lastIncomplete  atomic.Int64             // the last time that a partition from a member silent for less than maxIncompleteWindow was suspected, in Unix ms
 	lastIsolated    atomic.Int64             // the last time that a partition from all members was suspected, in Unix ms
 }
 
@@ -77,8 +77,9 @@ func (r *Registry) ownsClient(c *client) bool {
 	}
 }
 
-// ownedSince reports whether this node is responsible for expiring c, and since when without
-// interruption, in Unix ms. In standalone mode, that is the time when it began serving.
+// ownedSince reports whether this node is responsible for expiring c, and since when, in Unix ms. A
+// suspected partition resets that time. In standalone mode, it is the time when the server began
+// serving.
 func (r *Registry) ownedSince(c *client) (since int64, owned bool) {
 	if r.replicas == nil {
 		return r.servingSince, true
@@ -97,8 +98,8 @@ func (r *Registry) replicateChange(reg *registration) {
 	r.replicas.Syncer.Changed(r.indexRecord(reg))
 }
 
-// replicateChangeAt is like replicateChange for a change that happened at an earlier time, in Unix
-// ms.
+// replicateChangeAt replicates a change to reg that happened at the earlier time ms, in Unix ms. It
+// must not be called in standalone mode.
 func (r *Registry) replicateChangeAt(reg *registration, ms int64) {
 	reg.rev = r.replicas.Syncer.Clock().At(reg.rev, time.UnixMilli(ms))
 	r.replicas.Syncer.Changed(r.indexRecord(reg))
@@ -110,7 +111,8 @@ const stallTimeout = 500 * time.Millisecond
 
 // backdate gives a stalled registration a revision based on startMillis, the Unix time at which the
 // request started. The client may have timed out and deregistered on another node meanwhile, and
-// that removal must win. rev is the revision before the registration.
+// that removal must win. rev is the revision before the registration. backdate does nothing in
+// standalone mode or within stallTimeout.
 func (r *Registry) backdate(c *client, k Key, rev uint64, startMillis int64) {
 	if r.replicas != nil && time.Now().UnixMilli()-startMillis > stallTimeout.Milliseconds() {
 		reg := c.registration(k)

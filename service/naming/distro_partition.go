@@ -20,9 +20,9 @@ const catchUpWindow = 15 * time.Second
 // stay down for days, and alarms must work meanwhile.
 const maxIncompleteWindow = 3 * time.Minute
 
-// Incomplete reports whether this node may be missing instances, because it is starting, was just
-// paused, or may be partitioned from another node. While it is true, callers should not base
-// irreversible decisions on the instance lists.
+// Incomplete reports whether this node may be missing instances, because it is starting, failed to
+// restore its checkpoint, was just paused, or may be partitioned from another node. While
+// Incomplete is true, callers should not base irreversible decisions on the instance lists.
 func (s *Service) Incomplete() bool {
 	if !s.Ready() || s.orphans.restoreFailed.Load() || s.o.Paused() {
 		return true

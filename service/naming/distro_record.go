@@ -21,7 +21,8 @@ func recordID(client string, p slotKey) string {
 	return id
 }
 
-// splitRecordID is the inverse of recordID.
+// splitRecordID returns the client ID, service and slot in a Distro record ID. ok is false if id is
+// malformed.
 func splitRecordID(id string) (client string, p slotKey, ok bool) {
 	client, rest, ok1 := strings.Cut(id, idPartSeparator)
 	p.Namespace, rest, _ = strings.Cut(rest, idPartSeparator)

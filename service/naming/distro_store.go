@@ -31,7 +31,8 @@ func (r *Registry) distroEntry(reg *registration) distro.Entry {
 	return distro.Entry{Version: reg.version(), ID: reg.recordID(), Tag: reg.client.ownerTag(), Home: r.homeNode(reg.client)}
 }
 
-// lookupDistroEntry is like distroEntry, but locks the client. It returns false if reg was removed.
+// lookupDistroEntry locks reg's client and returns the Distro entry for reg. It returns false if
+// reg was removed.
 func (r *Registry) lookupDistroEntry(reg *registration) (distro.Entry, bool) {
 	reg.client.mu.Lock()
 	defer reg.client.mu.Unlock()
@@ -46,7 +47,8 @@ func (r *Registry) homeNode(c *client) string {
 	return c.homeNode
 }
 
-// Encode implements distro.Store. It returns the current state of a record.
+// Encode implements distro.Store. It returns the current state of a record, or false if this node
+// does not have the record.
 func (r *Registry) Encode(id string) (rec distro.Record, ok bool) {
 	name, p, ok := splitRecordID(id)
 	if !ok {
@@ -116,8 +118,9 @@ func (r *Registry) mergeTombstone(name string, p slotKey, rec *distro.Record, no
 	c.mu.Lock()
 	reg := c.registrationAt(p)
 	remove := reg != nil && rec.Ends(reg.version())
-	// The peer could not reach this node and assumed that the client was gone, but it is still
-	// active. While this node shuts down, however, peers deregister instances on its behalf.
+	// The peer could not reach this node and assumed that the client was gone. The client is still
+	// active, so keep the instance, unless this node is shutting down: peers then deregister
+	// instances on its behalf.
 	if remove && c.isActive(now) && (r.replicas == nil || !r.replicas.Syncer.Leaving()) {
 		r.replicateChange(reg)
 		remove = false
@@ -199,9 +202,9 @@ func (r *Registry) storeReplica(c *client, p slotKey, in *Instance, rec *distro.
 	return true
 }
 
-// markConfirmed records that a peer has sent reg. It does nothing on the owner of an HTTP client,
-// which relies on the last heartbeat only. Otherwise a restarted owner would restart the timeout
-// whenever a peer sent a slightly later time. client.mu must be held.
+// markConfirmed records that a peer has sent reg. It does nothing if this node owns reg's HTTP
+// client, because the owner relies only on heartbeats; otherwise a restarted owner would reset the
+// timeout whenever a peer sent a slightly later time. client.mu must be held.
 func (r *Registry) markConfirmed(reg *registration, now int64) {
 	if _, owned := r.ownedSince(reg.client); !owned || reg.client.connected {
 		reg.lastConfirmed.Store(now)

@@ -118,7 +118,8 @@ func (s *Service) registerPersistent(ctx context.Context, k Key, in Instance, us
 }
 
 // becameEphemeral reports whether the service gained an ephemeral instance while a persistent row
-// was being written, so that the row was ignored. A cluster lists both kinds; see applyInstance.
+// was being written, so that the row was ignored. It is always false in a cluster, which lists both
+// kinds of instances.
 func (s *Service) becameEphemeral(k Key) bool {
 	if s.replicas != nil {
 		return false
@@ -190,7 +191,8 @@ func (s *Service) Targets(yield func(Target) bool) {
 	})
 }
 
-// applyInstance applies a committed persistent instance row to memory.
+// applyInstance applies a committed persistent instance row to memory. A standalone server ignores
+// a new instance if its service has ephemeral instances.
 func (s *Service) applyInstance(row *persistence.Instance) {
 	meta, err := s.interner.parse(row.Metadata)
 	if err != nil {
@@ -216,8 +218,8 @@ func (s *Service) applyInstance(row *persistence.Instance) {
 	}
 }
 
-// withPersistent calls fn with a persistent instance's registration while its client is locked. It
-// notifies observers if fn returns true.
+// withPersistent calls fn with a persistent instance's registration, if it exists, while its client
+// is locked. It notifies observers if fn returns true.
 func (s *Service) withPersistent(k Key, ip string, port uint16, fn func(*client, *registration) bool) {
 	c := s.client([]byte(ClientID(ip, port, false)))
 	if c == nil {

@@ -89,12 +89,12 @@ func notFoundError(v *View) error {
 }
 
 // AllowDeleteIf lets DeleteService delete a service that the registry has already cleaned up, as
-// long as monitored reports true for it. Call it before Run. It is not an option of New, because
-// the alarm service that provides monitored depends on this Service.
+// long as monitored reports true for that service. Call AllowDeleteIf before Run. monitored is not
+// an option of New, because the alarm service that provides it depends on this Service.
 func (s *Service) AllowDeleteIf(monitored func(Key) bool) { s.isMonitored = monitored }
 
-// DeleteService removes a service that has no instances. Unless the caller is unauthenticated, it
-// also removes the service's doctable records.
+// DeleteService removes a service, and fails if the service has instances. Unless the caller is
+// unauthenticated, it also removes the service's documents in Options.Records.
 func (s *Service) DeleteService(ctx context.Context, k Key) error {
 	if err := s.o.Current(ctx); err != nil {
 		return err

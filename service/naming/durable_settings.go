@@ -41,8 +41,9 @@ func (m *Meta) Cluster(name string) (Cluster, bool) {
 	return defaultCluster(), false
 }
 
-// protects reports whether healthyCount out of total instances is at or below the protection
-// threshold, so that all of them receive traffic. The default threshold of 0 disables protection.
+// protects reports whether the ratio of healthyCount to total is at or below the protection
+// threshold, so that unhealthy instances also receive traffic. The default threshold of 0 disables
+// protection.
 func (m *Meta) protects(healthyCount, total int) bool {
 	return m != nil && m.Threshold > 0 && total > 0 && float32(healthyCount)/float32(total) <= m.Threshold
 }

@@ -74,8 +74,9 @@ func (s *Service) Beat(ctx context.Context, b *Beat) ([]byte, error) {
 	return reply.unknown, nil
 }
 
-// BeatAgain is the fast path of Beat for a request whose Sum matches the instance's previous
-// heartbeat, so Full is not needed. It returns false if the Sum differs or the instance is unknown.
+// BeatAgain records a heartbeat whose Sum matches the instance's previous heartbeat, without
+// needing Full, and returns the JSON response. It returns false if the Sum differs, or the instance
+// is unknown or a mirror.
 func (s *Service) BeatAgain(b *Beat) (reply []byte, ok bool) {
 	var buf [64]byte
 	in, found := s.recordHeartbeat(appendClientID(buf[:0], b.IP, b.Port, true), b.Key, time.Now().UnixMilli(), heartbeatOptions{sum: b.Sum, requireSameSum: true})
@@ -85,7 +86,8 @@ func (s *Service) BeatAgain(b *Beat) (reply []byte, ok bool) {
 	return s.switches.beatReplies().replyFor(in), true
 }
 
-// Renew records a light heartbeat and reports whether the instance is registered.
+// Renew records a light heartbeat and reports whether the instance is registered. A mirror counts
+// as not registered.
 func (s *Service) Renew(k Key, ip string, port uint16) bool {
 	var buf [64]byte
 	_, found := s.recordHeartbeat(appendClientID(buf[:0], ip, port, true), k, time.Now().UnixMilli(), heartbeatOptions{})
@@ -117,7 +119,9 @@ type heartbeatOptions struct {
 }
 
 // recordHeartbeat records a heartbeat for the instance of service k that client id publishes, and
-// marks an unhealthy instance healthy again. It reports whether the heartbeat was accepted.
+// returns the effective instance. It marks an unhealthy instance healthy again, unless a forwarded
+// heartbeat is already overdue. It returns false if the instance is unknown or a mirror, or if a
+// required checksum differs.
 func (s *Service) recordHeartbeat(id []byte, k Key, now int64, hb heartbeatOptions) (*Instance, bool) {
 	c := s.client(id)
 	if c == nil {

@@ -7,7 +7,7 @@ import (
 )
 
 // Silence returns the cause of an ephemeral instance's unhealthy state, as seen by its owner. text
-// is "" for a healthy instance. since is when it became unhealthy, or zero if unknown.
+// is "" for a healthy instance. since is when the instance became unhealthy, or zero if unknown.
 func (d *Detail) Silence(now time.Time) (text string, since time.Time) {
 	if d.Shown.Healthy {
 		return "", time.Time{}

@@ -50,8 +50,8 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// pruneServicesAndViews removes empty services and unused Views until ctx is canceled. It is separate from
-// sweep because it may block on the index.
+// pruneServicesAndViews removes empty services and unused Views until ctx is canceled. It is
+// separate from sweep so that waiting for the index cannot delay heartbeat expiry.
 func (s *Service) pruneServicesAndViews(ctx context.Context) {
 	clean, evict := time.NewTimer(firstCleanupDelay), time.NewTicker(viewEvictionInterval)
 	defer clean.Stop()
@@ -124,8 +124,9 @@ func (s *Service) checkExpiry(reg *registration, second int64, now time.Time) {
 	}
 }
 
-// expireIfOverdue marks reg unhealthy or removes it if its heartbeat is overdue; otherwise it
-// schedules the next check. client.mu must be held, which serializes it with heartbeats.
+// expireIfOverdue marks reg unhealthy or removes it if its heartbeat is overdue, and reports
+// whether it did. If another node owns reg, or reg is exempt or not overdue, it only schedules the
+// next check. client.mu must be held, which serializes the check with heartbeats.
 func (s *Service) expireIfOverdue(reg *registration, now time.Time) (changed bool) {
 	c, e := reg.client, reg.entry
 	ms := now.UnixMilli()

@@ -37,8 +37,8 @@ func (r *replication) queueBeat(reg *registration) {
 }
 
 // Answers reports whether this node can handle a heartbeat locally for an instance that another
-// node owns. That requires a healthy replica and a timeout long enough for forwarding. It is always
-// false in standalone mode.
+// node owns. That requires a healthy replica that is not a mirror, and a timeout long enough for
+// forwarding. Answers is always false in standalone mode.
 func (s *Service) Answers(k Key, ip string, port uint16) bool {
 	if s.replicas == nil {
 		return false
@@ -149,8 +149,8 @@ func (s *Service) serveBeats() {
 	})
 }
 
-// receiveBeat records a forwarded heartbeat for a record ID at the given time, in Unix ms. It
-// reports whether the instance is known.
+// receiveBeat records a forwarded heartbeat for a record ID at the given time, in Unix ms, unless a
+// later heartbeat is known. It returns false if id is valid but this node lacks the instance.
 func (s *Service) receiveBeat(id string, at int64) bool {
 	name, p, ok := splitRecordID(id)
 	if !ok {

@@ -68,7 +68,8 @@ func (p *beatParser) consume(c byte) bool {
 }
 
 // open reads the opening brace and the first member; next reads each later member. Both return
-// false at the end of the object or on invalid JSON. p.complete is set only in the first case.
+// false at the end of the object or on invalid JSON. p.complete is set only if the object ends
+// together with the input.
 func (p *beatParser) open() bool {
 	switch {
 	case !p.consume('{'):

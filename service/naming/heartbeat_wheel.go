@@ -38,11 +38,13 @@ func (w *timerWheel) bucketAt(second int64) (*bucket, uint32) {
 }
 
 // schedule schedules a check of reg for when its heartbeat becomes overdue. It does nothing for a
-// persistent or connection client, or if an earlier check is pending, because that check schedules
-// the next. entry.mu must be held.
+// persistent instance or a connection's instance. It also does nothing if an earlier check is
+// pending, because that check schedules the next one. entry.mu must be held.
 func (w *timerWheel) schedule(reg *registration) { w.scheduleFrom(reg, reg.lastHeard()) }
 
-// scheduleFrom is like schedule, but measures the timeout from startMillis, a Unix time.
+// scheduleFrom schedules a check of reg for when its timeout, counted from the Unix time
+// startMillis, elapses. It does nothing for a persistent instance or a connection's instance, or if
+// an earlier check is pending.
 func (w *timerWheel) scheduleFrom(reg *registration, startMillis int64) {
 	if !reg.client.ephemeral || reg.client.connected {
 		return

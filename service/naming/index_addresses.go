@@ -45,9 +45,9 @@ func (x *index) countVisibleClients(visible map[string]visibleNamespace) (n int,
 	return n, true
 }
 
-// FirstClients returns the first n IDs and the total number of the local clients that use a service
-// in the scope and satisfy match. Local clients are owned by this node or subscribe here. match may
-// be nil; it must not retain its argument or use the registry.
+// FirstClients selects the local clients that use a service in the scope and satisfy match. It
+// returns their n alphabetically first IDs and their total number. Local clients are owned by this
+// node or subscribe here. match may be nil; it must not retain its argument or use the registry.
 func (r *Registry) FirstClients(in Scope, n int, match func(*ClientInfo) bool) (ids []string, total int) {
 	x := r.index.lock()
 	defer x.unlock()
@@ -80,8 +80,9 @@ func (r *Registry) FirstClients(in Scope, n int, match func(*ClientInfo) bool) (
 // address.
 //
 // Most addresses are plain: their clients have no connection or subscription, and publish
-// fault-free instances in one namespace. Plain rows sort by the first service of their first client
-// and then by address, so only the first few are loaded and the rest are counted.
+// fault-free instances in one namespace. A plain row sorts by the oldest published service of the
+// client with the lowest ID at its address, and then by address. Only the first few plain rows are
+// therefore loaded, and the rest are counted.
 type Roll struct {
 	Scope
 
@@ -157,7 +158,9 @@ func (x *index) namespacesAt(ip string) (all []string) {
 	return slices.Compact(all)
 }
 
-// specialAddresses returns a superset of the addresses that are not plain; see [Roll].
+// specialAddresses returns the addresses that must always be loaded. They include those that q
+// names or matches, and those with a connection, a subscription, a faulty instance or several
+// namespaces.
 func (x *index) specialAddresses(q *Roll, visible map[string]visibleNamespace) map[string]struct{} {
 	chosen := maps.Clone(x.mixedAddresses)
 	for _, ip := range q.Also {
@@ -205,14 +208,16 @@ func (v visibleNamespace) addSpecialAddresses(chosen map[string]struct{}, text s
 	}
 }
 
-// plainRow is the sort key of a plain address; see [Roll].
+// plainRow is the sort key of a plain address, whose clients have no connection or subscription,
+// and publish fault-free instances in one namespace.
 type plainRow struct{ service, ip string }
 
 func comparePlain(a, b plainRow) int {
 	return cmp.Or(strings.Compare(a.service, b.service), service.CompareAddresses(a.ip, b.ip))
 }
 
-// firstPlain returns a superset of the first n plain addresses in a namespace.
+// firstPlain returns a superset of a namespace's first n addresses that are not in chosen, in the
+// order of comparePlain.
 func (x *index) firstPlain(sp *namespaceIndex, n int, chosen map[string]struct{}) (out []plainRow) {
 	var regs []*registration
 	for e := range sp.byName.all {

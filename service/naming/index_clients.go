@@ -165,7 +165,7 @@ func (x *index) listClient(c *client, namespaces []string) {
 	}
 }
 
-// unlistClient reverses listClient.
+// unlistClient removes c from the client list and from the counts of the given namespaces.
 func (x *index) unlistClient(c *client, namespaces []string) {
 	if len(namespaces) == 0 {
 		return

@@ -27,7 +27,8 @@ type visibleNamespace struct {
 
 func (v visibleNamespace) canSee(e *entry) bool { return v.seesAll || v.viewer.Sees(e.key.Resource()) }
 
-// visibleNamespaces returns the namespaces in a scope, by name.
+// visibleNamespaces returns the namespaces in a scope in which the viewer may see some services,
+// keyed by name.
 func (x *index) visibleNamespaces(in Scope) map[string]visibleNamespace {
 	out := map[string]visibleNamespace{}
 	add := func(namespace string, sp *namespaceIndex) {
@@ -108,8 +109,9 @@ func (r *Registry) FirstByName(in Scope, n int) []*Brief {
 	return r.firstBriefs(in, n, func(sp *namespaceIndex) iter.Seq[*entry] { return sp.byName.all }, compareNames)
 }
 
-// FirstByAddress returns the n services in a scope that have the lowest addresses. They contain the
-// first n instances by address, port, service, group and cluster, so no instance index is needed.
+// FirstByAddress returns the n services in a scope that have the lowest addresses. These services
+// contain the first n instances in the order of address, port, service, group and cluster, so no
+// instance index is needed.
 func (r *Registry) FirstByAddress(in Scope, n int) []*Brief {
 	return r.firstBriefs(in, n, (*namespaceIndex).byAddress, compareLowest)
 }

@@ -106,7 +106,8 @@ func (b *Brief) Down() bool { return b.instanceCount > 0 && b.healthyCount == 0 
 // Offline reports whether the service has healthy instances and all of them are disabled.
 func (b *Brief) Offline() bool { return b.healthyCount > 0 && b.servingCount == 0 }
 
-// Overridden reports whether the protection threshold is in effect. See [View.Overridden].
+// Overridden reports whether the protection threshold is in effect, so that callers also receive
+// unhealthy instances.
 func (b *Brief) Overridden() bool { return b.meta.protects(b.Healthy(), b.Len()) }
 
 // Threshold returns the protection threshold, or 0 if it is not set.

@@ -50,7 +50,8 @@ func (i *Instance) equal(o *Instance) bool {
 		i.IP == o.IP && i.Cluster == o.Cluster && i.Metadata.Equal(o.Metadata)
 }
 
-// ID returns the instanceId, or "" if the instance has no ID.
+// ID returns the instanceId, or "" if the instance has no ID. grouped is the service's name,
+// group@@service.
 func (i *Instance) ID(grouped string) string {
 	switch i.idKind {
 	case idSimple:

@@ -144,8 +144,8 @@ func (m *Metadata) diffFrom(reported *Metadata) *Metadata {
 	}))
 }
 
-// nullsFor returns the null entries that hide the client's values of the names in removed. It
-// includes each such name that m, the client's metadata, contains and overlay has no value for.
+// nullsFor returns the null entries that hide the client's values of the names in removed. m is the
+// client's metadata. A name gets an entry if it has a value in m but not in overlay.
 func (m *Metadata) nullsFor(removed, overlay *Metadata) *Metadata {
 	var out []Pair
 	for _, p := range removed.Pairs() {
@@ -233,7 +233,8 @@ func newInterner() *interner {
 	return in
 }
 
-// parse is like ParseMetadata, but returns a shared value that is safe to retain.
+// parse parses a metadata parameter, which is a JSON object of scalars or k=v,k2=v2. It returns a
+// shared value that is safe to retain, or nil for blank input.
 func (in *interner) parse(raw string) (*Metadata, error) {
 	if strings.TrimSpace(raw) == "" {
 		return nil, nil //nolint:nilnil // nil is the empty Metadata

@@ -50,8 +50,8 @@ func (o *Overlay) isEmpty() bool {
 }
 
 // isDue reports whether o should be deleted. limit is the retention, in ms, after an instance has
-// expired. owned is true if the instance was deregistered on this node and the grace period has
-// passed; this node then deletes the overlay, and otherwise the leader does.
+// expired. owned is true if o is obsolete, or if the instance was deregistered on this node and the
+// grace period has passed. This node deletes an owned overlay, and the leader deletes the others.
 func (o *Overlay) isDue(now, limit int64) (due, owned bool) {
 	owned = o.obsolete || o.deregistered && now-o.expiredAt >= overlayGraceWindow.Milliseconds()
 	return owned || o.expiredAt != 0 && now-o.expiredAt >= limit, owned
@@ -110,8 +110,9 @@ func (r *Registry) expireOverlays(e *entry, now int64) {
 	}
 }
 
-// recordDeregistration journals that user has deregistered an instance, and schedules the deletion
-// of the instance's overlay. The caller may hold a client's lock.
+// recordDeregistration journals that user has deregistered an instance. It schedules the deletion
+// of the instance's overlay, unless another client still publishes the instance. The caller may
+// hold a client's lock.
 func (r *Registry) recordDeregistration(k Key, in *Instance, user string) {
 	r.recordEvent(Deregistered, k, in, user)
 	e := r.entry(k)

@@ -6,9 +6,9 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// Steer is a batch update of overlays: it edits those of several instances in a single write, so
-// that no list shows a partial change. change receives an index into targets and reports whether it
-// modified o. It is also called for an expired instance whose overlay still exists.
+// Steer edits the overlays of several instances in a single write, so that no list shows a partial
+// change. change receives an index into targets and reports whether it modified o. change is called
+// for each target that has an instance or a nonempty overlay.
 func (s *Service) Steer(ctx context.Context, k Key, targets []At, _ string, change func(i int, o *Overlay) bool) error {
 	if err := s.o.Current(ctx); err != nil {
 		return err

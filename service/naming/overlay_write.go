@@ -42,8 +42,9 @@ func (s *Service) putOverlays(ctx context.Context, k Key, keys []overlayKey, cha
 	return s.write(ctx, op)
 }
 
-// instanceAndOverlay returns an instance without its overlay, or nil if it does not exist, and a
-// copy of the overlay.
+// instanceAndOverlay returns an instance without its overlay, or nil if the instance does not
+// exist, and a copy of the overlay. The instance is shown as enabled if the service's split enables
+// it.
 func (s *Service) instanceAndOverlay(k Key, key overlayKey) (reported *Instance, o Overlay) {
 	e := s.entry(k)
 	if e == nil {
@@ -142,7 +143,8 @@ func (s *Service) updateOverlay(ctx context.Context, k Key, at overlayKey, c ove
 }
 
 // apply edits o. A value that equals the client's own is not stored, so submitting an unchanged
-// form does not mask the client's later updates.
+// form does not mask the client's later updates. During a rollout, a zero weight or a disabled
+// state is always stored, so that the split sends the instance no traffic.
 func (c *overlayChange) apply(reported *Instance, o *Overlay) {
 	if c.weight != nil {
 		if o.Weight = nilIfEqual(c.weight, reported.Weight); c.inRollout && *c.weight <= 0 {
@@ -165,7 +167,7 @@ func nilIfEqual[T comparable](v *T, reported T) *T {
 	return v
 }
 
-// Find returns an instance with its overlay applied.
+// Find returns an instance with its overlay applied, or service.NotFound if it does not exist.
 func (s *Service) Find(k Key, ip string, port uint16, cluster string) (*Instance, error) {
 	v := s.View(k)
 	if len(v.Instances) == 0 {

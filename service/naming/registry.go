@@ -94,7 +94,8 @@ func (r *Registry) lockEntry(k Key) *entry {
 	}
 }
 
-// releaseEntry unlocks e, and removes it from the registry if it is empty.
+// releaseEntry unlocks e. It removes e from the registry if the service does not exist and has no
+// instances, subscriptions, overlays, settings or split.
 func (r *Registry) releaseEntry(e *entry) {
 	if !e.removed && !e.exists && len(e.regs)+len(e.subs)+len(e.overlays) == 0 && e.meta == nil && e.split == nil {
 		e.removed = true
@@ -142,7 +143,8 @@ func (r *Registry) publish(c *client, k Key, in *Instance, now int64, mixed bool
 	return r.publishAt(c, slotKey{k, 0}, in, now, mixed)
 }
 
-// publishAt is like publish, but for any slot.
+// publishAt adds or replaces c's instance at p and reports whether the visible list changed. mixed
+// allows ephemeral and persistent instances in one service. c.mu must be held.
 func (r *Registry) publishAt(c *client, p slotKey, in *Instance, now int64, mixed bool) (bool, error) {
 	if reg := c.registrationAt(p); reg != nil {
 		reg.lastBeat.Store(now)

@@ -73,7 +73,7 @@ type registration struct {
 	rank      uint64                   // write order; among duplicates, the highest normally wins; guarded by entry.mu
 	effective atomic.Pointer[Instance] // reported with the overlay applied; writes need entry.mu
 
-	index  int32  // position in client.regs if byKey is set, -1 after removal; guarded by client.mu
+	index  int32  // position in client.regs if regIndex is set, -1 after removal; guarded by client.mu
 	serial uint32 // insertion order in slotIndex
 }
 

@@ -11,9 +11,9 @@ import (
 )
 
 // Deregister removes an instance. If no instance of the requested kind (ephemeral or persistent)
-// has the address, it tries the other kind, and then instances published over connections. A
-// missing instance is not an error. As in Nacos, the weight is the only instance constraint that is
-// checked.
+// has the address, it tries the other kind, and then instances published over connections. An
+// ephemeral request whose metadata marks a mirror removes only a mirror. A missing instance is not
+// an error. As in Nacos, the weight is the only instance constraint that is checked.
 func (s *Service) Deregister(ctx context.Context, r *Registration) error {
 	metadata, err := s.interner.parse(r.Metadata)
 	if err == nil && !r.AnyWeight {
@@ -47,8 +47,9 @@ func (s *Service) Deregister(ctx context.Context, r *Registration) error {
 // initialLoadTimeout is how long a deregistration waits for a starting node's initial load.
 const initialLoadTimeout = time.Second
 
-// awaitInitialLoad waits until this node has loaded the instances from its peers. A peer that has
-// not noticed the restart can forward a deregistration earlier, which would then find nothing.
+// awaitInitialLoad waits up to initialLoadTimeout for this node to load the instances from its
+// peers. A peer that has not noticed the restart can forward a deregistration before the load, when
+// it would find no instance to remove.
 func (s *Service) awaitInitialLoad(ctx context.Context) error {
 	if s.replicas == nil || s.replicas.Syncer.Ready() {
 		return nil
@@ -260,7 +261,8 @@ func (s *Service) removeFromBatch(c *client, w *withdrawal) bool {
 
 // Withdraw handles a deregistration that arrives over a connection. If the connection publishes
 // exactly one instance of the service, that instance is removed regardless of the address in r, as
-// in Nacos. If it publishes no instance, Withdraw falls back to Deregister.
+// in Nacos. If the connection publishes no instance of the service, Withdraw falls back to
+// Deregister. It does nothing if the service does not exist.
 func (s *Service) Withdraw(ctx context.Context, id string, r *Registration) error {
 	if !s.exists(r.Key) {
 		return nil // a persistent instance needs no client

@@ -35,9 +35,9 @@ func (r *Registry) updateRank(reg *registration) (changed bool) {
 	return e.isSuperseded(i) != previous
 }
 
-// isDuplicate reports whether o, which has reg's address, is the same instance from another client.
-// Mirrors never count as duplicates, because their replicator must see them to remove them.
-// entry.mu must be held.
+// isDuplicate reports whether o, which has reg's address, is the same ephemeral instance from
+// another client. Mirrors never count as duplicates, because their replicator must see them to
+// remove them. entry.mu must be held.
 func (reg *registration) isDuplicate(o *registration) bool {
 	return o.client != reg.client && o.reported.Cluster == reg.reported.Cluster &&
 		o.reported.Ephemeral && reg.reported.Ephemeral && !isMirror(o.reported) && !isMirror(reg.reported)

@@ -12,7 +12,7 @@ type Detail struct {
 	Sent     *Instance // the instance as its client registered it
 	Set      *Overlay  // the operator's override, or nil
 	ClientID string
-	Heard    int64 // the client's last activity, in Unix ms; see Placed.Heard
+	Heard    int64 // the client's last activity, in Unix ms; 0 for a persistent instance
 }
 
 // Placed is a list row: an instance together with its service, for lists that span services.
@@ -118,8 +118,8 @@ func (s *Service) DetailOf(k Key, at At) (Detail, bool) {
 	return p.Detail(), true
 }
 
-// PutBack restores an instance's overlay to the earlier value previous. If previous is nil, it
-// removes the overlay.
+// PutBack restores an instance's overlay to the earlier value previous, if the instance still
+// exists. If previous is nil, PutBack removes the overlay.
 func (s *Service) PutBack(ctx context.Context, k Key, at At, previous *Overlay, user string) error {
 	if previous == nil {
 		return s.Reset(ctx, k, []At{at}, user)

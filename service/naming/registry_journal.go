@@ -142,8 +142,8 @@ func (r *Registry) recordBatchChanges(k Key, before, after []*Instance, user str
 	}
 }
 
-// KeptBy sets the source of operator events for Happenings. The change history stores those events
-// for longer than the journal would. Call KeptBy before Run.
+// KeptBy sets fn as the source of the operator events that Happenings returns. The change history
+// stores those events for longer than the journal would. Call KeptBy before Run.
 func (r *Registry) KeptBy(fn func(Key) []Happening) { r.journal.operatorEvents = fn }
 
 // Happenings returns this node's instance events for k, oldest first, and the time since which the

@@ -20,7 +20,7 @@ func (s *Service) Views(match func(Key) bool) []*View {
 	return out
 }
 
-// Shown returns the same Views as the method Views, but unsorted.
+// Shown returns the current Views of the existing services that match, unsorted.
 func (s *Service) Shown(match func(Key) bool) []*View {
 	var out []*View
 	s.eachEntry(func(e *entry) {

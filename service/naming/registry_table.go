@@ -130,7 +130,8 @@ func (ss *sharded[T]) find(hash uint64, match func(*T) bool) *T {
 	return item
 }
 
-// ensure is like find, but inserts the result of create if the item is missing.
+// ensure returns the item that has the hash and for which match is true. If there is no such item,
+// it inserts and returns the result of create.
 func (ss *sharded[T]) ensure(hash uint64, match func(*T) bool, create func() *T) *T {
 	if item := ss.find(hash, match); item != nil {
 		return item

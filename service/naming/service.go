@@ -178,7 +178,7 @@ func (s *Service) Register(ctx context.Context, r *Registration) error {
 func (s *Service) publishEphemeral(ctx context.Context, k Key, in *Instance, user string) error {
 	var buf [64]byte
 	now := time.Now().UnixMilli()
-	if s.replicas != nil && s.replicas.Outdated != nil { // must follow reading now; see backdate
+	if s.replicas != nil && s.replicas.Outdated != nil { // read now before this check, so that backdate sees any later stall
 		if err := s.replicas.Outdated(ctx); err != nil {
 			return err
 		}

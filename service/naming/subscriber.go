@@ -57,8 +57,8 @@ func (s *Service) isDenied(k Key, by Caller) bool {
 }
 
 // Reauthorize checks all subscriptions after permissions have changed. A denied UDP subscription is
-// removed; its client renews it by polling. A denied subscription of a connection is suspended
-// until the permission is back, because SDKs subscribe only once per connection.
+// removed, because its client renews it by polling. A denied subscription of a connection is only
+// suspended until the permission is restored, because SDKs subscribe only once per connection.
 func (s *Service) Reauthorize() {
 	var clients []*client
 	s.eachClient(func(c *client) { clients = append(clients, c) })

@@ -36,13 +36,15 @@ func (s *Service) localSubscribers(m serviceFilter) []Subscriber {
 	})
 }
 
-// SubscribersLike returns the subscribers of the services in k's namespace whose group and name
-// contain k's group and name. If everywhere is set, it includes all nodes that respond.
+// SubscribersLike returns this node's subscribers to the services in k's namespace whose group and
+// name contain k's group and name. If everywhere is set, it includes the subscribers on all nodes
+// that respond.
 func (s *Service) SubscribersLike(ctx context.Context, k Key, everywhere bool) []Subscriber {
 	return s.collectSubscribers(ctx, serviceFilter{k.Namespace, k.Group, k.Service, false}, everywhere)
 }
 
-// SubscribersOf is like SubscribersLike, but matches k exactly.
+// SubscribersOf returns the subscribers of service k on this node. If everywhere is set, it
+// includes the subscribers on all nodes that respond.
 func (s *Service) SubscribersOf(ctx context.Context, k Key, everywhere bool) []Subscriber {
 	all := s.collectSubscribers(ctx, serviceFilter{k.Namespace, k.Group, k.Service, true}, everywhere)
 	return slices.DeleteFunc(all, func(b Subscriber) bool { return b.Key != k })

@@ -30,7 +30,7 @@ func (r *Registry) EachSubscription(fn func(to *Key, own []*Key, ip, app string)
 }
 
 // EachAddress calls fn with the IP and service of each instance. The service is locked, so fn must
-// not block or use the registry. It may retain the key but not modify it.
+// not block or use the registry. fn may retain the key but not modify it.
 func (r *Registry) EachAddress(fn func(ip string, k *Key)) {
 	r.eachEntry(func(e *entry) {
 		e.mu.Lock()
@@ -41,8 +41,8 @@ func (r *Registry) EachAddress(fn func(ip string, k *Key)) {
 	})
 }
 
-// EachSubscriber calls fn with each subscription to k and the services that its client publishes,
-// as in EachSubscription.
+// EachSubscriber calls fn with each subscription to k, without holding a lock. own lists the
+// services that the subscribing client publishes; it is nil if there are more than maxOwnServices.
 func (r *Registry) EachSubscriber(k Key, fn func(s Subscriber, own []Key)) {
 	e := r.entry(k)
 	if e == nil {

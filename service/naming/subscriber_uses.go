@@ -10,8 +10,9 @@ type Use struct {
 	IP       string `json:"ip,omitempty"`
 }
 
-// maxOwnServices is the most services that a client can publish and still be identified by them. A
-// client that publishes each interface as a service would link every service to every other.
+// maxOwnServices is the maximum number of services that a client can publish and still be
+// identified by them. Without this limit, a client that publishes each interface as a service would
+// link every service to every other.
 const maxOwnServices = 8
 
 // Uses counts this node's subscribers per dependency, for the services for which isVisible is true.

@@ -30,8 +30,8 @@ func flagSetter(f func(*Switches) *bool) setter {
 	}
 }
 
-// truthyFlagSetter returns the setter for a boolean switch that also accepts "yes", "on" and
-// similar values.
+// truthyFlagSetter returns the setter for a boolean switch that "true", "t", "yes", "y" or "on", in
+// any letter case, turns on.
 func truthyFlagSetter(f func(*Switches) *bool) setter {
 	return func(sw *Switches, v string) (string, error) {
 		*f(sw) = isTruthy(v)
@@ -238,8 +238,8 @@ func (s *Service) applySwitch(op persistence.SetSwitch) {
 // statuses lists the server states that an operator can force.
 var statuses = []string{"UP", "DOWN", "STARTING", "PAUSED", "WRITE_ONLY", "READ_ONLY"} //nolint:gochecknoglobals // a read-only table
 
-// Status returns the server state that an operator has forced. Otherwise it returns DOWN during the
-// initial load, and UP after it.
+// Status returns the server state that an operator has forced, if any. Otherwise it returns DOWN
+// during the initial load, and UP after the load.
 func (s *Service) Status() string {
 	if o := s.switches.load().OverriddenStatus; o != nil {
 		for _, st := range statuses {

@@ -59,8 +59,8 @@ func (e *entry) evictView() {
 	}
 }
 
-// evictRendered drops v's JSON if no list was requested since the last call. v is not retired, so
-// no other View copies from it.
+// evictRendered drops v's JSON if no list was requested since the last call. This is safe because v
+// is the latest View, so no other View copies JSON from it.
 func (v *View) evictRendered() {
 	if v.renderUsage.checkUsed() {
 		return

@@ -31,7 +31,7 @@ func AppendHead(b []byte, now time.Time) []byte {
 }
 
 // response returns the rendered instance list for q. It caches the result unless the list depends
-// on the consumer's labels or the cache is full.
+// on the consumer's labels or the cache is full. Callers must not modify the result.
 func (v *View) response(q listQuery, consumer string, labels Labels) *Answer {
 	v = v.servedIn(q.clusters)
 	v.renderUsage.markUsed()

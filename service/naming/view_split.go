@@ -33,8 +33,9 @@ func (r *Registry) ViewWith(k Key, split *Split) *View {
 	return r.ViewWithOverlays(k, split, func(At, *Overlay) {})
 }
 
-// ViewWithOverlays is like ViewWith, but also lets edit change a copy of each instance's overlay.
-// It stores nothing. edit is called under the lock of the service.
+// ViewWithOverlays previews the View of a service under a different split, which may be nil, and
+// lets edit change a copy of each instance's overlay. It stores nothing. edit is called with the
+// service locked, possibly more than once per instance.
 func (r *Registry) ViewWithOverlays(k Key, split *Split, edit func(At, *Overlay)) *View {
 	e := r.entry(k)
 	if e == nil {
@@ -56,7 +57,8 @@ func (e *entry) effectiveInstance(reg *registration, split *Split) *Instance {
 	return split.apply(reg.reported, e.overlay(reg.overlayKey()))
 }
 
-// apply returns the reported instance with s and o applied. Both may be nil.
+// apply returns the reported instance with the split s and the overlay o applied. Either s or o may
+// be nil.
 func (s *Split) apply(reported *Instance, o *Overlay) *Instance {
 	if o == nil {
 		return s.forceEnable(reported, nil)
@@ -64,8 +66,9 @@ func (s *Split) apply(reported *Instance, o *Overlay) *Instance {
 	return o.apply(s.forceEnable(reported, o))
 }
 
-// forceEnable returns the reported instance, enabled if s.Enables selects it. The overlay is
-// applied afterward, so an operator can still disable the instance.
+// forceEnable returns the reported instance, enabled if s.Enables selects it, unless its running
+// client disabled it. The overlay is applied afterward, so an operator can still disable the
+// instance.
 func (s *Split) forceEnable(reported *Instance, o *Overlay) *Instance {
 	if s == nil || reported == nil || reported.Enabled || reported.selfDisabled {
 		return reported
@@ -97,8 +100,9 @@ func (v *View) Served() *View {
 	return v
 }
 
-// servedIn is like Served for a caller that requests specific clusters. It ignores the split if the
-// split leaves no serving instance in those clusters.
+// servedIn returns the View for a caller that requests the given clusters: v with the split
+// applied. It returns v itself if there is no split, or if the split sends traffic only to other
+// clusters.
 func (v *View) servedIn(clusters string) *View {
 	if v.served == nil || len(v.servedClusters) > 0 && !slices.ContainsFunc(v.servedClusters, func(c string) bool { return inClusters(clusters, c) }) {
 		return v
@@ -275,8 +279,9 @@ func scaleToIntegers(weights []float64, counts func(i int) bool) {
 }
 
 // integerFactor returns the smallest factor that makes all sorted weights integers of at most
-// MaxWeight. If there is none, it scales the smallest weight to 100 as far as MaxWeight allows, so
-// that rounding changes a weight by at most half a percent.
+// MaxWeight. If no such factor exists, it returns the factor that scales the smallest weight to
+// 100, which limits rounding errors to half a percent, or a smaller factor if MaxWeight requires
+// it.
 func integerFactor(sorted []float64) float64 {
 	const tolerance = 1e-6 // for floating-point error
 	smallest, largest := sorted[0], sorted[len(sorted)-1]
