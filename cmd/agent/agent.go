@@ -75,8 +75,8 @@ func Run(ctx context.Context, f *File, o Options) error {
 
 func (f *File) hasState() bool { return f.DNS != nil || len(f.Configs) > 0 }
 
-// newDNSServer returns a DNS server backed by the cache, with the default limits of a Pharos
-// server.
+// newDNSServer returns a DNS server that resolves services from the names cache. It uses a Pharos
+// server's default rate limit, forwarding timeout and forwarding cache size.
 func newDNSServer(d *DNS, names *serviceCache, log *slog.Logger) *dns.Server {
 	def := settings.Default().DNS
 	unlimited, _ := egress.Parse(def.Unlimited) // defaults are valid
@@ -107,7 +107,8 @@ func newFailureLogger(log *slog.Logger, task string) *failureLogger {
 	return &failureLogger{log: log.With("task", task)}
 }
 
-// record logs the outcome of one attempt if needed, and reports whether err is nil.
+// record logs a failure, at most once a minute, or the first success after a failure. It logs
+// nothing once ctx is canceled. It reports whether err is nil.
 func (l *failureLogger) record(ctx context.Context, err error) bool {
 	switch {
 	case ctx.Err() != nil:

@@ -22,7 +22,7 @@ import (
 const (
 	activeWindow        = 10 * time.Minute // a service is polled every DNS.Refresh for this long after a query
 	idleRefreshInterval = 30 * time.Second // poll interval for other cached services and the name list
-	staleWaitTimeout    = time.Second      // how long a query waits before it gets stale instances
+	staleWaitTimeout    = time.Second      // a query's wait for a fetch before it gets stale instances
 	outageGracePeriod   = 30 * time.Second // how long empty instance lists are ignored after an outage
 )
 
@@ -31,7 +31,7 @@ const (
 // only when the servers no longer list its service and it has no instances.
 type serviceCache struct {
 	settings  *DNS
-	groups    []naming.Key // Service is empty in these keys
+	groups    []naming.Key // groups to serve; only Namespace and Group are set
 	path      string
 	servers   *serverPool
 	directory *resolve.Directory
@@ -57,7 +57,7 @@ type cacheEntry struct {
 // pollState tracks a periodically fetched resource.
 type pollState struct {
 	lastFetch    time.Time // when the last fetch ended
-	err          error     // result of the last fetch
+	err          error     // error of the last fetch, or errFetchTimeout; nil on success
 	running      bool
 	done         chan struct{} // closed when the next fetch ends; nil if no query is waiting
 	waitingSince time.Time     // when the first waiting query arrived
@@ -101,9 +101,10 @@ func (c *serviceCache) wakePoller() {
 	}
 }
 
-// View implements resolve.Source. It marks the service as recently queried. If the instances are
-// unknown or stale and the last fetch did not fail, it schedules a fetch and returns a
-// resolve.PendingError.
+// View implements resolve.Source. It returns a service's cached instances and marks the service as
+// recently queried; an unknown service has an empty view. If the instances are stale or not yet
+// fetched, View schedules a fetch and returns a resolve.PendingError. After a failed fetch, it
+// instead returns the stale instances, or errFetchFailed if there are none.
 func (c *serviceCache) View(k naming.Key) (*naming.View, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -122,8 +123,10 @@ func (c *serviceCache) View(k naming.Key) (*naming.View, error) {
 	}
 }
 
-// Complete implements resolve.Source. A query for an unknown name refetches the name list if that
-// is older than DNS.Refresh.
+// Complete implements resolve.Source. It returns nil if the list of service names is fresh enough
+// to conclude that an unlisted name does not exist, and errFetchFailed if the last fetch of the
+// list failed. If the list is older than DNS.Refresh, it schedules a fetch and returns a
+// resolve.PendingError.
 func (c *serviceCache) Complete() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

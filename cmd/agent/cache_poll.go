@@ -30,8 +30,8 @@ func (c *serviceCache) run(ctx context.Context) {
 			saves.record(ctx, c.save())
 		}
 	})
-	// Fetches that a query is waiting for have their own semaphore, so they never queue behind
-	// background polls.
+	// Urgent fetches (the name list, and services that a query is waiting for) have their own
+	// semaphore, so they never queue behind background polls.
 	semaphores := map[bool]chan struct{}{true: make(chan struct{}, maxConcurrentFetches), false: make(chan struct{}, maxConcurrentFetches)}
 	polls := newFailureLogger(c.log, "fetch services")
 	tick := time.NewTicker(min(c.settings.Refresh, staleWaitTimeout) / 4)
@@ -57,13 +57,13 @@ func (c *serviceCache) run(ctx context.Context) {
 
 // fetchJob is a fetch that is due.
 type fetchJob struct {
-	urgent bool // runs ahead of background polls
+	urgent bool // does not queue behind background polls
 	fetch  func(context.Context)
 }
 
-// dueFetches returns the fetches to start, which it marks as running, and the error of a resource
-// whose last fetch failed, if any. It also releases the queries that have waited for
-// staleWaitTimeout and can be given stale instances.
+// dueFetches returns the fetches to start and marks them as running. failure is the error of any
+// one resource whose last fetch failed, or nil. dueFetches also wakes the queries that have waited
+// for staleWaitTimeout and can be given stale instances.
 func (c *serviceCache) dueFetches() (jobs []fetchJob, failure error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,7 +97,9 @@ func (c *serviceCache) dueFetches() (jobs []fetchJob, failure error) {
 	return jobs, failure
 }
 
-// tryStart marks the poll as running and returns true if a fetch is due.
+// tryStart reports whether a fetch should start, and if so marks the poll as running. A fetch
+// should start if none is running and either a query is waiting or interval has passed since the
+// last fetch.
 func (p *pollState) tryStart(now time.Time, interval time.Duration) bool {
 	if p.running || p.done == nil && now.Sub(p.lastFetch) < interval {
 		return false
@@ -157,7 +159,7 @@ func (c *serviceCache) fetchNames(ctx context.Context) {
 
 func (c *serviceCache) fetchInstances(ctx context.Context, k naming.Key, e *cacheEntry) {
 	var hosts []client.Instance
-	own, _ := c.servers.ownIP(ctx) // the address is needed only for label selectors
+	own, _ := c.servers.ownIP(ctx) // the agent's IP is optional; only label selectors use it
 	err := c.servers.call(ctx, requestTimeout, func(ctx context.Context, sdk client.SDK) (err error) {
 		hosts, err = sdk.Instances(ctx, client.ServiceKey{Namespace: k.Namespace, Group: k.Group, Name: k.Service}, own)
 		return err

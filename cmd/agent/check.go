@@ -21,8 +21,8 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// run performs the check once. instance is the registered host:port, and dir is the working
-// directory for commands.
+// run performs the check once and returns nil if it passes. instance is the registered host:port,
+// and dir is the working directory for commands.
 func (c *Check) run(ctx context.Context, instance, dir string) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
@@ -68,15 +68,17 @@ func checkHTTP(ctx context.Context, url, instance string) error {
 	return nil
 }
 
-// isOwnHost reports whether host is this machine or the instance's IP address. Certificates are
-// issued for public names, so they cannot be verified for such a host.
+// isOwnHost reports whether host is "localhost", a loopback or unspecified address, or the
+// instance's IP address. Certificates are issued for public names, so they cannot be verified for
+// these hosts.
 func isOwnHost(host, instance string) bool {
 	own, _ := netip.ParseAddrPort(instance)
 	ip, err := netip.ParseAddr(host)
 	return strings.EqualFold(host, "localhost") || err == nil && (ip.IsLoopback() || ip.IsUnspecified() || ip == own.Addr())
 }
 
-// processState returns the name of a process, and whether it is a zombie or stopped (proc(5)).
+// processState reads a /proc/PID/stat file. It returns the process name, and whether the process is
+// a zombie, dead or stopped. The name is empty if the file cannot be read.
 func processState(statFile string) (name string, halted bool) {
 	b, _ := os.ReadFile(statFile) //nolint:gosec // under /proc; an exited process yields no name
 	_, rest, _ := strings.Cut(string(b), "(")
@@ -116,7 +118,8 @@ func checkPIDFile(ctx context.Context, path string) error {
 		return err
 	}
 	defer func() { _ = p.Release() }()
-	// Other signal errors, such as permission denied, mean that the process exists.
+	// Only os.ErrProcessDone means that the process is gone. A signal error such as permission
+	// denied means that it exists.
 	if _, halted := processState(fmt.Sprintf("/proc/%d/stat", pid)); halted || errors.Is(p.Signal(syscall.Signal(0)), os.ErrProcessDone) {
 		return fmt.Errorf("process %d is not running", pid)
 	}

@@ -20,8 +20,8 @@ const (
 
 var errPollClosedEarly = errors.New("server closed the long poll immediately without reporting a change")
 
-// configWatcher long-polls the configs. Each round passes all current content to the fileSyncer, so
-// failed writes are retried after the next long poll.
+// configWatcher long-polls the configs. It passes the content of all configs to the fileSyncer
+// after each download, and also after an idle long poll so that failed file writes are retried.
 type configWatcher struct {
 	file     *File
 	servers  *serverPool
@@ -79,8 +79,9 @@ func (w *configWatcher) fetch(ctx context.Context) (fetched bool, failed error) 
 	return fetched, failed
 }
 
-// listen waits for changes and removes the changed configs from w.contents. If shortWait is true,
-// it waits for at most requestTimeout, so that a failed download is retried soon.
+// listen waits for config changes and removes the changed configs from w.contents, so that they are
+// downloaded again. It returns immediately if w.contents is empty. If shortWait is true, it waits
+// for at most requestTimeout, so that a failed download is retried soon.
 func (w *configWatcher) listen(ctx context.Context, shortWait bool) error {
 	if len(w.contents) == 0 {
 		return nil

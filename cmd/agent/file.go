@@ -95,11 +95,13 @@ const (
 	minInterval  = 100 * time.Millisecond
 )
 
-// Load calls Read with a background context and no password.
+// Load reads and validates an agent configuration file, with a background context and no password
+// from the environment.
 func Load(path string) (*File, error) { return Read(context.Background(), path, "") }
 
-// Read reads and validates an agent configuration file without contacting a server. password is
-// Options.Password. If the agent cannot start, the error lists every problem with its line number.
+// Read reads and validates an agent configuration file without contacting a server. password is the
+// value that will be passed to Run as Options.Password. If the file is invalid, the error lists the
+// problems with their line numbers.
 func Read(ctx context.Context, path, password string) (*File, error) {
 	text, err := textfile.Read(ctx, path, maxFileBytes)
 	if err != nil {
@@ -145,7 +147,8 @@ func (p *fileParser) reportMissing(n *yaml.Node, cause string) {
 	}
 }
 
-// warnf records a problem that does not prevent startup.
+// warnf records a problem that does not prevent startup. It skips a value whose variable failed to
+// expand, because that value already has a warning.
 func (p *fileParser) warnf(n *yaml.Node, format string, args ...any) {
 	if !p.unexpanded[n] {
 		p.warnings = append(p.warnings, textfile.Fault{File: p.path, Line: max(n.Line, 1), Cause: fmt.Sprintf(format, args...)})
@@ -179,8 +182,8 @@ func (p *fileParser) result() (*File, error) {
 	return p.file, nil
 }
 
-// fieldNode returns the value node of key, or n if the key is absent. Callers use it for line
-// numbers.
+// fieldNode returns the value node of key in the mapping n. If the key is absent, it returns n
+// itself, so that an error message still has a nearby line number.
 func fieldNode(n *yaml.Node, key string) *yaml.Node {
 	for i := 0; n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
 		if n.Content[i].Value == key {

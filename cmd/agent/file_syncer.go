@@ -17,12 +17,13 @@ import (
 
 const (
 	commandTimeout     = time.Minute     // limits a verify or reload command
-	orderedWriteWindow = time.Second     // how long writes stay sequential; a verify command may need an earlier file
-	reloadBatchWindow  = 5 * time.Second // how long a reload waits for another of its files to be verified
+	orderedWriteWindow = time.Second     // how long writes stay sequential; a verify command may read a file written earlier
+	reloadBatchWindow  = 5 * time.Second // how long a reload waits for a running write of one of its files
 )
 
 // fileSyncer writes config files and runs their reload commands. Each write and reload has its own
-// goroutine, so a hung command blocks nothing else. Only the run goroutine accesses the state.
+// goroutine, so a hung command delays other files only briefly. Only the goroutine that calls run
+// accesses the mutable fields.
 type fileSyncer struct {
 	file        *File
 	log         *slog.Logger
@@ -82,8 +83,8 @@ func (s *fileSyncer) queueRound(contents map[client.ConfigKey][]byte) {
 	s.rounds <- contents
 }
 
-// run syncs files until ctx is canceled and all started jobs have finished. A reload is never
-// interrupted by cancellation.
+// run syncs files until ctx is canceled and all started jobs have finished. Cancellation does not
+// interrupt a running write or reload.
 func (s *fileSyncer) run(ctx context.Context) {
 	uncanceled := context.WithoutCancel(ctx)
 	var retryTimer <-chan time.Time
@@ -114,8 +115,8 @@ func (s *fileSyncer) beginRound(contents map[client.ConfigKey][]byte) {
 	}
 }
 
-// start runs job in a new goroutine. The function that job returns runs on the run goroutine and
-// may modify the state.
+// start runs job in a new goroutine. The update function that job returns is called by the
+// goroutine that executes fileSyncer.run, so it may modify the syncer's state.
 func (s *fileSyncer) start(job func() (update func())) {
 	s.runningJobs++
 	go func() {
@@ -127,7 +128,8 @@ func (s *fileSyncer) start(job func() (update func())) {
 	}()
 }
 
-// writeAll starts the pending writes, sequentially for orderedWriteWindow and then concurrently.
+// writeAll starts the pending writes. It waits for each write before starting the next until
+// orderedWriteWindow has passed in total, and then starts the rest without waiting.
 func (s *fileSyncer) writeAll(ctx context.Context) {
 	orderedWindow, cancel := context.WithTimeout(ctx, orderedWriteWindow)
 	defer cancel()
@@ -165,8 +167,8 @@ func (s *fileSyncer) startWrite(ctx context.Context, f *syncedFile) {
 	})
 }
 
-// reloadAll starts the due reloads and reports whether any is still waiting for a file. It removes
-// the markers of reloads that have succeeded.
+// reloadAll starts the due reloads, and reports whether any reload is postponed because one of its
+// files is still being written. It removes the markers of reloads that have succeeded.
 func (s *fileSyncer) reloadAll(ctx context.Context) (waits bool) {
 	for _, r := range s.reloads {
 		writes := slices.ContainsFunc(r.files, func(f *syncedFile) bool { return !f.writeStarted.IsZero() })
@@ -218,8 +220,8 @@ func (s *fileSyncer) write(ctx context.Context, f *syncedFile, content []byte) (
 }
 
 // runVerifyCommand runs the config's verify command, if any, on the candidate file. Validators rely
-// on the extension, so the candidate gets the real one, but only while the command runs: an
-// application may load every file with that extension.
+// on the file extension, so the candidate gets the extension of c.Path. It keeps that extension
+// only while the command runs, because an application may load every file that has it.
 func (s *fileSyncer) runVerifyCommand(ctx context.Context, c *Config, candidate string) error {
 	if len(c.Verify) == 0 {
 		return nil

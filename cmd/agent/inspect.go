@@ -109,7 +109,7 @@ func (p *fileParser) inspectDNS(ctx context.Context, n *yaml.Node, d *DNS) {
 	}
 	own, err := netip.ParseAddrPort(address)
 	if err != nil {
-		return // a host name would require a lookup
+		return // skip the checks, because a host name would require a lookup
 	}
 	const privileged = 1024
 	if err := tryListen(ctx, netip.AddrPortFrom(own.Addr(), 0)); err != nil {

@@ -8,7 +8,8 @@ import (
 	"syscall"
 )
 
-// tryLock locks a file, and returns false if another open file has the lock.
+// tryLock tries to lock f exclusively without blocking. It returns false only if another open file
+// has the lock.
 func tryLock(f *os.File) bool {
 	return !errors.Is(syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), syscall.EWOULDBLOCK)
 }

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// truncateInterval is how often a daemon's output is discarded.
+// truncateInterval is how often an output file is emptied while a background process started by the
+// command still has it open.
 const truncateInterval = 5 * time.Second
 
 // commandOutput captures a command's output in an unlinked file. A pipe would kill a daemon that
@@ -33,7 +34,8 @@ func newCommandOutput(dir string) *commandOutput {
 	return &commandOutput{reader, writer}
 }
 
-// head returns the first 1024 bytes of the output. o may be nil.
+// head returns the first 1024 bytes of the output. If o is nil, it returns a note that the output
+// was not captured.
 func (o *commandOutput) head() string {
 	if o == nil {
 		return "command output was not captured; set TMPDIR to a directory that the agent can write to"
@@ -43,7 +45,8 @@ func (o *commandOutput) head() string {
 	return strings.TrimSpace(string(b[:n]))
 }
 
-// release closes the file once no daemon has it open, and truncates it periodically until then.
+// release closes the output file in the background once no process started by the command has it
+// open, and truncates it periodically until then.
 func (o *commandOutput) release() {
 	_ = o.writer.Close()
 	go func() {

@@ -32,7 +32,7 @@ type registrar struct {
 type registrationState int
 
 const (
-	stateUnknown registrationState = iota // at startup (a previous agent may have registered it) and after a failed request
+	stateUnknown registrationState = iota // at startup (a previous agent may have registered the instance) and after a failed registration or deregistration
 	stateRegistered
 	stateDeregistered
 )
@@ -58,8 +58,8 @@ func (r *registrar) run(ctx context.Context) {
 	var checks sync.WaitGroup
 	defer checks.Wait()
 	checks.Go(func() { r.runChecks(ctx) })
-	// Requests are not canceled, because a delayed registration could arrive after the
-	// deregistration.
+	// Shutdown does not cancel requests, because a canceled registration could still reach the
+	// server after the final deregistration.
 	uncanceled := context.WithoutCancel(ctx)
 	var due <-chan time.Time
 	for ctx.Err() == nil {
@@ -103,8 +103,8 @@ func (r *registrar) runChecks(ctx context.Context) {
 	}
 }
 
-// syncRegistration registers, renews or deregisters the instance, and returns the delay until the next
-// heartbeat.
+// syncRegistration registers the instance or sends its heartbeat if healthy is true, and otherwise
+// deregisters it unless that is already done. It returns the delay until the next call.
 func (r *registrar) syncRegistration(ctx context.Context, healthy bool) (next time.Duration, err error) {
 	const defaultInterval = naming.DefaultInterval * time.Millisecond
 	if !healthy && r.state == stateDeregistered {

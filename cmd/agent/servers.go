@@ -46,7 +46,8 @@ type endpoint struct {
 	lastWarning atomic.Int64 // time of the last failover warning, in Unix seconds
 }
 
-// password returns the content of PasswordFile if that is set, and fallback otherwise.
+// password returns the content of PasswordFile if that field is set, and fallback otherwise. It
+// returns an error if User is set and the password is empty.
 func (f *File) password(ctx context.Context, fallback string) (string, error) {
 	if f.PasswordFile != "" {
 		text, err := textfile.Read(ctx, f.PasswordFile, maxFileBytes)
@@ -87,7 +88,8 @@ func newServerPool(ctx context.Context, f *File, o Options) (*serverPool, error)
 	if o.Dial == nil {
 		t.DialContext = (&net.Dialer{Timeout: requestTimeout}).DialContext
 	}
-	// A redirect may lead to a login page, which must not end up in a config file.
+	// Do not follow redirects, because the target may be a login page that would end up in a config
+	// file.
 	p := &serverPool{file: f, log: o.Log, http: &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error {
 		return errors.New("server responded with a redirect; list the redirect target in servers instead")
 	}}}
@@ -107,8 +109,9 @@ func newServerPool(ctx context.Context, f *File, o Options) (*serverPool, error)
 	return p, nil
 }
 
-// call runs attempt against each server in turn until one succeeds or returns client.ErrNotFound. A
-// rejection may come from a proxy, so it is returned only if all other servers fail too.
+// call runs attempt against each server in turn until one succeeds or returns client.ErrNotFound,
+// or until ctx is canceled. timeout applies to each attempt. A 400 or 403 response may come from a
+// proxy, so it is returned only if all other servers fail too.
 func (p *serverPool) call(ctx context.Context, timeout time.Duration, attempt func(context.Context, client.SDK) error) error {
 	first, n := p.currentIndex.Load(), int64(len(p.endpoints))
 	var failures []error
@@ -161,7 +164,7 @@ func (p *serverPool) failOver(first int64, failures []error) {
 }
 
 // ownIP returns the configured IP address or, if unset, the local address used to reach the
-// servers. Connecting a UDP socket only consults the routing table.
+// servers. It finds that address by connecting a UDP socket, which sends no packet.
 func (p *serverPool) ownIP(ctx context.Context) (ip string, err error) {
 	if p.file.IP != "" {
 		return p.file.IP, nil

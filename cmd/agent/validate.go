@@ -50,7 +50,8 @@ func (p *fileParser) validate() {
 	}
 }
 
-// resolvePath returns an absolute path. "~" is the home directory, as in a shell.
+// resolvePath makes path absolute, relative to the configuration file's directory. A leading "~" is
+// the home directory, as in a shell. An empty path stays empty.
 func (p *fileParser) resolvePath(n *yaml.Node, path string) string {
 	if first, rest, _ := strings.Cut(filepath.ToSlash(path), "/"); strings.HasPrefix(first, "~") {
 		if home, err := os.UserHomeDir(); first == "~" && err == nil {
@@ -82,7 +83,8 @@ var (
 	clusterName = regexp.MustCompile(`^[0-9A-Za-z-]{1,64}$`)
 )
 
-// isAddress reports whether text is an IP address or a host name. SDKs put IPv6 in brackets.
+// isAddress reports whether text is an IP address or a host name. It also accepts an IPv6 address
+// in brackets, as SDKs write it.
 func isAddress(text string) bool {
 	if inner, ok := strings.CutPrefix(text, "["); ok {
 		inner, ok = strings.CutSuffix(inner, "]")

@@ -43,8 +43,8 @@ func restoreBraces(n *yaml.Node) {
 }
 
 // expand returns a copy of n, the value of key, with variables substituted and null list items
-// removed. It copies because an alias may share a node between a command, which is not expanded,
-// and another value.
+// removed. It does not modify n, because a YAML alias may share one node between a command, which
+// must stay unexpanded, and a value that is expanded.
 func (p *fileParser) expand(n *yaml.Node, key string) *yaml.Node {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
@@ -58,7 +58,7 @@ func (p *fileParser) expand(n *yaml.Node, key string) *yaml.Node {
 		case n.Kind == yaml.SequenceNode:
 			child = p.expand(child, key)
 		case i%2 == 0: // keys are not expanded
-		case key == "metadata" || n.Content[i-1].Value == "<<": // user-defined keys have no special meaning
+		case key == "metadata" || n.Content[i-1].Value == "<<": // keep the parent's key for metadata entries and YAML merges
 			child = p.expand(child, key)
 		default:
 			child = p.expand(child, n.Content[i-1].Value)
@@ -71,8 +71,9 @@ func (p *fileParser) expand(n *yaml.Node, key string) *yaml.Node {
 	return &out
 }
 
-// substitute expands the variables in one scalar. The result is a string unless key expects a
-// number. Variables that cannot be expanded are left as written.
+// substitute expands the variables in one scalar, unless the scalar is part of a command (key is
+// command, verify or reload). The result is a string unless key expects a number. Variables that
+// cannot be expanded are left as written.
 func (p *fileParser) substitute(n *yaml.Node, key string) {
 	if key == "command" || key == "verify" || key == "reload" {
 		return

@@ -48,8 +48,8 @@ func findAlarms(ctx context.Context, c *Call, resolved bool) (all []alarm.View, 
 	}
 }
 
-// listAlarms prints the firing or resolved alarms. It ignores the profile's namespace, because
-// filtering by it would hide node alarms.
+// listAlarms prints the firing or resolved alarms. It filters by namespace only if --namespace is
+// given, because filtering by the profile's namespace would hide node alarms.
 func listAlarms(ctx context.Context, c *Call) error {
 	rows, err := findAlarms(ctx, c, Flag[bool](c, "resolved"))
 	if c.flagGiven("namespace") && !Flag[bool](c, allNamespacesFlagName) {

@@ -168,8 +168,8 @@ func (p *applyPlan) summary() string {
 	return b.String()
 }
 
-// print prints the plan. For interactive review, it shows the server's preview instead of the
-// steps.
+// print prints the plan. If a person is reviewing the output and the server's preview has all
+// diffs, it shows that preview instead of the steps.
 func (p *applyPlan) print(c *Call) error {
 	if isInteractiveReview(c) && hasAllDiffs(p.Preview) {
 		return c.Printf("%s%s", formatPreview(c, p.Preview), p.summary())
@@ -225,7 +225,7 @@ func apply(ctx context.Context, c *Call) error {
 		_, err := c.Client.Apply(ctx, c.Namespace, changes, opts)
 		return err
 	})
-	if p.Preview == nil && err == nil { // a preview includes this check
+	if p.Preview == nil && err == nil { // no preview ran, so validate the changes separately
 		err = c.Client.Check(ctx, c.Namespace, changes, skipsValidation(c))
 	}
 	if err = cmp.Or(p.print(c), withSkipHint(err)); err != nil {

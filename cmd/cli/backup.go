@@ -18,6 +18,7 @@ import (
 )
 
 // stallUsage is the --timeout help text for commands whose requests have no total time limit.
+// createClient recognizes these commands by this text.
 const stallUsage = "abort a request that makes no progress for this long"
 
 func backupCommands() []*Command {
@@ -137,7 +138,7 @@ const notStoredFormat = "%s is not a stored backup; copy the file to the server'
 	"and pass its name to --from, or restore a whole server from the file with \"pharos storage restore\""
 
 // viewRestorePoint compares a restore point with the current state. A service name may contain a
-// slash, so the name is parsed as GROUP/NAME only if nothing matches it literally.
+// slash, so p.Name is split into p.Group and p.Name only if nothing matches it literally.
 func viewRestorePoint(ctx context.Context, c *Call, p *client.Past) (all []client.PastEntry, digest string, err error) {
 	all, digest, err = backupsOf(c).View(ctx, *p)
 	if group, name, splitErr := splitName(c, p.Name); len(all) == 0 && splitErr == nil && name != p.Name {
@@ -153,8 +154,8 @@ func viewRestorePoint(ctx context.Context, c *Call, p *client.Past) (all []clien
 	return all, digest, withFileHint(ctx, c, err)
 }
 
-// withFileHint replaces err with an explanation if --from names a local file that is not a stored
-// backup.
+// withFileHint replaces a non-nil err with an explanation if --from names a local file that is not
+// a stored backup. Otherwise it returns err.
 func withFileHint(ctx context.Context, c *Call, err error) error {
 	name := Flag[string](c, "from")
 	if _, statErr := os.Stat(name); err == nil || statErr != nil {
@@ -223,7 +224,8 @@ func restoreBackup(ctx context.Context, c *Call) error {
 	})
 }
 
-// confirmRestore previews a restore, prompts for confirmation, and applies it.
+// confirmRestore previews a restore, prompts for confirmation, and applies the restore. With
+// --dry-run, it returns ErrFindings after the preview.
 func confirmRestore(ctx context.Context, c *Call, write writeFunc) error {
 	p, err := optionalPreview(ctx, c, write)
 	if err = cmp.Or(err, appendPreview(c, p)); err != nil || Flag[bool](c, "dry-run") {

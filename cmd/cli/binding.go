@@ -96,8 +96,9 @@ func newBinding(row *Command, p Process) *binding {
 	return b
 }
 
-// bindFlags creates the Call and registers its flags with cobra. The root also gets the global
-// flags, because they may precede the command name.
+// bindFlags creates the Call and registers its flags with cobra; later calls do nothing. Local
+// commands get no global flags, except for the root, because global flags may precede the command
+// name.
 func (b *binding) bindFlags() {
 	if b.call != nil {
 		return
@@ -110,7 +111,7 @@ func (b *binding) bindFlags() {
 		if f.Name == "o" {
 			bound.Name = "output"
 		}
-		if bound.DefValue == "0s" { // pflag would print it as a default
+		if bound.DefValue == "0s" { // pflag would print "(default 0s)" in the help
 			bound.DefValue = "0"
 		}
 		bound.Shorthand = cmp.Or(shorthands[bound.Name], bound.Shorthand)
@@ -151,7 +152,7 @@ func (b *binding) setArgs(args []string) (err error) {
 		return Usagef("missing command for %q; %s", b.CommandPath(), b.subcommandHint())
 	}
 	b.global.VisitAll(func(f *pflag.Flag) {
-		if b.def.Local && b.Flags().Changed(f.Name) { // the root command must not start a server by mistake
+		if b.def.Local && b.Flags().Changed(f.Name) { // a global flag without a command must not start the server
 			err = Usagef("--%s requires a command, such as \"pharos config list\"; run \"pharos help\" to list commands", f.Name)
 		}
 	})

@@ -115,7 +115,8 @@ func (cmd *Command) run(ctx context.Context, c *Call) error {
 	return reportChangeRequest(c, cmd.Run(ctx, c))
 }
 
-// isOn reports whether a boolean flag was given and is true. The command need not declare the flag.
+// isOn reports whether a boolean flag was given and is true. It returns false if the command does
+// not declare the flag.
 func (c *Call) isOn(name string) bool { return c.flagGiven(name) && Flag[bool](c, name) }
 
 // Printf prints human-readable text to standard output. Pass user-supplied strings through

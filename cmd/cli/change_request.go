@@ -39,15 +39,15 @@ func draftCommands() []*Command {
 	}
 }
 
-// changeRequestFlags declares consentFlags and --draft, for commands that write with a single
+// changeRequestFlags declares --confirm, --note and --draft, for commands that write with a single
 // request.
 func changeRequestFlags(f *flag.FlagSet) {
 	consentFlags(f)
 	f.Bool("draft", false, "submit a change request instead of applying the change")
 }
 
-// reportChangeRequest prints the change request if err is a *client.DraftedError. It returns any
-// other error unchanged.
+// reportChangeRequest prints the change request if err is a *client.DraftedError, which it treats
+// as success. It returns any other error unchanged.
 func reportChangeRequest(c *Call, err error) error {
 	e, ok := errors.AsType[*client.DraftedError](err)
 	if !ok {
@@ -111,8 +111,9 @@ func resubmitDraft(ctx context.Context, c *Call) error {
 	return reportChangeRequest(c, &client.DraftedError{Draft: d})
 }
 
-// contentKey returns the key by which the server identifies a config of a change request. The name
-// of a rollout is needed only if the request changes several versions of the config.
+// contentKey returns the key by which the server identifies the named config in a change request:
+// "GROUP/NAME", or "GROUP/NAME ROLLOUT" for a canary version. name may omit the rollout if the
+// request changes only one version of the config.
 func contentKey(c *Call, d *client.Draft, name string) (string, error) {
 	if !strings.Contains(name, "/") {
 		name = cmp.Or(c.Group, defaultGroup) + "/" + name
@@ -145,7 +146,7 @@ func getDraft(ctx context.Context, c *Call) error {
 }
 
 // draftPreview returns the server's preview of a change request (a draft in the API), or nil if the
-// server sent no preview.
+// server sent no valid preview.
 func draftPreview(d *client.Draft) *service.Preview {
 	p, _ := decodePreview(d.Preview)
 	return p
@@ -209,7 +210,7 @@ func approveDraft(ctx context.Context, c *Call) error {
 		}
 	} else if d, err := c.Client.Drafts().Get(ctx, c.Args[0]); err == nil {
 		noteWarnings(c, draftPreview(&d))
-	} else if errors.Is(err, client.ErrDenied) { // the approval must not repeat a failed login
+	} else if errors.Is(err, client.ErrDenied) { // stop, so that a failed login is not attempted twice
 		return err
 	}
 	if err := promptToConfirm(ctx, c, "Approve and publish on "+c.Server+"?"); err != nil {
@@ -224,7 +225,7 @@ func decisionHandler(verb, outcome string) func(context.Context, *Call) error {
 		if err != nil {
 			return err
 		}
-		if Flag[string](c, "o") != "" { // otherwise, the output is the confirmation
+		if Flag[string](c, "o") != "" { // without -o, the text printed below is the confirmation
 			c.Notef("change request %q %s", c.Args[0], outcome)
 		}
 		return c.Print(d, func() error { return c.Printf("The change request is %s.\n", Printable(d.State)) })

@@ -43,8 +43,9 @@ type describedEvent struct {
 	Sentence string `json:"sentence"`
 }
 
-// changeQuery builds the event query from the flags. An empty namespace selects all namespaces and
-// server-wide events.
+// changeQuery builds the event query from the flags. The returned namespace is empty, which selects
+// all namespaces and server-wide events, with --all-namespaces or if --kind names a server-wide
+// kind.
 func changeQuery(c *Call) (q *client.EventQuery, namespace string, err error) {
 	q = &client.EventQuery{Kinds: service.Items(Flag[string](c, "kind")), Group: c.Group, Name: c.Arg(0), User: Flag[string](c, "by")}
 	if group, name, ok := strings.Cut(q.Name, "/"); ok && q.Group == "" { // with --group, the slash is part of a service name
@@ -64,8 +65,8 @@ func changeQuery(c *Call) (q *client.EventQuery, namespace string, err error) {
 
 func isServerKind(kind string) bool { return slices.Contains(service.Items(serverKinds), kind) }
 
-// findChanges reads pages of events until it has more events than --limit, and returns at most that
-// many.
+// findChanges returns the newest events that match q, up to --limit, or all of them if --limit is
+// 0. Without --all-namespaces, it drops events from namespaces other than the selected one.
 func findChanges(ctx context.Context, c *Call, q *client.EventQuery, namespace string) (all []describedEvent, _ error) {
 	limit, gaps := Flag[uint](c, "limit"), map[string]bool{}
 	for page, err := range (client.Timeline{Client: c.Client, Namespace: namespace}).Events(ctx, q) {
@@ -114,7 +115,7 @@ func listChanges(ctx context.Context, c *Call) error {
 		return err
 	}
 	kinds := service.Items(namespaceKinds + "," + serverKinds)
-	for _, kind := range q.Kinds { // a newer server may have more kinds
+	for _, kind := range q.Kinds { // accept an unknown kind that a row has; the server may be newer
 		if !slices.Contains(kinds, kind) && !slices.ContainsFunc(rows, func(x describedEvent) bool { return x.Subject.Kind == kind }) {
 			return Usagef("--kind must be one of %s, not %q", strings.Join(kinds, ", "), kind)
 		}
@@ -241,8 +242,9 @@ func describeSubject(e *client.Event) string {
 	return "the " + x.Kind + " " + name
 }
 
-// changedFields lists up to four fields that differ between two JSON objects, with their values if
-// they are short.
+// changedFields returns a sentence suffix, such as ": weight from 1 to 2", that lists up to four
+// fields that differ between two JSON objects. It omits long values. It returns "" if no field
+// differs or the JSON is invalid.
 func changedFields(before, after json.RawMessage) string {
 	const maxFields, maxValueLen = 4, 30
 	var previous, now map[string]json.RawMessage

@@ -69,7 +69,7 @@ func Execute(ctx context.Context, args []string, p Process, extra ...*Command) e
 	if len(args) > 0 && isCompletionRequest(args[0]) {
 		return complete(ctx, args, p, extra)
 	}
-	cmd, c, err := parse(args, p, extra) // lets the command tree be freed before a server runs
+	cmd, c, err := parse(args, p, extra) // a separate function, so the command tree can be freed while a server runs
 	switch {
 	case cmd == nil:
 		return err

@@ -12,9 +12,9 @@ import (
 	"time"
 )
 
-// withCommonBehavior adds the behavior that all commands share: days in durations, GROUP/NAME
-// arguments, rejection of unknown namespaces, and error hints. It returns copies, so that a command
-// that runs another, as watch does, applies this behavior only once.
+// withCommonBehavior adds the behavior that commands share: days in durations, --yes on destructive
+// commands, GROUP/NAME arguments, rejection of unknown namespaces, and error hints. It returns
+// copies, so that a command that runs another, as watch does, applies this behavior only once.
 func withCommonBehavior(all []*Command) []*Command {
 	return mapSlice(all, func(plain *Command) *Command {
 		cmd := *plain
@@ -56,7 +56,7 @@ func AcceptYes(f *flag.FlagSet) {
 func needsNamespaceCheck(command string) bool {
 	switch command {
 	case "config list", "service list", "rule list", "rollout list", "service export", "rule export", "config history", "config rollback":
-		return false // these commands check it only if their result is empty
+		return false // these commands check the namespace only if their result is empty
 	case "config set", "config apply", "config mirror":
 		return false // these commands do their own checks
 	case "rule presets":
@@ -92,7 +92,9 @@ func extractGroup(c *Call, command string) error {
 	return err
 }
 
-// splitName parses a config name of the form NAME or GROUP/NAME. Neither part may contain a slash.
+// splitName parses a config name of the form NAME or GROUP/NAME. For a plain NAME, the group is the
+// --group value, which may be empty. It rejects a second slash, and a GROUP that differs from
+// --group.
 func splitName(c *Call, arg string) (group, name string, _ error) {
 	group, name, ok := strings.Cut(arg, "/")
 	switch {
@@ -109,7 +111,8 @@ func splitName(c *Call, arg string) (group, name string, _ error) {
 // leadingDays matches a duration that starts with a number of days.
 var leadingDays = regexp.MustCompile(`^([-+]?)(\d*\.?\d+)d(\d.*)?$`)
 
-// parseDuration is time.ParseDuration with the unit d, which is 24 hours.
+// parseDuration parses a Go duration, such as 90m, that may start with a number of 24-hour days,
+// such as 2d or 1d12h.
 func parseDuration(s string) (time.Duration, error) {
 	if m := leadingDays.FindStringSubmatch(s); m != nil {
 		n, _ := strconv.ParseFloat(m[2], 64) // on overflow, ParseDuration fails below

@@ -131,8 +131,8 @@ func (b *binding) registerCompletions(ctx context.Context) {
 	}
 }
 
-// completionValues returns the possible values of a flag or argument. It ignores errors, which a
-// shell cannot use.
+// completionValues returns the possible values of what, which is a flag such as "-output" or an
+// argument such as "config NAME". It ignores errors, which a shell cannot use.
 func completionValues(ctx context.Context, c *Call, what string) []string {
 	switch what {
 	case "-output":

@@ -49,7 +49,8 @@ const configTypes = "yaml, properties, json, xml, html, toml, text"
 
 func isConfigType(name string) bool { return slices.Contains(strings.Split(configTypes, ", "), name) }
 
-// inferType returns the config type implied by a name's extension.
+// inferType returns the config type implied by a name's extension, or "text" if the extension is
+// not a known type.
 func inferType(name string) string {
 	switch ext := strings.ToLower(strings.TrimPrefix(path.Ext(name), ".")); {
 	case ext == "yml":
@@ -104,7 +105,7 @@ func openConfig(ctx context.Context, c *Call) (*document, error) {
 	return &document{
 		text: current.Content, value: current, missing: err, suffix: "." + inferType(cmp.Or(path.Ext(next.DataID), "."+current.Type)),
 		parse: func(ctx context.Context, text string) (string, error) {
-			if err := checkContent(text); err != nil || c.flags.Lookup("skip-check") == nil { // diff has no such flag, and writes nothing
+			if err := checkContent(text); err != nil || c.flags.Lookup("skip-check") == nil { // "config diff" has no --skip-check and needs no validation
 				return text, err
 			}
 			return text, validateOnServer(ctx, c, &client.Config{ConfigKey: next.ConfigKey, Content: text})
@@ -169,8 +170,9 @@ func publishConfig(ctx context.Context, c *Call, next client.Config, md5 string)
 	return c.reportSuccess(err, "config %q published", next.DataID)
 }
 
-// typeIfNew returns the inferred type of a config that does not exist yet, or "" if the config may
-// already have a type.
+// typeIfNew returns the type implied by the name of a config that does not exist yet. It returns
+// "", which leaves the type unset or unchanged, if the config exists, if the user may not read it,
+// or if the implied type is text.
 func typeIfNew(ctx context.Context, c *Call, k client.ConfigKey) (string, error) {
 	if _, _, err := c.Client.Token(ctx); err != nil || inferType(k.DataID) == "text" {
 		return "", err
@@ -201,7 +203,7 @@ func deleteConfigs(ctx context.Context, c *Call) error {
 		}
 		k := client.ConfigKey{Namespace: c.Namespace, Group: cmp.Or(group, defaultGroup), DataID: name}
 		now, err := c.Client.Config(ctx, k)
-		if err != nil { // otherwise a typo would look like success
+		if err != nil { // a mistyped name must not look like a successful deletion
 			return err
 		}
 		if change := (client.Change{Group: k.Group, DataID: name, Expect: now.MD5, Remove: true}); !slices.Contains(changes, change) {
@@ -226,7 +228,8 @@ func deleteConfigs(ctx context.Context, c *Call) error {
 	return reportPreview(c, p)
 }
 
-// removeConfigs deletes configs through the Nacos API, or with write if the flags require it.
+// removeConfigs deletes configs one by one through the Nacos API. With --draft, --note or
+// --confirm, which that API does not accept, it calls write instead.
 func removeConfigs(ctx context.Context, c *Call, changes []client.Change, write writeFunc) error {
 	if err := printWriteWarnings(ctx, c, write); err != nil {
 		return err

@@ -57,10 +57,10 @@ func (c *Call) selectedProfile() (profile, error) {
 	return resolveProfile(c, all.Profiles[cmp.Or(name, all.Current)], name != ""), nil
 }
 
-// resolveProfile returns the server and credentials to use. Flags take precedence, then an
-// explicitly named profile or else the environment, then the current profile. The saved profile may
-// be nil. It applies only if it lists every selected node, so that its token is never sent to
-// another server.
+// resolveProfile returns the server and credentials to use. Flags take precedence over the
+// environment, and the environment over the saved profile, which may be nil. If named is true, the
+// user selected the profile explicitly and the environment is ignored. The saved profile applies
+// only if it lists every selected node, so that its token is never sent to another server.
 func resolveProfile(c *Call, saved *profile, named bool) profile {
 	named = named && saved != nil
 	setting := func(name, def string) string {
@@ -88,8 +88,10 @@ func resolveProfile(c *Call, saved *profile, named bool) profile {
 	return p
 }
 
-// serverURLs expands a comma-separated list of addresses. A HOST:PORT that is not a known node
-// gets the scheme and context path of the first address, so that it is never less secure.
+// serverURLs expands a comma-separated list of addresses to URLs. known holds the URLs of the saved
+// profile, and secure selects HTTPS for a HOST:PORT. A later HOST:PORT that is not a known node
+// gets the scheme and context path of the first address, so that it is never less secure than that
+// address.
 func serverURLs(list string, known []string, secure bool) (nodes []string) {
 	for _, address := range service.Items(list) {
 		if address = strings.TrimRight(strings.TrimSpace(address), "/"); len(nodes) == 0 {
@@ -105,7 +107,7 @@ func serverURLs(list string, known []string, secure bool) (nodes []string) {
 		}
 	}
 	if len(nodes) == 0 {
-		return []string{list} // client.New rejects it
+		return []string{list} // no address; client.New reports the invalid value
 	}
 	return nodes
 }
@@ -120,8 +122,9 @@ func knownURL(address string, known []string, secure bool) string {
 	return serverURL(address, "", secure)
 }
 
-// serverURL expands HOST:PORT to a URL. If the address matches savedURL, it returns savedURL, which
-// preserves the saved scheme.
+// serverURL expands HOST:PORT to a URL, and leaves any other form of address as it is. If the
+// address matches savedURL, it returns savedURL to preserve the saved scheme, unless savedURL is
+// the default server.
 func serverURL(server, savedURL string, secure bool) string {
 	server = strings.TrimRight(server, "/")
 	host, path, _ := strings.Cut(server, "/")

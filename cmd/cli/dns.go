@@ -67,7 +67,7 @@ func listRecords(ctx context.Context, c *Call) error {
 
 func openZone(ctx context.Context, c *Call) (*document, error) {
 	dns := c.Client.DNS()
-	z, err := dns.Zone(ctx, c.Args[0]) // read first, so that the serial is not newer than the file
+	z, err := dns.Zone(ctx, c.Args[0]) // read before the export, so that a concurrent change causes a conflict
 	if err != nil {
 		return nil, err
 	}
@@ -87,8 +87,8 @@ func skipUnsupportedFlag(f *flag.FlagSet) {
 	f.Bool("skip-unsupported", false, "skip and report unsupported records instead of failing")
 }
 
-// printZoneErrors prints the errors of a rejected zone file, one per line. It returns err reduced
-// to its last line, which is a summary.
+// printZoneErrors prints the errors of a rejected zone file, one per line, and returns err reduced
+// to its last line, which is a summary. It returns any error other than a 400 response unchanged.
 func printZoneErrors(c *Call, err error) error {
 	e, ok := errors.AsType[*client.Error](err)
 	if !ok || e.Status != http.StatusBadRequest {

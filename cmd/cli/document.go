@@ -29,11 +29,13 @@ type document struct {
 
 	// parse validates new text and returns it as the server would format it.
 	parse func(ctx context.Context, text string) (string, error)
-	// parseStructured replaces parse for a YAML or JSON document.
+	// parseStructured, if set, is used instead of parse. It validates a parsed YAML or JSON file
+	// and returns the text as the server would format it.
 	parseStructured func(ctx context.Context, from sourceFile) (string, error)
 	// write stores the result of parsing, unless the resource has changed since it was read.
 	write func(ctx context.Context, text string) error
-	// preview returns the server's preview of write, or nil. The field is nil for documents without previews.
+	// preview returns the server's preview of writing text, or nil if the server provides none. The
+	// field is nil for resources that have no previews.
 	preview func(ctx context.Context, text string) (*service.Preview, error)
 }
 
@@ -168,8 +170,8 @@ func (d *document) parseFile(ctx context.Context, c *Call, name string) (string,
 	return d.parseText(ctx, name, text)
 }
 
-// editDocument opens a document in an editor and saves it. If saving fails, the edited temporary file is
-// kept.
+// editDocument opens a document in an editor and saves it. On failure, the temporary file is kept
+// if the user changed it.
 func editDocument(ctx context.Context, c *Call, d *document) error {
 	f, err := os.CreateTemp("", "pharos-*"+d.suffix)
 	if err != nil {
@@ -235,7 +237,8 @@ func unifiedDiff(name, before, after string) string {
 	return udiff.Unified("a/"+name, "b/"+name, before, after)
 }
 
-// escapeControls escapes the characters that a terminal would interpret or hide.
+// escapeControls escapes the characters that a terminal would interpret or hide, except for
+// newlines and tabs.
 func escapeControls(text string) string {
 	var b strings.Builder
 	for _, r := range text {
@@ -252,7 +255,7 @@ func printDiff(c *Call, diff string) error {
 	return c.Print(map[string]string{"diff": diff}, func() error { return c.Printf("%s", escapeControls(diff)) })
 }
 
-// reportDiff prints a diff, and returns ErrFindings unless it is empty.
+// reportDiff prints a diff, and returns ErrFindings if the diff is not empty.
 func reportDiff(c *Call, diff string) error {
 	if err := printDiff(c, diff); err != nil || diff == "" {
 		return err

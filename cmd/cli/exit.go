@@ -97,8 +97,9 @@ func rewordUnknownUser(err error) error {
 
 func needsApproval(e *client.Error) bool { return e.Key == "review_required" }
 
-// isNotLoggedIn reports whether the server rejected a request because it has no valid credentials.
-// Nacos endpoints return no key, but their messages are part of the Nacos API and never change.
+// isNotLoggedIn reports whether the server rejected a request because the request has no valid
+// credentials. Nacos endpoints return no error key, so it also matches their messages, which are
+// part of the Nacos API and never change.
 func isNotLoggedIn(e *client.Error) bool {
 	return e.Key == "login" || e.Status == http.StatusUnauthorized || e.Msg == msgUserNotFound ||
 		e.Status == http.StatusForbidden && (strings.HasPrefix(e.Msg, "token invalid!") || strings.HasPrefix(e.Msg, "token expired!"))
@@ -123,8 +124,9 @@ func overrideFlag(e *client.Error) (name, hint string) {
 	return "", ""
 }
 
-// explainNoEndpoint adds a hint to a 404 if the server lacks the endpoint. If the readiness probe
-// also returns 404, the context path is wrong, and err is left for withHint to explain.
+// explainNoEndpoint adds a hint to err, a 404 response, saying that the server lacks the endpoint.
+// If the readiness probe also returns 404, the context path is wrong, and err is left for withHint
+// to explain.
 func explainNoEndpoint(ctx context.Context, c *Call, err error) error {
 	_, probe := client.Raw(ctx, c.Client, http.MethodGet, "/v1/console/health/readiness", nil, nil)
 	switch e, failed := errors.AsType[*client.Error](probe); {
@@ -136,9 +138,9 @@ func explainNoEndpoint(ctx context.Context, c *Call, err error) error {
 	return hintedError{Exitf(ExitFailure, "%w (the server does not support this command; it may run an older version, so upgrade it or use another node)", err)}
 }
 
-// unusedLoginProfile returns the name of the selected profile if it has a token that was not sent,
-// because the command was directed at a server that the profile does not list. Otherwise it returns
-// "".
+// unusedLoginProfile returns the name of the selected profile if the profile's token was not sent,
+// because the command was directed at a server that the profile does not list. It returns ""
+// otherwise, and also for "pharos login" or if PHAROS_PASSWORD is set.
 func unusedLoginProfile(c *Call) string {
 	all, err := loadProfiles(c.Process)
 	if err != nil || c.Getenv("PHAROS_PASSWORD") != "" || c.command.Name == "login" {

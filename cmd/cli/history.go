@@ -18,7 +18,8 @@ func limitFlag(f *flag.FlagSet) {
 	f.Uint("limit", 50, "maximum `number` of entries to show, newest first; 0 shows all")
 }
 
-// applyLimit truncates a list to --limit entries.
+// applyLimit truncates a list to --limit entries, and prints a note if it drops any. A limit of 0
+// keeps all entries.
 func applyLimit[T any](c *Call, all []T) []T {
 	limit := Flag[uint](c, "limit")
 	if limit == 0 || uint(len(all)) <= limit {
@@ -34,7 +35,8 @@ func historyOf(c *Call) client.Timeline {
 	return client.Timeline{Client: c.Client, Namespace: c.Namespace}
 }
 
-// listVersions lists the versions of the config in the first argument, which may have been deleted.
+// listVersions lists the versions of the config named by the first argument. The config may have
+// been deleted.
 func listVersions(ctx context.Context, c *Call) ([]client.Version, error) {
 	k := configKey(c, c.Args[0])
 	all, err := historyOf(c).Versions(ctx, k.Group, k.DataID)
@@ -77,6 +79,7 @@ func changeLabel(v *client.Version) string {
 }
 
 // versionText returns the content that a version published or, for a removal, the removed content.
+// It fails if the published content is no longer in the history.
 func versionText(v *client.Version) (content, md5 string, err error) {
 	switch {
 	case strings.HasSuffix(v.Kind, "remove"):
@@ -125,8 +128,8 @@ func showDiffs(ctx context.Context, c *Call, all []client.Version) error {
 	return c.Print(rows, func() error { return c.Printf("%s", escapeControls(text.String())) })
 }
 
-// rollbackTarget reads the named version or, by default, the latest version that differs from the
-// current content.
+// rollbackTarget reads the version named by the second argument. By default, it reads the latest
+// version whose content differs from md5, the current content's digest, and skips canary versions.
 func rollbackTarget(ctx context.Context, c *Call, all []client.Version, md5 string) (client.Version, error) {
 	if len(c.Args) > 1 {
 		return namedVersion(ctx, c, all, c.Args[1])

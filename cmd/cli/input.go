@@ -70,8 +70,8 @@ func fileName(name string) string {
 	return name
 }
 
-// Report formats an error for standard error: on one line, or on one line per problem if it lists
-// several problems in a file.
+// Report formats an error for standard error. The result is one line, except that a list of several
+// file errors gets one line each.
 func Report(err error) string {
 	text := err.Error()
 	if faults, _ := errors.AsType[textfile.Faults](err); len(faults) < 2 {
@@ -173,8 +173,9 @@ func withSkipHint(err error) error {
 	return err
 }
 
-// validateOnServer returns the server's validation errors for a config's content. Other errors are
-// left for the write to report.
+// validateOnServer returns the server's validation errors for a config's content, or else prints
+// any format warnings. Other errors are left for the write to report. It does nothing with
+// --skip-check.
 func validateOnServer(ctx context.Context, c *Call, x *client.Config) error {
 	change := client.Change{Group: x.Group, DataID: x.DataID, Expect: "any", Content: x.Content, Type: x.Type}
 	if skipsValidation(c) {

@@ -119,7 +119,7 @@ func openInstance(ctx context.Context, c *Call) (*document, error) {
 }
 
 func overrideInstance(ctx context.Context, c *Call, old, next instanceSpec) error {
-	var change client.InstanceChange // only changed fields, since each becomes a lasting override
+	var change client.InstanceChange // send only changed fields, because each becomes a lasting override
 	if next.Enabled != old.Enabled {
 		change.Enabled = &next.Enabled
 	}

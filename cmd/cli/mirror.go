@@ -17,8 +17,8 @@ import (
 
 const (
 	// mirrorOverlap is the number of already committed history entries after which the search for
-	// new entries stops. One is not enough, because in MySQL a row may become visible after rows
-	// with higher IDs.
+	// new entries stops. Stopping at the first committed entry could miss some, because in MySQL a
+	// row may become visible after rows with higher IDs.
 	mirrorOverlap   = 100
 	maxSyncAttempts = 5 // maximum attempts at a sync round that keeps hitting conflicts
 )
@@ -80,8 +80,8 @@ func runMirror(ctx context.Context, c *Call) error {
 	return err
 }
 
-// follow syncs continuously. It retries after failures, except in the first round, where the likely
-// cause is a wrong argument.
+// follow syncs until ctx is canceled. It retries after a failure, except in the first round, where
+// the likely cause is a wrong argument and the error is returned.
 func (m *gitMirror) follow(ctx context.Context) error {
 	var cursor client.Cursor
 	topic, failure := "configs/"+url.PathEscape(m.branch.namespace), ""
@@ -107,8 +107,9 @@ func (m *gitMirror) follow(ctx context.Context) error {
 	}
 }
 
-// errPublished ends a round that published pushed changes. The next round commits them from the
-// config history.
+// errPublished ends a round that published pushed changes, and makes sync start another round,
+// which commits them from the config history. The user sees its message only if sync runs out of
+// attempts.
 var errPublished = Exitf(ExitConflict, "the branch keeps receiving new commits during the sync; try again")
 
 // sync runs a sync round, and repeats it after a conflict, up to maxSyncAttempts in all.
@@ -121,8 +122,9 @@ func (m *gitMirror) sync(ctx context.Context) (err error) {
 	return err
 }
 
-// syncRound reads the branch, the configs and the history, in that order. Any change made in
-// between appears in the history, which takes precedence.
+// syncRound publishes or reverts the changes pushed to the branch, and commits and pushes the
+// server's changes. It reads the branch, the configs and the history in that order, so a config
+// change made between the reads appears in the history, which takes precedence.
 func (m *gitMirror) syncRound(ctx context.Context) error {
 	b := m.branch
 	if err := checkNamespaceExists(ctx, m.c, m.c.Namespace); err != nil {
@@ -219,7 +221,8 @@ func (m *gitMirror) readServer(ctx context.Context) (pending []client.TimelineEn
 // file counts as lost if its config is gone and no pending history entry explains that. Lost files
 // are suspicious in two cases:
 //   - The server's store ID differs from the one in the mirror's commits.
-//   - All mirrored files are lost, and either they are more than two or a store ID is unknown.
+//   - All mirrored files are lost, and either there are more than two of them or a store ID is
+//     unknown.
 //
 // Every later round fails too, until the configs are back or --accept-loss names the branch's tip.
 func (m *gitMirror) checkDataLoss(pending []client.TimelineEntry) error {
@@ -238,8 +241,9 @@ func (m *gitMirror) checkDataLoss(pending []client.TimelineEntry) error {
 		"publish them with \"pharos config apply\", or delete them with --accept-loss %.12s", len(lost), lost[0], b.tip)
 }
 
-// readConfigs downloads the content that is not cached. It also requests every file missing from
-// the list, because pagination can skip a row during concurrent deletions.
+// readConfigs refreshes m.configs, downloading only the content that is not cached. It also
+// requests the config of each branch file that the server's config list lacks, because pagination
+// can skip a row during concurrent deletions.
 func (m *gitMirror) readConfigs(ctx context.Context) error {
 	listed, err := fetchConfigs(ctx, m.c, m.c.Namespace, func(*client.Config) bool { return false })
 	if err != nil {
@@ -273,7 +277,8 @@ func (m *gitMirror) readConfigs(ctx context.Context) error {
 // after a restore from backup.
 func historyEntryID(e client.TimelineEntry) string { return fmt.Sprintf("h%s@%d", e.NID, e.At/1000) }
 
-// pendingEntries returns the history entries that have no commit yet, oldest first.
+// pendingEntries returns the history entries that have no commit yet, oldest first. It omits
+// rollout entries and the configs that the branch excludes.
 func (m *gitMirror) pendingEntries(ctx context.Context) (all []client.TimelineEntry, _ error) {
 	known := 0
 	for e, err := range m.timeline.Entries(ctx) {

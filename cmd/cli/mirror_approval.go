@@ -6,8 +6,9 @@ import (
 	"github.com/pharos-registry/pharos/cmd/client"
 )
 
-// approvalTrailer returns the trailer fields for an approved change, with a trailing space, or "".
-// They go in the last line of the commit message, which a note cannot forge.
+// approvalTrailer returns the trailer fields that name a change's change request and approver, with
+// a trailing space, or "" if the change has no approver. The fields go in the last line of the
+// commit message, where a user's note cannot forge them.
 func approvalTrailer(e *client.TimelineEntry) string {
 	if e.Approver == "" {
 		return ""

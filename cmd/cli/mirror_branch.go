@@ -107,8 +107,9 @@ func (b *gitBranch) fetch(ctx context.Context) error {
 	return err
 }
 
-// read reads the files at the tip and at the mirror's last commit. Files ignored at the tip are
-// omitted from both, so that ignoring a file does not count as deleting it.
+// read reads the files at the tip into b.files, and the files at the mirror's last commit into
+// b.base. Files ignored at the tip are omitted from both sets, so that ignoring a file does not
+// count as deleting it.
 func (b *gitBranch) read(ctx context.Context, tip string) error {
 	b.tipTree.forMirror = true
 	if err := b.tipTree.readGit(ctx, b.dir, tip); err != nil || len(b.tipTree.faults) > 0 {
@@ -132,7 +133,7 @@ func (b *gitBranch) read(ctx context.Context, tip string) error {
 }
 
 // readLog reads the mirror's state from its commit trailers. It uses only the last line of each
-// message, which a user's note can never be.
+// message, because the mirror always writes that line itself, so a user's note cannot forge it.
 func (b *gitBranch) readLog(ctx context.Context, tip string) error {
 	log, err := b.git(ctx, "log", "-z", "--topo-order", "--fixed-strings", "--committer="+mirrorCommitter, "--format=%H%n%B", tip, "--")
 	for entry := range strings.SplitSeq(log, "\x00") {

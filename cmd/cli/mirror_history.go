@@ -31,7 +31,7 @@ func (m *gitMirror) commitPending(ctx context.Context, pending []client.Timeline
 			if err != nil && !errors.Is(err, client.ErrNotFound) {
 				return err
 			}
-			if done++; content != "" || e.Kind == "remove" { // otherwise the entry has just expired
+			if done++; content != "" || e.Kind == "remove" { // empty content otherwise means that the entry has just expired
 				files[pathOf(e.ConfigKey)] = content
 			}
 		}
@@ -45,8 +45,9 @@ func (m *gitMirror) commitPending(ctx context.Context, pending []client.Timeline
 	return nil
 }
 
-// nextBatch returns the leading entries that can share a commit. They have the same author, note
-// and approval, are within a minute of the first, and change distinct configs.
+// nextBatch returns the leading entries that can share a commit, at most mirrorBacklog of them.
+// They have the same author, note and approval, are within a minute of the first entry, and change
+// distinct configs.
 func nextBatch(pending []client.TimelineEntry) []client.TimelineEntry {
 	first, seen := pending[0], map[client.ConfigKey]bool{}
 	for i, e := range pending {
@@ -69,7 +70,8 @@ func (m *gitMirror) commitBatch(ctx context.Context, batch []client.TimelineEntr
 	return m.branch.commit(ctx, author, time.UnixMilli(last.At), cmp.Or(last.Note, subject), approvalTrailer(&last)+ids, files)
 }
 
-// progress returns a function that reports the progress of a large operation at most once a second.
+// progress returns a function that reports progress at most once a second. The function prints
+// nothing unless total exceeds mirrorBacklog.
 func (m *gitMirror) progress(what string, total int) func(done int) {
 	lastReport := time.Now()
 	return func(done int) {

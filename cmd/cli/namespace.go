@@ -44,8 +44,8 @@ func listNamespaces(ctx context.Context, c *Call) error {
 	return Table(c, rows, "ID\tNAME\tCONFIGS\tDESCRIPTION", func(n client.Namespace) []any { return []any{n.ID, n.Name, n.Configs, n.Desc} })
 }
 
-// namespaceIDHint returns a hint if text is a namespace's display name, which users often pass
-// instead of its ID. Otherwise it returns "".
+// namespaceIDHint returns a hint that names the right ID if text is a namespace's display name, or
+// its ID in the wrong case. Otherwise it returns "".
 func namespaceIDHint(all []client.Namespace, text string) string {
 	var ids []string
 	for _, n := range all {
@@ -72,14 +72,14 @@ func checkNamespaceExists(ctx context.Context, c *Call, id string) error {
 	return err
 }
 
-// checkNamespaceInUse is like checkNamespaceExists but also accepts a namespace that has data
-// without having been created. If the user lacks permission to check, it returns nil and the
-// command reports the denial.
+// checkNamespaceInUse returns an error for a namespace that was never created and has no configs or
+// services. If the user lacks permission to check, it returns nil and leaves the command to report
+// the denial. A failed login is returned as an error.
 func checkNamespaceInUse(ctx context.Context, c *Call, id string) error {
 	if isPublic(id) {
 		return nil
 	}
-	if _, _, err := c.Client.Token(ctx); err != nil { // the command must not repeat a failed login
+	if _, _, err := c.Client.Token(ctx); err != nil { // stop, so that a failed login is not attempted twice
 		return err
 	}
 	missing := checkNamespaceExists(ctx, c, id)

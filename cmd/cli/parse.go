@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// parse parses a command line. It returns a nil command if it printed help.
+// parse parses a command line. It returns a nil command on an error, or if it printed help.
 func parse(args []string, p Process, extra []*Command) (*Command, *Call, error) {
 	if len(args) > 0 && args[0] == "" { // probably an unset script variable
 		args = args[1:]
@@ -68,7 +68,9 @@ func (t commandTree) locate(args []string, finished bool) (best *commandMatch) {
 }
 
 // selectsFormerName reports whether a command line is meant for a renamed command whose former name
-// now belongs to another command.
+// now belongs to another command. That is so if no help is requested, the renamed command accepts
+// the argument count, and either one of its flags is given or the line is finished and has no
+// unknown flag.
 func (m *commandMatch) selectsFormerName(finished bool) bool {
 	return !m.help && (m.flagCount > 0 || finished && !m.unknownFlag) && m.def.accepts(len(m.words))
 }
@@ -107,8 +109,8 @@ func (b *binding) matchArgs(name, args []string) *commandMatch {
 }
 
 // readFlag consumes the flag at the start of args and returns the remaining arguments. Any flag may
-// have one or two dashes. A shorthand therefore cannot be joined to its value, or -note would
-// select the namespace "ote".
+// have one or two dashes. A shorthand therefore cannot be joined to its value, or -note would be
+// read as -n with the value "ote". The exceptions are -ojson, -oyaml and -oname.
 func (m *commandMatch) readFlag(args []string) []string {
 	arg, args := strings.TrimPrefix(args[0][1:], "-"), args[1:]
 	if arg == "ojson" || arg == "oyaml" || arg == "oname" { // kubectl-style forms that are unambiguous

@@ -47,12 +47,13 @@ func decodePreview(data json.RawMessage) (*service.Preview, error) {
 }
 
 // optionalPreview returns the preview of a write for a command that also works without one. The
-// preview is nil if the server is too old, or if the user has only read permission.
+// preview is nil if the dry run fails.
 //
-// A failed login is always returned. Other errors of the dry run are returned only with --dry-run;
-// otherwise the write follows and reports them itself.
+// A failed login is always returned. A server without dry runs, or a denied dry run, is never an
+// error. Other errors are returned only with --dry-run; otherwise the write follows and reports
+// them itself.
 func optionalPreview(ctx context.Context, c *Call, write writeFunc) (*service.Preview, error) {
-	if _, _, err := c.Client.Token(ctx); err != nil { // the write must not repeat a failed login
+	if _, _, err := c.Client.Token(ctx); err != nil { // stop, so that a failed login is not attempted twice
 		return nil, err
 	}
 	p, err := fetchPreview(c, write)
@@ -63,7 +64,7 @@ func optionalPreview(ctx context.Context, c *Call, write writeFunc) (*service.Pr
 }
 
 // runDryRun implements --dry-run: it prints the preview of a write. It returns ErrFindings if the
-// write would change anything, except for rollout commands.
+// write would change anything, except that rollout commands return nil in that case.
 func runDryRun(c *Call, write writeFunc) error {
 	p, err := fetchPreview(c, write)
 	if err != nil {
@@ -73,7 +74,7 @@ func runDryRun(c *Call, write writeFunc) error {
 }
 
 // reportPreview prints the result of --dry-run, and returns ErrFindings if there are changes. For
-// compatibility, the dry run of a rollout step succeeds even then.
+// compatibility, rollout commands return nil even if there are changes.
 func reportPreview(c *Call, p *service.Preview) error {
 	c.Notef(dryRunNote)
 	err := c.Print(p, func() error { return c.Printf("%s", formatPreview(c, p)) })
@@ -99,8 +100,9 @@ func warnAndWrite(ctx context.Context, c *Call, write writeFunc) error {
 	return write(writeOptions(c))
 }
 
-// previewAndWrite is like warnAndWrite, but writes only if the dry run succeeds. It is for options
-// that a server without dry runs would ignore or misread.
+// previewAndWrite runs a write as a dry run, prints the warnings, and applies the write only if the
+// dry run succeeded. It is for a flag, named by option, that a server without dry runs would ignore
+// or misread.
 func previewAndWrite(c *Call, option string, write writeFunc) error {
 	p, err := fetchPreview(c, write)
 	if errors.Is(err, errNoPreview) {
@@ -119,13 +121,15 @@ func hasAllDiffs(p *service.Preview) bool {
 }
 
 // isInteractiveReview reports whether a person reads the command's output before anything is
-// written. If not, standard output keeps the format that scripts rely on.
+// written: -o is absent, and either --dry-run is given or --yes is not. Otherwise, standard output
+// keeps the format that scripts rely on.
 func isInteractiveReview(c *Call) bool {
 	return Flag[string](c, "o") == "" && (c.isOn("dry-run") || !c.isOn("yes"))
 }
 
-// printBeforePrompt shows the change that a prompt is about to confirm. It prints diff instead of the
-// preview for scripts, and if the server provided no preview.
+// printBeforePrompt shows the change that a prompt is about to confirm. It prints the preview p if
+// a person is reviewing the output and p has all diffs. Otherwise it prints diff, and the warnings
+// of p to standard error.
 func printBeforePrompt(c *Call, p *service.Preview, diff string) error {
 	if isInteractiveReview(c) && hasAllDiffs(p) {
 		return c.Printf("%s", formatPreview(c, p))

@@ -125,8 +125,9 @@ func login(ctx context.Context, c *Call, all *profileFile, name string) (string,
 	return fmt.Sprintf("logged in as %q (profile %q)", p.User, name), err
 }
 
-// loginTarget returns the profile to log in with. old is the saved profile, or nil. A list of nodes
-// that overlaps the saved list is the same cluster, so it keeps the user, namespace and CA.
+// loginTarget returns the profile to log in with. old is the saved profile, or nil. If the selected
+// nodes overlap the saved nodes, they count as the same cluster, and the result keeps the saved
+// user, namespace and CA. If they do not overlap, it fails unless the profile was named explicitly.
 func loginTarget(c *Call, old *profile, name string) (profile, error) {
 	named := cmp.Or(c.Arg(0), Flag[string](c, "profile")) != ""
 	p := resolveProfile(c, old, named)
@@ -148,7 +149,8 @@ func loginTarget(c *Call, old *profile, name string) (profile, error) {
 	return resolveProfile(c, &extended, named), nil
 }
 
-// authenticate logs in, and stores the user and the token in p.
+// authenticate logs in, and stores the user and the token in p. The token stays empty if p has no
+// user and the server requires no login.
 func authenticate(ctx context.Context, c *Call, p *profile) (err error) {
 	p.Token, p.Expires = "", ""
 	if p.CA != "" {

@@ -25,7 +25,8 @@ func (c *Call) newProgress(verb string) *progressCounter {
 	return &progressCounter{c: c, verb: verb, started: now, next: now.Add(firstProgressDelay)}
 }
 
-// takeTurn reports whether a progress line is due, and if so schedules the next one.
+// takeTurn reports whether a progress line is due, and if so schedules the next one. The interval
+// doubles each time, up to maxProgressInterval.
 func (p *progressCounter) takeTurn() bool {
 	now := time.Now()
 	if now.Before(p.next) {
@@ -49,7 +50,8 @@ func (p *progressCounter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// withProgress is like slices.All but reports the loop's progress.
+// withProgress returns an iterator over the indexes and values of all that reports the loop's
+// progress to standard error.
 func withProgress[T any](c *Call, verb string, all []T) iter.Seq2[int, T] {
 	return func(yield func(int, T) bool) {
 		p := c.newProgress(verb)

@@ -16,8 +16,8 @@ import (
 // progressDelay is how long a command may produce no output before a progress line appears.
 const progressDelay = time.Second
 
-// showProgress displays a progress line on the terminal whenever the command is silent, until done
-// is called.
+// showProgress displays a progress line whenever the command is silent, until done is called. It
+// does nothing if standard error is not a terminal, or if the command is expected to wait.
 func (cmd *Command) showProgress(ctx context.Context, c *Call) (_ context.Context, done func()) {
 	if f, ok := c.Stderr.(*os.File); !ok || !term.IsTerminal(int(f.Fd())) || cmd.waitsByDesign(c) {
 		return ctx, func() {}
@@ -40,8 +40,8 @@ func (cmd *Command) waitsByDesign(c *Call) bool {
 	return c.isOn("follow") || interactive && slices.Contains(c.Args, "-")
 }
 
-// progressLine is the "Working" indicator. All output passes through it, so that it can be erased
-// first.
+// progressLine is the "Working" indicator. All output passes through it, so that the indicator can
+// be erased before each write.
 type progressLine struct {
 	terminal io.Writer
 
@@ -95,8 +95,8 @@ func (l *progressLine) erase() {
 	}
 }
 
-// onRequest is called for each HTTP request. A request implies that the user has completed any
-// prompt line.
+// onRequest is called for each HTTP request. A request implies that the user has responded to any
+// prompt, so the progress line may be drawn again.
 func (l *progressLine) onRequest() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

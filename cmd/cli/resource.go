@@ -32,15 +32,15 @@ func faultsOf(err error) textfile.Faults {
 	return all
 }
 
-// overlay returns base with the fields present in the file replaced. Decoding directly into base
-// would merge maps, making it impossible to remove a key.
+// overlay returns a copy of base in which each field that the file sets is replaced. Decoding
+// directly into base would merge maps, making it impossible to remove a key.
 func overlay[T any](base T, from sourceFile) (T, textfile.Faults) {
 	var decoded T
 	var named map[string]any
 	if err := from.checkSingleDocument(); err != nil {
 		return base, faultsOf(err)
 	}
-	if _ = textfile.Decode("", from.docs[0], &named); named == nil && from.docs[0].ShortTag() != "!!null" { // its errors are reported by the next Decode
+	if _ = textfile.Decode("", from.docs[0], &named); named == nil && from.docs[0].ShortTag() != "!!null" { // the next Decode reports any errors
 		return base, textfile.Faults{from.errorAt("expected a mapping of keys to values, in the format that the get command prints")}
 	}
 	faults := faultsOf(textfile.Decode(from.file, from.docs[0], &decoded))
@@ -209,8 +209,8 @@ func (k resourceKind) parseItems(ctx context.Context, c *Call, from sourceFile) 
 	return changes, faults.Err()
 }
 
-// parseItem returns a file error if the item is invalid. Any other error would also affect the
-// following items.
+// parseItem parses one item of an import file. It returns a textfile.Fault or textfile.Faults if
+// the item is invalid. Any other error would also affect the following items, so the caller stops.
 func (k resourceKind) parseItem(ctx context.Context, c *Call, it *exportItem[yaml.Node], at textfile.Fault) (p pendingImport, err error) {
 	switch p.at = at; {
 	case it.Name == "" || it.Spec.IsZero():

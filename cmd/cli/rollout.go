@@ -149,7 +149,8 @@ func findRollouts(ctx context.Context, c *Call) ([]listedRollout, error) {
 	return checkEmptyList(ctx, c, slices.DeleteFunc(rows, func(r listedRollout) bool { return c.Group != "" && r.Group != c.Group }), nil)
 }
 
-// rolloutNames returns the services and configs, for completion.
+// rolloutNames returns service/NAME for each service and config/NAME for each config, for shell
+// completion.
 func rolloutNames(ctx context.Context, c *Call) []string {
 	return slices.Concat(
 		mapSlice(completionValues(ctx, c, "SERVICE"), func(name string) string { return servicePrefix + name }),

@@ -45,8 +45,8 @@ func showConfigRolloutStatus(ctx context.Context, c *Call, name string) error {
 	return printConfigRollout(c, x)
 }
 
-// showConfigRollout prints the rollout status after a write. If the write failed, it only returns
-// err.
+// showConfigRollout prints the rollout status after a write whose result is err. If err is not nil,
+// it returns err and prints nothing.
 func showConfigRollout(ctx context.Context, c *Call, name string, err error) error {
 	if err != nil {
 		return err

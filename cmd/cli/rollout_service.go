@@ -28,8 +28,8 @@ func showServiceRolloutStatus(ctx context.Context, c *Call, name string) error {
 	return printServiceRollout(c, name, x, nil)
 }
 
-// printServiceRollout prints the status of a rollout. For a dry run, p is the preview that follows
-// it.
+// printServiceRollout prints the status of a rollout, followed by the preview p of a dry run if p
+// is not nil.
 func printServiceRollout(c *Call, name string, x client.ServiceRollout, p *service.Preview) error {
 	s, lines := x.Split, []string{c.Args[0] + " has no rollout"}
 	if s.Instances != "" {
@@ -95,8 +95,8 @@ func promoteServiceRollout(ctx context.Context, c *Call, name string) error {
 	return changeShare(ctx, c, name, fullPercent)
 }
 
-// changeShare changes the canary percentage. It requires --force after a guard action or rollback,
-// so that a script does not silently override either.
+// changeShare changes the canary percentage. It requires --force after a guard action or a
+// rollback, so that a script does not silently resume a stopped rollout.
 func changeShare(ctx context.Context, c *Call, name string, share float64) error {
 	current, err := c.Client.Rollouts().Service(ctx, rolloutServiceKey(c, name))
 	switch {

@@ -51,8 +51,9 @@ func previewRule(from sourceFile, preview func(json.RawMessage) (client.Rule, er
 	return r, faults.Err()
 }
 
-// ambiguousBool is an unquoted yes, no, on or off, which Java reads as a boolean. It is sent as a
-// string unless the server rejects that, because only the server knows which fields are booleans.
+// ambiguousBool is an unquoted yes, no, on or off, which Java reads as a boolean. Only the server
+// knows which fields are booleans, so the value is sent as a string first, and as a boolean if the
+// server rejects the string.
 type ambiguousBool struct {
 	text   string
 	isBool bool

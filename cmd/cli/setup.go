@@ -36,7 +36,8 @@ func promptLine(ctx context.Context, c *Call, question string) (string, error) {
 }
 
 // setUpAdmin creates the first administrator if the server has none and the user agrees, and sets
-// it as the profile's user. It returns the login password, or "" if that is not known yet.
+// that administrator as the profile's user. It creates nothing if the profile has another user. It
+// returns the login password, or "" if the password is not known yet.
 func setUpAdmin(ctx context.Context, c *Call, p *profile) (password string, err error) {
 	password, wanted := c.Getenv("PHAROS_PASSWORD"), Flag[bool](c, "create-admin")
 	if cmp.Or(p.User, firstAdmin) != firstAdmin {

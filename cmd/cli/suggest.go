@@ -25,9 +25,10 @@ func suggestCommand(word string, commands []*cobra.Command) string {
 	return near[0]
 }
 
-// resembles reports whether typed is an abbreviation of name, or differs from it by one missing,
-// extra, wrong or swapped letter. The first letter must match, because opposite commands differ at
-// the start, as get and set, import and export, or silence and unsilence do.
+// resembles reports whether typed is a prefix of name, or differs from name by one missing, extra,
+// wrong or swapped letter. typed must have at least three letters. The first letter must match,
+// because opposite commands differ at the start, as get and set, import and export, or silence and
+// unsilence do.
 func resembles(typed, name string) bool {
 	const minLength = 3
 	common := 0

@@ -19,8 +19,8 @@ func pathOf(k client.ConfigKey) string { return k.Group + "/" + k.DataID }
 // isHidden reports whether any element of a path starts with a dot, like .git.
 func isHidden(name string) bool { return strings.Contains("/"+name, "/.") }
 
-// write saves the tree as the new directory dir. It creates the directory atomically, because apply
-// --prune would treat a missing file as a deletion.
+// write saves the tree as the new directory dir. It creates the directory atomically, because
+// "config apply --prune" would treat a file missing from a partial export as a deletion.
 func (t fileTree) write(dir string) error {
 	dir = filepath.Clean(dir)
 	if _, err := os.Lstat(dir); err == nil {
@@ -47,8 +47,8 @@ func (t fileTree) write(dir string) error {
 	return os.Rename(temp, dir)
 }
 
-// writeIgnoreFile writes an ignore file that makes apply include the configs whose names it would
-// skip by default.
+// writeIgnoreFile writes an ignore file that makes "config apply" include the configs that it would
+// skip by default because of their names. It writes nothing if there are no such configs.
 func (t fileTree) writeIgnoreFile(dir string) error {
 	var lines []byte
 	for _, name := range sortedKeys(t, fileTree{}) {

@@ -25,7 +25,7 @@ type treeSource struct {
 	files   fileTree
 	filter  stray.Filter
 	skipped map[string]string // skip reason by path
-	missing map[string]string // why a path seems not to be checked out; "" applies to all paths
+	missing map[string]string // why a path seems not to be checked out; the key "" covers all paths
 	unread  map[string]string // Git object IDs of skipped files, by path
 	faults  textfile.Faults
 	size    int64 // total bytes in files
@@ -58,7 +58,8 @@ func (s *treeSource) isOutsideGroup(name string) bool {
 	return below && s.group != "" && group != s.group
 }
 
-// skip reports whether a path is excluded, and records the reason.
+// skip reports whether a path is excluded. It records the reason, except for paths in other groups
+// and for metadata files.
 func (s *treeSource) skip(name string) bool {
 	if s.isOutsideGroup(name) {
 		return true
@@ -159,7 +160,7 @@ func (s *treeSource) isIgnored(name string) bool {
 }
 
 // checkDeletion records an error if a config's file may be absent only because it is not checked
-// out.
+// out. The error keeps --prune from deleting that config.
 func (s *treeSource) checkDeletion(name string) {
 	for _, place := range append(s.candidatePaths(name), path.Dir(name)+"/", "") {
 		if reason, ok := s.missing[place]; ok {

@@ -35,8 +35,8 @@ type Draft struct {
 	CanResubmit bool            `json:"canResubmit,omitempty"`
 }
 
-// DraftChange is a change to one config or canary version. A zero Before or After means that it
-// does not exist on that side.
+// DraftChange is a change to one config or canary version. Before is zero if the change creates it,
+// and After is zero if the change deletes it.
 type DraftChange struct {
 	Group         string       `json:"groupName"`
 	DataID        string       `json:"dataId"`

@@ -40,7 +40,8 @@ func (c Consent) addTo(params url.Values) url.Values {
 	return params
 }
 
-// ReplaceConfig publishes a config if its current MD5 is expect. Otherwise it returns ErrConflict.
+// ReplaceConfig publishes a config if its current MD5 is expect, and otherwise returns ErrConflict.
+// expect may also be [Absent] to require a new config, or "any" to skip the check.
 func (c *Client) ReplaceConfig(ctx context.Context, p Config, expect string, consent Consent) error {
 	params := consent.addTo(p.params())
 	params.Set("content", p.Content)
@@ -68,8 +69,8 @@ func (c *Client) Apply(ctx context.Context, namespace string, changes []Change, 
 }
 
 // Check validates changes without writing them. It returns the error that Apply would return,
-// except that it ignores required approval. It returns nil if the server does not support
-// validation.
+// except that a required approval is not an error. If unchecked is true, invalid content is
+// accepted. Check returns nil if the server does not support validation.
 func (c *Client) Check(ctx context.Context, namespace string, changes []Change, unchecked bool) error {
 	_, err := c.sendChanges(ctx, "/config/apply/check", namespace, changes, Consent{Unchecked: unchecked})
 	if e, ok := errors.AsType[*Error](err); ok && e.Key == "" && (e.Status == http.StatusNotFound || e.Status == http.StatusNotImplemented) {

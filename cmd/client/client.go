@@ -38,8 +38,9 @@ type Options struct {
 	LoginPause time.Duration
 
 	// Fallbacks is a comma-separated list of the URLs of other nodes in the same cluster as Server.
-	// The client uses the first node that is ready, and switches to the next one if that node fails.
-	// It never repeats a write that the failed node may have received.
+	// The client uses the first node in the list that is ready, starting with Server, and switches
+	// to the next one if that node fails. It never repeats a write that the failed node may have
+	// received.
 	Fallbacks string
 
 	// ErrorKeys requests an [Error.Key] for rejected writes of configs, change requests, rules and
@@ -231,8 +232,8 @@ func call[T any](ctx context.Context, c *Client, r request) (out T, err error) {
 	return out, nil
 }
 
-// do sends an authenticated request. If Options.User is set, a 401 or 403 response makes it renew
-// the token and retry once.
+// do sends an authenticated request. If Options.User is set and the response is 401 or 403, do
+// renews the token and retries once.
 func (c *Client) do(ctx context.Context, r *request) ([]byte, error) {
 	for renew := false; ; renew = true {
 		token, err := c.ensureToken(ctx, renew)

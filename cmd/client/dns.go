@@ -100,7 +100,8 @@ type ZoneReport struct {
 	After    []string `json:"after,omitempty"`    // in a dry run, the added records and new values
 }
 
-// Import is like ImportFile but returns only the counts.
+// Import imports a zone file atomically, creating the zone if necessary, and returns the record
+// counts. [DNS.ImportFile] returns the full report.
 func (d DNS) Import(ctx context.Context, z Zone, in ZoneImport) (ZoneChanges, error) {
 	r, err := d.ImportFile(ctx, z, in)
 	return r.ZoneChanges, err

@@ -5,7 +5,8 @@ import (
 	"encoding/json"
 )
 
-// dryRunParam marks a request for dryRun, and is not sent. It must differ from every real parameter.
+// dryRunParam is an internal marker that routes a write to the dryRun function, and is not sent. It
+// must differ from every real parameter.
 const dryRunParam = ":dry-run"
 
 // DryRunError is the result of a write with [Consent.DryRun]: the write is valid, and was not applied.

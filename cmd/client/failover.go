@@ -52,7 +52,8 @@ func (c *Client) probeNodes(ctx context.Context) int {
 }
 
 // send sends a request to the node in use. If that node is unavailable, later requests go to the
-// next node. This request does too, unless it is a write that the node may have received.
+// next node. This request is also retried on the next node, unless it is a write that the failed
+// node may have received, or part of its response was already streamed.
 func (c *Client) send(ctx context.Context, r *request, token string) ([]byte, error) {
 	if len(c.cluster.nodes) == 1 {
 		return c.sendTo(ctx, c.cluster.nodes[0], r, token)
@@ -86,7 +87,8 @@ func (c *Client) send(ctx context.Context, r *request, token string) ([]byte, er
 	return nil, errors.Join(failures...)
 }
 
-// isNodeUnavailable reports whether another node might succeed. A rate limit is not a node failure.
+// isNodeUnavailable reports whether err shows that the node is unavailable, so that another node
+// might succeed. A 429 (rate limit) response does not count.
 func isNodeUnavailable(err error) bool {
 	e, responded := errors.AsType[*Error](err)
 	return errors.Is(err, ErrUnavailable) && (!responded || e.Status != http.StatusTooManyRequests)

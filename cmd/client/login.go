@@ -14,7 +14,7 @@ import (
 const tokenRenewalWindow = 30 * time.Second
 
 // Token logs in if necessary and returns the access token, usable in [Options], and its expiry
-// time.
+// time. If Options.User is empty, it returns Options.Token and the zero time.
 func (c *Client) Token(ctx context.Context) (string, time.Time, error) {
 	token, err := c.ensureToken(ctx, false)
 	c.mu.Lock()
@@ -22,9 +22,9 @@ func (c *Client) Token(ctx context.Context) (string, time.Time, error) {
 	return token, c.expires, err
 }
 
-// ensureToken returns the cached token, and logs in first if it is missing or about to expire.
-// Without a configured user, it returns Options.Token. If renew is true, it ignores the cached
-// token unless Options.LoginPause applies.
+// ensureToken returns the cached token, and logs in first if the token is missing or about to
+// expire, or if renew is true. Within Options.LoginPause of the last login, it returns that login's
+// result instead. Without a configured user, it returns Options.Token.
 func (c *Client) ensureToken(ctx context.Context, renew bool) (string, error) {
 	if c.opts.User == "" {
 		return c.opts.Token, nil
@@ -57,8 +57,9 @@ type pendingLogin struct {
 	abandoned bool // the initiating call's context was canceled
 }
 
-// joinLogin returns the last result if it is still valid, and otherwise the login to wait for. If
-// initiator is true, the caller must call runLogin.
+// joinLogin returns the login in progress if there is one, or else the last login's result if that
+// can be reused. Otherwise it registers a new login and sets initiator, and the caller must call
+// runLogin.
 func (c *Client) joinLogin(renew bool) (p *pendingLogin, initiator bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

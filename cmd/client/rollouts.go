@@ -194,8 +194,8 @@ func targetParams(k ConfigKey, to []string) url.Values {
 	return params
 }
 
-// StartConfig starts a rollout of content to the given targets. The config must still equal base
-// and have no rollout.
+// StartConfig starts a rollout of content to the given targets. The config must still have the MD5
+// of base, and must have no rollout.
 func (r Rollouts) StartConfig(ctx context.Context, base *Config, content string, to []string, consent Consent) error {
 	params := consent.addTo(targetParams(base.ConfigKey, to))
 	params.Set("content", content)
@@ -213,8 +213,8 @@ func (r Rollouts) WidenConfig(ctx context.Context, rollout ConfigRollout, to []s
 	return r.c.write(ctx, http.MethodPost, extPath+"/config/gray/widen", params)
 }
 
-// PromoteConfig makes a rollout's content the main version, provided that neither has changed since
-// it was read.
+// PromoteConfig makes a rollout's content the main version, provided that neither the main version
+// (base) nor the rollout's content has changed since they were read.
 func (r Rollouts) PromoteConfig(ctx context.Context, base *Config, rollout ConfigRollout, consent Consent) error {
 	params := consent.addTo(rollout.params())
 	params.Set("name", betaName)

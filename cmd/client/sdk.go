@@ -163,8 +163,8 @@ func (s SDK) Content(ctx context.Context, k ConfigKey) ([]byte, error) {
 const LongPoll = 25 * time.Second
 
 // Listen long-polls for config changes. known maps configs in one namespace to their last seen MD5,
-// or to "" if they are missing. Listen returns the configs whose MD5 differs, or an empty list
-// after LongPoll.
+// or to "" for a config that did not exist. Listen returns the configs whose MD5 differs, or an
+// empty list after LongPoll.
 func (s SDK) Listen(ctx context.Context, known map[ConfigKey]string) (changed []ConfigKey, err error) {
 	const field, line = "\x02", "\x01"
 	var list strings.Builder

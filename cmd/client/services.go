@@ -99,7 +99,7 @@ type InstanceChange struct {
 // undoing a concurrent update. This requires a Pharos server, which preserves the other fields.
 func (c *Client) SetInstance(ctx context.Context, k ServiceKey, in Instance, change InstanceChange) error {
 	if change == (InstanceChange{}) {
-		return nil // an update without values would reset all of them
+		return nil // an update with no fields would reset every field
 	}
 	params := k.params()
 	params.Set("ip", in.IP)
@@ -155,7 +155,7 @@ func (c *Client) Service(ctx context.Context, k ServiceKey) (ServiceSpec, error)
 	return Do[ServiceSpec](ctx, c, http.MethodGet, servicePath, k.params())
 }
 
-// PutService creates a service, or replaces its settings.
+// PutService creates a service if create is true, and otherwise replaces its settings.
 func (c *Client) PutService(ctx context.Context, k ServiceKey, s ServiceSpec, create bool) error {
 	params, method := k.params(), http.MethodPut
 	if create {

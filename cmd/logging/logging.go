@@ -55,9 +55,9 @@ func Open(cfg settings.Log, stderr *os.File) (*Log, error) {
 	return l, nil
 }
 
-// OpenFile opens a log file that is rotated when it reaches maxSize bytes, or half of maxTotal if
-// that is less, but not before one megabyte. The file and its rotated copies use at most maxTotal
-// bytes, or two megabytes if that is more.
+// OpenFile opens a log file that is rotated when it reaches the smaller of maxSize and maxTotal/2
+// bytes, but never below 1 MiB. The file and its rotated copies together use at most maxTotal
+// bytes, or 2 MiB if maxTotal is smaller.
 func OpenFile(path string, maxSize, maxTotal int64) (io.WriteCloser, error) {
 	// Check the path now: the library opens the file lazily, and its errors would be lost.
 	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o640) //nolint:gosec // the path is a setting
@@ -73,8 +73,8 @@ func OpenFile(path string, maxSize, maxTotal int64) (io.WriteCloser, error) {
 		Filename:   path,
 		MaxSize:    int(maxSize / mega),
 		MaxBackups: int(max(maxTotal/maxSize-1, 1)), // 0 would keep every rotated file
-		// The library treats files with the same timestamp as one file. Its default precision is a
-		// millisecond, in which a burst can fill several files.
+		// Use nanoseconds, because the library treats rotated files with the same timestamp as one
+		// file, and a burst can fill several files within its default precision of a millisecond.
 		BackupTimeFormat: "2006-01-02T15-04-05.000000000",
 	}, nil
 }

@@ -49,9 +49,10 @@ func clusterStatus(ctx context.Context, c *cli.Call) error {
 	})
 }
 
-// listMembers queries the server selected by --server or --profile. Otherwise it queries the nodes
-// directly, authenticating as a node with the same settings. With standalone settings, it falls
-// back to the server's API.
+// listMembers returns the cluster's nodes. It queries the API of the server selected by --server,
+// or by --profile if no server settings flags are given. Otherwise it queries the nodes directly,
+// authenticating as a node with the loaded settings would. If that fails and the settings are
+// standalone, it falls back to the server's API.
 func listMembers(ctx context.Context, c *cli.Call) ([]member, error) {
 	hasServerFlags := len(serverArgs(c)) > 0
 	if c.Server != "" || !hasServerFlags && cli.Flag[string](c, "profile") != "" {

@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// commands returns the commands that run on this machine. Package cli has the commands that call a
-// server.
+// commands returns the commands that run the server or the agent, or that use the server's
+// settings. Package cli has the commands that only call a server's API.
 func commands() []*cli.Command {
 	known := settings.Flags()
 	server := func(f *flag.FlagSet) { declareSettings(f, known) }

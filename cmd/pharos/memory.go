@@ -23,9 +23,9 @@ const (
 	minGCPercent    = 35
 )
 
-// tuneMemory releases startup memory, adapts GOGC to the heap size, and releases memory after each
-// allocation burst until ctx is canceled. Call it once the server is built. It does nothing if GOGC
-// or GOMEMLIMIT is set.
+// tuneMemory releases startup memory if the heap is small, keeps GOGC adapted to the heap size,
+// and, until ctx is canceled, releases memory after each allocation burst. It does not block. Call
+// it once the server is built. It does nothing if GOGC or GOMEMLIMIT is set.
 func tuneMemory(ctx context.Context, environment []string) {
 	isOverride := func(v string) bool { return strings.HasPrefix(v, "GOGC=") || strings.HasPrefix(v, "GOMEMLIMIT=") }
 	if slices.ContainsFunc(environment, isOverride) {
@@ -46,8 +46,9 @@ func tuneMemory(ctx context.Context, environment []string) {
 // gcTuner holds the GOGC value that was set last.
 type gcTuner struct{ percent int }
 
-// retuneAfterGC adjusts GOGC after every collection. The sentinel is unreachable immediately, so
-// the next collection runs its cleanup.
+// retuneAfterGC arranges for GOGC to be adjusted after every garbage collection. It allocates a
+// sentinel that is unreachable immediately, so the next collection runs the sentinel's cleanup,
+// which adjusts GOGC and calls retuneAfterGC again.
 func retuneAfterGC(t *gcTuner) {
 	sentinel := new([16]byte)
 	runtime.AddCleanup(sentinel, func(t *gcTuner) {
@@ -101,9 +102,10 @@ func releaseAfterBursts(ctx context.Context) {
 type burstDetector struct{ atLastCheck, atLastBurstEnd uint64 }
 
 // burstEnded reports whether an allocation burst has just ended. It is called every
-// burstCheckInterval with the cumulative allocated, live and retained heap bytes. A burst allocates
-// enough to justify a collection. It ends when allocation is so slow that the next collection would
-// be a forced one.
+// burstCheckInterval with the total bytes allocated so far, and the current live and retained heap
+// bytes. A burst allocates enough to justify a collection. It ends when allocation is so slow that
+// the next collection would be a forced one. burstEnded returns false while less than
+// minReleaseBytes is retained.
 func (d *burstDetector) burstEnded(allocated, live, retained uint64) bool {
 	garbageBudget := max(maxGarbageBytes, live*minGCPercent/100)
 	quiet := (allocated-d.atLastCheck)*uint64(forcedGCInterval/burstCheckInterval) < garbageBudget

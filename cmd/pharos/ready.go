@@ -14,8 +14,9 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// checkReady is a health check for container images without curl. It accepts the server's flags.
-// Every failed check exits with status 1, as Docker requires.
+// checkReady is a health check for container images without curl. It accepts the server's flags. A
+// failed check exits with status 1, even for invalid settings, because Docker accepts no other
+// failure status.
 func checkReady(ctx context.Context, c *cli.Call) error {
 	l, err := settings.Load(serverArgs(c), c.Env)
 	if err != nil {

@@ -63,7 +63,8 @@ func isNotFound(err error) bool {
 	return ok && (e.Code == noResource || e.Code == noService || strings.Contains(e.Msg, " is not found!"))
 }
 
-// unwrapEnvelope returns the data field of an enveloped response, and any other response unchanged.
+// unwrapEnvelope returns the data field of a {code, message, data} response, or a *client.Error if
+// the code is not a success code. It returns any other response unchanged.
 func unwrapEnvelope(b []byte) ([]byte, error) {
 	var e struct {
 		Code    *int
@@ -113,7 +114,8 @@ type page[T any] struct {
 	PageItems  []T
 }
 
-// listAll fetches every page of a list. It starts over if the total count changes between pages.
+// listAll fetches every page of a list. It starts over if the total count changes between pages or
+// a page is unexpectedly empty, and fails after three attempts.
 func listAll[T any](ctx context.Context, a *apiClient, path string, p url.Values) ([]T, error) {
 	const size, attempts = 500, 3
 	var all []T

@@ -25,8 +25,8 @@ type namespaceRow struct {
 	NamespaceDesc                *string
 }
 
-// listNamespaces returns the created namespaces by ID. A record has no description if the list
-// response omits it.
+// listNamespaces returns the created namespaces by ID, without the public namespace. A record has
+// no description if the list response omits it.
 func (n *nacosClient) listNamespaces(ctx context.Context) (map[string]transfer.Record, error) {
 	rows, err := get[[]namespaceRow](ctx, n.apiClient, n.byVersion("/v1/console/namespaces", "/v3/admin/core/namespace/list"), nil)
 	if len(rows) == 0 { // the public namespace always exists

@@ -40,8 +40,8 @@ func (n *nacosClient) search(ctx context.Context, k transfer.Key) ([]configRow, 
 	return listAll[configRow](ctx, n.apiClient, n.byVersion(configsV1, configsV3+"/list"), setParams(n.params(k), map[string]string{"search": "accurate"}))
 }
 
-// listConfigs returns an entry for each config and another for its beta release, which may not
-// exist, because Nacos cannot list beta releases.
+// listConfigs returns an entry for each config and another for its beta release. Nacos cannot list
+// beta releases, so the second entry is returned whether or not the release exists.
 func (n *nacosClient) listConfigs(ctx context.Context, namespaces []string) (all []transfer.Entry, _ error) {
 	for _, id := range namespaces {
 		rows, err := n.search(ctx, transfer.Key{Namespace: id})

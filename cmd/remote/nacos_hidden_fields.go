@@ -31,8 +31,8 @@ func (n *nacosClient) restoreHiddenFields(ctx context.Context, c transfer.Change
 	return nil
 }
 
-// replacedFields returns the extended fields of the version that c just replaced, or nil if the
-// history does not have it.
+// replacedFields returns the extended fields of the version that c just replaced, or nil if that
+// version is not among the ten latest history entries.
 func (n *nacosClient) replacedFields(ctx context.Context, c transfer.Change) (fields map[string]any, _ error) {
 	const path, recent = "/v3/admin/cs/history", "10"
 	list, err := get[page[historyRow]](ctx, n.apiClient, path+"/list", setParams(n.params(c.Key), map[string]string{"pageNo": "1", "pageSize": recent}))

@@ -32,7 +32,7 @@ func (p *pharosClient) Namespaces(ctx context.Context) ([]string, error) {
 }
 
 func (p *pharosClient) List(ctx context.Context, namespaces []string, kinds []transfer.Kind) ([]transfer.Entry, error) {
-	services, err := p.registry.list(ctx, namespaces, kinds) // listed first, so that the store identity read below is not older
+	services, err := p.registry.list(ctx, namespaces, kinds) // list services first, so that the store identity read below is at least as new
 	if err != nil {
 		return nil, err
 	}

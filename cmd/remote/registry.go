@@ -111,9 +111,10 @@ func (r *registryClient) fetchCatalog(ctx context.Context, namespace string) (_ 
 	return all, r.resolveEphemeral(ctx, namespace, all)
 }
 
-// resolveEphemeral sets the Ephemeral field of each host, and drops the hosts that have disappeared
-// in the meantime. The v1 API reports the field only in the instance list of a cluster, so that
-// list is fetched only for hosts that are new since the last call.
+// resolveEphemeral sets the Ephemeral field of each host in all, and drops the hosts that have
+// disappeared since the catalog was read. The v1 API reports the field only in the instance list of
+// a cluster. To save requests, that list is fetched only for hosts that are new since the last
+// call.
 func (r *registryClient) resolveEphemeral(ctx context.Context, namespace string, all catalog) error {
 	stored, _ := r.ephemeralByNamespace.Load(namespace)
 	old, _ := stored.(map[transfer.Key]bool)

@@ -34,10 +34,11 @@ type Endpoint struct {
 
 	Password, Token string        `yaml:"-"`
 	Database        jdbc.Source   `yaml:"-"` // if set, read from the server's database instead of its API
-	Timeout         time.Duration `yaml:"-"` // response header timeout; dialing gets half of it, a whole request six times
+	Timeout         time.Duration `yaml:"-"` // response header timeout; the dial timeout is half of it, and the request timeout 6 times it
 }
 
-// IsServer reports whether e is a running server.
+// IsServer reports whether e.Address is an HTTP or HTTPS URL, rather than a JDBC URL or a
+// directory.
 func (e Endpoint) IsServer() bool {
 	return strings.HasPrefix(e.Address, "http://") || strings.HasPrefix(e.Address, "https://")
 }
@@ -95,7 +96,7 @@ type databaseBackedSource struct {
 }
 
 // Namespaces returns the namespaces of both the database and the server. It ignores database errors
-// so that instances are still mirrored; List reports them.
+// so that instances are still mirrored; List reports those errors.
 func (s databaseBackedSource) Namespaces(ctx context.Context) ([]string, error) {
 	stored, _ := s.Source.Namespaces(ctx)
 	declared, err := s.server.Namespaces(ctx)

@@ -109,7 +109,7 @@ func (r *registryClient) get(ctx context.Context, k transfer.Key) (transfer.Reco
 		serviceSettings
 
 		ClusterMap map[string]*clusterSettings
-		Service    serviceSettings // v1 only, like Clusters
+		Service    serviceSettings // Service and Clusters are set only by the v1 API
 		Clusters   []clusterSettings
 	}](ctx, r.apiClient, r.byVersion("/v1/ns/catalog/service", serviceV3), r.params(k))
 	if isNotFound(err) {

@@ -80,8 +80,9 @@ func defaultAuth() Auth {
 	}
 }
 
-// Client returns the authorization mode of the SDK APIs. The default is observe. If Mode is unset,
-// nacos.core.auth.enabled selects off or enforce, as in Nacos.
+// Client returns the authorization mode of the SDK APIs. Mode takes precedence. If Mode is unset,
+// nacos.core.auth.enabled selects off or enforce, as in Nacos. If both are unset, the mode is
+// observe.
 func (a Auth) Client() AuthMode {
 	switch {
 	case a.Mode != "":
@@ -109,11 +110,14 @@ func (a Auth) Management() AuthMode {
 // exists, because nobody can log in before then.
 func (a Auth) AdminAPI() AuthMode { return a.apiMode(a.Admin, a.Console) }
 
-// ConsoleAPI is like AdminAPI, for the console API.
+// ConsoleAPI returns the configured authorization mode of the console API, which may be
+// AuthObserve. The guard treats AuthObserve as AuthEnforce once an administrator or an identity
+// provider exists.
 func (a Auth) ConsoleAPI() AuthMode { return a.apiMode(a.Console, a.Admin) }
 
-// apiMode returns the mode selected by an API's own setting. If that is unset, the other API's
-// setting can require authentication but cannot disable it.
+// apiMode returns the mode selected by an API's own setting. If own is unset, it returns
+// AuthEnforce if the other API's setting is true, or if Enabled is true and the client mode is
+// AuthObserve. Otherwise it returns the client mode.
 func (a Auth) apiMode(own, other Choice) AuthMode {
 	switch {
 	case own != Unsaid:

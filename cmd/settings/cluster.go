@@ -22,7 +22,7 @@ type Cluster struct {
 	Join       []string      // pharos.cluster.join: addresses of members, any one of which can admit this node
 	DNS        string        // pharos.cluster.dns: a name, with an optional port, that resolves to all members
 	DNSRefresh time.Duration // pharos.cluster.dns.refresh: interval between lookups
-	Pods       bool          // members are StatefulSet pods, because the Nacos Helm chart's variables set DNS
+	Pods       bool          // members are StatefulSet pods; true if the Nacos Helm chart's variables set the DNS field
 	Address    AddressServer
 
 	Secret       string   // pharos.cluster.secret (secret): authenticates nodes to each other

@@ -18,7 +18,7 @@ type DNS struct {
 	Suffix     string   // lowercase, without the final dot
 	Group      string   // default group
 	Namespace  string   // default namespace; empty means public
-	Namespaces []string // other resolvable namespaces; "*" is all; if empty, the auth mode decides
+	Namespaces []string // other resolvable namespaces; "*" is all; empty is all unless clients must authenticate
 	TTL        int      // record TTL in seconds
 	Answers    int      // maximum instances per answer; 0 means no limit
 	ZoneLabel  string   // label that identifies an availability zone

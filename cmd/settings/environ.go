@@ -28,7 +28,7 @@ func isServiceLink(val string) bool {
 	return strings.HasPrefix(val, "tcp://") || strings.HasPrefix(val, "udp://") || strings.HasPrefix(val, "sctp://")
 }
 
-// serviceVariable matches the other variables that the kubelet sets for each service in a
+// serviceVariable matches the host and port variables that the kubelet sets for each service in a
 // namespace, such as PHAROS_SERVICE_HOST and PHAROS_PORT_8848_TCP_ADDR.
 var serviceVariable = regexp.MustCompile(`_(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT_[0-9]+_(TCP|UDP|SCTP)(_.+)?)$`)
 
@@ -68,8 +68,8 @@ func (e environ) lookupMySQL(k settingDef) (entry, bool) {
 }
 
 // headlessService returns the DNS name of the headless service whose pods are the members. The
-// Nacos Helm chart passes it in three variables, without MODE. All three are required, because each
-// alone may mean something else.
+// Nacos Helm chart passes the name in SERVICE_NAME, POD_NAMESPACE and DOMAIN_NAME, and does not set
+// MODE. All three variables are required, because each alone may mean something else.
 func (e environ) headlessService() (entry, bool) {
 	service, namespace, domain := e["SERVICE_NAME"], e["POD_NAMESPACE"], e["DOMAIN_NAME"]
 	if service == "" || namespace == "" || domain == "" {

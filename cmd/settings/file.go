@@ -33,8 +33,9 @@ func searchDirs(configPath, dataDir string) []string {
 	return dirs
 }
 
-// loadPropertiesFile reads the properties file at configPath, which may be its directory, or, if
-// that is empty, the first one found in dirs. If the search finds none, it returns an empty file.
+// loadPropertiesFile reads the properties file at configPath, which names the file or its
+// directory. If configPath is empty, it reads the first application.properties found in dirs, and
+// returns an empty file if there is none.
 func loadPropertiesFile(configPath string, dirs []string) (*propertiesFile, error) {
 	paths := []string{configPath}
 	if st, err := os.Stat(configPath); err == nil && st.IsDir() {
@@ -103,7 +104,8 @@ func (f *propertiesFile) lookup(k settingDef) (entry, bool) {
 }
 
 // lookupSpelling finds one spelling of a key: exactly, in a form that Spring treats as equivalent,
-// or as the list elements name[0], name[1] and so on.
+// or, for a list setting, as the elements name[0], name[1] and so on. If k.exact is set, only the
+// exact form matches.
 func (f *propertiesFile) lookupSpelling(spelling string, k settingDef) (property, bool) {
 	if p, found := f.byKey[spelling]; found || k.exact {
 		return p, found
@@ -169,9 +171,9 @@ func findClusterConf(dirs []string) string {
 	return ""
 }
 
-// findMisnamedFiles lists files that were probably meant as the missing settings file or
-// cluster.conf, with the correct name. Windows hides the .txt extension, and Spring also reads
-// YAML.
+// findMisnamedFiles lists the files that were probably meant as a missing application.properties or
+// cluster.conf, each with a note of the correct name. It looks for a .txt suffix, which Windows
+// hides, and for the YAML files that Spring also reads.
 func findMisnamedFiles(dirs []string, props *propertiesFile, clusterConf string) []string {
 	var all []string
 	check := func(right string, wrong ...string) {

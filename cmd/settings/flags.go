@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// ErrCommandLine is wrapped by the errors for flags that cannot be parsed.
+// ErrCommandLine is wrapped by the error that [Load] returns for a command line that cannot be
+// parsed.
 var ErrCommandLine = errors.New("command line")
 
 // flags holds the values from the command line.

@@ -156,8 +156,8 @@ func (l *Loaded) read(r *sourceReader, k settingDef) error {
 }
 
 // applyClusterConf finds the cluster.conf file and sets Cluster.ConfFile. As in Nacos, the file
-// overrides a member list in the properties file. A member list from a flag or the environment
-// overrides both.
+// overrides a member list in the properties file. If a flag or the environment sets the member
+// list, cluster.conf is ignored.
 func (l *Loaded) applyClusterConf(dirs []string) {
 	c := &l.Settings.Cluster
 	source := l.sources["nacos.member.list"]
@@ -193,8 +193,8 @@ func (l *Loaded) finalize() error {
 	if err := cmp.Or(s.DNS.finalize(s.Server.DNSPort), s.Auth.validate()); err != nil {
 		return err
 	}
-	// A conflict with the default console port is allowed. The port is then in use, which causes
-	// only a warning.
+	// The default console port may equal the gRPC port. The server then finds the console port in
+	// use, which causes only a warning.
 	consoleOnGRPC := s.Console.Port == s.Server.GRPCPort() && l.source("nacos.console.port") != sourceDefault
 	if p := s.Server.Port; s.DNS.port() == p || s.DNS.port() == s.Server.GRPCPort() || consoleOnGRPC {
 		return errors.New("port conflict: two of these ports are the same: HTTP " + strconv.Itoa(p) + ", gRPC " + strconv.Itoa(s.Server.GRPCPort()) +

@@ -19,9 +19,9 @@ type Sign struct {
 	Cure string // suggested fix
 }
 
-// nacosChecker finds migration warnings. It compares the settings sources that only Nacos reads,
-// but does not apply them. Otherwise an upgrade would change the storage or authentication of a
-// server that has ignored them so far.
+// nacosChecker finds migration warnings. It compares the effective settings with the sources that
+// only Nacos reads. It does not apply those sources, because a Pharos upgrade would then change the
+// storage or authentication of a server that has ignored them so far.
 type nacosChecker struct {
 	*Loaded
 
@@ -30,7 +30,8 @@ type nacosChecker struct {
 	values map[string]entry // by key name, or by normalized name for other properties
 }
 
-// checkNacosEnvironment sets Former and Storage.Zone. The settings must already be finalized.
+// checkNacosEnvironment sets l.Former and Storage.Zone, and appends to l.Ignored. The settings must
+// already be finalized.
 func (l *Loaded) checkNacosEnvironment(r *sourceReader, keys []settingDef, config string, dirs []string) {
 	c := nacosChecker{Loaded: l, reader: r, keys: keys, values: map[string]entry{}}
 	c.readFiles(dirs)
@@ -59,8 +60,8 @@ func (l *Loaded) checkNacosEnvironment(r *sourceReader, keys []settingDef, confi
 	l.Settings.Storage.Zone = cmp.Or(c.values["user.timezone"].value, r.env.imageZone())
 }
 
-// imageZone returns the Nacos image's time zone, unless TZ or a mounted /etc/localtime overrides
-// it.
+// imageZone returns the time zone in the Nacos image's TIME_ZONE variable. It returns "" if TZ is
+// set or the local zone is not UTC, as with a mounted /etc/localtime.
 func (e environ) imageZone() string {
 	if name, _ := time.Now().Zone(); e["TZ"] != "" || name != "UTC" {
 		return ""
@@ -130,8 +131,10 @@ func (c *nacosChecker) recordJSON(prefix string, tree map[string]any) {
 	}
 }
 
-// compare records a warning if the value e, which only Nacos would read, differs from the effective
-// value of k. scratch is the same key bound to a throwaway field.
+// compare checks whether the value e, which only Nacos would read, differs from the effective value
+// of k. A difference that affects data or authentication adds a warning; any other is added to
+// Ignored. It skips inert keys, and keys set by a flag or a PHAROS_ variable. scratch is the same
+// key bound to a throwaway field.
 func (c *nacosChecker) compare(k, scratch settingDef, e entry) {
 	value, err := expand(e.value, c.reader.resolvePlaceholder)
 	if err != nil || value == "" || k.inert {
@@ -257,8 +260,8 @@ func (c *nacosChecker) hasProfile(names string) bool {
 	})
 }
 
-// checkDatabase reports a database that Nacos would use although no platform is set. Nacos does so
-// in cluster mode, which is its image's default.
+// checkDatabase reports a configured database that Nacos would use although no platform is set.
+// Nacos uses the database in cluster mode, which is the default of the Nacos image.
 func (c *nacosChecker) checkDatabase() {
 	source, named := c.sources["db.url.0"]
 	ofPlugin := func(key string) bool { return strings.HasPrefix(key, "nacos.plugin.datasource.db.url") }

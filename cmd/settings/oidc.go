@@ -61,7 +61,7 @@ func (o *OIDC) keys() []settingDef {
 }
 
 // validate rejects an incomplete OIDC configuration, and an external authorization endpoint, whose
-// decisions would be ignored.
+// decisions would be ignored. It checks nothing unless SystemType is "oidc".
 func (a *Auth) validate() error {
 	switch o := &a.OIDC; {
 	case a.SystemType != "oidc":

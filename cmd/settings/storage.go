@@ -56,8 +56,8 @@ func defaultStorage() Storage {
 // External reports whether configs, namespaces and users are in an external database.
 func (s Storage) External() bool { return s.Platform != "" }
 
-// keys returns keys for the maximum number of data sources. finalize truncates Sources once db.num
-// is known.
+// keys returns the storage settings. It grows s.Sources to maxDataSources so that every possible
+// db.url.N key has a field; finalize truncates Sources once db.num is known.
 func (s *Storage) keys() []settingDef {
 	s.Sources = append(slices.Grow(s.Sources, maxDataSources), make([]DataSource, maxDataSources-len(s.Sources))...)
 	keys := []settingDef{
@@ -101,7 +101,7 @@ func (s *Storage) sourceKeys(i int) []settingDef {
 
 const postgresql = "postgresql"
 
-// platformOf returns the platform of a JDBC URL.
+// platformOf returns "postgresql" for a PostgreSQL JDBC URL, and "mysql" for any other string.
 func platformOf(url string) string {
 	if strings.HasPrefix(url, "jdbc:"+postgresql+":") {
 		return postgresql
@@ -125,8 +125,8 @@ func (s *Storage) validate(source string) error {
 	return nil
 }
 
-// finalize truncates Sources to db.num. A source without a user inherits the first source's
-// credentials.
+// finalize truncates Sources to db.num, or clears it for embedded storage. A source without a user
+// inherits the first source's credentials.
 func (s *Storage) finalize() {
 	if !s.External() {
 		s.Sources = nil

@@ -50,7 +50,7 @@ type SDK struct {
 }
 
 // Open starts exporting traces if they are enabled; [SDK.Run] exports metrics. Open returns nil if
-// both are disabled.
+// both traces and metrics are disabled.
 func Open(ctx context.Context, o Options) *SDK {
 	if !traces.isEnabled() && !metrics.isEnabled() {
 		return nil
