@@ -24,8 +24,8 @@ const (
 	// changeInterval is the minimum time between two change notifications to a receiver. Together with
 	// alarms, a receiver gets at most 8 notifications a minute. Chat bots allow 20.
 	changeInterval = 10 * time.Second
-	// checkpointInterval is how often a receiver's position is saved while it advances only past
-	// changes that the receiver does not subscribe to.
+	// checkpointInterval is how often a receiver's position is saved while the position advances
+	// only past changes that the receiver does not subscribe to.
 	checkpointInterval = time.Minute
 	storageTimeout     = 10 * time.Second
 )
@@ -39,7 +39,7 @@ type changeProgress struct {
 
 // changeSubscriber is the leader's state for one receiver.
 type changeSubscriber struct {
-	busy atomic.Bool // the goroutine that sets it owns the other fields
+	busy atomic.Bool // the goroutine that sets busy owns the other fields
 
 	progress     changeProgress
 	unsaved      bool
@@ -141,7 +141,8 @@ func (sub *changeSubscriber) isDue(version string, historyIdle bool) bool {
 	return !time.Now().Before(sub.nextReadAt) && (historyIdle || time.Since(sub.pendingSince) >= maxChangeDelay)
 }
 
-// loadProgress reads the stored position at the start of a term or of a subscription.
+// loadProgress reads a receiver's stored position into sub at the start of a leadership term or of
+// a subscription. At other times it does nothing.
 func (s *Service) loadProgress(ctx context.Context, r *Receiver, sub *changeSubscriber) error {
 	if sub.progress.Start != nil && bytes.Equal(sub.progress.Start, r.ChangesStart) {
 		return nil
@@ -197,8 +198,9 @@ func (s *Service) deliverChanges(ctx context.Context, r *Receiver, changes []Cha
 	return err == nil || errors.Is(err, notify.ErrPartial)
 }
 
-// saveProgress stores the position even if the term has just ended, to prevent a duplicate. The write
-// has no audit.Act, so it is not in the change history.
+// saveProgress stores a receiver's position if it has changed and sub.nextSaveAt has passed. It
+// does so even if the leadership term has just ended, so that the next leader does not repeat a
+// notification. The write has no audit.Act, so it is not in the change history.
 func (s *Service) saveProgress(ctx context.Context, name string, sub *changeSubscriber) error {
 	if !sub.unsaved || time.Now().Before(sub.nextSaveAt) {
 		return nil

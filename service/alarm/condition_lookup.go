@@ -82,7 +82,7 @@ func Table() []Condition {
 	return conditionTable[:n:n]
 }
 
-// Conditions returns the IDs of the conditions in Table.
+// Conditions returns the IDs of the conditions that can fire, the most urgent first.
 func Conditions() []string {
 	alarms := Table()
 	all := make([]string, len(alarms))
@@ -92,7 +92,8 @@ func Conditions() []string {
 	return all
 }
 
-// Lookup returns the condition with the given ID, which may be silent.
+// Lookup returns the condition with the given ID, which may be a silent condition. For an unknown
+// ID it returns a placeholder.
 func Lookup(id string) Condition { return *conditionOf(id) }
 
 // ForCheck returns the condition that a doctor check reports or explains, or the zero Condition if

@@ -45,7 +45,8 @@ func (s *Service) ServiceFindings(scope naming.Scope) []Finding {
 	})
 }
 
-// InstanceFinding returns the worst silent condition of the registered instances of a service.
+// InstanceFinding returns a finding for the worst silent condition of the registered instances of a
+// service, and whether any such condition holds.
 func InstanceFinding(b *naming.Brief) (f Finding, found bool) {
 	var condition string
 	pairs := []string{"healthy", strconv.Itoa(b.Healthy()), "total", strconv.Itoa(b.Len())}
@@ -94,7 +95,8 @@ func NodeFindings(states []nodes.State) (found []Finding) {
 	return found
 }
 
-// isDown reports whether a node is unreachable. A node that is starting or has missed only a few pings is not.
+// isDown reports whether a node is unreachable. A node that is starting or has missed only a few
+// pings does not count as down.
 func isDown(n *nodes.State) bool { return n.State == ops.Down }
 
 func knowsLeader(n *nodes.State) bool { return n.Raft != nil && n.Raft.Leader != "" }

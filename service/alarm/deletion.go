@@ -57,8 +57,9 @@ const placeholderServiceArgs = "NAME -n NAMESPACE -g GROUP"
 
 var shellSafe = regexp.MustCompile(`^\w[\w.:@/-]{0,127}$`)
 
-// serviceArgs returns the command line arguments that select a service. Clients choose these names
-// and operators paste the command, so a name that a shell would interpret is left out.
+// serviceArgs returns the command line arguments that select a service. Clients choose the names
+// and operators paste the command, so serviceArgs returns placeholderServiceArgs if a shell might
+// interpret any of the names.
 func serviceArgs(s service.Subject) string {
 	if !shellSafe.MatchString(s.Name) || !shellSafe.MatchString(s.Namespace) || !shellSafe.MatchString(s.Group) {
 		return placeholderServiceArgs

@@ -41,9 +41,9 @@ func (s *Service) upcomingTransitions(evaluatedAt time.Time) map[transition]int 
 	return all
 }
 
-// isReadyToSend reports whether e should trigger a notification now. During a flood it waits for
-// the upcoming alarms, but at most for groupInterval, after which a second notification would be
-// allowed anyway.
+// isReadyToSend reports whether e should trigger a notification now. A new alarm first waits for
+// groupWaitDelay. During a flood, e also waits for the upcoming alarms, but at most for
+// groupInterval, after which a second notification would be allowed anyway.
 func (e *entry) isReadyToSend(due, upcoming map[transition]int) bool {
 	t, waited := transition{e.Condition, e.State}, age(e.Fired)
 	if e.State != Firing {
@@ -61,7 +61,7 @@ type Delivery struct {
 	Test  bool   `json:"test,omitempty"`
 }
 
-// deliver sends each receiver one notification that contains all of its due alarms.
+// deliver sends each receiver that has due alarms one notification that contains all of them.
 func (s *Service) deliver(ctx context.Context, minority bool, upcoming map[transition]int) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -92,8 +92,9 @@ func (s *Service) send(ctx context.Context, r *Receiver, m notify.Message, test 
 	return d, err == nil || errors.Is(err, notify.ErrPartial)
 }
 
-// dueAlarms returns the alarms to send to r now, the most urgent first. It returns none within
-// groupInterval of the last attempt, or until one of them is ready to send.
+// dueAlarms returns the alarms to send to r now, the most urgent first. It returns nil within
+// groupInterval of the last attempt, unless that attempt was a test, and while no due alarm is
+// ready to send.
 func (s *Service) dueAlarms(r *Receiver, silenced func(*Cause) bool, upcoming map[transition]int) (all []*entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -14,7 +14,7 @@ const (
 	// resolveDelay is how long a condition must be absent before its alarm is resolved.
 	resolveDelay = 30 * time.Second
 	// unknownServiceTTL is how long an alarm keeps firing for a service that has no SLA record on
-	// this node.
+	// this node. It counts from the time at which the condition began.
 	unknownServiceTTL = 24 * time.Hour
 )
 

@@ -56,10 +56,10 @@ type ledger struct {
 	digest           ledgerDigest
 	pendingBroadcast []*entry          // local edits that have not been broadcast
 	unsaved          map[string]*entry // changes since the last save; nil marks a removal
-	onChange         func()            // may be nil; see OnChange
+	onChange         func()            // set by Service.OnChange; may be nil
 }
 
-// merge stores each entry that is newer than the ledger's version of it.
+// merge stores each entry that the ledger lacks or has in an older version.
 func (l *ledger) merge(entries ...*entry) {
 	for _, e := range entries {
 		old := l.all[e.ID]
@@ -110,8 +110,9 @@ func (l *ledger) differingEntries(other ledgerDigest) (out []*entry) {
 	return out
 }
 
-// trim deactivates the entries that are done, and removes the oldest ended alarms beyond the
-// limits. The order is deterministic, so every node removes the same alarms.
+// trim deactivates the ended entries that need no further notification, and removes the oldest
+// ended alarms beyond the limits. The order is deterministic, so every node removes the same
+// alarms.
 func (l *ledger) trim() {
 	maps.DeleteFunc(l.active, func(_ string, e *entry) bool { return e.isDone() })
 	if len(l.all)-len(l.active) > maxEndedAlarms {

@@ -196,8 +196,8 @@ func (l localizer) title(all []View) string {
 	return "[Pharos] " + strings.Join(parts, l.choose(", ", "，"))
 }
 
-// groupAdvice returns an alarm's advice with a placeholder for the service name, so that a
-// notification need not repeat the advice for each service.
+// groupAdvice returns an alarm's advice. For ServiceDown, a placeholder replaces the service name,
+// so that a notification need not repeat the advice for each service.
 func (l localizer) groupAdvice(v *View) string {
 	if v.Condition != ServiceDown {
 		return v.Advice
@@ -205,8 +205,9 @@ func (l localizer) groupAdvice(v *View) string {
 	return Fill(conditionOf(v.Condition).Cure.In(string(l)), map[string]string{"serviceArgs": placeholderServiceArgs})
 }
 
-// message builds a notification of at most limit bytes from sorted alarms. Consecutive alarms with
-// the same advice share one line of advice.
+// message builds a notification with at most limit bytes of text from sorted alarms. Alarms that do
+// not fit in the text are only counted there. Consecutive alarms with the same advice share one
+// line of advice.
 func (l localizer) message(due []*entry, node, console string, minority bool, limit int) notify.Message {
 	const reserve = 50 // bytes for the line that counts omitted alarms
 	footer := l.choose("Sent by ", "发送节点：") + node

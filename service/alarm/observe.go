@@ -70,8 +70,8 @@ func (s *Service) certificateFindings() []Finding {
 	return []Finding{nodeFinding(CertificateExpiring, s.o.Peers.Self(), Facts{Detail: name, Expires: first.NotAfter.UnixMilli()})}
 }
 
-// Watch adds a source of findings. It is polled every few seconds, so it must be cheap. Findings
-// with the same cause are merged across nodes. Call Watch before Run.
+// Watch adds a source of findings. The source is polled every few seconds, so it must be cheap.
+// Findings with the same cause are merged across nodes. Call Watch before Run.
 func (s *Service) Watch(source func() []Finding) { s.findingSources = append(s.findingSources, source) }
 
 func (s *Service) watchedFindings() (all []Finding) {
@@ -156,7 +156,7 @@ func (s *Service) observeNodes(obs *observation, statuses map[string]*nodeStatus
 		}
 		if r := st.Node.Raft; r != nil {
 			hasLeader, commit = hasLeader || knowsLeader(&st.Node), max(commit, r.Commit)
-			if r.Failure != "" || r.Applied < s.lastCommit { // not yet at the previous round's commit index, regardless of the write rate
+			if r.Failure != "" || r.Applied < s.lastCommit { // comparing with the previous round's commit index works at any write rate
 				obs.addLag(m.Address, lagLog)
 			}
 		}

@@ -87,7 +87,9 @@ func (s *Service) SaveReceiver(ctx context.Context, r Receiver) error {
 	return s.UpdateReceiver(ctx, r, SubscriptionUpdate{})
 }
 
-// UpdateReceiver is like SaveReceiver, but also changes what the receiver subscribes to.
+// UpdateReceiver creates or replaces a receiver, and applies u to its subscriptions. If r has no
+// URL and the type is unchanged, the stored URL is retained, as is the stored secret unless r has
+// one.
 func (s *Service) UpdateReceiver(ctx context.Context, r Receiver, u SubscriptionUpdate) error {
 	if err := r.checkFilters(); err != nil {
 		return err

@@ -43,8 +43,8 @@ type Options struct {
 	Self         func() nodes.State         // returns this node's Raft and Distro state
 	Members      func() []nodes.State       // returns this node's view of the members; nil if standalone
 	Removed      func() bool                // reports whether this node has left its cluster; nil if standalone
-	// Incomplete reports whether this node may be missing instances. If it is nil, the node never
-	// is.
+	// Incomplete reports whether this node may be missing instances. If Incomplete is nil, the node
+	// is assumed to have all instances.
 	Incomplete func() bool
 	Owner      func(naming.Key) (owner, team string)   // returns the owner and team in a service's catalog entry
 	Writes     func(role string, r auth.Resource) bool // reports whether role may write r; if nil, only catalog entries assign teams
@@ -57,7 +57,7 @@ type Options struct {
 
 	Changes ChangeSource           // if nil, receivers cannot subscribe to changes
 	Leads   func() bool            // reports whether this node sends change notifications
-	Elected func() <-chan struct{} // signals leader changes, as in service.LeaderLoop
+	Elected func() <-chan struct{} // returns a channel that signals the next leader change
 }
 
 // Service manages alarms, receivers and silences.
@@ -176,7 +176,8 @@ func (s *Service) mergeStatus(st *nodeStatus) {
 	s.mergeDeliveries(s.changeDeliveries, st.ChangeDeliveries)
 }
 
-// mergeDeliveries keeps the latest delivery to each existing receiver.
+// mergeDeliveries merges from into the map into, keeping the latest delivery to each receiver. It
+// removes the entries of deleted receivers.
 func (s *Service) mergeDeliveries(into, from map[string]Delivery) {
 	for name, d := range from {
 		if d.At >= into[name].At {
@@ -203,8 +204,8 @@ func (s *Service) runRound(ctx context.Context) {
 	s.mu.Lock()
 	s.isActiveNode = active
 	s.mu.Unlock()
-	// A node that has just become active waits one round, in which it would detect another active
-	// node.
+	// A node that has just become active waits one round before it evaluates, so that it can detect
+	// another active node first.
 	if !active || !q.Findings || ctx.Err() != nil {
 		clear(s.pendingSince)
 		clear(s.absentSince)
@@ -216,9 +217,10 @@ func (s *Service) runRound(ctx context.Context) {
 	s.broadcastChanges(ctx)
 }
 
-// shouldBeActive reports whether this node should be the active node. An active node stays active,
-// so a returning node causes no failover. The lowest address breaks ties. Call it once per round,
-// because it updates vacantRounds.
+// shouldBeActive reports whether this node should be the active node. An active node stays active
+// while it is ready, so a returning node causes no failover. Among several active nodes or several
+// candidates, the lowest address wins. Call shouldBeActive once per round, because it updates
+// vacantRounds.
 func (s *Service) shouldBeActive(statuses map[string]*nodeStatus) bool {
 	self := s.o.Peers.Self()
 	me, hasActive, lowest := statuses[self], false, true
@@ -234,8 +236,8 @@ func (s *Service) shouldBeActive(statuses map[string]*nodeStatus) bool {
 	return me.Ready && lowest && (me.Acting || s.vacantRounds >= failoverRounds || s.o.Members == nil)
 }
 
-// broadcastChanges sends local edits to the other nodes immediately, because this node may fail
-// before they poll it.
+// broadcastChanges sends this node's ledger edits to the other nodes immediately, because this node
+// may fail before they poll it.
 func (s *Service) broadcastChanges(ctx context.Context) {
 	s.mu.Lock()
 	changed := s.ledger.pendingBroadcast

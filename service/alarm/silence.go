@@ -86,7 +86,8 @@ func (s *Service) RemoveSilence(ctx context.Context, id string) error {
 	return s.silences.Remove(ctx, id)
 }
 
-// EndSilence is like RemoveSilence, but reports a silence that the viewer may not manage as not found.
+// EndSilence deletes a silence on behalf of the viewer. It reports a silence that the viewer may
+// not manage as not found.
 func (s *Service) EndSilence(ctx context.Context, viewer auth.Viewer, id string) error {
 	return s.silences.Update(ctx, id, func(x *Silence) (none *Silence, _ error) {
 		if x == nil || x.Allows(viewer) != nil {

@@ -7,9 +7,9 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// belongsToTeam reports whether an alarm belongs to a team. It does if the service's catalog entry
-// names the team or, when no team is named, if the subject is in a namespace and the role with that
-// name may write it.
+// belongsToTeam reports whether an alarm belongs to a team. If the service's catalog entry names a
+// team, the alarm belongs only to that team. Otherwise an alarm whose subject is in a namespace
+// belongs to each team whose role may write the subject.
 func (s *Service) belongsToTeam(team string, a *Alarm) bool {
 	if a.Team != "" || a.Subject.Namespace == "" || s.o.Writes == nil {
 		return a.Team == team
@@ -55,8 +55,9 @@ func (s *Service) PlanTeam(ctx context.Context, receiver, team string, subscribe
 	}, nil
 }
 
-// withTeam returns a copy of a receiver with team added or removed. It returns nil if the last team
-// is removed, and old itself when unsubscribing a receiver that has no team filter.
+// withTeam returns a copy of the receiver old with team added or removed, or nil if the last team
+// is removed. If old is nil or has no team filter, subscribing is an error and unsubscribing
+// returns old itself.
 func withTeam(old *Receiver, name, team string, subscribe bool) (next *Receiver, _ error) {
 	switch {
 	case old == nil && subscribe:

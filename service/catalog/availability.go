@@ -51,9 +51,9 @@ func (a Availability) troubled() map[naming.Key]sla.Status {
 	return a.SLA.Troubled()
 }
 
-// Missed returns the vanished services: those that are down and that the registry has removed as
-// empty. That is the usual outage, because the instances of SDKs disappear instead of becoming
-// unhealthy.
+// Missed returns the vanished services that match f and that the viewer may see: those that are
+// down and that the registry has removed as empty. Most outages look like this, because the
+// instances of SDKs disappear instead of becoming unhealthy.
 func (a Availability) Missed(_ context.Context, n *naming.Service, viewer auth.Viewer, f *ServiceFilter) []*naming.View {
 	return viewsOf(n, removedServices(n, viewer, f, a.troubled()))
 }

@@ -210,9 +210,10 @@ func (c Configs) fillPairs(ctx context.Context, viewer auth.Viewer, secrets mask
 	}
 }
 
-// keyChanges compares two configs by key, and subtracts their size in bytes from budget. If the
-// user may not see the secrets of one config, they are masked in both. Otherwise the user could
-// guess a secret by writing candidates into the other config.
+// keyChanges compares two configs by key, and subtracts their size in bytes from budget. The result
+// is not Semantic if the configs are encrypted, differ in format, cannot be read or parsed, or are
+// too large. If the user may not see the secrets of one config, secrets are masked in both, so that
+// the user cannot guess a secret by writing candidates into the other config.
 func (c Configs) keyChanges(ctx context.Context, secrets mask.Viewer, left, right *config.Found, budget *int) *KeyChanges {
 	out := &KeyChanges{Added: []string{}, Removed: []string{}, Changed: []string{}}
 	l, r := left.Item.Formal, right.Item.Formal

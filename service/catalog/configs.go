@@ -86,7 +86,8 @@ func (c Configs) Find(ctx context.Context, viewer auth.Viewer, secrets mask.View
 	return matches, err
 }
 
-// FindIn is like Find for one namespace, but fetches the listener counts if the filter needs them.
+// FindIn returns the unsorted configs of one namespace that match the filter and that the viewer
+// may see. It fetches the listener counts from all nodes if the filter needs them.
 func (c Configs) FindIn(ctx context.Context, viewer auth.Viewer, secrets mask.Viewer, f *ConfigFilter, tenant string) ([]config.Found, error) {
 	var n listeners.Counts
 	if f.Counted() {

@@ -15,7 +15,7 @@ import (
 type ConfigQuery struct {
 	Filter   ConfigFilter
 	Tenant   *string // nil means all namespaces
-	By       string  // sort column, as in CompareConfigs
+	By       string  // sort column; an unknown column sorts by name
 	Down     bool    // sort in descending order
 	From, To int     // row range; To is exclusive
 	Facets   bool    // also compute ConfigPage.Facets

@@ -105,7 +105,8 @@ func Instances(n *naming.Service, viewer auth.Viewer, f *InstanceFilter) (found 
 	return found
 }
 
-// InstancePage returns one sorted page of Instances, and the total number of matches.
+// InstancePage returns one sorted page of the instances that match the filter and that the viewer
+// may see, and the total number of such instances.
 func InstancePage(n *naming.Service, viewer auth.Viewer, f *InstanceFilter, r Rows) (page []naming.Placed, total int) {
 	in, first := scopeOf(f.All, f.Namespace, viewer), topN[naming.Placed]{n: r.To, compare: withDirection(r, CompareInstances(r.By))}
 	if f.isEmpty() && r.By == "ip" && !r.Descending { // the address index avoids visiting most services
@@ -164,13 +165,13 @@ func thenBy[T any](first, second func(a, b T) int) func(a, b T) int {
 	}
 }
 
-// Service kinds.
+// Kinds of service, by the type of their instances.
 const (
 	Ephemeral  = "ephemeral"
 	Persistent = "persistent"
 )
 
-// KindOf returns the kind of a service.
+// KindOf returns the kind of a service: Ephemeral or Persistent.
 func KindOf(v *naming.View) string { return kindOf(v.Ephemeral) }
 
 func kindOf(ephemeral bool) string {
@@ -243,7 +244,8 @@ func CompareServices(n *naming.Service, column string) func(x, y *naming.View) i
 	return Availability{}.Compare(n, column, nil, nil)
 }
 
-// compareBriefs is like CompareServices for service summaries.
+// compareBriefs returns a function that orders service summaries by a column and then by name. For
+// an unknown column it orders by name only.
 func compareBriefs(column string) func(x, y *naming.Brief) int {
 	names := func(x, y *naming.Brief) int {
 		a, b := x.Key(), y.Key()

@@ -128,16 +128,16 @@ func (l *serviceList) summary(sums *naming.Sums, unregistered []*naming.Brief) S
 	return s
 }
 
-// Services returns the unsorted services that match q and that the viewer may see. Besides registered
-// services, it includes those that are down and were removed as empty, and those that have only a
-// catalog entry.
+// Services returns the unsorted services that match q and that the viewer may see. Besides
+// registered services, it includes those that are down and were removed as empty, those in q.Also
+// and, if q.Cards is set, those that have only a catalog entry.
 func (a Availability) Services(_ context.Context, n *naming.Service, viewer auth.Viewer, q *ServiceQuery) []*naming.View {
 	l := a.newServiceList(n, viewer, q)
 	return viewsOf(n, append(l.registered(), l.unregistered()...))
 }
 
-// ServicePage returns one sorted page of Services, and the totals of all matches. See Compare for
-// the sort columns.
+// ServicePage returns one sorted page of the services that match q and that the viewer may see, and
+// the totals of all matches. It supports the same sort columns as Compare.
 func (a Availability) ServicePage(ctx context.Context, n *naming.Service, viewer auth.Viewer, q *ServiceQuery, r Rows) ([]*naming.View, Summary) {
 	l := a.newServiceList(n, viewer, q)
 	var (
@@ -180,9 +180,10 @@ func (a Availability) hasState(b *naming.Brief, state string) bool {
 	return st.State == state || state == stateDegraded && st.HealthOf(b).Level == sla.LevelWarn
 }
 
-// Compare is like CompareServices, but also supports the columns "owner" and "sla". The "sla"
-// column puts the worst service first, using the order in ranked, the Keys of an sla.Board, if that
-// is not empty.
+// Compare returns a function that orders services by a column and then by name. The columns are
+// "groupName", "instances", "healthy", "subscribers", "kind", "owner" and "sla"; any other column
+// orders by name only. For "sla", the services in ranked (the Keys of an sla.Board) come first, in
+// that order, and the others follow with the worst state first.
 func (a Availability) Compare(n *naming.Service, column string, _ []*naming.View, ranked []naming.Key) func(x, y *naming.View) int {
 	compare, brief := a.compare(column, ranked), memoize(func(v *naming.View) *naming.Brief { return n.Brief(v.Key) })
 	return func(x, y *naming.View) int { return compare(brief(x), brief(y)) }
@@ -210,8 +211,8 @@ func (a Availability) compare(column string, ranked []naming.Key) func(x, y *nam
 	}
 }
 
-// memoize caches the value of each row, which is expensive to compute and could change during a
-// sort.
+// memoize returns a function that calls of once per row and caches the result. Sort keys need this,
+// because they are expensive to compute and could change during a sort.
 func memoize[R comparable, V any](of func(R) V) func(R) V {
 	values := map[R]V{}
 	return func(row R) V {

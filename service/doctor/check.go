@@ -34,8 +34,8 @@ func Checks() []Check {
 	return all
 }
 
-// conditionOf returns the alarm condition that a check reports or explains, or "" if there is none
-// or it is silent.
+// conditionOf returns the ID of the alarm condition that a check reports or explains, or "" if
+// there is no such condition or the condition is silent.
 func conditionOf(check string) string {
 	if c := alarm.ForCheck(check); !c.Silent {
 		return c.ID

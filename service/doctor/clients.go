@@ -80,7 +80,8 @@ func (s *Service) canListUsers(viewer auth.Viewer) bool {
 const tokenExpiryWindow = 14 * 24 * time.Hour
 
 // checkCredentials reports applications that use an administrator's password, tokens in use that
-// expire soon, and permissions that never match.
+// expire soon, and permissions that never match. It reports nothing unless the viewer may list
+// users.
 func (s *Service) checkCredentials(found *Findings, reports []nodeReport, viewer auth.Viewer) {
 	if !s.canListUsers(viewer) {
 		return

@@ -15,7 +15,7 @@ import (
 // maxClockSkew is the maximum tolerated clock difference between nodes.
 const maxClockSkew = time.Second
 
-// checkCluster compares the reports of all nodes. The first report is this node's.
+// checkCluster compares the reports of all nodes. reports[0] must be this node's report.
 func (s *Service) checkCluster(found *Findings, reports []nodeReport) {
 	alive := map[string]bool{}
 	for i := range reports {
@@ -92,8 +92,8 @@ func (list *Findings) checkLinks(reports []nodeReport, alive map[string]bool) {
 	}
 }
 
-// checkClocks compares each clock with the median, so that the outlier is reported even if it is
-// this node.
+// checkClocks reports the nodes whose clocks differ from the median by more than maxClockSkew.
+// Comparing with the median identifies the outlier even if it is this node.
 func (list *Findings) checkClocks(local *nodeReport) {
 	readings := slices.DeleteFunc(append([]linkProbe{{To: local.Node, Answers: true}}, local.Links...), func(l linkProbe) bool { return !l.Answers })
 	slices.SortStableFunc(readings, func(a, b linkProbe) int { return cmp.Compare(a.Ahead, b.Ahead) })

@@ -40,8 +40,9 @@ func FromOutside(ctx context.Context, c *http.Client, server *url.URL, fetch fun
 	return r
 }
 
-// probeReadiness requests the readiness endpoint, which needs no authentication. It returns the
-// reason if the server is not ready, and whether a Pharos server responded.
+// probeReadiness requests the readiness endpoint, which needs no authentication, and adds a finding
+// for each connection or clock problem. It returns the reason if the server is not ready, and
+// whether a Pharos server responded.
 func (list *Findings) probeReadiness(ctx context.Context, c *http.Client, server *url.URL) (unready string, reached bool) {
 	sent := time.Now()
 	a, err := httpGet(ctx, c, server.JoinPath("v1/console/health/readiness").String())

@@ -141,8 +141,8 @@ func (s *Service) Examine(ctx context.Context, viewer auth.Viewer) Report {
 	return r
 }
 
-// checkProduction reports unmet recommendations of docs/production.md. The first report is this
-// node's.
+// checkProduction reports unmet recommendations of docs/production.md. reports[0] must be this
+// node's report.
 func (s *Service) checkProduction(found *Findings, reports []nodeReport) {
 	if len(reports[0].Links) == 0 {
 		found.Add("single_node", "")

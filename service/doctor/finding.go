@@ -64,8 +64,9 @@ func (list *Findings) Sorted(skip []string) Findings {
 	return slices.CompactFunc(out, func(a, b Finding) bool { return a.Node == b.Node && a.Text == b.Text })
 }
 
-// addAlarms adds the firing alarms, except those that the doctor's own checks already cover, and at
-// most 20 per condition. A silenced alarm becomes a note.
+// addAlarms adds a finding for each firing alarm, up to 20 per condition. It skips the alarms that
+// the doctor's own checks already cover, alarms about receivers, and unknown conditions. A silenced
+// alarm becomes a note.
 func (list *Findings) addAlarms(firing []alarm.View) {
 	const maxPerCondition = 20 // the console lists the rest
 	counts := map[string]int{}
@@ -92,7 +93,8 @@ func (list *Findings) addAlarms(firing []alarm.View) {
 	}
 }
 
-// markAlarm marks the doctor's own findings that repeat a firing alarm about a node.
+// markAlarm sets the Alarm field of the doctor's own findings that repeat the firing alarm a about
+// a node.
 func (list *Findings) markAlarm(a *alarm.View, node string) {
 	for i := range *list {
 		if f := &(*list)[i]; node != "" && f.Node == node && f.Check == a.Condition {
@@ -117,8 +119,8 @@ func (list *Findings) Watched() (found []alarm.Finding) {
 	return found
 }
 
-// Translate localizes the findings that are alarm conditions. The console translates the other
-// checks.
+// Translate translates the findings that are alarm conditions into Chinese if language is "zh", and
+// otherwise does nothing. The console translates the other checks.
 func (list *Findings) Translate(language string) {
 	for i := range *list {
 		f := &(*list)[i]

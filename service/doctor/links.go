@@ -26,7 +26,7 @@ type linkProbe struct {
 }
 
 // probeMembers probes all other members. It includes members that are known to be down, to
-// determine why.
+// determine why they are down.
 func (s *Service) probeMembers(ctx context.Context) []linkProbe {
 	v := s.o.Members.View()
 	others := slices.DeleteFunc(slices.Clone(v.Members), func(m cluster.Member) bool { return m.Addr == v.Self })
@@ -39,8 +39,9 @@ func (s *Service) probeMembers(ctx context.Context) []linkProbe {
 	return links
 }
 
-// probeMember reads a member's clock through its peer port. If that fails, it tries the member's
-// ports to identify the fault.
+// probeMember reads a member's clock through its peer port. If the member responds, probeMember
+// checks that the link is direct and that the gRPC port is open. Otherwise it identifies the fault
+// from the error or by connecting to the member's ports.
 func (s *Service) probeMember(ctx context.Context, m *cluster.Member) linkProbe {
 	call, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()

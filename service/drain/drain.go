@@ -47,7 +47,7 @@ type Options struct {
 	Peer    *peer.Node
 	Log     *raftlog.Node
 
-	// Evacuating is set while this node moves its clients to healthier nodes. If it is nil,
+	// Evacuating is set while this node moves its clients to healthier nodes. If Evacuating is nil,
 	// evacuation is disabled and ReleasePolls is not used.
 	Evacuating   *atomic.Bool
 	Stale        func() error // returns why this node's data may be stale, or nil if it is current
@@ -60,8 +60,8 @@ type Service struct {
 	wake chan struct{}
 }
 
-// New returns a Service. It registers a peer handler, so it must be called before the node serves
-// requests.
+// New returns a Service. In a cluster, New registers a peer handler, so it must be called before
+// the node serves requests.
 func New(o Options) *Service {
 	s := &Service{o, make(chan struct{}, 1)}
 	if o.Peer != nil {
@@ -127,7 +127,8 @@ func (s *Service) Start(ctx context.Context, node string, force bool) (Status, e
 	return s.callNode(ctx, node, new(true))
 }
 
-// callNode runs applyAndGetStatus on the given node. An empty address means this node.
+// callNode returns the status of a node, after setting its drain state unless draining is nil. An
+// empty address means this node.
 func (s *Service) callNode(ctx context.Context, node string, draining *bool) (Status, error) {
 	if cmp.Or(node, s.o.Self) == s.o.Self {
 		return s.applyAndGetStatus(draining), nil
@@ -205,8 +206,8 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// transferLeadership hands leadership to an available voter, if this node is the leader. It rotates
-// through the voters by attempt, in case one cannot take over.
+// transferLeadership hands leadership to an available voter, if this node is the leader. Successive
+// values of attempt select different voters, in case one of them cannot take over.
 func (s *Service) transferLeadership(ctx context.Context, attempt int) {
 	if !s.isLeader() {
 		return

@@ -17,8 +17,9 @@ import (
 var ErrEvacuating = errors.New("this node is moving its clients to healthier nodes because its data may be stale")
 
 const (
-	// evacuationDelay is how long a node must be unhealthy before it evacuates. It outlasts an
-	// election or a switch to a relayed peer connection, so that neither disturbs clients.
+	// evacuationDelay is how long a node must be unhealthy before it evacuates. The delay outlasts
+	// an election or a switch to a relayed peer connection, so that these events do not disturb
+	// clients.
 	evacuationDelay     = 10 * time.Second
 	healthCheckInterval = time.Second
 )

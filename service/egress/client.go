@@ -26,8 +26,8 @@ const maxHeaderBytes = 16 << 10
 // Client returns an HTTP client for outbound requests. It connects only to addresses that r allows
 // and does not follow redirects.
 //
-// Every request carries a Via header. Callers control some destinations, so a server that trusts
-// local requests, including this one, must be able to detect that they are relayed.
+// Every request carries a Via header. Users choose some destinations, so a server that trusts local
+// requests, including this server, must be able to detect that a request was relayed.
 func (r Rule) Client(o ClientOptions) *http.Client {
 	return &http.Client{
 		Transport: viaTransport{&http.Transport{

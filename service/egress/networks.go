@@ -56,7 +56,8 @@ func namedNetworks(name string) ([]string, bool) {
 // Networks is a set of IP addresses. The zero value is the empty set.
 type Networks struct{ prefixes []netip.Prefix }
 
-// Parse parses a list of CIDR ranges, IP addresses and the names in Words.
+// Parse parses a list of CIDR ranges, IP addresses and network names such as "private". Words lists
+// the valid names.
 func Parse(list []string) (Networks, error) {
 	var n Networks
 	for _, item := range list {

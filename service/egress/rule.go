@@ -20,7 +20,8 @@ const (
 // list. The zero value permits nothing.
 type Rule struct{ allow, deny Networks }
 
-// New returns the Rule for an allow list and a deny list in the format of Parse.
+// New returns the Rule for an allow list and a deny list. Each item is a CIDR range, an IP address
+// or a network name such as "private".
 func New(allow, deny []string) (Rule, error) {
 	a, err := Parse(allow)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 )
 
 // HideURL masks everything in a URL except the scheme and host, because any other part may contain
-// a token.
+// a token. It masks the whole URL if the host cannot be parsed reliably.
 func HideURL(raw string) string {
 	const hidden = "******"
 	u, err := url.Parse(raw)
@@ -21,7 +21,8 @@ func HideURL(raw string) string {
 	return origin + "/" + hidden
 }
 
-// WithoutURL masks the URL in an HTTP client error with HideURL. It returns other errors unchanged.
+// WithoutURL returns the *url.Error in err's chain, with its URL masked by HideURL. If the chain
+// has no such error, it returns err unchanged.
 func WithoutURL(err error) error {
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		return &url.Error{Op: e.Op, URL: HideURL(e.URL), Err: e.Err}

@@ -68,7 +68,8 @@ func (b *builder) versionName(c *config.Copy) string {
 	return b.sprintf("canary version %s", c.Gray)
 }
 
-// addVersionSteps adds a step for each version of a config, and returns the MD5s of the versions.
+// addVersionSteps adds a step for each version of a config, stating whether the client gets that
+// version and why. It returns the MD5s of the versions.
 func (b *builder) addVersionSteps(it *config.Item, v config.Viewer, tag string, got *config.Text) (digests []string) {
 	first := it.View(v)
 	for _, c := range it.Candidates(v) {
@@ -144,7 +145,8 @@ func (s *Service) localListeners(q listenersRequest) (out []listener) {
 }
 
 // addListenerSteps adds a step for each listener at the client's address, and for each node that
-// did not respond. It returns the IP, tag and labels of the first listener.
+// did not respond. It returns the IP, tag and labels of the listener whose connection address sorts
+// first, or the zero Viewer if there is no listener. It does nothing if q has no IP.
 func (s *Service) addListenerSteps(ctx context.Context, e *builder, q *ConfigQuestion, it *config.Item) config.Viewer {
 	if q.IP == "" {
 		return config.Viewer{}

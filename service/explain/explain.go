@@ -81,7 +81,7 @@ type builder struct {
 	language string
 }
 
-// sprintf is like fmt.Sprintf, but first translates format into the builder's language.
+// sprintf translates format into the builder's language, and then formats it with args.
 func (b *builder) sprintf(format string, args ...any) string {
 	if b.language == "zh" {
 		format = cmp.Or(chineseTranslations[format], format)

@@ -119,8 +119,9 @@ func (s *Service) localCaller(q callerRequest) (caller naming.Caller) {
 	return caller
 }
 
-// resolveCaller combines the identity in the query with the identity that intentions evaluated for
-// the subscription, which has the client's socket address and authenticated user.
+// resolveCaller returns the identity that intentions evaluated for a subscription, which has the
+// client's socket address and authenticated user. The identity given in the query fills in missing
+// fields, and its user takes precedence.
 func (s *Service) resolveCaller(ctx context.Context, q callerRequest, given naming.Caller) naming.Caller {
 	caller := s.localCaller(q)
 	if caller == (naming.Caller{}) {
@@ -187,7 +188,8 @@ func (s *Service) addInstanceStep(e *builder, q *InstanceQuestion, v *naming.Vie
 	}
 }
 
-// selectorLabels formats the labels of ip that a selector compares.
+// selectorLabels formats, as name=value pairs, the labels of the host ip that the selector sel
+// compares.
 func (s *Service) selectorLabels(sel naming.Selector, ip string) string {
 	var has map[string]string
 	if of := s.o.Naming.Labels(); of != nil {

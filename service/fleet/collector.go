@@ -45,8 +45,9 @@ func (s *Service) newCollector(q *clientsRequest, viewer auth.Viewer) *collector
 	return c
 }
 
-// localClients returns this node's partial client records, and the number of plain addresses (see
-// naming.Roll) that it omitted.
+// localClients returns this node's partial client records, and the number of addresses that it
+// omitted. Only plain addresses can be omitted: those whose clients have no connection or
+// subscription, and register only fault-free instances in one namespace.
 func (s *Service) localClients(q *clientsRequest, roll naming.Roll) (parts []*Client, omitted int) {
 	c := s.newCollector(q, roll.Who)
 	if c.Naming != nil {
@@ -94,8 +95,9 @@ func (c *collector) partFor(id clientIdentity) *Client {
 	return p
 }
 
-// namingPart returns the partial record for a naming client, and maintains its Persistent flag.
-// Persistent instances never share a record with a denial.
+// namingPart returns the partial record for a naming client. The record's Persistent flag stays set
+// only while all of its naming clients are persistent. Persistent instances never share a record
+// with a denial.
 func (c *collector) namingPart(id clientIdentity, persistent bool) *Client {
 	id.persistent = persistent && c.parts[id] != nil && c.parts[id].Denial != nil
 	isNew := c.parts[id] == nil
@@ -252,7 +254,8 @@ func (c *collector) addListener(id clientIdentity, l *listeners.Line) *Client {
 }
 
 // lastSeen returns the time of a listener's last activity in Unix ms. A pending long poll counts as
-// current activity.
+// current activity, and an outdated listener without a connection was last seen when it fell
+// behind.
 func (c *collector) lastSeen(l *listeners.Line, now time.Time) int64 {
 	switch conn := c.conns[l.Address]; {
 	case conn != nil:

@@ -81,10 +81,12 @@ func (d *Denials) bucket(host string) *atomic.Int32 {
 // Any reports whether any denial is recorded. It does not lock, and d may be nil.
 func (d *Denials) Any() bool { return d != nil && d.total.Load() > 0 }
 
-// MayHave reports whether a denial may be recorded for host. It does not lock.
+// MayHave reports whether a denial might be recorded for host. False positives are possible,
+// because hosts share buckets. MayHave does not lock.
 func (d *Denials) MayHave(host string) bool { return d.bucket(host).Load() > 0 }
 
-// Record remembers that an attempt was denied. user is empty if authentication failed.
+// Record remembers that an attempt was denied, unless the attempt is new and maxDenials or
+// maxDenialsPerHost has been reached. user is empty if authentication failed.
 func (d *Denials) Record(a *Attempt, user string) {
 	// Clone the strings, because they share memory with the request body.
 	now := time.Now()
@@ -122,8 +124,8 @@ func (d *Denials) remove(k *Attempt) {
 	}
 }
 
-// expire removes the entries that have not repeated for denialTTL, at most once a second. The
-// caller must hold d.mu.
+// expire removes the denials that have not repeated for denialTTL. It scans the entries at most
+// once a second. The caller must hold d.mu.
 func (d *Denials) expire(now time.Time) {
 	if now.Sub(d.lastSweep) < time.Second {
 		return
@@ -175,9 +177,9 @@ func (d *Denial) isOngoing() bool {
 }
 
 // separateDenials prevents a denial from being attributed to the persistent instances at the same
-// address, which send no requests. It drops the records of those instances or, if the viewer cannot
-// see the denial and the address has no other activity, the record of the denial. It then clears
-// all Persistent flags.
+// address, which send no requests. If the viewer can see a denial or other nonpersistent activity
+// at a denied address, separateDenials drops the records of the persistent instances there.
+// Otherwise it drops the record of the hidden denial. It then clears all Persistent flags.
 func separateDenials(parts []*Client) []*Client {
 	denied, active := map[string]bool{}, map[string]bool{}
 	for _, p := range parts {
@@ -230,7 +232,8 @@ func (s *Service) namespaceIDs(ctx context.Context, viewer auth.Viewer) map[stri
 	return ids
 }
 
-// addDenials adds the clients whose requests were denied, unless the permission has since been granted.
+// addDenials adds the clients whose requests were denied, unless the permission has since been
+// granted or the client's gRPC connection has closed.
 func (c *collector) addDenials(namespaceIDs map[string]string) {
 	all := c.Denials.recent()
 	for i := range all {

@@ -67,8 +67,8 @@ func New(o Options) *Service {
 	return s
 }
 
-// States of a client and of its instances, subscriptions and configs. The listener states also
-// apply.
+// States of a client and of its instances, subscriptions and configs. A client or config can also
+// have the state listeners.Behind, listeners.Missing or listeners.Gray.
 const (
 	stateDenied    = "denied"    // the client lacks a permission, or an intention denies one of its subscriptions
 	stateEmpty     = "empty"     // a subscribed service has no serving instance
@@ -85,7 +85,7 @@ func stateRank(state string) int {
 
 // Client is an application at an IP address.
 type Client struct {
-	Name       string   `json:"name,omitempty"` // display name; see usage.Service.Namer
+	Name       string   `json:"name,omitempty"` // display name: a service at its address, or its application
 	App        string   `json:"app"`            // "" if the client reports none
 	IP         string   `json:"ip"`
 	Service    string   `json:"serviceName"` // one of the services that it registers
@@ -209,13 +209,13 @@ type clientsRequest struct {
 // Found is the result of a client query. Clients in the worst state come first.
 type Found struct {
 	Clients   []*Client
-	More      int            // number of omitted clients; see Service.First
+	More      int            // number of clients omitted beyond the requested count
 	Truncated bool           // a node exceeded its response limit
 	Nodes     []peers.Answer // response status of each node
 }
 
-// collectClients queries all nodes and merges the results. It loads only the first n of this node's
-// plain addresses, as defined by naming.Roll.
+// collectClients queries all nodes and merges the results. Of this node's plain addresses, whose
+// clients only register fault-free instances, it loads the first n and counts the rest.
 func (s *Service) collectClients(ctx context.Context, q clientsRequest, n int, viewer auth.Viewer) (f Found) {
 	q.User, q.NamespaceIDs = viewer.User, s.namespaceIDs(ctx, viewer)
 	roll := naming.Roll{Scope: naming.Scope{Namespace: q.Namespace, Who: viewer}, First: n, Text: service.SearchFor(q.Text)}
@@ -241,8 +241,9 @@ func (s *Service) List(ctx context.Context, namespace, text string, viewer auth.
 	return s.First(ctx, namespace, text, math.MaxInt, viewer)
 }
 
-// First is like List, but guarantees only the first n clients. Later clients may be omitted and
-// counted in Found.More.
+// First returns the clients that use a namespace and whose address, application or service matches
+// text. An empty namespace means all. Only the first n clients in sort order are guaranteed; later
+// ones may be omitted and counted in Found.More.
 func (s *Service) First(ctx context.Context, namespace, text string, n int, viewer auth.Viewer) Found {
 	f, search := s.collectClients(ctx, clientsRequest{Namespace: namespace, Text: text}, n, viewer), service.SearchFor(text)
 	f.Clients = slices.DeleteFunc(f.Clients, func(c *Client) bool { return !c.Within || !c.matches(search) })
@@ -254,7 +255,7 @@ func (s *Service) First(ctx context.Context, namespace, text string, n int, view
 }
 
 // setNames sets the display names of clients. A client with no other name is named after a service
-// that it registers.
+// that it registers. A denied client that registers nothing is named only after its application.
 func (s *Service) setNames(viewer auth.Viewer, clients ...*Client) {
 	name := s.o.Usage.Namer(viewer)
 	for _, c := range clients {
@@ -266,9 +267,9 @@ func (s *Service) setNames(viewer auth.Viewer, clients ...*Client) {
 	}
 }
 
-// One returns a client with its details. The name is an IP address or a registry client ID. At an
-// address, app selects the client. If app is empty, One prefers the unnamed client, and otherwise
-// returns the first client there.
+// One returns a client with its details. The name is an IP address or a registry client ID. Among
+// the clients at an address, app selects one. If app is empty, One returns the unnamed client or,
+// if there is none, the client in the worst state.
 func (s *Service) One(ctx context.Context, name, app string, viewer auth.Viewer) (*Client, []peers.Answer, error) {
 	f := s.collectClients(ctx, clientsRequest{Only: name}, 0, viewer)
 	if len(f.Clients) > 0 && f.Clients[0].IP != name { // name is a client ID, which not every node can resolve
@@ -325,7 +326,8 @@ func dedupeByWorstState[T any](all []T, state func(T) string, name func(a, b T) 
 	return all
 }
 
-// listenerState returns the client state that a listener implies.
+// listenerState returns the client state that a listener implies: stateOK if the listener is
+// current or its missing config is optional, and otherwise the listener's own state.
 func listenerState(l *listeners.Line) string {
 	if l.State == listeners.Current || l.Optional {
 		return stateOK

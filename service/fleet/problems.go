@@ -88,7 +88,8 @@ func groupByConfig(lines []listeners.Line, visible func(*listeners.Line) bool) (
 	return all
 }
 
-// listenerID identifies a listener. An HTTP client may use another connection and node for each poll.
+// listenerID returns an ID for a listener. An HTTP client may use another connection and node for
+// each poll, so it is identified by IP address and application instead of by connection.
 func listenerID(l *listeners.Line) string {
 	if l.Polls() {
 		return l.IP + " " + newClientIdentity(l.IP, l.App).app

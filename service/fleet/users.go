@@ -19,7 +19,7 @@ const maxUsers = 1000
 
 // User is a client that listens to a config or has read it.
 type User struct {
-	Name    string `json:"name,omitempty"` // display name; see usage.Service.Namer
+	Name    string `json:"name,omitempty"` // display name: the only service at its address, or its application
 	App     string `json:"app"`
 	IP      string `json:"ip"`
 	Listens bool   `json:"listens"`

@@ -23,7 +23,8 @@ func (s *Service) CountsHere() Counts {
 	return n
 }
 
-// CountsOf is like CountsHere, but counts only the given configs.
+// CountsOf counts this node's listeners of the given configs, including clients that were notified
+// of a change and have not yet resumed listening.
 func (s *Service) CountsOf(keys []config.Key) Counts {
 	cache, lags := s.configs.Cache(), s.configs.Lags()
 	n, lagging := Counts{map[config.Key]int{}, map[config.Key]int{}}, lags.Count()

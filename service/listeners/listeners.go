@@ -22,9 +22,9 @@ const (
 	Missing = "missing" // the config does not exist
 )
 
-// Trouble is a value of Filter.State that selects the listeners with a problem; see Line.Troubled.
-// With a namespace, it also selects clients that request one of its configs from the wrong
-// namespace.
+// Trouble is a value of Filter.State that selects the listeners that are outdated or listen to a
+// missing config that is not optional. If the filter has a namespace, Trouble also selects clients
+// that request one of that namespace's configs from the wrong namespace.
 const Trouble = "trouble"
 
 // stateForVersion returns the state of an up-to-date client that is served c. A nil c means that
@@ -62,8 +62,9 @@ func New(c *config.Service, p *peers.Nodes, users *auth.Service) *Service {
 	return NewWithNamer(c, p, users, nil)
 }
 
-// NewWithNamer is like New, but the Service gets client names from namer, which is usually
-// usage.Service.Namer. If namer is nil, clients have no names.
+// NewWithNamer returns a node's Service that gets client names from namer, which is usually
+// usage.Service.Namer. If namer is nil, clients have no names. NewWithNamer registers peer RPC
+// handlers, so call it before the node starts serving.
 func NewWithNamer(c *config.Service, p *peers.Nodes, users *auth.Service, namer func(auth.Viewer) func(ip, app string) string) *Service {
 	s := &Service{configs: c, peers: p}
 	if namer != nil {
@@ -80,7 +81,8 @@ func NewWithNamer(c *config.Service, p *peers.Nodes, users *auth.Service, namer 
 	return s
 }
 
-// SetNames sets the client's display name in each listener.
+// SetNames sets the client's display name in each listener. It does nothing if the Service has no
+// namer.
 func (s *Service) SetNames(lines []Line, viewer auth.Viewer) {
 	if s.namer == nil {
 		return
@@ -106,9 +108,9 @@ type Line struct {
 	MD5       string `json:"md5"`
 	Version   string `json:"version"` // name of the version with that MD5; set by the caller
 	State     string `json:"state"`
-	Since     int64  `json:"since"` // Unix ms at which the client fell behind, or else its version was published
+	Since     int64  `json:"since"` // Unix ms at which the client fell behind or, if it is up to date, its version was published
 
-	Name   string        `json:"name,omitempty"`   // client name; see SetNames
+	Name   string        `json:"name,omitempty"`   // display name of the client; set by SetNames
 	Labels config.Labels `json:"labels,omitempty"` // connection labels
 	// Optional marks a missing config as unneeded, because the client gets another Spring Cloud
 	// variant of its name. It is set only in lists that cover all configs.
@@ -281,7 +283,8 @@ func (s *Service) WatchersHere(k config.Key) map[string]string {
 	return m
 }
 
-// Watchers is like WatchersHere for all nodes that respond.
+// Watchers returns the MD5 held by each IP address that listens to a config on any node that
+// responds.
 func (s *Service) Watchers(ctx context.Context, k config.Key) map[string]string {
 	if strings.TrimSpace(k.Group) == "" {
 		k.Group = defaultGroup
@@ -317,7 +320,8 @@ func (s *Service) WatchedHere(ip string) []Watched {
 	return out
 }
 
-// WatchedBy is like WatchedHere for all nodes that respond.
+// WatchedBy returns the configs that an address listens to on any node that responds. A config may
+// be listed more than once.
 func (s *Service) WatchedBy(ctx context.Context, ip string) []Watched {
 	all := s.WatchedHere(ip)
 	peers.Ask(ctx, s.peers, rpcWatched, watchedRequest{ip}, func(more []Watched) { all = append(all, more...) })

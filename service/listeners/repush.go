@@ -55,8 +55,9 @@ func (s *Service) Repush(ctx context.Context, k config.Key, addresses []string) 
 	return out
 }
 
-// repushLocal notifies this node's connections. A connection with several long polls is notified on
-// each, but listed once.
+// repushLocal sends a change notification for a config to this node's connections at the given
+// addresses. A connection with several long polls is notified on each, but listed once. A long poll
+// that completes only at its timeout is listed as deferred and not notified.
 func (s *Service) repushLocal(k config.Key, addresses []string) []Repushed {
 	out := []Repushed{}
 	for _, l := range s.configs.Cache().FollowersOf(k) {

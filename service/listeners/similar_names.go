@@ -33,7 +33,8 @@ const (
 	minTypoLength  = 4   // minimum name length in bytes for typo matching
 )
 
-// configName is a config key with the precomputed result of stemOf.
+// configName is a config key with its precomputed stem: the data ID in lowercase, without a known
+// file extension.
 type configName struct {
 	config.Key
 
@@ -54,7 +55,7 @@ func stemOf(dataID string) string {
 }
 
 // differsByTypo reports whether a and b differ by one wrong, missing or extra byte, or by one
-// transposition.
+// transposition. It reports false if both are shorter than minTypoLength.
 func differsByTypo(a, b string) bool {
 	if len(a) < len(b) {
 		a, b = b, a
@@ -115,8 +116,9 @@ func newNear(k config.Key, differs []string) Near {
 	return Near{service.NamespaceID(k.Tenant), k.Group, k.DataID, differs}
 }
 
-// NearNames returns a function that suggests similarly named configs that the viewer may see, most likely
-// first. The function reads all config names once, so use it for only one response.
+// NearNames returns a function that suggests similarly named configs that the viewer may see, most
+// likely first. The function reads all config names once and looks up at most maxLookups distinct
+// keys, so use it for only one response.
 func NearNames(cache *config.Cache, viewer auth.Viewer) func(config.Key) []Near {
 	var all []configName
 	found := map[config.Key][]Near{}
@@ -214,8 +216,8 @@ func (l *Line) mayUseSpringCloud() bool {
 	return l.Agent == "" || strings.Contains(strings.ToLower(l.Agent), "java")
 }
 
-// markOptional marks the missing configs that their clients do not need. Spring Cloud requests cart,
-// cart.yaml and cart-prod.yaml, and one of them is enough.
+// markOptional marks the missing configs that their clients do not need. For example, Spring Cloud
+// requests cart, cart.yaml and cart-prod.yaml, and needs only one of them to exist.
 func markOptional(lines []Line) {
 	if !slices.ContainsFunc(lines, func(l Line) bool { return l.State == Missing }) {
 		return

@@ -17,15 +17,16 @@ const maxExamples = 3
 
 // clientFindings converts the client problems of all nodes to findings, and records each subject's
 // affected clients in the map affected. All denied clients share one finding, as do all missing
-// configs.
+// configs. A config with outdated clients is reported only after the delay of the ConfigBehind
+// alarm.
 func clientFindings(p *fleet.Problems, affected map[service.Subject]affectedClients) (all []alarm.Finding) {
 	add := func(f alarm.Finding, since int64, c affectedClients) {
 		f.Since, f.Count = since, int64(c.count)
 		all, affected[f.Subject] = append(all, f), c
 	}
 	for subject, x := range mergeByConfig(p.Outdated) {
-		// The alarm ignores disconnected clients, so it would miss a frozen process, whose
-		// connection soon closes.
+		// Outdated clients are reported here as well as by the alarm, because the alarm ignores
+		// disconnected clients and would miss a frozen process, whose connection soon closes.
 		if time.Since(time.UnixMilli(x.Since)) >= alarm.Lookup(alarm.ConfigBehind).For {
 			ids := distinct(x.Clients)
 			add(alarm.Found(alarm.ConfigBehind, subject), x.Since, affectedClients{len(ids), hashStrings(ids...)})

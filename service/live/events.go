@@ -135,7 +135,7 @@ func (e *Events) flush(at time.Time) {
 	if len(e.pending) == 0 && !e.overflowed {
 		return
 	}
-	if len(e.readers) == 0 && at.Sub(e.lastRequest) > idleTimeout { // a later reader reloads everything anyway
+	if len(e.readers) == 0 && at.Sub(e.lastRequest) > idleTimeout { // nobody is reading, and a later reader reloads everything
 		clear(e.pending)
 		e.overflowed, e.history = false, nil
 		e.seq++

@@ -160,16 +160,17 @@ func (g *Graph) Dependents(n GraphNode) []GraphNode {
 	return slices.Collect(maps.Keys(all))
 }
 
-// Around returns the subgraph of n and its callers and dependencies within depth edges. A depth of
-// 0 means no limit.
+// Around returns the subgraph of n and its callers and dependencies within depth edges of n. A
+// depth of 0 means no limit.
 func (g *Graph) Around(n GraphNode, depth int) *Graph {
 	kept := reachable(g.in, n, depth)
 	maps.Copy(kept, reachable(g.out, n, depth))
 	return g.mapNodes(func(x GraphNode) (GraphNode, bool) { return x, kept[x] })
 }
 
-// Bounded returns a graph with at most limit nodes. It merges the nodes with the fewest neighbors
-// into one RestNode per kind, but never merges the focus node.
+// Bounded returns g if it has at most limit nodes. Otherwise it returns a copy that is reduced
+// toward that limit by merging the nodes with the fewest neighbors into one RestNode per kind. The
+// focus node is never merged.
 func (g *Graph) Bounded(limit int, focus GraphNode) *Graph {
 	if g.Len() <= limit {
 		return g

@@ -27,7 +27,7 @@ type ServiceHealth struct {
 	Level     string `json:"level"`
 	Healthy   int    `json:"healthy"`
 	Serving   int    `json:"serving"`
-	Total     int    `json:"total"` // expected instances, as in sla.Health.Expected
+	Total     int    `json:"total"` // registered instances; while down or shrunk, at least the usual count
 }
 
 // HealthMap returns the health of the services that the viewer may see in the namespace ns, or in all
@@ -74,7 +74,8 @@ func (m *Monitor) removedServices(in naming.Scope) (removed []*naming.Brief) {
 	return removed
 }
 
-// healthOf returns the health of a service. The level is the same as in the service list.
+// healthOf returns the health of a service. Its level is the one that the console's service list
+// shows.
 func (m *Monitor) healthOf(b *naming.Brief) ServiceHealth {
 	k, status := b.Key(), sla.Status{State: sla.Unknown}
 	if m.o.SLA != nil {
@@ -84,8 +85,8 @@ func (m *Monitor) healthOf(b *naming.Brief) ServiceHealth {
 	return ServiceHealth{k.Namespace, k.Group, k.Service, status.State, h.Level, b.Healthy(), h.Serving, h.Expected}
 }
 
-// hasRecovered reports whether v is an outage or capacity alarm whose service has left that state.
-// Such an alarm keeps firing for a while to avoid repeated notifications.
+// hasRecovered reports whether v is a ServiceDown or ServiceShrunk alarm whose service has since
+// improved. Such an alarm keeps firing for a while to avoid repeated notifications.
 func (m *Monitor) hasRecovered(v *alarm.View) bool {
 	if m.o.SLA == nil || v.Condition != alarm.ServiceDown && v.Condition != alarm.ServiceShrunk {
 		return false

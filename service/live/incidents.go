@@ -35,8 +35,8 @@ type affectedClients struct {
 	digest uint64 // hash of a config's outdated listeners, which groups configs; 0 for other subjects
 }
 
-// countSubscribers returns the cluster-wide subscriber counts of the services that have findings or
-// alarms.
+// countSubscribers returns the cluster-wide subscriber counts of up to maxSubjects services that
+// have findings or alarms.
 func (m *Monitor) countSubscribers(ctx context.Context, current []alarm.Finding, firing []alarm.View) map[service.Subject]affectedClients {
 	affected, subjects := map[service.Subject]affectedClients{}, map[naming.Key]service.Subject{}
 	if m.o.SLA == nil {
@@ -100,7 +100,7 @@ func groupIncidents(problems []Problem, affected map[service.Subject]affectedCli
 	return all[:shown], len(all) - shown
 }
 
-// incidentIDs returns a function that assigns each problem to its incident.
+// incidentIDs returns a function that maps each problem to the ID of its incident.
 func incidentIDs(problems []Problem, affected map[service.Subject]affectedClients) func(*Problem) string {
 	degraded, lost := false, map[service.Subject]bool{}
 	for i := range problems {

@@ -16,9 +16,9 @@ type Leadership struct {
 	Changed <-chan struct{} // closed when the leader may have changed
 }
 
-// observeLeader records the current leader, and publishes an event if it changed. The returned
-// channel is closed when observeLeader should be called again. It is nil if the server does not use
-// Raft.
+// observeLeader records the current leader, and publishes an event if the leader changed. It
+// returns a channel that is closed when observeLeader should be called again, or nil if the server
+// does not use Raft.
 func (m *Monitor) observeLeader(now time.Time) <-chan struct{} {
 	if m.o.Leader == nil {
 		return nil
@@ -43,8 +43,9 @@ type Leader struct {
 	Others []string `json:"others,omitempty"` // other nodes, for the console to offer if this node fails
 }
 
-// Leader returns the current leader. It queries no other node, because every console page needs the
-// result, even when the other nodes are unreachable.
+// Leader returns the current leader, or the zero Leader if the server does not use Raft. It queries
+// no other node, because every console page needs the result, even when the other nodes are
+// unreachable.
 func (m *Monitor) Leader() Leader {
 	if m.o.Leader == nil {
 		return Leader{}

@@ -81,13 +81,14 @@ const (
 	maxChanges  = 20
 )
 
-// Glance returns the overview of the namespace ns, limited to what the viewer may see. An empty ns
-// means all namespaces.
+// Glance returns the overview of the namespace ns in English, limited to what the viewer may see.
+// An empty ns means all namespaces.
 func (m *Monitor) Glance(ctx context.Context, viewer auth.Viewer, ns string) (Glance, error) {
 	return m.GlanceIn(ctx, viewer, ns, "en")
 }
 
-// GlanceIn is like Glance, but describes problems in the given language.
+// GlanceIn returns the overview of the namespace ns in the given language, limited to what the
+// viewer may see. An empty ns means all namespaces.
 func (m *Monitor) GlanceIn(ctx context.Context, viewer auth.Viewer, ns, language string) (Glance, error) {
 	o := Glance{At: time.Now().UnixMilli(), Tiles: map[string]any{"nodes": nil, "services": nil, "instances": nil, "configs": nil, "listeners": nil}}
 	all, err := m.o.Namespaces.KnownNames(ctx, viewer.Knows)

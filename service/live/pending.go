@@ -21,8 +21,8 @@ type Pending struct {
 	Approvals []*review.Draft `json:"approvals"` // the oldest open change requests
 }
 
-// Pending returns the firing alarms and open change requests that the viewer may see. Every open console
-// requests it, so it reads only this node's memory.
+// Pending summarizes the firing alarms and open change requests that the viewer may see. Every open
+// console requests this summary, so Pending reads only this node's memory.
 func (m *Monitor) Pending(viewer auth.Viewer) Pending {
 	p := Pending{Approvals: []*review.Draft{}}
 	if m.o.Alarms != nil {

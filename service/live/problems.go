@@ -38,8 +38,8 @@ func levelOf(severity string) string {
 	}
 }
 
-// accessFindings reports a server that has no administrator or, failing that, does not require
-// authentication.
+// accessFindings returns at most one finding: that the server has no administrator or, if it has
+// one, that clients need not authenticate.
 func (m *Monitor) accessFindings() []alarm.Finding {
 	if all := alarm.AccessConditions(m.o.Auth, m.o.Enforced); len(all) > 0 {
 		return []alarm.Finding{alarm.Found(all[0], service.Subject{})}
@@ -67,7 +67,7 @@ func (m *Monitor) serviceFindings(in naming.Scope) (all []alarm.Finding) {
 }
 
 // firingAlarms returns the firing alarms of a scope, including those without a namespace. It omits
-// alarms for which hasRecovered reports true.
+// the ServiceDown and ServiceShrunk alarms whose service has already improved.
 func (m *Monitor) firingAlarms(in naming.Scope, language string) []alarm.View {
 	if m.o.Alarms == nil {
 		return nil
@@ -78,8 +78,9 @@ func (m *Monitor) firingAlarms(in naming.Scope, language string) []alarm.View {
 }
 
 // mergeProblems merges the current findings with the firing alarms. Findings and alarms with the
-// same cause become one problem, which has the kind of the first finding. It has the alarm's texts
-// if the alarm's condition differs from that kind. A silenced problem has the level levelInfo.
+// same cause become one problem. The problem takes its kind and texts from the first of them,
+// findings before alarms, but an alarm whose condition differs from that kind replaces the texts. A
+// silenced problem has the level levelInfo.
 func (m *Monitor) mergeProblems(language string, current []alarm.Finding, firing []alarm.View) []Problem {
 	views, silenced := make([]alarm.View, len(current)), func(*alarm.Cause) bool { return false }
 	for i := range current {
@@ -131,7 +132,8 @@ func problemOf(v *alarm.View) Problem {
 	return p
 }
 
-// problemID returns the ID of a problem. Its forms are part of the released API.
+// problemID returns the ID of a problem. The ID formats are part of the released API and must not
+// change.
 func problemID(c *alarm.View) string {
 	if c.State == alarm.Firing && c.Condition != alarm.ConfigBehind {
 		return subjectID(&c.Subject) + "/" + c.Condition

@@ -188,7 +188,8 @@ func (m *Monitor) searchContent(f *hitCollector, x config.Found, gray string, co
 }
 
 // redactSnippet returns the snippet for a line, cut off where a secret begins. When masking is
-// disabled, users can search for a secret, but a search for its key must not display it.
+// disabled, users can search for a secret, but a search for the secret's key must not display the
+// secret.
 func (c *hitCollector) redactSnippet(content string, line int, snippet string) string {
 	if c.masker == nil {
 		c.masker, _ = mask.New(mask.DefaultKeys()) // the default keys are valid

@@ -37,8 +37,8 @@ type matchQuality struct {
 }
 
 // match reports whether every search word occurs in one of the names or is a prefix of the
-// namespace. At least one word must match a name. Until an exact hit is found, the first name may
-// also match with a typo.
+// namespace ns. At least one word must match a name. Until the search has found an exact hit, a
+// word may also match names[0] with a typo.
 func (c *hitCollector) match(ns string, names ...string) (m matchQuality, ok bool) {
 	m.rank = rankSubstring
 	for _, word := range c.words {
@@ -70,8 +70,9 @@ func indexIn(names []string, word string) int {
 }
 
 // containsWithTypo reports whether name contains word with at most one wrong, missing or extra
-// letter, or one transposition. A word without letters never matches, because a similar number is a
-// different number.
+// letter, or one transposition. A word shorter than minTypoLength never matches, and one shorter
+// than minInfixTypoLength matches only at the start of a word in name. A word without letters never
+// matches, because a similar number is a different number.
 func containsWithTypo(name, word string) bool {
 	if len(word) < minTypoLength || !strings.ContainsFunc(word, func(r rune) bool { return 'a' <= r && r <= 'z' }) {
 		return false
@@ -117,7 +118,8 @@ func (c *hitCollector) addIfMatches(h Hit, names ...string) {
 	}
 }
 
-// searchDeleted searches recently deleted configs that have not been recreated.
+// searchDeleted searches recently deleted configs that have not been recreated, if the query
+// includes that kind of hit.
 func (m *Monitor) searchDeleted(ctx context.Context, f *hitCollector) error {
 	if m.o.Config == nil || !f.includesKind(hitDeleted) {
 		return nil
@@ -134,7 +136,8 @@ func (m *Monitor) searchDeleted(ctx context.Context, f *hitCollector) error {
 	return err
 }
 
-// searchClients searches the addresses and application names of config listeners on all nodes.
+// searchClients searches the addresses and application names of config listeners on all nodes, if
+// the query includes that kind of hit.
 func (m *Monitor) searchClients(ctx context.Context, f *hitCollector) {
 	if m.o.Config == nil || m.o.Listeners == nil || !f.includesKind(hitClient) || len(f.words) == 0 {
 		return

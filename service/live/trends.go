@@ -33,8 +33,9 @@ func (m *Monitor) localTrends() Trends {
 	return t
 }
 
-// clusterTrends returns the trends of the cluster. Every node has all services, but their history is not
-// recorded by namespace, so it is returned only for a scope that includes every service.
+// clusterTrends returns the trends of the cluster. The service and healthy instance trends come
+// from this node alone, because every node has all services. They are not recorded by namespace, so
+// they are included only if the scope covers every service.
 func (m *Monitor) clusterTrends(in naming.Scope, e *clusterActivity) Trends {
 	t := e.Trends
 	t.Step = int(trendStep / time.Second)

@@ -14,8 +14,8 @@ import (
 type namespaceUsage struct{ configs, services int }
 
 // unknownNamespaceFindings reports each namespace that contains data but was never created. As in
-// Nacos, clients may write to such a namespace. The console cannot select it, so it is reported
-// regardless of the selected namespace.
+// Nacos, clients may write to such a namespace. The console cannot select such a namespace, so the
+// finding is reported whichever namespace is selected.
 func (m *Monitor) unknownNamespaceFindings(viewer auth.Viewer, created []namespace.Namespace) (all []alarm.Finding) {
 	for id, h := range m.unknownNamespaces(viewer, created) {
 		all = append(all, alarm.Found(alarm.UnknownNamespace, service.Subject{Kind: "namespace", Namespace: id, Name: id},

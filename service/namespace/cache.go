@@ -18,9 +18,9 @@ type cacheEntry struct {
 	tenants atomic.Pointer[[]persistence.Tenant] // nil until first loaded; the slice is immutable
 }
 
-// Keep enables caching of the namespace list, and obtains config counts from configCount instead of
-// counting rows. It is valid only if no other application writes to db, and must be called before
-// the first write.
+// Keep enables caching of the namespace list, and makes the service obtain config counts from
+// configCount, when it knows them, instead of counting rows. Keep may be used only if no other
+// application writes to db, and must be called before the first write.
 func (s *Service) Keep(db *persistence.DB, configCount func(id string) (n int64, known bool)) {
 	s.cache = &cache{configCount: configCount}
 	invalidate := func() { s.cache.entry.Store(&cacheEntry{}) }

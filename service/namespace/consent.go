@@ -21,7 +21,8 @@ type Consent struct {
 
 // Check returns an error if c does not satisfy the namespace policies for a write. Each protected
 // namespace in toConfirm must be confirmed. Each namespace in withConfigChanges needs a note if its
-// policy requires one. A dry run needs neither.
+// policy requires one. A dry run needs neither a confirmation nor a note, but an invalid note is
+// always rejected.
 func (s *Service) Check(ctx context.Context, c Consent, toConfirm, withConfigChanges []string) error {
 	if !utf8.ValidString(c.Note) || utf8.RuneCountInString(c.Note) > maxNoteLength {
 		return service.Errorf(service.BadParam, "note must be valid UTF-8 and is limited to %d characters", maxNoteLength)
@@ -48,13 +49,13 @@ func (s *Service) Check(ctx context.Context, c Consent, toConfirm, withConfigCha
 	return nil
 }
 
-// Known returns the visible namespaces: those for which isVisible returns true.
+// Known returns the namespaces for which isVisible returns true, with their config counts.
 func (s *Service) Known(ctx context.Context, isVisible func(id string) bool) ([]Namespace, error) {
 	all, err := s.List(ctx)
 	return slices.DeleteFunc(all, func(n Namespace) bool { return !isVisible(n.ID) }), err
 }
 
-// KnownNames returns the visible namespaces like Known, but without their config counts.
+// KnownNames returns the namespaces for which isVisible returns true, without their config counts.
 func (s *Service) KnownNames(ctx context.Context, isVisible func(id string) bool) ([]Namespace, error) {
 	all, err := s.Named(ctx)
 	return slices.DeleteFunc(all, func(n Namespace) bool { return !isVisible(n.ID) }), err

@@ -83,8 +83,8 @@ func (s *Service) List(ctx context.Context) ([]Namespace, error) {
 	return all, nil
 }
 
-// Named is like List, but omits the config counts, which require a full scan in an external
-// database.
+// Named returns the public namespace, followed by the others in database order. It omits the config
+// counts, which require a full scan in an external database.
 func (s *Service) Named(ctx context.Context) ([]Namespace, error) {
 	rows, err := s.tenants(ctx)
 	if err != nil {
@@ -108,7 +108,7 @@ func publicNamespace(configs int64) Namespace {
 }
 
 // Get returns one namespace. A blank ID selects the public namespace. As in Nacos 2.5, the ID
-// "public" is not an alias for it.
+// "public" is not an alias for that namespace.
 func (s *Service) Get(ctx context.Context, id string) (Namespace, error) {
 	n, err := s.get(ctx, id)
 	if service.Is(err, service.NamespaceMissing) && s.waitCurrent != nil && s.waitCurrent(ctx) == nil { // another node may have just created it
@@ -155,8 +155,8 @@ func (s *Service) Create(ctx context.Context, id, name string, desc *string) err
 	return s.create(ctx, id, name, desc, false)
 }
 
-// Restore is like Create, but the namespace inherits the permissions, token scopes and history of
-// the deleted namespace with the same ID.
+// Restore creates a namespace that inherits the permissions, token scopes and history of the
+// deleted namespace with the same ID. A blank ID is replaced with a random UUID.
 func (s *Service) Restore(ctx context.Context, id, name string, desc *string) error {
 	return s.create(ctx, id, name, desc, true)
 }
@@ -202,7 +202,8 @@ func (s *Service) Update(ctx context.Context, id, name string, desc *string) err
 func (s *Service) BeforeRemoval(fn func(ctx context.Context, id string) error) { s.beforeRemoval = fn }
 
 // Remove deletes an empty namespace. It rejects a nonempty one with service.Conflict, because its
-// content would still be served but be invisible in the console.
+// content would still be served but be invisible in the console. Removing a namespace that does not
+// exist is not an error.
 func (s *Service) Remove(ctx context.Context, id string) error {
 	if err := s.prepareRemoval(ctx, id); err != nil {
 		return err
@@ -212,7 +213,8 @@ func (s *Service) Remove(ctx context.Context, id string) error {
 }
 
 // prepareRemoval checks that a namespace is empty, runs the BeforeRemoval hook, and writes the
-// tombstone.
+// tombstone. It does nothing for a missing namespace or the public namespace, and only checks
+// emptiness for a custom namespace with the ID "public".
 func (s *Service) prepareRemoval(ctx context.Context, id string) error {
 	if s.waitCurrent != nil {
 		if err := s.waitCurrent(ctx); err != nil {
@@ -271,8 +273,8 @@ func newUUID() string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[0:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
-// storageError converts a database error to a service error. It is like service.Stored, with a
-// specific message for a value that the database cannot store.
+// storageError converts a database error to a service error, with a specific message for a name or
+// description that the database cannot store. It returns nil if err is nil.
 func storageError(err error) error {
 	if errors.Is(err, persistence.ErrValue) {
 		return service.Errorf(service.NamespaceInvalid, "namespaceName or namespaceDesc is too long or contains characters that the database cannot store, such as emoji")

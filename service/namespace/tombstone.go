@@ -23,12 +23,14 @@ const (
 )
 
 // tombstone records that a namespace was deleted. Permissions and history refer to a namespace by
-// ID and outlive it, so that it can be restored. The tombstone prevents a new namespace with the
-// same ID from inheriting them.
+// ID and outlive it, so that the namespace can be restored. The tombstone prevents a new namespace
+// with the same ID from inheriting those permissions and that history.
 type tombstone struct {
 	Deleted int64        `json:"deleted,omitempty"` // Unix ms of the last deletion; 0 once the ID is reused
 	Grants  []auth.Grant `json:"grants,omitempty"`  // the permissions on the namespace when it was deleted
-	// RevokeAll is set if Grants may be incomplete: an owner can grant more after the deletion.
+	// RevokeAll is set if Grants may be incomplete, because the namespace had an owner, who can
+	// grant more permissions after the deletion, or because an earlier release deleted the
+	// namespace.
 	RevokeAll bool `json:"revokeAll,omitempty"`
 
 	// Start is where the history of the latest namespace with this ID begins.
@@ -67,7 +69,8 @@ func (t *Tombstones) HistoryStart(id string) (start persistence.HistoryStart) {
 	return start
 }
 
-// HistoryStartIn is HistoryStart as of a backup.
+// HistoryStartIn returns where the history of a namespace begins according to a backup. The result
+// is zero unless the namespace was created under the ID of a deleted one.
 func HistoryStartIn(ctx context.Context, backup *persistence.DB, id string) (persistence.HistoryStart, error) {
 	var ts tombstone
 	revisions, err := backup.DocumentHistory(ctx, tombstoneKind, id)
@@ -122,9 +125,9 @@ func (t *Tombstones) evict(ctx context.Context) error {
 	return nil
 }
 
-// prepareReuse runs before a namespace is created. If the ID was used before, it revokes the old
-// permissions and starts a new history. It is safe to retry after a failure. lastDeleted returns
-// the time of the last deletion according to the change history.
+// prepareReuse runs before a namespace is created. If the ID was used before, prepareReuse revokes
+// the old permissions and starts a new history. It is safe to retry after a failure. lastDeleted
+// returns the time of the last deletion according to the change history.
 func (t *Tombstones) prepareReuse(ctx context.Context, id string, lastDeleted func(id string) time.Time) error {
 	t.o.Auth.Fresh(ctx, 0)
 	grants, _ := t.o.Auth.NamespaceGrants(id)
@@ -133,7 +136,7 @@ func (t *Tombstones) prepareReuse(ctx context.Context, id string, lastDeleted fu
 	switch {
 	case err != nil:
 		return storageError(err)
-	case syncErr != nil && len(grants)+len(last) > 0: // a failed sync matters only if the ID was used, so an external database needs no quorum
+	case syncErr != nil && len(grants)+len(last) > 0: // an unused ID needs no sync, so creating it in an external database needs no quorum
 		return storageError(syncErr)
 	}
 	old := t.find(id, lastDeleted(id))
@@ -161,8 +164,9 @@ func (t *Tombstones) waitCurrent(ctx context.Context) error {
 	return t.o.Store.Current(ctx)
 }
 
-// find returns the tombstone of id, or nil if the ID is unused. Earlier releases wrote no
-// tombstones, so find synthesizes one from loggedAt, the deletion time in the change history.
+// find returns the tombstone of id, or nil if no deletion of the ID is known. loggedAt is the time
+// of the last deletion in the change history. Earlier releases wrote no tombstones, so find
+// synthesizes one if no stored tombstone covers that deletion.
 func (t *Tombstones) find(id string, loggedAt time.Time) *tombstone {
 	ts := t.table.Get(id)
 	// A tombstone is written shortly before its deletion is logged.
@@ -190,14 +194,15 @@ func (t *Tombstones) revoke(ctx context.Context, id string, old *tombstone, gran
 
 // TrackDeletions makes the service record deletions in t and isolate new namespaces from deleted
 // ones. lastDeleted returns the time of a namespace's last deletion in the change history, or the
-// zero time. TrackDeletions must be called before the first write. These are not arguments of New,
-// because the change history depends on this Service.
+// zero time. TrackDeletions must be called before the first write. New cannot take t and
+// lastDeleted, because the change history depends on this Service.
 func (s *Service) TrackDeletions(t *Tombstones, lastDeleted func(id string) time.Time) {
 	s.tombstones, s.lastDeleted = t, lastDeleted
 }
 
-// prepareReuse calls Tombstones.prepareReuse, unless deletions are not tracked, the ID is "public",
-// or op is going to be rejected.
+// prepareReuse revokes the permissions and hides the history of a deleted namespace whose ID op
+// reuses. It does nothing if deletions are not tracked, the ID is "public", or op is going to be
+// rejected.
 func (s *Service) prepareReuse(ctx context.Context, op persistence.CreateTenant) error {
 	if tooLong, _ := persistence.TooLong(op); s.tombstones == nil || tooLong != "" || op.ID == service.PublicNamespace {
 		return nil

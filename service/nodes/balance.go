@@ -50,8 +50,8 @@ func (s *Service) Redirect(id, target string) {
 	}
 }
 
-// Shed redirects the oldest clients to target so that at most keepCount remain. It returns the
-// number of clients redirected.
+// Shed redirects the oldest clients to target so that at most keepCount remain. An empty target
+// means any other node. It returns the number of clients redirected.
 func (s *Service) Shed(keepCount int, target string) int {
 	all := s.Clients()
 	excess := max(len(all)-max(keepCount, 0), 0)
@@ -146,9 +146,9 @@ func (s *Service) applyMoves(moves []connectionMove) moveResponse {
 	return m
 }
 
-// Balance pairs overloaded nodes with underloaded ones. As in Nacos, each overloaded node keeps
-// (1+factor) times the average number of connections and redirects the rest to its partner. Balance
-// reports whether all overloaded nodes with a partner responded.
+// Balance pairs overloaded nodes with underloaded ones. As in Nacos, each overloaded node that has
+// a partner keeps (1+factor) times the average number of connections and redirects the rest to that
+// partner. Balance reports whether all of these overloaded nodes responded.
 func (s *Service) Balance(ctx context.Context, factor float64) bool {
 	moves := planMoves(s.Loads(ctx), factor)
 	if len(moves) == 0 {
@@ -159,7 +159,8 @@ func (s *Service) Balance(ctx context.Context, factor float64) bool {
 	return !slices.ContainsFunc(moves, func(m connectionMove) bool { return !slices.Contains(done, m.From) })
 }
 
-// planMoves pairs the most loaded nodes with the least loaded ones.
+// planMoves pairs the most loaded nodes with the least loaded ones. It considers only nodes whose
+// connection count differs from the average by more than the fraction factor.
 func planMoves(l Loads, factor float64) (out []connectionMove) {
 	upper, lower := int(float64(l.Avg)*(1+factor)), int(float64(l.Avg)*(1-factor))
 	var over, under []NodeLoad
@@ -206,8 +207,8 @@ func (s *Service) relocateLocal(r relocation) relocateResponse {
 	return relocateResponse{s.o.Ops.Address()}
 }
 
-// relocate applies r on the node that has the client's connection. It returns that node's address,
-// or "" if no node has it.
+// relocate finds the node that has the connection of client r.ID, and redirects the client unless
+// r.To is empty. It returns that node's address, or "" if no responding node has the connection.
 func (s *Service) relocate(ctx context.Context, r relocation) string {
 	node := s.relocateLocal(r).Node
 	if node == "" {

@@ -54,8 +54,8 @@ func (s *Service) Cluster(ctx context.Context) Cluster {
 // maxKeyDifferences limits the number of diverged keys that are listed.
 const maxKeyDifferences = 100
 
-// keyDifferences returns the keys that the consistency check found to differ between this node and
-// a peer.
+// keyDifferences returns up to maxKeyDifferences keys that the consistency check found to differ
+// between this node and a peer.
 func (s *Service) keyDifferences() (out []Difference) {
 	if s.o.Agreement == nil {
 		return nil

@@ -87,8 +87,8 @@ func subjectOf(viewer auth.Viewer, d *agreement.Difference) (c service.Subject, 
 	return service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}, viewer.Sees(k.Resource())
 }
 
-// digestsOf returns each compared node's digest of one key. A peer with no entry in diffs has the
-// local digest.
+// digestsOf returns each compared node's digest of one key. A peer with no entry in diffs agrees
+// with this node, so it is listed with this node's digest.
 func digestsOf(self string, diffs []agreement.Difference, others []agreement.Compared) []Digest {
 	local := Hex(diffs[0].Mine)
 	out := []Digest{{self, local}}

@@ -22,8 +22,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// maxSMTPReadBytes limits the total read from a mail server, because the library accepts lines of
-// any length.
+// maxSMTPReadBytes limits the total bytes read from a mail server, because the SMTP library accepts
+// lines of any length.
 const maxSMTPReadBytes = 256 << 10
 
 // Values of the tls parameter in a mail server URL.
@@ -33,7 +33,7 @@ const (
 )
 
 // ErrPartial is wrapped in the error for an email that reached only some recipients. A retry would
-// send them duplicates.
+// send duplicates to those recipients.
 var ErrPartial = errors.New("the other recipients received the email")
 
 var (
@@ -137,8 +137,9 @@ func chooseAuth(c *smtp.Client, t *Target, u *url.URL) smtp.Auth {
 	return smtp.LoginAuth(user, t.Secret, u.Hostname(), false)
 }
 
-// submitMail sends the envelope and the message. It avoids the library's Send, which abandons all
-// recipients if one is rejected.
+// submitMail sends the envelope and the message. It avoids the SMTP library's Send, which abandons
+// all recipients if one is rejected. If only some recipients are rejected, the returned error wraps
+// ErrPartial.
 func submitMail(c *smtp.Client, t *Target, m Message) error {
 	const hint = "check the addresses, check that the server relays email from this machine, or add ?helo=NAME to the URL"
 	if err := c.Mail("<" + t.From + ">"); err != nil {
@@ -185,7 +186,8 @@ func writeMessage(c *smtp.Client, t *Target, m Message) error {
 	return w.Close()
 }
 
-// smtpError describes a negative SMTP reply to the given step. Other errors are returned unchanged.
+// smtpError converts a negative SMTP reply to an error that names the rejected step and ends with
+// hint. Other errors are returned unchanged.
 func smtpError(err error, step, hint string) error {
 	if e, ok := errors.AsType[*textproto.Error](err); ok {
 		return safeError("the mail server rejected " + step + " (SMTP " + replyCodes(e) + "); " + hint)

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// lookupTimeout is short, so that most of the send timeout remains for the proxy if DNS does not
-// respond.
+// lookupTimeout limits the local DNS lookup of a proxied destination. It is short, so that most of
+// the send timeout remains for the proxy if DNS does not respond.
 const lookupTimeout = 2 * time.Second
 
 // proxyFor returns the proxy for a chat bot request. The dialer sees only the proxy's address, so

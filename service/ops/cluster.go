@@ -106,7 +106,8 @@ func (s *Service) Status() Status {
 	return out
 }
 
-// Node is the status of one member, or another member's view of it if it did not respond.
+// Node is the status of one member. If the member did not respond, Node holds another member's view
+// of that member instead.
 type Node struct {
 	Status
 
@@ -156,7 +157,7 @@ func Ask(ctx context.Context, p *peer.Node, addr string) (Status, error) {
 }
 
 // Remove removes the member at addr from its cluster. It sends the request to each seed other than
-// addr until one performs or rejects it.
+// addr until a seed performs or rejects the removal.
 func Remove(ctx context.Context, p *peer.Node, seeds []string, addr string) error {
 	var err error = service.Errorf(service.Unavailable, "no other cluster member is known that could perform the removal")
 	for _, a := range seeds {
@@ -283,8 +284,8 @@ func (c *Cluster) removePeers(ctx context.Context, peers []string) error {
 	return nil
 }
 
-// changePeers removes the members that are not in peers, provided that more than half remain. It
-// adds none, because new members join on startup.
+// changePeers removes the members that are not in peers, provided that more than half of the
+// members remain. It rejects a peer that is not a member, because new members join on startup.
 func (c *Cluster) changePeers(ctx context.Context, peers []string) error {
 	wanted, toRemove := map[string]bool{}, []string{}
 	v := c.Members.View()

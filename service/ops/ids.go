@@ -28,7 +28,7 @@ func (s *Service) IDs() map[string]ID {
 	return all
 }
 
-// workerID returns the low ten bits of an IPv4 address.
+// workerID returns the low ten bits of an IPv4 address, or 0 for any other address.
 func workerID(ip string) int64 {
 	a, err := netip.ParseAddr(ip)
 	if err != nil || !a.Is4() {

@@ -17,7 +17,8 @@ func loggerNames() []string {
 	}
 }
 
-// SetLogLevel sets the log level. As in Nacos, an unknown logger name or level is ignored.
+// SetLogLevel sets the server's single log level, whichever Nacos logger is named. As in Nacos, a
+// call with an unknown logger name or level is ignored.
 func (s *Service) SetLogLevel(name, level string) {
 	if !slices.Contains(loggerNames(), name) {
 		return

@@ -22,11 +22,11 @@ const (
 	Isolation  = "ISOLATION"
 )
 
-// Compatible is the Nacos version that this server reports. SDKs and consoles compare against it,
-// so it differs from the Pharos version.
+// Compatible is the Nacos version that this server reports. SDKs and consoles compare the reported
+// version with Nacos releases, so the Pharos version cannot be used.
 const Compatible = "2.5.1"
 
-// peerPortOffset is the difference between the peer port and the main port.
+// peerPortOffset is added to the main (HTTP) port to obtain the peer port.
 const peerPortOffset = -1000
 
 // Member is a node in the format of the Nacos cluster endpoints.
@@ -168,8 +168,9 @@ func (s *Service) Members(prefix string) []Member {
 	return slices.DeleteFunc(all, func(m Member) bool { return !strings.HasPrefix(m.Address, prefix) })
 }
 
-// InState is like Members, but returns only the nodes in the given state. The state is
-// case-insensitive, and an empty state matches all nodes.
+// InState lists the nodes in the given state whose address begins with prefix, sorted by address.
+// The state is case-insensitive. An empty state matches all nodes, and an unknown state is an
+// error.
 func (s *Service) InState(prefix, state string) ([]Member, error) {
 	if state != "" {
 		switch state = strings.ToUpper(state); state {
@@ -187,10 +188,12 @@ func (s *Service) InState(prefix, state string) ([]Member, error) {
 	return out, nil
 }
 
-// CheckReport reports whether a member that another node has reported is valid.
+// CheckReport reports whether m, a member description sent by another node, has an IP, an address
+// and a port.
 func (s *Service) CheckReport(m Member) bool { return m.IP != "" && m.Address != "" && m.Port != -1 }
 
-// SwitchLookup changes the member discovery method.
+// SwitchLookup changes the member discovery method to kind, which is "file" or "address-server". On
+// a standalone node it only validates kind.
 func (s *Service) SwitchLookup(kind string) error {
 	switch kind {
 	case "file", "address-server":

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// requestTimeout is short because a user is waiting for the result.
+	// requestTimeout limits the wait for the other nodes. It is short because a user is waiting for
+	// the result.
 	requestTimeout = time.Second
 	// rpcPrefix is prepended to every request name to form the peer RPC name.
 	rpcPrefix = "console."
@@ -45,8 +46,8 @@ func New(self string, members *cluster.Membership, p *peer.Node) *Nodes {
 	return n
 }
 
-// Handle registers the handler for the named request, which other nodes send with Ask. It must be
-// called before the node serves requests.
+// Handle registers the handler for the named request, which other nodes send with Ask or Each.
+// Handle must be called before the node serves requests.
 func Handle[Q, A any](n *Nodes, name string, handler func(Q) A) {
 	f := func(body []byte) ([]byte, error) {
 		var q Q
@@ -61,8 +62,9 @@ func Handle[Q, A any](n *Nodes, name string, handler func(Q) A) {
 	}
 }
 
-// AnswerUnion is the handler for legacyRPC, which nodes of the first release use for all requests.
-// It will be removed in the release after next.
+// AnswerUnion dispatches a request to the handler named in the "kind" field of body. It serves
+// legacyRPC, which nodes of the first release use for all requests, and will be removed in the
+// release after next.
 func (n *Nodes) AnswerUnion(body []byte) ([]byte, error) {
 	var q struct {
 		Kind string `json:"kind"`

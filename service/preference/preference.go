@@ -16,8 +16,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// The limits keep the total size small enough not to delay a snapshot noticeably, because a new
-// node receives all preferences.
+// Limits on preferences. A new node receives all preferences in a snapshot, so their total size
+// must be too small to delay the snapshot noticeably.
 const (
 	// MaxValue limits one value, in bytes.
 	MaxValue          = 64 << 10
@@ -82,8 +82,9 @@ func (s *Service) Put(ctx context.Context, user, name, value string) error {
 	return storageError(err)
 }
 
-// escapeNonASCII escapes the characters in JSON text that a MySQL column may not support. They
-// occur only inside strings, where an escape is equivalent.
+// escapeNonASCII replaces the non-ASCII characters in JSON text with \u escapes, because a MySQL
+// column may not support them. These characters occur only inside JSON strings, where an escape is
+// equivalent.
 func escapeNonASCII(text string) string {
 	if strings.IndexFunc(text, func(r rune) bool { return r > '~' }) < 0 {
 		return text
@@ -103,8 +104,9 @@ func escapeNonASCII(text string) string {
 	return b.String()
 }
 
-// storageError converts a database error to a service error. It is like service.Stored, with
-// specific messages for preferences.
+// storageError converts a database error to a service error, with specific messages for the
+// preference limit, a missing table and a value that cannot be stored. It returns nil if err is
+// nil.
 func storageError(err error) error {
 	switch {
 	case errors.Is(err, persistence.ErrTooMany):

@@ -71,8 +71,8 @@ func (s *Service) load() {
 	s.clock, s.graceEnd, s.needsResync = savedClock, savedClock.Now+reconnectGracePeriod, true
 }
 
-// save writes the changed records. It needs no lock, because only the Run goroutine calls it and
-// modifies the records.
+// save writes the changed records. It needs no lock, because it runs on the Run goroutine, which is
+// the only one that modifies the records.
 func (s *Service) save(file *notes.File) {
 	if s.lastSave = s.clock.Now; len(s.records) == 0 { // an idle server writes nothing
 		return

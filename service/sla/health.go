@@ -37,7 +37,8 @@ func (st Status) HealthWith(serving, instances int) Health {
 	return h
 }
 
-// HealthOf is HealthWith for the counts of b.
+// HealthOf combines a status with the current instance counts of the service b. The status follows
+// the registry with a delay, so the counts take precedence.
 func (st Status) HealthOf(b *naming.Brief) Health {
 	var sums naming.Sums
 	sums.Add(b)

@@ -67,9 +67,9 @@ func (s *Service) Objective(k naming.Key) Objective {
 	return o
 }
 
-// SetObjective applies edit to the objective of a service, which need not exist. The edit function
-// may be called more than once. It can set Revision to the revision that the caller read; a
-// mismatch is rejected as a conflict.
+// SetObjective applies edit to the objective of a service. The service need not exist. The edit
+// function may be called more than once. It can set Revision to the revision that the caller read;
+// a mismatch is rejected as a conflict.
 func (s *Service) SetObjective(ctx context.Context, k naming.Key, edit func(*Objective) error) error {
 	_, err := s.objectives.Change(ctx, doctable.Ref{Key: k.Record()}, func(old doctable.Record[Objective]) (*Objective, error) {
 		o := orDefault(old.Value)

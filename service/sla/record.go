@@ -174,8 +174,9 @@ func (r *record) countAddress(current []*naming.Instance) (n int, healthy bool) 
 	return n, healthy
 }
 
-// setHealth records a change of an instance's health. A failure counts as a drop, and can mark the
-// service as flapping.
+// setHealth records a change of an instance's health. A failure counts as a drop and can mark the
+// service as flapping, unless the instance has only just registered. A drop in an unobserved period
+// is not added to the tallies.
 func (r *record) setHealth(c *clock, in *instance, healthy bool) {
 	switch {
 	case healthy == in.isHealthy():
@@ -239,7 +240,8 @@ func (r *record) appendDepartureTimes(times []Seconds) []Seconds {
 	return times
 }
 
-// pruneDeparted limits the number of departed instances by removing those that left earliest.
+// pruneDeparted limits the departed instances to minDeparted or the usual instance count, whichever
+// is greater, by removing those that left earliest.
 func (r *record) pruneDeparted(c *clock) {
 	if excess := r.departedCount() - int(max(minDeparted, r.usualCount(c.Now))); excess > 0 {
 		times := r.appendDepartureTimes(nil)

@@ -109,7 +109,7 @@ type Counts struct {
 }
 
 // add counts a service in its category, and returns the category's sort key. Worse categories have
-// lower keys.
+// lower keys. A service that is Gone or fits no category is not counted, and sorts last.
 func (c *Counts) add(s *Summary) int {
 	counters := [...]*int{&c.Down, &c.Degraded, &c.Burning, &c.Overspent, &c.Fine}
 	degraded := s.State == Shrunk || s.State == Flapping || s.Health.Level == LevelWarn

@@ -22,7 +22,7 @@ const (
 	// reconnectGracePeriod is how long clients have to register again after this node was down,
 	// paused or partitioned.
 	reconnectGracePeriod = minute
-	// maxPause is the longest gap between samples. A longer gap means that the process was
+	// maxPause is the longest normal gap between samples. A longer gap means that the process was
 	// suspended and missed heartbeats.
 	maxPause Seconds = 15
 	// abandonTimeout is how long a service with no instances and no saved objective stays down
@@ -30,8 +30,8 @@ const (
 	abandonTimeout         = day
 	sweepInterval  Seconds = 5
 	maxServices            = 100_000
-	// replicationGrace is how long a deletion waits for the deregistrations that preceded it. The
-	// deletion arrives through Raft and can overtake them.
+	// replicationGrace is how long the deletion of a service waits for the deregistrations that
+	// preceded it. The deletion arrives through Raft and can overtake them.
 	replicationGrace = 10 * time.Second
 	// maxDeparted limits the departed instances that a node retains across all services.
 	maxDeparted = 100_000
@@ -223,7 +223,8 @@ func (s *Service) recordDeletion(k naming.Key) {
 	s.pendingDeletions.Store(k, until)
 }
 
-// endDeleted stops measuring the services that an operator has deleted.
+// endDeleted stops measuring the services that an operator has deleted, once they are down. It
+// discards a deletion whose service is still not down at the deadline.
 func (s *Service) endDeleted() {
 	for key, until := range s.pendingDeletions.Range {
 		k := key.(naming.Key)

@@ -79,8 +79,8 @@ type dayRange struct {
 	First, Last uint32 // days since the Unix epoch, inclusive
 }
 
-// tallyFor returns the tally for date, adding it if needed. A date that precedes the last recorded
-// day gets that day's tally.
+// tallyFor returns the tally for date, adding it if needed. For a date that precedes the last
+// recorded day, it returns the tally of the last recorded day.
 func (c *calendar) tallyFor(date uint32) *Tally {
 	all, n := *c, len(*c)
 	if n > 0 && all[n-1].Last >= date {
@@ -131,7 +131,8 @@ func (c *clock) observed(from, to Seconds) Seconds {
 	return n
 }
 
-// forEachDay calls fn with the number of observed seconds on each day from start until now.
+// forEachDay calls fn with the number of observed seconds on each day from start until now. It
+// skips days without observed seconds and days older than MaxDays.
 func (c *clock) forEachDay(start Seconds, fn func(date uint32, observed Seconds)) {
 	for date := max(start/day, c.firstDay(MaxDays)); date <= c.Now/day; date++ {
 		if n := c.observed(max(start, date*day), min(c.Now, (date+1)*day)); n > 0 {

@@ -32,8 +32,8 @@ type segment struct {
 	doubleStar bool
 }
 
-// Parse parses an ignore file. The syntax is that of .gitignore, without "?", "[…]" and escapes.
-// The returned error lists every invalid line.
+// Parse parses an ignore file. The syntax is that of .gitignore, without "?", "[…]" and escapes
+// other than a leading "\#". The returned error lists the invalid lines.
 func Parse(b []byte) (Filter, error) {
 	if len(b) > MaxIgnoreFile {
 		return Filter{}, textfile.Faults{{File: IgnoreFile, Cause: fmt.Sprintf("the file is larger than %d KiB; use fewer patterns", MaxIgnoreFile>>10)}}
@@ -62,8 +62,9 @@ func Parse(b []byte) (Filter, error) {
 	return f, faults.Err()
 }
 
-// checkPattern returns why a line is invalid, or "" if it is valid. An unsupported pattern would
-// silently match nothing, and the files that it should exclude would be published.
+// checkPattern returns why a line is invalid, or "" if it is valid. Unsupported syntax is rejected
+// because the pattern would silently match nothing, and the files that it should exclude would be
+// published.
 func checkPattern(line string) string {
 	switch pattern := strings.TrimPrefix(line, "!"); {
 	case strings.ContainsRune(line, 0):

@@ -29,7 +29,8 @@ func (f Filter) Why(name string) (prefix, reason string) {
 }
 
 // exclusionReason returns why the last element of a path is excluded, or "" if it is included. The
-// last matching rule wins.
+// last matching rule wins, but a negated rule includes a stray file only if the rule explicitly
+// matches a stray file name.
 func (f Filter) exclusionReason(parts []string, dir bool) string {
 	reason := strayReason(parts[len(parts)-1], dir)
 	for _, r := range slices.Backward(f.rules) {

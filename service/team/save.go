@@ -20,8 +20,8 @@ const (
 	maxIDLength = 128 // length of a namespace ID
 )
 
-// Change is a partial update of a team. Anything that it does not mention is left as is, so it does
-// not undo concurrent changes.
+// Change is a partial update of a team. Anything that the Change does not mention is left as is, so
+// saving it does not undo concurrent changes.
 type Change struct {
 	Name          string
 	Join, Leave   []string          // users to add and to remove
@@ -188,8 +188,9 @@ func (s *Service) planMembers(ctx context.Context, c *Change) (leave, join write
 }
 
 // planPermissions plans the permission changes. It skips a namespace whose permissions are already
-// equivalent to the requested ones. Otherwise it first narrows them to the intersection of old and
-// new and then widens them, so that running applications are not denied in between.
+// equivalent to the requested ones. For other namespaces, revoke narrows the permissions to the
+// intersection of the old and the requested ones, and grant then widens them, so that running
+// applications are not denied in between.
 func (s *Service) planPermissions(ctx context.Context, c *Change) (revoke, grant writePlan) {
 	stored := s.Auth.Permissions(c.Name, false)
 	for _, want := range c.Rights {

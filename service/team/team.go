@@ -112,8 +112,8 @@ func (r Rights) union(o Rights) Rights {
 	return Rights{r.Namespace, max(r.Config, o.Config), max(r.Naming, o.Naming), r.Owner || o.Owner}
 }
 
-// parseGrant converts g to Rights. It reports false unless g covers all configs, all services,
-// both, or the ownership of exactly one namespace.
+// parseGrant converts g to Rights. It reports false unless g applies to exactly one namespace and
+// grants its ownership, or "r" or "rw" access to all of its configs, all of its services, or both.
 func parseGrant(g auth.Grant) (Rights, bool) {
 	id, resource, _ := strings.Cut(g.Resource, ":")
 	r := Rights{Namespace: cmp.Or(id, service.PublicNamespace)}
@@ -136,9 +136,9 @@ func parseGrant(g auth.Grant) (Rights, bool) {
 // isLiteralID reports whether id, when used in a permission, matches only that namespace.
 func isLiteralID(id string) bool { return id != "" && id != "null" && !strings.ContainsAny(id, "*:") }
 
-// grants converts r to permissions. If Config equals Naming, it uses the single permission that the
-// Nacos console writes. The public namespace is written as an empty ID, which every Nacos version
-// accepts.
+// grants converts r to the permissions of role. If Config equals Naming, one permission covers
+// both, as the Nacos console writes it. The public namespace is written as an empty ID, which every
+// Nacos version accepts.
 func (r Rights) grants(role string) (all []auth.Grant) {
 	id := r.Namespace
 	if id == service.PublicNamespace {

@@ -82,7 +82,7 @@ func (c *comparison) planStep(ctx context.Context, k Key, author persistence.Wri
 	return step{k, now.digest, then.digest, b}, err
 }
 
-// orZero returns row as a *T, or a new zero T if there is no such row.
+// orZero returns row as a *T, or a pointer to a new zero T if row is nil or has another type.
 func orZero[T any](row any) *T {
 	r, _ := row.(*T)
 	return cmp.Or(r, new(T))
@@ -146,8 +146,8 @@ func removeOp(presentRow any, author persistence.Writer) persistence.Op {
 	}
 }
 
-// putDocument returns the op that writes r, or deletes it if its body is empty. It lifts the row
-// limit, because the record existed before.
+// putDocument returns the op that writes r, or deletes r if its body is empty. The op is exempt
+// from the row limit, because the record existed before.
 func putDocument(r record, author persistence.Writer) persistence.Op {
 	op := r.kind.Put(r.kind.Parse(r.Key), r.Revision, derefString(author.SrcUser), r.Body)
 	op.Rows = math.MaxInt32

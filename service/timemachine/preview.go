@@ -13,7 +13,8 @@ import (
 const kindServiceRollout = "split"
 
 // previewStep adds the effect of a non-config step to the dry run in ctx, if there is one. The
-// effect of a service rollout includes its traffic; for other items, the View has the details.
+// effect of a service rollout includes its traffic percentages. For other items it names only the
+// action, because the View has the details.
 func (s *Service) previewStep(ctx context.Context, tenant string, st *step) error {
 	run, k, namespace := service.DryRunOf(ctx), &st.Key, service.NamespaceID(tenant)
 	if run == nil {

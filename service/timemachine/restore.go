@@ -44,9 +44,9 @@ func (s *Service) Restore(ctx context.Context, r *Request) (Restored, error) {
 	return s.restore(ctx, r, nil)
 }
 
-// RestoreChosen is like Restore, but restores only the chosen entries of the View. Request.Expect
-// may also list the digests of those entries, separated by commas; changes to other items then
-// cause no conflict.
+// RestoreChosen returns only the chosen entries of the View to their earlier state, as one change
+// set. Request.Expect may be the digest of the View, or a comma-separated list of the digests of
+// the chosen entries. With such a list, changes to other items cause no conflict.
 func (s *Service) RestoreChosen(ctx context.Context, r *Request, chosen []Key) (Restored, error) {
 	if len(chosen) == 0 || len(chosen) > maxChosenItems {
 		return Restored{}, service.Errorf(service.BadParam, "select 1 to %d items, or restore the whole namespace", maxChosenItems)
@@ -55,7 +55,7 @@ func (s *Service) RestoreChosen(ctx context.Context, r *Request, chosen []Key) (
 }
 
 // filterChosen returns the chosen entries, plus the namespace and its policy if they must be
-// recreated.
+// recreated. It fails if a chosen key is not among the entries.
 func filterChosen(entries []Entry, chosen []Key) ([]Entry, error) {
 	known := map[Key]bool{}
 	for _, k := range chosen {
@@ -259,9 +259,9 @@ func (s *Service) clearAppliedSkips(ctx context.Context, p *restorePlan, skipped
 	return err
 }
 
-// applyStep applies st to an item whose digest is currentDigest. If the step can never succeed, it
-// returns the reason for skipping it. A write made since planning wins, as it would if it had come
-// just after the restore.
+// applyStep applies st to an item whose digest is currentDigest, unless the item is already in its
+// target state. If the step can never succeed, applyStep returns the reason for skipping it. A
+// write made since planning wins, as it would if it had come just after the restore.
 func (s *Service) applyStep(ctx context.Context, st *step, currentDigest string) (skipped string, _ error) {
 	op, err := persistence.Unmarshal(st.Op)
 	switch {

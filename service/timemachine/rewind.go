@@ -10,8 +10,9 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// rewind undoes the config changes in st that were made after t. Because st was read before the
-// history, the history covers every change in it.
+// rewind undoes the config changes in st that were made after t, and marks a config as unknown if
+// its history is incomplete. The caller read st before rewind reads the history, so the history
+// includes every change that st reflects.
 func (st state) rewind(ctx context.Context, scope persistence.Scope, t time.Time, rules []persistence.Retention, start persistence.HistoryStart) error {
 	changes, err := scope.FirstChanges(ctx, t)
 	if err != nil {
@@ -79,8 +80,8 @@ func loadCoverage(ctx context.Context, scope persistence.Scope, t time.Time, rul
 	return coverage, err
 }
 
-// checkClock rejects a history that contains future timestamps, because its other timestamps cannot
-// be trusted either.
+// checkClock rejects a history that contains a timestamp more than a minute in the future, because
+// its other timestamps cannot be trusted either.
 func checkClock(ctx context.Context, scope persistence.Scope) error {
 	ahead, err := scope.DB.HistoryPage(ctx, persistence.HistoryFilter{Tenant: &scope.Tenant, From: time.Now().Add(time.Minute)}, 1)
 	if len(ahead) == 0 {

@@ -39,7 +39,7 @@ type Options struct {
 	Rollouts                 *rollout.Service // adds traffic percentages to previews; may be nil
 
 	Configs, Naming            bool // which modules are enabled
-	RetentionDays, HistoryKeep int  // history retention limits, as in config.Options
+	RetentionDays, HistoryKeep int  // history retention limits: days, and rows per config
 }
 
 // Service previews and performs point-in-time restores.
@@ -192,8 +192,9 @@ func (s *Service) loadComparison(ctx context.Context, q *Query, past *persistenc
 	return c, c.pastState.rewind(ctx, persistence.Scope{DB: past, Tenant: q.Tenant}, q.At, rules, q.Start)
 }
 
-// removeUnselected removes the items that q does not select. If the namespace exists, its name and policy are
-// excluded, so that a restore never lifts a protection.
+// removeUnselected removes the items that q does not select. If the namespace still exists, it also
+// removes the items for the namespace itself and its policy, so that a restore never lifts a
+// protection.
 func (c *comparison) removeUnselected(q *Query) {
 	exists := c.presentState[Key{Kind: kindNamespace, Name: q.Tenant}].row != nil
 	isExcluded := func(k Key, _ item) bool {
@@ -220,7 +221,8 @@ func (c *comparison) statusOf(k Key) string {
 	return statusAdded
 }
 
-// digestOf identifies what restoring one item would do, including whether it recreates the namespace.
+// digestOf returns a hash that identifies what restoring item k would do. It covers the past and
+// present version of the item, and whether the restore recreates the namespace.
 func (c *comparison) digestOf(k Key) string {
 	recreated := c.pastState[Key{Kind: kindNamespace, Name: c.tenant}]
 	return digest(fmt.Sprintln(k, c.pastState[k].digest, c.presentState[k].digest, recreated.digest))

@@ -99,7 +99,7 @@ func attributes(row any) string {
 		return formatFields("md5", r.MD5, "type", derefString(r.Type), "application", r.AppName, "tags", derefString(r.Tags), "description", derefString(r.Desc),
 			"use", derefString(r.Use), "effect", derefString(r.Effect), "schema", derefString(r.Schema))
 	case *persistence.Gray:
-		rule, _ := persistence.ParseGrayRule(r.Rule) // a restore reports an invalid rule
+		rule, _ := persistence.ParseGrayRule(r.Rule) // an invalid rule is reported when it is restored
 		return formatFields("md5", r.MD5, "application", r.AppName, "rule", rule.Type+" "+rule.Expr, "priority", rule.Priority)
 	case *persistence.Service:
 		return formatFields("protectThreshold", r.Threshold, "metadata", r.Metadata, "selector", r.Selector)

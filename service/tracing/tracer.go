@@ -56,7 +56,8 @@ func (t *Tracer) Step(ctx context.Context, name string, o ...trace.SpanStartOpti
 	}
 }
 
-// Send implements peer.Tracer.
+// Send starts the client span of a peer RPC to addr. It returns the traceparent value to send, or
+// "" if ctx has no sampled span, and a function that ends the span. It implements peer.Tracer.
 func (t *Tracer) Send(ctx context.Context, kind, addr string) (parent string, end func(error)) {
 	ctx, end = t.Step(ctx, kind, trace.WithSpanKind(trace.SpanKindClient), trace.WithAttributes(attribute.String("pharos.peer", addr)))
 	if !isSampled(ctx) {
@@ -67,12 +68,14 @@ func (t *Tracer) Send(ctx context.Context, kind, addr string) (parent string, en
 	return headers[parentHeader], end
 }
 
-// Receive implements peer.Tracer.
+// Receive starts the server span of a peer RPC, continuing the trace in the traceparent value
+// parent. It starts no span if the trace is not sampled. It implements peer.Tracer.
 func (t *Tracer) Receive(ctx context.Context, kind, parent string) (_ context.Context, end func(error)) {
 	return t.Step(t.w3c.Extract(ctx, propagation.MapCarrier{parentHeader: parent}), kind, trace.WithSpanKind(trace.SpanKindServer))
 }
 
-// Join implements peer.Tracer.
+// Join returns ctx with the span of request attached. It returns ctx unchanged if ctx already has a
+// sampled span or request has none. It implements peer.Tracer.
 func (*Tracer) Join(ctx, request context.Context) context.Context {
 	if isSampled(ctx) || !isSampled(request) {
 		return ctx

@@ -39,8 +39,8 @@ func (c *callerResolver) buildIndex() {
 	}
 }
 
-// serviceAt returns the service with instances at ip, or nil unless there is exactly one. It first
-// rebuilds the index if builtAt is zero.
+// serviceAt returns the service that has instances at ip, or nil if there are none or several such
+// services. It first rebuilds the index if builtAt is zero.
 func (c *callerResolver) serviceAt(ip []byte) *naming.Key {
 	if c.naming == nil {
 		return nil
@@ -55,9 +55,9 @@ func (c *callerResolver) serviceAt(ip []byte) *naming.Key {
 	return c.index[i].service
 }
 
-// appendCaller appends the caller part of an edge key to b. The caller is the service at its
-// address if there is exactly one, else its application, else the address itself. inferred is true
-// in the first case.
+// appendCaller appends the caller part of an edge key to b. If exactly one service has instances at
+// ip, the caller is that service and inferred is true. Otherwise the caller is the application or,
+// if the application is unnamed, the address.
 func (c *callerResolver) appendCaller(b, ip, app []byte) (_ []byte, inferred bool) {
 	if k := c.serviceAt(ip); k != nil {
 		return OfService(*k).appendKey(b), true
@@ -83,9 +83,10 @@ func (s *Service) PartyAt(ip, app string) Party {
 	return from
 }
 
-// Namer returns a function that names a client for a viewer, as dependency edges do: by the only
-// service at its address, or else by its application. The function returns "" if neither is
-// available.
+// Namer returns a function that names a client for a viewer, as dependency edges do. The name is
+// that of the only service at the client's address, if the viewer may see that service, and
+// otherwise the application name. The function returns "" if there is no such service and the
+// application is unnamed.
 func (s *Service) Namer(viewer auth.Viewer) func(ip, app string) string {
 	s.withLock(func(time.Time) {
 		if len(s.callers.index) < largeSampleSize { // force a rebuild, which is cheap for a small index

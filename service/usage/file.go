@@ -8,8 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence/notes"
 )
 
-// headerKey is the key of the file's header record. Its First field holds table.recordingSince, and
-// its Last field holds table.lastLoss.
+// headerKey is the key of the file's header record. The record's First field holds the time at
+// which recording began, and its Last field holds the time of the latest use that was dropped.
 const headerKey = "table"
 
 func (s *Seen) encode(b []byte) []byte {

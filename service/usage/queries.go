@@ -68,8 +68,9 @@ func (q *Queries) mix(hash uint64, s string) uint64 {
 	return hash*0x9e3779b97f4a7c15 + maphash.String(q.seed, s)
 }
 
-// countQuery counts one request, unless its target is longer than maxTargetLength. The hash must
-// identify the caller's address and application.
+// countQuery counts one request, unless its target is longer than maxTargetLength. If every stripe
+// is locked or full, it drops the request and sets q.dropped. The hash must identify the caller's
+// address and application.
 func countQuery[T string | []byte](q *Queries, hash uint64, via string, to Party, ip T, app string) {
 	if len(to.Namespace)+len(to.Group)+len(to.Name) > maxTargetLength {
 		return

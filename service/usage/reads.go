@@ -16,8 +16,9 @@ const (
 	configQueryPrefix = ViaQuery + "\n" + KindConfig + "\n"
 )
 
-// addRead records which client read a config. Edges cannot provide this, because they identify a
-// caller by service or application rather than by address.
+// addRead records which client read a config, and ignores uses other than config reads. Edges
+// cannot provide this information, because they identify a caller by service or application rather
+// than by address.
 func (t *table) addRead(target, ip, app []byte, s Seen) {
 	if bytes.HasPrefix(target, []byte(configQueryPrefix)) {
 		t.keyBuffer = append(append(t.keyBuffer[:0], readKeyPrefix...), target...)
@@ -36,7 +37,7 @@ type Read struct {
 }
 
 // ReadsHere returns the matching config reads that this node has served since the given time, in no
-// particular order. If the result full is true, the table is at its limit and some reads may be
+// particular order. It also reports whether the table is full, in which case some reads may be
 // missing.
 func (s *Service) ReadsHere(since time.Time, match func(*Read) bool) (out []Read, full bool) {
 	s.mu.Lock()

@@ -68,7 +68,8 @@ func (s *Service) Report(ctx context.Context, namespace string, days int, viewer
 }
 
 // merge adds a node's edge to the merged edges. It attributes a caller that the viewer may not see
-// to "others", and drops an edge to such a target.
+// to "others". It drops the edge if the viewer may not see the target, or if neither end is in the
+// report's namespace.
 func (r *Report) merge(into map[[2]Party]*Edge, n edgeRecord) {
 	via, from, to := parseKey(n.Key)
 	if !from.isVisibleTo(r.viewer) {
@@ -99,7 +100,7 @@ func (r *Report) Where(match func(*Edge) bool) []Edge {
 }
 
 // Unused returns the services and configs in the namespace of r that have no callers other than
-// themselves.
+// themselves. It omits those that the viewer of r may not see.
 func (s *Service) Unused(r *Report) []Party {
 	all := []Party{}
 	if s.o.Naming != nil {

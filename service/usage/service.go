@@ -35,8 +35,8 @@ type Options struct {
 	Log     *slog.Logger
 }
 
-// Service maintains the usage table of one node. Client requests never acquire its lock. The lock
-// is acquired before the locks of the stripes, the registry and the configs.
+// Service maintains the usage table of one node. Client requests never acquire its lock. That lock
+// is acquired before the locks of the query stripes, the service registry and the config cache.
 type Service struct {
 	o Options
 

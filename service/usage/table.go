@@ -57,8 +57,9 @@ func (t *table) addOthers(target []byte, s Seen) {
 	}
 }
 
-// upsertEdge merges s into the edge with the given key, creating it if necessary. It reports false
-// if edges is full, or if the key is too long or has a name with a line break.
+// upsertEdge merges s into the edge with the given key, creating the edge if necessary. It reports
+// false if the edge is new and cannot be created, because edges is full, the key is too long, or a
+// name in the key contains a line break.
 func upsertEdge(edges map[string]*Seen, key []byte, s Seen, fields int) bool {
 	if known := edges[string(key)]; known != nil {
 		known.add(s)
