@@ -20,8 +20,8 @@ type LeaderLoop struct {
 }
 
 // Run calls work periodically while this node is the leader, until ctx is canceled. The context
-// passed to work is canceled when the node loses leadership. Of consecutive failures, only the
-// first is logged.
+// passed to work is canceled when the node loses leadership. If work fails several times in a row,
+// only the earliest failure is logged. Run always returns nil.
 func (l LeaderLoop) Run(ctx context.Context, work func(context.Context) error) error {
 	started := time.Now()
 	for l.awaitLeadership(ctx, true) {
@@ -60,8 +60,8 @@ func (l LeaderLoop) awaitLeadership(ctx context.Context, want bool) bool {
 	return false
 }
 
-// runTerm calls work at each interval or wakeup until ctx is canceled. If due is set, the first
-// call is immediate.
+// runTerm calls work at each interval or wakeup until ctx is canceled, skipping the calls for which
+// this node is not the leader. If due is set, the first call is immediate.
 func (l LeaderLoop) runTerm(ctx context.Context, due bool, work func(context.Context) error) {
 	tick := time.NewTicker(l.Every)
 	defer tick.Stop()

@@ -3,8 +3,9 @@ package service
 import "slices"
 
 // Window partially sorts rows and returns rows[from:to], which then holds the same rows as after a
-// full sort. The other rows are left in an unspecified order, so selecting one page of a large list
-// is cheap. compare should define a total order, because the order of equal rows is unspecified.
+// full sort. The bounds are clamped to the slice, and an empty range yields nil. The other rows are
+// left in an unspecified order, so selecting one page of a large list is cheap. compare should
+// define a total order, because the order of equal rows is unspecified.
 func Window[T any](rows []T, from, to int, compare func(a, b T) int) []T {
 	from, to = max(from, 0), min(to, len(rows))
 	if from >= to {

@@ -43,7 +43,7 @@ func (p Pattern) Match(s string) bool {
 	return true
 }
 
-// MatchBytes is like Match for a byte slice, which it does not copy.
+// MatchBytes reports whether the pattern matches all of b. It does not copy b.
 func (p Pattern) MatchBytes(b []byte) bool {
 	return p.Match(unsafe.String(unsafe.SliceData(b), len(b))) //nolint:gosec // Match does not retain the string
 }

@@ -24,9 +24,9 @@ type Effect struct {
 	Action string `json:"action"`
 	Part   string `json:"part,omitempty"` // the name of a config's rollout, or an instance or cluster of a service
 
-	// Before is the content that the affected clients receive now, and After is the content that they
-	// would receive. Nil means none. For a subject that is neither a config nor a service rollout,
-	// they hold its state as indented JSON.
+	// Before is the content that the affected clients receive now, and After is the content that
+	// they would receive. Nil means that no content exists. For a subject that is neither a config
+	// nor a service rollout, both fields hold the subject's state as indented JSON.
 	Before *string `json:"before"`
 	After  *string `json:"after"`
 	Type   string  `json:"type,omitempty"` // the format of the content, such as yaml
@@ -35,7 +35,7 @@ type Effect struct {
 	SecretsDiffer bool `json:"secretsDiffer,omitempty"` // a masked value changes
 
 	Attributes []AttributeChange `json:"attributes,omitempty"`
-	Clients    *AffectedClients  `json:"clients,omitempty"` // nil if the subject has no listeners or subscribers
+	Clients    *AffectedClients  `json:"clients,omitempty"` // nil if listeners or subscribers were not counted
 	Traffic    []TrafficChange   `json:"traffic,omitempty"`
 	Warnings   []Warning         `json:"warnings,omitempty"`
 }
@@ -114,14 +114,15 @@ func (d *DryRun) Effects() []Effect {
 }
 
 // Conceal marks two values for masking, because the write replaces the secret oldValue by newValue.
-// They are masked wherever the preview masks other secrets.
+// The values are masked wherever the preview masks other secrets. A later call replaces the pair.
 func (d *DryRun) Conceal(oldValue, newValue string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.secrets = []string{oldValue, newValue}
 }
 
-// Secrets returns the old and new value that were passed to Conceal, or nil.
+// Secrets returns the old and new value from the latest call to Conceal, or nil if there was no
+// call.
 func (d *DryRun) Secrets() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()

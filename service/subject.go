@@ -1,10 +1,11 @@
 package service
 
-// PublicNamespace is the ID of the default namespace in the APIs that name it. The other APIs use
-// an empty ID.
+// PublicNamespace is the ID of the default namespace in the console and the v3 API. APIs that do
+// not use this ID identify the default namespace by an empty string.
 const PublicNamespace = "public"
 
-// NamespaceID returns the namespace ID for a tenant, as the console and the v3 API show it.
+// NamespaceID returns the namespace ID that the console and the v3 API show for a tenant: "public"
+// for the empty tenant, and otherwise the tenant itself.
 func NamespaceID(tenant string) string {
 	if tenant == "" {
 		return PublicNamespace

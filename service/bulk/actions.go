@@ -49,8 +49,8 @@ type Actor struct {
 	By      config.Author // the author of config writes
 	Viewer  auth.Viewer
 	Secrets mask.Viewer
-	// May authorizes an action. It returns a service.Error if the action is denied, and counts the
-	// denial.
+	// May authorizes an action. If the action is denied, May counts the denial and returns a
+	// service.Error.
 	May func(auth.Resource, auth.Action) error
 }
 
@@ -63,13 +63,14 @@ type Record struct {
 
 // Acts plans and executes bulk actions on configs, instances and services.
 type Acts struct {
-	config    *config.Service // nil if disabled, like the next two fields
+	config    *config.Service // nil if the feature is disabled, as are listeners and naming
 	listeners *listeners.Service
 	naming    *naming.Service
 	isOwner   func(ip string, port uint16) bool
 	plans     *Plans[Act]
 
-	// Subscribers counts the subscribers of services on all nodes. If it is nil, plans count those of this node.
+	// Subscribers counts the subscribers of services on all nodes. If it is nil, plans count only
+	// the subscribers on this node.
 	Subscribers func(context.Context, []naming.Key) (map[naming.Key]int, []peers.Answer)
 }
 
@@ -100,7 +101,8 @@ func errStale() error {
 	return service.Errorf(service.Stale, "modified or deleted by another request")
 }
 
-// errNotAllowed returns the error for a denial during planning, which is not counted.
+// errNotAllowed returns the error for an action that is denied during planning. Unlike Actor.May,
+// it does not count the denial.
 func errNotAllowed() error { return service.Errorf(service.Forbidden, "authorization failed!") }
 
 // Plan creates and stores a bulk plan for a user's actions. If the actions revert another plan,
@@ -143,8 +145,9 @@ func (a *Acts) Get(user, id string) (*Plan[Act], error) {
 	return p, nil
 }
 
-// Apply executes the actions of a plan, and calls record for each action that has an effect. It
-// returns ErrExpired if the plan has expired.
+// Apply executes the actions of a plan, and calls record for each action that has an effect. A
+// failed action is reported in its outcome, not as an error. Apply does nothing if the plan is
+// running or has finished, and returns ErrExpired if the plan expired before it was applied.
 func (a *Acts) Apply(ctx context.Context, actor *Actor, p *Plan[Act], record func(r Record, outcome Outcome, msg string)) error {
 	pending := p.Pending()
 	var results []actionResult
@@ -179,8 +182,9 @@ func (a *Acts) execute(ctx context.Context, actor *Actor, act Act) (x actionResu
 	return x
 }
 
-// executeBatch executes the first action. If that is a config action, it also executes as many of
-// the following config actions as fit in the same change set.
+// executeBatch executes acts[0]. If that is a config action, it also executes as many of the
+// following config actions as fit in the same change set. It returns one result for each action
+// executed.
 func (a *Acts) executeBatch(ctx context.Context, actor *Actor, acts []Act) (results []actionResult) {
 	first := configsOf(acts[:1])
 	if len(first) == 0 {
@@ -235,10 +239,10 @@ func configsOf(acts []Act) (keys []config.Key) {
 	return keys
 }
 
-// Concerned returns the namespaces whose protection policies apply to the actions. The needConfirm
-// list has those in which a config changes, a service is deleted or an instance is deregistered.
-// The needNote list has those in which a config changes. Overriding an instance's values is not
-// protected.
+// Concerned returns the namespaces whose protection policies apply to the actions, possibly with
+// duplicates. needConfirm lists the namespaces in which a config changes, a service is deleted or
+// an instance is deregistered. needNote lists the namespaces in which a config changes. Overriding
+// an instance's values is not protected.
 func Concerned(acts []Act) (needConfirm, needNote []string) {
 	for _, k := range configsOf(acts) {
 		needConfirm, needNote = append(needConfirm, k.Tenant), append(needNote, k.Tenant)

@@ -60,8 +60,9 @@ type deleteConfig struct {
 	md5 string
 }
 
-// RemoveConfig returns an action that deletes the config with the given digest. An empty digest
-// matches any version.
+// RemoveConfig returns an action that deletes a config. md5 is the digest that the user saw, or
+// empty. If the config has a different digest when the action is planned, the plan warns about that
+// and deletes the current version.
 func RemoveConfig(k config.Key, md5 string) Act { return &deleteConfig{k, md5} }
 
 func (d *deleteConfig) auditRecord() Record {
@@ -135,14 +136,14 @@ func (r *restoreConfig) plan(p *planner) Item {
 		it.After = configState{r.previous.MD5, deref(r.previous.Type), r.size}
 	}
 	if p.config.MD5(k, "") != r.expectedMD5 {
-		it.Warnings = append(it.Warnings, newWarning("changed")) // it will fail with a conflict, because later changes are never overwritten
+		it.Warnings = append(it.Warnings, newWarning("changed")) // the action will fail with a conflict, because later changes are never overwritten
 	}
 	return it
 }
 
 // loadContent reads the config's previous content and encrypted data key from the config history.
 func (r *restoreConfig) loadContent(ctx context.Context, s *Acts) (content, key string, err error) {
-	const maxVersions = 50 // the version is among the most recent ones
+	const maxVersions = 50 // the version to restore is expected among the most recent ones
 	page, err := s.config.History(ctx, r.previous.ConfigKey, 1, maxVersions)
 	if err != nil {
 		return "", "", err

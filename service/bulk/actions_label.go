@@ -65,13 +65,14 @@ func (r *Relabel) applyTo(l configMetadata) configMetadata {
 type relabelConfig struct {
 	key           config.Key
 	change        Relabel
-	md5           string         // the content's digest; empty matches any version, until planning sets it
+	md5           string         // the expected digest of the content; planning sets it to the current digest, except in an undo
 	before, after configMetadata // set during planning
 	isUndo        bool           // if set, the after field holds the earlier metadata, which is restored as is
 }
 
-// LabelConfig returns an action that changes the metadata of the config with the given digest. An
-// empty digest matches any version.
+// LabelConfig returns an action that changes the metadata of a config. md5 is the digest that the
+// user saw, or empty. If the config has a different digest when the action is planned, the plan
+// warns about that and changes the current version.
 func LabelConfig(k config.Key, change Relabel, md5 string) Act {
 	return &relabelConfig{key: k, change: change, md5: md5}
 }
@@ -96,7 +97,7 @@ func (r *relabelConfig) plan(p *planner) Item {
 	case !r.isUndo:
 		r.before, r.after = seen, r.change.applyTo(seen)
 	case !r.before.equal(seen) || r.md5 != x.Formal.MD5:
-		it.Warnings = append(it.Warnings, newWarning("changed")) // it will fail with a conflict
+		it.Warnings = append(it.Warnings, newWarning("changed")) // the action will fail with a conflict
 	}
 	if !r.isUndo {
 		if r.md5 != "" && r.md5 != x.Formal.MD5 {

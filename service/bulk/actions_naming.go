@@ -76,7 +76,7 @@ type updateInstance struct {
 	in     Instance
 	change InstanceChange
 
-	isUndo   bool            // if set, the action restores the override field and ignores the change field
+	isUndo   bool            // if set, the action restores u.override and ignores u.change
 	override *naming.Overlay // the override to restore; nil means none
 
 	before, next instanceState // the state during planning, and the state that will result

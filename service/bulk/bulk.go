@@ -152,8 +152,8 @@ func (p *Plan[T]) Pending() (out []T) {
 }
 
 // Apply calls execute for each action that has an effect, in order. A plan runs only once, so Apply
-// does nothing if the plan is running or has finished. It returns ErrExpired if the plan has
-// expired.
+// does nothing if the plan is running or has finished. It returns ErrExpired if the plan expired
+// before it was applied.
 func (p *Plan[T]) Apply(execute func(act T) Result[T]) error {
 	p.mu.Lock()
 	switch {
@@ -195,8 +195,8 @@ func (p *Plan[T]) recordResult(i int, r Result[T]) {
 	}
 }
 
-// Undo returns the actions that revert the plan, in reverse order. It returns ErrWaiting if the
-// plan has not finished.
+// Undo returns the actions that revert the plan, starting with the inverse of the last action
+// executed. It returns ErrWaiting if the plan has not finished.
 func (p *Plan[T]) Undo() ([]T, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -208,7 +208,8 @@ func (p *Plan[T]) Undo() ([]T, error) {
 	return undos, nil
 }
 
-// isEvictable reports whether the plan has been expired for long enough to be dropped.
+// isEvictable reports whether the plan expired more than Lifetime ago and is not being applied, so
+// that it can be dropped.
 func (p *Plan[T]) isEvictable(now time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -274,7 +275,8 @@ func (s *Plans[T]) makeRoom(limit int, match func(*Plan[T]) bool) bool {
 	return true
 }
 
-// Get returns one of the user's plans. It returns ErrUnknown for another user's plan.
+// Get returns one of the user's plans. It returns ErrUnknown if the plan does not exist, has been
+// dropped or belongs to another user.
 func (s *Plans[T]) Get(user, id string) (*Plan[T], error) {
 	now := time.Now()
 	s.mu.Lock()

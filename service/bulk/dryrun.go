@@ -7,7 +7,8 @@ import (
 )
 
 // DryRun executes config actions in a context from config.DryRun, and stops at the first error. It
-// does not change the plan that they belong to.
+// fails if any action does not change a config. The plan that the actions belong to is not
+// modified.
 func (a *Acts) DryRun(ctx context.Context, actor *Actor, acts []Act) error {
 	if len(configsOf(acts)) != len(acts) {
 		return service.Errorf(service.BadParam, "a change request or dry run of a bulk plan can contain only config changes")

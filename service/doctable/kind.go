@@ -48,7 +48,7 @@ type Kind struct {
 	Secret bool
 	// EndsWithService means that a record is removed when an operator deletes its service.
 	EndsWithService bool
-	// Keeps is the reason why a record of this kind blocks the deletion of its namespace. It
+	// Keeps is the reason why a record of this kind blocks the deletion of its namespace. The text
 	// completes the error message "changes in namespace N …". If Keeps is empty, the record is
 	// deleted with its namespace.
 	Keeps string

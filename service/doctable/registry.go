@@ -27,7 +27,7 @@ type Any interface {
 	// refers to.
 	Keys(yield func(Key, int64) bool)
 	Read(Key) Text
-	// Namespace returns the namespace that a value refers to.
+	// Namespace returns the namespace that record k refers to when it has the given JSON value.
 	Namespace(k Key, value []byte) string
 	History(context.Context, Key) ([]Text, error)
 	// Checked reports whether Write validates values, and is therefore safe to expose to users.
@@ -89,8 +89,9 @@ func (r *Registry) Reload(ctx context.Context) error {
 	return nil
 }
 
-// RemoveNamespace removes the records of a namespace. It fails without removing any if a record
-// prevents the deletion (see Kind.Keeps). The caller must first wait for the writes of other nodes.
+// RemoveNamespace removes the records of a namespace. It fails without removing any if the
+// namespace has a record whose kind sets Keeps. The caller must first wait until this node has
+// applied the writes of other nodes.
 func (r *Registry) RemoveNamespace(ctx context.Context, id string) error {
 	for _, t := range r.Tables() {
 		for k := range t.Keys {

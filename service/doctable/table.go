@@ -36,8 +36,8 @@ type Record[T any] struct {
 
 // Hooks customizes the table of a kind. Any hook may be nil.
 type Hooks[T any] struct {
-	// Check rejects an invalid value. The generic record endpoints can write only the kinds that
-	// set it.
+	// Check returns an error for an invalid value. The generic record endpoints can write only the
+	// kinds that have a Check hook.
 	Check func(*T) error
 	// Namespace returns the namespace that an OfServer record refers to, or "" if there is none.
 	Namespace func(*T) string
@@ -71,7 +71,8 @@ func Open[T any](ctx context.Context, store Store, kind Kind, hooks Hooks[T]) (*
 	return t, t.Reload(ctx)
 }
 
-// Declare is like Open, but does not load the records.
+// Declare registers a kind and returns an empty table that follows database writes. It does not
+// load the stored records; call Reload for that.
 func Declare[T any](store Store, kind Kind, hooks Hooks[T]) *Table[T] {
 	t := &Table[T]{store: store, kind: kind, hooks: hooks, seed: maphash.MakeSeed(), counts: map[string]int{}, pendingCreations: map[string]int{}}
 	for i := range t.writeLocks {

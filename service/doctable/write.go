@@ -21,7 +21,7 @@ type Ref struct {
 }
 
 // Latest waits for the writes of other nodes and returns the record, as the basis for a change. It
-// fails if the record does not have ref.Revision.
+// fails with Conflict if ref.Revision is set and differs from the record's revision.
 func (t *Table[T]) Latest(ctx context.Context, ref Ref) (Record[T], error) {
 	if err := t.kind.checkKey(ref.Key); err != nil {
 		return Record[T]{}, err
@@ -41,9 +41,9 @@ func (t *Table[T]) readExpected(ref Ref) (r Record[T], err error) {
 	return r, err
 }
 
-// Change replaces a record with the value that the edit function returns, and returns the resulting
-// revision. If that value is nil, the record is removed; if it is old.Value, nothing is written.
-// The function may be called more than once.
+// Change replaces a record with the value that edit returns, and returns the resulting revision. If
+// edit returns old.Value, nothing is written; otherwise, a nil value removes the record. Change
+// calls edit again if another node's write comes first.
 func (t *Table[T]) Change(ctx context.Context, ref Ref, edit func(old Record[T]) (*T, error)) (revision int64, err error) {
 	for range maxAttempts {
 		if _, err = t.Latest(ctx, ref); err == nil {
@@ -56,7 +56,8 @@ func (t *Table[T]) Change(ctx context.Context, ref Ref, edit func(old Record[T])
 	return revision, err
 }
 
-// tryChange makes one attempt of Change while it holds the record's striped lock.
+// tryChange reads a record, calls edit and writes the result once, while it holds the record's
+// striped lock.
 func (t *Table[T]) tryChange(ctx context.Context, ref Ref, edit func(Record[T]) (*T, error)) (int64, error) {
 	lock := t.writeLocks[maphash.Comparable(t.seed, ref.Key)%uint64(len(t.writeLocks))]
 	select {
@@ -120,7 +121,8 @@ func (t *Table[T]) reserve(namespace string, delta int) int {
 	return t.counts[namespace] + t.pendingCreations[namespace]
 }
 
-// Room checks the record limit. It returns an error if the namespace cannot hold another record.
+// Room returns an error if the namespace has reached Kind.Limit and so cannot hold another record.
+// It does not check Kind.Total.
 func (t *Table[T]) Room(namespace string) error {
 	if t.kind.Limit > 0 && t.reserve(namespace, 0) >= t.kind.Limit {
 		return t.limitError()
@@ -143,13 +145,16 @@ func (t *Table[T]) Delete(ctx context.Context, ref Ref) error {
 	return err
 }
 
-// Update is like Change, but takes a key as Get does and accepts any revision.
+// Update replaces a record, whatever its revision, with the value that edit returns. The key is
+// only a name or only a namespace. If edit returns old, nothing is written; otherwise, a nil value
+// removes the record. edit may be called more than once.
 func (t *Table[T]) Update(ctx context.Context, key string, edit func(old *T) (*T, error)) error {
 	_, err := t.Change(ctx, Ref{Key: t.kind.Parse(key)}, func(old Record[T]) (*T, error) { return edit(old.Value) })
 	return err
 }
 
-// Remove is like Delete, but takes a key as Get does.
+// Remove removes a record whose key is only a name or only a namespace. It fails with NotFound if
+// the record does not exist.
 func (t *Table[T]) Remove(ctx context.Context, key string) error {
 	return t.Delete(ctx, Ref{Key: t.kind.Parse(key)})
 }

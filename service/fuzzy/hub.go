@@ -110,7 +110,8 @@ func (h *Hub) Run(ctx context.Context) error {
 	}
 }
 
-// update wakes the watches of n if it has appeared or disappeared.
+// update checks whether n has appeared or disappeared and, if so, wakes the watches whose patterns
+// match n.
 func (h *Hub) update(n Name) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -139,13 +140,14 @@ type Request struct {
 	Known   []Name                // the names that the client already has, possibly from another node
 	Initial bool                  // the client is waiting for a Finished message
 
-	// Send returns nil once the client has acknowledged a message. After an error, it is retried
-	// until the watch ends.
+	// Send sends a message, and returns nil once the client has acknowledged it. After an error,
+	// Send is called again until it succeeds or the watch ends.
 	Send func(Message) error
 }
 
-// Watch sends the client the difference between r.Known and the existing names, and then each
-// change, until Cancel or Disconnect is called.
+// Watch starts sending the client the difference between r.Known and the existing names, and then
+// each change, until Cancel or Disconnect is called. It does not wait for the messages. If it
+// returns ErrMatches, the watch is active; after any other error, no watch was started.
 func (h *Hub) Watch(r Request) error {
 	if len(r.Pattern) > maxTextBytes {
 		return service.Errorf(service.BadParam, "fuzzy watch pattern is limited to %d bytes", maxTextBytes)
@@ -178,7 +180,7 @@ func (h *Hub) Watch(r Request) error {
 }
 
 // Reauthorize sends clients the changes that they missed while they had no permission. Call it
-// after permissions have changed. A removed permission takes effect without it.
+// after permissions have changed. Removing a permission takes effect even without this call.
 func (h *Hub) Reauthorize() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -190,9 +192,9 @@ func (h *Hub) Reauthorize() {
 	}
 }
 
-// reportedNames returns the names in r.Known that match the pattern. It retains only a limited
-// number of names that are missing or hidden; the client reports the rest again later. It fails if
-// the source's data is still incomplete.
+// reportedNames returns the names in r.Known that match the pattern. Of the names that do not exist
+// or that the client may not see, it retains at most Limits.Matches; the client reports the rest
+// again later. It fails if the source's data for a visible name is still incomplete.
 func (h *Hub) reportedNames(r Request) (nameSet, error) {
 	p, known, missingCount := Parse(r.Pattern), nameSet{}, 0
 	for _, n := range r.Known {

@@ -37,7 +37,8 @@ func (p Pattern) Match(n Name) bool {
 	return n.Namespace == p.Parts.Namespace && p.group.match(n.Group) && p.name.match(n.Name)
 }
 
-// glob is a pattern that may have a "*" wildcard at either end. The zero value matches nothing.
+// glob is a pattern that may have a "*" wildcard at either end or at both. The zero value matches
+// nothing, as does a pattern with a wildcard only in the middle.
 type glob struct {
 	literal string
 	test    func(s, text string) bool

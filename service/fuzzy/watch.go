@@ -58,7 +58,7 @@ type watch struct {
 	known    nameSet // the names that the client will have once in-flight messages arrive
 	reported nameSet // the names in a Request that awaits its response; nil if there is none
 	initial  bool    // the Initial flag of the Request that awaits its response
-	dirty    nameSet // names changed since the last comparison; incomplete at maxDirty
+	dirty    nameSet // names changed since the last comparison; holds at most maxDirty names
 	withheld bool    // a name was withheld because of Limits.Matches
 	stale    bool    // permissions have changed, so all names must be compared
 	running  bool
@@ -166,8 +166,8 @@ func (w *watch) reconcile(compareAll bool) (changes []Change) {
 		old = w.known
 	}
 	for id := range old {
-		// A client that has lost the permission learns nothing more about a name unless it reports
-		// the name in a Request.
+		// A client that has lost read permission for a name is not told that the name is gone,
+		// unless the client is waiting for the response to a Request.
 		if w.known[id] && !w.isVisible(id) && (w.reported != nil || w.viewer.Sees(id.Value().Resource(w.hub.kind))) {
 			delete(w.known, id)
 			changes = append(changes, Change{Name: id.Value(), Gone: true})

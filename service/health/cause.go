@@ -85,7 +85,8 @@ func errorReason(err error) string {
 	}
 }
 
-// truncateLine collapses s to one line of valid UTF-8 and truncates it at maxCauseBytes.
+// truncateLine collapses s to one line of valid UTF-8. A line longer than maxCauseBytes is cut to
+// that length, and an ellipsis is appended.
 func truncateLine(s string) string {
 	s = strings.Join(strings.Fields(strings.ToValidUTF8(s, "?")), " ")
 	if len(s) > maxCauseBytes {

@@ -24,8 +24,9 @@ const (
 )
 
 // Command returns a probe that runs an operator's command. The line is split at white space and run
-// without a shell, and its output is discarded. Exit code 0 passes, 1 or a timeout is a soft
-// failure, and any other code is a hard failure.
+// without a shell, and the command's output is discarded. Exit code 0 passes, 1 or a timeout is a
+// soft failure, and any other code is a hard failure. The verdict is Unknown if the command cannot
+// start or is killed by a signal.
 //
 // The environment variables PHAROS_CHECK_IP, _PORT, _ADDRESS, _CLUSTER, _SERVICE, _GROUP and
 // _NAMESPACE describe the instance.
@@ -88,10 +89,10 @@ func classifyExit(ctx context.Context, err error) Result {
 	}
 }
 
-// Hook returns a probe that calls an operator's webhook. It posts a JSON object with namespaceId,
-// groupName, serviceName, clusterName, ip and port. A 2xx status passes, 503 is a soft failure, and
-// any other status is a hard failure. The verdict is Unknown if the webhook does not respond or
-// rule denies its address.
+// Hook returns a probe that calls an operator's webhook. The probe posts a JSON object with
+// namespaceId, groupName, serviceName, clusterName, ip and port. A 2xx status passes, 503 is a soft
+// failure, and any other status is a hard failure. The verdict is Unknown if the webhook does not
+// respond or rule denies its address.
 func Hook(url string, rule egress.Rule) Probe {
 	c := rule.Client(egress.ClientOptions{Connect: probeTimeout, Timeout: customTimeout})
 	return func(ctx context.Context, t *Target) Result {

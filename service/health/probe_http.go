@@ -46,8 +46,8 @@ func newHTTPProbe(rule egress.Rule) Probe {
 
 func statusError(code int) error { return fmt.Errorf("returned status %d", code) }
 
-// setHeaders sets request headers from a list of the form Name:Value|Name2:Value2. Like Nacos, it
-// ignores items that do not have exactly one colon.
+// setHeaders sets up to maxHeaders request headers from a list of the form Name:Value|Name2:Value2.
+// Like Nacos, it ignores items that do not have exactly one colon.
 func setHeaders(req *http.Request, list string) {
 	n := 0
 	for piece := range strings.SplitSeq(list, "|") {

@@ -44,8 +44,8 @@ type mysqlDB struct {
 }
 
 // newMySQLProbe returns a probe that passes if the configured statement succeeds. Any error,
-// including a failed login, is a hard failure, like a JDBC exception in Nacos. A read-only replica
-// is a soft failure.
+// including a failed login, is a hard failure, like a JDBC exception in Nacos. If the statement is
+// readOnlyQuery and the server is read-only, the result is a soft failure.
 func newMySQLProbe(d *net.Dialer) Probe {
 	p := &mysqlProbe{dialer: d, dbs: map[mysqlLogin]*mysqlDB{}, lastSweep: time.Now()}
 	return p.probe
@@ -111,8 +111,9 @@ func (p *mysqlProbe) acquire(login mysqlLogin) (*sql.DB, error) {
 	return d.db, nil
 }
 
-// permissiveTLS accepts any TLS version, cipher suite and certificate. By default MySQL 5.7 shares
-// no cipher suite with Go, and the connection does not fall back to plaintext (go-sql-driver issue
+// permissiveTLS returns a configuration that accepts any TLS version, cipher suite and certificate.
+// With the defaults, the check would fail on MySQL 5.7, which shares no cipher suite with Go,
+// because the driver does not fall back to plaintext after a failed handshake (go-sql-driver issue
 // 1635).
 func permissiveTLS() *tls.Config {
 	c := &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS10} //nolint:gosec // the check accepts plaintext too
@@ -128,7 +129,8 @@ func (p *mysqlProbe) release(login mysqlLogin) {
 	p.dbs[login].refCount--
 }
 
-// closeIdle closes the connections of targets that are no longer checked. p.mu must be held.
+// closeIdle closes the connections that have been unused for mysqlIdleTimeout. It looks for them at
+// most once in that period. p.mu must be held.
 func (p *mysqlProbe) closeIdle(now time.Time) {
 	if now.Sub(p.lastSweep) < mysqlIdleTimeout {
 		return

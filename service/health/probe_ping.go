@@ -43,9 +43,9 @@ func newPingProbe(rule egress.Rule) Probe {
 	}
 }
 
-// Echo sends ICMP or ICMPv6 echo requests to host until it replies or ctx is done. A host name
-// passes if any of its addresses replies. The verdict is Unknown if rule or the operating system
-// forbids every request.
+// Echo sends ICMP or ICMPv6 echo requests to host until the host replies or ctx is done. For a host
+// name, Echo pings up to maxPingAddresses addresses, and passes if any of them replies. The verdict
+// is Unknown if rule or the operating system forbids every request.
 func Echo(ctx context.Context, rule egress.Rule, host string) Result {
 	addrs, err := net.DefaultResolver.LookupIPAddr(ctx, host)
 	if err != nil {
@@ -144,8 +144,9 @@ func explainSocketError(system string, err error) error {
 	}
 }
 
-// warnIfPingForbidden logs once that the system forbids PING checks. Such a check does not change
-// any health status, so nothing else would be logged.
+// warnIfPingForbidden logs a warning the first time that a result shows that the system forbids
+// PING checks. A forbidden check does not change any health status, so without the warning nothing
+// would be logged.
 func (s *Scheduler) warnIfPingForbidden(r Result) {
 	if errors.Is(r.Err, errPingForbidden) && !s.pingWarned.Swap(true) {
 		s.o.Log.Warn("cannot run PING health checks; affected instances keep their current health status", "reason", r.Err)

@@ -3,7 +3,8 @@ package health
 import "time"
 
 // Recheck schedules an early check of an unhealthy instance that its client reports as healthy. A
-// single pass then restores it. Recheck returns false if the instance cannot be checked.
+// single passed check then makes the instance healthy. No early check is scheduled if one started
+// within the last second. Recheck returns false if the instance cannot be checked.
 func (s *Scheduler) Recheck(k Key, ip string, port uint16) bool {
 	sw := s.o.Switches()
 	s.mu.Lock()

@@ -26,8 +26,8 @@ type Switches struct {
 	TCP, HTTP, MySQL Params
 }
 
-// params returns the interval bounds for a check type. Types without their own switch use the
-// bounds of the most similar type.
+// params returns the interval bounds for a check type. GRPC uses the bounds of HTTP, CUSTOM those
+// of MYSQL, and PING and REDIS those of TCP.
 func (s *Switches) params(kind string) Params {
 	switch kind {
 	case HTTP, GRPC:
@@ -47,7 +47,8 @@ type Options struct {
 	Targets func(k Key) []Target
 	// Report stores a change in an instance's health. It may block.
 	Report func(ctx context.Context, t Target, healthy bool) error
-	// Owns reports whether this node is responsible for checking an address. Nil means always.
+	// Owns reports whether this node is responsible for checking an address. If Owns is nil, this
+	// node checks every address.
 	Owns     func(ip string, port uint16) bool
 	Switches func() Switches
 	Probes   map[string]Probe          // by check type; instances of other types are not checked
@@ -102,7 +103,7 @@ type addressState struct {
 type check struct {
 	address          *addressState
 	target           Target
-	passes, failures int // the numbers of consecutive passed and failed checks
+	passes, failures int // consecutive passes while unhealthy, and consecutive failures while healthy
 	lastOutcome      outcome
 	startedAt        time.Time // start of the latest check
 	running          bool
@@ -258,8 +259,9 @@ func (a *addressState) delay() time.Duration {
 	return time.Duration(a.intervalMillis) * time.Millisecond
 }
 
-// startRound starts the idle checks of an address, if checks are enabled and this node owns it, and
-// schedules its next round.
+// startRound starts the checks of an address that are not already running, if checks are enabled
+// and this node owns the address. It then schedules the address's next round. It does nothing if
+// the scheduler has stopped or the address was removed.
 func (s *Scheduler) startRound(ctx context.Context, a *addressState) {
 	sw := s.o.Switches()
 	owned := sw.Check && (s.o.Owns == nil || s.o.Owns(a.ip, a.port))
@@ -282,7 +284,8 @@ func (s *Scheduler) startRound(ctx context.Context, a *addressState) {
 	a.timer.Reset(a.delay())
 }
 
-// updateInterval adds a response time to the moving average that serves as the check interval.
+// updateInterval adds a sample of ms milliseconds to the moving average that serves as the check
+// interval, and clamps the average to the bounds in p.
 func (a *addressState) updateInterval(ms int, p Params) {
 	minInterval := max(p.Min, minIntervalMillis)
 	a.intervalMillis = int(p.Factor*float64(a.intervalMillis) + (1-p.Factor)*float64(ms))
@@ -321,8 +324,8 @@ func (s *Scheduler) runCheck(ctx context.Context, c *check) {
 	s.mu.Unlock()
 }
 
-// record updates the counters and the interval with a result. flip is true if the instance's health
-// changes.
+// record updates the counters of c and the interval of its address with a result. healthy is the
+// instance's health afterward, and flip is true if the result changed it.
 func (s *Scheduler) record(c *check, t *Target, r Result, took time.Duration) (healthy, flip bool) {
 	sw := s.o.Switches()
 	p, v := sw.params(t.Type), r.Verdict

@@ -33,7 +33,7 @@ type Gate struct {
 
 	mu       sync.Mutex // guards the following fields
 	denied   map[naming.Key]*denials
-	enforced map[naming.Key][]string // services with enforced policies, by namespace and group; reset to nil on each change
+	enforced map[naming.Key][]string // names of services with enforced policies, by namespace and group; reset to nil when any policy changes
 }
 
 type denials struct {
@@ -121,8 +121,8 @@ func (g *Gate) enforcedServices(namespace, group string) []string {
 	return g.enforced[naming.Key{Namespace: namespace, Group: group}]
 }
 
-// Admit returns an error if an enforced policy denies a lookup. It records the denial, even if the
-// policy is in observe mode.
+// Admit returns an error if an enforced policy denies a lookup by c. If a policy in observe mode
+// would deny the lookup, Admit returns nil. In both cases it records the denial.
 func (g *Gate) Admit(k naming.Key, c naming.Caller) error {
 	p := g.policyOf(k)
 	if p == nil || !p.denies(c) {
@@ -137,7 +137,8 @@ func (g *Gate) Admit(k naming.Key, c naming.Caller) error {
 }
 
 // HidesFrom reports whether a service is hidden from a DNS client, which is identified only by its
-// address. If lookup is set, it records a denial as Admit does.
+// address. If lookup is set and the policy denies the client, HidesFrom also records the denial,
+// even in observe mode.
 func (g *Gate) HidesFrom(k naming.Key, client netip.Addr, lookup bool) bool {
 	if !g.Covers(k) {
 		return false
@@ -149,7 +150,8 @@ func (g *Gate) HidesFrom(k naming.Key, client netip.Addr, lookup bool) bool {
 	return g.Hides(k, c)
 }
 
-// truncateAppName limits the length of the application name, which the caller supplies.
+// truncateAppName returns c with its application name cut to maxNameBytes, because the caller
+// supplies that name.
 func truncateAppName(c naming.Caller) naming.Caller {
 	c.App = strings.ToValidUTF8(c.App[:min(len(c.App), maxNameBytes)], "")
 	return c

@@ -105,7 +105,8 @@ func (s *Sources) UnmarshalJSON(b []byte) (err error) {
 	return err
 }
 
-// Change maps some of the names in Fields to new values for a policy. Lists are comma-separated.
+// Change maps names of policy fields, such as "mode" or "allow", to their new values. Fields that
+// it omits are left unchanged. Lists are comma-separated.
 type Change map[string]string
 
 // Fields returns the valid keys of a Change.

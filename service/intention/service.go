@@ -56,7 +56,7 @@ type Entry struct {
 type ClientRule struct {
 	Group  string `json:"groupName"`
 	DataID string `json:"dataId"`
-	InSync bool   `json:"inSync"` // if false, saving the policy rewrites the config
+	InSync bool   `json:"inSync"` // false if the config differs from the policy or cannot be checked; saving the policy rewrites a differing config
 }
 
 func (s *Service) entry(k naming.Key) Entry {
@@ -181,7 +181,8 @@ type pendingPolicy struct {
 	Policy   *Policy
 }
 
-// buildChangeSet returns the change set for a new policy, or nil if no rule changes.
+// buildChangeSet returns the change set that writes the generated rules of the policy next and then
+// stores that policy. It returns a nil set if no rule config needs to change.
 func (s *Service) buildChangeSet(ctx context.Context, ref Ref, old doctable.Record[Policy], next *Policy) (set *config.Set, _ error) {
 	commits, err := s.prepareRuleCommits(ctx, ref, old.Value, next)
 	lock := config.RecordLock(extraKind, ref.Key.Group, ref.Key.Service)
@@ -208,8 +209,8 @@ func (s *Service) buildChangeSet(ctx context.Context, ref Ref, old doctable.Reco
 	return set, set.Add(extraKind, pendingPolicy{ref.Key.Record(), old.Revision, ref.By.User, next}, description)
 }
 
-// policyLocks returns the lock of a pendingPolicy. Its change set holds the lock until the policy
-// is stored.
+// policyLocks returns the journal lock for the pendingPolicy encoded in data, or nil if data is
+// invalid. The change set holds that lock until the policy is stored.
 func policyLocks(data []byte) []string {
 	var p pendingPolicy
 	if json.Unmarshal(data, &p) != nil { // checkUnchanged then rejects the set before it writes
@@ -219,7 +220,7 @@ func policyLocks(data []byte) []string {
 }
 
 // checkUnchanged runs before a change set writes its rules. It fails if the policy has changed
-// since the set was planned.
+// since the set was planned, unless the stored policy already equals the set's new policy.
 func (s *Service) checkUnchanged(ctx context.Context, data []byte, _ *config.Applied) error {
 	var p pendingPolicy
 	if err := json.Unmarshal(data, &p); err != nil {
@@ -238,8 +239,9 @@ func (p *pendingPolicy) matches(other *Policy) bool {
 	return bytes.Equal(a, b)
 }
 
-// storePolicy runs after a change set has written its rules. The policy is stored last because the
-// old policy identifies the generated rules, so a failed change can be retried.
+// storePolicy stores the new policy after a change set has written its rules. It stores nothing if
+// a rule write was skipped. The policy is stored last so that a failed change can be retried: the
+// retry needs the old policy to identify the generated rules.
 func (s *Service) storePolicy(ctx context.Context, data []byte, out *config.Applied) error {
 	var p pendingPolicy
 	if err := json.Unmarshal(data, &p); err != nil || len(out.Skipped) > 0 {

@@ -50,8 +50,8 @@ type Options struct {
 	Elected func() <-chan struct{} // signals that leadership may have changed
 	Log     *slog.Logger
 
-	Lease, MaxLease time.Duration // the default and the maximum lease
-	Max             int           // limits both the locks in the cluster and the waiters on this node
+	Lease, MaxLease time.Duration // the default and the maximum lease duration
+	Max             int           // the limit on locks in the cluster, and separately on waiters on this node
 }
 
 // Service grants, renews and releases locks.
@@ -116,7 +116,8 @@ func (s *Service) effectiveLease(requested time.Duration) time.Duration {
 }
 
 // Acquire acquires a lock if it is free, or if it is reentrant and the owner already holds it.
-// Acquire does not block; a waiting caller must call it again when notified.
+// Otherwise Outcome.Done is false: Acquire does not wait for the lock. If r.Wait is positive, it
+// queues the caller, who must call Acquire again when notified.
 func (s *Service) Acquire(ctx context.Context, r Request) (Outcome, error) {
 	if err := r.validate(true); err != nil {
 		return Outcome{}, err
@@ -161,8 +162,8 @@ func (s *Service) Disconnect(client string) {
 }
 
 // write commits op. Lock ops are idempotent, so write retries an op that was in flight during a
-// leader change. A conflict or a missing lock is not an error; it leaves Outcome.Done false, unless
-// an earlier attempt may have released the lock.
+// leader change. A conflict or a missing lock is not an error, and leaves Outcome.Done false. The
+// exception is a release after an attempt with an unknown outcome, which counts as done.
 func (s *Service) write(ctx context.Context, op persistence.Op) (Outcome, error) {
 	var unknownErr error
 	for range maxAttempts {
@@ -172,7 +173,7 @@ func (s *Service) write(ctx context.Context, op persistence.Op) (Outcome, error)
 			return Outcome{Done: true, Holds: res.N, Token: res.ID}, nil
 		case errors.Is(err, persistence.ErrConflict), errors.Is(err, persistence.ErrNotFound):
 			_, release := op.(persistence.ReleaseLock)
-			return Outcome{Done: release && unknownErr != nil}, nil // an earlier attempt has already released the lock
+			return Outcome{Done: release && unknownErr != nil}, nil // the earlier attempt is assumed to have released the lock
 		case errors.Is(err, persistence.ErrTooMany):
 			return Outcome{}, service.Errorf(service.TooMany, "too many locks are held (limit %d)", s.o.Max)
 		case errors.Is(err, ErrUnknown):

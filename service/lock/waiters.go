@@ -102,16 +102,16 @@ func (ws *waiters) remove(k Key, match func(waiter) bool) {
 	}
 }
 
-// appendToNotify appends the waiters to notify that the lock is free. Each call includes one more
-// waiter than the last, which avoids a thundering herd and prevents an unresponsive waiter from
-// blocking the others.
+// appendToNotify appends to into the waiters that must be notified that the lock is free. Each call
+// includes one more waiter than the previous call, which avoids a thundering herd and prevents an
+// unresponsive waiter from blocking the others.
 func (q *queue) appendToNotify(into []waiter) []waiter {
 	q.notifiedCount = min(q.notifiedCount+1, len(q.waiters))
 	return append(into, q.waiters[:q.notifiedCount]...)
 }
 
-// onCommit observes the committed ops of all nodes, and notifies the first waiter when a lock is
-// released.
+// onCommit observes the committed ops of all nodes. When the last hold on a lock is released, it
+// notifies the caller on this node that has waited longest for the lock.
 func (ws *waiters) onCommit(op persistence.Op, res persistence.Result) {
 	var k Key
 	switch op := op.(type) {

@@ -20,7 +20,8 @@ type ackKey struct{ id, clusters string }
 
 // Receipts tracks acknowledgments: it returns a function that reports whether a subscriber has
 // acknowledged the current state of t. version is an increasing number that the caller assigns to
-// that state. The first call with a new version pushes t again.
+// that state. Receipts pushes t again if t is not being tracked yet, or if version is higher than
+// the tracked version.
 func (h *Hub) Receipts(t Topic, version int64) (has func(id, clusters string) bool) {
 	h.mu.Lock()
 	r := h.ackSetOf(t)

@@ -4,8 +4,8 @@ import (
 	"time"
 )
 
-// Change is the earliest change of a topic that a fan-out delivers. It is used to measure the time
-// from change to acknowledgment.
+// Change records when a topic changed, to measure the time from change to acknowledgment. If one
+// fan-out delivers several changes, Change describes the earliest.
 type Change struct {
 	topic    Topic
 	at       time.Time

@@ -25,27 +25,30 @@ const (
 // Options configures a Hub. Subscribers and Render are required, and the other functions may be
 // nil. No function may block.
 type Options struct {
-	// Window is how long a topic's changes are batched after a push. The first change after an idle
-	// period is pushed immediately.
+	// Window is the minimum time for which a topic's changes are batched after a push. The first
+	// change after an idle period is pushed immediately.
 	Window time.Duration
 	// Retry is the delay before a failed push is retried. The retry carries the latest state.
 	Retry time.Duration
 	// Subscribers appends the subscribers of t to the given slice and returns the result.
 	Subscribers func(t Topic, into []Subscriber) []Subscriber
-	// Followed is a cheap check of whether t may have subscribers. Nil means always.
+	// Followed is a cheap check of whether t may have subscribers. If Followed is nil, every topic
+	// may have them.
 	Followed func(t Topic) bool
-	// Render returns the payload type and body for subscribers like s, whose ID is not set. The
-	// body must not be modified afterward.
+	// Render returns the payload type and body, in format f, for all subscribers that have the same
+	// options as s. s.ID is not set. The body must not be modified afterward.
 	Render func(t Topic, s Subscriber, f Form) (kind string, body []byte)
 	// Empty reports whether a body lists no instances. Such pushes are counted separately.
 	Empty func(body []byte) bool
-	// Peer returns a connection for a subscriber ID that has no attached connection, or nil. Its
-	// Send method must not block, and must be safe for concurrent use.
+	// Peer returns a connection for a subscriber ID that has no attached connection, or nil if it
+	// has no way to reach the subscriber. The returned connection's Send method must not block, and
+	// must be safe for concurrent use.
 	Peer func(id string) Conn
 	// Enabled reports whether pushes are enabled; nil means always. Changes made while pushes are
 	// disabled are sent later.
 	Enabled func() bool
-	// Notified is called for each acknowledgment, with the time since the change.
+	// Notified is called for each acknowledgment of a push that a change caused, with the time
+	// since the change. It is not called for initial pushes or retries.
 	Notified func(t Topic, took time.Duration)
 	// Stats counts the pushes. Connections record the acknowledgments in it.
 	Stats *Stats
@@ -95,8 +98,9 @@ func (h *Hub) Run(ctx context.Context) error {
 	return nil
 }
 
-// Attach registers c as the connection of subscriber id, and closes any previous connection. The
-// returned function detaches and closes c.
+// Attach registers c as the connection of subscriber id, and closes that subscriber's previous
+// connection. If the hub has stopped, Attach closes c instead. The returned function detaches and
+// closes c.
 func (h *Hub) Attach(id string, c Conn) (detach func()) {
 	l := &outbox{hub: h, id: id, conn: c}
 	h.connsMu.Lock()
@@ -150,8 +154,9 @@ func (h *Hub) Content(kind string, body []byte) *Content {
 	return &Content{Type: kind, Body: body, Seq: h.seq.next()}
 }
 
-// Tell queues m for an attached connection. It returns false if id is not attached. It also returns
-// false, and closes the connection, if the connection's queue is full.
+// Tell queues m for the connection of subscriber id. It returns false if id has no attached
+// connection. If the connection is closed or its queue is full, Tell detaches and closes the
+// connection and returns false.
 func (h *Hub) Tell(id string, m Message) bool {
 	l := h.outboxOf(id)
 	if l == nil {
@@ -185,7 +190,7 @@ func (h *Hub) detach(id string, l *outbox) {
 	l.close()
 }
 
-// send writes m to c, and schedules a retry if that fails.
+// send writes m to c. If that fails and m is a topic push, send schedules a retry.
 func (h *Hub) send(id string, c Conn, m Message) {
 	h.o.Stats.Sent(m.Empty)
 	err := c.Send(m)

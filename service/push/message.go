@@ -61,8 +61,8 @@ func (c *Content) Wire(enc func(*Content) []byte) []byte {
 
 // Message is a message for one connection.
 type Message struct {
-	// Key identifies the subject of the message. A newer message with the same Key
-	// replaces one that has not been sent yet. It must be comparable.
+	// Key identifies the subject of the message, and must be comparable. A newer message with the
+	// same Key replaces a message that has not been sent yet.
 	Key any
 	*Content
 }

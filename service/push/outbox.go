@@ -4,8 +4,9 @@ import (
 	"sync"
 )
 
-// maxQueuedMessages limits the queued messages per connection. Messages are merged by key, so a connection
-// with this many has stopped reading. It is closed, and its client reconnects and subscribes again.
+// maxQueuedMessages limits the queued messages per connection. Messages are merged by key, so a
+// client that reaches the limit has stopped reading. Its connection is closed, and the client
+// reconnects and subscribes again.
 const maxQueuedMessages = 20_000
 
 // outbox is an attached connection with its message queue, which holds at most one message per key.

@@ -27,7 +27,8 @@ func (t *topicState) stop() {
 	}
 }
 
-// Changed schedules a push to all subscribers of t.
+// Changed schedules a push to all subscribers of t. It does nothing if Options.Followed rules out
+// subscribers, or if the hub has stopped.
 func (h *Hub) Changed(t Topic) {
 	if h.o.Followed != nil && !h.o.Followed(t) {
 		return
@@ -43,12 +44,14 @@ func (h *Hub) Changed(t Topic) {
 	}
 }
 
-// Subscribed schedules the initial push for a new subscriber after the Greeting delay. An earlier
-// push to all subscribers replaces it.
+// Subscribed schedules the initial push for a new subscriber after the Greeting delay, or together
+// with a delayed push of t that is already pending. If a push to all subscribers of t happens
+// first, the initial push is dropped.
 func (h *Hub) Subscribed(t Topic, id string) { h.schedulePush(t, id, Greeting) }
 
-// schedulePush schedules a push to one subscriber after delay. Subscribers that wait for the same
-// topic share the earliest subscriber's timer.
+// schedulePush schedules a push to one subscriber after delay. If another subscriber of t is
+// already waiting for a delayed push, delay is ignored and both pushes are sent when the existing
+// timer fires.
 func (h *Hub) schedulePush(t Topic, id string, delay time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -89,8 +92,8 @@ func (h *Hub) ensureTopic(t Topic) *topicState {
 	return s
 }
 
-// enqueueIfDue queues t for a worker if a push is due and t is not busy. It drops the state of an
-// idle topic. h.mu must be held.
+// enqueueIfDue queues t for a worker if a push is due and t is neither queued nor busy. It drops
+// the state of an idle topic. h.mu must be held.
 func (h *Hub) enqueueIfDue(t Topic, s *topicState) {
 	switch {
 	case h.stopped || s.queued || s.busy:
@@ -138,8 +141,9 @@ func (h *Hub) runWorker(ctx context.Context) {
 	}
 }
 
-// takeReady dequeues the next ready topic. recipients is the set of subscriber IDs to notify: nil
-// means all, and it is empty while pushes are disabled.
+// takeReady dequeues the next ready topic; ok is false if there is none. recipients is the set of
+// subscriber IDs to notify: nil means all subscribers, and the set is empty while pushes are
+// disabled.
 func (h *Hub) takeReady() (t Topic, s *topicState, recipients map[string]struct{}, ok bool) {
 	on := h.o.Enabled == nil || h.o.Enabled()
 	h.mu.Lock()
@@ -170,9 +174,11 @@ func (h *Hub) takeReady() (t Topic, s *topicState, recipients map[string]struct{
 	return t, s, recipients, true
 }
 
-// batchWindow returns how long to batch changes after a fan-out. Connections send after the fan-out
-// returns, so its load extends the window. A slow fan-out also extends it, up to maxBatchWindow, so that
-// fan-outs use at most a third of the time.
+// batchWindow returns how long to batch changes after a fan-out. The window is at least
+// Options.Window. It grows, up to maxBatchWindow, to the fan-out's load, because connections are
+// still sending when the fan-out returns, and to twice the time that the fan-out took, so that
+// fan-outs use at most a third of the time. The window is 0 if nothing was pushed, and
+// disabledPollInterval while pushes are disabled.
 func (h *Hub) batchWindow(load, took time.Duration) time.Duration {
 	switch {
 	case h.o.Enabled != nil && !h.o.Enabled():
@@ -226,7 +232,7 @@ type topicKey struct {
 }
 
 // run pushes t to the subscribers in recipients, or to all subscribers if recipients is nil. It
-// returns the total load of the pushes; see Content.load.
+// returns the load: the total time that the pushes add to the batching window.
 func (f *fanOut) run(h *Hub, t Topic, recipients map[string]struct{}) (load time.Duration) {
 	f.subs = h.o.Subscribers(t, f.subs[:0])
 	if len(f.subs) == 0 {

@@ -16,12 +16,12 @@ import (
 
 const (
 	pollInterval = 2 * time.Second
-	draftTTL     = 30 * 24 * time.Hour // how long a change request is retained after its decision, or else its submission
+	draftTTL     = 30 * 24 * time.Hour // how long a change request is retained after its decision, or after its submission if it is undecided
 )
 
 // Run applies approved change requests and removes expired ones until ctx is canceled. Only the
-// leader does this, one request at a time, so if two requests change the same version, the second
-// writes nothing.
+// leader does this work, one request at a time, so if two requests change the same config version,
+// the request that was approved later writes nothing.
 func (s *Service) Run(ctx context.Context) error {
 	reencrypt := s.o.Keys != nil
 	loop := service.LeaderLoop{Name: "drafts", Leads: s.o.Leads, Elected: s.o.Elected, Every: pollInterval, Wake: s.wake, Log: s.o.Store.Log}
@@ -64,8 +64,10 @@ func (s *Service) applyAll(ctx context.Context) (firstErr error) {
 	return firstErr
 }
 
-// apply submits a change request to the journal as a change set, resuming any earlier attempt. The
-// change set moves the request to its final state; if the set is rejected, apply does.
+// apply submits an approved change request to the journal as a change set, resuming any earlier
+// attempt. A set that runs moves the request to its final state. If the set is rejected, apply
+// itself marks the request as Failed or Outdated. After a transient error, the request stays
+// approved for a retry.
 func (s *Service) apply(ctx context.Context, id string) error {
 	err := s.o.Store.Current(ctx) // a new leader may not have seen the request finish yet
 	d := s.drafts.Get(id)
@@ -125,8 +127,8 @@ type draftExtra struct {
 	Overtaken []string
 }
 
-// beforeApply moves the change request of a change set to Applying. It fails if the request is no
-// longer approved.
+// beforeApply moves the change request of a change set from Approved to Applying, and adds the
+// skipped changes to out. It fails if the request is missing or is in neither state.
 func (s *Service) beforeApply(ctx context.Context, data []byte, out *config.Applied) error {
 	var extra draftExtra
 	if err := json.Unmarshal(data, &extra); err != nil {

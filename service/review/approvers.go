@@ -26,8 +26,9 @@ func (a Actor) isApprover(entries []string) bool {
 	})
 }
 
-// qualifyTeams adds teamPrefix to the entries that name a team and no user. Stored entries without
-// the prefix never match a team, so a team cannot take the place of a user with the same name.
+// qualifyTeams returns a copy of entries in which teamPrefix is added to each entry that names a
+// team and no user. Stored entries without the prefix never match a team, so a team cannot take the
+// place of a user with the same name.
 func (a Actor) qualifyTeams(entries []string) []string {
 	entries = slices.Clone(entries)
 	for i, entry := range entries {
@@ -38,8 +39,9 @@ func (a Actor) qualifyTeams(entries []string) []string {
 	return entries
 }
 
-// RetireApprover marks a user as deleted in the policies that name it, so that a later user of the
-// same name is not an approver. If savedBefore is not zero, policies saved after it are left alone.
+// RetireApprover marks a user as deleted in the policies that list the user as an approver, so that
+// a later user of the same name is not an approver. If savedBefore is not zero, policies saved
+// after that time are left alone.
 func (g *Gate) RetireApprover(ctx context.Context, user string, savedBefore time.Time) error {
 	for k, r := range g.policies.Records {
 		if !slices.Contains(r.Value.Approvers, user) || !savedBefore.IsZero() && r.Modified > savedBefore.UnixMilli() {

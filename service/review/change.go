@@ -92,7 +92,7 @@ func readVersion(ctx context.Context, configs *config.Service, k config.Key, gra
 	}}, err
 }
 
-// write applies the change with a compare-and-set against c.Before.
+// write applies the change with a compare-and-set against the digest of c.Before.
 func (c *Change) write(ctx context.Context, configs *config.Service, k config.Key, author config.Author) error {
 	if !c.After.exists() {
 		if c.Gray != "" {
@@ -158,8 +158,9 @@ func publishedVersion(o *persistence.PublishConfig, before *Version) Version {
 	}}
 }
 
-// applyWrite returns the change to a main or canary version after a planned write. The earlier
-// argument is the change that previous writes have made to the same version, or nil.
+// applyWrite returns the Change that a planned write makes to a main or canary version; it stores
+// nothing. If previous writes have changed the same version, earlier is their Change, and the
+// result includes it. Otherwise earlier is nil.
 func applyWrite(ctx context.Context, configs *config.Service, w *config.Write, earlier *Change) (c *Change, err error) {
 	if earlier != nil {
 		c = new(*earlier)
@@ -195,7 +196,7 @@ func (r *changeRecorder) record(ctx context.Context, w *config.Write) error {
 		return nil
 	}
 	if c.Gray != "" && c.Stable == nil {
-		const maxStableBytes = maxBytes / 16 // in total, so that they rarely push a request over its limit
+		const maxStableBytes = maxBytes / 16 // for all Stable versions together, so that they rarely push a request over its limit
 		stable, err := readVersion(ctx, r.configs, w.Key, "")
 		if err != nil {
 			return err

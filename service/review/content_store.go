@@ -27,8 +27,8 @@ type contentStore struct {
 func encryptionContext(id string) []byte { return []byte(contentKind + " " + id) }
 
 // draftBody is the content of a change request. Without extras it is stored as a plain list of
-// changes, which release 66254ba can read. With extras it is stored as an object, which that
-// release cannot read and therefore cannot apply partially.
+// changes, which the older Pharos release 66254ba can read. With extras it is stored as an object,
+// so that this older release fails to read it rather than apply only its config changes.
 type draftBody struct {
 	Changes []Change
 	Extras  []config.Extra
@@ -92,7 +92,7 @@ func (c contentStore) remove(ctx context.Context, id string) error {
 }
 
 // reencrypt re-encrypts a change request's content with the current key. Content that no key can
-// decrypt is left unchanged.
+// decrypt is left unchanged, and is not an error.
 func (c contentStore) reencrypt(ctx context.Context, id string) error {
 	d, err := c.document(ctx, id)
 	if d.Body == "" {

@@ -85,8 +85,8 @@ func (a Actor) canView(d *Draft) bool {
 	return d != nil && d.State != saving && a.hasPermission(d, auth.Read)
 }
 
-// checkReview returns an error if the actor may not approve or reject a change request. p may be
-// nil.
+// checkReview returns an error if the actor may not approve or reject a change request. p is the
+// namespace's approval policy, or nil if it has none.
 func (a Actor) checkReview(d *Draft, p *Policy) *service.Error {
 	switch {
 	case a.isUser(d.Author), a.Viewer.WasUser(d.Author, time.UnixMilli(d.Created)):

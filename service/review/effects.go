@@ -55,15 +55,16 @@ func (c *configChange) onlyAborts() bool {
 	return stable.exists() && !slices.ContainsFunc(c.changes, func(x *Change) bool { return x.Gray == "" || x.After.exists() })
 }
 
-// promotes reports whether x removes a rollout whose content becomes the main version.
+// promotes reports whether x removes a rollout whose content becomes the main version. action is
+// the operation being previewed; unless it is "promote", the main version must change too.
 func (c *configChange) promotes(x *Change, action string) bool {
 	stable := c.after("")
 	return x.Gray != "" && !x.After.exists() && x.Before.digest() == stable.digest() && (action == "promote" || c.changeOf("") != nil)
 }
 
-// effects returns one effect for each changed version. If a change moves listeners between
-// different pairs of versions, such as a new target that both adds and removes clients, each pair
-// gets an effect.
+// effects returns the effects of the changed versions, normally one for each. If a change moves
+// listeners between different pairs of versions, as a new rollout target does when it both adds and
+// removes clients, each pair gets an effect.
 func (c *configChange) effects(action string) (all []service.Effect) {
 	for _, x := range c.changes {
 		name, part, main := c.classify(x, action)
@@ -89,8 +90,9 @@ func (c *configChange) effects(action string) (all []service.Effect) {
 	return all
 }
 
-// classify returns the action of a change, its rollout, and the move that shows the change best. The
-// action is empty if the change to the main version already describes x.
+// classify returns the effect action of x, the name of the rollout that x concerns, and the
+// listener move that shows x best. The action argument is the operation being previewed. The
+// returned name is empty if the change to the main version already describes x.
 func (c *configChange) classify(x *Change, action string) (name, rollout string, main move) {
 	if x.Gray == "" {
 		if i := slices.IndexFunc(c.changes, func(g *Change) bool { return c.promotes(g, action) }); i >= 0 && x.After.exists() {
@@ -177,7 +179,7 @@ func attributeChanges(x *Change) (all []service.AttributeChange) {
 		return s
 	}
 	target := func(stored string) string {
-		rule, _ := persistence.ParseGrayRule(stored) // the main version has none
+		rule, _ := persistence.ParseGrayRule(stored) // the main version has no rule
 		return rule.Expr
 	}
 	before, after := &x.Before.Attributes, &x.After.Attributes
@@ -201,8 +203,8 @@ func attributeChanges(x *Change) (all []service.AttributeChange) {
 	return all
 }
 
-// traffic returns the percentage of listeners that receive each version, or nil for a config
-// without listeners or rollouts.
+// traffic returns the percentage of listeners that receive each version. It returns nil if the
+// config has no known listeners, has no rollouts, or no longer exists after the change.
 func (c *configChange) traffic() (all []service.TrafficChange) {
 	names := map[string]bool{"": true}
 	for _, g := range slices.Concat(c.itemBefore.Grays(), c.itemAfter.Grays()) {
@@ -251,7 +253,9 @@ func (c *configChange) warnings(x *Change) (all []service.Warning) {
 	return all
 }
 
-// exclusionWarnings names the rollouts whose clients will not receive a change to the main version.
+// exclusionWarnings returns a warning for each rollout whose clients will not receive a change to
+// the main version. It skips a rollout that has the new content or whose content is also being
+// changed.
 func (c *configChange) exclusionWarnings(stable *Change) (all []service.Warning) {
 	const maxNamed = 5
 	for _, g := range c.itemAfter.Grays() {

@@ -52,7 +52,8 @@ func (p *Policy) exempts(k config.Key) bool {
 
 // isDubboMetadata reports whether k is a config that Dubbo publishes at every startup: the mapping
 // from an interface to its applications, an application's metadata under its revision, or a service
-// definition. Service definitions share their group with routing rules, which are not metadata.
+// definition. Service definitions are recognized by data ID, because they share their group with
+// routing rules, which are not metadata.
 func isDubboMetadata(k config.Key) bool {
 	const revisionLength, sideIndex = 32, 3 // hex digits in a revision; index in interface:version:group:side:application
 	parts := strings.Split(k.DataID, ":")

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	maxPreviewBytes  = 16 << 20        // content in one preview; further effects omit theirs
+	maxPreviewBytes  = 16 << 20        // bytes of content in one preview; further effects omit their content
 	listenersTimeout = 5 * time.Second // for finding the listeners of all configs in a preview
 	listenerQueries  = 16              // concurrent queries to the other nodes
 
@@ -29,7 +29,7 @@ const (
 )
 
 // Preview calls the write function as a dry run and describes what it would do. As in a real
-// request, that function checks the caller's permissions and input. The action argument names the
+// request, write must check the caller's permissions and input. The action argument names the
 // operation, and namespace is the ID to report if the write has no effect.
 func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace string, write func(context.Context) error) (*service.Preview, error) {
 	if err := s.o.Configs.CatchUp(ctx); err != nil {
@@ -137,14 +137,16 @@ func (p *plannedWrites) byConfig() (all []*configChange) {
 	return all
 }
 
-// loadSubmitted adds the main version that each rollout was compared with at its submission.
+// loadSubmitted sets the earlier main version of each config whose change request changes only
+// rollouts. It uses the version that was stored at submission, or the current version if none was
+// stored.
 func (s *Service) loadSubmitted(ctx context.Context, all []*configChange) (err error) {
 	for _, c := range all {
 		switch first := c.changes[0]; {
 		case first.Gray == "":
 		case first.Stable != nil:
 			c.before[""] = *first.Stable
-		default: // the request did not store it
+		default: // the request did not store the main version
 			if c.before[""], err = readVersion(ctx, s.o.Configs, c.key, ""); err != nil {
 				return err
 			}
@@ -185,8 +187,9 @@ func (s *Service) loadCurrent(ctx context.Context, all []*configChange) (err err
 	return nil
 }
 
-// loadListeners lists the listeners of configs that have rollouts. For other configs, whose listeners
-// all receive the same content, it only counts them, in one query.
+// loadListeners finds the listeners of each config. It lists them for configs that have rollouts.
+// For the other configs, whose listeners all receive the same content, it only counts them, in one
+// query. It does nothing if Options.Listeners is nil.
 func (s *Service) loadListeners(ctx context.Context, all []*configChange) {
 	if s.o.Listeners == nil {
 		return
@@ -267,8 +270,9 @@ func (s *Service) buildPreview(actor Actor, action, namespace string, all []*con
 	return p
 }
 
-// maskEffect hides the secrets that the actor may not see. If secrets is not empty, it holds a secret's
-// old and new value, which are hidden even where no key marks them as secret.
+// maskEffect hides the secrets in e if the actor may not see them. If the secrets argument is not
+// empty, it holds one secret's old and new value, which are then hidden even where no key marks
+// them as secret.
 func (a Actor) maskEffect(k config.Key, e *service.Effect, secrets []string) {
 	if !a.Secrets.Hides(k) { // ShowAny records in the audit log that the actor saw the secrets
 		e.Before, e.After = a.Secrets.ShowAny(k, e.Before), a.Secrets.ShowAny(k, e.After)
@@ -292,7 +296,8 @@ func (a Actor) maskEffect(k config.Key, e *service.Effect, secrets []string) {
 	}
 }
 
-// markChangedSecrets returns after.Shown with changedToken for each secret that before does not have at the same key.
+// markChangedSecrets returns after.Shown with changedToken in place of each masked secret that is
+// new or has a different value than in before.
 func markChangedSecrets(before, after mask.Text) string {
 	parts := strings.Split(after.Shown, mask.Token)
 	if len(parts) != len(after.Places)+1 { // the content itself contains the token
@@ -319,8 +324,9 @@ func hideValue(content, value, token string) string {
 	return strings.NewReplacer(changedToken, changedToken, mask.Token, mask.Token, value, token).Replace(content)
 }
 
-// rollbackWarnings warns if a restore would publish the content that the previous restore removed.
-// The warning is only a hint, so a failure to read the history is ignored.
+// rollbackWarnings returns a warning if the config's latest change was a rollback, and c would
+// publish the content that the rollback removed. The warning is only a hint, so a failure to read
+// the history is ignored.
 func (s *Service) rollbackWarnings(ctx context.Context, c *configChange) []service.Warning {
 	const recent = 50
 	_, rows, _ := s.o.Configs.Releases(ctx, c.key, 1, recent)

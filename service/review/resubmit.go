@@ -111,7 +111,8 @@ func mergeVersion(c *Change, current *Version, format string) (_ Version, confli
 	}}, mergeErr != nil
 }
 
-// Rebase returns what Resubmit would submit without edits. Secrets are masked as in Get.
+// Rebase merges a closed change request onto the current content of its configs and returns the
+// result, without storing anything. Secrets that the actor may not see are masked.
 func (s *Service) Rebase(ctx context.Context, actor Actor, id string) (*Rebased, error) {
 	d, changes, err := s.rebase(ctx, actor, id)
 	if err != nil {
@@ -167,7 +168,8 @@ func (s *Service) Resubmit(ctx context.Context, actor Actor, r Resubmission) (*D
 	})
 }
 
-// resolve applies the edited content of a change, which a conflict requires.
+// resolve sets the content of c.After to the edited content in contents, if there is any for c. It
+// fails if c has a conflict and no edited content, or if the edited content cannot be used.
 func (c *mergedChange) resolve(contents map[string]string) error {
 	name := c.String()
 	edited, ok := contents[name]

@@ -104,7 +104,7 @@ func (s *Service) Propose(ctx context.Context, actor Actor, note string, write f
 	if err == nil {
 		err = s.makeRoom(ctx, actor, d.Namespace)
 	}
-	if err == nil { // store the request first, so that its content always has an owner that expires
+	if err == nil { // store the request before its content, because content is removed only when its request expires
 		err = s.drafts.Update(ctx, d.ID, func(*Draft) (*Draft, error) { return d, nil })
 	}
 	if err == nil {
@@ -118,7 +118,8 @@ func (s *Service) Propose(ctx context.Context, actor Actor, note string, write f
 
 // makeRoom checks the limits for a new change request. If the namespace is full, it removes the
 // namespace's oldest closed request; if only the server is full, it removes the oldest closed
-// request of any namespace.
+// request of any namespace. It fails if there is no such request, or if the actor has too many open
+// requests.
 func (s *Service) makeRoom(ctx context.Context, actor Actor, namespace string) error {
 	namespaceFullErr, openCount := s.drafts.Room(namespace), 0
 	var oldest *Draft
@@ -203,7 +204,7 @@ type View struct {
 	Changes []Change `json:"changes"`
 	Also    []string `json:"also,omitempty"`    // descriptions of the request's changes to anything other than configs
 	Stale   []string `json:"stale,omitempty"`   // open requests only: the configs that have changed since the submission
-	Gray    []string `json:"gray,omitempty"`    // open requests only: the canary versions of its configs that it does not change
+	Gray    []string `json:"gray,omitempty"`    // open requests only: the canary versions of the request's configs that the request does not change
 	Refusal string   `json:"refusal,omitempty"` // the error key with which this actor's approval would be denied; empty if it is allowed
 
 	// Preview shows Changes as clients would see them.
@@ -266,7 +267,8 @@ func (s *Service) unaffectedRollouts(d *Draft) (names []string) {
 }
 
 // Decide moves an open change request to Approved, Rejected or Withdrawn. After an approval, it
-// waits a limited time for the outcome. The leader applies the request even if no caller is
+// waits up to outcomeTimeout for the leader to apply the request, and returns both the request and
+// an error if the request fails or is outdated. The leader applies the request even if no caller is
 // waiting.
 func (s *Service) Decide(ctx context.Context, actor Actor, id string, to State, comment string) (*Draft, error) {
 	d, err := s.find(ctx, actor, id)

@@ -18,7 +18,8 @@ func (x *Split) isFinished() bool {
 	return x.hasCanary() && x.Rise == nil && (x.Share == 0 || x.Share == fullShare)
 }
 
-// rolledBackSelector returns the selector of the instances that were rolled back. x may be nil.
+// rolledBackSelector returns the selector of the instances that were rolled back, by this rollout
+// or earlier ones. It returns "" if x is nil.
 func (x *Split) rolledBackSelector() string {
 	switch {
 	case x == nil:
@@ -55,9 +56,10 @@ func baselineTerm(key string, in *naming.Instance) string {
 	return key + "=" + url.QueryEscape(value)
 }
 
-// baselineWith returns the baseline of x, extended by the instances in v that are not canaries. It
-// returns "", which admits no later release, if the first observation would come from an incomplete
-// list or if the baseline would be too long.
+// baselineWith returns the baseline of x, extended by the versions of the instances in v that are
+// not canaries. incomplete means that v may lack instances. baselineWith returns "" if v is
+// incomplete and there is no baseline to extend, or if the result would be too long. With an empty
+// baseline, no instance counts as a later release.
 func (x *Split) baselineWith(v *naming.View, incomplete bool) string {
 	keys, selected := labelKeys(x.Instances), selectorMatcher(x.Instances)
 	terms := slices.DeleteFunc(termsOf(x.Baseline), func(term string) bool {
@@ -83,7 +85,8 @@ func (x *Split) baselineWith(v *naming.View, incomplete bool) string {
 }
 
 // laterReleaseMatcher returns a predicate for instances of a version that appeared after x
-// finished.
+// finished. The predicate matches nothing if x is not finished, has no baseline, or rolled back a
+// canary that was selected by address.
 func (x *Split) laterReleaseMatcher() func(*naming.Instance) bool {
 	// An instance that was rolled back by its address could be mistaken for a later release after a restart.
 	byAddress := slices.ContainsFunc(termsOf(x.Instances), func(term string) bool { return !strings.Contains(term, "=") })

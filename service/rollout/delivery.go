@@ -27,9 +27,10 @@ type deliveryRequest struct {
 	Revision int64
 }
 
-// queryDelivery queries all nodes once on behalf of all plans that await acknowledgments. It
-// ignores the subscribers of a node that is down, because they receive the current instance list
-// when they reconnect to another node.
+// queryDelivery returns the acknowledgment status of a service's subscribers, with one query to all
+// nodes for all plans in the Confirming state. It returns the zero Delivery if no plan is in that
+// state. It ignores the subscribers of a node that is down, because they receive the current
+// instance list when they reconnect to another node.
 func (s *Service) queryDelivery(ctx context.Context, k naming.Key, plans []Plan) (d Delivery) {
 	q := deliveryRequest{Key: k}
 	for _, p := range plans {
@@ -54,7 +55,7 @@ func (s *Service) queryDelivery(ctx context.Context, k naming.Key, plans []Plan)
 }
 
 func (s *Service) localDelivery(q deliveryRequest) (d Delivery) {
-	if s.plans.Read(q.Key.Record()).Revision < q.Revision { // the weights precede this revision in the Raft log
+	if s.plans.Read(q.Key.Record()).Revision < q.Revision { // this node may not have applied the final weights, which precede q.Revision in the Raft log
 		return Delivery{SilentNodes: 1}
 	}
 	hasAcked := s.o.Hub.Receipts(push.Topic(q.Key), q.Revision)

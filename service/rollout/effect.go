@@ -42,7 +42,7 @@ func (s *Service) splitChange(k naming.Key, old, next *Split) trafficChange {
 	return trafficChange{old, next, before, s.o.Naming.ViewWith(k, next.compile())}
 }
 
-// planChange returns the result of running steps of p in order. Step 0 is the undo.
+// planChange returns the result of running the given steps of p in order. Step 0 undoes the plan.
 func (s *Service) planChange(k naming.Key, p Plan, steps ...int) trafficChange {
 	c, targets := trafficChange{old: s.splits.Read(k.Record()).Value, before: s.o.Naming.View(k)}, p.activeTargets()
 	c.next = c.old
@@ -91,7 +91,8 @@ func (c trafficChange) traffic(selector string, canary bool) []service.TrafficCh
 	return []service.TrafficChange{own, others}
 }
 
-// baseEffect returns the parts of an effect that splits and plans have in common.
+// baseEffect returns the parts of an effect that splits and plans have in common: the subject, the
+// action, the subscriber count and the traffic warnings.
 func (s *Service) baseEffect(c trafficChange, action string, callers Callers) service.Effect {
 	k, subscribers := c.before.Key, 0
 	for _, g := range callers.Groups {
@@ -105,7 +106,9 @@ func (s *Service) baseEffect(c trafficChange, action string, callers Callers) se
 	}
 }
 
-// immediateEffect is like baseEffect, for a write that removes instances without a grace period.
+// immediateEffect returns the effect of a write that has no grace period, with its subject,
+// subscriber count and traffic warnings. If the write takes an instance out of traffic, the effect
+// also warns about callers that may cache the instance.
 func (s *Service) immediateEffect(c trafficChange, action string, callers Callers) service.Effect {
 	e := s.baseEffect(c, action, callers)
 	if c.removesInstance() {
@@ -180,7 +183,8 @@ func (x *Split) targetText() string {
 	return formatShare(x.targetShare())
 }
 
-// remainingText returns the seconds that a gradual increase still needs, or "" if there is none.
+// remainingText returns the seconds that a gradual increase still needs, or "" if no increase is in
+// progress.
 func (x *Split) remainingText() string {
 	if x.Rise == nil {
 		return ""

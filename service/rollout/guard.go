@@ -29,15 +29,16 @@ type Alarm struct {
 	Fired     int64 // Unix milliseconds
 }
 
-// isGuarded reports whether the guard is active. It is inactive at 0%, after it has triggered, and
-// at 100%, because the old version is then shut down.
+// isGuarded reports whether the split has an active guard. A guard is inactive at 0% and after it
+// has triggered. It is also inactive at 100%, because the old version may have been shut down by
+// then.
 func (x *Split) isGuarded() bool {
 	return x.Guard != "" && x.Share > 0 && x.Share < fullShare && (x.Stopped == nil || x.Stopped.Reason == "")
 }
 
 // lastDecisionTime returns when the split was last written, ignoring automatic steps, in Unix
-// milliseconds. The guard ignores alarms that fired earlier, because the user knew of them and the
-// rollout may be their fix.
+// milliseconds. The guard ignores alarms that fired before this time, because the user could
+// already see them and the rollout may be meant to fix them.
 func lastDecisionTime(d doctable.Record[Split]) int64 {
 	if d.Value.Stepped == d.Revision {
 		return d.Value.Decided
@@ -69,8 +70,9 @@ type splitMonitor struct {
 	lastCheck      time.Time
 }
 
-// checkSplits advances the traffic ramp-ups that are due, and stops each guarded rollout whose
-// canary is unhealthy or has an alarm.
+// checkSplits advances the gradual increases that are due, and stops each guarded rollout whose
+// canary stays unhealthy or whose service has a new alarm. It changes nothing while the registry
+// may lack instances.
 func (m *splitMonitor) checkSplits(ctx context.Context) error {
 	before := m.unhealthySince
 	if time.Since(m.lastCheck) > unhealthyWindow { // another node has been the leader in the meantime
@@ -121,8 +123,8 @@ func (m *splitMonitor) nextSplit(k naming.Key, d doctable.Record[Split], alarms 
 			return x.withStop(x.Guard, reason), &audit.Act{Job: "split guard", Note: reason, ID: fmt.Sprint("split guard ", k, since)}
 		}
 	}
-	// A gradual increase waits for unhealthy canaries. Otherwise they would recover to a percentage
-	// that they have never handled.
+	// A gradual increase pauses while the canary is unhealthy. Otherwise the canary would, on
+	// recovering, get a percentage that it has never handled.
 	if x.Rise == nil || unhealthy || (time.Since(time.UnixMilli(d.Modified))+splitCheckInterval/2).Seconds() < x.Rise.Every {
 		return nil, nil
 	}

@@ -160,8 +160,8 @@ func drainingInstances(plans []Plan) map[naming.At]bool {
 	return all
 }
 
-// pauseReason returns the reason why the next step is unsafe, or "" if it is safe. The plans
-// argument lists all plans of the service, including p.
+// pauseReason returns the reason why the next step is unsafe, or "" if the step is safe or p.Force
+// is set. The plans argument lists all plans of the service, including p.
 func (p Plan) pauseReason(v *naming.View, plans []Plan) string {
 	own, draining, named := p.activeTargets(), drainingInstances(plans), selectorMatcher(p.Instances)
 	var healthy, unhealthy, serving bool

@@ -12,8 +12,8 @@ import (
 const (
 	maxSteps         = 20
 	maxSeconds       = 86_400
-	maxSelectorBytes = 4096 // bytes
-	minWeight        = 0.01 // the same as in Nacos
+	maxSelectorBytes = 4096 // the maximum length of a selector
+	minWeight        = 0.01 // the lowest positive weight, as in Nacos
 )
 
 // Request specifies a rollout plan.
@@ -23,10 +23,11 @@ type Request struct {
 	Weight    float64 `json:"weight,omitempty"` // the target weight; 0 uses each instance's own weight
 	Seconds   int     `json:"seconds"`          // the duration of the weight change, in seconds
 	Timeout   int     `json:"timeout"`          // seconds to wait for subscribers to acknowledge; 0 means no limit
-	Grace     int     `json:"grace"`            // seconds between the end of that wait and disabling the instances
+	Grace     int     `json:"grace"`            // seconds from the end of the wait for acknowledgments until the instances are disabled
 	Force     bool    `json:"force,omitempty"`  // continue even if targets are unhealthy or none would serve
 
-	// AutoGrace extends Grace if a subscriber may cache the instance list.
+	// AutoGrace raises Grace to at least cacheGraceSeconds if a subscriber may cache the instance
+	// list.
 	AutoGrace bool `json:"autoGrace,omitempty"`
 }
 
@@ -65,8 +66,9 @@ func matchesTerm(term string, in *naming.Instance) bool {
 	return ok && value == want
 }
 
-// selectInstances reports for each instance whether the request selects it. Every term must match
-// an instance, because in a swap a typo would drain instances that were meant to keep serving.
+// selectInstances reports for each instance whether the request selects it. It fails if a selector
+// term matches no instance, because in a swap a typo would drain instances that were meant to keep
+// serving.
 func (r *Request) selectInstances(v *naming.View) (map[naming.At]bool, error) {
 	selected := map[naming.At]bool{}
 	for _, term := range service.Items(r.Instances) {

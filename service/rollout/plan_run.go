@@ -20,7 +20,7 @@ import (
 
 const (
 	planPollInterval = 250 * time.Millisecond
-	stepTimeout      = 10 * time.Second // also prevents a leader that was suspended from writing an outdated step
+	stepTimeout      = 10 * time.Second // limits one step, so that a leader that was suspended cannot write an outdated step
 	maxWorkers       = 8
 	planTTL          = 7 * 24 * time.Hour // how long a service's plans are retained after the last one ends
 )
@@ -115,7 +115,8 @@ func (s *Service) advancePlans(ctx context.Context, k naming.Key) error {
 func unixMilliAfter(seconds float64) int64 { return time.Now().UnixMilli() + int64(seconds*1000) }
 
 // recordStep advances the plan by one step. It schedules the next step relative to now, so that a
-// delayed plan does not rush to catch up.
+// delayed plan does not rush to catch up. revision is the revision of the record that will store
+// the step.
 func (p *Plan) recordStep(revision int64) {
 	switch p.Step++; {
 	case p.Step < p.Steps:
@@ -135,8 +136,8 @@ func (s *Service) checkAcks(ctx context.Context, k naming.Key, p *Plan, d Delive
 	}
 }
 
-// applyStep writes the overrides and the split for a step. It releases the targets that were
-// changed outside the plan.
+// applyStep writes the overrides and the split for a step; step 0 undoes the plan. A target whose
+// override was changed outside the plan is marked as Released and left alone.
 func (s *Service) applyStep(ctx context.Context, k naming.Key, p *Plan, step int, author string) error {
 	p.Targets = slices.Clone(p.Targets)
 	at := make([]naming.At, len(p.Targets))

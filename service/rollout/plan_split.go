@@ -15,7 +15,8 @@ import (
 // the service's split, where it survives instance restarts.
 
 // prepareSplitUpdate records in a new plan how the plan will change the service's split. The
-// current split may be nil.
+// current split may be nil. A swap is rejected if the current split is a rollout that an operator
+// started.
 func (p *Plan) prepareSplitUpdate(current *Split) error {
 	x := cmp.Or(current, &Split{})
 	if p.Kind == Swap {

@@ -95,12 +95,14 @@ func findPlan(plans []Plan, id int64) (i int, err error) {
 	return i, err
 }
 
-// Preview is PreviewContext with the background context.
+// Preview returns the plan that Start would create, or the error that would reject the request. It
+// stores nothing, and queries the other nodes with the background context.
 func (s *Service) Preview(k naming.Key, r Request) (Plan, error) {
 	return s.PreviewContext(context.Background(), k, r)
 }
 
-// PreviewContext returns the plan that Start would create, or the error that Start would return.
+// PreviewContext returns the plan that Start would create, or the error that would reject the
+// request. It stores nothing.
 func (s *Service) PreviewContext(ctx context.Context, k naming.Key, r Request) (Plan, error) {
 	plans, err := s.addPlan(k, s.List(k), r, s.queryCallers(ctx, k))
 	if err != nil {
@@ -109,7 +111,8 @@ func (s *Service) PreviewContext(ctx context.Context, k naming.Key, r Request) (
 	return plans[0], nil
 }
 
-// Start stores a new plan for the leader to execute.
+// Start stores a new plan for the leader to execute, and returns it. In a dry run, Start records
+// the plan's effect instead of storing it.
 func (s *Service) Start(ctx context.Context, k naming.Key, r Request, author string) (p Plan, err error) {
 	callers := s.queryCallers(ctx, k)
 	err = s.updatePlans(ctx, k, func(plans []Plan) ([]Plan, error) {
@@ -154,7 +157,7 @@ func (s *Service) addPlan(k naming.Key, plans []Plan, r Request, callers Callers
 	}
 	p.extendGraceForCache(s.callerCacheWarning(callers))
 	plans = slices.Insert(plans, 0, p)
-	if p.hasTarget(false) && p.pauseReason(v, plans) != "" { // only drains are rejected; a ramp can wait for its instances to become healthy
+	if p.hasTarget(false) && p.pauseReason(v, plans) != "" { // only plans that drain instances are rejected; a ramp can wait for its instances to become healthy
 		return nil, unsafePlanError()
 	}
 	return trimPlans(plans)
@@ -184,12 +187,15 @@ func trimPlans(plans []Plan) ([]Plan, error) {
 }
 
 // Undo cancels a running plan or reverts a finished one. The leader then restores the plan's
-// instances in one write.
+// instances in one write. Undo does nothing if the plan is already undone or being undone. It fails
+// if a later plan changed the same instances or, unless force is set, if no instance would be left
+// serving.
 func (s *Service) Undo(ctx context.Context, k naming.Key, id int64, force bool, author string) error {
 	return s.undo(ctx, k, id, force, author, actionUpdate)
 }
 
-// undo implements Undo. action names the effect in a dry run.
+// undo marks a plan as Undoing, so that the leader restores its instances. In a dry run, it records
+// an effect with the given action instead.
 func (s *Service) undo(ctx context.Context, k naming.Key, id int64, force bool, author, action string) error {
 	var undone *Plan
 	err := s.updatePlans(ctx, k, func(plans []Plan) ([]Plan, error) {
@@ -224,8 +230,8 @@ func (s *Service) undoCausesOutage(k naming.Key, p *Plan, plans []Plan) bool {
 		!slices.ContainsFunc(c.after.Instances, func(in *naming.Instance) bool { return isServing(in) && !draining[addressOf(in)] })
 }
 
-// updatePlans calls edit with the latest plans and stores the result, unless it is nil. In a dry
-// run, it stores nothing.
+// updatePlans calls edit with the latest plans of a service and stores the plans that edit returns.
+// It stores nothing if edit returns nil or an error, or in a dry run.
 func (s *Service) updatePlans(ctx context.Context, k naming.Key, edit func([]Plan) ([]Plan, error)) error {
 	_, err := s.plans.Change(ctx, doctable.Ref{Key: k.Record()}, func(old doctable.Record[[]Plan]) (*[]Plan, error) {
 		plans, err := edit(plansOf(old))

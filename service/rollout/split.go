@@ -151,8 +151,9 @@ func (r *SplitRequest) applyTo(old *Split, v *naming.View, incomplete bool) (*Sp
 	return &next, next.validate()
 }
 
-// setSelectors sets the canary and stable selectors of x. The laterSelector argument selects the
-// releases that have taken over since x finished.
+// setSelectors sets the canary and stable selectors of x from r. If the canary selector changes,
+// the percentage is reset to 0. The laterSelector argument selects the releases that have taken
+// over since x finished.
 func (r *SplitRequest) setSelectors(x *Split, v *naming.View, laterSelector string) error {
 	instances, others := *cmp.Or(r.Instances, &x.Instances), *cmp.Or(r.Others, &x.Others)
 	if max(len(instances), len(others)) > maxSelectorBytes || len(termsOf(instances)) == 0 {
@@ -244,7 +245,8 @@ func (s *Service) SetSplit(ctx context.Context, ref SplitRef, r SplitRequest) (i
 	})
 }
 
-// HoldSplit pauses a gradual increase at its current percentage.
+// HoldSplit pauses a gradual increase at its current percentage, and returns the split's revision.
+// It changes nothing if no increase is in progress, and fails if the service has no rollout.
 func (s *Service) HoldSplit(ctx context.Context, ref SplitRef) (int64, error) {
 	return s.changeSplit(ctx, ref, func(old doctable.Record[Split]) (*Split, error) {
 		switch {
@@ -278,13 +280,15 @@ func (s *Service) RollBackSplit(ctx context.Context, ref SplitRef) (int64, error
 	})
 }
 
-// EndSplit removes a split, so that the instances get traffic by their own weights.
+// EndSplit removes a split, so that the instances get traffic by their own weights. Unless force is
+// set, it fails if that would leave no serving instance.
 func (s *Service) EndSplit(ctx context.Context, ref SplitRef, force bool) error {
 	return s.endSplit(ctx, ref, force, false)
 }
 
-// EndSplitSafely is like EndSplit without force, but also fails if instances that were rolled back
-// would get traffic.
+// EndSplitSafely removes a split, so that the instances get traffic by their own weights. It fails
+// if that would leave no serving instance, or could send traffic to instances that were rolled
+// back.
 func (s *Service) EndSplitSafely(ctx context.Context, ref SplitRef) error {
 	return s.endSplit(ctx, ref, false, true)
 }

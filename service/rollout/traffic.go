@@ -150,8 +150,8 @@ func (s *Service) Traffic(ctx context.Context, k naming.Key) Traffic {
 	return t
 }
 
-// Rollouts returns the services that have a split or a running plan and that the user may see, most
-// recently changed first. An empty namespace selects all namespaces.
+// Rollouts returns the traffic of each service that the viewer may see and that has a split with a
+// canary or a running plan, most recently changed first. An empty namespace selects all namespaces.
 func (s *Service) Rollouts(namespace string, viewer auth.Viewer) []Traffic {
 	changed := map[naming.Key]int64{}
 	for key, d := range s.splits.Records {

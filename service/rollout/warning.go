@@ -57,9 +57,10 @@ func nonNilWarnings(warnings ...*service.Warning) (all []service.Warning) {
 	return all
 }
 
-// callerCacheWarning returns a warning if a subscriber may use Spring Cloud LoadBalancer. A Spring
-// Cloud application is recognized only by an instance that it registers on the same connection. A
-// pure consumer or a 1.x SDK looks like any other client, so only Dubbo consumers are ruled out.
+// callerCacheWarning returns a warning if a subscriber may use Spring Cloud LoadBalancer, or if the
+// list of subscribers is incomplete. A Spring Cloud application is recognized only by an instance
+// that it registers on the same connection. A pure consumer or a 1.x SDK looks like any other
+// client, so the result is nil only if all subscribers are known to be Dubbo consumers.
 func (s *Service) callerCacheWarning(callers Callers) *service.Warning {
 	var apps []string
 	for _, g := range callers.Groups {
@@ -86,8 +87,9 @@ func (s *Service) isIncomplete(callers Callers) bool {
 	return callers.SilentNodes > 0 || len(callers.Groups) >= maxCallers || s.o.Naming.Incomplete()
 }
 
-// extendGraceForCache extends the grace period of a draining plan if AutoGrace is set, and records
-// the warning from callerCacheWarning. It does nothing if that warning is nil.
+// extendGraceForCache stores cache, the warning that callers may cache instances, in a plan that
+// drains instances. If AutoGrace is set, it also raises the grace period to cacheGraceSeconds. It
+// does nothing if cache is nil or the plan drains no instance.
 func (p *Plan) extendGraceForCache(cache *service.Warning) {
 	if cache == nil || !p.hasTarget(false) {
 		return
@@ -113,8 +115,9 @@ func (x *Split) warnings(v *naming.View) []service.Warning {
 	return nonNilWarnings(x.exclusionWarning(v), x.clusterWarning(v))
 }
 
-// countExcluded returns the number of instances that get traffic, and the number that could serve but
-// get none. The latter omits the selected and the rolled-back instances.
+// countExcluded returns the number of instances that get traffic (serving), and the number that
+// could serve but get none (excluded). Canary instances and rolled-back instances do not count as
+// excluded.
 func (x *Split) countExcluded(v *naming.View) (serving, excluded int) {
 	intended := selectorMatcher(x.Instances, x.Out)
 	for i, served := range v.Served().Instances {
@@ -127,7 +130,8 @@ func (x *Split) countExcluded(v *naming.View) (serving, excluded int) {
 	return serving, excluded
 }
 
-// Withholding calls report for each promoted rollout that keeps most instances of its service idle.
+// Withholding calls report for each promoted rollout that keeps more instances of its service idle
+// than it lets serve.
 func (s *Service) Withholding(report func(k naming.Key, serving, idle int)) {
 	for key, r := range s.splits.Records {
 		if x, k := r.Value, naming.KeyOf(key); x.isFinished() && x.Share == fullShare {
@@ -150,8 +154,9 @@ func (x *Split) exclusionWarning(v *naming.View) *service.Warning {
 	}
 }
 
-// clusterWarning reports the clusters in which a caller that uses only its own cluster sends the
-// canary a different percentage than other callers do.
+// clusterWarning returns a warning that names the clusters in which a caller that uses only its own
+// cluster sends the canary a different percentage than other callers do. It returns nil if there
+// are no such clusters.
 func (x *Split) clusterWarning(v *naming.View) *service.Warning {
 	const tolerance = 0.5 // percentage points, for rounded weights
 	compiled, served := x.compile(), v.Served().Instances
@@ -187,8 +192,9 @@ func (x *Split) clusterWarning(v *naming.View) *service.Warning {
 	}
 }
 
-// rolledBackWarning reports rolled-back instances that c returns to callers. It includes unhealthy
-// ones, which get traffic as soon as they recover.
+// rolledBackWarning returns a warning if c puts rolled-back instances back into the list that
+// callers receive, and otherwise nil. It also counts unhealthy instances, which get traffic as soon
+// as they recover.
 func (c trafficChange) rolledBackWarning() *service.Warning {
 	selector := c.old.rolledBackSelector()
 	if c.old.hasCanary() && c.next.hasCanary() && c.old.Stopped == nil && c.old.Instances == c.next.Instances {

@@ -34,9 +34,9 @@ func DubboAccess(tenant, target string) config.Key {
 // prepared.
 type Commit func(context.Context, config.Author) error
 
-// PrepareAccess validates replacing one Access with another in the config k, which comes from
-// SentinelAccess or DubboAccess. The config's other rules are preserved. The returned Commit is nil
-// if the config needs no change.
+// PrepareAccess returns a Commit that replaces the rules generated from old with the rules for next
+// in the config k, which must be a key from SentinelAccess or DubboAccess. The config's other rules
+// are preserved. The Commit is nil if the config needs no change.
 func (s *Service) PrepareAccess(ctx context.Context, k config.Key, old, next Access) (commit Commit, err error) {
 	r, err := s.Get(ctx, Ref{Key: k})
 	if err != nil {
@@ -72,8 +72,8 @@ func (s *Service) PrepareAccess(ctx context.Context, k config.Key, old, next Acc
 	return s.prepareCommit(ctx, c, unchanged)
 }
 
-// prepareCommit validates a change. An optional change is skipped if the rule would still have
-// problems.
+// prepareCommit validates a change and returns a Commit that publishes it. If the resulting rule is
+// invalid, prepareCommit fails, or returns a nil Commit if optional is set.
 func (s *Service) prepareCommit(ctx context.Context, c Change, optional bool) (Commit, error) {
 	dropZeroWeights(c.Value)
 	switch d, err := s.Preview(ctx, c); {
@@ -152,8 +152,8 @@ func (a Access) blockCondition(rule record, target string) any {
 	}
 }
 
-// LimitingCallers filters the result of List to the rules that reject or rate-limit specific
-// callers.
+// LimitingCallers filters summaries from List, in place, to the rule configs that reject or
+// rate-limit specific callers.
 func (s *Service) LimitingCallers(ctx context.Context, summaries []Summary) ([]Summary, error) {
 	var found []config.Found
 	kinds, limiting := map[config.Key]*Kind{}, map[config.Key]bool{}

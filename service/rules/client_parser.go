@@ -14,7 +14,8 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// parser identifies the Java code that reads a kind of rules. Each converts values differently.
+// parser identifies the Java code that reads a kind of rules. Each parser converts values
+// differently.
 type parser int
 
 const (
@@ -28,7 +29,8 @@ const (
 
 func (f Field) readBy(p parser) Field { f.parser = p; return f }
 
-// exactType marks a field that Dubbo casts to its Java type, so that a scalar of another type drops the rule.
+// exactType marks a field that Dubbo casts to its Java type. Dubbo drops the whole rule if such a
+// field holds a scalar of another type.
 func (f Field) exactType() Field { f.isCast = true; return f }
 
 // isPrimitive reports whether the Java type of the field cannot hold null.
@@ -36,8 +38,8 @@ func (f Field) isPrimitive() bool {
 	return f.Type == Integer || f.Type == Number || f.Type == Flag || f.Type == Choice
 }
 
-// misreadsNull reports whether null in an optional field does not give the default. Jackson reads
-// it as 0 or false, and Spring's binder fails.
+// misreadsNull reports whether the parser fails to use the default when the optional field f is
+// null. Jackson reads a null primitive as 0 or false, and Spring's binder rejects it.
 func (p parser) misreadsNull(f Field) bool {
 	defaultIsZero := scalarString(f.Default) == "0" || scalarString(f.Default) == "false"
 	return f.isPrimitive() && !f.Required && (p == springBinder || p == sentinelParser && !defaultIsZero)
@@ -55,7 +57,8 @@ func (p parser) misreadsInteger(f Field, v any) bool {
 	return p != 0 && (f.isCast || err != nil || isYAML && s != strconv.FormatInt(n, 10))
 }
 
-// ignoredFields returns the fields that have no effect in the object v. Jackson still converts them.
+// ignoredFields returns the fields of f that have no effect in the object v, because their When
+// condition is not met. Jackson still converts their values, so a wrong type breaks the rule.
 func (f Field) ignoredFields(v any) []Field {
 	active := f.activeFields(v)
 	return slices.DeleteFunc(slices.Clone(f.Fields), func(c Field) bool {
@@ -78,8 +81,8 @@ func (f Field) isConvertible(v any) bool {
 	return f.Type.accepts(v) && !slices.ContainsFunc(f.Fields, func(c Field) bool { return !c.isConvertible(member(v, c.Name)) })
 }
 
-// normalize returns a copy of v in the spelling that all clients read as Pharos does. For example,
-// it omits null fields, so that clients use their defaults.
+// normalize returns a copy of v, spelled so that all clients read it the same way as Pharos does.
+// For example, it omits null fields, so that clients use their defaults.
 func (p parser) normalize(f Field, v any) any {
 	switch {
 	case items(v) != nil:
@@ -125,8 +128,8 @@ func (p parser) normalizeRecord(f Field, v record) record {
 	return out
 }
 
-// findLenientJSON returns a problem, and its line, if content has syntax that only fastjson
-// accepts.
+// findLenientJSON returns a problem and its line if content has syntax that only fastjson accepts:
+// a byte order mark, a comment or a trailing comma. Otherwise line is 0.
 func findLenientJSON(content string) (problem Problem, line int) {
 	strict, err := textfile.JSON("", content)
 	if err != nil || string(strict) == content {
@@ -154,8 +157,9 @@ var (
 	javaKeepsSpelling = regexp.MustCompile(`^(true|false|0|-?[1-9]\d*|-?([1-9]\d{0,6}\.(0|\d{0,7}[1-9])|0\.0|0\.0{0,2}[1-9](\d{0,7}[1-9])?))$`)
 )
 
-// quoteStrings reports the unquoted scalars under n that the client would reject or alter, such as the
-// version 1.10. It quotes them in the tree, so that the value has them as they were written.
+// quoteStrings records a problem for each unquoted scalar under n that the client would reject or
+// alter, such as the version 1.10. It also quotes those scalars in the tree, so that the decoded
+// value keeps their original spelling.
 func (p validator) quoteStrings(field Field, n *yaml.Node) {
 	switch {
 	case n.Kind == yaml.DocumentNode:

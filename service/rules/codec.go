@@ -74,7 +74,8 @@ func (k *Kind) parseTree(content string) (*yaml.Node, error) {
 }
 
 // load returns the node tree of the rules, and the problems that are visible only in their source
-// text. Printing the tree yields content without these problems.
+// text. Unless k has a Path, the tree is repaired, so that printing it yields content without these
+// problems.
 func (k *Kind) load(content string) (n *yaml.Node, problems []Problem, err error) {
 	if n, err = k.parseTree(content); err != nil {
 		return nil, nil, err
@@ -112,7 +113,8 @@ func (k *Kind) decode(content string) (any, []Problem, error) {
 	return k.canonicalize(valueOf(n)), problems, nil
 }
 
-// canonicalize converts the alternative forms that the client accepts to the form of k.Root.
+// canonicalize converts the alternative forms that Spring's binder accepts to the form of k.Root.
+// For kinds that other clients read, it returns v unchanged.
 func (k *Kind) canonicalize(v any) any {
 	if k.Root.parser == springBinder {
 		return bind(k.Root, v)

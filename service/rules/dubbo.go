@@ -138,8 +138,9 @@ func conditionRule() Field {
 
 func hasZeroWeight(destination any) bool { return numberOr(destination, "weight", 1) == 0 }
 
-// checkWeights reports destinations with a weight of 0, which would still get calls. Dubbo replaces
-// a weight of 0 with 100 in a condition, and with 1 in a mesh rule.
+// checkWeights records a problem for each destination with a weight of 0, unless it is the only
+// destination. Such a destination would still get calls, because Dubbo replaces a weight of 0 with
+// 100 in a condition, and with 1 in a mesh rule.
 func checkWeights(at validator, v any) {
 	for i, destination := range items(v) {
 		if len(items(v)) > 1 && hasZeroWeight(destination) {
@@ -148,8 +149,9 @@ func checkWeights(at validator, v any) {
 	}
 }
 
-// dropZeroWeights removes the destinations with a weight of 0 from a condition rule, so that presets
-// and intentions can edit a rule that has them. If all weights are 0, it removes only the weights.
+// dropZeroWeights removes the destinations with a weight of 0 from a condition rule, so that
+// presets and intentions can edit a rule that has them. If all destinations of a condition have a
+// weight of 0, it keeps the destinations and removes their weight fields.
 func dropZeroWeights(rule any) {
 	for _, condition := range items(member(rule, "conditions")) {
 		to := items(member(condition, "to"))

@@ -40,7 +40,7 @@ type Field struct {
 	check  func(at validator, v any) // additional validation that the fields above cannot express
 	expand func(string) any          // converts the one-line form of an Object
 	parser parser                    // the client's parser; set only on a kind's root field
-	isCast bool                      // Dubbo casts the value to its Java type; see exactType
+	isCast bool                      // Dubbo casts the value to its Java type, and drops the rule on a mismatch
 }
 
 // Option is one allowed value of a Choice. If Label is empty, the console shows the value.
@@ -49,8 +49,8 @@ type Option struct {
 	Label string `json:"label,omitempty"`
 }
 
-// When makes a field conditional. The client reads the field only if the earlier sibling named
-// Field has one of the values in In.
+// When makes a field conditional. The client reads the conditional field only if an earlier field
+// of the same object, whose name is Field, has one of the values in In.
 type When struct {
 	Field string   `json:"field"`
 	In    []string `json:"in"`

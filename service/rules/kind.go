@@ -34,8 +34,8 @@ func newCatalog() *Catalog {
 	return &Catalog{slices.Concat(sentinelKinds(), clusterKinds(), dubboKinds(), gatewayKinds()), presets()}
 }
 
-// kindByDataID returns the kind with the longest suffix that matches dataID, or nil. It ignores the
-// kinds that have a Path, which are recognized by content.
+// kindByDataID returns the kind with the longest suffix that matches dataID, or nil if no suffix
+// matches. It ignores the kinds that have a Path, which are recognized by content.
 func (c *Catalog) kindByDataID(dataID string) (found *Kind) {
 	shortest := dataID
 	for _, k := range c.Kinds {
@@ -46,7 +46,8 @@ func (c *Catalog) kindByDataID(dataID string) (found *Kind) {
 	return found
 }
 
-// kindByContent returns the first kind whose Path is defined in content, or nil.
+// kindByContent returns the first kind, in catalog order, whose Path is defined in content. It
+// returns nil if there is none, or if content exceeds MaxBytes.
 func (c *Catalog) kindByContent(content string) *Kind {
 	if len(content) > MaxBytes || !strings.Contains(content, "routes") {
 		return nil

@@ -13,7 +13,7 @@ import (
 type Preset struct {
 	ID     string `json:"id"`
 	Kind   string `json:"kind"`
-	Target string `json:"target"` // as in Kind.Target, or "interface"
+	Target string `json:"target"` // what the data ID names: application, applicationOrInterface or interface
 	Inputs Field  `json:"inputs"`
 
 	apply func(rules, in any) (any, error) // may modify rules in place
@@ -41,8 +41,8 @@ func presets() []*Preset {
 	}
 }
 
-// upsert returns the list and its first matching record. If no record matches, it appends an empty
-// one.
+// upsert returns the items of list and the first record among them that matches. If no record
+// matches, it appends an empty record and returns that.
 func upsert(list any, match func(any) bool) ([]any, record) {
 	for _, item := range items(list) {
 		if members(item) != nil && match(item) {
@@ -53,8 +53,8 @@ func upsert(list any, match func(any) bool) ([]any, record) {
 	return append(items(list), added), added
 }
 
-// upsertAuthorityRule returns the rules and the authority rule for the input's resource, which it
-// adds if necessary.
+// upsertAuthorityRule returns the rules, and the authority rule among them for the resource that
+// the preset input in names. It appends that rule if it does not exist.
 func upsertAuthorityRule(rules, in any) ([]any, record) {
 	out, r := upsert(rules, func(r any) bool { return memberString(r, "resource") == memberString(in, "resource") })
 	r["resource"] = memberString(in, "resource")
@@ -67,8 +67,9 @@ func allowCallers(rules, in any) (any, error) {
 	return out, nil
 }
 
-// blockCaller edits the resource's existing authority rule, because Sentinel would ignore a second
-// one.
+// blockCaller removes a caller from the resource's allow list if it has one, and otherwise adds the
+// caller to its deny list. It edits the existing authority rule, because Sentinel would ignore a
+// second rule for the resource.
 func blockCaller(rules, in any) (any, error) {
 	out, r := upsertAuthorityRule(rules, in)
 	callerName, listed := memberString(in, "caller"), service.Items(memberString(r, "limitApp"))
@@ -105,7 +106,8 @@ func weightedCondition(condition string) record {
 	return record{"from": record{"match": strings.TrimSpace(from)}, "to": destinations}
 }
 
-// weightPerPercent is large because Dubbo gives the first destination one extra unit of weight.
+// weightPerPercent is the Dubbo weight for one percent of the calls. Dubbo gives the first
+// destination one extra unit of weight, and a large value makes that error negligible.
 const weightPerPercent = 100
 
 // shiftTraffic divides calls between a stable and a canary version. It names both versions
@@ -133,8 +135,9 @@ func shiftTraffic(rules, in any) (any, error) {
 	return rule, nil
 }
 
-// keepZone adds a Dubbo condition that routes each call to providers with the consumer's value of a
-// parameter.
+// keepZone adds a Dubbo condition that routes each call to the providers that have the same value
+// of a parameter, such as zone, as the consumer. It does nothing if the rule already has that
+// condition.
 func keepZone(rules, in any) (any, error) {
 	rule, name := members(rules), memberString(in, "parameter")
 	var c any = "=> " + name + "=$" + name

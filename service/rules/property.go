@@ -53,14 +53,15 @@ func findProperty(content, path string) (property, error) {
 	return best, err
 }
 
-// setProperty rewrites the lines of one property, and leaves all other lines unchanged.
+// setProperty returns content with the property at path set to v. It rewrites or inserts only the
+// lines of that property, and leaves all other lines unchanged.
 func setProperty(content, path string, v any, f Field) (string, error) {
 	p, err := findProperty(content, path)
 	if err != nil {
 		return "", err
 	}
-	// The YAML parser also counts these characters as line breaks, so its line numbers would not
-	// match the lines split here.
+	// A property in a flow mapping has no lines of its own. The YAML parser also counts the listed
+	// characters as line breaks, so its line numbers would not match the lines split here.
 	if p.inline || strings.ContainsAny(strings.ReplaceAll(content, "\r\n", ""), "\r\u0085\u2028\u2029") {
 		return "", errLayout
 	}

@@ -168,8 +168,8 @@ func (s *Service) Preview(ctx context.Context, c Change) (*Draft, error) {
 	return d, nil
 }
 
-// resolvePreset returns the change's preset, or nil if it has none. It also sets c.Kind to the preset's
-// kind.
+// resolvePreset returns the change's preset, or nil if it has none, and sets c.Kind to the preset's
+// kind. It fails if the preset is unknown or belongs to a different kind than the rule.
 func (s *Service) resolvePreset(c *Change) (p *Preset, err error) {
 	all := s.catalog().Presets
 	i := slices.IndexFunc(all, func(p *Preset) bool { return p.ID == c.Preset })
@@ -193,8 +193,8 @@ func notEditableError(cause error) error {
 	return service.Errorf(service.BadParam, "cannot edit this config as rules: %v; edit it as a plain config instead", cause)
 }
 
-// Publish validates and applies a change. It always uses compare-and-set, because it writes back
-// content that it has read.
+// Publish validates and applies a change. It always uses compare-and-set, so that it cannot
+// overwrite a change made after it read the config.
 func (s *Service) Publish(ctx context.Context, c Change, author config.Author) (*config.Published, error) {
 	d, err := s.Preview(ctx, c)
 	if err != nil {
@@ -215,15 +215,17 @@ func (s *Service) Publish(ctx context.Context, c Change, author config.Author) (
 	return s.configs.PublishExpecting(ctx, config.Publish{Key: c.Key, Content: d.Content, NewType: d.kind.Format, By: author}, d.MD5)
 }
 
-// Check returns up to three problems of a config that holds rules. If the config has syntaxErrors,
-// it returns them instead, except that it replaces those in Sentinel's JSON with more specific
-// ones.
+// Check returns up to three problems of a config that holds rules. syntaxErrors are the errors that
+// the caller has already found in content. Check returns them unchanged for a config that holds no
+// rules or is too large, and for YAML rules if there are any. For Sentinel's JSON, it replaces them
+// with more specific errors.
 func (s *Service) Check(k config.Key, content string, syntaxErrors []keypaths.Fault) []keypaths.Fault {
 	return s.checkExcept(k, content, syntaxErrors, func(*Kind, Problem) bool { return false })
 }
 
-// CheckBlocking is like Check, but omits the problems that only Spring Cloud Alibaba has. Sentinel's
-// own data source reads such rules correctly, so they can be published. It is a config.Checker.
+// CheckBlocking returns the syntax errors, or up to three rule problems, that prevent publishing a
+// config. Unlike Check, it omits the problems that affect only Spring Cloud Alibaba, because
+// Sentinel's own data source reads such rules correctly. It is a config.Checker.
 func (s *Service) CheckBlocking(k config.Key, content string, syntaxErrors []keypaths.Fault) []keypaths.Fault {
 	return s.checkExcept(k, content, syntaxErrors, func(kind *Kind, p Problem) bool {
 		return kind.Format == formatJSON && (p.Key == "strictJSON" || p.Key == "null")
@@ -238,7 +240,8 @@ func (s *Service) Warnings(k config.Key, content string) (all []service.Warning)
 	return all
 }
 
-// checkExcept implements Check, omitting the problems for which ignore returns true.
+// checkExcept returns the syntax errors of a config, or else up to three problems of its rules. It
+// omits the problems for which ignore returns true.
 func (s *Service) checkExcept(k config.Key, content string, syntaxErrors []keypaths.Fault, ignore func(*Kind, Problem) bool) (faults []keypaths.Fault) {
 	r := Rule{Content: content, kind: cmp.Or(s.catalog().kindByDataID(k.DataID), s.catalog().kindByContent(content))}
 	if r.kind == nil || len(content) > MaxBytes || len(syntaxErrors) > 0 && r.kind.Format != formatJSON {

@@ -10,8 +10,9 @@ import (
 // hasPlaceholder reports whether v is a string with a placeholder that Spring resolves at run time.
 func hasPlaceholder(v any) bool { return strings.Contains(scalarString(v), "${") }
 
-// bind returns v in the shape of f. Spring's binder also accepts a comma-separated string or a
-// mapping of indexes for a list, a route in one line, and field names in any case.
+// bind converts the alternative forms that Spring's binder accepts in v to the shape of f. These
+// forms are a comma-separated string or a mapping of indexes for a list, a route in one line, and
+// field names in any case.
 func bind(f Field, v any) any {
 	s, isText := v.(string)
 	switch {

@@ -29,7 +29,8 @@ func member(v any, name string) any { return members(v)[name] }
 
 func items(v any) []any { l, _ := v.([]any); return l }
 
-// scalarString formats a scalar as a string. It returns "" for any other value.
+// scalarString formats a string, number or boolean as a string. It returns "" for any other value,
+// including nil.
 func scalarString(v any) string {
 	switch v := v.(type) {
 	case float64:

@@ -15,8 +15,8 @@ const rpcChanged = "shared.changed"
 // reportTimeout limits one report. A peer that takes longer finds the change by polling.
 const reportTimeout = 3 * time.Second
 
-// handleReport queues a peer's report for applyReports, so that the peer does not wait for the
-// reload.
+// handleReport queues a peer's report of changed data and returns, so that the peer does not wait
+// while applyReports reloads the data.
 func (f *Follower) handleReport(_ context.Context, c changeReport) (struct{}, error) {
 	f.incoming.add(&c)
 	wake(f.incomingReady)

@@ -83,7 +83,8 @@ func (f *Follower) Run(ctx context.Context) error {
 	return g.Wait()
 }
 
-// onCommit queues a write of this node to be reported to its peers.
+// onCommit queues a write of this node to be reported to its peers, if the write changes configs,
+// users, roles, permissions or tokens. It ignores all other writes.
 func (f *Follower) onCommit(op persistence.Op, res persistence.Result) {
 	var c changeReport
 	switch o := op.(type) {
@@ -143,8 +144,8 @@ func (f *Follower) applyReports(ctx context.Context) {
 	}
 }
 
-// logFailure logs a failure to read changes. The changes are not lost, because polling finds them
-// later.
+// logFailure logs a failure to read changes, unless ctx is canceled or the database is unavailable.
+// The changes are not lost, because polling finds them later.
 func (f *Follower) logFailure(ctx context.Context, err error) {
 	if ctx.Err() != nil || errors.Is(err, persistence.ErrUnavailable) { // a database outage has already been logged
 		return

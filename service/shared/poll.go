@@ -69,7 +69,8 @@ func (f *Follower) poll(ctx context.Context) {
 	}
 }
 
-// pollHistory reloads the configs that have new rows in the config history.
+// pollHistory reloads the configs that have new rows in the config history. It compares all configs
+// with the database instead if there are too many rows, or if t is starting or restarting.
 func (f *Follower) pollHistory(ctx context.Context, t *historyTail, now time.Time) error {
 	keys, all, err := t.readNew(ctx, now)
 	switch {

@@ -43,8 +43,8 @@ func (s *Service) namespacesOfRole(role string) (ids []string) {
 	return slices.Compact(ids)
 }
 
-// probesRole reports whether a query selects a role's event by a namespace that the user does not
-// own. A match would reveal that the role has access to that namespace.
+// probesRole reports whether e is a role's event and q filters by a namespace that the viewer does
+// not own. Listing e for such a query would reveal that the role has access to that namespace.
 func (q *Query) probesRole(e *Event, viewer auth.Viewer) bool {
 	return e.Subject.Kind == kindRole && q.Namespace != "" && !viewer.Owns(q.Namespace)
 }

@@ -9,14 +9,15 @@ import (
 )
 
 // predatesNamespace reports whether e belongs to a deleted namespace whose ID has been reused, and
-// the viewer may not see that namespace's history. The config service filters config changes
-// itself.
+// the viewer may not see the deleted namespace's history. It returns false for config changes,
+// which the config service filters itself.
 func (s *Service) predatesNamespace(viewer auth.Viewer, e *Event, namespace string) bool {
 	start := s.o.Namespaces.VisibleHistory(viewer, namespace).Time
 	return start != 0 && e.At <= start && e.Release == ""
 }
 
-// historyContext returns the context in which the viewer reads config history.
+// historyContext returns the context in which the viewer reads config history. For an
+// administrator, that context gives access to the full history.
 func historyContext(ctx context.Context, viewer auth.Viewer) context.Context {
 	if viewer.Admin() {
 		return config.WithFullHistory(ctx)

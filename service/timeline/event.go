@@ -101,12 +101,13 @@ type Event struct {
 	Promoted  bool `json:"promoted,omitempty"`  // the event removed a config rollout whose content had become the main version
 	TimedStep bool `json:"timedStep,omitempty"` // a scheduled step of a rollout or plan
 
-	// RoleNamespaces are the namespaces that a role had access to when its members changed.
-	// They decide which owners see the event, and are never returned to callers.
+	// RoleNamespaces are the namespaces that a role had access to when its members changed. The
+	// owners of these namespaces can see the event. The field is never returned to callers.
 	RoleNamespaces []string `json:"roleNamespaces,omitempty"`
 
-	// Seq is set if ID comes from a log entry. It is the position of this copy of the event among the
-	// events that its node has recorded, and is never returned to callers.
+	// Seq is set if the event comes from a Raft log entry, and so has the same ID on every node.
+	// Seq is then the position of this copy among the events that its node has recorded. It is
+	// never returned to callers.
 	Seq string `json:"seq,omitempty"`
 
 	size int // the length of the event's JSON encoding, in bytes
@@ -116,9 +117,9 @@ type Event struct {
 // and the copy's sequence number in that run.
 func (e *Event) position() (run string, n uint64) { return parseID(cmp.Or(e.Seq, e.ID)) }
 
-// compareCopies orders the copies of one event, the preferred copy first. Copies can differ in
-// state that is not in the Raft log, such as an ephemeral instance. The copy from the node that
-// received the request wins.
+// compareCopies orders the copies of one event, the preferred copy first. Each node records its own
+// copy, and the copies can differ in state that is not in the Raft log, such as an ephemeral
+// instance. The preferred copy is the one from the node that received the request.
 func compareCopies(a, b *Event) int {
 	rank := func(e *Event) string {
 		if run, _ := e.position(); strings.HasPrefix(e.ID, run+"-") {

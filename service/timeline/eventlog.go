@@ -107,8 +107,9 @@ func (l *eventLog) nextID() string {
 	return fmt.Sprintf("%s-%07d", l.runID, l.versions[l.runID])
 }
 
-// add records an event, assigns it an ID if it has none, and reports whether the log changed. An
-// earlier event with the same mergeKey is merged into e.
+// add records an event, assigns it an ID if it has none, and reports whether the log changed. e
+// replaces an earlier event with the same mergeKey and, unless e is a call or a change set, takes
+// over that event's Before state.
 func (l *eventLog) add(e *Event) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -200,8 +201,8 @@ func (l *eventLog) cloneVersions() versionVector {
 	return maps.Clone(l.versions)
 }
 
-// eventsSince returns the events that a node with the versions remote lacks, up to about
-// maxFetchBytes.
+// eventsSince returns the events that another node lacks, up to about maxFetchBytes. remote is that
+// node's version vector.
 func (l *eventLog) eventsSince(remote versionVector) eventBatch {
 	local := l.cloneVersions()
 	maps.DeleteFunc(local, func(run string, n uint64) bool { return n <= remote[run] })

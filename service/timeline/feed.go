@@ -25,8 +25,9 @@ const (
 	// feedMaxSeen limits the event IDs in a position. An event that arrives late from another node is
 	// still reported unless this many newer events have been read.
 	feedMaxSeen = 500
-	// A row ID that an external database has skipped may belong to a transaction that commits later.
-	// The newest feedMaxGaps ranges of such IDs are read again for feedGapAge.
+	// A row ID that an external database has skipped may belong to a transaction that commits
+	// later. The feed therefore keeps rereading the newest feedMaxGaps ranges of skipped IDs until
+	// they are feedGapAge old.
 	feedMaxGaps = 64
 	feedGapAge  = 5 * time.Minute
 )
@@ -49,7 +50,8 @@ type rowRange struct {
 	Missed int64 `json:"missed,omitempty"` // when a read first found the range empty, in Unix milliseconds; 0 if it is unread
 }
 
-// feed implements alarm.ChangeSource.
+// feed reads the changes that receivers subscribe to from the event log and the config history. It
+// implements alarm.ChangeSource.
 type feed struct {
 	s       *Service
 	history *persistence.DB
@@ -59,7 +61,7 @@ type feed struct {
 // configs.
 func (s *Service) Feed(history *persistence.DB) alarm.ChangeSource { return &feed{s, history} }
 
-// End implements alarm.ChangeSource.
+// End returns the position after all changes that have been recorded so far.
 func (f *feed) End(ctx context.Context) (json.RawMessage, error) {
 	row, err := f.history.LastHistory(ctx)
 	p := feedPosition{Row: row, Time: time.Now().UnixMilli() - 1}
@@ -67,7 +69,7 @@ func (f *feed) End(ctx context.Context) (json.RawMessage, error) {
 	return encode(&p), service.Stored(err)
 }
 
-// Version implements alarm.ChangeSource.
+// Version returns a value that changes when the config history or the reportable events change.
 func (f *feed) Version(ctx context.Context) string {
 	row, _ := f.history.LastHistory(ctx) // 0 while the database is down, so its recovery changes the version
 	var count, times int64
@@ -80,13 +82,13 @@ func (f *feed) Version(ctx context.Context) string {
 	return fmt.Sprintf("%d/%d/%d", row, count, times)
 }
 
-// Read implements alarm.ChangeSource.
+// Read returns the changes after position that r subscribes to, and the position for the next read.
 func (f *feed) Read(ctx context.Context, r *alarm.Receiver, position json.RawMessage) (alarm.ChangeBatch, error) {
 	var p feedPosition
 	if err := json.Unmarshal(position, &p); err != nil {
 		return alarm.ChangeBatch{}, fmt.Errorf("invalid position in the change history; unsubscribe the receiver and subscribe it again: %w", err)
 	}
-	events := f.readEvents(&p) // first, so that the rows of each change set are in the history
+	events := f.readEvents(&p) // read events before rows, so that the rows of each change set event already exist
 	rows, err := f.readRows(ctx, &p)
 	if err != nil && len(events) == 0 { // an outage of an external database does not delay other events
 		return alarm.ChangeBatch{}, service.Stored(err)
@@ -95,7 +97,8 @@ func (f *feed) Read(ctx context.Context, r *alarm.Receiver, position json.RawMes
 	return alarm.ChangeBatch{Changes: changes, Next: encode(&p), Incomplete: err != nil || len(p.Gaps) > 0}, nil //nolint:nilerr // Incomplete makes the caller read the rows again
 }
 
-// readEvents returns the unread events of the log, oldest first, and advances p.
+// readEvents returns the unread events of the log, oldest first, and advances p. It skips events
+// that are older than feedMaxAge or are never reported.
 func (f *feed) readEvents(p *feedPosition) []*Event {
 	oldest := max(p.Time, time.Now().Add(-feedMaxAge).UnixMilli())
 	events := f.s.log.find(func(e *Event) bool { return e.At > oldest && p.Seen[e.ID] == 0 && changeKind(e) != "" })
@@ -118,7 +121,8 @@ func (f *feed) readEvents(p *feedPosition) []*Event {
 	return events
 }
 
-// readRows returns the unread rows of config history as events, oldest first. It advances p unless it fails.
+// readRows returns the unread rows of config history as events, oldest first, skipping rows older
+// than feedMaxAge. It advances p unless it fails.
 func (f *feed) readRows(ctx context.Context, p *feedPosition) ([]*Event, error) {
 	last, err := f.history.LastHistory(ctx)
 	if err != nil {

@@ -119,7 +119,8 @@ func (f *feed) changesOf(ctx context.Context, r *alarm.Receiver, events, rows []
 	return changes
 }
 
-// isPromotion reports whether e removes a rollout whose content op has just published to all clients.
+// isPromotion reports whether e removes a config rollout, and op has just published that rollout's
+// content to all clients.
 func (f *feed) isPromotion(ctx context.Context, op *operation, e *Event) bool {
 	publish := op.events[0]
 	if e.Release == "" || e.Subject.Part == "" || e.Action != actionDelete || len(op.events) > 1 || publish.User != e.User {
@@ -130,7 +131,8 @@ func (f *feed) isPromotion(ctx context.Context, op *operation, e *Event) bool {
 	return err == nil && made.After == replacedDigest(e)
 }
 
-// replacedDigest returns the digest of the version that a row of config history replaced.
+// replacedDigest returns the digest of the version that a row of config history replaced, or
+// config.ExpectAbsent if the row created the config.
 func replacedDigest(row *Event) string {
 	var before struct{ MD5 string }
 	if json.Unmarshal(row.Before, &before) != nil {
@@ -139,7 +141,8 @@ func replacedDigest(row *Event) string {
 	return before.MD5
 }
 
-// setsOfRows returns the change set that wrote each row. A set names its writes by config and replaced version.
+// setsOfRows maps each config history row that a change set wrote to the event of that set. It
+// matches them by config and by the digest of the replaced version.
 func setsOfRows(events, rows []*Event) map[*Event]*Event {
 	bySubject, sets := map[Subject][]*Event{}, map[*Event]*Event{}
 	for _, row := range slices.Backward(rows) {
@@ -209,7 +212,9 @@ func (op *operation) consoleLink() string {
 	return "/changes?" + strings.ReplaceAll(q.Encode(), "+", "%20")
 }
 
-// describeAction returns the action of an event and, for a service rollout, the percentage of its new version.
+// describeAction returns the action of an event as notifications name it. For a service rollout
+// that starts, pauses or is updated, percent is the target percentage of the new version; otherwise
+// it is nil.
 func describeAction(e *Event) (action string, percent *float64) {
 	var before, after struct {
 		State   string

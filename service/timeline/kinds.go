@@ -29,7 +29,7 @@ func (k subjectKind) canUndo(e *Event) bool {
 }
 
 // isUndoable reports whether an event can be undone. It does not rely on e.Undoable alone, because
-// earlier releases set that flag on some events that their kind cannot write back.
+// earlier Pharos versions set that flag on some events whose previous state cannot be written back.
 func (s *Service) isUndoable(e *Event) bool {
 	cannotUndo := s.kinds[e.Subject.Kind].cannotUndo
 	return e.Undoable && (cannotUndo == nil || !cannotUndo(e))

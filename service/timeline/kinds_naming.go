@@ -45,8 +45,9 @@ func (s *Service) readInstance(_ context.Context, x *Subject) (v *instanceState,
 	return v, nil
 }
 
-// writeInstance restores the state of an instance. It registers and deregisters only persistent
-// instances, because ephemeral instances have no create or delete events.
+// writeInstance restores an instance to the state v, or deregisters it if v is nil. An instance
+// that it registers or deregisters is always persistent, because ephemeral instances have no create
+// or delete events.
 func (s *Service) writeInstance(ctx context.Context, x *Subject, v *instanceState) error {
 	at, now := parseInstancePart(x.Part), s.findInstance(x)
 	r := naming.Registration{Key: x.serviceKey(), IP: at.IP, Port: at.Port, Cluster: at.Cluster, Healthy: true, ShowID: true}

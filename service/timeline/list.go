@@ -128,7 +128,8 @@ func (s *Service) List(ctx context.Context, q *Query, viewer auth.Viewer) (Page,
 }
 
 // listEntry returns a copy of e for a user's list, with a truncated config list and without
-// internal fields.
+// internal fields. A change to a role or permission is marked as undoable only for an
+// administrator.
 func (s *Service) listEntry(e *Event, viewer auth.Viewer) *Event {
 	const maxListed = 20
 	short := *e
@@ -156,8 +157,8 @@ func (h *historyScan) nextTime() int64 {
 	return math.MinInt64
 }
 
-// scanConfigHistory returns the visible config events that match q, newest first, starting below
-// the row ID before.
+// scanConfigHistory returns the visible config events that match q, newest first. If before is not
+// 0, it scans only the rows with a lower ID.
 func (s *Service) scanConfigHistory(ctx context.Context, q *Query, before int64, viewer auth.Viewer) (scan historyScan, _ error) {
 	if !q.includesKind(kindConfig) {
 		return scan, nil
@@ -183,8 +184,9 @@ func (s *Service) scanConfigHistory(ctx context.Context, q *Query, before int64,
 	return scan, cmp.Or(err, promotedErr)
 }
 
-// eventOf converts a config release to an event. The config history does not store the digest of
-// the content that an update published.
+// eventOf converts a config release to an event. operation is the history row's I (insert), U
+// (update) or D (delete). After may lack a digest, because the config history does not store the
+// digest of the content that an update published.
 func eventOf(r *config.Release, operation string) *Event {
 	type version struct {
 		MD5 string `json:"md5,omitempty"`

@@ -12,8 +12,9 @@ import (
 	"github.com/pharos-registry/pharos/service/audit"
 )
 
-// origin is the part of a write's events that cannot be derived from its op. It is the annotation
-// of the op's log entry, so that every node that applies the entry records the same events.
+// origin holds the fields of a write's events that cannot be derived from its op, such as the
+// author and the time. It is attached to the op's Raft log entry as an annotation, so that every
+// node that applies the entry records the same events.
 type origin struct {
 	ID      string `json:"id"`
 	At      int64  `json:"at"`
@@ -61,8 +62,9 @@ func (s *Service) entryHooks(op persistence.Op, annotation []byte) (h persistenc
 			}
 		}
 	}
-	// One transaction applies several entries. The state of a subject around one entry is therefore
-	// read within the transaction if it is in the database, and around the observers if it is in memory.
+	// One transaction applies several entries. To see the effect of this entry alone, a subject in
+	// the database is read inside the transaction, before and after the entry's write. A subject in
+	// memory is read before and after the entry's observers run.
 	if readsDatabase(op) {
 		h.Write, observe = observe, nil
 	}

@@ -111,8 +111,8 @@ func (s *Service) fetchFromPeers(ctx context.Context) (responses []peers.Answer)
 	return responses
 }
 
-// save writes new events to the file. It only logs a failure, because the change has already been
-// made and the server must keep running when the disk is full.
+// save writes new events to the file. A failure is logged rather than returned, because the change
+// has already been made and the server must keep running when the disk is full.
 func (s *Service) save() {
 	if err := s.log.save(); err != nil {
 		s.o.Log.Error("failed to save change history", "file", s.o.File, "error", err)
@@ -133,7 +133,8 @@ func (s *Service) record(act *audit.Act, events ...*Event) {
 }
 
 // attributeAndAudit attributes events to a request or job, and passes them to the audit log. The
-// audit log has one record for each event of a job, but only one for a whole request.
+// audit log gets one record for each event of a job, but a single record for all events of a
+// request.
 func (s *Service) attributeAndAudit(act *audit.Act, events []*Event) {
 	from := s.originOf(act)
 	for _, e := range events {
@@ -193,8 +194,9 @@ func (s *Service) recordCall(r *audit.Record, act *audit.Act) {
 // maxUndoConfigs is the number of configs in the largest change set that can be undone as a whole.
 const maxUndoConfigs = 1000
 
-// recordChangeSet records a change set that was applied without the journal. Any other set is
-// recorded by the write that removes it from the journal, which succeeds on only one node.
+// recordChangeSet records a change set that was applied without the journal. It ignores a journaled
+// set, which is recorded by the write that removes the set from the journal, because that write
+// succeeds on only one node.
 func (s *Service) recordChangeSet(ctx context.Context, c *config.Set) {
 	if config.CompletedSet(ctx) != nil {
 		return
@@ -204,7 +206,9 @@ func (s *Service) recordChangeSet(ctx context.Context, c *config.Set) {
 	}
 }
 
-// eventOfSet returns the event of a change set, or nil if the config history describes it fully.
+// eventOfSet returns the event of a change set. It returns nil if no write succeeded, or if only
+// one did and the set is not a change request, because the config history then describes the set
+// fully.
 func eventOfSet(c *config.Set) *Event {
 	e := &Event{Action: actionUpdate, Approver: c.By.Approver, Subject: newSubject(kindChangeSet, service.NamespaceID(c.Tenant), "", c.Name, c.By.Draft)}
 	inHistory := true // false if the set edits metadata; such an edit has its own undoable event

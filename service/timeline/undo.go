@@ -29,10 +29,11 @@ type Undoing struct {
 	May func(auth.Resource) error
 }
 
-// Undo reverts events: first the config changes, and then the others, each newest first. It writes
-// nothing if the caller may not undo one of them, if a config has a conflicting later change, or if
-// any other subject has changed since its event. The config changes form one change set, so they
-// can be submitted as a change request.
+// Undo reverts events: first the config changes, and then the other events, each group newest
+// first. It writes nothing if the caller may not undo one of the events, if a config has a
+// conflicting later change, or if any other subject has changed since its event. If a later revert
+// fails after something has been undone, the failure is listed in Skipped and is not an error. The
+// config changes form one change set, so they can be submitted as a change request.
 func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error) {
 	if len(u.IDs) == 0 || len(u.IDs) > MaxUndo {
 		return nil, service.Errorf(service.BadParam, "specify 1 to %d events to undo", MaxUndo)
@@ -67,9 +68,9 @@ func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error)
 	return out, err
 }
 
-// selectEvents returns the events that u names, newest first. Each event in configs lists its
-// config changes in its Configs field. It fails if an event is missing, hidden from the caller or
-// not undoable.
+// selectEvents returns the events with the IDs in u.IDs, newest first, split into config changes
+// and other events. Each event in configs lists its config changes in its Configs field.
+// selectEvents fails if an event is missing, hidden from the caller or not undoable.
 func (s *Service) selectEvents(ctx context.Context, u *Undoing) (configs, others []*Event, _ error) {
 	ids := slices.Compact(slices.Sorted(slices.Values(u.IDs)))
 	found := s.log.find(func(e *Event) bool { return slices.Contains(ids, e.ID) })
@@ -130,8 +131,9 @@ func (s *Service) checkUndo(ctx context.Context, u *Undoing, events []*Event) er
 	return nil
 }
 
-// isUnchanged reports whether a subject is in the state that e left it in. If laterEvent is not
-// nil, it considers the state after laterEvent has been undone.
+// isUnchanged reports whether the subject of e is still in the state that e left it in. If
+// laterEvent is not nil, it checks the state after laterEvent has been undone; for a zone, that
+// state is assumed to match.
 func (s *Service) isUnchanged(ctx context.Context, e, laterEvent *Event) (bool, error) {
 	x := &e.Subject
 	switch t := s.o.Records.Find(x.Kind); {

@@ -75,8 +75,8 @@ func (s *Service) configChanges(ctx context.Context, u *Undoing, events []*Event
 	return slices.CompactFunc(changes, func(a, b configChange) bool { return a.made.NID != 0 && a.made.NID == b.made.NID }), nil
 }
 
-// editedSince reports whether the description and the tags of config x have changed since the Unix
-// millisecond time at. The edits must be sorted newest first.
+// editedSince reports, separately for the description and the tags of config x, whether the value
+// has changed since the Unix millisecond time at. The edits must be sorted newest first.
 func editedSince(edits []*Event, x Subject, at int64) (desc, tags bool) {
 	var first, last *Event
 	for _, e := range edits {

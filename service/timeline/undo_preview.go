@@ -13,12 +13,14 @@ import (
 // kindRollout is the record kind of service rollouts.
 const kindRollout = "split"
 
-// previewReverts adds the effects of undoing events, which are not config changes, to the dry run
-// of ctx. As in a real undo, a rejected event is an error only if nothing was undone before it.
+// previewReverts adds the effects of undoing events, which must not be config changes, to the dry
+// run of ctx. As in a real undo, a rejected revert is an error only if nothing was undone before
+// it; otherwise it becomes a warning. anyUndone is true if config changes were undone first.
 func (s *Service) previewReverts(ctx context.Context, u *Undoing, events []*Event, anyUndone bool) error {
 	preview := service.DryRunOf(ctx)
 	for i, e := range events {
-		// The events of a zone each hold a part of it. For other subjects, the oldest event decides the result.
+		// Each event of a zone holds only an excerpt of the zone, and gets its own effect. The
+		// events of any other subject are combined, and the oldest decides the result.
 		same := func(other *Event) bool { return other.Subject == e.Subject && e.Subject.Kind != kindZone }
 		if slices.ContainsFunc(events[:i], same) {
 			continue
@@ -63,7 +65,7 @@ func (s *Service) effectOf(ctx context.Context, u *Undoing, e *Event) (service.E
 		}
 		effect = traffic
 	}
-	if x.Kind == kindInstance || x.Kind == kindHealth { // these can change in memory, which a dry run cannot intercept
+	if x.Kind == kindInstance || x.Kind == kindHealth { // these subjects can change in memory, which a dry run cannot intercept
 		return effect, nil
 	}
 	// The write runs its own checks, up to the point where the shared writer rejects it.
@@ -75,7 +77,7 @@ func (s *Service) effectOf(ctx context.Context, u *Undoing, e *Event) (service.E
 
 func indentState(state json.RawMessage) *string {
 	var b bytes.Buffer
-	if json.Indent(&b, state, "", "  ") != nil { // the subject does not exist
+	if json.Indent(&b, state, "", "  ") != nil { // state is nil, because the subject does not exist
 		return nil
 	}
 	return new(b.String())

@@ -19,9 +19,8 @@ import (
 // recorded without its states, and cannot be undone from the change history.
 const maxStateBytes = 32 << 10
 
-// Watch performs a write and, if ctx carries an audit.Act, records the resulting events. If the
-// write goes through the Raft log, each node records the events when it applies the entry; see
-// entryHooks.
+// Watch calls write with op and, if ctx carries an audit.Act, records the resulting events. If the
+// write goes through the Raft log, each node instead records the events when it applies the entry.
 func (s *Service) Watch(ctx context.Context, op persistence.Op, write config.Writer) (persistence.Result, error) {
 	act := audit.ActOf(ctx)
 	if act == nil {
@@ -59,8 +58,10 @@ func (s *Service) Watch(ctx context.Context, op persistence.Op, write config.Wri
 	return r, nil
 }
 
-// prepareWrite is like prepareEvents, but also sets each event's action and drops oversized states.
-// It returns nil for an op that has no events.
+// prepareWrite reads the state that op is about to change, and returns a function that builds the
+// events after the write. That function sets each event's action and drops oversized states. If op
+// completes a change set, the only event is from.Set. prepareWrite returns nil for an op that the
+// change history does not track.
 func (s *Service) prepareWrite(ctx context.Context, op persistence.Op, from *origin) eventsFunc {
 	if from.Set != nil {
 		return fixedEvents(from.Set)
@@ -115,8 +116,9 @@ func encode[T any](v *T) json.RawMessage {
 	return b
 }
 
-// prepareEvents reads the state that an op is about to change. It returns nil for an unknown op, in
-// which case the request itself is recorded as the event.
+// prepareEvents reads the state that an op is about to change, and returns a function that builds
+// the events after the write. It returns nil for an op that it does not track, in which case the
+// request itself is recorded as the event.
 func (s *Service) prepareEvents(ctx context.Context, op persistence.Op) eventsFunc {
 	if inConfigHistory(op) {
 		return fixedEvents()
@@ -151,8 +153,8 @@ func fixedEvents(events ...*Event) eventsFunc {
 	return func(context.Context, persistence.Result) []*Event { return events }
 }
 
-// trackChanges reads the state of the subjects before a write. The returned function reads it again
-// and returns an event for each subject that changed.
+// trackChanges reads the state of the subjects before a write. The returned function reads the
+// state again, and returns an event for each subject that changed or could not be read.
 func (s *Service) trackChanges(ctx context.Context, subjects ...Subject) eventsFunc {
 	events := make([]*Event, len(subjects))
 	for i, x := range subjects {
@@ -235,8 +237,9 @@ func (s *Service) prepareNaming(ctx context.Context, op persistence.Op) eventsFu
 	return nil
 }
 
-// prepareAccess handles ops on users, roles and permissions. It need not read the previous state,
-// because an op that would change nothing either fails or affects no rows.
+// prepareAccess returns the function that builds the events of an op on users, roles or
+// permissions, or nil for any other op. It need not read the previous state, because an op that
+// would change nothing either fails or affects no rows.
 func (s *Service) prepareAccess(op persistence.Op) eventsFunc {
 	removed := func(e *Event) eventsFunc {
 		return func(_ context.Context, r persistence.Result) []*Event {
