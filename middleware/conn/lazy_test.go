@@ -234,7 +234,9 @@ func TestWatchAfterAbortedWatch(t *testing.T) {
 		first := startWatch(c)
 		synctest.Wait()
 		setReadDeadline(t, c, longAgo)
-		<-first
+		if err := <-first; !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("the aborted watch returned %v, want a timeout", err)
+		}
 		setReadDeadline(t, c, time.Time{})
 		second := startWatch(c)
 		_ = client.Close()

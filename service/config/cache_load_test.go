@@ -86,16 +86,15 @@ func servedContent(t *testing.T, s *config.Service, k config.Key) string {
 // TestReloadSeesOtherWriters changes the database without the service's knowledge, as a Raft
 // snapshot or another program does.
 func TestReloadSeesOtherWriters(t *testing.T) {
-	ctx := t.Context()
 	local, external := openTwice(t)
 	s, other := newServiceOn(t, local), newServiceOn(t, external)
 	put := func(content, tag string) func(config.Key) error {
 		return func(k config.Key) error {
-			return other.Publish(ctx, config.Publish{Key: k, Content: content, Tag: tag})
+			return other.Publish(t.Context(), config.Publish{Key: k, Content: content, Tag: tag})
 		}
 	}
 	remove := func(tag string) func(config.Key) error {
-		return func(k config.Key) error { return other.Remove(ctx, k, tag, config.Author{}) }
+		return func(k config.Key) error { return other.Remove(t.Context(), k, tag, config.Author{}) }
 	}
 	for method, reload := range map[string]func(context.Context, config.Key) error{
 		"Load":    func(ctx context.Context, _ config.Key) error { return s.Load(ctx) },
@@ -130,7 +129,7 @@ func TestReloadSeesOtherWriters(t *testing.T) {
 				}
 				st.Equal(t, "cache unchanged before the reload", s.Cache().Get(k) == cached, true)
 
-				st.Must(t, reload(ctx, k))
+				st.Must(t, reload(t.Context(), k))
 				st.Equal(t, "notified", plain.notified.Load()+blue.notified.Load() > 0, c.changes != nil)
 				st.Equal(t, "content", servedContent(t, s, k), c.want)
 			})

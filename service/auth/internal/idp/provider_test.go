@@ -101,11 +101,6 @@ func start(t *testing.T, fields claims, overrides responses) (*Provider, *string
 	return p, log
 }
 
-func runInFakeTime(t *testing.T, name string, test func(*testing.T)) {
-	t.Helper()
-	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
-}
-
 func TestUnusableProviderIsRejected(t *testing.T) {
 	public := jose.JSONWebKey{Key: testKey(1).Public()}
 	valid := keySet(t, public)
@@ -126,14 +121,16 @@ func TestUnusableProviderIsRejected(t *testing.T) {
 		"encryption key":      {nil, keySet(t, jose.JSONWebKey{Key: public.Key, Use: "enc"}), "publishes 0 signing keys"},
 		"too many keys":       {nil, keySet(t, slices.Repeat([]jose.JSONWebKey{public}, maxKeys+1)...), "publishes 101 signing keys"},
 	} {
-		runInFakeTime(t, name, func(t *testing.T) {
-			p, log := start(t, c.fields, responses{"/keys": c.keys})
-			if _, _, err := p.Begin(t.Context(), ""); !errors.Is(err, errDown) {
-				t.Errorf("Begin() error = %v, want %v", err, errDown)
-			}
-			if got := log.String(); !strings.Contains(got, c.logged) || strings.Count(got, "\n") != 1 {
-				t.Errorf("log = %q, want one line with %q", got, c.logged)
-			}
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p, log := start(t, c.fields, responses{"/keys": c.keys})
+				if _, _, err := p.Begin(t.Context(), ""); !errors.Is(err, errDown) {
+					t.Errorf("Begin() error = %v, want %v", err, errDown)
+				}
+				if got := log.String(); !strings.Contains(got, c.logged) || strings.Count(got, "\n") != 1 {
+					t.Errorf("log = %q, want one line with %q", got, c.logged)
+				}
+			})
 		})
 	}
 }
@@ -157,15 +154,17 @@ func TestLoginFailures(t *testing.T) {
 		"no ID token":     {response{body: `{"access_token":"a"}`}, errMisconfigured},
 		"broken ID token": {response{body: `{"access_token":"a","id_token":"a.b.c"}`}, errMisconfigured},
 	} {
-		runInFakeTime(t, name, func(t *testing.T) {
-			p, _ := start(t, nil, responses{"/token": c.token})
-			a := &Attempt{Expires: time.Now().Add(loginTimeout).Unix()}
-			if _, _, err := p.Finish(t.Context(), a, "code"); !errors.Is(err, c.want) {
-				t.Errorf("Finish() error = %v, want %v", err, c.want)
-			}
-			if _, err := p.PollDevice(t.Context(), a); !errors.Is(err, c.want) {
-				t.Errorf("PollDevice() error = %v, want %v", err, c.want)
-			}
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p, _ := start(t, nil, responses{"/token": c.token})
+				a := &Attempt{Expires: time.Now().Add(loginTimeout).Unix()}
+				if _, _, err := p.Finish(t.Context(), a, "code"); !errors.Is(err, c.want) {
+					t.Errorf("Finish() error = %v, want %v", err, c.want)
+				}
+				if _, err := p.PollDevice(t.Context(), a); !errors.Is(err, c.want) {
+					t.Errorf("PollDevice() error = %v, want %v", err, c.want)
+				}
+			})
 		})
 	}
 }
@@ -205,11 +204,13 @@ func TestBeginDeviceResponses(t *testing.T) {
 		"no device code":    {nil, `{"verification_uri":"https://idp.invalid/confirm"}`, 0, errMisconfigured},
 		"no endpoint":       {claims{"device_authorization_endpoint": ""}, "", 0, errNoDeviceFlow},
 	} {
-		runInFakeTime(t, name, func(t *testing.T) {
-			p, _ := start(t, c.fields, responses{"/device": {body: c.body}})
-			if d, _, err := p.BeginDevice(t.Context()); !errors.Is(err, c.err) || d.Interval != c.interval {
-				t.Errorf("BeginDevice() = %v, %v, want %v, %v", d.Interval, err, c.interval, c.err)
-			}
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p, _ := start(t, c.fields, responses{"/device": {body: c.body}})
+				if d, _, err := p.BeginDevice(t.Context()); !errors.Is(err, c.err) || d.Interval != c.interval {
+					t.Errorf("BeginDevice() = %v, %v, want %v, %v", d.Interval, err, c.interval, c.err)
+				}
+			})
 		})
 	}
 }
@@ -233,18 +234,20 @@ func TestUserInfoGrantsGroupsOnlyIfTrusted(t *testing.T) {
 		"oversized":       {response: response{body: plain.body + strings.Repeat(" ", maxResponseBytes)}, temporary: true},
 		"no response":     {response: response{hang: true}, temporary: true},
 	} {
-		runInFakeTime(t, name, func(t *testing.T) {
-			p, _ := start(t, c.fields, responses{"/userinfo": c.response})
-			now := time.Now().Unix()
-			token := sign(t, testKey(1), claims{"iss": testIssuer, "aud": "pharos", "sub": "li", "iat": now, "exp": now + 60})
-			who, err := p.Bearer(t.Context(), token)
-			if err != nil {
-				t.Fatal(err)
-			}
-			who = p.AddUserInfo(t.Context(), &who, token)
-			if (len(who.GroupClaims) > 0) != c.granted || (len(who.Warnings) == 0) != c.granted || who.UserInfoDown != c.temporary {
-				t.Errorf("groups = %v, warnings = %q, UserInfoDown = %t", who.GroupClaims, who.Warnings, who.UserInfoDown)
-			}
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p, _ := start(t, c.fields, responses{"/userinfo": c.response})
+				now := time.Now().Unix()
+				token := sign(t, testKey(1), claims{"iss": testIssuer, "aud": "pharos", "sub": "li", "iat": now, "exp": now + 60})
+				who, err := p.Bearer(t.Context(), token)
+				if err != nil {
+					t.Fatal(err)
+				}
+				who = p.AddUserInfo(t.Context(), &who, token)
+				if (len(who.GroupClaims) > 0) != c.granted || (len(who.Warnings) == 0) != c.granted || who.UserInfoDown != c.temporary {
+					t.Errorf("groups = %v, warnings = %q, UserInfoDown = %t", who.GroupClaims, who.Warnings, who.UserInfoDown)
+				}
+			})
 		})
 	}
 }
