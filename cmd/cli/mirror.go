@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// mirrorOverlap is the number of already committed history entries after which the search for
-	// new entries stops. Stopping at the first committed entry could miss some, because in MySQL a
+	// mirrorOverlap is the number of already mirrored history entries after which the search for
+	// new entries stops. Stopping at the first mirrored entry could miss some, because in MySQL a
 	// row may become visible after rows with higher IDs.
 	mirrorOverlap   = 100
 	maxSyncAttempts = 5 // maximum attempts at a sync round that keeps hitting conflicts

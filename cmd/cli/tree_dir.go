@@ -27,7 +27,7 @@ func (s *treeSource) readDir(ctx context.Context, dir string) error {
 	}
 	defer func() { _ = root.Close() }()
 	files := root.FS()
-	if s.readIgnoreFile(files); len(s.faults) > 0 { // the ignore file determines which files to read
+	if s.readIgnoreFile(files); len(s.faults) > 0 { // Stop, or ignored files could be published.
 		return s.faults.Err()
 	}
 	if err := s.addDir(ctx, files, ""); err != nil {

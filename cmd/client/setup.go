@@ -7,7 +7,7 @@ import (
 	"net/url"
 )
 
-// Setup reports whether a server still needs its first administrator.
+// Setup is the state of a server's initial setup: whether it still needs its first administrator.
 type Setup struct {
 	Needed bool `json:"setupNeeded"`
 	Here   bool `json:"setupHere"` // the caller may create the administrator without a setup code

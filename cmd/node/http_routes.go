@@ -107,7 +107,7 @@ func (n *Node) namingRoutes() [][]middleware.Route {
 			Naming: n.naming.service, Nodes: n.operations.nodes, MaxMetadata: d.MaxMetadata, NoParamCheck: d.NoParamCheck,
 			Peers: n.cluster.allNodes, Auth: n.auth.service, Listeners: n.operations.enabled.listeners,
 			Acts: n.operations.bulkActions, Causes: n.naming.causes,
-			Availability: catalog.Availability{SLA: n.governance.sla, Usage: n.governance.usage, Cards: n.governance.catalog},
+			Availability: catalog.Availability{SLA: n.governance.sla, Cards: n.governance.catalog},
 		}),
 	}
 	if n.env.settings.Metrics.Discovery {

@@ -49,9 +49,9 @@ func clusterStatus(ctx context.Context, c *cli.Call) error {
 	})
 }
 
-// listMembers returns the cluster's nodes. It queries the API of the server selected by --server,
-// or by --profile if no server settings flags are given. Otherwise it queries the nodes directly,
-// authenticating as a node with the loaded settings would. If that fails and the settings are
+// listMembers returns the cluster's nodes. With --server, or with --profile and no server settings
+// flags, it uses the HTTP API. In other cases it queries the nodes directly, using the cluster
+// credentials from the settings. If that fails and the settings are
 // standalone, it falls back to the server's API.
 func listMembers(ctx context.Context, c *cli.Call) ([]member, error) {
 	hasServerFlags := len(serverArgs(c)) > 0

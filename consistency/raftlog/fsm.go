@@ -153,7 +153,7 @@ func (n *Node) apply(logs []*raft.Log) (out []any, err error) {
 }
 
 // applyRun passes a run to its Applier, and converts a panic to an error. It skips commands that
-// the state already contains, whose results no caller waits for.
+// were already applied; no caller is waiting for their results.
 func (n *Node) applyRun(r commandRun) (results []Answer, err error) {
 	defer func() {
 		if p := recover(); p != nil {

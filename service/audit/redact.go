@@ -20,9 +20,9 @@ const Redacted = "***"
 // contentDigest matches the summary that is recorded instead of config content.
 var contentDigest = regexp.MustCompile(`^md5 [0-9a-f]{32}, \d+ bytes$`)
 
-// Redact hides the value of each request parameter that is not in safe, and removes such a
-// parameter if it is empty or has an invalid name. Content digests and the keys of revealed secrets
-// stay. It does not change the records of jobs and gRPC calls, whose parameters the server chooses
+// Redact masks each request parameter that is not in the allowlist safe, or removes the parameter
+// if it is empty or has an invalid name. It retains content digests and the names of revealed
+// secrets. It does not change the records of jobs and gRPC calls, whose parameters the server chooses
 // itself.
 func (r *Record) Redact(safe []string) {
 	if !strings.HasPrefix(r.Path, "/") {

@@ -114,7 +114,7 @@ func (s *Service) authenticateExternal(ctx context.Context, user, password strin
 		return m.name, nil
 	}
 	if !m.canonical {
-		m.externalUser = externalUser{} // the name's spelling changed in the directory
+		m.externalUser = externalUser{} // Clear the groups that are stored under the name's outdated spelling.
 	}
 	if err = m.err; err == nil {
 		ctx, cancel := s.withQuorumTimeout(ctx)

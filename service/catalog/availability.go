@@ -15,7 +15,7 @@ import (
 // service has the state sla.Unknown.
 type Availability struct {
 	SLA   *sla.Service
-	Usage *usage.Service // not used
+	Usage *usage.Service // ignored; retained for compatibility
 	Cards *card.Service
 }
 

@@ -136,7 +136,7 @@ func (s *Service) expireIfOverdue(reg *registration, now time.Time) (changed boo
 	e.mu.Lock()
 	exempt, timeout, deletion := s.isExpiryDisabled(reg), reg.heartbeatTimeout(), reg.deleteTimeout()
 	switch {
-	case !owned: // if this node becomes the owner, the timeout starts then
+	case !owned: // Only the owner expires an instance. Check again later, in case this node becomes the owner.
 		s.wheel.scheduleFrom(reg, ms)
 	case exempt:
 		s.wheel.scheduleAt(reg, now.Add(5*time.Second))

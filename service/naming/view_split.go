@@ -202,7 +202,7 @@ func (s *Split) weights(all []*Instance, off []bool) []float64 {
 		}
 	}
 	sums, shares := healthy, s.shares(healthy)
-	if shares == [numTiers]float64{} { // all are unhealthy, but the protection threshold may list them as healthy
+	if shares == [numTiers]float64{} { // No eligible instance is healthy, but the protection threshold may list them as healthy.
 		sums, shares = present, s.shares(present)
 	}
 	both := shares[tierChosen] > 0 && shares[tierOthers] > 0

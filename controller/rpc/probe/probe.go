@@ -27,7 +27,7 @@ const (
 	maxResponseBytes = 4 << 10
 )
 
-// errNotServing means that the service reported itself as unhealthy.
+// errNotServing means that the service reported a status other than SERVING.
 var errNotServing = errors.New("the service did not report SERVING")
 
 // New returns the health check of type GRPC. It calls grpc.health.v1 without TLS for the service
