@@ -264,14 +264,14 @@ func (q querier) copyRows(ctx context.Context) (map[string]string, error) {
 
 // copyDiff holds the changes that make the copy equal to the embedded database at a log index.
 type copyDiff struct {
-	index  uint64
-	ids    map[digest]string // IDs of all rows after the change
-	add    map[string]string // new rows by ID, in stored form
-	remove []string
+	index       uint64
+	rowIDsAfter map[digest]string // IDs of all rows after the change
+	add         map[string]string // new rows by ID, in stored form
+	remove      []string
 }
 
 func (c *Copy) diff(ctx context.Context) (d copyDiff, err error) {
-	d = copyDiff{ids: make(map[digest]string, len(c.rowIDs)), add: map[string]string{}, remove: slices.Clone(c.staleRowIDs)}
+	d = copyDiff{rowIDsAfter: make(map[digest]string, len(c.rowIDs)), add: map[string]string{}, remove: slices.Clone(c.staleRowIDs)}
 	d.index, err = Image{c.embedded}.querier().eachEmbeddedOnlyRow(ctx, func(row []byte) (err error) {
 		sum := sha256.Sum256(row)
 		id := c.rowIDs[sum]
@@ -279,11 +279,11 @@ func (c *Copy) diff(ctx context.Context) (d copyDiff, err error) {
 			id = rand.Text() // using the digest would allow guessing secrets
 			d.add[id], err = c.encryptRow(row)
 		}
-		d.ids[sum] = id
+		d.rowIDsAfter[sum] = id
 		return err
 	})
 	for sum, id := range c.rowIDs {
-		if d.ids[sum] == "" {
+		if d.rowIDsAfter[sum] == "" {
 			d.remove = append(d.remove, id)
 		}
 	}
@@ -328,7 +328,7 @@ func (c *Copy) writeChanges(ctx context.Context, head copyHeader, token string) 
 		return err
 	})
 	if err == nil {
-		c.version, c.rowIDs, c.staleRowIDs = version, d.ids, nil
+		c.version, c.rowIDs, c.staleRowIDs = version, d.rowIDsAfter, nil
 	}
 	return err
 }

@@ -13,7 +13,7 @@ import (
 )
 
 func userCommands() []*Command {
-	n := resourceKind{name: "user", args: "NAME", description: "a user's roles", open: openUser}
+	n := resourceKind{name: "user", args: "NAME", description: "a user's roles", open: loadUserDocument}
 	return []*Command{
 		{Name: "user list", Summary: "List users and their roles", Run: listUsers},
 		n.getCommand(),
@@ -50,7 +50,7 @@ func findUser(ctx context.Context, c *Call) (userSpec, error) {
 	return userSpec{}, cmp.Or(err, Exitf(ExitNotFound, "user %q not found; run \"pharos user list\" to list users, or \"pharos user create\" to create one", c.Args[0]))
 }
 
-func openUser(ctx context.Context, c *Call) (*document, error) {
+func loadUserDocument(ctx context.Context, c *Call) (*document, error) {
 	d, err := structResource[userSpec]{
 		read: func(ctx context.Context) (userSpec, error) { return findUser(ctx, c) },
 		write: func(ctx context.Context, old *userSpec, next userSpec) error {

@@ -31,10 +31,10 @@ type ConsoleSession struct {
 
 // sessionTracker holds this node's logged-out and recently used console sessions.
 type sessionTracker struct {
-	mu        sync.Mutex              // guards the following fields
-	loggedOut map[string]time.Time    // session ID → original expiry
-	pruneAt   int                     // twice the size of loggedOut after the last pruning
-	seen      map[string]*SeenSession // by session ID
+	mu           sync.Mutex              // guards the following fields
+	loggedOut    map[string]time.Time    // session ID → original expiry
+	pruneAt      int                     // twice the size of loggedOut after the last pruning
+	recentlyUsed map[string]*SeenSession // by session ID
 }
 
 // loggedOutPruneThreshold is the minimum number of logged-out sessions at which expired entries are

@@ -225,15 +225,15 @@ func TestSessionsSeen(t *testing.T) {
 		}
 		for i := range maxTrackedSessions - 1 { // one session is already tracked
 			c := ConsoleSession{ID: strconv.Itoa(i), User: strconv.Itoa(i), Issued: time.Now(), Expires: time.Now().Add(time.Hour)}
-			one.sessions.seen[c.ID] = &SeenSession{ConsoleSession: c, Last: time.Now().Add(time.Duration(i))}
+			one.sessions.recentlyUsed[c.ID] = &SeenSession{ConsoleSession: c, Last: time.Now().Add(time.Duration(i))}
 		}
 		for i := range 3 {
 			one.SeeSession(ConsoleSession{ID: fmt.Sprint("new", i), User: strconv.Itoa(i), Issued: time.Now(), Expires: time.Now().Add(time.Hour)}, "", "")
 		}
-		if n := len(one.sessions.seen); n != maxTrackedSessions {
+		if n := len(one.sessions.recentlyUsed); n != maxTrackedSessions {
 			t.Errorf("%d sessions are remembered", n)
 		}
-		if one.sessions.seen["5"] == nil || one.sessions.seen["new2"] == nil {
+		if one.sessions.recentlyUsed["5"] == nil || one.sessions.recentlyUsed["new2"] == nil {
 			t.Error("a newer one was forgotten")
 		}
 	})

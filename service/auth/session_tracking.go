@@ -33,7 +33,7 @@ func (s *sessionTracker) recordUse(c ConsoleSession, address, agent string, now 
 	agent = agent[:min(len(agent), maxAgentBytes)]
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if known := s.seen[c.ID]; known != nil {
+	if known := s.recentlyUsed[c.ID]; known != nil {
 		known.Last = now
 		if known.Expires.Before(c.Expires) {
 			known.Expires = c.Expires
@@ -43,11 +43,11 @@ func (s *sessionTracker) recordUse(c ConsoleSession, address, agent string, now 
 		}
 		return
 	}
-	if s.seen == nil {
-		s.seen = map[string]*SeenSession{}
+	if s.recentlyUsed == nil {
+		s.recentlyUsed = map[string]*SeenSession{}
 	}
 	s.makeRoom(c.User, now)
-	s.seen[c.ID] = &SeenSession{ConsoleSession: c, Address: address, Agent: strings.ToValidUTF8(agent, ""), Last: now}
+	s.recentlyUsed[c.ID] = &SeenSession{ConsoleSession: c, Address: address, Agent: strings.ToValidUTF8(agent, ""), Last: now}
 }
 
 // makeRoom removes expired sessions and, if a limit is reached, the least recently used session.
@@ -55,9 +55,9 @@ func (s *sessionTracker) recordUse(c ConsoleSession, address, agent string, now 
 func (s *sessionTracker) makeRoom(user string, now time.Time) {
 	var oldest, oldestOfUser *SeenSession
 	total, ofUser := 0, 0
-	for id, x := range s.seen {
+	for id, x := range s.recentlyUsed {
 		if !now.Before(x.Expires) {
-			delete(s.seen, id)
+			delete(s.recentlyUsed, id)
 			continue
 		}
 		total++
@@ -74,9 +74,9 @@ func (s *sessionTracker) makeRoom(user string, now time.Time) {
 	}
 	switch {
 	case ofUser >= maxTrackedSessionsPerUser:
-		delete(s.seen, oldestOfUser.ID)
+		delete(s.recentlyUsed, oldestOfUser.ID)
 	case total >= maxTrackedSessions:
-		delete(s.seen, oldest.ID)
+		delete(s.recentlyUsed, oldest.ID)
 	}
 }
 
@@ -99,7 +99,7 @@ func (s *sessionTracker) list(user *string) []SeenSession {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var out []SeenSession
-	for _, x := range s.seen {
+	for _, x := range s.recentlyUsed {
 		if user == nil || x.User == *user {
 			out = append(out, *x)
 		}

@@ -58,7 +58,7 @@ func (a Availability) newServiceList(n *naming.Service, viewer auth.Viewer, q *S
 	return l
 }
 
-func (l *serviceList) scope() naming.Scope { return scopeOf(l.q.All, l.q.Namespace, l.viewer) }
+func (l *serviceList) visibleScope() naming.Scope { return scopeOf(l.q.All, l.q.Namespace, l.viewer) }
 
 func (l *serviceList) matchesKey(k naming.Key) bool {
 	return (l.q.Name == "" || k.Service == l.q.Name) && l.filter.matchesKey(k) && l.viewer.Sees(k.Resource())
@@ -72,7 +72,7 @@ func (l *serviceList) matches(b *naming.Brief) bool {
 
 // registered returns the matching services that are in the registry.
 func (l *serviceList) registered() []*naming.Brief {
-	return slices.DeleteFunc(l.registry.Briefs(l.scope()), func(b *naming.Brief) bool { return !l.matches(b) })
+	return slices.DeleteFunc(l.registry.Briefs(l.visibleScope()), func(b *naming.Brief) bool { return !l.matches(b) })
 }
 
 // unregistered returns the matching services that are not in the registry: those that are down and
@@ -114,7 +114,7 @@ func (l *serviceList) summary(sums *naming.Sums, unregistered []*naming.Brief) S
 			count(st.State)
 		}
 	}
-	for _, b := range l.registry.Faulty(l.scope()) {
+	for _, b := range l.registry.Faulty(l.visibleScope()) {
 		if _, counted := l.troubledStatus[b.Key()]; !counted && l.hasState(b, stateDegraded) && l.matches(b) {
 			s.Degraded++
 		}
@@ -145,7 +145,7 @@ func (a Availability) ServicePage(ctx context.Context, n *naming.Service, viewer
 		sums       naming.Sums
 	)
 	if q.isEmpty() && r.By == "serviceName" && !r.Descending { // the name index avoids visiting most services
-		candidates, sums = n.FirstByName(l.scope(), r.To), n.Sum(l.scope())
+		candidates, sums = n.FirstByName(l.visibleScope(), r.To), n.Sum(l.visibleScope())
 	} else {
 		candidates = l.registered()
 		for _, b := range candidates {

@@ -94,7 +94,7 @@ func (v *View) render(q listQuery, s selection) *Answer {
 	if first {
 		b = v.appendHosts(b)
 	} else {
-		b = v.appendPicked(b, s)
+		b = v.appendSelectedHosts(b, s)
 	}
 	end := len(b)
 	b = append(b, `],"checksum":"","allIPs":false,"reachProtectionThreshold":`...)
@@ -133,8 +133,8 @@ func (v *View) hostJSON(i int) []byte {
 	return v.hosts[v.hostEnds[i-1]+1 : v.hostEnds[i]]
 }
 
-// appendPicked appends the JSON of the selected instances. v.mu must be held.
-func (v *View) appendPicked(b []byte, s selection) []byte {
+// appendSelectedHosts appends the JSON of the selected instances. v.mu must be held.
+func (v *View) appendSelectedHosts(b []byte, s selection) []byte {
 	for n, i := range s.picked {
 		if n > 0 {
 			b = append(b, ',')

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	rpcDelivery  = "delivery"
-	maxAddresses = 10
+	rpcDelivery         = "delivery"
+	maxSampledAddresses = 10
 )
 
 // Delivery reports which subscribers have not yet acknowledged a plan's final weights.
@@ -71,5 +71,5 @@ func (s *Service) localDelivery(q deliveryRequest) (d Delivery) {
 func sampleAddresses(addresses []string) []string {
 	slices.Sort(addresses)
 	addresses = slices.Compact(addresses)
-	return addresses[:min(len(addresses), maxAddresses)]
+	return addresses[:min(len(addresses), maxSampledAddresses)]
 }

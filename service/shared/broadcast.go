@@ -33,7 +33,7 @@ type peerQueue struct {
 // broadcast reports this node's writes to all peers until ctx is canceled.
 func (f *Follower) broadcast(ctx context.Context) {
 	b := broadcaster{follower: f, queues: map[string]*peerQueue{}}
-	defer b.group.Wait()
+	defer b.wg.Wait()
 	defer b.stopExcept(nil)
 	for {
 		select {
@@ -56,7 +56,7 @@ func (f *Follower) broadcast(ctx context.Context) {
 type broadcaster struct {
 	follower *Follower
 	queues   map[string]*peerQueue
-	group    sync.WaitGroup // tracks the queues' goroutines
+	wg       sync.WaitGroup // tracks the queues' goroutines
 }
 
 // syncPeers returns a queue for each current peer. Each queue has its own goroutine, so that an
@@ -71,7 +71,7 @@ func (b *broadcaster) syncPeers(ctx context.Context) map[string]*peerQueue {
 		peerCtx, stop := context.WithCancel(ctx)
 		queue := &peerQueue{ready: make(chan struct{}, 1), stop: stop}
 		b.queues[addr] = queue
-		b.group.Go(func() { b.follower.sendReports(peerCtx, addr, queue) })
+		b.wg.Go(func() { b.follower.sendReports(peerCtx, addr, queue) })
 	}
 	return b.queues
 }

@@ -181,7 +181,7 @@ var switchEntries = map[string]string{
 	"healthCheckEnabled": "check", "distroEnabled": "distro", "defaultPushCacheMillis": "pushCacheMillis", "checkTimes": "healthCheckTimes",
 }
 
-func listedSwitchName(entry string) string {
+func switchJSONName(entry string) string {
 	for name, e := range switchEntries {
 		if e == entry {
 			return name

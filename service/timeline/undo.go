@@ -138,7 +138,7 @@ func (s *Service) isUnchanged(ctx context.Context, e, laterEvent *Event) (bool, 
 	x := &e.Subject
 	switch t := s.o.Records.Find(x.Kind); {
 	case x.Kind == kindZone: // a zone event holds only an excerpt of the zone
-		before, after, err := zoneExcerpts(e)
+		before, after, err := decodeZoneChange(e)
 		now, _ := s.o.Zones.Get(x.Name)
 		return laterEvent != nil || now.Has(before, after), err
 	case laterEvent != nil:
@@ -152,7 +152,7 @@ func (s *Service) isUnchanged(ctx context.Context, e, laterEvent *Event) (bool, 
 	return bytes.Equal(now, e.After), err
 }
 
-func zoneExcerpts(e *Event) (before, after *zones.Excerpt, err error) {
+func decodeZoneChange(e *Event) (before, after *zones.Excerpt, err error) {
 	if before, err = decode[zones.Excerpt](e.Before); err == nil {
 		after, err = decode[zones.Excerpt](e.After)
 	}
@@ -168,7 +168,7 @@ func (s *Service) revert(ctx context.Context, u *Undoing, e *Event) error {
 	x := &e.Subject
 	switch t := s.o.Records.Find(x.Kind); {
 	case x.Kind == kindZone:
-		before, after, err := zoneExcerpts(e)
+		before, after, err := decodeZoneChange(e)
 		if err != nil {
 			return err
 		}

@@ -230,7 +230,7 @@ func (s *Service) prepareNaming(ctx context.Context, op persistence.Op) eventsFu
 	case persistence.PutCluster:
 		return s.trackChanges(ctx, subjectOf(kindCluster, o.ServiceKey, o.Cluster.Cluster))
 	case persistence.SetSwitch:
-		if x := newSubject(kindSwitch, "", "", listedSwitchName(o.Entry), ""); s.lookupSwitch(&x) != nil {
+		if x := newSubject(kindSwitch, "", "", switchJSONName(o.Entry), ""); s.lookupSwitch(&x) != nil {
 			return s.trackChanges(ctx, x)
 		}
 	}

@@ -149,7 +149,7 @@ func (h Host) Listen(_ context.Context, addr string) (net.Listener, error) {
 // Dial connects to addr. Like a TCP handshake, it needs a round trip.
 func (h Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	for _, l := range []*link{h.n.link(h.addr, addr), h.n.link(addr, h.addr)} {
-		if err := l.traverse(ctx); err != nil {
+		if err := l.waitForDelivery(ctx); err != nil {
 			return nil, fmt.Errorf("dial %s: %w", addr, err)
 		}
 	}
@@ -171,8 +171,8 @@ func (h Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return client, nil
 }
 
-// traverse blocks until a packet would have crossed the link.
-func (l *link) traverse(ctx context.Context) error {
+// waitForDelivery blocks until a packet would have crossed the link.
+func (l *link) waitForDelivery(ctx context.Context) error {
 	for {
 		cut, delay, changed := l.state()
 		if !cut && delay == 0 {
