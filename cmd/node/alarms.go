@@ -30,8 +30,7 @@ import (
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
-// alarmPart holds the alarm service, and detects the problems of rollouts, change requests and
-// change sets.
+// alarmPart holds the alarm service.
 type alarmPart struct {
 	env     *env
 	store   *dataStore
@@ -42,17 +41,22 @@ type alarmPart struct {
 }
 
 type alarmDeps struct {
-	auth           *auth.Service
-	naming         *naming.Service
-	config         *config.Service
-	journal        *config.Applier
-	changeRequests *review.Service
-	catalog        *card.Service
+	auth         *auth.Service
+	naming       *naming.Service
+	config       *config.Service
+	catalog      *card.Service
+	sla          *sla.Service
+	changes      alarm.ChangeSource
+	nodeState    func() nodes.State
+	certificates func() []*x509.Certificate
+	workflows    workflowChecks
+}
+
+// workflowChecks detects the problems of rollouts, change requests and change sets.
+type workflowChecks struct {
 	rollouts       *rollout.Service
-	sla            *sla.Service
-	changes        alarm.ChangeSource
-	nodeState      func() nodes.State
-	certificates   func() []*x509.Certificate
+	changeRequests *review.Service
+	journal        *config.Applier
 }
 
 func newAlarms(ctx context.Context, e *env, store *dataStore, c *clusterPart, deps *alarmDeps) (*alarmPart, error) {
@@ -93,9 +97,9 @@ func (p *alarmPart) open(ctx context.Context) error {
 		"Number of firing alarms, including silenced alarms. The node label is set for alarms about a single node. "+
 			"All nodes report the same values, so aggregate with max, not sum.", []string{"condition", "severity", "node"}, nil)})
 	p.deps.naming.AllowDeleteIf(p.service.Monitors)
-	p.service.Watch(p.findPendingActions)
-	p.service.Watch(p.findRolloutProblems)
-	p.service.Watch(p.findStuckChangeSets)
+	p.service.Watch(p.deps.workflows.findPendingActions)
+	p.service.Watch(p.deps.workflows.findRolloutProblems)
+	p.service.Watch(p.deps.workflows.findStuckChangeSets)
 	p.env.loops = append(p.env.loops, p.service.Run, p.service.NotifyChanges)
 	return nil
 }
@@ -124,12 +128,12 @@ func summarizeTargets(d *review.Draft) string {
 
 // findPendingActions reports the held rollout plans and the change requests that are waiting for a
 // user.
-func (p *alarmPart) findPendingActions() (all []alarm.Finding) {
-	for k, plan := range p.deps.rollouts.Held {
+func (w workflowChecks) findPendingActions() (all []alarm.Finding) {
+	for k, plan := range w.rollouts.Held {
 		subject := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
 		all = append(all, alarm.Found(alarm.PlanHeld, subject, "plan", strconv.FormatInt(plan.ID, 10)))
 	}
-	for _, d := range p.deps.changeRequests.Waiting() {
+	for _, d := range w.changeRequests.Waiting() {
 		f := alarm.Found(alarm.DraftWaiting, service.Subject{Kind: "draft", Namespace: d.Namespace, Name: d.ID},
 			"author", d.Author, "namespace", d.Namespace, "what", summarizeTargets(d))
 		f.Since = d.Created
@@ -140,12 +144,12 @@ func (p *alarmPart) findPendingActions() (all []alarm.Finding) {
 
 // findRolloutProblems reports service rollouts that keep most instances idle, and rollouts that a
 // guard has paused or rolled back.
-func (p *alarmPart) findRolloutProblems() (all []alarm.Finding) {
-	p.deps.rollouts.Withholding(func(k naming.Key, serving, idle int) {
+func (w workflowChecks) findRolloutProblems() (all []alarm.Finding) {
+	w.rollouts.Withholding(func(k naming.Key, serving, idle int) {
 		subject := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
 		all = append(all, alarm.Found(alarm.RolloutWithholds, subject, "serving", strconv.Itoa(serving), "total", strconv.Itoa(serving+idle)))
 	})
-	for k, x := range p.deps.rollouts.StoppedByGuard {
+	for k, x := range w.rollouts.StoppedByGuard {
 		subject := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
 		all = append(all, alarm.Found(alarm.RolloutStopped, subject,
 			"instances", x.Instances, "stop", x.Stopped.Act, "reason", x.Stopped.Reason, "percent", strconv.FormatFloat(x.Stopped.From, 'f', -1, 64)))
@@ -155,10 +159,10 @@ func (p *alarmPart) findRolloutProblems() (all []alarm.Finding) {
 
 // findStuckChangeSets reports the namespaces in which a change set has been incomplete for at least
 // a minute.
-func (p *alarmPart) findStuckChangeSets() (all []alarm.Finding) {
+func (w workflowChecks) findStuckChangeSets() (all []alarm.Finding) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	oldest, _ := p.deps.journal.Unfinished(ctx) // ignore errors; other nodes report on the same journal
+	oldest, _ := w.journal.Unfinished(ctx) // ignore errors; other nodes report on the same journal
 	for id, set := range oldest {
 		if time.Since(set.Accepted) >= time.Minute {
 			f := alarm.Found("change_set_stuck", service.Subject{Kind: "namespace", Namespace: id, Name: id}, "error", set.Reason)

@@ -178,8 +178,10 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 	n.buildTimeline()
 	n.alarms, err = newAlarms(ctx, e, store, c, &alarmDeps{
 		auth: n.auth.service, naming: n.naming.service, config: n.config.service,
-		journal: n.config.journal, changeRequests: n.governance.changeRequests,
-		catalog: n.governance.catalog, rollouts: n.governance.rollouts, sla: n.governance.sla,
+		catalog: n.governance.catalog, sla: n.governance.sla,
+		workflows: workflowChecks{
+			rollouts: n.governance.rollouts, changeRequests: n.governance.changeRequests, journal: n.config.journal,
+		},
 		nodeState: n.naming.nodeState, certificates: n.tls.certificateSource(),
 		changes: n.operations.history.Feed(store.mainDB),
 	})

@@ -30,7 +30,7 @@ type Caller struct {
 	Framework string   `json:"framework,omitempty"` // dubbo or spring-cloud
 	Weights   string   `json:"weights"`             // whether it honors weights: ignored, optional (depends on a setting) or unknown
 	Count     int      `json:"count"`
-	Addresses []string `json:"addresses"` // up to maxAddresses of the subscribers' addresses
+	Addresses []string `json:"addresses"` // up to maxSampledAddresses of the subscribers' addresses
 }
 
 func (c *Callers) add(more Caller) {

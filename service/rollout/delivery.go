@@ -18,7 +18,7 @@ const (
 type Delivery struct {
 	Subscribers int      `json:"subscribers"`
 	Pending     int      `json:"pending"`
-	Addresses   []string `json:"addresses,omitempty"`   // up to maxAddresses of the pending subscribers' addresses
+	Addresses   []string `json:"addresses,omitempty"`   // up to maxSampledAddresses of the pending subscribers' addresses
 	SilentNodes int      `json:"silentNodes,omitempty"` // nodes that are up but have not reported their subscribers
 }
 

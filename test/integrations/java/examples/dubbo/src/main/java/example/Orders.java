@@ -28,7 +28,7 @@ public class Orders implements Greeter {
 
     var consumer = new ReferenceConfig<Greeter>();
     consumer.setInterface(Greeter.class);
-    consumer.setScope("remote"); // call through the registry, although the provider is in this process
+    consumer.setScope("remote"); // through the registry, although the provider is in this process
     consumer.setTimeout(30_000);
     System.out.println(consumer.get().greet("world"));
     dubbo.await();
