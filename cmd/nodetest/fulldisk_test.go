@@ -39,7 +39,6 @@ func mountSmallDisk(t *testing.T, m *nodetest.Member) {
 // fillDisk fills the small disk of a node, and returns the function that frees the space again.
 func fillDisk(t *testing.T, m *nodetest.Member) (free func()) {
 	t.Helper()
-	synctest.Wait() // a background task that is still running could delete a temporary file later
 	filler := filepath.Join(filepath.Dir(m.Dir()), "filler")
 	if err := os.WriteFile(filler, make([]byte, smallDisk), 0o600); !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("fill the disk: %v", err)

@@ -49,8 +49,10 @@ type snapshot struct {
 
 var _ raft.FSMSnapshot = (*snapshot)(nil)
 
-// Persist implements raft.FSMSnapshot.
+// Persist implements raft.FSMSnapshot. It also releases the snapshot, because raft.RecoverCluster
+// does not, and an open section keeps a copy of the database on disk.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
+	defer s.Release()
 	w := bufio.NewWriterSize(sink, maxChunkBytes)
 	err := s.write(w)
 	if err == nil {
@@ -62,11 +64,12 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 	return sink.Close()
 }
 
-// Release implements raft.FSMSnapshot.
+// Release implements raft.FSMSnapshot. It may be called more than once.
 func (s *snapshot) Release() {
 	for _, x := range s.sections {
 		_ = x.r.Close()
 	}
+	s.sections = nil
 }
 
 func (s *snapshot) write(w io.Writer) error {
