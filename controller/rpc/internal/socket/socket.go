@@ -1,41 +1,73 @@
 // Package socket adapts network connections for the gRPC server. It provides reads that hold no
-// buffer while idle, and optional TLS.
+// buffer while idle, writes that do not block, and optional TLS.
 package socket
 
 import (
 	"net"
-
-	"google.golang.org/grpc/mem"
+	"time"
 )
 
-// Conn is a connection that lets gRPC read it as efficiently as an unwrapped socket. It acquires a
-// buffer only when data is available, so an idle connection holds none.
+// Buffer lends a read buffer.
+type Buffer interface {
+	// Acquire returns a buffer of at least 16 bytes.
+	Acquire() []byte
+	// Release takes back the buffer that Acquire returned.
+	Release()
+}
+
+// Conn reads and writes a connection. One goroutine at a time may read, and one may write.
 type Conn struct {
-	net.Conn // the connection inside wrapper, or wrapper itself
-
-	wrapper     net.Conn
-	readOnReady func(size int, pool mem.BufferPool) (*[]byte, int, error) // nil if Conn is not a TCP socket
+	conn net.Conn
+	raw  *rawConn // nil unless conn is a plain TCP socket on a system that supports direct access
+	peek [16]byte // receives the first bytes if raw is nil
 }
 
-// Of returns c as a Conn. If c is a wrapper with a Socket method, I/O uses the inner socket and
-// only Close goes through c.
-func Of(c net.Conn) Conn {
-	inner := c
-	if w, ok := c.(interface{ Socket() net.Conn }); ok {
-		inner = w.Socket()
+// Of returns a Conn for c. If c is a wrapper with a Socket method, I/O bypasses the wrapper, so the
+// caller must first read any data that the wrapper has buffered.
+func Of(c net.Conn) *Conn {
+	for {
+		wrapper, ok := c.(interface{ Socket() net.Conn })
+		if !ok {
+			return &Conn{conn: c, raw: newRawConn(c)}
+		}
+		c = wrapper.Socket()
 	}
-	return Conn{Conn: inner, wrapper: c, readOnReady: readOnReadyFunc(inner)}
 }
 
-// Close implements net.Conn.
-func (c *Conn) Close() error { return c.wrapper.Close() }
+// Read implements io.Reader.
+func (c *Conn) Read(b []byte) (int, error) { return c.conn.Read(b) }
 
-// ReadOnReady waits for data, and returns n bytes in a buffer from pool.
-func (c *Conn) ReadOnReady(size int, pool mem.BufferPool) (b *[]byte, n int, err error) {
-	if c.readOnReady != nil {
-		return c.readOnReady(size, pool)
+// ReadWhenReady waits for data without holding a buffer. It then acquires one from buffer, and
+// returns the number of bytes that it has read into it. After an error it holds no buffer.
+func (c *Conn) ReadWhenReady(buffer Buffer) (int, error) {
+	if c.raw != nil {
+		return c.raw.read(buffer)
 	}
-	b = pool.Get(size)
-	n, err = c.Read(*b)
-	return b, n, err
+	for {
+		if n, err := c.conn.Read(c.peek[:]); n > 0 {
+			return copy(buffer.Acquire(), c.peek[:n]), nil
+		} else if err != nil {
+			return 0, err
+		}
+	}
+}
+
+// TryWrite writes as much of b as it can without blocking, and returns that length. It returns 0
+// for a connection that has no nonblocking write, and leaves errors for WriteWithin to report.
+func (c *Conn) TryWrite(b []byte) int {
+	if c.raw == nil {
+		return 0
+	}
+	return c.raw.write(b)
+}
+
+// WriteWithin writes all of b, or fails after timeout.
+func (c *Conn) WriteWithin(b []byte, timeout time.Duration) error {
+	if err := c.conn.SetWriteDeadline(time.Now().Add(timeout)); err != nil {
+		return err
+	}
+	if _, err := c.conn.Write(b); err != nil {
+		return err
+	}
+	return c.conn.SetWriteDeadline(time.Time{})
 }

@@ -101,3 +101,6 @@ func (c *prefixedConn) Read(b []byte) (int, error) {
 	}
 	return c.Conn.Read(b)
 }
+
+// Socket returns the connection without the prefix.
+func (c *prefixedConn) Socket() net.Conn { return c.Conn }

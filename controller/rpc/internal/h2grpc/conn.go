@@ -1,0 +1,194 @@
+package h2grpc
+
+import (
+	"container/list"
+	"errors"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
+
+	"github.com/pharos-registry/pharos/controller/rpc/internal/socket"
+)
+
+// Values that RFC 9113 defines, in bytes.
+const (
+	maxFrameSize    = 16 << 10 // the default, which both directions keep
+	headerTableSize = 4 << 10
+	defaultWindow   = 1<<16 - 1
+	maxWindow       = 1<<31 - 1
+)
+
+const (
+	// receiveWindow is the flow control window of the connection and of each stream. It is fixed,
+	// as in Nacos.
+	receiveWindow = 1 << 20
+	// maxHeaderSize limits the decoded headers of a request, in bytes.
+	maxHeaderSize = 64 << 10
+	// closeTimeout is how long a closing connection may take to send its remaining output.
+	closeTimeout = time.Second
+)
+
+// ErrClosed is returned by a send on a stream that has ended.
+var ErrClosed = errors.New("the stream is closed")
+
+// Conn is a client's HTTP/2 connection.
+type Conn struct {
+	server    *Server
+	config    *Config
+	handler   Handler
+	accepted  net.Conn
+	closeOnce sync.Once // closes accepted
+
+	// Only the reader uses these fields.
+	input   *input // nil while the connection is idle
+	decoder *hpack.Decoder
+
+	mu       sync.Mutex   // guards the following fields, and those of each Stream
+	writable sync.Cond    // signaled when a stream's queue shrinks or the stream ends
+	socket   *socket.Conn // set once, after Config.Handshake
+	started  bool         // the client has sent its first SETTINGS frame
+	closed   bool
+	timer    *time.Timer // runs keepAlive, or closes the socket after closeTimeout
+
+	streams      map[uint32]*Stream // the open streams
+	peakStreams  int                // the largest size of the current streams map
+	activeCalls  int                // streams that are open or whose handler is running
+	lastStreamID uint32
+	lastResetID  uint32  // the highest stream ID that the server has reset
+	inline       *Stream // the call whose handler is running on the reader
+	untimed      *Stream // a stream whose deadline has no timer yet
+
+	requestBytes int // bytes held for incomplete and running requests
+	unrefunded   int // received bytes that have not been returned to the client's window
+	lastRead     time.Time
+	pingSent     time.Time // when the server last sent a keepalive ping
+	abuse        abuseGuard
+
+	out           *[]byte   // frames that are ready to be written; nil if there are none
+	sending       list.List // streams with output that has not been framed
+	responseBytes int       // bytes in the queues of those streams
+	window        int64     // the connection's send window
+	initialWindow int64     // the send window of a new stream
+	shrinkTable   bool      // the next header block must begin with a table size update
+	writing       bool      // a goroutine is writing to the socket
+}
+
+func newConn(s *Server, accepted net.Conn) *Conn {
+	c := &Conn{
+		server: s, config: &s.config, accepted: accepted, decoder: hpack.NewDecoder(headerTableSize, nil),
+		streams: map[uint32]*Stream{}, window: defaultWindow, initialWindow: defaultWindow,
+	}
+	c.writable.L = &c.mu
+	return c
+}
+
+// RemoteAddr returns the client's address.
+func (c *Conn) RemoteAddr() net.Addr { return c.accepted.RemoteAddr() }
+
+// serve performs the handshake and starts the reader.
+func (c *Conn) serve() {
+	if err := c.handshake(); err != nil {
+		c.closeWith(http2.ErrCodeProtocol, "")
+		return
+	}
+	go c.readLoop() // does not inherit the large stack that a TLS handshake needs
+}
+
+// handshake negotiates security, sends the server's settings and reads the client's preface. The
+// deadline that it sets stays in force until the client's settings arrive.
+func (c *Conn) handshake() (err error) {
+	if err := c.accepted.SetReadDeadline(time.Now().Add(c.config.HandshakeTimeout)); err != nil {
+		return err
+	}
+	secured := c.accepted
+	if c.config.Handshake != nil {
+		if secured, err = c.config.Handshake(c.accepted); err != nil {
+			return err
+		}
+	}
+	c.mu.Lock()
+	if c.closed {
+		c.mu.Unlock()
+		return ErrClosed
+	}
+	c.socket = socket.Of(secured)
+	c.lastRead = time.Now()
+	c.timer = time.AfterFunc(c.config.KeepAliveTime, c.keepAlive)
+	c.writeSettings()
+	c.flushAndUnlock()
+
+	var preface [len(http2.ClientPreface)]byte
+	if _, err := io.ReadFull(secured, preface[:]); err != nil {
+		return err
+	}
+	if string(preface[:]) != http2.ClientPreface {
+		return http2.ConnectionError(http2.ErrCodeProtocol)
+	}
+	return nil
+}
+
+// keepAlive pings a client that has been idle for Config.KeepAliveTime, and closes the connection
+// if the client still sends nothing.
+func (c *Conn) keepAlive() {
+	c.mu.Lock()
+	idle := time.Since(c.lastRead)
+	switch {
+	case c.closed:
+	case c.pingSent.After(c.lastRead):
+		c.mu.Unlock()
+		c.closeWith(http2.ErrCodeNo, "keepalive ping timed out")
+		return
+	case idle < c.config.KeepAliveTime:
+		c.timer.Reset(c.config.KeepAliveTime - idle)
+	default:
+		c.pingSent = time.Now()
+		c.writeFrame(http2.FramePing, 0, 0, make([]byte, 8))
+		c.timer.Reset(c.config.KeepAliveTimeout)
+	}
+	c.flushAndUnlock()
+}
+
+// Close sends GOAWAY, ends all streams and closes the connection. It does not block.
+func (c *Conn) Close() { c.closeWith(http2.ErrCodeNo, "") }
+
+// closeWith implements Close. The code and the reason are sent in the GOAWAY frame.
+func (c *Conn) closeWith(code http2.ErrCode, reason string) {
+	c.mu.Lock()
+	if c.closed {
+		c.mu.Unlock()
+		return
+	}
+	c.frameStreams()
+	c.closed = true
+	for _, s := range c.streams {
+		s.close()
+	}
+	if c.socket == nil {
+		c.mu.Unlock()
+		c.closeSocket()
+	} else {
+		c.timer.Stop()
+		c.timer = time.AfterFunc(closeTimeout, c.closeSocket)
+		c.writeGoAway(code, reason)
+		c.flushAndUnlock() // closes the socket after the last write
+	}
+	c.handler.Closed()
+	c.server.closing.Done()
+}
+
+// closeSocket closes the network connection, which interrupts the reader and any write. The
+// connection must already be marked as closed.
+func (c *Conn) closeSocket() {
+	c.closeOnce.Do(func() {
+		if c.timer != nil { // no longer assigned once the connection is closed
+			c.timer.Stop()
+		}
+		_ = c.accepted.Close()
+		c.server.remove(c)
+		c.server.closing.Done()
+	})
+}

@@ -1,0 +1,224 @@
+package h2grpc
+
+import (
+	"errors"
+	"time"
+
+	"golang.org/x/net/http2"
+)
+
+// This file handles received frames. All its methods run on the reader, with Conn.mu held. An error
+// closes the connection.
+
+// handleFrame returns the frame's stream if the handler must now be called for it.
+func (c *Conn) handleFrame(frame http2.Frame) (ready *Stream, err error) {
+	if !c.started {
+		if f, ok := frame.(*http2.SettingsFrame); !ok || f.IsAck() {
+			return nil, protocolError("the first frame must be SETTINGS")
+		}
+		c.started = true
+		if err := c.accepted.SetReadDeadline(time.Time{}); err != nil {
+			return nil, err
+		}
+	}
+	switch f := frame.(type) {
+	case *http2.MetaHeadersFrame:
+		return c.handleHeaders(f)
+	case *http2.DataFrame:
+		return c.handleData(f)
+	case *http2.SettingsFrame:
+		err = c.handleSettings(f)
+	case *http2.PingFrame:
+		err = c.handlePing(f)
+	case *http2.WindowUpdateFrame:
+		err = c.handleWindowUpdate(f)
+	case *http2.RSTStreamFrame:
+		err = c.handleReset(f)
+	case *http2.PriorityFrame:
+		if f.StreamDep == f.StreamID {
+			err = protocolError("a stream cannot depend on itself")
+		}
+	case *http2.PushPromiseFrame:
+		err = protocolError("a client cannot push")
+	default: // Unknown frames are ignored. After GOAWAY, the client closes the connection itself.
+	}
+	if err != nil {
+		return nil, err
+	}
+	return nil, c.abuse.charge(c.lastRead)
+}
+
+// handleMalformed handles an error from the framer. It resets the stream if the error affects only
+// that stream.
+func (c *Conn) handleMalformed(header http2.FrameHeader, err error) error {
+	e, ok := errors.AsType[http2.StreamError](err)
+	switch {
+	case !ok:
+		return err
+	case !c.started, header.Type == http2.FrameHeaders && e.Cause == nil: // the decoder has missed this block
+		return http2.ConnectionError(e.Code)
+	case header.Type == http2.FrameHeaders && c.streams[e.StreamID] == nil:
+		if err := c.claimStreamID(e.StreamID); err != nil {
+			return err
+		}
+	case c.isIdle(e.StreamID):
+		return errIdleStream
+	}
+	return c.rejectStream(e.StreamID, e.Code)
+}
+
+var errIdleStream = protocolError("frame for a stream that was never opened")
+
+// isIdle reports whether the client has not opened the stream yet.
+func (c *Conn) isIdle(id uint32) bool { return id > c.lastStreamID || id%2 == 0 }
+
+// claimStreamID records that the client has opened a stream.
+func (c *Conn) claimStreamID(id uint32) error {
+	if id <= c.lastStreamID || id%2 == 0 {
+		return protocolError("stream IDs must be odd and increasing")
+	}
+	c.lastStreamID = id
+	return nil
+}
+
+// rejectStream resets a stream because of something that the client sent.
+func (c *Conn) rejectStream(id uint32, code http2.ErrCode) error {
+	c.resetStream(id, code)
+	return c.abuse.charge(c.lastRead)
+}
+
+func (c *Conn) handleData(f *http2.DataFrame) (*Stream, error) {
+	if c.isIdle(f.StreamID) {
+		return nil, errIdleStream
+	}
+	c.refundWindow(0, &c.unrefunded, f.Length)
+	s := c.streams[f.StreamID]
+	switch {
+	case s == nil && f.StreamID <= c.lastResetID: // the client may not have seen the reset yet
+		return nil, c.abuse.charge(c.lastRead)
+	case s == nil, s.requestEnded:
+		return nil, c.rejectStream(f.StreamID, http2.ErrCodeStreamClosed)
+	}
+	data := f.Data()
+	s.bodyLength += int64(len(data))
+	discard := s.status != nil || s.kind == plainHTTP
+	if !discard {
+		if failure := s.assemble(data); failure != nil {
+			s.end(failure)
+		}
+	}
+	if discard || len(data) == 0 && !f.StreamEnded() {
+		if err := c.abuse.charge(c.lastRead); err != nil {
+			return nil, err
+		}
+	}
+	if f.StreamEnded() {
+		return c.endRequest(s)
+	}
+	c.refundWindow(s.id, &s.unrefunded, f.Length)
+	if len(c.input.messages) > 0 {
+		return s, nil
+	}
+	return nil, nil
+}
+
+// refundWindow adds n received bytes to a count, and returns them to the client's window once they
+// amount to a quarter of it. The window therefore never runs out at the server, and only limits the
+// data in flight. Config.MaxBuffered limits the data that is kept.
+func (c *Conn) refundWindow(id uint32, unrefunded *int, n uint32) {
+	if *unrefunded += int(n); *unrefunded >= receiveWindow/4 {
+		c.writeUint32(http2.FrameWindowUpdate, id, uint32(*unrefunded)) //nolint:gosec // less than receiveWindow
+		*unrefunded = 0
+	}
+}
+
+// endRequest handles the end of the client's side of a stream.
+func (c *Conn) endRequest(s *Stream) (ready *Stream, err error) {
+	s.requestEnded = true
+	switch {
+	case s.contentLength >= 0 && s.contentLength != s.bodyLength:
+		c.input.dropMessages()
+		return nil, c.rejectStream(s.id, http2.ErrCodeProtocol)
+	case s.kind == plainHTTP:
+		s.enqueue([]byte(notGRPCBody))
+		s.end(statusNotGRPC)
+	case s.prefixLen > 0:
+		s.end(internalStatus("the stream ended in the middle of a message"))
+	case s.kind == unary && s.request.data == nil:
+		s.end(internalStatus("the call has no request message"))
+	}
+	switch {
+	case s.kind == bidirectional:
+		return s, c.abuse.charge(c.lastRead)
+	case s.status != nil:
+		return nil, c.abuse.charge(c.lastRead)
+	}
+	s.running, c.inline = true, s
+	return s, nil
+}
+
+func (c *Conn) handleSettings(f *http2.SettingsFrame) error {
+	const maxSettings = 100 // the same limit as in net/http
+	if f.IsAck() {
+		return nil
+	}
+	if f.NumSettings() > maxSettings {
+		return protocolError("too many settings")
+	}
+	window := c.initialWindow
+	for i := range f.NumSettings() {
+		setting := f.Setting(i)
+		if err := setting.Valid(); err != nil {
+			return err
+		}
+		switch setting.ID {
+		case http2.SettingInitialWindowSize:
+			window = int64(setting.Val)
+		case http2.SettingHeaderTableSize:
+			c.shrinkTable = true
+		default:
+		}
+	}
+	for _, s := range c.streams {
+		if s.window += window - c.initialWindow; s.window > maxWindow {
+			return errWindowOverflow
+		}
+	}
+	c.initialWindow = window
+	c.writeFrame(http2.FrameSettings, http2.FlagSettingsAck, 0, nil)
+	return nil
+}
+
+func (c *Conn) handlePing(f *http2.PingFrame) error {
+	if f.IsAck() {
+		return nil
+	}
+	c.writeFrame(http2.FramePing, http2.FlagPingAck, 0, f.Data[:])
+	return c.abuse.recordPing(c.lastRead, c.config.MinPingInterval)
+}
+
+func (c *Conn) handleWindowUpdate(f *http2.WindowUpdateFrame) error {
+	switch s := c.streams[f.StreamID]; {
+	case f.StreamID == 0:
+		if c.window += int64(f.Increment); c.window > maxWindow {
+			return errWindowOverflow
+		}
+	case c.isIdle(f.StreamID):
+		return errIdleStream
+	case s != nil:
+		if s.window += int64(f.Increment); s.window > maxWindow {
+			c.resetStream(s.id, http2.ErrCodeFlowControl)
+		}
+	}
+	return nil
+}
+
+func (c *Conn) handleReset(f *http2.RSTStreamFrame) error {
+	if c.isIdle(f.StreamID) {
+		return errIdleStream
+	}
+	if s := c.streams[f.StreamID]; s != nil {
+		s.close()
+	}
+	return nil
+}

@@ -1,0 +1,228 @@
+package h2grpc
+
+import (
+	"errors"
+	"runtime"
+	"sync"
+	"time"
+
+	"golang.org/x/net/http2"
+)
+
+const (
+	readBufferSize = 16 << 10
+	// maxHeaderBlock limits the bytes on the wire of a HEADERS frame and its CONTINUATION frames.
+	maxHeaderBlock = 2 * maxHeaderSize
+	// framesPerYield is how many frames the reader handles before it lets other connections run.
+	framesPerYield = 128
+	// maxInlineRequest is the size in bytes of the largest request that is handled on the reader.
+	// Decoding a larger request would delay other calls.
+	maxInlineRequest = 64 << 10
+)
+
+// input holds the buffers that the reader needs only while it has data to process.
+type input struct {
+	conn     *Conn
+	framer   *http2.Framer
+	buf      []byte
+	unread   []byte   // the part of buf that the framer has not consumed
+	consumed int      // bytes that the framer has consumed for the current frame
+	messages []message // complete messages of a bidirectional stream, from the current frame
+}
+
+var inputs = sync.Pool{New: func() any { //nolint:gochecknoglobals // a buffer pool
+	in := &input{buf: make([]byte, readBufferSize)}
+	in.framer = http2.NewFramer(nil, in)
+	in.framer.SetReuseFrames()
+	in.framer.SetMaxReadFrameSize(maxFrameSize)
+	in.framer.MaxHeaderListSize = maxHeaderSize
+	return in
+}}
+
+// Read implements io.Reader for the framer.
+func (in *input) Read(b []byte) (int, error) {
+	if in.consumed > maxHeaderBlock {
+		return 0, errHeaderBlock
+	}
+	if len(in.unread) == 0 {
+		in.conn.prepareToWait()
+		n, err := in.conn.socket.Read(in.buf)
+		if n == 0 {
+			return 0, err
+		}
+		in.unread = in.buf[:n]
+	}
+	n := copy(b, in.unread)
+	in.unread = in.unread[n:]
+	in.consumed += n
+	return n, nil
+}
+
+// readBuffer implements socket.Buffer by attaching a pooled input to a Conn.
+type readBuffer Conn
+
+func (b *readBuffer) Acquire() []byte {
+	in, _ := inputs.Get().(*input)
+	in.conn, in.framer.ReadMetaHeaders, b.input = (*Conn)(b), b.decoder, in
+	return in.buf
+}
+
+// Release must be called only between frames, where the framer has no state.
+func (b *readBuffer) Release() {
+	in := b.input
+	in.conn, in.framer.ReadMetaHeaders, b.input = nil, nil, nil
+	inputs.Put(in)
+}
+
+// readLoop is the reader. It returns when the connection closes, or when another goroutine has
+// become the reader.
+func (c *Conn) readLoop() {
+	for frames := 1; ; frames++ {
+		if c.input == nil || len(c.input.unread) == 0 {
+			if err := c.awaitInput(); err != nil {
+				c.Close()
+				return
+			}
+		} else if frames%framesPerYield == 0 {
+			runtime.Gosched()
+		}
+		ready, err := c.readFrame()
+		switch {
+		case err != nil:
+			c.fail(err)
+			return
+		case ready == nil:
+		case ready.kind == bidirectional:
+			c.serveMessages(ready)
+		case !c.serveUnary(ready):
+			return
+		}
+	}
+}
+
+// prepareToWait does the work that the reader postpones while it has input, because it is often
+// unnecessary or cheaper in a batch.
+func (c *Conn) prepareToWait() {
+	c.mu.Lock()
+	c.startDeadlineTimer()
+	c.flushAndUnlock()
+}
+
+// awaitInput releases the reader's buffers and waits for more data.
+func (c *Conn) awaitInput() error {
+	if c.input != nil {
+		(*readBuffer)(c).Release()
+	}
+	c.prepareToWait()
+	n, err := c.socket.ReadWhenReady((*readBuffer)(c))
+	if err == nil {
+		c.input.unread = c.input.buf[:n]
+	}
+	return err
+}
+
+// readFrame reads and handles one frame. It returns the frame's stream if the handler must now be
+// called for it. An error closes the connection.
+func (c *Conn) readFrame() (ready *Stream, err error) {
+	c.input.consumed = 0
+	header, err := c.input.framer.ReadFrameHeader()
+	if err != nil {
+		return nil, err
+	}
+	frame, err := c.input.framer.ReadFrameForHeader(header)
+
+	c.mu.Lock()
+	c.lastRead = time.Now()
+	switch {
+	case c.closed:
+		err = ErrClosed
+	case err != nil:
+		err = c.handleMalformed(header, err)
+	default:
+		ready, err = c.handleFrame(frame)
+	}
+	if c.outLen() > maxOutputBacklog {
+		err = errOutputBacklog
+	}
+	if c.outLen()+c.responseBytes < writeBufferSize {
+		c.mu.Unlock()
+	} else {
+		c.flushAndUnlock()
+	}
+	return ready, err
+}
+
+// fail closes the connection after readFrame has returned err.
+func (c *Conn) fail(err error) {
+	if e, ok := errors.AsType[*connError](err); ok {
+		c.closeWith(e.code, e.reason)
+	} else if code, ok := errors.AsType[http2.ConnectionError](err); ok {
+		c.closeWith(http2.ErrCode(code), "")
+	} else if errors.Is(err, http2.ErrFrameTooLarge) {
+		c.closeWith(http2.ErrCodeFrameSize, "")
+	} else {
+		c.Close()
+	}
+}
+
+// serveUnary runs the handler for a complete request and queues its response. It reports whether
+// the calling goroutine is still the reader.
+func (c *Conn) serveUnary(s *Stream) (isReader bool) {
+	var response [][]byte
+	request, failure := s.request.decode(c.config.MaxMessage)
+	if failure == nil && s.request.compressed {
+		c.mu.Lock()
+		failure = s.reserve(len(request))
+		c.mu.Unlock()
+	}
+	if failure == nil {
+		if len(request) > maxInlineRequest {
+			s.Detach()
+		}
+		var err error
+		if response, err = c.handler.ServeUnary(s, request); err != nil {
+			failure = internalStatus(err.Error())
+		}
+	}
+
+	c.mu.Lock()
+	s.finishCall(response, failure)
+	if c.inline != s {
+		c.flushAndUnlock()
+		return false
+	}
+	c.inline = nil
+	c.mu.Unlock()
+	return true
+}
+
+// serveMessages passes the messages that the last frame completed to the handler. It ends the
+// stream if the client has ended its side.
+func (c *Conn) serveMessages(s *Stream) {
+	var failure *status
+	for _, m := range c.input.messages {
+		var content []byte
+		if content, failure = m.decode(c.config.MaxMessage); failure != nil {
+			break
+		}
+		if err := c.handler.ServeMessage(s, content); err != nil {
+			failure = internalStatus(err.Error())
+			break
+		}
+	}
+	c.input.dropMessages()
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case failure != nil:
+		s.end(failure)
+	case s.requestEnded:
+		s.end(statusOK)
+	}
+}
+
+func (in *input) dropMessages() {
+	clear(in.messages)
+	in.messages = in.messages[:0]
+}

@@ -1,0 +1,151 @@
+package h2grpc
+
+import (
+	"sync"
+	"time"
+
+	"golang.org/x/net/http2"
+)
+
+const (
+	// writeBufferSize is how much response data is framed for one write.
+	writeBufferSize = 32 << 10
+	// maxOutputBacklog limits the framed output of a client that does not read. Response data
+	// stops at writeBufferSize, so only acknowledgments and resets can reach this limit.
+	maxOutputBacklog = 256 << 10
+)
+
+var outputs = sync.Pool{New: func() any { return new([]byte) }} //nolint:gochecknoglobals // a buffer pool
+
+func releaseOutput(b *[]byte) {
+	if cap(*b) <= 4*writeBufferSize {
+		*b = (*b)[:0]
+		outputs.Put(b)
+	}
+}
+
+// flushAndUnlock starts to write the pending output, and unlocks c.mu. It does not block: what the
+// socket does not accept immediately is left to a goroutine.
+func (c *Conn) flushAndUnlock() {
+	if c.writing { // the writer checks for more output before it stops
+		c.mu.Unlock()
+		return
+	}
+	b := c.nextOutputAndUnlock()
+	if b == nil {
+		return
+	}
+	n := c.socket.TryWrite(*b)
+	if n == len(*b) {
+		releaseOutput(b)
+		c.mu.Lock()
+		if b, n = c.nextOutputAndUnlock(), 0; b == nil {
+			return
+		}
+	}
+	go c.writeLoop(b, n)
+}
+
+// nextOutputAndUnlock returns the next frames to write, and unlocks c.mu. The caller is the writer
+// until the result is nil. The socket of a closed connection is closed at that point.
+func (c *Conn) nextOutputAndUnlock() *[]byte {
+	c.frameStreams()
+	b, closed := c.out, c.closed
+	c.out, c.writing = nil, b != nil
+	c.mu.Unlock()
+	if b == nil && closed {
+		c.closeSocket()
+	}
+	return b
+}
+
+// writeLoop writes b from the given offset, and then all further output until there is none.
+func (c *Conn) writeLoop(b *[]byte, offset int) {
+	for ; b != nil; offset = 0 {
+		if err := c.socket.WriteWithin((*b)[offset:], c.config.WriteTimeout); err != nil {
+			c.Close()
+			c.closeSocket()
+			return
+		}
+		releaseOutput(b)
+		c.mu.Lock()
+		b = c.nextOutputAndUnlock()
+	}
+}
+
+// frameStreams moves queued output into the write buffer, until the buffer is full or flow control
+// blocks all streams. Streams take turns, so a large response does not delay a small one. The
+// caller must hold c.mu.
+func (c *Conn) frameStreams() {
+	for blocked := 0; blocked < c.sending.Len() && c.outLen() < writeBufferSize; {
+		s, _ := c.sending.Front().Value.(*Stream)
+		c.sending.MoveToBack(s.position)
+		if s.writeNext() {
+			blocked = 0
+		} else {
+			blocked++
+		}
+	}
+}
+
+// writeNext frames up to one DATA frame of the stream's output, and its status if no data remains.
+// It returns false if flow control blocks the stream.
+func (s *Stream) writeNext() bool {
+	c := s.conn
+	if s.queued > 0 {
+		if !s.headersSent {
+			s.writeHeaders()
+		}
+		n := int(min(int64(s.queued), maxFrameSize, s.window, c.window))
+		if n <= 0 {
+			if s.stallTimer == nil {
+				s.stallTimer = time.AfterFunc(c.config.WriteTimeout, func() {
+					c.closeWith(http2.ErrCodeNo, "client stopped reading")
+				})
+			}
+			return false
+		}
+		stopTimer(&s.stallTimer)
+		s.writeData(n)
+	}
+	switch {
+	case s.queued > 0:
+	case s.status == nil:
+		s.unschedule()
+	default:
+		s.writeTrailers()
+		if s.requestEnded {
+			s.close()
+		} else {
+			c.resetStream(s.id, http2.ErrCodeNo) // tells the client to stop sending
+		}
+	}
+	return true
+}
+
+// writeData moves n bytes from the stream's queue into a DATA frame.
+func (s *Stream) writeData(n int) {
+	c := s.conn
+	s.window -= int64(n)
+	c.window -= int64(n)
+	s.queued -= n
+	c.responseBytes -= n
+	c.abuse.recordSent(n, s.queued == 0)
+	c.writeFrameHeader(http2.FrameData, 0, s.id, n)
+	for n > 0 {
+		part := s.queue[0]
+		if len(part) > n {
+			part, s.queue[0] = part[:n], part[n:]
+		} else {
+			s.queue[0], s.queue = nil, s.queue[1:]
+		}
+		*c.out = append(*c.out, part...)
+		n -= len(part)
+	}
+	if s.queued == 0 {
+		s.queue = nil
+	}
+	if s.queued < maxStreamBacklog {
+		c.writable.Broadcast()
+	}
+}
