@@ -15,6 +15,7 @@ import (
 
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/fleet"
 	"github.com/pharos-registry/pharos/service/intention"
 )
 
@@ -41,6 +42,7 @@ type Options struct {
 	Guard      *middleware.Guard
 	Intentions *intention.Gate    // if nil, every caller may look up every service
 	Distro     *middleware.Distro // forwards writes to their owners; nil for a single node
+	Limiter    *fleet.Limiter     // if nil, requests are neither counted nor limited
 	Audit      *audit.Log
 	Requests   *middleware.Metrics // request metrics; may be nil
 	Site       Site                // the web console; may be nil
@@ -96,14 +98,17 @@ func (a *API) middlewares() []middleware.Middleware {
 	if o.Distro != nil {
 		mw = append(mw, o.Distro.Arrive())
 	}
+	delayOverLimit, rejectOverLimit := middleware.LimitRate(o.Limiter)
 	mw = append(mw,
 		a.requireReady(),
+		delayOverLimit,
 		middleware.Parse(o.MaxBody, o.MaxUpload, o.BodyTime, o.Uploads),
 		perRoute(func(r *middleware.Route) middleware.Middleware { return r.Gate }),
 		middleware.Audit(o.Audit, o.Log),
 		o.Guard.LogHostMismatch(),
 		middleware.Console(),
 		o.Guard.Authorize(),
+		rejectOverLimit,
 		perRoute(func(r *middleware.Route) middleware.Middleware { return r.Validate }),
 		middleware.Intend(o.Intentions),
 	)

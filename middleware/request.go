@@ -37,6 +37,7 @@ type Request struct {
 	// for the audit log.
 	Before, After string
 
+	rate    rateVerdict // set by LimitRate
 	reply   Raw         // storage for Reply
 	scratch [96]byte    // storage for Scratch
 	body    meteredBody // wraps a large body while the request is served

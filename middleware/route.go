@@ -210,6 +210,9 @@ type Route struct {
 	Unrecorded bool
 	// DryRun marks a /dry-run endpoint. It requires write permission, but is audited like a read.
 	DryRun bool
+	// Heartbeat, if not nil, reports whether a request is a heartbeat, which is exempt from the
+	// rate limit.
+	Heartbeat func(*Request) bool
 }
 
 // PerPath expands the route into one copy per path, each with only Path set. Middlewares, handlers

@@ -71,7 +71,7 @@
 //	views: base naming config dns cluster governance operations
 //	  live         the overview, search and live updates
 //	  catalog      queries for the console's tables
-//	  fleet        clients, by application and address
+//	  fleet        clients, by application and address, and their rate limit
 //	  timeline     change history and undo
 //	  bulk         bulk operations
 //	  bykey        find and replace, and copying keys between namespaces

@@ -12,6 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/bundle"
 	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/fleet"
 )
 
 // env holds the process-wide values that every part shares, and the lifecycle hooks that the
@@ -27,7 +28,8 @@ type env struct {
 	metrics  *prometheus.Registry
 	observer middleware.Observer // slow request log and tracer; see openTelemetry
 	network  peer.Transport
-	egress   egress.Rule // restricts outgoing connections made on behalf of clients
+	egress   egress.Rule    // restricts outgoing connections made on behalf of clients
+	limiter  *fleet.Limiter // counts and limits each client's HTTP and gRPC requests
 
 	loops         []func(context.Context) error // run from Node.Run until shutdown begins
 	clusterLoops  []func(context.Context) error // cluster only: run until the last request completes
@@ -48,6 +50,9 @@ func newEnv(ctx context.Context, set *settings.Settings, o *Options) (e *env, er
 		return nil, err
 	}
 	if err = e.preserveStandaloneMode(ctx); err != nil {
+		return nil, err
+	}
+	if e.limiter, err = newLimiter(e); err != nil {
 		return nil, err
 	}
 	e.egress, err = egress.New(e.settings.Outbound.Allow, e.settings.Outbound.Deny)

@@ -53,6 +53,7 @@ func (n *Node) openAPI() (err error) {
 		Guard:       n.auth.guard,
 		Intentions:  n.naming.intentions,
 		Distro:      n.naming.forwarder,
+		Limiter:     n.env.limiter,
 		Audit:       n.auth.audit,
 		Requests:    n.requests,
 		Observer:    n.env.observer,

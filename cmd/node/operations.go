@@ -84,6 +84,6 @@ func (n *Node) buildStatus() {
 	n.operations.fleet = fleet.New(fleet.Options{
 		Naming: n.operations.enabled.naming, Listeners: n.operations.enabled.listeners, Usage: n.governance.usage,
 		Intentions: n.naming.intentions, Peers: n.cluster.allNodes, Auth: n.auth.service, Connections: n.rpc.server.Clients,
-		Denials: n.auth.guard.Denials(), Namespaces: n.operations.namespaces,
+		Denials: n.auth.guard.Denials(), Namespaces: n.operations.namespaces, Limiter: n.env.limiter,
 	})
 }

@@ -15,8 +15,9 @@ type Settings struct {
 	Backup  Backup
 	Cluster Cluster
 
-	Outbound Outbound
-	Alarms   Alarms
+	RateLimit RateLimit
+	Outbound  Outbound
+	Alarms    Alarms
 
 	Naming  Naming
 	DNS     DNS
@@ -41,7 +42,8 @@ func Default() Settings {
 		Backup:  defaultBackup(),
 		Cluster: defaultCluster(),
 
-		Outbound: defaultOutbound(),
+		RateLimit: defaultRateLimit(),
+		Outbound:  defaultOutbound(),
 
 		Naming:  defaultNaming(),
 		DNS:     defaultDNS(),
@@ -67,7 +69,7 @@ func (s *Settings) sections() []section {
 		{"Console", s.Console.keys()},
 		{"gRPC", s.GRPC.keys()},
 		{"TLS", s.TLS.keys()},
-		{"Limits", s.Limits.keys()},
+		{"Limits", append(s.Limits.keys(), s.RateLimit.keys()...)},
 		{"Data directory", s.Data.keys()},
 		{"Database", s.Storage.keys()},
 		{"Backups", s.Backup.keys()},

@@ -15,7 +15,8 @@ import (
 type fleetHandlers struct{ fleet *fleet.Service }
 
 // FleetRoutes returns the routes that list clients. For each client, a caller sees only the
-// services and configs that the caller may read.
+// services and configs that the caller may read. Request counts cover all namespaces, so they
+// require permission to read the cluster.
 func FleetRoutes(f *fleet.Service) []middleware.Route {
 	const get = http.MethodGet
 	a, each := &fleetHandlers{f}, middleware.ManageEach(middleware.Read, middleware.NamingResource)
@@ -23,6 +24,7 @@ func FleetRoutes(f *fleet.Service) []middleware.Route {
 		dialect.ExtRows(middleware.Core, []middleware.Route{ // available with either module
 			{Method: get, Path: "/fleet", Access: each.Open(), Do: a.listClients},
 			{Method: get, Path: "/fleet/client", Access: each.Open(), Do: a.getClient},
+			{Method: get, Path: "/fleet/loudest", Access: middleware.Manage(middleware.Read, "/v1/core/cluster").Open(), Do: a.listLoudest},
 		}),
 		dialect.ExtRows(middleware.Config, []middleware.Route{
 			{Method: get, Path: "/config/usedby", Access: middleware.Manage(middleware.Read, middleware.ConfigResource).Open(), Do: a.listConfigUsers},
@@ -65,6 +67,10 @@ func (h *fleetHandlers) getClient(q *middleware.Request) (any, error) {
 
 		Answered []peers.Answer `json:"answered"`
 	}{c, answered}, nil
+}
+
+func (h *fleetHandlers) listLoudest(q *middleware.Request) (any, error) {
+	return h.fleet.Loudest(q.Context()), nil
 }
 
 func (h *fleetHandlers) listConfigUsers(q *middleware.Request) (any, error) {

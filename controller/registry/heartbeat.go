@@ -148,3 +148,6 @@ func (h *beatHandlers) canServeLocally(q *middleware.Request) bool {
 	ip, port := f.Optional("ip", ""), f.ParsePort(f.Optional("port", "0"))
 	return f.Err != nil || h.Naming.Answers(k, ip, port)
 }
+
+// always is the Route.Heartbeat of a route that serves only heartbeats.
+func always(*middleware.Request) bool { return true }

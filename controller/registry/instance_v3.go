@@ -30,6 +30,12 @@ func (h *instanceHandlers) registerOrRenew(q *middleware.Request) (any, error) {
 	return dialect.NewResult(codeInstanceNotFound, "instance not found", nil), nil
 }
 
+// isRenewal reports whether a request to registerOrRenew is a heartbeat.
+func isRenewal(q *middleware.Request) bool {
+	f := form.Of(q)
+	return f.Flag("heartBeat", false)
+}
+
 // canRenewLocally reports whether the request is a heartbeat that this node may handle even though
 // another node owns the client. It returns true for a malformed heartbeat, which any node can
 // reject.

@@ -106,7 +106,7 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: put, Path: "/v1/ns/instance", Access: clientWrite, Do: in.update},
 		{Method: patch, Path: "/v1/ns/instance", Access: clientWrite, Do: in.patch},
 		{Method: get, Path: "/v1/ns/instance", Access: clientRead, Lookup: newLookup((*form.Form).ServiceKey), Do: in.instance},
-		{Method: put, Path: "/v1/ns/instance/beat", Access: clientWrite, Validate: skipValidation, Tag: beat.distroTag, Copy: beat.canServeLocally, Do: beat.beat},
+		{Method: put, Path: "/v1/ns/instance/beat", Access: clientWrite, Validate: skipValidation, Tag: beat.distroTag, Copy: beat.canServeLocally, Heartbeat: always, Do: beat.beat},
 		{Method: get, Path: "/v1/ns/instance/list", Access: clientRead, Validate: inList, Lookup: newLookup((*form.Form).ServiceKey), Do: in.list},
 		{Method: get, Path: "/v1/ns/instance/statuses", Access: readEach, Do: in.statuses},
 		{Method: put, Path: "/v1/ns/instance/metadata/batch", Access: withoutDiscovery(clientWrite), Validate: batch, Do: in.batchMetadata},
@@ -165,7 +165,7 @@ func v2Routes(d Deps) []middleware.Route {
 		{Method: patch, Path: "/v2/ns/instance", Access: clientWrite, Do: in.patchV2},
 		{Method: get, Path: "/v2/ns/instance", Access: bareRead, Lookup: newLookup((*form.Form).BoundServiceKey), Do: in.instanceV2},
 		{Method: get, Path: "/v2/ns/instance/list", Access: bareRead, Validate: inList, Lookup: newLookup((*form.Form).BoundServiceKey), Do: in.listV2},
-		{Method: put, Path: "/v2/ns/instance/beat", Access: clientWrite, Validate: skipValidation, Tag: beat.distroTag, Copy: beat.canServeLocally, Do: beat.beat},
+		{Method: put, Path: "/v2/ns/instance/beat", Access: clientWrite, Validate: skipValidation, Tag: beat.distroTag, Copy: beat.canServeLocally, Heartbeat: always, Do: beat.beat},
 		{Method: middleware.Any, Path: "/v2/ns/instance/statuses/:key", Access: bareEach, Do: in.statusesV2},
 		{Method: put, Path: "/v2/ns/instance/metadata/batch", Access: withoutDiscovery(bareWrite), Validate: batch, Do: in.batchMetadataV2},
 		{Method: del, Path: "/v2/ns/instance/metadata/batch", Access: withoutDiscovery(bareWrite), Validate: batch, Do: in.batchMetadataV2},
@@ -220,7 +220,7 @@ func clientRoutes(d Deps) []middleware.Route {
 	const instance = "/v3/client/ns/instance"
 	in := &instanceHandlers{d}
 	return d.withDefaults(dialect.V3, dialect.ProgramRows(middleware.Naming, []middleware.Route{
-		{Method: http.MethodPost, Path: instance, Access: withBareName(clientWrite), Tag: in.distroTagV2, Copy: in.canRenewLocally, Do: in.registerOrRenew},
+		{Method: http.MethodPost, Path: instance, Access: withBareName(clientWrite), Tag: in.distroTagV2, Copy: in.canRenewLocally, Heartbeat: isRenewal, Do: in.registerOrRenew},
 		{Method: http.MethodDelete, Path: instance, Access: withBareName(clientWrite), Tag: in.distroTagV2, Do: in.deregisterV2},
 		{Method: http.MethodGet, Path: instance + "/list", Access: withBareName(clientRead), Validate: d.validateWith(false, (*validator).checkList), Lookup: newLookup((*form.Form).ServiceKeyV2), Do: in.listForConsumer},
 	}))

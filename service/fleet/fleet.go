@@ -1,6 +1,8 @@
 // Package fleet provides the console's client list. A client is an application at an IP address,
 // together with its instances, subscriptions, config listeners and config reads on all connections
 // and nodes.
+//
+// The package also counts the requests of each client, and limits their rate; see [Limiter].
 package fleet
 
 import (
@@ -9,6 +11,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -25,6 +28,7 @@ import (
 const (
 	rpcClients = "fleet"
 	rpcUsers   = "fleet.users"
+	rpcLoudest = "fleet.loudest"
 )
 
 // Options configures a Service.
@@ -37,6 +41,7 @@ type Options struct {
 	Auth       *auth.Service
 	Denials    *Denials           // nil if client authorization is not enforced
 	Namespaces *namespace.Service // may be nil
+	Limiter    *Limiter           // counts this node's requests; may be nil
 
 	Connections func() []nodes.Client // returns this node's gRPC connections
 }
@@ -64,6 +69,7 @@ func New(o Options) *Service {
 		return peers.Rows[*Client]{Total: len(all) + more, Rows: first}
 	})
 	peers.Handle(o.Peers, rpcUsers, func(q usersRequest) Users { return s.localUsers(q.Key, o.Auth.Viewer(q.User)) })
+	peers.Handle(o.Peers, rpcLoudest, func(struct{}) []LoudClient { return o.Limiter.loudest(time.Now()) })
 	return s
 }
 

@@ -1,0 +1,93 @@
+package middleware
+
+import (
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/fleet"
+)
+
+// rateVerdict is the result of checking a request against the rate limit.
+type rateVerdict uint8
+
+const (
+	rateUnchecked rateVerdict = iota
+	rateAllowed
+	rateExceeded
+)
+
+// isRateLimited reports whether the rate limit applies to r. Public routes, which include the
+// health probes, are exempt. So are the console's routes, so that an operator can always find the
+// loud client.
+func isRateLimited(r *Route) bool { return r.Access.Class != Public && r.Session == Ignored }
+
+// LimitRate returns two middlewares that together limit each client's request rate. If l is nil,
+// they do nothing.
+//
+// reject must run after Authorize, which identifies the account. It stops a request that is over
+// the limit.
+//
+// delay must run before Parse, so that a delayed request holds none of the body budget. It counts
+// the requests that failed before they reached reject, such as denied ones. It then delays the
+// response to any request that is over the limit, and keeps that response out of the latency
+// metrics. A denied request retains its own error, because a 403 makes SDKs log in again.
+func LimitRate(l *fleet.Limiter) (delay, reject Middleware) {
+	reject = func(r *Route, next Handler) Handler {
+		if l == nil || !isRateLimited(r) {
+			return next
+		}
+		errOverLimit := &BareError{Status: http.StatusServiceUnavailable, Msg: l.Message()}
+		return func(q *Request) (any, error) {
+			if q.exceedsRate(l) {
+				return nil, errOverLimit
+			}
+			return next(q)
+		}
+	}
+	delay = func(r *Route, next Handler) Handler {
+		if l == nil || !isRateLimited(r) {
+			return next
+		}
+		return func(q *Request) (any, error) {
+			v, err := next(q)
+			if err == nil || !q.exceedsRate(l) {
+				return v, err
+			}
+			q.Params.reset() // Release the body.
+			timer := time.NewTimer(fleet.OverLimitDelay)
+			defer timer.Stop()
+			select {
+			case <-timer.C:
+			case <-q.Context().Done():
+			}
+			r.Dialect(q, nil, err)
+			return Answered{}, nil
+		}
+	}
+	return delay, reject
+}
+
+// exceedsRate reports whether the request is over its client's limit. Only the first call counts
+// the request. A forwarded request was counted by the node that received it.
+func (q *Request) exceedsRate(l *fleet.Limiter) bool {
+	if q.rate == rateUnchecked {
+		q.rate = rateAllowed
+		exempt := q.FromPeer || q.Route.Heartbeat != nil && q.Route.Heartbeat(q)
+		if !exempt && !l.Allow(q.Arrived, q.User, q.HTTP().RemoteAddr, q.lastForwardedFor()) {
+			q.rate = rateExceeded
+		}
+	}
+	return q.rate == rateExceeded
+}
+
+// lastForwardedFor returns the last address in X-Forwarded-For, which the nearest proxy added. A
+// client can forge the earlier ones.
+func (q *Request) lastForwardedFor() string {
+	values := q.HTTP().Header["X-Forwarded-For"]
+	if len(values) == 0 {
+		return ""
+	}
+	last := values[len(values)-1]
+	return strings.TrimSpace(last[strings.LastIndexByte(last, ',')+1:])
+}
