@@ -15,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/fleet"
 )
 
 const typeServerCheck = "ServerCheckRequest"
@@ -30,7 +31,14 @@ func (s *Server) serveUnary(_ any, ctx context.Context, dec func(any) error, _ g
 	if err := dec(c.payload); err != nil {
 		return nil, err
 	}
-	return s.handleRequest(ctx, c), nil
+	out := s.handleRequest(ctx, c)
+	if c.rate.exceeded {
+		select {
+		case <-time.After(fleet.OverLimitDelay):
+		case <-ctx.Done():
+		}
+	}
+	return out, nil
 }
 
 // reserveStack grows a call's new goroutine to 8 KB of stack while the stack is shallow and cheap
@@ -46,6 +54,7 @@ func reserveStack(i int) byte {
 // panics, logs failures and records metrics.
 func (s *Server) handleRequest(ctx context.Context, c *Call) (out mem.BufferSlice) {
 	start := time.Now()
+	c.rate.arrived = start
 	t := s.types[c.payload.Type]
 	if t == nil {
 		t = &unknownType
@@ -142,13 +151,14 @@ func (c *Call) authorize(ctx context.Context, g *middleware.Guard, r auth.Resour
 	return c.authorizeCall(ctx, g, c.guardCall(r))
 }
 
-// authorizeCall returns an error unless the caller may perform the described call. It sets c.User,
-// and on success adds the named token that was used, if any, to the connection's tokens.
+// authorizeCall returns an error unless the caller may perform the described call and is within
+// its rate limit. It sets c.User, and adds the named token that authorized the call, if any, to the
+// connection's tokens.
 func (c *Call) authorizeCall(ctx context.Context, g *middleware.Guard, call *middleware.Call) (err error) {
 	if c.User, err = g.Admit(ctx, call); err == nil {
 		c.Conn.tokens.Add(call.Named)
 	}
-	return err
+	return c.rate.apply(c.Conn.server.o.Limiter, c, err)
 }
 
 // trackUser arranges for the connection to close if the calling user is deleted, so that a new user
@@ -191,7 +201,7 @@ func (s *Server) writeAudit(c *Call, err error) {
 	a := c.Type.Access
 	r, ok := errors.AsType[*RefusalError](err)
 	denied := ok && r.Code == codeForbidden
-	if !denied && (a.Action != middleware.Write || c.Type.Module != middleware.Config) {
+	if !denied && (c.rate.exceeded || a.Action != middleware.Write || c.Type.Module != middleware.Config) {
 		return
 	}
 	res := c.request.resource()

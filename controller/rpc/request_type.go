@@ -62,6 +62,7 @@ type Call struct {
 
 	payload *Payload
 	request Request
+	rate    rateCheck
 }
 
 // Header returns the value of a header, or "" if it is missing. The name is case-insensitive.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/fleet"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
@@ -75,6 +76,7 @@ type Options struct {
 	Stats  *push.Stats
 
 	Guard    *middleware.Guard
+	Limiter  *fleet.Limiter // limits each client's request rate; may be nil
 	Audit    *audit.Log
 	Metrics  *Metrics
 	Requests *middleware.Metrics // request counters shared with the other protocols
