@@ -75,6 +75,18 @@ export interface Explanation {
   steps: { outcome: 'yes' | 'no' | 'note'; reason: string; subject: string; text: string }[] | null;
 }
 
+/** The request counts of a client in the last minute. */
+export interface LoudClient {
+  /** Empty if the limit applies to the account at all addresses. */
+  address: string;
+  /** Empty for unauthenticated requests. */
+  account: string;
+  requests: number;
+  rejected: number;
+  /** The most requests to one node in one second. */
+  peak: number;
+}
+
 const ext = 'v3/console/ext';
 const named = (c: ConfigName) => ({ namespaceId: c.ns, groupName: c.group, dataId: c.dataId });
 
@@ -88,6 +100,11 @@ export const clientQuery = (client: string, app: string) => ({
   queryKey: ['client', client, app],
   queryFn: () => get<ClientFull>(`${ext}/fleet/client`, { client, app }),
 });
+
+export const loudestQuery = {
+  queryKey: ['loudest'],
+  queryFn: () => get<{ rate: number; burst: number; items: LoudClient[]; nodes: Answering[] }>(`${ext}/fleet/loudest`),
+};
 
 export const usersQuery = (c: ConfigName) => ({
   queryKey: ['config', c.ns, c.group, c.dataId, 'users'],

@@ -15,6 +15,21 @@ export const why = {
     subscribes: 'Subscribes',
     configs: 'Configs',
     usesConfigs: (count: number) => `Uses ${s(count, 'config', 'configs')}`,
+    loudest: {
+      title: 'Loudest clients',
+      text: 'HTTP and gRPC requests in the last minute, across all namespaces and nodes. Heartbeats, health checks and the console are not counted.',
+      limit: (rate: number, burst: number) =>
+        `Each client is limited to ${s(rate, 'request', 'requests')} per second on each node, with bursts of ${n.format(burst)}.`,
+      noLimit: 'No rate limit is set. To add one, set pharos.rate-limit.requests.',
+      address: 'Address',
+      allAddresses: 'All addresses',
+      account: 'Account',
+      anonymous: 'Not authenticated',
+      requests: 'Requests',
+      peak: 'Peak per second',
+      rejected: 'Rejected',
+      none: 'No requests in the last minute',
+    },
     states: {
       behind: 'Outdated',
       denied: 'Access denied',

@@ -22,6 +22,7 @@ import { DenialAnswer } from '../why/denial';
 import { Listeners } from '../why/listeners';
 import { addressOf, ClientLink, ConfigCell, levels } from '../why/parts';
 import { ClientState, ListenerState, UseState } from '../why/why';
+import { Loudest } from './loudest';
 import { MoveDialog } from './moveclient';
 
 const count = (n: number) => (n ? number(n) : <span className="text-fg-3">–</span>);
@@ -94,19 +95,21 @@ export function ClientsPage() {
   const t = useT();
   const [search, change] = useAddress();
   const { modules } = useServer();
+  const me = useMe();
   const tabs = [
     { key: 'clients', title: t.why.byClient, content: () => <Clients /> },
-    { key: 'listeners', title: t.why.listeners, content: () => <Listeners /> },
+    ...(modules.config ? [{ key: 'listeners', title: t.why.listeners, content: () => <Listeners /> }] : []),
+    ...(mayGlobal(me, 'cluster', 'r') ? [{ key: 'loudest', title: t.why.loudest.title, content: () => <Loudest /> }] : []),
   ];
   return (
     <>
       <PageHead title={t.nav.clients} text={t.why.text} />
-      {modules.config ? (
+      {tabs.length > 1 ? (
         <Tabs
           label={t.nav.clients}
           tabs={tabs}
-          value={search.view === 'listeners' ? 'listeners' : 'clients'}
-          onChange={(view) => change({ view: view === 'listeners' ? view : undefined, state: undefined, ip: undefined, page: undefined }, true)}
+          value={tabs.find((tab) => tab.key === search.view)?.key ?? 'clients'}
+          onChange={(view) => change({ view: view === 'clients' ? undefined : view, state: undefined, ip: undefined, page: undefined }, true)}
         />
       ) : (
         <Clients />
