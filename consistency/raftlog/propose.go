@@ -184,8 +184,9 @@ func (n *Node) checkSupported(items []entryItem) error {
 	return nil
 }
 
-// runProposer packs queued commands into log entries and commits them. At most maxInFlightEntries
-// are in flight, so under load commands accumulate and share an entry.
+// runProposer packs queued commands into log entries and commits them. Each entry costs every
+// node a disk sync, a transaction and several messages, so after an entry that is not full it waits
+// for the outcome while further commands accumulate. A command on an idle node is never delayed.
 func (n *Node) runProposer(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -207,10 +208,26 @@ func (n *Node) runProposer(ctx context.Context) {
 		}
 		var batch []*proposal
 		batch, overflow = n.collectBatch(overflow)
+		done := make(chan struct{})
 		wg.Go(func() {
 			defer func() { <-n.inFlight }()
+			defer close(done)
 			n.commit(ctx, batch)
 		})
+		if overflow == nil && len(batch) < maxPackedCommands {
+			awaitEntry(ctx, done)
+		}
+	}
+}
+
+// awaitEntry waits until done is closed or ctx is canceled, for at most maxPackingDelay.
+func awaitEntry(ctx context.Context, done <-chan struct{}) {
+	timer := time.NewTimer(maxPackingDelay)
+	defer timer.Stop()
+	select {
+	case <-done:
+	case <-timer.C:
+	case <-ctx.Done():
 	}
 }
 

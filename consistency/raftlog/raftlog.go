@@ -89,6 +89,10 @@ const (
 	maxPackedCommands  = 64        // per log entry
 	maxPackedBytes     = 256 << 10 // per log entry; a single command may exceed it
 	maxInFlightEntries = 16        // uncommitted entries from one node; further commands are batched
+
+	// maxPackingDelay limits how long commands wait for the previous entry, so that a stalled entry
+	// adds little to their own timeouts.
+	maxPackingDelay = 100 * time.Millisecond
 )
 
 // Options configures a Node. Dir, Peer, Members, Appliers, Logger and Fatal are required.

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 )
 
@@ -113,6 +114,45 @@ func TestPacking(t *testing.T) {
 			t.Errorf("%d entries for %d writes", e, writers)
 		}
 	})
+}
+
+// Writes that arrive during a commit share the next entry, unless that commit is slow.
+func TestPackingWaitsForPreviousEntry(t *testing.T) {
+	const writers = 10
+	for _, tt := range []struct {
+		name    string
+		latency time.Duration // one way; a commit takes twice as long
+		between time.Duration // between the writes
+		entries uint64
+	}{
+		{"fast commit", 20 * time.Millisecond, time.Millisecond, 2},
+		{"slow commit", 90 * time.Millisecond, 110 * time.Millisecond, writers},
+		{"idle", time.Millisecond, 10 * time.Millisecond, writers},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l := newTestCluster(t, 3, func(_ int, o *raftlog.Options, _ *cluster.Options) { o.ElectionTimeout = 2 * time.Second })
+				l.startAndSettle()
+				lead := l.leader()
+				for _, n := range l.nodes {
+					if n != lead {
+						l.net.Delay(host(lead.i), host(n.i), tt.latency)
+						l.net.Delay(host(n.i), host(lead.i), tt.latency)
+					}
+				}
+				before := lead.Stats().Entries
+				var wg sync.WaitGroup
+				for i := range writers {
+					wg.Go(func() { lead.set("k"+strconv.Itoa(i), "v") })
+					time.Sleep(tt.between)
+				}
+				wg.Wait()
+				if got := lead.Stats().Entries - before; got != tt.entries {
+					t.Errorf("got %d entries for %d writes, want %d", got, writers, tt.entries)
+				}
+			})
+		})
+	}
 }
 
 func TestLeaderFailure(t *testing.T) {
