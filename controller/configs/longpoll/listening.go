@@ -166,7 +166,8 @@ func unhex(c byte) byte {
 // changedBody returns a listen response body: one URL-encoded record per key, followed by a
 // newline.
 func changedBody(s tenantAliases, keys ...config.Key) []byte {
-	var b []byte
+	const typicalRecordBytes = 64
+	b := make([]byte, 0, len(keys)*typicalRecordBytes+1)
 	for _, k := range keys {
 		b = appendRecord(b, s.apply(k))
 	}

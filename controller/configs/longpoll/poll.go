@@ -71,7 +71,7 @@ func (h *handler) listen(q *middleware.Request) (any, error) {
 		case !long:
 			return shortPoll(q, aliases, changed), nil
 		case len(changed) > 0:
-			return changedResponse(aliases, changed), nil
+			return q.Reply(changedResponse(changedBody(aliases, changed...))), nil
 		case !waits:
 			return unchangedResponse, nil
 		}
@@ -149,8 +149,8 @@ func (h *handler) trackLag(c config.Client, entries []listenEntry, changed []con
 	}
 }
 
-func changedResponse(s tenantAliases, changed []config.Key) *middleware.Raw {
-	return &middleware.Raw{ContentType: middleware.JSONUTF8, Header: noCacheHeaders, Body: changedBody(s, changed...)}
+func changedResponse(body []byte) middleware.Raw {
+	return middleware.Raw{ContentType: middleware.JSONUTF8, Header: noCacheHeaders, Body: body}
 }
 
 // shortPoll returns the changed configs in response headers, for SDKs that predate long polling.
@@ -225,7 +225,7 @@ func (p *poll) changedBody(changed ...config.Key) []byte {
 // handler.
 func (p *poll) response(changed []config.Key) *middleware.Raw {
 	if body := p.changedBody(changed...); body != nil {
-		return &middleware.Raw{ContentType: middleware.JSONUTF8, Header: noCacheHeaders, Body: body}
+		return new(changedResponse(body))
 	}
 	return unchangedResponse
 }
