@@ -17,6 +17,7 @@ type dialect struct {
 	schemaFilter  string // condition that restricts information_schema to this database
 	readOnlyQuery string // query for name-value pairs; the server is read-only if any is on
 	returning     string // INSERT suffix that returns the ID; "" if LastInsertId works
+	insertSelect  string // start of an INSERT that selects one row
 	tagsQuery     string // subquery for the tags of config c, in their original order
 	valueAdvice   string // advice for a value that a table cannot store
 
@@ -35,13 +36,19 @@ func (t sqlTemplate) apply(operand string) string { return strings.Replace(strin
 var (
 	sqliteDialect = &dialect{
 		name: "SQLite", byteLength: "octet_length(%)", padInsensitive: "%",
-		tagsQuery:   "(SELECT group_concat(tag_name, ',') FROM (SELECT t.tag_name FROM config_tags_relation t WHERE t.id = c.id ORDER BY t.nid))",
+		// By default, SQLite copies every page that the statement changes, so that it can undo earlier
+		// rows if a later row violates a constraint. OR FAIL skips that, and one row needs no undo.
+		insertSelect: "INSERT OR FAIL INTO",
+		// EXISTS avoids setting up a sorter for a config without tags.
+		tagsQuery: "CASE WHEN EXISTS (SELECT 1 FROM config_tags_relation t WHERE t.id = c.id) THEN " +
+			"(SELECT group_concat(tag_name, ',') FROM (SELECT t.tag_name FROM config_tags_relation t WHERE t.id = c.id ORDER BY t.nid)) END",
 		valueAdvice: "shorten or remove the value",
 	}
 	mysqlDialect = &dialect{
 		name: "MySQL", schemaFile: "schema/mysql-001-nacos.sql", ddlReplacer: strings.NewReplacer(), schemaFilter: "table_schema = DATABASE()",
 		byteLength: "LENGTH(CONVERT(% USING utf8mb4))", padInsensitive: "%", sortableTime: "CAST(% AS CHAR)", joinWithCommas: "GROUP_CONCAT(%)",
 		readOnlyQuery: "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only', 'innodb_read_only')", // an Aurora reader sets innodb_read_only
+		insertSelect:  "INSERT INTO",
 		tagsQuery:     "(SELECT GROUP_CONCAT(t.tag_name ORDER BY t.nid) FROM config_tags_relation t WHERE t.id = c.id)",
 		valueAdvice: "tables with the utf8 character set cannot store emoji; use a database that has no tables yet, " +
 			"or run ALTER TABLE … CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_bin on the table",
@@ -50,6 +57,7 @@ var (
 		name: "PostgreSQL", schemaFile: "schema/postgresql-001-nacos.sql", schemaFilter: "table_schema = ANY (current_schemas(false))", returning: " RETURNING id",
 		byteLength: "octet_length(convert_to(%, 'UTF8'))", padInsensitive: "CAST(% AS bpchar)", sortableTime: "to_char(%, 'YYYY-MM-DD HH24:MI:SS.US')", joinWithCommas: "string_agg(%, ',')",
 		readOnlyQuery: "SELECT 'transaction_read_only', current_setting('transaction_read_only')", // on for a standby
+		insertSelect:  "INSERT INTO",
 		tagsQuery:     "(SELECT string_agg(t.tag_name, ',' ORDER BY t.nid) FROM config_tags_relation t WHERE t.id = c.id)",
 		ddlReplacer: strings.NewReplacer("mediumblob", "bytea", "mediumtext", "text", "username(191)", "username",
 			" ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin", "", " ENGINE=InnoDB DEFAULT CHARSET=utf8 COLLATE=utf8_bin", ""),

@@ -54,7 +54,7 @@ func (t *txn) addHistory(h historyRow) error {
 // within the database.
 func (t *txn) copyToHistory(old *storedConfig, writer Writer, op string) error {
 	at := t.layout.timeValue(t.layout.truncateTime(writer.Time))
-	q := "INSERT INTO his_config_info (id, data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified, op_type"
+	q := t.layout.insertSelect + " his_config_info (id, data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified, op_type"
 	sel := ") SELECT id, data_id, group_id, tenant_id, app_name, content, md5, ?, ?, ?, ?, ?"
 	args := append(make([]any, 0, 10), t.layout.truncateAddress(writer.SrcIP), writer.SrcUser, at, at, op)
 	if t.layout.hasHistoryDataKey {
