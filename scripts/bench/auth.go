@@ -24,7 +24,7 @@ func (b *bench) auth(ctx context.Context) error {
 		return err
 	}
 	b.printf("\n%s Pairs are Pharos; r-nacos.", b.describeMethod())
-	b.table("operation, with a token", "CPU µs", "÷ r-nacos", "÷ bare Gin")
+	b.table("operation, with a token", "CPU µs", "÷ r-nacos", "÷ empty Gin")
 	for _, group := range groups {
 		at := []serverKind{kindPharos}
 		if b.rnacos != "" {
@@ -38,7 +38,7 @@ func (b *bench) auth(ctx context.Context) error {
 		}
 		err := compare(ctx, at, b.startWithAuth, func(l deploymentSet) error {
 			return b.measureOperations(ctx, l, group, false, func(op *operation, t *results) {
-				b.row(op.title, t.pair(kindRnacos, serverCPU), t.cpuVerdict(op.isGRPC()), t.cpuRatio(kindBaseline))
+				b.row(op.title, t.pair(kindRnacos, serverCPU), t.rnacosVerdict(op), t.cpuRatio(kindBaseline))
 			})
 		})
 		if err != nil {
@@ -76,7 +76,7 @@ func (b *bench) startWithAuth(ctx context.Context, p serverKind) (c *deployment,
 
 func checkAuthEnforced(ctx context.Context, t *target) error {
 	if err := callOnce(ctx, t.host, dataset(1).httpRegister().httpRequest(t.host, "", 0)); !errors.Is(err, errRejected) {
-		return errors.Join(errors.New("a request without a token was not refused"), err)
+		return errors.Join(errors.New("a request without a token was not denied"), err)
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func postForm(ctx context.Context, to string, form url.Values, headers map[strin
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, to, strings.NewReader(form.Encode()))
 	if err != nil {
-		return fmt.Errorf("submit: %w", err)
+		return fmt.Errorf("post form: %w", err)
 	}
 	req.Close = true // the next server reuses the port
 	req.Header.Set("Content-Type", formType)
@@ -120,7 +120,7 @@ func postForm(ctx context.Context, to string, form url.Values, headers map[strin
 	}
 	r, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return fmt.Errorf("submit: %w", err)
+		return fmt.Errorf("post form: %w", err)
 	}
 	defer func() { _ = r.Body.Close() }()
 	body, err := io.ReadAll(r.Body)
@@ -131,7 +131,7 @@ func postForm(ctx context.Context, to string, form url.Values, headers map[strin
 		err = json.Unmarshal(body, result)
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w: answered %d %.200s", to, err, r.StatusCode, body)
+		return fmt.Errorf("%s: %w: status %d: %.200s", to, err, r.StatusCode, body)
 	}
 	return nil
 }

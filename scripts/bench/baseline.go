@@ -34,7 +34,7 @@ func serveBaseline(ctx context.Context, addr string) error {
 	s := &http.Server{Addr: addr, Handler: r, ReadHeaderTimeout: time.Minute}
 	context.AfterFunc(ctx, func() { _ = s.Close() })
 	if err := s.ListenAndServe(); ctx.Err() == nil {
-		return fmt.Errorf("serve the yardstick: %w", err)
+		return fmt.Errorf("run the baseline server: %w", err)
 	}
 	return nil
 }

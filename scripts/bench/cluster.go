@@ -26,10 +26,14 @@ const (
 // cluster benchmarks three nodes on this machine. It compares durable and ephemeral writes with
 // r-nacos and the last release, and then measures replication delay and leader failover.
 func (b *bench) cluster(ctx context.Context) error {
-	b.printf("\n%s The connections are spread over the nodes, whose CPU time and memory are added up. Pairs are Pharos; r-nacos.", b.describeMethod())
+	b.printf("\n%s The connections are spread across the nodes. CPU time and memory are totals for all nodes. Pairs are Pharos; r-nacos.", b.describeMethod())
 	b.table("on three nodes", "requests/s", "CPU µs", "÷ r-nacos", "÷ release", "p99 ms", "memory, MB")
 	var failed []string
-	for _, op := range []*operation{b.dataset().httpRegister(), b.dataset().httpPublish()} {
+	ops := []*operation{b.dataset().httpRegister(), b.dataset().httpPublish()}
+	if b.short {
+		ops = ops[1:]
+	}
+	for _, op := range ops {
 		err := b.clusterRow(ctx, op)
 		if e, ok := errors.AsType[deploymentError](err); ok && e.kind == kindRnacos && ctx.Err() == nil {
 			progress("%v", err)
@@ -42,16 +46,23 @@ func (b *bench) cluster(ctx context.Context) error {
 		}
 	}
 	if len(failed) > 0 {
-		b.printf("\nThe cluster of r-nacos did not start, or refused requests, in: %s.", strings.Join(failed, "; "))
+		b.printf("\nThe r-nacos cluster failed to start or rejected requests in these rows: %s.", strings.Join(failed, "; "))
+	}
+	if b.short {
+		return nil
 	}
 	return b.measureDelays(ctx)
 }
 
 func (b *bench) clusterRow(ctx context.Context, op *operation) error {
-	return compare(ctx, b.enabledKinds(), b.startClustered, func(l deploymentSet) error {
+	return compare(ctx, b.optionalRelease().enabledKinds(), b.startClustered, func(l deploymentSet) error {
 		return b.measureOperations(ctx, l, []*operation{op}, true, func(op *operation, t *results) {
-			b.row(op.title, t.pair(kindRnacos, perSecond), t.pair(kindRnacos, serverCPU), t.cpuVerdict(false),
-				t.cpuRatio(kindRelease), t.latencyVerdict(), t.pair(kindRnacos, residentMB))
+			ratio := formatNumber(t.cpuRatio(kindRnacos))
+			if op.durable {
+				ratio = t.cpuVerdict(kindRnacos, clusterPublishGoal)
+			}
+			b.row(op.title, t.pair(kindRnacos, perSecond), t.pair(kindRnacos, serverCPU), ratio,
+				t.cpuRatio(kindRelease), t.pair(kindRnacos, latency), t.pair(kindRnacos, residentMB))
 		})
 	})
 }
@@ -75,21 +86,21 @@ func (b *bench) measureDelays(ctx context.Context) error {
 		return err
 	}
 	defer stop()
-	b.table("milliseconds", "times", "median", "p99", "most")
+	b.table("delay, ms", "samples", "median", "p99", "maximum")
 	took, err := b.publishDelays(ctx, nodes)
 	if err != nil {
 		return err
 	}
-	b.row("from the answer to a publish until another node serves it", len(took), quantile(took, 0.5), "", atMost(quantile(took, 1), 1000))
+	b.row("from an acknowledged publish until another node serves it", len(took), quantile(took, 0.5), "", atMost(quantile(took, 1), 1000))
 	if took, err = b.registrationDelays(ctx, nodes); err != nil {
 		return err
 	}
-	b.row("from the answer to a registration until another node lists it, at "+thousands(registrationRate)+" a second",
+	b.row("from an acknowledged registration until another node lists it, at "+thousands(registrationRate)+" per second",
 		len(took), quantile(took, 0.5), atMost(quantile(took, 0.99), 100), quantile(took, 1))
 	if took, err = b.failover(ctx, nodes); err != nil {
 		return err
 	}
-	b.row("from `kill -9` of the leader until another node answers a publish", len(took), quantile(took, 0.5), "", quantile(took, 1))
+	b.row("from `kill -9` of the leader until another node acknowledges a publish", len(took), quantile(took, 0.5), "", quantile(took, 1))
 	return nil
 }
 
@@ -152,7 +163,7 @@ func (b *bench) registrationDelays(ctx context.Context, nodes []*target) ([]floa
 	close(f.todo)
 	wg.Wait()
 	if err == nil && f.failed > 0 {
-		err = fmt.Errorf("%d of %d were not listed in time, such as: %w", f.failed, len(f.took), f.err)
+		err = fmt.Errorf("%d of %d instances were not listed in time; last error: %w", f.failed, len(f.took), f.err)
 	}
 	return f.took, err
 }

@@ -14,6 +14,7 @@ type deployment struct {
 	nodes    []*target
 	database []*target // external database processes, if any
 	token    string    // client access token; empty if authentication is disabled
+	jvm      *jvm      // nil unless the server is Nacos
 	stop     func()
 
 	sdks   []*sdk    // kept open so that their instances stay registered
@@ -28,12 +29,13 @@ const (
 	kindRnacos
 	kindRelease
 	kindBaseline
+	kindNacos
 	kindPostgres // Pharos on PostgreSQL, compared with Pharos on MySQL
 	numKinds
 )
 
 func (p serverKind) String() string {
-	return [numKinds]string{"Pharos", "r-nacos", "the release", "bare Gin", "Pharos on PostgreSQL"}[p]
+	return [numKinds]string{"Pharos", "r-nacos", "the last release", "empty Gin", "Nacos", "Pharos on PostgreSQL"}[p]
 }
 
 // deploymentError is a failure of one deployment.
@@ -60,6 +62,24 @@ func (b *bench) enabledKinds() []serverKind {
 	return all
 }
 
+// withNacos appends Nacos to kinds if a distribution was given on the command line.
+func (b *bench) withNacos(kinds []serverKind) []serverKind {
+	if b.nacosDir != "" {
+		return append(kinds, kindNacos)
+	}
+	return kinds
+}
+
+// optionalRelease returns the options for a measurement in which no goal refers to the last
+// release. With the -short flag, they omit the release.
+func (b *bench) optionalRelease() *bench {
+	other := *b
+	if b.short {
+		other.release = ""
+	}
+	return &other
+}
+
 // compare starts a deployment of each kind, runs work, and stops them.
 func compare(ctx context.Context, at []serverKind, start func(context.Context, serverKind) (*deployment, error), work func(deploymentSet) error) error {
 	var l deploymentSet
@@ -81,6 +101,8 @@ func (b *bench) standalone(ctx context.Context, p serverKind) (*deployment, erro
 		return single(b.openRnacos(ctx))
 	case kindRelease:
 		return single(b.lastRelease().open(ctx))
+	case kindNacos:
+		return b.deployNacos(ctx)
 	case kindBaseline:
 		return single(openBaseline(ctx))
 	default:
@@ -127,6 +149,19 @@ func (c *deployment) rss() (sum float64) {
 		sum += t.rss()
 	}
 	return sum
+}
+
+// startMeter returns a function that reports the nodes' CPU time since this call. For a JVM, the
+// result excludes JIT compilation and idle background work, because neither grows with the number
+// of requests.
+func (c *deployment) startMeter() func() time.Duration {
+	overhead := func() time.Duration { return 0 }
+	if j := c.jvm; j != nil {
+		compiling, start := j.startCompilerMeter(), time.Now()
+		overhead = func() time.Duration { return compiling() + time.Duration(j.idleCores*float64(time.Since(start))) }
+	}
+	before := cpuOf(c.nodes)
+	return func() time.Duration { return max(cpuOf(c.nodes)-before-overhead(), 0) }
 }
 
 func cpuOf(all []*target) (sum time.Duration) {

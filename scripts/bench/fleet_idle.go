@@ -16,6 +16,13 @@ import (
 // to probe them only later.
 const silentDuration = 8 * time.Second
 
+// Goals for gRPC connections.
+const (
+	idleConnectionGoal = 16  // KB per connection
+	idleCPUGoal        = 0.5 // CPU use of an idle fleet, relative to the last release
+	reconnectGoal      = 12  // seconds until a fleet has reconnected
+)
+
 // silentCost is the memory in KB of a silent connection with one instance, for each server. It is
 // NaN for a server that was not measured.
 type silentCost struct{ pharos, release, rnacos float64 }
@@ -41,7 +48,7 @@ func (b *bench) measureSilentAll(ctx context.Context, grpc bool) (silentCost, er
 		})
 	}
 	measure(&c.pharos, b.open)
-	if release := b.lastRelease(); release != nil {
+	if release := b.optionalRelease().lastRelease(); release != nil {
 		measure(&c.release, release.open)
 	}
 	if b.rnacos != "" {
@@ -112,10 +119,10 @@ func (s *fleetRun) measureIdle(ctx context.Context) (c idleCost, _ error) {
 	for range parts {
 		pause(ctx, s.hold/parts)
 		c = idleCost{(s.server.rss() - s.baseRSS) * 1024 / float64(len(s.fleet.apps)), float64(s.server.cpu()-before) / float64(time.Since(start))}
-		progress("at rest: %.1f KB each, %.3f cores", c.kb, c.cores)
+		progress("idle: %.1f KB per application, %.3f cores", c.kb, c.cores)
 	}
 	if n := s.fleet.joins.Load() - joins; n > 0 {
-		return c, fmt.Errorf("%w: %d connected again at rest", errFleet, n)
+		return c, fmt.Errorf("%w: %d idle applications reconnected", errFleet, n)
 	}
 	return c, nil
 }
@@ -123,16 +130,16 @@ func (s *fleetRun) measureIdle(ctx context.Context) (c idleCost, _ error) {
 func (s *fleetRun) reportIdle(silent silentCost, now, previous idleCost) {
 	apps, ratio := thousands(len(s.fleet.apps)), now.cores/previous.cores
 	if !s.grpc {
-		s.table("at rest", "Pharos", "release")
-		s.row("memory of an application with a long poll, KB", atMost(now.kb, 10), previous.kb)
-		s.row("CPU for "+apps+" of them, cores", now.cores, previous.cores)
+		s.table("when idle", "Pharos", "release")
+		s.row("memory per application with a long poll, KB", atMost(now.kb, 10), previous.kb)
+		s.row("CPU for "+apps+" applications, cores", now.cores, previous.cores)
 		return
 	}
-	s.table("at rest", "Pharos", "release", "r-nacos")
-	s.row("memory of a silent connection with one instance, KB", atMost(silent.pharos, 32), silent.release, silent.rnacos)
-	s.row("memory of an application, KB", atMost(now.kb, 60), previous.kb, "")
+	s.table("when idle", "Pharos", "release", "r-nacos")
+	s.row("memory per idle connection with one instance, KB", atMost(silent.pharos, idleConnectionGoal), silent.release, silent.rnacos)
+	s.row("memory per application, KB", atMost(now.kb, 60), previous.kb, "")
 	s.row("CPU for "+apps+" applications, cores", now.cores, previous.cores, "")
 	if !math.IsNaN(ratio) {
-		s.row("that CPU ÷ the release's", atMost(ratio, 0.6), "", "")
+		s.row("CPU ÷ release", atMost(ratio, idleCPUGoal), "", "")
 	}
 }

@@ -32,7 +32,7 @@ const (
 	gracePeriod = 17 * time.Second
 )
 
-var errFleet = errors.New("the fleet was not served")
+var errFleet = errors.New("the server failed to serve all applications")
 
 // connections measures a server with 10,000 applications that use gRPC or long polling.
 func (b *bench) connections(ctx context.Context, grpc bool) error {
@@ -42,7 +42,7 @@ func (b *bench) connections(ctx context.Context, grpc bool) error {
 	}
 	previous, err := b.lastRelease().measureIdleFleet(ctx, grpc)
 	if err != nil {
-		return fmt.Errorf("the release: %w", err)
+		return fmt.Errorf("the last release: %w", err)
 	}
 	s, err := b.startFleet(ctx, grpc)
 	if err != nil {
@@ -57,8 +57,8 @@ func (b *bench) connections(ctx context.Context, grpc bool) error {
 	s.table("with "+thousands(len(s.fleet.apps))+" applications", "Pharos")
 	return errors.Join(
 		s.fanOuts(ctx, s.rounds, s.reportFan),
-		s.reconnect(ctx, "all connections cut", func() error { s.fleet.disconnectAll(); return nil }),
-		s.reconnect(ctx, "server killed and started", func() error { return s.killAndRestart(ctx) }),
+		s.reconnect(ctx, "all connections closed", func() error { s.fleet.disconnectAll(); return nil }),
+		s.reconnect(ctx, "server killed and restarted", func() error { return s.killAndRestart(ctx) }),
 		s.checkNothingLost(ctx),
 	)
 }
@@ -91,7 +91,7 @@ func (b *bench) startFleet(ctx context.Context, grpc bool) (_ *fleetRun, err err
 	if err != nil {
 		return nil, err
 	}
-	progress("%d applications settled after %.1f s", n, took.Seconds())
+	progress("%d applications converged after %.1f s", n, took.Seconds())
 	return s, nil
 }
 
@@ -116,7 +116,7 @@ func (s *fleetRun) awaitConvergence(ctx context.Context, joins int64) (time.Dura
 	}
 	for f.ready.Load() < n || f.joins.Load() < joins+n || slices.ContainsFunc(f.apps, lacks) {
 		if time.Since(start) > convergenceTimeout || !pause(ctx, 50*time.Millisecond) {
-			return 0, fmt.Errorf("%w: not settled, %d of %d are ready after %d joins", errFleet, f.ready.Load(), n, f.joins.Load()-joins)
+			return 0, fmt.Errorf("%w: no convergence: %d of %d are ready after %d connections", errFleet, f.ready.Load(), n, f.joins.Load()-joins)
 		}
 	}
 	return time.Since(start), nil
@@ -137,16 +137,16 @@ func (s *fleetRun) changeConfig(ctx context.Context, _ int) error {
 }
 
 func (s *fleetRun) fanOuts(ctx context.Context, rounds int, report func(*fanOutStats)) error {
-	err := s.fanOut(ctx, &fanOutStats{name: "publish"}, rounds, s.changeConfig, report)
+	err := s.fanOut(ctx, &fanOutStats{name: "config change"}, rounds, s.changeConfig, report)
 	if err != nil || !s.grpc {
 		return err
 	}
-	return s.fanOut(ctx, &fanOutStats{name: "change of a service"}, rounds, s.changeService, report)
+	return s.fanOut(ctx, &fanOutStats{name: "service change"}, rounds, s.changeService, report)
 }
 
 func (s *fleetRun) reportFan(f *fanOutStats) {
-	s.row(f.name+", until the first has it, ms", atMost(quantile(f.first, 0.5), 20))
-	s.row(f.name+", until the last has it, ms", atMost(quantile(f.last, 0.5), 1000))
+	s.row(f.name+", until the first client is notified, ms", atMost(quantile(f.first, 0.5), 20))
+	s.row(f.name+", until the last client is notified, ms", atMost(quantile(f.last, 0.5), 1000))
 }
 
 // fanOut measures the time from just before a change until each application is notified.
@@ -197,9 +197,9 @@ func (s *fleetRun) reconnect(ctx context.Context, name string, fault func() erro
 		return err
 	}
 	empty := s.fleet.empty.Load()
-	s.row(name+", until all are back, s", atMost(time.Since(start).Seconds(), 30))
+	s.row(name+", until all clients have reconnected, s", atMost(time.Since(start).Seconds(), reconnectGoal))
 	if empty > 0 {
-		return fmt.Errorf("%w: %s: empty lists", errFleet, name)
+		return fmt.Errorf("%w: %s: clients received empty instance lists", errFleet, name)
 	}
 	return nil
 }

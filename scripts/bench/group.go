@@ -15,21 +15,21 @@ func notifications() group {
 	polls := func(n int, goal float64) func(*bench, context.Context) error {
 		return func(b *bench, ctx context.Context) error { return b.longPoll(ctx, n, goal) }
 	}
-	return group{[]string{"from", "to", "the first, ms", "the last, ms", "in the slowest round", "lost"}, []benchmark{
-		{"longpoll", "a publish until 2,000 parked long polls are answered", polls(2000, 40)},
-		{"listeners", "the same with 10,000", polls(10_000, 200)},
-		{"udp", "a change until 1,000 UDP subscribers are told", (*bench).udp},
-		{"notice", "a change until one subscriber is told, as an SDK of 1.x is", (*bench).singleSubscriber},
+	return group{[]string{"change", "recipients", "first, ms", "last, ms", "last in the slowest round, ms", "lost"}, []benchmark{
+		{"longpoll", "time until a publish reaches 2,000 waiting long polls", polls(2000, 40)},
+		{"listeners", "like longpoll, with 10,000 long polls", polls(10_000, 200)},
+		{"udp", "time until a change reaches 1,000 UDP subscribers", (*bench).udp},
+		{"notice", "time until a change reaches one UDP subscriber (a 1.x SDK)", (*bench).singleSubscriber},
 	}}
 }
 
 func footprint() group {
-	return group{[]string{"", "measured (goal)"}, []benchmark{
-		{"start", "time until ready and memory after it, empty", (*bench).start},
-		{"restart", "time until ready with 50,000 configs in the database", (*bench).restart},
-		{"parked", "memory of 5,000 parked long polls of three keys each", (*bench).pollMemory},
-		{"beats", "100,000 instances of 10,000 services that beat every 5 s: memory and CPU", (*bench).heartbeats},
-		{"log", "peak memory of three nodes under 500 publishes of 1 MB, which one of them misses", (*bench).raftLogMemory},
+	return group{[]string{"", "result (goal)"}, []benchmark{
+		{"start", "startup time and idle memory of an empty server, compared with r-nacos and Nacos", (*bench).start},
+		{"restart", "startup time with 50,000 configs", (*bench).restart},
+		{"parked", "memory of 5,000 waiting long polls with three configs each", (*bench).pollMemory},
+		{"beats", "memory and CPU for 100,000 instances that send a heartbeat every 5 s", (*bench).heartbeats},
+		{"log", "peak memory of three nodes during 500 publishes of 1 MB, while one node is down", (*bench).raftLogMemory},
 	}}
 }
 

@@ -20,20 +20,23 @@ const (
 	headingHeight         = 30
 )
 
-// growthStyle uses colors that are legible on both white and black, because an image cannot detect
+// chartTextStyle uses a color that is legible on both white and black, because an image cannot detect
 // the page's theme.
-const growthStyle = `<style>text{font:11px system-ui,sans-serif;fill:#7d8590}.head{font-size:13px;font-weight:600}` +
+const chartTextStyle = `text{font:11px system-ui,sans-serif;fill:#7d8590}.head{font-size:13px;font-weight:600}`
+
+// growthStyle is legible on both white and black too.
+const growthStyle = `<style>` + chartTextStyle +
 	`path{fill:none;stroke-linecap:round;stroke-linejoin:round}.grid{stroke:#7d8590;opacity:.25}.answer{stroke:#7d8590;stroke-dasharray:2 4;stroke-width:1.5}` +
 	`path.cost{stroke:#2f81f7;stroke-width:2}text.cost{fill:#2f81f7}</style>`
 
-// drawGrowth writes the chart beside the -report file, if there is one, and links to it.
+// drawGrowth writes the chart into the directory of the -report file, if there is one, and links to it.
 func (b *bench) drawGrowth(bands []axisResult) error {
 	if b.report == "" {
 		return nil
 	}
 	path := filepath.Join(filepath.Dir(b.report), growthChartFile)
 	if err := os.WriteFile(path, []byte(growthSVG(bands)), 0o644); err != nil {
-		return fmt.Errorf("write the picture: %w", err)
+		return fmt.Errorf("write the growth chart: %w", err)
 	}
 	b.printf("\n![Growth in the cost of each operation, compared with the size of its response](%s)", growthChartFile)
 	return nil
@@ -54,8 +57,13 @@ func growthSVG(bands []axisResult) string {
 		}
 		y += (len(d.curves) + plotsInRow - 1) / plotsInRow * cellHeight
 	}
+	return svgDocument(y, growthStyle, g.String())
+}
+
+// svgDocument returns a chart of the standard width.
+func svgDocument(height int, style, body string) string {
 	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d">`+"\n%s\n%s</svg>\n",
-		plotsInRow*cellWidth, y, growthStyle, g.String())
+		plotsInRow*cellWidth, height, style, body)
 }
 
 func drawCurve(g *strings.Builder, c *curve, x, y int) {

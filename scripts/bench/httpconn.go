@@ -55,7 +55,7 @@ func (w *httpConn) send(request []byte) error {
 	return nil
 }
 
-var errBadResponse = errors.New("not an HTTP answer")
+var errBadResponse = errors.New("malformed HTTP response")
 
 // receive reads one response.
 func (w *httpConn) receive(limit time.Duration) (status int, body []byte, err error) {
@@ -160,7 +160,7 @@ func (w *httpConn) callOK(request []byte) error {
 func (w *httpConn) fetch(request []byte) ([]byte, error) {
 	status, body, err := w.call(request, 30*time.Second)
 	if err == nil && status != http.StatusOK {
-		return nil, fmt.Errorf("%w: answered %d %.200s", errRejected, status, body)
+		return nil, fmt.Errorf("%w: status %d: %.200s", errRejected, status, body)
 	}
 	return body, err
 }

@@ -1,7 +1,7 @@
 // Command bench runs black-box benchmarks against a Pharos server. It compares the results with a
 // baseline Gin server that parses nothing, which calibrates them for the machine.
 //
-//	bench [flags] MEASURE...
+//	bench [flags] BENCHMARK...
 //
 // Absolute numbers vary between machines and runs, so compare ratios within one run. Server CPU
 // time per request is the most reliable number, because it does not depend on the speed of the load
@@ -33,6 +33,7 @@ type bench struct {
 	report     string        // file that receives a copy of the output; optional
 	profileDir string        // directory for CPU profiles of missed goals; optional
 	rnacos     string        // path of the r-nacos binary; optional
+	nacosDir   string        // directory of a Nacos distribution; optional
 	coredns    string        // path of the CoreDNS binary, for the dns benchmark
 	args       string        // extra server arguments, separated by spaces
 	only       string        // comma-separated operations to measure; empty means all
@@ -42,6 +43,10 @@ type bench struct {
 	n          int           // workload size; 0 uses each benchmark's default
 	wait       time.Duration // timeout of a fan-out
 	hold       time.Duration // duration of idle measurements
+	warmup     time.Duration // limit of the Nacos warm-up for one table row
+	short      bool          // skip comparisons that have no goal
+
+	chart *comparisonChart // shared by all copies of the options
 }
 
 // benchmark is a measurement that can be selected on the command line.
@@ -52,22 +57,22 @@ type benchmark struct {
 
 func benchmarks() []benchmark {
 	return []benchmark{
-		{"ops", "each operation over HTTP and gRPC under load, beside r-nacos, the release and bare Gin", (*bench).ops},
-		{"auth", "the same with authorization enforced", (*bench).auth},
-		{"push", "a change until 1,000 gRPC subscribers are told, beside r-nacos and the release", (*bench).push},
-		{"databases", "publish on a MySQL, beside the release and a PostgreSQL", (*bench).databases},
-		{"grpc", "10,000 gRPC connections: memory and CPU at rest, fan-out, and all reconnecting at once", func(b *bench, ctx context.Context) error { return b.connections(ctx, true) }},
-		{"polls", "the same with long polls", func(b *bench, ctx context.Context) error { return b.connections(ctx, false) }},
-		{"notifications", "longpoll, listeners, udp and notice", notifications().run},
-		{"million", "a million instances on one node, over HTTP beside the release and from 100 gRPC clients: memory and CPU", (*bench).million},
-		{"join", "a third node joins two that have a million instances; what replicas cost, and what 3, 5 and 9 nodes carry", (*bench).join},
-		{"growth", "each operation among N, 10 N and 100 N instances, configs and namespaces: CPU, memory and start", (*bench).grow},
-		{"cluster", "three nodes: register and publish, how soon the others have it, and the loss of the leader", (*bench).cluster},
-		{"storms", "three nodes: a network break, a rolling restart, a config that keeps changing, and 100,000 instances that end together", (*bench).storms},
-		{"dns", "dnsperf on 10,000 services of 10 instances, beside CoreDNS", (*bench).dns},
-		{"footprint", "start, restart, parked, beats and log", footprint().run},
+		{"ops", "HTTP and gRPC requests under load, compared with r-nacos, Nacos, the last release and an empty Gin server", (*bench).ops},
+		{"auth", "the requests of ops with authorization enforced, compared with r-nacos and an empty Gin server", (*bench).auth},
+		{"push", "time until a change reaches 1,000 gRPC subscribers, compared with r-nacos, Nacos and the last release", (*bench).push},
+		{"databases", "publishing on MySQL, compared with the last release and with PostgreSQL", (*bench).databases},
+		{"grpc", "10,000 gRPC connections: idle memory and CPU, notification delay, and time to reconnect", func(b *bench, ctx context.Context) error { return b.connections(ctx, true) }},
+		{"polls", "like grpc, with long polls", func(b *bench, ctx context.Context) error { return b.connections(ctx, false) }},
+		{"notifications", "runs longpoll, listeners, udp and notice", notifications().run},
+		{"million", "memory and CPU for a million instances on one node, registered over HTTP and by 100 gRPC clients", (*bench).million},
+		{"join", "a third node joins a cluster with a million instances: replication cost, and estimated capacity of 3, 5 and 9 nodes", (*bench).join},
+		{"growth", "CPU, memory and startup time with N, 10 N and 100 N instances, configs and namespaces", (*bench).grow},
+		{"cluster", "three nodes: cost of registrations and publishes, replication delay, and leader failover", (*bench).cluster},
+		{"storms", "three nodes: a network outage, a rolling restart, frequent publishes, and 100,000 instances that disappear together", (*bench).storms},
+		{"dns", "dnsperf on 10,000 services with 10 instances each, compared with CoreDNS", (*bench).dns},
+		{"footprint", "runs start, restart, parked, beats and log", footprint().run},
 		{"stored", "peak memory while up to a gigabyte of configs is published, read, exported and imported", (*bench).storageMemory},
-		{"abuse", "memory that huge, unfinished and lying requests take", (*bench).abuse},
+		{"abuse", "memory use under oversized, incomplete and malformed requests", (*bench).abuse},
 	}
 }
 
@@ -88,25 +93,8 @@ func run(ctx context.Context, args []string) error {
 	if len(args) > 1 && args[0] == "bystander" {
 		return runBystander(ctx, args[1:])
 	}
-	b := &bench{out: os.Stdout}
-	f := flag.NewFlagSet("bench", flag.ContinueOnError)
-	f.StringVar(&b.pharos, "pharos", "pharos", "path of the `binary`")
-	f.StringVar(&b.release, "release", "", "path of the `binary` of the last release, to compare with")
-	f.StringVar(&b.report, "report", "", "also save the results to this Markdown `file`, with the growth chart beside it")
-	f.StringVar(&b.profileDir, "profiles", "", "`directory` for a CPU profile of each operation that misses its goal in the measure growth")
-	f.StringVar(&b.rnacos, "rnacos", "", "path of the `binary` of r-nacos, to compare with")
-	f.StringVar(&b.coredns, "coredns", ".bin/coredns", "path of the `binary` of CoreDNS, for the measure dns")
-	f.StringVar(&b.base, "base", "", "`http://host:port` of a server that runs already")
-	f.IntVar(&b.pid, "pid", 0, "its process `id`")
-	f.StringVar(&b.args, "args", "", "further `arguments` of the server, by spaces")
-	f.StringVar(&b.only, "ops", "", "`parts` of the measures ops, auth, growth and storms, by commas, such as list, grpc-list, http, configs or break; all if empty")
-	f.IntVar(&b.conns, "conns", 64, "connections of the load generator")
-	f.IntVar(&b.seconds, "seconds", 5, "length of one round of load")
-	f.IntVar(&b.rounds, "rounds", 3, "rounds of which the median counts")
-	f.IntVar(&b.n, "n", 0, "size of a fan-out; 0 is the measure's own")
-	f.DurationVar(&b.wait, "wait", 20*time.Second, "how long a fan-out is waited for")
-	f.DurationVar(&b.hold, "hold", 10*time.Minute, "how long the servers of the measures grpc, polls and million rest")
-	f.Usage = func() { usage(f) }
+	b := &bench{out: os.Stdout, chart: new(comparisonChart)}
+	f := b.flags()
 	if err := f.Parse(args); err != nil {
 		return fmt.Errorf("arguments: %w", err)
 	}
@@ -114,9 +102,15 @@ func run(ctx context.Context, args []string) error {
 		usage(f)
 		return nil
 	}
+	if b.nacosDir != "" {
+		var err error
+		if b.nacosDir, err = checkNacosDir(b.nacosDir); err != nil {
+			return err
+		}
+	}
 	dir, err := os.MkdirTemp("", "pharos-programs-")
 	if err != nil {
-		return fmt.Errorf("directory for the programs: %w", err)
+		return fmt.Errorf("create a directory for the binaries: %w", err)
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	for _, program := range []*string{&b.pharos, &b.release, &b.rnacos, &b.coredns} {
@@ -125,6 +119,33 @@ func run(ctx context.Context, args []string) error {
 		}
 	}
 	return b.runAll(ctx, f.Args())
+}
+
+// flags returns the command-line flags, which set the fields of b.
+func (b *bench) flags() *flag.FlagSet {
+	f := flag.NewFlagSet("bench", flag.ContinueOnError)
+	f.StringVar(&b.pharos, "pharos", "pharos", "path of the Pharos `binary`")
+	f.StringVar(&b.release, "release", "", "compare with this `binary` of the last release")
+	f.StringVar(&b.rnacos, "rnacos", "", "compare with this r-nacos `binary`")
+	f.StringVar(&b.nacosDir, "nacos", "", "compare with the Nacos 2.x distribution in this `directory`, in the ops, push and start benchmarks; requires Java 9 or later")
+	f.DurationVar(&b.warmup, "warmup", 2*time.Minute, "time limit for warming up Nacos before each table row")
+	f.BoolVar(&b.short, "short", false, "save time in ops, push, grpc and cluster: skip the last release except for gRPC requests and idle applications,\n"+
+		"the p99 latency of publishes, and all cluster measurements except the publish")
+	f.StringVar(&b.report, "report", "", "also save the results to this Markdown `file`, and the charts to its directory")
+	f.StringVar(&b.profileDir, "profiles", "", "save a CPU profile to this `directory` for each operation that misses its goal in the growth benchmark")
+	f.StringVar(&b.coredns, "coredns", ".bin/coredns", "path of the CoreDNS `binary`, for the dns benchmark")
+	f.StringVar(&b.base, "base", "", "measure the running server at `http://host:port` instead of starting one")
+	f.IntVar(&b.pid, "pid", 0, "process `ID` of the -base server")
+	f.StringVar(&b.args, "args", "", "additional server `arguments`, separated by spaces")
+	f.StringVar(&b.only, "ops", "", "run only these comma-separated `parts` of ops, auth, growth and storms, such as list, grpc-list, http, configs or break")
+	f.IntVar(&b.conns, "conns", 64, "number of load generator connections")
+	f.IntVar(&b.seconds, "seconds", 5, "length of one round of load")
+	f.IntVar(&b.rounds, "rounds", 3, "number of rounds; the median is reported")
+	f.IntVar(&b.n, "n", 0, "workload size, such as the number of clients; 0 uses each benchmark's default")
+	f.DurationVar(&b.wait, "wait", 20*time.Second, "time limit for a change to reach all clients")
+	f.DurationVar(&b.hold, "hold", 10*time.Minute, "length of the idle period in the grpc, polls and million benchmarks")
+	f.Usage = func() { usage(f) }
+	return f
 }
 
 // runAll runs the named benchmarks, continuing after failures.
@@ -148,16 +169,17 @@ func (b *bench) runAll(ctx context.Context, names []string) error {
 			b.printf("\n## %s", m.name)
 			if err := m.run(b, ctx); err != nil {
 				errs = append(errs, fmt.Errorf("%s: %w", m.name, err))
-				b.printf("\n**This measure failed.**")
+				b.printf("\n**This benchmark failed.**")
 			}
 			if err := ctx.Err(); err != nil {
-				return fmt.Errorf("ended: %w", err)
+				return fmt.Errorf("interrupted: %w", err)
 			}
 			// Save after each benchmark, so that an interrupted run keeps its results.
-			errs = append(errs, b.saveReport(b.describeRun(ctx, time.Since(start)), results.String()))
+			link, err := b.drawComparison()
+			errs = append(errs, err, b.saveReport(b.describeRun(ctx, time.Since(start)), results.String()+link))
 		}
 		if !found {
-			return fmt.Errorf("no measure is called %q", name)
+			return fmt.Errorf("unknown benchmark %q; run with -h to list the benchmarks", name)
 		}
 	}
 	return errors.Join(errs...)
@@ -165,11 +187,11 @@ func (b *bench) runAll(ctx context.Context, names []string) error {
 
 func usage(f *flag.FlagSet) {
 	var b strings.Builder
-	b.WriteString("bench [flags] MEASURE...\n\n")
+	b.WriteString("bench [flags] BENCHMARK...\n\n")
 	for _, m := range append(benchmarks(), groupMembers()...) {
 		fmt.Fprintf(&b, "  %-14s %s\n", m.name, m.about)
 	}
-	b.WriteString("  all            each of them\n  bare ADDR      serve the yardstick\n\n")
+	b.WriteString("  all            runs all benchmarks\n  bare ADDR      runs the empty Gin server\n\n")
 	_, _ = fmt.Fprint(f.Output(), b.String())
 	f.PrintDefaults()
 }

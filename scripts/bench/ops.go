@@ -9,34 +9,98 @@ import (
 	"time"
 )
 
-// ops measures each operation on Pharos, r-nacos, the last release and the baseline server.
+// ops measures each operation on Pharos, r-nacos, Nacos, the last release and the baseline server.
 func (b *bench) ops(ctx context.Context) error {
 	groups, err := b.groups()
 	if err != nil {
 		return err
 	}
-	b.printf("\n%s Pairs are Pharos; r-nacos. The goal of a p99 is that of r-nacos.", b.describeMethod())
-	b.table("operation", "requests/s", "CPU µs", "÷ r-nacos", "÷ release", "÷ bare Gin", "p99 ms", "memory, MB")
-	for _, group := range groups {
-		at := b.enabledKinds()
-		if !group[0].isGRPC() {
-			at = append(at, kindBaseline)
+	// All groups share one Nacos server, so that it stays warm.
+	var nacos *deployment
+	if b.nacosDir != "" {
+		if nacos, err = b.deployNacos(ctx); err != nil {
+			return deploymentError{kindNacos, err}
 		}
-		err := compare(ctx, at, b.standalone, func(l deploymentSet) error {
-			return b.measureOperations(ctx, l, group, true, func(op *operation, t *results) {
-				b.row(op.title, t.pair(kindRnacos, perSecond), t.pair(kindRnacos, serverCPU), t.cpuVerdict(op.isGRPC()),
-					t.cpuRatio(kindRelease), t.cpuRatio(kindBaseline), t.latencyVerdict(), t.pair(kindRnacos, residentMB))
-			})
-		})
-		if err != nil {
-			return err
+		defer nacos.close()
+	}
+	// In reverse order, the HTTP naming group is last. It is the only group that leaves instances
+	// behind, and their expiry would add to the CPU time of Nacos in a later group.
+	var all []*comparison
+	for _, group := range slices.Backward(groups) {
+		var measured []*comparison
+		measured, err = b.measureGroup(ctx, group, nacos)
+		if all = append(measured, all...); err != nil {
+			break
 		}
 	}
-	return nil
+	return errors.Join(err, b.reportOperations(all))
+}
+
+// measureGroup measures a group of operations on nacos, which may be nil, and on fresh servers of
+// the other kinds. After an error, it also returns the operations that were completed.
+func (b *bench) measureGroup(ctx context.Context, group []*operation, nacos *deployment) (measured []*comparison, _ error) {
+	kinds := b.enabledKinds()
+	if !group[0].isGRPC() {
+		kinds = append(b.optionalRelease().enabledKinds(), kindBaseline)
+	}
+	err := compare(ctx, kinds, b.standalone, func(l deploymentSet) error {
+		if nacos != nil {
+			l[kindNacos] = &deployment{nodes: nacos.nodes, jvm: nacos.jvm, stop: func() {}}
+			defer l[kindNacos].close()
+		}
+		for _, op := range group {
+			progress("ops: %s", op.title)
+			c, err := b.measureOperation(ctx, l, op, true)
+			if err != nil {
+				return err
+			}
+			measured = append(measured, c)
+		}
+		return nil
+	})
+	return measured, err
+}
+
+// reportOperations prints the tables of the ops benchmark, and adds its results to the chart. It
+// returns the failures of Nacos.
+func (b *bench) reportOperations(all []*comparison) error {
+	b.printf("\n%s Each ratio is the CPU time of Pharos divided by the CPU time of the other server.", b.describeMethod())
+	b.table("CPU µs per request", "Pharos", "r-nacos", "Nacos", "÷ r-nacos", "÷ Nacos", "÷ release", "÷ empty Gin")
+	var rows []*resultRow
+	for _, c := range all {
+		b.row(c.title, c.median(kindPharos, serverCPU), c.median(kindRnacos, serverCPU), c.nacosCell(serverCPU),
+			c.rnacosVerdict(c.op), c.cpuRatio(kindNacos), c.cpuRatio(kindRelease), c.cpuVerdict(kindBaseline, httpGoal))
+		rows = append(rows, &c.resultRow)
+		section := sectionHTTP
+		if c.op.isGRPC() {
+			section = sectionGRPC
+		}
+		_, name, _ := strings.Cut(c.title, " ")
+		b.chart.add(section, strings.ToUpper(name[:1])+name[1:], &c.resultRow, serverCPU)
+	}
+	b.table("at saturation", "Pharos, requests/s", "r-nacos, requests/s", "Nacos, requests/s", "Pharos, MB", "r-nacos, MB", "Nacos, MB")
+	var highest resultRow
+	for _, c := range all {
+		b.row(c.title, c.median(kindPharos, perSecond), c.median(kindRnacos, perSecond), c.nacosCell(perSecond),
+			c.median(kindPharos, residentMB), c.median(kindRnacos, residentMB), c.median(kindNacos, residentMB))
+		for p := range numKinds {
+			if x := c.median(p, residentMB); x > quantile(highest.results[p][residentMB], 1) {
+				highest.results[p][residentMB] = []float64{x}
+			}
+		}
+	}
+	b.chart.add(sectionFootprint, "Highest memory under load, MB", &highest, residentMB)
+	b.table("p99 latency at a fixed rate, ms", "requests/s", "Pharos", "r-nacos")
+	for _, c := range all {
+		if c.rate > 0 {
+			b.row(c.title, c.rate, c.p99Verdict(c.op), c.median(kindRnacos, latency))
+		}
+	}
+	return errors.Join(b.explainNacos(rows)...)
 }
 
 func (b *bench) describeMethod() string {
-	return fmt.Sprintf("%d connections; medians of %d × %d s.", b.conns, b.rounds, b.seconds)
+	return fmt.Sprintf("%d connections; medians of %d rounds of %d s.", b.conns, b.rounds, b.seconds)
 }
 
 func (b *bench) dataset() dataset {
@@ -60,7 +124,7 @@ func (b *bench) groups() (groups [][]*operation, err error) {
 		groups[len(groups)-1], last = append(groups[len(groups)-1], op), op
 	}
 	if last == nil {
-		return nil, fmt.Errorf("no operation is called %q", b.only)
+		return nil, fmt.Errorf("unknown operation %q in -ops", b.only)
 	}
 	return groups, nil
 }
@@ -68,37 +132,44 @@ func (b *bench) groups() (groups [][]*operation, err error) {
 // measureOperations measures operations that need the same data, and reports each as it finishes.
 func (b *bench) measureOperations(ctx context.Context, l deploymentSet, ops []*operation, withLatency bool, report func(*operation, *results)) error {
 	for _, op := range ops {
-		c := &comparison{bench: b, length: time.Duration(b.seconds) * time.Second}
-		if err := c.prepare(ctx, l, op); err != nil {
+		c, err := b.measureOperation(ctx, l, op, withLatency)
+		if err != nil {
 			return err
-		}
-		if err := c.saturate(ctx); err != nil {
-			return err
-		}
-		if withLatency {
-			if err := c.measureLatency(ctx); err != nil {
-				return err
-			}
 		}
 		report(op, &c.results)
 	}
 	return nil
 }
 
+func (b *bench) measureOperation(ctx context.Context, l deploymentSet, op *operation, withLatency bool) (*comparison, error) {
+	c := &comparison{bench: b, op: op, length: time.Duration(b.seconds) * time.Second, resultRow: resultRow{title: op.title}}
+	err := c.prepare(ctx, l)
+	if err == nil {
+		err = c.saturate(ctx)
+	}
+	if err == nil && withLatency && (!b.short || !op.durable) {
+		err = c.measureLatency(ctx)
+	}
+	c.workloads = [numKinds]*workload{} // release the prepared requests
+	return c, err
+}
+
 // comparison measures one operation on several deployments. They take turns in each round, so that
 // changes in machine speed affect all of them equally.
 type comparison struct {
 	*bench
+	resultRow
 
+	op        *operation
 	length    time.Duration // duration of one turn
 	kinds     []serverKind
 	workloads [numKinds]*workload
-	results   results
+	rate      float64 // requests per second while the latency was measured; 0 if it was not
 }
 
 // prepare builds the requests and warms up the deployments.
-func (c *comparison) prepare(ctx context.Context, l deploymentSet, op *operation) (err error) {
-	if op.durable {
+func (c *comparison) prepare(ctx context.Context, l deploymentSet) (err error) {
+	if c.op.durable {
 		l[kindBaseline] = nil
 	}
 	for p, to := range l {
@@ -106,11 +177,35 @@ func (c *comparison) prepare(ctx context.Context, l deploymentSet, op *operation
 			continue
 		}
 		c.kinds = append(c.kinds, serverKind(p))
-		if c.workloads[p], err = c.newWorkload(ctx, to, op, int(c.dataset())*instancesPerService); err != nil {
+		if c.workloads[p], err = c.newWorkload(ctx, to, c.op, int(c.dataset())*instancesPerService); err != nil {
 			return deploymentError{serverKind(p), err}
 		}
 	}
+	if c.workloads[kindNacos] != nil {
+		c.warmUpNacos(ctx)
+	}
 	return c.runRounds(ctx, 1, c.kinds, func(t *workload, _ *samples) error { return t.saturate(ctx, c.length/5, new(samples)) })
+}
+
+// warmUpNacos sends the operation to Nacos on a few connections, in steps of one second.
+func (c *comparison) warmUpNacos(ctx context.Context) {
+	few := *c.workloads[kindNacos]
+	few.conns = few.conns[:min(warmupConns, len(few.conns))]
+	err := c.seed(ctx, kindNacos) // the first load of the test data does not count against the time limit
+	if err != nil {
+		c.nacos.err = fmt.Errorf("load test data: %w", err)
+		return
+	}
+	stable, err := c.warmUp(ctx, few.to.jvm, c.title, func(f *samples) (int, error) {
+		if err := c.seed(ctx, kindNacos); err != nil {
+			return 0, err
+		}
+		if err := few.saturate(ctx, time.Second, f); err != nil {
+			return 0, err
+		}
+		return int(f[perSecond][0]), nil
+	})
+	c.nacos = nacosOutcome{!stable, err}
 }
 
 func (c *comparison) saturate(ctx context.Context) error {
@@ -121,26 +216,32 @@ func (c *comparison) saturate(ctx context.Context) error {
 // half the throughput of the slower one. A database comparison measures all deployments. At
 // saturation on shared cores, the latency would reflect the OS scheduler instead.
 func (c *comparison) measureLatency(ctx context.Context) error {
-	both := slices.DeleteFunc(slices.Clone(c.kinds), func(p serverKind) bool { return p == kindBaseline })
+	both := slices.DeleteFunc(slices.Clone(c.kinds), func(p serverKind) bool { return p == kindBaseline || p == kindNacos })
 	both = both[:min(2, len(both))]
 	if c.workloads[kindPostgres] != nil {
 		both = c.kinds
 	}
-	rate := c.results.median(both[0], perSecond) / 2
+	c.rate = c.median(both[0], perSecond) / 2
 	for _, p := range both {
-		rate = min(rate, c.results.median(p, perSecond)/2)
+		c.rate = min(c.rate, c.median(p, perSecond)/2)
 	}
-	return c.runRounds(ctx, c.rounds, both, func(t *workload, f *samples) error { return t.measureLatency(ctx, rate, c.length, f) })
+	if t := c.workloads[kindNacos]; t != nil {
+		defer t.to.jvm.suspend()()
+	}
+	return c.runRounds(ctx, c.rounds, both, func(t *workload, f *samples) error { return t.measureLatency(ctx, c.rate, c.length, f) })
 }
 
 func (c *comparison) runRounds(ctx context.Context, rounds int, of []serverKind, turn func(*workload, *samples) error) error {
 	for range rounds {
 		for _, p := range of {
-			if err := c.seed(ctx, p); err != nil {
-				return deploymentError{p, fmt.Errorf("prepare: %w", err)}
-			}
-			if err := turn(c.workloads[p], &c.results[p]); err != nil {
-				return deploymentError{p, err}
+			err := c.takeTurn(ctx, p, c.workloads[p].to, func(f *samples) error {
+				if err := c.seed(ctx, p); err != nil {
+					return fmt.Errorf("load test data: %w", err)
+				}
+				return turn(c.workloads[p], f)
+			})
+			if err != nil {
+				return err
 			}
 		}
 	}
@@ -169,7 +270,7 @@ func (c *comparison) seed(ctx context.Context, p serverKind) error {
 	}
 	err = t.sendOnce(ctx)
 	if errors.Is(err, errRejected) && pause(ctx, 2*time.Second) { // newly started servers may time out on a busy machine
-		progress("%s: once more after: %v", p, err)
+		progress("%s: retrying after an error: %v", p, err)
 		err = t.sendOnce(ctx)
 	}
 	return err

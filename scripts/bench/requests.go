@@ -66,7 +66,7 @@ func (p dataset) operations() []*operation {
 
 func (p dataset) httpRegister() *operation {
 	return &operation{
-		name: "register", title: "HTTP register again", naming: true, method: http.MethodPost, path: "/v1/ns/instance", want: "ok",
+		name: "register", title: "HTTP re-register", naming: true, method: http.MethodPost, path: "/v1/ns/instance", want: "ok",
 		text: func(i int) string {
 			return "serviceName=" + p.service(i) + "&ip=" + address(i) + "&port=8000&ephemeral=true"
 		},
@@ -102,7 +102,7 @@ func (p dataset) httpRead() *operation {
 
 func (p dataset) httpListen() *operation {
 	return &operation{
-		name: "listen", title: "HTTP listen, answered at once", method: http.MethodPost, path: "/v1/cs/configs/listener", want: "bench-",
+		name: "listen", title: "HTTP listen (immediate response)", method: http.MethodPost, path: "/v1/cs/configs/listener", want: "bench-",
 		headers: pollTimeout + "\r\nLong-Pulling-Timeout-No-Hangup: true\r\n",
 		text:    func(i int) string { return "Listening-Configs=" + p.readConfigID(i) + "%02DEFAULT_GROUP%02stale%01" },
 	}
@@ -139,6 +139,16 @@ func configBody(id, fields string) string {
 	return fmt.Sprintf(`{"headers":{},"dataId":%q,"group":"DEFAULT_GROUP","tenant":"",%s"module":"config"}`, id, fields)
 }
 
+// listenBody returns the request body that listens to a config, from a client that has content.
+func listenBody(id, content string) string {
+	const body = `{"headers":{},"listen":true,"configListenContexts":[{"group":"DEFAULT_GROUP","md5":%q,"dataId":%q,"tenant":""}],"module":"config"}`
+	return fmt.Sprintf(body, digest(content), id)
+}
+
+func publishBody(id, content string) string {
+	return configBody(id, fmt.Sprintf(`"content":%q,"additionMap":{"type":"text","encryptedDataKey":""},`, content))
+}
+
 // registerBody returns the request body that registers instance i.
 func registerBody(service string, i int, metadata string) string {
 	return namingBody(service, fmt.Sprintf(`"type":"registerInstance","instance":{"ip":%q,"port":8000,"weight":1.0,"healthy":true,"enabled":true,`+
@@ -150,7 +160,7 @@ func registerBody(service string, i int, metadata string) string {
 // connection holds only one instance per service.
 func (p dataset) grpcRegister() *operation {
 	return &operation{
-		name: "grpc-register", title: "gRPC register again", naming: true, kind: "InstanceRequest",
+		name: "grpc-register", title: "gRPC re-register", naming: true, kind: "InstanceRequest",
 		text: func(i int) string { return registerBody(p.service(i/instancesPerService), i, "") },
 	}
 }
@@ -172,18 +182,15 @@ func (p dataset) grpcRead() *operation {
 // grpcListen sends an outdated MD5, so that the response names the config, as in the HTTP
 // operation.
 func (p dataset) grpcListen() *operation {
-	const body = `{"headers":{},"listen":true,"configListenContexts":[{"group":"DEFAULT_GROUP","md5":%q,"dataId":%q,"tenant":""}],"module":"config"}`
 	return &operation{
-		name: "grpc-listen", title: "gRPC listen, answered at once", kind: "ConfigBatchListenRequest", want: "bench-",
-		text: func(i int) string { return fmt.Sprintf(body, digest("stale"), p.readConfigID(i)) },
+		name: "grpc-listen", title: "gRPC listen (immediate response)", kind: "ConfigBatchListenRequest", want: "bench-",
+		text: func(i int) string { return listenBody(p.readConfigID(i), "stale") },
 	}
 }
 
 func (p dataset) grpcPublish() *operation {
 	return &operation{
 		name: "grpc-publish", title: "gRPC publish 1 KB", durable: true, kind: "ConfigPublishRequest",
-		text: func(i int) string {
-			return configBody(p.writeConfigID(i), fmt.Sprintf(`"content":"%s%d","additionMap":{"type":"text","encryptedDataKey":""},`, kilobyte(), i))
-		},
+		text: func(i int) string { return publishBody(p.writeConfigID(i), kilobyte()+strconv.Itoa(i)) },
 	}
 }

@@ -1,6 +1,9 @@
 package main
 
-import "math"
+import (
+	"context"
+	"math"
+)
 
 // metric identifies a value measured in each round.
 type metric int
@@ -11,6 +14,7 @@ const (
 	databaseCPU               // µs per request
 	residentMB
 	latency // milliseconds
+	startupMS
 	numMetrics
 )
 
@@ -41,26 +45,38 @@ func (t *results) cpuRatio(other serverKind) float64 {
 	return t.median(kindPharos, serverCPU) / t.median(other, serverCPU)
 }
 
-// Goals for CPU time per request.
+// Goals for Pharos's CPU time per request.
 const (
-	grpcGoal     = 0.7 // relative to r-nacos
-	httpGoal     = 0.6 // relative to r-nacos
-	baselineGoal = 1.1 // relative to the baseline; replaces httpGoal if it allows more
+	grpcGoal           = 0.7  // each gRPC operation, relative to r-nacos
+	httpGoal           = 1.25 // each HTTP operation except publish, relative to the baseline
+	clusterPublishGoal = 0.9  // a publish on three nodes, relative to r-nacos
 )
 
-// cpuVerdict formats the CPU ratio of Pharos to r-nacos with its goal.
-func (t *results) cpuVerdict(grpc bool) string {
-	share, goal := t.cpuRatio(kindRnacos), httpGoal
-	if math.IsNaN(share) {
-		return ""
+// cpuVerdict formats the CPU ratio of Pharos to another deployment with its goal. It returns an
+// empty string if the other deployment was not measured.
+func (t *results) cpuVerdict(other serverKind, goal float64) string {
+	if ratio := t.cpuRatio(other); !math.IsNaN(ratio) {
+		return atMost(ratio, goal)
 	}
-	if floor := baselineGoal * t.median(kindBaseline, serverCPU) / t.median(kindRnacos, serverCPU); floor > goal {
-		goal = floor
+	return ""
+}
+
+// rnacosVerdict formats the CPU ratio of Pharos to r-nacos on one node. Only gRPC operations have a
+// goal.
+func (t *results) rnacosVerdict(op *operation) string {
+	if op.isGRPC() {
+		return t.cpuVerdict(kindRnacos, grpcGoal)
 	}
-	if grpc {
-		goal = grpcGoal
+	return formatNumber(t.cpuRatio(kindRnacos))
+}
+
+// p99Verdict is like latencyVerdict, but a durable write has no goal, because r-nacos does not sync
+// to disk.
+func (t *results) p99Verdict(op *operation) string {
+	if op.durable {
+		return formatNumber(t.median(kindPharos, latency))
 	}
-	return atMost(share, goal)
+	return t.latencyVerdict()
 }
 
 // latencyVerdict formats Pharos's latency, with the latency of r-nacos as the goal.
@@ -71,3 +87,33 @@ func (t *results) latencyVerdict() string {
 	}
 	return atMost(own, goal)
 }
+
+// resultRow is a table row that may include Nacos.
+type resultRow struct {
+	results
+
+	title string
+	nacos nacosOutcome
+}
+
+// takeTurn measures one round on deployment c. A Nacos failure discards the row's Nacos samples and
+// is recorded instead of returned, so that the other servers are still measured.
+func (r *resultRow) takeTurn(ctx context.Context, p serverKind, c *deployment, measure func(*samples) error) error {
+	if p == kindNacos && r.nacos.err != nil {
+		return nil
+	}
+	err := measure(&r.results[p])
+	c.jvm.awaitIdle(ctx)
+	switch {
+	case err == nil:
+		return nil
+	case p == kindNacos && ctx.Err() == nil:
+		r.results[p], r.nacos.err = samples{}, err
+		return nil
+	default:
+		return deploymentError{p, err}
+	}
+}
+
+// nacosCell formats the median of a metric for Nacos.
+func (r *resultRow) nacosCell(q metric) string { return r.nacos.format(r.median(kindNacos, q)) }

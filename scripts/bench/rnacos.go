@@ -38,7 +38,7 @@ func (b *bench) deployRnacos(ctx context.Context, n int, withAuth bool) (c *depl
 		if ctx.Err() != nil {
 			break
 		}
-		progress("r-nacos did not start well: %v", err)
+		progress("r-nacos failed to start: %v", err)
 	}
 	return nil, err
 }
@@ -100,7 +100,7 @@ func checkReplication(ctx context.Context, c *deployment) error {
 		}
 		next := c.nodes[(i+1)%len(c.nodes)]
 		if _, err := next.pollUntil(ctx, time.Now(), one.httpRead().httpRequest(next.host, c.token, i), "k=v;"); err != nil {
-			return fmt.Errorf("no config is stored: %w", err)
+			return fmt.Errorf("the published config was not stored: %w", err)
 		}
 	}
 	return nil
@@ -115,7 +115,7 @@ func createRnacosUser(ctx context.Context, t *target) (string, error) {
 		return "", err
 	}
 	if session.Data.Token == "" {
-		return "", errors.New("the console refuses its administrator")
+		return "", errors.New("the r-nacos console rejected the administrator's login")
 	}
 	developer := url.Values{"username": {benchUser}, "password": {benchPassword}, "roles": {"1"}}
 	if err := postForm(ctx, console+"/user/add", developer, map[string]string{"Token": session.Data.Token}, nil); err != nil {

@@ -52,7 +52,7 @@ const (
 		`"labels":{"source":"sdk","module":"naming","AppName":"bench"},"module":"internal"}`
 )
 
-var errRejected = errors.New("refused")
+var errRejected = errors.New("request rejected")
 
 // connect opens a connection and its push stream. Every push is acknowledged, and passed to pushed
 // if that is not nil.

@@ -96,13 +96,13 @@ func (b *bench) openAt(ctx context.Context, dir string, port int) (*target, erro
 func openBaseline(ctx context.Context) (*target, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("where this program is: %w", err)
+		return nil, fmt.Errorf("locate the benchmark binary: %w", err)
 	}
 	port, err := freePort()
 	if err != nil {
 		return nil, err
 	}
-	return launch(ctx, "bare", port, os.DevNull, self, "bare", "127.0.0.1:"+strconv.Itoa(port))
+	return launch(ctx, "empty Gin", port, os.DevNull, self, "bare", "127.0.0.1:"+strconv.Itoa(port))
 }
 
 // launch starts a program and waits until it is ready.
@@ -157,14 +157,12 @@ func launch(ctx context.Context, name string, port int, log, program string, arg
 	return t, nil
 }
 
-var errExited = errors.New("ended before it was ready")
+var errExited = errors.New("exited before it was ready")
 
 func (t *target) awaitReady(ctx context.Context, ended <-chan struct{}) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for {
+	for start := time.Now(); ; {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, t.base+"/v1/console/health/readiness", http.NoBody)
 		if err != nil {
 			return fmt.Errorf("readiness: %w", err)
@@ -176,7 +174,7 @@ func (t *target) awaitReady(ctx context.Context, ended <-chan struct{}) error {
 			}
 		}
 		select {
-		case <-tick.C:
+		case <-time.After(max(time.Millisecond, time.Since(start)/100)): // frequent probes would slow a long startup down
 		case <-ended:
 			return errExited
 		case <-ctx.Done():

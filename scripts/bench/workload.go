@@ -26,7 +26,7 @@ type connLoad struct {
 	sent     int
 }
 
-var errWrongResponse = errors.New("a wrong answer")
+var errWrongResponse = errors.New("unexpected response")
 
 // newWorkload distributes n requests over connections, and the connections over the nodes.
 func (b *bench) newWorkload(ctx context.Context, c *deployment, op *operation, n int) (*workload, error) {
@@ -92,10 +92,10 @@ func (t *workload) withConnections(ctx context.Context, expected time.Duration, 
 	return nil
 }
 
-func (t *workload) newRequestFunc(l *connLoad, ask func([]byte) ([]byte, error)) requestFunc {
+func (t *workload) newRequestFunc(l *connLoad, call func([]byte) ([]byte, error)) requestFunc {
 	want, times := []byte(t.op.want), max(t.op.times, 1)
 	return func() error {
-		response, err := ask(l.requests[l.sent%len(l.requests)])
+		response, err := call(l.requests[l.sent%len(l.requests)])
 		l.sent++
 		if err == nil && len(want) > 0 && bytes.Count(response, want) != times {
 			return fmt.Errorf("%w: %.300s", errWrongResponse, response)
@@ -119,11 +119,12 @@ func (t *workload) sendOnce(ctx context.Context) error {
 // saturate runs one round at maximum throughput and adds the results to f.
 func (t *workload) saturate(ctx context.Context, length time.Duration, f *samples) error {
 	return t.withConnections(ctx, length, func(senders []requestFunc) error {
-		start, cpu, stored := time.Now(), cpuOf(t.to.nodes), cpuOf(t.to.database)
+		used, stored := t.to.startMeter(), cpuOf(t.to.database)
+		start := time.Now()
 		n, err := closedLoop(ctx, senders, length)
 		f.add(perSecond, float64(n)/time.Since(start).Seconds())
 		pause(ctx, 50*time.Millisecond) // include work that the server defers
-		f.add(serverCPU, float64((cpuOf(t.to.nodes)-cpu).Microseconds())/float64(n))
+		f.add(serverCPU, float64(used().Microseconds())/float64(n))
 		f.add(databaseCPU, float64((cpuOf(t.to.database)-stored).Microseconds())/float64(n))
 		f.add(residentMB, t.to.rss())
 		return err
