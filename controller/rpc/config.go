@@ -44,7 +44,7 @@ func (s *Configs) Types() []Type {
 	return []Type{
 		Handle(Type{
 			Name: "ConfigQueryRequest", Answer: "ConfigQueryResponse", Module: middleware.Config, Access: access(middleware.Read),
-			Failed: noConfigResponse{},
+			Failed: noConfigResponse{}, inMemory: true,
 		}, s.handleQuery),
 		Handle(Type{
 			Name: "ConfigPublishRequest", Answer: "ConfigPublishResponse", Module: middleware.Config, Access: access(middleware.Write),
@@ -54,7 +54,7 @@ func (s *Configs) Types() []Type {
 		}, s.handleRemove),
 		Handle(Type{
 			Name: "ConfigBatchListenRequest", Answer: "ConfigChangeBatchListenResponse", Module: middleware.Config, Access: listen,
-			Failed: listenResponse{Changed: []changedConfig{}},
+			Failed: listenResponse{Changed: []changedConfig{}}, inMemory: true,
 		}, s.handleListen),
 	}
 }
@@ -149,7 +149,11 @@ func (s *Configs) handleQuery(ctx context.Context, c *Call, r *configQueryReques
 		return nil, &RefusalError{Code: codeNoConfig, Msg: "config data not exist", Fields: noConfigResponse{Tag: string(r.Tag)}}
 	}
 	c.Conn.server.o.Queries.Config(k, c.Conn.ClientIP, c.Conn.App)
-	if v.Gray != "" || len(v.Content) > maxCachedContent {
+	large := len(v.Content) > maxCachedContent
+	if large {
+		c.stream.Detach() // encoding it takes long
+	}
+	if v.Gray != "" || large {
 		return newConfigResponse(v, c.Conn.v3), nil
 	}
 	return Raw(s.config.Packed(v, func() []byte { // encoded once per change and shared by all clients

@@ -7,9 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc"
-
 	"github.com/pharos-registry/pharos/controller/rpc/internal/credentials"
+	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/unacked"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/push"
@@ -39,21 +38,17 @@ type Conn struct {
 	viewer    config.Viewer // selects the canary configs that the client receives
 	server    *Server
 	transport *transport
+	stream    *h2grpc.Stream // carries pushes
 	detachHub func()
 	v3        bool // respond like Nacos 3.x where it differs from 2.x
 
 	lastActive     atomic.Int64 // time of the last client activity, in Unix ms
-	blockedSince   atomic.Int64 // start of the send in progress, in Unix ms; 0 if none
 	resetAt        atomic.Int64 // time of the last reconnect request, in Unix ms; 0 if none
 	probing        atomic.Bool  // a liveness probe is awaiting its response
 	reportedActive int64        // lastActive as last reported to the registry; used only by checkConn
 
 	tokens credentials.Set // named tokens that the connection has used
 	users  credentials.Set // users that have subscribed or listened on the connection
-
-	sendMu    sync.Mutex // serializes sends and guards stream
-	stream    grpc.ServerStream
-	endStream func() // ends the stream with status OK
 
 	mu      sync.Mutex // guards the following fields
 	closed  bool
@@ -110,7 +105,7 @@ func (c *Conn) send(m push.Message, timeout time.Duration, done func(error)) {
 		done(err)
 		return
 	}
-	if err := c.write(c.adaptPush(m.Type, m.Wire(c.server.encodeContent))); err != nil {
+	if err := c.stream.Send(c.adaptPush(m.Type, m.Wire(c.server.encodeContent))...); err != nil {
 		c.completePush(id, errClosed)
 	}
 }
@@ -157,27 +152,6 @@ func (c *Conn) popExpired(now time.Time) (out []*unacked.Message) {
 		}
 	}
 	return out
-}
-
-// write sends one message. It blocks while the connection is not writable.
-func (c *Conn) write(m any) error {
-	c.sendMu.Lock()
-	defer c.sendMu.Unlock()
-	if c.stream == nil {
-		return errClosed
-	}
-	c.blockedSince.Store(time.Now().UnixMilli())
-	defer c.blockedSince.Store(0)
-	return c.stream.SendMsg(m)
-}
-
-// detachStream stops using stream for pushes. It is called when the stream ends.
-func (c *Conn) detachStream(stream grpc.ServerStream) {
-	c.sendMu.Lock()
-	defer c.sendMu.Unlock()
-	if c.stream == stream {
-		c.stream = nil
-	}
 }
 
 // markClosed fails all pending and future pushes with errClosed.

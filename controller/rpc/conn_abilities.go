@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"strconv"
 	"strings"
-
-	"google.golang.org/grpc/mem"
 )
 
 // isV3 reports whether the client is a 3.x or later SDK, based on its version or its abilities.
@@ -57,14 +55,14 @@ func (c *Conn) adaptResponse(head, list []byte) rawParts {
 	return rawParts{head, list}
 }
 
-// adaptPush returns the encoded push b in the form to send to c. For a 3.x client, it renames the
+// adaptPush returns the encoded push b in the parts to send to c. For a 3.x client, it renames the
 // allIPs field of a service notification. It does not modify or copy b, which all subscribers
 // share.
-func (c *Conn) adaptPush(kind string, b []byte) any {
+func (c *Conn) adaptPush(kind string, b []byte) [][]byte {
 	if c.v3 && kind == typeNotify {
 		if i := bytes.LastIndex(b, []byte(allIPsV2)); i >= 0 {
-			return mem.BufferSlice{mem.SliceBuffer(b[:i]), mem.SliceBuffer(allIPsV3), mem.SliceBuffer(b[i+len(allIPsV2):])}
+			return [][]byte{b[:i], []byte(allIPsV3), b[i+len(allIPsV2):]}
 		}
 	}
-	return encodedPayload(b)
+	return [][]byte{b}
 }

@@ -11,9 +11,9 @@ import (
 func (*Server) internalTypes() []Type {
 	public := middleware.Access{Class: middleware.Public}
 	return []Type{
-		Handle(Type{Name: typeServerCheck, Answer: "ServerCheckResponse", Access: public}, // never called; see dispatch
+		Handle(Type{Name: typeServerCheck, Answer: "ServerCheckResponse", Access: public, inMemory: true}, // never called; see dispatch
 			func(context.Context, *Call, *Head) (any, error) { return nil, nil }),
-		Handle(Type{Name: "HealthCheckRequest", Answer: "HealthCheckResponse", Access: public},
+		Handle(Type{Name: "HealthCheckRequest", Answer: "HealthCheckResponse", Access: public, inMemory: true},
 			func(context.Context, *Call, *Head) (any, error) { return nil, nil }),
 	}
 }

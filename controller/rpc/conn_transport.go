@@ -1,7 +1,11 @@
 package rpc
 
 import (
+	"cmp"
+	"context"
 	"crypto/tls"
+	"log/slog"
+	"math"
 	"net"
 	"strconv"
 	"strings"
@@ -11,9 +15,44 @@ import (
 
 	"google.golang.org/grpc/credentials"
 
+	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/socket"
 )
+
+// Limits of a transport.
+const (
+	// handshakeTimeout limits the TLS and HTTP/2 handshakes.
+	handshakeTimeout = 10 * time.Second
+	// writeTimeout is how long a client may accept no data before it is disconnected.
+	writeTimeout = 5 * time.Minute
+	// maxStreams limits the concurrent calls per connection; a client queues further calls. SDKs
+	// make a few hundred concurrent calls.
+	maxStreams = 1024
+	// minBuffered is the least that a connection may buffer in each direction, in bytes. The limit
+	// is higher if four messages of the largest size need more.
+	minBuffered = 64 << 20
+)
+
+// transportConfig returns the configuration of the HTTP/2 server. A keepalive option that is zero
+// gets the gRPC default.
+func (s *Server) transportConfig() h2grpc.Config {
+	config := h2grpc.Config{
+		UnaryMethod: "/Request/request", StreamMethod: "/BiRequestStream/requestBiStream", NewHandler: s.newTransport,
+		MaxStreams: maxStreams, MaxMessage: s.o.MaxMessage, MaxBuffered: max(minBuffered, 4*min(s.o.MaxMessage, math.MaxInt/4)),
+		HandshakeTimeout: handshakeTimeout, WriteTimeout: writeTimeout,
+		KeepAliveTime:    max(cmp.Or(s.o.KeepAliveTime, 2*time.Hour), time.Second),
+		KeepAliveTimeout: cmp.Or(s.o.KeepAliveTimeout, 20*time.Second),
+		MinPingInterval:  cmp.Or(s.o.PermitKeepAlive, 5*time.Minute),
+	}
+	if s.o.Credentials != nil {
+		config.Handshake = func(c net.Conn) (net.Conn, error) {
+			secured, _, err := s.o.Credentials.ServerHandshake(c)
+			return secured, err
+		}
+	}
+	return config
+}
 
 // TLS returns server credentials for cfg. If allowPlaintext is true, the same port also accepts
 // plaintext clients, as Nacos does.
@@ -21,43 +60,54 @@ func TLS(cfg *tls.Config, allowPlaintext bool) credentials.TransportCredentials 
 	return socket.TLS(cfg, allowPlaintext, handshakeTimeout)
 }
 
-// transport is one accepted HTTP/2 connection. Handlers find it through the peer address of a call.
-// Sharing a transport is the only thing that ties calls to one client.
+// transport is one accepted HTTP/2 connection, and implements h2grpc.Handler. Sharing a transport
+// is the only thing that ties calls to one client.
 type transport struct {
-	socket.Conn
-
-	id        string
-	remote    transportAddr
-	server    *Server
-	closeOnce sync.Once
+	http2  *h2grpc.Conn
+	server *Server
+	id     string
+	remote string // the socket's remote host:port
 
 	firstEarlyCheck atomic.Int64 // time of the first health check before setup, in Unix ms
-	streamCount     atomic.Int32 // number of open bidirectional streams
 
 	mu     sync.Mutex // guards the following fields
 	conn   *Conn      // nil until the client is registered
 	closed bool
 }
 
-// transportAddr is a remote address that links back to its transport.
-type transportAddr struct {
-	net.Addr
-
-	transport *transport
+func (s *Server) newTransport(c *h2grpc.Conn) h2grpc.Handler {
+	remote := c.RemoteAddr().String()
+	return &transport{http2: c, server: s, id: s.nextID(remote, time.Now()), remote: remote}
 }
 
-// RemoteAddr implements net.Conn.
-func (t *transport) RemoteAddr() net.Addr { return t.remote }
+// client returns the Conn registered on t, or nil.
+func (t *transport) client() *Conn {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.conn
+}
 
-// Close implements net.Conn. It unregisters the client, regardless of which side closed the
+// closeAfterGrace closes t after closeGracePeriod.
+func (t *transport) closeAfterGrace() { time.AfterFunc(closeGracePeriod, t.http2.Close) }
+
+// Closed implements h2grpc.Handler. It unregisters the client, regardless of which side closed the
 // connection.
-func (t *transport) Close() error {
-	err := t.Conn.Close()
-	t.closeOnce.Do(func() { t.server.handleTransportClosed(t) })
-	return err
+func (t *transport) Closed(reason string) {
+	t.mu.Lock()
+	c := t.conn
+	t.closed = true
+	t.mu.Unlock()
+	level := slog.LevelDebug // anyone can open connections, so only registered clients are worth a message
+	if c != nil {
+		level = slog.LevelInfo
+		t.server.unregister(c)
+	}
+	if reason != "" {
+		t.server.o.Log.Log(context.Background(), level, "disconnected gRPC client", "connection", t.id, "reason", reason)
+	}
 }
 
-// listener paces new connections and wraps each in a transport.
+// listener paces new connections.
 type listener struct {
 	net.Listener
 
@@ -74,13 +124,7 @@ func (l *listener) Accept() (net.Conn, error) {
 		_ = c.Close()
 		c, err = l.Listener.Accept()
 	}
-	if err != nil {
-		return nil, err
-	}
-	t := &transport{Conn: socket.Of(c), server: l.server}
-	t.remote = transportAddr{c.RemoteAddr(), t}
-	t.id = l.server.nextID(t.remote.String(), time.Now())
-	return t, nil
+	return c, err
 }
 
 // nextID returns a connection ID in the Nacos format, time_host_port. The time is advanced as

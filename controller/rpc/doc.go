@@ -11,6 +11,10 @@
 // requires. [Naming], [Configs], [Fuzzy] and [Locks] provide the types, and adapt them to the
 // services.
 //
+// The HTTP/2 server is the internal package h2grpc. Requests that are served from memory run on the
+// goroutine that reads the connection. All others are detached from it first, so that a slow
+// request never delays a health check.
+//
 // # Invariants
 //
 //   - A transport has at most one Conn. The Conn lives as long as the transport, even if its stream
@@ -28,8 +32,6 @@
 //   - transport.mu guards the transport's Conn. Registration acquires Server.mu, which guards the
 //     connection map, while holding it.
 //   - Conn.mu guards the pending pushes. Push callbacks run without it.
-//   - Conn.sendMu serializes writes to the stream. It is held while a write blocks, and is never
-//     held together with Conn.mu.
 //   - configClients.mu guards the map of listening connections, and is acquired before Conn.mu.
 //   - For config notifications, the order is the mutex of pace.Rounds, then configClient.mu, then
 //     the locks of config.Cache.

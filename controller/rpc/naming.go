@@ -38,13 +38,17 @@ func (n *Naming) Types() []Type {
 			Access: middleware.Access{Class: middleware.Client, Action: action, Resource: middleware.NamingResource, Discovery: true},
 		}
 	}
+	inMemory := func(t Type) Type {
+		t.inMemory = true
+		return t
+	}
 	return []Type{
-		Handle(newType("InstanceRequest", "InstanceResponse", middleware.Write), n.handleInstance),
+		Handle(inMemory(newType("InstanceRequest", "InstanceResponse", middleware.Write)), n.handleInstance),
 		Handle(newType("BatchInstanceRequest", "BatchInstanceResponse", middleware.Write), n.handleBatch),
 		Handle(newType("PersistentInstanceRequest", "InstanceResponse", middleware.Write), n.handlePersistentInstance),
-		Handle(newType("ServiceQueryRequest", "QueryServiceResponse", middleware.Read), n.handleServiceQuery),
+		Handle(inMemory(newType("ServiceQueryRequest", "QueryServiceResponse", middleware.Read)), n.handleServiceQuery),
 		Handle(newType("ServiceListRequest", "ServiceListResponse", middleware.Read), n.handleServiceList),
-		Handle(newType("SubscribeServiceRequest", "SubscribeServiceResponse", middleware.Read), n.handleSubscribe),
+		Handle(inMemory(newType("SubscribeServiceRequest", "SubscribeServiceResponse", middleware.Read)), n.handleSubscribe),
 	}
 }
 
@@ -62,6 +66,7 @@ func (n *Naming) handleInstance(ctx context.Context, c *Call, r *instanceRequest
 	}
 	switch {
 	case r.Type == deregisterInstance && r.Instance != nil:
+		c.stream.Detach()
 		reg := r.Instance.registration(k, c.User)
 		reg.Ephemeral, reg.ShowID = true, false
 		err = n.naming.Withdraw(ctx, c.Conn.ID, &reg)

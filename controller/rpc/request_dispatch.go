@@ -7,10 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/audit"
@@ -23,36 +22,26 @@ const typeServerCheck = "ServerCheckRequest"
 // unknownType stands in for an unregistered request type.
 var unknownType = Type{Name: "unknown", Answer: typeError} //nolint:gochecknoglobals // read-only
 
-// serveUnary is the gRPC handler for Request/request. Once the payload is decoded the gRPC status
-// is always OK, and errors are reported in the response payload.
-func (s *Server) serveUnary(_ any, ctx context.Context, dec func(any) error, _ grpc.UnaryServerInterceptor) (any, error) { //nolint:revive // gRPC dictates the parameter order
-	reserveStack(0)
-	c := &Call{payload: new(Payload)}
-	if err := dec(c.payload); err != nil {
+// ServeUnary implements h2grpc.Handler. Once the payload is decoded the gRPC status is always OK,
+// and errors are reported in the response payload.
+func (t *transport) ServeUnary(stream *h2grpc.Stream, request []byte) (response [][]byte, err error) {
+	c := &Call{transport: t, stream: stream}
+	if c.payload, err = ParsePayload(request); err != nil {
 		return nil, err
 	}
-	out := s.handleRequest(ctx, c)
+	response = t.server.handleRequest(stream, c)
 	if c.rate.exceeded {
 		select {
 		case <-time.After(fleet.OverLimitDelay):
-		case <-ctx.Done():
+		case <-stream.Done():
 		}
 	}
-	return out, nil
-}
-
-// reserveStack grows a call's new goroutine to 8 KB of stack while the stack is shallow and cheap
-// to copy. gRPC's worker pool would avoid the growth, but each open stream would occupy a worker.
-//
-//go:noinline
-func reserveStack(i int) byte {
-	var frame [3 << 10]byte
-	return frame[i]
+	return response, nil
 }
 
 // handleRequest dispatches a request and returns the encoded response. It also recovers from
 // panics, logs failures and records metrics.
-func (s *Server) handleRequest(ctx context.Context, c *Call) (out mem.BufferSlice) {
+func (s *Server) handleRequest(ctx context.Context, c *Call) (out [][]byte) {
 	start := time.Now()
 	c.rate.arrived = start
 	t := s.types[c.payload.Type]
@@ -84,7 +73,7 @@ func (s *Server) handleRequest(ctx context.Context, c *Call) (out mem.BufferSlic
 // dispatch runs the connection checks, decodes the request and calls its handler. The checks follow
 // the Nacos order, so a request with several problems gets the same error as from Nacos.
 func (s *Server) dispatch(ctx context.Context, t *Type, c *Call) (any, error) {
-	p := c.payload
+	p := &c.payload
 	if peerOnlyTypes[p.Type] {
 		return nil, newThrownError(codeInvalidRequest, " invoke "+p.Type+" from sdk is forbidden")
 	}
@@ -94,16 +83,15 @@ func (s *Server) dispatch(ctx context.Context, t *Type, c *Call) (any, error) {
 	if t == &unknownType {
 		return nil, noHandlerError(p.Type)
 	}
-	tr := transportOf(ctx)
-	if tr == nil {
-		return nil, errUnregistered
-	}
-	c.Type, c.Conn = t, tr.client()
+	c.Type, c.Conn = t, c.transport.client()
 	if t.Name == typeServerCheck { // precedes setup, and its body is ignored
-		return handleServerCheck(tr)
+		return handleServerCheck(c.transport)
 	}
 	if c.Conn == nil {
-		return nil, unregisteredError(ctx, t, tr)
+		return nil, unregisteredError(c)
+	}
+	if !t.inMemory {
+		c.stream.Detach()
 	}
 	var err error
 	if c.request, err = t.parse(p.Body); err != nil {
@@ -118,6 +106,13 @@ func (s *Server) dispatch(ctx context.Context, t *Type, c *Call) (any, error) {
 
 // invokeTraced wraps invoke with a trace span and the slow request log.
 func (s *Server) invokeTraced(ctx context.Context, c *Call) (any, error) {
+	if s.o.Observer.Tracer != nil { // the trace context may be in the HTTP/2 headers
+		md := metadata.MD{}
+		for _, f := range c.stream.Metadata() {
+			md.Append(f.Name, f.Value)
+		}
+		ctx = metadata.NewIncomingContext(ctx, md)
+	}
 	ctx, end := s.o.Observer.Call(ctx, c.guardCall(c.request.resource()))
 	v, err := s.invoke(ctx, c)
 	end(c.User, httpStatus(err))
@@ -204,6 +199,7 @@ func (s *Server) writeAudit(c *Call, err error) {
 	if !denied && (c.rate.exceeded || a.Action != middleware.Write || c.Type.Module != middleware.Config) {
 		return
 	}
+	c.stream.Detach()
 	res := c.request.resource()
 	rec := audit.Record{
 		Time: time.Now(), User: c.User, Address: hostOf(c.Conn.Remote), Outcome: audit.Done,
@@ -231,13 +227,13 @@ func (s *Server) writeAudit(c *Call, err error) {
 // check response as success, so they would never reconnect after a server restart. Their health
 // checks get code 500 instead. The Python SDK is recognized by its user agent, and the Go SDK by
 // health checks that continue for longer than resetTimeout.
-func unregisteredError(ctx context.Context, t *Type, tr *transport) error {
-	if t.Name != "HealthCheckRequest" {
+func unregisteredError(c *Call) error {
+	if c.Type.Name != "HealthCheckRequest" {
 		return errUnregistered
 	}
-	now, agent := time.Now().UnixMilli(), metadata.ValueFromIncomingContext(ctx, "user-agent")
-	tr.firstEarlyCheck.CompareAndSwap(0, now)
-	if now-tr.firstEarlyCheck.Load() > resetTimeout.Milliseconds() || len(agent) > 0 && strings.HasPrefix(agent[0], "grpc-python-asyncio") {
+	now, first := time.Now().UnixMilli(), &c.transport.firstEarlyCheck
+	first.CompareAndSwap(0, now)
+	if now-first.Load() > resetTimeout.Milliseconds() || strings.HasPrefix(c.stream.UserAgent(), "grpc-python-asyncio") {
 		return newThrownError(codeInternal, "Connection is unregistered.")
 	}
 	return errUnregistered

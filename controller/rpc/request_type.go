@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
 )
@@ -19,6 +20,10 @@ type Type struct {
 	Module middleware.Module // the type is not served if this module is disabled
 	Access middleware.Access // class Public requires no authentication
 	Failed any               // extra response fields for a rejected request
+
+	// inMemory marks a handler that normally runs on the goroutine that reads the connection. It
+	// must call Detach on the call's stream before anything slow, unless it waits on its context.
+	inMemory bool
 
 	parse          func(body []byte) (Request, error)
 	handler        func(context.Context, *Call, Request) (any, error)
@@ -60,9 +65,11 @@ type Call struct {
 	// for the audit log.
 	Before, After string
 
-	payload *Payload
-	request Request
-	rate    rateCheck
+	transport *transport
+	stream    *h2grpc.Stream
+	payload   Payload
+	request   Request
+	rate      rateCheck
 }
 
 // Header returns the value of a header, or "" if it is missing. The name is case-insensitive.

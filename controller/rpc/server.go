@@ -11,11 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
-	_ "google.golang.org/grpc/encoding/gzip" // clients may compress what they send
-	"google.golang.org/grpc/keepalive"
 
+	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/fleet"
@@ -32,8 +30,6 @@ const (
 	idleTimeout = 20 * time.Second
 	// probeTimeout is how long a client has to respond to a probe.
 	probeTimeout = 5 * time.Second
-	// writeTimeout is how long a send may block before the client is disconnected.
-	writeTimeout = 5 * time.Minute
 	// resetTimeout is how long a client has to acknowledge a request to reconnect.
 	resetTimeout = 3 * time.Second
 	// closeGracePeriod is how long a transport stays open after its stream ends, so that the final
@@ -41,28 +37,6 @@ const (
 	closeGracePeriod = 200 * time.Millisecond
 	// monitorInterval is how often all connections are checked.
 	monitorInterval = 500 * time.Millisecond
-	// handshakeTimeout limits the TLS and HTTP/2 handshakes.
-	handshakeTimeout = 10 * time.Second
-)
-
-// maxStreams limits the concurrent calls per connection; a client queues further calls. SDKs make a
-// few hundred concurrent calls.
-const maxStreams = 1024
-
-// Buffer and window sizes, in bytes.
-const (
-	// readBufferSize is the size of a pooled buffer, which is held only while there is data to
-	// read.
-	readBufferSize = 4 << 10
-	// tlsBufferSize replaces readBufferSize with TLS, where each connection keeps its buffer.
-	// Larger frames bypass it.
-	tlsBufferSize = 1 << 10
-	// writeBufferSize is small because, although the buffers are pooled, every connection holds one
-	// during a fan-out.
-	writeBufferSize = 4 << 10
-	// flowWindowSize is the flow control window, which is fixed as in Nacos. With a dynamic window,
-	// gRPC would send a ping after each request.
-	flowWindowSize = 1 << 20
 )
 
 // Options configures a Server. All fields except Off are required unless noted otherwise.
@@ -108,7 +82,7 @@ type Options struct {
 type Server struct {
 	o            Options
 	types        map[string]*Type
-	grpc         *grpc.Server
+	grpc         *h2grpc.Server
 	lastIDMillis atomic.Int64 // time part of the newest connection ID, in Unix ms
 	limits       limits
 
@@ -141,32 +115,7 @@ func New(o Options, extraTypes ...Type) (*Server, error) {
 			s.types[t.Name] = &t
 		}
 	}
-	opts := []grpc.ServerOption{
-		grpc.ForceServerCodecV2(codec{}),
-		grpc.MaxRecvMsgSize(o.MaxMessage),
-		grpc.MaxConcurrentStreams(maxStreams),
-		grpc.ReadBufferSize(readBufferSize),
-		grpc.WriteBufferSize(writeBufferSize),
-		grpc.StaticConnWindowSize(flowWindowSize),
-		grpc.ConnectionTimeout(handshakeTimeout),
-		grpc.KeepaliveParams(keepalive.ServerParameters{Time: o.KeepAliveTime, Timeout: o.KeepAliveTimeout}),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: o.PermitKeepAlive, PermitWithoutStream: true}),
-	}
-	if o.Credentials != nil {
-		opts = append(opts, grpc.Creds(o.Credentials), grpc.ReadBufferSize(tlsBufferSize))
-	}
-	s.grpc = grpc.NewServer(opts...)
-	s.grpc.RegisterService(&grpc.ServiceDesc{
-		ServiceName: "Request",
-		Methods:     []grpc.MethodDesc{{MethodName: "request", Handler: s.serveUnary}},
-	}, nil)
-	s.grpc.RegisterService(&grpc.ServiceDesc{
-		ServiceName: "BiRequestStream",
-		Streams: []grpc.StreamDesc{{
-			StreamName: "requestBiStream", ServerStreams: true, ClientStreams: true,
-			Handler: func(_ any, stream grpc.ServerStream) error { return s.serveStream(stream) },
-		}},
-	}, nil)
+	s.grpc = h2grpc.NewServer(s.transportConfig())
 	return s, nil
 }
 
@@ -188,7 +137,7 @@ func (s *Server) OnClosed(fn func(*Conn)) { s.onClosed = append(s.onClosed, fn) 
 // Serve closes all connections immediately and returns the error.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	failed := make(chan error, 1)
-	go func() { failed <- s.grpc.Serve(&listener{Listener: l, server: s}) }() // exits on Stop
+	go func() { failed <- s.grpc.Serve(&listener{Listener: l, server: s}) }() // exits when l is closed
 	err := s.monitor(ctx, failed)
 	s.stopping.Store(true)
 	if e := l.Close(); err == nil && e != nil && !errors.Is(e, net.ErrClosed) {
@@ -197,7 +146,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	if err == nil {
 		s.drainClients(ctx)
 	}
-	s.grpc.Stop()
+	s.grpc.Close()
 	s.cleanups.Wait()
 	return err
 }
@@ -263,33 +212,17 @@ func (s *Server) register(c *Conn) bool {
 
 // disconnect closes c gracefully, by ending its stream before its transport.
 func (s *Server) disconnect(c *Conn) {
-	c.endStream()
-	s.closeAfterGrace(c.transport)
-}
-
-// closeAfterGrace closes t after closeGracePeriod.
-func (s *Server) closeAfterGrace(t *transport) {
-	time.AfterFunc(closeGracePeriod, func() {
-		if err := t.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
-			s.o.Log.Debug("gRPC connection closed", "connection", t.id, "error", err)
-		}
-	})
+	c.stream.End()
+	c.transport.closeAfterGrace()
 }
 
 // moveWindow is how long after a reconnect request a disconnect counts as a move to another node
 // rather than a lost client.
 const moveWindow = 10 * time.Second
 
-// handleTransportClosed unregisters the client of a closed transport. It is called once per
-// transport. The cleanup runs in a new goroutine, so that Close does not block.
-func (s *Server) handleTransportClosed(t *transport) {
-	t.mu.Lock()
-	c := t.conn
-	t.closed = true
-	t.mu.Unlock()
-	if c == nil {
-		return
-	}
+// unregister removes the client of a closed transport. The cleanup runs in a new goroutine, so that
+// closing a transport does not block.
+func (s *Server) unregister(c *Conn) {
 	s.cleanups.Go(func() {
 		s.mu.Lock()
 		delete(s.conns, c.ID)

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strconv"
 
-	"google.golang.org/grpc/mem"
-
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 )
@@ -90,7 +88,7 @@ var (
 )
 
 // encodeResponse encodes the result of t's handler as a payload.
-func (t *Type) encodeResponse(v any, err error) mem.BufferSlice {
+func (t *Type) encodeResponse(v any, err error) [][]byte {
 	if err != nil {
 		return t.encodeError(err)
 	}
@@ -103,7 +101,7 @@ func (t *Type) encodeResponse(v any, err error) mem.BufferSlice {
 
 // encodeError encodes the response for err. An error that is not meant for callers is reported as
 // "internal error".
-func (t *Type) encodeError(err error) mem.BufferSlice {
+func (t *Type) encodeError(err error) [][]byte {
 	if r, ok := errors.AsType[*RefusalError](err); ok {
 		return encodeEnvelope(t.Answer, codeFail, r.Code, r.Msg, r.Fields)
 	}
@@ -180,7 +178,7 @@ func httpStatus(err error) int {
 
 // encodeEnvelope encodes a response payload of the given type: the common result fields, followed
 // by fields.
-func encodeEnvelope(kind string, result, code int, msg string, fields any) mem.BufferSlice {
+func encodeEnvelope(kind string, result, code int, msg string, fields any) [][]byte {
 	parts, ok := fields.(rawParts)
 	if !ok {
 		encoded, err := encodeFields(fields)
@@ -204,7 +202,7 @@ func encodeEnvelope(kind string, result, code int, msg string, fields any) mem.B
 		size += len(piece)
 	}
 	const maxCopied = 256 // bytes; parts up to this size are cheaper to copy
-	var out mem.BufferSlice
+	var out [][]byte
 	b := (&Payload{Type: kind}).AppendHead(make([]byte, 0, min(size+len(kind)+16, maxCopied)), size)
 	b = append(b, head...)
 	for _, piece := range parts {
@@ -212,10 +210,10 @@ func encodeEnvelope(kind string, result, code int, msg string, fields any) mem.B
 			b = append(b, piece...)
 			continue
 		}
-		out = append(slices.Grow(out, 3), mem.SliceBuffer(b), mem.SliceBuffer(piece))
+		out = append(slices.Grow(out, 3), b, piece)
 		b = b[len(b):]
 	}
-	return append(out, mem.SliceBuffer(append(b, tail...)))
+	return append(out, append(b, tail...))
 }
 
 // encodeFields encodes fields in the format of Raw.

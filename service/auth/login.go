@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/internal/blocking"
 )
 
 // Session is the result of a login: an access token and its user. It is unrelated to
@@ -89,6 +90,7 @@ func (s *Service) checkPassword(ctx context.Context, user, password, address str
 	if s.passwords.isCached(hash, password) {
 		return user, nil
 	}
+	blocking.Begin(ctx)
 	p := newThrottleKey(user, address)
 	if err := s.throttle.begin(ctx, p, mayWait); err != nil {
 		return "", err

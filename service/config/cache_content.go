@@ -10,6 +10,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/internal/blocking"
 )
 
 // Text is one version of a config together with its content.
@@ -70,6 +71,7 @@ func (cc contentCache) get(ctx context.Context, k Key, c *Copy) (*Text, error) {
 	if x, ok := cc.cache.GetIfPresent(c); ok {
 		return x, nil
 	}
+	blocking.Begin(ctx)
 	return cc.load(ctx, c, func(ctx context.Context, c *Copy) (*Text, error) {
 		// Ignore the first caller's cancellation, because other callers may be waiting for the same
 		// read.

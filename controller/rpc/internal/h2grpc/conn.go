@@ -1,6 +1,7 @@
 package h2grpc
 
 import (
+	"cmp"
 	"container/list"
 	"errors"
 	"io"
@@ -92,7 +93,7 @@ func (c *Conn) RemoteAddr() net.Addr { return c.accepted.RemoteAddr() }
 // serve performs the handshake and starts the reader.
 func (c *Conn) serve() {
 	if err := c.handshake(); err != nil {
-		c.closeWith(http2.ErrCodeProtocol, "")
+		c.closeWith(http2.ErrCodeProtocol, "handshake failed")
 		return
 	}
 	go c.readLoop() // does not inherit the large stack that a TLS handshake needs
@@ -176,7 +177,10 @@ func (c *Conn) closeWith(code http2.ErrCode, reason string) {
 		c.writeGoAway(code, reason)
 		c.flushAndUnlock() // closes the socket after the last write
 	}
-	c.handler.Closed()
+	if code != http2.ErrCodeNo {
+		reason = cmp.Or(reason, code.String())
+	}
+	c.handler.Closed(reason)
 	c.server.closing.Done()
 }
 

@@ -25,8 +25,8 @@ type input struct {
 	conn     *Conn
 	framer   *http2.Framer
 	buf      []byte
-	unread   []byte   // the part of buf that the framer has not consumed
-	consumed int      // bytes that the framer has consumed for the current frame
+	unread   []byte    // the part of buf that the framer has not consumed
+	consumed int       // bytes that the framer has consumed for the current frame
 	messages []message // complete messages of a bidirectional stream, from the current frame
 }
 

@@ -26,8 +26,8 @@ type Handler interface {
 	// and must not block. An error ends the stream with the status Internal.
 	ServeMessage(s *Stream, message []byte) error
 	// Closed is called once when the connection closes, possibly while calls are still running. It
-	// must not block.
-	Closed()
+	// must not block. The reason is empty unless the client has broken a rule or a limit.
+	Closed(reason string)
 }
 
 // Config configures a Server. All fields except Handshake and MinPingInterval are required.
@@ -103,7 +103,7 @@ func (s *Server) start(accepted net.Conn) {
 	s.mu.Unlock()
 	if !open {
 		_ = accepted.Close()
-		c.handler.Closed()
+		c.handler.Closed("")
 		return
 	}
 	go c.serve()

@@ -1,6 +1,8 @@
 package h2grpc
 
 import (
+	"errors"
+	"os"
 	"sync"
 	"time"
 
@@ -14,6 +16,9 @@ const (
 	// stops at writeBufferSize, so only acknowledgments and resets can reach this limit.
 	maxOutputBacklog = 256 << 10
 )
+
+// stoppedReading is the reason for closing a connection after Config.WriteTimeout.
+const stoppedReading = "client stopped reading"
 
 var outputs = sync.Pool{New: func() any { return new([]byte) }} //nolint:gochecknoglobals // a buffer pool
 
@@ -63,7 +68,11 @@ func (c *Conn) nextOutputAndUnlock() *[]byte {
 func (c *Conn) writeLoop(b *[]byte, offset int) {
 	for ; b != nil; offset = 0 {
 		if err := c.socket.WriteWithin((*b)[offset:], c.config.WriteTimeout); err != nil {
-			c.Close()
+			reason := ""
+			if errors.Is(err, os.ErrDeadlineExceeded) {
+				reason = stoppedReading
+			}
+			c.closeWith(http2.ErrCodeNo, reason)
 			c.closeSocket()
 			return
 		}
@@ -100,7 +109,7 @@ func (s *Stream) writeNext() bool {
 		if n <= 0 {
 			if s.stallTimer == nil {
 				s.stallTimer = time.AfterFunc(c.config.WriteTimeout, func() {
-					c.closeWith(http2.ErrCodeNo, "client stopped reading")
+					c.closeWith(http2.ErrCodeNo, stoppedReading)
 				})
 			}
 			return false

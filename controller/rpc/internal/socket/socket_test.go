@@ -6,20 +6,22 @@ import (
 	"errors"
 	"io"
 	"net"
+	"sync"
 	"testing"
 
 	"github.com/pharos-registry/pharos/controller/rpc/internal/socket"
 	"github.com/pharos-registry/pharos/middleware/conn"
 )
 
-// countingPool counts outstanding buffers, and calls onPut when one is returned.
-type countingPool struct {
+// countingBuffer counts outstanding buffers, and calls onRelease when one is returned.
+type countingBuffer struct {
+	data        [16]byte
 	outstanding int
-	onPut       func()
+	onRelease   func()
 }
 
-func (p *countingPool) Get(n int) *[]byte { p.outstanding++; return new(make([]byte, n)) }
-func (p *countingPool) Put(*[]byte)       { p.outstanding--; p.onPut() }
+func (b *countingBuffer) Acquire() []byte { b.outstanding++; return b.data[:] }
+func (b *countingBuffer) Release()        { b.outstanding--; b.onRelease() }
 
 func TestWaitHoldsNoBuffer(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -39,19 +41,15 @@ func TestWaitHoldsNoBuffer(t *testing.T) {
 	c := socket.Of(accepted)
 
 	// The client acts only after the reader has returned its buffer.
-	p := &countingPool{onPut: func() { _, _ = client.Write([]byte("a")) }}
-	if b, n, err := c.ReadOnReady(1, p); err != nil || string((*b)[:n]) != "a" || p.outstanding != 1 {
-		t.Fatalf("read %d bytes with %d buffers: %v", n, p.outstanding, err)
+	b := &countingBuffer{onRelease: sync.OnceFunc(func() { _, _ = client.Write([]byte("a")) })}
+	if n, err := c.ReadWhenReady(b); err != nil || string(b.data[:n]) != "a" || b.outstanding != 1 {
+		t.Fatalf("read %d bytes with %d buffers: %v", n, b.outstanding, err)
 	}
-	p = &countingPool{onPut: func() { _ = client.Close() }}
-	for err == nil {
-		p.outstanding = 0
-		_, _, err = c.ReadOnReady(1, p)
+	b = &countingBuffer{onRelease: func() { _ = client.Close() }}
+	if _, err := c.ReadWhenReady(b); !errors.Is(err, io.EOF) || b.outstanding != 0 {
+		t.Errorf("got %v with %d buffers, want EOF with none", err, b.outstanding)
 	}
-	if !errors.Is(err, io.EOF) || p.outstanding != 0 {
-		t.Errorf("the end is %v, with %d buffers", err, p.outstanding)
-	}
-	if err := c.Close(); err != nil || open() != 0 {
-		t.Errorf("%d connections count after Close: %v", open(), err)
+	if err := accepted.Close(); err != nil || open() != 0 {
+		t.Errorf("%d connections are counted after Close: %v", open(), err)
 	}
 }
