@@ -40,7 +40,7 @@ TEST_JOBS ?= $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 5 ? n : 5)))
 # $(call tests,ARGUMENTS) runs go test without network access, and then lists the skipped tests.
 tests = $(GC_ENV) $(ALONE) go test -json -vet=off -timeout 40m $(1) | $(BIN)/summary
 
-.PHONY: help modules run build check format api test test-long coredns race lint vuln fix fuzz bench e2e integrations integrations-prepare restarts crash schedules faults soak upgrade ui ui-check ui-lock e2e-ui timed
+.PHONY: help modules run build check format api test test-long coredns h2spec race lint vuln fix fuzz bench e2e integrations integrations-prepare restarts crash schedules faults soak upgrade ui ui-check ui-lock e2e-ui timed
 
 help: ## list the targets
 	@sed -n 's/^\([a-z0-9-]*\):.*## /\1\t/p' $(MAKEFILE_LIST)
@@ -88,7 +88,7 @@ cover: modules ## run the Go tests and report statement coverage per package; th
 		go tool covdata textfmt -i $(COVER)/data -o $(COVER)/profile.txt; scripts/coverage $(COVER)/profile.txt; exit $${status:-0}
 
 test-long: export PHAROS_TESTS := long
-test-long: coredns ## run the extended tests: more storage types, seeds, themes and SDKs, fuzzing, and a short benchmark run
+test-long: coredns h2spec ## run the extended tests: more storage types, seeds, themes and SDKs, fuzzing, and a short benchmark run
 	$(MAKE) test
 	$(MAKE) test-mysql
 	PHAROS_TESTS= $(MAKE) race
@@ -110,6 +110,8 @@ test-mysql: build modules $(MYSQLD) ## run the storage tests on MySQL instead of
 	@PHAROS_TEST_MYSQLD=$(MYSQLD) PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-skip 'Postgre|/PostgreSQL' ./persistence ./test/storage)
 
 coredns: $(BIN)/coredns ## build the CoreDNS binary that the DNS tests and benchmarks use
+
+h2spec: $(BIN)/h2spec ## build the HTTP/2 conformance tool that the gRPC transport tests use
 
 .PHONY: packages packages-check packages-trial
 packages: ## build all release files in ./dist
@@ -246,6 +248,9 @@ ui/node_modules/.stamp: ui/package-lock.json
 
 $(BIN)/coredns: $(wildcard test/dns/coredns/*)
 	$(GC_ENV) go build -C test/dns/coredns -ldflags '-s -w' -o $@ .
+
+$(BIN)/h2spec: $(wildcard test/h2spec/*)
+	$(GC_ENV) go build -C test/h2spec -ldflags '-s -w' -o $@ github.com/summerwind/h2spec/cmd/h2spec
 
 $(BIN)/mysql-$(MYSQL_VERSION)/bin/mysqld:
 	micromamba create -q -y -p $(BIN)/mysql-$(MYSQL_VERSION) -c conda-forge mysql-server=$(MYSQL_VERSION)

@@ -18,6 +18,7 @@
 //	  slowlog      the slow request log
 //	  stray        detection of stray files, and .pharosignore
 //	  tracing      request tracing
+//	  internal/blocking    notice to the transport that a request is about to wait
 //
 //	naming: base
 //	  naming       services and instances
@@ -30,7 +31,8 @@
 //	  config       configs, config rollouts, history and change sets
 //	  listeners    the listeners of each config
 //	  keypaths     config formats: key paths and syntax errors
-//	  internal     merge: the three-way merge of config content; properties: the .properties scanner
+//	  internal/merge       the three-way merge of config content
+//	  internal/properties  the .properties scanner
 //	  mask         secret masking
 //	  review       change requests and approvals
 //	  shared       cache updates for servers that share a database

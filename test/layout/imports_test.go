@@ -36,7 +36,11 @@ func forEachImport(t *testing.T, folder string, fn func(file, imported string)) 
 }
 
 // subpackageOf returns x for a path such as service/x/y.go, and "" for service/y.go or service.
+// For service/internal/x it returns internal/x.
 func subpackageOf(name string) string {
+	if rest, ok := strings.CutPrefix(name, "service/internal/"); ok {
+		return "internal/" + subpackageOf("service/"+rest)
+	}
 	if parts := strings.Split(name, "/"); len(parts) > 1 && path.Ext(parts[1]) != ".go" {
 		return parts[1]
 	}

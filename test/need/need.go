@@ -69,8 +69,8 @@ func Program(tb testing.TB, name string) string {
 
 // installCommand returns the command that installs a program.
 func installCommand(program string) string {
-	if program == "coredns" {
-		return "make coredns"
+	if program == "coredns" || program == "h2spec" {
+		return "make " + program
 	}
 	debian, differs := map[string]string{
 		"bwrap": "bubblewrap", "dig": "bind9-dnsutils", "dnsmasq": "dnsmasq-base", "getent": "libc-bin", "ip": "iproute2",

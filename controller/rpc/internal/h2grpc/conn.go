@@ -48,12 +48,13 @@ type Conn struct {
 	input   *input // nil while the connection is idle
 	decoder *hpack.Decoder
 
-	mu       sync.Mutex   // guards the following fields, and those of each Stream
-	writable sync.Cond    // signaled when a stream's queue shrinks or the stream ends
-	socket   *socket.Conn // set once, after Config.Handshake
-	started  bool         // the client has sent its first SETTINGS frame
-	closed   bool
-	timer    *time.Timer // runs keepAlive, or closes the socket after closeTimeout
+	mu        sync.Mutex   // guards the following fields, and those of each Stream
+	writable  sync.Cond    // signaled when a stream's queue shrinks or the stream ends
+	socket    *socket.Conn // set once, after Config.Handshake
+	started   bool         // the client has sent its first SETTINGS frame
+	closed    bool
+	lingering bool        // the reader is discarding input, and closes the socket itself
+	timer     *time.Timer // runs keepAlive, or closes the socket after closeTimeout
 
 	streams      map[uint32]*Stream // the open streams
 	peakStreams  int                // the largest size of the current streams map
@@ -69,12 +70,11 @@ type Conn struct {
 	pingSent     time.Time // when the server last sent a keepalive ping
 	abuse        abuseGuard
 
-	out           *[]byte   // frames that are ready to be written; nil if there are none
+	out           frameBuffer
 	sending       list.List // streams with output that has not been framed
 	responseBytes int       // bytes in the queues of those streams
 	window        int64     // the connection's send window
 	initialWindow int64     // the send window of a new stream
-	shrinkTable   bool      // the next header block must begin with a table size update
 	writing       bool      // a goroutine is writing to the socket
 }
 
@@ -93,7 +93,7 @@ func (c *Conn) RemoteAddr() net.Addr { return c.accepted.RemoteAddr() }
 // serve performs the handshake and starts the reader.
 func (c *Conn) serve() {
 	if err := c.handshake(); err != nil {
-		c.closeWith(http2.ErrCodeProtocol, "handshake failed")
+		c.reject(http2.ErrCodeProtocol, "handshake failed")
 		return
 	}
 	go c.readLoop() // does not inherit the large stack that a TLS handshake needs
@@ -102,12 +102,12 @@ func (c *Conn) serve() {
 // handshake negotiates security, sends the server's settings and reads the client's preface. The
 // deadline that it sets stays in force until the client's settings arrive.
 func (c *Conn) handshake() (err error) {
-	if err := c.accepted.SetReadDeadline(time.Now().Add(c.config.HandshakeTimeout)); err != nil {
+	secured := socket.Unwrap(c.accepted)
+	if err := secured.SetReadDeadline(time.Now().Add(c.config.HandshakeTimeout)); err != nil {
 		return err
 	}
-	secured := c.accepted
 	if c.config.Handshake != nil {
-		if secured, err = c.config.Handshake(c.accepted); err != nil {
+		if secured, err = c.config.Handshake(secured); err != nil {
 			return err
 		}
 	}
@@ -147,7 +147,7 @@ func (c *Conn) keepAlive() {
 		c.timer.Reset(c.config.KeepAliveTime - idle)
 	default:
 		c.pingSent = time.Now()
-		c.writeFrame(http2.FramePing, 0, 0, make([]byte, 8))
+		c.out.writeFrame(http2.FramePing, 0, 0, make([]byte, 8))
 		c.timer.Reset(c.config.KeepAliveTimeout)
 	}
 	c.flushAndUnlock()
@@ -155,6 +155,22 @@ func (c *Conn) keepAlive() {
 
 // Close sends GOAWAY, ends all streams and closes the connection. It does not block.
 func (c *Conn) Close() { c.closeWith(http2.ErrCodeNo, "") }
+
+// reject closes the connection because of its input. It runs on the reader. Closing a socket with
+// unread data resets it, which can destroy the GOAWAY frame, so reject first discards that data.
+func (c *Conn) reject(code http2.ErrCode, reason string) {
+	const maxDiscarded = 256 << 10
+	c.mu.Lock()
+	c.lingering = c.socket != nil
+	c.mu.Unlock()
+	c.closeWith(code, reason)
+	if c.socket == nil {
+		return
+	}
+	if _, err := io.CopyN(io.Discard, c.socket, maxDiscarded); err != nil { // otherwise closeTimeout applies
+		c.closeSocket()
+	}
+}
 
 // closeWith implements Close. The code and the reason are sent in the GOAWAY frame.
 func (c *Conn) closeWith(code http2.ErrCode, reason string) {

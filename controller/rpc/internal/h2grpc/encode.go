@@ -21,30 +21,36 @@ const (
 	maxStatusBytes = 512 // keeps the trailers within one frame
 )
 
-func (c *Conn) outLen() int {
-	if c.out == nil {
+// frameBuffer holds frames that are ready to be written.
+type frameBuffer struct {
+	data        *[]byte // pooled; nil if there are no frames
+	shrinkTable bool    // the next header block must begin with a table size update
+}
+
+func (f *frameBuffer) len() int {
+	if f.data == nil {
 		return 0
 	}
-	return len(*c.out)
+	return len(*f.data)
 }
 
-func (c *Conn) writeFrameHeader(t http2.FrameType, flags http2.Flags, id uint32, length int) {
-	if c.out == nil {
-		c.out, _ = outputs.Get().(*[]byte)
+func (f *frameBuffer) writeFrameHeader(t http2.FrameType, flags http2.Flags, id uint32, length int) {
+	if f.data == nil {
+		f.data, _ = outputs.Get().(*[]byte)
 	}
-	b := binary.BigEndian.AppendUint32(*c.out, uint32(length)<<8|uint32(t)) //nolint:gosec // at most maxFrameSize
-	*c.out = binary.BigEndian.AppendUint32(append(b, byte(flags)), id)
+	b := binary.BigEndian.AppendUint32(*f.data, uint32(length)<<8|uint32(t)) //nolint:gosec // at most maxFrameSize
+	*f.data = binary.BigEndian.AppendUint32(append(b, byte(flags)), id)
 }
 
-func (c *Conn) writeFrame(t http2.FrameType, flags http2.Flags, id uint32, payload []byte) {
-	c.writeFrameHeader(t, flags, id, len(payload))
-	*c.out = append(*c.out, payload...)
+func (f *frameBuffer) writeFrame(t http2.FrameType, flags http2.Flags, id uint32, payload []byte) {
+	f.writeFrameHeader(t, flags, id, len(payload))
+	*f.data = append(*f.data, payload...)
 }
 
 // writeUint32 writes a frame whose payload is one number.
-func (c *Conn) writeUint32(t http2.FrameType, id, value uint32) {
-	c.writeFrameHeader(t, 0, id, 4)
-	*c.out = binary.BigEndian.AppendUint32(*c.out, value)
+func (f *frameBuffer) writeUint32(t http2.FrameType, id, value uint32) {
+	f.writeFrameHeader(t, 0, id, 4)
+	*f.data = binary.BigEndian.AppendUint32(*f.data, value)
 }
 
 // writeSettings writes the server's preface.
@@ -57,23 +63,23 @@ func (c *Conn) writeSettings() {
 	} {
 		payload = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16(payload, uint16(s.ID)), s.Val)
 	}
-	c.writeFrame(http2.FrameSettings, 0, 0, payload)
-	c.writeUint32(http2.FrameWindowUpdate, 0, receiveWindow-defaultWindow)
+	c.out.writeFrame(http2.FrameSettings, 0, 0, payload)
+	c.out.writeUint32(http2.FrameWindowUpdate, 0, receiveWindow-defaultWindow)
 }
 
 func (c *Conn) writeGoAway(code http2.ErrCode, reason string) {
 	payload := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, c.lastStreamID), uint32(code))
-	c.writeFrame(http2.FrameGoAway, 0, 0, append(payload, reason...))
+	c.out.writeFrame(http2.FrameGoAway, 0, 0, append(payload, reason...))
 }
 
 // writeHeaderBlock writes a HEADERS frame. After a client has changed its header table size, its
 // decoder may insist on a size update at the start of the next block.
-func (c *Conn) writeHeaderBlock(id uint32, flags http2.Flags, block string) {
-	if c.shrinkTable {
-		block, c.shrinkTable = tableSizeZero+block, false
+func (f *frameBuffer) writeHeaderBlock(id uint32, flags http2.Flags, block string) {
+	if f.shrinkTable {
+		block, f.shrinkTable = tableSizeZero+block, false
 	}
-	c.writeFrameHeader(http2.FrameHeaders, flags|http2.FlagHeadersEndHeaders, id, len(block))
-	*c.out = append(*c.out, block...)
+	f.writeFrameHeader(http2.FrameHeaders, flags|http2.FlagHeadersEndHeaders, id, len(block))
+	*f.data = append(*f.data, block...)
 }
 
 // writeHeaders writes the response headers that precede data.
@@ -82,7 +88,7 @@ func (s *Stream) writeHeaders() {
 	if s.kind == plainHTTP {
 		block = encodeFields(":status", strconv.Itoa(s.status.httpStatus), "content-type", "text/plain; charset=utf-8")
 	}
-	s.conn.writeHeaderBlock(s.id, 0, block)
+	s.conn.out.writeHeaderBlock(s.id, 0, block)
 	s.headersSent = true
 }
 
@@ -95,7 +101,7 @@ func (s *Stream) writeTrailers() {
 	if !s.headersSent {
 		block = encodeFields(":status", strconv.Itoa(s.status.httpStatus), "content-type", "application/grpc", "grpc-accept-encoding", "gzip") + block
 	}
-	s.conn.writeHeaderBlock(s.id, http2.FlagHeadersEndStream, block)
+	s.conn.out.writeHeaderBlock(s.id, http2.FlagHeadersEndStream, block)
 }
 
 // encodeFields encodes pairs of names and values without the dynamic table.

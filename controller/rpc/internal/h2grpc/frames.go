@@ -2,7 +2,6 @@ package h2grpc
 
 import (
 	"errors"
-	"time"
 
 	"golang.org/x/net/http2"
 )
@@ -17,7 +16,7 @@ func (c *Conn) handleFrame(frame http2.Frame) (ready *Stream, err error) {
 			return nil, protocolError("the first frame must be SETTINGS")
 		}
 		c.started = true
-		if err := c.accepted.SetReadDeadline(time.Time{}); err != nil {
+		if err := c.socket.ClearReadDeadline(); err != nil {
 			return nil, err
 		}
 	}
@@ -127,7 +126,7 @@ func (c *Conn) handleData(f *http2.DataFrame) (*Stream, error) {
 // data in flight. Config.MaxBuffered limits the data that is kept.
 func (c *Conn) refundWindow(id uint32, unrefunded *int, n uint32) {
 	if *unrefunded += int(n); *unrefunded >= receiveWindow/4 {
-		c.writeUint32(http2.FrameWindowUpdate, id, uint32(*unrefunded)) //nolint:gosec // less than receiveWindow
+		c.out.writeUint32(http2.FrameWindowUpdate, id, uint32(*unrefunded)) //nolint:gosec // less than receiveWindow
 		*unrefunded = 0
 	}
 }
@@ -175,7 +174,7 @@ func (c *Conn) handleSettings(f *http2.SettingsFrame) error {
 		case http2.SettingInitialWindowSize:
 			window = int64(setting.Val)
 		case http2.SettingHeaderTableSize:
-			c.shrinkTable = true
+			c.out.shrinkTable = true
 		default:
 		}
 	}
@@ -185,7 +184,7 @@ func (c *Conn) handleSettings(f *http2.SettingsFrame) error {
 		}
 	}
 	c.initialWindow = window
-	c.writeFrame(http2.FrameSettings, http2.FlagSettingsAck, 0, nil)
+	c.out.writeFrame(http2.FrameSettings, http2.FlagSettingsAck, 0, nil)
 	return nil
 }
 
@@ -193,7 +192,7 @@ func (c *Conn) handlePing(f *http2.PingFrame) error {
 	if f.IsAck() {
 		return nil
 	}
-	c.writeFrame(http2.FramePing, http2.FlagPingAck, 0, f.Data[:])
+	c.out.writeFrame(http2.FramePing, http2.FlagPingAck, 0, f.Data[:])
 	return c.abuse.recordPing(c.lastRead, c.config.MinPingInterval)
 }
 

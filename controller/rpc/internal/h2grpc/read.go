@@ -141,10 +141,10 @@ func (c *Conn) readFrame() (ready *Stream, err error) {
 	default:
 		ready, err = c.handleFrame(frame)
 	}
-	if c.outLen() > maxOutputBacklog {
+	if c.out.len() > maxOutputBacklog {
 		err = errOutputBacklog
 	}
-	if c.outLen()+c.responseBytes < writeBufferSize {
+	if c.out.len()+c.responseBytes < writeBufferSize {
 		c.mu.Unlock()
 	} else {
 		c.flushAndUnlock()
@@ -155,11 +155,11 @@ func (c *Conn) readFrame() (ready *Stream, err error) {
 // fail closes the connection after readFrame has returned err.
 func (c *Conn) fail(err error) {
 	if e, ok := errors.AsType[*connError](err); ok {
-		c.closeWith(e.code, e.reason)
+		c.reject(e.code, e.reason)
 	} else if code, ok := errors.AsType[http2.ConnectionError](err); ok {
-		c.closeWith(http2.ErrCode(code), "")
+		c.reject(http2.ErrCode(code), "")
 	} else if errors.Is(err, http2.ErrFrameTooLarge) {
-		c.closeWith(http2.ErrCodeFrameSize, "")
+		c.reject(http2.ErrCodeFrameSize, "")
 	} else {
 		c.Close()
 	}

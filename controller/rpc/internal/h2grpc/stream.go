@@ -178,6 +178,8 @@ func (s *Stream) finishCall(response [][]byte, failure *status) {
 	switch c := s.conn; {
 	case s.closed:
 		c.activeCalls--
+	case s.ctx != nil && s.ctx.Err() != nil: // the handler saw the deadline before the timer did
+		c.resetStream(s.id, http2.ErrCodeCancel)
 	case failure != nil:
 		s.end(failure)
 	case c.responseBytes >= c.config.MaxBuffered && totalLen(response) > maxFrameSize: // health checks still succeed
@@ -281,7 +283,7 @@ func stopTimer(t **time.Timer) {
 
 // resetStream sends RST_STREAM, and closes the stream if it is open.
 func (c *Conn) resetStream(id uint32, code http2.ErrCode) {
-	c.writeUint32(http2.FrameRSTStream, id, uint32(code))
+	c.out.writeUint32(http2.FrameRSTStream, id, uint32(code))
 	c.lastResetID = max(c.lastResetID, id)
 	if s := c.streams[id]; s != nil {
 		s.close()

@@ -55,10 +55,14 @@ func (c *Conn) flushAndUnlock() {
 // until the result is nil. The socket of a closed connection is closed at that point.
 func (c *Conn) nextOutputAndUnlock() *[]byte {
 	c.frameStreams()
-	b, closed := c.out, c.closed
-	c.out, c.writing = nil, b != nil
+	b, closed, lingering := c.out.data, c.closed, c.lingering
+	c.out.data, c.writing = nil, b != nil
 	c.mu.Unlock()
-	if b == nil && closed {
+	switch {
+	case b != nil || !closed:
+	case lingering:
+		c.socket.CloseWrite()
+	default:
 		c.closeSocket()
 	}
 	return b
@@ -86,7 +90,7 @@ func (c *Conn) writeLoop(b *[]byte, offset int) {
 // blocks all streams. Streams take turns, so a large response does not delay a small one. The
 // caller must hold c.mu.
 func (c *Conn) frameStreams() {
-	for blocked := 0; blocked < c.sending.Len() && c.outLen() < writeBufferSize; {
+	for blocked := 0; blocked < c.sending.Len() && c.out.len() < writeBufferSize; {
 		s, _ := c.sending.Front().Value.(*Stream)
 		c.sending.MoveToBack(s.position)
 		if s.writeNext() {
@@ -140,7 +144,7 @@ func (s *Stream) writeData(n int) {
 	s.queued -= n
 	c.responseBytes -= n
 	c.abuse.recordSent(n, s.queued == 0)
-	c.writeFrameHeader(http2.FrameData, 0, s.id, n)
+	c.out.writeFrameHeader(http2.FrameData, 0, s.id, n)
 	for n > 0 {
 		part := s.queue[0]
 		if len(part) > n {
@@ -148,7 +152,7 @@ func (s *Stream) writeData(n int) {
 		} else {
 			s.queue[0], s.queue = nil, s.queue[1:]
 		}
-		*c.out = append(*c.out, part...)
+		*c.out.data = append(*c.out.data, part...)
 		n -= len(part)
 	}
 	if s.queued == 0 {

@@ -22,15 +22,31 @@ type Conn struct {
 	peek [16]byte // receives the first bytes if raw is nil
 }
 
-// Of returns a Conn for c. If c is a wrapper with a Socket method, I/O bypasses the wrapper, so the
-// caller must first read any data that the wrapper has buffered.
-func Of(c net.Conn) *Conn {
+// Unwrap removes the wrappers that have a Socket method from c. The caller must first read any data
+// that they have buffered, and must still close the outermost one.
+func Unwrap(c net.Conn) net.Conn {
 	for {
 		wrapper, ok := c.(interface{ Socket() net.Conn })
 		if !ok {
-			return &Conn{conn: c, raw: newRawConn(c)}
+			return c
 		}
 		c = wrapper.Socket()
+	}
+}
+
+// Of returns a Conn for Unwrap(c).
+func Of(c net.Conn) *Conn {
+	c = Unwrap(c)
+	return &Conn{conn: c, raw: newRawConn(c)}
+}
+
+// ClearReadDeadline lets reads wait indefinitely.
+func (c *Conn) ClearReadDeadline() error { return c.conn.SetReadDeadline(time.Time{}) }
+
+// CloseWrite tells the peer that no more data follows, if that is possible without blocking.
+func (c *Conn) CloseWrite() {
+	if tcp, ok := c.conn.(*net.TCPConn); ok {
+		_ = tcp.CloseWrite() // fails only if the connection is already closed
 	}
 }
 
