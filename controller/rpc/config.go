@@ -54,7 +54,7 @@ func (s *Configs) Types() []Type {
 		}, s.handleRemove),
 		Handle(Type{
 			Name: "ConfigBatchListenRequest", Answer: "ConfigChangeBatchListenResponse", Module: middleware.Config, Access: listen,
-			Failed: listenResponse{Changed: []changedConfig{}}, inMemory: true,
+			Failed: listenResponse(nil), inMemory: true,
 		}, s.handleListen),
 	}
 }

@@ -66,24 +66,30 @@ func (r *listenRequest) resource() auth.Resource {
 	return r.Contexts[0].resource()
 }
 
-// changedConfig identifies a changed config exactly as the client named it, so that the client
-// recognizes it. A missing tenant and an empty one both mean the public namespace.
-type changedConfig struct {
-	Group  string  `json:"group"`
-	DataID string  `json:"dataId"`
-	Tenant *string `json:"tenant,omitempty"`
-}
-
-type listenResponse struct {
-	Changed []changedConfig `json:"changedConfigs"`
+// listenResponse returns a response that lists the changed configs. It names each exactly as the
+// client did, so that the client recognizes it; a missing tenant and an empty one both mean the
+// public namespace.
+func listenResponse(changed []*listenContext) Raw {
+	b := append(make(Raw, 0, 32+96*len(changed)), `,"changedConfigs":[`...)
+	for i, x := range changed {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = appendString(append(b, `{"group":`...), string(x.Group))
+		b = appendString(append(b, `,"dataId":`...), string(x.DataID))
+		if x.Tenant != nil {
+			b = appendString(append(b, `,"tenant":`...), string(*x.Tenant))
+		}
+		b = append(b, '}')
+	}
+	return append(b, ']')
 }
 
 // handleListen adds or removes config listeners, and returns the configs whose client copy is
 // stale.
 func (s *Configs) handleListen(ctx context.Context, c *Call, r *listenRequest) (any, error) {
-	resp := listenResponse{Changed: []changedConfig{}}
 	if len(r.Contexts) > maxListenersPerRequest {
-		return nil, &RefusalError{Code: codeOverLimit, Msg: "too many configs in one request", Fields: resp}
+		return nil, &RefusalError{Code: codeOverLimit, Msg: "too many configs in one request", Fields: listenResponse(nil)}
 	}
 	contexts, err := s.readableConfigs(ctx, c, r)
 	if err != nil {
@@ -96,6 +102,7 @@ func (s *Configs) handleListen(ctx context.Context, c *Call, r *listenRequest) (
 	}
 	c.trackUser()
 	user := unique.Make(c.User)
+	changed := contexts[:0] // overwrites only the entries that the loop has passed
 	for _, x := range contexts {
 		if r.Listen != nil && !*r.Listen {
 			client.removeListener(x)
@@ -106,13 +113,13 @@ func (s *Configs) handleListen(ctx context.Context, c *Call, r *listenRequest) (
 		}
 		existed, ok := client.addListener(x, user)
 		if !ok {
-			return nil, &RefusalError{Code: codeOverLimit, Msg: "this node has too many config listeners; try another node", Fields: resp}
+			return nil, &RefusalError{Code: codeOverLimit, Msg: "this node has too many config listeners; try another node", Fields: listenResponse(changed)}
 		}
 		k := x.key()
 		switch {
 		case cache.Get(k).MD5(c.Conn.viewer) != string(x.MD5):
 			if !client.deferReport(x) {
-				resp.Changed = append(resp.Changed, x.toChangedConfig())
+				changed = append(changed, x)
 			}
 			if existed { // a new listener does not count as outdated
 				lags.Told(client.client, k, string(x.MD5))
@@ -121,7 +128,7 @@ func (s *Configs) handleListen(ctx context.Context, c *Call, r *listenRequest) (
 			lags.Caught(client.client, k)
 		}
 	}
-	return resp, nil
+	return listenResponse(changed), nil
 }
 
 // readableConfigs returns the configs in r that the client may read, or an error if it may read
@@ -148,15 +155,6 @@ func (s *Configs) readableConfigs(ctx context.Context, c *Call, r *listenRequest
 		return nil, firstErr
 	}
 	return allowed, nil
-}
-
-func (l *listenContext) toChangedConfig() changedConfig {
-	out := changedConfig{Group: string(l.Group), DataID: string(l.DataID)}
-	if l.Tenant != nil {
-		t := string(*l.Tenant)
-		out.Tenant = &t
-	}
-	return out
 }
 
 // Closed removes the config listeners of a closed connection.

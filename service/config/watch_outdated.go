@@ -129,7 +129,7 @@ func (l *Lags) getOrCreate(k Key) *configLags {
 // flushNotified moves the listeners in the notified list to byHost.
 func (l *configLags) flushNotified(k Key) {
 	for _, x := range l.notified {
-		if f, ok := x.(Follower); ok {
+		if f, ok := x.(Follower); ok && l.accepts(f.Client().Address) {
 			c := f.Client()
 			l.add(Lag{Key: k, Client: *c, MD5: l.oldItem.MD5(Viewer{IP: c.IP, Tag: c.Tag, Labels: c.Labels}), Since: l.notifiedAt})
 		}
@@ -137,14 +137,17 @@ func (l *configLags) flushNotified(k Key) {
 	l.notified, l.oldItem = nil, nil
 }
 
-// add records an outdated client, unless maxLagClients is reached. A client that is already
-// outdated retains its earlier entry.
+// accepts reports whether the client at address should be recorded as outdated. It is false at
+// maxLagClients, and for a client that is already outdated, which retains its earlier entry.
+func (l *configLags) accepts(address string) bool {
+	old := l.byHost[hostOf(address)][address]
+	return (old == nil || old.caughtUp) && l.outdatedCount < maxLagClients
+}
+
+// add records an outdated client that l accepts.
 func (l *configLags) add(lag Lag) {
 	ip := hostOf(lag.Client.Address)
 	at := l.byHost[ip]
-	if old := at[lag.Client.Address]; old != nil && !old.caughtUp || l.outdatedCount >= maxLagClients {
-		return
-	}
 	if at == nil {
 		at = map[string]*Lag{}
 		l.byHost[ip] = at
@@ -164,10 +167,12 @@ func hostOf(address string) string {
 // Told marks a client as outdated: it sent the old MD5 md5, and the response reported that k has
 // changed.
 func (l *Lags) Told(c Client, k Key, md5 string) {
-	c = Client{strings.Clone(c.Address), strings.Clone(c.IP), strings.Clone(c.App), strings.Clone(c.Agent), strings.Clone(c.Tag), c.Labels, c.Transport}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.getOrCreate(k).add(Lag{Key: k, Client: c, MD5: strings.Clone(md5), Since: time.Now()})
+	if lags := l.getOrCreate(k); lags.accepts(c.Address) {
+		c = Client{strings.Clone(c.Address), strings.Clone(c.IP), strings.Clone(c.App), strings.Clone(c.Agent), strings.Clone(c.Tag), c.Labels, c.Transport}
+		lags.add(Lag{Key: k, Client: c, MD5: strings.Clone(md5), Since: time.Now()})
+	}
 }
 
 // Any reports whether any client may be outdated. If not, callers can skip Caught.

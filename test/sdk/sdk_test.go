@@ -96,6 +96,11 @@ func TestConfig(t *testing.T) {
 	})
 }
 
+func TestLargeConfig(t *testing.T) {
+	checks := []string{"10 MB"}
+	runSuite(t, suite{name: "large", checks: checks, grpcChecks: checks, onlyLanguages: []string{"java2"}})
+}
+
 func TestAuth(t *testing.T) {
 	runSuite(t, suite{
 		name: "auth",

@@ -164,10 +164,8 @@ func (c *Conn) reject(code http2.ErrCode, reason string) {
 	c.lingering = c.socket != nil
 	c.mu.Unlock()
 	c.closeWith(code, reason)
-	if c.socket == nil {
-		return
-	}
-	if _, err := io.CopyN(io.Discard, c.socket, maxDiscarded); err != nil { // otherwise closeTimeout applies
+	if c.socket != nil {
+		_, _ = io.CopyN(io.Discard, c.socket, maxDiscarded) // ends after closeTimeout at the latest
 		c.closeSocket()
 	}
 }

@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Properties;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 
@@ -131,6 +132,19 @@ final class Config {
             reconnected();
             String first = write(l, "after: the restart", AFTER_OUTAGE_MS);
             return "told after " + first + ", then " + write(l, "after: again", toldMs);
+        });
+    }
+
+    /** Checks a config that nearly fills a gRPC message, and is many times the size of the flow control windows. */
+    void runLarge() throws Exception {
+        Properties properties = Naming.properties("", null);
+        properties.setProperty("configRequestTimeout", Long.toString(Wait.within(10_000)));
+        client = NacosFactory.createConfigService(properties);
+        Listening l = new Listening();
+        report.check("10 MB", () -> {
+            publish(client, WATCHED, "v: 0");
+            client.addListener(WATCHED, GROUP, l);
+            return write(l, "0123456789".repeat(1_000_000), Wait.within(10_000));
         });
     }
 

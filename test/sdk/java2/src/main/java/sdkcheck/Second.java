@@ -34,6 +34,9 @@ public final class Second {
             case "config":
                 new Config(report, TOLD_MS, RECONNECT_MS).run();
                 break;
+            case "large":
+                new Config(report, TOLD_MS, RECONNECT_MS).runLarge();
+                break;
             case "auth":
                 new Auth(report, true).run();
                 break;
