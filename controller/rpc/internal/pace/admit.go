@@ -13,7 +13,7 @@ const (
 	acceptBatchSize = 16
 	// minBatchInterval is the minimum time per batch on one CPU. Requests arrive shortly after
 	// their connections, so without a pause the load would look low until all were accepted.
-	minBatchInterval = 16 * time.Millisecond
+	minBatchInterval = 32 * time.Millisecond
 	// maxSchedulerDelay is the scheduling delay above which the server counts as busy.
 	maxSchedulerDelay = 2 * time.Millisecond
 	// maxAcceptDelay limits the wait per batch, so that a busy server still accepts new clients.
