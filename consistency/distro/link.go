@@ -3,6 +3,8 @@ package distro
 import (
 	"context"
 	"iter"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -81,6 +83,13 @@ func (l *link) pending() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.dirtyIDs) + l.inFlight
+}
+
+// queuedIDs returns the IDs that are waiting for the next batch.
+func (l *link) queuedIDs() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Collect(maps.Keys(l.dirtyIDs))
 }
 
 // beginBatch removes and returns all dirty IDs, with the channel to close after the send attempt.
@@ -185,6 +194,16 @@ func (l *link) recordsToSend(ids map[string]struct{}) iter.Seq2[string, Record] 
 			case r.Gone:
 				gone = append(gone, r)
 			case !yield(id, r):
+				return
+			}
+		}
+		if len(gone) == 0 {
+			return
+		}
+		// A record may have been removed after the batch began. Its replacement is then queued for
+		// the next batch, but must not arrive after the tombstone.
+		for _, id := range l.queuedIDs() {
+			if r, ok := l.syncer.resolveState(id); ok && !r.Gone && !yield(id, r) {
 				return
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
+	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/fleet"
@@ -137,7 +138,8 @@ func (s *Server) OnClosed(fn func(*Conn)) { s.onClosed = append(s.onClosed, fn) 
 // Serve closes all connections immediately and returns the error.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	failed := make(chan error, 1)
-	go func() { failed <- s.grpc.Serve(&listener{Listener: l, server: s}) }() // exits when l is closed
+	paced := &listener{Listener: l, server: s, admission: pace.Admission{Clustered: s.o.Place != nil}}
+	go func() { failed <- s.grpc.Serve(paced) }() // exits when l is closed
 	err := s.monitor(ctx, failed)
 	s.stopping.Store(true)
 	if e := l.Close(); err == nil && e != nil && !errors.Is(e, net.ErrClosed) {

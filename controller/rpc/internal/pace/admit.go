@@ -14,6 +14,10 @@ const (
 	// minBatchInterval is the minimum time per batch on one CPU. Requests arrive shortly after
 	// their connections, so without a pause the load would look low until all were accepted.
 	minBatchInterval = 32 * time.Millisecond
+	// clusterSlowdown multiplies minBatchInterval in a cluster, where each node also replicates the
+	// registrations that the others accept. Replication that falls seconds behind can deliver the
+	// removal of an instance before its replacement.
+	clusterSlowdown = 2
 	// maxSchedulerDelay is the scheduling delay above which the server counts as busy.
 	maxSchedulerDelay = 2 * time.Millisecond
 	// maxAcceptDelay limits the wait per batch, so that a busy server still accepts new clients.
@@ -22,6 +26,8 @@ const (
 
 // Admission throttles the goroutine that accepts connections. The zero value is ready for use.
 type Admission struct {
+	Clustered bool // the server has peers
+
 	count      int
 	batchStart time.Time // start of the current batch
 }
@@ -34,7 +40,11 @@ func (a *Admission) await(measure func() time.Duration) {
 	if a.count++; a.count%acceptBatchSize != 0 {
 		return
 	}
-	time.Sleep(minBatchInterval/time.Duration(runtime.GOMAXPROCS(0)) - time.Since(a.batchStart)) //nolint:forbidigo // rate limiting, not polling
+	interval := minBatchInterval / time.Duration(runtime.GOMAXPROCS(0))
+	if a.Clustered {
+		interval *= clusterSlowdown
+	}
+	time.Sleep(interval - time.Since(a.batchStart)) //nolint:forbidigo // rate limiting, not polling
 	defer func() { a.batchStart = time.Now() }()
 	for total := time.Duration(0); total < maxAcceptDelay; {
 		waited := measure()
