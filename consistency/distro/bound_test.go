@@ -80,6 +80,45 @@ func TestConnectionClosedDuringPartition(t *testing.T) {
 	})
 }
 
+// Clients move to new connections just before their node is considered down. When it returns, no
+// peer may learn of an old connection's removal before its replacement.
+func TestReplacementsSurviveBriefOutage(t *testing.T) {
+	const clients = 5000
+	synctest.Test(t, func(t *testing.T) {
+		l := newTestCluster(t, 2)
+		home, peer := l.nodes[0], l.nodes[1].store
+		for i := range clients {
+			home.put(fmt.Sprint("old", i), "v", addr(0), false)
+		}
+		peer.waitForCount(clients)
+		missing := 0
+		peer.mu.Lock()
+		peer.afterMerge = func() {
+			for i := range clients {
+				if peer.items[fmt.Sprint("old", i)] == nil && peer.items[fmt.Sprint("new", i)] == nil {
+					missing++
+				}
+			}
+		}
+		peer.mu.Unlock()
+
+		l.net.Isolate(host(0), host(1))
+		for i := range clients {
+			home.put(fmt.Sprint("new", i), "v", addr(0), false)
+			home.del(fmt.Sprint("old", i))
+		}
+		for len(home.members.View().Peers()) > 0 {
+			time.Sleep(100 * time.Millisecond)
+		}
+		time.Sleep(100 * time.Millisecond)
+		l.net.HealAll()
+		faketime.Pass(time.Minute)
+		if got := len(peer.snapshot()); got != clients || missing > 0 {
+			t.Errorf("the peer has %d records, want %d; a client was missing %d times", got, clients, missing)
+		}
+	})
+}
+
 // Replication handles records larger than a chunk, and batches that span several chunks.
 func TestLargeRecordsAndBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -129,8 +129,7 @@ func (l *link) lag(now time.Time) time.Duration {
 }
 
 // run sends changes until the link is canceled. A change on an idle link is sent immediately, and
-// the changes that follow are batched. Failed sends are retried with exponential backoff;
-// anti-entropy repairs any changes that are still queued when the link is canceled.
+// the changes that follow are batched. Failed sends are retried with exponential backoff.
 func (l *link) run() {
 	retry := minRetryDelay
 	for {

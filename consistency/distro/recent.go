@@ -29,6 +29,21 @@ func (r *recentChanges) ids() []string {
 	return slices.AppendSeq(slices.Collect(maps.Keys(r.generations[0])), maps.Keys(r.generations[1]))
 }
 
+// keepUnsent passes the changes that a canceled link has not sent to the peer's next link.
+// Anti-entropy would also repair them, but it may deliver a removal before its replacement.
+func (s *Syncer) keepUnsent(canceled *link) {
+	ids := canceled.queuedIDs()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if next := s.links[canceled.member]; next != nil {
+		next.enqueue(ids...)
+		return
+	}
+	for _, id := range ids {
+		s.recent.add(id)
+	}
+}
+
 // rotateRecent discards the older generation and starts a new one.
 func (s *Syncer) rotateRecent() {
 	s.mu.Lock()

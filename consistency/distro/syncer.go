@@ -209,7 +209,10 @@ func (s *Syncer) maintainLinks(ctx context.Context) {
 				l := newLink(ctx, s, addr, peerAddr)
 				s.links[addr] = l
 				l.enqueue(s.recent.ids()...)
-				wg.Go(l.run)
+				wg.Go(func() {
+					l.run()
+					s.keepUnsent(l)
+				})
 				wg.Go(func() { // The peer may have missed changes while it had no link.
 					s.verifyPeer(l.ctx, l)
 					l.verified.Store(true)

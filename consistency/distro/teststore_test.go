@@ -37,6 +37,7 @@ type testStore struct {
 	addedAt     map[string]time.Time // when each ID was added
 	merged      sync.Cond            // signaled after each merge
 	beforeMerge func()               // if not nil, called once before the next merge
+	afterMerge  func()               // if not nil, called with mu held after each merge
 }
 
 var _ distro.Store = (*testStore)(nil)
@@ -104,6 +105,9 @@ func (t *testStore) Merge(_ string, recs []distro.Record) (later []string) {
 		default:
 			later = append(later, r.ID)
 		}
+	}
+	if t.afterMerge != nil {
+		t.afterMerge()
 	}
 	return later
 }

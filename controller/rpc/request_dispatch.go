@@ -25,10 +25,11 @@ var unknownType = Type{Name: "unknown", Answer: typeError} //nolint:gochecknoglo
 // ServeUnary implements h2grpc.Handler. Once the payload is decoded the gRPC status is always OK,
 // and errors are reported in the response payload.
 func (t *transport) ServeUnary(stream *h2grpc.Stream, request []byte) (response [][]byte, err error) {
-	c := &Call{transport: t, stream: stream}
-	if c.payload, err = ParsePayload(request); err != nil {
+	payload, err := ParsePayload(request)
+	if err != nil {
 		return nil, err
 	}
+	c := &Call{transport: t, stream: stream, payload: &payload}
 	response = t.server.handleRequest(stream, c)
 	if c.rate.exceeded {
 		select {
@@ -73,7 +74,7 @@ func (s *Server) handleRequest(ctx context.Context, c *Call) (out [][]byte) {
 // dispatch runs the connection checks, decodes the request and calls its handler. The checks follow
 // the Nacos order, so a request with several problems gets the same error as from Nacos.
 func (s *Server) dispatch(ctx context.Context, t *Type, c *Call) (any, error) {
-	p := &c.payload
+	p := c.payload
 	if peerOnlyTypes[p.Type] {
 		return nil, newThrownError(codeInvalidRequest, " invoke "+p.Type+" from sdk is forbidden")
 	}

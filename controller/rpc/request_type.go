@@ -67,7 +67,7 @@ type Call struct {
 
 	transport *transport
 	stream    *h2grpc.Stream
-	payload   Payload
+	payload   *Payload
 	request   Request
 	rate      rateCheck
 }

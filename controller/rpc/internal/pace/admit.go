@@ -15,8 +15,7 @@ const (
 	// their connections, so without a pause the load would look low until all were accepted.
 	minBatchInterval = 32 * time.Millisecond
 	// clusterSlowdown multiplies minBatchInterval in a cluster, where each node also replicates the
-	// registrations that the others accept. Replication that falls seconds behind can deliver the
-	// removal of an instance before its replacement.
+	// registrations that the others accept. Overloaded nodes would consider each other down.
 	clusterSlowdown = 2
 	// maxSchedulerDelay is the scheduling delay above which the server counts as busy.
 	maxSchedulerDelay = 2 * time.Millisecond
