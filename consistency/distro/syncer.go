@@ -209,7 +209,7 @@ func (s *Syncer) maintainLinks(ctx context.Context) {
 				l := newLink(ctx, s, addr, peerAddr)
 				s.links[addr] = l
 				l.enqueue(s.recent.ids()...)
-				wg.Go(func() {
+				wg.Go(func() { //nolint:contextcheck // the link holds a context derived from ctx
 					l.run()
 					s.keepUnsent(l)
 				})

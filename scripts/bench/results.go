@@ -100,7 +100,7 @@ type resultRow struct {
 // is recorded instead of returned, so that the other servers are still measured.
 func (r *resultRow) takeTurn(ctx context.Context, p serverKind, c *deployment, measure func(*samples) error) error {
 	if p == kindNacos && r.nacos.err != nil {
-		return nil
+		return nil //nolint:nilerr // explainNacos reports the failure after the other rows
 	}
 	err := measure(&r.results[p])
 	c.jvm.awaitIdle(ctx)

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -30,7 +31,7 @@ const (
 
 func startLimited(t *testing.T, extra map[string]string) *server.Server {
 	t.Helper()
-	settings := map[string]string{"pharos.rate-limit.requests": "1", "pharos.rate-limit.burst": fmt.Sprint(burst)}
+	settings := map[string]string{"pharos.rate-limit.requests": "1", "pharos.rate-limit.burst": strconv.Itoa(burst)}
 	maps.Copy(settings, extra)
 	return server.Start(t, server.Options{Settings: settings})
 }

@@ -147,7 +147,7 @@ func (c *Conn) keepAlive() {
 		c.timer.Reset(c.config.KeepAliveTime - idle)
 	default:
 		c.pingSent = time.Now()
-		c.out.writeFrame(http2.FramePing, 0, 0, make([]byte, 8))
+		c.out.writeFrame(http2.FramePing, 0, make([]byte, 8))
 		c.timer.Reset(c.config.KeepAliveTimeout)
 	}
 	c.flushAndUnlock()

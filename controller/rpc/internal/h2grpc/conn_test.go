@@ -144,7 +144,8 @@ func TestClientThatStopsReadingIsDisconnected(t *testing.T) {
 				stream, sent := <-server.streams, make(chan int)
 				go func() {
 					n := 0
-					for ; !errors.Is(stream.Send(make([]byte, 1<<10)), h2grpc.ErrClosed); n++ {
+					for !errors.Is(stream.Send(make([]byte, 1<<10)), h2grpc.ErrClosed) {
+						n++
 					}
 					sent <- n
 				}()

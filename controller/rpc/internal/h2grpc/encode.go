@@ -42,8 +42,9 @@ func (f *frameBuffer) writeFrameHeader(t http2.FrameType, flags http2.Flags, id 
 	*f.data = binary.BigEndian.AppendUint32(append(b, byte(flags)), id)
 }
 
-func (f *frameBuffer) writeFrame(t http2.FrameType, flags http2.Flags, id uint32, payload []byte) {
-	f.writeFrameHeader(t, flags, id, len(payload))
+// writeFrame writes a frame that concerns the whole connection.
+func (f *frameBuffer) writeFrame(t http2.FrameType, flags http2.Flags, payload []byte) {
+	f.writeFrameHeader(t, flags, 0, len(payload))
 	*f.data = append(*f.data, payload...)
 }
 
@@ -63,13 +64,13 @@ func (c *Conn) writeSettings() {
 	} {
 		payload = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16(payload, uint16(s.ID)), s.Val)
 	}
-	c.out.writeFrame(http2.FrameSettings, 0, 0, payload)
+	c.out.writeFrame(http2.FrameSettings, 0, payload)
 	c.out.writeUint32(http2.FrameWindowUpdate, 0, receiveWindow-defaultWindow)
 }
 
 func (c *Conn) writeGoAway(code http2.ErrCode, reason string) {
 	payload := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, c.lastStreamID), uint32(code))
-	c.out.writeFrame(http2.FrameGoAway, 0, 0, append(payload, reason...))
+	c.out.writeFrame(http2.FrameGoAway, 0, append(payload, reason...))
 }
 
 // writeHeaderBlock writes a HEADERS frame. After a client has changed its header table size, its

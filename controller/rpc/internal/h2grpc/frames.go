@@ -184,7 +184,7 @@ func (c *Conn) handleSettings(f *http2.SettingsFrame) error {
 		}
 	}
 	c.initialWindow = window
-	c.out.writeFrame(http2.FrameSettings, http2.FlagSettingsAck, 0, nil)
+	c.out.writeFrame(http2.FrameSettings, http2.FlagSettingsAck, nil)
 	return nil
 }
 
@@ -192,7 +192,7 @@ func (c *Conn) handlePing(f *http2.PingFrame) error {
 	if f.IsAck() {
 		return nil
 	}
-	c.out.writeFrame(http2.FramePing, http2.FlagPingAck, 0, f.Data[:])
+	c.out.writeFrame(http2.FramePing, http2.FlagPingAck, f.Data[:])
 	return c.abuse.recordPing(c.lastRead, c.config.MinPingInterval)
 }
 

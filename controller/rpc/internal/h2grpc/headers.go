@@ -151,5 +151,5 @@ func parseTimeout(value string) (time.Duration, bool) {
 		return 0, false
 	}
 	unit := [...]time.Duration{time.Nanosecond, time.Microsecond, time.Millisecond, time.Second, time.Minute, time.Hour}[i]
-	return min(time.Duration(n), math.MaxInt64/unit) * unit, true
+	return time.Duration(min(int64(n), math.MaxInt64/int64(unit))) * unit, true
 }

@@ -236,8 +236,11 @@ func newRawClient(t *testing.T, dial func() (net.Conn, error), settings ...http2
 // headerBlock encodes the headers of a call. Pairs of names and values replace or add to them.
 func headerBlock(path string, pairs ...string) []byte {
 	fields := []hpack.HeaderField{
-		{Name: ":method", Value: "POST"}, {Name: ":scheme", Value: "http"}, {Name: ":path", Value: path},
-		{Name: ":authority", Value: "test"}, {Name: "content-type", Value: "application/grpc"},
+		{Name: ":method", Value: "POST"},
+		{Name: ":scheme", Value: "http"},
+		{Name: ":path", Value: path},
+		{Name: ":authority", Value: "test"},
+		{Name: "content-type", Value: "application/grpc"},
 	}
 next:
 	for i := 0; i < len(pairs); i += 2 {

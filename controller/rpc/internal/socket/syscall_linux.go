@@ -23,5 +23,5 @@ func transfer(call, fd uintptr, b []byte, flags uintptr) (int, error) {
 	if errno != 0 {
 		return 0, errno
 	}
-	return int(n), nil //nolint:gosec // at most len(b)
+	return int(n), nil
 }
