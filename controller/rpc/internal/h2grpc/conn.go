@@ -199,12 +199,14 @@ func (c *Conn) closeWith(code http2.ErrCode, reason string) {
 }
 
 // closeSocket closes the network connection, which interrupts the reader and any write. The
-// connection must already be marked as closed.
+// connection must already be marked as closed, and the caller must not hold c.mu.
 func (c *Conn) closeSocket() {
 	c.closeOnce.Do(func() {
-		if c.timer != nil { // no longer assigned once the connection is closed
+		c.mu.Lock()
+		if c.timer != nil {
 			c.timer.Stop()
 		}
+		c.mu.Unlock()
 		_ = c.accepted.Close()
 		c.server.remove(c)
 		c.server.closing.Done()
