@@ -5,8 +5,11 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Number of Pharos nodes. Before you scale down, run "pharos cluster remove" for each pod that will be deleted.
+# Number of Pharos nodes. Before you scale down, drain and remove each pod that will be deleted.
+# If you do not, the upgrade fails and prints the commands.
 replicas: 3
+# Confirm that you have removed the pods from the cluster. Required to scale down by half or more.
+confirmScaleDown: false
 # Parallel or OrderedReady.
 podManagementPolicy: Parallel
 # DNS domain of the Kubernetes cluster.
@@ -38,6 +41,39 @@ service:
   nodePort: 0
   annotations: {}
 
+# An Ingress for the console and the HTTP API. It does not forward gRPC. Enable authentication first.
+ingress:
+  enabled: false
+  # Required if the Ingress is enabled.
+  host: ""
+  # Defaults to the cluster's default IngressClass.
+  className: ""
+  # Name of a Secret with the TLS certificate for the host.
+  tlsSecret: ""
+  annotations: {}
+
+# A ServiceMonitor for the Prometheus Operator. It scrapes every pod, with the job name NAMESPACE/NAME.
+serviceMonitor:
+  enabled: false
+  # Labels that your Prometheus selects ServiceMonitors by.
+  labels: {}
+  # Scrape interval, such as 30s. Defaults to the interval of Prometheus.
+  interval: ""
+  # TLS settings of the scrape, if probeScheme is HTTPS.
+  tlsConfig: {}
+
+# The Pharos alert rules as a PrometheusRule. Without the ServiceMonitor, they expect the job name "pharos".
+prometheusRule:
+  enabled: false
+  # Labels that your Prometheus selects rules by.
+  labels: {}
+
+# The Pharos dashboard as a ConfigMap, for the Grafana sidecar.
+dashboard:
+  enabled: false
+  # Labels that the sidecar selects dashboards by. If empty, the label is grafana_dashboard: "1".
+  labels: {}
+
 # Maintenance mode runs the commands that require a stopped server:
 # storage restore, storage migrate, storage reset-password and recover.
 maintenance:
@@ -47,20 +83,34 @@ maintenance:
   pod: 0
   # Run pharos with these arguments as a Job, using the volume and settings of the selected pod.
   args: []
+  # Run the Job on an empty temporary volume, and leave the external database unchanged.
+  # A trial restore proves that a backup is usable without the data volumes.
+  trial: false
   # Start only the selected pod, instead of a Job. The other pods join it when you disable maintenance mode.
   serve: false
 
 storage:
-  # Size of each pod's volume.
+  # Size of each pod's volume. To increase it, expand the claims first; the upgrade prints the commands.
   size: 10Gi
   # Defaults to the cluster's default StorageClass. Do not use NFS.
   className: ""
+
+# A volume for backups that all pods share. Each pod writes to /backups/POD_NAME.
+# Without this volume or an S3 bucket in env.PHAROS_BACKUP_TARGET, backups are lost with the data volumes.
+# To schedule backups, set env.PHAROS_BACKUP_INTERVAL, for example to 6h.
+backup:
+  # Create a ReadWriteMany claim of this size. The chart never deletes the claim.
+  size: ""
+  # Defaults to the cluster's default StorageClass, which might not support ReadWriteMany. NFS is suitable.
+  className: ""
+  # Name of an existing claim to use instead.
+  existingClaim: ""
 
 networkPolicy:
   # Create a NetworkPolicy, as required in namespaces that deny traffic by default.
   # It allows only Pharos pods to reach port 7848, which carries traffic between nodes.
   enabled: false
-  # Sources that can reach the client ports. If empty, all sources are allowed.
+  # Sources that can reach the client ports, including Prometheus and the Ingress controller. If empty, all sources are allowed.
   from: []
   # Egress rules for health checks, UDP pushes, the database and webhooks. The default allows all destinations.
   # Traffic to other Pharos pods and to DNS is always allowed.
@@ -79,6 +129,7 @@ podSecurityContext:
   runAsNonRoot: true
   seccompProfile: {type: RuntimeDefault}
 
+podLabels: {}
 podAnnotations: {}
 priorityClassName: ""
 nodeSelector: {}

@@ -7,15 +7,35 @@
 {{ .Values.existingSecret | default (include "pharos.name" .) }}
 {{- end }}
 
+{{/* The DNS domain of the pods. */}}
+{{- define "pharos.domain" -}}
+{{ include "pharos.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{/* Empty if there is no backup volume. Newer values can be missing after "helm upgrade --reuse-values". */}}
+{{- define "pharos.backupClaim" -}}
+{{- $backup := .Values.backup | default dict }}
+{{- if $backup.existingClaim }}
+{{- $backup.existingClaim }}
+{{- else if $backup.size }}
+{{- include "pharos.name" . }}-backups
+{{- end }}
+{{- end }}
+
 {{- define "pharos.selector" -}}
 app.kubernetes.io/name: pharos
 app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- end }}
 
 {{- define "pharos.metadata" -}}
-namespace: {{ quote .Release.Namespace }}
+{{ include "pharos.metadataWith" (list . dict) }}
+{{- end }}
+
+{{/* Accepts a list of the root context and additional labels. The chart's own labels take precedence. */}}
+{{- define "pharos.metadataWith" -}}
+{{- $root := first . }}
+{{- $own := dict "app.kubernetes.io/version" $root.Chart.AppVersion "app.kubernetes.io/managed-by" $root.Release.Service -}}
+namespace: {{ quote $root.Release.Namespace }}
 labels:
-  {{- include "pharos.selector" . | nindent 2 }}
-  app.kubernetes.io/version: {{ quote .Chart.AppVersion }}
-  app.kubernetes.io/managed-by: {{ .Release.Service }}
+  {{- merge (include "pharos.selector" $root | fromYaml) $own (last . | default dict) | toYaml | nindent 2 }}
 {{- end }}

@@ -10,9 +10,25 @@ securityContext: {{ toJson .Values.podSecurityContext }}
 {{- end }}
 {{- end }}
 
+{{- define "pharos.podMetadata" -}}
+labels:
+  {{- merge (include "pharos.selector" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 2 }}
+annotations: {{ toJson .Values.podAnnotations }}
+{{- end }}
+
+{{/* List items for all volumes except the data volume. */}}
+{{- define "pharos.volumes" -}}
+{{- with include "pharos.backupClaim" . }}
+- {name: pharos-backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
+{{- end }}
+{{- range .Values.volumes }}
+- {{ toJson . }}
+{{- end }}
+{{- end }}
+
 {{- define "pharos.env" -}}
 {{- $name := include "pharos.name" . }}
-{{- $domain := printf "%s-nodes.%s.svc.%s" $name .Release.Namespace .Values.clusterDomain }}
+{{- $domain := include "pharos.domain" . }}
 {{- /* Members are listed by DNS name because pod IPs change, and a new node needs the member count for the quorum. */}}
 {{- $members := list }}
 {{- range until (int .Values.replicas) }}
@@ -26,10 +42,23 @@ securityContext: {{ toJson .Values.podSecurityContext }}
   valueFrom: {secretKeyRef: {name: {{ include "pharos.secret" . | quote }}, key: cluster-secret}}
 - name: PHAROS_AUTH_ADMIN_PASSWORD
   valueFrom: {secretKeyRef: {name: {{ include "pharos.secret" . | quote }}, key: admin-password}}
+{{- /* PHAROS_SERVER, PHAROS_USER and PHAROS_PASSWORD are for commands that are run with "kubectl exec". */}}
+{{- $defaults := dict "PHAROS_USER" "nacos" "PHAROS_PASSWORD" "$(PHAROS_AUTH_ADMIN_PASSWORD)" }}
+{{- $_ := set $defaults "PHAROS_SERVER" (printf "%s://127.0.0.1:8848%s" (lower .Values.probeScheme) .Values.contextPath) }}
+{{- if eq .Values.podManagementPolicy "Parallel" }}
+{{- $_ := set $defaults "PHAROS_CLUSTER_PARALLEL_START" "true" }}
+{{- end }}
+{{- if include "pharos.backupClaim" . }}
+{{- /* Each node schedules and deletes its own backups, so the nodes must not share a directory. */}}
+{{- $_ := set $defaults "PHAROS_BACKUP_TARGET" "/backups/$(POD_NAME)" }}
+{{- end }}
 {{- if .Values.dns }}
 - {name: PHAROS_DNS_PORT, value: "5353"}
-{{- if not (hasKey .Values.env "NACOS_NAMING_DNS_BIND_ADDRESS") }}
-- {name: NACOS_NAMING_DNS_BIND_ADDRESS, value: 0.0.0.0}
+{{- $_ := set $defaults "NACOS_NAMING_DNS_BIND_ADDRESS" "0.0.0.0" }}
+{{- end }}
+{{- range $key, $value := $defaults }}
+{{- if not (hasKey ($.Values.env | default dict) $key) }}
+- {name: {{ $key }}, value: {{ quote $value }}}
 {{- end }}
 {{- end }}
 {{- range $key, $value := .Values.env }}
@@ -51,6 +80,9 @@ securityContext:
   capabilities: {drop: [ALL]}
 volumeMounts:
   - {name: data, mountPath: /home/nacos/data}
+  {{- if include "pharos.backupClaim" . }}
+  - {name: pharos-backups, mountPath: /backups}
+  {{- end }}
   {{- range .Values.volumeMounts }}
   - {{ toJson . }}
   {{- end }}

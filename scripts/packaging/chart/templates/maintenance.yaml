@@ -3,7 +3,12 @@
 {{- $name := include "pharos.name" . }}
 {{- $pod := printf "%s-%d" $name (int $work.pod) }}
 {{- $claim := print "data-" $pod }}
-{{- if not (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $claim) }}
+{{- $args := $work.args }}
+{{- if and $work.trial (not (has "--keep-database" $args)) (not (has "--keep-mysql" $args)) }}
+{{- /* A trial must not write to the external database. */}}
+{{- $args = concat $args (list "--set" "spring.sql.init.platform=embedded") }}
+{{- end }}
+{{- if not (or $work.trial (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $claim)) }}
 # The StatefulSet adopts this claim because the name matches.
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -26,20 +31,20 @@ spec:
   backoffLimit: 0
   template:
     metadata:
-      labels:
-        {{- include "pharos.selector" . | nindent 8 }}
-      annotations: {{ toJson .Values.podAnnotations }}
+      {{- include "pharos.podMetadata" . | nindent 6 }}
     spec:
       restartPolicy: Never
       {{- include "pharos.pod" . | nindent 6 }}
       volumes:
+        {{- if $work.trial }}
+        - {name: data, emptyDir: {}}
+        {{- else }}
         - {name: data, persistentVolumeClaim: {claimName: {{ $claim }}}}
-        {{- range .Values.volumes }}
-        - {{ toJson . }}
         {{- end }}
+        {{- include "pharos.volumes" . | trim | nindent 8 }}
       containers:
         - name: pharos
-          args: [{{ range $work.args }}{{ ternary . (toJson .) (kindIs "string" .) | quote }}, {{ end }}]
+          args: [{{ range $args }}{{ ternary . (toJson .) (kindIs "string" .) | quote }}, {{ end }}]
           env:
             - {name: POD_NAME, value: {{ $pod }}}
             {{- include "pharos.env" . | nindent 12 }}

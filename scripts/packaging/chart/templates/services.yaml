@@ -33,7 +33,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "pharos.name" . }}-nodes
-  {{- include "pharos.metadata" . | nindent 2 }}
+  {{- include "pharos.metadataWith" (list . (dict "app.kubernetes.io/component" "nodes")) | nindent 2 }}
 spec:
   clusterIP: None
   # Nodes must discover each other before they can become ready.

@@ -1,3 +1,4 @@
+{{- include "pharos.checkUpgrade" . }}
 {{- $name := include "pharos.name" . }}
 {{- $health := print (trimSuffix "/" .Values.contextPath) "/v1/console/health" }}
 {{- $work := .Values.maintenance | default dict }}
@@ -26,13 +27,12 @@ spec:
       {{- include "pharos.selector" . | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- include "pharos.selector" . | nindent 8 }}
-      annotations: {{ toJson .Values.podAnnotations }}
+      {{- include "pharos.podMetadata" . | nindent 6 }}
     spec:
       {{- include "pharos.pod" . | nindent 6 }}
-      {{- with .Values.volumes }}
-      volumes: {{ toJson . }}
+      {{- with include "pharos.volumes" . }}
+      volumes:
+        {{- trim . | nindent 8 }}
       {{- end }}
       {{- if not .Values.affinity }}
       affinity:
