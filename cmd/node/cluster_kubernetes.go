@@ -61,8 +61,12 @@ func isFirstPod() bool {
 }
 
 // checkMissingPods records whether too few members exist in DNS to form a quorum, and logs when
-// that becomes true.
+// that becomes true. It does nothing if the pods start in parallel: no pod then waits for this one,
+// and a missing name is only a stale entry in a DNS cache.
 func (p *clusterPart) checkMissingPods(ctx context.Context) {
+	if p.env.settings.Cluster.ParallelStart {
+		return
+	}
 	existing, memberCount := p.members.Existing(ctx)
 	if previous := p.awaitingPods.Swap(existing <= memberCount/2); !previous && p.awaitingPods.Load() {
 		p.env.log.Info("passing readiness probes so that the remaining pods are created; clients will be served once there is a quorum",
@@ -71,9 +75,9 @@ func (p *clusterPart) checkMissingPods(ctx context.Context) {
 }
 
 // readinessProbe returns an error if this node is drained or should not receive clients, with one
-// exception: it returns nil while the node waits for members that do not exist yet. Kubernetes
-// creates the next pod of a StatefulSet only after this pod is ready, so a quorum could otherwise
-// never form. Clients still get status 503 during that wait.
+// exception: it returns nil while the node waits for members that do not exist yet. Under the
+// OrderedReady policy, Kubernetes creates the next pod only after this pod is ready, so a quorum
+// could otherwise never form. Clients still get status 503 during that wait.
 func (p *clusterPart) readinessProbe() error {
 	if p.drained.Load() {
 		return drain.ErrDrained

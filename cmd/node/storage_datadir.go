@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -20,13 +21,12 @@ var errLocked = errors.New("locked by another process")
 // other's data, and empties its temporary directory. The operating system releases the lock when
 // the process exits, even after a crash. The lock file is never removed.
 func openDataDir(dir string) (io.Closer, error) {
-	const hint = "set --data to a directory that the current user can write to"
 	if err := os.MkdirAll(dir, 0o750); err != nil {
-		return nil, fmt.Errorf("failed to create the data directory: %w; %s", err, hint)
+		return nil, fmt.Errorf("failed to create the data directory: %w; %s", err, unwritableHint(dir, err))
 	}
 	f, err := os.OpenFile(filepath.Join(dir, "pharos.lock"), os.O_RDWR|os.O_CREATE, 0o600) //nolint:gosec // the operator configures the directory
 	if err != nil {
-		return nil, fmt.Errorf("the data directory is not writable: %w; %s", err, hint)
+		return nil, fmt.Errorf("the data directory is not writable: %w; %s", err, unwritableHint(dir, err))
 	}
 	err = lockFile(f)
 	if errors.Is(err, errLocked) {
@@ -42,6 +42,30 @@ func openDataDir(dir string) (io.Closer, error) {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil
+}
+
+// unwritableHint says how to fix err, a failure to create the data directory dir or its lock file.
+// If permission was denied, the hint names the owner of the nearest existing path. It does not
+// suggest another directory first, because in a container that directory would not be on the volume.
+func unwritableHint(dir string, err error) string {
+	const generic = "set --data to a directory that the current user can write to"
+	denied, ok := errors.AsType[*fs.PathError](err)
+	if !ok || !errors.Is(err, fs.ErrPermission) || os.Geteuid() < 0 { // Windows has no user IDs
+		return generic
+	}
+	path := denied.Path
+	info, err := os.Stat(path)
+	for err != nil && filepath.Dir(path) != path {
+		path = filepath.Dir(path)
+		info, err = os.Stat(path)
+	}
+	if err != nil {
+		return generic
+	}
+	owner := ownerOf(info)
+	return fmt.Sprintf("Pharos runs as user %d, and the owner of %s is %d:%d with mode %04o; "+
+		"on Kubernetes, set fsGroup to %d in the pod's securityContext; elsewhere, give user %[1]d write access to %[7]s, or choose another directory with --data",
+		os.Geteuid(), path, owner.uid, owner.gid, info.Mode().Perm(), cmp.Or(os.Getegid(), os.Geteuid()), dir)
 }
 
 // tempDir is the subdirectory of the data directory for temporary files. The name is distinctive

@@ -25,6 +25,8 @@ type Cluster struct {
 	Pods       bool          // members are StatefulSet pods; true if the Nacos Helm chart's variables set the DNS field
 	Address    AddressServer
 
+	ParallelStart bool // pharos.cluster.parallel-start: no member's creation waits for this node's readiness
+
 	Secret       string   // pharos.cluster.secret (secret): authenticates nodes to each other
 	Learner      bool     // pharos.cluster.learner: replicate the Raft log without voting
 	FailAccess   int      // nacos.core.member.fail-access-cnt: consecutive missed pings tolerated; one more marks a member DOWN
@@ -110,6 +112,7 @@ func (c *Cluster) memberKeys() []settingDef {
 		{name: "pharos.cluster.dns.refresh", doc: "Interval between lookups of the name in `pharos.cluster.dns`, in seconds.", value: seconds(&c.DNSRefresh, time.Second, time.Hour)},
 		{name: "pharos.cluster.secret", secret: true, doc: "Shared secret that nodes use to authenticate each other. It must be the same on all nodes.", value: text(&c.Secret)},
 		{name: "pharos.cluster.learner", doc: "Run this node as a learner, which replicates all data but does not vote or count toward quorum.", value: boolean(&c.Learner)},
+		{name: "pharos.cluster.parallel-start", doc: "Set to `true` if all nodes are created at the same time, as in a StatefulSet with the `Parallel` policy. Otherwise, a starting node passes its readiness probe while most members are missing from DNS, as `OrderedReady` requires.", value: boolean(&c.ParallelStart)},
 		{name: "nacos.core.member.fail-access-cnt", doc: "Number of consecutive pings that a node can miss. After one more, it is marked `DOWN`.", value: number(&c.FailAccess, 1, 1000)},
 	}
 }

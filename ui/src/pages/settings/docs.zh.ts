@@ -134,6 +134,7 @@ export const docs: Record<string, string> = {
   'pharos.cluster.dns.refresh': '重新解析 pharos.cluster.dns 的间隔，秒',
   'pharos.cluster.secret': '节点之间相互信任的密钥；所有节点相同',
   'pharos.cluster.learner': '只跟随复制日志而不投票：不计入多数派的节点',
+  'pharos.cluster.parallel-start': '所有节点同时创建（如 Parallel 策略的 StatefulSet）时设为 true；否则，多数成员尚无 DNS 记录时，启动中的节点也会通过就绪探针',
   'nacos.core.member.fail-access-cnt': '成员连续未应答的次数超过此值后视为 DOWN',
   'address.server.domain': '地址服务器的主机',
   'address.server.port': '地址服务器的端口',
