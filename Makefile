@@ -14,6 +14,7 @@ FILES         ?= 1
 PAGES         ?= test/console-ui/*.test.mjs
 BENCH         ?= .
 PRODUCTS      ?= all
+RUN           ?= .
 BIN           := $(CURDIR)/.bin
 LINT_VERSION  := v2.15.0
 LINT          := $(BIN)/golangci-lint-$(LINT_VERSION)
@@ -104,6 +105,7 @@ test-long: coredns h2spec ## run the extended tests: more storage types, seeds, 
 	$(MAKE) integrations-prepare PRODUCTS=rules-sentinel
 	$(MAKE) e2e-ui FILES=2
 	$(MAKE) sso-dex
+	$(MAKE) kube
 
 .PHONY: test-mysql
 test-mysql: build modules $(MYSQLD) ## run the storage tests on MySQL instead of MariaDB; uses the MYSQLD binary, or installs one with micromamba
@@ -125,6 +127,11 @@ packages-trial: modules ## build all packages, then install, upgrade and remove 
 	test/packages/prepare full
 	@for os in darwin windows; do GOOS=$$os go list -deps ./cmd/pharos >/dev/null; done
 	PHAROS_PACKAGES=full $(ALONE) go test ./test/packages -count=1 -v -timeout 90m
+
+.PHONY: kube
+kube: build modules ## test the image and the Helm chart on a real Kubernetes node, or run only the tests that match RUN; requires root
+	test/kube/prepare
+	PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos go test -vet=off -exec $(CURDIR)/test/kube/isolate ./test/kube -run '$(RUN)' -count=1 -parallel 4 -v -timeout 60m
 
 # Ciphers, Raft's encoding and SQLite are not instrumented: they would dominate the run time, and
 # their data can be shared only through instrumented callers. Each package runs with -cpu 1 because
