@@ -119,7 +119,7 @@ h2spec: $(BIN)/h2spec ## build the HTTP/2 conformance tool that the gRPC transpo
 packages: ## build all release files in ./dist
 	scripts/package
 
-packages-check: ## package the server and test its image with Compose and the Helm chart; requires root
+packages-check: ## package the server and test its image with Compose, and render the Helm chart; requires root
 	test/packages/prepare short
 	PHAROS_PACKAGES=short $(ALONE) go test -vet=off ./test/packages -count=1
 

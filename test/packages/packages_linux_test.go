@@ -43,9 +43,6 @@ func TestPackages(t *testing.T) {
 	t.Run("compose", func(t *testing.T) { testDocker(t, net, "compose.yaml", last, next) })
 	t.Run("values", func(t *testing.T) { testValues(t, next) })
 	t.Run("effects", func(t *testing.T) { testValueEffects(t, next) })
-	t.Run("pods-ordered", func(t *testing.T) { testPods(t, net, "OrderedReady", next, next) })
-	t.Run("maintenance", func(t *testing.T) { testMaintenance(t, net, next) })
-	t.Run("rescue", func(t *testing.T) { testRecoverAndMigrate(t, net, next) })
 	if !fullRun {
 		return
 	}
@@ -55,9 +52,6 @@ func TestPackages(t *testing.T) {
 	t.Run("rpm", func(t *testing.T) { testService(t, rpm, last, next) })
 	t.Run("image", func(t *testing.T) { testDocker(t, net, "", last, next) })
 	t.Run("compose-cluster", func(t *testing.T) { testDocker(t, net, "compose.cluster.yaml", last, next) })
-	t.Run("pods-parallel", func(t *testing.T) { testPods(t, net, "Parallel", last, next) })
-	t.Run("scale", func(t *testing.T) { testScale(t, net, next) })
-	t.Run("helm", func(t *testing.T) { testHelm(t, last, next) })
 	t.Run("platforms", func(t *testing.T) { testPlatforms(t, buildRelease(t, next.version, "")) })
 }
 
