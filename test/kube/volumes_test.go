@@ -2,7 +2,6 @@ package kube
 
 import (
 	"bytes"
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -19,8 +18,8 @@ import (
 
 const apiServer = "https://" + nodeIP + ":6443"
 
-// provisioner stands in for a storage driver. It gives each claim a tmpfs of the requested size.
-// Like a new disk, the tmpfs belongs to root and contains lost+found.
+// provisioner stands in for a storage driver. It gives each claim a tmpfs of the requested size,
+// and expands it on request. Like a new disk, the tmpfs belongs to root and contains lost+found.
 type provisioner struct{ client *http.Client }
 
 // claim holds the fields of a PersistentVolumeClaim that the provisioner uses.
@@ -28,10 +27,13 @@ type claim struct {
 	Metadata struct{ Name, Namespace, UID string }
 	Spec     struct {
 		AccessModes                  []string
-		StorageClassName, VolumeName string
+		StorageClassName string
 		Resources                    struct{ Requests struct{ Storage string } }
 	}
+	Status struct{ Capacity struct{ Storage string } }
 }
+
+type object = map[string]any
 
 // volumeDir returns the directory of the volume of the claim with the given UID.
 func volumeDir(uid string) string { return stateDir + "/volumes/" + uid }
@@ -39,7 +41,7 @@ func volumeDir(uid string) string { return stateDir + "/volumes/" + uid }
 // startProvisioner creates the default StorageClass, and provisions claims until the process exits.
 func startProvisioner(sh shell) {
 	sh.t.Helper()
-	sh.apply(`{"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "pharos.test/tmpfs",
+	sh.apply(`{"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "pharos.test/tmpfs", "allowVolumeExpansion": true,
 		"metadata": {"name": "tmpfs", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}}`)
 	certificates, err := os.ReadFile(stateDir + "/apiserver.crt")
 	must(sh.t, err)
@@ -61,26 +63,44 @@ func (p provisioner) provisionAll() error {
 		return err
 	}
 	for _, c := range claims.Items {
-		if _, err := os.Stat(volumeDir(c.Metadata.UID)); err == nil || c.Spec.VolumeName != "" {
-			continue
+		var err error
+		if _, missing := os.Stat(volumeDir(c.Metadata.UID)); missing != nil {
+			err = p.provision(c)
+		} else if size := c.Status.Capacity.Storage; size != "" && size != c.Spec.Resources.Requests.Storage {
+			err = p.expand(c)
 		}
-		if err := p.provision(c); err != nil {
+		if err != nil {
 			return fmt.Errorf("claim %s: %w", c.Metadata.Name, err)
 		}
 	}
 	return nil
 }
 
+// mount mounts or remounts the claim's tmpfs with the requested size.
+func (c claim) mount(option string) error {
+	options := option + ",size=" + strings.TrimSuffix(c.Spec.Resources.Requests.Storage, "i") // for tmpfs, M means Mi
+	if out, err := exec.Command("mount", "-n", "--mkdir", "-t", "tmpfs", "-o", options, "volume", volumeDir(c.Metadata.UID)).CombinedOutput(); err != nil {
+		return fmt.Errorf("mount: %w: %s", err, out)
+	}
+	return nil
+}
+
+func (p provisioner) expand(c claim) error {
+	if err := c.mount("remount"); err != nil {
+		return err
+	}
+	status := object{"status": object{"capacity": object{"storage": c.Spec.Resources.Requests.Storage}}}
+	return p.call(http.MethodPatch, "namespaces/"+c.Metadata.Namespace+"/persistentvolumeclaims/"+c.Metadata.Name+"/status", status, &struct{}{})
+}
+
 func (p provisioner) provision(c claim) error {
 	dir, size := volumeDir(c.Metadata.UID), c.Spec.Resources.Requests.Storage
-	options := "mode=755,size=" + strings.TrimSuffix(size, "i") // for tmpfs, M means Mi
-	if out, err := exec.CommandContext(context.Background(), "mount", "--mkdir", "-t", "tmpfs", "-o", options, "volume", dir).CombinedOutput(); err != nil {
-		return fmt.Errorf("mount: %w: %s", err, out)
+	if err := c.mount("mode=755"); err != nil {
+		return err
 	}
 	if err := os.Mkdir(dir+"/lost+found", 0o700); err != nil {
 		return err
 	}
-	type object = map[string]any
 	anyNode := object{"matchExpressions": []object{{"key": "kubernetes.io/hostname", "operator": "Exists"}}}
 	return p.call(http.MethodPost, "persistentvolumes", object{
 		"metadata": object{"name": c.Metadata.UID},
@@ -104,6 +124,9 @@ func (p provisioner) call(method, path string, request, response any) error {
 		return err
 	}
 	req.Header = http.Header{"Authorization": {"Bearer test"}, "Content-Type": {"application/json"}}
+	if method == http.MethodPatch {
+		req.Header.Set("Content-Type", "application/merge-patch+json")
+	}
 	resp, err := p.client.Do(req)
 	if err != nil {
 		return err
