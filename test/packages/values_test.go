@@ -20,6 +20,8 @@ const (
 	claimFilter     = ".StatefulSet.spec.volumeClaimTemplates[0].spec"
 	withPolicy      = "networkPolicy.enabled=true"
 	withJob         = "maintenance.enabled=true,maintenance.args={recover}"
+	withIngress     = "ingress.enabled=true,ingress.host=a.test"
+	withMonitor     = "serviceMonitor.enabled=true"
 )
 
 var effects = map[string]valueEffect{
@@ -48,10 +50,33 @@ var effects = map[string]valueEffect{
 	"maintenance.enabled": {value: `true`, filter: ".StatefulSet.spec.replicas", want: `0`},
 	"maintenance.pod":     {value: `2`, filter: "[.PersistentVolumeClaim.metadata.name, .Job.spec.template.spec.volumes[0][].claimName?]", want: `["data-pharos-2","data-pharos-2"]`, requires: withJob},
 	"maintenance.args":    {value: `["recover",20000000]`, filter: ".Job.spec.template.spec.containers[0].args", want: `["recover","20000000"]`, requires: "maintenance.enabled=true"},
+	"maintenance.trial":   {value: `true`, filter: "[.PersistentVolumeClaim, .Job.spec.template.spec.volumes[0].emptyDir]", want: `[null,{}]`, requires: withJob},
 	"maintenance.serve":   {value: `true`, filter: "[.Job, .StatefulSet.spec.replicas]", want: `[null,1]`, requires: withJob},
 
 	"storage.size":      {value: `"3Gi"`, filter: claimFilter + ".resources.requests.storage"},
 	"storage.className": {value: `"fast"`, filter: claimFilter + ".storageClassName"},
+
+	"backup.size": {
+		value: `"3Gi"`, filter: "[.PersistentVolumeClaim.spec.resources.requests.storage, " + containerFilter + ".volumeMounts[1].mountPath, (" + envFilter + ".PHAROS_BACKUP_TARGET)]",
+		want: `["3Gi","/backups","/backups/$(POD_NAME)"]`,
+	},
+	"backup.className":     {value: `"nfs"`, filter: ".PersistentVolumeClaim.spec.storageClassName", requires: "backup.size=1Gi"},
+	"backup.existingClaim": {value: `"own"`, filter: "[.PersistentVolumeClaim, " + podFilter + ".volumes[0].persistentVolumeClaim.claimName]", want: `[null,"own"]`, requires: "backup.size=1Gi"},
+
+	"ingress.enabled":     {value: `true`, filter: ".Ingress.spec.rules[0].http.paths[0] | [.path, .backend.service.name]", want: `["/nacos","pharos"]`, requires: "ingress.host=a.test"},
+	"ingress.host":        {value: `"b.test"`, filter: ".Ingress.spec.rules[0].host", requires: withIngress},
+	"ingress.className":   {value: `"nginx"`, filter: ".Ingress.spec.ingressClassName", requires: withIngress},
+	"ingress.tlsSecret":   {value: `"tls"`, filter: ".Ingress.spec.tls", want: `[{"hosts":["a.test"],"secretName":"tls"}]`, requires: withIngress},
+	"ingress.annotations": {value: `{"a":"b"}`, filter: ".Ingress.metadata.annotations", requires: withIngress},
+
+	"serviceMonitor.enabled":   {value: `true`, filter: ".ServiceMonitor.spec.endpoints[0].path", want: `"/nacos/actuator/prometheus"`},
+	"serviceMonitor.labels":    {value: `{"a":"b"}`, filter: ".ServiceMonitor.metadata.labels | {a}", requires: withMonitor},
+	"serviceMonitor.interval":  {value: `"10s"`, filter: ".ServiceMonitor.spec.endpoints[0].interval", requires: withMonitor},
+	"serviceMonitor.tlsConfig": {value: `{"serverName":"a.test"}`, filter: ".ServiceMonitor.spec.endpoints[0].tlsConfig", requires: withMonitor},
+	"prometheusRule.enabled":   {value: `true`, filter: ".PrometheusRule.spec.groups[0].name", want: `"pharos"`},
+	"prometheusRule.labels":    {value: `{"a":"b"}`, filter: ".PrometheusRule.metadata.labels | {a}", requires: "prometheusRule.enabled=true"},
+	"dashboard.enabled":        {value: `true`, filter: `.ConfigMap | [.metadata.labels.grafana_dashboard, .data["pharos.json"] > ""]`, want: `["1",true]`},
+	"dashboard.labels":         {value: `{"a":"b"}`, filter: ".ConfigMap.metadata.labels | {a}", requires: "dashboard.enabled=true"},
 
 	"networkPolicy.enabled": {value: `true`, filter: ".NetworkPolicy.spec.ingress[1].ports", want: `[{"port":8848},{"port":9848}]`},
 	"networkPolicy.from":    {value: `[{"namespaceSelector":{}}]`, filter: ".NetworkPolicy.spec.ingress[1].from", requires: withPolicy},
@@ -59,6 +84,7 @@ var effects = map[string]valueEffect{
 
 	"resources":                 {value: `{"limits":{"memory":"2Gi"}}`, filter: containerFilter + ".resources | {limits}"},
 	"podSecurityContext":        {value: `{"runAsUser":7}`, filter: podFilter + ".securityContext | {runAsUser}"},
+	"podLabels":                 {value: `{"a":"b"}`, filter: "[.StatefulSet, .Job | .spec.template.metadata.labels.a]", want: `["b","b"]`, requires: withJob},
 	"podAnnotations":            {value: `{"a":"b"}`, filter: ".StatefulSet.spec.template.metadata.annotations"},
 	"priorityClassName":         {value: `"high"`, filter: podFilter + ".priorityClassName"},
 	"nodeSelector":              {value: `{"a":"b"}`, filter: podFilter + ".nodeSelector"},
@@ -67,6 +93,9 @@ var effects = map[string]valueEffect{
 	"affinity":                  {value: `{"nodeAffinity":{}}`, filter: podFilter + ".affinity"},
 	"volumes":                   {value: `[{"name":"tls"}]`, filter: "[" + podFilter + ".volumes[]?, .Job.spec.template.spec.volumes[1:][] | .name]", want: `["tls","tls"]`, requires: withJob},
 	"volumeMounts":              {value: `[{"name":"tls","mountPath":"/tls"}]`, filter: containerFilter + ".volumeMounts[1:]"},
+
+	// This value affects only upgrades; see TestChartUpgradeChecks.
+	"confirmScaleDown": {value: `true`},
 
 	// Helm passes these values to a subchart.
 	"enabled": {value: `true`},

@@ -14,6 +14,10 @@ service: {type: LoadBalancer, nodePort: 30100, annotations: {a: b}}
 storage: {className: fast}
 networkPolicy: {enabled: true, from: [{namespaceSelector: {}}]}
 podSecurityContext: {runAsUser: null, runAsGroup: null, fsGroup: null}
+backup: {size: 1Gi, className: shared}
+ingress: {enabled: true, host: pharos.test, className: nginx, tlsSecret: tls, annotations: {a: b}}
+dashboard: {enabled: true}
+podLabels: {a: b}
 podAnnotations: {a: b}
 priorityClassName: system-cluster-critical
 nodeSelector: {a: b}

@@ -1,0 +1,44 @@
+//go:build linux
+
+package cluster
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
+)
+
+// A node whose peers have no DNS records passes its readiness probe, so that an OrderedReady
+// StatefulSet creates them. With parallel startup, the node stays unready until it can serve.
+func TestReadinessWithoutPeerRecords(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		name string
+		env  []string
+		want int
+	}{
+		{"default", nil, http.StatusOK},
+		{"parallel", []string{"PHAROS_CLUSTER_PARALLEL_START=true"}, http.StatusServiceUnavailable},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			port := server.FreePort(t)
+			// A label is limited to 63 bytes, so the resolver reports "no such host" without a query.
+			missing := strings.Repeat("a", 64)
+			n := newDiscoveryNode(t, server.Options{Port: port, Env: tt.env}, map[string]string{
+				"nacos.member.list": fmt.Sprintf("127.0.0.1:%d,%s1:8848,%[2]s2:8848", port, missing),
+				"nacos.core.protocol.raft.data.rpc_request_timeout_ms": "500",
+			})
+			n.Launch()
+			// The node looks up its peers between two attempts to reach a leader.
+			wait.True(t, "a second attempt", func() bool { return strings.Count(n.Log(), "waiting for a reachable Raft leader") >= 2 })
+			if r := n.call(t.Context(), http.MethodGet, "/v1/console/health/readiness", nil); r.status != tt.want {
+				t.Errorf("readiness probe: got %s, want status %d", r, tt.want)
+			}
+		})
+	}
+}
