@@ -130,17 +130,26 @@ type installed struct {
 	ready  int    // the pods with lower ordinals are ready
 }
 
+// resourceList returns the Kubernetes discovery document for some namespaced kinds.
+func resourceList(kinds ...string) string {
+	var items []string
+	for _, kind := range kinds {
+		items = append(items, fmt.Sprintf(`{"name":"%ss","kind":%q,"namespaced":true}`, strings.ToLower(kind), kind))
+	}
+	return `{"resources":[` + strings.Join(items, ",") + `]}`
+}
+
 // withCluster returns a shell in which Helm's lookup function finds the release's StatefulSet and
 // pods. A stub of the Kubernetes API serves them; test/kube covers the real API server.
 func (s shell) withCluster(release installed) shell {
 	s.t.Helper()
-	resources := func(version, name, kind string) string {
-		return fmt.Sprintf(`{"kind":"APIResourceList","groupVersion":%q,"resources":[%s]}`, version, fmt.Sprintf(`{"name":%q,"kind":%q,"namespaced":true}`, name, kind))
-	}
 	responses := map[string]string{
-		"/version":      `{"major":"1","minor":"34","gitVersion":"v1.34.0"}`,
-		"/api/v1":       resources("v1", "pods", "Pod"),
-		"/apis/apps/v1": resources("apps/v1", "statefulsets", "StatefulSet"),
+		"/version":        `{"major":"1","minor":"34","gitVersion":"v1.34.0"}`,
+		"/api":            `{"versions":["v1"]}`,
+		"/apis":           `{"groups":[{"name":"apps","versions":[{"groupVersion":"apps/v1","version":"v1"}]},{"name":"policy","versions":[{"groupVersion":"policy/v1","version":"v1"}]}]}`,
+		"/api/v1":         resourceList("Pod", "Service"),
+		"/apis/apps/v1":   resourceList("StatefulSet"),
+		"/apis/policy/v1": resourceList("PodDisruptionBudget"),
 		"/apis/apps/v1/namespaces/default/statefulsets/pharos": s.query("--set '"+release.values+"'", ".StatefulSet"),
 	}
 	for i := range 9 {
@@ -190,7 +199,7 @@ func TestChartUpgradeChecks(t *testing.T) {
 		{installed{"storage.size=10Gi", 3}, "storage.size=10G", []string{"cannot shrink"}},
 		{installed{"storage.size=1536Mi", 3}, "storage.size=1.5Gi", nil},
 	} {
-		out, err := sh.withCluster(tt.from).try("helm template pharos *.tgz --dry-run=server --set existingSecret=own," + tt.values + " 2>&1 >/dev/null")
+		out, err := sh.withCluster(tt.from).try("helm template pharos *.tgz --dry-run=server --disable-openapi-validation --is-upgrade --set existingSecret=own," + tt.values + " 2>&1 >/dev/null")
 		if (err != nil) != (tt.want != nil) {
 			t.Errorf("from %v to %s: got %q, want %q", tt.from, tt.values, out, tt.want)
 			continue
