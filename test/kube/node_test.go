@@ -134,6 +134,7 @@ func newNamespace(t *testing.T) shell {
 			out, _ := sh.try(`set +e; kubectl get pods,pvc -o wide; kubectl events | tail -n 20
 				for pod in $(kubectl get pods -o name); do kubectl logs --prefix --tail 15 "$pod"; done 2>&1`)
 			t.Logf("namespace %s:\n%s", sh.namespace, out)
+			return // keep the pods, because the kubelet deletes their logs with them
 		}
 		sh.run(`kubectl delete namespace "$NAMESPACE" --wait=false`)
 	})
