@@ -131,7 +131,7 @@ packages-trial: modules ## build all packages, then install, upgrade and remove 
 .PHONY: kube
 kube: build modules ## test the image and the Helm chart on a real Kubernetes node, or run only the tests that match RUN; requires root
 	test/kube/prepare
-	PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos go test -vet=off -exec $(CURDIR)/test/kube/isolate ./test/kube -run '$(RUN)' -count=1 -parallel 4 -v -timeout 60m
+	PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos go test -vet=off -exec $(CURDIR)/test/kube/isolate ./test/kube -run '$(RUN)' -count=1 -parallel 12 -v -timeout 60m
 
 # Ciphers, Raft's encoding and SQLite are not instrumented: they would dominate the run time, and
 # their data can be shared only through instrumented callers. Each package runs with -cpu 1 because

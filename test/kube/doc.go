@@ -5,5 +5,5 @@
 // test starts the node there, and all tests share it, each with its own Kubernetes namespace. The
 // test process is on the node's network, so it can connect to pod and Service addresses directly.
 // When it exits, the kernel ends the node's processes and discards its state. The logs of the node
-// and of the pods of failed tests remain in .bin/kube/log.
+// and of the pods of failed tests remain under .bin/kube/log.
 package kube

@@ -111,7 +111,7 @@ func startDaemon(t *testing.T, command string) {
 	must(t, log.Close())
 	go func() {
 		err := cmd.Wait()
-		fmt.Fprintf(os.Stderr, "%s exited (%v); see .bin/kube/log/%[1]s.log\n", args[0], err)
+		fmt.Fprintf(os.Stderr, "%s exited (%v); see %[1]s.log under .bin/kube/log\n", args[0], err)
 	}()
 }
 
