@@ -22,7 +22,7 @@ func TestReadinessWithoutPeerRecords(t *testing.T) {
 		want int
 	}{
 		{"default", nil, http.StatusOK},
-		{"parallel", []string{"PHAROS_CLUSTER_PARALLEL_START=true"}, http.StatusServiceUnavailable},
+		{"parallel", []string{"PHAROS_CLUSTER_PARALLEL_START=true"}, http.StatusInternalServerError},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()

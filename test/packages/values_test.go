@@ -63,8 +63,8 @@ var effects = map[string]valueEffect{
 	"backup.className":     {value: `"nfs"`, filter: ".PersistentVolumeClaim.spec.storageClassName", requires: "backup.size=1Gi"},
 	"backup.existingClaim": {value: `"own"`, filter: "[.PersistentVolumeClaim, " + podFilter + ".volumes[0].persistentVolumeClaim.claimName]", want: `[null,"own"]`, requires: "backup.size=1Gi"},
 
-	"ingress.enabled":     {value: `true`, filter: ".Ingress.spec.rules[0].http.paths[0] | [.path, .backend.service.name]", want: `["/nacos","pharos"]`, requires: "ingress.host=a.test"},
-	"ingress.host":        {value: `"b.test"`, filter: ".Ingress.spec.rules[0].host", requires: withIngress},
+	"ingress.enabled":     {value: `true`, filter: ".Ingress.spec.rules[0] | [.host, (.http.paths[0] | .path, .backend.service.name)]", want: `["a.test","/nacos","pharos"]`, requires: "ingress.host=a.test"},
+	"ingress.host":        {value: `"a.test"`}, // has an effect only with ingress.enabled
 	"ingress.className":   {value: `"nginx"`, filter: ".Ingress.spec.ingressClassName", requires: withIngress},
 	"ingress.tlsSecret":   {value: `"tls"`, filter: ".Ingress.spec.tls", want: `[{"hosts":["a.test"],"secretName":"tls"}]`, requires: withIngress},
 	"ingress.annotations": {value: `{"a":"b"}`, filter: ".Ingress.metadata.annotations", requires: withIngress},
