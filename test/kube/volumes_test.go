@@ -26,9 +26,9 @@ type provisioner struct{ client *http.Client }
 type claim struct {
 	Metadata struct{ Name, Namespace, UID string }
 	Spec     struct {
-		AccessModes                  []string
+		AccessModes      []string
 		StorageClassName string
-		Resources                    struct{ Requests struct{ Storage string } }
+		Resources        struct{ Requests struct{ Storage string } }
 	}
 	Status struct{ Capacity struct{ Storage string } }
 }
