@@ -157,7 +157,7 @@ func buildStatic(t *testing.T, dir string) string {
 // sharedDir creates a directory that lasts as long as the node.
 func sharedDir(t *testing.T) string {
 	t.Helper()
-	dir, err := os.MkdirTemp(stateDir, "shared")
+	dir, err := os.MkdirTemp(stateDir, "shared") //nolint:usetesting // the directory must outlive the test
 	must(t, err)
 	return dir
 }
