@@ -27,7 +27,7 @@ type Request struct {
 	FromPeer bool
 
 	// LongPoll is set by a handler that waits for a change. It excludes the request from the slow
-	// log.
+	// log, and its duration from the latency metrics.
 	LongPoll bool
 
 	// User is the authenticated user, or "" if the request was not authenticated.
@@ -162,7 +162,9 @@ func Serve(r *Route, h Handler, observe func(status int, since time.Time)) gin.H
 		v, err := h(q)
 		if _, ok := v.(Answered); !ok || err != nil {
 			r.Dialect(q, v, err)
-			if observe != nil {
+			if observe != nil && q.LongPoll {
+				observe(c.Writer.Status(), time.Now())
+			} else if observe != nil {
 				observe(c.Writer.Status(), q.Arrived)
 			}
 		}

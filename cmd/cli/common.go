@@ -61,6 +61,8 @@ func needsNamespaceCheck(command string) bool {
 		return false // these commands do their own checks
 	case "rule presets":
 		return false
+	case "instance drain":
+		return false // an application's account may be unable to see its namespace
 	case "change-request submit":
 		return true
 	}

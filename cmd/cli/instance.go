@@ -31,6 +31,7 @@ func instanceCommands() []*Command {
 		{Name: "instance enable", Args: n.args, Summary: "Enable an instance, so that it receives traffic", Flags: cluster, Run: enabled(true, "enabled")},
 		{Name: "instance disable", Args: n.args, Summary: "Disable an instance, so that it receives no traffic", Flags: cluster, Run: enabled(false, "disabled")},
 		{Name: "instance weight", Args: n.args + " WEIGHT", Summary: "Set the traffic weight of an instance", Flags: cluster, Run: setInstanceWeight},
+		drainAddressCommand(),
 	}
 }
 

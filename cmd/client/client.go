@@ -148,6 +148,8 @@ type request struct {
 	responseHeader *http.Header // if not nil, receives the response header
 	errorBody      *[]byte      // if not nil, it receives the body of an error response
 
+	wait time.Duration // how long the server may hold the request; extends the client's timeout
+
 	idempotent bool // safe to retry even if the method is not GET
 	streamed   bool // output was written, so the request cannot be retried
 }
@@ -248,6 +250,16 @@ func (c *Client) do(ctx context.Context, r *request) ([]byte, error) {
 	}
 }
 
+// httpClientFor returns the HTTP client, with its timeout extended by r.wait.
+func (c *Client) httpClientFor(r *request) *http.Client {
+	if r.wait <= 0 || c.http.Timeout == 0 {
+		return c.http
+	}
+	extended := *c.http
+	extended.Timeout += r.wait
+	return &extended
+}
+
 // sendTo sends a request to one node.
 func (c *Client) sendTo(ctx context.Context, node string, r *request, token string) (_ []byte, err error) {
 	target, body := node+r.path, io.Reader(http.NoBody)
@@ -274,7 +286,7 @@ func (c *Client) sendTo(ctx context.Context, node string, r *request, token stri
 	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
-	resp, err := c.http.Do(req)
+	resp, err := c.httpClientFor(r).Do(req)
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		return nil, noResponseError{req.URL.Host, e}
 	} else if err != nil {

@@ -137,6 +137,7 @@ func (n *Node) governanceRoutes() [][]middleware.Route {
 		governance.SteeringRoutes(governance.SteeringDeps{
 			Plans: n.governance.rollouts, Intentions: n.governance.intentions, Namespaces: n.operations.namespaces,
 		}),
+		governance.DrainRoutes(n.governance.rollouts, n.config.longPolls.Closing()),
 		governance.RecordRoutes(&n.store.records, n.operations.namespaces),
 		reliability.Routes(reliability.Deps{SLA: n.governance.sla, Alarms: n.alarms.service}),
 		accounts.TeamRoutes(&team.Service{Auth: n.auth.service, Namespaces: n.operations.namespaces, Alarms: n.alarms.service}),

@@ -71,6 +71,7 @@ func (s *Service) Publish(id string, k Key, all []Registration) error {
 	}
 	now := time.Now().UnixMilli()
 	before := c.publishedInstances(k)
+	s.preserveDrains(k, before, ins)
 	ins = assignSlots(before, ins)
 	changed := false
 	for i := range ins {

@@ -47,6 +47,8 @@ const recordVersion = 1
 const (
 	flagHealthy = 1 << iota
 	flagEnabled
+	flagDrained    // flagEnabled is then clear, so that older versions also disable the instance
+	flagWasEnabled // the client registered the drained instance as enabled
 )
 
 var errMalformedRecord = errors.New("malformed instance record")
@@ -59,6 +61,12 @@ func (i *Instance) appendRecord(b []byte) []byte {
 	}
 	if i.Enabled {
 		flags |= flagEnabled
+	}
+	if i.Drained() {
+		flags |= flagDrained
+	}
+	if i.drain == drainedEnabled {
+		flags |= flagWasEnabled
 	}
 	b = append(b, recordVersion, flags, byte(i.idKind))
 	b = appendText(b, i.IP)
@@ -89,7 +97,8 @@ func (p *recordParser) parse(b []byte) (i Instance, err error) {
 		return i, errMalformedRecord
 	}
 	flags := r.readByte()
-	i.Healthy, i.Enabled, i.Ephemeral = flags&flagHealthy != 0, flags&flagEnabled != 0, true
+	i.Healthy, i.Enabled, i.Ephemeral = flags&flagHealthy != 0, flags&(flagEnabled|flagWasEnabled) != 0, true
+	i.setDrained(flags&flagDrained != 0)
 	i.idKind = idKind(r.readByte())
 	i.IP = r.readString()
 	if port := r.readBytes(2); port != nil {

@@ -39,15 +39,15 @@
 //  4. entry.mu.
 //  5. View.mu, of a newer View before an older one.
 //
-// The locks of the table shards, timer wheel, feed, journal, tombstones and work queues may be
-// acquired while holding client.mu or entry.mu. Observers registered with [Registry.Observe] are
+// The locks of the table shards, timer wheel, feed, journal, tombstones, drains and work queues may
+// be acquired while holding client.mu or entry.mu. Observers registered with [Registry.Observe] are
 // called after client.mu and entry.mu have been released.
 //
 // # Files
 //
 // Read registry_client.go, registry.go, service.go and view.go first. The rest is grouped by prefix:
 //
-//   - registry_*: the tables, deregistration, queries and the event journal.
+//   - registry_*: the tables, deregistration, drains, queries and the event journal.
 //   - heartbeat_*: heartbeats, their forwarding, and expiry.
 //   - connection_*: clients with a connection, batches, and mass disconnects.
 //   - subscriber_*: subscriptions. Package push sends the notifications.

@@ -46,6 +46,7 @@ func (s *Service) Run(ctx context.Context) error {
 		case now := <-tick.C:
 			s.sweep(now)
 			s.expireOrphans(now)
+			s.expireDrains(now)
 		}
 	}
 }

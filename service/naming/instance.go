@@ -40,13 +40,14 @@ type Instance struct {
 	Enabled      bool
 	Ephemeral    bool
 	idKind       idKind
+	drain        drainState
 	selfDisabled bool // disabled by its running client, such as before a shutdown; a traffic split never re-enables it
 }
 
-// equal reports whether i and o look identical to callers.
+// equal reports whether i and o look identical to callers and have the same drain state.
 func (i *Instance) equal(o *Instance) bool {
 	return i.Port == o.Port && i.Healthy == o.Healthy && i.Enabled == o.Enabled && i.Ephemeral == o.Ephemeral &&
-		i.Weight == o.Weight && i.idKind == o.idKind && i.storedID() == o.storedID() &&
+		i.Weight == o.Weight && i.drain == o.drain && i.idKind == o.idKind && i.storedID() == o.storedID() &&
 		i.IP == o.IP && i.Cluster == o.Cluster && i.Metadata.Equal(o.Metadata)
 }
 

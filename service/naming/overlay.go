@@ -38,7 +38,7 @@ func (o *Overlay) apply(in *Instance) *Instance {
 		out.Weight = *o.Weight
 	}
 	if o.Enabled != nil {
-		out.Enabled = *o.Enabled
+		out.Enabled = *o.Enabled && !in.Drained()
 	}
 	out.Metadata = in.Metadata.withOverlay(withoutOrigin(o.Metadata))
 	return &out

@@ -138,7 +138,11 @@ func (s *Service) updateOverlay(ctx context.Context, k Key, at overlayKey, c ove
 			return err
 		}
 	}
-	c.inRollout = s.View(k).served != nil
+	v := s.View(k)
+	if in := v.find(at); in != nil && in.Drained() && c.enabled != nil && *c.enabled {
+		return service.Errorf(service.BadInstance, `cannot enable a drained instance; if its process keeps running, run "pharos instance drain %s --undo"`, in.IP)
+	}
+	c.inRollout = v.served != nil
 	return s.putOverlays(ctx, k, []overlayKey{at}, c.apply)
 }
 

@@ -23,6 +23,7 @@ type Registry struct {
 	feed         Feed
 	index        index
 	orphans      orphanState
+	drains       drainTable
 	rankCounter  atomic.Uint64 // the last rank issued in standalone mode
 	servingSince int64         // Unix ms; used only by Run
 
@@ -185,6 +186,9 @@ func (r *Registry) addRegistration(reg *registration, e *entry, now int64) {
 	e.reviveOverlay(reg.overlayKey(), now)
 	e.refreshInstance(reg)
 	r.wheel.schedule(reg)
+	if reg.reported.Drained() {
+		r.drains.scheduleExpiry(reg, true)
+	}
 }
 
 // revive marks the service as existing and cancels the expiry of its settings. e.mu must be held.
@@ -204,7 +208,10 @@ func (r *Registry) replaceInstance(reg *registration, inst *Instance, now int64)
 		reg.entry.removeRegistration(reg)
 		defer reg.entry.insert(reg)
 	}
-	inst.selfDisabled = !inst.Enabled && (old.Enabled || old.selfDisabled) && inst.Metadata.Equal(old.Metadata)
+	inst.selfDisabled = !inst.enabledByClient() && (old.enabledByClient() || old.selfDisabled) && inst.Metadata.Equal(old.Metadata)
+	if inst.Drained() {
+		r.drains.scheduleExpiry(reg, !old.Drained())
+	}
 	reg.reported = inst
 	if overlayKeyOf(old) != overlayKeyOf(inst) {
 		r.expireOverlay(reg.entry, overlayKeyOf(old), now)

@@ -65,8 +65,8 @@ func (r *Registry) journalOf(k Key) *journalRing {
 	return &r.journal.rings[maphash.Comparable(r.seed, k)%numShards]
 }
 
-// OnHappening registers fn to be called after each instance event, except Operated events. fn must
-// not block. Call OnHappening before Run.
+// OnHappening registers fn to be called after each instance event, except those from KeptBy. fn
+// must not block. Call OnHappening before Run.
 func (r *Registry) OnHappening(fn func(Key)) { r.journal.observers = append(r.journal.observers, fn) }
 
 // recordEvent journals an event for an instance of service k.

@@ -194,6 +194,7 @@ func (s *Service) publishEphemeral(ctx context.Context, k Key, in *Instance, use
 		s.releaseClient(c)
 		return nil
 	}
+	in.setDrained(s.drains.isLeased(k, in))
 	changed, err := s.publish(c, k, in, now, false)
 	if reg := c.registration(k); changed && reg != nil {
 		s.recordPublish(reg.entry.key, old, reg.reported, user)

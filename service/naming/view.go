@@ -91,7 +91,7 @@ func (e *entry) buildView(split *Split, overlay func(overlayKey) *Overlay, shown
 			continue
 		}
 		if v.add(in); divided {
-			off = append(off, overlay(reg.overlayKey()).isSwitchedOff())
+			off = append(off, in.Drained() || overlay(reg.overlayKey()).isSwitchedOff())
 		}
 	}
 	if divided {

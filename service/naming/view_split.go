@@ -67,10 +67,10 @@ func (s *Split) apply(reported *Instance, o *Overlay) *Instance {
 }
 
 // forceEnable returns the reported instance, enabled if s.Enables selects it, unless its running
-// client disabled it. The overlay is applied afterward, so an operator can still disable the
-// instance.
+// client disabled it or it is drained. The overlay is applied afterward, so an operator can still
+// disable the instance.
 func (s *Split) forceEnable(reported *Instance, o *Overlay) *Instance {
-	if s == nil || reported == nil || reported.Enabled || reported.selfDisabled {
+	if s == nil || reported == nil || reported.Enabled || reported.selfDisabled || reported.Drained() {
 		return reported
 	}
 	labeled := reported
@@ -122,7 +122,8 @@ func (v *View) Effective(at At) *float64 {
 	return new(0.0)
 }
 
-// applySplit builds v.served. off[i] is true if an operator has switched off instance i.
+// applySplit builds v.served. off[i] is true if instance i is drained or an operator has switched
+// it off.
 func (v *View) applySplit(s *Split, off []bool) {
 	v.served = &View{Key: v.Key, Grouped: v.Grouped, Exists: v.Exists, Ephemeral: v.Ephemeral, Meta: v.Meta}
 	for i, w := range s.weights(v.Instances, off) {

@@ -42,6 +42,14 @@ func (h *Hub) Receipts(t Topic, version int64) (has func(id, clusters string) bo
 	}
 }
 
+// ResetReceipts discards the acknowledgments of t, so that the next call to Receipts pushes t again.
+// It is for a change that has no version.
+func (h *Hub) ResetReceipts(t Topic) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.ackSets.Delete(t)
+}
+
 func (h *Hub) ackSetOf(t Topic) *ackSet {
 	v, _ := h.ackSets.Load(t)
 	r, _ := v.(*ackSet)

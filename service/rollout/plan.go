@@ -1,4 +1,4 @@
-// Package rollout shifts traffic between the instances of a service. It has two mechanisms.
+// Package rollout shifts traffic between the instances of a service. It has three mechanisms.
 //
 // A Split is a service rollout: a record that gives a percentage of the traffic to selected
 // instances, the canary. Each node converts it to instance weights. The leader increases the
@@ -8,6 +8,10 @@
 // that the leader executes by writing instance overrides (naming.Overlay). The overrides of a step
 // depend only on the record, and are written before the step is recorded, so a new leader at worst
 // repeats one step.
+//
+// An address drain ([Service.DrainAddress]) takes a process that is about to stop out of all its
+// services. It waits for acknowledgments as a plan does, but it runs within one request and marks
+// the registrations themselves, because an override would outlast the process.
 package rollout
 
 import (

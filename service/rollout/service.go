@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
@@ -38,6 +39,7 @@ type Service struct {
 	plans  *doctable.Table[[]Plan] // each service's plans, newest first
 	splits *doctable.Table[Split]
 	wake   service.Signal
+	drains atomic.Int64 // the number of DrainAddress calls in progress
 }
 
 // New loads the plans and splits. Call it before the node serves requests.
@@ -51,6 +53,7 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	s = &Service{o: o, wake: make(service.Signal, 1)}
 	peers.Handle(o.Peers, rpcCallers, s.localCallers)
 	peers.Handle(o.Peers, rpcDelivery, s.localDelivery)
+	peers.Handle(o.Peers, rpcDrain, s.localDrain)
 	s.splits, err = doctable.Open(ctx, doctable.Store(o.Store), doctable.Kind{
 		Name: "split", Plural: "service rollouts", Of: doctable.OfService, Limit: 2000, Total: 20_000, History: 2 * maxSteps, Portable: true, EndsWithService: true,
 		OwnCluster: true, // if replicated, each cluster's leader would advance and guard it based on its own instances

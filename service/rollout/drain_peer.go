@@ -1,0 +1,86 @@
+package rollout
+
+import (
+	"context"
+	"slices"
+
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/push"
+)
+
+const rpcDrain = "drain address"
+
+// The actions of a drainMessage. Each of the first three includes the ones before it.
+const (
+	drainHold  = "hold"  // drain the instances and renew the lease
+	drainCount = "count" // count the subscribers that have not acknowledged
+	drainTrack = "track" // discard earlier acknowledgments and push again
+	drainEnd   = "end"   // release the lease
+	drainUndo  = "undo"  // restore the instances
+)
+
+// drainMessage is one round of an address drain, which is sent to every node.
+type drainMessage struct {
+	Action string
+	Host   naming.Host
+	Keys   []naming.Key
+	User   string
+}
+
+// drainStatus is the response of one node to a drainMessage, or the sum for all nodes.
+type drainStatus struct {
+	Listed      int // services in which an instance was not drained when the message arrived
+	Pending     int // subscriptions without an acknowledgment
+	SilentNodes int
+}
+
+// queryDrain sends m to all nodes that are up, including this one. The subscribers of a node that
+// is down receive the current instance list when they reconnect.
+func (s *Service) queryDrain(ctx context.Context, m drainMessage) drainStatus {
+	sum := s.localDrain(m)
+	for _, a := range peers.Each[drainMessage, drainStatus](ctx, s.o.Peers, rpcDrain, m) {
+		if a.Err != nil {
+			sum.SilentNodes++
+		}
+		sum.Listed += a.Value.Listed
+		sum.Pending += a.Value.Pending
+	}
+	return sum
+}
+
+func (s *Service) localDrain(m drainMessage) (status drainStatus) {
+	isListed := func(in *naming.Instance) bool { return m.Host.Has(in) && in.Drainable() && !in.Drained() }
+	for _, k := range m.Keys {
+		switch m.Action {
+		case drainEnd:
+			s.o.Naming.EndDrain(k, m.Host)
+		case drainUndo:
+			s.o.Naming.Undrain(k, m.Host, m.User)
+		case drainTrack:
+			s.o.Hub.ResetReceipts(push.Topic(k))
+			fallthrough
+		case drainCount:
+			status.Pending += s.countPending(k)
+			fallthrough
+		case drainHold:
+			if slices.ContainsFunc(s.o.Naming.View(k).Instances, isListed) {
+				status.Listed++
+			}
+			s.o.Naming.Drain(k, m.Host, m.User)
+		}
+	}
+	return status
+}
+
+// countPending returns the number of local subscribers of k that have not acknowledged a push since
+// the receipts were reset. It ignores subscribers without permission, which get no pushes.
+func (s *Service) countPending(k naming.Key) (pending int) {
+	hasAcked := s.o.Hub.Receipts(push.Topic(k), 0)
+	s.o.Naming.Followers(k, func(f naming.Follower) {
+		if !f.Denied && !hasAcked(f.ClientID, f.Clusters) {
+			pending++
+		}
+	})
+	return pending
+}

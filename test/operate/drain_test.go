@@ -1,0 +1,156 @@
+package operate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/test/need"
+	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
+)
+
+const leavingIP, stayingIP = "10.2.0.1", "10.2.0.2"
+
+// registerLongLived registers ephemeral instances that need no heartbeats for an hour.
+func registerLongLived(t *testing.T, c *client.Client, name string, ips ...string) {
+	t.Helper()
+	for _, ip := range ips {
+		_, err := client.Do[string](t.Context(), c, http.MethodPost, "/v2/ns/instance", url.Values{
+			"serviceName": {name}, "ip": {ip}, "port": {"80"},
+			"metadata": {"preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000"},
+		})
+		must(t, err)
+	}
+}
+
+// awaitListed waits until the callers of a service get exactly the given addresses.
+func awaitListed(t *testing.T, c *client.Client, name string, ips ...string) {
+	t.Helper()
+	wait.Equal(t, "the instances of "+name, strings.Join(ips, " "), func() string {
+		list, err := client.Do[struct{ Hosts []struct{ IP string } }](t.Context(), c, http.MethodGet, "/v2/ns/instance/list", url.Values{"serviceName": {name}})
+		if err != nil {
+			return err.Error()
+		}
+		var listed []string
+		for _, h := range list.Hosts {
+			listed = append(listed, h.IP)
+		}
+		return strings.Join(listed, " ")
+	})
+}
+
+// The manual's hook and its alternatives drain a pod with the application's token, and report
+// failures in their exit codes.
+func TestDrainRecipes(t *testing.T) {
+	t.Parallel()
+	need.Program(t, "curl")
+	need.Program(t, "wget")
+	d := newAuthWorkspace(t)
+	admin, err := client.New(client.Options{Server: d.server.URL(""), User: "nacos", Password: password})
+	must(t, err)
+	operator := shell{t, []string{"HOME=" + d.home, "PHAROS_SERVER=" + d.server.URL(""), "PHAROS_USER=nacos", "PHAROS_PASSWORD=" + password}}
+	token := regexp.MustCompile(`(?m)^\S{30,}$`).FindString(operator.run("", "token", "create", "orders", ":DEFAULT_GROUP:discovery/orders=w"))
+	inPod := func(ctx context.Context, line string) (exitCode int, output string) {
+		cmd := exec.CommandContext(ctx, "sh", "-c", "exec "+strings.ReplaceAll(line, "pharos:8848", d.server.Addr()))
+		cmd.Env = append(d.env(), "POD_IP="+leavingIP, "NACOS_PASSWORD="+token, "PHAROS_USER=orders", "PHAROS_PASSWORD="+token)
+		out, _ := cmd.CombinedOutput() // the exit code reports any error
+		return cmd.ProcessState.ExitCode(), string(out)
+	}
+	expect := func(line string, exitCode int, text string) {
+		t.Helper()
+		if got, out := inPod(t.Context(), line); got != exitCode || !strings.Contains(out, text) {
+			t.Errorf("$ %s\nexit code %d: %s\nwant exit code %d with %q", line, got, out, exitCode, text)
+		}
+	}
+	page, err := os.ReadFile("../../docs/rolling-updates.md")
+	must(t, err)
+	recipe := func(pattern string) string {
+		return strings.Join(strings.Fields(regexp.MustCompile(pattern).FindString(string(page))), " ")
+	}
+	curl, wget, command := recipe("curl -[^`]+"), recipe(`wget -.+`), recipe(`pharos instance drain.+`)
+
+	expect(curl, 22, "404")
+	expect(command, 3, "no instance at "+leavingIP)
+	registerLongLived(t, admin, "orders", leavingIP)
+	expect(curl+" -d grace=0 -d timeout=1", 22, "409")
+	expect(command+" --grace 0s --wait 2s --timeout 1500ms", 7, "timed out after 2 seconds")
+	expect(command+":http", 2, "invalid port")
+	expect(command+" --group G", 2, "remove --group")
+
+	registerLongLived(t, admin, "orders", stayingIP)
+	registerLongLived(t, admin, "billing", leavingIP, stayingIP)
+	for _, line := range []string{curl + " -d grace=0", wget + "?grace=0", command + ":80 --grace 0s"} {
+		expect(line, 0, "orders")
+		awaitListed(t, admin, "orders", stayingIP)
+		awaitListed(t, admin, "billing", leavingIP, stayingIP)
+		expect(command+" --undo", 0, "restored")
+		awaitListed(t, admin, "orders", leavingIP, stayingIP)
+	}
+
+	// Killing the hook ends the drain long before its grace period, so the next pod gets traffic.
+	ctx, kill := context.WithCancel(t.Context())
+	killed := make(chan struct{})
+	go func() {
+		defer close(killed)
+		inPod(ctx, curl+" -d grace=599 -d timeout=600")
+	}()
+	awaitListed(t, admin, "orders", stayingIP)
+	kill()
+	wait.Receive(t, "the end of the hook", killed)
+	wait.True(t, "the audit record of the interrupted drain", func() bool {
+		log, err := admin.Download(t.Context(), "/v1/auth/audit", nil)
+		return err == nil && strings.Contains(string(log), "the drain was interrupted")
+	})
+	registerLongLived(t, admin, "orders", leavingIP)
+	awaitListed(t, admin, "orders", leavingIP, stayingIP)
+}
+
+// A node of 0.3.0 stops listing a drained instance, but cannot confirm the drain.
+func TestDrainDuringUpgrade(t *testing.T) {
+	t.Parallel()
+	cluster := server.NewCluster(t, 3, server.ClusterOptions{})
+	cluster.Nodes[2].Change(func(o *server.Options) { o.Binary = server.Release(t, "9ade551c") })
+	for _, s := range cluster.Nodes {
+		s.Launch()
+	}
+	var clients []*client.Client
+	for _, s := range cluster.Nodes {
+		s.WaitReady(wait.Limit)
+		s.WaitMembers(len(cluster.Nodes))
+		c, err := client.New(client.Options{Server: s.URL("")})
+		must(t, err)
+		clients = append(clients, c)
+	}
+	var ip string // an address that the first node owns
+	for i := 10; ip == ""; i++ {
+		candidate := fmt.Sprint("10.2.", i/250, ".", i%250)
+		owner, err := clients[0].Download(t.Context(), "/v1/ns/operator/distro/client", url.Values{"ip": {candidate}, "port": {"80"}})
+		if must(t, err); strings.Contains(string(owner), cluster.Nodes[0].Addr()) {
+			ip = candidate
+		}
+	}
+	registerLongLived(t, clients[2], "orders", ip, "10.3.0.1")
+	for _, c := range clients {
+		awaitListed(t, c, "orders", ip, "10.3.0.1")
+	}
+	target, options := client.DrainTarget{IP: ip}, client.DrainOptions{Timeout: 2 * time.Second}
+	if _, err := clients[2].DrainAddress(t.Context(), target, options); !errors.Is(err, client.ErrNotFound) {
+		t.Errorf("on the old node: %v", err)
+	}
+	if _, err := clients[0].DrainAddress(t.Context(), target, options); !errors.Is(err, client.ErrConflict) || !strings.Contains(err.Error(), "older version") {
+		t.Errorf("on a new node: %v", err)
+	}
+	for _, c := range clients {
+		awaitListed(t, c, "orders", "10.3.0.1")
+	}
+}
