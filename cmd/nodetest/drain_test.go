@@ -19,7 +19,7 @@ const (
 	leavingIP  = "10.2.0.1"
 	stayingIP  = "10.2.0.2"
 	bothIPs    = leavingIP + " " + stayingIP
-	// longLived exempts an HTTP instance from heartbeats for an hour.
+	// longLived keeps an HTTP instance without heartbeats until its idle client expires.
 	longLived = "&metadata=preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000"
 )
 
@@ -204,7 +204,11 @@ func TestDrainIsUndoneOrExpires(t *testing.T) {
 		expectListed(t, l, "", "dark", "")
 
 		(<-startDrain(t, b, "", "grace=0")).expect(t, http.StatusOK, "", 0)
-		faketime.Pass(10*time.Minute - 5*time.Second)
+		for range 10 {
+			const beat = "PUT /v1/ns/instance/beat?serviceName=web&port=80&ip="
+			sendAs(t, a, "", beat+leavingIP, beat+stayingIP)
+			faketime.Pass(59500 * time.Millisecond)
+		}
 		expectListed(t, l, "", "web", stayingIP)
 		faketime.Pass(5 * time.Second)
 		expectListed(t, l, "", "web", bothIPs)
@@ -257,7 +261,7 @@ func TestDrainNeedsOnlyTheApplicationsPermissions(t *testing.T) {
 		}
 		registerHTTP(t, m, admin, "billing-db&ephemeral=false"+inProd, leavingIP)
 
-		(<-startDrain(t, m, "", "all=true")).expect(t, http.StatusForbidden, "", 0)
+		(<-startDrain(t, m, "", "all=true")).expect(t, http.StatusUnauthorized, "", 0)
 		denied := <-startDrain(t, m, stranger, "all=true")
 		if missing := <-startDrain(t, m, admin, "namespaceId=empty"); denied != missing || denied.status != http.StatusNotFound {
 			t.Errorf("without permission: %+v; without an instance: %+v", denied, missing)

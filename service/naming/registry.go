@@ -228,6 +228,9 @@ func (r *Registry) removeRegistration(c *client, reg *registration, now int64) {
 	c.removeRegistration(reg)
 	r.index.markStale(c)
 	r.unindexRecord(reg)
+	if reg.reported.Drained() {
+		r.drains.cancelExpiry(reg)
+	}
 	e.mu.Lock()
 	e.removeRegistration(reg)
 	e.lastChanged = now

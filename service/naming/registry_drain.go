@@ -131,6 +131,13 @@ func (t *drainTable) scheduleExpiry(reg *registration, renew bool) {
 	}
 }
 
+// cancelExpiry forgets a registration that was removed.
+func (t *drainTable) cancelExpiry(reg *registration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.drained, reg)
+}
+
 // takeExpired drops the expired leases, and removes and returns the registrations whose drain has
 // expired.
 func (t *drainTable) takeExpired(now time.Time) (expired []*registration) {

@@ -21,7 +21,7 @@ import (
 
 const leavingIP, stayingIP = "10.2.0.1", "10.2.0.2"
 
-// registerLongLived registers ephemeral instances that need no heartbeats for an hour.
+// registerLongLived registers ephemeral instances that outlast the test without heartbeats.
 func registerLongLived(t *testing.T, c *client.Client, name string, ips ...string) {
 	t.Helper()
 	for _, ip := range ips {
