@@ -78,142 +78,152 @@ func registerHTTP(t *testing.T, m *nodetest.Member, token, name string, ips ...s
 	faketime.Pass(time.Second)
 }
 
-// onOneAndThreeNodes runs test under fake time. The three members are the same on one node.
-func onOneAndThreeNodes(t *testing.T, test func(t *testing.T, l *nodetest.Lab, a, b, c *nodetest.Member)) {
+// startNodes starts a cluster of one or three nodes. With one node, a, b and c are the same.
+func startNodes(t *testing.T, n int) (l *nodetest.Lab, a, b, c *nodetest.Member) {
 	t.Helper()
+	t.Logf("cluster size: %d", n)
+	l = nodetest.Cluster(t, n)
+	return l, l.Nodes[0], l.Nodes[1%n], l.Nodes[2%n]
+}
+
+func TestDrainFollowsTheProcessAndSparesTheNext(t *testing.T) {
 	for _, n := range []int{1, 3} {
-		t.Run(fmt.Sprint(n), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				l := nodetest.Cluster(t, n)
-				test(t, l, l.Nodes[0], l.Nodes[1%n], l.Nodes[2%n])
-			})
+		synctest.Test(t, func(t *testing.T) {
+			l, a, b, c := startNodes(t, n)
+			const fullBeat = `PUT /v1/ns/instance/beat?serviceName=web&beat={"ip":"` + leavingIP + `","port":80,"weight":1}`
+			expectAll := func(want string) {
+				t.Helper()
+				expectListed(t, l, "", "rpc", want)
+				expectListed(t, l, "", "web", want)
+			}
+			pod, caller := dial(t, l, a, "naming"), dial(t, l, b, "naming")
+			defer caller.close()
+			pod.register("rpc", leavingIP)
+			registerHTTP(t, a, "", "rpc", stayingIP)
+			registerHTTP(t, a, "", "web", leavingIP, stayingIP)
+			caller.mustRequest("SubscribeServiceRequest", serviceRequest("rpc", `"subscribe":true`))
+			expectAll(bothIPs)
+
+			done := startDrain(t, c, "", "")
+			expectAll(stayingIP)
+			caller.pushTypes()
+
+			// During the drain, the process reconnects and registers again.
+			pod.close()
+			faketime.Pass(5 * time.Second)
+			pod = dial(t, l, b, "naming")
+			pod.register("rpc", leavingIP)
+			sendAs(t, b, "", "DELETE /v1/ns/instance?serviceName=web&port=80&ip="+leavingIP)
+			registerHTTP(t, b, "", "web", leavingIP)
+			expectAll(stayingIP)
+			(<-done).expect(t, http.StatusOK, `"serviceName":"rpc"},{"namespaceId":"public","groupName":"DEFAULT_GROUP","serviceName":"web"}]`, 45)
+
+			// After the drain, it keeps sending heartbeats and updates.
+			pod.register("rpc", leavingIP)
+			sendAs(t, c, "", fullBeat)
+			expectAll(stayingIP)
+			for len(caller.pushes) > 0 {
+				if p := <-caller.pushes; strings.Contains(string(p.Body), leavingIP) {
+					t.Errorf("the drained instance was pushed: %s", p.Body)
+				}
+			}
+
+			// The next process starts although the server has not noticed the end of the previous one.
+			(<-startDrain(t, c, "", "grace=0")).expect(t, http.StatusOK, "", 0)
+			next := dial(t, l, a, "naming")
+			defer next.close()
+			next.register("rpc", leavingIP)
+			registerHTTP(t, a, "", "web", leavingIP)
+			expectAll(bothIPs)
+			pod.close()
+			expectAll(bothIPs)
 		})
 	}
 }
 
-func TestDrainFollowsTheProcessAndSparesTheNext(t *testing.T) {
-	onOneAndThreeNodes(t, func(t *testing.T, l *nodetest.Lab, a, b, c *nodetest.Member) {
-		const fullBeat = `PUT /v1/ns/instance/beat?serviceName=web&beat={"ip":"` + leavingIP + `","port":80,"weight":1}`
-		expectAll := func(want string) {
-			t.Helper()
-			expectListed(t, l, "", "rpc", want)
-			expectListed(t, l, "", "web", want)
-		}
-		pod, caller := dial(t, l, a, "naming"), dial(t, l, b, "naming")
-		defer caller.close()
-		pod.register("rpc", leavingIP)
-		registerHTTP(t, a, "", "rpc", stayingIP)
-		registerHTTP(t, a, "", "web", leavingIP, stayingIP)
-		caller.mustRequest("SubscribeServiceRequest", serviceRequest("rpc", `"subscribe":true`))
-		expectAll(bothIPs)
-
-		done := startDrain(t, c, "", "")
-		expectAll(stayingIP)
-		caller.pushTypes()
-
-		// During the drain, the process reconnects and registers again.
-		pod.close()
-		faketime.Pass(5 * time.Second)
-		pod = dial(t, l, b, "naming")
-		pod.register("rpc", leavingIP)
-		sendAs(t, b, "", "DELETE /v1/ns/instance?serviceName=web&port=80&ip="+leavingIP)
-		registerHTTP(t, b, "", "web", leavingIP)
-		expectAll(stayingIP)
-		(<-done).expect(t, http.StatusOK, `"serviceName":"rpc"},{"namespaceId":"public","groupName":"DEFAULT_GROUP","serviceName":"web"}]`, 45)
-
-		// After the drain, it keeps sending heartbeats and updates.
-		pod.register("rpc", leavingIP)
-		sendAs(t, c, "", fullBeat)
-		expectAll(stayingIP)
-		for len(caller.pushes) > 0 {
-			if p := <-caller.pushes; strings.Contains(string(p.Body), leavingIP) {
-				t.Errorf("the drained instance was pushed: %s", p.Body)
-			}
-		}
-
-		// The next process starts although the server has not noticed the end of the previous one.
-		(<-startDrain(t, c, "", "grace=0")).expect(t, http.StatusOK, "", 0)
-		next := dial(t, l, a, "naming")
-		defer next.close()
-		next.register("rpc", leavingIP)
-		registerHTTP(t, a, "", "web", leavingIP)
-		expectAll(bothIPs)
-		pod.close()
-		expectAll(bothIPs)
-	})
-}
-
 func TestDrainWaitsForAcknowledgments(t *testing.T) {
-	onOneAndThreeNodes(t, func(t *testing.T, l *nodetest.Lab, a, b, _ *nodetest.Member) {
-		registerHTTP(t, a, "", "web", leavingIP, stayingIP)
-		stuck := connect(t, l, b)
-		stuck.silent = true
-		_, err := stuck.setUp("naming", javaClient)
-		st.Must(t, err)
-		stuck.mustRequest("SubscribeServiceRequest", serviceRequest("web", `"subscribe":true`))
-		(<-startDrain(t, a, "", "grace=1&timeout=5")).expect(t, http.StatusConflict, "subscriptions without an acknowledgment: 1", 5)
-		expectListed(t, l, "", "web", stayingIP)
+	for _, n := range []int{1, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			l, a, b, _ := startNodes(t, n)
+			registerHTTP(t, a, "", "web", leavingIP, stayingIP)
+			stuck := connect(t, l, b)
+			stuck.silent = true
+			_, err := stuck.setUp("naming", javaClient)
+			st.Must(t, err)
+			stuck.mustRequest("SubscribeServiceRequest", serviceRequest("web", `"subscribe":true`))
+			(<-startDrain(t, a, "", "grace=1&timeout=5")).expect(t, http.StatusConflict, "subscriptions without an acknowledgment: 1", 5)
+			expectListed(t, l, "", "web", stayingIP)
 
-		done := startDrain(t, a, "", "grace=3")
-		faketime.Pass(4 * time.Second)
-		stuck.close()
-		(<-done).expect(t, http.StatusOK, "web", 7)
-	})
+			done := startDrain(t, a, "", "grace=3")
+			faketime.Pass(4 * time.Second)
+			stuck.close()
+			(<-done).expect(t, http.StatusOK, "web", 7)
+		})
+	}
 }
 
 func TestDrainKeepsTheLastInstanceServing(t *testing.T) {
-	onOneAndThreeNodes(t, func(t *testing.T, l *nodetest.Lab, a, b, _ *nodetest.Member) {
-		registerHTTP(t, a, "", "single", leavingIP)
-		registerHTTP(t, a, "", "web", leavingIP, stayingIP)
-		(<-startDrain(t, b, "", "")).expect(t, http.StatusConflict, "it still serves single, where", 60)
-		expectListed(t, l, "", "single", leavingIP)
-		expectListed(t, l, "", "web", stayingIP)
+	for _, n := range []int{1, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			l, a, b, _ := startNodes(t, n)
+			registerHTTP(t, a, "", "single", leavingIP)
+			registerHTTP(t, a, "", "web", leavingIP, stayingIP)
+			(<-startDrain(t, b, "", "")).expect(t, http.StatusConflict, "it still serves single, where", 60)
+			expectListed(t, l, "", "single", leavingIP)
+			expectListed(t, l, "", "web", stayingIP)
 
-		done := startDrain(t, b, "", "grace=10")
-		faketime.Pass(20 * time.Second)
-		registerHTTP(t, a, "", "single", stayingIP)
-		(<-done).expect(t, http.StatusOK, "single", 30)
-		expectListed(t, l, "", "single", stayingIP)
+			done := startDrain(t, b, "", "grace=10")
+			faketime.Pass(20 * time.Second)
+			registerHTTP(t, a, "", "single", stayingIP)
+			(<-done).expect(t, http.StatusOK, "single", 30)
+			expectListed(t, l, "", "single", stayingIP)
 
-		sendAs(t, b, "", "POST "+drainRoute+"?grace=0&force=true&ip="+stayingIP)
-		expectListed(t, l, "", "single", "")
-	})
+			sendAs(t, b, "", "POST "+drainRoute+"?grace=0&force=true&ip="+stayingIP)
+			expectListed(t, l, "", "single", "")
+		})
+	}
 }
 
 func TestDrainCoversServicesJoinedMeanwhile(t *testing.T) {
-	onOneAndThreeNodes(t, func(t *testing.T, l *nodetest.Lab, a, b, _ *nodetest.Member) {
-		registerHTTP(t, a, "", "web", leavingIP, stayingIP)
-		done := startDrain(t, b, "", "grace=5")
-		faketime.Pass(time.Second)
-		registerHTTP(t, a, "", "late", leavingIP, stayingIP)
-		(<-done).expect(t, http.StatusOK, "late", 11)
-		expectListed(t, l, "", "late", stayingIP)
-	})
+	for _, n := range []int{1, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			l, a, b, _ := startNodes(t, n)
+			registerHTTP(t, a, "", "web", leavingIP, stayingIP)
+			done := startDrain(t, b, "", "grace=5")
+			faketime.Pass(time.Second)
+			registerHTTP(t, a, "", "late", leavingIP, stayingIP)
+			(<-done).expect(t, http.StatusOK, "late", 11)
+			expectListed(t, l, "", "late", stayingIP)
+		})
+	}
 }
 
 func TestDrainIsUndoneOrExpires(t *testing.T) {
-	onOneAndThreeNodes(t, func(t *testing.T, l *nodetest.Lab, a, b, c *nodetest.Member) {
-		registerHTTP(t, a, "", "web", leavingIP, stayingIP)
-		registerHTTP(t, a, "", "dark&enabled=false", leavingIP)
-		(<-startDrain(t, b, "", "grace=0")).expect(t, http.StatusOK, "dark", 0)
-		if status, body := callAs(t, c, "", "PUT /v1/ns/instance?serviceName=web&port=80&enabled=true&ip="+leavingIP); status != http.StatusBadRequest || !strings.Contains(body, "--undo") {
-			t.Errorf("enabling a drained instance: %d %s", status, body)
-		}
-		sendAs(t, c, "", "DELETE "+drainRoute+"?ip="+leavingIP)
-		expectListed(t, l, "", "web", bothIPs)
-		expectListed(t, l, "", "dark", "")
+	for _, n := range []int{1, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			l, a, b, c := startNodes(t, n)
+			registerHTTP(t, a, "", "web", leavingIP, stayingIP)
+			registerHTTP(t, a, "", "dark&enabled=false", leavingIP)
+			(<-startDrain(t, b, "", "grace=0")).expect(t, http.StatusOK, "dark", 0)
+			if status, body := callAs(t, c, "", "PUT /v1/ns/instance?serviceName=web&port=80&enabled=true&ip="+leavingIP); status != http.StatusBadRequest || !strings.Contains(body, "--undo") {
+				t.Errorf("enabling a drained instance: %d %s", status, body)
+			}
+			sendAs(t, c, "", "DELETE "+drainRoute+"?ip="+leavingIP)
+			expectListed(t, l, "", "web", bothIPs)
+			expectListed(t, l, "", "dark", "")
 
-		(<-startDrain(t, b, "", "grace=0")).expect(t, http.StatusOK, "", 0)
-		for range 10 {
-			const beat = "PUT /v1/ns/instance/beat?serviceName=web&port=80&ip="
-			sendAs(t, a, "", beat+leavingIP, beat+stayingIP)
-			faketime.Pass(59500 * time.Millisecond)
-		}
-		expectListed(t, l, "", "web", stayingIP)
-		faketime.Pass(5 * time.Second)
-		expectListed(t, l, "", "web", bothIPs)
-		expectListed(t, l, "", "dark", "")
-	})
+			(<-startDrain(t, b, "", "grace=0")).expect(t, http.StatusOK, "", 0)
+			for range 10 {
+				const beat = "PUT /v1/ns/instance/beat?serviceName=web&port=80&ip="
+				sendAs(t, a, "", beat+leavingIP, beat+stayingIP)
+				faketime.Pass(59500 * time.Millisecond)
+			}
+			expectListed(t, l, "", "web", stayingIP)
+			faketime.Pass(5 * time.Second)
+			expectListed(t, l, "", "web", bothIPs)
+			expectListed(t, l, "", "dark", "")
+		})
+	}
 }
 
 // Nothing that otherwise brings an instance back lists a drained one.
@@ -350,22 +360,25 @@ func TestDrainSelectsAndValidates(t *testing.T) {
 }
 
 func TestDrainOfOneAddressInABatch(t *testing.T) {
-	onOneAndThreeNodes(t, func(t *testing.T, l *nodetest.Lab, a, b, _ *nodetest.Member) {
-		agent := dial(t, l, a, "naming")
-		defer agent.close()
-		publish := func(ips ...string) {
-			for i, ip := range ips {
-				ips[i] = instanceJSON(ip)
+	for _, n := range []int{1, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			l, a, b, _ := startNodes(t, n)
+			agent := dial(t, l, a, "naming")
+			defer agent.close()
+			publish := func(ips ...string) {
+				for i, ip := range ips {
+					ips[i] = instanceJSON(ip)
+				}
+				agent.mustRequest("BatchInstanceRequest", serviceRequest("web", `"type":"batchRegisterInstance","instances":[`+strings.Join(ips, ",")+`]`))
 			}
-			agent.mustRequest("BatchInstanceRequest", serviceRequest("web", `"type":"batchRegisterInstance","instances":[`+strings.Join(ips, ",")+`]`))
-		}
-		publish("10.2.0.3", stayingIP, leavingIP)
-		faketime.Pass(time.Second)
-		(<-startDrain(t, b, "", "grace=0")).expect(t, http.StatusOK, "web", 0)
-		publish(leavingIP, stayingIP) // moves the drained instance to another slot
-		expectListed(t, l, "", "web", stayingIP)
-		publish(stayingIP)
-		publish(stayingIP, leavingIP)
-		expectListed(t, l, "", "web", bothIPs)
-	})
+			publish("10.2.0.3", stayingIP, leavingIP)
+			faketime.Pass(time.Second)
+			(<-startDrain(t, b, "", "grace=0")).expect(t, http.StatusOK, "web", 0)
+			publish(leavingIP, stayingIP) // moves the drained instance to another slot
+			expectListed(t, l, "", "web", stayingIP)
+			publish(stayingIP)
+			publish(stayingIP, leavingIP)
+			expectListed(t, l, "", "web", bothIPs)
+		})
+	}
 }
