@@ -23,7 +23,7 @@ import (
 
 func main() {
 	if len(os.Args) < 2 {
-		fmt.Fprintln(os.Stderr, "usage: sdkcheck naming|config|auth|cluster|restart|provider|live")
+		fmt.Fprintln(os.Stderr, "usage: sdkcheck naming|config|auth|cluster|restart|provider|live|serve|call")
 		os.Exit(2)
 	}
 	r := &report{}
@@ -33,6 +33,12 @@ func main() {
 		return
 	case "live":
 		live(os.Args[2], os.Args[3:])
+		return
+	case "serve":
+		exitOnError(serve(os.Args[2]))
+		return
+	case "call":
+		exitOnError(call(os.Args[2]))
 		return
 	case "naming":
 		naming(r)
