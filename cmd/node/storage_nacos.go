@@ -69,4 +69,7 @@ func addNacosSettingFindings(l *settings.Loaded, self string, found *doctor.Find
 	for _, s := range l.Former {
 		found.Add("former_nacos", self, "sign", s.What, "cure", s.Cure)
 	}
+	for check, key := range l.Plugins {
+		found.Add(check, self, "key", key)
+	}
 }

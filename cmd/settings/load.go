@@ -33,6 +33,10 @@ type Loaded struct {
 	Ignored  []string // unknown keys and PHAROS_ variables, settings without effect, and misnamed files
 	Former   []Sign   // warnings about a former Nacos setup; fatal only on the first startup
 
+	// Plugins lists the Nacos plugins that are enabled, although Pharos does not run them. It maps
+	// the ID of a doctor check to the setting that enables the plugin.
+	Plugins map[string]string
+
 	sections []section
 	sources  map[string]string // by key name; absent for default values
 }

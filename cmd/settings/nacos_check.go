@@ -30,8 +30,8 @@ type nacosChecker struct {
 	values map[string]entry // by key name, or by normalized name for other properties
 }
 
-// checkNacosEnvironment sets l.Former and Storage.Zone, and appends to l.Ignored. The settings must
-// already be finalized.
+// checkNacosEnvironment sets l.Former, l.Plugins and Storage.Zone, and updates l.Ignored. The
+// settings must already be finalized.
 func (l *Loaded) checkNacosEnvironment(r *sourceReader, keys []settingDef, config string, dirs []string) {
 	c := nacosChecker{Loaded: l, reader: r, keys: keys, values: map[string]entry{}}
 	c.readFiles(dirs)
@@ -48,6 +48,7 @@ func (l *Loaded) checkNacosEnvironment(r *sourceReader, keys []settingDef, confi
 	}
 	c.checkConsoleOnly()
 	c.checkPeerFinder()
+	c.checkPlugins()
 	for _, name := range []string{"NACOS_EXT_PLUGIN_DIRS", "NACOS_AUTH_ALLOW_ANONYMOUS_AI_ENABLED"} {
 		if r.env[name] != "" {
 			l.Ignored = append(l.Ignored, name+" (environment; has no effect)")

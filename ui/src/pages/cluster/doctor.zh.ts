@@ -59,6 +59,22 @@ export const checks: Record<string, [string, string]> = {
     '在 db.url 中加入 Nacos 运行时的时区（其镜像为 serverTimezone=Asia/Shanghai），并检查时钟。',
   ],
   former_nacos: ['本服务与此处原有 Nacos 的行为不同：{sign}。', '消除差异的方法：{cure}。'],
+  nacos_istio: [
+    '{key} 启用了 Nacos 的 Istio 集成，但 Pharos 没有该功能，Istio 无法从 Pharos 获取服务。',
+    '为 Istio 保留一个 Nacos 服务端，或改用通过 Pharos DNS 解析的 ServiceEntry 资源，然后删除该配置项。',
+  ],
+  nacos_kubernetes_sync: [
+    '{key} 启用了 Nacos 的 Kubernetes 同步，但 Pharos 没有该功能，Kubernetes Service 不会被注册。',
+    '用 SDK 或 `pharos agent` 注册 Pod，然后删除该配置项。',
+  ],
+  nacos_control_plugin: [
+    '{key} 启用了 Nacos 的流量控制插件，但 Pharos 不会执行其请求和连接规则。',
+    '用 pharos.rate-limit.requests 限制每个客户端的请求速率，用 pharos.limits.connections 限制连接数，然后删除该配置项。',
+  ],
+  nacos_webhook_plugin: [
+    '{key} 启用了 Nacos 的 Webhook 插件，但配置变更时 Pharos 不会调用其 URL。',
+    '在控制台的“告警 › 接收方”中创建订阅配置变更的 Webhook 接收方，然后删除该配置项。',
+  ],
   certificate_invalid: ['证书 {file} 仅在 {from} 至 {until} 有效。', '更新证书并检查时钟。面向客户端的证书会在 10 秒内重新加载；节点间的证书需要重启。'],
   certificate_files: ['证书 {file} 无法加载，下次启动会失败：{error}。', '安装相互匹配的 PEM 证书和私钥，并确保运行服务的用户可读。'],
   grpc_plaintext: [
