@@ -39,6 +39,8 @@ func TestRemovedNodeRedirectsClients(t *testing.T) {
 		if !isToldToReconnect(s) {
 			t.Error("a removed node keeps its client")
 		}
+		// The Go SDK reconnects only if this check fails, with a code other than 3xx.
+		expectContains(t, s.request("HealthCheckRequest", `{}`), `"errorCode":500`)
 	})
 }
 

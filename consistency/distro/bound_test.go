@@ -3,6 +3,7 @@ package distro_test
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -115,6 +116,38 @@ func TestReplacementsSurviveBriefOutage(t *testing.T) {
 		faketime.Pass(time.Minute)
 		if got := len(peer.snapshot()); got != clients || missing > 0 {
 			t.Errorf("the peer has %d records, want %d; a client was missing %d times", got, clients, missing)
+		}
+	})
+}
+
+// A client moves to a new connection after a batch with its old record has begun. The batch must
+// not deliver the removal without the replacement.
+func TestReplacementDuringBatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newTestCluster(t, 2)
+		home, peer := l.nodes[0], l.nodes[1].store
+		home.put("old", "v", addr(0), false)
+		peer.waitForCount(1)
+		faketime.Pass(time.Second)
+		peer.mu.Lock()
+		peer.afterMerge = func() {
+			if len(peer.items) == 0 {
+				t.Error("the peer has neither the old nor the new record")
+			}
+		}
+		peer.mu.Unlock()
+		move := sync.OnceFunc(func() {
+			home.put("new", "v", addr(0), false)
+			home.del("old")
+		})
+		home.store.mu.Lock()
+		home.store.beforeEncode = func(string) { move() }
+		home.store.mu.Unlock()
+
+		home.put("old", "changed", addr(0), false)
+		faketime.Pass(time.Minute)
+		if got := peer.snapshot(); len(got) != 1 || got["new"].value != "v" {
+			t.Errorf("the peer has %v, want only the new record", got)
 		}
 	})
 }

@@ -38,6 +38,8 @@ type testStore struct {
 	merged      sync.Cond            // signaled after each merge
 	beforeMerge func()               // if not nil, called once before the next merge
 	afterMerge  func()               // if not nil, called with mu held after each merge
+
+	beforeEncode func(id string) // if not nil, called without mu before a record is encoded
 }
 
 var _ distro.Store = (*testStore)(nil)
@@ -61,6 +63,12 @@ func (t *testStore) Each(fn func(distro.Entry) bool) {
 
 // Encode implements distro.Store.
 func (t *testStore) Encode(id string) (distro.Record, bool) {
+	t.mu.Lock()
+	before := t.beforeEncode
+	t.mu.Unlock()
+	if before != nil {
+		before(id)
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	x := t.items[id]

@@ -89,6 +89,9 @@ func (c *Conn) Reset(target string) {
 	c.Push("ConnectResetRequest", fields, resetTimeout, func(error) {}) // a client that ignores it stays connected
 }
 
+// wasJustReset reports whether the client was asked to reconnect within the last moveWindow.
+func (c *Conn) wasJustReset() bool { return time.Since(time.UnixMilli(c.resetAt.Load())) < moveWindow }
+
 // encodePush encodes a push payload. seq becomes the requestId that the acknowledgment echoes.
 func encodePush(kind, self string, seq int64, fields []byte) []byte {
 	body := make([]byte, 0, len(fields)+64)

@@ -235,7 +235,7 @@ func (s *Server) unregister(c *Conn) {
 		switch {
 		case s.stopping.Load():
 			s.o.Naming.Disconnect(c.ID, true)
-		case s.isDraining(), time.Since(time.UnixMilli(c.resetAt.Load())) < moveWindow:
+		case s.isDraining(), c.wasJustReset():
 			s.o.Naming.Moving(c.ID)
 		default:
 			s.o.Naming.Lose(c.ID, open)

@@ -124,11 +124,10 @@ func (l *callLog) awaitRollout(sh shell, service string) {
 
 // A Deployment is rolled twice under constant calls, with and without the hook from the manual.
 func TestRollingUpdate(t *testing.T) {
-	t.Parallel()
-	sh := newNamespace(t).withRelease(currentRelease(t))
+	sh := newScenario(t)
 	binary := buildStatic(t, "test/sdk/go2")
 	importProviderImage(sh, binary)
-	sh.run("helm install pharos pharos-$VERSION.tgz --set image.repository=$REGISTRY/pharos --wait --timeout 10m")
+	sh.install("")
 	token := sh.await(`kubectl exec pharos-0 -- pharos token create orders ':DEFAULT_GROUP:discovery/orders*=rw'`)
 	sh.withEnv("TOKEN=" + token).run(`kubectl create secret generic orders --from-literal "token=$TOKEN"`)
 	page, err := os.ReadFile(filepath.Join(server.Root(), "docs/rolling-updates.md"))

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/pharos-registry/pharos/test/server"
 )
@@ -83,6 +84,28 @@ func TestLoudClientDoesNotStarveAQuietOne(t *testing.T) {
 		t.Errorf("loudest clients: got %v, want %v", got, want)
 	}
 	wantAll(t, "metrics", fmt.Sprintf("\npharos_rate_limited_total %d\n", rejectedHTTP+rejectedGRPC), loudHTTP.call("GET", "/actuator/prometheus"))
+}
+
+// As in Nacos, rejections are delayed, so that a client that retries in a loop slows down.
+func TestRejectionsAreDelayed(t *testing.T) {
+	t.Parallel()
+	s := startLimited(t, nil)
+	overHTTP, overGRPC := newClient(t, s, "127.0.0.2"), newClient(t, s, "127.0.0.3").connectGRPC()
+	for protocol, send := range map[string]func() string{
+		"HTTP": func() string { return overHTTP.call("GET", listServices) },
+		"gRPC": func() string { return overGRPC.invoke("ServiceQueryRequest", orders) },
+	} {
+		responses := flood(floodSize, func() string {
+			start := time.Now()
+			if !strings.Contains(send(), "tps over limit") {
+				return "served"
+			}
+			return fmt.Sprint("delayed: ", time.Since(start) >= time.Second)
+		})
+		if count(responses, "delayed: true") == 0 || count(responses, "delayed: false") > 0 {
+			t.Errorf("%s: every rejection must take at least a second, got %q", protocol, responses)
+		}
+	}
 }
 
 func TestExemptRequests(t *testing.T) {
