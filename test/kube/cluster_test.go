@@ -35,12 +35,17 @@ func newScenario(t *testing.T) shell {
 	return newNamespace(t).withRelease(currentRelease(t))
 }
 
+// withHelmFlags adds flags to the "helm install" in commands. It also lowers the CPU request, so that
+// the pods of all tests fit on a small node.
+func withHelmFlags(commands, flags string) string {
+	return strings.Replace(commands, "helm install ", "helm install --set resources.requests.cpu=10m "+flags+" ", 1)
+}
+
 // install runs the manual's installation with extra Helm flags, and returns the administrator's
-// password. It lowers the CPU request, so that the pods of all tests fit on a small node.
+// password.
 func (s shell) install(flags string) string {
 	s.t.Helper()
-	flags += " --set resources.requests.cpu=10m"
-	out := s.run(strings.Replace(s.manual("Install", 1)[0], "helm install ", "helm install "+flags+" ", 1))
+	out := s.run(withHelmFlags(s.manual("Install", 1)[0], flags))
 	return out[strings.LastIndexByte(out, '\n')+1:]
 }
 

@@ -38,7 +38,7 @@ func TestExternalDatabase(t *testing.T) {
 	sh := newScenario(t)
 	db := startDatabase(t)
 	sh.withEnv(fmt.Sprintf("DB_URL=jdbc:mysql://%s:%d/nacos", nodeIP, db.Port), "DB_USER=pods", "DB_PASSWORD=secret").
-		run(sh.manual("External database", 1)[0])
+		run(withHelmFlags(sh.manual("External database", 1)[0], ""))
 	must(t, publish(sh.serviceIP("pharos"), "app", "hello"))
 	checkStored(t, db.DB("nacos"), "app", "hello")
 	for _, ip := range sh.awaitCluster("pharos", 3) {
