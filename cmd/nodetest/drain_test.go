@@ -2,8 +2,8 @@ package nodetest_test
 
 import (
 	"encoding/json"
-	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -41,9 +41,9 @@ func startDrain(t *testing.T, m *nodetest.Member, token, params string) <-chan d
 }
 
 // expect checks the status and a part of the body, and that the drain took about the given seconds.
-func (r drainResponse) expect(t *testing.T, status int, text string, seconds time.Duration) {
+func (r drainResponse) expect(t *testing.T, status int, text string, seconds int) {
 	t.Helper()
-	if want := seconds * time.Second; r.status != status || !strings.Contains(r.body, text) || r.took < want || r.took > want+2*time.Second {
+	if want := time.Duration(seconds) * time.Second; r.status != status || !strings.Contains(r.body, text) || r.took < want || r.took > want+2*time.Second {
 		t.Errorf("got %d %s after %v, want %d with %q after %v", r.status, r.body, r.took, status, text, want)
 	}
 }
@@ -346,7 +346,7 @@ func TestDrainSelectsAndValidates(t *testing.T) {
 			"ip=10.2.0.3":                    "400 persistent and replicated instances are not drained (in db)",
 		} {
 			status, body := callAs(t, m, "", "POST "+drainRoute+"?"+params)
-			if fmt.Sprint(status) != want[:3] || !strings.Contains(body, want[4:]) {
+			if strconv.Itoa(status) != want[:3] || !strings.Contains(body, want[4:]) {
 				t.Errorf("%s: got %d %s, want %s", params, status, body, want)
 			}
 		}

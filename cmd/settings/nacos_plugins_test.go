@@ -12,10 +12,14 @@ func TestNacosPlugins(t *testing.T) {
 		env              []string
 		plugins, ignored []string
 	}{
-		{name: "disabled", file: "nacos.istio.mcp.server.enabled=false\nnacos.plugin.control.manager.type=\n",
-			ignored: []string{"nacos.istio.mcp.server.enabled (line 1)", "nacos.plugin.control.manager.type (line 2)"}},
-		{name: "Istio", file: "nacos.istio.mcp.server.enabled=true\nnacos.istio.mcp.server.port=18848\nno.such=1\n",
-			plugins: []string{"nacos_istio"}, ignored: []string{"no.such (line 3)"}},
+		{
+			name: "disabled", file: "nacos.istio.mcp.server.enabled=false\nnacos.plugin.control.manager.type=\n",
+			ignored: []string{"nacos.istio.mcp.server.enabled (line 1)", "nacos.plugin.control.manager.type (line 2)"},
+		},
+		{
+			name: "Istio", file: "nacos.istio.mcp.server.enabled=true\nnacos.istio.mcp.server.port=18848\nno.such=1\n",
+			plugins: []string{"nacos_istio"}, ignored: []string{"no.such (line 3)"},
+		},
 		{name: "Istio's other switch", file: "nacos.extension.naming.istio.enabled=true\n", plugins: []string{"nacos_istio"}},
 		{name: "control plugin", file: "nacos.plugin.control.manager.type=nacos\n", plugins: []string{"nacos_control_plugin"}},
 		{name: "environment", env: []string{"NACOS_K8S_SYNC_ENABLED=true"}, plugins: []string{"nacos_kubernetes_sync"}},

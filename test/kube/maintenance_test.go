@@ -2,9 +2,14 @@ package kube
 
 import (
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
+	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
@@ -67,7 +72,7 @@ func TestMigrateToDatabase(t *testing.T) {
 }
 
 // With OrderedReady, pod 0 must become ready before the pods that form its quorum exist. The test
-// also resolves a service through the Service's DNS port.
+// also resolves a service through the Service's DNS port, directly and through a CoreDNS server.
 func TestOrderedReady(t *testing.T) {
 	sh := newScenario(t)
 	sh.install("--set podManagementPolicy=OrderedReady,dns=true,env.PHAROS_DNS_ALLOW=" + podRange)
@@ -76,4 +81,13 @@ func TestOrderedReady(t *testing.T) {
 	wait.Eventually(t, func() error { return publish(service, "app", "hello") })
 	startSDK(t, service, func(notification) {}, "register web:80")
 	sh.await("dig +short @" + service + " web.nacos | grep -Fx " + nodeIP)
+
+	page, err := os.ReadFile(filepath.Join(server.Root(), "docs/dns.md"))
+	must(t, err)
+	corefile := regexp.MustCompile(`(?s)### Forward from Kubernetes.*?(nacos:53 \{.*?\})`).FindStringSubmatch(string(page))[1]
+	forwarder := exec.CommandContext(t.Context(), "coredns", "-conf", "stdin")
+	forwarder.Stdin = strings.NewReader(strings.NewReplacer(":53", ":5353", "CLUSTER_IP", service).Replace(corefile))
+	must(t, forwarder.Start())
+	t.Cleanup(func() { _ = forwarder.Wait() }) // killed when the test ends
+	sh.await("dig +short -p 5353 @" + nodeIP + " web.nacos | grep -Fx " + nodeIP)
 }
