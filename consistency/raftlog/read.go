@@ -35,6 +35,9 @@ func (n *Node) Read(ctx context.Context) error {
 		case <-n.stopped:
 			return n.stopReason()
 		case <-leaderCtx.Done():
+			if errors.Is(err, ErrNoLeader) {
+				return err
+			}
 			return fmt.Errorf("%w: %w", ErrNoLeader, err)
 		}
 	}
