@@ -19,7 +19,8 @@ type Params struct {
 	// Body is the raw URL-encoded form body, retained for forwarding.
 	Body []byte
 
-	files []formFile
+	files       []formFile
+	dropRepeats bool // Joined counts repetitions of one value once
 }
 
 // formFile is an uploaded file and the name of its form field.
@@ -39,12 +40,13 @@ func (p *Params) File(name string) (*Upload, bool) {
 }
 
 // Joined returns all values of name separated by commas, which is how Spring binds a repeated
-// parameter to a string. It returns false if name is absent.
+// parameter to a string. It returns false if name is absent. Under /v1/ns, repetitions of one value
+// count once, as in Nacos, because some clients send the query in the body too.
 func (p *Params) Joined(name string) (string, bool) {
 	v, ok := "", false
 	for i := range p.pairs {
 		switch {
-		case p.pairs[i].name != name:
+		case p.pairs[i].name != name, ok && p.dropRepeats && p.pairs[i].value == v:
 		case ok:
 			v += "," + p.pairs[i].value
 		default:
@@ -192,9 +194,10 @@ func Parse(maxBody, maxUpload int64, bodyTimeout time.Duration, dir string) Midd
 	forms.available.Store(maxLargeForms * max(maxBody, min(maxUpload, maxRouteBodyBytes)))
 	files.available.Store(maxLargeUploads * maxUpload)
 	return func(route *Route, next Handler) Handler {
-		maxBody := max(maxBody, route.MaxBody)
+		maxBody, dropRepeats := max(maxBody, route.MaxBody), strings.HasPrefix(route.Path, "/v1/ns/")
 		return func(q *Request) (any, error) {
 			r := q.Gin.Request
+			q.Params.dropRepeats = dropRepeats
 			if err := q.Params.parseEncoded(r.URL.RawQuery); err != nil {
 				return nil, err
 			}

@@ -146,6 +146,20 @@ func TestInvalidNamingRequests(t *testing.T) {
 	}
 }
 
+// nacos-controller sends each parameter in both the query and the body.
+func TestParametersInQueryAndBody(t *testing.T) {
+	api, _ := namingAPI(t)
+	const (
+		service = "namespaceId=public&serviceName=s&groupName=DEFAULT_GROUP"
+		cluster = service + "&clusterName=DEFAULT&checkPort=80&useInstancePort4Check=true&healthChecker=%7B%22type%22%3A%22NONE%22%7D"
+	)
+	runSteps(t, api, []step{
+		{post, "/v1/ns/service?" + service, service, 200, "ok", ""},
+		{put, "/v1/ns/cluster?" + cluster, cluster, 200, "ok", ""},
+		{get, "/v1/ns/service?serviceName=s", "", 200, "", `"name":"s"`},
+	})
+}
+
 func TestServerStatusGate(t *testing.T) {
 	api, _ := namingAPI(t)
 	const closed = "server is DOWNnow, please try again later!"
