@@ -34,6 +34,14 @@ Rows marked *replay* are weaker evidence, because the product itself did not run
 Products are not restarted after the failure. Unless noted, they log in as a user with read and write permission on the default namespace.
 `
 
+// manualResults ends the page. Like intro, it uses ' for the backquote.
+const manualResults = `
+## Tested manually
+
+[nacos-controller](https://github.com/nacos-group/nacos-controller) at commit 7c9af96 was run once against three nodes on Kubernetes 1.34, with 'pharos.auth.mode=off'.
+It synchronized a ConfigMap in both directions, and registered the pods of a Service, including a replaced pod. Its service sync sends no password or token, so it is denied in the other modes once an administrator exists.
+`
+
 // renderPage renders the compatibility page from the one-node and three-node results.
 func renderPage(all []*product, one, three map[string]result) string {
 	all = slices.SortedStableFunc(slices.Values(all), func(a, b *product) int {
@@ -49,6 +57,7 @@ func renderPage(all []*product, one, three map[string]result) string {
 			}
 		}
 	}
+	b.WriteString(strings.ReplaceAll(manualResults, "'", "`"))
 	return b.String()
 }
 
