@@ -215,22 +215,22 @@ var checks = [...]Check{
 		"Settings or files left by a Nacos installation would make Nacos behave differently than Pharos does.",
 	},
 	{
-		"nacos_istio", Warn, "{key} enables the Istio integration of Nacos, which Pharos does not have. Istio receives no services from Pharos.",
+		"nacos_istio", Note, "{key} enables the Istio integration of Nacos, which Pharos does not have. Istio receives no services from Pharos.",
 		"Keep a Nacos server for Istio, or describe the services with ServiceEntry resources that use Pharos DNS. Then remove the setting.",
 		"The Istio (MCP and xDS) server of Nacos is enabled.",
 	},
 	{
-		"nacos_kubernetes_sync", Warn, "{key} enables the Kubernetes sync of Nacos, which Pharos does not have. Kubernetes Services are not registered.",
+		"nacos_kubernetes_sync", Note, "{key} enables the Kubernetes sync of Nacos, which Pharos does not have. Kubernetes Services are not registered.",
 		"Register the pods with an SDK or with `pharos agent`. Then remove the setting.",
 		"The Kubernetes sync of Nacos is enabled.",
 	},
 	{
-		"nacos_control_plugin", Warn, "{key} enables the control plugin of Nacos. Pharos does not apply its request and connection rules.",
+		"nacos_control_plugin", Note, "{key} enables the control plugin of Nacos. Pharos does not apply its request and connection rules.",
 		"Set pharos.rate-limit.requests to limit the requests of each client, and pharos.limits.connections to limit connections. Then remove the setting.",
 		"The control (TPS) plugin of Nacos is enabled.",
 	},
 	{
-		"nacos_webhook_plugin", Warn, "{key} enables the webhook plugin of Nacos. Pharos does not call its URL when a config changes.",
+		"nacos_webhook_plugin", Note, "{key} enables the webhook plugin of Nacos. Pharos does not call its URL when a config changes.",
 		"Under Alarms › Receivers in the console, create a webhook receiver that subscribes to config changes. Then remove the setting.",
 		"The webhook plugin of Nacos is enabled.",
 	},
