@@ -3,6 +3,7 @@ package persistence_test
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -46,7 +47,12 @@ func TestPostgreSQL(t *testing.T) {
 		t.Run("users of "+schema, func(t *testing.T) { testUsersWithoutAKey(t, s, createNacosDatabase(s, schema)) })
 		t.Run("operations on "+schema, func(t *testing.T) {
 			need.Long(t)
-			for name, fn := range operationTests {
+			tests := maps.Clone(operationTests)
+			if schema == "nacos-3.2" { // the two capacity tests expect public configs to count toward their groups
+				delete(tests, "capacity of all")
+				tests["capacity"] = testNacos3Capacity
+			}
+			for name, fn := range tests {
 				if schema == "plugin-2.2" && slices.Contains([]string{"gray", "notes of changes", "publish keeps history"}, name) {
 					continue // this schema lacks the required columns
 				}

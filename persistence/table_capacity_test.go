@@ -67,3 +67,17 @@ func testInitCapacity(t *testing.T, db *persistence.DB) {
 		t.Errorf("the public namespace has a row of its own: %+v", got)
 	}
 }
+
+// In the Nacos 3 layout, public configs count toward the namespace "public" instead of their group.
+func testNacos3Capacity(t *testing.T, db *persistence.DB) {
+	t.Helper()
+	q := persistence.Quotas{Cluster: 100, Group: 2, Tenant: 2, Percent: 100}
+	mustApply(t, db, publish("a", "a"))
+	mustApply(t, db, persistence.InitCapacity{Quotas: q, Time: now})
+	counted := publish("b", "b")
+	counted.Count = &q
+	mustApply(t, db, counted)
+	if got := must(db.Usages(t.Context()))(t); got[persistence.CapacityOf{Tenant: true, Name: "public"}] != 2 {
+		t.Errorf("usage counters are %v, want 2 for the namespace public", got)
+	}
+}

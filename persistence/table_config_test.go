@@ -173,7 +173,8 @@ func testRemoveByIDs(t *testing.T, db *persistence.DB) {
 	for _, n := range []string{"a", "b", "c"} {
 		mustApply(t, db, publish(n, n))
 	}
-	res := mustApply(t, db, persistence.RemoveConfigs{IDs: []int64{1, 3, 99}, Writer: writer("bob")})
+	all := must(db.ConfigPage(t.Context(), 0, 10, true))(t) // the IDs have gaps in the Nacos 3 layout
+	res := mustApply(t, db, persistence.RemoveConfigs{IDs: []int64{all[0].ID, all[2].ID, 99}, Writer: writer("bob")})
 	if d := cmp.Diff([]persistence.ConfigKey{key("a"), key("c")}, res.Keys); d != "" {
 		t.Error(d)
 	}
