@@ -21,8 +21,7 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-// grpcLeaveTimeout is how long gRPC clients get to reconnect elsewhere during shutdown. Clients
-// reconnect immediately unless they know no other server.
+// grpcLeaveTimeout limits the wait for gRPC connections to close during shutdown.
 const grpcLeaveTimeout = 2 * time.Second
 
 // rpcPart holds the gRPC server for SDK clients.

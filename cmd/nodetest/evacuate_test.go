@@ -44,6 +44,29 @@ func TestRemovedNodeRedirectsClients(t *testing.T) {
 	})
 }
 
+// A shutdown ends each stream. If it also sent a reconnect request, the Go SDK would reconnect twice,
+// and its instances would disappear when it closes the first of the new connections.
+func TestShutdownSendsNoReconnectRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.Cluster(t, 1)
+		var clients []*sdk
+		for range 50 { // a request would race with the end of the stream
+			s := dial(t, l, l.Nodes[0], "naming")
+			defer s.close()
+			clients = append(clients, s)
+		}
+		l.Nodes[0].Stop()
+		synctest.Wait()
+		for _, s := range clients {
+			for len(s.pushes) > 0 {
+				if p := <-s.pushes; p.Type == "ConnectResetRequest" {
+					t.Fatal("the server sent a reconnect request during its shutdown")
+				}
+			}
+		}
+	})
+}
+
 func TestNodeWithoutQuorumKeepsClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 5)

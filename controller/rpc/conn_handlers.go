@@ -20,7 +20,7 @@ func (s *Server) internalTypes() []Type {
 // handleHealthCheck fails for a client that must leave this node. The Go SDK ignores a reconnect
 // request that names no server as long as its health check passes.
 func (s *Server) handleHealthCheck(_ context.Context, c *Call, _ *Head) (any, error) {
-	if (s.isDraining() || s.stopping.Load()) && c.Conn.wasJustReset() {
+	if s.isDraining() && c.Conn.wasJustReset() {
 		return nil, newThrownError(codeInternal, "this node is moving its clients to other nodes; reconnect")
 	}
 	return nil, nil

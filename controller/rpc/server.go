@@ -75,7 +75,7 @@ type Options struct {
 	KeepAliveTimeout time.Duration
 	PermitKeepAlive  time.Duration                    // the minimum interval between client pings
 	Credentials      credentials.TransportCredentials // nil disables TLS
-	Leave            time.Duration                    // shutdown grace period, for clients to move to other nodes
+	Leave            time.Duration                    // limits the wait for connections to close during shutdown
 }
 
 // Server is the gRPC server for Nacos SDKs. It does not limit the number of connections; the
@@ -133,8 +133,8 @@ func (s *Server) Types() []*Type {
 // be called before Serve.
 func (s *Server) OnClosed(fn func(*Conn)) { s.onClosed = append(s.onClosed, fn) }
 
-// Serve accepts connections on l until ctx is canceled. It then asks clients to reconnect to
-// another node, and closes the connections that remain after Options.Leave. If accepting fails,
+// Serve accepts connections on l until ctx is canceled. It then ends the clients' streams so
+// that they reconnect, and closes the connections that remain after Options.Leave. If accepting fails,
 // Serve closes all connections immediately and returns the error.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	failed := make(chan error, 1)
@@ -153,12 +153,13 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	return err
 }
 
-// drainClients asks all clients to reconnect to another node, and waits up to Options.Leave for
-// them to disconnect.
+// drainClients ends the streams of all clients, which makes them reconnect, and waits up to
+// Options.Leave for their connections to close. It must not send a reconnect request too: an SDK
+// would then reconnect twice, and lose the instances that it has registered in between.
 func (s *Server) drainClients(ctx context.Context) {
 	all := s.Connections()
 	for _, c := range all {
-		go c.Reset("") // returns no later than when the connection closes
+		s.disconnect(c)
 	}
 	if len(all) == 0 {
 		return
