@@ -35,7 +35,7 @@ after(async () => {
 const colourful = ['instance-edit', 'edit-review', 'palette'];
 
 test('every dialog opens without errors or axe-core violations', { skip: skip || slow }, async () => {
-  const page = await openPage(browser, { allow: [/^404 GET .*ext\/config$/] });
+  const page = await openPage(browser, { allow: [/^404 GET .*ext\/config$/, /^409 POST .*publish\/dry-run$/] }); // edit-merge provokes the conflict
   const found = [];
   for (const [name, { at, before: prepare, open }] of Object.entries(dialogs)) {
     await prepare?.(to);
