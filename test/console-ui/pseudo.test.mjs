@@ -33,7 +33,7 @@ const data = [
   'text', 'json', 'xml', 'yaml', 'html', 'properties', 'toml', 'application.yaml',
   'DEFAULT_GROUP', 'DEFAULT', 'GATEWAY', 'WAREHOUSE', 'CANARY', 'A_GROUP_WITH_QUITE_A_LONG_NAME_TOO', 'Production', 'Staging', 'What customers see',
   'order.yaml', 'payment.json', 'logging.properties', 'routes.xml', 'removed.txt', 'order-service', 'payment-service', 'empty-service', 'inventory',
-  'com.example.commerce.fulfilment.warehouse-allocation-service-with-a-very-long-name.production.eu-central-1', 'com.example.commerce', 'warehouse-allocation-service', 'order', 'payment', 'core', 'eu', 'one', 'two', 'three', 'four', 'five',
+  'com.example.commerce.fulfilment.warehouse-allocation-service-with-a-very-long-name.production.eu-central-1', 'com.example.commerce', 'warehouse-allocation-service', 'com.examp…-central-1', 'order', 'payment', 'core', 'eu', 'one', 'two', 'three', 'four', 'five',
   'Ports and stores of the order service', 'A description that goes on for a while, to see what becomes of it in a narrow place',
   'a-key-with-a-long-name=and a value that is long as well, longer than a cell', 'version', 'zone', 'protocol', 'protocol=http', 'weight', 'weight=x', 'corp.example',
   'dev', 'staging', 'prod', 'platform', 'datasource.password', '2001:db8:0:0:0:ff00:42:8329', '2001:db8::ff00:42:8329',
