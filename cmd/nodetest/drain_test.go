@@ -264,7 +264,7 @@ func TestDrainNeedsOnlyTheApplicationsPermissions(t *testing.T) {
 			faketime.Pass(time.Second)
 			return login(t, m, name, "a-long-one")
 		}
-		orders, stranger := account("ann", "orders"), account("bob", "shipping")
+		orders, otherTeam := account("ann", "orders"), account("bob", "shipping")
 		const inProd = "&namespaceId=prod"
 		for _, name := range []string{"orders" + inProd, "billing" + inProd, "orders"} {
 			registerHTTP(t, m, admin, name, leavingIP, stayingIP)
@@ -272,7 +272,7 @@ func TestDrainNeedsOnlyTheApplicationsPermissions(t *testing.T) {
 		registerHTTP(t, m, admin, "billing-db&ephemeral=false"+inProd, leavingIP)
 
 		(<-startDrain(t, m, "", "all=true")).expect(t, http.StatusUnauthorized, "", 0)
-		denied := <-startDrain(t, m, stranger, "all=true")
+		denied := <-startDrain(t, m, otherTeam, "all=true")
 		if missing := <-startDrain(t, m, admin, "namespaceId=empty"); denied != missing || denied.status != http.StatusNotFound {
 			t.Errorf("without permission: %+v; without an instance: %+v", denied, missing)
 		}
@@ -280,7 +280,7 @@ func TestDrainNeedsOnlyTheApplicationsPermissions(t *testing.T) {
 
 		(<-startDrain(t, m, orders, "all=true&grace=0")).expect(t, http.StatusOK,
 			`"data":{"services":[{"namespaceId":"prod","groupName":"DEFAULT_GROUP","serviceName":"orders"}]}`, 0)
-		if status, body := callAs(t, m, stranger, "DELETE "+drainRoute+"?all=true&ip="+leavingIP); status != http.StatusNotFound {
+		if status, body := callAs(t, m, otherTeam, "DELETE "+drainRoute+"?all=true&ip="+leavingIP); status != http.StatusNotFound {
 			t.Errorf("undo by another team: %d %s", status, body)
 		}
 		expectListed(t, l, admin, "orders"+inProd, stayingIP)
