@@ -152,6 +152,46 @@ func TestReplacementDuringBatch(t *testing.T) {
 	})
 }
 
+// A node that is behind pulls the records of a peer whose clients have all moved to new connections.
+// The dump is ordered by bucket, so about half of the removals precede their replacements.
+func TestPullAppliesReplacementsFirst(t *testing.T) {
+	const clients = 5000
+	synctest.Test(t, func(t *testing.T) {
+		l := newTestCluster(t, 2)
+		home, behind := l.nodes[0], l.nodes[1]
+		for i := range clients {
+			home.put(fmt.Sprint("old", i), "v", addr(0), false)
+		}
+		peer := behind.store
+		peer.waitForCount(clients)
+		faketime.Pass(time.Second)
+		missing := 0
+		peer.mu.Lock()
+		peer.afterMerge = func() {
+			for i := range clients {
+				if peer.items[fmt.Sprint("old", i)] == nil && peer.items[fmt.Sprint("new", i)] == nil {
+					missing++
+				}
+			}
+		}
+		peer.mu.Unlock()
+
+		// After this change is sent, the link waits before its next batch, so the pull comes first.
+		home.put("old0", "changed", addr(0), false)
+		synctest.Wait()
+		for i := range clients {
+			home.put(fmt.Sprint("new", i), "v", addr(0), false)
+			home.del(fmt.Sprint("old", i))
+		}
+		if _, err := behind.syncer.Pull(t.Context(), addr(0)); err != nil {
+			t.Fatal(err)
+		}
+		if got := len(peer.snapshot()); got != clients || missing > 0 {
+			t.Errorf("the node has %d records, want %d; a client was missing %d times", got, clients, missing)
+		}
+	})
+}
+
 // Replication handles records larger than a chunk, and batches that span several chunks.
 func TestLargeRecordsAndBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -88,9 +88,11 @@ func (s *Syncer) loadFromAnyPeer(ctx context.Context) (peers, unresponsive int, 
 }
 
 // loadFromPeer loads all records and tombstones from m, a range of buckets at a time, and returns
-// how many it received.
+// how many it received. It removes local records only after the last range, because any range may
+// hold the record that replaces a removed one.
 func (s *Syncer) loadFromPeer(ctx context.Context, m cluster.Member) (n int, err error) {
 	defer s.loading.Store(false)
+	var removals []Record
 	for next := uint64(0); next < numBuckets; {
 		w := newWriter(16)
 		w.uvarint(next)
@@ -110,10 +112,28 @@ func (s *Syncer) loadFromPeer(ctx context.Context, m cluster.Member) (n int, err
 			return n, fmt.Errorf("%s: %w", m.Addr, errMalformedMessage)
 		}
 		s.loading.Store(!s.Ready())
-		s.mergeRecords(m.Addr, recs)
 		n, next = n+len(recs), to
+		recs, removals = s.deferRemovals(recs, removals)
+		s.mergeRecords(m.Addr, recs)
 	}
+	s.mergeRecords(m.Addr, removals)
 	return n, nil
+}
+
+// deferRemovals moves the tombstones of records that this node has from recs to deferred, and
+// returns both slices.
+func (s *Syncer) deferRemovals(recs, deferred []Record) (remaining, removals []Record) {
+	remaining = slices.DeleteFunc(recs, func(r Record) bool {
+		if !r.Gone {
+			return false
+		}
+		_, stored := s.opt.Store.Encode(r.ID)
+		if stored {
+			deferred = append(deferred, r)
+		}
+		return stored
+	})
+	return remaining, deferred
 }
 
 // assumedCompleteFor is used for a peer of an earlier version, which cannot report how long its
