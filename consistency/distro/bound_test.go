@@ -152,6 +152,37 @@ func TestReplacementDuringBatch(t *testing.T) {
 	})
 }
 
+// A node receives a replacement and a removal in one message. It serves a dump while it is about to
+// store the replacement, and the dump applies every tombstone that the node knows.
+func TestReplacementDuringDump(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newTestCluster(t, 2)
+		home, peer := l.nodes[0], l.nodes[1].store
+		home.put("old", "v", addr(0), false)
+		peer.waitForCount(1)
+		synctest.Wait() // The link now waits before its next batch, which holds both changes.
+		peer.mu.Lock()
+		peer.beforeMerge = func() {
+			if _, err := home.syncer.Pull(t.Context(), addr(1)); err != nil {
+				t.Error(err)
+			}
+		}
+		peer.afterMerge = func() {
+			if len(peer.items) == 0 {
+				t.Error("the peer has neither the old nor the new record")
+			}
+		}
+		peer.mu.Unlock()
+
+		home.put("new", "v", addr(0), false)
+		home.del("old")
+		faketime.Pass(time.Minute)
+		if got := peer.snapshot(); len(got) != 1 || got["new"].value != "v" {
+			t.Errorf("the peer has %v, want only the new record", got)
+		}
+	})
+}
+
 // A node that is behind pulls the records of a peer whose clients have all moved to new connections.
 // The dump is ordered by bucket, so about half of the removals precede their replacements.
 func TestPullAppliesReplacementsFirst(t *testing.T) {

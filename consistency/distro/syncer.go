@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -299,6 +300,11 @@ func (s *Syncer) EachGone(fn func(id string, at Version) bool) {
 // the records that it rejected, so that the sender can catch up. Once this node is ready, live
 // records that are bound to it are ignored and not returned.
 func (s *Syncer) mergeRecords(sender string, recs []Record) (rejected []Record) {
+	// A tombstone takes effect as soon as it is in s.tombstones, through resolveState. The records
+	// before it may include a replacement, so they must be stored by then.
+	if i := slices.IndexFunc(recs, func(r Record) bool { return r.Gone }); i > 0 {
+		return slices.Concat(s.mergeRecords(sender, recs[:i]), s.mergeRecords(sender, recs[i:]))
+	}
 	accepted := make([]Record, 0, len(recs))
 	now, self := time.Now(), s.opt.Members.Self()
 	for _, r := range recs {
