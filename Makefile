@@ -209,7 +209,7 @@ e2e: ## test the Java, Go, Node.js and Python SDKs against the server
 integrations: integrations-prepare ## test PRODUCTS (all, ci or a list of IDs) through failures of one and three nodes; "all" regenerates the compatibility page
 	PHAROS_PRODUCTS=$(PRODUCTS) ALONE_INTERFACE=eth0 $(ALONE) go test ./test/integrations -run '^Test(Products|Examples|JavaOverTLS|DrainUnderSpringCloudLoad|Parsers)$$' -count=1 $(if $(CI),,-v) -timeout 40m
 
-integrations-prepare: modules ## download and build PRODUCTS without testing them
+integrations-prepare: modules ui/node_modules/.stamp ## download and build PRODUCTS without testing them
 	PHAROS_PRODUCTS=$(PRODUCTS) go test ./test/integrations -run '^TestPrepare$$' -count=1 -v -timeout 60m
 
 restarts: modules ## test the SDKs and Dubbo while a server or a whole cluster is killed and restarted ten times

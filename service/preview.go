@@ -34,10 +34,27 @@ type Effect struct {
 	Truncated     bool `json:"truncated,omitempty"`     // Before and After are omitted: the preview is too large, or the caller may not read them
 	SecretsDiffer bool `json:"secretsDiffer,omitempty"` // a masked value changes
 
+	Values     *ValueChanges     `json:"values,omitempty"` // nil unless content changes, and both versions can be parsed into keys
 	Attributes []AttributeChange `json:"attributes,omitempty"`
 	Clients    *AffectedClients  `json:"clients,omitempty"` // nil if listeners or subscribers were not counted
 	Traffic    []TrafficChange   `json:"traffic,omitempty"`
 	Warnings   []Warning         `json:"warnings,omitempty"`
+}
+
+// ValueChanges lists the keys of a config whose effective value changes.
+type ValueChanges struct {
+	Keys  []ValueChange `json:"keys"` // at most 200
+	Total int           `json:"total"`
+}
+
+// ValueChange is a change to the value that applications read for one key.
+type ValueChange struct {
+	Profile string `json:"profile,omitempty"` // the Spring profile; empty for all profiles that do not override the key
+	Key     string `json:"key"`
+	Action  string `json:"action"` // add, update or remove
+	Before  string `json:"before,omitempty"`
+	After   string `json:"after,omitempty"`
+	Secret  bool   `json:"secret,omitempty"` // Before and After are omitted
 }
 
 // AttributeChange is a change to something other than content, such as a config's description or a
@@ -57,6 +74,7 @@ type AffectedClients struct {
 
 // TrafficChange is the percentage of traffic that one version receives before and after a write. For
 // a config, Name is "stable" or the name of a rollout, and the percentages refer to current listeners.
+// After a promotion, the listeners that receive the rollout's content count for the rollout.
 type TrafficChange struct {
 	Name   string  `json:"name"`
 	Canary bool    `json:"canary,omitempty"` // this is the version that is being rolled out

@@ -27,7 +27,7 @@ type treePair struct {
 
 // propertyDocumentSeparator matches the line at which Spring splits a properties file into
 // documents.
-var propertyDocumentSeparator = regexp.MustCompile(`(?m)^[#!]---\s*$`)
+var propertyDocumentSeparator = regexp.MustCompile(`(?:^|[\r\n])[#!]---[ \t\f]*(?:$|[\r\n])`)
 
 // profileKey matches the Spring keys that control when a document is active.
 var profileKey = regexp.MustCompile(`^(?:#\d+\.)?spring\.(?:profiles$|profiles\[|config\.activate\.)`)
@@ -174,12 +174,26 @@ func Copy(format, source, target string, paths []string) (string, error) {
 		chosen = append(chosen, byPath[path])
 	}
 	slices.SortFunc(chosen, func(a, b *node) int { return cmp.Compare(a.from, b.from) })
+	original := p.target
 	for _, n := range chosen {
 		if !p.addItems(n) || !p.copyLeaf(n) {
 			return "", fmt.Errorf("%s: %w", n.path, ErrUnsafe)
 		}
 	}
+	if !changesOnly(original, p.target, func(before, after leaf) bool { return isCopied(chosen, cmp.Or(before.node, after.node)) }) {
+		return "", fmt.Errorf("%s: other values would change too: %w", strings.Join(paths, ", "), ErrUnsafe)
+	}
 	return p.target.text, nil
+}
+
+// isCopied reports whether a target node is one of the chosen source leaves, is in the same list as
+// one, or is an empty container that receives one.
+func isCopied(chosen []*node, n *node) bool {
+	path := relaxedPath(settingPath(n.path))
+	return slices.ContainsFunc(chosen, func(c *node) bool {
+		copied := relaxedPath(settingPath(c.path))
+		return copied == path || strings.HasPrefix(copied, path+".")
+	})
 }
 
 // addItems creates the enclosing list items of n that the target lacks, by copying their identity

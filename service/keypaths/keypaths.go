@@ -51,63 +51,35 @@ func extension(name string) string { return strings.ToLower(strings.TrimPrefix(p
 
 // Compare returns the keys that differ between before and after, which are in the given format
 // ("yaml", "properties" or "json"). It returns ErrUnread if either text cannot be parsed into keys.
+// Unlike ChangedValues, it does not expand aliases, and matches YAML documents by position.
 func Compare(format, before, after string) (Changes, error) {
-	old, err := flatten(format, before)
-	if err != nil {
-		return Changes{}, err
-	}
-	updated, err := flatten(format, after)
-	if err != nil {
-		return Changes{}, err
+	old, oldOK := writtenValues(format, before)
+	updated, newOK := writtenValues(format, after)
+	if !oldOK || !newOK {
+		return Changes{}, ErrUnread
 	}
 	var c Changes
-	for path, value := range updated {
-		switch oldValue, ok := old[path]; {
-		case !ok:
+	for _, path := range changedLeaves(old, updated) {
+		switch {
+		case old.leaves[path].node == nil:
 			c.Added = append(c.Added, path)
-		case oldValue != value:
+		case updated.leaves[path].node == nil:
+			c.Removed = append(c.Removed, path)
+		default:
 			c.Changed = append(c.Changed, path)
 		}
 	}
-	for path := range old {
-		if _, ok := updated[path]; !ok {
-			c.Removed = append(c.Removed, path)
-		}
-	}
-	slices.Sort(c.Added)
-	slices.Sort(c.Removed)
-	slices.Sort(c.Changed)
 	return c, nil
 }
 
-func flatten(format, text string) (map[string]string, error) {
-	if len(text) > MaxText {
-		return nil, ErrUnread
+// writtenValues returns all leaves of a text by the paths under which they are written.
+func writtenValues(format, text string) (setting, bool) {
+	documents, ok := parseTree(format, text).documents(readOptions{keepAliases: true})
+	all := setting{leaves: map[string]leaf{}}
+	for _, l := range slices.Concat(documents...) {
+		all.leaves[l.node.path] = l
 	}
-	k, text := valuesByPath{}, strings.TrimPrefix(text, bom)
-	var ok bool
-	switch format {
-	case "properties":
-		ok = k.addProperties(text)
-	case "json":
-		ok = k.addJSON(text)
-	case "yaml":
-		ok = k.addYAML(text)
-	}
-	if !ok {
-		return nil, ErrUnread
-	}
-	return k, nil
-}
-
-// valuesByPath maps key paths to values. JSON and YAML scalars are prefixed with their type, so
-// that the number 1 and the string "1" differ.
-type valuesByPath map[string]string
-
-// put stores a value. It returns false if there are too many keys or the path is too long.
-func (p valuesByPath) put(path, value string) bool {
-	p[path] = value
-	return len(p) <= MaxKeys && len(path) <= maxPathBytes
+	return all, ok
 }
 
 // joinPath returns the path of the member name under path.

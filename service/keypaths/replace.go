@@ -92,8 +92,11 @@ func selectHits(hits []Hit, chosen []int) (groups [][]Hit) {
 	return groups
 }
 
+// hasSameValues reports whether other has the nodes of t, and whether clients read the same values
+// from both. Types are ignored, because a replacement can turn a number into a string.
 func (t *tree) hasSameValues(other *tree) bool {
-	return other != nil && slices.EqualFunc(t.nodes, other.nodes, func(a, b *node) bool { return a.path == b.path && a.value == b.value })
+	same := func(a, b *node) bool { return a != nil && b != nil && a.path == b.path && a.value == b.value }
+	return other != nil && slices.EqualFunc(t.nodes, other.nodes, same) && changesOnly(t, other, func(a, b leaf) bool { return same(a.node, b.node) })
 }
 
 // spliceForHits returns the change to the text for the hits in one value, or for one hit outside

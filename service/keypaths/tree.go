@@ -40,6 +40,7 @@ const (
 type node struct {
 	path             string
 	name             string // the key as written, including quotes
+	key              string // the decoded key
 	start            int    // offset of the key, or of the value if there is no key
 	from, to         int    // byte range of the value
 	style            style
@@ -48,6 +49,7 @@ type node struct {
 	missingSeparator string // the separator to insert before a new value, if the key is not followed by one
 
 	parent      *node
+	anchor      *node // the value that an alias refers to
 	members     []*node
 	flow        bool // the members are written in brackets
 	column      int  // indentation of the members, unless flow is set
@@ -60,8 +62,8 @@ type node struct {
 
 func (n *node) isScalar() bool { return n.style < styleAlias }
 
-// tree holds the nodes of a text in source order. Unlike valuesByPath, it records their offsets, so
-// that one value can be edited without reformatting the rest.
+// tree holds the nodes of a text in source order. It records their offsets, so that
+// one value can be edited without reformatting the rest.
 type tree struct {
 	format, text string
 	uncommented  string // for JSON, the text with spaces instead of comments
@@ -150,7 +152,7 @@ func (t *tree) parseJSONValue(next func() (token json.Token, from, to int), n *n
 		if n.style == styleObject {
 			key, from, to := next()
 			name, _ := key.(string)
-			m.path, m.name, m.start = joinPath(n.path, name), t.text[from:to], from
+			m.path, m.key, m.name, m.start = joinPath(n.path, name), name, t.text[from:to], from
 		}
 		if !t.parseJSONValue(next, m, depth+1) {
 			return false
@@ -165,7 +167,7 @@ func (t *tree) parseProperties(begin int) bool {
 	for e := range properties.Entries(t.text[begin:]) {
 		n := &node{
 			path: properties.Join(e.RawKey), name: e.RawKey, start: begin + e.Start, from: begin + e.ValueStart, to: begin + e.End,
-			style: styleProperty, tag: strTag, value: properties.Unescape(e.RawValue),
+			style: styleProperty, tag: strTag, key: properties.Unescape(e.RawKey), value: properties.Unescape(e.RawValue),
 		}
 		if e.ValueStart == e.Start+len(e.RawKey) {
 			n.missingSeparator = "="

@@ -17,10 +17,11 @@ type yamlReader struct {
 
 	at, line, column int // the cursor; it only moves forward
 	aliased          map[*yaml.Node]bool
+	anchors          map[*yaml.Node]*node
 }
 
 func (t *tree) parseYAML(begin int) bool {
-	r := &yamlReader{tree: t, at: begin, line: 1, column: 1, aliased: map[*yaml.Node]bool{}}
+	r := &yamlReader{tree: t, at: begin, line: 1, column: 1, aliased: map[*yaml.Node]bool{}, anchors: map[*yaml.Node]*node{}}
 	in := yaml.NewDecoder(strings.NewReader(t.text[begin:]))
 	for i := 1; ; i++ {
 		var doc yaml.Node
@@ -85,8 +86,12 @@ func (r *yamlReader) read(y *yaml.Node, n *node, depth int) bool {
 	if depth > maxDepth || !r.add(n) {
 		return false
 	}
+	if y.Anchor != "" {
+		r.anchors[y] = n
+	}
 	switch y.Kind {
 	case yaml.AliasNode:
+		n.anchor = r.anchors[y.Alias]
 		n.style, n.value, n.pinned, n.to = styleAlias, "*"+y.Value, true, n.from+1+len(y.Value)
 		return n.to <= len(r.text)
 	case yaml.ScalarNode:
@@ -111,7 +116,7 @@ func (r *yamlReader) readMembers(y *yaml.Node, n *node, depth int) bool {
 				return false
 			}
 			m.path, m.name, m.start, m.pinned = joinPath(n.path, key.Value), r.text[k.from:k.to], k.from, key.Value == "<<"
-			n.hasMergeKey, n.column = n.hasMergeKey || m.pinned, key.Column-1
+			m.key, n.hasMergeKey, n.column = key.Value, n.hasMergeKey || m.pinned, key.Column-1
 			i++
 		}
 		if !r.read(y.Content[i], m, depth+1) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"strings"
+	"sync"
 
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
@@ -73,6 +74,21 @@ func (v Viewer) ShowAny(k config.Key, content *string) *string {
 // Text masks content regardless of the user's permissions, and returns the locations of its
 // secrets. Masking must be enabled.
 func (v Viewer) Text(content string) Text { return v.masker.Hide(content) }
+
+//nolint:gochecknoglobals // immutable, and expensive to compile
+var defaultMasker = sync.OnceValue(func() *Masker {
+	m, _ := New(DefaultKeys()) // the default keywords are valid
+	return m
+})
+
+// Spans returns the byte ranges of the secrets in content, regardless of the user's permissions. If
+// masking is disabled, it uses the default keywords.
+func (v Viewer) Spans(content string) [][2]int {
+	if v.masker == nil {
+		return defaultMasker().Spans(content)
+	}
+	return v.masker.Spans(content)
+}
 
 // Finds reports whether content contains the search text in a part that the user may see. A search
 // must not reveal a secret.

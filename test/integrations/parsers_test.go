@@ -45,6 +45,7 @@ func TestParsers(t *testing.T) {
 	if !slices.ContainsFunc(selectedProducts(t), func(p *product) bool { return p.ID == parserProduct().ID }) {
 		need.Target(t, "integrations PRODUCTS=parsers")
 	}
+	t.Run("rewrites", testRewrites)
 	const seed = 1 // fixed, because every exception must occur
 	valid, samples := generateSamples(t, seed)
 	parsed := slices.Concat(parseRules(t, samples), parseConfigs(samples), replaceValues(t, valid))

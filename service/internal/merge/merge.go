@@ -5,6 +5,7 @@
 package merge
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -66,7 +67,8 @@ func Encrypted(name string, contents ...Content) bool {
 // Config performs a three-way merge of a config with the given type and name: it applies the
 // difference between base and other to the current content. It reports a conflict if the changes
 // overlap, if encrypted content changed differently on both sides, or if the merge would yield
-// empty content or turn two valid texts into an invalid one.
+// empty content, turn two valid texts into an invalid one, or change a value that neither side
+// changed in that way.
 func Config(kind, name string, base, current, other Content) (Content, *ConflictError) {
 	switch {
 	case base == other, current == other:
@@ -77,13 +79,20 @@ func Config(kind, name string, base, current, other Content) (Content, *Conflict
 		return Content{}, &ConflictError{Reason: "content that the client encrypted cannot be merged"}
 	}
 	text, conflict := Lines(base.Text, current.Text, other.Text)
+	if conflict != nil {
+		return Content{}, conflict
+	}
 	valid := func(text string) bool {
 		return strings.TrimSpace(text) != "" && len(keypaths.Check(kind, name, text)) == 0
 	}
-	if conflict == nil && !valid(text) && (strings.TrimSpace(text) == "" || valid(current.Text) && valid(other.Text)) {
+	if !valid(text) && (strings.TrimSpace(text) == "" || valid(current.Text) && valid(other.Text)) {
 		return Content{}, Differing("the merged content would not be valid", current.Text, text)
 	}
-	return Content{Text: text}, conflict
+	keys, err := keypaths.MergeConflicts(keypaths.Format(kind, name), base.Text, current.Text, other.Text, text)
+	if len(keys) > 0 || errors.Is(err, keypaths.ErrUnsafe) {
+		return Content{}, Differing("combining the changes would override a value or move it to another key or profile", current.Text, text)
+	}
+	return Content{Text: text}, nil
 }
 
 // Lines performs a three-way merge by line: it applies the difference between base and other to the

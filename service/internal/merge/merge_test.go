@@ -11,6 +11,7 @@ import (
 
 func TestConfig(t *testing.T) {
 	const conflict = "conflict: "
+	const values, profile = conflict + "combining the changes would override a value or move it to another key or profile", "---\nspring.profiles: test\n"
 	for _, c := range []struct{ test, name, base, current, other, want string }{
 		{"adjacent lines", "a", "a=1\nb=1\n", "a=1\nb=2\n", "a=2\nb=1\n", "a=2\nb=2\n"},
 		{"same line", "a", "a=1\nb=1\n", "a=1\nb=2\n", "a=1\nb=3\n", conflict + "both changes affect line 2"},
@@ -26,6 +27,11 @@ func TestConfig(t *testing.T) {
 		{"addition after a removed line", "a", "a=1\nb=1\n", "a=1\nb=1\nc=1\n", "a=1\n", "a=1\nc=1\n"},
 		{"addition to a removed block", "a.yaml", "a:\n x: 1\nb:\n y: 1\n", "a:\n x: 1\nb:\n y: 1\n z: 1\n", "a:\n x: 1\n", conflict + "both changes affect line 3"},
 		{"invalid result", "a.json", "[\n[\n1\n]\n]", "[\n[\n1\n,2\n]\n]", "[\n[\n]\n]", conflict + "the merged content would not be valid"},
+		{"key leaves its profile", "a.yaml", "a: 1\n" + profile, "a: 1\n" + profile + "b: 1\n", "a: 1\n", values},
+		{"restored key overrides", "a.properties", "a=1\n", "b=30\na=1\n", "a=1\nb=5\n", values},
+		{"key in two spellings", "a.properties", "a=1\n", "maxSize=30\na=1\n", "a=1\nmax-size=5\n", values},
+		{"profile overrides a change", "a.yaml", "a: 1\n" + profile, "a: 1\n" + profile + "a: 3\n", "a: 2\n" + profile, "a: 2\n" + profile + "a: 3\n"},
+		{"shifted list", "a.yaml", "a:\n- x\n- z\n", "a:\n- w\n- x\n- z\n", "a:\n- x\n- q\n", "a:\n- w\n- x\n- q\n"},
 		{"empty result", "a", "a=1\nb=1\n", "a=1\n", "b=1\n", conflict + "the merged content would not be valid"},
 		{"encrypted", "cipher-a", "a\nb\n", "a\nB\n", "A\nb\n", conflict + "content that the client encrypted cannot be merged"},
 		{"encrypted and unchanged", "cipher-a", "a", "a", "b", "b"},

@@ -103,6 +103,9 @@ public final class Parsers {
       case "yaml" -> List.of(properties(new YamlPropertySourceLoader(), text));
       case "properties" -> List.of(properties(new PropertiesPropertySourceLoader(), text));
       case "json" -> List.of(properties(new NacosJsonPropertySourceLoader(), text));
+      case "yaml documents" -> documents(new YamlPropertySourceLoader(), text);
+      case "properties documents" -> documents(new PropertiesPropertySourceLoader(), text);
+      case "json documents" -> documents(new NacosJsonPropertySourceLoader(), text);
       default -> throw new AssertionError("unknown kind " + kind);
     };
   }
@@ -166,9 +169,17 @@ public final class Parsers {
 
   private static Map<String, String> properties(PropertySourceLoader loader, String text) throws Exception {
     Map<String, String> all = new TreeMap<>();
+    documents(loader, text).forEach(all::putAll);
+    return all;
+  }
+
+  private static List<Map<String, String>> documents(PropertySourceLoader loader, String text) throws Exception {
+    List<Map<String, String>> all = new ArrayList<>();
     for (PropertySource<?> source : load(loader, text)) {
+      Map<String, String> values = new TreeMap<>();
+      all.add(values);
       for (String name : ((EnumerablePropertySource<?>) source).getPropertyNames()) {
-        all.put(name, String.valueOf(source.getProperty(name)));
+        values.put(name, String.valueOf(source.getProperty(name)));
       }
     }
     return all;

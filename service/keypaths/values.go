@@ -1,0 +1,287 @@
+package keypaths
+
+import (
+	"cmp"
+	"maps"
+	"regexp"
+	"slices"
+	"sort"
+	"strconv"
+	"strings"
+)
+
+const (
+	maxProfiles = 64
+	maxVisits   = 10 * MaxKeys // nodes visited in one text, which aliases can multiply
+	hiddenName  = "…"          // replaces a key or profile name that is part of a secret
+)
+
+// leaf is a scalar, or an empty object or list, under the path at which an application reads it.
+// With aliases, one node can be several leaves.
+type leaf struct {
+	node   *node
+	path   string
+	label  string // the path, without any names that are part of a secret
+	secret bool
+}
+
+// setting is the unit that a later document overrides: one leaf, or all leaves of a list.
+type setting struct {
+	leaves   map[string]leaf // by path
+	document int
+}
+
+// settingKey identifies a setting. The profile is "" for a setting that applies to all profiles.
+type settingKey struct{ profile, path string }
+
+// settings holds what an application reads from a text. It omits everything that is overridden.
+type settings map[settingKey]setting
+
+// readOptions selects how a tree is turned into leaves.
+type readOptions struct {
+	keepAliases bool     // an alias is a value, and a merge key is an ordinary key
+	relaxed     bool     // the spellings of a key that Spring accepts are one key
+	secrets     [][2]int // sorted, disjoint byte ranges
+}
+
+// walker collects the leaves of a tree.
+type walker struct {
+	readOptions
+
+	leaves []leaf
+	visits int
+}
+
+func (w *walker) overlapsSecret(from, to int) bool {
+	i := sort.Search(len(w.secrets), func(i int) bool { return w.secrets[i][1] > from })
+	return i < len(w.secrets) && w.secrets[i][0] < to
+}
+
+// visit counts a step, and reports whether it is within the limits.
+func (w *walker) visit(n *node, depth int) bool {
+	w.visits++
+	return n != nil && depth <= maxDepth && w.visits <= maxVisits && len(w.leaves) < MaxKeys
+}
+
+// walk adds the leaves under at.node. It returns false if a limit is exceeded.
+func (w *walker) walk(at leaf, depth int) bool {
+	n := at.node
+	if !w.visit(n, depth) || len(at.path) > maxPathBytes {
+		return false
+	}
+	if len(n.members) == 0 {
+		at.secret = at.secret || w.overlapsSecret(n.from, n.to)
+		if n.style == styleAlias && !w.keepAliases {
+			at.node = n.anchor
+			return w.walk(at, depth+1)
+		}
+		w.leaves = append(w.leaves, at)
+		return true
+	}
+	members, ok := n.members, true
+	if n.style == styleObject {
+		members, ok = w.entries(n, depth)
+	}
+	for i, m := range members {
+		ok = ok && w.walk(w.child(at, m, i), depth+1)
+	}
+	return ok
+}
+
+func (w *walker) child(parent leaf, n *node, index int) leaf {
+	switch {
+	case n.parent != nil && n.parent.style == styleList:
+		suffix := "[" + strconv.Itoa(index) + "]"
+		return leaf{n, parent.path + suffix, parent.label + suffix, parent.secret}
+	case w.overlapsSecret(n.start, n.start+len(n.name)):
+		return leaf{n, joinPath(parent.path, n.key), joinPath(parent.label, hiddenName), true}
+	}
+	return leaf{n, joinPath(parent.path, n.key), joinPath(parent.label, n.key), parent.secret}
+}
+
+// entries returns the members of an object that take effect. The last of duplicate keys wins, and
+// the object's own keys win over merged keys. For the value of a merge key, n may also be an alias,
+// or a list in which the first object wins.
+func (w *walker) entries(n *node, depth int) ([]*node, bool) {
+	if !w.visit(n, depth) {
+		return nil, false
+	} else if n.style == styleAlias {
+		return w.entries(n.anchor, depth+1)
+	}
+	var merged, own []*node
+	for _, m := range slices.Backward(n.members) {
+		if n.style == styleObject && (m.name != "<<" || w.keepAliases) {
+			own = append(own, m)
+			continue
+		}
+		more, ok := w.entries(m, depth+1)
+		if !ok {
+			return nil, false
+		}
+		merged = append(merged, more...)
+	}
+	slices.Reverse(own)
+	all, last := slices.Concat(merged, own), map[string]*node{}
+	for _, m := range all {
+		last[m.key] = m
+	}
+	w.visits += len(all)
+	return slices.DeleteFunc(all, func(m *node) bool { return last[m.key] != m }), true
+}
+
+// documents returns the leaves of each document, in source order. It returns false if t is nil or
+// exceeds a limit.
+func (t *tree) documents(o readOptions) (all [][]leaf, ok bool) {
+	if t == nil || t.format == "xml" {
+		return nil, false
+	}
+	w, first, end := walker{readOptions: o}, 0, 0
+	for _, n := range t.nodes {
+		if n.parent != nil {
+			continue
+		}
+		at := leaf{node: n}
+		switch {
+		case n.style == styleProperty:
+			at = w.child(at, n, 0)
+		case o.keepAliases || n.member("apiVersion") != nil && n.member("kind") != nil: // Kubernetes-style documents do not override each other
+			at.path, at.label = n.path, n.path
+		}
+		if n.style != styleProperty || propertyDocumentSeparator.MatchString(t.text[end:n.start]) {
+			all, first = append(all, w.leaves[first:]), len(w.leaves)
+		}
+		if end = n.to; !w.walk(at, 0) {
+			return nil, false
+		}
+	}
+	return append(all, w.leaves[first:]), true
+}
+
+// activationKey matches the relaxed paths of the keys that limit a document to some profiles.
+var activationKey = regexp.MustCompile(`^spring\.(?:profiles|config\.activate\.on(?:profile|(cloudplatform)))(?:\[\d+\])?$`)
+
+// splitActivation returns the profiles in which a document is active, and its other leaves. An
+// expression such as !prod counts as a profile of its own.
+func splitActivation(document []leaf) (profiles []string, rest []leaf) {
+	names, platform := map[string]string{}, ""
+	for _, l := range document {
+		value := l.node.value
+		if l.secret {
+			value = hiddenName
+		}
+		switch m := activationKey.FindStringSubmatch(relaxedPath(l.path)); {
+		case m == nil || value == "":
+			rest = append(rest, l)
+		case m[1] != "":
+			platform = "@" + value
+		default:
+			names[l.path] = value
+		}
+	}
+	for name := range strings.SplitSeq(strings.Join(slices.Collect(maps.Values(names)), ","), ",") {
+		if name = strings.TrimSpace(name); name != "" || len(names) == 0 {
+			profiles = append(profiles, name+platform)
+		}
+	}
+	slices.Sort(profiles)
+	return slices.Compact(profiles), rest
+}
+
+// settingPath returns the path of the outermost list that contains path, or else path itself.
+func settingPath(path string) string {
+	if at := listIndex.FindStringIndex(path); at != nil {
+		return path[:at[0]]
+	}
+	return path
+}
+
+// groupLeaves returns the settings of one document by path.
+func groupLeaves(leaves []leaf, document int, relaxed bool) map[string]setting {
+	all := map[string]setting{}
+	for _, l := range leaves {
+		if l.path == "" && !l.node.isScalar() { // an empty document has no values
+			continue
+		} else if relaxed {
+			l.path = relaxedPath(l.path)
+		}
+		path := settingPath(l.path)
+		if all[path].leaves == nil {
+			all[path] = setting{map[string]leaf{}, document}
+		}
+		all[path].leaves[l.path] = l
+	}
+	return all
+}
+
+// settings applies the documents in order, as Spring does. It returns nil if t is nil or exceeds a
+// limit.
+func (t *tree) settings(o readOptions) settings {
+	documents, ok := t.documents(o)
+	if !ok {
+		return nil
+	}
+	all, size := settings{}, 0
+	for i, leaves := range documents {
+		profiles := []string{""}
+		if t.format != "json" {
+			profiles, leaves = splitActivation(leaves)
+		}
+		if size += len(profiles) * len(leaves); size > maxVisits {
+			return nil
+		}
+		for path, s := range groupLeaves(leaves, i, o.relaxed && t.format != "json") {
+			for _, profile := range profiles {
+				all[settingKey{profile, path}] = s
+			}
+		}
+	}
+	maps.DeleteFunc(all, func(k settingKey, s setting) bool { return s.document < all[settingKey{"", k.path}].document })
+	profiles := map[string]bool{}
+	for k := range all {
+		profiles[k.profile] = true
+	}
+	if len(profiles) > maxProfiles {
+		return nil
+	}
+	return all
+}
+
+// effective returns the profile's own setting, or else the setting of all profiles.
+func (s settings) effective(k settingKey) setting {
+	if own, ok := s[k]; ok {
+		return own
+	}
+	return s[settingKey{"", k.path}]
+}
+
+// keysOf returns the keys that any of the texts has, sorted by profile and path.
+func keysOf(texts ...settings) (keys []settingKey) {
+	for _, s := range texts {
+		keys = slices.AppendSeq(keys, maps.Keys(s))
+	}
+	slices.SortFunc(keys, func(a, b settingKey) int {
+		return cmp.Or(cmp.Compare(a.profile, b.profile), cmp.Compare(a.path, b.path))
+	})
+	return slices.Compact(keys)
+}
+
+// typedValue is equal for two leaves if clients read the same value from them.
+type typedValue struct{ tag, text string }
+
+// value returns the zero typedValue for a leaf that does not exist.
+func (l leaf) value() typedValue {
+	switch n := l.node; {
+	case n == nil:
+		return typedValue{}
+	case n.style >= styleObject || n.tag == "!!null":
+		return typedValue{tag: n.canonical()}
+	case n.style == stylePlain && n.tag == strTag && len(n.value) <= maxPathBytes && yaml11NonString.MatchString(n.value):
+		return typedValue{"yaml 1.1", n.value} // Spring reads on and "on" differently
+	default:
+		return typedValue{n.tag, n.value}
+	}
+}
+
+func (s setting) equal(other setting) bool {
+	return maps.EqualFunc(s.leaves, other.leaves, func(a, b leaf) bool { return a.value() == b.value() })
+}

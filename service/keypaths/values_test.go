@@ -1,0 +1,94 @@
+package keypaths_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/pharos-registry/pharos/service/keypaths"
+	"github.com/pharos-registry/pharos/service/mask"
+)
+
+const (
+	inTest     = "---\nspring.config.activate.on-profile: test\n"
+	unreadable = "unreadable"
+)
+
+func changedValues(format, before, after string) string {
+	values := keypaths.ChangedValues(format, before, after, mask.Viewer{}.Spans)
+	if values == nil {
+		return unreadable
+	}
+	var all []string
+	for _, v := range values.Keys {
+		all = append(all, strings.TrimSpace(fmt.Sprintf("%s %s %s %s>%s", v.Profile, v.Action, v.Key, v.Before, v.After)))
+	}
+	return strings.Join(all, "; ")
+}
+
+func TestChangedValues(t *testing.T) {
+	t.Parallel()
+	bomb := []byte("k0: &k0 {a: 1}\n")
+	for i := range 40 {
+		bomb = fmt.Appendf(bomb, "k%d: &k%[1]d {<<: [*k%d, *k%[2]d]}\n", i+1, i)
+	}
+	for _, c := range []struct{ name, format, before, after, want string }{
+		{"layout", "yaml", "a:\n    b:   x # why\nc:\n", "c: ~\na.b: 'x'\n", ""},
+		{"long number", "json", `{"id":1234567890123456789}`, `{"id":1234567890123456800}`, "update id 1234567890123456789>1234567890123456800"},
+		{"leading zero", "yaml", "a: 0089", "a: 89", "update a 0089>89"},
+		{"quotes", "yaml", "a: on", "a: 'on'", `update a on>"on"`},
+		{"trailing space", "properties", "a=x", "a=x ", `update a x>"x "`},
+		{"escapes", "properties", `\u0061=\u4e2d`, "a=中", ""},
+		{"overridden duplicate", "properties", "a=1\na=3", "a=2\na=3", ""},
+		{"duplicate object", "json", `{"a":{"b":1}}`, `{"a":{"b":1},"a":{"c":1}}`, "remove a.b 1>; add a.c >1"},
+		{"alias", "yaml", "a: &x 1\nb: *x", "a: &x 2\nb: *x", "update a 1>2; update b 1>2"},
+		{"merge keys", "yaml", "a: &a {x: 1, z: 1}\nb: &b {x: 2}\nc: {z: 3, <<: [*a, *b]}", "a: {x: 1, z: 1}\nb: {x: 2}\nc: {x: 1, z: 3}", ""},
+		{"new override", "yaml", "a: 1\n", "a: 1\n" + inTest + "a: 2", "test update a 1>2"},
+		{"inherited change", "yaml", "a: 1\n" + inTest + "b: 1", "a: 2\n" + inTest + "b: 1", "update a 1>2"},
+		{"moved to all profiles", "yaml", "a: 1\n" + inTest + "b: 1", "a: 1\nb: 1", "add b >1"},
+		{"overridden profile", "yaml", inTest + "a: 1\n---\na: 3", inTest + "a: 2\n---\na: 3", ""},
+		{"list override", "yaml", "a: [1, 2]\n", "a: [1, 2]\n" + inTest + "a: [1]", "test remove a[1] 2>"},
+		{"Spring Boot 2.3", "yaml", "spring: {profiles: [x, z]}\na: 1", "spring.profiles: x\na: 1", "z remove a 1>"},
+		{"properties documents", "properties", "a=1\n", "a=1\n#---\nspring.config.activate.on-profile=test\na=2", "test update a 1>2"},
+		{"resources", "yaml", "{apiVersion: v1, kind: A}\n---\n{apiVersion: v1, kind: B}", "{apiVersion: v1, kind: C}\n---\n{apiVersion: v1, kind: B}", "update kind A>C"},
+		{"secret", "yaml", "password: 09182736", "password: 9182736", "update password >"},
+		{"alias of a secret", "yaml", "password: &p one\nb: *p", "password: &p two\nb: *p", "update b >; update password >"},
+		{"key in a secret", "properties", "a=1\n-----BEGIN PRIVATE KEY-----\nMIIE\n-----END PRIVATE KEY-----", "a=1\n-----BEGIN PRIVATE KEY-----\nMIIF\n-----END PRIVATE KEY-----", "remove … >; add … >"},
+		{"invalid", "yaml", "a: 1", "a: b: c", unreadable},
+		{"recursive alias", "yaml", "a: 1", "a: &x [*x]", unreadable},
+		{"alias bomb", "yaml", "a: 1", string(bomb), unreadable},
+	} {
+		for _, ending := range []string{"\n", "\r\n", "\r"} {
+			before, after := strings.ReplaceAll(c.before, "\n", ending), strings.ReplaceAll(c.after, "\n", ending)
+			if ending == "\r" && strings.Contains(c.name, "secret") { // the masker hides the rest of such a text
+				continue
+			}
+			if got := changedValues(c.format, before, after); got != c.want {
+				t.Errorf("%s with %q: got %q, want %q", c.name, ending, got, c.want)
+			}
+		}
+	}
+}
+
+func TestCopyRejectsAKeyThatMovesOthersToAProfile(t *testing.T) {
+	t.Parallel()
+	if got, err := keypaths.Copy("yaml", inTest+"a: 1\n", "a: 1\n", []string{"spring.config.activate.on-profile"}); err == nil {
+		t.Errorf("got %q, want an error", got)
+	}
+}
+
+// FuzzChangedValues checks that a change is found in both directions, and that taking it is a valid merge.
+func FuzzChangedValues(f *testing.F) {
+	f.Add("a: &x {b: [1]}\nc: {<<: *x}\n"+inTest+"a: 2", "a=1\n#---\nspring.profiles=x\na[0]=2")
+	f.Add(`{"a":[{}],"a":1}`, `[]`)
+	f.Fuzz(func(t *testing.T, a, b string) {
+		for _, format := range []string{"properties", "json", "yaml"} {
+			if forward, backward := changedValues(format, a, b), changedValues(format, b, a); (forward == "") != (backward == "") {
+				t.Errorf("%s: got %q, but %q in reverse", format, forward, backward)
+			}
+			if keys, _ := keypaths.MergeConflicts(format, a, a, b, b); len(keys) > 0 {
+				t.Errorf("%s: got the conflicts %q, want none", format, keys)
+			}
+		}
+	})
+}
