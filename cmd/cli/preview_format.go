@@ -82,11 +82,36 @@ func effectSummary(e *service.Effect) []string {
 	for _, a := range e.Attributes {
 		lines = append(lines, fmt.Sprintf("%s: %q -> %q", a.Name, a.Before, a.After))
 	}
+	lines = append(lines, valueLines(e.Values)...)
 	if e.SecretsDiffer {
 		lines = append(lines, hiddenSecretsNote)
 	}
 	if e.Truncated {
 		lines = append(lines, "The diff is omitted: the preview is too large, or you do not have permission to read this item.")
+	}
+	return lines
+}
+
+// valueLines lists the changed values, which are nil if they are unknown.
+func valueLines(values *service.ValueChanges) []string {
+	if values == nil {
+		return nil
+	} else if values.Total == 0 {
+		return []string{"Values: no changes"}
+	}
+	lines := []string{"Values:"}
+	for _, v := range values.Keys {
+		if v.Profile != "" {
+			v.Key += " (profile " + v.Profile + ")"
+		}
+		change := cmp.Or(v.Before, "(not set)") + " -> " + cmp.Or(v.After, "(not set)")
+		if v.Secret {
+			change = "secret " + map[string]string{"add": "added", "update": "changed", "remove": "removed"}[v.Action]
+		}
+		lines = append(lines, "  "+v.Key+": "+change)
+	}
+	if more := values.Total - len(values.Keys); more > 0 {
+		lines = append(lines, fmt.Sprintf("  and %d more", more))
 	}
 	return lines
 }

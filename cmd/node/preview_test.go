@@ -75,6 +75,23 @@ func TestPreviewOfPromotionIncludesClientOfAnotherRollout(t *testing.T) {
 	st.Equal(t, "effects", summarize(p), `rollout-promote "stable" to "canary" rollout_excluded, rollout-promote "canary" to "tagged"`)
 }
 
+func TestPreviewWarnsOfInvalidSyntaxUntilThePromotion(t *testing.T) {
+	t.Parallel()
+	f := newShopNode(t)
+	f.mustSucceed("ann", publishRequest("a: 1", "type", "yaml"), nil)
+	for i := range 2 {
+		var w config.Waiter
+		f.config.service.Cache().WatchAny(&w, st.Config("shop", "a"), new(scheduleClient(i)))
+		defer w.Cancel()
+	}
+	start := publishRequest("a: b: 1", "betaIps", "127.0.1.1")
+	st.Equal(t, "start", summarize(f.preview("ann", start)), `rollout-start "a: 1" to "a: b: 1" invalid_syntax`)
+	f.mustSucceed("ann", start, nil)
+	p := f.preview("ann", request{line: "POST /v3/console/ext/config/gray/promote" + previewedConfig + "&name=beta"})
+	st.Equal(t, "promotion", summarize(p), `rollout-promote "a: 1" to "a: b: 1" invalid_syntax`)
+	st.Equal(t, "traffic", fmt.Sprint(p.Effects[0].Traffic), "[{stable false 50 0} {beta true 50 100}]")
+}
+
 func TestApproverSeesRolloutAgainstStableVersion(t *testing.T) {
 	t.Parallel()
 	f := newShopNode(t)
@@ -132,6 +149,11 @@ func TestPreviewHidesWhatTheCallerMayNotRead(t *testing.T) {
 	e := f.preview("carl", change).Effects[0]
 	if *e.Before != "password: ___MASKED___\ntoken: ___MASKED___\n" || *e.After != "password: ___MASKED___(new)\ntoken: ___MASKED___\n" || !e.SecretsDiffer {
 		t.Errorf("masked preview: %q to %q, secrets differ: %v", *e.Before, *e.After, e.SecretsDiffer)
+	}
+	typed := f.preview("carl", publishRequest("password: newHunter\ntoken: sameToken\n", "type", "yaml")).Effects[0]
+	st.Equal(t, "values", fmt.Sprint(typed.Values.Keys), fmt.Sprint([]service.ValueChange{{Key: "password", Action: "update", Secret: true}}))
+	if e := f.preview("writer", publishRequest("a: 1", "type", "yaml")).Effects[0]; e.Values != nil {
+		t.Errorf("a user who cannot read the config got the values %v", e.Values)
 	}
 	if status, body := f.sendAs("carl", publishRequest(*e.After)); status == 200 {
 		t.Errorf("the content of a masked preview was published: %s", body)

@@ -37,6 +37,7 @@ func KeyRoutes(keys *bykey.Service, spaces *namespace.Service, masker *mask.Mask
 		{Method: get, Path: "/keys/compare", Access: read.Open(), Do: a.compare},
 		{Method: post, Path: "/keys/copy/preview", Access: read.Open(), MaxBody: maxBulkBody, Do: a.previewCopy},
 		{Method: post, Path: "/keys/copy", Access: write.Open(), MaxBody: maxBulkBody, Proposes: true, Action: "copy", Do: a.copyKeys},
+		{Method: post, Path: "/keys/check", Access: read.Open(), MaxBody: maxCheckBody, Do: checkRewrite},
 	}))
 }
 
@@ -128,4 +129,24 @@ func (h *keyHandlers) copyKeys(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	return h.keys.Copy(q.Context(), form.Actor(q, h.masker), t)
+}
+
+// maxCheckBody allows four percent-encoded texts.
+const maxCheckBody = 4*3*keypaths.MaxText + 4096
+
+// rewriteCheck is the result of comparing the values of rewritten content with its sources.
+type rewriteCheck struct {
+	Checked   bool     `json:"checked"` // all texts could be parsed into keys
+	Conflicts []string `json:"conflicts"`
+}
+
+func checkRewrite(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	format, base, content := keypaths.Format(f.Text("type"), f.Text("dataId")), f.Text("baseContent"), f.Text("content")
+	current, other := cmp.Or(f.Text("currentContent"), base), cmp.Or(f.Text("editedContent"), base)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	keys, err := keypaths.MergeConflicts(format, base, current, other, content)
+	return rewriteCheck{err == nil, append([]string{}, keys...)}, nil
 }

@@ -82,7 +82,7 @@ func (c *configChange) effects(action string) (all []service.Effect) {
 		for i, m := range moves {
 			e := c.effect(name, cmp.Or(part, m.from, m.to), m)
 			if i == 0 {
-				e.Attributes, e.Traffic, e.Warnings = attributeChanges(x), c.traffic(), c.warnings(x)
+				e.Attributes, e.Traffic, e.Warnings = attributeChanges(x), c.traffic(action), c.warnings(x)
 			}
 			all = append(all, e)
 		}
@@ -205,7 +205,7 @@ func attributeChanges(x *Change) (all []service.AttributeChange) {
 
 // traffic returns the percentage of listeners that receive each version. It returns nil if the
 // config has no known listeners, has no rollouts, or no longer exists after the change.
-func (c *configChange) traffic() (all []service.TrafficChange) {
+func (c *configChange) traffic(action string) (all []service.TrafficChange) {
 	names := map[string]bool{"": true}
 	for _, g := range slices.Concat(c.itemBefore.Grays(), c.itemAfter.Grays()) {
 		names[g.Name] = true
@@ -213,10 +213,14 @@ func (c *configChange) traffic() (all []service.TrafficChange) {
 	if c.clients == nil || c.clients.Total == 0 || len(names) == 1 || c.itemAfter == nil {
 		return nil
 	}
+	promoted := "" // the rollout whose content the listeners of the main version receive afterward
+	if i := slices.IndexFunc(c.changes, func(x *Change) bool { return c.promotes(x, action) }); i >= 0 {
+		promoted = c.changes[i].Gray
+	}
 	before, after := map[string]int{}, map[string]int{}
 	for m, listeners := range c.moves {
 		before[m.from] += listeners
-		after[m.to] += listeners
+		after[cmp.Or(m.to, promoted)] += listeners
 	}
 	percent := func(n int) float64 { return math.Round(float64(n)*10000/float64(c.clients.Total)) / 100 }
 	for _, name := range slices.Sorted(maps.Keys(names)) {

@@ -11,7 +11,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/mask"
@@ -254,16 +253,7 @@ func (s *Service) buildPreview(actor Actor, action, namespace string, all []*con
 	for _, c := range all {
 		p.RequiresApproval = p.RequiresApproval || s.o.Gate.Admit(c.key) != nil && !c.onlyAborts()
 		for _, e := range c.effects(action) {
-			if c.omitted || !actor.Viewer.Allows(config.Resource(c.key), auth.Read) {
-				e.Before, e.After, e.Attributes, e.Truncated = nil, nil, nil, true
-				p.Effects = append(p.Effects, e)
-				continue
-			}
-			// A warning can quote the content, so it is computed only if the content has no masked secrets.
-			after := stringOrEmpty(e.After)
-			if actor.maskEffect(c.key, &e, secrets); s.o.ContentWarnings != nil && after != "" && after == *e.After {
-				e.Warnings = append(e.Warnings, s.o.ContentWarnings(c.key, after)...)
-			}
+			s.describeContent(actor, c, &e, secrets)
 			p.Effects = append(p.Effects, e)
 		}
 	}

@@ -107,7 +107,7 @@ test('a duplicate key is marked on its line, and a review step precedes publishi
   await page.getByRole('region', { name: 'Syntax problems' }).getByText('3:3').waitFor();
   await page.getByRole('button', { name: 'Review and publish' }).click();
   const dialog = page.getByRole('dialog', { name: 'Review and publish' });
-  await dialog.getByText('1 syntax error').waitFor();
+  await dialog.getByText('Clients may fail to read this content. Line 3').waitFor();
   assert.equal(await dialog.getByRole('button', { name: /^Publish/ }).getAttribute('aria-disabled'), 'true');
   await dialog.getByRole('button', { name: 'Back to editor' }).click();
   await write(page, 'server:\n  port: 9000\n');

@@ -94,3 +94,16 @@ export const previewReplacement = (r: Replacement) => post<{ changes: Change[]; 
 export const replaceIn = (namespaceId: string, r: Replacement): Write => ({ method: 'POST', path: `${root}/replace`, params: { namespaceId, ...formOf(r) } });
 export const compareKeys = (transfer: Transfer) => get<Compared>(`${root}/compare`, { ...transfer });
 export const copyKeys = (chosen: ChosenKeys): Write => ({ method: 'POST', path: `${root}/copy`, params: { ...chosen } });
+
+/** Formatted or merged content, and the texts that it was made from. */
+export interface Rewrite {
+  type: string;
+  dataId: string;
+  content: string;
+  baseContent: string;
+  currentContent?: string;
+  editedContent?: string;
+}
+
+/** Returns the keys whose values the rewrite changed unintentionally. */
+export const checkRewrite = (rewrite: Rewrite) => post<{ checked: boolean; conflicts: string[] }>(`${root}/check`, { ...rewrite });

@@ -29,6 +29,21 @@ export interface TrafficChange {
   after: number;
 }
 
+export interface ValueChange {
+  profile?: string;
+  key: string;
+  action: string;
+  before?: string;
+  after?: string;
+  secret?: boolean;
+}
+
+/** The keys of a config whose effective value changes. */
+export interface ValueChanges {
+  keys: ValueChange[];
+  total: number;
+}
+
 /** The change to one subject, as its clients would see it. */
 export interface Effect {
   kind: string;
@@ -42,6 +57,7 @@ export interface Effect {
   type?: string;
   truncated?: boolean;
   secretsDiffer?: boolean;
+  values?: ValueChanges;
   attributes?: AttributeChange[];
   clients?: { affected: number; total: number; incomplete?: boolean };
   traffic?: TrafficChange[];

@@ -1,5 +1,5 @@
 import { useQueries } from '@tanstack/react-query';
-import { useRef } from 'react';
+import { useRef, type ReactNode } from 'react';
 import { ApiError } from '../api/errors';
 import { dryRun, perform, type Preview, type Write } from '../api/preview';
 import { useT } from '../i18n';
@@ -7,6 +7,7 @@ import { errorText } from '../i18n/errors';
 import { useDebounced } from '../lib/debounce';
 import { useConsent, type ConsentOptions } from './consent';
 import { useAct, type Act } from './mutate';
+import { hasInvalidSyntax, useSyntaxGate, withEditorCheck } from './syntax';
 
 export interface Previews {
   /** One preview for each write. While loading, these are the previews of the previous input. */
@@ -15,6 +16,8 @@ export interface Previews {
   loading: boolean;
   /** The reason why the writes cannot be confirmed. It is false only if data describes the current input. */
   why: string | false;
+  /** The checkbox that accepts invalid content, if the writes have any. */
+  acceptance: ReactNode;
   refetch: () => void;
 }
 
@@ -27,7 +30,7 @@ export function usePreviews(writes: Write[]): Previews {
     // A preview must not change while the user reads it, so only refetch renews it.
     queries: (JSON.parse(settled || '[]') as Write[]).map((write) => ({
       queryKey: ['dry run', write],
-      queryFn: () => dryRun(write),
+      queryFn: async () => withEditorCheck(t, await dryRun(write)),
       staleTime: 'static' as const,
       gcTime: 0,
       retry: false,
@@ -39,11 +42,13 @@ export function usePreviews(writes: Write[]): Previews {
   const shown = useRef<Preview[]>(undefined);
   if (!loading) shown.current = wanted && !error ? results.map((one) => one.data!) : undefined;
   const data = shown.current;
+  const syntax = useSyntaxGate(data?.some(hasInvalidSyntax) ?? false);
   return {
     data,
     error,
     loading,
-    why: error ? errorText(error) : loading || !data ? t.preview.loading : data.every((one) => !one.effects.length) && t.preview.nothing,
+    why: error ? errorText(error) : loading || !data ? t.preview.loading : data.every((one) => !one.effects.length) ? t.preview.nothing : syntax.why,
+    acceptance: syntax.field,
     refetch: () => results.forEach((one) => void one.refetch()),
   };
 }

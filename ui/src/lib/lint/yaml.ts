@@ -1,4 +1,4 @@
-import { CST, isMap, Lexer, LineCounter, parseAllDocuments, visit, type Document, type YAMLError } from 'yaml';
+import { CST, Lexer, LineCounter, parseAllDocuments, type Document, type YAMLError } from 'yaml';
 import type { LintCode } from '../../i18n/dictionary';
 import type { Found } from './found';
 
@@ -83,27 +83,10 @@ export function checkYAML(text: string): Found[] {
   return found;
 }
 
-// The failsafe schema reads every scalar as a string, so a number keeps its digits and its leading zeros.
-const parseAsWritten = (text: string): Document[] => parseAllDocuments(text, { schema: 'failsafe' });
-
-// Describes everything that a parser derives values from: the structure, tags, anchors, and each scalar's text and quoting.
-function meaningOf(documents: Document[]): string {
-  const parts: unknown[] = [];
-  for (const document of documents) {
-    parts.push(document.errors.length);
-    visit(document, {
-      Alias: (key, node) => void parts.push([key, node.source]),
-      Collection: (key, node) => void parts.push([key, isMap(node), node.items.length, node.tag, node.anchor]),
-      Scalar: (key, node) => void parts.push([key, node.value, node.type === 'PLAIN', node.tag, node.anchor]),
-    });
-  }
-  return JSON.stringify(parts);
-}
-
-/** Returns the formatted YAML, or undefined if it has errors. The text stays as it is if formatting would change a value. */
+/** Returns the formatted YAML, or undefined if it has errors. */
 export function formatYAML(text: string): string | undefined {
-  const documents = parseAsWritten(text);
+  // The failsafe schema reads every scalar as a string, so a number keeps its digits and its leading zeros.
+  const documents: Document[] = parseAllDocuments(text, { schema: 'failsafe' });
   if (documents.some((document) => document.errors.length)) return undefined;
-  const formatted = documents.map((document) => document.toString({ lineWidth: 0 })).join('');
-  return documents.length && meaningOf(parseAsWritten(formatted)) === meaningOf(documents) ? formatted : text;
+  return documents.map((document) => document.toString({ lineWidth: 0 })).join('') || text;
 }

@@ -6,6 +6,7 @@ import { decide, draftKeys, getDraft, type DraftView, type Verdict } from '../..
 import { client } from '../../app/client';
 import { useAct } from '../../app/mutate';
 import { usePath } from '../../app/query';
+import { hasInvalidSyntax, useSyntaxGate } from '../../app/syntax';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { FormDialog } from '../../ui/dialog';
@@ -22,6 +23,7 @@ function Decision({ draft, verdict, onClose }: { draft: DraftView; verdict: Verd
   const t = useT();
   const [note, setNote] = useState('');
   const ns = draft.namespaceId;
+  const syntax = useSyntaxGate(verdict === 'approve' && Boolean(draft.preview && hasInvalidSyntax(draft.preview)));
   const act = useAct({
     run: () => decide(draft.draftId, verdict, note).finally(() => client.invalidateQueries({ queryKey: draftKeys.all })),
     stale: [
@@ -37,10 +39,12 @@ function Decision({ draft, verdict, onClose }: { draft: DraftView; verdict: Verd
       title={t.drafts.verdicts[verdict]}
       description={verdict === 'approve' ? t.drafts.approveText(draft.configs.length + (draft.also?.length ?? 0), ns) : t.drafts.closeText}
       submit={t.drafts.verdicts[verdict]}
+      why={syntax.why}
       busy={act.isPending}
       onSubmit={() => act.mutate()}
     >
       <Field label={t.drafts.comment}>{(props) => <Input {...props} maxLength={500} value={note} onChange={(event) => setNote(event.target.value)} />}</Field>
+      {syntax.field}
     </FormDialog>
   );
 }

@@ -5,6 +5,7 @@ import { maskToken } from '../../api/config';
 import { rebaseDraft, resubmitDraft, targetKey, type Draft, type RebasedChange } from '../../api/drafts';
 import { useConsent } from '../../app/consent';
 import { useAct } from '../../app/mutate';
+import { useSyntaxGate } from '../../app/syntax';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { Button } from '../../ui/button';
@@ -25,9 +26,10 @@ interface EditorProps {
   revealed: boolean;
   onEdit: (text: string | undefined) => void;
   onReveal: () => void;
+  onInvalid: (invalid: boolean) => void;
 }
 
-function ChangeEditor({ change, edited, revealed, onEdit, onReveal }: EditorProps) {
+function ChangeEditor({ change, edited, revealed, onEdit, onReveal, onInvalid }: EditorProps) {
   const t = useT();
   const words = t.drafts.resubmit;
   const [initial, type] = [initialText(change), change.type || 'text'];
@@ -71,6 +73,7 @@ function ChangeEditor({ change, edited, revealed, onEdit, onReveal }: EditorProp
           label={t.config.contentOf(change.dataId)}
           original={change.current ?? undefined}
           hidden={!revealed && !initial.includes(maskToken) && settings.get().secrets ? t.config.secret : undefined}
+          onProblems={(problems) => onInvalid(problems.some((problem) => problem.severity === 'error'))}
           onChange={(next) => onEdit(next === initial && (!change.conflict || edited === undefined) ? undefined : next)}
         />
       </div>
@@ -85,6 +88,8 @@ export function ResubmitDialog({ draft, onClose }: { draft: Draft; onClose: () =
   const [revealed, setRevealed] = useState(false);
   const [edits, setEdits] = useState<Record<string, string | undefined>>({});
   const [selected, setSelected] = useState<string>();
+  const [invalid, setInvalid] = useState<Record<string, boolean>>({});
+  const syntax = useSyntaxGate(Object.values(invalid).includes(true));
   const query = useQuery({
     queryKey: ['rebase', draft.draftId, revealed],
     queryFn: () => rebaseDraft(draft.draftId, !revealed),
@@ -112,6 +117,7 @@ export function ResubmitDialog({ draft, onClose }: { draft: Draft; onClose: () =
     (unresolved.length > 0 && t.merge.left(unresolved.length)) ||
     (texts.some((text) => !text.trim()) && t.edit.empty) ||
     (texts.some((text) => text.includes(maskToken)) && t.secrets.inContent) ||
+    syntax.why ||
     consent.why;
   return (
     <Dialog
@@ -141,6 +147,7 @@ export function ResubmitDialog({ draft, onClose }: { draft: Draft; onClose: () =
                   edited={editOf(shown)}
                   revealed={revealed}
                   onEdit={(text) => setEdits((old) => ({ ...old, [targetKey(shown)]: text }))}
+                  onInvalid={(is) => setInvalid((old) => ({ ...old, [targetKey(shown)]: is }))}
                   onReveal={() => setRevealed(true)}
                 />
               )}
@@ -174,6 +181,7 @@ export function ResubmitDialog({ draft, onClose }: { draft: Draft; onClose: () =
                 ))}
               </ul>
               {consent.fields}
+              {syntax.field}
             </div>
           </div>
         )}

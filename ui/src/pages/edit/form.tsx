@@ -2,6 +2,7 @@ import { useBlocker, useNavigate } from '@tanstack/react-router';
 import { AlignLeft, Eye, EyeOff, LockKeyhole, Maximize2, Minimize2, Send, WrapText } from 'lucide-react';
 import { useEffect, useMemo, useRef, useState } from 'react';
 import { maskToken, type ConfigName } from '../../api/config';
+import { checkRewrite } from '../../api/keys';
 import { useServer } from '../../app/server';
 import { useT } from '../../i18n';
 import { format } from '../../lib/lint/format';
@@ -66,6 +67,8 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
   const published = useRef(false);
   const [base, setBase] = useState(first);
   const [written, setWritten] = useState<Written>(first);
+  const typed = useRef('');
+  typed.current = written.content;
   const [dataId, setDataId] = useState(name.dataId);
   const [group, setGroup] = useState(name.group);
   const [problems, setProblems] = useState<Problem[]>([]);
@@ -98,9 +101,15 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
     (written.content.includes(maskToken) && t.secrets.inContent);
   const review = () => (why ? complain(new Error(why)) : setReviewing(true));
   const tidy = async () => {
-    const text = await format(written.type, written.content);
-    if (text === undefined) complain(new Error(t.edit.cannotFormat));
-    else editor.current?.replace(text);
+    const { type, content: baseContent } = written;
+    const content = await format(type, baseContent);
+    if (content === undefined) throw new Error(t.edit.cannotFormat);
+    if (content === baseContent) return;
+    const { checked, conflicts } = size > lintLimit ? { checked: false, conflicts: [] } : await checkRewrite({ type, dataId, content, baseContent });
+    // Only the YAML formatter rewrites tokens, so only its result must be verified.
+    if (!checked && type === 'yaml') throw new Error(t.edit.cannotVerifyFormat);
+    if (conflicts.length) throw new Error(t.edit.formatChanges(conflicts.slice(0, 5).join(', ')));
+    if (typed.current === baseContent) editor.current?.replace(content); // otherwise the user typed during the check
   };
   const named = (value: string) => {
     setDataId(value);
@@ -201,7 +210,7 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
         )}
       >
         <div className="flex flex-wrap items-center gap-x-1 border-b border-line px-2 py-0.5">
-          <IconButton label={t.edit.format} icon={AlignLeft} onClick={() => void tidy()} />
+          <IconButton label={t.edit.format} icon={AlignLeft} onClick={() => void tidy().catch(complain)} />
           <IconButton
             label={t.edit.wrap}
             icon={WrapText}

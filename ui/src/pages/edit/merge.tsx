@@ -1,10 +1,13 @@
+import { useQuery } from '@tanstack/react-query';
 import { Eye, EyeOff } from 'lucide-react';
 import { useMemo, useState } from 'react';
+import { checkRewrite } from '../../api/keys';
 import { withoutSecrets } from '../../app/finding';
 import { useT } from '../../i18n';
 import { merge3, settle, type Choice, type Piece } from '../../lib/merge3';
 import { settings } from '../../lib/settings';
 import { Button } from '../../ui/button';
+import { Checkbox } from '../../ui/choice';
 import { CodeDiff } from '../../ui/code/lazy';
 import { cx } from '../../ui/cx';
 import { Dialog } from '../../ui/dialog';
@@ -12,6 +15,7 @@ import { Strip } from '../../ui/states';
 import type { Base } from './types';
 
 interface Props {
+  dataId: string;
   base: Base;
   theirs: Base;
   mine: string;
@@ -37,7 +41,7 @@ function Side({ title, lines, on, onChoose }: { title: string; lines: string[]; 
         <span aria-hidden className={cx('size-3.5 shrink-0 rounded-full border', on ? 'border-4 border-accent' : 'border-line-strong')} />
         {title}
       </span>
-      <code className="block overflow-x-auto px-3 py-2 font-mono text-xs whitespace-pre">
+      <code className="block px-3 py-2 font-mono text-xs whitespace-pre-wrap wrap-anywhere">
         {lines.length ? lines.join('\n') : <i className="text-fg-3">{t.merge.removed}</i>}
       </code>
     </button>
@@ -76,7 +80,7 @@ function ConflictBox({
 }
 
 /** Merges a concurrent publish. Independent changes merge automatically, and the user resolves the conflicts. */
-export function Merge({ base, theirs, mine, type, masks, onClose, onMerged }: Props) {
+export function Merge({ dataId, base, theirs, mine, type, masks, onClose, onMerged }: Props) {
   const t = useT();
   const pieces = useMemo(() => merge3(base.content, theirs.content, mine), [base.content, theirs.content, mine]);
   const conflicts = pieces.filter((piece): piece is Conflict => piece.kind === 'conflict');
@@ -85,6 +89,20 @@ export function Merge({ base, theirs, mine, type, masks, onClose, onMerged }: Pr
   const hasSecrets = masks && conflicts.some((piece) => [...piece.theirs, ...piece.mine].some((line) => withoutSecrets(line) !== line));
   const merged = settle(pieces, choices);
   const left = choices.filter((choice) => !choice).length;
+  const rewrite = { type, dataId, content: merged ?? '', baseContent: base.content, currentContent: theirs.content, editedContent: mine };
+  const verdict = useQuery({
+    queryKey: ['merge check', rewrite],
+    queryFn: () => checkRewrite(rewrite),
+    enabled: merged !== undefined,
+    staleTime: 'static',
+    gcTime: 0,
+    retry: false,
+  });
+  const keys = verdict.data?.conflicts ?? [];
+  const [accepted, setAccepted] = useState(false);
+  // After the user has chosen between lines, some keys are expected to differ from one side.
+  const mustAccept = keys.length > 0 && !conflicts.length;
+  const why = (merged === undefined && t.merge.left(left)) || (verdict.isLoading && t.preview.loading) || (mustAccept && !accepted && t.merge.acceptFirst);
   return (
     <Dialog
       open
@@ -96,13 +114,14 @@ export function Merge({ base, theirs, mine, type, masks, onClose, onMerged }: Pr
       footer={
         <>
           <Button onClick={onClose}>{t.edit.goOn}</Button>
-          <Button look="primary" why={merged === undefined && t.merge.left(left)} onClick={() => merged !== undefined && onMerged(merged)}>
+          <Button look="primary" why={why} onClick={() => merged !== undefined && onMerged(merged)}>
             {t.merge.take}
           </Button>
         </>
       }
     >
-      <Strip tone="info">{conflicts.length ? t.merge.conflicts(conflicts.length) : t.merge.clean}</Strip>
+      {conflicts.length > 0 && <Strip tone="info">{t.merge.conflicts(conflicts.length)}</Strip>}
+      {!conflicts.length && !keys.length && !verdict.isLoading && <Strip tone="info">{t.merge.clean}</Strip>}
       {hasSecrets && (
         <Button icon={hides ? Eye : EyeOff} className="self-start" onClick={() => setHides(!hides)}>
           {hides ? t.config.secretsShow : t.config.secretsHide}
@@ -118,6 +137,8 @@ export function Merge({ base, theirs, mine, type, masks, onClose, onMerged }: Pr
           onChoose={(choice) => setChoices(choices.map((old, at) => (at === i ? choice : old)))}
         />
       ))}
+      {keys.length > 0 && <Strip tone={mustAccept ? 'bad' : 'info'}>{t.merge.values(keys.join(', '))}</Strip>}
+      {mustAccept && <Checkbox checked={accepted} onChange={setAccepted} label={t.merge.accept} />}
       {merged !== undefined && (
         <CodeDiff
           masks={masks}

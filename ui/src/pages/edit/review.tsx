@@ -1,13 +1,13 @@
-import { CircleCheck, CircleX, Send, TriangleAlert } from 'lucide-react';
+import { CircleCheck, Send, TriangleAlert } from 'lucide-react';
 import { useEffect, useState, type ReactNode } from 'react';
 import { currentIn, maskToken, publish, type ConfigName, type Current } from '../../api/config';
 import { staleAfter } from '../../api/rollouts';
+import { useNamespaceName } from '../../app/namespace';
 import { usePreviewedWrite } from '../../app/preview';
 import { useT } from '../../i18n';
 import { audienceOf } from '../../lib/audience';
 import type { Problem } from '../../lib/lint/found';
 import { Button } from '../../ui/button';
-import { Checkbox } from '../../ui/choice';
 import { Dialog } from '../../ui/dialog';
 import { useTarget } from '../config/audience';
 import { PreviewPane } from '../preview/preview';
@@ -30,11 +30,11 @@ interface Props {
   onProposed: () => void;
 }
 
-function Check({ level, children }: { level: 'ok' | 'warn' | 'bad'; children: ReactNode }) {
-  const Icon = { ok: CircleCheck, warn: TriangleAlert, bad: CircleX }[level];
+function Check({ level, children }: { level: 'ok' | 'warn'; children: ReactNode }) {
+  const Icon = { ok: CircleCheck, warn: TriangleAlert }[level];
   return (
     <li className="flex items-start gap-2">
-      <Icon size={16} aria-hidden className={`mt-0.5 shrink-0 ${{ ok: 'text-ok', warn: 'text-warn', bad: 'text-bad' }[level]}`} />
+      <Icon size={16} aria-hidden className={`mt-0.5 shrink-0 ${{ ok: 'text-ok', warn: 'text-warn' }[level]}`} />
       <span>{children}</span>
     </li>
   );
@@ -65,13 +65,13 @@ function Scope({ some, onChange }: { some: boolean; onChange: (some: boolean) =>
 /** The review dialog before a publish. It shows the changes, the affected clients and any concurrent publish. */
 export function Review({ name, base, latest, written, problems, masks, onClose, onMerged, onDone, onProposed }: Props) {
   const t = useT();
+  const namespaceName = useNamespaceName(name.ns);
   const [current, setCurrent] = useState<Base | undefined>(latest.md5 !== base.md5 ? latest : undefined);
-  const [sure, setSure] = useState(false);
   const [some, setSome] = useState(false);
   const [beta] = useState(latest.gray.find((gray) => gray.kind === 'beta')); // captured when the dialog opens
   const target = useTarget(name, beta?.addresses && audienceOf(beta.addresses), some);
   const unfit = some && (target.problem || (base.content === written.content && t.gray.sameContent));
-  const errors = problems.filter((problem) => problem.severity === 'error').length;
+  const warnings = problems.filter((problem) => problem.severity === 'warning').length;
   // The server retains a field that is omitted, so another user's change to that field survives.
   const changed = (field: keyof Written) => (base.exists && written[field] === base[field] ? undefined : written[field]);
   const write = some
@@ -110,6 +110,7 @@ export function Review({ name, base, latest, written, problems, masks, onClose, 
   if (current) {
     return (
       <Merge
+        dataId={name.dataId}
         base={base}
         theirs={current}
         mine={written.content}
@@ -123,7 +124,7 @@ export function Review({ name, base, latest, written, problems, masks, onClose, 
       />
     );
   }
-  const where = `${name.ns} › ${name.group} › ${name.dataId}`;
+  const where = `${namespaceName} › ${name.group} › ${name.dataId}`;
   return (
     <Dialog
       open
@@ -135,14 +136,7 @@ export function Review({ name, base, latest, written, problems, masks, onClose, 
       footer={
         <>
           <Button onClick={onClose}>{t.edit.goOn}</Button>
-          <Button
-            writes
-            look="primary"
-            icon={Send}
-            busy={act.isPending}
-            why={(errors > 0 && !sure && t.edit.fixFirst) || unfit || why}
-            onClick={() => act.mutate()}
-          >
+          <Button writes look="primary" icon={Send} busy={act.isPending} why={unfit || why} onClick={() => act.mutate()}>
             {consent.submit ?? (some ? t.gray.publish : t.edit.publishTo(effects.reduce((sum, effect) => sum + (effect.clients?.affected ?? 0), 0)))}
           </Button>
         </>
@@ -155,16 +149,13 @@ export function Review({ name, base, latest, written, problems, masks, onClose, 
         <div className="flex flex-col gap-4 text-sm lg:overflow-y-auto lg:p-1">
           {base.exists && <Scope some={some} onChange={setSome} />}
           <ul className="flex flex-col gap-2">
-            <Check level={errors ? 'bad' : problems.length ? 'warn' : 'ok'}>
-              {errors ? t.edit.errors(errors) : problems.length ? t.edit.warnings(problems.length) : t.edit.valid}
-            </Check>
+            {warnings > 0 && <Check level="warn">{t.edit.warnings(warnings)}</Check>}
             <Check level="ok">{base.exists ? t.edit.baseCurrent : t.edit.isNew}</Check>
             {some && beta && <Check level="warn">{t.rollouts.replaces}</Check>}
             {some && metadataDiffers(base, written) && <Check level="warn">{t.rollouts.contentOnly}</Check>}
           </ul>
           {some && target.fields}
           {consent.fields}
-          {errors > 0 && <Checkbox checked={sure} onChange={setSure} label={t.edit.anyway} />}
         </div>
       </div>
     </Dialog>

@@ -10,6 +10,7 @@ import { linkLook } from '../../ui/link';
 import { Bar, Swatch } from '../../ui/shares';
 import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
+import { Values } from './values';
 import { actionName, attributeName, attributeValue, deletes, versionName, warningText } from './words';
 
 export function Warnings({ warnings = [] }: { warnings: Warning[] | undefined }) {
@@ -136,6 +137,7 @@ export function EffectView({ effect, expanded, link, past }: Props) {
         <>
           <TrafficBars effect={effect} />
           <Attributes effect={effect} />
+          {effect.values && <Values values={effect.values} />}
           {effect.secretsDiffer && (
             <Strip tone="info" icon={LockKeyhole}>
               {t.drafts.secretsDiffer}

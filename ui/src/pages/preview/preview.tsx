@@ -71,7 +71,7 @@ export function PreviewView({ preview: { namespaceId, requiresApproval, effects 
 
 /** Shows previews while they load, and the server's error if a dry run fails. */
 export function PreviewPane({
-  preview: { data, error, loading, refetch },
+  preview: { data, error, loading, acceptance, refetch },
   idle,
 }: {
   preview: Previews /** The reason why there is nothing to preview yet. */;
@@ -101,6 +101,7 @@ export function PreviewPane({
   if (!data) return loading && <Skeleton rows={4} />;
   return (
     <div role="group" aria-label={t.preview.title} aria-busy={loading} className={cx('flex min-w-0 shrink-0 flex-col gap-3', loading && 'opacity-60')}>
+      {acceptance}
       {data.map((preview, i) => (
         <PreviewView key={i} preview={preview} />
       ))}

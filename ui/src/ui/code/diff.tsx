@@ -58,7 +58,7 @@ export default function Diff(props: Props) {
   const t = useT();
   const host = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView>(undefined);
-  const { editorSize, wrap } = useStore(settings);
+  const { editorSize } = useStore(settings);
   const [split, setSplit] = useState(() => recall('diff.split', innerWidth >= 900));
   const [hidden, setHidden] = useState(() => settings.get().secrets);
   const secret = useMemo(() => Boolean(masks) && [before, after].some((text) => secretsIn(text).length > 0), [masks, before, after]);
@@ -73,13 +73,13 @@ export default function Diff(props: Props) {
       highlighting,
       languageOf(type),
       look(editorSize),
-      wrap || !split ? EditorView.lineWrapping : [],
+      EditorView.lineWrapping,
       secret && hidden ? hideSecrets(t.config.secret) : [],
     ];
     const { shown, end } = build(host.current!, props, split, extensions, [beforeTitle, afterTitle]);
     view.current = shown;
     return end;
-  }, [before, after, type, split, editorSize, wrap, beforeTitle, afterTitle, secret, hidden]);
+  }, [before, after, type, split, editorSize, beforeTitle, afterTitle, secret, hidden]);
   const choose = (next: boolean) => {
     setSplit(next);
     remember('diff.split', next);

@@ -1,0 +1,78 @@
+package review
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/internal/merge"
+	"github.com/pharos-registry/pharos/service/keypaths"
+)
+
+// describeContent adds the changed values and the content warnings to an effect of c, and then
+// removes whatever the actor may not see. The secrets argument is that of maskEffect.
+func (s *Service) describeContent(actor Actor, c *configChange, e *service.Effect, secrets []string) {
+	if c.omitted || !actor.Viewer.Allows(config.Resource(c.key), auth.Read) {
+		e.Before, e.After, e.Attributes, e.Truncated = nil, nil, nil, true
+		return
+	}
+	before, after := stringOrEmpty(e.Before), stringOrEmpty(e.After)
+	if actor.maskEffect(c.key, e, secrets); after == "" {
+		return
+	}
+	// A warning can quote the content, which is safe only if the content has no masked secrets.
+	quotable := after == *e.After
+	oldType := cmp.Or(c.before[""].Attributes.Type, e.Type)
+	if !c.isEncrypted() && (before != after || oldType != e.Type) {
+		e.Warnings = append(e.Warnings, s.syntaxWarnings(c.key, e.Type, after, quotable)...)
+		format := keypaths.Format(e.Type, c.key.DataID)
+		if e.Before != nil && before != after && format == cmp.Or(keypaths.Format(oldType, c.key.DataID), format) {
+			e.Values = keypaths.ChangedValues(format, before, after, actor.Secrets.Spans)
+			concealValues(e.Values, secrets)
+		}
+	}
+	if s.o.ContentWarnings != nil && quotable {
+		e.Warnings = append(e.Warnings, s.o.ContentWarnings(c.key, after)...)
+	}
+}
+
+// isEncrypted reports whether a client encrypted any of the changed versions.
+func (c *configChange) isEncrypted() bool {
+	return slices.ContainsFunc(c.changes, func(x *Change) bool { return merge.Encrypted(c.key.DataID, x.Before.content(), x.After.content()) })
+}
+
+// syntaxWarnings returns a warning if clients cannot parse the content.
+func (s *Service) syntaxWarnings(k config.Key, typ, content string, quotable bool) []service.Warning {
+	faults := keypaths.Check(typ, k.DataID, content)
+	if len(faults) == 0 || s.o.Configs.Readable(k, typ, content) { // some clients accept more than the format allows
+		return nil
+	}
+	line, problem := strconv.Itoa(max(faults[0].Line, 1)), "invalid syntax"
+	if quotable {
+		problem = faults[0].Cause
+	}
+	return []service.Warning{{
+		Key: "invalid_syntax", Params: map[string]string{"line": line, "problem": problem},
+		Message: "clients may fail to read this content: line " + line + ": " + problem,
+	}}
+}
+
+// concealValues drops all values if the write replaces a secret. Each changed value then contains
+// that secret, possibly encoded.
+func concealValues(values *service.ValueChanges, secrets []string) {
+	if values == nil {
+		return
+	}
+	for _, secret := range secrets {
+		for i := range values.Keys {
+			v := &values.Keys[i]
+			if v.Before, v.After, v.Secret = "", "", true; secret != "" {
+				v.Key, v.Profile = strings.ReplaceAll(v.Key, secret, "…"), strings.ReplaceAll(v.Profile, secret, "…")
+			}
+		}
+	}
+}

@@ -1,0 +1,37 @@
+import { useState } from 'react';
+import { maskToken } from '../api/config';
+import type { Effect, Preview } from '../api/preview';
+import { useT } from '../i18n';
+import type { Dictionary } from '../i18n/dictionary';
+import { check, lintLimit } from '../lib/lint/check';
+import { Checkbox } from '../ui/choice';
+
+const key = 'invalid_syntax';
+
+const isInvalid = (effect: Effect) => Boolean(effect.warnings?.some((warning) => warning.key === key));
+
+export const hasInvalidSyntax = (preview: Preview) => preview.effects.some(isInvalid);
+
+/** Adds the errors that only the editor finds, such as a comment in JSON, to the server's syntax warnings. */
+export async function withEditorCheck(t: Dictionary, preview: Preview): Promise<Preview> {
+  for (const effect of preview.effects) {
+    const { kind, name, before, after, type = '' } = effect;
+    if (kind !== 'config' || !after || after === before || isInvalid(effect)) continue;
+    if (name.startsWith('cipher-') || after.length > lintLimit || after.includes(maskToken)) continue;
+    const error = (await check(type, after)).find((problem) => problem.severity === 'error');
+    if (!error) continue;
+    const problem = t.lint[error.code](error.params ?? {});
+    effect.warnings = [...(effect.warnings ?? []), { key, message: problem, params: { line: String(error.line), problem } }];
+  }
+  return preview;
+}
+
+/** Blocks a write of invalid content until the user accepts the errors. */
+export function useSyntaxGate(invalid: boolean) {
+  const t = useT();
+  const [accepted, setAccepted] = useState(false);
+  return {
+    why: invalid && !accepted && t.edit.fixFirst,
+    field: invalid && <Checkbox checked={accepted} onChange={setAccepted} label={t.edit.anyway} />,
+  };
+}
