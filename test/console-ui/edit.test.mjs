@@ -65,6 +65,53 @@ test('the format button reformats valid content and leaves invalid content uncha
   await done(page);
 });
 
+test('the review lists the changed values, wraps long lines, and reports a merge that moves a key', { skip }, async () => {
+  const profile = '---\nspring.config.activate.on-profile: test\n';
+  const url = (zone) => `url: jdbc:mysql://db.example.com:3306/orders?useUnicode=true&characterEncoding=utf8&useSSL=false&serverTimezone=${zone}\n`;
+  const original = `id:   1234567890123456789\npassword:   09182736\n${url('UTC')}${profile}a: 1\nb: 1\n`;
+  await on.to.publish('values.yaml', original, { type: 'yaml' });
+  const page = await on.open();
+  const dialog = page.getByRole('dialog');
+  await page.goto(edit('values.yaml'));
+  await page.locator('.cm-content').getByText('b: 1').waitFor();
+  await page.getByRole('button', { name: 'Format', exact: true }).click();
+  await page.getByRole('button', { name: 'Review and publish' }).click();
+  await dialog.getByText('No effective value changes.').waitFor();
+  await dialog.getByRole('button', { name: 'Back to editor' }).click();
+
+  await write(page, `${original.replace('0918', '918').replace('UTC', 'GMT')}mock: true\n`);
+  await page.getByRole('button', { name: 'Review and publish' }).click();
+  const values = dialog.getByRole('group', { name: 'Changed values' });
+  assert.match(await values.innerText(), /^3 values change\s+password\s+Secret changed\s+url.*UTC.*GMT\s+mock\s+profile test\s+Added\s*true$/s);
+  assert.ok(await dialog.locator('.cm-scroller').last().evaluate((one) => one.scrollWidth <= one.clientWidth), 'the diff scrolls horizontally');
+  await dialog.getByRole('button', { name: 'Back to editor' }).click();
+
+  await write(page, `${original}mock: true\n`);
+  await on.to.publish('values.yaml', original.replace(profile, ''), { type: 'yaml' });
+  await page.getByText('Another user published a new version').waitFor();
+  await page.getByRole('button', { name: 'Review and publish' }).click();
+  await dialog.getByText('conflict in these keys: mock, mock (test).').waitFor();
+  assert.equal(await dialog.getByRole('button', { name: 'Use merged content' }).getAttribute('aria-disabled'), 'true');
+  await done(page);
+});
+
+test('invalid content in a rollout must be accepted explicitly', { skip }, async () => {
+  await on.to.publish('canary.yaml', 'retry: 1\n', { type: 'yaml' });
+  await on.to.publish('canary.yaml', 'retry: 2\n', { type: 'yaml', tag: 'blue' });
+  const page = await on.open();
+  const dialog = page.getByRole('dialog');
+  await page.goto(at('/ns/public/configs/DEFAULT_GROUP/canary.yaml?tab=gray'));
+  await page.getByRole('button', { name: 'Edit content' }).click();
+  await dialog.locator('.cm-content').first().fill('retry: x: 1');
+  await dialog.getByText('Clients may fail to read this content. Line 1').waitFor();
+  const publish = dialog.getByRole('button').last();
+  assert.equal(await publish.getAttribute('aria-disabled'), 'true');
+  await dialog.getByLabel('Publish despite errors').click();
+  await publish.click();
+  await dialog.waitFor({ state: 'detached' });
+  await done(page);
+});
+
 const keys = timed ? 60 : 10;
 
 /** Returns the median time from a keystroke to the frame that shows it, in milliseconds. */
