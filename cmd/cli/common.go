@@ -75,7 +75,7 @@ func needsNamespaceCheck(command string) bool {
 func extractGroup(c *Call, command string) error {
 	prefix := ""
 	switch command {
-	case "config list", "config get", "config set", "config edit", "config diff", "config watch", "config history", "config rollback",
+	case "config list", "config get", "config set", "config edit", "config diff", "config compare", "config watch", "config history", "config rollback",
 		"rule get", "rule set", "rule edit", "rule diff", "rule delete", "rule watch", "change-request submit", "explain config", "backup show":
 	default:
 		if prefix = configPrefix; !isRolloutCommand(command) {

@@ -28,6 +28,7 @@ func configCommands() []*Command {
 			changeRequestFlags(f)
 		}},
 		n.editCommand(), n.diffCommand(),
+		{Name: "config compare", Args: "NAME [NAME]", Summary: "Compare a config with any other config, by keys and as text", Run: compareConfigs, Flags: compareFlags},
 		{Name: "config delete", Args: "NAME...", Summary: "Delete configs", Run: deleteConfigs, Flags: combineFlags(changeRequestFlags, dryRunFlag)},
 		{
 			Name: "config history", Args: "NAME [VERSION]", Summary: "List the versions of a config, or print one version", Run: showHistory,

@@ -37,12 +37,13 @@ func rolloutCommands() []*Command {
 		f.String("to", "", "`list` that selects the canary instances (version=2,cluster=east,IP:PORT) or config clients (label:K=V,zone:Z,net:CIDR,IP)")
 		f.String("guard", "", "services only: `action` if the service becomes unhealthy: back (roll back), hold (pause) or none")
 	})
+	content := func(f *flag.FlagSet) { f.Bool("content", false, "configs only: print the content of the rollout") }
 	const one = "KIND/NAME"
 	return []*Command{
 		{Name: "rollout list", Summary: "List service and config rollouts", Flags: allNamespacesFlag, Run: listRollouts},
-		{Name: "rollout status", Args: one, Summary: "Show the rollout status of service/NAME or config/NAME", Run: dispatchByKind(showServiceRolloutStatus, showConfigRolloutStatus)},
+		{Name: "rollout status", Args: one, Summary: "Show the rollout status of service/NAME or config/NAME", Flags: content, Run: dispatchByKind(showServiceRolloutStatus, showConfigRolloutStatus)},
 		{Name: "rollout start", Args: one + " [FILE]", Summary: "Start a canary rollout of service instances or of new config content", Flags: combineFlags(targetFlags, skipCheckFlag), Run: dispatchByKind(startServiceRollout, startConfigRollout)},
-		{Name: "rollout set", Args: one, Summary: "Set the canary percentage, or add clients to a config rollout", Flags: targetFlags, Run: dispatchByKind(updateServiceRollout, updateConfigRollout)},
+		{Name: "rollout set", Args: one + " [FILE]", Summary: "Set the canary percentage, add clients to a config rollout, or replace its content", Flags: combineFlags(targetFlags, skipCheckFlag), Run: dispatchByKind(updateServiceRollout, updateConfigRollout)},
 		{Name: "rollout pause", Args: one, Summary: "Pause a service rollout at its current percentage", Flags: combineFlags(consentFlags, dryRun), Run: dispatchByKind(stopServiceRollout("hold"), rejectConfigRollout)},
 		{Name: "rollout promote", Args: one, Summary: "Send the new version to all clients", Flags: stepFlags, Run: dispatchByKind(promoteServiceRollout, promoteConfigRollout)},
 		{Name: "rollout undo", Args: one, Summary: "Roll back all clients to the old version", Flags: combineFlags(changeRequestFlags, dryRun), Run: dispatchByKind(stopServiceRollout("back"), rollBackConfigRollout)},
@@ -60,7 +61,7 @@ func stateName(state string) string {
 func dispatchByKind(service, config rolloutHandler) func(context.Context, *Call) error {
 	return func(ctx context.Context, c *Call) error {
 		if name, ok := strings.CutPrefix(c.Args[0], servicePrefix); ok && name != "" {
-			if err := rejectFlags(c, "configs", "draft", "skip-check", "clients"); err != nil {
+			if err := rejectFlags(c, "configs", "draft", "skip-check", "clients", "content"); err != nil {
 				return err
 			}
 			return service(ctx, c, name)

@@ -34,7 +34,23 @@ func runningRollout(ctx context.Context, c *Call, name string) (client.ConfigRol
 	return x, err
 }
 
+func showConfigRolloutContent(ctx context.Context, c *Call, name string) error {
+	v, err := readConfigVersions(ctx, c, configKey(c, name), false)
+	if err != nil {
+		return err
+	}
+	for _, g := range v.Gray {
+		if g.Name == defaultRollout {
+			return c.Print(map[string]string{"content": g.Content}, func() error { return c.Printf("%s", g.Content) })
+		}
+	}
+	return noRolloutError(c)
+}
+
 func showConfigRolloutStatus(ctx context.Context, c *Call, name string) error {
+	if c.isOn("content") {
+		return showConfigRolloutContent(ctx, c, name)
+	}
 	x, err := c.Client.Rollouts().Config(ctx, configKey(c, name))
 	if err == nil && x.Name == "" { // otherwise a typo would look like a finished rollout
 		_, err = c.Client.Config(ctx, configKey(c, name))
@@ -155,10 +171,8 @@ func startConfigRollout(ctx context.Context, c *Call, name string) error {
 		return err
 	case now.Name != "":
 		return Exitf(ExitConflict, "%s already has a rollout; use \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout undo\"", c.Args[0])
-	case base.DataKey != "":
-		return errors.New("this config uses client-side encryption; publish it with the client that encrypted it")
 	}
-	if err := validateOnServer(ctx, c, &client.Config{ConfigKey: configKey(c, name), Content: text}); err != nil {
+	if err := validateRolloutContent(ctx, c, base, text); err != nil {
 		return err
 	}
 	return runConfigRolloutStep(ctx, c, name, to, func(opts client.Consent) error {
@@ -166,7 +180,42 @@ func startConfigRollout(ctx context.Context, c *Call, name string) error {
 	})
 }
 
+func validateRolloutContent(ctx context.Context, c *Call, base *client.Config, text string) error {
+	if base.DataKey != "" {
+		return errors.New("this config uses client-side encryption; publish it with the client that encrypted it")
+	}
+	return validateOnServer(ctx, c, &client.Config{ConfigKey: base.ConfigKey, Content: text})
+}
+
+// replaceRolloutContent publishes the FILE argument to the clients of a running rollout, and to any
+// clients that the flags add.
+func replaceRolloutContent(ctx context.Context, c *Call, name string) error {
+	text, err := readFile(ctx, c, c.Args[1])
+	if err = cmp.Or(err, checkContent(text)); err != nil {
+		return err
+	}
+	base, now, err := readRollout(ctx, c, name)
+	to := now.To
+	switch {
+	case err != nil:
+		return err
+	case now.Name == "":
+		return noRolloutError(c)
+	case slices.ContainsFunc([]string{"to", "share", "clients"}, c.flagGiven):
+		if to, err = canaryTargets(c, to); err != nil {
+			return err
+		}
+	}
+	if err := validateRolloutContent(ctx, c, base, text); err != nil {
+		return err
+	}
+	return runConfigRolloutStep(ctx, c, name, to, func(opts client.Consent) error { return c.Client.Rollouts().UpdateConfig(ctx, now, text, to, opts) })
+}
+
 func updateConfigRollout(ctx context.Context, c *Call, name string) error {
+	if len(c.Args) > 1 {
+		return replaceRolloutContent(ctx, c, name)
+	}
 	now, err := runningRollout(ctx, c, name)
 	to, usageErr := canaryTargets(c, now.To)
 	if err = cmp.Or(usageErr, err); err != nil {
@@ -183,9 +232,14 @@ func promoteConfigRollout(ctx context.Context, c *Call, name string) error {
 	case now.Name == "":
 		return noRolloutError(c)
 	}
-	return runConfigRolloutStep(ctx, c, name, []string{shareTerm + formatFloat(fullPercent)}, func(opts client.Consent) error {
+	err = runConfigRolloutStep(ctx, c, name, []string{shareTerm + formatFloat(fullPercent)}, func(opts client.Consent) error {
 		return c.Client.Rollouts().PromoteConfig(ctx, base, now, opts)
 	})
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == "gray_outdated" {
+		rollout := configPrefix + pathOf(base.ConfigKey) + " -n " + cmp.Or(c.Namespace, publicNamespace)
+		return fmt.Errorf("%w (run \"pharos rollout status %s --content >FILE\", edit FILE, and run \"pharos rollout set %[2]s FILE\")", err, rollout)
+	}
+	return err
 }
 
 func rollBackConfigRollout(ctx context.Context, c *Call, name string) error {

@@ -86,6 +86,9 @@ func startServiceRollout(ctx context.Context, c *Call, name string) error {
 }
 
 func updateServiceRollout(ctx context.Context, c *Call, name string) error {
+	if len(c.Args) > 1 {
+		return Usagef("FILE applies only to rollouts of configs")
+	}
 	if c.flagGiven("to") || !c.flagGiven("share") {
 		return Usagef("for a service, this command requires --share and does not accept --to; to select other instances, use \"pharos rollout start\"")
 	}

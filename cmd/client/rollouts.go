@@ -204,6 +204,15 @@ func (r Rollouts) StartConfig(ctx context.Context, base *Config, content string,
 	return r.c.write(ctx, http.MethodPost, extPath+"/config/publish", params)
 }
 
+// UpdateConfig replaces a rollout's content and targets, provided that its content has not changed
+// since it was read.
+func (r Rollouts) UpdateConfig(ctx context.Context, rollout ConfigRollout, content string, to []string, consent Consent) error {
+	params := consent.addTo(targetParams(rollout.ConfigKey, to))
+	params.Set("content", content)
+	params.Set("expect", rollout.MD5)
+	return r.c.write(ctx, http.MethodPost, extPath+"/config/publish", params)
+}
+
 // WidenConfig replaces a rollout's targets, provided that the rollout has not changed since it was
 // read.
 func (r Rollouts) WidenConfig(ctx context.Context, rollout ConfigRollout, to []string, consent Consent) error {

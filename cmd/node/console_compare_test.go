@@ -155,3 +155,29 @@ func TestCompareHidesSecrets(t *testing.T) {
 		}
 	}
 }
+
+func TestCompareKeysOfAnyTwoConfigs(t *testing.T) {
+	t.Parallel()
+	g := newMaskingNode(t)
+	compare := func(caller, namespace, guess string) (int, string) {
+		content := "db:\n  password: " + guess + "\n  user: other\n"
+		if a := g.callAs("admin", http.MethodPost, "/v3/console/ext/config/publish", form("namespaceId", namespace, "groupName", "H", "dataId", "b.yaml", "content", content, "expect", "any")); a.Code != http.StatusOK {
+			t.Fatal(a)
+		}
+		a := g.callAs(caller, http.MethodGet, "/v3/console/ext/keys/compare", form("groupName", "G", "dataId", "a.yaml", "sourceNamespaceId", namespace, "sourceGroupName", "H", "sourceDataId", "b.yaml"))
+		if strings.Contains(a.Body, "Hunter") {
+			t.Errorf("%s sees a secret: %s", caller, a.Body)
+		}
+		return a.Code, a.Body
+	}
+	if _, body := compare("admin", "dev", "wrong"); !strings.Contains(body, "db.password") || !strings.Contains(body, `"source":"other"`) {
+		t.Errorf("keys are missing: %s", body)
+	}
+	if status, body := compare("reader", "dev", "wrong"); status != http.StatusForbidden {
+		t.Errorf("an unreadable source was compared: %s", body)
+	}
+	_, wrong := compare("reader", "public", "wrong")
+	if _, right := compare("reader", "public", "newHunter"); right != wrong || !strings.Contains(right, "db.user") {
+		t.Errorf("want db.user, regardless of the secret:\n%s\n%s", wrong, right)
+	}
+}

@@ -2,9 +2,11 @@ package configs
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/pharos-registry/pharos/controller/dialect"
@@ -13,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/review"
 )
 
 // importPlan is the result of an import dry run.
@@ -22,6 +25,9 @@ type importPlan struct {
 	Items        []plannedItem  `json:"items"`
 	Unrecognized []string       `json:"unrecognized"`
 	Counts       map[string]int `json:"counts"`
+
+	Preview      *service.Preview `json:"preview,omitempty"`      // the dry run with the policy OVERWRITE
+	PreviewError string           `json:"previewError,omitempty"` // the reason why that import would be rejected
 }
 
 // plannedItem describes what an import would do with one archived config.
@@ -34,6 +40,8 @@ type plannedItem struct {
 	Content *string `json:"content"`
 	Current *string `json:"current"`
 	May     bool    `json:"may"` // the caller may write the config
+
+	Warnings []service.Warning `json:"warnings,omitempty"`
 }
 
 // Limits on the content in an importPlan, in bytes: per config and in total.
@@ -79,7 +87,47 @@ func (a *consoleWriteAPI) previewImport(q *middleware.Request) (any, error) {
 		return nil, convertArchiveError(err)
 	}
 	out.Exists, out.Unrecognized = plan.Exists, dialect.NotNull(plan.Unrecognized)
+	if a.Previews != nil {
+		a.addPreview(q, file, &out)
+	}
 	return out, nil
+}
+
+// addPreview runs the import as a dry run, and adds its effects and warnings to the plan. Like the
+// plan's items, the effects do not reveal whether a config exists unless the caller may read it.
+func (a *consoleWriteAPI) addPreview(q *middleware.Request, file config.Source, plan *importPlan) {
+	tenant := form.Tenant(q)
+	checkWritable := func(k config.Key) error {
+		if !q.Allows(config.Resource(k), auth.Write) {
+			return service.Errorf(service.Forbidden, "no permission to write %s/%s", k.Group, k.DataID)
+		}
+		return nil
+	}
+	actor := review.Actor{Viewer: q.Viewer(), Secrets: form.Secrets(q, a.Masker), Address: q.Address()}
+	p, err := a.Previews.Preview(q.Context(), actor, "import", plan.Namespace, func(ctx context.Context) error {
+		_, err := a.Config.Import(ctx, tenant, file, config.Importing{Policy: config.Overwrite, May: checkWritable, Look: rejectMasked})
+		return err
+	})
+	if err != nil {
+		plan.PreviewError = err.Error()
+		if e, ok := errors.AsType[*service.Error](err); ok {
+			plan.PreviewError = e.Msg // without the internal cause
+		}
+		return
+	}
+	p.Effects = slices.DeleteFunc(p.Effects, func(e service.Effect) bool {
+		return !q.Sees(config.Resource(config.Key{Tenant: tenant, Group: e.Group, DataID: e.Name}))
+	})
+	warnings := map[config.Named][]service.Warning{}
+	for i := range p.Effects {
+		name := config.Named{Group: p.Effects[i].Group, DataID: p.Effects[i].Name}
+		warnings[name] = append(warnings[name], p.Effects[i].Warnings...)
+	}
+	for i := range plan.Items {
+		item := &plan.Items[i]
+		item.Warnings = warnings[config.Named{Group: item.Group, DataID: item.DataID}]
+	}
+	plan.Preview = p
 }
 
 // addDiffContent adds the archived and the current content to item, if neither exceeds

@@ -24,6 +24,7 @@ import (
 	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/review"
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
@@ -33,8 +34,9 @@ type Deps struct {
 	Listeners  *listeners.Service
 	Namespaces *namespace.Service
 	Peers      *peers.Nodes
-	Masker     *mask.Masker // masks secrets in the console; nil disables masking
-	Lot        *park.Lot    // holds the connections of waiting long polls
+	Previews   *review.Service // adds the dry run to an import preview; may be nil
+	Masker     *mask.Masker    // masks secrets in the console; nil disables masking
+	Lot        *park.Lot       // holds the connections of waiting long polls
 	Log        *slog.Logger
 	Queries    *usage.Queries // records config reads for dependency tracking
 

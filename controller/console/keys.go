@@ -92,6 +92,7 @@ func parseKeyCopy(q *middleware.Request, f *form.Form) *bykey.Transfer {
 	target := bykey.Copy{Namespace: service.NamespaceID(form.Tenant(q)), Group: f.FullText("groupName"), DataID: f.FullText("dataId")}
 	t := &bykey.Transfer{Source: target, Target: target}
 	t.Source.Namespace = f.FullText("sourceNamespaceId")
+	t.Source.Group, t.Source.DataID = cmp.Or(f.Text("sourceGroupName"), target.Group), cmp.Or(f.Text("sourceDataId"), target.DataID)
 	return t
 }
 

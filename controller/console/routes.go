@@ -54,8 +54,8 @@ type pageHandlers struct{ Deps }
 const safeParams = `
 	action addTags all app appName changedAfter client cluster clusterName desc enabled epoch from health healthy host id ids
 	instance instances ip items key keys kind kinds match metadata name node policy port prefer query range removeTags reset
-	selection seq series setAppName setDesc setTags setType sourceMd5 sourceNamespaceId state tags targetMd5
-	targetNamespaceId to topics type user value wait weight without`
+	selection seq series setAppName setDesc setTags setType sourceDataId sourceGroupName sourceMd5 sourceNamespaceId state
+	tags targetMd5 targetNamespaceId to topics type user value wait weight without`
 
 // Routes returns the routes for the overview, search, events and code samples.
 func Routes(d Deps) []middleware.Route {

@@ -9,12 +9,18 @@ import (
 // DryRun executes config actions in a context from config.DryRun, and stops at the first error. It
 // fails if any action does not change a config. The plan that the actions belong to is not
 // modified.
+//
+// A preview omits the actions that are denied, as applying the plan does, unless all are denied.
 func (a *Acts) DryRun(ctx context.Context, actor *Actor, acts []Act) error {
 	if len(configsOf(acts)) != len(acts) {
 		return service.Errorf(service.BadParam, "a change request or dry run of a bulk plan can contain only config changes")
 	}
+	denied := 0
 	for _, act := range acts {
-		if err := a.execute(ctx, actor, act).err; err != nil {
+		err := a.execute(ctx, actor, act).err
+		if service.DryRunOf(ctx) != nil && outcomeOf(err) == Denied && denied < len(acts)-1 {
+			denied++
+		} else if err != nil {
 			return err
 		}
 	}

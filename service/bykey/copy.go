@@ -19,7 +19,7 @@ const (
 	maxParsedBytes = 16 << 20
 )
 
-// Transfer is a request to copy keys from a config to its counterpart in another namespace.
+// Transfer is a request to copy keys from one config to another.
 type Transfer struct {
 	Source, Target Copy
 	Paths          []string
@@ -41,6 +41,16 @@ type Compared struct {
 	Locked    string `json:"locked,omitempty"` // the reason why keys cannot be compared
 	SourceMD5 string `json:"sourceMd5"`
 	TargetMD5 string `json:"targetMd5"`
+
+	// WithoutSecrets compares the masked content, if the caller may not see the secrets of a config.
+	// Both sides are masked, so that the caller cannot test a guess by writing it to the other config.
+	WithoutSecrets *keyList `json:"withoutSecrets,omitempty"`
+}
+
+// keyList holds the first of Total differing keys.
+type keyList struct {
+	Keys  []Key `json:"keys"`
+	Total int   `json:"total"`
 }
 
 // Copied is the target's content before and after a Transfer. Secrets are masked if masking is
@@ -80,19 +90,35 @@ func (s *Service) readContents(ctx context.Context, actor *bulk.Actor, t *Transf
 // those that cannot be copied.
 func (s *Service) Compare(ctx context.Context, actor *bulk.Actor, t *Transfer) (*Compared, error) {
 	x, err := s.readContents(ctx, actor, t)
-	if err != nil || x.lockReason != "" {
-		return &Compared{Keys: []Key{}, Locked: x.lockReason}, err
+	out := &Compared{Keys: []Key{}, Locked: x.lockReason}
+	if x.lockReason == lockedSecrets {
+		out.WithoutSecrets = s.differingKeys(x.format, s.masker.Hide(x.source).Shown, s.masker.Hide(x.target).Shown, true)
 	}
-	all, parseErr := keypaths.Differences(x.format, x.source, x.target)
-	out := &Compared{Keys: []Key{}, Total: len(all), SourceMD5: config.Digest(x.source), TargetMD5: config.Digest(x.target)}
-	if parseErr != nil {
+	if err != nil || x.lockReason != "" {
+		return out, err
+	}
+	out.SourceMD5, out.TargetMD5 = config.Digest(x.source), config.Digest(x.target)
+	if list := s.differingKeys(x.format, x.source, x.target, false); list != nil {
+		out.Keys, out.Total = list.Keys, list.Total
+	} else {
 		out.Locked = lockedFormat
 	}
-	source, target := s.valueFormatter(x.source), s.valueFormatter(x.target)
-	for _, d := range all[:min(len(all), maxHits)] {
-		out.Keys = append(out.Keys, Key{d.Path, source(d.Source), target(d.Target), d.Fixed})
-	}
 	return out, nil
+}
+
+// differingKeys compares two texts, and returns nil if their keys cannot be matched. If readOnly is
+// set, no key is offered for copying.
+func (s *Service) differingKeys(format, source, target string, readOnly bool) *keyList {
+	all, err := keypaths.Differences(format, source, target)
+	if err != nil {
+		return nil
+	}
+	out := &keyList{Keys: []Key{}, Total: len(all)}
+	sourceValue, targetValue := s.valueFormatter(source), s.valueFormatter(target)
+	for _, d := range all[:min(len(all), maxHits)] {
+		out.Keys = append(out.Keys, Key{d.Path, sourceValue(d.Source), targetValue(d.Target), d.Fixed || readOnly})
+	}
+	return out
 }
 
 func (s *Service) valueFormatter(text string) func(*span) *string {

@@ -204,7 +204,10 @@ func (s *Service) addLines(c *Change, q keypaths.Query, secret bool) {
 }
 
 func (s *Service) addOutdatedRollouts(ctx context.Context, p *Plan, mainChange *Change) error {
-	k := mainChange.key()
+	k, format := mainChange.key(), ""
+	if stable := s.configs.Copy(k, ""); stable != nil {
+		format = keypaths.Format(stable.Type, k.DataID)
+	}
 	for _, g := range s.configs.Cache().Get(k).Grays() {
 		t, err := s.configs.Text(ctx, k, g.Gray)
 		if err != nil {
@@ -217,7 +220,7 @@ func (s *Service) addOutdatedRollouts(ctx context.Context, p *Plan, mainChange *
 		if i := slices.IndexFunc(p.Changes, func(c *Change) bool { return c.key() == k && c.Gray == g.Gray }); i >= 0 {
 			content = cmp.Or(p.Changes[i].after, content)
 		}
-		if !config.GrayIncludes(mainChange.before, mainChange.after, content) {
+		if !config.RolloutIncludes(format, mainChange.before, mainChange.after, content) {
 			mainChange.Outdates = append(mainChange.Outdates, g.Gray)
 		}
 	}

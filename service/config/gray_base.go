@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/keypaths"
 )
 
 // Base describes the main version on which a canary version is based. It is derived from the config
@@ -44,6 +45,7 @@ func (s *Service) computeBase(ctx context.Context, g *GrayRow, formal *Row) (Bas
 	if err != nil {
 		return Base{}, err
 	}
+	format := keypaths.Format(deref(formal.Type), g.DataID)
 	since, complete := rowsSince(g, p.Items)
 	first := slices.IndexFunc(since, func(h HistoryRow) bool { return h.PublishType != "gray" })
 	switch {
@@ -52,13 +54,13 @@ func (s *Service) computeBase(ctx context.Context, g *GrayRow, formal *Row) (Bas
 	case !complete:
 		return Base{Outdated: g.Content != formal.Content}, nil
 	case ReleaseOf(&since[first]).Kind == releaseCreate:
-		return Base{Outdated: !includesChanges("", formal.Content, g.Content)}, nil
+		return Base{Outdated: !RolloutIncludes(format, "", formal.Content, g.Content)}, nil
 	}
 	h, err := s.Version(ctx, g.ConfigKey, since[first].NID) // an update row holds the replaced content
 	if err != nil || h == nil {
 		return Base{Outdated: true}, err
 	}
-	return Base{MD5: h.MD5, Outdated: !includesChanges(h.Content, formal.Content, g.Content)}, nil
+	return Base{MD5: h.MD5, Outdated: !RolloutIncludes(format, h.Content, formal.Content, g.Content)}, nil
 }
 
 // rowsSince returns the history rows written after the canary version g was created, oldest first.

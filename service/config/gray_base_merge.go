@@ -4,12 +4,46 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/pharos-registry/pharos/service/keypaths"
 )
 
 // GrayIncludes reports whether the content canary contains every change that the main version
 // received between the contents base and latest. If so, promoting the canary version does not undo
-// those changes.
+// those changes. It compares only text; [RolloutIncludes] also compares values.
 func GrayIncludes(base, latest, canary string) bool { return includesChanges(base, latest, canary) }
+
+// RolloutIncludes is like [GrayIncludes], but also accepts a canary version that has all changed
+// values in another order or layout. format is the config's [keypaths.Format].
+func RolloutIncludes(format, base, latest, canary string) bool {
+	if includesChanges(base, latest, canary) {
+		return true
+	}
+	changed, ok := changedSettings(format, base, latest)
+	if !ok {
+		return false
+	}
+	overwritten, ok := changedSettings(format, latest, canary)
+	for name := range overwritten {
+		if changed[name] {
+			return false
+		}
+	}
+	return ok
+}
+
+// changedSettings returns the keys whose values differ between two texts, in one spelling. A list
+// counts as one key, because an index can name different items in each text. It reports false if a
+// text cannot be parsed.
+func changedSettings(format, before, after string) (map[string]bool, bool) {
+	c, err := keypaths.Compare(format, before, after)
+	names, relaxed := map[string]bool{}, strings.NewReplacer("-", "", "_", "")
+	for _, path := range slices.Concat(c.Added, c.Removed, c.Changed) {
+		name, _, _ := strings.Cut(path, "[")
+		names[relaxed.Replace(strings.ToLower(name))] = true
+	}
+	return names, err == nil
+}
 
 // onShortestEditPath reports whether latest lies on a shortest path of insertions and deletions
 // from base to canary. It reports false if the inputs are too large to compare.

@@ -147,13 +147,15 @@ test('point-in-time restore submits the selected rows, and a config page undoes 
   await page.getByRole('button', { name: 'Withdraw' }).waitFor();
   assert.deepEqual((await waiting()).map((one) => one.configs.map(({ dataId }) => dataId)), [['app.yaml']]);
 
-  for (const text of ['a: 1', 'a: 2']) await on.to.post('v1/cs/configs', { ...config('free.yaml', 'other'), content: text });
+  for (const text of ['a: 1\nb: 1\nc: 1', 'a: 2\nb: 1\nc: 1', 'a: 2\nb: 1\nc: 2']) await on.to.post('v1/cs/configs', { ...config('free.yaml', 'other'), content: text });
   await visit(page, at('/ns/other/configs/G/free.yaml?tab=history'));
+  await page.getByRole('tabpanel').getByRole('button', { name: /nacos/ }).nth(1).click(); // an older version
+  await page.locator('.cm-line', { hasText: 'a: 1' }).waitFor();
   await press(page, 'Undo this change');
   await dialog.getByText('nacos changed the config free.yaml').waitFor();
   await press(dialog, 'Undo');
   await page.getByText('1 change undone.').waitFor();
-  assert.equal(await on.to.get('v1/cs/configs', config('free.yaml', 'other')), 'a: 1');
+  assert.equal(await on.to.get('v1/cs/configs', config('free.yaml', 'other')), 'a: 1\nb: 1\nc: 2');
   await visit(page, at('/ns/public/recycle?in=all&q=free'));
   await on.to.delete('v1/cs/configs', config('free.yaml', 'other'));
   await page.getByRole('row', { name: /free\.yaml.*other/ }).waitFor();

@@ -96,3 +96,20 @@ test('a receiver is added, edited and tested, an alarm is silenced, and the chan
   await page.getByRole('list', { name: 'Changes' }).locator(':focus').filter({ hasText: /weight of 127\.0\.0\.11:80 in orders/ }).waitFor();
   await done(page);
 });
+
+test('five alarms leave room for the changes on a laptop screen', { skip }, async () => {
+  const page = await on.open({ viewport: { width: 1366, height: 768 } });
+  await page.route(/alarm.*ended=false/, async (route) => {
+    const json = await (await route.fetch()).json();
+    const down = json.data.pageItems.find((alarm) => alarm.subject.name === 'orders');
+    json.data.pageItems = [1, 2, 3, 4, 5].map((n) => ({ ...down, id: down.id + n }));
+    await route.fulfill({ json });
+  });
+  await page.goto(at('/changes'));
+  await page.getByRole('button', { name: /^Show more alarms/ }).waitFor();
+  await settled(page);
+  const { y } = await page.getByRole('list', { name: 'Changes' }).boundingBox();
+  assert.ok(y < 768 - 180, `the changes start at ${y}`);
+  await page.unrouteAll({ behavior: 'wait' });
+  await done(page);
+});

@@ -126,6 +126,7 @@ test('selected keys are copied through a change request, and the other keys in t
   await page.goto(at('/compare?left=dev&right=prod'));
   await logIn(page);
   await press(page, 'Compare shop.yaml');
+  await page.getByText('prod now → if copied from dev').waitFor();
   for (const name of ['pool.size', 'pool.idle']) await page.getByRole('checkbox', { name }).click();
   await inspect(page);
   await press(page, 'Copy 2 keys to prod');
@@ -152,5 +153,32 @@ test('the config list for all namespaces supports selection, and passes its sear
   await page.getByRole('link', { name: 'Find and replace in all namespaces' }).click();
   await page.getByText('2 matches in 2 configs across 2 namespaces').waitFor();
   assert.match(page.url(), /#\/keys$/);
+  await done(page);
+});
+
+test('a config is compared with a suggested or searched config, and e focuses its editor', { skip }, async () => {
+  await on.to.publish('app-dev.yml', 'password: first-line\nsize: 1\n', { tenant: 'dev', type: 'yaml' });
+  await on.to.publish('app-prod.yml', 'password: other-line\nsize: 9\n', { tenant: 'prod', group: 'G', type: 'yaml' });
+  const page = await on.open({ allow });
+  await page.goto(at('/ns/dev/configs/DEFAULT_GROUP/app-dev.yml'));
+  await logIn(page);
+  await press(page, 'Compare with…');
+  await page.getByLabel('Search by data ID or group').fill('billing');
+  await press(page, 'billing.properties dev · DEFAULT_GROUP');
+  await page.getByText('Compared as text only.').waitFor();
+  await press(page, 'Choose another config');
+  await inspect(page);
+  await press(page, 'app-prod.yml prod · G');
+  await page.getByRole('checkbox', { name: 'size' }).click();
+  assert.doesNotMatch(await page.getByRole('dialog').innerText(), /-line/);
+  await press(page, 'Copy 1 key to dev / DEFAULT_GROUP / app-dev.yml');
+  await press(page, 'Copy to dev / DEFAULT_GROUP / app-dev.yml');
+  await page.getByRole('main').getByText('size: 9').waitFor();
+  assert.equal(await read('dev', 'app-dev.yml'), 'password: first-line\nsize: 9\n');
+
+  await page.goto(at('/ns/dev/configs/DEFAULT_GROUP/shop.yaml'));
+  await page.getByText('port: 81').waitFor();
+  await page.keyboard.press('e');
+  await page.locator('.cm-content:focus').waitFor();
   await done(page);
 });

@@ -59,9 +59,11 @@ export interface Applied {
   skipped: string[];
 }
 
-/** A config in two namespaces. namespaceId is the destination. */
+/** Two configs. The fields without a prefix name the destination. */
 export interface Transfer {
   sourceNamespaceId: string;
+  sourceGroupName: string;
+  sourceDataId: string;
   namespaceId: string;
   groupName: string;
   dataId: string;
@@ -80,6 +82,8 @@ export interface Compared {
   locked?: Problem;
   sourceMd5: string;
   targetMd5: string;
+  /** The comparison of the masked content, if the user may not see the secrets. */
+  withoutSecrets?: { keys: KeyDifference[]; total: number };
 }
 
 export type ChosenKeys = Transfer & { sourceMd5: string; targetMd5: string; keys: string };

@@ -23,7 +23,8 @@ import { summary } from './sentence';
 /** The time ranges that can be selected. The server retains its metrics for a day. */
 export const spans: Record<string, number> = { '15m': 15 * minute, '1h': 60 * minute, '6h': 360 * minute, '24h': day, '7d': 7 * day };
 
-const alarmsPerPage = 5;
+const alarmsAtFirst = 2; // more would push the list of changes off a laptop screen
+const alarmsPerPage = 10;
 const markerWidth = 26; // pixels, including the gap to the next marker
 const refreshInterval = 10_000;
 
@@ -194,7 +195,7 @@ export function HealthStrip({ rows, ns, ...asked }: Props) {
   const words = useT().changes;
   const { language, utc } = useStore(settings);
   const [ref, width] = useWidth();
-  const [limit, setLimit] = useState(alarmsPerPage);
+  const [limit, setLimit] = useState(alarmsAtFirst);
   const query = useQuery({
     queryKey: [...alarmsKey, 'beside changes', language],
     queryFn: async () =>
@@ -239,7 +240,7 @@ export function HealthStrip({ rows, ns, ...asked }: Props) {
               </ul>
             )}
             {alarms.length > limit && (
-              <button type="button" onClick={() => setLimit(limit + 2 * alarmsPerPage)} className={cx(linkLook, 'min-h-6 self-start text-xs')}>
+              <button type="button" onClick={() => setLimit(limit + alarmsPerPage)} className={cx(linkLook, 'min-h-6 self-start text-xs')}>
                 {words.health.more(alarms.length - limit)}
               </button>
             )}

@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link, useNavigate } from '@tanstack/react-router';
-import { Copy, Download, Ellipsis, Eye, EyeOff, Pencil, Trash2 } from 'lucide-react';
+import { Copy, Download, Ellipsis, Eye, EyeOff, GitCompareArrows, Pencil, Trash2 } from 'lucide-react';
 import { useMemo, useState } from 'react';
 import { configKeys, exportAddress, getFull, type ConfigFull } from '../../api/config';
 import { useAddress, usePath } from '../../app/query';
@@ -22,6 +22,7 @@ import { CloneDialog } from '../configs/clone';
 import { DeleteConfigs } from '../configs/delete';
 import { Samples } from '../samples/samples';
 import { UsedBy } from '../why/usedby';
+import { CompareWith } from './comparewith';
 import { GrayTab, RolloutStrip } from './gray';
 import { HistoryTab } from './history';
 import { ListenersTab } from './listenerstab';
@@ -137,6 +138,7 @@ function Actions({ config, onClone, onDelete }: { config: ConfigFull; onClone: (
   const t = useT();
   const { ns, group, name } = usePath();
   const writes = config.may.includes('w');
+  const [comparing, setComparing] = useState(false);
   return (
     <>
       <CopyButton data-key="c" text={() => location.href} label={t.common.copyLink} />
@@ -152,6 +154,10 @@ function Actions({ config, onClone, onDelete }: { config: ConfigFull; onClone: (
           {t.common.delete}
         </MenuItem>
       </Menu>
+      <Button icon={GitCompareArrows} onClick={() => setComparing(true)}>
+        {t.compare.with}
+      </Button>
+      {comparing && <CompareWith config={{ ns, group, dataId: name }} onClose={() => setComparing(false)} />}
       {writes ? (
         <Link to="/ns/$ns/configs/$group/$name/edit" params={{ ns, group, name }} data-key="e" className={buttonLink('primary')}>
           <Pencil size={15} aria-hidden />

@@ -86,7 +86,7 @@ function rowOf({ namespaceId, groupName, dataId }: ConfigFull, { nid, at, kind, 
 }
 
 // Compares a version with its predecessor or with the current content.
-function Compare({ config, nid, onRestore, onUndo }: { config: ConfigFull; nid: string; onRestore: () => void; onUndo: (() => void) | undefined }) {
+function Compare({ config, nid, onRestore, onUndo }: { config: ConfigFull; nid: string; onRestore: () => void; onUndo: (version: Version) => void }) {
   const t = useT();
   const { ns, group, name } = usePath();
   const [search, change] = useAddress();
@@ -98,6 +98,7 @@ function Compare({ config, nid, onRestore, onUndo }: { config: ConfigFull; nid: 
   const version = query.data;
   const { before, after } = against === 'current' ? { before: version.content ?? '', after: config.content } : receivedContent(version);
   const restorable = version.content !== null && version.kind !== 'remove' && version.kind !== 'gray_remove';
+  const undoable = version.kind !== 'baseline'; // a baseline is not a recorded change
   const mayNot = !config.may.includes('w') && t.configs.mayNot;
   const why = mayNot || (version.current && t.history.isCurrent);
   return (
@@ -112,12 +113,12 @@ function Compare({ config, nid, onRestore, onUndo }: { config: ConfigFull; nid: 
           <option value="previous">{t.history.againstPrevious}</option>
           <option value="current">{t.history.againstCurrent}</option>
         </Select>
-        {onUndo && (
-          <Button writes icon={Undo2} why={mayNot} className="ml-auto" onClick={onUndo}>
+        {undoable && (
+          <Button writes icon={Undo2} why={mayNot || (query.isPlaceholderData && t.common.loading)} className="ml-auto" onClick={() => onUndo(version)}>
             {t.changes.undo.thisChange}
           </Button>
         )}
-        {restorable && !(onUndo && version.current) && (
+        {restorable && !(undoable && version.current) && (
           <Button writes icon={RotateCcw} why={why} onClick={onRestore}>
             {t.history.restore}
           </Button>
@@ -200,7 +201,6 @@ export function HistoryTab({ config }: { config: ConfigFull }) {
             </Card>
           );
         const chosen = search.v || data.pageItems[0]!.nid;
-        const last = data.pageItems.find((version, i) => version.nid === chosen && (version.current || (page === 1 && i === 0)));
         return (
           <div className="grid items-start gap-4 lg:grid-cols-[21rem_minmax(0,1fr)]">
             <Card flush className="overflow-hidden">
@@ -211,7 +211,7 @@ export function HistoryTab({ config }: { config: ConfigFull }) {
               </div>
               {data.totalCount > size && <Pager page={page} size={size} total={data.totalCount} sizes={[50]} onChange={go} />}
             </Card>
-            <Compare config={config} nid={chosen} onRestore={() => setRestoring(chosen)} onUndo={last && (() => setUndoing(rowOf(config, last)))} />
+            <Compare config={config} nid={chosen} onRestore={() => setRestoring(chosen)} onUndo={(version) => setUndoing(rowOf(config, version))} />
             {undoing && <UndoDialog rows={[undoing]} onClose={() => setUndoing(undefined)} onDone={() => change({ v: undefined })} />}
             {restoring && <RestoreDialog config={config} nid={restoring} onClose={() => setRestoring('')} />}
           </div>

@@ -67,7 +67,10 @@ function Drop({ busy, step, onFile }: { busy: boolean; step: Step | undefined; o
         accept=".zip,application/zip"
         disabled={busy}
         className="sr-only"
-        onChange={(event) => event.target.files?.[0] && onFile(event.target.files[0])}
+        onChange={({ target }) => {
+          if (target.files?.[0]) onFile(target.files[0]);
+          target.value = ''; // lets the user select the same file again after correcting it
+        }}
       />
     </label>
   );

@@ -228,6 +228,7 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
           <div className="min-w-0 flex-1">
             <CodeEditor
               ref={editor}
+              autoFocus={!fresh}
               value={written.content}
               type={written.type}
               label={t.config.contentOf(dataId || t.configs.create)}

@@ -1,21 +1,53 @@
 import { useQuery } from '@tanstack/react-query';
 import { Copy } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
-import { compareKeys, copyKeys, type ChosenKeys, type Compared, type Transfer } from '../../api/keys';
+import type { ConfigName } from '../../api/config';
+import { compareKeys, copyKeys, type ChosenKeys, type Compared, type Problem, type Transfer } from '../../api/keys';
 import { useNamespaceName } from '../../app/namespace';
 import { usePreviewedWrite } from '../../app/preview';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
+import { CodeDiff } from '../../ui/code/lazy';
 import { Loaded } from '../../ui/states';
 import { PreviewDialog } from '../preview/preview';
 import { Snippet } from './parts';
 
+export const transferOf = (source: ConfigName, target: ConfigName): Transfer => ({
+  sourceNamespaceId: source.ns,
+  sourceGroupName: source.group,
+  sourceDataId: source.dataId,
+  namespaceId: target.ns,
+  groupName: target.group,
+  dataId: target.dataId,
+});
+
+type SideNames = readonly [target: string, source: string]; // in the order of the diff
+
+/** Names two configs by the parts of their names that differ. */
+export function useSideNames(transfer: Transfer): SideNames {
+  const namespaces = [useNamespaceName(transfer.namespaceId), useNamespaceName(transfer.sourceNamespaceId)];
+  const parts = [
+    [transfer.groupName, transfer.sourceGroupName],
+    [transfer.dataId, transfer.sourceDataId],
+  ].filter(([target, source]) => target !== source);
+  if (transfer.namespaceId !== transfer.sourceNamespaceId) parts.unshift(namespaces);
+  const nameOf = (side: number) => parts.map((part) => part[side]).join(' / ');
+  return [nameOf(0), nameOf(1)];
+}
+
+/** Shows how the target's content would change if the source were copied over it. An empty source does not exist. */
+export function CopyDiff({ names, source, target, type }: { names: SideNames; source: string; target: string; type: string }) {
+  const words = useT().compare;
+  const afterTitle = source ? words.afterCopy(names[1]) : words.missingIn(names[1]);
+  return <CodeDiff masks before={target} after={source} type={type} beforeTitle={words.now(names[0])} afterTitle={afterTitle} className="min-h-80 flex-1" />;
+}
+
 function Review({ chosen, count, onClose, onDone }: { chosen: ChosenKeys; count: number; onClose: () => void; onDone: () => void }) {
   const t = useT();
   const ns = chosen.namespaceId;
-  const name = useNamespaceName(ns);
+  const [name] = useSideNames(chosen);
   const write = usePreviewedWrite(ns, copyKeys(chosen), {
     consent: { offer: true },
     done: t.byKey.copied(count, name),
@@ -43,10 +75,10 @@ const grid = 'grid grid-cols-[1rem_minmax(0,1fr)_minmax(0,1fr)] items-start gap-
 function Choice({ transfer, compared, onDone }: Props & { compared: Compared }) {
   const t = useT();
   const me = useMe();
-  const names = [useNamespaceName(transfer.namespaceId), useNamespaceName(transfer.sourceNamespaceId)] as const; // in the order of the diff
+  const names = useSideNames(transfer);
   const [paths, setPaths] = useState<string[]>([]);
   const [reviewing, setReviewing] = useState(false);
-  const { keys, total, sourceMd5, targetMd5 } = compared;
+  const { keys, total, locked, sourceMd5, targetMd5 } = compared;
   const open = keys.filter((key) => !key.fixed).map((key) => key.path);
   const value = (text: string | null) => (text === null ? <span className="text-xs text-fg-3">{t.byKey.missing}</span> : <Snippet text={text} />);
   return (
@@ -79,7 +111,7 @@ function Choice({ transfer, compared, onDone }: Props & { compared: Compared }) 
               />
               <span className="text-xs font-medium wrap-anywhere max-md:col-span-2">
                 {path}
-                {fixed && source !== null && <span className="block font-normal text-warn">{t.byKey.tied}</span>}
+                {fixed && !locked && source !== null && <span className="block font-normal text-warn">{t.byKey.tied}</span>}
               </span>
               <span className="flex max-md:col-start-2">{value(target)}</span>
               <span className="flex">{value(source)}</span>
@@ -92,7 +124,9 @@ function Choice({ transfer, compared, onDone }: Props & { compared: Compared }) 
         icon={Copy}
         look="primary"
         className="max-w-full self-end"
-        why={(!may(me, transfer.namespaceId, 'config', 'w') && t.configs.mayNot) || (!paths.length && t.compare.chooseRows)}
+        why={
+          (!may(me, transfer.namespaceId, 'config', 'w') && t.configs.mayNot) || (locked && t.byKey.problems[locked]) || (!paths.length && t.compare.chooseRows)
+        }
         onClick={() => setReviewing(true)}
       >
         <span className="truncate">{t.byKey.copyKeys(paths.length, names[0])}</span>
@@ -109,25 +143,30 @@ function Choice({ transfer, compared, onDone }: Props & { compared: Compared }) 
   );
 }
 
-/**
- * Lists the keys in which a config differs between two namespaces, for selective copying. If no key can be copied, it
- * renders its children.
- */
-export function KeyChoice({ children, ...props }: Props & { children: ReactNode }) {
+interface KeyChoiceProps extends Props {
+  /** Replaces the explanations of why keys cannot be compared. */
+  lockedText?: Partial<Record<Problem, string>>;
+  /** Shown if no key can be listed. */
+  children?: ReactNode;
+}
+
+/** Lists the keys in which two configs differ, for selective copying. */
+export function KeyChoice({ children, lockedText, ...props }: KeyChoiceProps) {
   const t = useT();
   const query = useQuery({ queryKey: ['compare', 'keys', props.transfer], queryFn: () => compareKeys(props.transfer), gcTime: 0 });
   return (
     <Loaded query={query} rows={2}>
-      {(compared) =>
-        compared.keys.length ? (
-          <Choice key={compared.sourceMd5 + compared.targetMd5} {...props} compared={compared} />
-        ) : (
+      {({ withoutSecrets, ...rest }) => {
+        const compared = { ...rest, ...withoutSecrets };
+        const { keys, locked } = compared;
+        const note = withoutSecrets ? t.compare.masked : locked ? (lockedText?.[locked] ?? t.byKey.problems[locked]) : !keys.length && t.compare.sameValues;
+        return (
           <>
-            {children}
-            {compared.locked && <p className="text-sm text-fg-2">{t.byKey.problems[compared.locked]}</p>}
+            {keys.length ? <Choice key={compared.sourceMd5 + compared.targetMd5} {...props} compared={compared} /> : !withoutSecrets && children}
+            {note && <p className="text-sm text-fg-2">{note}</p>}
           </>
-        )
-      }
+        );
+      }}
     </Loaded>
   );
 }

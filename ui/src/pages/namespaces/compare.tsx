@@ -11,7 +11,6 @@ import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { number } from '../../lib/time';
 import { Button, IconButton } from '../../ui/button';
-import { CodeDiff } from '../../ui/code/lazy';
 import { Dialog } from '../../ui/dialog';
 import { Field, Select } from '../../ui/field';
 import { cx } from '../../ui/cx';
@@ -21,7 +20,7 @@ import { Blank, Loaded, Strip } from '../../ui/states';
 import { Badge, type Level } from '../../ui/status';
 import { Table, type Column } from '../../ui/table';
 import { PlanDialog } from '../bulk/plan';
-import { KeyChoice } from '../keys/copy';
+import { CopyDiff, KeyChoice, transferOf } from '../keys/copy';
 
 const levels: Record<PairState, Level> = { left: 'ok', right: 'gray', different: 'warn', same: 'unknown' };
 const states = ['different', 'left', 'right', 'same'] as const;
@@ -126,17 +125,13 @@ function Difference({ left, right, pair, onClose, onCopy }: DifferenceProps) {
           ),
       )}
       {differs && pair.right ? (
-        <KeyChoice transfer={{ sourceNamespaceId: left, namespaceId: right, groupName: group, dataId }} onDone={onClose}>
+        <KeyChoice transfer={transferOf({ ns: left, group, dataId }, { ns: right, group, dataId })} onDone={onClose}>
           <Keys pair={pair} />
         </KeyChoice>
       ) : (
         <Keys pair={pair} />
       )}
-      <Loaded query={query}>
-        {([before, after]) => (
-          <CodeDiff masks before={after} after={before} type={type || 'text'} beforeTitle={names[1]} afterTitle={names[0]} className="min-h-80 flex-1" />
-        )}
-      </Loaded>
+      <Loaded query={query}>{([source, target]) => <CopyDiff names={[names[1], names[0]]} source={source} target={target} type={type || 'text'} />}</Loaded>
     </Dialog>
   );
 }

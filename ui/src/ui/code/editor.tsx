@@ -29,6 +29,8 @@ interface Props {
   type: string;
   label: string;
   readOnly?: boolean;
+  /** Takes the focus after loading, unless the user has already moved to a field or a dialog. */
+  autoFocus?: boolean;
   onChange?: (text: string) => void;
   onProblems?: (problems: Problem[]) => void;
   onCursor?: (line: number, column: number) => void;
@@ -78,7 +80,7 @@ function position(state: EditorState): [number, number] {
 }
 
 /** The config editor. Pressing Escape and then Tab moves the focus out of it. */
-export default function Editor({ value, type, label, readOnly, onChange, onProblems, onCursor, onSubmit, original, hidden, ref }: Props) {
+export default function Editor({ value, type, label, readOnly, autoFocus, onChange, onProblems, onCursor, onSubmit, original, hidden, ref }: Props) {
   const t = useT();
   const host = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView>(undefined);
@@ -166,6 +168,7 @@ export default function Editor({ value, type, label, readOnly, onChange, onProbl
       }),
     });
     view.current = editor;
+    if (autoFocus && !document.activeElement?.closest('input, textarea, select, [role=dialog]')) editor.focus();
     return () => editor.destroy();
   }, [readOnly]);
 

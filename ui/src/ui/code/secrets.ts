@@ -22,8 +22,9 @@ class Hidden extends WidgetType {
 
 function hide(view: EditorView, widget: Hidden): DecorationSet {
   const builder = new RangeSetBuilder<Decoration>();
-  // In an editable view, the line with the cursor is unmasked, so that the user can see the input.
-  const typed = !view.state.readOnly && view.hasFocus ? view.state.doc.lineAt(view.state.selection.main.head) : undefined;
+  // In an editable view, the line with the cursor is unmasked, so that the user can see the input. The initial
+  // position is excluded, because opening the editor must not show a secret on the first line.
+  const typed = !view.state.readOnly && view.hasFocus && view.state.selection.main.head > 0 ? view.state.doc.lineAt(view.state.selection.main.head) : undefined;
   for (const { from, to } of view.visibleRanges) {
     const start = view.state.doc.lineAt(from).from;
     for (const secret of secretsIn(view.state.sliceDoc(start, view.state.doc.lineAt(to).to))) {

@@ -1,0 +1,17 @@
+package operate
+
+import (
+	"os"
+	"testing"
+
+	"github.com/pharos-registry/pharos/test/need"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+func TestCompareAndImportCommands(t *testing.T) {
+	t.Parallel()
+	need.Program(t, "curl")
+	transcript, err := os.ReadFile("testdata/compare.txt")
+	must(t, err)
+	newWorkspace(t, server.Start(t, server.Options{})).runTranscript(string(transcript))
+}
