@@ -181,3 +181,23 @@ func TestCompareKeysOfAnyTwoConfigs(t *testing.T) {
 		t.Errorf("want db.user, regardless of the secret:\n%s\n%s", wrong, right)
 	}
 }
+
+// A config that the caller may not copy must not hide the warnings about the other configs.
+func TestClonePreviewOmitsDeniedConfigs(t *testing.T) {
+	t.Parallel()
+	g := newMaskingNode(t)
+	if err := g.auth.service.AddPermission(t.Context(), "role of reader", "dev:*:config/*", "rw"); err != nil {
+		t.Fatal(err)
+	}
+	g.callAs("admin", http.MethodPost, "/v3/console/ext/config/publish", form("groupName", "G", "dataId", "bad.yaml", "content", "a: b: c", "expect", "any"))
+	a := g.callAs("reader", http.MethodPost, "/v3/console/ext/bulk/plan", form("action", "config.clone", "namespaceId", "public", "targetNamespaceId", "dev", "policy", "OVERWRITE",
+		"selection", `[{"groupName":"G","dataId":"a.yaml"},{"groupName":"G","dataId":"bad.yaml"}]`))
+	var plan struct{ Data struct{ PlanID string } }
+	if err := json.Unmarshal([]byte(a.Body), &plan); err != nil || !strings.Contains(a.Body, `"refused":1`) {
+		t.Fatal(a)
+	}
+	a = g.callAs("reader", http.MethodPost, "/v3/console/ext/bulk/"+plan.Data.PlanID+"/apply/dry-run", form())
+	if !strings.Contains(a.Body, "invalid_syntax") || strings.Contains(a.Body, `"a.yaml"`) {
+		t.Errorf("want only bad.yaml, with a warning: %s", a.Body)
+	}
+}

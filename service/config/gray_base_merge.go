@@ -32,17 +32,20 @@ func RolloutIncludes(format, base, latest, canary string) bool {
 	return ok
 }
 
-// changedSettings returns the keys whose values differ between two texts, in one spelling. A list
+// changedSettings returns the profile and key of each value that differs between two texts. A list
 // counts as one key, because an index can name different items in each text. It reports false if a
-// text cannot be parsed.
-func changedSettings(format, before, after string) (map[string]bool, bool) {
-	c, err := keypaths.Compare(format, before, after)
-	names, relaxed := map[string]bool{}, strings.NewReplacer("-", "", "_", "")
-	for _, path := range slices.Concat(c.Added, c.Removed, c.Changed) {
-		name, _, _ := strings.Cut(path, "[")
-		names[relaxed.Replace(strings.ToLower(name))] = true
+// text cannot be parsed, or if there are too many differences to list.
+func changedSettings(format, before, after string) (map[[2]string]bool, bool) {
+	changes := keypaths.ChangedValues(format, before, after, func(string) [][2]int { return nil })
+	if changes == nil || changes.Total > len(changes.Keys) {
+		return nil, false
 	}
-	return names, err == nil
+	names, relaxed := map[[2]string]bool{}, strings.NewReplacer("-", "", "_", "")
+	for _, c := range changes.Keys {
+		key, _, _ := strings.Cut(c.Key, "[")
+		names[[2]string{c.Profile, relaxed.Replace(strings.ToLower(key))}] = true
+	}
+	return names, true
 }
 
 // onShortestEditPath reports whether latest lies on a shortest path of insertions and deletions

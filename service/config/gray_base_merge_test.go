@@ -16,6 +16,7 @@ func TestRolloutIncludesValues(t *testing.T) {
 		{"removed key", "yaml", "a: 1\nb: 1\n", "a: 1\n", "a: 2\nb: 1\n", false},
 		{"removed key in another spelling", "yaml", "{a: 1, max-size: 1}", "a: 1\n", "{a: 2, maxSize: 1}", false},
 		{"removed list item", "yaml", "l:\n- a\n- b\n", "l:\n- a\n", "l:\n- b\n", false},
+		{"only in one profile", "yaml", "a: 1\n", "a: 2\n", "a: 1\n---\n{spring.profiles: dev, a: 2}\n", false},
 		{"invalid rollout", "yaml", "a: 1\n", "a: 2\n", "a: [\n", false},
 		{"text", "", "a: 1\nb: 1\n", "a: 1\nb: 1\nc: 1\n", "c: 1\na: 2\nb: 1\n", false},
 	} {

@@ -265,6 +265,35 @@ test('configs are exported, and the import preview shows the planned changes', {
   await done(page);
 });
 
+test('an import accepts a corrected file of the same name, and imports and clones require accepting syntax errors', { skip }, async () => {
+  await on.to.publish('broken.yaml', 'retry: x: 1\n', { group: 'BROKEN', type: 'yaml' });
+  const zip = await on.to.file('v1/cs/configs', { exportV2: true, tenant: '', group: 'BROKEN', dataId: '', appName: '', ids: '' });
+  const page = await on.open({ allow: [/^400 POST .*import\/preview/] });
+  const accept = async (name) => {
+    const button = page.getByRole('button', { name, exact: true });
+    await page.getByRole('group', { name: 'Preview' }).getByText('retry: x: 1').waitFor();
+    assert.ok(await button.isDisabled());
+    await page.getByRole('checkbox').click();
+    await button.click();
+  };
+  await page.goto(at('/ns/dev/import'));
+  const input = page.locator('input[type=file]');
+  await input.setInputFiles({ name: 'export.zip', mimeType: 'application/zip', buffer: Buffer.from('no archive') });
+  await page.getByRole('alert').getByText(/archive/).waitFor();
+  assert.equal(await input.inputValue(), ''); // a browser reports no change for the file that is already selected
+  await input.setInputFiles({ name: 'export.zip', mimeType: 'application/zip', buffer: zip });
+  await accept('Import 1 config');
+  await page.getByRole('link', { name: 'broken.yaml' }).click();
+  await page.getByRole('button', { name: 'Compare with…' }).waitFor();
+  await page.keyboard.press('.');
+  await page.getByRole('menuitem', { name: 'Clone' }).click();
+  await page.getByLabel('Target namespace').selectOption('prod');
+  await page.getByRole('button', { name: 'Preview' }).click();
+  await accept('Clone');
+  await page.getByText('1 applied.').waitFor();
+  await done(page);
+});
+
 test('markup in config names and fields is rendered as text', { skip }, async () => {
   await on.to.publish('evil.txt', '<script>document.title="owned"</script>', { desc: '"><img src=x onerror=alert(1)>', config_tags: '<b>tag</b>', appName: 'javascript:alert(1)' });
   const page = await on.open();

@@ -100,8 +100,11 @@ test('a receiver is added, edited and tested, an alarm is silenced, and the chan
 test('five alarms leave room for the changes on a laptop screen', { skip }, async () => {
   const page = await on.open({ viewport: { width: 1366, height: 768 } });
   await page.route(/alarm.*ended=false/, async (route) => {
-    const json = await (await route.fetch()).json();
-    const down = json.data.pageItems.find((alarm) => alarm.subject.name === 'orders');
+    let json;
+    const down = await eventually('the alarm', async () => {
+      json = await (await route.fetch()).json();
+      return json.data.pageItems.find((alarm) => alarm.subject.name === 'orders');
+    });
     json.data.pageItems = [1, 2, 3, 4, 5].map((n) => ({ ...down, id: down.id + n }));
     await route.fulfill({ json });
   });

@@ -158,7 +158,7 @@ test('the config list for all namespaces supports selection, and passes its sear
 
 test('a config is compared with a suggested or searched config, and e focuses its editor', { skip }, async () => {
   await on.to.publish('app-dev.yml', 'password: first-line\nsize: 1\n', { tenant: 'dev', type: 'yaml' });
-  await on.to.publish('app-prod.yml', 'password: other-line\nsize: 9\n', { tenant: 'prod', group: 'G', type: 'yaml' });
+  await on.to.publish('app-prod.yml', 'password: other-line\nsize: 9\n', { tenant: 'staging', group: 'G', type: 'yaml' });
   const page = await on.open({ allow });
   await page.goto(at('/ns/dev/configs/DEFAULT_GROUP/app-dev.yml'));
   await logIn(page);
@@ -168,7 +168,7 @@ test('a config is compared with a suggested or searched config, and e focuses it
   await page.getByText('Compared as text only.').waitFor();
   await press(page, 'Choose another config');
   await inspect(page);
-  await press(page, 'app-prod.yml prod · G');
+  await press(page, 'app-prod.yml staging · G');
   await page.getByRole('checkbox', { name: 'size' }).click();
   assert.doesNotMatch(await page.getByRole('dialog').innerText(), /-line/);
   await press(page, 'Copy 1 key to dev / DEFAULT_GROUP / app-dev.yml');

@@ -1,5 +1,6 @@
 import { get, post, type Params } from './http';
 import type { Said } from './policy';
+import type { Write } from './preview';
 
 const root = 'v3/console/ext/bulk';
 
@@ -74,5 +75,8 @@ export const makePlan = ({ action, namespaceId, selection, more = {} }: Ask) =>
 export const readPlan = (id: string) => get<Plan>(`${root}/${id}`);
 
 export const applyPlan = (id: string, said: Said) => post<Plan>(`${root}/${id}/apply`, { ...said });
+
+/** The request that applies a plan, for its preview. Only plans that change configs have one. */
+export const planWrite = (id: string): Write => ({ method: 'POST', path: `${root}/${id}/apply`, params: {} });
 
 export const undoPlan = (id: string) => post<Plan>(`${root}/${id}/undo-plan`, {});

@@ -1,7 +1,7 @@
 import { ApiError } from './errors';
 import { address, get, post, postFile, type Step } from './http';
 import type { Said } from './policy';
-import type { Write } from './preview';
+import type { Preview, Write } from './preview';
 import type { Cursor } from './session';
 import { everywhere, paging, type Answering, type ConfigDetail, type ImportResult, type Page } from './types';
 
@@ -334,8 +334,6 @@ export interface PlanItem {
   type: string;
   size: number;
   state: 'new' | 'same' | 'different';
-  content: string | null;
-  current: string | null;
   may: boolean;
 }
 
@@ -345,12 +343,15 @@ export interface ImportPlan {
   items: PlanItem[];
   unrecognized: string[];
   counts: { new: number; same: number; different: number };
+  /** The dry run with the policy OVERWRITE, or the reason why that import would be rejected. */
+  preview?: Preview;
+  previewError?: string;
 }
 
 export function previewImport(ns: string, file: File, tell: (step: Step) => void): Promise<ImportPlan> {
   const body = new FormData();
   body.set('file', file, file.name);
-  return postFile(`${root}/config/import/preview`, body, { namespaceId: ns }, tell);
+  return postFile(`${root}/config/import/preview`, body, { namespaceId: ns, masked: true }, tell);
 }
 
 export type Policy = 'ABORT' | 'SKIP' | 'OVERWRITE';

@@ -80,6 +80,5 @@ export const byKey = {
     copyText: 'Other keys, key order and comments are preserved.',
     copied: (count: number, name: string) => `${s(count, 'key', 'keys')} copied to ${name}`,
     copyWhole: 'Copy entire config',
-    diffs: 'View diffs:',
   },
 };

@@ -71,6 +71,5 @@ export const byKey: Pick<Dictionary, 'byKey'> = {
     copyText: '其他配置项、顺序和注释保持不变。',
     copied: (count, name) => `已将 ${count} 个配置项复制到 ${name}`,
     copyWhole: '复制整个配置',
-    diffs: '查看差异：',
   },
 };

@@ -1,10 +1,11 @@
 import { useQuery } from '@tanstack/react-query';
 import { RefreshCw, RotateCcw, Undo2 } from 'lucide-react';
 import { useEffect, useState, type ReactNode } from 'react';
-import { applyPlan, makePlan, readPlan, undoPlan, type Ask, type Item, type Plan } from '../../api/bulk';
+import { applyPlan, makePlan, planWrite, readPlan, undoPlan, type Ask, type Item, type Plan } from '../../api/bulk';
 import { ApiError } from '../../api/errors';
 import { useConsent } from '../../app/consent';
 import { useAct } from '../../app/mutate';
+import { usePreviews } from '../../app/preview';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Dialog } from '../../ui/dialog';
@@ -14,6 +15,7 @@ import { Loaded, Strip } from '../../ui/states';
 import { Badge, type Level } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { complain } from '../../ui/toast';
+import { PreviewPane } from '../preview/preview';
 import { effectOf, isLast, nameOf, placeOf, remarkOf } from './words';
 
 const levels: Record<Item['outcome'], Level> = { waiting: 'unknown', done: 'ok', skipped: 'unknown', conflict: 'warn', denied: 'bad', failed: 'bad' };
@@ -149,6 +151,7 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
   const ofConfigs = guarded?.target.kind === 'config';
   const consent = useConsent(guarded?.target.namespaceId, { notes: ofConfigs, drafts: ofConfigs });
   const [expired, expire] = useExpiry(plan);
+  const preview = usePreviews(ofConfigs && plan?.state === 'planned' && toDo(plan) ? [planWrite(plan.planId)] : []);
   const apply = useAct<Plan, Plan>({
     run: (one) => applyPlan(one.planId, consent.said),
     done: (one) => (undoing ? t.bulk.undone(one.outcomes.done ?? 0) : done(one.outcomes.done ?? 0)),
@@ -183,8 +186,11 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
     (!plan && t.bulk.planning) ||
     (expired && t.bulk.expired) ||
     (count === 0 && t.bulk.nothing) ||
+    ((preview.loading || Boolean(preview.acceptance)) && preview.why) || // a failed preview does not block the items that can be applied
     (needs !== '' && typed !== needs && t.confirm.typeFirst(needs)) ||
     consent.why;
+  const pane = plan?.state === 'planned' && ofConfigs && <PreviewPane preview={preview} />;
+  const warns = preview.data?.[0]?.effects.some((effect) => effect.warnings?.length); // warnings go above the list
   const rest = applied && again ? plan.items.filter(still) : [];
   return (
     <Dialog
@@ -267,6 +273,7 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
                   )}
                 </Strip>
               )}
+              {warns && pane}
               <Items plan={one} label={title} />
               {!applied && consent.fields}
               {needs && !applied && (
@@ -274,6 +281,7 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
                   {(props) => <Input {...props} value={typed} onChange={(event) => setTyped(event.target.value)} className="max-w-60" />}
                 </Field>
               )}
+              {!warns && pane}
             </>
           )}
         </Loaded>

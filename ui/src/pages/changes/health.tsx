@@ -219,6 +219,11 @@ export function HealthStrip({ rows, ns, ...asked }: Props) {
       <div ref={ref} role="group" aria-label={words.health.title} className="flex flex-col gap-2">
         <p className="text-xs font-medium text-fg-2">
           {words.health.changes(changes.length)} · {alarmCount}
+          {alarms.length > limit && (
+            <button type="button" onClick={() => setLimit(limit + alarmsPerPage)} className={cx(linkLook, '-my-1 ml-3 min-h-6')}>
+              {words.health.more(alarms.length - limit)}
+            </button>
+          )}
         </p>
         {changes.length + alarms.length > 0 && (
           <>
@@ -239,12 +244,7 @@ export function HealthStrip({ rows, ns, ...asked }: Props) {
                 ))}
               </ul>
             )}
-            {alarms.length > limit && (
-              <button type="button" onClick={() => setLimit(limit + alarmsPerPage)} className={cx(linkLook, 'min-h-6 self-start text-xs')}>
-                {words.health.more(alarms.length - limit)}
-              </button>
-            )}
-            <ServingInstances axis={axis} />
+            {(alarms.length <= limit || limit > alarmsAtFirst) && <ServingInstances axis={axis} />}
           </>
         )}
       </div>

@@ -8,19 +8,20 @@ import { useAct } from '../../app/mutate';
 import { useNamespaceName } from '../../app/namespace';
 import { usePath } from '../../app/query';
 import { useServer } from '../../app/server';
+import { hasInvalidSyntax, useSyntaxGate, withEditorCheck } from '../../app/syntax';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
+import { errorText } from '../../i18n/errors';
 import { bytes } from '../../lib/time';
 import { Button } from '../../ui/button';
-import { CodeDiff } from '../../ui/code/lazy';
 import { cx } from '../../ui/cx';
-import { Dialog } from '../../ui/dialog';
 import { linkLook } from '../../ui/link';
 import { Card, PageHead } from '../../ui/page';
 import { FileProgress } from '../../ui/progress';
 import { Strip } from '../../ui/states';
 import { Badge, type Level } from '../../ui/status';
 import { Table, type Column } from '../../ui/table';
+import { PreviewView } from '../preview/preview';
 import { PolicySelect } from './clone';
 
 const levels: Record<PlanItem['state'], Level> = { new: 'ok', same: 'unknown', different: 'warn' };
@@ -76,7 +77,7 @@ function Drop({ busy, step, onFile }: { busy: boolean; step: Step | undefined; o
   );
 }
 
-function planColumns(t: Dictionary, policy: Policy, onCompare: (item: PlanItem) => void): Column<PlanItem>[] {
+function planColumns(t: Dictionary, policy: Policy): Column<PlanItem>[] {
   return [
     {
       key: 'dataId',
@@ -98,22 +99,6 @@ function planColumns(t: Dictionary, policy: Policy, onCompare: (item: PlanItem) 
     },
     { key: 'effect', title: t.transfer.effect, width: '10rem', narrow: '1%', cell: (item) => effect(t, item, policy) },
     { key: 'size', title: t.configs.size, width: '6rem', wide: true, align: 'end', cell: (item) => bytes(item.size) },
-    {
-      key: 'compare',
-      title: t.history.compare,
-      quiet: true,
-      width: '7rem',
-      narrow: '1%',
-      align: 'end',
-      cell: (item) =>
-        item.state === 'different' &&
-        item.content !== null &&
-        item.current !== null && (
-          <Button className="h-7" onClick={() => onCompare(item)}>
-            {t.history.compare}
-          </Button>
-        ),
-    },
   ];
 }
 
@@ -122,7 +107,8 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
   const { ns } = usePath();
   const navigate = useNavigate();
   const [policy, setPolicy] = useState<Policy>('SKIP');
-  const [compared, setCompared] = useState<PlanItem>();
+  const preview = plan.preview && { ...plan.preview, effects: plan.preview.effects.filter((one) => policy === 'OVERWRITE' || one.action === 'create') };
+  const syntax = useSyntaxGate(Boolean(preview && hasInvalidSyntax(preview)));
   const [step, setStep] = useState<Step>();
   const consent = useConsent(ns, { drafts: true });
   const act = useAct({
@@ -137,7 +123,7 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
   const blocked = plan.items.some((item) => !item.may);
   const stops = policy === 'ABORT' && plan.counts.new < plan.items.length;
   const count = plan.counts.new + (policy === 'OVERWRITE' ? plan.items.length - plan.counts.new : 0);
-  const why = blocked ? t.transfer.refused : stops ? t.transfer.stops : (!count && t.transfer.nothingToDo) || consent.why;
+  const why = blocked ? t.transfer.refused : stops ? t.transfer.stops : (!count && t.transfer.nothingToDo) || syntax.why || consent.why;
   return (
     <div className="flex flex-col gap-4">
       {plan.unrecognized?.length > 0 && <Strip>{t.transfer.unrecognized(plan.unrecognized.join(', '))}</Strip>}
@@ -162,26 +148,16 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
           </div>
         )}
       </Card>
-      <Card flush title={t.transfer.plan(plan.counts.new, plan.counts.different, plan.counts.same)}>
-        <Table
-          label={t.transfer.effect}
-          columns={planColumns(t, policy, setCompared)}
-          rows={plan.items}
-          rowKey={(item) => `${item.groupName}/${item.dataId}`}
-        />
-      </Card>
-      {compared && (
-        <Dialog open onClose={() => setCompared(undefined)} size="full" title={compared.dataId} description={compared.groupName}>
-          <CodeDiff
-            before={compared.current ?? ''}
-            after={compared.content ?? ''}
-            type={compared.type}
-            beforeTitle={t.history.now}
-            afterTitle={file.name}
-            className="min-h-80 flex-1"
-          />
-        </Dialog>
+      {plan.previewError && <Strip tone="bad">{blocked ? t.transfer.refused : plan.previewError}</Strip>}
+      {syntax.field}
+      {preview && preview.effects.length > 0 && !stops && (
+        <div role="group" aria-label={t.preview.title}>
+          <PreviewView preview={preview} />
+        </div>
       )}
+      <Card flush title={t.transfer.plan(plan.counts.new, plan.counts.different, plan.counts.same)}>
+        <Table label={t.transfer.effect} columns={planColumns(t, policy)} rows={plan.items} rowKey={(item) => `${item.groupName}/${item.dataId}`} />
+      </Card>
     </div>
   );
 }
@@ -193,7 +169,14 @@ export function ImportPage() {
   const name = useNamespaceName(ns);
   const [file, setFile] = useState<File>();
   const [step, setStep] = useState<Step>();
-  const act = useAct({ run: (chosen: File) => previewImport(ns, chosen, setStep), then: (_, chosen) => setFile(chosen) });
+  const act = useAct({
+    run: async (chosen: File) => {
+      const plan = await previewImport(ns, chosen, setStep);
+      return plan.preview ? { ...plan, preview: await withEditorCheck(t, plan.preview) } : plan;
+    },
+    then: (_, chosen) => setFile(chosen),
+    fail: () => true, // shown on the page, so that it disappears with the rejected file
+  });
   return (
     <>
       <PageHead
@@ -209,6 +192,11 @@ export function ImportPage() {
         <Plan plan={act.data} file={file} onAgain={() => setFile(undefined)} />
       ) : (
         <Card>
+          {act.isError && (
+            <div role="alert" className="mb-4">
+              <Strip tone="bad">{errorText(act.error)}</Strip>
+            </div>
+          )}
           <Drop busy={act.isPending} step={step} onFile={(chosen) => act.mutate(chosen)} />
         </Card>
       )}

@@ -84,14 +84,14 @@ interface DifferenceProps {
   right: string;
   pair: StatedPair;
   onClose: () => void;
-  /** Copies the whole config. If omitted, the comparison is read-only. */
-  onCopy?: () => void;
+  /** Copies the whole config. */
+  onCopy: () => void;
 }
 
 function Difference({ left, right, pair, onClose, onCopy }: DifferenceProps) {
   const t = useT();
   const me = useMe();
-  const differs = onCopy && pair.left && pair.left.md5 !== pair.right?.md5;
+  const differs = pair.left && pair.left.md5 !== pair.right?.md5;
   const { groupName: group, dataId } = pair;
   const { type } = (pair.left ?? pair.right)!;
   const names = [useNamespaceName(left), useNamespaceName(right)] as const;
@@ -149,7 +149,6 @@ const typeAbove = 8; // above this number of overwritten configs, the user must 
 function CopyOver({ source, target, pairs, onClose, onDone }: CopyProps) {
   const t = useT();
   const name = useNamespaceName(target);
-  const [opened, setOpened] = useState<StatedPair>();
   const replaced = pairs.filter((pair) => pair.right).length;
   const names = pairs.map(({ groupName, dataId }) => ({ groupName, dataId }));
   return (
@@ -168,15 +167,6 @@ function CopyOver({ source, target, pairs, onClose, onDone }: CopyProps) {
       <p className="text-sm">
         {t.compare.creates(pairs.length - replaced)} <span className={replaced ? 'font-medium text-bad' : ''}>{t.compare.replaces(replaced)}</span>
       </p>
-      <div className="flex flex-wrap items-center gap-2 text-sm">
-        {t.byKey.diffs}
-        {pairs.map((pair) => (
-          <Button key={keyOf(pair)} icon={GitCompareArrows} className="max-w-full" onClick={() => setOpened(pair)}>
-            <span className="truncate">{pair.dataId}</span>
-          </Button>
-        ))}
-      </div>
-      {opened && <Difference left={source} right={target} pair={opened} onClose={() => setOpened(undefined)} />}
     </PlanDialog>
   );
 }

@@ -27,6 +27,8 @@ export function PreviewView({ preview: { namespaceId, requiresApproval, effects 
   const t = useT();
   const name = useNamespaceName(namespaceId);
   const [count, setCount] = useState(pageSize);
+  // In a long list, a warning must not be hidden on a later page.
+  const ordered = effects.length > maxExpanded ? effects.toSorted((a, b) => Number(!a.warnings?.length) - Number(!b.warnings?.length)) : effects;
   const scoped = !effects.length || effects.some((effect) => effect.namespaceId);
   return (
     <section className="min-w-0 shrink-0 overflow-hidden rounded-lg border border-line bg-surface text-sm">
@@ -50,7 +52,7 @@ export function PreviewView({ preview: { namespaceId, requiresApproval, effects 
       </div>
       {!effects.length && <p className="p-3 text-fg-2">{t.preview.nothing}</p>}
       <ul className="divide-y divide-line empty:hidden">
-        {effects.slice(0, count).map((effect, i) => (
+        {ordered.slice(0, count).map((effect, i) => (
           <EffectView
             key={`${i} ${effect.name}`}
             effect={effect}
