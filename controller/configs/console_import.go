@@ -2,11 +2,9 @@ package configs
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/pharos-registry/pharos/controller/dialect"
@@ -93,21 +91,10 @@ func (a *consoleWriteAPI) previewImport(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-// addPreview runs the import as a dry run, and adds its effects and warnings to the plan. Like the
-// plan's items, the effects do not reveal whether a config exists unless the caller may read it.
+// addPreview runs the import as a dry run, and adds its effects and warnings to the plan.
 func (a *consoleWriteAPI) addPreview(q *middleware.Request, file config.Source, plan *importPlan) {
-	tenant := form.Tenant(q)
-	checkWritable := func(k config.Key) error {
-		if !q.Allows(config.Resource(k), auth.Write) {
-			return service.Errorf(service.Forbidden, "no permission to write %s/%s", k.Group, k.DataID)
-		}
-		return nil
-	}
 	actor := review.Actor{Viewer: q.Viewer(), Secrets: form.Secrets(q, a.Masker), Address: q.Address()}
-	p, err := a.Previews.Preview(q.Context(), actor, "import", plan.Namespace, func(ctx context.Context) error {
-		_, err := a.Config.Import(ctx, tenant, file, config.Importing{Policy: config.Overwrite, May: checkWritable, Look: rejectMasked})
-		return err
-	})
+	p, err := a.Previews.PreviewImport(q.Context(), actor, form.Tenant(q), file, rejectMasked)
 	if err != nil {
 		plan.PreviewError = err.Error()
 		if e, ok := errors.AsType[*service.Error](err); ok {
@@ -115,9 +102,6 @@ func (a *consoleWriteAPI) addPreview(q *middleware.Request, file config.Source, 
 		}
 		return
 	}
-	p.Effects = slices.DeleteFunc(p.Effects, func(e service.Effect) bool {
-		return !q.Sees(config.Resource(config.Key{Tenant: tenant, Group: e.Group, DataID: e.Name}))
-	})
 	warnings := map[config.Named][]service.Warning{}
 	for i := range p.Effects {
 		name := config.Named{Group: p.Effects[i].Group, DataID: p.Effects[i].Name}
