@@ -155,3 +155,49 @@ func TestCompareHidesSecrets(t *testing.T) {
 		}
 	}
 }
+
+func TestCompareKeysOfAnyTwoConfigs(t *testing.T) {
+	t.Parallel()
+	g := newMaskingNode(t)
+	compare := func(caller, namespace, guess string) (int, string) {
+		content := "db:\n  password: " + guess + "\n  user: other\n"
+		if a := g.callAs("admin", http.MethodPost, "/v3/console/ext/config/publish", form("namespaceId", namespace, "groupName", "H", "dataId", "b.yaml", "content", content, "expect", "any")); a.Code != http.StatusOK {
+			t.Fatal(a)
+		}
+		a := g.callAs(caller, http.MethodGet, "/v3/console/ext/keys/compare", form("groupName", "G", "dataId", "a.yaml", "sourceNamespaceId", namespace, "sourceGroupName", "H", "sourceDataId", "b.yaml"))
+		if strings.Contains(a.Body, "Hunter") {
+			t.Errorf("%s sees a secret: %s", caller, a.Body)
+		}
+		return a.Code, a.Body
+	}
+	if _, body := compare("admin", "dev", "wrong"); !strings.Contains(body, "db.password") || !strings.Contains(body, `"source":"other"`) {
+		t.Errorf("keys are missing: %s", body)
+	}
+	if status, body := compare("reader", "dev", "wrong"); status != http.StatusForbidden {
+		t.Errorf("an unreadable source was compared: %s", body)
+	}
+	_, wrong := compare("reader", "public", "wrong")
+	if _, right := compare("reader", "public", "newHunter"); right != wrong || !strings.Contains(right, "db.user") {
+		t.Errorf("want db.user, regardless of the secret:\n%s\n%s", wrong, right)
+	}
+}
+
+// A config that the caller may not copy must not hide the warnings about the other configs.
+func TestClonePreviewOmitsDeniedConfigs(t *testing.T) {
+	t.Parallel()
+	g := newMaskingNode(t)
+	if err := g.auth.service.AddPermission(t.Context(), "role of reader", "dev:*:config/*", "rw"); err != nil {
+		t.Fatal(err)
+	}
+	g.callAs("admin", http.MethodPost, "/v3/console/ext/config/publish", form("groupName", "G", "dataId", "bad.yaml", "content", "a: b: c", "expect", "any"))
+	a := g.callAs("reader", http.MethodPost, "/v3/console/ext/bulk/plan", form("action", "config.clone", "namespaceId", "public", "targetNamespaceId", "dev", "policy", "OVERWRITE",
+		"selection", `[{"groupName":"G","dataId":"a.yaml"},{"groupName":"G","dataId":"bad.yaml"}]`))
+	var plan struct{ Data struct{ PlanID string } }
+	if err := json.Unmarshal([]byte(a.Body), &plan); err != nil || !strings.Contains(a.Body, `"refused":1`) {
+		t.Fatal(a)
+	}
+	a = g.callAs("reader", http.MethodPost, "/v3/console/ext/bulk/"+plan.Data.PlanID+"/apply/dry-run", form())
+	if !strings.Contains(a.Body, "invalid_syntax") || strings.Contains(a.Body, `"a.yaml"`) {
+		t.Errorf("want only bad.yaml, with a warning: %s", a.Body)
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/review"
 )
 
 // importPlan is the result of an import dry run.
@@ -22,6 +23,9 @@ type importPlan struct {
 	Items        []plannedItem  `json:"items"`
 	Unrecognized []string       `json:"unrecognized"`
 	Counts       map[string]int `json:"counts"`
+
+	Preview      *service.Preview `json:"preview,omitempty"`      // the dry run with the policy OVERWRITE
+	PreviewError string           `json:"previewError,omitempty"` // the reason why that import would be rejected
 }
 
 // plannedItem describes what an import would do with one archived config.
@@ -34,6 +38,8 @@ type plannedItem struct {
 	Content *string `json:"content"`
 	Current *string `json:"current"`
 	May     bool    `json:"may"` // the caller may write the config
+
+	Warnings []service.Warning `json:"warnings,omitempty"`
 }
 
 // Limits on the content in an importPlan, in bytes: per config and in total.
@@ -79,7 +85,33 @@ func (a *consoleWriteAPI) previewImport(q *middleware.Request) (any, error) {
 		return nil, convertArchiveError(err)
 	}
 	out.Exists, out.Unrecognized = plan.Exists, dialect.NotNull(plan.Unrecognized)
+	if a.Previews != nil {
+		a.addPreview(q, file, &out)
+	}
 	return out, nil
+}
+
+// addPreview runs the import as a dry run, and adds its effects and warnings to the plan.
+func (a *consoleWriteAPI) addPreview(q *middleware.Request, file config.Source, plan *importPlan) {
+	actor := review.Actor{Viewer: q.Viewer(), Secrets: form.Secrets(q, a.Masker), Address: q.Address()}
+	p, err := a.Previews.PreviewImport(q.Context(), actor, form.Tenant(q), file, rejectMasked)
+	if err != nil {
+		plan.PreviewError = err.Error()
+		if e, ok := errors.AsType[*service.Error](err); ok {
+			plan.PreviewError = e.Msg // without the internal cause
+		}
+		return
+	}
+	warnings := map[config.Named][]service.Warning{}
+	for i := range p.Effects {
+		name := config.Named{Group: p.Effects[i].Group, DataID: p.Effects[i].Name}
+		warnings[name] = append(warnings[name], p.Effects[i].Warnings...)
+	}
+	for i := range plan.Items {
+		item := &plan.Items[i]
+		item.Warnings = warnings[config.Named{Group: item.Group, DataID: item.DataID}]
+	}
+	plan.Preview = p
 }
 
 // addDiffContent adds the archived and the current content to item, if neither exceeds

@@ -11,7 +11,6 @@ import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { number } from '../../lib/time';
 import { Button, IconButton } from '../../ui/button';
-import { CodeDiff } from '../../ui/code/lazy';
 import { Dialog } from '../../ui/dialog';
 import { Field, Select } from '../../ui/field';
 import { cx } from '../../ui/cx';
@@ -21,7 +20,7 @@ import { Blank, Loaded, Strip } from '../../ui/states';
 import { Badge, type Level } from '../../ui/status';
 import { Table, type Column } from '../../ui/table';
 import { PlanDialog } from '../bulk/plan';
-import { KeyChoice } from '../keys/copy';
+import { CopyDiff, KeyChoice, transferOf } from '../keys/copy';
 
 const levels: Record<PairState, Level> = { left: 'ok', right: 'gray', different: 'warn', same: 'unknown' };
 const states = ['different', 'left', 'right', 'same'] as const;
@@ -85,14 +84,14 @@ interface DifferenceProps {
   right: string;
   pair: StatedPair;
   onClose: () => void;
-  /** Copies the whole config. If omitted, the comparison is read-only. */
-  onCopy?: () => void;
+  /** Copies the whole config. */
+  onCopy: () => void;
 }
 
 function Difference({ left, right, pair, onClose, onCopy }: DifferenceProps) {
   const t = useT();
   const me = useMe();
-  const differs = onCopy && pair.left && pair.left.md5 !== pair.right?.md5;
+  const differs = pair.left && pair.left.md5 !== pair.right?.md5;
   const { groupName: group, dataId } = pair;
   const { type } = (pair.left ?? pair.right)!;
   const names = [useNamespaceName(left), useNamespaceName(right)] as const;
@@ -126,17 +125,13 @@ function Difference({ left, right, pair, onClose, onCopy }: DifferenceProps) {
           ),
       )}
       {differs && pair.right ? (
-        <KeyChoice transfer={{ sourceNamespaceId: left, namespaceId: right, groupName: group, dataId }} onDone={onClose}>
+        <KeyChoice transfer={transferOf({ ns: left, group, dataId }, { ns: right, group, dataId })} onDone={onClose}>
           <Keys pair={pair} />
         </KeyChoice>
       ) : (
         <Keys pair={pair} />
       )}
-      <Loaded query={query}>
-        {([before, after]) => (
-          <CodeDiff masks before={after} after={before} type={type || 'text'} beforeTitle={names[1]} afterTitle={names[0]} className="min-h-80 flex-1" />
-        )}
-      </Loaded>
+      <Loaded query={query}>{([source, target]) => <CopyDiff names={[names[1], names[0]]} source={source} target={target} type={type || 'text'} />}</Loaded>
     </Dialog>
   );
 }
@@ -154,7 +149,6 @@ const typeAbove = 8; // above this number of overwritten configs, the user must 
 function CopyOver({ source, target, pairs, onClose, onDone }: CopyProps) {
   const t = useT();
   const name = useNamespaceName(target);
-  const [opened, setOpened] = useState<StatedPair>();
   const replaced = pairs.filter((pair) => pair.right).length;
   const names = pairs.map(({ groupName, dataId }) => ({ groupName, dataId }));
   return (
@@ -173,15 +167,6 @@ function CopyOver({ source, target, pairs, onClose, onDone }: CopyProps) {
       <p className="text-sm">
         {t.compare.creates(pairs.length - replaced)} <span className={replaced ? 'font-medium text-bad' : ''}>{t.compare.replaces(replaced)}</span>
       </p>
-      <div className="flex flex-wrap items-center gap-2 text-sm">
-        {t.byKey.diffs}
-        {pairs.map((pair) => (
-          <Button key={keyOf(pair)} icon={GitCompareArrows} className="max-w-full" onClick={() => setOpened(pair)}>
-            <span className="truncate">{pair.dataId}</span>
-          </Button>
-        ))}
-      </div>
-      {opened && <Difference left={source} right={target} pair={opened} onClose={() => setOpened(undefined)} />}
     </PlanDialog>
   );
 }
