@@ -6,6 +6,7 @@ import (
 	"flag"
 	"net"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
@@ -18,7 +19,7 @@ func drainAddressCommand() *Command {
 		Flags: func(f *flag.FlagSet) {
 			f.Duration("grace", rollout.DefaultDrainGrace*time.Second, "how long to wait for callers' caches after all subscribers have acknowledged")
 			f.Duration("wait", rollout.DefaultDrainTimeout*time.Second, "time limit for the drain, including --grace; exceeding it exits with code 7")
-			f.Bool("force", false, "also drain the last serving instance of a service")
+			f.Bool("force", false, "also drain the last serving instance of a service or a subscribed cluster")
 			f.Bool("undo", false, "restore the drained instances")
 			f.Bool(allNamespacesFlagName, false, "drain the address in all namespaces")
 		},
@@ -30,12 +31,13 @@ func parseDrainTarget(c *Call) (client.DrainTarget, error) {
 	if c.flagGiven("group") {
 		return t, Usagef("a drain covers all groups; remove --group")
 	}
-	if host, digits, err := net.SplitHostPort(t.IP); err == nil {
-		port, err := strconv.ParseUint(digits, 10, 16)
-		if err != nil || port == 0 {
-			return t, Usagef("invalid port in %q; use IP or IP:PORT", t.IP)
+	if host, ports, err := net.SplitHostPort(t.IP); err == nil {
+		for digits := range strings.SplitSeq(ports, ",") {
+			if port, err := strconv.ParseUint(digits, 10, 16); err != nil || port == 0 {
+				return t, Usagef("invalid port in %q; use IP, IP:PORT or IP:PORT,PORT", t.IP)
+			}
 		}
-		t.IP, t.Port = host, int(port)
+		t.IP, t.Ports = host, ports
 	}
 	if t.IP == "" {
 		return t, Usagef("the address must not be empty; use IP or IP:PORT")

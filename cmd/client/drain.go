@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"net/http"
@@ -14,20 +15,25 @@ const drainAddressPath = "/v3/client/ns/instance/drain"
 // DrainTarget selects the instances of one process, in all services that the user may write.
 type DrainTarget struct {
 	IP            string
-	Port          int    // 0 selects all ports
+	Port          int    // 0 selects all ports, unless Ports is set
+	Ports         string // more ports, comma-separated, such as "8080,20880"
 	Namespace     string // empty means the public namespace
 	AllNamespaces bool
 }
 
 func (t DrainTarget) params() url.Values {
-	return url.Values{"ip": {t.IP}, "port": {strconv.Itoa(t.Port)}, "namespaceId": {t.Namespace}, "all": {strconv.FormatBool(t.AllNamespaces)}}
+	ports := cmp.Or(t.Ports, strconv.Itoa(t.Port))
+	if t.Ports != "" && t.Port != 0 { // one list, because Pharos 0.4.0 would ignore a repeated parameter
+		ports += "," + strconv.Itoa(t.Port)
+	}
+	return url.Values{"ip": {t.IP}, "port": {ports}, "namespaceId": {t.Namespace}, "all": {strconv.FormatBool(t.AllNamespaces)}}
 }
 
 // DrainOptions configures [Client.DrainAddress]. Durations are rounded up to seconds.
 type DrainOptions struct {
 	Grace   time.Duration // the wait after the acknowledgments, for callers that cache or poll
 	Timeout time.Duration // the limit for the whole drain; it must exceed Grace
-	Force   bool          // also drain the last serving instance of a service
+	Force   bool          // also drain the last serving instance of a service or a subscribed cluster
 }
 
 // DrainResult lists the services in which an address was drained or restored.

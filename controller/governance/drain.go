@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
@@ -32,9 +35,30 @@ func DrainRoutes(rollouts *rollout.Service, closing <-chan struct{}) []middlewar
 	}))
 }
 
+// parseDrainPorts reads the port parameter, which may be repeated or a comma-separated list. It
+// returns nil for all ports. An empty value is rejected, because it usually is an unset variable.
+func parseDrainPorts(f *form.Form) (ports []int) {
+	list := f.TextOrNil("port")
+	if list == nil {
+		return nil
+	}
+	for item := range strings.SplitSeq(*list, ",") {
+		port, err := strconv.Atoi(strings.TrimSpace(item))
+		if err != nil {
+			f.Fail(service.BadParam, "port must be a number or a comma-separated list of numbers, not %.100q; omit it to select all ports", *list)
+			return nil
+		}
+		ports = append(ports, port)
+	}
+	if slices.Equal(ports, []int{0}) { // the Go client sends 0 for all ports
+		return nil
+	}
+	return ports
+}
+
 func parseDrainTarget(q *middleware.Request, f *form.Form) rollout.DrainTarget {
 	t := rollout.DrainTarget{
-		IP: f.Required("ip"), Port: f.Int("port", 0), Namespace: f.Namespace(), User: q.User,
+		IP: f.Required("ip"), Ports: parseDrainPorts(f), Namespace: f.Namespace(), User: q.User,
 		MayWrite: func(k naming.Key) bool { return q.Allows(k.Resource(), auth.Write) },
 	}
 	if f.AllNamespaces() {

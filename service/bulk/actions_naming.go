@@ -121,7 +121,7 @@ func (u *updateInstance) plan(p *planner) Item {
 		if d.Shown.Ephemeral {
 			it.Warnings = append(it.Warnings, newWarning("comes_back"))
 		}
-	case !u.isUndo && (u.change.Reset && d.Set == nil || !u.change.Reset && u.next == u.before):
+	case !u.isUndo && (u.change.Reset && d.Set == nil || !u.change.Reset && u.next == u.before && !u.outlastsDrain(p.naming)):
 		it.Effect, it.Warnings = None, []Warning{newWarning("same")}
 	}
 	if p.actor.Viewer.Sees(u.key.Resource()) {
@@ -131,6 +131,13 @@ func (u *updateInstance) plan(p *planner) Item {
 		}
 	}
 	return it
+}
+
+// outlastsDrain reports whether the action changes the enabled state that the instance has once an
+// address drain ends.
+func (u *updateInstance) outlastsDrain(n *naming.Service) bool {
+	in := n.FindUndrained(u.key, u.in.at())
+	return in != nil && u.change.Enabled != nil && *u.change.Enabled != in.Enabled
 }
 
 // stateAfter returns the instance's state after the action.

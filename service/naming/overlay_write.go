@@ -44,7 +44,7 @@ func (s *Service) putOverlays(ctx context.Context, k Key, keys []overlayKey, cha
 
 // instanceAndOverlay returns an instance without its overlay, or nil if the instance does not
 // exist, and a copy of the overlay. The instance is shown as enabled if the service's split enables
-// it.
+// it. A drain is ignored, because an override must outlast it.
 func (s *Service) instanceAndOverlay(k Key, key overlayKey) (reported *Instance, o Overlay) {
 	e := s.entry(k)
 	if e == nil {
@@ -55,7 +55,7 @@ func (s *Service) instanceAndOverlay(k Key, key overlayKey) (reported *Instance,
 	if set := e.overlay(key); set != nil {
 		o = *set
 	}
-	return e.split.forceEnable(e.reportedAt(key), &o), o
+	return e.split.forceEnable(e.reportedAt(key).undrained(), &o), o
 }
 
 // Said is a field mask: it records which fields an instance update request contains.

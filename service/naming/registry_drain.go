@@ -56,6 +56,44 @@ func (i *Instance) setDrained(drained bool) {
 	}
 }
 
+// undrained returns the reported instance i as its client registered it. i may be nil.
+func (i *Instance) undrained() *Instance {
+	if i == nil || !i.Drained() {
+		return i
+	}
+	in := *i
+	in.setDrained(false)
+	return &in
+}
+
+// UndrainedView previews the View of a service after the drain of the selected instances has ended.
+// A drain is temporary, so an operator's change must be compared with this View. selects is called
+// with the service locked.
+func (r *Registry) UndrainedView(k Key, selects func(*Instance) bool) *View {
+	e := r.entry(k)
+	if e == nil {
+		return &View{Key: k, Grouped: k.Grouped()}
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.buildView(e.split, e.overlay, func(reg *registration) *Instance {
+		if !selects(reg.reported) {
+			return reg.effective.Load()
+		}
+		return e.split.apply(reg.reported.undrained(), e.overlay(reg.overlayKey()))
+	})
+}
+
+// FindUndrained returns an instance with its overlay applied and without its drain, or nil if the
+// instance does not exist.
+func (r *Registry) FindUndrained(k Key, at At) *Instance {
+	key := overlayKey{at.IP, at.Port, at.Cluster}
+	if in := r.View(k).find(key); in == nil || !in.Drained() {
+		return in
+	}
+	return r.UndrainedView(k, (*Instance).Drained).find(key)
+}
+
 // Host selects the instances at one IP address or host name.
 type Host struct {
 	IP   string

@@ -17,6 +17,7 @@ const (
 	maxDrainSeconds  = 600
 	maxDrainServices = 10_000
 	maxDrains        = 1000 // concurrent drains per node
+	maxDrainPorts    = 16
 	maxHostBytes     = 255
 )
 
@@ -32,7 +33,8 @@ const leaseRenewalInterval = time.Second
 // DrainTarget selects the instances of one process.
 type DrainTarget struct {
 	IP        string
-	Port      int    // 0 selects all ports
+	Port      int    // 0 selects all ports, unless Ports is set
+	Ports     []int  // more ports of the same process
 	Namespace string // empty selects all namespaces
 	User      string
 
@@ -47,7 +49,7 @@ type DrainRequest struct {
 
 	Grace   int  // seconds to wait after the acknowledgments, for callers that cache or poll
 	Timeout int  // the limit for the whole drain, in seconds
-	Force   bool // also drain the last serving instance of a service
+	Force   bool // also drain the last serving instance of a service or a subscribed cluster
 }
 
 // DrainedService identifies a service in a DrainResult.
@@ -67,7 +69,9 @@ func (t *DrainTarget) validate() error {
 	switch {
 	case t.IP == "" || len(t.IP) > maxHostBytes || strings.ContainsFunc(t.IP, func(r rune) bool { return r <= ' ' || r > '~' }):
 		return service.Errorf(service.BadParam, "ip must be the IP address or host name that the instances registered, of at most %d characters", maxHostBytes)
-	case t.Port < 0 || t.Port > 65535:
+	case len(t.Ports) > maxDrainPorts:
+		return service.Errorf(service.BadParam, "a drain is limited to %d ports; omit port to select all ports", maxDrainPorts)
+	case t.Port < 0 || t.Port > 65535 || slices.ContainsFunc(t.Ports, func(p int) bool { return p < 1 || p > 65535 }):
 		return service.Errorf(service.BadParam, "port must be between 1 and 65535; omit it to select all ports")
 	}
 	return nil
@@ -83,16 +87,38 @@ func (r *DrainRequest) validate() error {
 	return r.DrainTarget.validate()
 }
 
-func (t *DrainTarget) host() naming.Host {
-	return naming.Host{IP: t.IP, Port: uint16(t.Port)} //nolint:gosec // validate checks the range
+// hosts returns one Host for each selected port, or a single Host for all ports.
+func (t *DrainTarget) hosts() (all []naming.Host) {
+	ports := slices.Clone(t.Ports)
+	if t.Port != 0 || len(ports) == 0 {
+		ports = append(ports, t.Port)
+	}
+	for _, port := range ports {
+		all = append(all, naming.Host{IP: t.IP, Port: uint16(port)}) //nolint:gosec // validate checks the range
+	}
+	return all
+}
+
+func compareKeys(a, b naming.Key) int {
+	return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Service, b.Service))
+}
+
+// sortedKeys sorts keys in place and removes duplicates.
+func sortedKeys(keys []naming.Key) []naming.Key {
+	slices.SortFunc(keys, compareKeys)
+	return slices.Compact(keys)
 }
 
 // findServices returns the services in which the target has drainable instances, and a warning if
 // it has other instances. A missing permission looks the same as a missing instance.
 func (s *Service) findServices(t *DrainTarget) (keys []naming.Key, skipped *service.Warning, err error) {
-	keys, others := s.o.Naming.ServicesAt(t.host(), func(k naming.Key) bool { return t.Namespace == "" || k.Namespace == t.Namespace })
+	var others []naming.Key
+	for _, h := range t.hosts() {
+		drainable, rest := s.o.Naming.ServicesAt(h, func(k naming.Key) bool { return t.Namespace == "" || k.Namespace == t.Namespace })
+		keys, others = append(keys, drainable...), append(others, rest...)
+	}
 	denied := func(k naming.Key) bool { return !t.MayWrite(k) }
-	keys, others = slices.DeleteFunc(keys, denied), slices.DeleteFunc(others, denied)
+	keys, others = slices.DeleteFunc(sortedKeys(keys), denied), slices.DeleteFunc(sortedKeys(others), denied)
 	if len(others) > 0 {
 		names := formatServices(others)
 		skipped = &service.Warning{
@@ -123,12 +149,9 @@ func formatServices(keys []naming.Key) string {
 
 func newDrainResult(keys []naming.Key, skipped *service.Warning) DrainResult {
 	r := DrainResult{Warnings: nonNilWarnings(skipped)}
-	for _, k := range keys {
+	for _, k := range sortedKeys(keys) {
 		r.Services = append(r.Services, DrainedService{k.Namespace, k.Group, k.Service})
 	}
-	slices.SortFunc(r.Services, func(a, b DrainedService) int {
-		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Name, b.Name))
-	})
 	return r
 }
 
@@ -136,6 +159,9 @@ func newDrainResult(keys []naming.Key, skipped *service.Warning) DrainResult {
 // subscribers on all nodes have acknowledged that, and then waits for the grace period. It fails
 // with service.Conflict at the timeout, and with service.Unavailable if ctx ends. In both cases,
 // the instances that it has drained stay drained.
+//
+// Unless r.Force is set, every round checks that the service and each subscriber have another
+// serving instance. If not, the process serves that service again until a replacement appears.
 //
 // Unlike a plan, an address drain stores nothing and needs no leader. The process must keep running
 // until DrainAddress returns, because any registration at the address until then is drained too.
@@ -151,14 +177,15 @@ func (s *Service) DrainAddress(ctx context.Context, r DrainRequest) (DrainResult
 	if err != nil {
 		return DrainResult{}, err
 	}
-	d := &addressDrain{s: s, r: r, held: keys}
+	d := &addressDrain{s: s, r: r, hosts: r.hosts(), services: map[naming.Key]*serviceDrain{}}
+	d.addServices(keys)
 	defer func() { d.send(context.WithoutCancel(ctx), drainEnd) }()
 	timeout := time.NewTimer(time.Duration(r.Timeout) * time.Second)
 	defer timeout.Stop()
 	for {
 		delay, done := d.advance(ctx)
 		if done {
-			return newDrainResult(d.active, skipped), nil
+			return newDrainResult(d.active(), skipped), nil
 		}
 		select {
 		case <-time.After(delay):
@@ -179,7 +206,7 @@ func (s *Service) UndrainAddress(ctx context.Context, t DrainTarget) (DrainResul
 	if err != nil {
 		return DrainResult{}, err
 	}
-	if status := s.queryDrain(ctx, drainMessage{drainUndo, t.host(), keys, t.User}); status.SilentNodes > 0 {
+	if status := s.queryDrain(ctx, &t, drainUndo, keys); status.SilentNodes > 0 {
 		return DrainResult{}, service.Errorf(service.Unavailable, "some instances may still be drained, because a node did not respond; try again")
 	}
 	return newDrainResult(keys, nil), nil
@@ -200,26 +227,21 @@ type addressDrain struct {
 	s *Service
 	r DrainRequest
 
-	active   []naming.Key // the services being drained
-	held     []naming.Key // the services that wait for another instance to serve
+	hosts    []naming.Host
+	services map[naming.Key]*serviceDrain
 	stage    drainStage
 	status   drainStatus // from the latest round
 	graceEnd time.Time   // valid in stageSettling
 }
 
 func (d *addressDrain) send(ctx context.Context, action string) drainStatus {
-	return d.s.queryDrain(ctx, drainMessage{action, d.r.host(), d.active, d.r.User})
+	return d.s.queryDrain(ctx, &d.r.DrainTarget, action, d.active())
 }
 
 // advance performs one round of the drain, and returns the delay until the next round.
 func (d *addressDrain) advance(ctx context.Context) (delay time.Duration, done bool) {
-	d.held = slices.DeleteFunc(d.held, func(k naming.Key) bool {
-		if !d.r.Force && isLastServing(d.s.o.Naming.View(k), d.r.host()) {
-			return false
-		}
-		d.active, d.stage = append(d.active, k), stageDisabling
-		return true
-	})
+	d.checkReplacements(ctx)
+	d.restore(ctx)
 	action := drainHold
 	switch d.stage {
 	case stageDisabled:
@@ -239,41 +261,37 @@ func (d *addressDrain) advance(ctx context.Context) (delay time.Duration, done b
 	default:
 		d.stage, d.graceEnd = stageSettling, time.Now().Add(time.Duration(d.r.Grace)*time.Second)
 	}
-	if d.stage != stageSettling || len(d.held) > 0 {
+	if d.stage != stageSettling || len(d.held()) > 0 {
 		return planPollInterval, false
 	}
 	if remaining := time.Until(d.graceEnd); remaining > 0 {
 		return min(remaining, leaseRenewalInterval), false
 	}
-	return 0, !d.addNewServices()
+	keys, _, _ := d.s.findServices(&d.r.DrainTarget) // the process may have joined services, or left all of them
+	return 0, !d.addServices(keys)
 }
 
-// addNewServices adds the services that the process has joined since the drain started, and reports
-// whether there are any.
-func (d *addressDrain) addNewServices() bool {
-	keys, _, _ := d.s.findServices(&d.r.DrainTarget) // the process may have deregistered everywhere
-	known := make(map[naming.Key]bool, len(d.active))
-	for _, k := range d.active {
-		known[k] = true
+// addServices adds the services that the drain does not cover yet, and reports whether there are any.
+func (d *addressDrain) addServices(keys []naming.Key) (added bool) {
+	for _, k := range keys {
+		if d.services[k] != nil || len(d.services) >= maxDrainServices {
+			continue
+		}
+		x := &serviceDrain{}
+		if d.r.Force {
+			x.phase, d.stage = phaseForced, stageDisabling
+		}
+		d.services[k], added = x, true
 	}
-	d.held = slices.DeleteFunc(keys, func(k naming.Key) bool { return known[k] })
-	d.held = d.held[:min(len(d.held), maxDrainServices-len(d.active))]
-	return len(d.held) > 0
-}
-
-// isLastServing reports whether draining h would leave the service without a serving instance.
-func isLastServing(v *naming.View, h naming.Host) bool {
-	isDrained := func(in *naming.Instance) bool { return h.Has(in) && in.Drainable() }
-	return slices.ContainsFunc(v.Served().Instances, func(in *naming.Instance) bool { return isDrained(in) && isServing(in) }) &&
-		!slices.ContainsFunc(v.Instances, func(in *naming.Instance) bool { return !isDrained(in) && isServing(in) })
+	return added
 }
 
 // timeoutError explains what the drain was still waiting for.
 func (d *addressDrain) timeoutError() error {
 	var reason string
 	switch {
-	case len(d.held) > 0:
-		reason = "it still serves " + formatServices(d.held) + ", where no other instance can take over; start one, or force the drain"
+	case len(d.held()) > 0:
+		reason = "it still serves " + formatServices(sortedKeys(d.held())) + ", where no other instance can take over; start one in the same cluster, or force the drain"
 	case d.stage == stageSettling:
 		reason = "the grace period has not ended; increase the timeout"
 	case d.status.SilentNodes > 0:

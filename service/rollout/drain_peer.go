@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
@@ -35,9 +36,25 @@ type drainStatus struct {
 	SilentNodes int
 }
 
-// queryDrain sends m to all nodes that are up, including this one. The subscribers of a node that
-// is down receive the current instance list when they reconnect.
-func (s *Service) queryDrain(ctx context.Context, m drainMessage) drainStatus {
+// queryDrain performs an action for all ports of t. It sends one message per port, which nodes of
+// 0.4.0 understand too. The ports share their subscribers and nodes, so the counts are not added.
+func (s *Service) queryDrain(ctx context.Context, t *DrainTarget, action string, keys []naming.Key) (worst drainStatus) {
+	hosts := t.hosts()
+	all := make([]drainStatus, len(hosts))
+	var wg sync.WaitGroup
+	for i, h := range hosts {
+		wg.Go(func() { all[i] = s.broadcastDrain(ctx, drainMessage{action, h, keys, t.User}) })
+	}
+	wg.Wait()
+	for _, x := range all {
+		worst = drainStatus{max(worst.Listed, x.Listed), max(worst.Pending, x.Pending), max(worst.SilentNodes, x.SilentNodes)}
+	}
+	return worst
+}
+
+// broadcastDrain sends m to all nodes that are up, including this one. The subscribers of a node
+// that is down receive the current instance list when they reconnect.
+func (s *Service) broadcastDrain(ctx context.Context, m drainMessage) drainStatus {
 	sum := s.localDrain(m)
 	for _, a := range peers.Each[drainMessage, drainStatus](ctx, s.o.Peers, rpcDrain, m) {
 		if a.Err != nil {

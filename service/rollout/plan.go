@@ -44,7 +44,7 @@ const (
 // The reasons why a plan is paused, as reported in Plan.Held.
 const (
 	HeldUnhealthy = "unhealthy" // an instance that should receive traffic is unhealthy, or none is left
-	HeldLast      = "last"      // the next step would leave no serving instance
+	HeldLast      = "last"      // the next step would leave the service or a subscriber without a serving instance
 )
 
 // Plan is a rollout plan: a Request together with its progress. It is unrelated to a bulk plan.
@@ -173,9 +173,9 @@ func (p Plan) pauseReason(v *naming.View, plans []Plan) string {
 		t := own[addressOf(in)]
 		rises := t != nil && t.Up && (p.Step == 0 || in.Enabled && in.Weight > 0)
 		// A target may have restarted at another address.
-		rises = rises || t == nil && p.Step > 0 && p.hasTarget(true) && named(in) && isServing(in) && !draining[addressOf(in)]
+		rises = rises || t == nil && p.Step > 0 && p.hasTarget(true) && named(in) && in.Serving() && !draining[addressOf(in)]
 		healthy, unhealthy = healthy || rises && in.Healthy, unhealthy || rises && !in.Healthy
-		serving = serving || isServing(in) && !draining[addressOf(in)]
+		serving = serving || in.Serving() && !draining[addressOf(in)]
 	}
 	switch {
 	case p.Force:

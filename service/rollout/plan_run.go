@@ -60,7 +60,7 @@ func (s *Service) runDuePlans(ctx context.Context) (busy bool) {
 		busy = busy || running
 		switch {
 		case !s.o.Naming.Ready() || s.o.Naming.Known(k) != nil:
-		case slices.ContainsFunc(*d.Value, Plan.isDue):
+		case s.needsAdvance(k, *d.Value):
 			g.Go(func() error { return s.advancePlans(ctx, k) })
 		case !running && time.Since(time.UnixMilli(d.Modified)) > planTTL:
 			g.Go(func() error {
@@ -76,7 +76,7 @@ func (s *Service) runDuePlans(ctx context.Context) (busy bool) {
 }
 
 func (p Plan) isDue() bool {
-	return p.State == Confirming || p.isRunning() && time.Now().UnixMilli() >= p.Due
+	return p.State == Confirming || p.mustRewind() || p.isRunning() && time.Now().UnixMilli() >= p.Due
 }
 
 // advancePlans performs one transition of each due plan of a service, and stores the progress.
@@ -91,16 +91,17 @@ func (s *Service) advancePlans(ctx context.Context, k naming.Key) error {
 	delivery := s.queryDelivery(ctx, k, plans)
 	for i := range plans {
 		switch p := &plans[i]; {
+		case p.mustRewind():
+			err = s.rewind(ctx, k, p)
+		case p.hasRemovedTraffic() && s.causesOutage(ctx, k, p, plans):
+			s.scheduleRewind(k, p)
 		case !p.isDue():
 		case p.State == Confirming:
 			s.checkAcks(ctx, k, p, delivery)
 		case p.State == Undoing:
 			p.State, err = Undone, s.applyStep(ctx, k, p, 0, p.UndoneBy)
 		default:
-			if p.Held = p.pauseReason(s.o.Naming.View(k), plans); p.Held == "" {
-				err = s.applyStep(ctx, k, p, p.Step+1, p.Author)
-				p.recordStep(d.Revision + 1)
-			}
+			err = s.stepOrPause(ctx, k, p, plans, d.Revision+1)
 		}
 		if err != nil {
 			return err
@@ -109,6 +110,21 @@ func (s *Service) advancePlans(ctx context.Context, k naming.Key) error {
 	if !reflect.DeepEqual(plans, plansOf(d)) {
 		_, err = s.plans.Put(ctx, k.Record(), d.Revision, "", &plans)
 	}
+	return err
+}
+
+// stepOrPause performs the next step of p if it is safe. revision is the revision of the record
+// that will store the step.
+func (s *Service) stepOrPause(ctx context.Context, k naming.Key, p *Plan, plans []Plan, revision int64) error {
+	reason := p.pauseReason(s.o.Naming.View(k), plans)
+	if reason == "" && p.Kind == Drain && p.State == Shifting && s.causesOutage(ctx, k, p, plans) {
+		reason = HeldLast
+	}
+	if p.Held = reason; reason != "" {
+		return nil
+	}
+	err := s.applyStep(ctx, k, p, p.Step+1, p.Author)
+	p.recordStep(revision)
 	return err
 }
 

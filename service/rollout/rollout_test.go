@@ -156,9 +156,11 @@ func TestDrainWaitsForSubscribersOfOtherNodes(t *testing.T) {
 		pushed.Acked("web")
 		l.expectPlan(1, "settling: blue 0, green 1")
 		l.register("green", st.Unhealthy)
-		l.expectPlan(2, "held last: blue 0, green 1")
+		l.expectPlan(2, "held last: blue 1, green 1")
 		l.register("green")
-		l.expectPlan(1, "done: blue 1 off, green 1")
+		l.expectPlan(1, "confirming: blue 0, green 1")
+		(<-l.pushes).Acked("web")
+		l.expectPlan(3, "done: blue 1 off, green 1")
 		st.Must(t, l.undo(1, false))
 		l.expectPlan(1, "undone: blue 1, green 1")
 
@@ -192,6 +194,22 @@ func TestNextLeaderFinishesOrUndoesAnUnrecordedStep(t *testing.T) {
 		st.Refused(t, "going back to a dead instance", l.undo(2, false), service.BadParam)
 		st.Must(t, l.undo(2, true))
 		l.expectPlan(1, "undone: blue 1, green 1 off")
+	})
+}
+
+func TestSwapRestoresTrafficThroughALeaderCrash(t *testing.T) {
+	runWithFixture(t, func(t *testing.T, l *fixture) {
+		t.Helper()
+		l.start(rollout.Request{Kind: rollout.Swap, Instances: "green:80", Grace: 4})
+		l.expectPlan(1, "settling: blue 0, green 1")
+		l.register("green", st.Disabled, st.Unhealthy)
+		<-time.After(300 * time.Millisecond) // the leader records its decision
+		l.crashes.Store(true)
+		l.expectPlan(1, "held last: blue 1, green 1")
+		l.register("green", st.Disabled)
+		l.elect(1)
+		l.expectPlan(2, "settling: blue 0, green 1")
+		l.expectPlan(4, "done: blue 1 off, green 1")
 	})
 }
 

@@ -54,6 +54,7 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	peers.Handle(o.Peers, rpcCallers, s.localCallers)
 	peers.Handle(o.Peers, rpcDelivery, s.localDelivery)
 	peers.Handle(o.Peers, rpcDrain, s.localDrain)
+	peers.Handle(o.Peers, rpcGaps, s.localOutages)
 	s.splits, err = doctable.Open(ctx, doctable.Store(o.Store), doctable.Kind{
 		Name: "split", Plural: "service rollouts", Of: doctable.OfService, Limit: 2000, Total: 20_000, History: 2 * maxSteps, Portable: true, EndsWithService: true,
 		OwnCluster: true, // if replicated, each cluster's leader would advance and guard it based on its own instances
@@ -140,7 +141,7 @@ func (s *Service) addPlan(k naming.Key, plans []Plan, r Request, callers Callers
 	}
 	v := s.o.Naming.View(k)
 	p := Plan{ID: 1, State: Shifting, Steps: min(r.Seconds+1, maxSteps), Request: r, Started: time.Now().UnixMilli()}
-	if p.Targets, err = r.buildTargets(s.o.Naming, v); err != nil {
+	if p.Targets, err = r.buildTargets(s.o.Naming, s.o.Naming.UndrainedView(k, (*naming.Instance).Drained)); err != nil {
 		return nil, err
 	}
 	if len(p.Targets) == 0 {
@@ -229,8 +230,8 @@ func (s *Service) undo(ctx context.Context, k naming.Key, id int64, force bool, 
 // after a swap whose old instances were shut down.
 func (s *Service) undoCausesOutage(k naming.Key, p *Plan, plans []Plan) bool {
 	c, draining := s.planChange(k, *p, 0), drainingInstances(plans)
-	return slices.ContainsFunc(c.before.Instances, isServing) &&
-		!slices.ContainsFunc(c.after.Instances, func(in *naming.Instance) bool { return isServing(in) && !draining[addressOf(in)] })
+	return slices.ContainsFunc(c.before.Instances, (*naming.Instance).Serving) &&
+		!slices.ContainsFunc(c.after.Instances, func(in *naming.Instance) bool { return in.Serving() && !draining[addressOf(in)] })
 }
 
 // updatePlans calls edit with the latest plans of a service and stores the plans that edit returns.

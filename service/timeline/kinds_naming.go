@@ -26,12 +26,10 @@ func parseInstancePart(part string) naming.At {
 }
 
 func (s *Service) findInstance(x *Subject) *naming.Instance {
-	at := parseInstancePart(x.Part)
-	in, _ := s.o.Naming.Find(x.serviceKey(), at.IP, at.Port, at.Cluster)
-	return in
+	return s.o.Naming.FindUndrained(x.serviceKey(), parseInstancePart(x.Part))
 }
 
-// instanceState is the state of an instance as its callers see it.
+// instanceState is the state of an instance as its callers see it, apart from an address drain.
 type instanceState struct {
 	Weight   float64           `json:"weight"`
 	Enabled  bool              `json:"enabled"`

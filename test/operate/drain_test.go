@@ -85,11 +85,13 @@ func TestDrainRecipes(t *testing.T) {
 	expect(curl+" -d grace=0 -d timeout=1", 22, "409")
 	expect(command+" --grace 0s --wait 2s --timeout 1500ms", 7, "timed out after 2 seconds")
 	expect(command+":http", 2, "invalid port")
+	expect(command+":", 2, "invalid port")
+	expect(command+":80,", 2, "invalid port")
 	expect(command+" --group G", 2, "remove --group")
 
 	registerLongLived(t, admin, "orders", stayingIP)
 	registerLongLived(t, admin, "billing", leavingIP, stayingIP)
-	for _, line := range []string{curl + " -d grace=0", wget + "?grace=0", command + ":80 --grace 0s"} {
+	for _, line := range []string{curl + " -d grace=0", wget + "?grace=0", command + ":80 --grace 0s", command + ":20880,80 --grace 0s"} {
 		expect(line, 0, "orders")
 		awaitListed(t, admin, "orders", stayingIP)
 		awaitListed(t, admin, "billing", leavingIP, stayingIP)

@@ -36,7 +36,7 @@ export const steering = {
     },
     held: {
       unhealthy: 'Paused: an instance that should receive traffic is unhealthy or missing. Fix the instance or undo the plan.',
-      last: 'Paused: no other instances are serving. Add an instance or undo the plan.',
+      last: 'Paused: no other instance is serving in the service or in a subscribed cluster. Add an instance or undo the plan.',
     },
     acknowledged: (count: number, all: number) => `Subscribers acknowledged: ${count} of ${all}`,
     pending: (addresses: string) => `No acknowledgment from ${addresses}`,
