@@ -225,3 +225,18 @@ test('a service is created, given a health check, and deleted', { skip }, async 
   await page.getByText('made-here deleted.').waitFor();
   await done(page);
 });
+
+test('editing the weight of a drained instance does not disable it', { skip }, async () => {
+  const target = { ip: '10.0.8.8' };
+  await on.to.register('leaving', target.ip, 80, lasting);
+  await on.to.post('v3/client/ns/instance/drain', { ...target, grace: 0, force: true });
+  const page = await on.open();
+  await page.goto(at('/ns/public/services/DEFAULT_GROUP/leaving?tab=instances'));
+  await page.getByRole('button', { name: 'Edit 10.0.8.8:80' }).click();
+  await page.getByRole('dialog').getByLabel('Weight').fill('3');
+  await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click();
+  await page.getByText('Saved.', { exact: true }).waitFor();
+  await on.to.delete('v3/client/ns/instance/drain', target);
+  assert.deepEqual((await instances('leaving')).map((one) => one.weight), [3]);
+  await done(page);
+});

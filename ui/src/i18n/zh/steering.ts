@@ -25,7 +25,10 @@ export const steering: Pick<Dictionary, 'plans' | 'intentions'> = {
     released: '已被他人修改，不再调整',
     more: (count) => `另有 ${count} 个`,
     states: { shifting: '正在调整权重', confirming: '等待订阅者确认', settling: '宽限期', done: '已完成', undoing: '正在撤销', undone: '已撤销' },
-    held: { unhealthy: '已暂停：将要接收流量的实例不健康或已消失。请修复实例或撤销计划。', last: '已暂停：服务或被订阅的集群中没有其他可用实例。请添加实例或撤销计划。' },
+    held: {
+      unhealthy: '已暂停：将要接收流量的实例不健康或已消失。请修复实例或撤销计划。',
+      last: '已暂停：服务或被订阅的集群中没有其他可用实例。请添加实例或撤销计划。',
+    },
     acknowledged: (count, all) => `已确认的订阅者：${count}/${all}`,
     pending: (addresses) => `未收到确认：${addresses}`,
     silent: '部分节点尚未报告其订阅者的情况。',

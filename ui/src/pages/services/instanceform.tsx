@@ -60,7 +60,7 @@ export function InstanceForm({ row, onClose }: { row: InstanceRow; onClose: () =
         port: row.port,
         ephemeral: row.ephemeral,
         weight,
-        enabled,
+        enabled: enabled === row.enabled ? undefined : enabled, // a drained instance must not stay disabled after a weight edit
         metadata: JSON.stringify(fromPairs(pairs)),
       });
       return true;
