@@ -160,7 +160,7 @@ func (a *consoleReadAPI) previewGray(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	trial := a.Config.Trial(k, tag, ips)
-	lines, nodes := a.Listeners.Of(q.Context(), k)
+	lines, nodes := a.Listeners.ConnectedOf(q.Context(), k)
 	out := grayPreview{Matched: []grayMatch{}, Total: len(lines), Nodes: nodes}
 	for i := range lines {
 		l := &lines[i]

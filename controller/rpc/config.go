@@ -145,6 +145,9 @@ func (s *Configs) handleQuery(ctx context.Context, c *Call, r *configQueryReques
 	if err != nil {
 		return nil, err
 	}
+	if r.Tag == "" && s.config.Lags().Any() {
+		s.recordFetch(c.Conn, &r.configID, v)
+	}
 	if v == nil {
 		return nil, &RefusalError{Code: codeNoConfig, Msg: "config data not exist", Fields: noConfigResponse{Tag: string(r.Tag)}}
 	}

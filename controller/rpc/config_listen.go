@@ -131,6 +131,26 @@ func (s *Configs) handleListen(ctx context.Context, c *Call, r *listenRequest) (
 	return listenResponse(changed), nil
 }
 
+// recordFetch marks a connection's listener as up to date after the connection has fetched v, which
+// is nil for a missing config. The Python SDK does not report its new MD5 until minutes later.
+func (s *Configs) recordFetch(conn *Conn, id *configID, v *config.Text) {
+	s.clients.mu.Lock()
+	client := s.clients.byConn[conn]
+	s.clients.mu.Unlock()
+	md5 := ""
+	if v != nil {
+		md5 = v.MD5
+	}
+	if client == nil || !client.setFetched(unique.Make(rawConfigName{derefText(id.DataID), derefText(id.Group), string(id.Tenant)}), md5) {
+		return
+	}
+	k, lags := id.key(), s.config.Lags()
+	lags.Caught(client.client, k)
+	if client.cache.Get(k).MD5(conn.viewer) != md5 { // the config has changed since it was read
+		lags.Told(client.client, k, md5)
+	}
+}
+
 // readableConfigs returns the configs in r that the client may read, or an error if it may read
 // none. SDKs batch all of an application's listeners into one request, so one denied config must
 // not block the others.
@@ -178,7 +198,7 @@ func (s *Configs) Reauthorize() {
 	s.clients.mu.Unlock()
 	for _, client := range all {
 		for _, w := range client.reauthorize() {
-			if client.cache.Get(w.name.Value().key()).MD5(client.conn.viewer) != w.Held() {
+			if client.cache.Get(w.name.Value().key()).MD5(client.conn.viewer) != *w.clientMD5.Load() {
 				w.Changed(nil)
 			}
 		}

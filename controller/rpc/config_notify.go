@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"sync"
@@ -60,7 +61,10 @@ type configListener struct {
 	waiter    config.Waiter
 	name      configName
 	clientMD5 atomic.Pointer[string] // the MD5 that the client last reported
-	seat      pace.Seat
+	// fetchedMD5 is the MD5 that the client has fetched since that report, or nil. Notifications
+	// ignore it, because an application can fetch a config without updating the SDK's listener.
+	fetchedMD5 atomic.Pointer[string]
+	seat       pace.Seat
 	// deferred records that a listen response reported the config as unchanged although the client
 	// was stale. An SDK may trust that response over a notification that arrived before it, so the
 	// notification is repeated even after it is acknowledged.
@@ -87,7 +91,19 @@ func (l *configListener) Viewer() config.Viewer { return l.owner.conn.viewer }
 func (l *configListener) Client() *config.Client { return &l.owner.client }
 
 // Held implements config.Holder.
-func (l *configListener) Held() string { return *l.clientMD5.Load() }
+func (l *configListener) Held() string { return *cmp.Or(l.fetchedMD5.Load(), l.clientMD5.Load()) }
+
+// setFetched records the MD5 that the client has fetched, and reports whether the client listens to
+// that config.
+func (c *configClient) setFetched(n configName, md5 string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	w := c.listeners[n]
+	if w != nil {
+		w.fetchedMD5.Store(&md5)
+	}
+	return w != nil
+}
 
 // addListener subscribes the client to a config, or updates the listener's MD5 if the client is
 // already subscribed. existed reports the latter case. ok is false if a listener limit is reached.
@@ -98,6 +114,7 @@ func (c *configClient) addListener(x *listenContext, user unique.Handle[string])
 	n, md5 := x.name(), string(x.MD5)
 	if w := c.listeners[n]; w != nil {
 		w.clientMD5.Store(&md5)
+		w.fetchedMD5.Store(nil)
 		if w.denied || w.user != user {
 			c.updatePermission(w, user)
 		}
@@ -287,7 +304,7 @@ func (c *configClient) handleNotifyResult(w *configListener, generation uint32, 
 			}
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			if !w.removed && !w.denied && w.turnGeneration == generation && (err != nil || c.cache.Get(w.waiter.Key()).MD5(c.conn.viewer) != w.Held()) {
+			if !w.removed && !w.denied && w.turnGeneration == generation && (err != nil || c.cache.Get(w.waiter.Key()).MD5(c.conn.viewer) != *w.clientMD5.Load()) {
 				c.enqueue(w)
 			}
 		})

@@ -155,8 +155,8 @@ func (c *Cache) FollowersOf(k Key) []Follower {
 }
 
 // Watched describes a client's subscription to a config. MD5 identifies the version that the client
-// has: for a [Holder], the MD5 that it last reported, and otherwise the current MD5 for that
-// client.
+// has: for a [Holder], the MD5 that it last reported or fetched, and otherwise the current MD5 for
+// that client.
 type Watched struct {
 	Key    Key
 	Viewer Viewer

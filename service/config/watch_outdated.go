@@ -331,6 +331,24 @@ func (l *Lags) Count() map[Key]int {
 	return out
 }
 
+// Disconnected returns the number of outdated clients of each config whose connection has closed.
+func (l *Lags) Disconnected() map[Key]int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.removeExpired(time.Now())
+	out := map[Key]int{}
+	for k, w := range l.byConfig {
+		for _, at := range w.byHost {
+			for _, lag := range at {
+				if !lag.caughtUp && !lag.Connected() {
+					out[k]++
+				}
+			}
+		}
+	}
+	return out
+}
+
 // Away counts the outdated clients of k that are not listening at the moment. listeners lists the
 // current listeners of k.
 func (l *Lags) Away(k Key, listeners []Watched) int {

@@ -51,6 +51,8 @@ type configCounts struct {
 	Key    config.Key `json:"key"`
 	All    int        `json:"all"`
 	Behind int        `json:"behind"`
+
+	Disconnected int `json:"disconnected,omitempty"` // included in All and Behind; absent up to release 0.4.0
 }
 
 // AddOthers adds the other nodes' listener counts for keys to n. If keys is empty, it adds the
@@ -64,10 +66,26 @@ func (s *Service) AddOthers(ctx context.Context, n Counts, tenant string, keys [
 	})
 }
 
+// CountConnected returns the number of listeners on all nodes that a change to each config would
+// reach, and which nodes responded.
+func (s *Service) CountConnected(ctx context.Context, keys []config.Key) (map[config.Key]int, []peers.Answer) {
+	if len(keys) == 0 {
+		return nil, nil
+	}
+	counts := map[config.Key]int{}
+	add := func(node []configCounts) {
+		for _, x := range node {
+			counts[x.Key] += max(x.All-x.Disconnected, 0)
+		}
+	}
+	add(s.countsFor("", keys))
+	return counts, peers.Ask(ctx, s.peers, rpcCounts, countsRequest{Keys: keys}, add)
+}
+
 // countsFor returns this node's nonzero listener counts for keys, or for all configs of tenant if
 // keys is empty.
 func (s *Service) countsFor(tenant string, keys []config.Key) []configCounts {
-	n, out := s.CountsOf(keys), []configCounts{}
+	n, disconnected, out := s.CountsOf(keys), s.configs.Lags().Disconnected(), []configCounts{}
 	if len(keys) == 0 {
 		n = s.CountsHere()
 		for k := range n.All {
@@ -78,7 +96,7 @@ func (s *Service) countsFor(tenant string, keys []config.Key) []configCounts {
 	}
 	for _, k := range keys {
 		if n.All[k] > 0 {
-			out = append(out, configCounts{k, n.All[k], n.Behind[k]})
+			out = append(out, configCounts{k, n.All[k], n.Behind[k], disconnected[k]})
 		}
 	}
 	return out

@@ -115,6 +115,9 @@ type Line struct {
 	// Optional marks a missing config as unneeded, because the client gets another Spring Cloud
 	// variant of its name. It is set only in lists that cover all configs.
 	Optional bool `json:"optional,omitempty"`
+	// Disconnected marks an outdated client whose connection has closed. It is listed for a while,
+	// because it may be frozen, but it receives no further change.
+	Disconnected bool `json:"disconnected,omitempty"`
 }
 
 // Key returns the key of the line's config.
@@ -175,7 +178,7 @@ func (s *Service) Here(k config.Key) []Line {
 
 func (s *Service) outdatedLine(l *config.Lag) Line {
 	line := s.newLine(l.Key, &l.Client)
-	line.MD5, line.State, line.Since = l.MD5, Behind, l.Since.UnixMilli()
+	line.MD5, line.State, line.Since, line.Disconnected = l.MD5, Behind, l.Since.UnixMilli(), !l.Connected()
 	return line
 }
 
@@ -209,6 +212,12 @@ func (s *Service) Of(ctx context.Context, k config.Key) (lines []Line, nodes []p
 	return lines, nodes
 }
 
+// ConnectedOf is like Of, but returns only the listeners that a change would reach.
+func (s *Service) ConnectedOf(ctx context.Context, k config.Key) ([]Line, []peers.Answer) {
+	lines, nodes := s.Of(ctx, k)
+	return slices.DeleteFunc(lines, func(l Line) bool { return l.Disconnected }), nodes
+}
+
 // Filter selects listeners. An empty field matches all listeners.
 type Filter struct {
 	Namespace *string `json:"namespace,omitempty"` // "" is the public namespace; nil means all
@@ -240,7 +249,7 @@ func (s *Service) listLocal(f *Filter, viewer auth.Viewer, maxRows int) (out pee
 		if f.State == Trouble {
 			matches = l.Troubled() && (within(l.Key()) || s.Wants(&l, *f.Namespace, viewer))
 		}
-		return !matches || !ip.Match(l.IP) || !slices.ContainsFunc([]string{l.DataID, l.Group, l.App, l.Address, l.IP}, text.Match)
+		return !matches || !ip.MatchAddress(l.IP, l.IP) || !slices.ContainsFunc([]string{l.DataID, l.Group, l.App, l.Address, l.IP}, text.Match)
 	})
 	out.Total = len(out.Rows)
 	out.Rows = service.Window(out.Rows, 0, maxRows, Compare)

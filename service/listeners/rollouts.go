@@ -43,7 +43,7 @@ func (l *Line) Viewer() config.Viewer { return config.Viewer{IP: l.IP, Tag: l.Ta
 // all nodes that respond. It returns any other target unchanged.
 func (s *Service) ResolveTarget(ctx context.Context, k config.Key, target string) (string, error) {
 	return s.configs.ResolveCount(k, target, func() []config.Viewer {
-		lines, _ := s.Of(ctx, k)
+		lines, _ := s.ConnectedOf(ctx, k)
 		viewers := make([]config.Viewer, len(lines))
 		for i := range lines {
 			viewers[i] = lines[i].Viewer()

@@ -151,12 +151,12 @@ func findSimilar(all []configName, requested configName, viewer auth.Viewer) (ne
 }
 
 // WithNear sets the client names of lines, and adds similarly named configs to the lines whose
-// config is missing.
+// config is missing and not optional.
 func (s *Service) WithNear(lines []Line, viewer auth.Viewer) []Row {
 	s.SetNames(lines, viewer)
 	near, rows := NearNames(s.configs.Cache(), viewer), make([]Row, len(lines))
 	for i := range lines {
-		if rows[i].Line = lines[i]; lines[i].State == Missing {
+		if rows[i].Line = lines[i]; lines[i].State == Missing && !lines[i].Optional {
 			rows[i].Near = near(lines[i].Key())
 		}
 	}
@@ -171,21 +171,35 @@ func (s *Service) Wants(l *Line, tenant string, viewer auth.Viewer) bool {
 }
 
 // MissesHere returns this node's near misses for k: the listeners of missing configs whose names
-// are similar to k.
+// are similar to k, except optional configs.
 func (s *Service) MissesHere(k config.Key, viewer auth.Viewer) (out []Row) {
-	target := newConfigName(k)
+	target, similar, families := newConfigName(k), map[config.Key][]string{}, map[config.Key]bool{}
 	for other := range s.configs.Cache().Watching() {
 		differs := differences(new(newConfigName(other)), &target)
 		if differs == nil || !viewer.Sees(config.Resource(other)) {
 			continue
 		}
-		for _, l := range s.Here(other) {
-			if l.State == Missing {
-				out = append(out, Row{l, []Near{newNear(k, differs)}})
-			}
+		if slices.ContainsFunc(s.Here(other), func(l Line) bool { return l.State == Missing }) {
+			similar[other], families[familyOf(other)] = differs, true
+		}
+	}
+	if len(similar) == 0 {
+		return nil
+	}
+	for _, l := range s.AllHere(func(other config.Key) bool { return families[familyOf(other)] && viewer.Sees(config.Resource(other)) }) {
+		if differs := similar[l.Key()]; differs != nil && l.State == Missing && !l.Optional {
+			out = append(out, Row{l, []Near{newNear(k, differs)}})
 		}
 	}
 	return out
+}
+
+// familyOf returns a key that all Spring Cloud variants of a config's name share.
+func familyOf(k config.Key) config.Key {
+	if i := strings.IndexAny(k.DataID, "-."); i >= 0 {
+		k.DataID = k.DataID[:i]
+	}
+	return k
 }
 
 // clientConfig is a config that one client listens to.
@@ -230,6 +244,11 @@ func markOptional(lines []Line) {
 				variants[v] = true
 			}
 		}
+	}
+	// A base name such as cart.yaml links the profiles: with cart-prod.yaml, cart-eu.yaml is optional.
+	for i := range lines {
+		name := lines[i].withDataID(lines[i].DataID)
+		served[name] = served[name] || variants[name]
 	}
 	for i := range lines {
 		if l := &lines[i]; l.State == Missing && l.mayUseSpringCloud() {

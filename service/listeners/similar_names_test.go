@@ -58,3 +58,21 @@ func TestMissingConfigs(t *testing.T) {
 		st.Equal(t, "each config once", st.Join(b.Listeners.Listened(auth.Viewer{}, "10.1.0.9"), func(l listeners.Listened) string { return l.State }), listeners.Behind)
 	})
 }
+
+func TestOptionalNamesAreNotNearMisses(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := st.New(t, 1)
+		c.Start()
+		n := c.Nodes[0]
+		n.Publish(st.Config("dev", "cart-dev.yaml"), "1")
+		n.Publish(st.Config("prod", "cart.yaml"), "1")
+		for _, name := range []string{"cart", "cart.yaml", "cart-dev.yaml", "cart-eu.yaml"} {
+			n.Listen(st.Config("dev", name), "10.1.0.1")
+		}
+		n.Listen(st.Config("dev", "cart.yaml"), "10.1.0.2")
+		st.Equal(t, "near misses", st.Join(n.Listeners.MissesHere(st.Config("prod", "cart.yaml"), auth.Viewer{}), func(r listeners.Row) string { return r.IP }), "10.1.0.2")
+		troubled, _ := n.Listeners.List(t.Context(), listeners.Filter{State: listeners.Trouble}, auth.Viewer{}, 10)
+		st.Equal(t, "troubled", st.Join(troubled.Rows, func(l listeners.Line) string { return l.IP }), "10.1.0.2")
+	})
+}

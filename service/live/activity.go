@@ -5,7 +5,9 @@ import (
 	"hash/fnv"
 
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/push"
 )
@@ -18,7 +20,7 @@ const rpcActivity = "activity"
 type activityRequest struct {
 	User *string `json:"user,omitempty"`
 
-	Namespace string `json:"namespace,omitempty"` // filters client problems; "" means all
+	Namespace string `json:"namespace,omitempty"` // "" means all
 }
 
 // activity holds the counters that each node maintains separately.
@@ -28,12 +30,15 @@ type activity struct {
 	Pushes      push.Counts `json:"pushes"`
 	Failing     int64       `json:"failing"` // number of recently failed pushes
 	Listeners   int         `json:"listeners"`
-	Behind      int         `json:"behind"`   // number of outdated config listeners
-	Listened    []uint64    `json:"listened"` // hashes of configs with listeners, at most maxListenedConfigs
+	Behind      int         `json:"behind"`   // number of clients that have an outdated config
+	Listened    []uint64    `json:"listened"` // hashes of existing configs with listeners, at most maxListenedConfigs
 
 	// Release 0.3.0 does not return the following fields.
 	Problems fleet.Problems `json:"problems,omitzero"`
 	Trends   Trends         `json:"trends,omitzero"`
+
+	// Scoped is false for releases up to 0.4.0, whose counts ignore the request's user and namespace.
+	Scoped bool `json:"scoped,omitempty"`
 }
 
 // maxListenedConfigs limits the config hashes that a node returns. Beyond the limit, the overview
@@ -42,24 +47,55 @@ const maxListenedConfigs = 20_000
 
 // localActivity returns this node's counters.
 func (m *Monitor) localActivity(namespace string, viewer auth.Viewer) (n activity) {
-	n.Trends = m.localTrends()
+	n.Trends, n.Scoped = m.localTrends(), true
 	if m.o.Fleet != nil {
 		n.Problems = m.o.Fleet.LocalProblems(namespace, viewer)
 	}
 	if m.o.Naming != nil {
-		c := m.o.Naming.Counts()
-		n.Subscribers, n.Clients, n.Pushes = c.Subscribers, c.Owned, m.o.Pushes.Ever()
-		n.Failing = m.o.Pushes.FailedLately()
+		n.Pushes, n.Failing = m.o.Pushes.Ever(), m.o.Pushes.FailedLately()
+		if coversAll(namespace, viewer) {
+			c := m.o.Naming.Counts()
+			n.Clients, n.Subscribers = c.Owned, c.Subscribers
+		} else {
+			n.Clients, n.Subscribers = m.o.Naming.ClientCounts(naming.Scope{Namespace: namespace, Who: viewer})
+		}
 	}
-	if m.o.Config == nil {
-		return n
+	if m.o.Config != nil {
+		m.countListeners(&n, namespace, viewer)
 	}
-	n.Listeners = m.o.Config.Cache().Listeners()
-	for _, k := range m.o.Config.Cache().WatchedKeys(maxListenedConfigs) {
+	return n
+}
+
+// coversAll reports whether an overview includes every config and service, so that it may show the
+// counts of whole nodes.
+func coversAll(namespace string, viewer auth.Viewer) bool {
+	const anyNamespace = "*" // only a permission for all namespaces matches it
+	_, configs := viewer.SeesIn(anyNamespace, auth.Config)
+	_, services := viewer.SeesIn(anyNamespace, auth.Naming)
+	return namespace == "" && configs && services
+}
+
+// countListeners sets the config counters of n, for the configs that the viewer may see.
+func (m *Monitor) countListeners(n *activity, namespace string, viewer auth.Viewer) {
+	cache, all := m.o.Config.Cache(), coversAll(namespace, viewer)
+	visible := func(k config.Key) bool {
+		return all || (namespace == "" || k.Tenant == config.Namespace(namespace)) && viewer.Sees(config.Resource(k))
+	}
+	if all {
+		n.Listeners = cache.Listeners()
+	} else {
+		n.Listeners = cache.ListenersOf(visible)
+	}
+	for _, k := range cache.ListenedKeys(maxListenedConfigs, visible) {
 		n.Listened = append(n.Listened, hashStrings(k.Tenant, k.Group, k.DataID))
 	}
-	n.Behind = len(m.o.Config.Lags().All())
-	return n
+	outdated := map[string]bool{}
+	for _, l := range m.o.Config.Lags().All() {
+		if visible(l.Key) {
+			outdated[l.Client.Address] = true
+		}
+	}
+	n.Behind = len(outdated)
 }
 
 // hashStrings returns a hash of parts that is the same on all nodes.
@@ -83,10 +119,23 @@ type clusterActivity struct {
 // collectActivity queries all nodes and combines their activity.
 func (m *Monitor) collectActivity(ctx context.Context, namespace string, viewer auth.Viewer) *clusterActivity {
 	e := &clusterActivity{listened: map[uint64]bool{}}
-	add := func(n activity) { e.add(&n) }
+	add := func(n activity) {
+		if !coversAll(namespace, viewer) {
+			n.omitUnscoped()
+		}
+		e.add(&n)
+	}
 	add(m.localActivity(namespace, viewer))
 	e.nodes = peers.Ask(ctx, m.o.Peers, rpcActivity, activityRequest{viewer.User, namespace}, add)
 	return e
+}
+
+// omitUnscoped removes the client counts that cover the whole node.
+func (n *activity) omitUnscoped() {
+	n.Trends.Clients, n.Trends.Listeners = nil, nil
+	if !n.Scoped {
+		n.Subscribers, n.Clients, n.Listeners, n.Behind, n.Listened = 0, 0, 0, 0, nil
+	}
 }
 
 func (a *clusterActivity) add(n *activity) {

@@ -131,3 +131,30 @@ func TestSearch(t *testing.T) {
 		}
 	})
 }
+
+func TestOverviewCountsOnlyVisibleClients(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 2)
+		m, n := startMonitors(c), c.Nodes[1]
+		for ns, ip := range map[string]string{"dev": "10.1.0.1", "prod": "10.1.0.2"} {
+			n.Register(servicetest.Service(ns, "cart"), ip)
+			n.Listen(servicetest.Config(ns, "cart"), ip) // does not exist
+			for _, name := range []string{"cart.yaml", "db.yaml"} {
+				n.Listen(servicetest.Config(ns, name), ip)
+				n.Publish(servicetest.Config(ns, name), "1")
+			}
+		}
+		for _, x := range []struct {
+			viewer     auth.Viewer
+			ns         string
+			namespaces int
+		}{{auth.Viewer{}, "", 2}, {auth.Viewer{}, "dev", 1}, {c.User("r", "prod:*:*"), "", 1}, {c.User("r", "other:*:*"), "", 0}} {
+			g, err := m.Glance(t.Context(), x.viewer, x.ns)
+			servicetest.Must(t, err)
+			servicetest.Equal[any](t, "listeners", g.Tiles["listeners"], map[string]int{"clients": 3 * x.namespaces, "configs": 2 * x.namespaces, "behind": x.namespaces})
+			servicetest.Equal[any](t, "clients", g.Tiles["clients"], x.namespaces)
+			servicetest.Equal(t, "has trends", g.Trends.Clients != nil || g.Trends.Listeners != nil, x.namespaces == 2)
+		}
+	})
+}

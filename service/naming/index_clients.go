@@ -218,3 +218,24 @@ func (x *index) isNamespaceUsedAt(ip, namespace string) bool {
 	}
 	return false
 }
+
+// ClientCounts returns the number of this node's clients that publish or subscribe to a service in
+// a scope, and the number of subscribers of those services. Unlike Counts, it visits each instance.
+func (s *Service) ClientCounts(in Scope) (owned, subscribers int) {
+	clients := map[*client]bool{}
+	for _, b := range s.Briefs(in) {
+		b.e.mu.Lock()
+		for _, reg := range b.e.regs {
+			clients[reg.client] = true
+		}
+		for _, sub := range b.e.subs {
+			clients[sub.client] = true
+		}
+		b.e.mu.Unlock()
+		subscribers += b.Subscribers()
+	}
+	for c := range clients {
+		owned += oneIf(s.ownsClient(c))
+	}
+	return owned, subscribers
+}
