@@ -18,6 +18,7 @@
 //	  slowlog      the slow request log
 //	  stray        detection of stray files, and .pharosignore
 //	  tracing      request tracing
+//	  internal/instanceplan  the instance writes of a dry run
 //	  internal/blocking    notice to the transport that a request is about to wait
 //
 //	naming: base

@@ -153,7 +153,7 @@ func consentFlags(f *flag.FlagSet) {
 
 func writeOptions(c *Call) client.Consent {
 	draft := c.flagGiven("draft") && Flag[bool](c, "draft")
-	return client.Consent{Confirm: Flag[string](c, "confirm"), Note: Flag[string](c, "note"), Draft: draft, Unchecked: skipsValidation(c)}
+	return client.Consent{Confirm: flagOrZero[string](c, "confirm"), Note: flagOrZero[string](c, "note"), Draft: draft, Unchecked: skipsValidation(c)}
 }
 
 func skipCheckFlag(f *flag.FlagSet) {

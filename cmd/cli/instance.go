@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -68,7 +70,34 @@ func changeInstance(ctx context.Context, c *Call, change client.InstanceChange) 
 	if err != nil {
 		return err
 	}
-	return c.Client.SetInstance(ctx, serviceKey(c), in, change)
+	return writeInstance(ctx, c, in, &change)
+}
+
+// writeInstance prints the server's warnings about a change and applies it. A nil change deregisters
+// the instance. A failed preview does not prevent the write.
+func writeInstance(ctx context.Context, c *Call, in client.Instance, change *client.InstanceChange) error {
+	k := serviceKey(c)
+	p, err := fetchPreview(c, func(client.Consent) error { return c.Client.DryRunInstance(ctx, k, in, change) })
+	noteWarnings(c, p)
+	checkAfterward := errors.Is(err, errNoPreview) && !hasNoServing(ctx, c) // Pharos 0.4.0 cannot preview this write
+	if change == nil {
+		err = c.Client.RemoveInstance(ctx, k, in)
+	} else {
+		err = c.Client.SetInstance(ctx, k, in, *change)
+	}
+	if err == nil && checkAfterward && hasNoServing(ctx, c) {
+		c.Notef("Warning: %s now has no serving instance, so calls to the service will fail", k.Name)
+	}
+	return err
+}
+
+// hasNoServing reports whether the server lists the command's service without a serving instance.
+func hasNoServing(ctx context.Context, c *Call) bool {
+	k := serviceKey(c)
+	all, _ := c.Client.ServicesHealth(ctx, k) // only a warning depends on it
+	return slices.ContainsFunc(all, func(s client.ServiceHealth) bool {
+		return s.Name == k.Name && s.Group == cmp.Or(k.Group, defaultGroup) && s.Serving == 0
+	})
 }
 
 func setInstanceWeight(ctx context.Context, c *Call) error {
@@ -87,7 +116,7 @@ func deleteInstance(ctx context.Context, c *Call) error {
 	if in.Ephemeral {
 		c.Notef("Note: this instance is ephemeral, so it stays or returns while its client is running. To stop its traffic, run \"pharos instance disable\".")
 	}
-	return c.reportSuccess(c.Client.RemoveInstance(ctx, serviceKey(c), in), "instance %q deregistered", c.Args[1])
+	return c.reportSuccess(writeInstance(ctx, c, in, nil), "instance %q deregistered", c.Args[1])
 }
 
 type instanceSpec struct {

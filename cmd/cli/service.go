@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/pharos-registry/pharos/cmd/client"
 )
@@ -33,9 +34,50 @@ func findServices(ctx context.Context, c *Call) ([]client.Service, error) {
 	return checkEmptyList(ctx, c, all, err)
 }
 
+// serviceRow is a row of "service list". The added fields are absent if the server does not report
+// them.
+type serviceRow struct {
+	client.Service
+
+	Serving  *int   `json:"serving,omitempty"`
+	Expected *int   `json:"expected,omitempty"`
+	Status   string `json:"status,omitempty"`
+}
+
+// findServiceRows returns the registered services with their state, followed by the services that
+// are down and were removed as empty.
+func findServiceRows(ctx context.Context, c *Call) ([]serviceRow, error) {
+	registered, err := c.Client.Services(ctx, serviceKey(c))
+	if err != nil {
+		return checkEmptyList[serviceRow](ctx, c, nil, err)
+	}
+	rows, index := make([]serviceRow, len(registered)), map[[2]string]int{}
+	for i, s := range registered {
+		rows[i].Service, index[[2]string{s.Group, s.Name}] = s, i
+	}
+	health, err := c.Client.ServicesHealth(ctx, serviceKey(c))
+	if err != nil { // a Nacos server has no such endpoint
+		c.Notef("Warning: failed to read the state of the services, so services that are down may be missing: %v", err)
+	}
+	for _, h := range health {
+		i, found := index[[2]string{h.Group, h.Name}]
+		if !found {
+			i, rows = len(rows), append(rows, serviceRow{Service: client.Service{Name: h.Name, Group: h.Group}})
+		}
+		if status := map[string]string{"ok": "up", "warn": "degraded", "bad": "down", "idle": "empty"}[h.Level]; status != "" {
+			rows[i].Serving, rows[i].Expected, rows[i].Status = &h.Serving, &h.Expected, status
+		}
+	}
+	return checkEmptyList(ctx, c, rows, nil)
+}
+
 func listServices(ctx context.Context, c *Call) error {
-	return printList(ctx, c, findServices, "NAME\tGROUP\tCLUSTERS\tINSTANCES\tHEALTHY", func(s client.Service) []any {
-		return []any{s.Name, s.Group, s.Clusters, s.Instances, s.Healthy}
+	return printList(ctx, c, findServiceRows, "NAME\tGROUP\tCLUSTERS\tINSTANCES\tHEALTHY\tSERVING\tSTATUS", func(s serviceRow) []any {
+		serving := ""
+		if s.Serving != nil {
+			serving = fmt.Sprintf("%d/%d", *s.Serving, *s.Expected)
+		}
+		return []any{s.Name, s.Group, s.Clusters, s.Instances, s.Healthy, serving, s.Status}
 	})
 }
 

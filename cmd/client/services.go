@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 const (
@@ -101,6 +102,23 @@ func (c *Client) SetInstance(ctx context.Context, k ServiceKey, in Instance, cha
 	if change == (InstanceChange{}) {
 		return nil // an update with no fields would reset every field
 	}
+	_, err := call[string](ctx, c, request{method: http.MethodPut, path: instancePath, params: change.params(k, in)})
+	return err
+}
+
+// DryRunInstance previews [Client.SetInstance], or [Client.RemoveInstance] if change is nil. It
+// returns a *DryRunError with the preview, or nil if change is empty.
+func (c *Client) DryRunInstance(ctx context.Context, k ServiceKey, in Instance, change *InstanceChange) error {
+	switch {
+	case change == nil:
+		return dryRun(ctx, c, request{method: http.MethodDelete, path: instancePath, params: InstanceChange{}.params(k, in)})
+	case *change == InstanceChange{}:
+		return nil
+	}
+	return dryRun(ctx, c, request{method: http.MethodPut, path: instancePath, params: change.params(k, in)})
+}
+
+func (change InstanceChange) params(k ServiceKey, in Instance) url.Values {
 	params := k.params()
 	params.Set("ip", in.IP)
 	params.Set("port", strconv.Itoa(in.Port))
@@ -115,8 +133,7 @@ func (c *Client) SetInstance(ctx context.Context, k ServiceKey, in Instance, cha
 	if change.Weight != nil {
 		params.Set("weight", strconv.FormatFloat(*change.Weight, 'g', -1, 64))
 	}
-	_, err := call[string](ctx, c, request{method: http.MethodPut, path: instancePath, params: params})
-	return err
+	return params
 }
 
 // AddInstance registers a persistent instance.
@@ -179,4 +196,22 @@ func encodeStringMap(m map[string]string) string {
 	}
 	b, _ := json.Marshal(m) // marshaling strings cannot fail
 	return string(b)
+}
+
+// ServiceHealth is the state of a service, as the console's service list shows it.
+type ServiceHealth struct {
+	Name     string `json:"serviceName"`
+	Group    string `json:"groupName"`
+	Serving  int    `json:"serving"`
+	Expected int    `json:"expected"` // the number of instances that should be serving
+	Level    string `json:"level"`    // ok, warn, bad or idle; empty before Pharos 0.4.0
+}
+
+// ServicesHealth returns the state of the services that match filter, as in [Client.Services]. It
+// includes the services that are down and were removed as empty. It requires a Pharos server.
+func (c *Client) ServicesHealth(ctx context.Context, filter ServiceKey) ([]ServiceHealth, error) {
+	all, err := listAll[ServiceHealth](ctx, c, extPath+"/services", url.Values{"namespaceId": {filter.Namespace}, "groupName": {filter.Group}, "q": {filter.Name}})
+	return slices.DeleteFunc(all, func(s ServiceHealth) bool { // the server's search ignores case, and q also matches groups
+		return !strings.Contains(s.Name, filter.Name) || !strings.Contains(s.Group, filter.Group)
+	}), err
 }

@@ -96,7 +96,7 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 
 func (p *governancePart) openChangeRequests(ctx context.Context) (err error) {
 	p.changeRequests, err = review.New(ctx, review.Options{
-		Store: p.store.recordStore(), Gate: p.deps.approvalGate, Configs: p.deps.config, Listeners: p.listeners,
+		Store: p.store.recordStore(), Gate: p.deps.approvalGate, Configs: p.deps.config, Listeners: p.listeners, InstanceEffects: p.deps.naming.CompleteEffects,
 		Keys: p.store.keys, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, ContentWarnings: p.rules.Warnings,
 	})
 	return err

@@ -1,11 +1,15 @@
 package nodetest_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
+	"github.com/pharos-registry/pharos/service/listeners"
+	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
 // An application registers on one node and listens to two configs on another. It must count as one
@@ -52,6 +56,36 @@ func TestConsoleCountsGRPCClients(t *testing.T) {
 		getConsole(t, l.Nodes[1], "/metrics", query("series", "listeners"), &chart)
 		if all := chart.Series["listeners"]; overview.Tiles.Listeners.Clients != 1 || all[len(all)-1] != 1 {
 			t.Errorf("one client listens: the tile has %d, the chart %v", overview.Tiles.Listeners.Clients, all)
+		}
+	})
+}
+
+func TestFetchUpdatesAListenerAndPreviewsOmitExitedClients(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.Cluster(t, 3)
+		m := l.Nodes[0]
+		publishOne(t, m, "a")
+		time.Sleep(time.Second)
+		running, exited := dial(t, l, l.Nodes[1], "config"), dial(t, l, l.Nodes[2], "config")
+		defer running.close()
+		for _, c := range []*sdk{running, exited} {
+			c.mustRequest("ConfigBatchListenRequest", `{"configListenContexts":[{"dataId":"a","group":"G","md5":"`+md5OfOne+`"}]}`)
+		}
+		send(t, m, "POST /v1/cs/configs?group=G&content=2&dataId=a")
+		time.Sleep(time.Second)
+		running.mustRequest("ConfigQueryRequest", `{"dataId":"a","group":"G"}`)
+		exited.close()
+		time.Sleep(time.Second)
+		var got struct{ Clients []listeners.Line }
+		getConsole(t, m, "/config/convergence", query("groupName", "G", "dataId", "a"), &got)
+		st.Equal(t, "listeners", st.Join(got.Clients, func(x listeners.Line) string {
+			return fmt.Sprintf("%s old=%t disconnected=%t", x.State, x.MD5 == md5OfOne, x.Disconnected)
+		}), "behind old=true disconnected=true, current old=false disconnected=false")
+		for _, target := range []string{"", "share:50"} {
+			_, body := m.Call("POST", "/v3/console/ext/config/publish/dry-run", query("groupName", "G", "dataId", "a", "expect", "any", "content", "3", "betaIps", target), "X-Console", "1")
+			if !strings.Contains(body, `"total":1}`) {
+				t.Errorf("want a preview with one client: %s", body)
+			}
 		}
 	})
 }

@@ -280,7 +280,7 @@ func (h *handlers) fillView(view *topologyView, g *live.Graph, ns string) {
 			v := h.Naming.View(k)
 			t.Instances, t.Healthy = len(v.Instances), v.Healthy()
 			st := h.Availability.Of(v)
-			health := st.HealthWith(int(st.Serving), t.Instances)
+			health := st.HealthWith(int(st.Serving), t.Instances-v.Standby())
 			t.State, t.Serving, t.Usual, t.Expected = st.State, health.Serving, int(st.Usual), health.Expected
 			if t.Health = health.Level; t.Health == sla.LevelIdle {
 				t.Health = healthEmpty

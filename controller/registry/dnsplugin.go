@@ -91,7 +91,7 @@ func (p *pluginHandlers) listHosts(q *middleware.Request) (any, error) {
 	for _, in := range selected {
 		// The plugin panics on a list that has only unusable hosts, but keeps its previous list if
 		// the new one is empty.
-		if isFromPlugin(q) && (!in.Healthy || in.Weight <= 0) {
+		if isFromPlugin(q) && !in.Serving() {
 			continue
 		}
 		hosts = append(hosts, pluginHost{

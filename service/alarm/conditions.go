@@ -238,8 +238,8 @@ var conditionTable = [...]Condition{
 	{
 		ID: outOfTraffic, Severity: Bad, Silent: true, Outage: true, CaseOf: ServiceDown,
 		Title: Words{"Service down", "服务不可用"},
-		Text:  Words{"All healthy instances of {name} are disabled", "{name} 的健康实例已全部下线"},
-		Cure:  Words{"Enable an instance.", "请上线一个实例。"},
+		Text:  Words{"All healthy instances of {name} are disabled or have weight 0", "{name} 的健康实例已全部下线或权重为 0"},
+		Cure:  Words{"Enable an instance, and give it a weight above 0.", "请上线一个实例，并将其权重设为大于 0。"},
 	},
 	{
 		ID: belowThreshold, Severity: Bad, Silent: true, Outage: true,

@@ -84,7 +84,7 @@ func NewActs(c *config.Service, l *listeners.Service, n *naming.Service, isOwner
 type planner struct {
 	*Acts
 	actor          *Actor
-	listenerCounts listeners.Counts
+	listenerCounts map[config.Key]int
 	subscribers    map[naming.Key]int
 }
 
@@ -110,10 +110,7 @@ func errNotAllowed() error { return service.Errorf(service.Forbidden, "authoriza
 func (a *Acts) Plan(ctx context.Context, actor *Actor, action, undoneID string, acts []Act) (View, error) {
 	p := planner{Acts: a, actor: actor, subscribers: a.countSubscribers(ctx, acts)}
 	if a.listeners != nil {
-		p.listenerCounts = a.listeners.CountsHere()
-		if keys := configsOf(acts); len(keys) > 0 { // with no keys, AddOthers would count all configs
-			a.listeners.AddOthers(ctx, p.listenerCounts, keys[0].Tenant, keys)
-		}
+		p.listenerCounts, _ = a.listeners.CountConnected(ctx, configsOf(acts)) // an unreachable node must not block the plan
 	}
 	check := func(r auth.Resource, do auth.Action) error {
 		if actor.Viewer.Allows(r, do) {
@@ -127,7 +124,7 @@ func (a *Acts) Plan(ctx context.Context, actor *Actor, action, undoneID string, 
 		items[i].Allowed = act.authorize(ctx, a, actor, check) == nil
 	}
 	if a.naming != nil {
-		a.warnLastInstances(acts, items)
+		a.addLossWarnings(actor.Viewer, acts, items)
 	}
 	plan, err := a.plans.Add(strings.Clone(actor.User), strings.Clone(action), strings.Clone(undoneID), items, acts)
 	if err != nil {

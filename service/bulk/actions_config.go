@@ -41,7 +41,7 @@ func (p *planner) configState(k config.Key) any {
 
 // usageWarnings returns warnings if a config has listeners or rollouts.
 func (p *planner) usageWarnings(k config.Key) (out []Warning) {
-	if n := p.listenerCounts.All[k]; n > 0 {
+	if n := p.listenerCounts[k]; n > 0 {
 		out = append(out, newWarning("listened", "n", strconv.Itoa(n)))
 	}
 	if n := len(p.config.Cache().Get(k).Grays()); n > 0 {

@@ -150,40 +150,6 @@ func (u *updateInstance) stateAfter(d *naming.Detail) instanceState {
 	return out
 }
 
-// warnLastInstances adds a warning to the actions that together take a service out of traffic, by
-// disabling or removing its last instances or its last healthy ones.
-func (a *Acts) warnLastInstances(acts []Act, items []Item) {
-	type loss struct {
-		at      []int
-		healthy int
-	}
-	lost := map[naming.Key]*loss{}
-	for i, act := range acts {
-		x, ok := act.(*updateInstance)
-		if !ok || items[i].Effect == None || !x.before.Enabled || x.next.Enabled && !x.change.Deregister {
-			continue
-		}
-		l := lost[x.key]
-		if l == nil {
-			l = &loss{}
-			lost[x.key] = l
-		}
-		l.at = append(l.at, i)
-		if x.before.Healthy {
-			l.healthy++
-		}
-	}
-	for k, l := range lost {
-		v := a.naming.View(k)
-		if len(l.at) < len(v.Instances)-v.Disabled() && (l.healthy == 0 || l.healthy < v.Serving()) {
-			continue
-		}
-		for _, i := range l.at {
-			items[i].Warnings = append(items[i].Warnings, newWarning("last"))
-		}
-	}
-}
-
 // checkUnchanged returns the instance, or an error if it has changed since planning. A change in
 // health is ignored.
 func (u *updateInstance) checkUnchanged(n *naming.Service) (naming.Detail, error) {

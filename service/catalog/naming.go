@@ -40,7 +40,7 @@ func (f *InstanceFilter) matches(p naming.Placed) bool {
 	}
 	var buf [64]byte
 	address := string(in.AppendAddress(buf[:0]))
-	return f.IP.Match(address) && (f.Any.Match(address) || f.Any.Match(p.Key.Service))
+	return f.IP.MatchAddress(in.IP, address) && (f.Any.MatchAddress(in.IP, address) || f.Any.Match(p.Key.Service))
 }
 
 // isEmpty reports whether f matches every instance in its namespaces.
@@ -205,6 +205,9 @@ var serviceStates = map[string]func(*naming.Brief) bool{
 
 	sla.Up: matchNone, sla.Shrunk: matchNone, sla.Flapping: matchNone, sla.Gone: matchNone, sla.Unknown: matchNone, stateDegraded: matchNone,
 }
+
+// isDown reports whether a service has instances, none of which is serving.
+func isDown(b *naming.Brief) bool { return b.Len() > 0 && b.Serving() == 0 }
 
 // matchNone is the predicate of the states that depend on SLA data, which Availability.hasState
 // evaluates instead.

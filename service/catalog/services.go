@@ -100,7 +100,7 @@ func (l *serviceList) unregistered() (out []*naming.Brief) {
 // unregistered services.
 func (l *serviceList) summary(sums *naming.Sums, unregistered []*naming.Brief) Summary {
 	s := Summary{
-		Services: sums.Services + len(unregistered), Instances: sums.Instances, Unhealthy: sums.Instances - sums.Healthy, Empty: sums.Empty, Protected: sums.Protected, Down: sums.Down,
+		Services: sums.Services + len(unregistered), Instances: sums.Instances, Unhealthy: sums.Instances - sums.Healthy, Empty: sums.Empty, Protected: sums.Protected, Down: sums.Down + sums.Offline,
 	}
 	count := func(state string) {
 		if state == sla.Down {
@@ -110,7 +110,7 @@ func (l *serviceList) summary(sums *naming.Sums, unregistered []*naming.Brief) S
 		}
 	}
 	for k, st := range l.troubledStatus {
-		if b := l.registry.Brief(k); b.Exists && !b.Down() && l.matches(b) {
+		if b := l.registry.Brief(k); b.Exists && !isDown(b) && l.matches(b) {
 			count(st.State)
 		}
 	}
@@ -173,7 +173,7 @@ func (a Availability) bySubscribers(ctx context.Context, services []*naming.Brie
 
 // hasState reports whether a service is in the given registry state or SLA state.
 func (a Availability) hasState(b *naming.Brief, state string) bool {
-	if serviceStates[state](b) {
+	if serviceStates[state](b) || state == sla.Down && isDown(b) {
 		return true
 	}
 	st := a.status(b.Key())

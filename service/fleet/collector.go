@@ -200,7 +200,7 @@ func (c *collector) serviceStateOf(k naming.Key) *serviceState {
 		switch at := (naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}); {
 		case !in.Healthy:
 			o.faults[at] = stateUnhealthy
-		case !in.Enabled || in.Weight <= 0:
+		case !in.Serving():
 			o.faults[at] = stateDisabled
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/internal/instanceplan"
 )
 
 // rowKey converts k to its database key.
@@ -17,10 +18,13 @@ func rowKey(k Key) persistence.ServiceKey {
 func keyOf(k persistence.ServiceKey) Key { return Key{k.Namespace, k.Group, k.Name} }
 
 // write commits a durable write. It returns rejections and service errors unchanged, and wraps any
-// other failure in a generic message for the client.
+// other failure in a generic message for the client. In a preview, it only records an instance write.
 func (s *Service) write(ctx context.Context, op persistence.Op) error {
 	if s.o.Write == nil {
 		return service.Errorf(service.Unavailable, "this server has no persistent storage")
+	}
+	if instanceplan.Record(ctx, op) {
+		return nil
 	}
 	_, err := s.o.Write(ctx, op)
 	if _, rejected := errors.AsType[persistence.Refusal](err); err == nil || rejected {
@@ -145,7 +149,7 @@ func (s *Service) setHealth(ctx context.Context, k Key, ip string, port uint16, 
 	}
 	err := s.write(ctx, persistence.SetHealth{ServiceKey: rowKey(k), IP: ip, Port: port, Healthy: healthy})
 	switch {
-	case err != nil:
+	case err != nil, service.DryRunOf(ctx) != nil:
 		return err
 	case healthy:
 		s.recordEvent(Healthy, k.clone(), in, user)

@@ -190,7 +190,7 @@ func (v visibleNamespace) addSpecialAddresses(chosen map[string]struct{}, text s
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		for _, reg := range e.regs {
-			if all || reg.effective.Load().isFaulty() {
+			if all || !reg.effective.Load().Serving() {
 				chosen[reg.reported.IP] = struct{}{}
 			}
 		}

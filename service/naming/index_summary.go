@@ -9,6 +9,7 @@ type Brief struct {
 	Ephemeral bool
 
 	instanceCount, healthyCount, disabledCount, servingCount int32 // counts of the instances in the View
+	standbyCount                                             int32 // instances that only a rollout keeps from serving
 	faultyCount                                              int32 // instances that are unhealthy, disabled or have no weight
 	countWithDuplicates                                      int32 // instances including duplicates within a batch
 	registeredCount, unhealthyCount                          int32 // counts that include superseded registrations
@@ -33,6 +34,9 @@ func (e *entry) buildBrief() *Brief {
 			b.add(in)
 		}
 	})
+	if v := e.splitView(); v != nil {
+		b.servingCount, b.standbyCount = int32(v.Serving()), int32(v.Standby()) //nolint:gosec // at most instanceCount
+	}
 	for _, sub := range e.subs {
 		if b.subscriberCount++; sub.client.connected {
 			b.streamCount++
@@ -67,10 +71,10 @@ func (b *Brief) add(in *Instance) {
 	}
 	if !in.Enabled {
 		b.disabledCount++
-	} else if in.Healthy {
-		b.servingCount++
 	}
-	if in.isFaulty() {
+	if in.Serving() {
+		b.servingCount++
+	} else {
 		b.faultyCount++
 	}
 	if b.lowestAddress == nil || compareAddresses(in, b.lowestAddress) < 0 {
@@ -79,9 +83,6 @@ func (b *Brief) add(in *Instance) {
 	var buf [64]byte
 	b.bigrams.add(in.AppendAddress(buf[:0]))
 }
-
-// isFaulty reports whether i is unhealthy, disabled or has no weight.
-func (i *Instance) isFaulty() bool { return !i.Healthy || !i.Enabled || i.Weight <= 0 }
 
 // AppendAddress appends ip:port.
 func (i *Instance) AppendAddress(b []byte) []byte {
@@ -103,7 +104,7 @@ func (b *Brief) Subscribers() int { return int(b.subscriberCount) }
 // Down reports whether the service has instances and all of them are unhealthy.
 func (b *Brief) Down() bool { return b.instanceCount > 0 && b.healthyCount == 0 }
 
-// Offline reports whether the service has healthy instances and all of them are disabled.
+// Offline reports whether the service has healthy instances and none of them is serving.
 func (b *Brief) Offline() bool { return b.healthyCount > 0 && b.servingCount == 0 }
 
 // Overridden reports whether the protection threshold is in effect, so that callers also receive
@@ -179,7 +180,7 @@ func (s *bigramSet) has(before, after uint) bool {
 type Sums struct {
 	Services  int
 	Empty     int // services without instances
-	Offline   int // services whose healthy instances are all disabled
+	Offline   int // services that have healthy instances but no serving instance
 	Ailing    int // degraded services: they have an unhealthy instance and are not offline
 	Down      int // services whose instances are all unhealthy
 	Protected int // services whose protection threshold is in effect

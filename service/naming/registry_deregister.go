@@ -8,6 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/internal/instanceplan"
 )
 
 // Deregister removes an instance. If no instance of the requested kind (ephemeral or persistent)
@@ -22,7 +23,7 @@ func (s *Service) Deregister(ctx context.Context, r *Registration) error {
 	if err == nil {
 		err = s.awaitInitialLoad(ctx)
 	}
-	if err != nil {
+	if err != nil || instanceplan.Record(ctx, persistence.RemoveInstance{ServiceKey: rowKey(r.Key), IP: r.IP, Port: r.Port}) {
 		return err
 	}
 	if r.Ephemeral && isMirror(&Instance{Metadata: metadata}) {

@@ -60,10 +60,7 @@ func (f *Feed) Drain(fn func(Key, []*Instance)) {
 	var all []*Instance
 	for _, e := range changed {
 		e.mu.Lock()
-		e.queued, all = false, all[:0]
-		for _, reg := range e.regs {
-			all = append(all, reg.effective.Load())
-		}
+		e.queued, all = false, e.appendMonitored(all[:0])
 		gone := e.removed
 		e.mu.Unlock()
 		if gone { // a new entry may have replaced e

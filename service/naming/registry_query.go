@@ -71,21 +71,7 @@ func (v *View) Healthy() int { return v.healthyCount }
 // Disabled returns the number of disabled instances.
 func (v *View) Disabled() int { return v.disabledCount }
 
-// Serving returns the number of instances that are both healthy and enabled.
-func (v *View) Serving() int {
-	if v.disabledCount == 0 {
-		return v.healthyCount
-	}
-	n := 0
-	for _, in := range v.Instances {
-		if in.Healthy && in.Enabled {
-			n++
-		}
-	}
-	return n
-}
-
-// Offline reports whether there are healthy instances, but all of them are disabled.
+// Offline reports whether there are healthy instances, but none of them is serving.
 func (v *View) Offline() bool { return v.healthyCount > 0 && v.Serving() == 0 }
 
 // Threshold returns the protection threshold, 0 if none was set.

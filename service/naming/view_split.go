@@ -130,7 +130,7 @@ func (v *View) applySplit(s *Split, off []bool) {
 		in := *v.Instances[i]
 		in.Weight, in.Enabled = max(w, 0), w >= 0
 		v.served.add(&in)
-		if in.Healthy && w > 0 && !slices.Contains(v.servedClusters, in.Cluster) {
+		if in.Serving() && !slices.Contains(v.servedClusters, in.Cluster) {
 			v.servedClusters = append(v.servedClusters, in.Cluster)
 		}
 	}

@@ -71,7 +71,7 @@ func (r *Resolver) viewPool(entry *serviceEntry, v *naming.View, clusters string
 	first := 0
 	for _, in := range hosts {
 		e := endpoint{Instance: in, ip: addressOf(in).AsSlice()}
-		if !in.Healthy || in.Weight <= 0 || e.ip == nil && !isHostName(in.IP) {
+		if !in.Serving() || e.ip == nil && !isHostName(in.IP) {
 			continue
 		}
 		if p.endpoints = append(p.endpoints, e); p.endpoints[first].IP != in.IP {

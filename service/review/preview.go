@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/internal/instanceplan"
 	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/peers"
@@ -32,11 +33,14 @@ const (
 // request, write must check the caller's permissions and input. The action argument names the
 // operation, and namespace is the ID to report if the write has no effect.
 func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace string, write func(context.Context) error) (*service.Preview, error) {
-	if err := s.o.Configs.CatchUp(ctx); err != nil {
-		return nil, err
+	if action != actionInstance {
+		if err := s.o.Configs.CatchUp(ctx); err != nil {
+			return nil, err
+		}
 	}
 	planned := &plannedWrites{configs: s.o.Configs, changes: map[versionID]*Change{}, omitted: map[config.Key]bool{}}
 	dry, run := service.WithDryRun(ctx)
+	dry, instances := instanceplan.With(dry)
 	dry, _ = s.o.Configs.Propose(dry, planned.record)
 	if err := write(dry); err != nil {
 		return nil, err
@@ -49,7 +53,7 @@ func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace st
 	if action == "restore" && len(all) == 1 && len(p.Effects) > 0 {
 		p.Effects[0].Warnings = append(p.Effects[0].Warnings, s.rollbackWarnings(ctx, all[0])...)
 	}
-	if p.Effects = append(p.Effects, run.Effects()...); len(p.Effects) > 0 {
+	if p.Effects = append(p.Effects, s.withInstanceEffects(actor.Viewer, run.Effects(), instances)...); len(p.Effects) > 0 {
 		p.Namespace = cmp.Or(p.Effects[0].Namespace, namespace)
 	}
 	return p, nil
@@ -209,16 +213,15 @@ func (s *Service) loadListeners(ctx context.Context, all []*configChange) {
 			continue
 		}
 		g.Go(func() error {
-			lines, nodes := s.o.Listeners.Of(ctx, c.key)
+			lines, nodes := s.o.Listeners.ConnectedOf(ctx, c.key)
 			c.setListeners(lines, incomplete(nodes))
 			return nil
 		})
 	}
 	if len(keys) > 0 {
-		counts := s.o.Listeners.CountsOf(keys)
-		nodes := s.o.Listeners.AddOthers(ctx, counts, "", keys)
+		counts, nodes := s.o.Listeners.CountConnected(ctx, keys)
 		for _, c := range plain {
-			c.setListenerCount(counts.All[c.key], incomplete(nodes))
+			c.setListenerCount(counts[c.key], incomplete(nodes))
 		}
 	}
 	_ = g.Wait() // the functions return no errors

@@ -40,6 +40,8 @@ type Options struct {
 	Leads   func() bool            // reports whether this node is the leader
 	Elected func() <-chan struct{} // signals that leadership may have changed
 
+	// InstanceEffects evaluates the instance writes of a preview. If it is nil, previews omit them.
+	InstanceEffects func(auth.Viewer, []service.Effect, map[persistence.ServiceKey][]persistence.Op) []service.Effect
 	// Listeners finds the clients that a preview reports. If it is nil, previews omit them.
 	Listeners *listeners.Service
 	// ContentWarnings returns the warnings about new content that a preview shows. It may be nil.

@@ -66,9 +66,9 @@ func (c trafficChange) warnings() []service.Warning {
 func (c trafficChange) removesInstance() bool {
 	serving := map[naming.At]bool{}
 	for _, in := range c.after.Served().Instances {
-		serving[addressOf(in)] = isServing(in)
+		serving[addressOf(in)] = in.Serving()
 	}
-	return slices.ContainsFunc(c.before.Served().Instances, func(in *naming.Instance) bool { return isServing(in) && !serving[addressOf(in)] })
+	return slices.ContainsFunc(c.before.Served().Instances, func(in *naming.Instance) bool { return in.Serving() && !serving[addressOf(in)] })
 }
 
 // traffic returns the percentages of the traffic that go to the instances that selector matches and
@@ -102,7 +102,7 @@ func (s *Service) baseEffect(c trafficChange, action string, callers Callers) se
 		Subject:  service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service},
 		Action:   action,
 		Clients:  &service.AffectedClients{Affected: subscribers, Total: subscribers, Incomplete: s.isIncomplete(callers)},
-		Warnings: c.warnings(),
+		Warnings: append(c.before.LossWarnings(c.after), c.warnings()...),
 	}
 }
 

@@ -298,7 +298,7 @@ func (s *Service) endSplit(ctx context.Context, ref SplitRef, force, safe bool) 
 		switch {
 		case old.Value == nil:
 			err = noSplitError()
-		case !force && slices.ContainsFunc(s.o.Naming.View(ref.Key).Served().Instances, isServing) && !slices.ContainsFunc(s.o.Naming.ViewWith(ref.Key, nil).Instances, isServing):
+		case !force && s.o.Naming.View(ref.Key).Serving() > 0 && s.o.Naming.ViewWith(ref.Key, nil).Serving() == 0:
 			err = service.Errorf(service.BadParam, "ending the rollout would leave no serving instance, because only the rollout enables them; register them as enabled first, or set force=true").Keyed("split_needed")
 		case safe:
 			err = s.checkRolledBack(ref.Key, old.Value)

@@ -64,7 +64,7 @@ type Member struct {
 func roundShare(share float64) float64 { return math.Round(share*100) / 100 }
 
 func (p *Part) add(in *naming.Instance, share float64) {
-	if p.Instances, p.Share = p.Instances+1, p.Share+share; isServing(in) {
+	if p.Instances, p.Share = p.Instances+1, p.Share+share; in.Serving() {
 		p.Serving++
 	}
 }
@@ -90,7 +90,7 @@ func (x *Split) state() string {
 func sharesOf(all []*naming.Instance) []float64 {
 	shares, sum := make([]float64, len(all)), 0.0
 	for i, in := range all {
-		if isServing(in) {
+		if in.Serving() {
 			shares[i] = min(in.Weight, naming.MaxWeight)
 			sum += shares[i]
 		}

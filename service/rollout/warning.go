@@ -121,9 +121,9 @@ func (x *Split) warnings(v *naming.View) []service.Warning {
 func (x *Split) countExcluded(v *naming.View) (serving, excluded int) {
 	intended := selectorMatcher(x.Instances, x.Out)
 	for i, served := range v.Served().Instances {
-		if in := v.Instances[i]; isServing(served) {
+		if in := v.Instances[i]; served.Serving() {
 			serving++
-		} else if isServing(in) && !intended(in) {
+		} else if in.Serving() && !intended(in) {
 			excluded++
 		}
 	}
@@ -143,14 +143,18 @@ func (s *Service) Withholding(report func(k naming.Key, serving, idle int)) {
 }
 
 func (x *Split) exclusionWarning(v *naming.View) *service.Warning {
-	_, count := x.countExcluded(v)
+	serving, count := x.countExcluded(v)
 	if count == 0 {
 		return nil
 	}
+	advice := "stop an old version, and start a rollout for a new version or end this rollout"
+	if count > serving {
+		advice = "keep them running until the serving version has enough capacity, or end this rollout"
+	}
 	return &service.Warning{
 		Key:     "rollout_excludes_instances",
-		Message: "the rollout withholds all traffic from " + formatInstanceCount(count) + " that could serve; stop an old version, and start a rollout for a new version or end this rollout",
-		Params:  map[string]string{"count": strconv.Itoa(count)},
+		Message: "the rollout withholds all traffic from " + formatInstanceCount(count) + " that could serve; " + advice,
+		Params:  map[string]string{"count": strconv.Itoa(count), "serving": strconv.Itoa(serving)},
 	}
 }
 
@@ -168,7 +172,7 @@ func (x *Split) clusterWarning(v *naming.View) *service.Warning {
 	clusters := map[string]sum{}
 	for i, share := range sharesOf(served) {
 		in := v.Instances[i]
-		if !isServing(in) && share == 0 {
+		if !in.Serving() && share == 0 {
 			continue
 		}
 		c := clusters[in.Cluster]

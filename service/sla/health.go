@@ -14,8 +14,9 @@ const (
 type Health struct {
 	Level   string `json:"level"`
 	Serving int    `json:"serving"`
-	// Expected is the number of registered instances. Instances that have left count only while
-	// the service is Down or Shrunk, so a scale-down within the objective is not a fault.
+	// Expected is the number of registered instances, except those on standby in a rollout.
+	// Instances that have left count only while the service is Down or Shrunk, so a scale-down
+	// within the objective is not a fault.
 	Expected int `json:"expected"`
 }
 
@@ -40,7 +41,5 @@ func (st Status) HealthWith(serving, instances int) Health {
 // HealthOf combines a status with the current instance counts of the service b. The status follows
 // the registry with a delay, so the counts take precedence.
 func (st Status) HealthOf(b *naming.Brief) Health {
-	var sums naming.Sums
-	sums.Add(b)
-	return st.HealthWith(sums.Serving, sums.Instances)
+	return st.HealthWith(b.Serving(), b.Len()-b.Standby())
 }

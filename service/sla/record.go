@@ -49,17 +49,9 @@ type Outage struct {
 }
 
 func isEnabledWithWeight(in *naming.Instance) bool { return in.Enabled && in.Weight > 0 }
-func isServingInstance(in *naming.Instance) bool   { return in.Healthy && isEnabledWithWeight(in) }
 
-// Serving counts the instances of a service that are healthy, enabled and have a positive weight.
-func Serving(v *naming.View) (n uint32) {
-	for _, in := range v.Instances {
-		if isServingInstance(in) {
-			n++
-		}
-	}
-	return n
-}
+// Serving returns v.Serving as the type that Status uses.
+func Serving(v *naming.View) uint32 { return toUint32(int64(v.Serving())) }
 
 func (r *record) ensureFailures() *serviceFailures {
 	if r.Trouble == nil {
@@ -162,7 +154,7 @@ func (in *instance) resume(c *clock, previous *instance) {
 func (r *record) countAddress(current []*naming.Instance) (n int, healthy bool) {
 	var isWanted, isServing bool
 	for ; n < len(current) && current[n].Port == current[0].Port && current[n].IP == current[0].IP; n++ {
-		healthy, isWanted, isServing = healthy || current[n].Healthy, isWanted || isEnabledWithWeight(current[n]), isServing || isServingInstance(current[n])
+		healthy, isWanted, isServing = healthy || current[n].Healthy, isWanted || isEnabledWithWeight(current[n]), isServing || current[n].Serving()
 	}
 	r.Present++
 	if isWanted {

@@ -177,7 +177,7 @@ func (s *Service) update(k naming.Key, current []*naming.Instance, scratch []ins
 	r := s.records[k]
 	switch {
 	case r != nil:
-	case !slices.ContainsFunc(current, isServingInstance):
+	case !slices.ContainsFunc(current, (*naming.Instance).Serving):
 		return scratch
 	case len(s.records) >= maxServices:
 		s.atServiceLimit = true

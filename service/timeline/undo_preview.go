@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/internal/instanceplan"
 )
 
 // kindRollout is the record kind of service rollouts.
@@ -65,7 +66,7 @@ func (s *Service) effectOf(ctx context.Context, u *Undoing, e *Event) (service.E
 		}
 		effect = traffic
 	}
-	if x.Kind == kindInstance || x.Kind == kindHealth { // these subjects can change in memory, which a dry run cannot intercept
+	if (x.Kind == kindInstance || x.Kind == kindHealth) && !instanceplan.Active(ctx) { // these subjects can change in memory, which only a plan intercepts
 		return effect, nil
 	}
 	// The write runs its own checks, up to the point where the shared writer rejects it.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/internal/instanceplan"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -33,6 +34,7 @@ func (s *Service) previewStep(ctx context.Context, tenant string, st *step) erro
 	case st.To == "":
 		e.Action = "delete"
 	}
+	instanceplan.Record(ctx, op)
 	run.Add(e)
 	return err
 }

@@ -41,8 +41,13 @@ test("an instance's weight, online status and metadata are edited, and show who 
   assert.equal(seen.metadata.zone, 'b');
   assert.match(await row.getByText(/^(TCP|HTTP|not checked|no )/).first().textContent(), /./); // the reason why it is unhealthy
   const last = page.getByRole('dialog', { name: 'Take offline: 1 instance' }); // taking the last instance offline requires confirmation
-  const warning = last.getByText('payment-service: no healthy instances will be left to receive traffic');
+  const warning = page.getByText('This change leaves no serving instance');
   await row.getByRole('button', { name: 'Edit 10.0.1.1:9000' }).click();
+  await dialog.getByLabel('Weight').fill('0');
+  await dialog.getByRole('button', { name: 'Save' }).click();
+  await warning.waitFor();
+  await page.getByRole('dialog', { name: 'Save: 1 instance' }).getByRole('button', { name: 'Cancel' }).click();
+  await dialog.getByLabel('Weight').fill('7.5');
   await dialog.getByRole('switch', { name: 'Traffic' }).click();
   await dialog.getByRole('button', { name: 'Save' }).click();
   await warning.waitFor();
@@ -53,7 +58,7 @@ test("an instance's weight, online status and metadata are edited, and show who 
   await row.getByRole('switch').click();
   await warning.waitFor();
   await last.getByRole('button', { name: 'Take offline' }).click();
-  await last.getByRole('button', { name: 'Close' }).first().click();
+  await last.waitFor({ state: 'detached' });
   assert.equal((await instances('payment-service')).filter((one) => one.enabled).length, 0);
   await done(page);
 });

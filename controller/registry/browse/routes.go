@@ -54,7 +54,7 @@ func Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/services", Access: readEach.Open(), Do: a.listServices},
 		{Method: get, Path: "/services/activity", Access: readEach.Open(), Do: a.listInstanceEvents},
 		{Method: get, Path: "/instances", Access: readEach.Open(), Do: a.listInstances},
-		{Method: post, Path: "/instances/batch", Access: writeEach.Open(), Do: a.changeInstances},
+		{Method: post, Path: "/instances/batch", Access: writeEach.Open(), Action: "instance", Do: a.changeInstances},
 		{Method: get, Path: "/clients", Access: readEach.Open(), Do: a.listClients},
 		{Method: get, Path: "/client", Access: readEach.Open(), Do: a.getClient},
 		{Method: post, Path: "/client/move", Access: middleware.Manage(middleware.Write, "/v1/core/cluster").Open(), Do: a.moveClient},

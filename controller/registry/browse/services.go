@@ -24,7 +24,7 @@ type serviceLine struct {
 	Instances   int           `json:"instances"`
 	Healthy     int           `json:"healthy"`
 	Disabled    int           `json:"disabled"`
-	Serving     int           `json:"serving"` // healthy, enabled instances with a nonzero weight
+	Serving     int           `json:"serving"` // see naming.View.Serving
 	Usual       int           `json:"usual"`
 	Expected    int           `json:"expected"`
 	State       string        `json:"state"` // availability state; see sla.Status
@@ -49,7 +49,7 @@ type cardLine struct {
 
 func (h *handlers) serviceLineOf(v *naming.View) serviceLine {
 	st := h.Availability.Of(v)
-	health := st.HealthWith(int(st.Serving), len(v.Instances))
+	health := st.HealthWith(int(st.Serving), len(v.Instances)-v.Standby())
 	return serviceLine{
 		Serving: int(st.Serving), Usual: int(st.Usual), State: st.State, Level: health.Level, Expected: health.Expected,
 		Namespace: v.Key.Namespace, Group: v.Key.Group, Name: v.Key.Service, Kind: catalog.KindOf(v), Clusters: len(v.Clusters()), Instances: len(v.Instances),

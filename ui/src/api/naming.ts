@@ -1,5 +1,6 @@
 import type { CardVersion } from './cards';
 import { del, get, post, put } from './http';
+import type { Write } from './preview';
 import type { Board, Summary } from './reliability';
 import { everywhere, type Answering, type HealthChecker, type Page, type ServiceDetail, type Subscriber } from './types';
 
@@ -198,15 +199,20 @@ interface BatchResult {
   failed: { serviceName: string; ip: string; port: number; error: string }[] | null;
 }
 
-export const batch = (namespaceId: string, action: BatchAction, value: string, rows: InstanceRow[]) =>
-  post<BatchResult>(`${ext}/instances/batch`, {
+export const batchWrite = (namespaceId: string, action: BatchAction, value: string, rows: InstanceRow[]): Write => ({
+  method: 'POST',
+  path: `${ext}/instances/batch`,
+  params: {
     namespaceId,
     action,
     value,
     instances: JSON.stringify(
       rows.map(({ groupName, serviceName, clusterName, ip, port, ephemeral }) => ({ groupName, serviceName, clusterName, ip, port, ephemeral })),
     ),
-  });
+  },
+});
+
+export const batch = (...args: Parameters<typeof batchWrite>) => post<BatchResult>(`${ext}/instances/batch`, batchWrite(...args).params);
 
 interface Moved {
   clientId: string;

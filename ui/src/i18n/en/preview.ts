@@ -89,8 +89,11 @@ export const preview = {
         `The percentage does not hold for callers that stay in their own cluster (${clusters}). Run both versions in every cluster.`,
       caller_cache: ({ seconds, apps }) =>
         `Callers${apps ? ` (${apps})` : ''} may use Spring Cloud LoadBalancer, whose cache keeps calling a removed instance for up to ${seconds} seconds.`,
-      rollout_excludes_instances: ({ count }) =>
-        `The rollout withholds all traffic from ${s(Number(count), 'instance', 'instances')} that could serve. Stop old versions. For a new version, start another rollout or end this one.`,
+      last_serving_instance: () => 'This change leaves no serving instance, so calls to the service will fail.',
+      capacity_loss: ({ before, after }) =>
+        `This change leaves ${after} of ${before} serving instances. Make sure that the remaining capacity can handle all traffic.`,
+      rollout_excludes_instances: ({ count, serving }) =>
+        `The rollout withholds all traffic from ${s(Number(count), 'instance', 'instances')} that could serve. ${Number(count) > Number(serving) ? 'Keep them running until the serving version has enough capacity, or end this rollout.' : 'Stop old versions. For a new version, start another rollout or end this one.'}`,
     } as Record<string, (params: Record<string, string>) => string>,
   },
 };

@@ -86,7 +86,10 @@ export const preview: Pick<Dictionary, 'preview'> = {
       cluster_affinity: ({ clusters }) => `对于只调用本集群实例的调用方（${clusters}），该比例不成立。请在每个集群中同时运行两个版本。`,
       caller_cache: ({ seconds, apps }) =>
         `调用方${apps ? `（${apps}）` : ''}可能使用 Spring Cloud LoadBalancer，其缓存会在最长 ${seconds} 秒内继续调用已摘除的实例。`,
-      rollout_excludes_instances: ({ count }) => `灰度发布使 ${count} 个可用实例收不到任何流量。旧版本请下线；新版本请另行开始灰度，或结束当前灰度。`,
+      last_serving_instance: () => '此变更之后将没有可用实例，对该服务的调用会失败。',
+      capacity_loss: ({ before, after }) => `此变更之后，可用实例将从 ${before} 个减少到 ${after} 个。请确认剩余容量能够承载全部流量。`,
+      rollout_excludes_instances: ({ count, serving }) =>
+        `灰度发布使 ${count} 个可用实例收不到任何流量。${Number(count) > Number(serving) ? '在接收流量的版本容量充足之前，请保持这些实例运行，或结束本次灰度。' : '旧版本请下线；新版本请另行开始灰度，或结束当前灰度。'}`,
     },
   },
 };

@@ -14,7 +14,7 @@ import { Loaded, Strip } from '../../ui/states';
 import { Badge, type Level } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { complain } from '../../ui/toast';
-import { effectOf, isLast, nameOf, placeOf, remarkOf } from './words';
+import { effectOf, lossesOf, nameOf, placeOf, remarkOf } from './words';
 
 const levels: Record<Item['outcome'], Level> = { waiting: 'unknown', done: 'ok', skipped: 'unknown', conflict: 'warn', denied: 'bad', failed: 'bad' };
 const askEvery = 250; // polling interval in milliseconds while a plan is being applied
@@ -252,11 +252,12 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
                 </div>
               )}
               {(apply.isPending || one.state === 'applying') && <Progress done={one.done} of={one.of} />}
-              {!applied && one.items.some(isLast) && (
-                <div role="alert">
-                  <Strip tone="bad">{t.bulk.stops([...new Set(one.items.filter(isLast).map((item) => item.target.serviceName ?? ''))])}</Strip>
-                </div>
-              )}
+              {!applied &&
+                lossesOf(t, one.items).map((text) => (
+                  <div key={text} role="alert">
+                    <Strip tone="bad">{text}</Strip>
+                  </div>
+                ))}
               {one.refused > 0 && !applied && <Strip>{t.bulk.refused(one.refused)}</Strip>}
               {applied && (
                 <Strip tone={rest.length || one.outcomes.denied ? 'warn' : 'info'}>

@@ -1,8 +1,21 @@
 import type { Item, Seen } from '../../api/bulk';
 import type { Dictionary } from '../../i18n/dictionary';
+import { warningText } from '../preview/words';
 
-/** Reports whether the item leaves its service without a serving or healthy instance. */
-export const isLast = (item: Item) => item.warnings.some((warning) => warning.key === 'last');
+// Maps the keys of a bulk plan's warnings about a whole service to the keys of the shared preview.
+const lossKeys: Record<string, string> = { last: 'last_serving_instance', capacity_loss: 'capacity_loss' };
+
+/** Returns one line for each distinct warning about a loss of serving instances, with its services. */
+export function lossesOf(t: Dictionary, items: Item[]): string[] {
+  const services = new Map<string, Set<string>>();
+  for (const { target, warnings } of items) {
+    for (const { key, params } of warnings) {
+      const text = lossKeys[key] && warningText(t, { key: lossKeys[key], message: '', params });
+      if (text) services.set(text, (services.get(text) ?? new Set<string>()).add(target.serviceName ?? ''));
+    }
+  }
+  return [...services].map(([text, names]) => t.bulk.loss([...names], text));
+}
 
 /** Returns the item's display name. */
 export function nameOf({ target }: Item): string {

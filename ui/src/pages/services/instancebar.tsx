@@ -1,13 +1,11 @@
 import { Power, PowerOff, RotateCcw, Scale, ServerOff, Unplug } from 'lucide-react';
 import { useState } from 'react';
-import { makePlan } from '../../api/bulk';
 import type { InstanceRow } from '../../api/naming';
 import { useTyped } from '../../app/query';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Field, Input } from '../../ui/field';
 import { PlanDialog } from '../bulk/plan';
-import { isLast } from '../bulk/words';
 
 type InstanceAct = 'enable' | 'disable' | 'weight' | 'reset' | 'deregister';
 
@@ -29,12 +27,6 @@ const chosen = ({ groupName, serviceName, clusterName, ip, port, ephemeral }: Pa
   port,
   ephemeral,
 });
-
-/** Reports whether disabling this instance leaves its service without a serving or healthy instance. */
-export async function takesLast(row: InstanceRow): Promise<boolean> {
-  const plan = await makePlan({ action: 'instance.disable', namespaceId: row.namespaceId, selection: [chosen(row)] });
-  return plan.items.some(isLast);
-}
 
 /** Previews the effect of an action on each instance, and applies it. */
 export function InstanceActs({ ns, ask, onClose, onDone }: AskProps) {

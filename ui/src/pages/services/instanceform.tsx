@@ -1,18 +1,15 @@
 import { RotateCcw } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
-import { batch, type InstanceRow } from '../../api/naming';
-import { put } from '../../api/http';
-import { useAct } from '../../app/mutate';
+import { batchWrite, type InstanceRow } from '../../api/naming';
 import { useT } from '../../i18n';
 import { number } from '../../lib/time';
 import { Button } from '../../ui/button';
 import { Switch } from '../../ui/choice';
-import { Confirm } from '../../ui/confirm';
 import { FormDialog } from '../../ui/dialog';
 import { Field, Input } from '../../ui/field';
 import { fromPairs, MetadataEditor, toPairs, type Pair } from '../../ui/metadata';
 import { Badge } from '../../ui/status';
-import { takesLast } from './instancebar';
+import { useInstanceWrite } from './instancewrite';
 
 function Source({ set, client }: { set: boolean; client: ReactNode }) {
   const t = useT();
@@ -43,33 +40,17 @@ export function InstanceForm({ row, onClose }: { row: InstanceRow; onClose: () =
   const [weight, setWeight] = useState(String(row.weight));
   const [enabled, setEnabled] = useState(row.enabled);
   const [pairs, setPairs] = useState(toPairs(row.metadata));
-  const stale = [
-    ['instances', row.namespaceId],
-    ['services', row.namespaceId],
-  ];
-  const [asking, setAsking] = useState(false);
-  const save = useAct({
-    run: async (sure: boolean) => {
-      if (!sure && row.enabled && !enabled && (await takesLast(row))) return false;
-      await put<string>('v3/console/ns/instance', {
-        namespaceId: row.namespaceId,
-        groupName: row.groupName,
-        serviceName: row.serviceName,
-        clusterName: row.clusterName,
-        ip: row.ip,
-        port: row.port,
-        ephemeral: row.ephemeral,
-        weight,
-        enabled,
-        metadata: JSON.stringify(fromPairs(pairs)),
-      });
-      return true;
-    },
-    done: (saved) => (saved ? t.common.saved : ''),
-    stale,
-    then: (saved) => (saved ? onClose() : setAsking(true)),
-  });
-  const reset = useAct({ run: () => batch(row.namespaceId, 'reset', '', [row]), done: t.common.saved, stale, then: onClose });
+  const change = useInstanceWrite(row, onClose);
+  const save = () => {
+    const { namespaceId, groupName, serviceName, clusterName, ip, port, ephemeral } = row;
+    const params = { namespaceId, groupName, serviceName, clusterName, ip, port, ephemeral, weight, enabled, metadata: JSON.stringify(fromPairs(pairs)) };
+    change.run({
+      write: { method: 'PUT', path: 'v3/console/ns/instance', params },
+      label: enabled ? t.common.save : t.instances.acts.disable,
+      done: t.common.saved,
+    });
+  };
+  const reset = () => change.run({ write: batchWrite(row.namespaceId, 'reset', '', [row]), label: t.instances.acts.reset, done: t.common.saved });
   const value = Number(weight);
   const why = !row.may.includes('w') ? t.configs.mayNot : !(weight !== '' && value >= 0 && value <= 10_000) && t.instances.badWeight;
   const said = row.operator ?? { weight: false, enabled: false, metadata: [] };
@@ -83,8 +64,8 @@ export function InstanceForm({ row, onClose }: { row: InstanceRow; onClose: () =
       description={`${row.groupName} › ${row.serviceName} › ${row.clusterName}`}
       submit={t.common.save}
       why={why}
-      busy={save.isPending}
-      onSubmit={() => save.mutate(false)}
+      busy={change.busy}
+      onSubmit={save}
     >
       <div className="grid gap-4 sm:grid-cols-2">
         <Field label={t.instances.weight} hint={<Source set={said.weight} client={t.instances.clientSays(number(row.client?.weight ?? 1, 2))} />}>
@@ -101,20 +82,11 @@ export function InstanceForm({ row, onClose }: { row: InstanceRow; onClose: () =
       </div>
       <MetadataEditor label={t.services.metadata} pairs={pairs} onChange={setPairs} source={(pair) => <MetadataSource row={row} pair={pair} />} />
       {any && row.may.includes('w') && (
-        <Button icon={RotateCcw} busy={reset.isPending} className="self-start" onClick={() => reset.mutate()}>
+        <Button icon={RotateCcw} busy={change.busy} className="self-start" onClick={reset}>
           {t.instances.reset}
         </Button>
       )}
-      <Confirm
-        open={asking}
-        onClose={() => setAsking(false)}
-        title={t.instances.actTitle(t.instances.acts.disable, 1)}
-        submit={t.instances.acts.disable}
-        busy={save.isPending}
-        onConfirm={() => save.mutate(true)}
-      >
-        <p>{t.bulk.stops([row.serviceName])}</p>
-      </Confirm>
+      {change.dialog}
     </FormDialog>
   );
 }

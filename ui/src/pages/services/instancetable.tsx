@@ -2,9 +2,8 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Eye, Pencil, Workflow } from 'lucide-react';
 import { useState } from 'react';
-import { batch, namingKeys, queryInstances, type InstanceRow } from '../../api/naming';
+import { batchWrite, namingKeys, queryInstances, type InstanceRow } from '../../api/naming';
 import { Everywhere, isEverywhere } from '../../app/everywhere';
-import { useAct } from '../../app/mutate';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
@@ -20,35 +19,27 @@ import { State } from '../../ui/status';
 import type { Column } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { WhyInstance } from '../why/why';
-import { InstanceActs, InstanceBar, takesLast, type InstanceAsk } from './instancebar';
+import { InstanceActs, InstanceBar, type InstanceAsk } from './instancebar';
 import { InstanceForm } from './instanceform';
+import { useInstanceWrite } from './instancewrite';
 
 const instanceKey = (row: InstanceRow) => `${row.groupName}/${row.serviceName}/${row.clusterName}/${row.ip}:${row.port}/${row.ephemeral}`;
 
 const address = (row: InstanceRow) => (row.ip.includes(':') ? `[${row.ip}]:${row.port}` : `${row.ip}:${row.port}`);
 
-function OnOff({ row, onAsk }: { row: InstanceRow; onAsk: (ask: InstanceAsk) => void }) {
+function OnOff({ row }: { row: InstanceRow }) {
   const t = useT();
-  const act = useAct({
-    run: async (on: boolean) => {
-      const asks = !on && (await takesLast(row));
-      if (!asks) await batch(row.namespaceId, on ? 'enable' : 'disable', '', [row]);
-      return asks;
-    },
-    then: (asks) => asks && onAsk({ act: 'disable', rows: [row] }),
-    done: (asks, on) => (asks ? '' : on ? t.instances.enabled(address(row)) : t.instances.disabled(address(row))),
-    stale: [
-      ['instances', row.namespaceId],
-      ['services', row.namespaceId],
-    ],
-  });
+  const change = useInstanceWrite(row);
+  const toggle = (on: boolean) => {
+    const action = on ? 'enable' : 'disable';
+    const done = on ? t.instances.enabled(address(row)) : t.instances.disabled(address(row));
+    change.run({ write: batchWrite(row.namespaceId, action, '', [row]), label: t.instances.acts[action], done });
+  };
   return (
-    <Switch
-      checked={row.enabled}
-      disabled={act.isPending || !row.may.includes('w')}
-      onChange={(on) => act.mutate(on)}
-      label={t.instances.onOff(address(row))}
-    />
+    <>
+      <Switch checked={row.enabled} disabled={change.busy || !row.may.includes('w')} onChange={toggle} label={t.instances.onOff(address(row))} />
+      {change.dialog}
+    </>
   );
 }
 
@@ -71,13 +62,7 @@ function Health({ row }: { row: InstanceRow }) {
   );
 }
 
-function columns(
-  t: Dictionary,
-  over: boolean,
-  onEdit: (row: InstanceRow) => void,
-  onAsk: (ask: InstanceAsk) => void,
-  everywhere: boolean,
-): Column<InstanceRow>[] {
+function columns(t: Dictionary, over: boolean, onEdit: (row: InstanceRow) => void, everywhere: boolean): Column<InstanceRow>[] {
   const service: Column<InstanceRow> = {
     key: 'serviceName',
     title: t.services.name,
@@ -117,7 +102,7 @@ function columns(
     },
     ...(over ? [service] : []),
     { key: 'healthy', title: t.instances.health, sortable: true, width: '13rem', narrow: '32%', cell: (row) => <Health row={row} /> },
-    { key: 'enabled', title: t.instances.traffic, width: '4.5rem', cell: (row) => <OnOff row={row} onAsk={onAsk} /> },
+    { key: 'enabled', title: t.instances.traffic, width: '4.5rem', cell: (row) => <OnOff row={row} /> },
     {
       key: 'weight',
       title: t.instances.weight,
@@ -247,7 +232,7 @@ export function InstanceTable({ ns, of, clusters = [] }: Props) {
         label={t.nav.instances}
         query={query}
         needs="naming"
-        columns={columns(t, !of, setEditing, setAsking, everywhere)}
+        columns={columns(t, !of, setEditing, everywhere)}
         rowKey={instanceKey}
         nameOf={address}
         filtered={names.some((name) => search[name])}
