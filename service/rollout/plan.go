@@ -149,8 +149,6 @@ func (p Plan) ownsOverride(t *Target, o *naming.Overlay) bool {
 	return !t.Released && (t.overrideAfterStep(p.Step, p.Steps).matches(o) || t.overrideAfterStep(p.Step+1, p.Steps).matches(o))
 }
 
-func isServing(in *naming.Instance) bool { return in.Healthy && in.Enabled && in.Weight > 0 }
-
 // drainingInstances returns the instances that running plans are moving traffic away from.
 func drainingInstances(plans []Plan) map[naming.At]bool {
 	all := map[naming.At]bool{}
