@@ -41,6 +41,9 @@ func (p *planner) configState(k config.Key) any {
 
 // usageWarnings returns warnings if a config has listeners or rollouts.
 func (p *planner) usageWarnings(k config.Key) (out []Warning) {
+	if !p.actor.Viewer.Sees(config.Resource(k)) {
+		return nil
+	}
 	if n := p.listenerCounts[k]; n > 0 {
 		out = append(out, newWarning("listened", "n", strconv.Itoa(n)))
 	}

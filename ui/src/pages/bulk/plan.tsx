@@ -15,7 +15,7 @@ import { Loaded, Strip } from '../../ui/states';
 import { Badge, type Level } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { complain } from '../../ui/toast';
-import { PreviewPane } from '../preview/preview';
+import { isTemporary, PreviewPane } from '../preview/preview';
 import { effectOf, lossesOf, nameOf, placeOf, remarkOf } from './words';
 
 const levels: Record<Item['outcome'], Level> = { waiting: 'unknown', done: 'ok', skipped: 'unknown', conflict: 'warn', denied: 'bad', failed: 'bad' };
@@ -186,7 +186,7 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
     (!plan && t.bulk.planning) ||
     (expired && t.bulk.expired) ||
     (count === 0 && t.bulk.nothing) ||
-    ((preview.loading || Boolean(preview.acceptance)) && preview.why) || // a failed preview does not block the items that can be applied
+    ((preview.loading || isTemporary(preview.error) || Boolean(preview.acceptance)) && preview.why) || // a rejected item does not block the items that can be applied
     (needs !== '' && typed !== needs && t.confirm.typeFirst(needs)) ||
     consent.why;
   const pane = plan?.state === 'planned' && ofConfigs && <PreviewPane preview={preview} />;

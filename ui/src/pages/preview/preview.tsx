@@ -71,6 +71,9 @@ export function PreviewView({ preview: { namespaceId, requiresApproval, effects 
   );
 }
 
+/** Whether a dry run failed for a reason that a retry may fix. */
+export const isTemporary = (error: unknown) => Boolean(error) && (!(error instanceof ApiError) || error.status >= 429);
+
 /** Shows previews while they load, and the server's error if a dry run fails. */
 export function PreviewPane({
   preview: { data, error, loading, acceptance, refetch },
@@ -82,13 +85,12 @@ export function PreviewPane({
   const t = useT();
   if (idle) return <p className="rounded-lg border border-dashed border-line p-6 text-center text-sm text-fg-2 wrap-anywhere">{idle}</p>;
   if (error) {
-    const temporary = !(error instanceof ApiError) || error.status >= 429;
     return (
       <div role="alert">
         <Strip
           tone="bad"
           action={
-            temporary && (
+            isTemporary(error) && (
               <Button icon={RefreshCw} onClick={refetch}>
                 {t.common.retry}
               </Button>
