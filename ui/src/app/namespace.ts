@@ -2,6 +2,8 @@ import { useQuery } from '@tanstack/react-query';
 import { useParams } from '@tanstack/react-router';
 import { useEffect } from 'react';
 import { listNamespaces, namespacesKey } from '../api/core';
+import type { Namespace } from '../api/types';
+import { displayNames, type NameOf } from '../lib/namespaces';
 import { recall, remember } from '../lib/persist';
 import { createStore, useStore } from '../lib/store';
 
@@ -31,8 +33,27 @@ export function beginWhere(seen: string[]): void {
 
 export const useNamespaces = () => useQuery({ queryKey: namespacesKey, queryFn: listNamespaces, staleTime: 60_000 });
 
+const noNamespaces: Namespace[] = [];
+const lookups = new WeakMap<Namespace[], NameOf>(); // shared, because every row of a list needs the lookup
+
+/** Returns a function that maps namespace IDs to display names. */
+export function useNamespaceNames(): NameOf {
+  const { data = noNamespaces } = useNamespaces();
+  const nameOf = lookups.get(data) ?? displayNames(data);
+  lookups.set(data, nameOf);
+  return nameOf;
+}
+
 /** Returns the display name of a namespace. */
-export function useNamespaceName(id: string): string {
-  const { data } = useNamespaces();
-  return data?.find((one) => one.namespace === id)?.namespaceShowName || id;
+export const useNamespaceName = (id: string): string => useNamespaceNames()(id);
+
+/** The display name of a namespace, as text. */
+export function NamespaceName({ id }: { id: string | undefined }) {
+  return useNamespaceNames()(id);
+}
+
+/** Returns the namespaces that the user can see, as options for a picker. */
+export function useNamespaceOptions() {
+  const nameOf = useNamespaceNames();
+  return useNamespaces().data?.map(({ namespace }) => ({ value: namespace || 'public', label: nameOf(namespace) }));
 }

@@ -1,13 +1,14 @@
 import { useLocation, useNavigate } from '@tanstack/react-router';
 import { Check, ChevronsUpDown, Layers, Star } from 'lucide-react';
 import { Popover } from 'radix-ui';
-import { useState, type KeyboardEvent } from 'react';
+import { useState } from 'react';
 import type { Namespace } from '../api/types';
 import { useT } from '../i18n';
 import { recall, remember } from '../lib/persist';
 import { number } from '../lib/time';
 import { cx } from '../ui/cx';
 import { SearchInput } from '../ui/field';
+import { moveFocus } from '../ui/picker';
 import { chooseNamespace, useNamespace, useNamespaceName, useNamespaces } from './namespace';
 
 const shown = 200; // maximum number of listed namespaces; typing finds the rest
@@ -20,15 +21,6 @@ function arrange(all: Namespace[], starred: string[], typed: string): Namespace[
     .filter((one) => !wanted || `${one.namespace} ${one.namespaceShowName}`.toLowerCase().includes(wanted))
     .sort((a, b) => rank(a.namespace) - rank(b.namespace) || a.namespaceShowName.localeCompare(b.namespaceShowName))
     .slice(0, shown);
-}
-
-// Moves the focus through the list with the arrow keys, preserving the text in the search field.
-function walk(event: KeyboardEvent<HTMLElement>) {
-  if (event.key !== 'ArrowDown' && event.key !== 'ArrowUp') return;
-  const stops = [...event.currentTarget.querySelectorAll<HTMLElement>('input, [data-option]')];
-  const next = stops.indexOf(document.activeElement as HTMLElement) + (event.key === 'ArrowDown' ? 1 : -1);
-  stops[(next + stops.length) % stops.length]?.focus();
-  event.preventDefault();
 }
 
 /** The namespace switcher. It opens the same page in the selected namespace. */
@@ -76,7 +68,7 @@ export function NamespaceSwitch() {
           sideOffset={4}
           collisionPadding={8}
           aria-label={t.nav.chooseNamespace}
-          onKeyDown={walk}
+          onKeyDown={moveFocus}
           className="z-50 flex max-h-[70vh] w-80 max-w-[92vw] flex-col rounded-lg border border-line bg-raised p-2 shadow-pop"
         >
           <SearchInput label={t.nav.findNamespace} value={typed} onChange={setTyped} />

@@ -58,6 +58,14 @@ export const common = {
     allSelected: (total: number) => `All ${n.format(total)} selected`,
     selected: (count: number) => (count === 1 ? '1 selected' : `${n.format(count)} selected`),
   },
+  picker: {
+    options: 'Options',
+    find: 'Find by name',
+    findOrAdd: 'Find or add a name',
+    clear: 'Clear selection',
+    missing: (name: string) => `${name} (not found)`,
+    use: (name: string) => `Add "${name}"`,
+  },
   states: {
     loading: 'Loading',
     failed: 'Failed to load',

@@ -60,6 +60,14 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'states' | 'errors' |
     allSelected: (total) => `已选择全部 ${n.format(total)} 项`,
     selected: (count) => `已选 ${n.format(count)} 项`,
   },
+  picker: {
+    options: '选项',
+    find: '按名称查找',
+    findOrAdd: '查找或添加名称',
+    clear: '清除选择',
+    missing: (name) => `${name}（不存在）`,
+    use: (name) => `添加“${name}”`,
+  },
   states: {
     loading: '加载中',
     failed: '无法加载此内容',
