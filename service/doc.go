@@ -31,6 +31,7 @@
 //	  config       configs, config rollouts, history and change sets
 //	  listeners    the listeners of each config
 //	  keypaths     config formats: key paths and syntax errors
+//	  internal/dubbo       the configs that Dubbo publishes by itself
 //	  internal/merge       the three-way merge of config content
 //	  internal/properties  the .properties scanner
 //	  mask         secret masking

@@ -82,10 +82,11 @@ func addSilence(ctx context.Context, c *Call) error {
 		namespace = cmp.Or(c.Namespace, publicNamespace)
 		scope = fmt.Sprintf("namespace %q", namespace)
 	}
-	x, err := client.Do[alarm.Silence](ctx, c.Client, http.MethodPost, alarmPath+"/silence", url.Values{
+	x, warnings, err := client.DoWithWarnings[alarm.Silence](ctx, c.Client, http.MethodPost, alarmPath+"/silence", url.Values{
 		"name": {name}, "condition": {condition}, "namespaceId": {namespace}, "groupName": {c.Group},
 		"duration": {Flag[time.Duration](c, "for").String()}, "comment": {Flag[string](c, "comment")},
 	})
+	printWarnings(c, warnings)
 	if c.reportSuccess(err, "silence created in %s until %s", scope, localTime(x.Until)) != nil {
 		return err
 	}

@@ -247,9 +247,10 @@ func setApprovalPolicy(ctx context.Context, c *Call) error {
 	if err := checkNamespaceExists(ctx, c, c.Args[0]); err != nil {
 		return err
 	}
-	err := c.Client.Drafts().Require(ctx, client.ReviewPolicy{
+	warnings, err := c.Client.Drafts().RequireWithWarnings(ctx, client.ReviewPolicy{
 		Namespace: c.Args[0], Approvers: strings.Split(Flag[string](c, "approvers"), ","), Exempt: strings.Split(Flag[string](c, "exempt"), ","),
 	})
+	printWarnings(c, warnings)
 	return c.reportSuccess(err, "namespace %q now requires approval", c.Args[0])
 }
 

@@ -28,6 +28,7 @@ func receiverCommands() []*Command {
 			f.String("url", "", "destination `URL`; for mail, smtps://HOST:465 or smtp://HOST:587; setting it discards the stored secret")
 			f.Bool("secret-stdin", false, "read the signing secret or SMTP password from standard input, or prompt for it")
 			f.String("language", "", "`language` of the notifications: en or zh (default for a new receiver: en)")
+			f.String("time-zone", "", "time `zone` of the notifications, such as Asia/Shanghai (default for a new receiver: UTC)")
 			f.String("conditions", "", "send only alarms of these comma-separated `types`; an empty value sends all")
 			f.Bool("alarms", true, "send alarms; use --alarms=false for a receiver that gets only changes")
 			f.String("changes", "", "send changes of these comma-separated `kinds`: "+strings.Join(alarm.ChangeKinds(), ", ")+"; an empty value sends none")
@@ -94,6 +95,9 @@ func setReceiver(ctx context.Context, c *Call) error {
 	if c.flagGiven("changes") {
 		params["changes"] = value("changes")
 	}
+	if c.flagGiven("time-zone") {
+		params["timeZone"] = value("time-zone")
+	}
 	if c.flagGiven("alarms") {
 		params.Set("alarms", strconv.FormatBool(Flag[bool](c, "alarms")))
 	}
@@ -107,7 +111,8 @@ func setReceiver(ctx context.Context, c *Call) error {
 		}
 		params.Set("secret", secret)
 	}
-	_, err = client.Do[bool](ctx, c.Client, http.MethodPut, receiverPath, params)
+	_, warnings, err := client.DoWithWarnings[bool](ctx, c.Client, http.MethodPut, receiverPath, params)
+	printWarnings(c, warnings)
 	if err == nil && old.HasSecret && params.Get("secretUrl") != "" && !params.Has("secret") {
 		c.Notef("Warning: setting --url discarded the stored secret; add --secret-stdin to set it again.")
 	}

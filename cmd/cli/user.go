@@ -117,8 +117,20 @@ func permissionOf(c *Call) client.Permission {
 
 func grantPermission(ctx context.Context, c *Call) error {
 	warnings, err := c.Client.Users().Grant(ctx, permissionOf(c))
+	if err == nil {
+		warnOfUnknownNamespaces(ctx, c, auth.Permission{Resource: c.Args[1], Action: c.Args[2]})
+	}
 	printWarnings(c, warnings)
 	return c.reportSuccess(err, "permission %q on %q granted to role %q", c.Args[2], c.Args[1], c.Args[0])
+}
+
+// warnOfUnknownNamespaces warns of permissions for namespaces that neither exist nor contain data.
+func warnOfUnknownNamespaces(ctx context.Context, c *Call, permissions ...auth.Permission) {
+	for _, p := range permissions {
+		if id, ok := p.LiteralNamespace(); ok && errors.Is(checkNamespaceInUse(ctx, c, id), client.ErrNotFound) {
+			c.Notef("Warning: no namespace has the ID %q; `pharos namespace list` shows the IDs.", id)
+		}
+	}
 }
 
 func printWarnings(c *Call, warnings []string) {

@@ -122,9 +122,16 @@ func (d Drafts) Policies(ctx context.Context) ([]ReviewPolicy, error) {
 
 // Require sets a namespace's approval policy.
 func (d Drafts) Require(ctx context.Context, p ReviewPolicy) error {
-	return d.c.write(ctx, http.MethodPut, draftPath+"/policy", url.Values{
+	_, err := d.RequireWithWarnings(ctx, p)
+	return err
+}
+
+// RequireWithWarnings is like Require, and also returns warnings, such as of an unknown approver.
+func (d Drafts) RequireWithWarnings(ctx context.Context, p ReviewPolicy) ([]string, error) {
+	_, warnings, err := DoWithWarnings[any](ctx, d.c, http.MethodPut, draftPath+"/policy", url.Values{
 		"namespaceId": {p.Namespace}, "approvers": {strings.Join(p.Approvers, ",")}, "exempt": {strings.Join(p.Exempt, ",")},
 	})
+	return warnings, err
 }
 
 // Lift removes a namespace's approval policy.

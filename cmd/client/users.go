@@ -87,14 +87,7 @@ func (u Users) SetPermission(ctx context.Context, p Permission, grant bool) erro
 
 // Grant grants a permission, and returns the server's warnings about it, such as that it can never match.
 func (u Users) Grant(ctx context.Context, p Permission) (warnings []string, err error) {
-	var header http.Header
-	_, err = call[any](ctx, u.c, request{
-		method: http.MethodPost, path: permissionPath, params: url.Values{"role": {p.Role}, "resource": {p.Resource}, "action": {p.Action}},
-		header: http.Header{"X-Console": {"1"}}, responseHeader: &header,
-	})
-	for _, w := range header.Values("Pharos-Warning") {
-		warnings = append(warnings, unescapeHeader(w))
-	}
+	_, warnings, err = DoWithWarnings[any](ctx, u.c, http.MethodPost, permissionPath, url.Values{"role": {p.Role}, "resource": {p.Resource}, "action": {p.Action}})
 	return warnings, err
 }
 

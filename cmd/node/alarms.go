@@ -22,6 +22,7 @@ import (
 	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/notify"
@@ -46,10 +47,17 @@ type alarmDeps struct {
 	config       *config.Service
 	catalog      *card.Service
 	sla          *sla.Service
-	changes      alarm.ChangeSource
+	history      alarmHistory
+	namespaces   *namespace.Service
 	nodeState    func() nodes.State
 	certificates func() []*x509.Certificate
 	workflows    workflowChecks
+}
+
+// alarmHistory gives alarms access to the change history.
+type alarmHistory struct {
+	changes alarm.ChangeSource
+	causes  alarm.CauseFinder
 }
 
 // workflowChecks detects the problems of rollouts, change requests and change sets.
@@ -75,7 +83,8 @@ func (p *alarmPart) open(ctx context.Context) (err error) {
 		},
 		Writes:  func(role string, r auth.Resource) bool { return p.deps.auth.RoleAllows(role, r, auth.Write) },
 		Console: p.consoleURL(), Incomplete: p.deps.naming.Incomplete,
-		Changes: p.deps.changes, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged,
+		Causes: p.deps.history.causes, Auth: p.deps.auth, Namespaces: p.deps.namespaces,
+		Changes: p.deps.history.changes, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged,
 	}
 	if p.cluster.members != nil {
 		o.Members, o.Removed = p.cluster.memberStates, func() bool { return p.cluster.members.View().Removed }

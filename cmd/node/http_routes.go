@@ -73,6 +73,7 @@ func (n *Node) routes() [][]middleware.Route {
 	all = append(all, domains.Routes(n.dns.routeDeps))
 	return append(all, drafts.Routes(drafts.Deps{
 		Drafts: n.governance.changeRequests, Gate: n.config.approvalGate, Namespaces: n.operations.namespaces, Masker: n.masker,
+		Doctor: n.operations.diagnosisDeps.Doctor,
 	}, all))
 }
 
@@ -137,7 +138,7 @@ func (n *Node) governanceRoutes() [][]middleware.Route {
 		}),
 		governance.DrainRoutes(n.governance.rollouts, n.config.longPolls.Closing()),
 		governance.RecordRoutes(&n.store.records, n.operations.namespaces),
-		reliability.Routes(reliability.Deps{SLA: n.governance.sla, Alarms: n.alarms.service}),
+		reliability.Routes(reliability.Deps{SLA: n.governance.sla, Alarms: n.alarms.service, Doctor: n.operations.diagnosisDeps.Doctor}),
 		accounts.TeamRoutes(&team.Service{Auth: n.auth.service, Namespaces: n.operations.namespaces, Alarms: n.alarms.service}),
 		traffic.Routes(traffic.Deps{
 			Rules: n.governance.rules, Config: n.config.service, Namespaces: n.operations.namespaces,

@@ -176,7 +176,8 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 			rollouts: n.governance.rollouts, changeRequests: n.governance.changeRequests, journal: n.config.journal,
 		},
 		nodeState: n.naming.nodeState, certificates: n.tls.certificateSource(),
-		changes: n.operations.history.Feed(store.mainDB),
+		namespaces: n.operations.namespaces,
+		history:    alarmHistory{n.operations.history.Feed(store.mainDB), n.operations.history.Causes(n.governance.usage)},
 	})
 	return err
 }

@@ -52,6 +52,7 @@ func (n *Node) buildDiagnosis() {
 		Cards: n.governance.catalog, Alarms: n.alarms.service, Unsaved: n.env.settings.Backup.Interval == 0,
 		Members: n.cluster.members, Peer: n.cluster.peer, Log: n.cluster.raft, Dial: checker.dial,
 		Follower: n.config.follower, Unsupported: &n.env.unsupported,
+		Namespaces: n.operations.namespaces, Approvals: n.config.approvalGate,
 	})
 	d.Explain = explain.New(explain.Options{
 		Naming: n.naming.service, Causes: n.naming.causes, Config: n.config.service, Auth: n.auth.service,

@@ -88,9 +88,13 @@ func (h *handlers) setPolicy(q *middleware.Request) (any, error) {
 	if f.Keep(err); f.Err != nil {
 		return nil, f.Err
 	}
-	return true, h.Gate.Require(q.Context(), h.actor(q), review.Policy{
+	err = h.Gate.Require(q.Context(), h.actor(q), review.Policy{
 		Namespace: service.NamespaceID(space.ID), Approvers: splitList(f.Text("approvers")), Exempt: splitList(f.Text("exempt")),
 	})
+	if err == nil {
+		q.Warn(h.Doctor.ReferenceWarning(q.Context(), "approval policy", service.NamespaceID(space.ID), q.Viewer()))
+	}
+	return true, err
 }
 
 func splitList(list string) (items []string) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/doctor"
 	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/review"
@@ -16,7 +17,8 @@ type Deps struct {
 	Drafts     *review.Service // manages change requests
 	Gate       *review.Gate    // holds the approval policies
 	Namespaces *namespace.Service
-	Masker     *mask.Masker // nil if masking is disabled
+	Masker     *mask.Masker    // nil if masking is disabled
+	Doctor     *doctor.Service // warns of references that match nothing; may be nil
 }
 
 type handlers struct{ Deps }

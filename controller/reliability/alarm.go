@@ -32,7 +32,21 @@ func (h *handlers) listAlarms(q *middleware.Request) (any, error) {
 		all = slices.DeleteFunc(all, func(x alarm.View) bool { return x.Subject != subject })
 	}
 	from, to := dialect.Window(len(all), pageNo, size)
+	h.Alarms.Explain(q.Context(), all[from:to], language, q.Viewer())
 	return dialect.NewPage(len(all), pageNo, size, all[from:to]), nil
+}
+
+type causeView struct {
+	PossibleCause *alarm.PossibleCause `json:"possibleCause,omitempty"`
+}
+
+func (h *handlers) serviceCause(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	k, language := f.ServiceKey(), f.Optional("language", "en")
+	if f.Keep(alarm.CheckLanguage(language)); f.Err != nil {
+		return nil, f.Err
+	}
+	return causeView{h.Alarms.ServiceCause(q.Context(), k, language, q.Viewer())}, nil
 }
 
 func (h *handlers) listReceivers(*middleware.Request) (any, error) { return h.Alarms.Receivers(), nil }
@@ -51,16 +65,23 @@ func (h *handlers) saveReceiver(q *middleware.Request) (any, error) {
 	if _, given := q.Params.Lookup("changes"); given {
 		subscription.Changes = new(list("changes"))
 	}
+	if _, given := q.Params.Lookup("timeZone"); given {
+		subscription.TimeZone = new(text("timeZone"))
+	}
 	if text("alarms") != "" {
 		subscription.Alarms = new(f.Strict("alarms"))
 	}
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, h.Alarms.UpdateReceiver(q.Context(), alarm.Receiver{
+	err := h.Alarms.UpdateReceiver(q.Context(), alarm.Receiver{
 		Name: text("name"), Language: cmp.Or(text("language"), "en"), Conditions: list("conditions"), Namespaces: list("namespaces"), Teams: list("teams"),
 		Target: notify.Target{Type: text("type"), URL: text("secretUrl"), Secret: q.Params.Get("secret"), User: text("user"), From: text("from"), To: list("to")},
 	}, subscription)
+	if err == nil {
+		q.Warn(h.Doctor.ReferenceWarning(q.Context(), "receiver", text("name"), q.Viewer()))
+	}
+	return true, err
 }
 
 func (h *handlers) removeReceiver(q *middleware.Request) (any, error) {
@@ -89,7 +110,11 @@ func (h *handlers) addSilence(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, service.Errorf(service.BadParam, "invalid duration; use a value such as 30m or 2h")
 	}
-	return h.Alarms.AddSilence(q.Context(), x, length)
+	added, err := h.Alarms.AddSilence(q.Context(), x, length)
+	if err == nil {
+		q.Warn(h.Doctor.ReferenceWarning(q.Context(), "silence", added.ID, q.Viewer()))
+	}
+	return added, err
 }
 
 func (h *handlers) removeSilence(q *middleware.Request) (any, error) {

@@ -8,6 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/alarm"
+	"github.com/pharos-registry/pharos/service/doctor"
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
@@ -15,6 +16,7 @@ import (
 type Deps struct {
 	SLA    *sla.Service
 	Alarms *alarm.Service
+	Doctor *doctor.Service // warns of references that match nothing; may be nil
 }
 
 type handlers struct{ Deps }
@@ -22,7 +24,7 @@ type handlers struct{ Deps }
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = `
 	alarms atMinShare changes comment condition conditions days duration ended from id minShare name namespaces revision target teams to
-	type user`
+	timeZone type user`
 
 // Routes returns the sla and alarm routes under /v3/admin/governance.
 func Routes(d Deps) []middleware.Route {
@@ -36,6 +38,7 @@ func Routes(d Deps) []middleware.Route {
 		dialect.V3Rows(middleware.Naming, []middleware.Route{
 			{Method: get, Path: base + "/sla", Access: read.Open(), Do: a.report},
 			{Method: get, Path: base + "/sla/list", Access: each.Open(), Do: a.listAvailability},
+			{Method: get, Path: base + "/alarm/cause", Access: read.Open(), Do: a.serviceCause},
 			{Method: put, Path: base + "/sla/objective", Access: write, Do: a.setObjective},
 			{Method: del, Path: base + "/sla/objective", Access: write, Do: a.resetObjective},
 		}),

@@ -105,6 +105,9 @@ type View struct {
 	Advice   string `json:"advice"`
 	Link     string `json:"link,omitempty"` // console URL; set only in notifications
 	Silenced bool   `json:"silenced,omitempty"`
+
+	NamespaceName string         `json:"namespaceName,omitempty"` // the display name, if it differs from the ID
+	PossibleCause *PossibleCause `json:"possibleCause,omitempty"`
 }
 
 func age(at int64) time.Duration { return time.Since(time.UnixMilli(at)) }

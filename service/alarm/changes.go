@@ -11,7 +11,6 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/doctable"
-	"github.com/pharos-registry/pharos/service/notify"
 )
 
 // The leader sends change notifications. There is no queue: each receiver has a position in the change
@@ -168,7 +167,8 @@ func (s *Service) sendChanges(ctx context.Context, r *Receiver, sub *changeSubsc
 	if err != nil {
 		return err
 	}
-	if len(batch.Changes) > 0 && !s.deliverChanges(ctx, r, batch.Changes) {
+	t := transmission{s: s, receiver: r}
+	if len(batch.Changes) > 0 && !s.deliverChanges(ctx, &t, batch.Changes) {
 		return nil
 	}
 	sub.unsaved = sub.unsaved || !bytes.Equal(sub.progress.Position, batch.Next)
@@ -177,15 +177,17 @@ func (s *Service) sendChanges(ctx context.Context, r *Receiver, sub *changeSubsc
 		sub.version, sub.nextReadAt = "", time.Now().Add(changeInterval)
 	}
 	if len(batch.Changes) > 0 {
-		sub.progress.Sent, sub.nextSaveAt, sub.nextReadAt = time.Now().UnixMilli(), time.Time{}, time.Now().Add(changeInterval)
+		pause := max(changeInterval, time.Duration(t.requests)*changeInterval/2) // rejected requests count toward rate limits too
+		sub.progress.Sent, sub.nextSaveAt, sub.nextReadAt = time.Now().UnixMilli(), time.Time{}, time.Now().Add(pause)
 	}
 	return nil
 }
 
 // deliverChanges makes one attempt to send changes to a receiver, and reports whether the
-// notification reached at least one recipient.
-func (s *Service) deliverChanges(ctx context.Context, r *Receiver, changes []Change) bool {
-	err := s.o.Send(ctx, &r.Target, localizer(r.Language).changeMessage(changes, s.o.Peers.Self(), s.o.Console, r.MaxText()))
+// receiver's position can advance past them.
+func (s *Service) deliverChanges(ctx context.Context, t *transmission, changes []Change) bool {
+	transmit(ctx, t, s.composerFor(ctx, t.receiver), changes, composer.changeMessage)
+	r, err := t.receiver, t.err
 	if err != nil && ctx.Err() != nil { // the term has ended, which is not the receiver's failure
 		return false
 	}
@@ -195,7 +197,7 @@ func (s *Service) deliverChanges(ctx context.Context, r *Receiver, changes []Cha
 		s.o.Log.Warn("failed to send change notification", "receiver", r.Name, "error", err)
 	}
 	s.mergeStatus(&nodeStatus{ChangeDeliveries: map[string]Delivery{r.Name: d}})
-	return err == nil || errors.Is(err, notify.ErrPartial)
+	return t.done
 }
 
 // saveProgress stores a receiver's position if it has changed and sub.nextSaveAt has passed. It

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/internal/dubbo"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/notify"
 )
@@ -35,6 +36,18 @@ type Change struct {
 	Note      string          `json:"note,omitempty"`
 	Summary   string          `json:"summary"`
 	Link      string          `json:"link,omitempty"` // a ChangeSource returns only the console route, such as /changes
+
+	Purpose       string `json:"purpose,omitempty"`       // "undo", "rollout-promote", "drain" or "undrain" if such a request made the change
+	NamespaceName string `json:"namespaceName,omitempty"` // the display name, if it differs from the ID
+}
+
+// verb returns the key of changeActions that describes c best.
+func (c *Change) verb() string { return cmp.Or(c.Purpose, c.Action) }
+
+// isFrameworkMetadata reports whether c changed only configs that Dubbo maintains by itself.
+func (c *Change) isFrameworkMetadata() bool {
+	return c.Note+c.Approver+c.Purpose == "" &&
+		!slices.ContainsFunc(c.Subjects, func(x ChangeSubject) bool { return x.Kind != subjectConfig || !dubbo.IsMetadata(x.Group, x.Name) })
 }
 
 // ChangeSubject is a resource affected by a Change.
@@ -53,6 +66,8 @@ var changeActions = map[string]Words{
 	"metadata":        {"changed the description or tags of {what}", "修改了{what} 的描述或标签"},
 	"enable":          {"enabled {what}", "上线了{what}"},
 	"disable":         {"disabled {what}", "下线了{what}"},
+	"drain":           {"drained {what}", "摘除了{what} 的流量"},
+	"undrain":         {"ended the drain of {what}", "恢复了{what} 的流量"},
 	"rollout-start":   {"started a rollout of {what}", "开始灰度发布{what}"},
 	"rollout-update":  {"changed the rollout of {what}", "调整了{what} 的灰度发布"},
 	"rollout-pause":   {"paused the rollout of {what}", "暂停了{what} 的灰度发布"},
@@ -115,8 +130,11 @@ func (s *ChangeSubject) name() string {
 }
 
 // changeSubjects returns a phrase such as "config a" or "12 configs (a, b, c, …)".
-func (l localizer) changeSubjects(c *Change) string {
+func (l localizer) changeSubjects(c *Change, verb string) string {
 	nouns, names := subjectNouns[c.Subjects[0].Kind], []string{}
+	if verb == "drain" && c.Subjects[0].Kind == "plans" {
+		nouns = [3]string{"instances of service", "services", "服务实例"}
+	}
 	for _, x := range c.Subjects[:min(len(c.Subjects), maxSummaryNames)] {
 		names = append(names, x.name())
 	}
@@ -134,18 +152,19 @@ func (l localizer) changeSubjects(c *Change) string {
 	return fmt.Sprintf(l.choose("%d %s (%s)", " %d 个%s（%s）"), c.Count, l.choose(nouns[1], nouns[2]), strings.Join(names, l.choose(", ", "、")))
 }
 
-func (l localizer) changeSummary(c *Change) string {
+// changeSummary describes c with a key of changeActions. It omits the namespace if namespace is empty.
+func (l localizer) changeSummary(c *Change, verb, namespace string) string {
 	author := cmp.Or(c.User, "Pharos")
 	if c.User == "" && c.Address != "" {
 		author = fmt.Sprintf(l.choose("An anonymous user at %s", "来自 %s 的匿名用户"), c.Address)
 	}
-	action := cmp.Or(changeActions[c.Action], changeActions["update"])
-	text := oneLine(author) + " " + Fill(action.In(string(l)), map[string]string{"what": l.changeSubjects(c)})
+	action := cmp.Or(changeActions[verb], changeActions["update"])
+	text := oneLine(author) + " " + Fill(action.In(string(l)), map[string]string{"what": l.changeSubjects(c, verb)})
 	if c.Percent != nil {
 		text += fmt.Sprintf(l.choose(" (%s%% of traffic)", "（%s%% 流量）"), strconv.FormatFloat(*c.Percent, 'f', -1, 64))
 	}
-	if c.Namespace != "" && c.Subjects[0].Name != "" {
-		text += l.choose(" in namespace ", "，命名空间：") + oneLine(c.Namespace)
+	if namespace != "" && c.Subjects[0].Name != "" {
+		text += l.choose(" in namespace ", "，命名空间：") + oneLine(namespace)
 	}
 	if c.Approver != "" {
 		text += l.choose(", approved by ", "，审批人：") + oneLine(c.Approver)
@@ -156,34 +175,54 @@ func (l localizer) changeSummary(c *Change) string {
 	return text
 }
 
-// changeMessage describes changes in at most limit bytes of text. The title contains no user input.
-func (l localizer) changeMessage(changes []Change, node, console string, limit int) notify.Message {
-	link := func(route string) string {
-		if console == "" {
-			return ""
-		}
-		return strings.TrimSuffix(console, "/") + "/#" + route
+// changeLine describes a change for people, with display names and the purpose of the change.
+func (c composer) changeLine(x Change) string {
+	x.Subjects = slices.Clone(x.Subjects)
+	for i := range x.Subjects {
+		x.Subjects[i].Namespace = c.names.label(x.Subjects[i].Namespace)
 	}
+	return formatTime(x.At, c.zone) + " " + c.changeSummary(&x, x.verb(), c.names.label(x.Namespace)) + "\n" + linkLine("", x.Link)
+}
+
+// changeText lists the changes that fit. Framework metadata is collapsed into one line at the end.
+func (c composer) changeText(changes []Change) string {
 	const reserve = 80 // bytes for the line that counts omitted changes
-	footer, history := l.choose("Sent by ", "发送节点：")+node, link("/changes")
+	footer, history := c.footer(), c.link("/changes")
+	others := slices.DeleteFunc(slices.Clone(changes), func(x Change) bool { return x.isFrameworkMetadata() })
+	if n := len(changes) - len(others); n > 1 {
+		line := fmt.Sprintf(c.choose("%d changes to Dubbo metadata\n", "%d 项 Dubbo 元数据变更\n"), n)
+		changes, footer = others, line+linkLine("", history)+footer
+	}
 	var text strings.Builder
-	listed, shown := slices.Clone(changes[:min(len(changes), maxChanges)]), 0
-	for i, c := range listed {
-		c.Subjects = c.Subjects[:min(len(c.Subjects), maxChangeSubjects)]
-		c.Summary, c.Link = l.changeSummary(&c), link(c.Link)
-		listed[i] = c
-		line := strings.TrimSpace(formatTime(c.At)+" "+c.Summary+"\n"+c.Link) + "\n"
-		if shown == i && text.Len()+len(line)+len(footer)+len(history)+reserve <= limit {
-			text.WriteString(line)
-			shown++
+	for i := range changes {
+		line := c.changeLine(changes[i])
+		if text.Len()+len(line)+len(footer)+len(history)+reserve > c.limit {
+			fmt.Fprintf(&text, c.choose("%d more in the change history: %s\n", "另有 %d 项变更，见变更历史：%s\n"), len(changes)-i, history)
+			break
+		}
+		text.WriteString(line)
+	}
+	return text.String() + footer
+}
+
+// changeMessage builds a change notification. The title contains no user input.
+func (c composer) changeMessage(changes []Change) notify.Message {
+	changes = slices.Clone(changes)
+	for i := range changes {
+		x := &changes[i]
+		if x.Link, x.NamespaceName = c.link(x.Link), c.names[x.Namespace]; c.omitNotes {
+			x.Note = ""
 		}
 	}
-	if more := len(changes) - shown; more > 0 {
-		fmt.Fprintf(&text, l.choose("%d more in the change history: %s\n", "另有 %d 项变更，见变更历史：%s\n"), more, history)
+	text, listed := c.changeText(changes), changes[:min(len(changes), maxChanges)]
+	for i := range listed {
+		x := &listed[i]
+		x.Subjects = x.Subjects[:min(len(x.Subjects), maxChangeSubjects)]
+		x.Summary = c.changeSummary(x, x.Action, x.Namespace) // webhooks rely on the released wording
 	}
-	title := fmt.Sprintf(l.choose("[Pharos] %d changes", "[Pharos] %d 项变更"), len(changes))
+	title := fmt.Sprintf(c.choose("[Pharos] %d changes", "[Pharos] %d 项变更"), len(changes))
 	if len(changes) == 1 {
-		title = l.choose("[Pharos] 1 change", title)
+		title = c.choose("[Pharos] 1 change", title)
 	}
-	return notify.Message{Title: title, Text: text.String() + footer, Alarms: []View{}, Changes: listed, OmittedChanges: len(changes) - len(listed)}
+	return notify.Message{Title: title, Text: text, Alarms: []View{}, Changes: listed, OmittedChanges: len(changes) - len(listed)}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/pharos-registry/pharos/service"
 	st "github.com/pharos-registry/pharos/service/servicetest"
@@ -14,12 +15,14 @@ func TestChangeMessageIsBoundedAndKeepsUserTextOnOneLine(t *testing.T) {
 		Action: "publish", Namespace: "prod", Count: 1, User: "ann\r\nBcc: x", Approver: "bob", Note: "one\ntwo", Link: "/changes?open=config-1",
 		Subjects: []ChangeSubject{{Subject: service.Subject{Kind: "config", Group: "G", Name: "app"}}},
 	}
-	m := localizer("en").changeMessage([]Change{c}, "node", "http://console/", 1900)
+	to := composer{zone: time.UTC, node: "node", console: "http://console/", limit: 1900}
+	m := to.changeMessage([]Change{c})
 	st.Equal(t, "title", m.Title, "[Pharos] 1 change")
 	st.Equal(t, "text", m.Text, "1970-01-01 00:00 UTC ann  Bcc: x published config G/app in namespace prod, approved by bob. Note: one two\n"+
 		"http://console/#/changes?open=config-1\nSent by node")
 	for _, language := range []localizer{"en", "zh"} {
-		m = language.changeMessage(slices.Repeat([]Change{c}, maxChanges+5), "node", "http://console", 1900)
+		to.localizer = language
+		m = to.changeMessage(slices.Repeat([]Change{c}, maxChanges+5))
 		st.Equal(t, "the text fits", len(m.Text) <= 1900, true)
 		st.Equal(t, "the text links to the rest", strings.Contains(m.Text, "http://console/#/changes\n"), true)
 		st.Equal(t, "omitted changes", m.OmittedChanges, 5)

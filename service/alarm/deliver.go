@@ -3,12 +3,9 @@ package alarm
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/pharos-registry/pharos/service/notify"
 )
 
 const (
@@ -72,24 +69,24 @@ func (s *Service) deliver(ctx context.Context, minority bool, upcoming map[trans
 			continue
 		}
 		wg.Go(func() {
-			d, delivered := s.send(ctx, r, localizer(r.Language).message(due, s.o.Peers.Self(), s.o.Console, minority, r.MaxText()), false)
-			s.recordDelivery(r.Name, due, d.At, delivered)
+			c, t := s.composerFor(ctx, r), transmission{s: s, receiver: r}
+			c.minority = minority
+			transmit(ctx, &t, c, s.viewsFor(ctx, r, due), composer.alarmMessage)
+			s.recordDelivery(r.Name, due, s.recordAttempt(r, t.err, false).At, t.done)
 			s.broadcastChanges(ctx) // do not wait for slower receivers
 		})
 	}
 }
 
-// send makes one delivery attempt and records its result. An email that reached only some
-// recipients counts as delivered, although d has an error.
-func (s *Service) send(ctx context.Context, r *Receiver, m notify.Message, test bool) (d Delivery, delivered bool) {
-	err := s.o.Send(ctx, &r.Target, m)
-	d = Delivery{At: time.Now().UnixMilli(), Test: test}
+// recordAttempt records the result of sending alarms or a test to a receiver.
+func (s *Service) recordAttempt(r *Receiver, err error, test bool) Delivery {
+	d := Delivery{At: time.Now().UnixMilli(), Test: test}
 	if err != nil {
 		d.Error = err.Error()
 		s.o.Log.Warn("failed to send alarm notification", "receiver", r.Name, "error", err)
 	}
 	s.mergeStatus(&nodeStatus{Deliveries: map[string]Delivery{r.Name: d}})
-	return d, err == nil || errors.Is(err, notify.ErrPartial)
+	return d
 }
 
 // dueAlarms returns the alarms to send to r now, the most urgent first. It returns nil within

@@ -9,7 +9,6 @@ import (
 	"unicode"
 
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/notify"
 )
 
 // localizer formats alarm text in a language: Chinese for "zh", and English otherwise.
@@ -56,7 +55,7 @@ func (f *Finding) Parameters(language string) map[string]string {
 	case NodeLagging:
 		params["lag"] = localizer(language).describeLag(f.Detail)
 	case CertificateExpiring:
-		params["file"], params["until"] = strconv.Quote(oneLine(f.Detail)), formatTime(f.Expires)
+		params["file"], params["until"] = strconv.Quote(oneLine(f.Detail)), formatTime(f.Expires, time.UTC)
 	}
 	if f.Subject.Kind == subjectNode {
 		params["node"] = params["name"]
@@ -133,17 +132,22 @@ func Fill(text string, params map[string]string) string {
 	return strings.NewReplacer(pairs...).Replace(text)
 }
 
-func (l localizer) view(a *Alarm) View {
-	c, language := conditionOf(a.Condition), string(l)
-	text, params := c.Text.In(language), a.Parameters(language)
+func (l localizer) summary(condition string, params map[string]string) string {
+	text := conditionOf(condition).Text.In(string(l))
 	if params["node"] != "" && !strings.Contains(text, "{name}") {
 		text += l.choose(" (node {name})", "（节点 {name}）")
 	}
+	return Fill(text, params)
+}
+
+func (l localizer) view(a *Alarm) View {
+	c, language := conditionOf(a.Condition), string(l)
+	params := a.Parameters(language)
 	title := c.Title
 	if a.Condition == NodeLagging && a.Detail == lagUnreachable {
 		title = conditionOf(NodeDown).Title
 	}
-	return View{Alarm: *a, Title: title.In(language), Severity: c.Severity, Summary: Fill(text, params), Advice: Fill(c.Cure.In(language), params)}
+	return View{Alarm: *a, Title: title.In(language), Severity: c.Severity, Summary: l.summary(a.Condition, params), Advice: Fill(c.Cure.In(language), params)}
 }
 
 func (l localizer) describeLag(kind string) string {
@@ -157,20 +161,9 @@ func (l localizer) describeLag(kind string) string {
 	}
 }
 
-func formatTime(at int64) string { return time.UnixMilli(at).UTC().Format("2006-01-02 15:04 UTC") }
-
-func (l localizer) formatLine(v *View) string {
-	if v.State != Firing {
-		return fmt.Sprintf(l.choose("Resolved after %s: %s\n", "已恢复（持续 %s）：%s\n"), time.Duration((v.Ended-v.Since)/1000)*time.Second, v.Summary)
-	}
-	line := v.Summary + l.choose(", since ", "，始于 ") + formatTime(v.Since)
-	if owners := strings.Trim(v.Owner+", "+v.Team, ", "); owners != "" {
-		line += " (" + oneLine(owners) + ")"
-	}
-	if v.Link != "" {
-		line += "\n" + v.Link
-	}
-	return line + "\n"
+// formatTime shows the zone as an offset, because abbreviations such as CST are ambiguous.
+func formatTime(at int64, zone *time.Location) string {
+	return strings.TrimSuffix(time.UnixMilli(at).In(zone).Format("2006-01-02 15:04 UTC-07:00"), "+00:00")
 }
 
 // title returns a notification's title. It counts pending approvals separately from problems.
@@ -203,39 +196,4 @@ func (l localizer) groupAdvice(v *View) string {
 		return v.Advice
 	}
 	return Fill(conditionOf(v.Condition).Cure.In(string(l)), map[string]string{"serviceArgs": placeholderServiceArgs})
-}
-
-// message builds a notification with at most limit bytes of text from sorted alarms. Alarms that do
-// not fit in the text are only counted there. Consecutive alarms with the same advice share one
-// line of advice.
-func (l localizer) message(due []*entry, node, console string, minority bool, limit int) notify.Message {
-	const reserve = 50 // bytes for the line that counts omitted alarms
-	footer := l.choose("Sent by ", "发送节点：") + node
-	if minority {
-		footer += l.choose(", which cannot reach a quorum, so its instance data may be incomplete", "（该节点无法连接多数派，实例数据可能不完整）")
-	}
-	var text strings.Builder
-	views, more, advice := make([]View, len(due)), 0, ""
-	for i, e := range due {
-		views[i] = l.view(&e.Alarm)
-		views[i].Link = e.link(console)
-		line, next := l.formatLine(&views[i]), ""
-		if e.State == Firing {
-			next = "→ " + l.groupAdvice(&views[i]) + "\n"
-		}
-		if next != advice {
-			line = advice + line
-		}
-		if more > 0 || text.Len()+len(line)+len(next)+len(footer)+reserve > limit {
-			more++
-			continue
-		}
-		text.WriteString(line)
-		advice = next
-	}
-	text.WriteString(advice)
-	if more > 0 {
-		fmt.Fprintf(&text, l.choose("%d more alarms are listed in the console\n", "另有 %d 条，见控制台\n"), more)
-	}
-	return notify.Message{Title: l.title(views), Text: text.String() + footer, Alarms: views}
 }

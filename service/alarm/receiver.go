@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/pharos-registry/pharos/service"
@@ -30,6 +31,7 @@ type Receiver struct {
 	Teams      []string `json:"teams,omitempty"` // teams named in catalog entries, or roles
 
 	// UpdateReceiver sets the following fields from its SubscriptionUpdate.
+	TimeZone     string          `json:"timeZone,omitempty"` // IANA name of the zone for times in the text; "" means UTC
 	NoAlarms     bool            `json:"noAlarms,omitempty"`
 	Changes      []string        `json:"changes,omitempty"`      // the subscribed ChangeKinds; empty means none
 	ChangesStart json.RawMessage `json:"changesStart,omitempty"` // position in the change history at which the subscription began
@@ -71,6 +73,18 @@ func CheckLanguage(language string) error {
 	return nil
 }
 
+func checkTimeZone(name *string) error {
+	if name == nil {
+		return nil
+	}
+	if len(*name) <= maxStringLength && *name != "Local" { // the local zone can differ between nodes
+		if _, err := time.LoadLocation(*name); err == nil {
+			return nil
+		}
+	}
+	return service.Errorf(service.BadParam, "unknown time zone %q; use an IANA name, such as Asia/Shanghai or UTC", oneLine(*name))
+}
+
 func (r *Receiver) checkFilters() error {
 	if r.Name == "" {
 		return service.Errorf(service.BadParam, "receiver name is required")
@@ -91,7 +105,7 @@ func (s *Service) SaveReceiver(ctx context.Context, r Receiver) error {
 // URL and the type is unchanged, the stored URL is retained, as is the stored secret unless r has
 // one.
 func (s *Service) UpdateReceiver(ctx context.Context, r Receiver, u SubscriptionUpdate) error {
-	if err := r.checkFilters(); err != nil {
+	if err := cmp.Or(r.checkFilters(), checkTimeZone(u.TimeZone)); err != nil {
 		return err
 	}
 	start, err := u.startPosition(ctx, s.o.Changes)
@@ -144,9 +158,8 @@ func (s *Service) Test(ctx context.Context, name string) (Delivery, error) {
 	if r == nil {
 		return Delivery{}, service.Errorf(service.NotFound, "receiver not found")
 	}
-	l := localizer(r.Language)
-	m := l.message(nil, s.o.Peers.Self(), "", false, r.MaxText())
-	m.Title = l.choose("[Pharos] Test message", "[Pharos] 测试消息")
-	d, _ := s.send(ctx, r, m, true)
-	return d, nil
+	c := s.composerFor(ctx, r)
+	m := c.alarmMessage(nil)
+	m.Title = c.choose("[Pharos] Test message", "[Pharos] 测试消息")
+	return s.recordAttempt(r, s.o.Send(ctx, &r.Target, m), true), nil
 }

@@ -10,12 +10,14 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/notes"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/notify"
@@ -58,6 +60,10 @@ type Options struct {
 	Changes ChangeSource           // if nil, receivers cannot subscribe to changes
 	Leads   func() bool            // reports whether this node sends change notifications
 	Elected func() <-chan struct{} // returns a channel that signals the next leader change
+
+	Causes     CauseFinder        // if nil, problems have no possible cause
+	Auth       *auth.Service      // required with Causes
+	Namespaces *namespace.Service // provides display names; may be nil
 }
 
 // Service manages alarms, receivers and silences.
@@ -67,7 +73,9 @@ type Service struct {
 	silences        *doctable.Table[Silence]
 	positions       *doctable.Table[changeProgress] // change history positions of subscribed receivers
 	findingSources  []func() []Finding
-	deletedServices sync.Map // maps a naming.Key to the time an operator last deleted the service, in Unix ms
+	deletedServices sync.Map                       // maps a naming.Key to the time an operator last deleted the service, in Unix ms
+	lastNames       atomic.Pointer[namespaceNames] // used while the database is down
+	deferred        mailQueue
 
 	// Only the Run goroutine uses the following fields.
 	vacantRounds int             // consecutive rounds without an active node
@@ -120,6 +128,12 @@ func (s *Service) Reload(ctx context.Context) error {
 
 // Run evaluates alarms and sends notifications until ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() {
+		s.namespaceNames(ctx) // load the names before the database can fail
+		s.retryDeferredMail(ctx)
+	})
 	file := notes.New(s.o.File)
 	defer func() { _ = file.Close() }()
 	tick := time.NewTicker(evaluationInterval)

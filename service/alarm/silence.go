@@ -29,9 +29,14 @@ type Silence struct {
 func (s *Silence) isExpired() bool { return age(s.Until) >= 0 }
 
 func (s *Silence) matches(c *Cause) bool {
+	return (s.Condition == "" || s.Condition == c.Condition) && s.Covers(c.Subject)
+}
+
+// Covers reports whether a subject matches the silence's namespace, group and name.
+func (s *Silence) Covers(x service.Subject) bool {
 	is := func(want, have string) bool { return want == "" || want == have }
-	return is(s.Condition, c.Condition) && is(s.Namespace, c.Subject.Namespace) && is(s.Group, c.Subject.Group) &&
-		(is(s.Name, c.Subject.Name) || strings.Contains(s.Name, "*") && service.SearchFor(s.Name).Match(c.Subject.Name))
+	return is(s.Namespace, x.Namespace) && is(s.Group, x.Group) &&
+		(is(s.Name, x.Name) || strings.Contains(s.Name, "*") && service.SearchFor(s.Name).Match(x.Name))
 }
 
 // Allows returns nil if the viewer may view, create or end the silence. That requires ownership of its

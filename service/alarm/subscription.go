@@ -1,6 +1,7 @@
 package alarm
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -38,6 +39,8 @@ type SubscriptionUpdate struct {
 	Changes *[]string   // kinds from ChangeKinds; an empty list unsubscribes
 	Alarms  *bool       // whether the receiver gets alarms
 	By      auth.Viewer // the user who makes the change
+
+	TimeZone *string // see Receiver.TimeZone
 }
 
 // startPosition validates the update. If the update subscribes to changes, it returns the position
@@ -62,6 +65,7 @@ func (u *SubscriptionUpdate) apply(updated, stored *Receiver, start json.RawMess
 		stored = &Receiver{}
 	}
 	updated.Changes, updated.ChangesStart, updated.NoAlarms = stored.Changes, stored.ChangesStart, stored.NoAlarms
+	updated.TimeZone = *cmp.Or(u.TimeZone, &stored.TimeZone)
 	if u.Changes != nil {
 		updated.Changes = slices.DeleteFunc(ChangeKinds(), func(kind string) bool { return !slices.Contains(*u.Changes, kind) })
 	}

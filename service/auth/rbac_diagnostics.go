@@ -161,3 +161,13 @@ func (s *Service) DescribeDenial(user string, r Resource, action Action, request
 	}
 	return d
 }
+
+// MayExist reports whether name is a user, or a possible name of an external user or group.
+func (s *Service) MayExist(name string) bool { return s.mayHaveRoles(name) }
+
+// LiteralNamespace returns the single namespace that p applies to. It reports false if p has no
+// namespace, a namespace pattern or a Warning.
+func (p Permission) LiteralNamespace() (id string, ok bool) {
+	id, ok = p.Namespace()
+	return id, ok && !strings.Contains(id, "*") && p.Warning() == ""
+}

@@ -343,6 +343,16 @@ var checks = [...]Check{
 		"In the last 24 hours, a client called an unknown or unsupported endpoint under `/v1`, `/v2` or `/v3`, or sent an unknown gRPC request type.",
 	},
 	{
+		"reference_not_found", Warn, "The {holder} refers to the {target}, which matches nothing.",
+		"Correct or remove the reference; otherwise notifications or approvals can be missed. `pharos namespace list` shows the namespace IDs.",
+		"A receiver or an approval policy names a namespace, team or approver that does not exist.",
+	},
+	{
+		"reference_unused", Note, "The {holder} refers to the {target}, which matches nothing.",
+		"Correct or remove the reference, unless its target will be created later. `pharos namespace list` shows the namespace IDs.",
+		"A silence, team, token or catalog entry names a namespace, user, service or config that does not exist.",
+	},
+	{
 		"deprecated_service", Warn, "The service {service} is deprecated or retired, but was called in the last 7 days by {clients}.",
 		"Migrate the callers to the successor named in the service's catalog entry.",
 		"A service was looked up in the last 7 days, although its catalog entry marks it as deprecated or retired.",

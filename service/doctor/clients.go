@@ -129,13 +129,13 @@ func (s *Service) checkPermissions(found *Findings) {
 // maxDeprecatedServices limits the deprecated services that are reported.
 const maxDeprecatedServices = 50
 
-func (s *Service) checkDeprecatedServices(ctx context.Context, found *Findings, viewer auth.Viewer) {
+func (s *Service) checkDeprecatedServices(ctx context.Context, found *Findings, namespaces map[string]string, viewer auth.Viewer) {
 	if s.o.Cards == nil {
 		return
 	}
 	callers := map[string][]string{}
 	for _, c := range s.o.Cards.AllDeprecatedCalls(ctx, viewer) {
-		name := c.To.Namespace + "/" + c.To.Key().Grouped()
+		name := serviceLabel(c.To.Key(), namespaces)
 		callers[name] = append(callers[name], c.From.Name)
 	}
 	for _, name := range slices.Sorted(maps.Keys(callers))[:min(len(callers), maxDeprecatedServices)] {

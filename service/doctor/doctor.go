@@ -16,7 +16,9 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/review"
 	"github.com/pharos-registry/pharos/service/shared"
 )
 
@@ -49,6 +51,9 @@ type Options struct {
 	Config *config.Service // nil if the config module is disabled
 	Cards  *card.Service   // optional
 	Alarms *alarm.Service  // optional
+
+	Namespaces *namespace.Service // optional
+	Approvals  *review.Gate       // optional
 
 	Follower    *shared.Follower // nil without an external database
 	Unsupported *Unsupported     // optional
@@ -114,6 +119,8 @@ func (s *Service) Examine(ctx context.Context, viewer auth.Viewer) Report {
 			others = cluster.Ask[*string, nodeReport](ctx, s.o.Members, s.o.Peer, rpcReport, viewer.User)
 		})
 	}
+	var namespaces map[string]string
+	wg.Go(func() { namespaces = s.namespaceNames(ctx) })
 	reports := []nodeReport{s.localReport(ctx, viewer)}
 	wg.Wait()
 	for i := range others {
@@ -139,12 +146,15 @@ func (s *Service) Examine(ctx context.Context, viewer auth.Viewer) Report {
 	if s.o.Peer != nil {
 		s.checkCluster(&found, reports)
 	}
+	s.checkReferences(&found, namespaces, viewer)
 	if s.o.Naming != nil {
 		found.checkSwitches(s.o.Naming)
-		s.checkDeprecatedServices(ctx, &found, viewer)
+		s.checkDeprecatedServices(ctx, &found, namespaces, viewer)
 	}
 	if s.o.Alarms != nil {
-		found.addAlarms(s.o.Alarms.List(false, "en", viewer))
+		firing := s.o.Alarms.List(false, "en", viewer)
+		s.o.Alarms.NameNamespaces(ctx, firing, "en")
+		found.addAlarms(firing)
 	}
 	slices.Sort(r.Examined)
 	r.Findings = found.Sorted(s.o.Skip)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/alarm"
+	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -26,7 +27,24 @@ type Incident struct {
 	Affected int              `json:"affected"` // affected clients on all nodes
 	Problems []Problem        `json:"problems"` // worst first
 
+	PossibleCause *alarm.PossibleCause `json:"possibleCause,omitempty"`
+
 	rank int // sort key, ascending
+}
+
+// addCauses sets the possible cause of each incident's worst problem.
+func (m *Monitor) addCauses(ctx context.Context, incidents []Incident, language string, viewer auth.Viewer) {
+	if m.o.Alarms == nil {
+		return
+	}
+	worst := make([]alarm.Finding, len(incidents))
+	for i := range incidents {
+		p := &incidents[i].Problems[0]
+		worst[i] = alarm.Finding{Cause: alarm.Cause{Condition: p.Kind, Subject: p.subject}, Since: p.Since}
+	}
+	for i, cause := range m.o.Alarms.PossibleCauses(ctx, worst, language, viewer) {
+		incidents[i].PossibleCause = cause
+	}
 }
 
 // affectedClients describes the clients that a subject's problems affect.

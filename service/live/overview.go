@@ -106,9 +106,10 @@ func (m *Monitor) GlanceIn(ctx context.Context, viewer auth.Viewer, ns, language
 	wg.Go(func() { affected = m.countSubscribers(ctx, current, firing) })
 	e := m.collectActivity(ctx, ns, viewer)
 	wg.Wait()
-	o.Problems = m.mergeProblems(language, append(current, clientFindings(&e.Problems, affected)...), firing)
+	o.Problems = m.mergeProblems(ctx, language, append(current, clientFindings(&e.Problems, affected)...), firing)
 	o.Asked, o.Trends = e.nodes, m.clusterTrends(in, e)
 	o.Incidents, o.OmittedIncidents = groupIncidents(o.Problems, affected)
+	m.addCauses(ctx, o.Incidents, language, viewer)
 	if m.o.Naming != nil {
 		m.addNaming(in, &o, e)
 	}

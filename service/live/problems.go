@@ -2,6 +2,7 @@ package live
 
 import (
 	"cmp"
+	"context"
 	"net/url"
 	"slices"
 	"strconv"
@@ -84,15 +85,16 @@ func (m *Monitor) firingAlarms(in naming.Scope, language string) []alarm.View {
 // same cause become one problem. The problem takes its kind and texts from the first of them,
 // findings before alarms, but an alarm whose condition differs from that kind replaces the texts. A
 // silenced problem has the level levelInfo.
-func (m *Monitor) mergeProblems(language string, current []alarm.Finding, firing []alarm.View) []Problem {
+func (m *Monitor) mergeProblems(ctx context.Context, language string, current []alarm.Finding, firing []alarm.View) []Problem {
 	views, silenced := make([]alarm.View, len(current)), func(*alarm.Cause) bool { return false }
 	for i := range current {
 		views[i] = current[i].Describe(language)
 	}
+	views = append(views, firing...)
 	if m.o.Alarms != nil {
 		silenced = m.o.Alarms.Silencer()
+		m.o.Alarms.NameNamespaces(ctx, views, language)
 	}
-	views = append(views, firing...)
 	var all []Problem
 	index := map[alarm.Cause]int{}
 	for i := range views {

@@ -146,27 +146,40 @@ func submitMail(c *smtp.Client, t *Target, m Message) error {
 		return smtpError(err, "the sender "+t.From, hint)
 	}
 	var rejected []string
+	var failure RecipientError
 	for _, to := range t.To {
 		err := c.Rcpt("<" + to + ">")
 		if e, ok := errors.AsType[*textproto.Error](err); ok {
 			rejected = append(rejected, to+" (SMTP "+replyCodes(e)+")")
+			if isPermanent(e) {
+				failure.Bounced = true
+			} else {
+				failure.Deferred = append(failure.Deferred, to)
+			}
 		} else if err != nil {
 			return err
 		}
 	}
 	summary := "the mail server rejected " + strings.Join(rejected, ", ")
 	if len(rejected) == len(t.To) {
-		return safeError(summary + "; " + hint)
+		failure.err = safeError(summary + "; " + hint)
+		return &failure
 	}
 	if err := writeMessage(c, t, m); err != nil {
+		if e, ok := errors.AsType[*textproto.Error](err); ok && isPermanent(e) {
+			return fmt.Errorf("the mail server rejected the message (SMTP %s); %w, so check the mail server's log", replyCodes(e), ErrContent)
+		}
 		return smtpError(err, "the message", "check the mail server's log")
 	}
 	_ = c.Quit() // the server has already accepted the message
 	if len(rejected) > 0 {
-		return fmt.Errorf("%s; %w", summary, ErrPartial)
+		failure.err = fmt.Errorf("%s; %w", summary, ErrPartial)
+		return &failure
 	}
 	return nil
 }
+
+func isPermanent(reply *textproto.Error) bool { return reply.Code/100 != 4 }
 
 func writeMessage(c *smtp.Client, t *Target, m Message) error {
 	msg := mail.NewMsg(mail.WithNoDefaultUserAgent())

@@ -123,7 +123,7 @@ type Sender struct {
 
 // Send makes one delivery attempt. The returned error is safe to display and log: it contains no
 // secret from the URL, and no response data except numeric codes. It wraps ErrPartial if an email
-// reached only some recipients.
+// reached only some recipients, and ErrContent if a retry of the same message cannot succeed.
 func (s Sender) Send(ctx context.Context, t *Target, m Message) error {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
@@ -136,7 +136,7 @@ func (s Sender) Send(ctx context.Context, t *Target, m Message) error {
 		err = send(ctx, t, u, m)
 	}
 	switch {
-	case err == nil, errors.Is(err, ErrPartial):
+	case err == nil, errors.Is(err, ErrContent), errors.As(err, new(*RecipientError)):
 		return err
 	case ctx.Err() != nil:
 		return safeError("timed out waiting for the receiver to respond")

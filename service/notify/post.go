@@ -80,12 +80,14 @@ func (s Sender) post(ctx context.Context, t *Target, u *url.URL, m Message) erro
 	}
 	defer func() { _ = resp.Body.Close() }()
 	switch {
+	case resp.StatusCode == http.StatusBadRequest, resp.StatusCode == http.StatusRequestEntityTooLarge, resp.StatusCode == http.StatusUnprocessableEntity:
+		return fmt.Errorf("%w; %w", statusError("the receiver", resp), ErrContent)
 	case resp.StatusCode/100 != 2:
 		return statusError("the receiver", resp)
 	case t.Type == Webhook || t.Type == Slack:
 		return nil
 	default:
-		return checkChatResponse(resp.Body)
+		return checkChatResponse(t.Type, resp.Body)
 	}
 }
 
@@ -103,14 +105,14 @@ func statusError(source string, resp *http.Response) error {
 
 // checkChatResponse returns the error in a chat bot response. These services report failure with
 // HTTP 200 and a nonzero code.
-func checkChatResponse(body io.Reader) error {
+func checkChatResponse(kind string, body io.Reader) error {
 	var reply struct{ ErrCode, Code, StatusCode *int }
 	err := json.NewDecoder(io.LimitReader(body, maxResponseSize)).Decode(&reply)
 	switch code := cmp.Or(reply.ErrCode, reply.Code, reply.StatusCode); {
 	case err != nil || code == nil:
 		return safeError("the response is not a valid chat bot response; check the receiver type and URL")
 	case *code != 0:
-		return safeError(fmt.Sprintf("the receiver returned error code %d; check the URL, the secret and the bot's security settings", *code))
+		return chatError(kind, *code)
 	}
 	return nil
 }

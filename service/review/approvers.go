@@ -26,6 +26,15 @@ func (a Actor) isApprover(entries []string) bool {
 	})
 }
 
+// UnmatchedApprovers returns the approvers that name no user, or a team without members. Groups and
+// external users count as matches, because they may be unknown until their first login.
+func (p *Policy) UnmatchedApprovers(users *auth.Service) []string {
+	return slices.DeleteFunc(slices.Clone(p.Approvers), func(entry string) bool {
+		team, isTeam := strings.CutPrefix(entry, teamPrefix)
+		return !strings.HasSuffix(entry, deletedSuffix) && (users.MayExist(entry) || isTeam && team != "" && len(users.Roles("", team, false)) > 0)
+	})
+}
+
 // qualifyTeams returns a copy of entries in which teamPrefix is added to each entry that names a
 // team and no user. Stored entries without the prefix never match a team, so a team cannot take the
 // place of a user with the same name.

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/internal/dubbo"
 	"github.com/pharos-registry/pharos/service/namespace"
 )
 
@@ -46,20 +47,8 @@ func (p *Policy) validate() error {
 
 func (p *Policy) exempts(k config.Key) bool {
 	return slices.ContainsFunc(p.Exempt, func(pattern string) bool {
-		return service.NewPattern(pattern).Match(k.Group+"/"+k.DataID) || pattern == exemptDubbo && isDubboMetadata(k)
+		return service.NewPattern(pattern).Match(k.Group+"/"+k.DataID) || pattern == exemptDubbo && dubbo.IsMetadata(k.Group, k.DataID)
 	})
-}
-
-// isDubboMetadata reports whether k is a config that Dubbo publishes at every startup: the mapping
-// from an interface to its applications, an application's metadata under its revision, or a service
-// definition. Service definitions are recognized by data ID, because they share their group with
-// routing rules, which are not metadata.
-func isDubboMetadata(k config.Key) bool {
-	const revisionLength, sideIndex = 32, 3 // hex digits in a revision; index in interface:version:group:side:application
-	parts := strings.Split(k.DataID, ":")
-	return k.Group == "mapping" ||
-		len(k.Group) == revisionLength && strings.Trim(k.Group, "0123456789abcdef") == "" ||
-		len(parts) > sideIndex && (parts[sideIndex] == "provider" || parts[sideIndex] == "consumer")
 }
 
 // Gate enforces the approval policies, which it holds in memory.

@@ -101,6 +101,10 @@ type Event struct {
 	Promoted  bool `json:"promoted,omitempty"`  // the event removed a config rollout whose content had become the main version
 	TimedStep bool `json:"timedStep,omitempty"` // a scheduled step of a rollout or plan
 
+	// Unlisted marks a change set that stands for an undo or a promotion of a single config. The
+	// config's history row represents the change; this event only tells notifications its purpose.
+	Unlisted bool `json:"unlisted,omitempty"`
+
 	// RoleNamespaces are the namespaces that a role had access to when its members changed. The
 	// owners of these namespaces can see the event. The field is never returned to callers.
 	RoleNamespaces []string `json:"roleNamespaces,omitempty"`

@@ -88,6 +88,7 @@ func (f *feed) Read(ctx context.Context, r *alarm.Receiver, position json.RawMes
 	if err := json.Unmarshal(position, &p); err != nil {
 		return alarm.ChangeBatch{}, fmt.Errorf("invalid position in the change history; unsubscribe the receiver and subscribe it again: %w", err)
 	}
+	f.s.catchUp(ctx)
 	events := f.readEvents(&p) // read events before rows, so that the rows of each change set event already exist
 	rows, err := f.readRows(ctx, &p)
 	if err != nil && len(events) == 0 { // an outage of an external database does not delay other events
@@ -95,6 +96,14 @@ func (f *feed) Read(ctx context.Context, r *alarm.Receiver, position json.RawMes
 	}
 	changes := f.changesOf(ctx, r, events, rows)
 	return alarm.ChangeBatch{Changes: changes, Next: encode(&p), Incomplete: err != nil || len(p.Gaps) > 0}, nil //nolint:nilerr // Incomplete makes the caller read the rows again
+}
+
+// catchUp fetches the events that only other nodes have, but does not wait long for an unresponsive node.
+func (s *Service) catchUp(ctx context.Context) {
+	const timeout = 400 * time.Millisecond
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	s.fetchFromPeers(ctx)
 }
 
 // readEvents returns the unread events of the log, oldest first, and advances p. It skips events

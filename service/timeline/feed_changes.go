@@ -47,18 +47,22 @@ func changeKind(e *Event) string {
 	return ""
 }
 
-// isSubscribed reports whether a receiver subscribes to an event. A team's receiver gets only the
-// events that the team has permission to read.
+// isSubscribed reports whether a receiver subscribes to an event.
 func (f *feed) isSubscribed(r *alarm.Receiver, e *Event) bool {
 	if e.Subject.Kind == "draft" { // only the decisions of users, not the progress of applying the request
 		if action, _ := describeAction(e); action == e.Action {
 			return false
 		}
 	}
+	return slices.Contains(r.Changes, changeKind(e)) && f.s.isInScope(r, e)
+}
+
+// isInScope reports whether an event passes a receiver's namespace and team filters. A team's
+// receiver gets only the events that the team has permission to read.
+func (s *Service) isInScope(r *alarm.Receiver, e *Event) bool {
 	subscribed := func(id string) bool { return slices.Contains(r.Namespaces, id) }
-	reads := func(team string) bool { return f.s.o.Auth.RoleAllows(team, f.s.resource(&e.Subject), auth.Read) }
-	return slices.Contains(r.Changes, changeKind(e)) &&
-		(len(r.Namespaces) == 0 || subscribed(e.Subject.Namespace) || slices.ContainsFunc(affectedNamespaces(e), subscribed)) &&
+	reads := func(team string) bool { return s.o.Auth.RoleAllows(team, s.resource(&e.Subject), auth.Read) }
+	return (len(r.Namespaces) == 0 || subscribed(e.Subject.Namespace) || slices.ContainsFunc(affectedNamespaces(e), subscribed)) &&
 		(len(r.Teams) == 0 || slices.ContainsFunc(r.Teams, reads))
 }
 
@@ -67,6 +71,7 @@ type operation struct {
 	events    []*Event
 	changeSet *Event // the change set that wrote the events, if any
 	action    string // overrides the action that the events imply
+	label     string // the name of the unlisted change set that wrote the events, if any
 }
 
 // operationKey identifies an operation. The config history does not record requests, but the rows of a
@@ -90,20 +95,55 @@ func operationKeyOf(e, set *Event) operationKey {
 
 // changesOf returns one change for each operation that a receiver subscribes to, oldest first.
 func (f *feed) changesOf(ctx context.Context, r *alarm.Receiver, events, rows []*Event) []alarm.Change {
+	var changes []alarm.Change
+	suspects := f.s.possiblyUnchanged(rows)
+	for _, op := range f.s.operationsOf(ctx, events, rows, func(e *Event) bool { return f.isSubscribed(r, e) }) {
+		if op.action == "" {
+			op.events = slices.DeleteFunc(op.events, func(e *Event) bool { return suspects[e] && f.s.changedNothing(ctx, e) })
+		}
+		if len(op.events) > 0 {
+			changes = append(changes, op.change())
+		}
+	}
+	slices.SortStableFunc(changes, func(a, b alarm.Change) int { return cmp.Compare(a.At, b.At) })
+	return changes
+}
+
+// possiblyUnchanged returns the rows whose digest equals that of the next version, so that the
+// content of other rows need not be read. The rows must be the newest of the history, oldest first.
+func (s *Service) possiblyUnchanged(rows []*Event) map[*Event]bool {
+	next, same := map[Subject]string{}, map[*Event]bool{}
+	for _, e := range slices.Backward(rows) {
+		before := replacedDigest(e)
+		same[e] = before == cmp.Or(next[e.Subject], s.o.Config.MD5(e.Subject.configKey(), e.Subject.Part))
+		next[e.Subject] = before
+	}
+	return same
+}
+
+// changedNothing reports whether e is known to be a publish that left its config as it was.
+func (s *Service) changedNothing(ctx context.Context, e *Event) bool {
+	nid, err := strconv.ParseInt(e.Release, 10, 64)
+	return err == nil && e.Action == actionUpdate && s.o.Config.ChangedNothing(ctx, nid)
+}
+
+// operationsOf groups the events and config history rows that satisfy include. Both lists must be
+// sorted oldest first.
+func (s *Service) operationsOf(ctx context.Context, events, rows []*Event, include func(*Event) bool) []*operation {
 	sets, byKey, published := setsOfRows(events, rows), map[operationKey]*operation{}, map[config.Key]*operation{}
 	var operations []*operation
 	for _, e := range slices.Concat(rows, events) {
-		if e.Subject.Kind == kindChangeSet || !f.isSubscribed(r, e) {
+		if e.Subject.Kind == kindChangeSet || !include(e) {
 			continue
 		}
-		if op := published[e.Subject.configKey()]; op != nil && f.isPromotion(ctx, op, e) {
+		if op := published[e.Subject.configKey()]; op != nil && s.isPromotion(ctx, op, e) {
 			op.action = "rollout-promote"
 			delete(published, e.Subject.configKey())
 			continue
 		}
 		key := operationKeyOf(e, sets[e])
 		if byKey[key] == nil {
-			byKey[key] = &operation{changeSet: sets[e]}
+			byKey[key] = newOperation(sets[e])
 			operations = append(operations, byKey[key])
 		}
 		op := byKey[key]
@@ -111,23 +151,18 @@ func (f *feed) changesOf(ctx context.Context, r *alarm.Receiver, events, rows []
 			published[e.Subject.configKey()] = op
 		}
 	}
-	changes := make([]alarm.Change, len(operations))
-	for i, op := range operations {
-		changes[i] = op.change()
-	}
-	slices.SortStableFunc(changes, func(a, b alarm.Change) int { return cmp.Compare(a.At, b.At) })
-	return changes
+	return operations
 }
 
 // isPromotion reports whether e removes a config rollout, and op has just published that rollout's
 // content to all clients.
-func (f *feed) isPromotion(ctx context.Context, op *operation, e *Event) bool {
+func (s *Service) isPromotion(ctx context.Context, op *operation, e *Event) bool {
 	publish := op.events[0]
 	if e.Release == "" || e.Subject.Part == "" || e.Action != actionDelete || len(op.events) > 1 || publish.User != e.User {
 		return false
 	}
 	nid, _ := strconv.ParseInt(publish.Release, 10, 64)
-	_, made, err := f.s.o.Config.MadeBy(ctx, nid)
+	_, made, err := s.o.Config.MadeBy(ctx, nid)
 	return err == nil && made.After == replacedDigest(e)
 }
 
@@ -171,7 +206,7 @@ func (op *operation) change() alarm.Change {
 	first := op.events[0]
 	c := alarm.Change{
 		ID: first.ID, At: first.At, Kind: changeKind(first), Namespace: first.Subject.Namespace,
-		User: first.User, Address: first.Address, Approver: first.Approver, Note: first.Note,
+		User: first.User, Address: first.Address, Approver: first.Approver, Note: first.Note, Purpose: op.purpose(),
 	}
 	c.Action, c.Percent = describeAction(first)
 	listed := map[Subject]bool{}

@@ -102,7 +102,7 @@ func (s *Service) List(ctx context.Context, q *Query, viewer auth.Viewer) (Page,
 	}
 	p := Page{Items: []*Event{}, Nodes: s.fetchFromPeers(ctx)}
 	logEvents := s.log.find(func(e *Event) bool { return newestFirst(&Event{At: from.at, ID: from.id}, e) < 0 && q.matches(e) })
-	logEvents = slices.DeleteFunc(logEvents, func(e *Event) bool { return !s.canView(viewer, e) || q.probesRole(e, viewer) })
+	logEvents = slices.DeleteFunc(logEvents, func(e *Event) bool { return e.Unlisted || !s.canView(viewer, e) || q.probesRole(e, viewer) })
 	slices.SortFunc(logEvents, newestFirst)
 	h, err := s.scanConfigHistory(ctx, q, from.nid, viewer)
 	if err != nil {

@@ -191,6 +191,9 @@ func (s *Service) recordCall(r *audit.Record, act *audit.Act) {
 	s.record(act, e)
 }
 
+// undoSetName is the name of the change set that an undo writes.
+const undoSetName = "undo"
+
 // maxUndoConfigs is the number of configs in the largest change set that can be undone as a whole.
 const maxUndoConfigs = 1000
 
@@ -207,8 +210,8 @@ func (s *Service) recordChangeSet(ctx context.Context, c *config.Set) {
 }
 
 // eventOfSet returns the event of a change set. It returns nil if no write succeeded, or if only
-// one did and the set is not a change request, because the config history then describes the set
-// fully.
+// one did and the set is neither a change request nor an undo, because the config history then
+// describes the set fully.
 func eventOfSet(c *config.Set) *Event {
 	e := &Event{Action: actionUpdate, Approver: c.By.Approver, Subject: newSubject(kindChangeSet, service.NamespaceID(c.Tenant), "", c.Name, c.By.Draft)}
 	inHistory := true // false if the set edits metadata; such an edit has its own undoable event
@@ -223,6 +226,9 @@ func eventOfSet(c *config.Set) *Event {
 	}
 	if e.Count = len(e.Configs); e.Count > 1 || e.Count == 1 && c.By.Draft != "" {
 		e.Configs, e.Undoable = e.Configs[:min(e.Count, maxUndoConfigs)], inHistory && e.Count <= maxUndoConfigs
+		return e
+	}
+	if e.Unlisted = e.Count == 1 && c.Name == undoSetName; e.Unlisted {
 		return e
 	}
 	return nil

@@ -35,7 +35,7 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 	if err != nil {
 		return nil, err
 	}
-	set := s.o.Config.NewSet("undo", config.Namespace(events[0].Subject.Namespace), u.By)
+	set := s.o.Config.NewSet(undoSetName, config.Namespace(events[0].Subject.Namespace), u.By)
 	for _, c := range changes {
 		err := s.o.Config.Revert(set.Plan(ctx), c.subject.configKey().Tenant, c.made, u.By)
 		if conflict, ok := errors.AsType[*merge.ConflictError](err); ok {

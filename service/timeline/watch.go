@@ -66,6 +66,9 @@ func (s *Service) prepareWrite(ctx context.Context, op persistence.Op, from *ori
 	if from.Set != nil {
 		return fixedEvents(from.Set)
 	}
+	if o, ok := op.(persistence.PublishConfig); ok && strings.HasSuffix(from.Call, "/gray/promote") {
+		return fixedEvents(s.promotionEvent(o.ConfigKey))
+	}
 	after := s.prepareEvents(ctx, op)
 	if after == nil {
 		return nil

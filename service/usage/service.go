@@ -59,6 +59,8 @@ func New(o Options) *Service {
 		o.Log.Warn("failed to load recorded dependencies; recording starts from scratch", "file", o.File, "error", err)
 	}
 	peers.Handle(o.Peers, rpcUsage, s.localEdges)
+	peers.Handle(o.Peers, rpcAddresses, s.localAddresses)
+	peers.Handle(o.Peers, rpcTargets, s.localTargets)
 	return s
 }
 
@@ -171,15 +173,19 @@ type edgesResponse struct {
 	Lost  bool         `json:"lost"` // the node dropped some usage during the period
 }
 
-// localEdges returns this node's edges for a report. It first takes a new sample, unless the last
-// one is large and recent.
+// refresh takes a new sample, unless the last one is large and recent. The caller must hold s.mu.
+func (s *Service) refresh(now time.Time) {
+	if s.sampleSize < largeSampleSize || now.Sub(s.sampledAt) > sampleTTL {
+		s.sample(now)
+	}
+}
+
+// localEdges returns this node's edges for a report.
 func (s *Service) localEdges(q edgesRequest) edgesResponse {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	if s.sampleSize < largeSampleSize || now.Sub(s.sampledAt) > sampleTTL {
-		s.sample(now)
-	}
+	s.refresh(now)
 	start := now.Add(-time.Duration(q.Days) * day).UnixMilli()
 	a := edgesResponse{Since: s.table.recordingSince, Lost: s.table.lastLoss >= start}
 	for key, seen := range s.table.all {

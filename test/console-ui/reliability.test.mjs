@@ -65,14 +65,21 @@ test('a receiver is added, edited and tested, an alarm is silenced, and the chan
   await dialog.getByLabel('Type').selectOption('DingTalk');
   await dialog.getByLabel('URL').fill(`http://127.0.0.1:${bot.address().port}/send?access_token=abc`);
   await dialog.getByLabel('Signing secret').fill('SEC1');
-  await dialog.getByRole('checkbox', { name: 'Service down' }).click(); // so that only the test message is sent
+  const pick = async (field, text) => {
+    await dialog.getByLabel(field, { exact: true }).click();
+    await page.getByRole('dialog', { name: 'Options' }).locator('input').first().fill(text);
+    await page.keyboard.press('Enter');
+    await page.keyboard.press('Escape');
+  };
+  await dialog.getByLabel('Time zone').selectOption('Asia/Shanghai');
+  await pick('Namespaces', 'public');
+  await pick('Alarms', 'approval'); // so that only the test message is sent
   await click('Save');
   await click('Edit');
-  await dialog.getByLabel('Teams').fill('Checkout');
-  await dialog.getByRole('checkbox', { name: 'Traffic and intentions' }).click();
+  await pick('Teams', 'Checkout');
+  await pick('Change notifications', 'Traffic and intentions');
   await click('Save');
-  await page.getByText('Checkout').waitFor();
-  await page.getByRole('definition').getByText('Traffic and intentions').waitFor();
+  for (const text of ['Checkout', 'Traffic and intentions', 'public', 'Asia/Shanghai']) await page.getByRole('definition').getByText(text).waitFor();
   await click('Send test');
   await page.getByText('Delivered').waitFor();
   assert.deepEqual([...paths], ['/send?access_token=abc&sign&timestamp']);

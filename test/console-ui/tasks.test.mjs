@@ -90,7 +90,10 @@ test('9: set up a DingTalk notification for a service that loses half of its ins
   await dialog.getByLabel('Name', { exact: true }).fill('on-call');
   await dialog.getByLabel('Type').selectOption('DingTalk');
   await dialog.getByLabel('URL').fill(`http://127.0.0.1:${bot.address().port}/send`);
-  await dialog.getByRole('checkbox', { name: /approval/i }).uncheck();
+  await dialog.getByLabel('Alarms', { exact: true }).click();
+  await page.getByRole('dialog', { name: 'Options' }).locator('input').first().fill('service_shrunk');
+  await page.keyboard.press('Enter');
+  await page.keyboard.press('Escape');
   await finish(dialog, 'Save');
   await eventually('stock is measured', async () => /"usual":10\b/.test(await on.to.get('v3/admin/governance/sla/list', prod)));
   await Promise.all(on.shops.slice(5).map((one) => one.take('deregister stock:80')));

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/pharos-registry/pharos/test/inherited"
 	"github.com/pharos-registry/pharos/test/mariadb"
@@ -62,6 +63,8 @@ func TestInheritedDatabase(t *testing.T) {
 		t.Errorf("doctor: %d %s", status, body)
 	}
 
+	c.checkCanaryIsPossibleCause(t)
+
 	s.Stop()
 	s.Restart()
 	checkAll("after a restart")
@@ -69,6 +72,36 @@ func TestInheritedDatabase(t *testing.T) {
 	db.Kill()
 	s.Restart()
 	checkAll("without the database")
+}
+
+// checkCanaryIsPossibleCause stops a service after a canary publish, which has no history row.
+func (c client) checkCanaryIsPossibleCause(t *testing.T) {
+	t.Helper()
+	const config, instance = "?group=G&dataId=application-dev.yml", "/v1/ns/instance?serviceName=orders&ip=127.0.0.1&port=80"
+	send := func(method, target string) string {
+		path, form, _ := strings.Cut(target, "?")
+		status, body := c.send(t, apiRequest{method, path, form})
+		if status != http.StatusOK {
+			t.Fatalf("%s %s: %d %s", method, target, status, body)
+		}
+		return body
+	}
+	await := func(target, want string) {
+		for deadline := time.Now().Add(90 * time.Second); ; time.Sleep(200 * time.Millisecond) {
+			if body := send(http.MethodGet, target); strings.Contains(body, want) {
+				return
+			} else if time.Now().After(deadline) {
+				t.Fatalf("%s lacks %s: %s", target, want, body)
+			}
+		}
+	}
+	send(http.MethodPost, "/v1/cs/configs"+config+"&content=good")
+	send(http.MethodPost, instance)
+	send(http.MethodGet, "/v1/cs/configs"+config)
+	await("/v3/admin/governance/sla/list", `"state":"up"`)
+	send(http.MethodPost, "/v3/console/ext/config/publish"+config+"&groupName=G&expect=any&content=bad&betaIps=127.0.0.1")
+	send(http.MethodDelete, instance)
+	await("/v3/admin/governance/alarm/cause?serviceName=orders", `"undoLink":"/ns/public/configs/G/application-dev.yml?tab=gray"`)
 }
 
 // poll asks whether a listener that holds the given content must fetch the config, without waiting

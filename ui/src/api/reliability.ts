@@ -75,6 +75,7 @@ export interface Receiver {
   name: string;
   type: 'webhook' | 'dingtalk' | 'wecom' | 'feishu' | 'slack' | 'mail';
   language: string;
+  timeZone?: string;
   /** The scheme and host only, because the rest of the URL is a secret. */
   origin: string;
   hasSecret: boolean;

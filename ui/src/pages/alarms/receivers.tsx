@@ -1,26 +1,19 @@
 import { useQuery } from '@tanstack/react-query';
 import { Pencil, Send, Trash2 } from 'lucide-react';
 import { useState } from 'react';
-import {
-  alarmsKey,
-  changeKinds,
-  deleteReceiver,
-  receiversQuery,
-  saveReceiver,
-  testReceiver,
-  type ChangeKind,
-  type Condition,
-  type Receiver,
-} from '../../api/reliability';
+import { alarmsKey, changeKinds, deleteReceiver, receiversQuery, saveReceiver, testReceiver, type Receiver } from '../../api/reliability';
 import { teamsQuery } from '../../api/teams';
 import { useAct } from '../../app/mutate';
+import { useNamespaceNames, useNamespaceOptions } from '../../app/namespace';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { Button, IconButton } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
 import { Confirm } from '../../ui/confirm';
 import { FormDialog } from '../../ui/dialog';
+import { Field } from '../../ui/field';
 import { Card, Facts } from '../../ui/page';
+import { optionsOf, Picker, type Option } from '../../ui/picker';
 import { Blank, Loaded } from '../../ui/states';
 import { Badge, State } from '../../ui/status';
 import { Time } from '../../ui/time';
@@ -29,6 +22,11 @@ import { useConditions } from './conditions';
 import { useDraft } from './draft';
 
 const joined = (items?: string[]) => items?.join(', ') ?? '';
+
+const labeled = (labels: Record<string, string>): Option[] => Object.entries(labels).map(([value, label]) => ({ value, label }));
+
+const localZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
+const zonesWith = (stored = 'UTC') => Object.fromEntries(['UTC', localZone(), stored, ...Intl.supportedValuesOf('timeZone')].map((zone) => [zone, zone]));
 
 export function ReceiverForm({ old, onClose }: { old?: Receiver; onClose: () => void }) {
   const t = useT();
@@ -43,15 +41,16 @@ export function ReceiverForm({ old, onClose }: { old?: Receiver; onClose: () => 
     user: old?.user ?? '',
     from: old?.from ?? '',
     to: joined(old?.to),
-    namespaces: joined(old?.namespaces),
-    teams: joined(old?.teams),
+    timeZone: old ? (old.timeZone ?? 'UTC') : localZone(),
   });
   const titles = useConditions();
-  const conditions = Object.keys(titles);
-  const [some, setChosen] = useState<readonly Condition[] | undefined>(old?.conditions);
-  const chosen = some ?? conditions;
+  const namespaces = useNamespaceOptions();
+  const teams = useQuery(teamsQuery).data;
   const [alarms, setAlarms] = useState(!old?.noAlarms);
-  const [changes, setChanges] = useState<readonly ChangeKind[]>(old?.changes ?? []);
+  const [picked, setPicked] = useState({});
+  const filters = { namespaces: old?.namespaces ?? [], teams: old?.teams ?? [], conditions: old?.conditions ?? [], changes: old?.changes ?? [], ...picked };
+  const bind = (name: keyof typeof filters) => ({ value: filters[name], onChange: (values: string[]) => setPicked({ ...picked, [name]: values }) });
+  const sendsShrunk = alarms && (!filters.conditions.length || filters.conditions.includes('service_shrunk'));
   const mail = draft.type === 'mail';
   const signs = draft.type !== 'wecom' && draft.type !== 'slack';
   const run = () =>
@@ -59,18 +58,16 @@ export function ReceiverForm({ old, onClose }: { old?: Receiver; onClose: () => 
       ...draft,
       ...(!mail && { user: '', from: '', to: '' }),
       ...(!signs && { secret: '' }),
-      conditions: chosen.length < conditions.length ? chosen.join() : '',
+      ...Object.fromEntries(Object.entries(filters).map(([name, values]) => [name, values.join()])),
       alarms: String(alarms),
-      changes: changes.join(),
     });
   const act = useAct({ run, done: t.common.saved, stale: [alarmsKey, teamsQuery.queryKey], then: onClose, fail: () => true });
-  const incomplete = !draft.name.trim() || !(old || draft.secretUrl) || !(alarms ? chosen : changes).length;
+  const incomplete = !draft.name.trim() || !(old || draft.secretUrl) || !(alarms || filters.changes.length);
   const taken = !old && others?.some((one) => one.name === draft.name.trim());
-  const all = { placeholder: t.common.all };
   return (
     <FormDialog
       open
-      sticky={edited}
+      sticky={edited || Object.keys(picked).length > 0}
       onClose={onClose}
       title={old?.name ?? words.addReceiver}
       submit={t.common.save}
@@ -78,10 +75,17 @@ export function ReceiverForm({ old, onClose }: { old?: Receiver; onClose: () => 
       busy={act.isPending}
       onSubmit={() => act.mutate()}
     >
-      <div className="grid gap-3 sm:grid-cols-3">
+      <div className="grid gap-3 sm:grid-cols-2">
         {line('name', t.common.name, false, { autoFocus: !old, disabled: Boolean(old) })}
         {choice('type', words.type, words.types, Boolean(old))}
-        {choice('language', words.language, { en: 'English', zh: '中文' })}
+      </div>
+      <div className="grid gap-3 sm:grid-cols-2">
+        <Field label={t.nav.namespaces} hint={filters.namespaces.length > 0 && words.namespacesHint}>
+          {(props) => <Picker {...props} {...bind('namespaces')} options={namespaces} />}
+        </Field>
+        <Field label={words.teams} hint={filters.teams.length > 0 && words.teamsHint}>
+          {(props) => <Picker {...props} {...bind('teams')} options={optionsOf(teams?.map((one) => one.name))} custom />}
+        </Field>
       </div>
       {line('secretUrl', 'URL', old ? words.keeps : mail ? words.mailHint : words.urlHint, { placeholder: old && `${old.origin}…` })}
       {mail && (
@@ -96,38 +100,24 @@ export function ReceiverForm({ old, onClose }: { old?: Receiver; onClose: () => 
           autoComplete: 'new-password',
         })}
       {mail && line('to', words.to, t.cards.commas)}
-      <fieldset className="grid gap-2 sm:grid-cols-2">
-        <legend className="mb-2 text-xs font-medium text-fg-2">{words.title}</legend>
-        <div className="sm:col-span-2">
-          <Checkbox label={words.sendAlarms} checked={alarms} onChange={setAlarms} />
-        </div>
-        {alarms &&
-          conditions.map((one) => (
-            <Checkbox
-              key={one}
-              label={titles[one] ?? one}
-              checked={chosen.includes(one)}
-              onChange={(on) => setChosen(conditions.filter((other) => (other === one ? on : chosen.includes(other))))}
-            />
-          ))}
-      </fieldset>
-      {alarms && chosen.includes('service_shrunk') && <p className="text-xs text-fg-2">{t.teams.threshold(titles.service_shrunk ?? '')}</p>}
-      <fieldset className="grid gap-2 sm:grid-cols-3">
-        <legend className="mb-2 text-xs font-medium text-fg-2">{words.changes}</legend>
-        {changeKinds.map((one) => (
-          <Checkbox
-            key={one}
-            label={words.changeKinds[one]}
-            checked={changes.includes(one)}
-            onChange={(on) => setChanges(changeKinds.filter((other) => (other === one ? on : changes.includes(other))))}
-          />
-        ))}
-      </fieldset>
-      {changes.length > 0 && <p className="text-xs text-fg-2">{words.changesHint}</p>}
+      <Checkbox label={words.sendAlarms} checked={alarms} onChange={setAlarms} />
       <div className="grid gap-3 sm:grid-cols-2">
-        {line('namespaces', t.nav.namespaces, words.namespacesHint, all)}
-        {line('teams', words.teams, words.teamsHint, all)}
+        <Field label={words.title}>{(props) => <Picker {...props} {...bind('conditions')} options={labeled(titles)} disabled={!alarms} />}</Field>
+        <Field label={words.changes}>
+          {(props) => (
+            <Picker
+              {...props}
+              {...bind('changes')}
+              options={changeKinds.map((value) => ({ value, label: words.changeKinds[value] }))}
+              placeholder={words.noAlarmsSent}
+            />
+          )}
+        </Field>
+        {choice('language', words.language, { en: 'English', zh: '中文' })}
+        {choice('timeZone', words.timeZone, zonesWith(old?.timeZone))}
       </div>
+      {sendsShrunk && <p className="text-xs text-fg-2">{t.teams.threshold(titles.service_shrunk ?? '')}</p>}
+      {filters.changes.length > 0 && <p className="text-xs text-fg-2">{words.changesHint}</p>}
       <Refusal error={act.error} />
     </FormDialog>
   );
@@ -137,6 +127,7 @@ function ReceiverCard({ receiver }: { receiver: Receiver }) {
   const t = useT();
   const words = t.alarms;
   const titles = useConditions();
+  const nameOf = useNamespaceNames();
   const { name, lastDelivery: last } = receiver;
   const [dialog, setDialog] = useState<'edit' | 'delete'>();
   const close = () => setDialog(undefined);
@@ -164,8 +155,9 @@ function ReceiverCard({ receiver }: { receiver: Receiver }) {
           [words.to, joined(receiver.to) || receiver.origin],
           [words.title, receiver.noAlarms ? words.noAlarmsSent : joined(receiver.conditions?.map((one) => titles[one] ?? one)) || t.common.all],
           receiver.changes && [words.changes, joined(receiver.changes.map((one) => words.changeKinds[one] ?? one))],
-          receiver.namespaces && [t.nav.namespaces, joined(receiver.namespaces)],
+          receiver.namespaces && [t.nav.namespaces, joined(receiver.namespaces.map((id) => nameOf(id)))],
           receiver.teams && [words.teams, joined(receiver.teams)],
+          [words.timeZone, receiver.timeZone ?? 'UTC'],
           [
             words.last,
             last && (

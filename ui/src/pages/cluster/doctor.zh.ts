@@ -148,6 +148,8 @@ export const checks: Record<string, [string, string]> = {
     '以下客户端发送了 Pharos 不支持的请求：{requests}。',
     '请确认各客户端缺少该请求时能否正常工作。如果不能，请更正请求路径，或为其保留一台 Nacos 服务器。',
   ],
+  reference_not_found: ['{holder} 引用的 {target} 不存在。', '请更正或删除该引用，否则可能漏发通知或无人审批。`pharos namespace list` 可列出命名空间 ID。'],
+  reference_unused: ['{holder} 引用的 {target} 不存在。', '请更正或删除该引用，除非稍后会创建该对象。`pharos namespace list` 可列出命名空间 ID。'],
   deprecated_service: ['已弃用或已退役的服务 {service} 在最近 7 天内仍被 {clients} 调用。', '将调用方迁移到服务目录条目中指定的后继服务。'],
   single_node: ['只有一个节点，它停机期间客户端没有可用的服务器。', '生产环境请部署三个节点：每个节点以 --mode cluster 启动，并配置成员列表。'],
   no_backups: ['{nodes} 未开启定时备份。', '设置 pharos.backup.interval（如 6h），并将 pharos.backup.target 设为 S3 或另一块磁盘上的目录。'],

@@ -1,0 +1,136 @@
+package alarm
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/notify"
+)
+
+// composer builds the notifications for one receiver.
+type composer struct {
+	localizer
+
+	zone      *time.Location
+	names     namespaceNames
+	node      string // the sending node
+	console   string // the console URL; "" omits links
+	limit     int    // the maximum size of the text, in bytes
+	minority  bool   // the sending node cannot reach a quorum
+	omitNotes bool   // omit free text: the notes of changes, and the owners and possible causes of alarms
+}
+
+func (s *Service) composerFor(ctx context.Context, r *Receiver) composer {
+	zone, err := time.LoadLocation(r.TimeZone)
+	if err != nil { // the node that saved the receiver may know more zones
+		zone = time.UTC
+	}
+	return composer{localizer: localizer(r.Language), zone: zone, names: s.namespaceNames(ctx), node: s.o.Peers.Self(), console: s.o.Console, limit: r.MaxText()}
+}
+
+// link returns the URL of a console route, or "" if there is no route or links are omitted.
+func (c composer) link(route string) string {
+	if c.console == "" || route == "" {
+		return ""
+	}
+	return strings.TrimSuffix(c.console, "/") + "/#" + route
+}
+
+// linkLine returns a line with a label and a link, or "" if there is no link.
+func linkLine(label, link string) string {
+	if link == "" {
+		return ""
+	}
+	return label + link + "\n"
+}
+
+func (c composer) footer() string {
+	footer := c.choose("Sent by ", "发送节点：") + c.node
+	if c.minority {
+		footer += c.choose(", which cannot reach a quorum, so its instance data may be incomplete", "（该节点无法连接多数派，实例数据可能不完整）")
+	}
+	return footer
+}
+
+// complete returns a copy of v with its namespace name and absolute links.
+func (c composer) complete(v *View) View {
+	out := *v
+	out.Link, out.NamespaceName, out.PossibleCause = v.link(c.console), c.names[v.Subject.Namespace], nil
+	if v.PossibleCause != nil && !c.omitNotes {
+		cause := *v.PossibleCause
+		cause.Link, cause.UndoLink = c.link(cause.Link), c.link(cause.UndoLink)
+		out.PossibleCause = &cause
+	}
+	return out
+}
+
+func (c composer) alarmLine(v *View) string {
+	params := v.Parameters(string(c.localizer))
+	if v.Condition == CertificateExpiring {
+		params["until"] = formatTime(v.Expires, c.zone)
+	}
+	line := c.summary(v.Condition, params)
+	if v.NamespaceName != "" && !replacesID(v.NamespaceName, v.Subject.Namespace) {
+		line = "[" + v.NamespaceName + "] " + line
+	}
+	if v.State != Firing {
+		return fmt.Sprintf(c.choose("Resolved after %s: %s\n", "已恢复（持续 %s）：%s\n"), time.Duration((v.Ended-v.Since)/1000)*time.Second, line)
+	}
+	line += c.choose(", since ", "，始于 ") + formatTime(v.Since, c.zone)
+	if owners := strings.Trim(v.Owner+", "+v.Team, ", "); owners != "" && !c.omitNotes {
+		line += " (" + oneLine(owners) + ")"
+	}
+	return line + "\n" + linkLine("", v.Link)
+}
+
+// causeLines describes a possible cause. It omits the links if an earlier alarm has the same cause.
+func (c composer) causeLines(cause *PossibleCause, earlier []View) string {
+	if cause == nil {
+		return ""
+	}
+	text := fmt.Sprintf(c.choose("Possible cause: %s at %s\n", "可能的原因：%s（%s）\n"), cause.Summary, formatTime(cause.At, c.zone))
+	if slices.ContainsFunc(earlier, func(v View) bool { return v.PossibleCause != nil && v.PossibleCause.ID == cause.ID }) {
+		return text
+	}
+	return text + linkLine(c.choose("Diff: ", "差异："), cause.Link) + linkLine(c.choose("Undo: ", "撤销："), cause.UndoLink)
+}
+
+// alarmMessage builds a notification from sorted alarms. Alarms that do not fit in the text are
+// only counted there. Consecutive alarms with the same advice share one line of advice.
+func (c composer) alarmMessage(due []View) notify.Message {
+	const reserve = 50 // bytes for the line that counts omitted alarms
+	footer := c.footer()
+	if len(due) > 1 {
+		footer = linkLine(c.choose("All alarms: ", "全部告警："), c.link("/alarms")) + footer
+	}
+	var text strings.Builder
+	views, more, advice := make([]View, len(due)), 0, ""
+	for i := range due {
+		views[i] = c.complete(&due[i])
+		line, next := c.alarmLine(&views[i]), ""
+		if views[i].State == Firing {
+			next = "→ " + c.groupAdvice(&views[i]) + "\n"
+		}
+		if next != advice {
+			line = advice + line
+		}
+		room := c.limit - text.Len() - len(line) - len(next) - len(footer) - reserve
+		if more > 0 || room < 0 {
+			more++
+			continue
+		}
+		text.WriteString(line)
+		if cause := c.causeLines(views[i].PossibleCause, views[:i]); len(cause) <= room {
+			text.WriteString(cause)
+		}
+		advice = next
+	}
+	text.WriteString(advice)
+	if more > 0 {
+		fmt.Fprintf(&text, c.choose("%d more alarms are listed in the console\n", "另有 %d 条，见控制台\n"), more)
+	}
+	return notify.Message{Title: c.title(views), Text: text.String() + footer, Alarms: views}
+}

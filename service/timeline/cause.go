@@ -1,0 +1,132 @@
+package timeline
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/url"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/alarm"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/usage"
+)
+
+const (
+	causeTimeout    = 3 * time.Second
+	maxCachedCauses = 2000
+	// A search result is reused for freshCauseTTL while events and usage data may still arrive, and
+	// for settledCauseTTL once the problem is that old.
+	freshCauseTTL   = 3 * time.Second
+	settledCauseTTL = time.Minute
+)
+
+// onset is the start of a problem: its subject, and its time in Unix ms, or 0 for now.
+type onset struct {
+	subject service.Subject
+	since   int64
+}
+
+func (o onset) time() int64 { return cmp.Or(o.since, time.Now().UnixMilli()) }
+
+// suspect is an operation that may have caused a problem. It is immutable.
+type suspect struct {
+	op       *operation
+	event    *Event // the event of op that is related to the problem
+	relation string
+}
+
+type cachedSuspects struct {
+	suspects []suspect // newest first, regardless of permissions
+	expires  time.Time
+}
+
+// causeFinder finds the recent changes that are related to problems.
+type causeFinder struct {
+	s     *Service
+	usage *usage.Service
+
+	mu    sync.Mutex // guards the following field
+	cache map[onset]cachedSuspects
+}
+
+// Causes returns the function that finds the possible causes of problems in the change history.
+func (s *Service) Causes(uses *usage.Service) alarm.CauseFinder {
+	return (&causeFinder{s: s, usage: uses, cache: map[onset]cachedSuspects{}}).find
+}
+
+func (f *causeFinder) find(ctx context.Context, problems []alarm.Finding, viewer auth.Viewer, r *alarm.Receiver) []*alarm.PossibleCause {
+	onsets := make([]onset, len(problems))
+	for i := range problems {
+		onsets[i] = onset{problems[i].Subject, problems[i].Since}
+	}
+	suspects, missing := f.cached(onsets)
+	if len(missing) > 0 {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), causeTimeout) // other callers share the result
+		defer cancel()
+		found := f.search(ctx, missing)
+		f.store(found)
+		maps.Copy(suspects, found)
+	}
+	hidden := func(e *Event) bool { return !f.s.canView(viewer, e) || r != nil && !f.s.isInScope(r, e) }
+	causes := make([]*alarm.PossibleCause, len(problems))
+	for i, o := range onsets {
+		if at := slices.IndexFunc(suspects[o], func(x suspect) bool { return !hidden(x.event) }); at >= 0 {
+			causes[i] = f.describe(suspects[o][at], hidden)
+		}
+	}
+	return causes
+}
+
+func (f *causeFinder) cached(onsets []onset) (found map[onset][]suspect, missing []onset) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	now, found := time.Now(), map[onset][]suspect{}
+	maps.DeleteFunc(f.cache, func(_ onset, c cachedSuspects) bool { return now.After(c.expires) })
+	for _, o := range onsets {
+		if c, ok := f.cache[o]; ok {
+			found[o] = c.suspects
+		} else {
+			missing = append(missing, o)
+		}
+	}
+	return found, missing
+}
+
+func (f *causeFinder) store(found map[onset][]suspect) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.cache) > maxCachedCauses {
+		clear(f.cache)
+	}
+	for o, suspects := range found {
+		ttl := freshCauseTTL
+		if time.Since(time.UnixMilli(o.time())) > settledCauseTTL {
+			ttl = settledCauseTTL
+		}
+		f.cache[o] = cachedSuspects{suspects, time.Now().Add(ttl)}
+	}
+}
+
+// describe converts a suspect to a cause. If part of its operation is hidden from the reader, the
+// cause consists of the related event alone.
+func (f *causeFinder) describe(x suspect, hidden func(*Event) bool) *alarm.PossibleCause {
+	op, subject := x.op, x.event.Subject
+	if slices.ContainsFunc(op.events, hidden) {
+		op = &operation{events: []*Event{x.event}}
+	}
+	c := &alarm.PossibleCause{Change: op.change(), Relation: x.relation}
+	if i := slices.Index(c.Subjects, alarm.ChangeSubject(subject)); i > 0 { // a summary names only the first subjects
+		c.Subjects[0], c.Subjects[i] = c.Subjects[i], c.Subjects[0]
+	}
+	if subject.Kind == kindConfig && x.event.Release == "" { // a canary without a history row
+		c.Link = "/ns/" + url.PathEscape(subject.Namespace) + "/configs/" + url.PathEscape(subject.Group) + "/" + url.PathEscape(subject.Name) + "?tab=gray"
+		c.UndoLink = c.Link
+	} else if f.s.isUndoable(cmp.Or(op.changeSet, x.event)) {
+		c.UndoLink = c.Link + "&undo=1"
+	}
+	return c
+}

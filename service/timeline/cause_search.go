@@ -1,0 +1,165 @@
+package timeline
+
+import (
+	"cmp"
+	"context"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/internal/dubbo"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/usage"
+)
+
+const (
+	causeWindow  = 30 * 60 * 1000 // how long before a problem a change can be its cause, in milliseconds
+	maxCauseRows = 2000           // limit on the config history rows of one period
+	maxSuspects  = 10             // per problem; a reader gets the newest suspect that is visible
+)
+
+// search returns the suspects of each onset. If the config history cannot be read, it considers
+// only the other changes.
+func (f *causeFinder) search(ctx context.Context, onsets []onset) map[onset][]suspect {
+	byPeriod, found := map[int64][]onset{}, map[onset][]suspect{}
+	for _, o := range onsets { // problems that began close together share one scan of the history
+		period := o.time() / causeWindow
+		byPeriod[period] = append(byPeriod[period], o)
+	}
+	var providers map[service.Subject]usage.Providers
+	for _, group := range byPeriod {
+		slices.SortFunc(group, func(a, b onset) int { return cmp.Compare(a.time(), b.time()) })
+		changes := f.s.changesBetween(ctx, group[0].time()-causeWindow, group[len(group)-1].time()+timeRounding)
+		if providers == nil && len(changes) > 0 {
+			providers = f.providersOf(ctx, onsets)
+		}
+		for _, o := range group {
+			found[o] = f.s.suspectsOf(ctx, o, new(providers[o.subject]), changes)
+		}
+	}
+	return found
+}
+
+func (f *causeFinder) providersOf(ctx context.Context, onsets []onset) map[service.Subject]usage.Providers {
+	var keys []naming.Key
+	for _, o := range onsets {
+		if o.subject.Kind == kindService {
+			keys = append(keys, usage.Party(o.subject).Key())
+		}
+	}
+	all := map[service.Subject]usage.Providers{}
+	for _, p := range f.usage.ProvidersOf(ctx, keys) {
+		all[service.Subject(usage.OfService(p.Service))] = p
+	}
+	return all
+}
+
+// suspectsOf selects the changes that precede an onset and are related to its subject.
+func (s *Service) suspectsOf(ctx context.Context, o onset, p *usage.Providers, changes []suspect) (related []suspect) {
+	since := o.time()
+	for _, x := range changes {
+		target := affectedBy(x.event)
+		switch {
+		case x.event.At > since+timeRounding || x.event.At < since-causeWindow: // the start of an outage is rounded down
+			continue
+		case target == o.subject:
+			x.relation = target.Kind
+		case !p.Uses[usage.Party(target)] || s.targetsOtherAddresses(x.event, p.Addresses):
+			continue
+		case target.Kind == kindConfig:
+			x.relation = "listened"
+		default:
+			x.relation = "dependency"
+		}
+		if len(related) < maxSuspects && !s.changedNothing(ctx, x.event) {
+			related = append(related, x)
+		}
+	}
+	return related
+}
+
+// affectedBy returns the config or service whose clients an event can affect, or the zero Subject.
+// Catalog entries, objectives and descriptions affect no client.
+func affectedBy(e *Event) service.Subject {
+	x := e.Subject.Subject
+	switch x.Kind {
+	case kindConfig:
+		return x
+	case kindService, kindCluster, kindInstance, kindHealth, "split", "plans", kindIntentions:
+		x.Kind = kindService
+		return x
+	}
+	return service.Subject{}
+}
+
+// targetsOtherAddresses reports whether e published the current version of a canary that is
+// limited to IP addresses other than the given ones.
+func (s *Service) targetsOtherAddresses(e *Event, addresses []string) bool {
+	if e.Subject.Kind != kindConfig || len(addresses) == 0 {
+		return false
+	}
+	mayMatch := func(target string) bool {
+		_, err := netip.ParseAddr(target)
+		return err != nil || slices.ContainsFunc(addresses, func(ip string) bool { return service.SameIP(ip, target) })
+	}
+	return slices.ContainsFunc(s.o.Config.Cache().Get(e.Subject.configKey()).Grays(), func(g config.GrayCopy) bool {
+		return g.Name == e.Subject.Part && g.Modified <= e.At+timeRounding && len(g.IPs) > 0 && !slices.ContainsFunc(g.IPs, mayMatch)
+	})
+}
+
+// changesBetween returns the events of a period that can affect clients, with their operations,
+// newest first.
+func (s *Service) changesBetween(ctx context.Context, from, to int64) (all []suspect) {
+	events := s.log.find(func(e *Event) bool { return e.At >= from && e.At <= to && e.Action != actionCall })
+	slices.SortFunc(events, func(a, b *Event) int { return newestFirst(b, a) })
+	for i, e := range events {
+		if e.TimedStep { // a step sends no change notification, but it can cause a problem
+			events[i] = new(*e)
+			events[i].TimedStep = false
+		}
+	}
+	var rows []*Event
+	_, err := s.o.Config.FindReleases(ctx, config.HistoryFilter{From: time.UnixMilli(from), To: time.UnixMilli(to)}, maxCauseRows, func(h *config.HistoryRow) bool {
+		if dubbo.IsMetadata(h.Group, h.DataID) {
+			return false
+		}
+		e := eventOf(new(config.ReleaseOf(h)), strings.TrimSpace(h.Op))
+		e.Undoable, rows = config.Revertible(h), append(rows, e)
+		return true
+	})
+	if err != nil {
+		s.o.Log.Debug("failed to search the config history for possible causes", "error", err)
+	}
+	slices.Reverse(rows)
+	events = append(events, s.unrecordedCanaries(ctx, from, to, rows)...)
+	for _, op := range slices.Backward(s.operationsOf(ctx, events, rows, func(e *Event) bool { return affectedBy(e).Kind != "" })) {
+		for _, e := range op.events {
+			all = append(all, suspect{op: op, event: e})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b suspect) int { return cmp.Compare(b.event.At, a.event.At) })
+	return all
+}
+
+// unrecordedCanaries returns an event for each current canary that was published in a period but is
+// not among its history rows. The history tables of Nacos before 2.5 cannot record canaries.
+func (s *Service) unrecordedCanaries(ctx context.Context, from, to int64, rows []*Event) (events []*Event) {
+	cache := s.o.Config.Cache()
+	for _, k := range cache.Grayed() {
+		for _, g := range cache.Get(k).Grays() {
+			x := newSubject(kindConfig, service.NamespaceID(k.Tenant), k.Group, k.DataID, g.Name)
+			if g.Modified < from || g.Modified > to || slices.ContainsFunc(rows, func(e *Event) bool { return e.Subject == x }) {
+				continue
+			}
+			e := &Event{ID: "canary-" + config.GroupKey(k) + "+" + g.Name, At: g.Modified, Subject: x, Action: actionCreate}
+			if row, _ := s.o.Config.Gray(ctx, k, g.Name); row != nil { // the author is optional
+				e.User, e.Address = *cmp.Or(row.SrcUser, new("")), *cmp.Or(row.SrcIP, new(""))
+			}
+			events = append(events, e)
+		}
+	}
+	return events
+}

@@ -1,0 +1,155 @@
+package usage
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/peers"
+)
+
+const (
+	rpcAddresses = "usage.addresses"
+	rpcTargets   = "usage.targets"
+
+	maxProviderAddresses = 1000                   // per service and node
+	providerTimeout      = 400 * time.Millisecond // an unresponsive node must not delay an alarm or the overview
+)
+
+// Providers describes the current and recent instances of a service.
+type Providers struct {
+	Service   naming.Key     `json:"service"`
+	Addresses []string       `json:"addresses"`
+	Uses      map[Party]bool `json:"-"` // the configs and services that the instances use
+}
+
+// ProvidersOf returns the providers of each service, without checking permissions.
+//
+// Edges name a caller's service only if the caller was registered, and alone at its address, when a
+// sample was taken. To cover instances that crashed before that or share a host, ProvidersOf also
+// matches config reads with the addresses in the instance journal.
+func (s *Service) ProvidersOf(ctx context.Context, services []naming.Key) []Providers {
+	all := make([]Providers, len(services))
+	for i, k := range services {
+		all[i] = Providers{Service: k, Uses: map[Party]bool{}}
+	}
+	for i, addresses := range gather(ctx, s.o.Peers, rpcAddresses, services, s.localAddresses) {
+		slices.Sort(addresses)
+		all[i].Addresses = slices.Compact(addresses)
+	}
+	for i, targets := range gather(ctx, s.o.Peers, rpcTargets, all, s.localTargets) {
+		for _, p := range targets {
+			all[i].Uses[p] = true
+		}
+	}
+	return all
+}
+
+// gather concatenates the results that all responding nodes have for each item.
+func gather[Q, T any](ctx context.Context, nodes *peers.Nodes, rpc string, items []Q, local func([]Q) [][]T) [][]T {
+	all := local(items)
+	ctx, cancel := context.WithTimeout(ctx, providerTimeout)
+	defer cancel()
+	peers.Ask(ctx, nodes, rpc, items, func(remote [][]T) {
+		for i := range min(len(all), len(remote)) {
+			all[i] = append(all[i], remote[i]...)
+		}
+	})
+	return all
+}
+
+func (s *Service) localAddresses(services []naming.Key) [][]string {
+	all := make([][]string, len(services))
+	if s.o.Naming == nil {
+		return all
+	}
+	for i, k := range services {
+		addresses := map[string]bool{}
+		events, _ := s.o.Naming.Happenings(k)
+		for j := range events {
+			addresses[events[j].IP] = true
+		}
+		for _, in := range s.o.Naming.View(k).Instances {
+			addresses[in.IP] = true
+		}
+		all[i] = slices.Sorted(maps.Keys(addresses))[:min(len(addresses), maxProviderAddresses)]
+	}
+	return all
+}
+
+func (s *Service) localTargets(providers []Providers) [][]Party {
+	byCaller, targets := map[Party][]int{}, make([]map[Party]bool, len(providers))
+	for i, p := range providers {
+		targets[i] = map[Party]bool{}
+		callers := []Party{OfService(p.Service), {Kind: KindApplication, Name: p.Service.Service}}
+		for _, ip := range p.Addresses {
+			callers = append(callers, Party{Kind: KindClient, Name: ip})
+		}
+		for _, c := range callers {
+			byCaller[c] = append(byCaller[c], i)
+		}
+	}
+	for _, u := range s.usesBy(byCaller) {
+		for _, i := range byCaller[u.from] {
+			if !targets[i][u.to] && s.mayBelongTo(&u, providers[i].Service) {
+				targets[i][u.to] = true
+			}
+		}
+	}
+	all := make([][]Party, len(providers))
+	for i := range all {
+		all[i] = slices.Collect(maps.Keys(targets[i]))
+	}
+	return all
+}
+
+// use is an edge or a config read.
+type use struct {
+	from, to Party
+	app      string // set only for a read
+}
+
+// usesBy returns this node's recent edges and config reads of the given callers.
+func (s *Service) usesBy(callers map[Party][]int) (all []use) {
+	start := time.Now().Add(-DefaultDays * day)
+	s.withLock(func(now time.Time) {
+		s.refresh(now)
+		for key, seen := range s.table.named {
+			if _, from, to := parseKey(key); seen.Last >= start.UnixMilli() && callers[from] != nil {
+				all = append(all, use{from: from, to: to})
+			}
+		}
+	})
+	reads, _ := s.ReadsHere(start, func(r *Read) bool { return callers[Party{Kind: KindClient, Name: r.IP}] != nil })
+	for _, r := range reads {
+		all = append(all, use{Party{Kind: KindClient, Name: r.IP}, OfConfig(r.Key), r.App})
+	}
+	return all
+}
+
+// mayBelongTo reports whether an instance of k may be the caller of u. An application name or an
+// address can be shared, so it is not accepted for another namespace, or if the application or the
+// config is named after another service.
+func (s *Service) mayBelongTo(u *use, k naming.Key) bool {
+	switch {
+	case u.from.Kind == KindService, u.app == k.Service && u.to.Namespace == naming.DefaultNamespace:
+		return true
+	case u.to.Namespace != k.Namespace || s.o.Naming == nil:
+		return false
+	case u.from.Kind == KindApplication, u.app == k.Service:
+		return true
+	}
+	exists := func(name string) bool {
+		return s.o.Naming.View(naming.Key{Namespace: k.Namespace, Group: k.Group, Service: name}).Exists
+	}
+	// Spring names an application's own configs NAME, NAME.yml and NAME-PROFILE.yml.
+	for name := u.to.Name; name != "" && name != k.Service; name = name[:max(0, strings.LastIndexAny(name, ".-"))] {
+		if exists(name) {
+			return false
+		}
+	}
+	return u.to.Kind == KindConfig && !exists(u.app)
+}
