@@ -118,17 +118,23 @@ func permissionOf(c *Call) client.Permission {
 func grantPermission(ctx context.Context, c *Call) error {
 	warnings, err := c.Client.Users().Grant(ctx, permissionOf(c))
 	if err == nil {
-		warnOfUnknownNamespaces(ctx, c, auth.Permission{Resource: c.Args[1], Action: c.Args[2]})
+		warnOfDisplayNames(ctx, c, auth.Permission{Resource: c.Args[1], Action: c.Args[2]})
 	}
 	printWarnings(c, warnings)
 	return c.reportSuccess(err, "permission %q on %q granted to role %q", c.Args[2], c.Args[1], c.Args[0])
 }
 
-// warnOfUnknownNamespaces warns of permissions for namespaces that neither exist nor contain data.
-func warnOfUnknownNamespaces(ctx context.Context, c *Call, permissions ...auth.Permission) {
+// warnOfDisplayNames warns of permissions that name a namespace by its display name instead of its
+// ID. Other unknown IDs are left to the doctor, because permissions often precede their namespace.
+func warnOfDisplayNames(ctx context.Context, c *Call, permissions ...auth.Permission) {
+	all, _ := c.Client.Namespaces(ctx) // best effort; only used for the warning
 	for _, p := range permissions {
-		if id, ok := p.LiteralNamespace(); ok && errors.Is(checkNamespaceInUse(ctx, c, id), client.ErrNotFound) {
-			c.Notef("Warning: no namespace has the ID %q; `pharos namespace list` shows the IDs.", id)
+		id, ok := p.LiteralNamespace()
+		if !ok || isPublic(id) || slices.ContainsFunc(all, func(n client.Namespace) bool { return n.ID == id }) {
+			continue
+		}
+		if i := slices.IndexFunc(all, func(n client.Namespace) bool { return strings.EqualFold(n.Name, id) }); i >= 0 {
+			c.Notef("Warning: %q is a display name, but permissions match the namespace ID, which is %q.", id, all[i].ID)
 		}
 	}
 }

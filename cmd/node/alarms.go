@@ -83,7 +83,7 @@ func (p *alarmPart) open(ctx context.Context) (err error) {
 		},
 		Writes:  func(role string, r auth.Resource) bool { return p.deps.auth.RoleAllows(role, r, auth.Write) },
 		Console: p.consoleURL(), Incomplete: p.deps.naming.Incomplete,
-		Causes: p.deps.history.causes, Auth: p.deps.auth, Namespaces: p.deps.namespaces,
+		Causes: p.deps.history.causes, Namespaces: p.deps.namespaces,
 		Changes: p.deps.history.changes, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged,
 	}
 	if p.cluster.members != nil {

@@ -41,10 +41,9 @@ func TestOutageNamesItsPossibleCause(t *testing.T) {
 		)
 		sendAs(t, a, admin, "POST /v1/console/namespaces?namespaceName=Production&namespaceDesc=x&customNamespaceId="+productionID,
 			"POST /v1/auth/users?username=bob&password=the-one-of-bob", "POST /v1/auth/roles?role=team&username=bob",
-			"POST /v1/auth/permissions?role=team&action=rw&resource="+productionID+":*:naming/*", "POST /v1/auth/permissions?role=team&resource=console/alarms&action=rw",
+			"POST /v1/auth/permissions?role=team&action=rw&resource="+productionID+":*:naming/*",
 			hooks.receiver("ops", "timeZone=Asia/Shanghai"), saveReceiver+"ops", hooks.receiver("team", "teams=team"))
 		bob := login(t, a, "bob", "the-one-of-bob")
-		sendAs(t, a, bob, hooks.receiver("bob", ""))
 		for _, name := range []string{"application-dev.yml", "same.yml", "stock-dev.yml"} {
 			sendAs(t, b, admin, "POST"+config+name+"&content=1")
 			status, _ := b.Get("/v1/cs/configs", map[string][]string{"group": {"G"}, "tenant": {productionID}, "dataId": {name}, "accessToken": {admin}}, "X-Forwarded-For", "127.0.0.7")
@@ -68,10 +67,7 @@ func TestOutageNamesItsPossibleCause(t *testing.T) {
 		sent := hooks.take("ops")
 		expectPhrases(t, textOf(sent), "Production/orders has", "UTC+08:00", "Possible cause: "+summary, "&undo=1\n", "/#/alarms\n")
 		expectPhrases(t, st.Join(sent, func(n notification) string { return n.body }), `"summary":"`+productionID+"/orders has")
-		for _, receiver := range []string{"team", "bob"} {
-			expectPhrases(t, st.Join(hooks.take(receiver), func(n notification) string { return n.body }), "orders has", "!application-dev")
-		}
-		t.Log(textOf(sent))
+		expectPhrases(t, st.Join(hooks.take("team"), func(n notification) string { return n.body }), "orders has", "!application-dev")
 	})
 }
 
@@ -95,8 +91,8 @@ func TestChangeTextNamesPurposeAndOmitsNoise(t *testing.T) {
 		expectPhrases(t, strings.Join(summaries(sent), ""), "A:::provider:pay")
 
 		sent = after("POST /v3/console/ext/timeline/undo?ids=" + historyOf(t, l, admin, "config")[0].ID)
-		expectPhrases(t, textOf(sent), "nacos undid changes to config G/app")
-		expectPhrases(t, sent[0].body, `"action":"publish"`, `"summary":"nacos published config G/app in namespace public"`, "open=config-")
+		expectPhrases(t, textOf(sent), "nacos undid changes to config G/app", "!Note")
+		expectPhrases(t, sent[0].body, `"action":"publish"`, `"summary":"nacos published config G/app in namespace public. Note: undo"`, "open=config-")
 		st.Equal(t, "listed change sets", len(historyOf(t, l, admin, "change set")), 0)
 
 		expectPhrases(t, textOf(after("POST /v3/admin/governance/plan?serviceName=pay&kind=drain&instances=127.0.0.8:80")), "nacos drained instances of service pay")

@@ -177,6 +177,9 @@ func (l localizer) changeSummary(c *Change, verb, namespace string) string {
 
 // changeLine describes a change for people, with display names and the purpose of the change.
 func (c composer) changeLine(x Change) string {
+	if x.Note == x.Purpose { // the default note of an undo
+		x.Note = ""
+	}
 	x.Subjects = slices.Clone(x.Subjects)
 	for i := range x.Subjects {
 		x.Subjects[i].Namespace = c.names.label(x.Subjects[i].Namespace)

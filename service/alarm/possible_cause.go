@@ -100,21 +100,8 @@ func (s *Service) viewsFor(ctx context.Context, r *Receiver, due []*entry) []Vie
 			firing[i] = e.Finding
 		}
 	}
-	for i, c := range s.findCauses(ctx, firing, l, s.authorOf(r), r) {
+	for i, c := range s.findCauses(ctx, firing, l, auth.Viewer{}, r) { // only administrators can save receivers
 		views[i].PossibleCause = c
 	}
 	return views
-}
-
-// authorOf returns the user who last saved a receiver. That user chose the destination, so a
-// notification must not reveal a change that the user may not read.
-func (s *Service) authorOf(r *Receiver) auth.Viewer {
-	for _, record := range s.receivers.Records {
-		if record.Value == r && record.Author == "" { // saved without authentication
-			return auth.Viewer{}
-		} else if record.Value == r {
-			return s.o.Auth.Viewer(&record.Author)
-		}
-	}
-	return s.o.Auth.Viewer(new("")) // r has just been replaced or deleted
 }

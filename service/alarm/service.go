@@ -62,7 +62,6 @@ type Options struct {
 	Elected func() <-chan struct{} // returns a channel that signals the next leader change
 
 	Causes     CauseFinder        // if nil, problems have no possible cause
-	Auth       *auth.Service      // required with Causes
 	Namespaces *namespace.Service // provides display names; may be nil
 }
 
