@@ -37,7 +37,7 @@ type Change struct {
 	Summary   string          `json:"summary"`
 	Link      string          `json:"link,omitempty"` // a ChangeSource returns only the console route, such as /changes
 
-	Purpose       string `json:"purpose,omitempty"`       // "undo", "rollout-promote", "drain" or "undrain" if such a request made the change
+	Purpose       string `json:"purpose,omitempty"`       // "undo", "rollout-promote" or "drain" if such a request made the change
 	NamespaceName string `json:"namespaceName,omitempty"` // the display name, if it differs from the ID
 }
 
@@ -67,7 +67,6 @@ var changeActions = map[string]Words{
 	"enable":          {"enabled {what}", "上线了{what}"},
 	"disable":         {"disabled {what}", "下线了{what}"},
 	"drain":           {"drained {what}", "摘除了{what} 的流量"},
-	"undrain":         {"ended the drain of {what}", "恢复了{what} 的流量"},
 	"rollout-start":   {"started a rollout of {what}", "开始灰度发布{what}"},
 	"rollout-update":  {"changed the rollout of {what}", "调整了{what} 的灰度发布"},
 	"rollout-pause":   {"paused the rollout of {what}", "暂停了{what} 的灰度发布"},
@@ -132,7 +131,7 @@ func (s *ChangeSubject) name() string {
 // changeSubjects returns a phrase such as "config a" or "12 configs (a, b, c, …)".
 func (l localizer) changeSubjects(c *Change, verb string) string {
 	nouns, names := subjectNouns[c.Subjects[0].Kind], []string{}
-	if verb == "drain" && c.Subjects[0].Kind == "plans" {
+	if verb == "drain" { // the subject is the service's list of plans
 		nouns = [3]string{"instances of service", "services", "服务实例"}
 	}
 	for _, x := range c.Subjects[:min(len(c.Subjects), maxSummaryNames)] {

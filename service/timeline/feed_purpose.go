@@ -31,13 +31,9 @@ func (s *Service) promotionEvent(k config.Key) *Event {
 // purpose returns the value of alarm.Change.Purpose.
 func (op *operation) purpose() string {
 	e := op.events[0]
-	switch isDrain := strings.HasSuffix(e.Call, "/instance/drain"); {
+	switch {
 	case op.changeSet != nil && op.changeSet.Subject.Name == undoSetName, strings.HasSuffix(e.Call, "/undo"):
 		return "undo"
-	case isDrain && strings.HasPrefix(e.Call, "DELETE "):
-		return "undrain"
-	case isDrain:
-		return "drain"
 	case e.Subject.Kind == "plans":
 		if p := newestPlan(e.After); p.Kind == rollout.Drain && p.ID != newestPlan(e.Before).ID {
 			return "drain"
