@@ -2,7 +2,7 @@ import type { Dictionary } from '../dictionary';
 
 const n = new Intl.NumberFormat('zh-CN');
 
-export const common: Pick<Dictionary, 'common' | 'table' | 'states' | 'errors' | 'errorCodes' | 'errorReasons' | 'errorKeys'> = {
+export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' | 'errors' | 'errorCodes' | 'errorReasons' | 'errorKeys'> = {
   common: {
     version: (name) => (name.startsWith('(') ? '开发版本' : name),
     cancel: '取消',
@@ -59,6 +59,14 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'states' | 'errors' |
     selectMatching: (total) => `选择全部 ${n.format(total)} 项匹配结果`,
     allSelected: (total) => `已选择全部 ${n.format(total)} 项`,
     selected: (count) => `已选 ${n.format(count)} 项`,
+  },
+  picker: {
+    options: '选项',
+    find: '按名称查找',
+    findOrAdd: '查找或添加名称',
+    clear: '清除选择',
+    missing: (name) => `${name}（不存在）`,
+    use: (name) => `添加“${name}”`,
   },
   states: {
     loading: '加载中',
