@@ -59,9 +59,11 @@ export interface Applied {
   skipped: string[];
 }
 
-/** A config in two namespaces. namespaceId is the destination. */
+/** Two configs. The fields without a prefix name the destination. */
 export interface Transfer {
   sourceNamespaceId: string;
+  sourceGroupName: string;
+  sourceDataId: string;
   namespaceId: string;
   groupName: string;
   dataId: string;
@@ -80,6 +82,8 @@ export interface Compared {
   locked?: Problem;
   sourceMd5: string;
   targetMd5: string;
+  /** The comparison of the masked content, if the user may not see the secrets. */
+  withoutSecrets?: { keys: KeyDifference[]; total: number };
 }
 
 export type ChosenKeys = Transfer & { sourceMd5: string; targetMd5: string; keys: string };
@@ -94,3 +98,16 @@ export const previewReplacement = (r: Replacement) => post<{ changes: Change[]; 
 export const replaceIn = (namespaceId: string, r: Replacement): Write => ({ method: 'POST', path: `${root}/replace`, params: { namespaceId, ...formOf(r) } });
 export const compareKeys = (transfer: Transfer) => get<Compared>(`${root}/compare`, { ...transfer });
 export const copyKeys = (chosen: ChosenKeys): Write => ({ method: 'POST', path: `${root}/copy`, params: { ...chosen } });
+
+/** Formatted or merged content, and the texts that it was made from. */
+export interface Rewrite {
+  type: string;
+  dataId: string;
+  content: string;
+  baseContent: string;
+  currentContent?: string;
+  editedContent?: string;
+}
+
+/** Returns the keys whose values the rewrite changed unintentionally. */
+export const checkRewrite = (rewrite: Rewrite) => post<{ checked: boolean; conflicts: string[] }>(`${root}/check`, { ...rewrite });
