@@ -53,7 +53,7 @@ type pageHandlers struct{ Deps }
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = `
 	action addTags all app appName changedAfter client cluster clusterName desc enabled epoch from health healthy host id ids
-	instance instances ip items key keys kind kinds match metadata name node policy port prefer query range removeTags reset
+	instance instances ip items key keys kind kinds match metadata name namespaces node policy port prefer query range removeTags reset
 	selection seq series setAppName setDesc setTags setType sourceDataId sourceGroupName sourceMd5 sourceNamespaceId state
 	tags targetMd5 targetNamespaceId to topics type user value wait weight without`
 
@@ -85,13 +85,30 @@ func Routes(d Deps) []middleware.Route {
 // overview returns the state of everything that the caller may see.
 func (h *pageHandlers) overview(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	return h.Monitor.GlanceIn(q.Context(), q.Viewer(), f.Text("namespaceId"), f.Text("language"))
+	viewer, err := limitToNamespaces(q.Viewer(), f.Text("namespaces"))
+	if err != nil {
+		return nil, err
+	}
+	return h.Monitor.GlanceIn(q.Context(), viewer, f.Text("namespaceId"), f.Text("language"))
 }
 
 // healthMap returns the health of every service that the caller may see.
 func (h *pageHandlers) healthMap(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	return h.Monitor.HealthMap(q.Viewer(), f.Text("namespaceId")), nil
+	viewer, err := limitToNamespaces(q.Viewer(), f.Text("namespaces"))
+	if err != nil {
+		return nil, err
+	}
+	return h.Monitor.HealthMap(viewer, f.Text("namespaceId")), nil
+}
+
+// limitToNamespaces limits a viewer to a comma-separated list of namespace IDs.
+func limitToNamespaces(viewer auth.Viewer, list string) (auth.Viewer, error) {
+	const maxNamespaces = 100
+	if strings.Count(list, ",") >= maxNamespaces {
+		return viewer, service.Errorf(service.BadParam, "namespaces is limited to %d IDs", maxNamespaces)
+	}
+	return viewer.Within(strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' })), nil
 }
 
 // countPending counts the firing alarms and the open change requests.

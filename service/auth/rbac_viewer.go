@@ -4,16 +4,21 @@ package auth
 type Viewer struct {
 	User *string // nil if login is disabled, which allows everything
 	auth *Service
+
+	within *[]string // see Within; a pointer keeps Viewer comparable
 }
 
 // Viewer returns the Viewer for user. Pass a nil user if login is disabled.
-func (s *Service) Viewer(user *string) Viewer { return Viewer{user, s} }
+func (s *Service) Viewer(user *string) Viewer { return Viewer{User: user, auth: s} }
 
 // Sees reports whether the user may read r.
 func (v Viewer) Sees(r Resource) bool { return v.Allows(r, Read) }
 
 // Allows reports whether the user may perform action on r.
 func (v Viewer) Allows(r Resource, action Action) bool {
+	if r.Fixed == "" && !v.includes(r.Namespace) {
+		return false
+	}
 	return v.User == nil || v.auth.Authorize(*v.User, r, action) == nil
 }
 

@@ -6,6 +6,9 @@ import "strings"
 // is true if the user may be able to read any of them, and all is true if the user can read every
 // one, including future ones. If only some is true, the caller must call Sees for each resource.
 func (v Viewer) SeesIn(namespace, kind string) (some, all bool) {
+	if !v.includes(namespace) {
+		return false, false
+	}
 	if v.User == nil {
 		return true, true
 	}

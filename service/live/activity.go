@@ -16,7 +16,8 @@ const rpcActivity = "activity"
 // activityRequest requests a node's activity counters, filtered by the permissions of User. A nil
 // User sees everything.
 type activityRequest struct {
-	User *string `json:"user,omitempty"`
+	User   *string  `json:"user,omitempty"`
+	Within []string `json:"within,omitempty"` // see auth.Viewer.Within; releases up to 0.4.0 ignore it
 
 	Namespace string `json:"namespace,omitempty"` // filters client problems; "" means all
 }
@@ -85,7 +86,7 @@ func (m *Monitor) collectActivity(ctx context.Context, namespace string, viewer 
 	e := &clusterActivity{listened: map[uint64]bool{}}
 	add := func(n activity) { e.add(&n) }
 	add(m.localActivity(namespace, viewer))
-	e.nodes = peers.Ask(ctx, m.o.Peers, rpcActivity, activityRequest{viewer.User, namespace}, add)
+	e.nodes = peers.Ask(ctx, m.o.Peers, rpcActivity, activityRequest{viewer.User, viewer.Namespaces(), namespace}, add)
 	return e
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/live"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
@@ -54,6 +55,39 @@ func TestOverviewAndHealthMapRespectPermissions(t *testing.T) {
 			st.Equal(t, name+": incidents", st.Join(g.Incidents, func(x live.Incident) string { return x.ID }), x.incidents)
 			st.Equal(t, name+": trend of services", g.Trends.Services != nil, x.serviceTrend)
 			st.Equal(t, name+": health map", st.Join(m.HealthMap(x.viewer, x.ns).Services, func(h live.ServiceHealth) string { return h.Name + " " + h.Level }), x.services)
+		}
+	})
+}
+
+func TestOverviewOfSelectedNamespaces(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := st.New(t, 1)
+		m, n := startMonitors(c), c.Nodes[0]
+		for _, ns := range []string{"public", "dev", "prod"} {
+			if ns != "public" {
+				st.Must(t, c.Namespaces.Create(t.Context(), ns, ns, nil))
+			}
+			n.Register(st.Service(ns, "pay"), "h1", st.Unhealthy)
+			n.Publish(st.Config(ns, "pay.yaml"), "1")
+		}
+		for _, x := range []struct {
+			viewer    auth.Viewer
+			incidents string
+			count     int
+		}{
+			{auth.Viewer{}, "service/prod/G/pay, service/public/G/pay, setup", 2},
+			{c.User("r", "*:*:*"), "service/prod/G/pay, service/public/G/pay, setup", 2},
+			{c.User("r", "dev:*:*"), "setup", 0},
+		} {
+			viewer := x.viewer.Within([]string{"prod", "public"})
+			g, err := m.Glance(t.Context(), viewer, "")
+			st.Must(t, err)
+			st.Equal(t, "incidents", st.Join(g.Incidents, func(x live.Incident) string { return x.ID }), x.incidents)
+			st.Equal[any](t, "configs", g.Tiles["configs"], config.Counts{Total: x.count})
+			services, _ := g.Tiles["services"].(map[string]int)
+			st.Equal(t, "services", services["total"], x.count)
+			st.Equal(t, "health map", m.HealthMap(viewer, "").Total, x.count)
 		}
 	})
 }

@@ -57,7 +57,9 @@ type Monitor struct {
 // serving.
 func New(o Options) *Monitor {
 	s := &Monitor{Events: NewEvents(), o: o, series: NewSeries()}
-	peers.Handle(o.Peers, rpcActivity, func(q activityRequest) activity { return s.localActivity(q.Namespace, o.Auth.Viewer(q.User)) })
+	peers.Handle(o.Peers, rpcActivity, func(q activityRequest) activity {
+		return s.localActivity(q.Namespace, o.Auth.Viewer(q.User).Within(q.Within))
+	})
 	if o.Alarms != nil {
 		o.Alarms.OnChange(func() { s.Events.Changed(Topic{Kind: topicAlarms}) })
 	}

@@ -107,6 +107,7 @@ func (m *Monitor) GlanceIn(ctx context.Context, viewer auth.Viewer, ns, language
 	e := m.collectActivity(ctx, ns, viewer)
 	wg.Wait()
 	o.Problems = m.mergeProblems(language, append(current, clientFindings(&e.Problems, affected)...), firing)
+	o.Problems = problemsWithin(o.Problems, viewer.Namespaces())
 	o.Asked, o.Trends = e.nodes, m.clusterTrends(in, e)
 	o.Incidents, o.OmittedIncidents = groupIncidents(o.Problems, affected)
 	if m.o.Naming != nil {

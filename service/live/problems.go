@@ -80,6 +80,14 @@ func (m *Monitor) firingAlarms(in naming.Scope, language string) []alarm.View {
 	})
 }
 
+// problemsWithin removes the problems of other namespaces, which older nodes still report. Problems
+// of the server itself remain. An empty list selects all namespaces.
+func problemsWithin(all []Problem, namespaceIDs []string) []Problem {
+	return slices.DeleteFunc(all, func(p Problem) bool {
+		return len(namespaceIDs) > 0 && p.subject.Namespace != "" && !slices.Contains(namespaceIDs, p.subject.Namespace)
+	})
+}
+
 // mergeProblems merges the current findings with the firing alarms. Findings and alarms with the
 // same cause become one problem. The problem takes its kind and texts from the first of them,
 // findings before alarms, but an alarm whose condition differs from that kind replaces the texts. A

@@ -63,7 +63,7 @@ func (v visibleNamespace) appendFirst(out []*Brief, order iter.Seq[*entry], n in
 func (r *Registry) Sum(in Scope) (sums Sums) {
 	x := r.index.lock()
 	defer x.unlock()
-	if in.Namespace == "" && in.Who.User == nil {
+	if in.Namespace == "" && in.Who.User == nil && in.Who.Namespaces() == nil {
 		return x.sums
 	}
 	for _, v := range x.visibleNamespaces(in) {
