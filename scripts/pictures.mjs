@@ -151,7 +151,7 @@ async function take(page, name, address, act) {
 async function takeAll(admin) {
   const page = await open('en');
   const orders = '/ns/prod/services/DEFAULT_GROUP/orders';
-  await take(page, 'service', orders);
+  await take(page, 'service', `${orders}?tab=summary`);
   await take(page, 'rollout', `${orders}?tab=traffic`, () => page.getByText('At 10%').waitFor());
   await take(page, 'changes', '/changes?ns=prod', () => page.getByRole('checkbox', { name: /^Select shop-dev .*stock/ }).click());
   await take(page, 'why', '/ns/prod/clients', async () => {

@@ -60,6 +60,7 @@ test('the ten navigation entries are highlighted on their pages, a healthy fleet
   await page.goto(at('/ns/prod/releases'));
   await page.waitForURL(/#\/changes\?ns=prod&kinds=config$/);
   await page.getByRole('button', { name: 'Help' }).click();
+  await page.getByRole('menuitem', { name: 'Manual' }).waitFor();
   await page.getByRole('menuitem', { name: 'Connect an SDK' }).click();
   await page.getByRole('heading', { level: 1, name: 'Connect an SDK' }).waitFor();
   await visit(page, at('/alarms?tab=thresholds'));
@@ -195,4 +196,57 @@ test('Overview leaves out a disabled module, and tells a user without permission
     assert.equal(await newcomer.getByText('Connect your first application').count(), 0);
     await done(newcomer);
   }
+});
+
+const uuid = '7f3c9a52-1b6e-4d08-9c41-e5a2d7b0f613';
+
+test('a bad publish is undone with two clicks from Overview, and the service page names it too', { skip }, async () => {
+  const config = { tenant: uuid, group: 'DEFAULT_GROUP', dataId: 'billing.yaml' };
+  const register = (healthy) => on.to.register('billing', '127.0.0.1', 80, { ...lasting, namespaceId: uuid, healthy });
+  await on.to.post('v1/console/namespaces', { customNamespaceId: uuid, namespaceName: 'Production' });
+  await on.to.publish(config.dataId, 'pool: 10\n', config);
+  await register(true);
+  await on.to.get('v1/cs/configs', config);
+  const page = await enter('nacos');
+  await on.to.publish(config.dataId, 'pool: 0\n', config);
+  await register(false);
+  const row = incidents(page).filter({ hasText: /Production.*Possible cause: .*billing\.yaml/ });
+  await row.getByRole('link', { name: 'Open billing' }).click();
+  await page.getByRole('tab', { name: 'Instances', selected: true }).waitFor();
+  await page.getByRole('link', { name: 'View diff' }).click();
+  await page.getByText('pool: 0').waitFor();
+
+  await page.goto(at('/overview'));
+  await row.getByRole('link', { name: /^Undo/ }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Undo', exact: true }).click();
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+  assert.equal(await on.to.get('v1/cs/configs', config), 'pool: 10\n');
+  assert.doesNotMatch(page.url(), /undo=/);
+  await done(page);
+});
+
+test('Overview remembers its namespaces, pages show display names, and the search ignores the keys of an input method', { skip }, async () => {
+  await on.to.register('sandbox', '127.0.0.12', 80, { ...lasting, namespaceId: 'dev', healthy: false });
+  const page = await enter('nacos');
+  const sandbox = page.locator('main a[href*="/sandbox"]').first();
+  await sandbox.waitFor();
+  await page.getByRole('button', { name: 'Limit Overview to namespaces' }).click();
+  for (const name of ['Production', 'public']) await page.getByRole('checkbox', { name }).click();
+  await sandbox.waitFor({ state: 'detached' });
+  assert.deepEqual(await accessibility(page), []);
+  await page.reload();
+  for (const name of [/^Services 1 /, /^Configs 1\b/, /^billing.*Production/]) await page.getByRole('link', { name }).waitFor();
+  for (const path of ['/overview', '/changes', '/ns/dev/configs?in=all', '/ns/dev/services?in=all', '/ns/dev/instances?in=all']) {
+    await visit(page, at(path));
+    assert.doesNotMatch(await page.getByRole('main').innerText(), new RegExp(uuid), path);
+  }
+
+  await page.keyboard.press('Control+k');
+  const input = page.getByRole('dialog').getByRole('combobox');
+  await input.fill('billing.yaml');
+  await page.getByRole('option', { name: /^billing\.yaml\s*Production/, selected: true }).waitFor();
+  for (const key of [{ key: 'Enter', isComposing: true }, { key: 'Enter', keyCode: 229 }, { key: 'Escape', isComposing: true }]) await input.dispatchEvent('keydown', key);
+  await input.press('Enter');
+  await page.waitForURL(/billing\.yaml$/);
+  await done(page);
 });

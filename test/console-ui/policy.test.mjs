@@ -70,7 +70,7 @@ test('a protected namespace requires typing its ID before a publish, restore or 
   await write(page, 'a: 2\n');
   await page.keyboard.press('ControlOrMeta+s');
   const publish = dialog.getByRole('button', { name: 'Publish' });
-  const typed = dialog.getByLabel('Protected namespace: type live to confirm');
+  const typed = dialog.getByLabel('Protected namespace: type Live to confirm');
   await typed.fill('Live');
   await dialog.getByLabel('Change note').fill('a larger pool');
   assert.equal(await disabled(publish), 'true');
@@ -139,7 +139,7 @@ test('a policy added after the page loaded still prompts for confirmation, in Ch
   await dialog.getByLabel('此次变更的原因？（可留空）').fill('紧急修复');
   await dialog.getByRole('button', { name: '发布', exact: true }).click();
   await page.getByText('命名空间受保护：请先输入其 ID。').first().waitFor();
-  await dialog.getByLabel('命名空间受保护：请输入 prod 以继续').fill('prod');
+  await dialog.getByLabel('命名空间受保护：请输入 Production 以继续').fill('Production');
   await dialog.getByRole('button', { name: '发布', exact: true }).click();
   await page.getByText(/配置已发布/).first().waitFor();
   assert.equal(await config('late.txt', 'prod'), 'two');

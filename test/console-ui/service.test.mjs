@@ -43,10 +43,12 @@ async function inspect(page) {
 
 test('the summary shows the owner, the configs and denied callers, and old tab URLs redirect', { skip }, async () => {
   const page = await enter(orders);
+  await page.getByRole('row', { name: /127\.0\.0\.1/ }).waitFor();
+  await page.getByRole('tab', { name: 'Summary' }).click();
   await page.getByRole('list', { name: 'Callers' }).getByRole('listitem').filter({ hasText: 'batch' }).getByText('Would be denied').waitFor();
   await page.getByRole('link', { name: 'orders.yaml' }).waitFor();
   await page.getByText('ann', { exact: true }).waitFor();
-  assert.deepEqual(await page.getByRole('tab').allTextContents(), ['Summary', 'Instances', 'Callers', 'Traffic', 'Changes']);
+  assert.deepEqual(await page.getByRole('tab').allTextContents(), ['Instances', 'Summary', 'Callers', 'Traffic', 'Changes']);
   await inspect(page);
   await page.getByRole('link', { name: 'Full report' }).click();
   await page.getByText('Time to detect').waitFor();

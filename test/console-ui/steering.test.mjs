@@ -45,7 +45,7 @@ test('a new user searches for "limit who calls orders", sees who would be denied
   await dialog.getByRole('combobox').fill('limit who calls orders');
   await dialog.getByRole('option', { name: 'Restrict callers of orders' }).click();
   await press(page, 'Restrict callers of orders');
-  await dialog.getByRole('textbox', { name: 'Application', exact: true }).fill('web');
+  await dialog.getByRole('combobox', { name: 'Application', exact: true }).fill('web');
   await dialog.getByText('Also reject calls').click();
   await dialog.getByLabel('Dubbo providers').fill('orders');
   await confirm(dialog, 'Save');

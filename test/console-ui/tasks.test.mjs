@@ -221,7 +221,7 @@ test('8: allow only one application to call a service', { skip }, async () => {
   const [page, dialog] = await begin();
   await find(page, 'restrict callers of orders', /^Restrict callers of orders/);
   await press(page, 'Restrict callers of orders');
-  await dialog.getByRole('textbox', { name: 'Application', exact: true }).fill('web');
+  await dialog.getByRole('combobox', { name: 'Application', exact: true }).fill('web');
   await finish(dialog, 'Save');
   await press(page, 'Enforce');
   await dialog.getByText('This will block 1 known caller.').waitFor();

@@ -70,7 +70,9 @@ test('a team of two is granted permissions in one dialog, and its receiver is no
   await page.getByRole('menuitem', { name: 'Policy' }).click();
   await dialog.getByRole('checkbox', { name: 'Protected' }).click();
   await dialog.getByText('Require approval for changes').click();
-  await dialog.getByLabel('Approvers').fill('bob');
+  await dialog.getByLabel('Approvers').click();
+  await page.getByRole('checkbox', { name: 'bob' }).click();
+  await page.keyboard.press('Escape');
   await dialog.getByText('Notifications about new change requests are sent to pay.').waitFor();
   await save();
   await page.getByRole('row', { name: /prod.*protected.*approval required/ }).waitFor();

@@ -3,6 +3,7 @@ import './app.css';
 import { followUser } from './app/prefs';
 import { Root } from './app/root';
 import { startLanguage } from './i18n';
+import { ignoreCompositionKeys } from './lib/composition';
 import { applyTheme } from './lib/settings';
 
 // After a server upgrade, an old page may request code that no longer exists. Reload only once, because a second
@@ -17,6 +18,7 @@ addEventListener('vite:preloadError', (event) => {
 });
 
 applyTheme();
+ignoreCompositionKeys();
 followUser();
 await startLanguage();
 createRoot(document.getElementById('root')!).render(<Root />);

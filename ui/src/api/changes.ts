@@ -47,6 +47,19 @@ export interface ChangeEvent {
   undoable: boolean;
 }
 
+/** A recent change that is related to a problem. */
+export interface PossibleCause {
+  /** The change touched the problem's service or config, a config that the service listens to, or a dependency. */
+  relation: 'service' | 'config' | 'listened' | 'dependency';
+  id: string;
+  at: number;
+  namespaceId?: string;
+  summary: string;
+  /** The console route of the diff. */
+  link: string;
+  undoLink?: string;
+}
+
 export interface Timeline {
   items: ChangeEvent[];
   next: string;

@@ -1,3 +1,4 @@
+import type { PossibleCause } from './changes';
 import type { Draft } from './drafts';
 import type { Answering } from './types';
 import { get } from './http';
@@ -35,6 +36,7 @@ export interface Incident {
   /** The number of affected subscribers or listeners in the cluster; 0 if unknown. */
   affected: number;
   problems: [Problem, ...Problem[]];
+  possibleCause?: PossibleCause;
 }
 
 export type Series = 'services' | 'healthyInstances' | 'clients' | 'listeners' | 'requests';
@@ -118,9 +120,10 @@ export const overviewKeys = {
   marks: (...part: unknown[]) => ['marks', ...part] as const,
 };
 
-export const getOverview = (ns: string, language = 'en') => get<Overview>('v3/console/ext/overview', { language, ...(ns && { namespaceId: ns }) });
+export const getOverview = (ns: string, language = 'en', only: string[] = []) =>
+  get<Overview>('v3/console/ext/overview', { language, namespaces: only.join(',') || undefined, ...(ns && { namespaceId: ns }) });
 
-export const getHealthMap = () => get<HealthMap>('v3/console/ext/health-map');
+export const getHealthMap = (only: string[]) => get<HealthMap>('v3/console/ext/health-map', { namespaces: only.join(',') || undefined });
 
 export const getPending = () => get<Pending>('v3/console/ext/pending');
 

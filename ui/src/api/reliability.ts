@@ -1,4 +1,5 @@
 import type { CardRef } from './cards';
+import type { PossibleCause } from './changes';
 import { del, get, post, put, type Params } from './http';
 import type { HealthLevel } from './overview';
 import type { Answering, Page } from './types';
@@ -61,6 +62,7 @@ export interface Alarm {
   notified?: number;
   ended?: number;
   silenced?: boolean;
+  possibleCause?: PossibleCause;
 }
 
 interface Delivery {
@@ -111,6 +113,7 @@ export const saveObjective = (fields: Params) => put(`${sla}/objective`, fields)
 export const resetObjective = (ref: CardRef) => del(`${sla}/objective`, ref);
 
 export const listAlarms = (asked: Params) => get<Page<Alarm>>(`${alarm}/list`, asked);
+export const getCause = (asked: Params) => get<{ possibleCause?: PossibleCause }>(`${alarm}/cause`, asked);
 export const receiversQuery = { queryKey: [...alarmsKey, 'receivers'], queryFn: () => get<Receiver[]>(`${alarm}/receiver/list`) };
 export const saveReceiver = (fields: Params) => put(`${alarm}/receiver`, fields);
 export const deleteReceiver = (name: string) => del(`${alarm}/receiver`, { name });

@@ -4,6 +4,7 @@ import type { Said } from '../api/policy';
 import { useT } from '../i18n';
 import { Checkbox } from '../ui/choice';
 import { Field, Input } from '../ui/field';
+import { useNamespaceNames } from './namespace';
 import { usePolicy, useReviewPolicy } from './policy';
 
 const longest = 500; // the server's limit for a change note, in characters
@@ -30,11 +31,12 @@ export interface ConsentOptions {
 }
 
 /**
- * Provides the form fields that a namespace's policy requires before a write: the namespace ID as confirmation, and a
+ * Provides the form fields that a namespace's policy requires before a write: its name or ID as confirmation, and a
  * change note.
  */
 export function useConsent(ns: string | undefined, { notes = true, offer = false, drafts = false, approval = false }: ConsentOptions = {}): Consent {
   const t = useT();
+  const nameOf = useNamespaceNames();
   const policy = usePolicy(ns ?? '');
   const [typed, setTyped] = useState('');
   const [note, setNote] = useState('');
@@ -42,13 +44,14 @@ export function useConsent(ns: string | undefined, { notes = true, offer = false
   const [direct, setDirect] = useState(false);
   if (ns === undefined) return { said: {}, why: false, fields: null };
   const id = policy.namespaceId;
+  const confirmed = typed === id || typed === nameOf(id);
   const wanted = notes && policy.noteRequired;
   const shown = wanted || (notes && offer) || approval || Boolean(review);
   const propose = approval || (review && !direct) || undefined;
   return {
-    said: { confirm: policy.protected ? typed : undefined, note: (shown && note.trim()) || undefined, propose },
+    said: { confirm: policy.protected && confirmed ? id : undefined, note: (shown && note.trim()) || undefined, propose },
     submit: propose && t.drafts.submit,
-    why: (policy.protected && typed !== id && t.policy.typeFirst(id)) || (wanted && !note.trim() && t.policy.noteFirst),
+    why: (policy.protected && !confirmed && t.policy.typeFirst(nameOf(id))) || (wanted && !note.trim() && t.policy.noteFirst),
     fields: (policy.protected || shown) && (
       <div className="flex flex-col gap-3">
         {(approval || review) && <p className="text-sm text-fg-2">{t.drafts.required}</p>}
@@ -63,7 +66,7 @@ export function useConsent(ns: string | undefined, { notes = true, offer = false
             label={
               <span className="inline-flex items-center gap-1">
                 <Lock size={12} aria-hidden className="shrink-0" />
-                {t.policy.type(id)}
+                {t.policy.type(nameOf(id))}
               </span>
             }
           >

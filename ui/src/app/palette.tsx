@@ -29,7 +29,7 @@ import { Dialog } from '../ui/dialog';
 import { SearchInput } from '../ui/field';
 import { actionKeywords, distance, distances, hintFor, keywordsOf, withoutSecrets } from './finding';
 import { placesOf, type Entry } from './nav';
-import { useNamespace } from './namespace';
+import { useNamespace, useNamespaceNames } from './namespace';
 import type { Search } from './query';
 import { may, useMe, useServer } from './server';
 
@@ -92,6 +92,7 @@ const whoCalls = /(?:\bwho (?:may |can )?calls? |\bcallers of |谁.{0,2}调用)\
 /** The command palette. It searches pages, resources in all namespaces, and config content. */
 export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClose: () => void }) {
   const t = useT();
+  const nameOf = useNamespaceNames();
   const has = useServer();
   const me = useMe();
   const ns = useNamespace();
@@ -148,7 +149,14 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
         key: `${section}${i}`,
         section,
         title: addressed ? found.detail : found.name || found.namespaceId,
-        sub: [found.namespaceId, found.groupName, found.grayName && t.gray.named(found.grayName), detail].filter(Boolean).join(' › '),
+        sub: [
+          found.kind === 'namespace' ? found.namespaceId : found.namespaceId && nameOf(found.namespaceId),
+          found.groupName,
+          found.grayName && t.gray.named(found.grayName),
+          detail,
+        ]
+          .filter(Boolean)
+          .join(' › '),
         icon: icons[found.kind],
         run: go(...place(found)),
       };
@@ -156,7 +164,7 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
   const { live } = settings.get();
   const act = (key: string, title: string, icon: LucideIcon, run: () => void): Option => ({ key, section: t.palette.actions, title, icon, run });
   const acts = [
-    ...(may(me, ns, 'config', 'w') ? [act('new', `${t.configs.create} (${ns})`, FilePlus, go(`/ns/${encodeURIComponent(ns)}/configs/new`))] : []),
+    ...(may(me, ns, 'config', 'w') ? [act('new', `${t.configs.create} (${nameOf(ns)})`, FilePlus, go(`/ns/${encodeURIComponent(ns)}/configs/new`))] : []),
     act('settings', t.nav.settings, Settings, go('/settings')),
     act('live', live ? t.nav.pause : t.nav.resume, live ? Pause : Play, () => change({ live: !live })),
     ...(['light', 'dark', 'contrast'] as const).map((theme) => act(theme, `${t.nav.theme}: ${t.nav.themes[theme]}`, SunMoon, () => change({ theme }))),

@@ -1,12 +1,17 @@
 import { Link, useNavigate } from '@tanstack/react-router';
-import { CircleHelp, Code, Keyboard } from 'lucide-react';
+import { BookOpen, CircleHelp, Code, Keyboard } from 'lucide-react';
 import { useEffect, useRef } from 'react';
 import { useT } from '../i18n';
+import { settings } from '../lib/settings';
 import { short } from '../lib/time';
 import { cx } from '../ui/cx';
 import { Menu, MenuItem } from '../ui/menu';
 import { openHelp } from './keys';
 import { placesOf, type Count, type Entry, type Place } from './nav';
+
+// The manual is in the source repository, whose address is the module path in go.mod.
+const docs = 'https://github.com/pharos-registry/pharos/blob/HEAD/docs';
+const openManual = () => window.open(`${docs}/${settings.get().language === 'zh' ? 'zh/' : ''}README.md`, '_blank', 'noreferrer');
 
 const tints = { bad: 'bg-bad text-bad-fg', warn: 'bg-warn-soft text-warn', info: 'bg-accent text-accent-fg' };
 
@@ -62,6 +67,9 @@ export function Entries({ entries, current, narrow, onGo }: { entries: Entry[]; 
           </button>
         }
       >
+        <MenuItem icon={BookOpen} onSelect={openManual}>
+          {t.nav.manual}
+        </MenuItem>
         {samples && (
           <MenuItem icon={Code} onSelect={() => void navigate({ to: samples.to })}>
             {samples.text}

@@ -6,6 +6,8 @@ export const changes = {
     text: 'See who changed what and which alarms fired at the time, and undo changes.',
     list: 'Changes',
     none: 'No changes yet',
+    possibleCause: 'Possible cause:',
+    viewDiff: 'View diff',
     older: 'Older changes',
     kind: 'Change type',
     allKinds: 'All types',

@@ -29,6 +29,7 @@ export const shell = {
     changes: 'Changes',
     alarms: 'Alarms',
     help: 'Help',
+    manual: 'Manual',
     views: 'Section',
     firing: (count: number) => `${count} firing`,
     waiting: (count: number) => `${count} waiting for approval`,

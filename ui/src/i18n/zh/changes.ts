@@ -6,6 +6,8 @@ export const changes: Pick<Dictionary, 'changes'> = {
     text: '谁改了什么、当时出了什么问题，以及如何撤销。',
     list: '变更',
     none: '还没有任何变更',
+    possibleCause: '可能的原因：',
+    viewDiff: '查看差异',
     older: '更早的变更',
     kind: '变更类型',
     allKinds: '所有类型',

@@ -2,7 +2,7 @@ import type { Dictionary } from '../dictionary';
 
 const n = new Intl.NumberFormat('zh-CN');
 
-export const common: Pick<Dictionary, 'common' | 'table' | 'states' | 'errors' | 'errorCodes' | 'errorReasons' | 'errorKeys'> = {
+export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' | 'errors' | 'errorCodes' | 'errorReasons' | 'errorKeys'> = {
   common: {
     version: (name) => (name.startsWith('(') ? '开发版本' : name),
     cancel: '取消',

@@ -31,6 +31,7 @@ export const shell: Pick<Dictionary, 'nav' | 'login' | 'palette' | 'thresholds' 
     changes: '变更',
     alarms: '告警',
     help: '帮助',
+    manual: '使用手册',
     views: '子导航',
     firing: (count) => `${count} 个告警中`,
     waiting: (count) => `${count} 个待审批`,

@@ -4,8 +4,10 @@ import { Download, ScrollText } from 'lucide-react';
 import { useState } from 'react';
 import { address } from '../../api/http';
 import { getAudit, type AuditRow } from '../../api/session';
+import { useNamespaceNames } from '../../app/namespace';
 import { useAddress, useTyped } from '../../app/query';
 import { useT } from '../../i18n';
+import type { NameOf } from '../../lib/namespaces';
 import { saveFile } from '../../lib/save';
 import { absolute, millis } from '../../lib/time';
 import { Button } from '../../ui/button';
@@ -25,14 +27,13 @@ const BreakablePath = ({ path }: { path: string }) => path.split(/(?<=.\/)/).fla
 const levels: Record<string, Level> = { done: 'ok', failed: 'warn', denied: 'bad' };
 
 // Returns the subject of an audit record, derived from its request parameters.
-function named(row: AuditRow): string {
+function named(row: AuditRow, nameOf: NameOf): string {
   const params = (row.params ?? {}) as Record<string, unknown>;
   const first = (...keys: string[]) => keys.map((key) => params[key]).find((value): value is string => typeof value === 'string' && value !== '') ?? '';
+  const ns = first('namespaceId', 'customNamespaceId');
   const thing = first('dataId', 'serviceName');
   // Names are unique only within a namespace, and requests often omit the public namespace.
-  return thing
-    ? `${first('namespaceId', 'tenant', 'namespace') || 'public'} › ${thing}`
-    : first('username', 'role', 'namespaceId', 'customNamespaceId', 'name');
+  return thing ? `${nameOf(first('namespaceId', 'tenant', 'namespace'))} › ${thing}` : first('username', 'role') || (ns && nameOf(ns)) || first('name');
 }
 
 const said = (value: unknown) =>
@@ -80,6 +81,7 @@ async function saveCSV(search: Record<string, string | undefined>) {
 /** The audit log: the raw requests, including denied ones. */
 export function AuditPage() {
   const t = useT();
+  const nameOf = useNamespaceNames();
   const [search, change] = useAddress();
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined }));
   const [user, setUser] = useTyped(search.user ?? '', (value) => change({ user: value || undefined }));
@@ -164,7 +166,7 @@ export function AuditPage() {
                           >
                             {row.method} <BreakablePath path={row.path} />
                           </button>
-                          {named(row) && <span className="block font-mono text-xs wrap-anywhere text-fg-3 md:hidden">{named(row)}</span>}
+                          {named(row, nameOf) && <span className="block font-mono text-xs wrap-anywhere text-fg-3 md:hidden">{named(row, nameOf)}</span>}
                         </>
                       ),
                     },
@@ -176,7 +178,7 @@ export function AuditPage() {
                       cell: ({ row }) => (
                         <span className="font-mono text-xs wrap-anywhere">
                           {row.resource}
-                          {named(row) && <span className="block text-fg-3">{named(row)}</span>}
+                          {named(row, nameOf) && <span className="block text-fg-3">{named(row, nameOf)}</span>}
                         </span>
                       ),
                     },

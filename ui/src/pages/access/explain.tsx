@@ -6,6 +6,7 @@ import { explain, type Explanation, type Question } from '../../api/session';
 import { teamsQuery } from '../../api/teams';
 import type { UserRow } from '../../api/types';
 import { useNamespaces } from '../../app/namespace';
+import { ServiceInput } from '../../app/references';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { cx } from '../../ui/cx';
@@ -107,7 +108,20 @@ function Check({ user }: { user: string }) {
             {(props) => <Input {...props} value={question.groupName} onChange={(event) => set({ groupName: event.target.value })} />}
           </Field>
           <Field label={t.common.name}>
-            {(props) => <Input {...props} required value={question.name} onChange={(event) => set({ name: event.target.value })} />}
+            {(props) =>
+              question.type === 'naming' ? (
+                <ServiceInput
+                  ns={question.namespaceId}
+                  group={question.groupName}
+                  {...props}
+                  required
+                  value={question.name}
+                  onChange={(event) => set({ name: event.target.value })}
+                />
+              ) : (
+                <Input {...props} required value={question.name} onChange={(event) => set({ name: event.target.value })} />
+              )
+            }
           </Field>
           <Button look="primary" type="submit" busy={act.isPending} onClick={() => undefined} className="sm:col-span-2 sm:justify-self-start">
             {t.access.askButton}

@@ -6,6 +6,7 @@ import type { PermissionRow } from '../../api/types';
 import { useAct } from '../../app/mutate';
 import { useNamespaces } from '../../app/namespace';
 import { useAddress, usePaging, useTyped } from '../../app/query';
+import { ServiceInput, TeamInput } from '../../app/references';
 import { mayGlobal, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { Button, IconButton } from '../../ui/button';
@@ -16,6 +17,7 @@ import { Listing } from '../../ui/listing';
 import { Card } from '../../ui/page';
 import { Blank } from '../../ui/states';
 import { Badge } from '../../ui/status';
+import { ResourceNamespace } from './resource';
 import { NeverMatches } from './warning';
 
 const star = '*';
@@ -66,7 +68,7 @@ function GrantForm({ onClose }: { onClose: () => void }) {
       onSubmit={() => act.mutate()}
     >
       <div className="grid gap-4 sm:grid-cols-2">
-        <Field label={t.access.role}>{(props) => <Input {...props} autoFocus value={role} onChange={(event) => setRole(event.target.value)} />}</Field>
+        <Field label={t.access.role}>{(props) => <TeamInput {...props} autoFocus value={role} onChange={(event) => setRole(event.target.value)} />}</Field>
         <Field label={t.access.action} hint={action === 'w' && t.access.writeOnlyText}>
           {(props) => (
             <Select {...props} value={action} onChange={(event) => setAction(event.target.value)}>
@@ -104,7 +106,13 @@ function GrantForm({ onClose }: { onClose: () => void }) {
           )}
         </Field>
         <Field label={t.common.name} hint={t.access.starText}>
-          {(props) => <Input {...props} disabled={kind === star} value={name} onChange={(event) => setName(event.target.value)} />}
+          {(props) =>
+            kind === 'naming' ? (
+              <ServiceInput {...props} ns={ns} value={name} onChange={(event) => setName(event.target.value)} />
+            ) : (
+              <Input {...props} disabled={kind === star} value={name} onChange={(event) => setName(event.target.value)} />
+            )
+          }
         </Field>
       </div>
       <p className="rounded-md bg-sunken px-3 py-2 font-mono text-xs wrap-anywhere">{resource}</p>
@@ -147,6 +155,7 @@ export function PermissionsTab() {
             cell: (row) => (
               <>
                 <span className="block min-w-28 font-mono text-xs wrap-anywhere">{row.resource}</span>
+                <ResourceNamespace resource={row.resource} />
                 {row.warning && <NeverMatches warning={row.warning} />}
               </>
             ),

@@ -6,12 +6,13 @@ import { accessKeys, bindRole, listRoles, unbindRole } from '../../api/access';
 import type { RoleRow } from '../../api/types';
 import { useAct } from '../../app/mutate';
 import { useAddress, usePaging, useTyped } from '../../app/query';
+import { TeamInput, UserInput } from '../../app/references';
 import { mayGlobal, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { Button, IconButton } from '../../ui/button';
 import { Confirm } from '../../ui/confirm';
 import { FormDialog } from '../../ui/dialog';
-import { Field, Input, SearchInput } from '../../ui/field';
+import { Field, SearchInput } from '../../ui/field';
 import { linkLook } from '../../ui/link';
 import { Listing } from '../../ui/listing';
 import { Card } from '../../ui/page';
@@ -26,9 +27,9 @@ function BindForm({ onClose }: { onClose: () => void }) {
   return (
     <FormDialog open onClose={onClose} title={t.access.bind} submit={t.common.add} why={why} busy={act.isPending} onSubmit={() => act.mutate()}>
       <Field label={t.access.role} hint={t.access.roleText}>
-        {(props) => <Input {...props} autoFocus value={role} onChange={(event) => setRole(event.target.value)} />}
+        {(props) => <TeamInput {...props} autoFocus value={role} onChange={(event) => setRole(event.target.value)} />}
       </Field>
-      <Field label={t.login.user}>{(props) => <Input {...props} value={username} onChange={(event) => setUsername(event.target.value)} />}</Field>
+      <Field label={t.login.user}>{(props) => <UserInput {...props} value={username} onChange={(event) => setUsername(event.target.value)} />}</Field>
     </FormDialog>
   );
 }

@@ -14,6 +14,7 @@ import { Blank, Loaded, NoMatch, RowSkeleton } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
+import { ResourceNamespace } from './resource';
 import { TokenForm } from './tokenform';
 import { NeverMatches } from './warning';
 
@@ -34,7 +35,7 @@ function Scope({ token }: { token: Token }) {
     <ul className="py-1">
       {token.scope?.map(({ resource, action }) => (
         <li key={`${resource} ${action}`} className="wrap-anywhere">
-          <code className="font-mono text-xs">{resource}</code> · {t.access.actions[action as 'r']}
+          <code className="font-mono text-xs">{resource}</code> · {t.access.actions[action as 'r']} <ResourceNamespace resource={resource} />
         </li>
       ))}
       {token.warnings?.map((warning) => (

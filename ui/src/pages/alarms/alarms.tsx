@@ -3,6 +3,7 @@ import { Link } from '@tanstack/react-router';
 import { Bell, BellOff, Plus } from 'lucide-react';
 import { useState } from 'react';
 import { alarmsKey, listAlarms, receiversQuery, type Alarm } from '../../api/reliability';
+import { NamespaceName } from '../../app/namespace';
 import { useAddress, usePaging } from '../../app/query';
 import { owns, ownsSome, useMe } from '../../app/server';
 import { useT } from '../../i18n';
@@ -31,7 +32,11 @@ function What({ alarm }: { alarm: Alarm }) {
       <Link to={to} search={search} className={`${linkLook} font-medium`}>
         <ServerText text={alarm.summary} />
       </Link>
-      {alarm.subject.namespaceId && <span className="ml-2 text-xs text-fg-3">{alarm.subject.namespaceId}</span>}
+      {alarm.subject.namespaceId && (
+        <span className="ml-2 text-xs text-fg-3">
+          <NamespaceName id={alarm.subject.namespaceId} />
+        </span>
+      )}
       {!alarm.ended && (
         <div className="text-xs text-fg-2">
           <Advice text={alarm.advice} />

@@ -11,6 +11,7 @@ export function useDraft<K extends string>(first: Record<K, string>) {
   });
   return {
     draft,
+    bind,
     edited: Object.keys(edits).length > 0,
     line: (name: K, label: string, hint?: string | false, more?: InputHTMLAttributes<HTMLInputElement>) => (
       <Field label={label} hint={hint}>

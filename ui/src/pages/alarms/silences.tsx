@@ -2,11 +2,14 @@ import { useQuery } from '@tanstack/react-query';
 import { BellOff } from 'lucide-react';
 import { addSilence, alarmsKey, endSilence, silencesQuery, type Alarm } from '../../api/reliability';
 import { useAct } from '../../app/mutate';
+import { useNamespaceNames } from '../../app/namespace';
+import { NamespaceSelect, ServiceInput } from '../../app/references';
 import { owned, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { duration } from '../../lib/time';
 import { Button } from '../../ui/button';
 import { FormDialog } from '../../ui/dialog';
+import { Field } from '../../ui/field';
 import { Card } from '../../ui/page';
 import { Blank, Loaded } from '../../ui/states';
 import { Table } from '../../ui/table';
@@ -20,10 +23,11 @@ const minutes = [30, 120, 480, 1440, 10_080, 43_200];
 
 export function SilenceForm({ alarm, onClose }: { alarm?: Alarm; onClose: () => void }) {
   const t = useT();
+  const nameOf = useNamespaceNames();
   const titles = useConditions();
   const me = useMe();
   const { namespaceId = owned(me)[0] ?? '', groupName = '', name = '*' } = alarm?.subject ?? {};
-  const { draft, edited, line, choice } = useDraft({ condition: alarm?.condition ?? '', namespaceId, groupName, name, duration: '120m', comment: '' });
+  const { draft, edited, bind, line, choice } = useDraft({ condition: alarm?.condition ?? '', namespaceId, groupName, name, duration: '120m', comment: '' });
   const act = useAct({ run: () => addSilence(draft), done: t.common.saved, stale: [alarmsKey], then: onClose, fail: () => true });
   const all = { placeholder: t.common.all };
   return (
@@ -31,12 +35,22 @@ export function SilenceForm({ alarm, onClose }: { alarm?: Alarm; onClose: () => 
       <div className="grid gap-3 sm:grid-cols-2">
         {choice('condition', t.alarms.condition, { '': t.common.all, ...titles })}
         {choice('duration', t.alarms.lasted, Object.fromEntries(minutes.map((n) => [`${n}m`, duration(n * 60)])))}
-        {me.admin
-          ? line('namespaceId', t.common.namespace, false, all)
-          : choice('namespaceId', t.common.namespace, Object.fromEntries(owned(me).map((ns) => [ns, ns])))}
+        {me.admin ? (
+          <Field label={t.common.namespace}>
+            {(props) => (
+              <NamespaceSelect {...props} {...bind('namespaceId')}>
+                <option value="">{t.common.all}</option>
+              </NamespaceSelect>
+            )}
+          </Field>
+        ) : (
+          choice('namespaceId', t.common.namespace, Object.fromEntries(owned(me).map((ns) => [ns, nameOf(ns)])))
+        )}
         {line('groupName', t.common.group, false, all)}
       </div>
-      {line('name', t.common.name, t.alarms.nameHint, all)}
+      <Field label={t.common.name} hint={t.alarms.nameHint}>
+        {(props) => <ServiceInput {...props} {...bind('name')} {...all} ns={draft.namespaceId} group={draft.groupName} />}
+      </Field>
       {line('comment', t.alarms.comment, false, { autoFocus: true })}
       <Refusal error={act.error} />
     </FormDialog>
@@ -46,6 +60,7 @@ export function SilenceForm({ alarm, onClose }: { alarm?: Alarm; onClose: () => 
 export function Silences() {
   const titles = useConditions();
   const t = useT();
+  const nameOf = useNamespaceNames();
   const query = useQuery({ ...silencesQuery, refetchInterval: useRefresh() });
   const end = useAct({ run: endSilence, stale: [alarmsKey] });
   return (
@@ -65,7 +80,7 @@ export function Silences() {
                   title: t.alarms.title,
                   cell: (row) => (
                     <div className="py-1.5 wrap-anywhere">
-                      {[row.namespaceId, row.groupName, row.name].map((part) => part ?? '*').join(' / ')}
+                      {[row.namespaceId && nameOf(row.namespaceId), row.groupName, row.name].map((part) => part ?? '*').join(' / ')}
                       <div className="text-xs text-fg-3">{row.condition ? titles[row.condition] : t.common.all}</div>
                     </div>
                   ),

@@ -4,6 +4,7 @@ import { useEffect, useState } from 'react';
 import { getVersions, keyOf, restorePast, viewPast, type Entry, type Past } from '../../api/backups';
 import { namespacesKey } from '../../api/core';
 import { ApiError } from '../../api/errors';
+import { useNamespaceNames } from '../../app/namespace';
 import { usePreviewedWrite } from '../../app/preview';
 import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
@@ -74,6 +75,7 @@ const isOutdated = (error: unknown) => error instanceof ApiError && /^restore_\w
 /** Previews and confirms a restore. The server rejects the restore if the preview is outdated. */
 export function Restore({ past, chosen, onClose }: { past: Past; chosen: Entry[] | undefined; onClose: () => void }) {
   const t = useT();
+  const nameOf = useNamespaceNames();
   const words = t.timeMachine;
   const ns = past.namespaceId;
   const [prune, setPrune] = useState(Boolean(chosen));
@@ -107,7 +109,7 @@ export function Restore({ past, chosen, onClose }: { past: Past; chosen: Entry[]
       write={write}
       danger
       onClose={onClose}
-      title={chosen && chosen.length > 1 ? words.askChosen(chosen.length) : words.ask(chosen?.[0]?.name ?? past.name ?? ns)}
+      title={chosen && chosen.length > 1 ? words.askChosen(chosen.length) : words.ask(chosen?.[0]?.name ?? past.name ?? nameOf(ns))}
       submit={words.restore}
       why={(plan.isFetching && t.preview.loading) || (gone && words.noChanges)}
     >

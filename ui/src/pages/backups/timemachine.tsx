@@ -5,7 +5,7 @@ import { useId, useState } from 'react';
 import { backupsQuery, keyOf, namespacesIn, viewPast, type Entry, type Past } from '../../api/backups';
 import { changesKey, listChanges } from '../../api/changes';
 import { ApiError } from '../../api/errors';
-import { useNamespace, useNamespaces } from '../../app/namespace';
+import { useNamespace, useNamespaceNames, useNamespaces } from '../../app/namespace';
 import { useAddress, useTyped } from '../../app/query';
 import { owned, owns, useMe } from '../../app/server';
 import { useT } from '../../i18n';
@@ -132,6 +132,7 @@ function Entries({ past, since, entries }: { past: Past; since: number | undefin
  */
 export function TimeMachinePage() {
   const words = useT().timeMachine;
+  const nameOf = useNamespaceNames();
   const known = useId();
   const [search, change] = useAddress();
   const [hourAgo] = useState(() => Date.now() - 3_600_000);
@@ -153,7 +154,7 @@ export function TimeMachinePage() {
     <>
       <PageHead title={words.title} text={words.text} />
       <div className="mb-4 grid max-w-4xl gap-3 sm:grid-cols-3">
-        <Field label={words.namespace}>
+        <Field label={words.namespace} hint={!backup && nameOf(namespaceId) !== namespaceId && nameOf(namespaceId)}>
           {(props) =>
             backup ? (
               <Select {...props} value={namespaceId} onChange={(event) => change({ namespace: event.target.value })}>

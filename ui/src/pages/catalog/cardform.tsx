@@ -3,6 +3,7 @@ import { cardKeys, criticalities, getCard, lifecycles, saveCard, type CardRef, t
 import { ApiError } from '../../api/errors';
 import { client } from '../../app/client';
 import { useAct } from '../../app/mutate';
+import { TeamInput, UserInput, ServiceInput } from '../../app/references';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { FormDialog } from '../../ui/dialog';
@@ -83,8 +84,8 @@ export function CardForm({ at, card, onClose }: { at: CardRef; card?: CardVersio
         <Field label={fields.description} className="sm:col-span-2">
           {(props) => <Area {...props} {...bind('description')} autoFocus={Boolean(card)} rows={2} />}
         </Field>
-        {line('owner')}
-        {line('team')}
+        <Field label={fields.owner}>{(props) => <UserInput {...props} {...bind('owner')} />}</Field>
+        <Field label={fields.team}>{(props) => <TeamInput {...props} {...bind('team')} />}</Field>
         {line('contacts', t.cards.commas)}
         {line('tags', t.cards.commas)}
         <Field label={fields.links} hint={t.cards.linksHint} className="sm:col-span-2">
@@ -114,7 +115,11 @@ export function CardForm({ at, card, onClose }: { at: CardRef; card?: CardVersio
           )}
         </Field>
         {ending && line('sunset', undefined, 'date')}
-        {ending && line('successor', t.cards.successorHint)}
+        {ending && (
+          <Field label={fields.successor} hint={t.cards.successorHint}>
+            {(props) => <ServiceInput {...props} {...bind('successor')} ns={ref.namespaceId} homeGroup={ref.groupName} />}
+          </Field>
+        )}
       </div>
       {isConflict(act.error) ? (
         <div role="alert" ref={reveal}>

@@ -3,6 +3,7 @@ import { Download } from 'lucide-react';
 import { cardKeys, exported, getCard, type CardRef, type Lifecycle, type Party, type Stage } from '../../api/cards';
 import type { Params } from '../../api/http';
 import { useAct } from '../../app/mutate';
+import { useNamespaceNames } from '../../app/namespace';
 import { usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { saveFile } from '../../lib/save';
@@ -43,10 +44,11 @@ export function Successor({ of }: { of: Stage }) {
 
 export function PartyName({ party, note }: { party: Party; note?: string | false }) {
   const t = useT();
+  const nameOf = useNamespaceNames();
   const here = usePath().ns;
   const { kind, name, namespaceId: ns = here, groupName: group = '' } = party;
   if (kind === 'others') return t.usage.others;
-  const notes = [kind !== 'service' && t.usage.kinds[kind], ns !== here && ns, group !== 'DEFAULT_GROUP' && group, note];
+  const notes = [kind !== 'service' && t.usage.kinds[kind], ns !== here && nameOf(ns), group !== 'DEFAULT_GROUP' && group, note];
   return (
     <span className="inline-flex flex-wrap items-baseline gap-x-1.5 wrap-anywhere">
       {kind === 'service' ? (

@@ -12,6 +12,7 @@ import { Facts } from '../../ui/page';
 import { Loaded } from '../../ui/states';
 import { differences, isConfig, isSet, type Row } from './rows';
 import { sentence, valueText } from './sentence';
+import { useWords } from './words';
 
 const unfolded = 3; // events expanded initially; each diff creates two editors
 const maxFields = 50;
@@ -110,8 +111,7 @@ function linkTo(event: ChangeEvent, text: string): ReactNode {
 
 /** Shows the before and after states of everything that an operation changed, and its origin. */
 export function Details({ row }: { row: Row }) {
-  const t = useT();
-  const words = t.changes;
+  const words = useWords();
   const [count, setCount] = useState(unfolded);
   const { head } = row;
   const all = [...row.configs, ...row.events.filter((event) => !isSet(event) || !row.configs.length)];

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Toolbar } from 'radix-ui';
 import { useLayoutEffect, useRef, useState, type ReactNode } from 'react';
-import { cardKeys, getDependencies } from '../../api/cards';
+import { useNavigate } from '@tanstack/react-router';
 import { get } from '../../api/http';
 import type { Metrics } from '../../api/overview';
 import { alarmsKey, listAlarms, type Alarm } from '../../api/reliability';
@@ -14,11 +14,12 @@ import { cx } from '../../ui/cx';
 import { linkLook } from '../../ui/link';
 import { Card } from '../../ui/page';
 import { Badge } from '../../ui/status';
+import { routeOf } from '../alarms/possiblecause';
 import { day, groupByTime, minute, ticksOf, type Tick } from './axis';
-import { suggestCause } from './cause';
 import { anchorOf } from './list';
-import type { Row } from './rows';
+import { hasEvent, type Row } from './rows';
 import { summary } from './sentence';
+import { useWords } from './words';
 
 /** The time ranges that can be selected. The server retains its metrics for a day. */
 export const spans: Record<string, number> = { '15m': 15 * minute, '1h': 60 * minute, '6h': 360 * minute, '24h': day, '7d': 7 * day };
@@ -75,7 +76,7 @@ function Track({ axis, className, children }: { axis: Axis; className: string; c
 
 /** The changes as markers. They are one tab stop, and the arrow keys move between them. */
 function ChangeMarkers({ axis, rows }: { axis: Axis; rows: Row[] }) {
-  const words = useT().changes;
+  const words = useWords();
   const groups = groupByTime(rows, (row) => row.head.at, ((axis.to - axis.from) * markerWidth) / Math.max(1, axis.width));
   return (
     <Track axis={axis} className="h-7">
@@ -103,17 +104,10 @@ function ChangeMarkers({ axis, rows }: { axis: Axis; rows: Row[] }) {
 
 function AlarmRow({ axis, alarm, rows }: { axis: Axis; alarm: Alarm; rows: Row[] }) {
   const t = useT();
-  const words = t.changes;
-  const { kind, namespaceId, groupName, name } = alarm.subject;
-  const service = { namespaceId, groupName, serviceName: name };
-  const { data } = useQuery({
-    queryKey: cardKeys.of('alarm dependencies', service),
-    queryFn: () => getDependencies(service),
-    enabled: kind === 'service' && rows.length > 0,
-    staleTime: minute,
-  });
-  const uses = data?.uses.rows?.map((edge) => edge.to);
-  const cause = suggestCause(alarm, rows, uses);
+  const words = useWords();
+  const navigate = useNavigate();
+  const cause = alarm.possibleCause;
+  const row = rows.find((one) => hasEvent(one, cause?.id));
   const level = alarm.severity === 'error' ? 'bad' : 'warn';
   const start = percentOf(axis, alarm.since);
   return (
@@ -127,9 +121,9 @@ function AlarmRow({ axis, alarm, rows }: { axis: Axis; alarm: Alarm; rows: Row[]
         </p>
         {cause && (
           <p className="min-w-0 text-xs text-fg-2">
-            <button type="button" onClick={() => show(cause.row)} className="min-h-6 text-left">
-              {words.health.relations[cause.relation](duration(Math.max(0, (alarm.since - cause.row.head.at) / 1000)))}
-              <span className={linkLook}>{summary(cause.row, words)}</span>
+            <button type="button" onClick={() => (row ? show(row) : void navigate(routeOf(cause.link)))} className="min-h-6 text-left">
+              {words.health.relations[cause.relation](duration(Math.max(0, (alarm.since - cause.at) / 1000)))}
+              <span className={linkLook}>{row ? summary(row, words) : <ServerText text={cause.summary} />}</span>
             </button>
           </p>
         )}
@@ -139,8 +133,8 @@ function AlarmRow({ axis, alarm, rows }: { axis: Axis; alarm: Alarm; rows: Row[]
           className={cx('absolute inset-y-0 min-w-1 rounded-sm', level === 'bad' ? 'bg-bad' : 'bg-warn', Boolean(alarm.ended) && 'opacity-60')}
           style={{ left: `${start}%`, width: `${percentOf(axis, alarm.ended || axis.to) - start}%` }}
         />
-        {cause && cause.row.head.at >= axis.from && (
-          <span className="absolute -top-px size-3 -translate-x-1/2 rounded-full border-2 border-surface bg-accent" style={placeAt(axis, cause.row.head.at)} />
+        {cause && cause.at >= axis.from && (
+          <span className="absolute -top-px size-3 -translate-x-1/2 rounded-full border-2 border-surface bg-accent" style={placeAt(axis, cause.at)} />
         )}
       </Track>
     </li>

@@ -1,8 +1,9 @@
 import { keepPreviousData, useInfiniteQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { ChevronRight, History, Undo2 } from 'lucide-react';
-import { Fragment, useState, type ReactNode } from 'react';
+import { Fragment, useEffect, useState, type ReactNode } from 'react';
 import { changesKey, listChanges, type Asked, type ChangeEvent } from '../../api/changes';
+import { NamespaceName } from '../../app/namespace';
 import { useAddress } from '../../app/query';
 import { may, mayGlobal, owns, useMe } from '../../app/server';
 import { useT } from '../../i18n';
@@ -16,10 +17,11 @@ import { Blank, Loaded, RowSkeleton, Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
 import { Details } from './details';
-import { isConfig, isOfNamespace, isSet, rowsOf, undoable, type Row } from './rows';
+import { hasEvent, isConfig, isOfNamespace, isSet, rowsOf, undoable, type Row } from './rows';
 import { summary } from './sentence';
 import { SilentNodes } from './silent';
 import { UndoDialog } from './undo';
+import { useWords } from './words';
 
 /** Loads the change history page by page. If span is set, it covers only the last span milliseconds. */
 export function useChanges(asked: Asked, span?: number) {
@@ -55,11 +57,11 @@ interface LineProps {
 
 function Line({ row, compact, everywhere, box, onUndo }: LineProps) {
   const t = useT();
-  const words = t.changes;
+  const words = useWords();
   const [search] = useAddress();
   const [toggled, setOpen] = useState<boolean>();
   // The link in a change notification names the event to expand.
-  const open = toggled ?? [...row.events, ...row.configs].some((event) => event.id === search.open);
+  const open = toggled ?? hasEvent(row, search.open);
   const { at, subject, note, approver, call } = row.head;
   const text = summary(row, words);
   const undid = note === 'undo' || call?.endsWith('/timeline/undo');
@@ -82,7 +84,12 @@ function Line({ row, compact, everywhere, box, onUndo }: LineProps) {
           )}
           <ChevronRight size={14} aria-hidden className={cx('mt-[3px] shrink-0 text-fg-3', open && 'rotate-90')} />
           <span className="min-w-0 flex-1 wrap-anywhere">
-            <span>{text}</span> {everywhere && subject.namespaceId && <Badge>{subject.namespaceId}</Badge>}{' '}
+            <span>{text}</span>{' '}
+            {everywhere && subject.namespaceId && (
+              <Badge>
+                <NamespaceName id={subject.namespaceId} />
+              </Badge>
+            )}{' '}
             {undid && <Badge level="info">{words.wasUndo}</Badge>}
             {aside && <span className="block text-xs text-fg-2">{aside}</span>}
             <span className={cx('block text-xs text-fg-3', !compact && 'sm:hidden')}>{compact ? <Time at={at} /> : clock(at)}</span>
@@ -111,7 +118,7 @@ interface RowsProps {
 /** Renders the rows from useChanges, with selection and undo. */
 export function ChangeRows({ changes: { query, rows: all }, everywhere, compact = false, limit, empty }: RowsProps) {
   const t = useT();
-  const words = t.changes;
+  const words = useWords();
   const me = useMe();
   const [ticked, setTicked] = useState<ReadonlySet<string>>(new Set());
   const [undoing, setUndoing] = useState<Row[]>();
@@ -123,6 +130,15 @@ export function ChangeRows({ changes: { query, rows: all }, everywhere, compact 
     return !namespaceId || may(me, namespaceId, isConfig(event) || isSet(event) || kind === 'description' ? 'config' : 'naming', 'w');
   };
   const open = new Set(rows.filter((row) => undoable(row).length > 0 && undoable(row).every(writable)));
+  // The Undo link of an incident or a notification opens the dialog once. The user still confirms the undo.
+  const [search, change] = useAddress();
+  const linked = search.undo ? [...open].find((row) => hasEvent(row, search.open)) : undefined;
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the rows are rebuilt on every render.
+  useEffect(() => {
+    if (!linked) return;
+    setUndoing([linked]);
+    change({ undo: undefined });
+  }, [linked?.head.id]);
   const chosen = [...open].filter((row) => ticked.has(row.head.id));
   const tick = (id: string, on: boolean) => setTicked(new Set(on ? [...ticked, id] : [...ticked].filter((one) => one !== id)));
   const days = compact ? [] : rows.map((row) => dayOf(row.head.at));
@@ -199,13 +215,29 @@ export function ChangeRows({ changes: { query, rows: all }, everywhere, compact 
 }
 
 /** Lists changes as sentences, newest first, each with an Undo button. Without a namespace, it covers all namespaces. */
-export function ChangeList({ of, limit, compact }: { of: { ns?: string; group?: string; name?: string; kinds?: string }; limit?: number; compact?: boolean }) {
+export function ChangeList({
+  of,
+  limit,
+  compact,
+  empty,
+}: {
+  of: { ns?: string; group?: string; name?: string; kinds?: string };
+  limit?: number;
+  compact?: boolean;
+  empty?: string;
+}) {
   const words = useT().changes;
   const changes = useChanges({ namespaceId: of.ns || undefined, groupName: of.group, name: of.name, kinds: of.kinds, without: 'login', limit: 100 });
   const more = limit !== undefined && (changes.rows.length > limit || changes.query.hasNextPage);
   return (
     <>
-      <ChangeRows changes={changes} everywhere={!of.ns} compact={compact} limit={limit} />
+      <ChangeRows
+        changes={changes}
+        everywhere={!of.ns}
+        compact={compact}
+        limit={limit}
+        empty={empty && <p className="gutter py-4 text-sm text-fg-2">{empty}</p>}
+      />
       {more && (
         <p className="gutter border-t border-line py-2.5 text-sm">
           <Link to="/changes" search={of} className={linkLook}>

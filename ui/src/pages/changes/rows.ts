@@ -74,6 +74,8 @@ export function rowsOf(events: ChangeEvent[]): Row[] {
   return [...acts.values()];
 }
 
+export const hasEvent = (row: Row, id: string | undefined) => [...row.events, ...row.configs].some((event) => event.id === id);
+
 /** Returns the events to undo for a row. Undoing intentions also reverts their rules. */
 export const undoable = ({ events }: Row) =>
   events.filter((event) => event.undoable && !(isSet(event) && event.configs?.every((made) => events.some((one) => isRuleOf(one, made.dataId)))));

@@ -1,9 +1,10 @@
 import type { ChangeEvent, Made } from '../../api/changes';
 import type { Split } from '../../api/splits';
 import type { Dictionary } from '../../i18n/dictionary';
+import type { NameOf } from '../../lib/namespaces';
 import { differences, isSet, recordsOf, strings, type Row } from './rows';
 
-type Words = Dictionary['changes'];
+export type Words = Dictionary['changes'] & { nameOf?: NameOf };
 type Teller = (event: ChangeEvent, words: Words, name: string) => string | false | undefined;
 
 const isRule = /-(flow|degrade|system|authority|param-flow)-rules$|\.(condition-router|tag-router|configurators)$/;
@@ -11,6 +12,7 @@ const shown = 3; // maximum number of names in a sentence
 const listed = (all: string[], words: Words, count = all.length) => all.slice(0, shown).join(words.comma) + (count > shown ? words.andMore(count - shown) : '');
 const without = (all: string[], others: string[]) => all.filter((one) => !others.includes(one));
 const addressOf = ({ subject }: ChangeEvent) => subject.part?.slice(subject.part.lastIndexOf('/') + 1) ?? '';
+const namespaceName = (id: string | undefined, words: Words) => (id ? (words.nameOf?.(id) ?? id) : '');
 const shortened = (text: string) => (text.length > 40 ? `${text.slice(0, 40)}…` : text);
 
 /** Formats a field value for display. */
@@ -54,7 +56,7 @@ function intentions({ before, after }: ChangeEvent, words: Words, name: string):
 
 function permission({ subject, after }: ChangeEvent, words: Words, resource: string): string {
   const whole = /^([^:*]*):\*:(?:\*|(config|naming)\/\*)$/.exec(resource);
-  const ns = whole?.[1] || 'public';
+  const ns = namespaceName(whole?.[1] || 'public', words);
   const place = !whole ? resource : whole[2] === 'config' ? words.configsOf(ns) : whole[2] ? words.servicesOf(ns) : ns;
   return (after ? words.did.grant : words.did.revoke)(subject.groupName ?? '', words.rights[subject.part ?? ''] ?? subject.part ?? '', place);
 }
@@ -124,11 +126,11 @@ const tellers: Record<string, Teller> = {
   role: ({ subject, after }, words, name) =>
     !subject.part ? words.did.deleteRole(name) : (after ? words.did.giveRole : words.did.takeRole)(subject.part, name),
   'reviewed namespace': ({ action, subject }, words) =>
-    action !== 'update' && (action === 'create' ? words.did.requireApproval : words.did.liftApproval)(subject.namespaceId ?? ''),
+    action !== 'update' && (action === 'create' ? words.did.requireApproval : words.did.liftApproval)(namespaceName(subject.namespaceId, words)),
   protection: (event, words) =>
     differences(event)
       .map(({ field }) => field)
-      .join() === 'protected' && (event.after?.protected ? words.did.protect : words.did.unprotect)(event.subject.namespaceId ?? ''),
+      .join() === 'protected' && (event.after?.protected ? words.did.protect : words.did.unprotect)(namespaceName(event.subject.namespaceId, words)),
   password: (_, words, name) => words.did.password(name),
   plans: plan,
   split,
@@ -141,7 +143,8 @@ const tellers: Record<string, Teller> = {
 // Describes an event whose kind has no specific wording by its subject and changed fields.
 function generic(event: ChangeEvent, words: Words): string {
   const { kind, namespaceId, name, part } = event.subject;
-  const of = kind === 'silence' ? String((event.after ?? event.before)?.name ?? words.everything) : name || namespaceId || '';
+  const title = kind === 'namespace' ? namespaceName(name || namespaceId, words) : name || namespaceName(namespaceId, words);
+  const of = kind === 'silence' ? String((event.after ?? event.before)?.name ?? words.everything) : title;
   const thing = words.things[kind]?.(of, part ?? '') ?? words.thing(kind, [of, part].filter(Boolean).join(' '));
   if (event.action !== 'update') return (event.action === 'create' ? words.did.create : words.did.delete)(thing);
   const changed = differences(event).map(

@@ -10,6 +10,7 @@ import { perform } from '../../api/preview';
 import { client } from '../../app/client';
 import { useConsent } from '../../app/consent';
 import { useAct } from '../../app/mutate';
+import { NamespaceName } from '../../app/namespace';
 import { usePreviews } from '../../app/preview';
 import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
@@ -24,6 +25,7 @@ import { PreviewPane } from '../preview/preview';
 import { actionName, deletes } from '../preview/words';
 import { isConfig, isOfNamespace, isSet, laterThan, ruledApps, subjectName, undoable, type Row } from './rows';
 import { sentence } from './sentence';
+import { useWords } from './words';
 
 interface Consented {
   said: Said;
@@ -76,7 +78,7 @@ async function take(step: Step, changedSince: (subject: string) => string): Prom
 }
 
 function Sentences({ events }: { events: ChangeEvent[] }) {
-  const words = useT().changes;
+  const words = useWords();
   return (
     <ul className="list-disc space-y-0.5 pl-5 text-sm wrap-anywhere">
       {events.map((event) => (
@@ -105,7 +107,9 @@ function Consent({
   return (
     fields && (
       <fieldset className="min-w-0 rounded-lg border border-line p-3">
-        <legend className="px-1 text-xs font-medium wrap-anywhere text-fg-2">{ns}</legend>
+        <legend className="px-1 text-xs font-medium wrap-anywhere text-fg-2">
+          <NamespaceName id={ns} />
+        </legend>
         {fields}
       </fieldset>
     )

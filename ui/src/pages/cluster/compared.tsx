@@ -1,6 +1,7 @@
 import { useMutation } from '@tanstack/react-query';
 import { GitCompareArrows } from 'lucide-react';
 import { compareNodes, type Compared } from '../../api/cluster';
+import { NamespaceName } from '../../app/namespace';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { ConfigLink, ServiceLink } from '../../ui/link';
@@ -48,7 +49,7 @@ function Found({ data }: { data: Compared }) {
                     <ConfigLink ns={namespaceId || 'public'} group={groupName ?? ''} dataId={name} />
                   )}
                   <span className="block text-xs text-fg-3">
-                    {t.nodes.kinds[kind]} · {namespaceId || 'public'} › {groupName}
+                    {t.nodes.kinds[kind]} · <NamespaceName id={namespaceId} /> › {groupName}
                   </span>
                 </span>
               ),

@@ -1,4 +1,5 @@
 import type { Marks } from '../../api/overview';
+import { NamespaceName } from '../../app/namespace';
 import { useT } from '../../i18n';
 import { absolute } from '../../lib/time';
 import { ConfigLink } from '../../ui/link';
@@ -26,7 +27,7 @@ export function MarkList({ marks }: { marks: Marks }) {
           <ConfigLink ns={one.namespaceId || 'public'} group={one.groupName} dataId={one.dataId} tab="history" className="underline" />
           <span className="text-fg-3">
             {' '}
-            {one.namespaceId || 'public'} › {one.groupName} · {one.user || one.address}
+            <NamespaceName id={one.namespaceId} /> › {one.groupName} · {one.user || one.address}
           </span>
         </>
       ),

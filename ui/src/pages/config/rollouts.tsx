@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { rolloutsQuery, type Rollout } from '../../api/rollouts';
+import { useNamespaceNames } from '../../app/namespace';
 import { may, useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
@@ -15,6 +16,7 @@ const configId = (one: Rollout) => `${one.namespaceId} ${one.groupName} ${one.da
 /** Renders the running config rollouts as list items. An empty ns selects all namespaces. */
 export function ConfigRollouts({ ns }: { ns: string }) {
   const t = useT();
+  const nameOf = useNamespaceNames();
   const me = useMe();
   const { live } = useStore(settings);
   const enabled = useServer().modules.config && (!ns || may(me, ns, 'config', 'r'));
@@ -36,7 +38,7 @@ export function ConfigRollouts({ ns }: { ns: string }) {
                 {one.dataId}
               </Link>
               <div className="text-xs text-fg-2">
-                {!ns && `${one.namespaceId} · `}
+                {!ns && `${nameOf(one.namespaceId)} · `}
                 {t.rollouts.goesTo(audienceText(t, one))} · <Time at={one.modified} />
               </div>
             </div>

@@ -1,6 +1,7 @@
 import { useNavigate } from '@tanstack/react-router';
 import { Ellipsis } from 'lucide-react';
 import type { ConfigRow } from '../../api/config';
+import { NamespaceName } from '../../app/namespace';
 import type { Dictionary } from '../../i18n/dictionary';
 import { bytes, number } from '../../lib/time';
 import { IconButton } from '../../ui/button';
@@ -46,7 +47,11 @@ export function configColumns(t: Dictionary, everywhere: boolean, acts: Acts): C
       cell: (row) => (
         <div className="min-w-40 py-0.5">
           <ConfigLink ns={row.namespaceId || 'public'} group={row.groupName} dataId={row.dataId} className="font-medium" />
-          {everywhere && <div className="text-xs wrap-anywhere text-fg-3">{row.namespaceId || 'public'}</div>}
+          {everywhere && (
+            <div className="text-xs wrap-anywhere text-fg-3">
+              <NamespaceName id={row.namespaceId} />
+            </div>
+          )}
           <div className="text-xs wrap-anywhere text-fg-3 md:hidden">{row.groupName}</div>
           {row.desc && <div className="line-clamp-1 text-xs text-fg-3">{row.desc}</div>}
         </div>

@@ -4,6 +4,7 @@ import { Trash2 } from 'lucide-react';
 import { useEffect, useState } from 'react';
 import { configKeys, currentIn, getVersion, listRecycle, restore, type Version } from '../../api/config';
 import { Everywhere, within } from '../../app/everywhere';
+import { useNamespaceNames } from '../../app/namespace';
 import { usePreviewedWrite } from '../../app/preview';
 import { useAddress, usePath, useTyped } from '../../app/query';
 import { may, useMe } from '../../app/server';
@@ -80,6 +81,7 @@ function BringBack({ ns, version, onClose }: { ns: string; version: Version; onC
 /** The recycle bin. Deleted configs appear until their history is purged. */
 export function RecyclePage() {
   const t = useT();
+  const nameOf = useNamespaceNames();
   const { ns } = usePath();
   const [search, change] = useAddress();
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined }));
@@ -118,7 +120,7 @@ export function RecyclePage() {
                         <div className="min-w-28">
                           <span className="block font-medium wrap-anywhere">{row.dataId}</span>
                           <span className="block text-xs wrap-anywhere text-fg-3 md:hidden">
-                            {!of && `${row.namespaceId} › `}
+                            {!of && `${nameOf(row.namespaceId)} › `}
                             {row.groupName}
                           </span>
                         </div>
@@ -131,7 +133,7 @@ export function RecyclePage() {
                       wide: true,
                       cell: (row) => (
                         <span className="wrap-anywhere">
-                          {!of && `${row.namespaceId} › `}
+                          {!of && `${nameOf(row.namespaceId)} › `}
                           {row.groupName}
                         </span>
                       ),

@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import { addRecord, deleteRecord, updateRecord, type DnsRecord, type RecordType, type Zone } from '../../api/dns';
+import { NamespaceSelect, ServiceInput } from '../../app/references';
 import { useT } from '../../i18n';
 import { Confirm } from '../../ui/confirm';
 import { FormDialog } from '../../ui/dialog';
@@ -53,6 +54,22 @@ function CheckFields({ check, onChange }: { check: Draft['check']; onChange: (ch
   );
 }
 
+function AliasFields({ parts, onChange }: { parts: string[]; onChange: (parts: string[]) => void }) {
+  const labels = useT().dns.parts;
+  const [ns = '', group = '', service = ''] = parts;
+  return (
+    <>
+      <Field label={labels.namespace}>
+        {(props) => <NamespaceSelect {...props} value={ns} onChange={(event) => onChange([event.target.value, group, service])} />}
+      </Field>
+      <TextField label={labels.group} placeholder="DEFAULT_GROUP" value={group} onChange={(value) => onChange([ns, value, service])} />
+      <Field label={labels.service}>
+        {(props) => <ServiceInput {...props} ns={ns} group={group} value={service} onChange={(event) => onChange([ns, group, event.target.value])} />}
+      </Field>
+    </>
+  );
+}
+
 /** Adds or edits a record. record is the state when the dialog opened, and zone is the current state. */
 export function RecordForm({ zone, record, onClose }: { zone: Zone; record?: DnsRecord | undefined; onClose: () => void }) {
   const t = useT();
@@ -100,16 +117,20 @@ export function RecordForm({ zone, record, onClose }: { zone: Zone; record?: Dns
         </Field>
       </div>
       <div className={thirds}>
-        {partsOf[type].map(({ key, example, short }, i) => (
-          <TextField
-            key={key}
-            label={t.dns.parts[key]}
-            placeholder={example}
-            className={short ? undefined : 'col-span-full'}
-            value={parts[i]}
-            onChange={(value) => set({ parts: parts.with(i, value) })}
-          />
-        ))}
+        {type === 'SERVICE' ? (
+          <AliasFields parts={parts} onChange={(next) => set({ parts: next })} />
+        ) : (
+          partsOf[type].map(({ key, example, short }, i) => (
+            <TextField
+              key={key}
+              label={t.dns.parts[key]}
+              placeholder={example}
+              className={short ? undefined : 'col-span-full'}
+              value={parts[i]}
+              onChange={(value) => set({ parts: parts.with(i, value) })}
+            />
+          ))
+        )}
       </div>
       <div className="grid grid-cols-2 gap-3 border-t border-line pt-4">
         <TextField

@@ -2,6 +2,7 @@ import { useNavigate } from '@tanstack/react-router';
 import { Ellipsis, Pencil, Search, Trash2 } from 'lucide-react';
 import { useMemo } from 'react';
 import type { DnsRecord, Zone } from '../../api/dns';
+import { NamespaceName } from '../../app/namespace';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { useT } from '../../i18n';
 import { number } from '../../lib/time';
@@ -27,7 +28,7 @@ function Alias({ value }: { value: string }) {
     <div className="flex flex-wrap gap-x-2 font-mono">
       <ServiceLink ns={ns} group={group} service={service} />
       <div className="text-fg-3">
-        {ns} / {group}
+        <NamespaceName id={ns} /> / {group}
       </div>
     </div>
   );

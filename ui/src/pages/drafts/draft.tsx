@@ -5,6 +5,7 @@ import { useState } from 'react';
 import { decide, draftKeys, getDraft, type DraftView, type Verdict } from '../../api/drafts';
 import { client } from '../../app/client';
 import { useAct } from '../../app/mutate';
+import { useNamespaceNames } from '../../app/namespace';
 import { usePath } from '../../app/query';
 import { hasInvalidSyntax, useSyntaxGate } from '../../app/syntax';
 import { useT } from '../../i18n';
@@ -21,6 +22,7 @@ import { ResubmitDialog } from './resubmit';
 
 function Decision({ draft, verdict, onClose }: { draft: DraftView; verdict: Verdict; onClose: () => void }) {
   const t = useT();
+  const nameOf = useNamespaceNames();
   const [note, setNote] = useState('');
   const ns = draft.namespaceId;
   const syntax = useSyntaxGate(verdict === 'approve' && Boolean(draft.preview && hasInvalidSyntax(draft.preview)));
@@ -37,7 +39,7 @@ function Decision({ draft, verdict, onClose }: { draft: DraftView; verdict: Verd
       open
       onClose={onClose}
       title={t.drafts.verdicts[verdict]}
-      description={verdict === 'approve' ? t.drafts.approveText(draft.configs.length + (draft.also?.length ?? 0), ns) : t.drafts.closeText}
+      description={verdict === 'approve' ? t.drafts.approveText(draft.configs.length + (draft.also?.length ?? 0), nameOf(ns)) : t.drafts.closeText}
       submit={t.drafts.verdicts[verdict]}
       why={syntax.why}
       busy={act.isPending}

@@ -4,6 +4,7 @@ import { GitPullRequest, ShieldCheck } from 'lucide-react';
 import { useState } from 'react';
 import { draftKeys, listDrafts } from '../../api/drafts';
 import { Everywhere, within } from '../../app/everywhere';
+import { useNamespaceNames } from '../../app/namespace';
 import { useReviewPolicy } from '../../app/policy';
 import { useAddress, usePath } from '../../app/query';
 import { owns, useMe } from '../../app/server';
@@ -16,11 +17,12 @@ import { Blank, Loaded, RowSkeleton } from '../../ui/states';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { PolicyForm } from '../namespaces/policy';
-import { DraftState, nameOf, useTitle } from './parts';
+import { DraftState, useTitle } from './parts';
 
 /** Lists the change requests of a namespace and shows whether it requires approval. */
 export function DraftsPage() {
   const t = useT();
+  const namespaceName = useNamespaceNames();
   const me = useMe();
   const { ns } = usePath();
   const [search, change] = useAddress();
@@ -66,7 +68,7 @@ export function DraftsPage() {
                           {titleOf(row)}
                         </Link>
                         <span className="block text-xs text-fg-3">
-                          {!of && `${row.namespaceId} › `}
+                          {!of && `${namespaceName(row.namespaceId)} › `}
                           {row.configs
                             .slice(0, 2)
                             .map((one) => nameOf(one, t))

@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import type { Match } from '../../api/keys';
+import { useNamespaceNames } from '../../app/namespace';
 import { useT } from '../../i18n';
 import { Checkbox } from '../../ui/choice';
 import { ConfigLink, linkLook, ServiceLink } from '../../ui/link';
@@ -61,6 +62,7 @@ function Users({ usedBy }: Pick<Match, 'usedBy'>) {
 
 function Hits({ match, alone, chosen, onChoose }: { match: Match; alone: boolean } & Choice) {
   const t = useT();
+  const nameOf = useNamespaceNames();
   return match.hits.map((hit, i) => {
     const id = idOf(match, i);
     const inLine = match.hits.filter((one) => one.line === hit.line && one.path === hit.path);
@@ -73,7 +75,7 @@ function Hits({ match, alone, chosen, onChoose }: { match: Match; alone: boolean
         <span className="flex h-5 items-center">
           <Checkbox
             quiet
-            label={`${match.namespaceId} ${match.dataId} ${match.grayName} ${place}`}
+            label={`${nameOf(match.namespaceId)} ${match.dataId} ${match.grayName} ${place}`}
             disabled={Boolean(why)}
             checked={chosen.has(id)}
             onChange={(on) => onChoose([id], on)}

@@ -6,6 +6,7 @@ import { previewReplacement, replaceIn, type Applied, type Change, type Replacem
 import { listPolicies, policiesKey } from '../../api/policy';
 import { perform } from '../../api/preview';
 import { useAct } from '../../app/mutate';
+import { useNamespaceNames } from '../../app/namespace';
 import { usePreviews } from '../../app/preview';
 import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
@@ -43,6 +44,7 @@ function Problem({ change }: { change: Change }) {
  */
 export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Replacement; onClose: () => void; onDone: (outcomes: Outcome[]) => void }) {
   const t = useT();
+  const nameOf = useNamespaceNames();
   const query = useQuery({
     queryKey: ['replacement', replacement],
     queryFn: () => previewReplacement(replacement),
@@ -67,7 +69,11 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
       if (changes.some((one) => one.problem)) return undefined;
       const outcomes: Outcome[] = [];
       for (const [i, ns] of spaces.entries()) {
-        const said = { confirm: typed[ns], note: note.trim() || undefined, propose: preview.data![i]!.requiresApproval || undefined };
+        const said = {
+          confirm: typed[ns] === nameOf(ns) ? ns : typed[ns],
+          note: note.trim() || undefined,
+          propose: preview.data![i]!.requiresApproval || undefined,
+        };
         outcomes.push(
           await perform<Applied | Draft>(writes[i]!, said).then(
             (answer) => (isProposal(answer) ? { ns, draft: answer } : { ns, applied: answer }),
@@ -84,7 +90,7 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
   const reviewed = preview.data?.filter((one) => one.requiresApproval).length ?? 0;
   const needsNote = asked.some((one) => one.noteRequired);
   const leaks = Boolean(query.data?.secret) && [replacement.secretValue, replacement.secretReplacement].some((value) => value && note.includes(value));
-  const unconfirmed = asked.find((one) => one.protected && typed[one.namespaceId] !== one.namespaceId);
+  const unconfirmed = asked.find((one) => one.protected && ![one.namespaceId, nameOf(one.namespaceId)].includes(typed[one.namespaceId] ?? ''));
   const why =
     ((!query.data || policies.isPending) && t.bulk.planning) ||
     (problems.length > 0 && t.byKey.blocked(problems.length)) ||
@@ -92,7 +98,7 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
     preview.why ||
     (leaks && t.byKey.noteLeaks) ||
     (needsNote && !note.trim() && t.policy.noteFirst) ||
-    (unconfirmed && t.policy.typeFirst(unconfirmed.namespaceId));
+    (unconfirmed && t.policy.typeFirst(nameOf(unconfirmed.namespaceId)));
   return (
     <FormDialog
       open
@@ -118,7 +124,7 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
       {asked
         .filter((one) => one.protected)
         .map(({ namespaceId: ns }) => (
-          <Field key={ns} label={t.policy.type(ns)}>
+          <Field key={ns} label={t.policy.type(nameOf(ns))}>
             {(props) => <Input {...props} required value={typed[ns] ?? ''} onChange={(event) => setTyped({ ...typed, [ns]: event.target.value })} />}
           </Field>
         ))}

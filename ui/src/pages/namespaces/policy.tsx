@@ -16,6 +16,7 @@ import { Checkbox } from '../../ui/choice';
 import { FormDialog } from '../../ui/dialog';
 import { Field, Input, Select } from '../../ui/field';
 import { linkLook } from '../../ui/link';
+import { optionsOf, Picker } from '../../ui/picker';
 import { Badge } from '../../ui/status';
 import { Refusal } from '../dns/write';
 import { Part } from '../teams/parts';
@@ -79,26 +80,24 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
   const review = useReviewPolicy(ns);
   // State holds only the edits. The two policies load independently, and an unedited policy is not written.
   const [edits, setEdits] = useState<Partial<Policy>>();
-  const [reviewEdits, setReviewEdits] = useState<{ required?: boolean; approvers?: string; exempt?: string }>();
+  const [reviewEdits, setReviewEdits] = useState<{ required?: boolean; approvers?: string[]; exempt?: string }>();
   const policy = { ...usePolicy(ns), ...edits };
   const { required, approvers, exempt } = {
     required: Boolean(review),
-    approvers: review?.approvers?.join(', ') ?? '',
+    approvers: review?.approvers ?? [],
     exempt: review?.exempt?.join(', ') ?? '',
     ...reviewEdits,
   };
   const edit = (part: Partial<Policy>) => setEdits({ ...edits, ...part });
   const editReview = (part: typeof reviewEdits) => setReviewEdits({ ...reviewEdits, ...part });
   const run = async () => {
-    if (reviewEdits) await (required ? requireReview(ns, approvers, exempt) : review && liftReview(ns));
+    if (reviewEdits) await (required ? requireReview(ns, approvers.join(','), exempt) : review && liftReview(ns));
     if (edits) await setPolicy(policy);
   };
   const act = useAct({ run, done: t.common.saved, stale: [policiesKey, draftKeys.all], then: onClose, fail: () => true });
   const isTeam = (entry: string) => teams?.some((team) => entry === team.name || entry === `team:${team.name}`);
-  const strangers = approvers
-    .split(',')
-    .map((one) => one.trim())
-    .filter((one) => one && users && !users.includes(one) && !isOutside(one) && !isTeam(one));
+  const strangers = approvers.filter((one) => users && !users.includes(one) && !isOutside(one) && !isTeam(one));
+  const candidates = optionsOf(teams && [...teams.map((team) => `team:${team.name}`), ...(users ?? teams.flatMap((team) => team.members))]);
   const unknown = strangers.length > 0 && t.teams.strangers(listed(strangers));
   return (
     <FormDialog
@@ -115,7 +114,7 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
         <Part title={t.teams.protection} hint={t.policy.text}>
           <div className="flex flex-col gap-1">
             <Checkbox checked={policy.protected} onChange={(on) => edit({ protected: on })} label={t.policy.protect} />
-            <p className="pl-6 text-xs text-fg-3">{t.policy.protectText(ns)}</p>
+            <p className="pl-6 text-xs text-fg-3">{t.policy.protectText(name)}</p>
           </div>
           <div className="flex flex-col gap-1">
             <Checkbox checked={policy.noteRequired} onChange={(on) => edit({ noteRequired: on })} label={t.policy.noteRequired} />
@@ -127,7 +126,16 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
           {required && (
             <>
               <Field label={t.drafts.approvers} hint={unknown || t.drafts.approversHint}>
-                {(props) => <Input {...props} value={approvers} onChange={(event) => editReview({ approvers: event.target.value })} />}
+                {(props) => (
+                  <Picker
+                    {...props}
+                    custom
+                    options={candidates}
+                    placeholder={t.drafts.anyWriter}
+                    value={approvers}
+                    onChange={(next) => editReview({ approvers: next })}
+                  />
+                )}
               </Field>
               <Field label={t.drafts.exempt} hint={t.drafts.exemptHint}>
                 {(props) => <Input {...props} value={exempt} onChange={(event) => editReview({ exempt: event.target.value })} />}

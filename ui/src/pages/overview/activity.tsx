@@ -1,4 +1,5 @@
 import { Link } from '@tanstack/react-router';
+import { useNamespaceNames } from '../../app/namespace';
 import { usePending } from '../../app/pending';
 import { useServer } from '../../app/server';
 import { useT } from '../../i18n';
@@ -17,6 +18,7 @@ const maxChanges = 10;
 
 function Approvals({ ns }: { ns: string }) {
   const t = useT();
+  const nameOf = useNamespaceNames();
   const { approvals = [], waiting = 0 } = usePending() ?? {};
   if (!waiting) return null;
   return (
@@ -39,7 +41,7 @@ function Approvals({ ns }: { ns: string }) {
               <div className="min-w-0 flex-1">
                 <p className="truncate font-medium">{draft.note || names}</p>
                 <p className="truncate text-xs text-fg-2">
-                  {draft.author} · <Time at={draft.created} /> · {[draft.namespaceId, draft.note && names].filter(Boolean).join(' › ')}
+                  {draft.author} · <Time at={draft.created} /> · {[nameOf(draft.namespaceId), draft.note && names].filter(Boolean).join(' › ')}
                 </p>
               </div>
               <Link to="/ns/$ns/drafts/$name" params={{ ns: draft.namespaceId, name: draft.draftId }} className={buttonLink()}>
@@ -69,6 +71,7 @@ function Rollouts() {
 /** A read-only list. Each row opens its entry in the change history, which has the diff and Undo. */
 function RecentChanges() {
   const t = useT();
+  const nameOf = useNamespaceNames();
   const { query, rows } = useChanges({ without: 'login', limit: 100 });
   return (
     <Card
@@ -88,7 +91,7 @@ function RecentChanges() {
               {rows.slice(0, maxChanges).map((row) => (
                 <li key={row.head.id} className="relative flex items-baseline gap-3 gutter border-t border-line py-2 text-sm hover:bg-hover">
                   <Link to="/changes" search={{ open: row.head.id }} className="min-w-0 flex-1 wrap-anywhere after:absolute after:inset-0">
-                    {summary(row, t.changes)} {row.head.subject.namespaceId && <Badge>{row.head.subject.namespaceId}</Badge>}
+                    {summary(row, { ...t.changes, nameOf })} {row.head.subject.namespaceId && <Badge>{nameOf(row.head.subject.namespaceId)}</Badge>}
                   </Link>
                   <span className="relative text-xs text-fg-2">
                     <Time at={row.head.at} />

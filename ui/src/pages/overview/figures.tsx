@@ -39,15 +39,15 @@ function Figure({ label, to, search, value, notes, children }: FigureProps) {
   );
 }
 
-/** The key figures. They cover all namespaces, and so do the lists that they open. */
-export function Figures({ data: { tiles, trends, incidents }, ns }: { data: Overview; ns: string }) {
+/** The key figures. The lists that they open cover all namespaces, unless exactly one is selected. */
+export function Figures({ data: { tiles, trends, incidents }, ns, only }: { data: Overview; ns: string; only: string[] }) {
   const t = useT();
   const texts = t.overview;
   const seesCluster = mayGlobal(useMe(), 'cluster', 'r');
-  const all: Search = tiles.namespaces > 1 || ns !== 'public' ? { in: 'all' } : {};
+  const all: Search = only.length !== 1 && (tiles.namespaces > 1 || ns !== 'public') ? { in: 'all' } : {};
   const at = `/ns/${encodeURIComponent(ns)}`;
   const { nodes, services, instances, configs, listeners, pushes } = tiles;
-  const map = useHealthMap(services?.total).data;
+  const map = useHealthMap(services?.total, only).data;
   const levels = countLevels(map?.services ?? []);
   const unhealthy = instances ? instances.total - instances.healthy : 0;
   // An ephemeral instance disappears instead of becoming unhealthy, so only the state of its service shows the loss.

@@ -2,8 +2,10 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { useId, useLayoutEffect, useMemo, useRef, useState, type KeyboardEvent, type PointerEvent } from 'react';
 import { getHealthMap, overviewKeys, type HealthLevel, type ServiceHealth } from '../../api/overview';
+import { useNamespaceNames } from '../../app/namespace';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
+import type { NameOf } from '../../lib/namespaces';
 import { number } from '../../lib/time';
 import { cx } from '../../ui/cx';
 import { linkLook } from '../../ui/link';
@@ -25,11 +27,11 @@ const styles = {
   idle: { icon: 'unknown', tile: 'border-line hover:border-line-strong', cell: 'fill-fg-3 opacity-30' },
 } as const;
 
-/** Loads the health of all services. count is the number of registered services, or undefined without service discovery. */
-export function useHealthMap(count: number | undefined) {
+/** Loads the health of the services in the namespaces only, or in all if it is empty. count is the number of registered services, or undefined without service discovery. */
+export function useHealthMap(count: number | undefined, only: string[]) {
   return useQuery({
-    queryKey: overviewKeys.healthMap((count ?? 0) <= maxLive),
-    queryFn: getHealthMap,
+    queryKey: [...overviewKeys.healthMap((count ?? 0) <= maxLive), only],
+    queryFn: () => getHealthMap(only),
     enabled: count !== undefined,
     refetchInterval: 10_000,
     placeholderData: keepPreviousData,
@@ -45,22 +47,28 @@ export function countLevels(services: ServiceHealth[]): Record<HealthLevel, numb
 const keyOf = ({ namespaceId, groupName, name }: ServiceHealth) => [namespaceId, groupName, name].join('\n');
 const linkTo = ({ namespaceId: ns, groupName: group, name }: ServiceHealth) => ({ to: '/ns/$ns/services/$group/$name', params: { ns, group, name } }) as const;
 const detailsOf = (t: Dictionary, one: ServiceHealth) => `${stateWord(t, one.level, one.state)} · ${t.services.sentence(one.serving, one.total)}`;
-const describe = (t: Dictionary, one: ServiceHealth) => `${one.name} (${one.namespaceId} › ${one.groupName}) · ${detailsOf(t, one)}`;
+const describe = (t: Dictionary, one: ServiceHealth, nameOf: NameOf) => `${one.name} (${nameOf(one.namespaceId)} › ${one.groupName}) · ${detailsOf(t, one)}`;
 
 function Tiles({ services }: { services: ServiceHealth[] }) {
   const t = useT();
+  const nameOf = useNamespaceNames();
   return (
     <ul className="grid grid-cols-[repeat(auto-fill,minmax(9rem,1fr))] gap-1.5 2xl:grid-cols-[repeat(auto-fill,minmax(11rem,1fr))]">
       {services.map((one) => (
         <li key={keyOf(one)}>
-          <Link {...linkTo(one)} title={describe(t, one)} className={cx('block rounded-md border px-2 py-1 2xl:px-3 2xl:py-2.5', styles[one.level].tile)}>
+          <Link
+            {...linkTo(one)}
+            title={describe(t, one, nameOf)}
+            className={cx('block h-full rounded-md border px-2 py-1 2xl:px-3 2xl:py-2.5', styles[one.level].tile)}
+          >
             <span className="block truncate text-sm font-medium">{one.name}</span>
             <span className="flex items-center justify-between gap-2 text-xs text-fg-2">
               <State level={styles[one.level].icon} className="tabular-nums">
                 {number(one.serving)}/{number(one.total)}
               </State>
-              <span className="truncate">{one.level === 'bad' || one.level === 'warn' ? stateWord(t, one.level, one.state) : one.namespaceId}</span>
+              <span className="truncate">{nameOf(one.namespaceId)}</span>
             </span>
+            {(one.level === 'bad' || one.level === 'warn') && <span className="block truncate text-xs text-fg-2">{stateWord(t, one.level, one.state)}</span>}
           </Link>
         </li>
       ))}
@@ -88,6 +96,7 @@ function useWidth() {
  */
 function Cells({ services }: { services: ServiceHealth[] }) {
   const t = useT();
+  const nameOf = useNamespaceNames();
   const hint = useId();
   const [ref, width] = useWidth();
   const [selected, setSelected] = useState(0);
@@ -132,7 +141,7 @@ function Cells({ services }: { services: ServiceHealth[] }) {
             style={{ left, top, width: pitch, height: pitch }}
           >
             <span aria-live="polite" className="sr-only">
-              {describe(t, service)}
+              {describe(t, service, nameOf)}
             </span>
           </Link>
           <div
@@ -141,7 +150,7 @@ function Cells({ services }: { services: ServiceHealth[] }) {
             style={{ left, top: top - 6, translate: `${(-100 * left) / (width || 1)}% -100%` }}
           >
             <p>
-              <b>{service.name}</b> {service.namespaceId} › {service.groupName}
+              <b>{service.name}</b> {nameOf(service.namespaceId)} › {service.groupName}
             </p>
             <p>{detailsOf(t, service)}</p>
           </div>
@@ -154,11 +163,11 @@ function Cells({ services }: { services: ServiceHealth[] }) {
   );
 }
 
-/** Every service that the user can see, worst first. */
-export function HealthMap({ ns, count }: { ns: string; count: number }) {
+/** The services of the selected namespaces, worst first. */
+export function HealthMap({ ns, only, count }: { ns: string; only: string[]; count: number }) {
   const t = useT();
   const texts = t.overview.map;
-  const query = useHealthMap(count);
+  const query = useHealthMap(count, only);
   // The map can list a service that is down and no longer registered.
   if (!(query.data?.total ?? count)) return null;
   const counts = countLevels(query.data?.services ?? []);
@@ -171,7 +180,7 @@ export function HealthMap({ ns, count }: { ns: string; count: number }) {
             {stateWord(t, level)} <b className="font-semibold text-fg tabular-nums">{number(counts[level])}</b>
           </State>
         ))}
-      <Link to="/ns/$ns/services" params={{ ns }} search={{ in: 'all' }} className={`${linkLook} text-sm`}>
+      <Link to="/ns/$ns/services" params={{ ns }} search={only.length === 1 ? {} : { in: 'all' }} className={`${linkLook} text-sm`}>
         {texts.all}
       </Link>
     </div>

@@ -4,6 +4,7 @@ import { lazy, memo, Suspense, useState } from 'react';
 import type { Incident, Overview, Problem } from '../../api/overview';
 import type { Alarm } from '../../api/reliability';
 import type { Me } from '../../api/session';
+import { useNamespaceNames } from '../../app/namespace';
 import { mayGlobal, owns, useMe } from '../../app/server';
 import { hasProvider } from '../../app/sso';
 import { useT } from '../../i18n';
@@ -14,6 +15,7 @@ import { cx } from '../../ui/cx';
 import { buttonLink, linkLook } from '../../ui/link';
 import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
+import { CauseLine } from '../alarms/possiblecause';
 import { wayTo, type Way } from '../alarms/way';
 
 const SilenceForm = lazy(async () => ({ default: (await import('../alarms/silences')).SilenceForm }));
@@ -89,6 +91,7 @@ function Details({ problems, onSilence }: { problems: Problem[]; onSilence: (pro
 
 const Row = memo(function Row({ incident, onSilence }: { incident: Incident; onSilence: (problem: Problem) => void }) {
   const t = useT();
+  const nameOf = useNamespaceNames();
   const texts = t.overview;
   const me = useMe();
   const [expanded, setExpanded] = useState(false);
@@ -111,7 +114,7 @@ const Row = memo(function Row({ incident, onSilence }: { incident: Incident; onS
         <p className="flex flex-wrap items-baseline gap-x-2">
           <span className="font-semibold">{target?.name || <ServerText text={name} />}</span>
           {target?.name && <ServerText text={worst.params.title} />}
-          {target?.groupName && <span className="text-xs text-fg-3">{`${target.namespaceId || 'public'} › ${target.groupName}`}</span>}
+          {target?.groupName && <span className="text-xs text-fg-3">{`${nameOf(target.namespaceId)} › ${target.groupName}`}</span>}
           {worst.params.silenced && <Badge>{t.alarms.states.silenced}</Badge>}
         </p>
         <p className="text-xs text-fg-2">
@@ -124,6 +127,11 @@ const Row = memo(function Row({ incident, onSilence }: { incident: Incident; onS
           </p>
         ))}
         {others.length > related.length && <p className="mt-0.5 pl-4 text-xs text-fg-3">{texts.more(others.length - related.length)}</p>}
+        {incident.possibleCause && (
+          <p className="text-xs">
+            <CauseLine cause={incident.possibleCause} />
+          </p>
+        )}
       </div>
       <div className="ml-auto flex min-h-9 flex-wrap items-center justify-end gap-x-3">
         {affected > 0 && <span className="text-xs font-medium tabular-nums">{texts.affected(affected, target?.kind === 'service')}</span>}
@@ -156,7 +164,7 @@ const Row = memo(function Row({ incident, onSilence }: { incident: Incident; onS
 });
 
 /** The overall status, and one row per incident in the server's order. */
-export function Incidents({ data }: { data: Overview }) {
+export function Incidents({ data, filtered }: { data: Overview; filtered: boolean }) {
   const t = useT();
   const texts = t.overview;
   const me = useMe();
@@ -169,6 +177,7 @@ export function Incidents({ data }: { data: Overview }) {
   const count = (severity: Problem['severity']) => incidents.filter((one) => one.severity === severity).length;
   const level = (['bad', 'warn'] as const).find(count) ?? 'ok';
   const silenced = incidents.some(({ problems }) => problems.some((one) => one.params.silenced));
+  const allWell = filtered ? texts.allWellSelected : me.admin ? texts.allWell : texts.allWellSeen;
   const { Icon, text } = styles[level];
   return (
     <section className="overflow-hidden rounded-xl border border-line bg-surface">
@@ -178,7 +187,7 @@ export function Incidents({ data }: { data: Overview }) {
             <Icon size={18} aria-hidden />
             {texts.levels[level]}
           </span>
-          {level === 'ok' ? !silenced && (me.admin ? texts.allWell : texts.allWellSeen) : texts.incidentCount(incidents.length + omitted, count('bad'))}
+          {level === 'ok' ? !silenced && allWell : texts.incidentCount(incidents.length + omitted, count('bad'))}
         </span>
       </h2>
       {shown.length > 0 && (

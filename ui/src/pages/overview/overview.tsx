@@ -1,12 +1,14 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { getOverview, overviewKeys, type Overview } from '../../api/overview';
-import { useNamespace } from '../../app/namespace';
+import { useNamespace, useNamespaceOptions } from '../../app/namespace';
 import { may, mayGlobal, seenIn, useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
+import { recall, remember } from '../../lib/persist';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
 import { PageHead } from '../../ui/page';
+import { Picker } from '../../ui/picker';
 import { CardSkeleton, Loaded, Strip } from '../../ui/states';
 import { Time } from '../../ui/time';
 import { Partial } from '../config/listenerstab';
@@ -16,50 +18,67 @@ import { HealthMap } from './healthmap';
 import { Incidents } from './incidents';
 import { Onboarding } from './onboarding';
 
-function Dashboard({ data }: { data: Overview }) {
+function Dashboard({ data, only }: { data: Overview; only: string[] }) {
   const t = useT();
   const me = useMe();
-  const ns = useNamespace();
+  const current = useNamespace();
+  const ns = only[0] ?? current;
   const { modules } = useServer();
   const { services, instances, configs, clients, listeners } = data.tiles;
   const connected = Boolean(instances?.total || clients || listeners?.clients);
   // The guide stays open after the first client connects, so that it can confirm the connection.
-  const [onboarding, setOnboarding] = useState(me.admin && !connected && !services?.total && !configs?.total);
+  const [onboarding, setOnboarding] = useState(me.admin && !only.length && !connected && !services?.total && !configs?.total);
   const hasAccess = me.admin || seenIn(me).length > 0;
   const seesServices = modules.naming && (me.admin || seenIn(me).some((one) => may(me, one, 'naming', 'r')));
   return (
     <div className="flex flex-col gap-3">
       {!hasAccess && <Strip tone="info">{t.overview.noAccess}</Strip>}
-      {(hasAccess || mayGlobal(me, 'cluster', 'r')) && <Figures data={data} ns={ns} />}
-      <Incidents data={data} />
+      {(hasAccess || mayGlobal(me, 'cluster', 'r')) && <Figures data={data} ns={ns} only={only} />}
+      <Incidents data={data} filtered={only.length > 0} />
       <Partial nodes={data.nodes} />
       {onboarding && <Onboarding ns={ns} connected={connected} onClose={() => setOnboarding(false)} />}
-      {seesServices && services && <HealthMap ns={ns} count={services.total} />}
+      {seesServices && services && <HealthMap ns={ns} only={only} count={services.total} />}
+      {hasAccess && only.length > 0 && <p className="-mb-1 text-xs text-fg-2">{t.overview.activityScope}</p>}
       {hasAccess && <Activity ns={ns} />}
     </div>
   );
 }
 
-/** The dashboard for all namespaces that the user can see. */
+/** The dashboard for the selected namespaces, or for all that the user can see. The browser remembers each user's selection. */
 export function OverviewPage() {
   const t = useT();
   const { language } = useStore(settings);
+  const options = useNamespaceOptions();
+  const storageKey = `overview.namespaces.${useMe().username}`;
+  const [only, setOnly] = useState(() => recall<string[]>(storageKey, []));
+  const select = (ids: string[]) => {
+    setOnly(ids);
+    remember(storageKey, ids);
+  };
   const query = useQuery({
-    queryKey: [...overviewKeys.overview(''), language],
-    queryFn: () => getOverview('', language),
+    queryKey: [...overviewKeys.overview(''), language, only],
+    queryFn: () => getOverview('', language, only),
     refetchInterval: 10_000,
     placeholderData: keepPreviousData,
   });
   const updated = query.data && (
     <span className="text-xs leading-8 text-fg-2">
-      {t.overview.scope} · {t.overview.asOf} <Time at={query.data.at} />
+      {t.overview.asOf} <Time at={query.data.at} />
     </span>
   );
   return (
     <>
-      <PageHead title={t.nav.overview} actions={updated} />
+      <PageHead
+        title={t.nav.overview}
+        actions={
+          <>
+            {updated}
+            <Picker aria-label={t.overview.filter} placeholder={t.overview.scope} options={options} value={only} onChange={select} className="max-w-80" />
+          </>
+        }
+      />
       <Loaded query={query} shape={<CardSkeleton />}>
-        {(data) => <Dashboard data={data} />}
+        {(data) => <Dashboard data={data} only={only} />}
       </Loaded>
     </>
   );

@@ -35,7 +35,7 @@ export function PreviewView({ preview: { namespaceId, requiresApproval, effects 
           {scoped ? (
             <>
               <span className="text-fg-2">{t.common.namespace}</span>{' '}
-              <span className="font-semibold">{name === namespaceId ? name : `${name} (${namespaceId})`}</span>
+              <span className="font-semibold">{name === namespaceId || name.endsWith(`(${namespaceId})`) ? name : `${name} (${namespaceId})`}</span>
             </>
           ) : (
             t.preview.global

@@ -4,6 +4,7 @@ import { Cable, Shuffle } from 'lucide-react';
 import { useState } from 'react';
 import { clientQuery, fleetQuery, type Client, type ClientFull, type Connection, type Use } from '../../api/fleet';
 import { Everywhere, LookEverywhere, within } from '../../app/everywhere';
+import { NamespaceName } from '../../app/namespace';
 import { useAddress, usePaging, usePath, useTyped } from '../../app/query';
 import { may, mayGlobal, useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
@@ -135,7 +136,7 @@ function Uses({ title, rows, ip }: { title: string; rows: Use[]; ip: string }) {
               <>
                 <ServiceLink ns={row.namespaceId} group={row.groupName} service={row.serviceName} className="font-medium" />
                 <div className="text-xs wrap-anywhere text-fg-3">
-                  {row.namespaceId} › {row.groupName}
+                  <NamespaceName id={row.namespaceId} /> › {row.groupName}
                   {row.ip && ` · ${addressOf(row)}`}
                 </div>
               </>

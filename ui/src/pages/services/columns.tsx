@@ -1,5 +1,6 @@
 import { Trash2 } from 'lucide-react';
 import type { ServiceRow } from '../../api/naming';
+import { NamespaceName } from '../../app/namespace';
 import type { Dictionary } from '../../i18n/dictionary';
 import { number } from '../../lib/time';
 import { IconButton } from '../../ui/button';
@@ -45,7 +46,11 @@ export function columns(t: Dictionary, view: View, everywhere: boolean, onDelete
     cell: (row) => (
       <div className="min-w-28 py-0.5">
         <ServiceLink ns={row.namespaceId} group={row.groupName} service={row.serviceName} className="font-medium" />
-        {everywhere && <div className="text-xs wrap-anywhere text-fg-3">{row.namespaceId}</div>}
+        {everywhere && (
+          <div className="text-xs wrap-anywhere text-fg-3">
+            <NamespaceName id={row.namespaceId} />
+          </div>
+        )}
         <div className={`line-clamp-2 text-xs wrap-anywhere text-fg-3 ${view === 'state' ? 'md:hidden' : ''}`}>
           {[row.groupName !== 'DEFAULT_GROUP' && row.groupName, view === 'owners' && row.card?.description].filter(Boolean).join(' · ')}
         </div>

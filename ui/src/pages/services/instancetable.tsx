@@ -5,6 +5,7 @@ import { useState } from 'react';
 import { batch, namingKeys, queryInstances, type InstanceRow } from '../../api/naming';
 import { Everywhere, isEverywhere } from '../../app/everywhere';
 import { useAct } from '../../app/mutate';
+import { NamespaceName } from '../../app/namespace';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
@@ -88,7 +89,12 @@ function columns(
       <>
         <ServiceLink ns={row.namespaceId} group={row.groupName} service={row.serviceName} />
         <div className="text-xs text-fg-3">
-          {everywhere && `${row.namespaceId} › `}
+          {everywhere && (
+            <>
+              <NamespaceName id={row.namespaceId} />
+              {' › '}
+            </>
+          )}
           {row.groupName}
         </div>
       </>
@@ -105,7 +111,11 @@ function columns(
           {over && (
             <div className="md:hidden">
               <ServiceLink ns={row.namespaceId} group={row.groupName} service={row.serviceName} />
-              {everywhere && <div className="text-xs text-fg-3">{row.namespaceId}</div>}
+              {everywhere && (
+                <div className="text-xs text-fg-3">
+                  <NamespaceName id={row.namespaceId} />
+                </div>
+              )}
             </div>
           )}
           <div className="text-xs text-fg-3">

@@ -27,6 +27,7 @@ import { ClustersTab } from './clusters';
 import { Fold, tabOf } from './fold';
 import { isOffline, Protected, ProtectedStrip, StateOf } from './health';
 import { InstanceTable } from './instancetable';
+import { Problems } from './problems';
 import { ServiceForm } from './serviceform';
 import { SummaryTab } from './summary';
 
@@ -68,7 +69,7 @@ function ChangesTab() {
   return (
     <div className="flex flex-col gap-4">
       <Card flush>
-        <ChangeList of={{ ns, group, name }} limit={10} />
+        <ChangeList of={{ ns, group, name }} limit={10} empty={t.summary.noChanges} />
       </Card>
       <h2 className="-mb-2 text-sm font-semibold">{t.summary.happenings}</h2>
       <ActivityTab />
@@ -104,14 +105,15 @@ function Body({ service, row }: { service: ServiceDetail | undefined; row: Servi
   const refused = !may(me, ns, 'naming', 'w') && t.configs.mayNot;
   const titles = t.summary.tabs;
   const tabs = [
-    { key: 'summary', title: titles.summary, content: () => <SummaryTab service={service} why={refused} /> },
     { key: 'instances', title: titles.instances, content: () => <InstancesTab service={service} why={refused} /> },
+    { key: 'summary', title: titles.summary, content: () => <SummaryTab service={service} why={refused} /> },
     { key: 'callers', title: titles.callers, content: () => <CallersTab why={refused} /> },
     { key: 'traffic', title: titles.traffic, content: () => <TrafficTab why={refused} /> },
     { key: 'changes', title: titles.changes, content: () => <ChangesTab /> },
   ];
-  // Links of earlier releases filter the instances without naming their tab.
-  const tab = !search.tab && (search.q || search.meta) ? 'instances' : tabOf(search.tab);
+  // A service that has only a catalog entry has no instances to show.
+  const [firstTab] = useState(service || row?.expected ? 'instances' : 'summary');
+  const tab = tabOf(search.tab ?? firstTab);
   const absent = !service && t.summary.unregisteredText;
   return (
     <>
@@ -154,11 +156,12 @@ function Body({ service, row }: { service: ServiceDetail | undefined; row: Servi
           <Strip tone="info">{t.summary.unregisteredText}</Strip>
         </div>
       )}
+      <Problems />
       <LifecycleStrips />
       <Tabs
         label={name}
         value={tab}
-        onChange={(next) => change({ tab: next === 'summary' ? undefined : next, q: undefined, meta: undefined, page: undefined }, true)}
+        onChange={(next) => change({ tab: next === firstTab ? undefined : next, q: undefined, meta: undefined, page: undefined }, true)}
         tabs={tabs}
       />
       {editing && service && <ServiceForm ns={ns} service={service} onClose={() => setEditing(false)} />}

@@ -1,33 +1,23 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import { BellOff, BellRing } from 'lucide-react';
-import { useState, type ReactNode } from 'react';
+import type { ReactNode } from 'react';
 import { dnsKeys, getNames } from '../../api/dns';
-import { alarmsKey, listAlarms, type Alarm } from '../../api/reliability';
 import type { ServiceDetail } from '../../api/types';
 import { usePath } from '../../app/query';
-import { owns, useMe } from '../../app/server';
 import { useT } from '../../i18n';
-import { settings } from '../../lib/settings';
-import { useStore } from '../../lib/store';
 import { number } from '../../lib/time';
-import { Advice, ServerText } from '../../ui/advice';
-import { IconButton } from '../../ui/button';
 import { ConfigLink, linkLook } from '../../ui/link';
 import { MetadataChips } from '../../ui/metadata';
 import { Card, Facts } from '../../ui/page';
-import { Loaded, Strip } from '../../ui/states';
-import { Badge } from '../../ui/status';
+import { Loaded } from '../../ui/states';
 import { Time } from '../../ui/time';
-import { SilenceForm } from '../alarms/silences';
 import { OwnerCard } from '../catalog/card';
 import { useDependencies } from '../catalog/dependencies';
-import { PartyName, useCardRef } from '../catalog/parts';
+import { PartyName } from '../catalog/parts';
 import { ChangeList } from '../changes/list';
 import { NamesTab } from '../dns/names';
 import { Copyable } from '../dns/state';
 import { Samples } from '../samples/samples';
-import { useRefresh } from '../sla/parts';
 import { SlaBrief, SlaReport } from '../sla/report';
 import { useCallers, Verdict } from '../steering/callerlist';
 import { Versions } from '../traffic/versions';
@@ -40,50 +30,6 @@ function To({ tab, children }: { tab: string; children: ReactNode }) {
     <Link to="/ns/$ns/services/$group/$name" params={usePath()} search={{ tab }} className={`${linkLook} inline-flex min-h-6 items-center text-sm`}>
       {children}
     </Link>
-  );
-}
-
-const tones = { error: 'bad', warning: 'warn', note: 'info' } as const;
-
-function Firing() {
-  const t = useT();
-  const me = useMe();
-  const [silencing, setSilencing] = useState<Alarm>();
-  const asked = { ...useCardRef(), language: useStore(settings).language };
-  const alarms = useQuery({ queryKey: [...alarmsKey, asked], queryFn: () => listAlarms(asked), refetchInterval: useRefresh() }).data?.pageItems;
-  if (!alarms?.length) return null;
-  return (
-    <>
-      <ul aria-label={t.summary.firing} className="flex flex-col gap-2">
-        {alarms.map((alarm) => (
-          <li key={alarm.id}>
-            <Strip
-              tone={tones[alarm.severity]}
-              icon={BellRing}
-              action={
-                <span className="ml-auto flex items-center gap-3">
-                  <To tab="instances">{t.summary.instances}</To>
-                  {alarm.silenced ? (
-                    <Badge>{t.alarms.states.silenced}</Badge>
-                  ) : (
-                    owns(me, alarm.subject.namespaceId) && <IconButton icon={BellOff} label={t.alarms.silenceThis} onClick={() => setSilencing(alarm)} />
-                  )}
-                </span>
-              }
-            >
-              <b className="font-semibold">
-                <ServerText text={alarm.summary} />
-              </b>{' '}
-              · <Time at={alarm.since} />
-              <span className="block text-xs text-fg-2">
-                <Advice text={alarm.advice} />
-              </span>
-            </Strip>
-          </li>
-        ))}
-      </ul>
-      {silencing && <SilenceForm alarm={silencing} onClose={() => setSilencing(undefined)} />}
-    </>
   );
 }
 
@@ -168,14 +114,13 @@ export function SummaryTab({ service, why }: { service: ServiceDetail | undefine
   const { ns, group, name } = usePath();
   return (
     <div className="flex flex-col gap-4">
-      <Firing />
       <div className="grid items-start gap-4 lg:grid-cols-[minmax(0,3fr)_minmax(0,2fr)]">
         <div className="flex min-w-0 flex-col gap-4">
           <Versions why={why} />
           <Callers />
           <Configs />
           <Card flush title={t.summary.lastChanges} actions={<To tab="changes">{t.summary.allChanges}</To>}>
-            <ChangeList of={{ ns, group, name }} limit={5} compact />
+            <ChangeList of={{ ns, group, name }} limit={5} compact empty={t.summary.noChanges} />
           </Card>
         </div>
         <div className="flex min-w-0 flex-col gap-4">

@@ -1,6 +1,7 @@
 import { Plus, X } from 'lucide-react';
-import { useState } from 'react';
+import { useState, type InputHTMLAttributes } from 'react';
 import { callerKinds, saveIntentions, type Intentions } from '../../api/steering';
+import { UserInput, ServiceInput } from '../../app/references';
 import { useServer } from '../../app/server';
 import { useT } from '../../i18n';
 import { Button, IconButton } from '../../ui/button';
@@ -16,6 +17,13 @@ const examples = { app: 'web', user: 'ann', address: '10.0.0.0/8' };
 export const parseCaller = (text: string) => ({ kind: text.slice(0, text.indexOf(':')) as keyof typeof examples, name: text.slice(text.indexOf(':') + 1) });
 
 const blank = { action: 'allow', ...parseCaller('app:') };
+
+// An application usually has the name of the service that it registers.
+function CallerInput({ kind, ...rest }: InputHTMLAttributes<HTMLInputElement> & { kind: keyof typeof examples }) {
+  const { namespaceId } = useCardRef();
+  if (kind === 'app') return <ServiceInput {...rest} ns={namespaceId} />;
+  return kind === 'user' ? <UserInput {...rest} /> : <Input {...rest} />;
+}
 
 export function IntentionForm({ base, onClose }: { base: Intentions; onClose: () => void }) {
   const t = useT();
@@ -86,7 +94,7 @@ export function IntentionForm({ base, onClose }: { base: Intentions; onClose: ()
             ))}
           </Select>
           <div className="flex flex-[1_1_12rem] gap-1">
-            <Input aria-label={words.kinds[row.kind]} autoFocus={!row.name} placeholder={examples[row.kind]} {...cell(i, 'name')} />
+            <CallerInput kind={row.kind} aria-label={words.kinds[row.kind]} autoFocus={!row.name} placeholder={examples[row.kind]} {...cell(i, 'name')} />
             <IconButton label={t.common.remove} icon={X} onClick={() => setRows(rows.filter((_, at) => at !== i))} />
           </div>
         </div>

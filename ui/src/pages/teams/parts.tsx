@@ -1,7 +1,8 @@
-import { useId, type ReactNode } from 'react';
+import type { ReactNode } from 'react';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
-import { Field, Input } from '../../ui/field';
+import { Field } from '../../ui/field';
+import { ComboBox } from '../../ui/picker';
 
 /** A titled section of a long dialog. */
 export function Part({ title, hint, children }: { title: string; hint?: string; children: ReactNode }) {
@@ -28,7 +29,6 @@ interface AdderProps {
 /** An input for an existing or new name. Enter adds the name without submitting the form. */
 export function Adder({ label, hint, error, known, text, onText, onAdd }: AdderProps) {
   const t = useT();
-  const list = useId();
   const add = () => {
     if (error || !text.trim()) return;
     onAdd(text.trim());
@@ -38,24 +38,17 @@ export function Adder({ label, hint, error, known, text, onText, onAdd }: AdderP
     <Field label={label} hint={hint} error={error}>
       {(props) => (
         <div className="flex gap-2">
-          <Input
+          <ComboBox
             {...props}
-            list={list}
+            options={known.map(([value, title]) => ({ value, label: title || value }))}
             value={text}
             onChange={(event) => onText(event.target.value)}
             onKeyDown={(event) => {
-              if (event.key !== 'Enter' || event.nativeEvent.isComposing) return;
+              if (event.key !== 'Enter') return;
               event.preventDefault();
               add();
             }}
           />
-          <datalist id={list}>
-            {known.map(([value, title]) => (
-              <option key={value} value={value}>
-                {title}
-              </option>
-            ))}
-          </datalist>
           <Button onClick={add}>{t.common.add}</Button>
         </div>
       )}

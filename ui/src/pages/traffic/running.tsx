@@ -1,5 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { listSplits, splitKeys, type Traffic } from '../../api/splits';
+import { NamespaceName } from '../../app/namespace';
 import { may, useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
 import { ServiceLink } from '../../ui/link';
@@ -25,7 +26,11 @@ export function Rollout({ traffic, ns }: { traffic: Traffic; ns: string }) {
     <li className="gutter flex flex-col gap-2 py-2.5 text-sm">
       <div className="flex flex-wrap items-center gap-x-3 gap-y-2">
         <ServiceLink ns={traffic.namespaceId} group={traffic.groupName} service={traffic.serviceName} tab="traffic" className="font-medium" />
-        {!ns && <Badge>{traffic.namespaceId}</Badge>}
+        {!ns && (
+          <Badge>
+            <NamespaceName id={traffic.namespaceId} />
+          </Badge>
+        )}
         <SplitState traffic={traffic} />
         {traffic.state !== 'none' && (
           <div className="flex flex-wrap gap-2 sm:ml-auto">

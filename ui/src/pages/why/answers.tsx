@@ -6,7 +6,7 @@ import { repush } from '../../api/config';
 import { explainConfig, explainService, type ClientConfig, type Explanation, type Use } from '../../api/fleet';
 import { batch, namingKeys, queryInstances } from '../../api/naming';
 import { useAct } from '../../app/mutate';
-import { useNamespaces } from '../../app/namespace';
+import { useNamespaceNames, useNamespaces } from '../../app/namespace';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
@@ -71,18 +71,19 @@ function Verdict({ title, advice, children }: { title: string; advice?: string |
 
 function NearConfigs({ row }: { row: ClientConfig }) {
   const t = useT();
+  const nameOf = useNamespaceNames();
   return (
     <ul aria-label={t.why.near} className="flex w-full flex-col gap-2">
       {row.near?.map((near, i) => (
         <li key={pathOf(near)} className="flex items-center justify-between gap-3 text-sm">
           <span className="min-w-0 wrap-anywhere">
-            {pathOf(near)}
+            {pathOf(near, nameOf)}
             <span className="block text-xs text-fg-2">{near.differs.map((what) => t.why.differs[what]).join(' · ')}</span>
           </span>
           <Link
             to="/ns/$ns/configs/$group/$name"
             params={{ ns: near.namespaceId, group: near.groupName, name: near.dataId }}
-            aria-label={`${t.why.open} ${pathOf(near)}`}
+            aria-label={`${t.why.open} ${pathOf(near, nameOf)}`}
             className={buttonLink(i ? 'plain' : 'primary')}
           >
             {t.why.open}
@@ -96,6 +97,7 @@ function NearConfigs({ row }: { row: ClientConfig }) {
 /** Explains why a client has its current version of a config, and how to fix it. */
 export function ConfigAnswer({ row }: { row: ClientConfig }) {
   const t = useT();
+  const nameOf = useNamespaceNames();
   const me = useMe();
   const { language } = useStore(settings);
   const { data: spaces } = useNamespaces();
@@ -112,7 +114,7 @@ export function ConfigAnswer({ row }: { row: ClientConfig }) {
   const [title, advice] = {
     behind: [words.behind(relative(row.since)), words.behindAdvice],
     missing: [
-      nowhere ? words.noNamespace(row.namespaceId) : words.missing(pathOf(row)),
+      nowhere ? words.noNamespace(row.namespaceId) : words.missing(pathOf(row, nameOf)),
       row.optional ? words.optional : gray ? words.onlyGray : row.near?.length ? words.nearAdvice : words.missingAdvice,
     ],
     gray: [words.gray, words.grayAdvice],

@@ -1,8 +1,10 @@
 import { Link } from '@tanstack/react-router';
 import type { Near } from '../../api/config';
 import type { ClientConfig, ClientState } from '../../api/fleet';
+import { useNamespaceNames } from '../../app/namespace';
 import { usePath } from '../../app/query';
 import { useT } from '../../i18n';
+import type { NameOf } from '../../lib/namespaces';
 import { ConfigLink, linkLook } from '../../ui/link';
 import { State, type Level } from '../../ui/status';
 
@@ -61,11 +63,12 @@ export function ClientLink({ client }: { client: Named }) {
   );
 }
 
-export const pathOf = (c: Omit<Near, 'differs'>) => `${c.namespaceId} › ${c.groupName} › ${c.dataId}`;
+export const pathOf = (c: Omit<Near, 'differs'>, nameOf: NameOf = String) => `${nameOf(c.namespaceId)} › ${c.groupName} › ${c.dataId}`;
 
 /** Shows a listener's config. A missing config has no page, so the most similar existing config is linked instead. */
 export function ConfigCell({ row }: { row: ClientConfig }) {
   const t = useT();
+  const nameOf = useNamespaceNames();
   const near = row.optional ? undefined : row.near?.[0];
   return (
     <span className="block wrap-anywhere">
@@ -75,13 +78,13 @@ export function ConfigCell({ row }: { row: ClientConfig }) {
         <ConfigLink ns={row.namespaceId} group={row.groupName} dataId={row.dataId} tab="listeners" className="font-medium" />
       )}
       <span className="block text-xs text-fg-3">
-        {row.namespaceId} › {row.groupName}
+        {nameOf(row.namespaceId)} › {row.groupName}
       </span>
       {near && (
         <span className="block text-xs text-fg-2">
           {t.why.meant}{' '}
           <ConfigLink ns={near.namespaceId} group={near.groupName} dataId={near.dataId} tab="listeners" className="underline">
-            {near.differs.includes('namespace') || near.differs.includes('group') ? pathOf(near) : near.dataId}
+            {near.differs.includes('namespace') || near.differs.includes('group') ? pathOf(near, nameOf) : near.dataId}
           </ConfigLink>
         </span>
       )}

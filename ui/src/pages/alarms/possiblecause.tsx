@@ -1,0 +1,38 @@
+import { Link } from '@tanstack/react-router';
+import { Undo2 } from 'lucide-react';
+import type { PossibleCause } from '../../api/changes';
+import { may, useMe } from '../../app/server';
+import { useT } from '../../i18n';
+import { ServerText } from '../../ui/advice';
+import { linkLook } from '../../ui/link';
+import { Time } from '../../ui/time';
+
+/** Converts a console route from the server into the props of a Link. */
+export function routeOf(link: string) {
+  const [to = '', query] = link.split('?');
+  return { to, search: Object.fromEntries(new URLSearchParams(query)) };
+}
+
+/** The recent change that may have caused a problem, with links to its diff and to the preview of its undo. */
+export function CauseLine({ cause }: { cause: PossibleCause }) {
+  const words = useT().changes;
+  const ofConfig = cause.relation === 'config' || cause.relation === 'listened';
+  const writable = may(useMe(), cause.namespaceId || 'public', ofConfig ? 'config' : 'naming', 'w');
+  const action = `${linkLook} inline-flex min-h-6 items-center gap-1 font-medium`;
+  return (
+    <span className="flex flex-wrap items-center gap-x-3">
+      <span className="min-w-0 wrap-anywhere">
+        <b className="font-semibold">{words.possibleCause}</b> <ServerText text={cause.summary} /> · <Time at={cause.at} />
+      </span>
+      <Link {...routeOf(cause.link)} className={action}>
+        {words.viewDiff}
+      </Link>
+      {cause.undoLink && writable && (
+        <Link {...routeOf(cause.undoLink)} aria-label={words.undo.of(cause.summary)} className={action}>
+          <Undo2 size={13} aria-hidden />
+          {words.undo.one}
+        </Link>
+      )}
+    </span>
+  );
+}
