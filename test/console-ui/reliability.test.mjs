@@ -34,6 +34,7 @@ test('a service that is down is listed first and is given an objective, in Chine
   await settled(page);
   assert.deepEqual(await accessibility(page), []);
   await page.getByRole('link', { name: 'orders' }).click();
+  await page.getByRole('tab', { name: '概要' }).click();
   await page.getByRole('link', { name: '完整报告' }).click();
   await page.getByRole('img', { name: /90 天中有 [12] 天发生中断/ }).waitFor();
   await settled(page);

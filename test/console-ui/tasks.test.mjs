@@ -178,6 +178,7 @@ test('4: roll out a config value to 10% of clients and promote it, on one page',
 test('5: retire a service and identify its last caller', { skip }, async () => {
   const [page, dialog] = await begin();
   await find(page, 'legacy');
+  await page.getByRole('tab', { name: 'Summary' }).click();
   await page.getByRole('list', { name: 'Callers' }).getByText(/^web/).first().waitFor();
   await press(page, 'Edit entry');
   await dialog.getByLabel('Lifecycle').selectOption('Retired');

@@ -17,7 +17,7 @@ import { Blank, Loaded, RowSkeleton } from '../../ui/states';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { PolicyForm } from '../namespaces/policy';
-import { nameOf, DraftState, useTitle } from './parts';
+import { DraftState, nameOf, useTitle } from './parts';
 
 /** Lists the change requests of a namespace and shows whether it requires approval. */
 export function DraftsPage() {

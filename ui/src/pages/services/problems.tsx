@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { BellOff, BellRing, History } from 'lucide-react';
 import { useState } from 'react';
+import { Link } from '@tanstack/react-router';
 import { alarmsKey, getCause, listAlarms, type Alarm } from '../../api/reliability';
 import { owns, useMe } from '../../app/server';
 import { useT } from '../../i18n';
@@ -8,6 +9,7 @@ import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
 import { Advice, ServerText } from '../../ui/advice';
 import { IconButton } from '../../ui/button';
+import { linkLook } from '../../ui/link';
 import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
@@ -35,6 +37,9 @@ function Firing() {
               icon={BellRing}
               action={
                 <span className="ml-auto flex items-center gap-3">
+                  <Link to="/changes" search={{ ns: alarm.subject.namespaceId }} className={`${linkLook} inline-flex min-h-6 items-center`}>
+                    {t.summary.lastChanges}
+                  </Link>
                   {alarm.silenced ? (
                     <Badge>{t.alarms.states.silenced}</Badge>
                   ) : (
