@@ -230,7 +230,7 @@ test('Overview remembers its namespaces, pages show display names, and the searc
   const page = await enter('nacos');
   const sandbox = page.locator('main a[href*="/sandbox"]').first();
   await sandbox.waitFor();
-  await page.getByRole('button', { name: 'Limit Overview to namespaces' }).click();
+  await page.getByRole('button', { name: 'Namespace filter' }).click();
   for (const name of ['Production', 'public']) await page.getByRole('checkbox', { name }).click();
   await sandbox.waitFor({ state: 'detached' });
   assert.deepEqual(await accessibility(page), []);
@@ -240,6 +240,18 @@ test('Overview remembers its namespaces, pages show display names, and the searc
     await visit(page, at(path));
     assert.doesNotMatch(await page.getByRole('main').innerText(), new RegExp(uuid), path);
   }
+
+  await visit(page, at(`/ns/${uuid}/configs`));
+  await page.getByRole('checkbox', { name: /billing/ }).click();
+  await page.getByRole('button', { name: /^Delete/ }).click();
+  await page.getByRole('dialog').getByText('Production').first().waitFor();
+  await page.getByRole('button', { name: 'Cancel' }).click();
+  await visit(page, at('/alarms?tab=silences'));
+  await page.getByRole('button', { name: 'Add silence' }).click();
+  await page.getByRole('combobox', { name: 'Namespace' }).selectOption({ label: 'Production' });
+  await page.getByRole('combobox', { name: 'Name', exact: true }).fill('bil');
+  await page.locator('datalist option[value=billing]').waitFor({ state: 'attached' });
+  await page.getByRole('button', { name: 'Cancel' }).click();
 
   await page.keyboard.press('Control+k');
   const input = page.getByRole('dialog').getByRole('combobox');

@@ -7,7 +7,7 @@ export const admin = {
     allWell: 'All nodes and services are healthy.',
     allWellSeen: 'Everything you have access to is healthy.',
     allWellSelected: 'The selected namespaces are healthy.',
-    filter: 'Limit Overview to namespaces',
+    filter: 'Namespace filter',
     activityScope: 'Activity in all namespaces',
     createIt: 'Create namespace',
     asOf: 'Updated',

@@ -5,6 +5,7 @@ import { applyPlan, makePlan, readPlan, undoPlan, type Ask, type Item, type Plan
 import { ApiError } from '../../api/errors';
 import { useConsent } from '../../app/consent';
 import { useAct } from '../../app/mutate';
+import { NamespaceName } from '../../app/namespace';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Dialog } from '../../ui/dialog';
@@ -192,6 +193,16 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
       onClose={close}
       size="large"
       title={undoing ? t.bulk.undoTitle : title}
+      description={
+        ask?.namespaceId && (
+          <>
+            {t.common.namespace}{' '}
+            <b className="font-semibold">
+              <NamespaceName id={ask.namespaceId} />
+            </b>
+          </>
+        )
+      }
       footer={
         applied ? (
           <>

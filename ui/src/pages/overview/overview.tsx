@@ -1,5 +1,5 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
-import { useState } from 'react';
+import { useId, useState } from 'react';
 import { getOverview, overviewKeys, type Overview } from '../../api/overview';
 import { useNamespace, useNamespaceOptions } from '../../app/namespace';
 import { may, mayGlobal, seenIn, useMe, useServer } from '../../app/server';
@@ -48,6 +48,7 @@ function Dashboard({ data, only }: { data: Overview; only: string[] }) {
 export function OverviewPage() {
   const t = useT();
   const { language } = useStore(settings);
+  const filterId = useId();
   const options = useNamespaceOptions();
   const storageKey = `overview.namespaces.${useMe().username}`;
   const [only, setOnly] = useState(() => recall<string[]>(storageKey, []));
@@ -73,7 +74,10 @@ export function OverviewPage() {
         actions={
           <>
             {updated}
-            <Picker aria-label={t.overview.filter} placeholder={t.overview.scope} options={options} value={only} onChange={select} className="max-w-80" />
+            <label htmlFor={filterId} className="sr-only">
+              {t.overview.filter}
+            </label>
+            <Picker id={filterId} placeholder={t.overview.scope} options={options} value={only} onChange={select} className="max-w-80" />
           </>
         }
       />
