@@ -18,7 +18,8 @@ const rpcActivity = "activity"
 // activityRequest requests a node's activity counters, filtered by the permissions of User. A nil
 // User sees everything.
 type activityRequest struct {
-	User *string `json:"user,omitempty"`
+	User   *string  `json:"user,omitempty"`
+	Within []string `json:"within,omitempty"` // see auth.Viewer.Within; releases up to 0.4.0 ignore it
 
 	Namespace string `json:"namespace,omitempty"` // "" means all
 }
@@ -126,7 +127,7 @@ func (m *Monitor) collectActivity(ctx context.Context, namespace string, viewer 
 		e.add(&n)
 	}
 	add(m.localActivity(namespace, viewer))
-	e.nodes = peers.Ask(ctx, m.o.Peers, rpcActivity, activityRequest{viewer.User, namespace}, add)
+	e.nodes = peers.Ask(ctx, m.o.Peers, rpcActivity, activityRequest{viewer.User, viewer.Namespaces(), namespace}, add)
 	return e
 }
 

@@ -107,9 +107,10 @@ func (m *Monitor) GlanceIn(ctx context.Context, viewer auth.Viewer, ns, language
 	e := m.collectActivity(ctx, ns, viewer)
 	wg.Wait()
 	o.Problems = m.mergeProblems(ctx, language, append(current, clientFindings(&e.Problems, affected)...), firing)
+	o.Problems = problemsWithin(o.Problems, viewer.Namespaces())
 	o.Asked, o.Trends = e.nodes, m.clusterTrends(in, e)
 	o.Incidents, o.OmittedIncidents = groupIncidents(o.Problems, affected)
-	m.addCauses(ctx, o.Incidents, language, viewer)
+	m.addCauses(ctx, o.Incidents, language, viewer.Within(nil)) // a cause can be in another namespace
 	if m.o.Naming != nil {
 		m.addNaming(in, &o, e)
 	}

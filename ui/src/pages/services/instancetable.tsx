@@ -4,6 +4,7 @@ import { Eye, Pencil, Workflow } from 'lucide-react';
 import { useState } from 'react';
 import { batchWrite, namingKeys, queryInstances, type InstanceRow } from '../../api/naming';
 import { Everywhere, isEverywhere } from '../../app/everywhere';
+import { NamespaceName } from '../../app/namespace';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
@@ -73,7 +74,12 @@ function columns(t: Dictionary, over: boolean, onEdit: (row: InstanceRow) => voi
       <>
         <ServiceLink ns={row.namespaceId} group={row.groupName} service={row.serviceName} />
         <div className="text-xs text-fg-3">
-          {everywhere && `${row.namespaceId} › `}
+          {everywhere && (
+            <>
+              <NamespaceName id={row.namespaceId} />
+              {' › '}
+            </>
+          )}
           {row.groupName}
         </div>
       </>
@@ -90,7 +96,11 @@ function columns(t: Dictionary, over: boolean, onEdit: (row: InstanceRow) => voi
           {over && (
             <div className="md:hidden">
               <ServiceLink ns={row.namespaceId} group={row.groupName} service={row.serviceName} />
-              {everywhere && <div className="text-xs text-fg-3">{row.namespaceId}</div>}
+              {everywhere && (
+                <div className="text-xs text-fg-3">
+                  <NamespaceName id={row.namespaceId} />
+                </div>
+              )}
             </div>
           )}
           <div className="text-xs text-fg-3">
