@@ -44,7 +44,18 @@ export function InstanceForm({ row, onClose }: { row: InstanceRow; onClose: () =
   const save = () => {
     const { namespaceId, groupName, serviceName, clusterName, ip, port, ephemeral } = row;
     const switched = enabled === row.enabled ? undefined : enabled; // a drained instance must not stay disabled after a weight edit
-    const params = { namespaceId, groupName, serviceName, clusterName, ip, port, ephemeral, weight, enabled: switched, metadata: JSON.stringify(fromPairs(pairs)) };
+    const params = {
+      namespaceId,
+      groupName,
+      serviceName,
+      clusterName,
+      ip,
+      port,
+      ephemeral,
+      weight,
+      enabled: switched,
+      metadata: JSON.stringify(fromPairs(pairs)),
+    };
     change.run({
       write: { method: 'PUT', path: 'v3/console/ns/instance', params },
       label: enabled ? t.common.save : t.instances.acts.disable,
