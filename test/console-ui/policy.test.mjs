@@ -1,4 +1,4 @@
-// Tests namespace policies: confirmation by ID in a protected namespace, required change notes, and the marker color.
+// Tests namespace policies: confirmation by name or ID in a protected namespace, required change notes, and the marker color.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled } from './browser.mjs';
@@ -60,7 +60,7 @@ test('a policy is set using only the keyboard, marks the namespace on every page
   await done(page);
 });
 
-test('a protected namespace requires typing its ID before a publish, restore or delete', { skip }, async () => {
+test('a protected namespace requires typing its name or ID before a publish, restore or delete', { skip }, async () => {
   await on.to.publish('guarded.yaml', 'a: 1\n', { type: 'yaml', tenant: 'live' });
   await rule('live', { protected: 'true', noteRequired: 'true', color: 'red' });
   const page = await on.open();
@@ -71,7 +71,7 @@ test('a protected namespace requires typing its ID before a publish, restore or 
   await page.keyboard.press('ControlOrMeta+s');
   const publish = dialog.getByRole('button', { name: 'Publish' });
   const typed = dialog.getByLabel('Protected namespace: type Live to confirm');
-  await typed.fill('Live');
+  await typed.fill('LIVE');
   await dialog.getByLabel('Change note').fill('a larger pool');
   assert.equal(await disabled(publish), 'true');
   await typed.fill('live');

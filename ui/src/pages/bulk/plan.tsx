@@ -147,6 +147,7 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
   const plan = later ?? query.data;
   const undoing = Boolean(plan?.undoes);
   const [guarded] = plan?.items.filter(asks) ?? [];
+  const affectedNamespace = ask?.namespaceId && plan?.items[0]?.target.namespaceId; // for a clone, this is the destination
   const ofConfigs = guarded?.target.kind === 'config';
   const consent = useConsent(guarded?.target.namespaceId, { notes: ofConfigs, drafts: ofConfigs });
   const [expired, expire] = useExpiry(plan);
@@ -194,11 +195,11 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
       size="large"
       title={undoing ? t.bulk.undoTitle : title}
       description={
-        ask?.namespaceId && (
+        affectedNamespace && (
           <>
             {t.common.namespace}{' '}
             <b className="font-semibold">
-              <NamespaceName id={ask.namespaceId} />
+              <NamespaceName id={affectedNamespace} />
             </b>
           </>
         )
