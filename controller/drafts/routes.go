@@ -71,5 +71,6 @@ func (h *handlers) proposeRoute(r middleware.Route) middleware.Route {
 func (h *handlers) dryRunRoute(r middleware.Route) middleware.Route {
 	r.Path, r.Paths, r.Do = r.Path+"/dry-run", nil, h.preview(r.Do)
 	r.Unmasked, r.Proposes, r.DryRun = false, false, true
+	r.Tag = nil // every node has the data for a preview
 	return r
 }
