@@ -11,8 +11,9 @@ import (
 type Preview struct {
 	Action           string   `json:"action"` // the operation, such as publish, undo or replace
 	Namespace        string   `json:"namespaceId"`
-	RequiresApproval bool     `json:"requiresApproval"` // the write must be submitted as a change request
-	Effects          []Effect `json:"effects"`          // empty if the write would change nothing
+	NamespaceName    string   `json:"namespaceName,omitempty"` // the display name, if it differs from the ID
+	RequiresApproval bool     `json:"requiresApproval"`        // the write must be submitted as a change request
+	Effects          []Effect `json:"effects"`                 // empty if the write would change nothing
 }
 
 // Effect is the change to one subject, as its clients would see it.

@@ -53,9 +53,10 @@ func readConfigVersions(ctx context.Context, c *Call, k client.ConfigKey, masked
 // comparedKey is a key whose value differs between the first config (Source) and the second config
 // (Target). A value is nil if the config lacks the key.
 type comparedKey struct {
-	Path   string  `json:"path"`
-	Source *string `json:"source"`
-	Target *string `json:"target"`
+	Path    string  `json:"path"`
+	Source  *string `json:"source"`
+	Target  *string `json:"target"`
+	Profile string  `json:"profile,omitempty"`
 }
 
 func compareConfigs(ctx context.Context, c *Call) error {
@@ -84,7 +85,7 @@ func compareConfigs(ctx context.Context, c *Call) error {
 		missing := new("(not set)")
 		return cmp.Or(
 			Table(c, keys, "KEY\tFIRST\tSECOND", func(k comparedKey) []any {
-				return []any{k.Path, *cmp.Or(k.Source, missing), *cmp.Or(k.Target, missing)}
+				return []any{keyInProfile(k.Path, k.Profile), *cmp.Or(k.Source, missing), *cmp.Or(k.Target, missing)}
 			}),
 			c.Printf("\n%s", escapeControls(diff)),
 		)
@@ -146,8 +147,8 @@ func compareKeys(ctx context.Context, c *Call, first, second client.ConfigKey, f
 	case r.Locked == "secrets":
 		r.Keys, r.Total = append(r.Keys, r.WithoutSecrets.Keys...), r.WithoutSecrets.Total
 		c.Notef("Secrets that you do not have permission to view are not compared.")
-	case r.Locked != "":
-		c.Notef("Compared as text only: comparing keys requires valid YAML, JSON or properties, with the same format and documents on both sides.")
+	case r.Locked != "" && r.Total == 0:
+		c.Notef("Compared as text only: comparing keys requires valid YAML, JSON or properties, with the same format on both sides.")
 	case firstMD5 != "" && r.SourceMD5 != firstMD5: // Pharos 0.4.0 ignores the source's name
 		r.Keys, r.Total = []comparedKey{}, 0
 		c.Notef("Compared as text only: the first config has just changed, or the server is too old to compare these keys.")

@@ -18,6 +18,9 @@ const (
 // formatPreview returns a preview as text that is safe to print on a terminal.
 func formatPreview(c *Call, p *service.Preview) string {
 	text := fmt.Sprintf("Action: %s\nNamespace: %s\n", Printable(p.Action), Printable(cmp.Or(p.Namespace, publicNamespace)))
+	if p.NamespaceName != "" {
+		text += "Namespace name: " + Printable(p.NamespaceName) + "\n"
+	}
 	if p.RequiresApproval {
 		text += "Approval: required\n"
 	}
@@ -101,19 +104,23 @@ func valueLines(values *service.ValueChanges) []string {
 	}
 	lines := []string{"Values:"}
 	for _, v := range values.Keys {
-		if v.Profile != "" {
-			v.Key += " (profile " + v.Profile + ")"
-		}
 		change := cmp.Or(v.Before, "(not set)") + " -> " + cmp.Or(v.After, "(not set)")
 		if v.Secret {
 			change = "secret " + map[string]string{"add": "added", "update": "changed", "remove": "removed"}[v.Action]
 		}
-		lines = append(lines, "  "+v.Key+": "+change)
+		lines = append(lines, "  "+keyInProfile(v.Key, v.Profile)+": "+change)
 	}
 	if more := values.Total - len(values.Keys); more > 0 {
 		lines = append(lines, fmt.Sprintf("  and %d more", more))
 	}
 	return lines
+}
+
+func keyInProfile(key, profile string) string {
+	if profile == "" {
+		return key
+	}
+	return key + " (profile " + profile + ")"
 }
 
 // noteWarnings prints the warnings of a preview, which may be nil, to standard error.

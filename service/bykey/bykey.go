@@ -32,7 +32,7 @@ func lockedError(locked string, c Copy) error {
 	code, text := service.BadParam, map[string]string{ //nolint:gosec // messages, not credentials
 		lockedFormat:     "cannot match keys between the source and target configs; copy the whole config instead",
 		lockedUnsafe:     "the new value cannot be inserted so that clients read it exactly as entered; edit the config directly",
-		lockedInvalid:    "the resulting content would fail validation; edit the config directly",
+		lockedInvalid:    "the resulting content would fail validation, for example because a route or rule would lack a required key; edit the config directly to see the error",
 		lockedChanged:    "the config was modified or deleted by another request; reload it and try again",
 		lockedPermission: "you do not have permission to modify this config",
 		lockedSecrets:    "the config contains secrets that you do not have permission to view",

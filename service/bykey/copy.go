@@ -10,6 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service/bulk"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/keypaths"
+	"github.com/pharos-registry/pharos/service/mask"
 )
 
 // Limits on a key copy: the number of keys, and the total bytes parsed. The target is reparsed once
@@ -32,6 +33,8 @@ type Key struct {
 	Source *string `json:"source"` // the value in the source config; nil if it lacks the key
 	Target *string `json:"target"`
 	Fixed  bool    `json:"fixed"` // the key cannot be copied individually
+
+	Profile string `json:"profile,omitempty"` // the Spring profiles to which the key is limited
 }
 
 // Compared lists the keys that differ between two configs.
@@ -102,8 +105,26 @@ func (s *Service) Compare(ctx context.Context, actor *bulk.Actor, t *Transfer) (
 		out.Keys, out.Total = list.Keys, list.Total
 	} else {
 		out.Locked = lockedFormat
+		out.Keys, out.Total = s.differingValues(x)
 	}
 	return out, nil
+}
+
+// differingValues compares the effective values of two texts whose documents cannot be paired. No
+// key is offered for copying.
+func (s *Service) differingValues(x copyContents) (keys []Key, total int) {
+	values := cmp.Or(keypaths.ChangedValues(x.format, x.target, x.source, s.masker.Spans), &service.ValueChanges{})
+	keys = make([]Key, len(values.Keys))
+	for i, v := range values.Keys {
+		keys[i] = Key{Path: v.Key, Fixed: true, Profile: v.Profile}
+		if v.Action != "remove" {
+			keys[i].Source = new(cmp.Or(v.After, mask.Token))
+		}
+		if v.Action != "add" {
+			keys[i].Target = new(cmp.Or(v.Before, mask.Token))
+		}
+	}
+	return keys, values.Total
 }
 
 // differingKeys compares two texts, and returns nil if their keys cannot be matched. If readOnly is
@@ -116,7 +137,7 @@ func (s *Service) differingKeys(format, source, target string, readOnly bool) *k
 	out := &keyList{Keys: []Key{}, Total: len(all)}
 	sourceValue, targetValue := s.valueFormatter(source), s.valueFormatter(target)
 	for _, d := range all[:min(len(all), maxHits)] {
-		out.Keys = append(out.Keys, Key{d.Path, sourceValue(d.Source), targetValue(d.Target), d.Fixed || readOnly})
+		out.Keys = append(out.Keys, Key{d.Path, sourceValue(d.Source), targetValue(d.Target), d.Fixed || readOnly, d.Profile})
 	}
 	return out
 }

@@ -60,6 +60,7 @@ var chineseTranslations = map[string]string{
 	"is subscribed using %s; clusters: %s":                                                       "通过 %s 订阅；集群：%s",
 	"excludes no instances, because the client's labels (%s) match either all instances or none": "未排除任何实例：所有实例都带有或都不带客户端的标签（%s）",
 	"%d more are not shown; specify an address to check a single instance":                       "另有 %d 个未显示，可按地址单独查询",
+	"is disabled by a drain; to end the drain, run pharos instance drain %s --undo -n %s":        "因摘流而下线；要结束摘流，请运行 pharos instance drain %s --undo -n %s",
 	"is disabled": "已下线",
 	"is in the cluster %s, but the client requests %s":                                        "属于集群 %s，而客户端请求的是 %s",
 	"is unhealthy, and the client requests only healthy instances":                            "不健康，而客户端只请求健康实例",

@@ -15,6 +15,7 @@ type Difference struct {
 	Path           string
 	Source, Target *[2]int // byte range of the value; nil if the key is missing
 	Fixed          bool    // true if the Copy function cannot copy this key
+	Profile        string  // the Spring profiles of the key's document, if the texts have several documents
 }
 
 // treePair holds the parsed source and target of a key copy. Both have the same format.
@@ -124,7 +125,28 @@ func Differences(format, source, target string) ([]Difference, error) {
 			all = append(all, Difference{Path: n.path, Target: &[2]int{n.from, n.to}, Fixed: true})
 		}
 	}
+	profiles := p.source.profilesByDocument()
+	for i := range all {
+		all[i].Profile = profiles[documentPrefix.FindString(all[i].Path)]
+	}
 	return all, nil
+}
+
+var documentPrefix = regexp.MustCompile(`^#\d+\.`)
+
+// profilesByDocument returns the profiles of a multi-document text, by the prefix of each document's paths.
+func (t *tree) profilesByDocument() map[string]string {
+	if t.documentSignature() == nil {
+		return nil
+	}
+	documents, _ := t.documents(readOptions{})
+	all := map[string]string{}
+	for _, leaves := range documents {
+		if profiles, _ := splitActivation(leaves); len(leaves) > 0 {
+			all[documentPrefix.FindString(leaves[0].node.path)] = shorten(strings.Join(profiles, ", "))
+		}
+	}
+	return all
 }
 
 // findDestination returns the target node that receives a source leaf, or nil if the leaf cannot be

@@ -32,6 +32,10 @@ func ChangedValues(format, before, after string, findSecrets func(text string) [
 	out := &service.ValueChanges{Keys: []service.ValueChange{}}
 	for _, k := range keysOf(old, updated) {
 		a, b := old.effective(k), updated.effective(k)
+		if a.equal(b) {
+			continue
+		}
+		a, b = alignItems(k.path, a, b)
 		for _, path := range changedLeaves(a, b) {
 			if out.Total++; out.Total <= maxListed {
 				out.Keys = append(out.Keys, describeChange(k.profile, a.leaves[path], b.leaves[path]))

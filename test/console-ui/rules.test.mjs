@@ -103,7 +103,7 @@ test('a new rule is validated and published, and does not overwrite a concurrent
 
   await fill(page, { Resource: 'mine' });
   await press(page, 'Review and publish');
-  await dialog.waitFor();
+  await dialog.getByRole('group', { name: 'Changed values' }).getByText('mine').waitFor();
   await on.to.post('v1/cs/configs', { group, dataId: 'cart-degrade-rules', content: '[]' });
   await press(dialog, 'Publish');
   await dialog.getByText('Another user has changed').waitFor();

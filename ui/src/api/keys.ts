@@ -73,6 +73,7 @@ export interface KeyDifference {
   path: string;
   source: string | null;
   target: string | null;
+  profile?: string;
   fixed: boolean;
 }
 

@@ -1,5 +1,6 @@
 import { del, get, post, type Params } from './http';
 import type { Said } from './policy';
+import type { Write } from './preview';
 import type { Page } from './types';
 
 const root = 'v3/admin/governance/rule';
@@ -86,5 +87,5 @@ export const catalogQuery = { queryKey: ['ruleKinds'], queryFn: () => get<{ kind
 export const listRules = (namespaceId: string, query: Params) => get<Page<RuleRow>>(`${root}/list`, { namespaceId, ...query });
 export const getRule = (ref: RuleRef) => get<Rule>(root, ref);
 export const previewRule = (change: Change) => post<Draft>(`${root}/preview`, change);
-export const publishRule = (change: Change, expect: string, said: Said) => post(root, { ...change, expect, ...said });
+export const publishRule = (change: Change, expect: string): Write => ({ method: 'POST', path: root, params: { ...change, expect } });
 export const deleteRule = (ref: RuleRef, expect: string, said: Said) => del(root, { ...ref, expect, ...said });

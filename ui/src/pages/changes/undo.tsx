@@ -306,6 +306,15 @@ export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: ()
             </div>
           ),
       )}
+      {places.filter(Boolean).map((ns) => (
+        <Consent
+          key={ns}
+          ns={ns}
+          events={eventsIn(ns)}
+          approval={needsApproval(ns)}
+          onChange={(at, consent) => setConsents((old) => ({ ...old, [at]: consent }))}
+        />
+      ))}
       {conflict?.key === 'undo_conflict' ? (
         <Conflict error={conflict} config={ofConflict[0]} />
       ) : conflict ? (
@@ -333,15 +342,6 @@ export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: ()
         </div>
       )}
       {!act.isPending && !preview.why && later.some((event) => isConfig(event) && !included.includes(event)) && <Strip tone="info">{words.laterKept}</Strip>}
-      {places.filter(Boolean).map((ns) => (
-        <Consent
-          key={ns}
-          ns={ns}
-          events={eventsIn(ns)}
-          approval={needsApproval(ns)}
-          onChange={(at, consent) => setConsents((old) => ({ ...old, [at]: consent }))}
-        />
-      ))}
     </Dialog>
   );
 }

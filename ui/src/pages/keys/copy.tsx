@@ -11,6 +11,7 @@ import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
 import { CodeDiff } from '../../ui/code/lazy';
 import { Loaded } from '../../ui/states';
+import { Badge } from '../../ui/status';
 import { PreviewDialog } from '../preview/preview';
 import { Snippet } from './parts';
 
@@ -100,7 +101,7 @@ function Choice({ transfer, compared, onDone }: Props & { compared: Compared }) 
           ))}
         </div>
         <ul tabIndex={0} aria-label={t.compare.keyCount} className="max-h-56 divide-y divide-line overflow-y-auto">
-          {keys.map(({ path, source, target, fixed }, i) => (
+          {keys.map(({ path, source, target, fixed, profile }, i) => (
             <li key={i} className={grid}>
               <Checkbox
                 quiet
@@ -110,7 +111,7 @@ function Choice({ transfer, compared, onDone }: Props & { compared: Compared }) 
                 onChange={(on) => setPaths(on ? [...paths, path] : paths.filter((one) => one !== path))}
               />
               <span className="text-xs font-medium wrap-anywhere max-md:col-span-2">
-                {path}
+                {profile ? path.replace(/^#\d+\./, '') : path} {profile && <Badge level="info">{t.preview.values.profile(profile)}</Badge>}
                 {fixed && !locked && source !== null && <span className="block font-normal text-warn">{t.byKey.tied}</span>}
               </span>
               <span className="flex max-md:col-start-2">{value(target)}</span>
@@ -159,7 +160,11 @@ export function KeyChoice({ children, lockedText, ...props }: KeyChoiceProps) {
       {({ withoutSecrets, ...rest }) => {
         const compared = { ...rest, ...withoutSecrets };
         const { keys, locked } = compared;
-        const note = withoutSecrets ? t.compare.masked : locked ? (lockedText?.[locked] ?? t.byKey.problems[locked]) : !keys.length && t.compare.sameValues;
+        const note = withoutSecrets
+          ? t.compare.masked
+          : locked
+            ? (!keys.length && lockedText?.[locked]) || t.byKey.problems[locked]
+            : !keys.length && t.compare.sameValues;
         return (
           <>
             {keys.length ? <Choice key={compared.sourceMd5 + compared.targetMd5} {...props} compared={compared} /> : !withoutSecrets && children}

@@ -29,10 +29,10 @@ export function PreviewView({ preview: { namespaceId, requiresApproval, effects 
   const [count, setCount] = useState(pageSize);
   // In a long list, a warning must not be hidden on a later page.
   const ordered = effects.length > maxExpanded ? effects.toSorted((a, b) => Number(!a.warnings?.length) - Number(!b.warnings?.length)) : effects;
-  const scoped = !effects.length || effects.some((effect) => effect.namespaceId);
+  const scoped = effects.some((effect) => effect.namespaceId);
   return (
     <section className="min-w-0 shrink-0 overflow-hidden rounded-lg border border-line bg-surface text-sm">
-      <div className="flex flex-wrap items-center gap-x-3 gap-y-1 border-b border-line bg-sunken px-3 py-2 wrap-anywhere">
+      <div hidden={!effects.length} className="flex flex-wrap items-center gap-x-3 gap-y-1 border-b border-line bg-sunken px-3 py-2 wrap-anywhere">
         <span>
           {scoped ? (
             <>

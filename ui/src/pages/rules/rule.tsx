@@ -74,7 +74,7 @@ function Editor({ at, kind, rule }: { at: RuleRef; kind: RuleKind; rule: Rule })
     setEdit(undefined);
     review.forget();
   };
-  const review = useReview(kind, discard);
+  const review = useReview(discard);
   const guard = useBlocker({ shouldBlockFn: () => Boolean(edit), enableBeforeUnload: () => Boolean(edit), withResolver: true });
   const { md5, value } = edit ?? { md5: rule.md5, value: startOf(kind, rule) };
   const problems = review.problems ?? rule.problems;

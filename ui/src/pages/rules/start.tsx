@@ -98,7 +98,7 @@ export function PresetDialog({
   const t = useT();
   const place = usePlace(kind, preset.target, service);
   const [inputs, setInputs] = useState(() => initial(preset.inputs));
-  const review = useReview(kind, place.open);
+  const review = useReview(place.open);
   const problems = review.problems ?? [];
   const elsewhere = problems.some((one) => !preset.inputs.fields!.some((field) => one.path === `/${field.name}`));
   return (

@@ -1,0 +1,44 @@
+package keypaths
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// alignItems matches the items of two versions of a list by id, name or resource, so that a new item
+// does not appear to change all items after it. It leaves the lists as they are if the items have no
+// such identity or were reordered.
+func alignItems(path string, a, b setting) (setting, setting) {
+	for _, key := range identityKeys() {
+		x, oldIDs := a.byIdentity(path, key)
+		y, newIDs := b.byIdentity(path, key)
+		missing := func(id string) bool { return x.leaves[id+"."+key].node == nil || y.leaves[id+"."+key].node == nil }
+		if oldIDs != nil && newIDs != nil && slices.Equal(slices.DeleteFunc(oldIDs, missing), slices.DeleteFunc(newIDs, missing)) {
+			return x, y
+		}
+	}
+	return a, b
+}
+
+// byIdentity returns the list at path with each index replaced by the item's value of key, and those
+// values in order. It returns no values unless every item has a unique one.
+func (s setting) byIdentity(path, key string) (out setting, ids []string) {
+	for {
+		l := s.leaves[path+"["+strconv.Itoa(len(ids))+"]."+key]
+		if l.node == nil || l.secret || len(l.node.value) > maxPathBytes {
+			break
+		}
+		ids = append(ids, strconv.Quote(l.node.value))
+	}
+	out.leaves = map[string]leaf{}
+	for at, l := range s.leaves {
+		digits, rest, _ := strings.Cut(strings.TrimPrefix(at[len(path):], "["), "]")
+		i, err := strconv.Atoi(digits)
+		if err != nil || i >= len(ids) || out.leaves[ids[i]+rest].node != nil {
+			return s, nil
+		}
+		out.leaves[ids[i]+rest] = l
+	}
+	return out, ids
+}
