@@ -140,7 +140,7 @@ func (s *Service) updateOverlay(ctx context.Context, k Key, at overlayKey, c ove
 	}
 	v := s.View(k)
 	if in := v.find(at); in != nil && in.Drained() && c.enabled != nil && *c.enabled {
-		return service.Errorf(service.BadInstance, `cannot enable a drained instance; if its process keeps running, run "pharos instance drain %s --undo"`, in.IP)
+		return service.Errorf(service.BadInstance, `cannot enable a drained instance; if its process keeps running, run "pharos instance drain %s --undo -n %s"`, Address(in.IP, in.Port), k.Namespace)
 	}
 	c.inRollout = v.served != nil
 	return s.putOverlays(ctx, k, []overlayKey{at}, c.apply)

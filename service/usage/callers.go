@@ -3,6 +3,7 @@ package usage
 import (
 	"cmp"
 	"hash/maphash"
+	"maps"
 	"slices"
 	"time"
 
@@ -16,12 +17,18 @@ type callerResolver struct {
 	seed    maphash.Seed
 	index   []addressEntry // sorted by address hash; a slice is much smaller than a map, and can be reused
 	builtAt time.Time      // when index was built; zero forces a rebuild on next use
+
+	shared map[uint64]time.Time // when several services last had the address with this hash
 }
+
+// sharedAddressTTL is how long an address counts as shared after all services but one have left it.
+// Otherwise the reads of a service that fails to start would be attributed to its neighbor.
+const sharedAddressTTL = time.Hour
 
 // addressEntry maps an address to the service that has instances there.
 type addressEntry struct {
 	addressHash uint64      // hash of the IP address
-	service     *naming.Key // nil if several services share the address
+	service     *naming.Key // any one of them, if the address is shared
 }
 
 func (c *callerResolver) buildIndex() {
@@ -30,11 +37,15 @@ func (c *callerResolver) buildIndex() {
 	c.naming.EachAddress(func(ip string, k *naming.Key) { all = append(all, addressEntry{maphash.String(c.seed, ip), k}) })
 	slices.SortFunc(all, func(a, b addressEntry) int { return cmp.Compare(a.addressHash, b.addressHash) })
 	c.index, c.builtAt = all[:0], time.Now()
+	if c.shared == nil {
+		c.shared = map[uint64]time.Time{}
+	}
+	maps.DeleteFunc(c.shared, func(_ uint64, at time.Time) bool { return c.builtAt.Sub(at) > sharedAddressTTL })
 	for _, r := range all {
 		if n := len(c.index) - 1; n < 0 || c.index[n].addressHash != r.addressHash {
 			c.index = append(c.index, r)
 		} else if c.index[n].service != r.service {
-			c.index[n].service = nil
+			c.shared[r.addressHash] = c.builtAt
 		}
 	}
 }
@@ -49,7 +60,7 @@ func (c *callerResolver) serviceAt(ip []byte) *naming.Key {
 		c.buildIndex()
 	}
 	i, ok := slices.BinarySearchFunc(c.index, maphash.Bytes(c.seed, ip), func(r addressEntry, address uint64) int { return cmp.Compare(r.addressHash, address) })
-	if !ok {
+	if !ok || !c.shared[c.index[i].addressHash].IsZero() {
 		return nil
 	}
 	return c.index[i].service

@@ -227,3 +227,20 @@ func BenchmarkQuery(b *testing.B) {
 		})
 	}
 }
+
+func TestFailedServiceIsNotMistakenForItsNeighbor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := st.New(t, 1)
+		cluster.Start()
+		const ip = "127.0.0.9"
+		n := newNode(t, cluster.Nodes[0])
+		n.connect(ip, key("gateway"))
+		n.connect(ip, key("orders"))
+		name := func() string { return n.usage.Namer(auth.Viewer{})(ip, "app") }
+		st.Equal(t, "with two services", name(), "app")
+		st.Must(t, n.Naming.Publish(ip, key("orders"), nil))
+		st.Equal(t, "after one has failed", name(), "app")
+		time.Sleep(61 * time.Minute)
+		st.Equal(t, "an hour later", name(), "gateway")
+	})
+}

@@ -274,7 +274,7 @@ export const admin = {
     protected: 'protected',
     protectText: (id: string) => `Users must type ${id} to publish, delete or import in this namespace.`,
     noteRequired: 'note required',
-    noteText: 'Every change needs a note, which appears in the change history.',
+    noteText: 'Every change needs a note, which appears in the change history. With the tables of Nacos before 2.5, only the audit log has it.',
     color: 'Environment color',
     noColor: 'None',
     colors: { red: 'Red', orange: 'Orange', yellow: 'Yellow', green: 'Green', teal: 'Teal', blue: 'Blue', purple: 'Purple', gray: 'Gray' },

@@ -2,6 +2,7 @@ import { useNavigate } from '@tanstack/react-router';
 import { useState } from 'react';
 import type { Preset, RuleKind, Target } from '../../api/rules';
 import { usePath } from '../../app/query';
+import { ServiceInput } from '../../app/references';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { FormDialog } from '../../ui/dialog';
@@ -44,7 +45,13 @@ function usePlace(kind: RuleKind, target: Target, service: string) {
             )}
           </Field>
         )}
-        {input(wordFor(t.rules.labels, named), name, setName, named === 'interface' && t.rules.interfaceHint)}
+        {named === 'interface' ? (
+          input(wordFor(t.rules.labels, named), name, setName, t.rules.interfaceHint)
+        ) : (
+          <Field label={wordFor(t.rules.labels, named)}>
+            {(props) => <ServiceInput {...props} ns={ns} autoCapitalize="none" value={name} onChange={(event) => setName(event.target.value.trim())} />}
+          </Field>
+        )}
       </>
     ),
     config: (
