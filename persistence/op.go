@@ -25,6 +25,10 @@ type Result struct {
 	Time    time.Time   // the op's time, at the precision that the database stores
 	Keys    []ConfigKey // affected configs, if the op does not name them
 
+	// NoHistory is set by PublishGray and RemoveGray if the tables predate Nacos 2.5, whose config
+	// history is the first to record canary versions.
+	NoHistory bool `json:"-"`
+
 	// The following fields are set by PublishConfig to the values that the config has after the
 	// write. They are for local observers and are not sent between nodes.
 	AppName string  `json:"-"`

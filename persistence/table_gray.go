@@ -129,6 +129,7 @@ func (g PublishGray) run(tx *txn) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	res.NoHistory = !tx.layout.hasHistoryExt
 	return res, g.addHistory(tx, old)
 }
 
@@ -271,7 +272,7 @@ func (g RemoveGray) run(tx *txn) (Result, error) {
 	if err := tx.removeLegacyGray(g.ConfigKey, g.Name); err != nil {
 		return Result{}, err
 	}
-	return Result{ID: old.ID, N: 1, Time: g.Time}, tx.addHistory(old.toHistoryRow(g.Writer, "D"))
+	return Result{ID: old.ID, N: 1, Time: g.Time, NoHistory: !tx.layout.hasHistoryExt}, tx.addHistory(old.toHistoryRow(g.Writer, "D"))
 }
 
 // firstErr returns err, or fallback if err is nil.

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
@@ -60,6 +61,7 @@ func listAlarms(ctx context.Context, c *Call) error {
 		return err
 	}
 	rows = slices.DeleteFunc(rows, func(a alarm.View) bool { return c.Group != "" && a.Subject.Group != c.Group })
+	defer printCauses(c, rows)
 	return Table(c, rows, "NAME\tNAMESPACE\tCONDITION\tSEVERITY\tSTATE\tSINCE\tSUMMARY", func(a alarm.View) []any {
 		state := a.State
 		if a.Silenced && state == alarm.Firing {
@@ -67,6 +69,28 @@ func listAlarms(ctx context.Context, c *Call) error {
 		}
 		return []any{cmp.Or(a.Subject.Name, "-"), cmp.Or(a.Subject.Namespace, "-"), a.Condition, a.Severity, state, localTime(a.Since), a.Summary}
 	})
+}
+
+// printCauses prints each possible cause of the firing alarms once, to standard error.
+func printCauses(c *Call, alarms []alarm.View) {
+	var causes []*alarm.PossibleCause
+	names := map[string][]string{}
+	for i := range alarms {
+		a := &alarms[i]
+		if x := a.PossibleCause; x != nil && a.State == alarm.Firing && !slices.Contains(names[x.ID], a.Subject.Name) {
+			if names[x.ID] = append(names[x.ID], a.Subject.Name); len(names[x.ID]) == 1 {
+				causes = append(causes, x)
+			}
+		}
+	}
+	for _, x := range causes {
+		c.Notef("Possible cause for %s: %s at %s", strings.Join(names[x.ID], ", "), x.Summary, localTime(x.At))
+		if x.Undone {
+			c.Notef("  This change was undone.")
+		} else if x.UndoCommand != "" {
+			c.Notef("  To undo it: %s", x.UndoCommand)
+		}
+	}
 }
 
 func addSilence(ctx context.Context, c *Call) error {

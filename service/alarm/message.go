@@ -92,6 +92,9 @@ func (c composer) causeLines(cause *PossibleCause, earlier []View) string {
 		return ""
 	}
 	text := fmt.Sprintf(c.choose("Possible cause: %s at %s\n", "可能的原因：%s（%s）\n"), cause.Summary, formatTime(cause.At, c.zone))
+	if cause.Undone {
+		text += c.choose("This change was undone.\n", "该变更已撤销。\n")
+	}
 	if slices.ContainsFunc(earlier, func(v View) bool { return v.PossibleCause != nil && v.PossibleCause.ID == cause.ID }) {
 		return text
 	}

@@ -19,6 +19,9 @@ type PossibleCause struct {
 	// that the service uses, or "dependency" for a service that it calls.
 	Relation string `json:"relation"`
 	UndoLink string `json:"undoLink,omitempty"` // like Link; empty if the change cannot be undone
+
+	UndoCommand string `json:"undoCommand,omitempty"` // the command line that undoes the change, if any
+	Undone      bool   `json:"undone,omitempty"`      // the change has been taken back, so no undo is offered
 }
 
 // CauseFinder returns a new PossibleCause, or nil, for each problem. A problem whose Since is 0 has

@@ -15,6 +15,7 @@ type Act struct {
 	Note          string // the author's reason for the change
 	Stranger      bool   // the caller is unauthenticated, which management endpoints do not allow
 	TimedStep     bool   // a scheduled rollout step, which sends no notification to receivers
+	Protective    bool   // a job that stops a rollout or restores traffic, which is never a possible cause
 	NoUndo        bool   // the changes cannot be undone from the change history
 	// ID is shared by all changes of the operation. Several changes to one subject are recorded as
 	// their net effect.

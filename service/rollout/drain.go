@@ -184,8 +184,10 @@ func (s *Service) DrainAddress(ctx context.Context, r DrainRequest) (DrainResult
 	defer timeout.Stop()
 	for {
 		delay, done := d.advance(ctx)
-		if done {
-			return newDrainResult(d.active(), skipped), nil
+		if d.checkLosses(ctx); done {
+			result := newDrainResult(d.active(), skipped)
+			result.Warnings = append(result.Warnings, d.lossWarnings()...)
+			return result, nil
 		}
 		select {
 		case <-time.After(delay):
@@ -206,9 +208,14 @@ func (s *Service) UndrainAddress(ctx context.Context, t DrainTarget) (DrainResul
 	if err != nil {
 		return DrainResult{}, err
 	}
+	d, changes := &addressDrain{s: s, hosts: t.hosts()}, make([]DrainChange, len(keys))
+	for i, k := range keys {
+		changes[i] = d.pendingChange(k, true)
+	}
 	if status := s.queryDrain(ctx, &t, drainUndo, keys); status.SilentNodes > 0 {
 		return DrainResult{}, service.Errorf(service.Unavailable, "some instances may still be drained, because a node did not respond; try again")
 	}
+	s.onDrain(ctx, changes)
 	return newDrainResult(keys, nil), nil
 }
 
@@ -279,7 +286,7 @@ func (d *addressDrain) addServices(keys []naming.Key) (added bool) {
 		}
 		x := &serviceDrain{}
 		if d.r.Force {
-			x.phase, d.stage = phaseForced, stageDisabling
+			x.phase, x.change, d.stage = phaseForced, d.pendingChange(k, false), stageDisabling
 		}
 		d.services[k], added = x, true
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -29,6 +30,10 @@ const (
 type serviceDrain struct {
 	phase   servicePhase
 	retryAt time.Time // restored instances are not drained before this time
+
+	// The following fields are set only in a forced drain.
+	change DrainChange
+	losses []service.Warning
 }
 
 // keysIn returns the services that are in one of the phases.

@@ -120,7 +120,7 @@ func (m *splitMonitor) nextSplit(k naming.Key, d doctable.Record[Split], alarms 
 			reason = HeldUnhealthy
 		}
 		if reason != "" {
-			return x.withStop(x.Guard, reason), &audit.Act{Job: "split guard", Note: reason, ID: fmt.Sprint("split guard ", k, since)}
+			return x.withStop(x.Guard, reason), &audit.Act{Job: "split guard", Note: reason, ID: fmt.Sprint("split guard ", k, since), Protective: true}
 		}
 	}
 	// A gradual increase pauses while the canary is unhealthy. Otherwise the canary would, on

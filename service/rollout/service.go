@@ -40,6 +40,8 @@ type Service struct {
 	splits *doctable.Table[Split]
 	wake   service.Signal
 	drains atomic.Int64 // the number of DrainAddress calls in progress
+
+	onDrain func(context.Context, []DrainChange)
 }
 
 // New loads the plans and splits. Call it before the node serves requests.
@@ -50,7 +52,7 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	if o.Alarms == nil {
 		o.Alarms = func() []Alarm { return nil }
 	}
-	s = &Service{o: o, wake: make(service.Signal, 1)}
+	s = &Service{o: o, wake: make(service.Signal, 1), onDrain: func(context.Context, []DrainChange) {}}
 	peers.Handle(o.Peers, rpcCallers, s.localCallers)
 	peers.Handle(o.Peers, rpcDelivery, s.localDelivery)
 	peers.Handle(o.Peers, rpcDrain, s.localDrain)

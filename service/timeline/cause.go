@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"net/url"
 	"slices"
 	"sync"
 	"time"
@@ -63,19 +62,24 @@ func (f *causeFinder) find(ctx context.Context, problems []alarm.Finding, viewer
 	for i := range problems {
 		onsets[i] = onset{problems[i].Subject, problems[i].Since}
 	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), causeTimeout) // other callers share the result
+	defer cancel()
 	suspects, missing := f.cached(onsets)
 	if len(missing) > 0 {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), causeTimeout) // other callers share the result
-		defer cancel()
 		found := f.search(ctx, missing)
 		f.store(found)
 		maps.Copy(suspects, found)
 	}
 	hidden := func(e *Event) bool { return !f.s.canView(viewer, e) || r != nil && !f.s.isInScope(r, e) }
 	causes := make([]*alarm.PossibleCause, len(problems))
+	undone := map[string]bool{} // by event ID; not cached, so that an undo shows immediately
 	for i, o := range onsets {
 		if at := slices.IndexFunc(suspects[o], func(x suspect) bool { return !hidden(x.event) }); at >= 0 {
-			causes[i] = f.describe(suspects[o][at], hidden)
+			x := suspects[o][at]
+			if _, known := undone[x.event.ID]; !known {
+				undone[x.event.ID] = f.s.isUndone(ctx, x)
+			}
+			causes[i] = f.describe(x, undone[x.event.ID], hidden)
 		}
 	}
 	return causes
@@ -113,20 +117,17 @@ func (f *causeFinder) store(found map[onset][]suspect) {
 
 // describe converts a suspect to a cause. If part of its operation is hidden from the reader, the
 // cause consists of the related event alone.
-func (f *causeFinder) describe(x suspect, hidden func(*Event) bool) *alarm.PossibleCause {
+func (f *causeFinder) describe(x suspect, undone bool, hidden func(*Event) bool) *alarm.PossibleCause {
 	op, subject := x.op, x.event.Subject
 	if slices.ContainsFunc(op.events, hidden) {
 		op = &operation{events: []*Event{x.event}}
 	}
-	c := &alarm.PossibleCause{Change: op.change(), Relation: x.relation}
+	c := &alarm.PossibleCause{Change: op.change(), Relation: x.relation, Undone: undone}
 	if i := slices.Index(c.Subjects, alarm.ChangeSubject(subject)); i > 0 { // a summary names only the first subjects
 		c.Subjects[0], c.Subjects[i] = c.Subjects[i], c.Subjects[0]
 	}
-	if subject.Kind == kindConfig && x.event.Release == "" { // a canary without a history row
-		c.Link = "/ns/" + url.PathEscape(subject.Namespace) + "/configs/" + url.PathEscape(subject.Group) + "/" + url.PathEscape(subject.Name) + "?tab=gray"
-		c.UndoLink = c.Link
-	} else if f.s.isUndoable(cmp.Or(op.changeSet, x.event)) {
-		c.UndoLink = c.Link + "&undo=1"
+	if !undone {
+		f.s.offerUndo(c, op, x.event)
 	}
 	return c
 }

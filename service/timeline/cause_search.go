@@ -60,10 +60,10 @@ func (f *causeFinder) providersOf(ctx context.Context, onsets []onset) map[servi
 // suspectsOf selects the changes that precede an onset and are related to its subject.
 func (s *Service) suspectsOf(ctx context.Context, o onset, p *usage.Providers, changes []suspect) (related []suspect) {
 	since := o.time()
-	for _, x := range changes {
+	for i, x := range changes {
 		target := affectedBy(x.event)
 		switch {
-		case x.event.At > since+timeRounding || x.event.At < since-causeWindow: // the start of an outage is rounded down
+		case x.event.At >= since+timeRounding || x.event.At < since-causeWindow: // the start of an outage is rounded down
 			continue
 		case target == o.subject:
 			x.relation = target.Kind
@@ -74,8 +74,12 @@ func (s *Service) suspectsOf(ctx context.Context, o onset, p *usage.Providers, c
 		default:
 			x.relation = "dependency"
 		}
-		if len(related) < maxSuspects && !s.changedNothing(ctx, x.event) {
-			related = append(related, x)
+		mayFollowOnset := x.event.At >= since-timeRounding // outages are sampled once per second
+		if mayFollowOnset && s.isRemedy(ctx, x, changes[i+1:]) || s.changedNothing(ctx, x.event) {
+			continue
+		}
+		if related = append(related, x); len(related) == maxSuspects {
+			break
 		}
 	}
 	return related
@@ -113,7 +117,7 @@ func (s *Service) targetsOtherAddresses(e *Event, addresses []string) bool {
 // changesBetween returns the events of a period that can affect clients, with their operations,
 // newest first.
 func (s *Service) changesBetween(ctx context.Context, from, to int64) (all []suspect) {
-	events := s.log.find(func(e *Event) bool { return e.At >= from && e.At <= to && e.Action != actionCall })
+	events := s.log.find(func(e *Event) bool { return e.At >= from && e.At <= to && e.Action != actionCall && !e.Protective })
 	slices.SortFunc(events, func(a, b *Event) int { return newestFirst(b, a) })
 	for i, e := range events {
 		if e.TimedStep { // a step sends no change notification, but it can cause a problem
@@ -134,7 +138,6 @@ func (s *Service) changesBetween(ctx context.Context, from, to int64) (all []sus
 		s.o.Log.Debug("failed to search the config history for possible causes", "error", err)
 	}
 	slices.Reverse(rows)
-	events = append(events, s.unrecordedCanaries(ctx, from, to, rows)...)
 	for _, op := range slices.Backward(s.operationsOf(ctx, events, rows, func(e *Event) bool { return affectedBy(e).Kind != "" })) {
 		for _, e := range op.events {
 			all = append(all, suspect{op: op, event: e})
@@ -142,24 +145,4 @@ func (s *Service) changesBetween(ctx context.Context, from, to int64) (all []sus
 	}
 	slices.SortStableFunc(all, func(a, b suspect) int { return cmp.Compare(b.event.At, a.event.At) })
 	return all
-}
-
-// unrecordedCanaries returns an event for each current canary that was published in a period but is
-// not among its history rows. The history tables of Nacos before 2.5 cannot record canaries.
-func (s *Service) unrecordedCanaries(ctx context.Context, from, to int64, rows []*Event) (events []*Event) {
-	cache := s.o.Config.Cache()
-	for _, k := range cache.Grayed() {
-		for _, g := range cache.Get(k).Grays() {
-			x := newSubject(kindConfig, service.NamespaceID(k.Tenant), k.Group, k.DataID, g.Name)
-			if g.Modified < from || g.Modified > to || slices.ContainsFunc(rows, func(e *Event) bool { return e.Subject == x }) {
-				continue
-			}
-			e := &Event{ID: "canary-" + config.GroupKey(k) + "+" + g.Name, At: g.Modified, Subject: x, Action: actionCreate}
-			if row, _ := s.o.Config.Gray(ctx, k, g.Name); row != nil { // the author is optional
-				e.User, e.Address = *cmp.Or(row.SrcUser, new("")), *cmp.Or(row.SrcIP, new(""))
-			}
-			events = append(events, e)
-		}
-	}
-	return events
 }

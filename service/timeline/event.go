@@ -3,8 +3,9 @@
 // the change can be undone.
 //
 // The event for a config change is its row in the config history. That row is written together with
-// the config, even by a Nacos server that shares the database. All other events are stored in a
-// file on each node. Every node records the changes that it applies from the Raft log, and any
+// the config, even by a Nacos server that shares the database. All other events, including canary
+// changes that old Nacos tables cannot record, are stored in a file on each node. Every node
+// records the changes that it applies from the Raft log, and any
 // other change is recorded by the node that made it. Nodes fetch missing events from each other.
 package timeline
 
@@ -97,9 +98,15 @@ type Event struct {
 	Configs  []config.Made `json:"configs,omitempty"` // the writes of a change set
 	Count    int           `json:"count,omitempty"`   // the number of writes; Configs may be truncated
 
-	Undoable  bool `json:"undoable"`
-	Promoted  bool `json:"promoted,omitempty"`  // the event removed a config rollout whose content had become the main version
-	TimedStep bool `json:"timedStep,omitempty"` // a scheduled step of a rollout or plan
+	Undoable   bool `json:"undoable"`
+	Promoted   bool `json:"promoted,omitempty"`   // the event removed a config rollout whose content had become the main version
+	TimedStep  bool `json:"timedStep,omitempty"`  // a scheduled step of a rollout or plan
+	Drain      bool `json:"drain,omitempty"`      // an address drain or its undo, which is not notified
+	Protective bool `json:"protective,omitempty"` // Pharos stopped a rollout or restored traffic
+
+	// Undoes has the IDs that an undo request named, if the event is that request's change set. It is
+	// never returned to callers.
+	Undoes []string `json:"undoes,omitempty"`
 
 	// Unlisted marks a change set that stands for an undo or a promotion of a single config. The
 	// config's history row represents the change; this event only tells notifications its purpose.

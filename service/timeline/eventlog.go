@@ -86,10 +86,10 @@ func parseID(id string) (run string, n uint64) {
 
 // bucketOf returns the name of the eviction bucket of e, which is normally its namespace.
 func bucketOf(e *Event) string {
-	switch { // any user can generate many logins and calls, so these get their own buckets
+	switch { // any user can generate many logins, calls and drains, so these get their own buckets
 	case e.Subject.Kind == kindLogin:
 		return "\n"
-	case e.Action == actionCall:
+	case e.Action == actionCall, e.Drain:
 		return "\n" + actionCall
 	}
 	return e.Subject.Namespace

@@ -54,7 +54,7 @@ func (f *feed) isSubscribed(r *alarm.Receiver, e *Event) bool {
 			return false
 		}
 	}
-	return slices.Contains(r.Changes, changeKind(e)) && f.s.isInScope(r, e)
+	return !e.Drain && slices.Contains(r.Changes, changeKind(e)) && f.s.isInScope(r, e)
 }
 
 // isInScope reports whether an event passes a receiver's namespace and team filters. A team's
@@ -133,7 +133,7 @@ func (s *Service) operationsOf(ctx context.Context, events, rows []*Event, inclu
 	sets, byKey, published := setsOfRows(events, rows), map[operationKey]*operation{}, map[config.Key]*operation{}
 	var operations []*operation
 	for _, e := range slices.Concat(rows, events) {
-		if e.Subject.Kind == kindChangeSet || !include(e) {
+		if e.Subject.Kind == kindChangeSet || e.Promoted || !include(e) { // the publish represents a promotion
 			continue
 		}
 		if op := published[e.Subject.configKey()]; op != nil && s.isPromotion(ctx, op, e) {
@@ -211,7 +211,7 @@ func (op *operation) change() alarm.Change {
 	c.Action, c.Percent = describeAction(first)
 	listed := map[Subject]bool{}
 	for _, e := range op.events {
-		if stable := (Subject{Subject: e.Subject.Subject}); listed[e.Subject] || e.Release != "" && listed[stable] {
+		if stable := (Subject{Subject: e.Subject.Subject}); listed[e.Subject] || e.Subject.Kind == kindConfig && listed[stable] {
 			continue // a config and its rollouts count once
 		}
 		listed[e.Subject] = true

@@ -34,6 +34,8 @@ func (op *operation) purpose() string {
 	switch {
 	case op.changeSet != nil && op.changeSet.Subject.Name == undoSetName, strings.HasSuffix(e.Call, "/undo"):
 		return "undo"
+	case e.Drain && !addsCapacity(e):
+		return "drain"
 	case e.Subject.Kind == "plans":
 		if p := newestPlan(e.After); p.Kind == rollout.Drain && p.ID != newestPlan(e.Before).ID {
 			return "drain"

@@ -134,7 +134,7 @@ func (s *Service) listEntry(e *Event, viewer auth.Viewer) *Event {
 	const maxListed = 20
 	short := *e
 	short.Configs = e.Configs[:min(len(e.Configs), maxListed)]
-	short.RoleNamespaces, short.Seq = nil, ""
+	short.RoleNamespaces, short.Undoes, short.Seq = nil, nil, ""
 	short.Undoable = s.isUndoable(e) && (!isAccessChange(e) || viewer.Admin())
 	return &short
 }

@@ -28,19 +28,21 @@ type origin struct {
 	NoUndo  bool   `json:"noUndo,omitempty"`
 	Timed   bool   `json:"timed,omitempty"`
 
+	Protective bool `json:"protective,omitempty"`
+
 	Set *Event `json:"set,omitempty"` // the change set that the op completes
 }
 
 func (s *Service) originOf(act *audit.Act) *origin {
 	return &origin{
-		At: time.Now().UnixMilli(), Node: s.o.Peers.Self(),
+		At: time.Now().UnixMilli(), Node: s.o.Peers.Self(), Protective: act.Protective,
 		Act: act.ID, User: act.User, Address: act.Address, Job: act.Job, Call: act.Call, Note: act.Note, NoUndo: act.NoUndo, Timed: act.TimedStep,
 	}
 }
 
 // attribute fills in who caused an event, where and when.
 func (o *origin) attribute(e *Event) {
-	e.At, e.Node, e.Act, e.TimedStep = o.At, o.Node, o.Act, o.Timed
+	e.At, e.Node, e.Act, e.TimedStep, e.Protective = o.At, o.Node, o.Act, o.Timed, o.Protective
 	e.User, e.Address, e.Job, e.Call, e.Note = cmp.Or(e.User, o.User), o.Address, o.Job, o.Call, o.Note
 	x := &e.Subject
 	*x = newSubject(x.Kind, strings.Clone(x.Namespace), strings.Clone(x.Group), strings.Clone(x.Name), strings.Clone(x.Part))

@@ -70,6 +70,9 @@ func New(o Options) *Service {
 	o.Audit.OnCall(s.recordCall)
 	o.Config.OnApplied(s.recordChangeSet)
 	o.Naming.KeptBy(s.operatorEvents)
+	if o.Rollouts != nil {
+		o.Rollouts.OnDrain(s.recordDrain)
+	}
 	return s
 }
 
@@ -194,6 +197,9 @@ func (s *Service) recordCall(r *audit.Record, act *audit.Act) {
 // undoSetName is the name of the change set that an undo writes.
 const undoSetName = "undo"
 
+// undoneIDsKey is the context key of the event IDs that an undo reverts.
+type undoneIDsKey struct{}
+
 // maxUndoConfigs is the number of configs in the largest change set that can be undone as a whole.
 const maxUndoConfigs = 1000
 
@@ -204,7 +210,7 @@ func (s *Service) recordChangeSet(ctx context.Context, c *config.Set) {
 	if config.CompletedSet(ctx) != nil {
 		return
 	}
-	if e := eventOfSet(c); e != nil {
+	if e := eventOfSet(ctx, c); e != nil {
 		s.record(audit.ActOf(ctx), e)
 	}
 }
@@ -212,8 +218,9 @@ func (s *Service) recordChangeSet(ctx context.Context, c *config.Set) {
 // eventOfSet returns the event of a change set. It returns nil if no write succeeded, or if only
 // one did and the set is neither a change request nor an undo, because the config history then
 // describes the set fully.
-func eventOfSet(c *config.Set) *Event {
+func eventOfSet(ctx context.Context, c *config.Set) *Event {
 	e := &Event{Action: actionUpdate, Approver: c.By.Approver, Subject: newSubject(kindChangeSet, service.NamespaceID(c.Tenant), "", c.Name, c.By.Draft)}
+	e.Undoes, _ = ctx.Value(undoneIDsKey{}).([]string)
 	inHistory := true // false if the set edits metadata; such an edit has its own undoable event
 	for _, w := range c.Writes {
 		if w.Err == nil {
@@ -239,7 +246,8 @@ func eventOfSet(c *config.Set) *Event {
 func (s *Service) operatorEvents(k naming.Key) (events []naming.Happening) {
 	self := s.o.Peers.Self()
 	found := s.log.find(func(e *Event) bool {
-		return e.Subject.Kind == kindInstance && e.Action == actionUpdate && e.Node == self && e.Subject.serviceKey() == k
+		return e.Subject.Kind == kindInstance && e.Action == actionUpdate && e.Node == self && e.Subject.serviceKey() == k &&
+			!e.Drain // the registry journals drains itself
 	})
 	slices.SortFunc(found, newestFirst)
 	for _, e := range slices.Backward(found) {

@@ -48,7 +48,11 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 			return nil, err
 		}
 	}
-	return set.Apply(ctx)
+	ids := make([]string, len(u.IDs))
+	for i, id := range u.IDs {
+		ids[i] = strings.Clone(id) // the event outlives the request
+	}
+	return set.Apply(context.WithValue(ctx, undoneIDsKey{}, ids))
 }
 
 // configChanges checks the caller's permissions, and returns the changes of events, newest first. A

@@ -32,7 +32,7 @@ func (s *Service) Watch(ctx context.Context, op persistence.Op, write config.Wri
 	}
 	from := s.originOf(act)
 	if c := config.CompletedSet(ctx); c != nil {
-		from.Set = eventOfSet(c)
+		from.Set = eventOfSet(ctx, c)
 	}
 	after := s.prepareWrite(ctx, op, from)
 	if after == nil {
@@ -69,7 +69,7 @@ func (s *Service) prepareWrite(ctx context.Context, op persistence.Op, from *ori
 	if o, ok := op.(persistence.PublishConfig); ok && strings.HasSuffix(from.Call, "/gray/promote") {
 		return fixedEvents(s.promotionEvent(o.ConfigKey))
 	}
-	after := s.prepareEvents(ctx, op)
+	after := s.prepareEvents(ctx, op, from)
 	if after == nil {
 		return nil
 	}
@@ -122,11 +122,12 @@ func encode[T any](v *T) json.RawMessage {
 // prepareEvents reads the state that an op is about to change, and returns a function that builds
 // the events after the write. It returns nil for an op that it does not track, in which case the
 // request itself is recorded as the event.
-func (s *Service) prepareEvents(ctx context.Context, op persistence.Op) eventsFunc {
-	if inConfigHistory(op) {
-		return fixedEvents()
-	}
+func (s *Service) prepareEvents(ctx context.Context, op persistence.Op, from *origin) eventsFunc {
 	switch o := op.(type) {
+	case persistence.PublishGray:
+		return s.prepareCanary(o.ConfigKey, o.Name, &canaryState{o.MD5, o.Rule.Expr}, from)
+	case persistence.RemoveGray:
+		return s.prepareCanary(o.ConfigKey, o.Name, nil, from)
 	case persistence.UpdateMetadata:
 		return s.trackChanges(ctx, newSubject(kindConfigMetadata, service.NamespaceID(o.Tenant), o.Group, o.DataID, ""))
 	case persistence.CreateTenant:
@@ -145,6 +146,9 @@ func (s *Service) prepareEvents(ctx context.Context, op persistence.Op) eventsFu
 			now, _ := s.o.Zones.Get(o.Name)
 			return []*Event{{Subject: newSubject(kindZone, "", "", strings.TrimSuffix(o.Name, "."), ""), Before: encode(previous.Beyond(now)), After: encode(now.Beyond(previous)), Undoable: true}}
 		}
+	}
+	if inConfigHistory(op) {
+		return fixedEvents()
 	}
 	if after := s.prepareNaming(ctx, op); after != nil {
 		return after

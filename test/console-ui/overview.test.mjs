@@ -222,6 +222,9 @@ test('a bad publish is undone with two clicks from Overview, and the service pag
   await page.getByRole('dialog').waitFor({ state: 'detached' });
   assert.equal(await on.to.get('v1/cs/configs', config), 'pool: 10\n');
   assert.doesNotMatch(page.url(), /undo=/);
+  await page.goto(at('/overview'));
+  await row.getByText('This change was undone.').waitFor();
+  assert.equal(await row.getByRole('link', { name: /^Undo/ }).count(), 0);
   await done(page);
 });
 

@@ -117,6 +117,33 @@ func TestDrainRecipes(t *testing.T) {
 	awaitListed(t, admin, "orders", leavingIP, stayingIP)
 }
 
+func TestForcedDrainIsExplained(t *testing.T) {
+	t.Parallel()
+	d := newAuthWorkspace(t)
+	admin, err := client.New(client.Options{Server: d.server.URL(""), User: "nacos", Password: password})
+	must(t, err)
+	registerLongLived(t, admin, "orders", leavingIP)
+	run := func(line string) string {
+		cmd := exec.CommandContext(t.Context(), "sh", "-c", line)
+		cmd.Env = append(d.env(), "PHAROS_SERVER="+d.server.URL(""), "PHAROS_USER=nacos", "PHAROS_PASSWORD="+password)
+		out, err := cmd.Output()
+		must(t, err)
+		return string(out)
+	}
+	const onlyStderr = " 2>&1 >/dev/null"
+	wait.True(t, "the first sample", func() bool { return strings.Contains(run("pharos api /v3/admin/governance/sla/list"), "orders") })
+	if out := run("pharos instance drain --force --grace 0s " + leavingIP + onlyStderr); !strings.Contains(out, "Warning: orders: this change leaves no serving") {
+		t.Errorf("no warning in %q", out)
+	}
+	var undo string
+	wait.True(t, "the undo command", func() (found bool) {
+		_, undo, found = strings.Cut(run("pharos alarm list"+onlyStderr), "To undo it:")
+		return found
+	})
+	run(undo)
+	awaitListed(t, admin, "orders", leavingIP)
+}
+
 // A node of 0.3.0 stops listing a drained instance, but cannot confirm the drain.
 func TestDrainDuringUpgrade(t *testing.T) {
 	t.Parallel()

@@ -5,14 +5,17 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/pharos-registry/pharos/test/inherited"
 	"github.com/pharos-registry/pharos/test/mariadb"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // A server on a database that was edited by hand for years serves every config with quiet listeners,
@@ -95,6 +98,14 @@ func (c client) checkCanaryIsPossibleCause(t *testing.T) {
 			}
 		}
 	}
+	var notified atomic.Bool
+	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if body, _ := io.ReadAll(r.Body); strings.Contains(string(body), "rolled back the rollout of config G/application-dev.yml") {
+			notified.Store(true)
+		}
+	}))
+	defer hook.Close()
+	send(http.MethodPut, "/v3/admin/governance/alarm/receiver?name=ops&type=webhook&changes=configs&secretUrl="+hook.URL)
 	send(http.MethodPost, "/v1/cs/configs"+config+"&content=good")
 	send(http.MethodPost, instance)
 	send(http.MethodGet, "/v1/cs/configs"+config)
@@ -102,6 +113,19 @@ func (c client) checkCanaryIsPossibleCause(t *testing.T) {
 	send(http.MethodPost, "/v3/console/ext/config/publish"+config+"&groupName=G&expect=any&content=bad&betaIps=127.0.0.1")
 	send(http.MethodDelete, instance)
 	await("/v3/admin/governance/alarm/cause?serviceName=orders", `"undoLink":"/ns/public/configs/G/application-dev.yml?tab=gray"`)
+	send(http.MethodDelete, "/v1/cs/configs"+config+"&beta=true")
+	await("/v3/admin/governance/alarm/cause?serviceName=orders", `"undone":true`)
+	for _, ips := range []string{"127.0.0.2", "127.0.0.3"} {
+		send(http.MethodPost, "/v3/console/ext/config/publish"+config+"&groupName=G&expect=any&content=private&betaIps="+ips)
+	}
+	send(http.MethodPost, "/v3/console/ext/config/gray/promote"+config+"&groupName=G&expect=any&name=beta")
+	wait.True(t, "the notification of the rollback", notified.Load)
+	history := send(http.MethodGet, "/v3/console/ext/timeline?name=application-dev.yml")
+	for text, want := range map[string]int{`"part":"beta"`: 5, `"promoted":true`: 1, "private": 0} {
+		if got := strings.Count(history, text); got != want {
+			t.Errorf("the change history has %s %d times, want %d: %s", text, got, want, history)
+		}
+	}
 }
 
 // poll asks whether a listener that holds the given content must fetch the config, without waiting

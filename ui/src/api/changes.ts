@@ -44,6 +44,8 @@ export interface ChangeEvent {
   count?: number;
   /** The event removed a config rollout whose content had become the main version. */
   promoted?: boolean;
+  /** An address drain or its undo. */
+  drain?: boolean;
   undoable: boolean;
 }
 
@@ -58,6 +60,8 @@ export interface PossibleCause {
   /** The console route of the diff. */
   link: string;
   undoLink?: string;
+  undoCommand?: string;
+  undone?: boolean;
 }
 
 export interface Timeline {

@@ -27,6 +27,8 @@ export function CauseLine({ cause }: { cause: PossibleCause }) {
       <Link {...routeOf(cause.link)} className={action}>
         {words.viewDiff}
       </Link>
+      {cause.undone && <span className="font-medium">{words.causeUndone}</span>}
+      {!cause.undoLink && cause.undoCommand && writable && <code className="min-w-0 select-all wrap-anywhere">{cause.undoCommand}</code>}
       {cause.undoLink && writable && (
         <Link {...routeOf(cause.undoLink)} aria-label={words.undo.of(cause.summary)} className={action}>
           <Undo2 size={13} aria-hidden />

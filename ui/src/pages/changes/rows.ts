@@ -94,7 +94,7 @@ export const recordsOf = (state: State | undefined) =>
 const partsOf = ({ before, after }: ChangeEvent) => [...recordsOf(before), ...recordsOf(after), ...(before?.settings || after?.settings ? ['settings'] : [])];
 
 function follows(later: ChangeEvent, event: ChangeEvent): boolean {
-  if (later.action === 'call' || isSet(later)) return false; // a change set's configs are listed individually
+  if (later.action === 'call' || later.drain || isSet(later)) return false; // a change set's configs are listed individually
   if (isSet(event))
     return (
       isConfig(later) &&

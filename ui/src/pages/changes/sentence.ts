@@ -21,6 +21,7 @@ export const valueText = (text: string | undefined, words: Words) => (text === '
 function instance(event: ChangeEvent, words: Words, name: string, address = addressOf(event)): string | false {
   const { before, after } = event;
   if (!before || !after) return (after ? words.did.register : words.did.deregister)(address, name);
+  if (event.drain) return (after.enabled ? words.did.undrainInstance : words.did.drainInstance)(address, name);
   const all = [
     before.enabled !== after.enabled && (after.enabled ? words.did.enable : words.did.disable)(address, name),
     before.weight !== after.weight && words.did.weight(address, name, String(before.weight), String(after.weight)),
