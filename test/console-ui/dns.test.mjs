@@ -175,6 +175,7 @@ test('a user who can read a service sees its DNS names, which all resolve, but n
   const names = (await page.locator('main li code').allTextContents()).filter((line) => !line.startsWith('dig '));
   assert.deepEqual([names[0], names.at(-1)], ['orders.nacos', 'api.alias.test']);
   for (const name of names) assert.deepEqual(await resolver.resolve4(name), ['127.0.0.9'], name);
+  await page.getByRole('heading', { level: 1 }).click(); // scrolls to the top, so that the header covers no button
   await accessible(page);
   await press(page, `Copy dig @127.0.0.1 -p ${port} orders.nacos`);
   await page.getByRole('button', { name: 'Copied' }).waitFor();

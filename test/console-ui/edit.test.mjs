@@ -102,7 +102,9 @@ test('invalid content in a rollout must be accepted explicitly', { skip }, async
   const dialog = page.getByRole('dialog');
   await page.goto(at('/ns/public/configs/DEFAULT_GROUP/canary.yaml?tab=gray'));
   await page.getByRole('button', { name: 'Edit content' }).click();
-  await dialog.locator('.cm-content').first().fill('retry: x: 1');
+  await dialog.locator('.cm-line', { hasText: 'retry: 2' }).first().click();
+  await page.keyboard.press('End');
+  await page.keyboard.type(': x');
   await dialog.getByText('Clients may fail to read this content. Line 1').waitFor();
   const publish = dialog.getByRole('button').last();
   assert.equal(await publish.getAttribute('aria-disabled'), 'true');
