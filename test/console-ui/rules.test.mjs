@@ -43,7 +43,7 @@ const press = (within, name) => within.getByRole('button', { name, exact: true }
 const stored = async (dataId, tenant = '') => JSON.parse(await on.to.get('v1/cs/configs', { tenant, group, dataId }));
 
 async function fill(within, fields) {
-  for (const [name, value] of Object.entries(fields)) await within.getByRole('textbox', { name, exact: true }).fill(value);
+  for (const [name, value] of Object.entries(fields)) await within.getByRole('textbox', { name, exact: true }).or(within.getByRole('combobox', { name, exact: true })).fill(value);
 }
 
 test('a user goes from a service page to limiting its callers, in a protected namespace', { skip }, async () => {
