@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/bundle"
@@ -43,6 +44,8 @@ type env struct {
 	warmUpHooks   []func(context.Context) error // run after Raft catches up, before the node is ready
 	handoverHooks []func(context.Context)       // run before the node announces its departure
 	closers       []func() error                // run by Node.Close, in reverse order
+
+	leases lease.Clock // omits the pauses of this process from timeouts
 }
 
 // newEnv returns an env for the startup checks, which complete it.

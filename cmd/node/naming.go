@@ -8,7 +8,6 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service/causes"
 	"github.com/pharos-registry/pharos/service/cmdb"
 	"github.com/pharos-registry/pharos/service/health"
@@ -26,16 +25,15 @@ type namingPart struct {
 	store   *dataStore
 	cluster *clusterPart
 
-	service       *naming.Service
-	checkpoint    *naming.Memory // checkpoint of ephemeral instances for the next startup
-	cmdb          *cmdb.Labels   // nil if there is no CMDB
-	hub           *push.Hub
-	pushStats     *push.Stats
-	healthChecks  *health.Scheduler
-	causes        *causes.Service
-	intentions    *intention.Gate // enforces intentions for all protocols
-	timings       sla.Timings     // detection and push latencies, for availability reports
-	pauseDetector *conn.Pulse     // detects pauses of this process
+	service      *naming.Service
+	checkpoint   *naming.Memory // checkpoint of ephemeral instances for the next startup
+	cmdb         *cmdb.Labels   // nil if there is no CMDB
+	hub          *push.Hub
+	pushStats    *push.Stats
+	healthChecks *health.Scheduler
+	causes       *causes.Service
+	intentions   *intention.Gate // enforces intentions for all protocols
+	timings      sla.Timings     // detection and push latencies, for availability reports
 
 	// These fields are nil on a standalone server.
 	syncer    *distro.Syncer     // replicates ephemeral instances
@@ -49,7 +47,7 @@ type namingDeps struct {
 }
 
 func newNaming(ctx context.Context, e *env, store *dataStore, c *clusterPart, deps namingDeps) (p *namingPart, err error) {
-	p = &namingPart{env: e, store: store, cluster: c, pauseDetector: conn.NewPulse()}
+	p = &namingPart{env: e, store: store, cluster: c}
 	if err = p.openRegistry(deps); err != nil { //nolint:contextcheck // naming.New has no context parameter
 		return nil, err
 	}
@@ -75,14 +73,14 @@ func (p *namingPart) serviceIfEnabled() *naming.Service {
 func (p *namingPart) openRegistry(deps namingDeps) (err error) {
 	set := p.env.settings.Naming
 	if p.cluster.peer == nil {
-		p.env.loops = append(p.env.loops, p.pauseDetector.Run)
-	} else { // forwarded requests need the detector until the last one completes
-		p.env.clusterLoops = append(p.env.clusterLoops, p.pauseDetector.Run)
+		p.env.loops = append(p.env.loops, p.env.leases.Run)
+	} else { // forwarded requests need the clock until the last one completes
+		p.env.clusterLoops = append(p.env.clusterLoops, p.env.leases.Run)
 	}
 	o := naming.Options{
 		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB), Records: &p.store.records, Log: p.env.log,
 		Labels: p.openLabels(), Leads: p.cluster.isLeader, Current: p.readBarrier(), Detected: p.timings.Detected,
-		Expire: set.ExpireInstance, ClientExpired: set.ClientExpired, Paused: p.pauseDetector.Skipped,
+		Expire: set.ExpireInstance, ClientExpired: set.ClientExpired, Clock: &p.env.leases,
 		CleanEmptyInterval: set.CleanEmptyInterval, CleanEmptyAfter: set.CleanEmptyAfter,
 		CleanMetaInterval: set.CleanMetaInterval, CleanMetaAfter: set.CleanMetaAfter,
 		Worker: snowflakeWorkerID(set.SnowflakeWorker, p.cluster.self),

@@ -25,12 +25,12 @@ func (p *namingPart) openDistro() error {
 	var err error
 	if p.syncer, err = distro.New(distro.Options{
 		Peer: p.cluster.peer, Members: p.cluster.members, Store: p.service.Registry, Logger: p.env.log, Recall: p.checkpoint.Rejoin,
-		Hold: p.env.settings.Naming.ClientExpired,
+		Leases: &p.env.leases, Hold: p.env.settings.Naming.ClientExpired,
 	}); err != nil {
 		return err
 	}
 	p.forwarder = middleware.NewDistro(middleware.DistroOptions{
-		Members: p.cluster.members, Peer: p.cluster.peer, Clock: p.syncer.Clock(), Reg: p.env.metrics, Skipped: p.pauseDetector.Skipped,
+		Members: p.cluster.members, Peer: p.cluster.peer, Clock: p.syncer.Clock(), Reg: p.env.metrics, Skipped: p.env.leases.WasPaused,
 		On:      func() bool { return p.service.Switches().Distro },
 		Leaving: func() bool { return p.cluster.notReady.Load() == &errStopping },
 	})

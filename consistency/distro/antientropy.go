@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
 // runAntiEntropy periodically compares this node's records with each peer's replicas. It also
-// expires tombstones and orphaned records.
+// expires tombstones and the records of unreachable nodes.
 func (s *Syncer) runAntiEntropy(ctx context.Context) {
 	tick := time.NewTicker(s.opt.Verify)
 	defer tick.Stop()
@@ -30,7 +31,7 @@ func (s *Syncer) runAntiEntropy(ctx context.Context) {
 		}
 		s.tombstones.sweep(now)
 		s.rotateRecent()
-		s.expireOrphans()
+		s.expireUnreachable()
 		s.verifyAll()
 	}
 }
@@ -50,15 +51,14 @@ func (s *Syncer) verifyAll() {
 	wg.Wait()
 }
 
-// expireOrphans removes the records whose home node has left, has shut down or has been down for
+// expireUnreachable removes the records whose home node has left, has shut down or has been down for
 // Options.Hold, once nothing has renewed them for Options.Lost. It creates no tombstones, because a
 // node that was only partitioned still has valid records.
-func (s *Syncer) expireOrphans() {
+func (s *Syncer) expireUnreachable() {
 	v := s.opt.Members.View()
-	now := time.Now()
 	var gone []Record
-	s.records.each(orphaned(v, s.startedAt, now.Add(-s.opt.Hold)), bucketRange(0, numBuckets), func(e Entry) bool {
-		if now.Sub(e.lastRenewed()) >= s.opt.Lost {
+	s.records.each(s.unreachable(v), bucketRange(0, numBuckets), func(e Entry) bool {
+		if s.since(e.lastRenewed()) >= s.opt.Lost {
 			gone = append(gone, Record{ID: e.ID, Home: e.Home, Version: e.Version, Gone: true})
 		}
 		return false
@@ -68,6 +68,9 @@ func (s *Syncer) expireOrphans() {
 		s.opt.Store.Merge(v.Self, gone)
 	}
 }
+
+// since returns the listening time since t.
+func (s *Syncer) since(t time.Time) time.Duration { return s.opt.Leases.Since(lease.At(t)) }
 
 // maxDigestAttempts limits the digests sent to one peer in an anti-entropy round.
 const maxDigestAttempts = 4
@@ -179,20 +182,23 @@ func (s *Syncer) exchangeVersions(ctx context.Context, l *link, v *cluster.View,
 // repairPlan is a peer's response to a list of record versions.
 type repairPlan struct {
 	needed     []string       // IDs that are missing or outdated on the peer
-	tombstones []Record       // the peer's tombstones that supersede listed records
+	tombstones []Record       // the peer's tombstones that supersede listed records; once decoded, also their successors
 	offers     []recordHeader // the peer's records that are unlisted or newer
 }
 
-func (p *repairPlan) encode() []byte {
+func (p *repairPlan) encode(s *Syncer) []byte {
 	w := newWriter(initialMessageBytes)
 	w.uvarint(uint64(len(p.needed)))
 	for _, id := range p.needed {
 		w.str(id)
 	}
-	w.uvarint(uint64(len(p.tombstones)))
+	var records messageWriter
+	var count uint64
 	for _, r := range p.tombstones {
-		w.record(r)
+		count += s.writeRecord(&records, r)
 	}
+	w.uvarint(count)
+	w.b = append(w.b, records.b...)
 	for _, m := range p.offers {
 		w.header(m)
 	}
@@ -230,9 +236,9 @@ func (s *Syncer) handleOffers(ctx context.Context, l *link, offers []recordHeade
 		case m.home == s.opt.Members.Self():
 			// The record belongs to a connection that closed without the peer noticing, or to this
 			// node's previous run. Shortly after a restart, its client may still be reconnecting.
-			if time.Since(s.startedAt) >= s.opt.Lost {
+			if s.since(s.startedAt) >= s.opt.Lost {
 				now := time.Now()
-				s.tombstones.add(m.id, Version{Rev: m.Rev, Heard: now, Seen: now}, now)
+				s.tombstones.add(Record{ID: m.id, Version: Version{Rev: m.Rev, Heard: now, Seen: now}}, now)
 				l.enqueue(m.id)
 			}
 		default:

@@ -22,6 +22,8 @@
 //     renews it. An owner that lacks a record adopts it from a replica.
 //   - Conflicts are resolved by [Version], not by who sent the record. The later publisher write
 //     wins, and an expiry loses to a later heartbeat.
+//   - A message that carries a tombstone also carries the sender's current record of the same
+//     subject, and its receiver stores records first. Messages can therefore arrive in any order.
 //   - Once a node is ready, it accepts no live record that is bound to itself from another node.
 //   - A node starts no anti-entropy round and serves no dump before it is ready.
 //   - A comparison uses one membership view throughout, so that ownership cannot change midway.
@@ -34,6 +36,7 @@
 //
 // # Reading order
 //
-// Start with store.go for versions and the Store contract, then owner.go and syncer.go. Push is in
-// link.go, anti-entropy in antientropy.go and handlers.go, and the initial load in initial_load.go.
+// Start with store.go for versions and the Store contract, then owner.go, syncer.go and merge.go.
+// Push is in link.go, anti-entropy in antientropy.go and handlers.go, and the initial load in
+// initial_load.go.
 package distro

@@ -53,13 +53,12 @@ func ownedBy(v *cluster.View, addr string) ownerFilter {
 	}
 }
 
-// orphaned selects the records whose home node has left the cluster, has shut down, or is down and
-// has not responded since cutoff. Time before startedAt, this node's start time, does not count as
-// downtime.
-func orphaned(v *cluster.View, startedAt, cutoff time.Time) ownerFilter {
+// unreachable selects the records whose home node has left the cluster, has shut down, or is down
+// and has not responded for Options.Hold. Time before this node started does not count.
+func (s *Syncer) unreachable(v *cluster.View) ownerFilter {
 	retained := []ownerKey{homeKey(v.Self)}
 	for i := range v.Members {
-		if m := &v.Members[i]; m.State != cluster.Down || !m.Stopped && (m.Refresh.After(cutoff) || startedAt.After(cutoff)) {
+		if m := &v.Members[i]; m.State != cluster.Down || !m.Stopped && min(s.since(m.Refresh), s.since(s.startedAt)) < s.opt.Hold {
 			retained = append(retained, homeKey(m.Addr))
 		}
 	}

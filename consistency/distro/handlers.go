@@ -24,7 +24,7 @@ func (s *Syncer) handleSync(ctx context.Context, b []byte) ([]byte, error) {
 	}
 	w := newWriter(64)
 	for _, r := range s.mergeRecords(from, recs) {
-		w.record(r)
+		s.writeRecord(w, r)
 	}
 	return w.b, nil
 }
@@ -79,7 +79,7 @@ func (s *Syncer) handleList(ctx context.Context, b []byte) ([]byte, error) {
 		return nil, badRequestError(r.err)
 	}
 	plan := s.planRepair(s.opt.Members.View(), from, roundStart, &buckets, listed)
-	return plan.encode(), nil
+	return plan.encode(s), nil
 }
 
 // planRepair compares the local records in the given buckets with ownerRecords, the versions that
@@ -104,28 +104,13 @@ func (s *Syncer) planRepair(v *cluster.View, owner string, roundStart uint64, bu
 		return false
 	})
 	for id, m := range ownerRecords {
-		switch at, superseded := s.tombstones.superseding(id, m.Version); {
-		case !superseded:
+		if gone, superseded := s.tombstones.superseding(id, m.Version); superseded {
+			plan.tombstones = append(plan.tombstones, gone)
+		} else {
 			plan.needed = append(plan.needed, id)
-		case m.home == owner:
-			s.queueTombstone(owner, id)
-		default:
-			plan.tombstones = append(plan.tombstones, Record{ID: id, Version: at, Gone: true})
 		}
 	}
 	return plan
-}
-
-// queueTombstone queues the tombstone of a record that is bound to member on that member's link, so
-// that the tombstone is sent after any pending record that replaces the removed one. Until the link
-// has finished its first anti-entropy round, queueTombstone does nothing, and a later round finds
-// the record again.
-func (s *Syncer) queueTombstone(member, id string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if l := s.links[member]; l != nil && l.verified.Load() {
-		l.enqueue(id)
-	}
 }
 
 // handleFetch responds with as many of the requested records as fit in one chunk. The response
@@ -136,7 +121,7 @@ func (s *Syncer) handleFetch(_ context.Context, b []byte) ([]byte, error) {
 	done := uint64(0)
 	for r.more() && len(recs.b) < maxChunkBytes {
 		if rec, ok := s.resolveState(r.str()); ok {
-			recs.record(rec)
+			s.writeRecord(recs, rec)
 		}
 		done++
 	}

@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/pharos-registry/pharos/consistency/lease"
 )
 
 // Index groups a Store's records by bucket and caches the values that digests need. A digest then
@@ -37,7 +39,7 @@ type cell[T any] struct {
 // the Put and Drop calls for that record.
 type Listing[T any] struct{ cell atomic.Pointer[cell[T]] }
 
-// Seen returns when another node last confirmed the record, in Unix milliseconds, or 0 if none has.
+// Seen returns when another node last confirmed the record, as a lease timestamp, or 0 if none has.
 // An Index does not call Store.Renew, so the Store must include this time in the record's Version.
 func (l *Listing[T]) Seen() int64 {
 	if c := l.cell.Load(); c != nil {
@@ -127,7 +129,7 @@ func (i *Index[T]) checksums(match ownerFilter) *checksums {
 }
 
 func (i *Index[T]) confirm(match ownerFilter, in *bucketSet, at time.Time) {
-	ms := at.UnixMilli()
+	ms := lease.At(at)
 	for b := range in.all() {
 		i.buckets[b].eachCell(match, func(c *cell[T]) { c.confirmedAt.Store(ms) })
 	}
@@ -146,7 +148,7 @@ func (i *Index[T]) each(match ownerFilter, in *bucketSet, fn func(Entry) (confir
 			// The cell may have been reused by now. Its new record has just arrived, so confirming
 			// that record is harmless.
 			if e, ok := i.describe(f.record); ok && fn(e) {
-				f.cell.confirmedAt.Store(time.Now().UnixMilli())
+				f.cell.confirmedAt.Store(lease.Now())
 			}
 		}
 	}

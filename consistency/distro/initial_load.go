@@ -88,11 +88,9 @@ func (s *Syncer) loadFromAnyPeer(ctx context.Context) (peers, unresponsive int, 
 }
 
 // loadFromPeer loads all records and tombstones from m, a range of buckets at a time, and returns
-// how many it received. It removes local records only after the last range, because any range may
-// hold the record that replaces a removed one.
+// how many it received.
 func (s *Syncer) loadFromPeer(ctx context.Context, m cluster.Member) (n int, err error) {
 	defer s.loading.Store(false)
-	var removals []Record
 	for next := uint64(0); next < numBuckets; {
 		w := newWriter(16)
 		w.uvarint(next)
@@ -113,32 +111,10 @@ func (s *Syncer) loadFromPeer(ctx context.Context, m cluster.Member) (n int, err
 		}
 		s.loading.Store(!s.Ready())
 		n, next = n+len(recs), to
-		recs, removals = s.deferRemovals(recs, removals)
 		s.mergeRecords(m.Addr, recs)
 	}
-	s.mergeRecords(m.Addr, removals)
 	return n, nil
 }
-
-// deferRemovals moves the tombstones of records that this node has from recs to deferred, and
-// returns both slices.
-func (s *Syncer) deferRemovals(recs, deferred []Record) (remaining, removals []Record) {
-	remaining = slices.DeleteFunc(recs, func(r Record) bool {
-		if !r.Gone {
-			return false
-		}
-		_, stored := s.opt.Store.Encode(r.ID)
-		if stored {
-			deferred = append(deferred, r)
-		}
-		return stored
-	})
-	return remaining, deferred
-}
-
-// assumedCompleteFor is used for a peer of an earlier version, which cannot report how long its
-// copy has been complete. It exceeds every timeout that it is compared with.
-const assumedCompleteFor = time.Hour
 
 // fetchCompleteFor returns how long m has had a complete copy of the records. It returns
 // assumedCompleteFor if m is too old to support the request, and 0 after any other failure.
@@ -204,7 +180,7 @@ func (s *Syncer) handleDump(_ context.Context, b []byte) ([]byte, error) {
 		slices.Sort(idsByBucket[next])
 		for _, id := range slices.Compact(idsByBucket[next]) { // An ID can have both a record and a tombstone.
 			if rec, ok := s.resolveState(id); ok {
-				recs.record(rec)
+				s.writeRecord(recs, rec)
 			}
 		}
 	}

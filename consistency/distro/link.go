@@ -2,11 +2,7 @@ package distro
 
 import (
 	"context"
-	"iter"
-	"maps"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -20,7 +16,6 @@ type link struct {
 	cancel    context.CancelFunc
 	wake      chan struct{}
 	skipDelay chan struct{} // cuts short the delay between batches
-	verified  atomic.Bool   // the link's first anti-entropy round has finished
 
 	mu           sync.Mutex // guards the following fields
 	dirtyIDs     map[string]struct{}
@@ -83,13 +78,6 @@ func (l *link) pending() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.dirtyIDs) + l.inFlight
-}
-
-// queuedIDs returns the IDs that are waiting for the next batch.
-func (l *link) queuedIDs() []string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.Collect(maps.Keys(l.dirtyIDs))
 }
 
 // beginBatch removes and returns all dirty IDs, with the channel to close after the send attempt.
@@ -164,54 +152,24 @@ func (l *link) run() {
 func (l *link) send(ids map[string]struct{}) error {
 	w := newWriter(initialMessageBytes)
 	var chunk []string
-	for id, r := range l.recordsToSend(ids) {
+	for id := range ids {
+		r, ok := l.syncer.resolveState(id)
+		if !ok {
+			continue
+		}
 		if len(chunk) > 0 && len(w.b)+len(r.Data) > maxChunkBytes {
 			if err := l.sendChunk(w, ids, chunk); err != nil {
 				return err
 			}
 			w, chunk = newWriter(initialMessageBytes), nil
 		}
-		w.record(r)
+		l.syncer.writeRecord(w, r)
 		chunk = append(chunk, id)
 	}
 	if len(chunk) == 0 {
 		return nil
 	}
 	return l.sendChunk(w, ids, chunk)
-}
-
-// recordsToSend yields the live records for ids and then the tombstones, so that a replacement
-// arrives before the record that it replaces is removed. It deletes from ids every ID that has
-// neither a record nor a tombstone.
-func (l *link) recordsToSend(ids map[string]struct{}) iter.Seq2[string, Record] {
-	return func(yield func(string, Record) bool) {
-		var gone []Record
-		for id := range ids {
-			switch r, ok := l.syncer.resolveState(id); {
-			case !ok:
-				delete(ids, id)
-			case r.Gone:
-				gone = append(gone, r)
-			case !yield(id, r):
-				return
-			}
-		}
-		if len(gone) == 0 {
-			return
-		}
-		// A record may have been removed after the batch began. Its replacement is then queued for
-		// the next batch, but must not arrive after the tombstone.
-		for _, id := range l.queuedIDs() {
-			if r, ok := l.syncer.resolveState(id); ok && !r.Gone && !yield(id, r) {
-				return
-			}
-		}
-		for _, r := range gone {
-			if !yield(r.ID, r) {
-				return
-			}
-		}
-	}
 }
 
 // sendChunk sends the records in w, deletes their IDs (chunk) from ids, and merges the newer

@@ -96,23 +96,6 @@ func (r *Ring) add(alive []string, now time.Time) {
 	r.epochs = append(r.epochs, ringEpoch{now, alive})
 }
 
-// pauseThreshold is the gap between two calls to Alive above which the process is assumed to have
-// been paused.
-const pauseThreshold = 5 * time.Second
-
-// Alive is a pause detector, and must be called before each check for expired heartbeats. No
-// heartbeats are received while the process is paused, so after a pause Alive restarts all
-// ownership periods at the given time.
-func (r *Ring) Alive(now time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !r.lastCheck.IsZero() && now.Sub(r.lastCheck) > pauseThreshold {
-		last := r.epochs[len(r.epochs)-1]
-		r.epochs = append(r.epochs[:0], ringEpoch{now, last.alive})
-	}
-	r.lastCheck = now
-}
-
 // Since returns the start of this node's current, uninterrupted ownership of tag. ok is false if
 // this node does not own tag.
 func (r *Ring) Since(tag string) (since time.Time, ok bool) {

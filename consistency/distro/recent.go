@@ -29,21 +29,6 @@ func (r *recentChanges) ids() []string {
 	return slices.AppendSeq(slices.Collect(maps.Keys(r.generations[0])), maps.Keys(r.generations[1]))
 }
 
-// keepUnsent passes the changes that a canceled link has not sent to the peer's next link.
-// Anti-entropy would also repair them, but it may deliver a removal before its replacement.
-func (s *Syncer) keepUnsent(canceled *link) {
-	ids := canceled.queuedIDs()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if next := s.links[canceled.member]; next != nil {
-		next.enqueue(ids...)
-		return
-	}
-	for _, id := range ids {
-		s.recent.add(id)
-	}
-}
-
 // rotateRecent discards the older generation and starts a new one.
 func (s *Syncer) rotateRecent() {
 	s.mu.Lock()
@@ -59,7 +44,7 @@ func (s *Syncer) noteDump() {
 }
 
 // appendRecent appends the recently changed records to the last message of a dump. A dump spans
-// several messages, so it could otherwise contain a record's tombstone but not its replacement.
+// several messages, so its first ones may be outdated by then.
 func (s *Syncer) appendRecent(w *messageWriter) {
 	s.mu.Lock()
 	ids := s.recent.ids()
@@ -69,7 +54,7 @@ func (s *Syncer) appendRecent(w *messageWriter) {
 			return
 		}
 		if rec, ok := s.resolveState(id); ok {
-			w.record(rec)
+			s.writeRecord(w, rec)
 		}
 	}
 }

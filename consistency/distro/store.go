@@ -3,6 +3,8 @@ package distro
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/pharos-registry/pharos/consistency/lease"
 )
 
 // A revision has the bit layout [time:52][node:8][quiet:4]. The time field is the Unix time, in
@@ -85,6 +87,8 @@ type Record struct {
 	Home string // the node that the record is bound to; empty if its tag selects the owner
 	Gone bool   // true for a tombstone; Version is that of the removal
 	Data []byte // nil when Gone
+
+	Subject string // set only in a tombstone; see Subjects
 }
 
 // Store holds the records that a Syncer replicates. It must be safe for concurrent use. A Store
@@ -104,13 +108,34 @@ type Store interface {
 	Renew(match func(Entry) bool, at time.Time)
 }
 
-// Clock is a hybrid logical clock that issues revisions. It follows the wall clock, but never falls
+// Clock is a hybrid logical clock that issues revisions. It follows [Clock.Now], and never falls
 // behind a revision that it has issued or observed. It observes the revisions of replicated
 // records, and the other node's latest revision in each forwarded request and response. Consecutive
 // writes therefore get increasing revisions across nodes, despite clock skew.
 type Clock struct {
 	node uint64
 	last atomic.Uint64
+	lead atomic.Int64 // the most that any known clock was ahead of lease.Now, in ms
+}
+
+// Now returns the time of the fastest clock that this node knows of. It keeps advancing after that
+// clock is set back, and is nearly the same on all nodes.
+func (c *Clock) Now() time.Time {
+	now := time.Now()
+	wall, steady := now.UnixMilli(), lease.At(now)
+	return now.Add(time.Duration(max(steady+c.raiseLead(wall-steady)-wall, 0)) * time.Millisecond)
+}
+
+// raiseLead raises the lead to the given value, and returns the new lead. It ignores rounding
+// errors, which would otherwise accumulate between nodes.
+func (c *Clock) raiseLead(to int64) int64 {
+	for {
+		if lead := c.lead.Load(); to <= lead+2 {
+			return lead
+		} else if c.lead.CompareAndSwap(lead, to) {
+			return to
+		}
+	}
 }
 
 // Next returns the revision for a publisher write: a registration, an update, a deregistration, or
@@ -120,7 +145,7 @@ func (c *Clock) Next(prev uint64) uint64 {
 	const low = quietBits + nodeBits
 	for {
 		last := c.last.Load()
-		tick := max(uint64(time.Now().UnixMicro()), last>>low+1, prev>>low+1)
+		tick := max(uint64(c.Now().UnixMicro()), last>>low+1, prev>>low+1)
 		next := tick<<low | c.node<<quietBits
 		if c.last.CompareAndSwap(last, next) {
 			return next
@@ -132,7 +157,7 @@ func (c *Clock) Next(prev uint64) uint64 {
 // node learned of later. A deregistration since then still supersedes the write.
 func (c *Clock) At(prev uint64, writtenAt time.Time) uint64 {
 	const low = quietBits + nodeBits
-	return max(uint64(max(writtenAt.UnixMicro(), 0)), prev>>low+1)<<low | c.node<<quietBits
+	return max(uint64(max(c.Now().Add(-time.Since(writtenAt)).UnixMicro(), 0)), prev>>low+1)<<low | c.node<<quietBits
 }
 
 // Quiet returns the revision for a change caused by missed heartbeats, such as marking an instance
@@ -151,6 +176,9 @@ func (c *Clock) Last() uint64 { return c.last.Load() }
 
 // See advances the clock to a revision that another node issued.
 func (c *Clock) See(rev uint64) {
+	if rev > c.last.Load() {
+		c.raiseLead(int64(rev>>(quietBits+nodeBits))/1000 - lease.Now())
+	}
 	for {
 		last := c.last.Load()
 		if rev <= last || c.last.CompareAndSwap(last, rev) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
@@ -53,6 +53,7 @@ type Options struct {
 	Members *cluster.Membership
 	Store   Store
 	Logger  *slog.Logger
+	Leases  *lease.Clock // measures Lost and Hold; may be nil
 	// Recall, if not nil, restores the checkpoint of the previous run by passing its records to
 	// [Syncer.Take]. It is called once, before this node becomes ready. Its argument is how long
 	// the source of the initial load has had a complete copy, or 0 if there was no source. Recall
@@ -74,6 +75,8 @@ type Options struct {
 type Syncer struct {
 	opt           Options
 	records       recordFinder
+	subjects      Subjects // may be nil
+	deferred      deferredRemovals
 	clock         Clock
 	tombstones    tombstoneSet
 	startedAt     time.Time
@@ -121,7 +124,7 @@ func New(o Options) (*Syncer, error) {
 	o.Batch = orDefault(o.Batch, DefaultBatch)
 	o.Verify = orDefault(o.Verify, DefaultVerify)
 	o.Lost = orDefault(o.Lost, DefaultLost)
-	s := &Syncer{opt: o, records: storeScanner{o.Store}, startedAt: time.Now(), readyCh: make(chan struct{}), links: map[string]*link{}, tombstones: tombstoneSet{byID: map[string]Version{}}}
+	s := &Syncer{opt: o, records: storeScanner{o.Store}, startedAt: time.Now(), readyCh: make(chan struct{}), links: map[string]*link{}, tombstones: tombstoneSet{byID: map[string]removal{}}}
 	s.clock.node = fnv(o.Peer.Self().ID) & (1<<nodeBits - 1)
 	s.registerHandlers()
 	return s, nil
@@ -170,13 +173,16 @@ func (s *Syncer) Changed(id string) {
 //
 // After Handover, Removed does nothing, because connections closed by a shutdown must not remove
 // their records.
-func (s *Syncer) Removed(id string, v Version) {
+func (s *Syncer) Removed(id string, v Version) { s.RemovedSubject(id, "", v) }
+
+// RemovedSubject is like Removed, for a record that another may replace; see [Subjects].
+func (s *Syncer) RemovedSubject(id, subject string, v Version) {
 	if s.leaving.Load() {
 		return
 	}
 	s.clock.See(v.Rev)
 	v.Seen = time.Now()
-	s.tombstones.add(id, v, v.Seen)
+	s.tombstones.add(Record{ID: id, Subject: subject, Version: v}, v.Seen)
 	s.Changed(id)
 }
 
@@ -210,14 +216,8 @@ func (s *Syncer) maintainLinks(ctx context.Context) {
 				l := newLink(ctx, s, addr, peerAddr)
 				s.links[addr] = l
 				l.enqueue(s.recent.ids()...)
-				wg.Go(func() { //nolint:contextcheck // the link holds a context derived from ctx
-					l.run()
-					s.keepUnsent(l)
-				})
-				wg.Go(func() { // The peer may have missed changes while it had no link.
-					s.verifyPeer(l.ctx, l)
-					l.verified.Store(true)
-				})
+				wg.Go(l.run)
+				wg.Go(func() { s.verifyPeer(l.ctx, l) }) // The peer may have missed changes while it had no link.
 			}
 		}
 		s.allLinked = len(s.links) >= len(v.Members)-1
@@ -283,8 +283,8 @@ func (s *Syncer) Take(recs []Record) { s.mergeRecords(s.opt.Members.Self(), recs
 func (s *Syncer) Gone(id string) (at Version, ok bool) {
 	s.tombstones.mu.Lock()
 	defer s.tombstones.mu.Unlock()
-	at, ok = s.tombstones.byID[id]
-	return at, ok
+	r, ok := s.tombstones.byID[id]
+	return r.Version, ok
 }
 
 // EachGone calls fn for each tombstone until fn returns false.
@@ -294,83 +294,4 @@ func (s *Syncer) EachGone(fn func(id string, at Version) bool) {
 			return
 		}
 	}
-}
-
-// mergeRecords applies records and tombstones that another node sent. It returns the local state of
-// the records that it rejected, so that the sender can catch up. Once this node is ready, live
-// records that are bound to it are ignored and not returned.
-func (s *Syncer) mergeRecords(sender string, recs []Record) (rejected []Record) {
-	// A tombstone takes effect as soon as it is in s.tombstones, through resolveState. The records
-	// before it may include a replacement, so they must be stored by then.
-	if i := slices.IndexFunc(recs, func(r Record) bool { return r.Gone }); i > 0 {
-		return slices.Concat(s.mergeRecords(sender, recs[:i]), s.mergeRecords(sender, recs[i:]))
-	}
-	accepted := make([]Record, 0, len(recs))
-	now, self := time.Now(), s.opt.Members.Self()
-	for _, r := range recs {
-		s.clock.See(r.Rev)
-		if r.Home == self && !r.Gone && s.Ready() {
-			continue // Once ready, this node is the only authority on its own connections.
-		}
-		if r.Gone {
-			s.tombstones.add(r.ID, r.Version, now)
-		} else if at, superseded := s.tombstones.admit(r.ID, r.Version); superseded {
-			rejected = append(rejected, Record{ID: r.ID, Version: at, Gone: true})
-			continue
-		}
-		accepted = append(accepted, r)
-	}
-	s.counters.received.Add(uint64(len(accepted)))
-	for _, id := range s.opt.Store.Merge(sender, accepted) {
-		if r, ok := s.resolveRetained(id); ok {
-			rejected = append(rejected, r)
-		}
-	}
-	rejected = append(rejected, s.reapplyTombstones(sender, accepted)...)
-	s.counters.rejected.Add(uint64(len(rejected)))
-	return rejected
-}
-
-// resolveRetained returns the state of a record that the Store retained during a merge: its
-// tombstone if that supersedes the record, and otherwise the record. It discards a tombstone that
-// the record has outlived.
-func (s *Syncer) resolveRetained(id string) (Record, bool) {
-	if r, ok := s.opt.Store.Encode(id); ok {
-		if at, superseded := s.tombstones.admit(id, r.Version); superseded {
-			return Record{ID: id, Version: at, Gone: true}, true
-		}
-		return r, true
-	}
-	return s.resolveState(id)
-}
-
-// reapplyTombstones closes a race: a removal that runs while a record is being merged finds nothing
-// to remove. It removes such records after the merge, and returns their tombstones.
-func (s *Syncer) reapplyTombstones(from string, recs []Record) (gone []Record) {
-	for _, r := range recs {
-		if at, superseded := s.tombstones.superseding(r.ID, r.Version); superseded && !r.Gone {
-			gone = append(gone, Record{ID: r.ID, Home: r.Home, Version: at, Gone: true})
-		}
-	}
-	if len(gone) > 0 {
-		s.opt.Store.Merge(from, gone)
-	}
-	return gone
-}
-
-// resolveState returns the record for id, or its tombstone if that supersedes the record. It
-// returns false if neither exists. It also removes a superseded record from the Store, because a
-// backdated record can be stored after its tombstone has arrived, and no peer would send that
-// tombstone again.
-func (s *Syncer) resolveState(id string) (Record, bool) {
-	r, ok := s.opt.Store.Encode(id)
-	at, superseded := s.tombstones.superseding(id, r.Version)
-	if !superseded {
-		return r, ok
-	}
-	gone := Record{ID: id, Version: at, Gone: true}
-	if ok {
-		s.opt.Store.Merge(s.opt.Members.Self(), []Record{gone})
-	}
-	return gone, true
 }

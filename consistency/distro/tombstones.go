@@ -22,9 +22,20 @@ const (
 
 // tombstoneSet holds the recent removals.
 type tombstoneSet struct {
-	mu    sync.Mutex         // guards the following fields
-	byID  map[string]Version // version of the removal, by record ID
-	queue []tombstone        // oldest first; an ID appears once per removal
+	mu    sync.Mutex // guards the following fields
+	byID  map[string]removal
+	queue []tombstone // oldest first; an ID appears once per removal
+}
+
+// removal is the stored form of a tombstone.
+type removal struct {
+	Version
+
+	subject string
+}
+
+func (r removal) record(id string) Record {
+	return Record{ID: id, Subject: r.subject, Version: r.Version, Gone: true}
 }
 
 // tombstone is an entry in the expiry queue.
@@ -35,15 +46,16 @@ type tombstone struct {
 	bucket  int
 }
 
-// add records that id was removed at version v, unless an existing tombstone supersedes v. If the
+// add records that r was removed at its version, unless an existing tombstone supersedes it. If the
 // set is full, it evicts the oldest tombstone.
-func (t *tombstoneSet) add(id string, v Version, now time.Time) {
+func (t *tombstoneSet) add(r Record, now time.Time) {
+	id, v := r.ID, r.Version
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if old, ok := t.byID[id]; ok && old.Ends(v) {
 		return
 	}
-	t.byID[id] = v
+	t.byID[id] = removal{v, r.Subject}
 	t.queue = append(t.queue, tombstone{id, v, now, bucketOf(id)})
 	if len(t.queue) > maxTombstones {
 		t.evictOldest()
@@ -51,23 +63,23 @@ func (t *tombstoneSet) add(id string, v Version, now time.Time) {
 }
 
 // superseding returns the tombstone for id, and reports whether it supersedes version v.
-func (t *tombstoneSet) superseding(id string, v Version) (at Version, ok bool) {
+func (t *tombstoneSet) superseding(id string, v Version) (Record, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	at, ok = t.byID[id]
-	return at, ok && at.Ends(v)
+	at, ok := t.byID[id]
+	return at.record(id), ok && at.Ends(v)
 }
 
 // admit returns the tombstone for id, and reports whether it supersedes version v. A tombstone that
 // does not supersede v is obsolete, and admit deletes it.
-func (t *tombstoneSet) admit(id string, v Version) (at Version, superseded bool) {
+func (t *tombstoneSet) admit(id string, v Version) (Record, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	at, superseded = t.byID[id]
+	at, superseded := t.byID[id]
 	if superseded = superseded && at.Ends(v); !superseded {
 		delete(t.byID, id)
 	}
-	return at, superseded
+	return at.record(id), superseded
 }
 
 // sweep deletes the tombstones that are at least tombstoneTTL old.
@@ -81,7 +93,7 @@ func (t *tombstoneSet) sweep(now time.Time) {
 
 // evictOldest deletes the oldest tombstone. The caller must hold t.mu.
 func (t *tombstoneSet) evictOldest() {
-	if x := t.queue[0]; t.byID[x.id] == x.version { // Otherwise, a newer tombstone has replaced it.
+	if x := t.queue[0]; t.byID[x.id].Version == x.version { // Otherwise, a newer tombstone has replaced it.
 		delete(t.byID, x.id)
 	}
 	t.queue = t.queue[1:]

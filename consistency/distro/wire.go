@@ -37,6 +37,9 @@ func (w *messageWriter) str(s string) {
 }
 
 func (w *messageWriter) record(r Record) {
+	if r.Gone { // Versions up to 0.4.0 ignore the home of a tombstone.
+		r.Home = r.Subject
+	}
 	w.str(r.ID)
 	w.str(r.Home)
 	w.version(r.Version)
@@ -119,7 +122,7 @@ func (r *messageReader) more() bool { return r.err == nil && len(r.b) > 0 }
 func (r *messageReader) record() Record {
 	out := Record{ID: r.str(), Home: r.str(), Version: r.version()}
 	if n := r.uvarint(); n == 0 {
-		out.Gone = true
+		out.Gone, out.Subject, out.Home = true, out.Home, ""
 	} else {
 		out.Data = r.bytes(n - 1)
 	}

@@ -105,10 +105,10 @@ func (h *instanceHandlers) list(q *middleware.Request) (any, error) {
 	if err := h.Naming.Known(l.Key); err != nil {
 		return nil, err
 	}
-	result := h.Naming.List(l)
+	at, result := h.Naming.ListTime(), h.Naming.List(l)
 	return q.Reply(middleware.Raw{
 		ContentType: middleware.JSON, Length: result.Length,
-		Head: naming.AppendHead(q.Scratch(), q.Arrived), Body: result.Body,
+		Head: naming.AppendHead(q.Scratch(), at), Body: result.Body,
 	}), nil
 }
 

@@ -122,9 +122,9 @@ func (h *instanceHandlers) listV2(q *middleware.Request) (any, error) {
 	if err := h.Naming.Known(l.Key); err != nil {
 		return nil, err
 	}
-	result := h.Naming.List(l)
+	at, result := h.Naming.ListTime(), h.Naming.List(l)
 	head := append(q.Scratch(), envelopeHead...)
-	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Head: naming.AppendHead(head, q.Arrived), Body: result.Body, Tail: []byte(envelopeTail)}), nil
+	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Head: naming.AppendHead(head, at), Body: result.Body, Tail: []byte(envelopeTail)}), nil
 }
 
 func (h *instanceHandlers) statusesV2(q *middleware.Request) (any, error) {

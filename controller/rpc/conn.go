@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/credentials"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/unacked"
@@ -42,7 +43,7 @@ type Conn struct {
 	detachHub func()
 	v3        bool // respond like Nacos 3.x where it differs from 2.x
 
-	lastActive     atomic.Int64 // time of the last client activity, in Unix ms
+	lastActive     atomic.Int64 // lease timestamp of the last client activity
 	resetAt        atomic.Int64 // time of the last reconnect request, in Unix ms; 0 if none
 	probing        atomic.Bool  // a liveness probe is awaiting its response
 	reportedActive int64        // lastActive as last reported to the registry; used only by checkConn
@@ -60,10 +61,10 @@ type Conn struct {
 func (c *Conn) Module() string { return c.Labels["module"] }
 
 // Active returns the time of the client's last activity.
-func (c *Conn) Active() time.Time { return time.UnixMilli(c.lastActive.Load()) }
+func (c *Conn) Active() time.Time { return time.UnixMilli(lease.UnixMilli(c.lastActive.Load())) }
 
 // touch records client activity.
-func (c *Conn) touch() { c.lastActive.Store(time.Now().UnixMilli()) }
+func (c *Conn) touch() { c.lastActive.Store(lease.Now()) }
 
 // Push sends a request of the given type to the client. The last JSON field in fields must be
 // "module". Push blocks while the connection is not writable.

@@ -5,12 +5,15 @@ import (
 	"net"
 	"strconv"
 	"time"
+
+	"github.com/pharos-registry/pharos/consistency/lease"
 )
 
 // monitor checks all connections periodically until ctx is canceled or the server fails.
 func (s *Server) monitor(ctx context.Context, failed <-chan error) error {
 	tick := time.NewTicker(monitorInterval)
 	defer tick.Stop()
+	var idle []time.Duration
 	for {
 		select {
 		case <-ctx.Done():
@@ -18,12 +21,18 @@ func (s *Server) monitor(ctx context.Context, failed <-chan error) error {
 		case err := <-failed:
 			return err
 		case now := <-tick.C:
+			idle = idle[:0]
 			for _, c := range s.snapshot() {
 				s.checkConn(c, now)
+				idle = append(idle, s.idleTime(c))
 			}
+			s.o.Naming.CountSilent(idle)
 		}
 	}
 }
+
+// idleTime returns the listening time since the client's last activity.
+func (s *Server) idleTime(c *Conn) time.Duration { return s.o.Clock.Since(c.lastActive.Load()) }
 
 // snapshot returns the registered connections in no particular order.
 func (s *Server) snapshot() []*Conn {
@@ -42,7 +51,6 @@ func (s *Server) checkConn(c *Conn, now time.Time) {
 	for _, p := range c.popExpired(now) {
 		p.Done(errNoAck)
 	}
-	ms := now.UnixMilli()
 	if c.tokens.Revoked(s.o.Guard.Holds) || c.users.Revoked(s.o.Guard.UserExists) {
 		s.o.Log.Info("disconnecting client whose token or user no longer exists", "connection", c.ID)
 		s.disconnect(c)
@@ -53,8 +61,7 @@ func (s *Server) checkConn(c *Conn, now time.Time) {
 		c.reportedActive = active
 		s.o.Naming.Alive(c.ID, active)
 	}
-	idle := time.Duration(ms-active) * time.Millisecond
-	switch {
+	switch idle := s.idleTime(c); {
 	case idle < idleTimeout:
 	case idle >= idleTimeout+2*probeTimeout && c.probing.Load(): // the probe itself could not be sent
 		s.disconnect(c)
@@ -65,7 +72,7 @@ func (s *Server) checkConn(c *Conn, now time.Time) {
 				c.probing.Store(false)
 				return
 			}
-			if time.Now().UnixMilli()-c.lastActive.Load() < idleTimeout.Milliseconds() { // the client has been active since the probe
+			if s.idleTime(c) < idleTimeout { // the client has been active since the probe
 				c.probing.Store(false)
 				return
 			}
@@ -78,7 +85,7 @@ func (s *Server) checkConn(c *Conn, now time.Time) {
 // Reset asks the client to reconnect to another server. The client prefers the ip:port in target if
 // it knows that server, and otherwise picks any. Reset blocks while the connection is not writable.
 func (c *Conn) Reset(target string) {
-	c.resetAt.Store(time.Now().UnixMilli())
+	c.resetAt.Store(lease.Now())
 	fields := Raw(nil)
 	if host, port, err := net.SplitHostPort(target); err == nil {
 		fields = appendString(append(fields, `,"serverIp":`...), host)
@@ -90,7 +97,7 @@ func (c *Conn) Reset(target string) {
 }
 
 // wasJustReset reports whether the client was asked to reconnect within the last moveWindow.
-func (c *Conn) wasJustReset() bool { return time.Since(time.UnixMilli(c.resetAt.Load())) < moveWindow }
+func (c *Conn) wasJustReset() bool { return time.Since(lease.Time(c.resetAt.Load())) < moveWindow }
 
 // encodePush encodes a push payload. seq becomes the requestId that the acknowledgment echoes.
 func encodePush(kind, self string, seq int64, fields []byte) []byte {

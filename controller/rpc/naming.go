@@ -7,7 +7,6 @@ import (
 	"math"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
@@ -153,20 +152,20 @@ func convertDisconnected(c *Call, err error) error {
 // empty, the list is empty.
 func (n *Naming) handleServiceQuery(_ context.Context, c *Call, r *queryRequest) (any, error) {
 	if r.Service == nil || r.Group == nil || *r.Service == "" || *r.Group == "" {
-		return c.Conn.adaptResponse(nil, emptyServiceInfo(&r.serviceName, string(r.Cluster))), nil
+		return c.Conn.adaptResponse(nil, n.emptyServiceInfo(&r.serviceName, string(r.Cluster))), nil
 	}
 	if err := cmp.Or(c.checkIntentions(r.key()), n.naming.Known(r.key())); err != nil {
 		return nil, err
 	}
 	c.Conn.server.o.Queries.Service(r.key(), c.Conn.ClientIP, c.app())
-	return c.Conn.adaptResponse(serviceInfo(n.naming.Info(naming.List{
+	return c.Conn.adaptResponse(n.serviceInfo(n.naming.Info(naming.List{
 		Key: r.key(), Clusters: string(r.Cluster), HealthyOnly: bool(r.HealthyOnly), Consumer: c.Conn.ClientIP,
 	}, false))), nil
 }
 
 // emptyServiceInfo returns a response without instances. It omits the names that the request
 // omitted.
-func emptyServiceInfo(r *serviceName, clusters string) Raw {
+func (n *Naming) emptyServiceInfo(r *serviceName, clusters string) Raw {
 	b := Raw(`,"serviceInfo":{`)
 	if r.Service != nil {
 		b = append(appendString(append(b, `"name":`...), string(*r.Service)), ',')
@@ -176,16 +175,16 @@ func emptyServiceInfo(r *serviceName, clusters string) Raw {
 	}
 	b = appendString(append(b, `"clusters":`...), clusters)
 	b = append(b, `,"cacheMillis":10000,"hosts":[],"lastRefTime":`...)
-	b = strconv.AppendInt(b, time.Now().UnixMilli(), 10)
+	b = strconv.AppendInt(b, n.naming.ListTime().UnixMilli(), 10)
 	return append(b, `,"checksum":"","allIPs":false,"reachProtectionThreshold":false,"valid":true}`...)
 }
 
 // serviceInfo returns a response with an instance list in two parts: a head with the current time,
 // and the body of result, which all callers share.
-func serviceInfo(result *naming.Answer) (head, list []byte) {
+func (n *Naming) serviceInfo(result *naming.Answer) (head, list []byte) {
 	const name = `,"serviceInfo":`
 	head = append(make([]byte, 0, len(name)+len(`{"lastRefTime":1732100000123,`)), name...)
-	return naming.AppendHead(head, time.Now()), result.Body
+	return naming.AppendHead(head, n.naming.ListTime()), result.Body
 }
 
 const typeNotify = "NotifySubscriberRequest"
@@ -267,8 +266,8 @@ func (n *Naming) handleSubscribe(_ context.Context, c *Call, r *subscribeRequest
 		return nil, err
 	}
 	if !bool(r.Subscribe) && c.Conn.server.o.Intentions.Hides(k, c.caller()) {
-		return Done{Message: "success", Fields: c.Conn.adaptResponse(nil, emptyServiceInfo(&r.serviceName, clusters))}, nil
+		return Done{Message: "success", Fields: c.Conn.adaptResponse(nil, n.emptyServiceInfo(&r.serviceName, clusters))}, nil
 	}
 	info := n.naming.Info(naming.List{Key: k, Clusters: clusters, Consumer: c.Conn.ClientIP}, clustersOmitted)
-	return Done{Message: "success", Fields: c.Conn.adaptResponse(serviceInfo(info))}, nil
+	return Done{Message: "success", Fields: c.Conn.adaptResponse(n.serviceInfo(info))}, nil
 }

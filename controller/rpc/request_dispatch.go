@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
@@ -232,7 +233,7 @@ func unregisteredError(c *Call) error {
 	if c.Type.Name != "HealthCheckRequest" {
 		return errUnregistered
 	}
-	now, first := time.Now().UnixMilli(), &c.transport.firstEarlyCheck
+	now, first := lease.Now(), &c.transport.firstEarlyCheck
 	first.CompareAndSwap(0, now)
 	if now-first.Load() > resetTimeout.Milliseconds() || strings.HasPrefix(c.stream.UserAgent(), "grpc-python-asyncio") {
 		return newThrownError(codeInternal, "Connection is unregistered.")

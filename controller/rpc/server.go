@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/grpc/credentials"
 
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
 	"github.com/pharos-registry/pharos/middleware"
@@ -43,6 +44,8 @@ const (
 
 // Options configures a Server. All fields except Off are required unless noted otherwise.
 type Options struct {
+	Clock *lease.Clock // measures how long a connection is idle; may be nil
+
 	Queries *usage.Queries
 	// Intentions decides which callers may look up a service.
 	Intentions *intention.Gate

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/distro"
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/persistence/notes"
 )
 
@@ -27,7 +28,7 @@ func (m *Memory) Recall() {
 	all := make([]*restorer, min(runtime.GOMAXPROCS(0), maxRestorers))
 	var wg sync.WaitGroup
 	for i := range all {
-		r := &restorer{s: m.s, now: time.Now().UnixMilli(), parser: recordParser{interner: m.s.interner}}
+		r := &restorer{s: m.s, now: lease.Now(), parser: recordParser{interner: m.s.interner}}
 		all[i] = r
 		wg.Go(func() { r.run(file, uint64(i), uint64(len(all))) }) //nolint:gosec // an index is never negative
 	}
@@ -51,7 +52,7 @@ func (m *Memory) Recall() {
 // minimize garbage at startup.
 type restorer struct {
 	s      *Service
-	now    int64 // Unix ms
+	now    int64 // lease timestamp
 	parser recordParser
 	note   note
 	names  string // the current service, as encoded in a note's key
@@ -100,9 +101,9 @@ func (r *restorer) restoreNote(client []byte) error {
 	}
 	s := r.s
 	c := s.lockClient(client)
-	defer s.releaseOrphan(c)
+	defer s.releaseClient(c)
 	if c.connected {
-		s.markOrphaned(c)
+		s.markOrphaned(c, 0)
 	}
 	for i, x := range r.note.recs {
 		in, err := r.parser.parse(x.data)

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -24,11 +24,11 @@ func (s *Service) Connect(id, ip string) {
 	s.setHomeNode(c, "")
 	s.index.markStale(c)
 	c.ip = strings.Clone(ip)
-	c.lastActive.Store(time.Now().UnixMilli())
+	c.lastActive.Store(lease.Now())
 	c.mu.Unlock()
 }
 
-// Alive records activity on a connection at the given time, in Unix ms. It ignores an unknown ID.
+// Alive records activity on a connection at the given lease timestamp. It ignores an unknown ID.
 func (s *Service) Alive(id string, at int64) {
 	if c := s.client([]byte(id)); c != nil && at > c.lastActive.Load() {
 		c.lastActive.Store(at)
@@ -46,7 +46,7 @@ func (s *Service) lockConnection(id string) (*client, error) {
 		c.mu.Unlock()
 		return nil, ErrDisconnected
 	}
-	c.lastActive.Store(time.Now().UnixMilli())
+	c.lastActive.Store(lease.Now())
 	return c, nil
 }
 
@@ -69,7 +69,7 @@ func (s *Service) Publish(id string, k Key, all []Registration) error {
 	if err != nil {
 		return err
 	}
-	now := time.Now().UnixMilli()
+	now := lease.Now()
 	before := c.publishedInstances(k)
 	s.preserveDrains(k, before, ins)
 	ins = assignSlots(before, ins)
@@ -161,27 +161,6 @@ func (s *Service) Unfollow(id string, k Key) error {
 	return nil
 }
 
-// Disconnect removes a connection's client with its instances and subscriptions. Set keep if the
-// client is about to reconnect: only its subscriptions are then removed, and its instances remain
-// for later removal by this node or a peer.
-func (s *Service) Disconnect(id string, keep bool) {
-	c, err := s.lockConnection(id)
-	if err != nil {
-		return
-	}
-	c.open = false
-	if keep {
-		s.unsubscribeAll(c)
-		c.mu.Unlock()
-		return
-	}
-	keys := s.removeClient(c, time.Now().UnixMilli())
-	c.mu.Unlock()
-	if len(keys) > 0 {
-		s.notify(id, keys...)
-	}
-}
-
 // Info returns the instance list in the gRPC format, where the service name has no group prefix.
 // omitClusters drops the clusters field, for a request that did not have it.
 func (s *Service) Info(q List, omitClusters bool) *Answer {
@@ -193,6 +172,6 @@ func (s *Service) Info(q List, omitClusters bool) *Answer {
 // StreamData returns the JSON payload of a push to a subscriber with a gRPC connection. The payload
 // may be cached, so callers must not modify it.
 func (s *Service) StreamData(k Key, clusters, consumer string, omitClusters bool) []byte {
-	q := listQuery{clusters: clusters, push: true, stream: true, omitClusters: omitClusters, cacheMillis: s.switches.load().PushCacheMillis}
+	q := listQuery{clusters: clusters, push: true, clock: s.revisions, stream: true, omitClusters: omitClusters, cacheMillis: s.switches.load().PushCacheMillis}
 	return s.View(k).response(q, consumer, s.o.Labels).Body
 }

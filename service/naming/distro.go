@@ -9,6 +9,7 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/distro"
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
@@ -32,23 +33,24 @@ type Spread struct {
 type replication struct {
 	Spread
 
-	self   string
-	paused func() bool // reports whether the process was suspended recently
-	log    *slog.Logger
-	index  *distro.Index[*registration]
-	beats  *workQueue[*registration] // registrations with a heartbeat to forward to the owner
+	self  string
+	log   *slog.Logger
+	index *distro.Index[*registration]
+	beats *workQueue[*registration] // registrations with a heartbeat to forward to the owner
 
 	unreachable     atomic.Pointer[[]string] // addresses of the unreachable members
-	lastPartitioned atomic.Int64             // the last time that a partition from any member was suspected, in Unix ms
-	lastIncomplete  atomic.Int64             // the last time that a partition from a member silent for less than maxIncompleteWindow was suspected, in Unix ms
-	lastIsolated    atomic.Int64             // the last time that a partition from all members was suspected, in Unix ms
+	lastPartitioned atomic.Int64             // the last time that a partition from any member was suspected
+	lastIncomplete  atomic.Int64             // the last time that a partition from a member silent for less than maxIncompleteWindow was suspected
+	lastIsolated    atomic.Int64             // the last time that a partition from all members was suspected
 }
 
 // Replicate enables replication of ephemeral instances. Call it once, before Run and before any
 // registration.
 func (s *Service) Replicate(o Spread) {
-	s.replicas = &replication{Spread: o, self: o.Members.Self(), paused: s.o.Paused, log: s.o.Log, beats: newWorkQueue[*registration]()}
+	s.replicas = &replication{Spread: o, self: o.Members.Self(), log: s.o.Log, beats: newWorkQueue[*registration]()}
 	s.replicas.index = distro.NewIndex(o.Syncer, s.lookupDistroEntry)
+	s.revisions = o.Syncer.Clock()
+	o.Syncer.SetSubjects(subjects{s})
 	if o.Ready == nil {
 		s.replicas.Ready = o.Syncer.Ready
 	}
@@ -77,7 +79,7 @@ func (r *Registry) ownsClient(c *client) bool {
 	}
 }
 
-// ownedSince reports whether this node is responsible for expiring c, and since when, in Unix ms. A
+// ownedSince reports whether this node is responsible for expiring c, and since when. A
 // suspected partition resets that time. In standalone mode, it is the time when the server began
 // serving.
 func (r *Registry) ownedSince(c *client) (since int64, owned bool) {
@@ -85,7 +87,7 @@ func (r *Registry) ownedSince(c *client) (since int64, owned bool) {
 		return r.servingSince, true
 	}
 	at, owned := r.replicas.Ring.Since(c.ownerTag())
-	return max(at.UnixMilli(), r.replicas.lastPartitioned.Load()), owned
+	return max(lease.At(at), r.replicas.lastPartitioned.Load()), owned
 }
 
 // replicateChange replicates a change that reg's client made. This and the other replicate methods
@@ -98,10 +100,10 @@ func (r *Registry) replicateChange(reg *registration) {
 	r.replicas.Syncer.Changed(r.indexRecord(reg))
 }
 
-// replicateChangeAt replicates a change to reg that happened at the earlier time ms, in Unix ms. It
+// replicateChangeAt replicates a change to reg that happened at the earlier time ms. It
 // must not be called in standalone mode.
 func (r *Registry) replicateChangeAt(reg *registration, ms int64) {
-	reg.rev = r.replicas.Syncer.Clock().At(reg.rev, time.UnixMilli(ms))
+	reg.rev = r.replicas.Syncer.Clock().At(reg.rev, lease.Time(ms))
 	r.replicas.Syncer.Changed(r.indexRecord(reg))
 }
 
@@ -109,12 +111,12 @@ func (r *Registry) replicateChangeAt(reg *registration, ms int64) {
 // client's request timeout.
 const stallTimeout = 500 * time.Millisecond
 
-// backdate gives a stalled registration a revision based on startMillis, the Unix time at which the
+// backdate gives a stalled registration a revision based on startMillis, the timestamp at which the
 // request started. The client may have timed out and deregistered on another node meanwhile, and
 // that removal must win. rev is the revision before the registration. backdate does nothing in
 // standalone mode or within stallTimeout.
 func (r *Registry) backdate(c *client, k Key, rev uint64, startMillis int64) {
-	if r.replicas != nil && time.Now().UnixMilli()-startMillis > stallTimeout.Milliseconds() {
+	if r.replicas != nil && lease.Now()-startMillis > stallTimeout.Milliseconds() {
 		reg := c.registration(k)
 		reg.rev = rev
 		r.replicateChangeAt(reg, startMillis)
@@ -155,16 +157,16 @@ func (r *Registry) replicateDeregistration(c *client, k Key, reg *registration) 
 // closed.
 func (r *Registry) replicateWithdrawal(reg *registration) {
 	if r.replicas != nil && reg.client.ephemeral {
-		r.replicas.Syncer.Removed(reg.recordID(), distro.Version{Rev: r.replicas.Syncer.Clock().Next(reg.rev), Heard: time.Now()})
+		r.replicas.Syncer.RemovedSubject(reg.recordID(), subjectOf(reg.reported), distro.Version{Rev: r.replicas.Syncer.Clock().Next(reg.rev), Heard: time.Now()})
 	}
 }
 
 // version returns the Distro version of reg's record. client.mu must be held.
 func (reg *registration) version() distro.Version {
-	return distro.Version{Rev: reg.rev, Heard: timeFromMillis(reg.lastBeat.Load()), Seen: timeFromMillis(reg.confirmedAt())}
+	return distro.Version{Rev: reg.rev, Heard: lease.Time(reg.lastBeat.Load()), Seen: lease.Time(reg.confirmedAt())}
 }
 
-// confirmedAt returns when a peer last sent or confirmed reg, in Unix ms, or 0 if no peer has.
+// confirmedAt returns when a peer last sent or confirmed reg, or 0 if no peer has.
 func (reg *registration) confirmedAt() int64 {
 	return max(reg.lastConfirmed.Load(), reg.listing.Seen())
 }
@@ -196,19 +198,4 @@ func (r *Registry) setHomeNode(c *client, home string) {
 	for _, reg := range c.regs {
 		r.indexRecord(reg)
 	}
-}
-
-// timeFromMillis converts Unix ms to a Time, and 0 to the zero Time.
-func timeFromMillis(ms int64) time.Time {
-	if ms == 0 {
-		return time.Time{}
-	}
-	return time.UnixMilli(ms)
-}
-
-func millisFromTime(t time.Time) int64 {
-	if t.IsZero() {
-		return 0
-	}
-	return t.UnixMilli()
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/consistency/lease"
 )
 
 // A node that does not respond may still be serving clients on the other side of a partition.
@@ -27,7 +28,7 @@ func (s *Service) Incomplete() bool {
 	if !s.Ready() || s.orphans.restoreFailed.Load() || s.o.Paused() {
 		return true
 	}
-	return s.replicas != nil && time.Now().UnixMilli()-s.replicas.lastIncomplete.Load() < catchUpWindow.Milliseconds()
+	return s.replicas != nil && lease.Now()-s.replicas.lastIncomplete.Load() < catchUpWindow.Milliseconds()
 }
 
 // recordPartition updates the partition timestamps if a member is unreachable but may still be
@@ -35,18 +36,18 @@ func (s *Service) Incomplete() bool {
 func (s *Service) recordPartition(now time.Time) {
 	members, unreachable := s.replicas.Members.View().Members, 0
 	for _, m := range members {
-		elapsed := time.Duration(now.UnixMilli()-max(millisFromTime(m.Refresh), s.servingSince)) * time.Millisecond
+		elapsed := s.o.Clock.Since(max(lease.At(m.Refresh), s.servingSince))
 		if !isUnreachable(&m) || m.Stopped || m.Refused || elapsed >= s.o.ClientExpired {
 			continue
 		}
 		unreachable++
-		s.replicas.lastPartitioned.Store(now.UnixMilli())
+		s.replicas.lastPartitioned.Store(lease.At(now))
 		if elapsed < maxIncompleteWindow {
-			s.replicas.lastIncomplete.Store(now.UnixMilli())
+			s.replicas.lastIncomplete.Store(lease.At(now))
 		}
 	}
 	if unreachable > 0 && unreachable == len(members)-1 {
-		s.replicas.lastIsolated.Store(now.UnixMilli())
+		s.replicas.lastIsolated.Store(lease.At(now))
 	}
 }
 
@@ -56,29 +57,15 @@ const resyncWindow = 10 * time.Second
 // mayBeStale reports whether this node may have missed registrations on other nodes, because it was
 // recently paused or isolated.
 func (s *Service) mayBeStale() bool {
-	return s.o.Paused() || s.replicas != nil && time.Now().UnixMilli()-s.replicas.lastIsolated.Load() < resyncWindow.Milliseconds()
+	return s.o.Paused() || s.o.Clock.Since(s.lastIsolated()) < resyncWindow
 }
 
-// successorWindow is how long peers need to notice that an isolated node is back, and to send it
-// the registrations that it missed.
-const successorWindow = 5 * time.Second
-
-// awaitsSuccessor reports whether a peer's removal of reg must be deferred. While this node was
-// isolated, the client may have registered elsewhere, and the removal can arrive before the new
-// registration. Anti-entropy repeats the removal later. reg.client.mu must be held.
-func (r *Registry) awaitsSuccessor(reg *registration) bool {
-	p := r.replicas
-	if p == nil || !reg.client.connected {
-		return false
+// lastIsolated returns when a partition from all members was last suspected, or 0.
+func (r *Registry) lastIsolated() int64 {
+	if r.replicas == nil {
+		return 0
 	}
-	if !p.paused() && time.Now().UnixMilli()-p.lastIsolated.Load() >= successorWindow.Milliseconds() {
-		return false
-	}
-	e := reg.entry
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	i, found := slices.BinarySearchFunc(e.regs, reg, compareRegistrations)
-	return found && !e.anyAtSameAddress(i, func(o *registration) bool { return o.client != reg.client })
+	return r.replicas.lastIsolated.Load()
 }
 
 func isUnreachable(m *cluster.Member) bool {
@@ -120,15 +107,6 @@ func (r *Registry) unreachableMembers() []string {
 		return *all
 	}
 	return nil
-}
-
-// isReplaced reports whether e.regs[i] belongs to a connection and another client has registered
-// the same instance later. e.mu must be held.
-func (e *entry) isReplaced(i int) bool {
-	reg := e.regs[i]
-	return reg.client.connected && e.anyAtSameAddress(i, func(o *registration) bool {
-		return reg.isDuplicate(o) && o.rank > reg.rank && !o.client.orphaned.Load()
-	})
 }
 
 // activeWindow is how long a connection counts as active after its last request. It exceeds the

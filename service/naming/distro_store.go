@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/distro"
+	"github.com/pharos-registry/pharos/consistency/lease"
 )
 
 var _ distro.Store = (*Registry)(nil)
@@ -64,10 +65,15 @@ func (r *Registry) Encode(id string) (rec distro.Record, ok bool) {
 	if reg == nil {
 		return rec, false
 	}
+	return r.encode(reg, id), true
+}
+
+// encode returns the record of reg, which has the given ID. client.mu must be held.
+func (r *Registry) encode(reg *registration, id string) distro.Record {
 	return distro.Record{
-		Version: reg.version(), ID: id, Home: r.homeNode(c),
+		Version: reg.version(), ID: id, Home: r.homeNode(reg.client),
 		Data: reg.reported.appendRecord(make([]byte, 0, typicalRecordSize)),
-	}, true
+	}
 }
 
 // typicalRecordSize is a buffer size, in bytes, that fits most records.
@@ -76,7 +82,7 @@ const typicalRecordSize = 160
 // Merge implements distro.Store. It applies records from a peer and notifies the registry's
 // observers. It returns the IDs of the records for which the local version wins.
 func (r *Registry) Merge(from string, recs []distro.Record) (later []string) {
-	now, parser := time.Now().UnixMilli(), recordParser{interner: r.interner}
+	now, parser := lease.Now(), recordParser{interner: r.interner}
 	var batches map[publicationKey]bool // notify once per batch, not once per record
 	for i := range recs {
 		rec := &recs[i]
@@ -125,16 +131,10 @@ func (r *Registry) mergeTombstone(name string, p slotKey, rec *distro.Record, no
 		r.replicateChange(reg)
 		remove = false
 	}
-	if remove && r.awaitsSuccessor(reg) {
-		remove = false
-	}
-	if remove && c.connected && r.replicas != nil { // a third node may learn of the removal from this node
-		r.relayDuplicates(reg)
-	}
 	if remove {
 		r.removeRegistration(c, reg, now)
 	}
-	r.releaseOrphan(c)
+	r.releaseClient(c)
 	return remove, reg != nil && !remove
 }
 
@@ -144,7 +144,7 @@ func (r *Registry) mergeRecord(name string, p slotKey, rec *distro.Record, parse
 	c := r.lockClient([]byte(name))
 	if reg := c.registrationAt(p); reg != nil && !rec.Later(reg.version()) {
 		if localWins = rec.Rev != reg.rev; !localWins {
-			reg.lastBeat.Store(max(reg.lastBeat.Load(), millisFromTime(rec.Heard)))
+			reg.lastBeat.Store(max(reg.lastBeat.Load(), lease.At(rec.Heard)))
 			r.markConfirmed(reg, now)
 		}
 		r.releaseClient(c)
@@ -159,7 +159,7 @@ func (r *Registry) mergeRecord(name string, p slotKey, rec *distro.Record, parse
 	if c.connected {
 		r.setHomeNode(c, rec.Home)
 		r.index.markStale(c)
-		r.markOrphaned(c)
+		r.markOrphaned(c, 0)
 	}
 	changed = r.storeReplica(c, p, &in, rec, now)
 	r.wheel.scheduleClient(c, now+replicaCheckDelay.Milliseconds())
@@ -178,7 +178,7 @@ func (r *Registry) storeReplica(c *client, p slotKey, in *Instance, rec *distro.
 	if ip == c.ip { // share the string
 		ip = c.ip
 	}
-	heard := millisFromTime(rec.Heard)
+	heard := lease.At(rec.Heard)
 	c.lastActive.Store(max(c.lastActive.Load(), heard))
 	if reg := c.registrationAt(p); reg != nil {
 		reg.rev = rec.Rev
@@ -213,7 +213,7 @@ func (r *Registry) markConfirmed(reg *registration, now int64) {
 
 // Renew implements distro.Store. It records that a peer has confirmed all matching records.
 func (r *Registry) Renew(match func(distro.Entry) bool, at time.Time) {
-	ms := at.UnixMilli()
+	ms := lease.At(at)
 	r.eachClient(func(c *client) {
 		if !c.ephemeral {
 			return

@@ -21,6 +21,8 @@
 //   - A published Instance, Metadata, Meta or Overlay is immutable. A write replaces the value.
 //   - A change to a service's instances invalidates its View and marks its entry stale. The index
 //     reindexes stale entries before a query, so callers read their own writes.
+//   - An ephemeral registration is listed while its lease lasts; lease.go has the rule. Internal times
+//     are timestamps of package lease, so setting the system clock does not affect them.
 //   - Only the owner of an HTTP client expires its instances. Replicas forward heartbeats to it.
 //   - If several clients register the same ephemeral instance, only one registration is listed,
 //     normally the latest.
@@ -49,7 +51,8 @@
 //
 //   - registry_*: the tables, deregistration, drains, queries and the event journal.
 //   - heartbeat_*: heartbeats, their forwarding, and expiry.
-//   - connection_*: clients with a connection, batches, and mass disconnects.
+//   - connection_*: clients with a connection, and batches.
+//   - lease_*: grace periods, mass disconnects, and successors.
 //   - subscriber_*: subscriptions. Package push sends the notifications.
 //   - view_*: filtering, traffic splits and JSON rendering.
 //   - index_*: totals and sort orders.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
-	"time"
 
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/persistence"
 )
 
@@ -84,7 +84,7 @@ func (s *Service) applyService(row *persistence.Service) {
 		m.Clusters = e.meta.Clusters
 	}
 	if !e.exists {
-		e.exists, e.ephemeral, e.lastChanged = true, row.Ephemeral, time.Now().UnixMilli()
+		e.exists, e.ephemeral, e.lastChanged = true, row.Ephemeral, lease.Now()
 	}
 	e.setMeta(m)
 }
@@ -137,7 +137,7 @@ func (s *Service) applyRemoveService(k Key) {
 	e.mu.Lock()
 	if len(e.regs) == 0 {
 		e.exists = false
-		s.expireOverlays(e, time.Now().UnixMilli())
+		s.expireOverlays(e, lease.Now())
 	}
 	e.setMeta(nil)
 	s.releaseEntry(e)

@@ -3,8 +3,8 @@ package naming
 import (
 	"context"
 	"errors"
-	"time"
 
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/internal/instanceplan"
@@ -207,7 +207,7 @@ func (s *Service) applyInstance(row *persistence.Instance) {
 		Healthy: row.Healthy, Enabled: row.Enabled, Metadata: meta,
 	}
 	in.setID(row.ID)
-	k, now := keyOf(row.ServiceKey), time.Now().UnixMilli()
+	k, now := keyOf(row.ServiceKey), lease.Now()
 	c := s.lockClient([]byte(ClientID(row.IP, row.Port, false)))
 	c.lastActive.Store(now)
 	// If two nodes concurrently register an ephemeral and a persistent instance, all nodes list
@@ -240,7 +240,7 @@ func (s *Service) withPersistent(k Key, ip string, port uint16, fn func(*client,
 
 func (s *Service) applyRemoveInstance(op persistence.RemoveInstance) {
 	s.withPersistent(keyOf(op.ServiceKey), op.IP, op.Port, func(c *client, reg *registration) bool {
-		s.removeRegistration(c, reg, time.Now().UnixMilli())
+		s.removeRegistration(c, reg, lease.Now())
 		return true
 	})
 }
@@ -253,7 +253,7 @@ func (s *Service) applyHealth(op persistence.SetHealth) {
 		in := *reg.reported
 		in.Healthy = op.Healthy
 		reg.entry.mu.Lock()
-		s.replaceInstance(reg, &in, time.Now().UnixMilli())
+		s.replaceInstance(reg, &in, lease.Now())
 		reg.entry.mu.Unlock()
 		return true
 	})

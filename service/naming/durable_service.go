@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/audit"
@@ -199,7 +200,7 @@ func (s *Service) cleanSettings(ctx context.Context, k Key, now int64) error {
 
 // removeEmptyServices removes the services that have had no instances for CleanEmptyAfter.
 func (s *Service) removeEmptyServices(now time.Time) {
-	ms := now.UnixMilli()
+	ms := lease.At(now)
 	s.eachEntryIn(s.index.empty, func(e *entry) {
 		e.mu.Lock()
 		if e.exists && len(e.regs) == 0 && ms-e.lastChanged >= s.o.CleanEmptyAfter.Milliseconds() {

@@ -15,7 +15,7 @@ type Meta struct {
 	Selector  Selector
 	Clusters  map[string]Cluster
 
-	expiredAt int64 // when the empty service was removed, in Unix ms; 0 while it exists
+	expiredAt int64 // when the empty service was removed; 0 while it exists
 }
 
 // Cluster holds an operator's settings for one cluster of a service.

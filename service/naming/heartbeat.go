@@ -3,7 +3,8 @@ package naming
 import (
 	"context"
 	"strconv"
-	"time"
+
+	"github.com/pharos-registry/pharos/consistency/lease"
 )
 
 // Result codes in a heartbeat response.
@@ -54,7 +55,7 @@ func beatReply(interval int64, code int, light bool) []byte {
 func (s *Service) Beat(ctx context.Context, b *Beat) ([]byte, error) {
 	var buf [64]byte
 	id := appendClientID(buf[:0], b.IP, b.Port, true)
-	now := time.Now().UnixMilli()
+	now := lease.Now()
 	reply := s.switches.beatReplies()
 	for range 2 {
 		if in, found := s.recordHeartbeat(id, b.Key, now, heartbeatOptions{sum: b.Sum}); found {
@@ -79,7 +80,7 @@ func (s *Service) Beat(ctx context.Context, b *Beat) ([]byte, error) {
 // is unknown or a mirror.
 func (s *Service) BeatAgain(b *Beat) (reply []byte, ok bool) {
 	var buf [64]byte
-	in, found := s.recordHeartbeat(appendClientID(buf[:0], b.IP, b.Port, true), b.Key, time.Now().UnixMilli(), heartbeatOptions{sum: b.Sum, requireSameSum: true})
+	in, found := s.recordHeartbeat(appendClientID(buf[:0], b.IP, b.Port, true), b.Key, lease.Now(), heartbeatOptions{sum: b.Sum, requireSameSum: true})
 	if !found {
 		return nil, false
 	}
@@ -90,7 +91,7 @@ func (s *Service) BeatAgain(b *Beat) (reply []byte, ok bool) {
 // as not registered.
 func (s *Service) Renew(k Key, ip string, port uint16) bool {
 	var buf [64]byte
-	_, found := s.recordHeartbeat(appendClientID(buf[:0], ip, port, true), k, time.Now().UnixMilli(), heartbeatOptions{})
+	_, found := s.recordHeartbeat(appendClientID(buf[:0], ip, port, true), k, lease.Now(), heartbeatOptions{})
 	return found
 }
 
@@ -141,7 +142,7 @@ func (s *Service) recordHeartbeat(id []byte, k Key, now int64, hb heartbeatOptio
 	}
 	c.lastActive.Store(now)
 	reg.lastBeat.Store(now)
-	revived := !reg.reported.Healthy && (!hb.forwarded || time.Now().UnixMilli()-now <= reg.heartbeatTimeout())
+	revived := !reg.reported.Healthy && (!hb.forwarded || lease.Now()-now <= reg.heartbeatTimeout())
 	if revived {
 		up := *reg.reported
 		up.Healthy = true

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/pharos-registry/pharos/consistency/lease"
 )
 
 // sweepInterval is how often the timer wheel is swept for due checks.
@@ -36,16 +38,17 @@ func (s *Service) Run(ctx context.Context) error {
 	wg.Go(func() { s.runCleanup(ctx) })
 	wg.Go(func() { s.index.run(ctx) })
 	wg.Go(func() { s.pruneServicesAndViews(ctx) })
-	s.servingSince = time.Now().UnixMilli()
+	s.servingSince = lease.Now()
 	tick := time.NewTicker(sweepInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case now := <-tick.C:
+		case <-tick.C:
+			now := time.Now() // after a pause, the tick's own time is outdated
+			s.checkStartup()
 			s.sweep(now)
-			s.expireOrphans(now)
 			s.expireDrains(now)
 		}
 	}
@@ -73,7 +76,6 @@ func (s *Service) pruneServicesAndViews(ctx context.Context) {
 // sweep runs the checks that are due in the timer wheel.
 func (s *Service) sweep(now time.Time) {
 	if s.replicas != nil {
-		s.replicas.Ring.Alive(now)
 		s.recordPartition(now)
 	}
 	for {
@@ -85,7 +87,7 @@ func (s *Service) sweep(now time.Time) {
 			s.checkExpiry(reg, second, now)
 		}
 		for _, c := range b.clients {
-			s.checkIdleClient(c, second, now)
+			s.checkClient(c, second, now)
 		}
 		for _, k := range b.tombstones {
 			s.tombstones.removeIfExpired(k, now)
@@ -130,10 +132,9 @@ func (s *Service) checkExpiry(reg *registration, second int64, now time.Time) {
 // next check. client.mu must be held, which serializes the check with heartbeats.
 func (s *Service) expireIfOverdue(reg *registration, now time.Time) (changed bool) {
 	c, e := reg.client, reg.entry
-	ms := now.UnixMilli()
+	ms := lease.At(now)
 	since, owned := s.ownedSince(c)
-	last := max(reg.lastHeard(), since)
-	elapsed := ms - last
+	elapsed := s.leaseAge(reg.lastHeard(), since).Milliseconds()
 	e.mu.Lock()
 	exempt, timeout, deletion := s.isExpiryDisabled(reg), reg.heartbeatTimeout(), reg.deleteTimeout()
 	switch {
@@ -161,13 +162,13 @@ func (s *Service) expireIfOverdue(reg *registration, now time.Time) (changed boo
 	case elapsed > deletion: // Options.Expire is off
 		s.wheel.scheduleAt(reg, now.Add(5*time.Second))
 	default:
-		s.wheel.scheduleFrom(reg, last)
+		s.wheel.scheduleFrom(reg, ms-elapsed)
 	}
 	e.mu.Unlock()
 	return changed
 }
 
-// lastHeard returns the time of reg's last heartbeat or peer confirmation, in Unix ms.
+// lastHeard returns the time of reg's last heartbeat or peer confirmation.
 func (reg *registration) lastHeard() int64 { return max(reg.lastBeat.Load(), reg.confirmedAt()) }
 
 // isExpiryDisabled reports whether a switch or metadata exempts reg from heartbeat checks. entry.mu
@@ -186,19 +187,30 @@ func (s *Service) isExpiryDisabled(reg *registration) bool {
 	return strings.EqualFold(v, "true")
 }
 
-// checkIdleClient removes c if it has been idle for too long; otherwise it schedules the next
-// check. If another node owns c's instances, only its subscriptions expire here.
-func (s *Service) checkIdleClient(c *client, second int64, now time.Time) {
+// checkClient runs the scheduled check of c and notifies observers of any change.
+func (s *Service) checkClient(c *client, second int64, now time.Time) {
 	if !s.wheel.claim(&c.checkDue, second) {
 		return
 	}
-	c.mu.Lock()
-	if c.removed {
-		c.mu.Unlock()
-		return
+	var keys []Key
+	switch c.mu.Lock(); {
+	case c.orphaned.Load():
+		keys = s.checkOrphan(c, lease.At(now))
+	case !c.removed:
+		keys = s.checkIdleClient(c, now)
 	}
+	c.mu.Unlock()
+	if len(keys) > 0 {
+		s.notify(c.id, keys...)
+	}
+}
+
+// checkIdleClient removes an HTTP client that has been idle for too long, and returns the services
+// that it published. Otherwise it schedules the next check. If another node owns c's instances, only
+// its subscriptions expire here. c.mu must be held.
+func (s *Service) checkIdleClient(c *client, now time.Time) []Key {
 	since, owned := s.ownedSince(c)
-	idle := time.Duration(now.UnixMilli()-max(c.lastActive.Load(), since)) * time.Millisecond
+	idle := s.o.Clock.Since(max(c.lastActive.Load(), since))
 	limit := max(s.o.ClientExpired, mirrorTTL(c))
 	if len(c.regs) == 0 {
 		limit = min(limit, idleClientTimeout)
@@ -210,20 +222,14 @@ func (s *Service) checkIdleClient(c *client, second int64, now time.Time) {
 		if idle > limit {
 			s.unsubscribeAll(c)
 		}
-		s.wheel.scheduleClient(c, now.UnixMilli()+limit.Milliseconds())
-		c.mu.Unlock()
-		return
+		s.wheel.scheduleClient(c, lease.At(now)+limit.Milliseconds())
+		return nil
 	}
 	if idle <= limit {
-		s.wheel.scheduleClient(c, max(c.lastActive.Load()+limit.Milliseconds(), now.UnixMilli()+1000))
-		c.mu.Unlock()
-		return
+		s.wheel.scheduleClient(c, max(c.lastActive.Load()+limit.Milliseconds(), lease.At(now)+1000))
+		return nil
 	}
-	id, keys := c.id, s.removeClient(c, now.UnixMilli())
-	c.mu.Unlock()
-	if len(keys) > 0 {
-		s.notify(id, keys...)
-	}
+	return s.removeClient(c, lease.At(now))
 }
 
 // removeClient removes c with its instances and subscriptions, and returns the services that it

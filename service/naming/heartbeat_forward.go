@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/distro"
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
@@ -109,7 +110,7 @@ func (s *Service) sendBeats(ctx context.Context, owner string, regs []*registrat
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
 	defer cancel()
 	msg := beatBatch{IDs: make([]string, len(regs)), Ages: make([]int64, len(regs))}
-	now := time.Now().UnixMilli()
+	now := lease.Now()
 	for i, reg := range regs {
 		reg.forwardPending.Store(false) // let a later heartbeat be queued again
 		msg.IDs[i], msg.Ages[i] = reg.recordID(), now-reg.lastBeat.Load()
@@ -139,7 +140,7 @@ func (s *Service) serveBeats() {
 		if len(msg.IDs) != len(msg.Ages) {
 			return nil, peer.Errorf(peer.BadRequest, "heartbeat batch must contain the same number of IDs and ages")
 		}
-		now := time.Now().UnixMilli()
+		now := lease.Now()
 		for i, id := range msg.IDs {
 			if !s.receiveBeat(id, now-max(msg.Ages[i], 0)) {
 				unknown = append(unknown, id)
@@ -149,7 +150,7 @@ func (s *Service) serveBeats() {
 	})
 }
 
-// receiveBeat records a forwarded heartbeat for a record ID at the given time, in Unix ms, unless a
+// receiveBeat records a forwarded heartbeat for a record ID at the given time, unless a
 // later heartbeat is known. It returns false if id is valid but this node lacks the instance.
 func (s *Service) receiveBeat(id string, at int64) bool {
 	name, p, ok := splitRecordID(id)

@@ -3,6 +3,8 @@ package naming
 import (
 	"sync"
 	"time"
+
+	"github.com/pharos-registry/pharos/consistency/lease"
 )
 
 // tombstoneTTL is how long after a deregistration a full heartbeat cannot register the instance
@@ -18,7 +20,7 @@ type tombstoneKey struct {
 	key    Key
 }
 
-// tombstoneSet holds recently deregistered instances with their expiry times, in Unix ms. It is
+// tombstoneSet holds recently deregistered instances with their expiry times. It is
 // local to this node and separate from Distro's tombstones.
 type tombstoneSet struct {
 	mu sync.Mutex // guards m
@@ -54,7 +56,7 @@ func (t *tombstoneSet) remove(client string, k Key) {
 func (t *tombstoneSet) removeIfExpired(k tombstoneKey, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.m[k] <= now.UnixMilli() {
+	if t.m[k] <= lease.At(now) {
 		delete(t.m, k)
 	}
 	if len(t.m) == 0 {

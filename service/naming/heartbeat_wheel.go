@@ -3,6 +3,8 @@ package naming
 import (
 	"sync"
 	"time"
+
+	"github.com/pharos-registry/pharos/consistency/lease"
 )
 
 // timerWheel schedules checks with one-second resolution. Heartbeats do not update it; a check that
@@ -11,7 +13,7 @@ import (
 type timerWheel struct {
 	mu              sync.Mutex // guards the following fields; a leaf lock
 	buckets         map[int64]*bucket
-	lastSweptSecond int64 // the last Unix second that was swept
+	lastSweptSecond int64 // the last second that was swept
 }
 
 type bucket struct {
@@ -25,7 +27,7 @@ type bucket struct {
 // checks, so that the wheel does not retain removed objects for long.
 const maxWheelSeconds = 300
 
-// bucketAt returns the bucket for a Unix second, clamped to the wheel's range, and the clamped
+// bucketAt returns the bucket for a second, clamped to the wheel's range, and the clamped
 // second. w.mu must be held.
 func (w *timerWheel) bucketAt(second int64) (*bucket, uint32) {
 	second = min(max(second, w.lastSweptSecond+1), w.lastSweptSecond+maxWheelSeconds)
@@ -42,7 +44,7 @@ func (w *timerWheel) bucketAt(second int64) (*bucket, uint32) {
 // pending, because that check schedules the next one. entry.mu must be held.
 func (w *timerWheel) schedule(reg *registration) { w.scheduleFrom(reg, reg.lastHeard()) }
 
-// scheduleFrom schedules a check of reg for when its timeout, counted from the Unix time
+// scheduleFrom schedules a check of reg for when its timeout, counted from the timestamp
 // startMillis, elapses. It does nothing for a persistent instance or a connection's instance, or if
 // an earlier check is pending.
 func (w *timerWheel) scheduleFrom(reg *registration, startMillis int64) {
@@ -66,10 +68,10 @@ func (w *timerWheel) scheduleFrom(reg *registration, startMillis int64) {
 	b.regs = append(b.regs, reg)
 }
 
-// scheduleClient schedules an idle check of c no later than dueMillis, a Unix time. It does nothing
-// for a persistent or connection client.
+// scheduleClient schedules an idle check of c no later than dueMillis, a timestamp. It does nothing
+// for a persistent client, or a connection that is not an orphan.
 func (w *timerWheel) scheduleClient(c *client, dueMillis int64) {
-	if !c.ephemeral || c.connected {
+	if !c.ephemeral || c.connected && !c.orphaned.Load() {
 		return
 	}
 	due := dueMillis / 1000
@@ -105,12 +107,12 @@ func (w *timerWheel) isScheduled(c *client) bool {
 func (w *timerWheel) scheduleAt(reg *registration, when time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	b, due := w.bucketAt(when.Unix())
+	b, due := w.bucketAt(lease.At(when) / 1000)
 	reg.checkDue = due
 	b.regs = append(b.regs, reg)
 }
 
-// scheduleTombstone schedules the removal of a tombstone at dueMillis, a Unix time.
+// scheduleTombstone schedules the removal of a tombstone at dueMillis, a timestamp.
 func (w *timerWheel) scheduleTombstone(k tombstoneKey, dueMillis int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -119,7 +121,7 @@ func (w *timerWheel) scheduleTombstone(k tombstoneKey, dueMillis int64) {
 }
 
 // scheduleCleanup schedules an expiry check of a service's settings and overlays at dueMillis, a
-// Unix time.
+// timestamp.
 func (w *timerWheel) scheduleCleanup(k Key, dueMillis int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -129,7 +131,7 @@ func (w *timerWheel) scheduleCleanup(k Key, dueMillis int64) {
 
 // takeDue removes and returns the oldest bucket whose second has ended, or nil.
 func (w *timerWheel) takeDue(now time.Time) (b *bucket, second int64) {
-	last := now.Unix() - 1
+	last := lease.At(now)/1000 - 1
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for w.lastSweptSecond < last {

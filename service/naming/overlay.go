@@ -21,7 +21,7 @@ type Overlay struct {
 	Enabled  *bool
 	Metadata *Metadata
 
-	expiredAt    int64 // when the instance was removed, in Unix ms; 0 while it exists
+	expiredAt    int64 // when the instance was removed; 0 while it exists
 	deregistered bool  // the instance was deregistered explicitly
 	obsolete     bool  // a new instance has the address; the row awaits deletion
 }

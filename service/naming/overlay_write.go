@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 )
@@ -271,7 +272,7 @@ func (s *Service) applyOverlays(k Key, rows []persistence.Overlay) {
 			e.overlays = map[overlayKey]*Overlay{}
 		}
 		e.overlays[key] = o
-		s.expireOverlay(e, key, time.Now().UnixMilli()) // no effect if the instance exists
+		s.expireOverlay(e, key, lease.Now()) // no effect if the instance exists
 	}
 	changed := s.refreshInstances(e, rows)
 	s.releaseEntry(e)
@@ -321,13 +322,13 @@ func (s *Service) refreshInstances(e *entry, rows []persistence.Overlay) (change
 // failure. It does not use service.LeaderLoop, because the timing wheel triggers it per service, and
 // followers also delete the overlays that they own.
 func (s *Service) cleanService(ctx context.Context, k Key, now time.Time) {
-	err := s.cleanOverlays(ctx, k, now.UnixMilli())
+	err := s.cleanOverlays(ctx, k, lease.At(now))
 	if err == nil {
-		err = s.cleanSettings(ctx, k, now.UnixMilli())
+		err = s.cleanSettings(ctx, k, lease.At(now))
 	}
 	if err != nil && ctx.Err() == nil {
 		s.o.Log.Warn("failed to remove overrides of deleted service; will retry", "service", k.Grouped(), "error", err)
-		s.wheel.scheduleCleanup(k, now.UnixMilli()+s.o.CleanMetaInterval.Milliseconds())
+		s.wheel.scheduleCleanup(k, lease.At(now)+s.o.CleanMetaInterval.Milliseconds())
 	}
 }
 

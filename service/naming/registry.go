@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -25,7 +26,7 @@ type Registry struct {
 	orphans      orphanState
 	drains       drainTable
 	rankCounter  atomic.Uint64 // the last rank issued in standalone mode
-	servingSince int64         // Unix ms; used only by Run
+	servingSince int64         // lease timestamp; used only by Run
 
 	cleanMetaAfter int64 // retention, in ms, of the settings and overlays of removed services and instances
 }
@@ -36,7 +37,7 @@ func newRegistry() *Registry {
 	}
 	r.index.init(r)
 	r.journal.since = time.Now()
-	r.wheel.buckets, r.wheel.lastSweptSecond = map[int64]*bucket{}, time.Now().Unix()-1
+	r.wheel.buckets, r.wheel.lastSweptSecond = map[int64]*bucket{}, lease.Now()/1000-1
 	return r
 }
 
@@ -109,7 +110,7 @@ func (r *Registry) releaseEntry(e *entry) {
 // releaseClient unlocks c. It removes c from the registry if c has no instances, subscriptions,
 // open connection or scheduled check.
 func (r *Registry) releaseClient(c *client) {
-	if len(c.regs)+len(c.subs) == 0 && !c.open && !r.wheel.isScheduled(c) {
+	if len(c.regs)+len(c.subs) == 0 && !c.open && (c.connected || !r.wheel.isScheduled(c)) {
 		r.dropClient(c)
 	}
 	c.mu.Unlock()
@@ -117,6 +118,9 @@ func (r *Registry) releaseClient(c *client) {
 
 // dropClient removes c from the registry. c.mu must be held.
 func (r *Registry) dropClient(c *client) {
+	if c.orphaned.Swap(false) {
+		r.orphans.count.Add(-1)
+	}
 	c.removed = true
 	r.index.markStale(c)
 	r.clients.remove(maphash.String(r.seed, c.id), c)

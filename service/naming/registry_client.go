@@ -29,7 +29,7 @@ type client struct {
 	connected bool // bound to a connection; heartbeat expiry does not apply
 
 	orphaned   atomic.Bool  // the connection is gone, but its instances await a reconnect
-	lastActive atomic.Int64 // time of the last activity, in Unix ms
+	lastActive atomic.Int64 // time of the last activity
 
 	mu        sync.Mutex // guards the following fields
 	homeNode  string     // the node that holds the connection; "" means this node
@@ -41,7 +41,9 @@ type client struct {
 	stale     bool // queued for reindexing
 	open      bool // the connection is open on this node
 
-	checkDue uint32 // Unix second of the next check, or 0; guarded by timerWheel.mu
+	graceSeconds uint8 // the grace period of an orphan, which starts at lastActive
+
+	checkDue uint32 // second of the next check, or 0; guarded by timerWheel.mu
 
 	indexed summaryHandle // the index's summary of this client; guarded by index.mu
 }
@@ -60,10 +62,10 @@ type registration struct {
 	entry  *entry
 	slot   int
 
-	lastBeat       atomic.Int64 // time of the last heartbeat, in Unix ms
-	lastConfirmed  atomic.Int64 // when a peer last confirmed the record, in Unix ms, or 0
+	lastBeat       atomic.Int64 // time of the last heartbeat
+	lastConfirmed  atomic.Int64 // when a peer last confirmed the record, or 0
 	forwardPending atomic.Bool  // a heartbeat is queued for forwarding to the owner
-	checkDue       uint32       // Unix second of the next check, or 0; guarded by timerWheel.mu
+	checkDue       uint32       // second of the next check, or 0; guarded by timerWheel.mu
 
 	listing distro.Listing[*registration] // position in the Distro index; unused in standalone mode
 	rev     uint64                        // record revision; guarded by client.mu
@@ -228,7 +230,7 @@ type entry struct {
 	queued      bool // queued in the feed
 	stale       bool // queued for reindexing
 	ephemeral   bool
-	lastChanged int64            // time of the last registration change, in Unix ms
+	lastChanged int64            // time of the last registration change
 	regs        []*registration  // sorted by compareRegistrations
 	inlineReg   [1]*registration // backing array of regs for a single registration
 	subs        []*subscription

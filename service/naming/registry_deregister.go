@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
@@ -80,7 +81,7 @@ func (s *Service) deregisterEphemeral(r *Registration, mirrorOnly bool) (removed
 	if s.client(id) == nil && (s.replicas == nil || !r.Ephemeral) {
 		return false
 	}
-	now := time.Now().UnixMilli()
+	now := lease.Now()
 	c := s.lockClient(id) // created if unknown, because a peer may have the instance
 	reg := c.registration(r.Key)
 	if mirrorOnly && (reg == nil || !isMirror(reg.reported)) {
@@ -214,7 +215,7 @@ func (s *Service) applyWithdrawal(w *withdrawal) bool {
 	c.mu.Lock()
 	removed := s.removeFromBatch(c, w)
 	if removed {
-		s.releaseOrphan(c)
+		s.releaseClient(c)
 	} else {
 		c.mu.Unlock()
 	}
@@ -226,7 +227,7 @@ func (s *Service) applyWithdrawal(w *withdrawal) bool {
 
 // removeFromBatch removes the instances at w's address from c's batch. c.mu must be held.
 func (s *Service) removeFromBatch(c *client, w *withdrawal) bool {
-	now := time.Now().UnixMilli()
+	now := lease.Now()
 	matches := func(in *Instance) bool { return in.IP == w.IP && in.Port == w.Port }
 	if !c.open { // a closed connection cannot publish again, so gaps in its slots are harmless
 		var removed []*Instance
@@ -281,7 +282,7 @@ func (s *Service) Withdraw(ctx context.Context, id string, r *Registration) erro
 	if len(before) > 1 {
 		changed = s.removeFromBatch(c, &withdrawal{id, r.Key, r.IP, r.Port, r.By})
 	} else {
-		changed = s.removeSlotsFrom(c, r.Key, 0, time.Now().UnixMilli())
+		changed = s.removeSlotsFrom(c, r.Key, 0, lease.Now())
 		s.recordBatchChanges(r.Key, before, nil, r.By)
 	}
 	c.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -259,7 +260,7 @@ func (r *Registry) setDrained(reg *registration, h Host, drained bool, user stri
 	}
 	in.setDrained(drained)
 	e.mu.Lock()
-	r.replaceInstance(reg, &in, time.Now().UnixMilli())
+	r.replaceInstance(reg, &in, lease.Now())
 	e.mu.Unlock()
 	r.replicateChange(reg)
 	r.updateRank(reg)

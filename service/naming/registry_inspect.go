@@ -3,6 +3,7 @@ package naming
 import (
 	"context"
 
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/persistence"
 )
 
@@ -52,9 +53,9 @@ func (p Placed) Heard() int64 {
 		return 0
 	}
 	if p.reg.client.connected { // connections send no heartbeats
-		return max(p.reg.lastHeard(), p.reg.client.lastActive.Load())
+		return lease.UnixMilli(max(p.reg.lastHeard(), p.reg.client.lastActive.Load()))
 	}
-	return p.reg.lastHeard()
+	return lease.UnixMilli(p.reg.lastHeard())
 }
 
 // Detail returns the instance with the sources of its values.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -160,7 +161,7 @@ func (s *Service) Client(id string) (ClientInfo, error) {
 }
 
 func (c *client) info() ClientInfo {
-	return ClientInfo{c.id, c.ephemeral, c.lastActive.Load(), c.connected, c.ip, c.port}
+	return ClientInfo{c.id, c.ephemeral, lease.UnixMilli(c.lastActive.Load()), c.connected, c.ip, c.port}
 }
 
 // ClientsHere returns the unsorted IDs of the local clients that satisfy match and use a service

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pharos-registry/pharos/consistency/distro"
+	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/doctable"
 )
@@ -34,7 +36,9 @@ type Options struct {
 	// Detected is called when an instance is marked unhealthy after missed heartbeats, with the
 	// time since its last heartbeat. It must not block, and may be nil.
 	Detected func(k Key, silent time.Duration)
-	// Paused reports whether the process was suspended recently. It may be nil.
+	// Clock measures the age of leases. If it is nil, pauses of the process count too.
+	Clock *lease.Clock
+	// Paused reports whether the process was suspended recently. It defaults to Clock.WasPaused.
 	Paused func() bool
 	// MaySubscribe is the permission check of subscriptions. It is applied when a subscription is
 	// made or renewed and by Reauthorize, never during a push. Nil allows all subscriptions.
@@ -58,6 +62,7 @@ type Service struct {
 	*Registry
 	o Options
 
+	revisions      *distro.Clock // the source of ListTime
 	switches       switchStore
 	subscribeHooks []func(Subscriber) // called for each new subscription
 	isMonitored    func(Key) bool     // reports whether a cleaned-up service may still be deleted; may be nil
@@ -85,7 +90,7 @@ func New(o Options) (*Service, error) {
 		o.Recheck = func(Key, string, uint16) bool { return false }
 	}
 	if o.Paused == nil {
-		o.Paused = func() bool { return false }
+		o.Paused = o.Clock.WasPaused
 	}
 	if o.Leads == nil {
 		o.Leads = func() bool { return true }
@@ -98,7 +103,7 @@ func New(o Options) (*Service, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	s := &Service{Registry: newRegistry(), o: o, cleanupQueue: newWorkQueue[Key]()}
+	s := &Service{Registry: newRegistry(), o: o, revisions: new(distro.Clock), cleanupQueue: newWorkQueue[Key]()}
 	s.cleanMetaAfter = o.CleanMetaAfter.Milliseconds()
 	s.journal.visibleSince = o.HistoryStart
 	s.ids.worker = int64(o.Worker & MaxWorker)
@@ -177,7 +182,7 @@ func (s *Service) Register(ctx context.Context, r *Registration) error {
 // would replace a healthy instance that registered directly.
 func (s *Service) publishEphemeral(ctx context.Context, k Key, in *Instance, user string) error {
 	var buf [64]byte
-	now := time.Now().UnixMilli()
+	now := lease.Now()
 	if s.replicas != nil && s.replicas.Outdated != nil { // read now before this check, so that backdate sees any later stall
 		if err := s.replicas.Outdated(ctx); err != nil {
 			return err
@@ -220,6 +225,10 @@ type List struct {
 	Consumer    string // the caller's IP, for label selectors
 }
 
+// ListTime returns the lastRefTime of an instance list. Some SDKs discard a list with a lower value
+// than the previous one, so it does not go backward when a clock is set or a client changes nodes.
+func (s *Service) ListTime() time.Time { return s.revisions.Now() }
+
 // List returns the instances of a service as JSON. An unknown service yields an empty list.
 func (s *Service) List(q List) *Answer {
 	return s.View(q.Key).response(listQuery{clusters: q.Clusters, healthyOnly: q.HealthyOnly, cacheMillis: s.switches.load().PushCacheMillis}, q.Consumer, s.o.Labels)
@@ -227,6 +236,6 @@ func (s *Service) List(q List) *Answer {
 
 // PushData returns the JSON payload of a UDP push. It may be cached, so callers must not modify it.
 func (s *Service) PushData(k Key, clusters, consumer string) []byte {
-	q := listQuery{clusters: clusters, push: true, cacheMillis: s.switches.load().PushCacheMillis}
+	q := listQuery{clusters: clusters, push: true, clock: s.revisions, cacheMillis: s.switches.load().PushCacheMillis}
 	return s.View(k).response(q, consumer, s.o.Labels).Body
 }

@@ -4,8 +4,9 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 	"unique"
+
+	"github.com/pharos-registry/pharos/consistency/lease"
 )
 
 // Subscriber describes a client's subscription to a service.
@@ -114,7 +115,7 @@ func (s *Service) Subscribe(sub Subscriber) {
 		return
 	}
 	var buf [64]byte
-	now := time.Now().UnixMilli()
+	now := lease.Now()
 	c := s.lockClient(appendClientID(buf[:0], sub.IP, sub.Port, true))
 	c.lastActive.Store(now)
 	added := s.subscribe(c, &sub)

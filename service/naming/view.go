@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+
+	"github.com/pharos-registry/pharos/consistency/distro"
 )
 
 // View is an immutable snapshot of a service: its settings and its instances, with overlays applied
@@ -37,6 +39,7 @@ type View struct {
 // listQuery holds the request parameters that affect a list response. It is the key of a View's
 // response cache.
 type listQuery struct {
+	clock        *distro.Clock // supplies the lastRefTime of a push
 	clusters     string
 	healthyOnly  bool
 	push         bool

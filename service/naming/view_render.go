@@ -84,7 +84,7 @@ func (v *View) render(q listQuery, s selection) *Answer {
 	if q.push {
 		// Some clients accept only lists with a newer timestamp, and may have fetched the old list
 		// in this same millisecond.
-		b = AppendHead(b, time.Now().Add(time.Millisecond))
+		b = AppendHead(b, q.clock.Now().Add(time.Millisecond))
 	}
 	b = v.appendNames(b, q)
 	b = append(b, `,"cacheMillis":`...)

@@ -1,0 +1,64 @@
+package distro
+
+import (
+	"sync"
+	"time"
+)
+
+// This file holds what a cluster with nodes of version 0.4.0 or earlier needs. Those nodes read the
+// current messages, but their own tombstones have no subject and travel without a successor.
+
+// assumedCompleteFor is used for a peer of an earlier version, which cannot report how long its
+// copy has been complete. It exceeds every timeout that it is compared with.
+const assumedCompleteFor = time.Hour
+
+// successorWindow is how long peers need to notice that a node is back, and to send it the records
+// that it missed.
+const successorWindow = 5 * time.Second
+
+// deferredRemovals holds the time at which each deferred tombstone first arrived.
+type deferredRemovals struct {
+	mu    sync.Mutex
+	since map[string]time.Time
+}
+
+// completeTombstone gives a tombstone without a subject that of the local record. It returns false
+// if the tombstone must be ignored for now, because this node may have missed the successor.
+// Anti-entropy repeats the tombstone.
+func (s *Syncer) completeTombstone(sender string, r *Record) bool {
+	if s.subjects == nil || r.Subject != "" {
+		return true
+	}
+	if r.Subject = s.subjects.Of(r.ID); r.Subject == "" || sender == s.opt.Members.Self() {
+		return true
+	}
+	_, replaced := s.subjects.Successor(r.ID, r.Subject)
+	behind, d := s.loading.Load() || s.subjects.MayBeStale(), &s.deferred
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	first, seen := d.since[r.ID]
+	switch {
+	case !behind:
+		d.since = nil
+		return true
+	case replaced, seen && time.Since(first) >= successorWindow:
+		delete(d.since, r.ID)
+		return true
+	case d.since == nil:
+		d.since = map[string]time.Time{r.ID: time.Now()}
+	case !seen:
+		d.since[r.ID] = time.Now()
+	}
+	return false
+}
+
+// Alive restarts all ownership periods if more than five seconds have passed since the previous
+// call. The server does not call it, because its lease clock omits pauses.
+func (r *Ring) Alive(now time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.lastCheck.IsZero() && now.Sub(r.lastCheck) > 5*time.Second {
+		r.epochs = append(r.epochs[:0], ringEpoch{now, r.epochs[len(r.epochs)-1].alive})
+	}
+	r.lastCheck = now
+}

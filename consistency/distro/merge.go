@@ -1,0 +1,89 @@
+package distro
+
+import (
+	"slices"
+	"time"
+)
+
+// Subjects tells a Syncer which records describe the same thing, such as one instance that a client
+// registered over its old and its new connection.
+type Subjects interface {
+	// Of returns the subject of a stored record, or "" if the record is missing or has no subject.
+	Of(id string) string
+	// Successor returns the newest stored record, other than id, that has the subject of id.
+	Successor(id, subject string) (Record, bool)
+	// MayBeStale reports whether this node may have missed recent records.
+	MayBeStale() bool
+}
+
+// SetSubjects makes each tombstone travel with the record that replaces it. Call it before Run.
+func (s *Syncer) SetSubjects(subjects Subjects) { s.subjects = subjects }
+
+// writeRecord encodes r, and returns the number of records written. All messages use it, so none
+// can remove a subject that its sender still has.
+func (s *Syncer) writeRecord(w *messageWriter, r Record) (count uint64) {
+	if r.Subject != "" && s.subjects != nil {
+		if next, ok := s.subjects.Successor(r.ID, r.Subject); ok {
+			w.record(next)
+			count++
+		}
+	}
+	w.record(r)
+	return count + 1
+}
+
+// mergeRecords applies the records of one message, and then its tombstones. It returns the local
+// state of the records that it rejected, so that the sender can catch up. Once this node is ready,
+// live records that are bound to it are ignored and not returned.
+func (s *Syncer) mergeRecords(sender string, recs []Record) (rejected []Record) {
+	live, now, self := make([]Record, 0, len(recs)), time.Now(), s.opt.Members.Self()
+	for _, r := range recs {
+		if s.clock.See(r.Rev); r.Gone || r.Home == self && s.Ready() {
+			continue
+		}
+		if gone, superseded := s.tombstones.admit(r.ID, r.Version); superseded {
+			rejected = append(rejected, gone)
+		} else {
+			live = append(live, r)
+		}
+	}
+	retained := s.opt.Store.Merge(sender, live)
+	var removals []Record
+	for _, r := range live { // A removal that ran during the merge found nothing to remove.
+		if gone, superseded := s.tombstones.superseding(r.ID, r.Version); superseded {
+			removals, rejected = append(removals, gone), append(rejected, gone)
+		}
+	}
+	for _, r := range recs {
+		if r.Gone && s.completeTombstone(sender, &r) {
+			s.tombstones.add(r, now)
+			removals = append(removals, r)
+		}
+	}
+	for _, id := range slices.Concat(retained, s.opt.Store.Merge(sender, removals)) {
+		if r, ok := s.resolveState(id); ok {
+			if rejected = append(rejected, r); !r.Gone {
+				s.tombstones.admit(id, r.Version) // The record has outlived its tombstone.
+			}
+		}
+	}
+	s.counters.received.Add(uint64(len(live)) + uint64(len(removals)))
+	s.counters.rejected.Add(uint64(len(rejected)))
+	return rejected
+}
+
+// resolveState returns the record for id, or its tombstone if that supersedes the record. It
+// returns false if neither exists. It also removes a superseded record from the Store, because a
+// backdated record can be stored after its tombstone has arrived, and no peer would send that
+// tombstone again.
+func (s *Syncer) resolveState(id string) (Record, bool) {
+	r, ok := s.opt.Store.Encode(id)
+	gone, superseded := s.tombstones.superseding(id, r.Version)
+	if !superseded {
+		return r, ok
+	}
+	if ok {
+		s.opt.Store.Merge(s.opt.Members.Self(), []Record{gone})
+	}
+	return gone, true
+}

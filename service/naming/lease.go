@@ -1,0 +1,126 @@
+package naming
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/pharos-registry/pharos/consistency/lease"
+	"github.com/pharos-registry/pharos/service"
+)
+
+// An ephemeral registration is listed until it is deregistered, is replaced, or its lease ends. An
+// open connection, a heartbeat or the owner's digest renews the lease. Once the renewals stop, their
+// cause selects the grace period, which no other client can extend:
+//
+//	cause                              grace period
+//	no heartbeat                       the instance's timeouts
+//	connection closed                  none, once a mass disconnect is ruled out
+//	redirect, or a close at a node     reconnectGrace of the client's instances
+//	  that was just paused or isolated
+//	mass disconnect, restart           reconnectGrace of those and of all affected connections
+//	connection's node shut down        distro.DefaultLost
+//	connection's node unreachable      Options.ClientExpired
+//
+// All periods are listening time; see leaseAge for their upper bound. Package distro applies the
+// last two rows. A client whose connection is gone while its lease runs is an orphan.
+const (
+	// minReconnectGrace is how long SDKs may need to reconnect and register again. They wait up to
+	// 5 s between connection attempts, and check for pending registrations every 3 s.
+	minReconnectGrace = 15 * time.Second
+	gracePerThousand  = 5 * time.Second
+	maxReconnectGrace = 90 * time.Second
+
+	// resumeAllowance is how long clients and peers need to find a node again after its pause.
+	resumeAllowance = 5 * time.Second
+	// takeoverAllowance is how long the nodes need to detect a failure and agree on new owners.
+	takeoverAllowance = 30 * time.Second
+)
+
+// reconnectGrace returns the time that the given number of connections and instances get to return.
+func reconnectGrace(count int) time.Duration {
+	return min(minReconnectGrace+time.Duration(count/1000)*gracePerThousand, maxReconnectGrace)
+}
+
+// leaseAge returns how much of its grace period a lease has used since it was renewed. Until
+// divertedUntil, renewals may have gone to another node, so that time does not count. Whatever
+// happens, the result is at most Options.ClientExpired and the two allowances below the listening
+// time.
+func (s *Service) leaseAge(renewed, divertedUntil int64) time.Duration {
+	start := max(renewed, divertedUntil)
+	elapsed, listened := time.Duration(lease.Now()-start)*time.Millisecond, s.o.Clock.Since(start)
+	return max(listened, s.o.Clock.Since(renewed)-s.o.ClientExpired-takeoverAllowance) - min(elapsed-listened, resumeAllowance)
+}
+
+// orphanState is the node's state for orphans. Each orphan has its own lease.
+type orphanState struct {
+	count         atomic.Int64 // number of orphans
+	restoreFailed atomic.Bool  // the previous run's instances could not be restored
+	readySince    int64        // when clients could first reconnect to this node, or 0; used only by Run
+	disconnects   disconnectTracker
+}
+
+// markOrphaned starts the grace period of c, if its connection belonged to this node and is not
+// open. crowd is the number of connections that were lost with it. c.mu must be held.
+func (r *Registry) markOrphaned(c *client, crowd int) {
+	if local := c.homeNode == "" || r.replicas != nil && c.homeNode == r.replicas.self; !local || c.open {
+		return
+	}
+	if !c.orphaned.Swap(true) {
+		r.orphans.count.Add(1)
+	}
+	c.graceSeconds = uint8(reconnectGrace(crowd + len(c.regs)).Seconds())
+	c.lastActive.Store(lease.Now())
+	r.wheel.scheduleClient(c, lease.Now())
+}
+
+// checkOrphan removes c if its lease has ended, and returns the services that it published.
+// Otherwise it schedules the next check. c.mu must be held.
+func (s *Service) checkOrphan(c *client, now int64) []Key {
+	left := time.Duration(c.graceSeconds)*time.Second - s.leaseAge(c.lastActive.Load(), s.lastIsolated())
+	if left < 0 && s.orphans.readySince != 0 {
+		return s.removeClient(c, now)
+	}
+	s.wheel.scheduleClient(c, now+(left-sweepInterval).Milliseconds())
+	return nil
+}
+
+// checkStartup starts the leases of the restored connections once this node is ready. After their
+// grace period, it stops Known from returning errors, and notifies the subscribers of services that
+// are still empty.
+func (s *Service) checkStartup() {
+	switch o := &s.orphans; {
+	case o.readySince == 0 && s.Ready():
+		o.readySince = lease.Now()
+		crowd := int(o.count.Load())
+		s.eachClient(func(c *client) {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			if c.orphaned.Load() {
+				s.markOrphaned(c, crowd)
+			}
+		})
+	case o.readySince != 0 && o.restoreFailed.Load() && s.leaseAge(o.readySince, s.lastIsolated()) > minReconnectGrace:
+		o.restoreFailed.Store(false)
+		s.eachEntry(func(e *entry) {
+			e.mu.Lock()
+			empty := len(e.regs) == 0 && len(e.subs) > 0
+			e.mu.Unlock()
+			if empty {
+				s.notify("", e.key)
+			}
+		})
+	}
+}
+
+// Known checks that the instance list of k can be trusted. It returns an error if k looks empty
+// only because the server restarted without a usable checkpoint and providers have not had time to
+// register again. On this error, SDKs keep their cached list.
+func (s *Service) Known(k Key) error {
+	if !s.orphans.restoreFailed.Load() {
+		return nil
+	}
+	if v := s.View(k); len(v.Instances) > 0 || v.Exists && !v.Ephemeral {
+		return nil
+	}
+	return service.Errorf(service.Unavailable, "the server has just started and is still waiting for instances of %s to register; try again in a few seconds", k.Grouped())
+}

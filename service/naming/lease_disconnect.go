@@ -1,0 +1,169 @@
+package naming
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/pharos-registry/pharos/consistency/lease"
+)
+
+// When a proxy restarts or the network fails, many connections are lost although their clients are
+// alive. A failed network shows as silence before the first connection times out. A proxy's restart
+// gives no warning, so a large node waits briefly after a close to see whether others follow.
+const (
+	// A mass disconnect affects at least minMassDisconnect connections, and at least
+	// 1/massDisconnectDivisor of all connections.
+	minMassDisconnect     = 100
+	massDisconnectDivisor = 4
+
+	// silentAfter is when a connection counts as silent: after three missed health checks.
+	silentAfter = 15 * time.Second
+	// A burst is the connections that closed within burstWindow. It ends after burstGap without a
+	// close. A connection that closes within burstTail of a mass disconnect belongs to it.
+	burstWindow = time.Second
+	burstGap    = 100 * time.Millisecond
+	burstTail   = 3 * time.Second
+)
+
+// disconnectTracker detects mass disconnects.
+type disconnectTracker struct {
+	mu             sync.Mutex // guards the following fields
+	closes         []int64    // timestamps within burstWindow of the latest, oldest first
+	silent, closed massDisconnect
+}
+
+// massDisconnect is the latest observation of one kind of mass disconnect.
+type massDisconnect struct {
+	at    int64 // timestamp, or 0
+	crowd int   // the node's connections when it began
+}
+
+// observe records a mass disconnect if affected is a large enough part of total.
+// disconnectTracker.mu must be held. It reports whether the mass disconnect is a new one.
+func (m *massDisconnect) observe(clock *lease.Clock, affected, total int) (began bool) {
+	if affected < minMassDisconnect || affected*massDisconnectDivisor < total {
+		return false
+	}
+	if began = clock.Since(m.at) > burstTail; began {
+		m.crowd = total
+	}
+	m.at = lease.Now()
+	return began
+}
+
+// CountSilent accepts the time for which each open connection has been idle, including those that
+// are not naming connections. Call it about once per second.
+func (s *Service) CountSilent(idle []time.Duration) {
+	d, count := &s.orphans.disconnects, 0
+	for _, x := range idle {
+		if x >= silentAfter {
+			count++
+		}
+	}
+	d.mu.Lock()
+	began := d.silent.observe(s.o.Clock, count, len(idle))
+	d.mu.Unlock()
+	if began {
+		s.o.Log.Warn("many client connections are silent; keeping their instances while the clients reconnect", "count", count, "at_most", reconnectGrace(len(idle)))
+	}
+}
+
+// Lose handles a lost connection: one that closed while this node is running. openCount is the
+// number of remaining connections. On a node with many connections, Lose delays removing the
+// instances until a mass disconnect is ruled out. In a mass disconnect, or if this node was
+// recently paused or isolated, the instances remain until the client has had time to reconnect.
+func (s *Service) Lose(id string, openCount int) {
+	d := &s.orphans.disconnects
+	d.mu.Lock()
+	now := lease.Now()
+	d.closes = append(d.closes, now)
+	d.closes = d.closes[slices.IndexFunc(d.closes, func(at int64) bool { return at == now || s.o.Clock.Since(at) < burstWindow }):]
+	count := len(d.closes)
+	began := d.closed.observe(s.o.Clock, count, openCount+count)
+	d.mu.Unlock()
+	if began {
+		s.o.Log.Warn("many client connections closed simultaneously; keeping their instances while the clients reconnect", "count", count, "at_most", reconnectGrace(openCount+count))
+	}
+	if c := s.closeConnection(id); c != nil {
+		s.classifyLoss(c, now, openCount+count >= minMassDisconnect)
+	}
+}
+
+// classifyLoss finds out why the connection of c was lost, and applies that row of the lease table.
+func (s *Service) classifyLoss(c *client, closedAt int64, mayBeMass bool) {
+	d, since := &s.orphans.disconnects, s.o.Clock.Since
+	d.mu.Lock()
+	silent, closed, lastClose := d.silent, d.closed, d.closes[len(d.closes)-1]
+	d.mu.Unlock()
+	switch active, wait := c.lastActive.Load(), min(burstGap-since(lastClose), burstWindow-since(closedAt)); {
+	case active <= silent.at && since(active) >= silentAfter:
+		s.awaitReconnect(c, silent.crowd)
+	case since(closed.at) <= burstTail:
+		s.awaitReconnect(c, closed.crowd)
+	case mayBeMass && wait > 0:
+		time.AfterFunc(wait, func() { s.classifyLoss(c, closedAt, true) })
+	case s.mayBeStale(): // the client may have moved to a node whose updates have not arrived yet
+		s.awaitReconnect(c, 0)
+	default:
+		s.endLease(c)
+	}
+}
+
+// Moving disconnects a client that was redirected to another node. SDKs close the old connection
+// first, so the instances remain until the client registers them again, or its lease ends.
+func (s *Service) Moving(id string) {
+	if c := s.closeConnection(id); c != nil {
+		s.awaitReconnect(c, 0)
+	}
+}
+
+// Disconnect removes a connection's client with its instances and subscriptions. Set keep if the
+// client is about to reconnect: only its subscriptions are then removed, and its instances remain
+// for later removal by this node or a peer.
+func (s *Service) Disconnect(id string, keep bool) {
+	if c := s.closeConnection(id); c != nil && !keep {
+		s.endLease(c)
+	}
+}
+
+// closeConnection ends the subscriptions of an open connection. It returns the connection's client
+// if that has instances, and nil otherwise.
+func (s *Service) closeConnection(id string) *client {
+	c := s.client([]byte(id))
+	if c == nil {
+		return nil
+	}
+	c.mu.Lock()
+	defer s.releaseClient(c)
+	wasOpen := c.open
+	c.open = false
+	if s.unsubscribeAll(c); !wasOpen || len(c.regs) == 0 {
+		return nil
+	}
+	return c
+}
+
+// endLease removes c with its instances.
+func (s *Service) endLease(c *client) {
+	c.mu.Lock()
+	keys := s.removeClient(c, lease.Now())
+	c.mu.Unlock()
+	if len(keys) > 0 {
+		s.notify(c.id, keys...)
+	}
+}
+
+// awaitReconnect makes c an orphan. crowd is the number of connections that were lost with it.
+func (s *Service) awaitReconnect(c *client, crowd int) {
+	c.mu.Lock()
+	s.markOrphaned(c, crowd)
+	keys := make([]Key, len(c.regs))
+	for i, reg := range c.regs {
+		keys[i] = reg.entry.key
+	}
+	s.releaseClient(c)
+	for _, k := range slices.Compact(keys) { // the client may have registered them again already
+		s.removeSuperseded(k)
+	}
+}

@@ -1,0 +1,199 @@
+package naming
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/consistency/distro"
+	"github.com/pharos-registry/pharos/consistency/lease"
+)
+
+// A registration ends before its lease if its client registers the same address again over another
+// connection. The new registration is its successor.
+
+// hasSuccessor reports whether a client that is not an orphan has registered the address of
+// e.regs[i]. e.mu must be held.
+func (e *entry) hasSuccessor(i int) bool {
+	return e.anyAtSameAddress(i, func(reg *registration) bool { return !reg.client.orphaned.Load() })
+}
+
+// anyAtSameAddress reports whether match returns true for any other registration with the address
+// of e.regs[i]. e.mu must be held.
+func (e *entry) anyAtSameAddress(i int, match func(*registration) bool) bool {
+	at := e.regs[i].reported
+	same := func(reg *registration) bool { return reg.reported.IP == at.IP && reg.reported.Port == at.Port }
+	for j := i - 1; j >= 0 && same(e.regs[j]); j-- {
+		if match(e.regs[j]) {
+			return true
+		}
+	}
+	for j := i + 1; j < len(e.regs) && same(e.regs[j]); j++ {
+		if match(e.regs[j]) {
+			return true
+		}
+	}
+	return false
+}
+
+// removeSuperseded removes the instances of k that another client has registered again, if their
+// old connection is closed or on an unreachable node. It works per address, because a batch arrives
+// from a peer in pieces.
+func (s *Service) removeSuperseded(k Key) {
+	hasUnreachable := len(s.unreachableMembers()) > 0
+	if s.orphans.count.Load() == 0 && !hasUnreachable {
+		return
+	}
+	s.removeOrphaned(k, func(e *entry) (old []*registration) {
+		for i, reg := range e.regs {
+			if (hasUnreachable || reg.client.orphaned.Load()) && e.isReplaced(i) {
+				old = append(old, reg)
+			}
+		}
+		return old
+	})
+}
+
+// replaceBatch removes all instances of k from each orphaned or unreachable connection that shares
+// an address with c. It runs after c has published its complete batch, so the provider no longer
+// has any instance that c's batch lacks.
+func (s *Service) replaceBatch(c *client, k Key) {
+	if s.orphans.count.Load() == 0 && len(s.unreachableMembers()) == 0 {
+		return
+	}
+	s.removeOrphaned(k, func(e *entry) []*registration {
+		var previous []*client
+		for i, reg := range e.regs {
+			if reg.client.connected && reg.client != c && !slices.Contains(previous, reg.client) && e.anyAtSameAddress(i, func(o *registration) bool { return o.client == c }) {
+				previous = append(previous, reg.client)
+			}
+		}
+		return e.registrationsOf(previous)
+	})
+}
+
+// registrationsOf returns the registrations in e that belong to the given clients. e.mu must be
+// held.
+func (e *entry) registrationsOf(clients []*client) (all []*registration) {
+	for _, reg := range e.regs {
+		if slices.Contains(clients, reg.client) {
+			all = append(all, reg)
+		}
+	}
+	return all
+}
+
+// Dismiss removes orphaned instances after a reconnected client deregisters ip:port. It removes all
+// instances of k from the orphaned connections that publish this address, because those connections
+// belonged to the same client.
+func (s *Service) Dismiss(k Key, ip string, port uint16) {
+	if s.orphans.count.Load() == 0 {
+		return
+	}
+	s.removeOrphaned(k, func(e *entry) []*registration {
+		var returned []*client
+		for _, reg := range e.regs {
+			if reg.client.orphaned.Load() && reg.reported.IP == ip && reg.reported.Port == port {
+				returned = append(returned, reg.client)
+			}
+		}
+		return e.registrationsOf(returned)
+	})
+}
+
+// removeOrphaned removes the registrations of k that choose returns, if their client is an orphan
+// or is connected to an unreachable node. choose is called with e.mu held.
+func (s *Service) removeOrphaned(k Key, choose func(e *entry) []*registration) {
+	e := s.entry(k)
+	if e == nil {
+		return
+	}
+	e.mu.Lock()
+	old := choose(e)
+	e.mu.Unlock()
+	unreachable := s.unreachableMembers()
+	old = slices.DeleteFunc(old, func(reg *registration) bool {
+		reg.client.mu.Lock()
+		defer reg.client.mu.Unlock()
+		return !reg.client.orphaned.Load() && !slices.Contains(unreachable, reg.client.homeNode)
+	})
+	if len(old) == 0 {
+		return
+	}
+	now := lease.Now()
+	changed := map[*client]bool{}
+	for _, reg := range old {
+		c := reg.client
+		c.mu.Lock()
+		if reg.isRemoved() {
+			c.mu.Unlock()
+			continue
+		}
+		s.removeRegistration(c, reg, now)
+		s.replicateWithdrawal(reg)
+		s.releaseClient(c)
+		changed[c] = true
+	}
+	for c := range changed {
+		s.notify(c.id, k)
+	}
+}
+
+// isReplaced reports whether e.regs[i] belongs to a connection and has a successor. A successor
+// must be newer, or two nodes could each remove their own orphan in favor of the other's. e.mu must
+// be held.
+func (e *entry) isReplaced(i int) bool {
+	reg := e.regs[i]
+	return reg.client.connected && e.anyAtSameAddress(i, func(o *registration) bool {
+		return o.rank > reg.rank && !o.client.orphaned.Load() && (reg.client.orphaned.Load() || reg.isDuplicate(o))
+	})
+}
+
+// subjects implements distro.Subjects. The subject of a connection's record is its address.
+type subjects struct{ s *Service }
+
+func subjectOf(in *Instance) string { return strconv.Itoa(int(in.Port)) + " " + in.IP }
+
+func (x subjects) MayBeStale() bool { return x.s.mayBeStale() }
+
+func (x subjects) Of(id string) string {
+	name, p, _ := splitRecordID(id)
+	if c := x.s.client([]byte(name)); c != nil && c.connected {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if reg := c.registrationAt(p); reg != nil {
+			return subjectOf(reg.reported)
+		}
+	}
+	return ""
+}
+
+func (x subjects) Successor(id, subject string) (distro.Record, bool) {
+	name, p, _ := splitRecordID(id)
+	digits, ip, _ := strings.Cut(subject, " ")
+	port, _ := strconv.Atoi(digits) // an invalid subject matches nothing
+	compare := func(reg *registration, ip string) int {
+		return cmp.Or(cmp.Compare(reg.reported.IP, ip), int(reg.reported.Port)-port)
+	}
+	for e := x.s.entry(p.Key); e != nil; { // repeats only if the successor is removed meanwhile
+		var next *registration
+		e.mu.Lock()
+		for i, _ := slices.BinarySearchFunc(e.regs, ip, compare); i < len(e.regs) && compare(e.regs[i], ip) == 0; i++ {
+			if reg := e.regs[i]; reg.client.ephemeral && (reg.client.id != name || reg.slot != p.slot) && (next == nil || reg.rank > next.rank) {
+				next = reg
+			}
+		}
+		e.mu.Unlock()
+		if next == nil {
+			break
+		}
+		next.client.mu.Lock()
+		rec, removed := x.s.encode(next, next.recordID()), next.isRemoved()
+		next.client.mu.Unlock()
+		if !removed {
+			return rec, true
+		}
+	}
+	return distro.Record{}, false
+}
