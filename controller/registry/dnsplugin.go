@@ -101,6 +101,6 @@ func (p *pluginHandlers) listHosts(q *middleware.Request) (any, error) {
 	}
 	return map[string]any{
 		"dom": k.Service, "name": v.Grouped, "hosts": hosts, "clusters": clusters, "metadata": v.Metadata().Map(),
-		"cacheMillis": pluginPollMillis, "lastRefTime": h.Naming.ListTime().UnixMilli(), "checksum": "", "useSpecifiedURL": false, "env": f.Optional("env", ""),
+		"cacheMillis": pluginPollMillis, "lastRefTime": q.Arrived.UnixMilli(), "checksum": "", "useSpecifiedURL": false, "env": f.Optional("env", ""),
 	}, nil
 }

@@ -39,6 +39,7 @@ func (s *Service) Run(ctx context.Context) error {
 	wg.Go(func() { s.index.run(ctx) })
 	wg.Go(func() { s.pruneServicesAndViews(ctx) })
 	s.servingSince = lease.Now()
+	s.checkStartup()
 	tick := time.NewTicker(sweepInterval)
 	defer tick.Stop()
 	for {
