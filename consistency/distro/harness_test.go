@@ -101,6 +101,7 @@ func (c *testCluster) start(i int) *node {
 	if n.syncer, err = distro.New(distro.Options{Peer: p, Members: m, Store: n.store, Logger: log}); err != nil {
 		c.tb.Fatal(err)
 	}
+	n.syncer.SetSubjects(n.store)
 	n.ring = distro.NewRing(m)
 	peer.Handle(p, rpcWrite, func(_ context.Context, w write) (bool, error) { return n.applyLocally(w), nil })
 	if _, err := p.Listen(c.tb.Context()); err != nil {

@@ -88,19 +88,19 @@ func TestVersion(t *testing.T) {
 }
 
 func TestTombstones(t *testing.T) {
-	tb := tombstoneSet{byID: map[string]Version{}}
+	tb := tombstoneSet{byID: map[string]removal{}}
 	now := time.Now()
 	v := Version{Rev: 100 << quietBits}
-	tb.add("a", v, now)
-	tb.add("a", Version{Rev: 50 << quietBits}, now) // An older tombstone is ignored.
-	if at, ok := tb.superseding("a", v); !ok || at != v {
+	tb.add(Record{ID: "a", Version: v}, now)
+	tb.add(Record{ID: "a", Version: Version{Rev: 50 << quietBits}}, now) // An older tombstone is ignored.
+	if at, ok := tb.superseding("a", v); !ok || at.Version != v {
 		t.Error(at, ok)
 	}
 	if _, ok := tb.superseding("a", Version{Rev: 101 << quietBits}); ok {
 		t.Error("a later registration is ended")
 	}
 	again := Version{Rev: 200 << quietBits}
-	tb.add("a", again, now.Add(time.Minute))
+	tb.add(Record{ID: "a", Version: again}, now.Add(time.Minute))
 	tb.sweep(now.Add(tombstoneTTL))
 	if _, ok := tb.superseding("a", again); !ok {
 		t.Error("the later removal went with the earlier one")
@@ -118,7 +118,7 @@ func TestWire(t *testing.T) {
 	w := newWriter(0)
 	in := []Record{
 		{ID: "a", Home: "h:1", Version: Version{Rev: 1 << 60}, Data: []byte{}},
-		{ID: "", Version: Version{Rev: 0}, Gone: true},
+		{ID: "", Version: Version{Rev: 0}, Gone: true, Subject: "80 h"},
 		{ID: "ü", Version: Version{Rev: 7}, Data: bytes.Repeat([]byte("x"), 1000)},
 	}
 	for _, r := range in {
@@ -172,7 +172,7 @@ func FuzzWire(f *testing.F) {
 	w.record(Record{ID: "b", Gone: true})
 	f.Add(w.b)
 	v := repairPlan{needed: []string{"a"}, tombstones: []Record{{ID: "g", Gone: true}}, offers: []recordHeader{{id: "o"}}}
-	f.Add(v.encode())
+	f.Add(v.encode(new(Syncer)))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if recs, err := readRecords(b); err == nil {
 			w := newWriter(0)
@@ -185,7 +185,7 @@ func FuzzWire(f *testing.F) {
 			}
 		}
 		if v, err := readRepairPlan(b); err == nil {
-			if again, err := readRepairPlan(v.encode()); err != nil || len(again.needed) != len(v.needed) || len(again.offers) != len(v.offers) {
+			if again, err := readRepairPlan(v.encode(new(Syncer))); err != nil || len(again.needed) != len(v.needed) || len(again.offers) != len(v.offers) {
 				t.Fatalf("%v became %v: %v", v, again, err)
 			}
 		}

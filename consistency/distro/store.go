@@ -115,14 +115,17 @@ type Store interface {
 type Clock struct {
 	node uint64
 	last atomic.Uint64
-	lead atomic.Int64 // the most that any known clock was ahead of lease.Now, in ms
+	lead atomic.Int64 // the most that any known clock was ahead of slowTime, in ms
 }
 
-// Now returns the time of the fastest clock that this node knows of. It keeps advancing after that
-// clock is set back, and is nearly the same on all nodes.
+// slowTime returns a lease timestamp on a clock that runs at 15/16 of the normal speed.
+func slowTime(timestamp int64) int64 { return timestamp - timestamp/16 }
+
+// Now returns the time of the fastest clock that this node knows of. It is nearly the same on all
+// nodes. If that clock is set back, Now advances more slowly until the system clock has caught up.
 func (c *Clock) Now() time.Time {
 	now := time.Now()
-	wall, steady := now.UnixMilli(), lease.At(now)
+	wall, steady := now.UnixMilli(), slowTime(lease.At(now))
 	return now.Add(time.Duration(max(steady+c.raiseLead(wall-steady)-wall, 0)) * time.Millisecond)
 }
 
@@ -177,7 +180,7 @@ func (c *Clock) Last() uint64 { return c.last.Load() }
 // See advances the clock to a revision that another node issued.
 func (c *Clock) See(rev uint64) {
 	if rev > c.last.Load() {
-		c.raiseLead(int64(rev>>(quietBits+nodeBits))/1000 - lease.Now())
+		c.raiseLead(int64(rev>>(quietBits+nodeBits))/1000 - slowTime(lease.Now()))
 	}
 	for {
 		last := c.last.Load()

@@ -3,7 +3,9 @@ package distro_test
 import (
 	"context"
 	"maps"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/distro"
@@ -40,6 +42,8 @@ type testStore struct {
 	afterMerge  func()               // if not nil, called with mu held after each merge
 
 	beforeEncode func(id string) // if not nil, called without mu before a record is encoded
+
+	stale atomic.Bool
 }
 
 var _ distro.Store = (*testStore)(nil)
@@ -120,6 +124,20 @@ func (t *testStore) Merge(_ string, recs []distro.Record) (later []string) {
 	return later
 }
 
+// Of implements distro.Subjects. The record newX succeeds the record oldX.
+func (*testStore) Of(id string) string {
+	if rest, ok := strings.CutPrefix(id, "old"); ok {
+		return "new" + rest
+	}
+	return ""
+}
+
+// Successor implements distro.Subjects.
+func (t *testStore) Successor(_, subject string) (distro.Record, bool) { return t.Encode(subject) }
+
+// MayBeStale implements distro.Subjects.
+func (t *testStore) MayBeStale() bool { return t.stale.Load() }
+
 // Renew implements distro.Store.
 func (t *testStore) Renew(match func(distro.Entry) bool, at time.Time) {
 	t.mu.Lock()
@@ -199,7 +217,7 @@ func (n *node) del(id string) {
 	v := distro.Version{Rev: n.syncer.Clock().Next(prev), Heard: time.Now()}
 	delete(t.items, id)
 	t.mu.Unlock()
-	n.syncer.Removed(id, v)
+	n.syncer.RemovedSubject(id, n.store.Of(id), v)
 }
 
 // sweep checks the instances that this node owns for missed heartbeats.

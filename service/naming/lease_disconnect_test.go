@@ -3,6 +3,7 @@ package naming_test
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -11,6 +12,11 @@ import (
 
 	"github.com/pharos-registry/pharos/service/naming"
 )
+
+// idleTimes returns the idle times of open connections, of which some are silent.
+func idleTimes(silent, open int) []time.Duration {
+	return append(slices.Repeat([]time.Duration{20 * time.Second}, silent), make([]time.Duration, open-silent)...)
+}
 
 func TestMassDisconnect(t *testing.T) {
 	for _, c := range []struct {
@@ -46,6 +52,9 @@ func TestMassDisconnect(t *testing.T) {
 					r.publish(t, strconv.Itoa(i), "s", at(i))
 				}
 				after(time.Minute, c.open)
+				if c.silent {
+					r.CountSilent(idleTimes(c.lost, c.open))
+				}
 				for i := range c.lost {
 					time.Sleep(c.apart)
 					if !c.silent {
@@ -54,16 +63,13 @@ func TestMassDisconnect(t *testing.T) {
 					r.Lose(strconv.Itoa(i), c.open-i-1)
 				}
 				if !c.kept {
-					if c.silent {
-						after(900*time.Millisecond, c.open)
-					}
 					after(101*time.Millisecond, c.open-c.lost)
 					return
 				}
-				after(10*time.Second, c.open)
+				after(9*time.Second, c.open)
 				r.publish(t, "back", "s", at(0))
 				after(0, c.open)
-				after(7*time.Second, c.open-c.lost+1)
+				after(8*time.Second, c.open-c.lost+1)
 			})
 		})
 	}
@@ -80,6 +86,7 @@ func TestPartialOutageAmongNormalDisconnects(t *testing.T) {
 			r.publish(t, strconv.Itoa(i), "s", reg("s", fmt.Sprintf("10.0.%d.%d", i/250, i%250), 1))
 		}
 		time.Sleep(time.Minute)
+		r.CountSilent(idleTimes(2*cut, 2*apps))
 		for i := range cut {
 			if i%12 == 0 {
 				time.Sleep(400 * time.Millisecond)
@@ -98,8 +105,8 @@ func TestPartialOutageAmongNormalDisconnects(t *testing.T) {
 	})
 }
 
-// A few early disconnects must not split a later wave into two parts that are each too small.
-func TestMassDisconnectWindowSlides(t *testing.T) {
+// A few early disconnects belong to the wave that follows.
+func TestMassDisconnectIncludesEarlyTimeouts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := startStandalone(t, filepath.Join(t.TempDir(), "instances"))
 		defer r.kill()
@@ -109,6 +116,7 @@ func TestMassDisconnectWindowSlides(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		for i := range early + wave {
+			r.CountSilent(idleTimes(early+wave-i, early+wave-i))
 			r.Lose(strconv.Itoa(i), early+wave-i-1)
 			if i < early {
 				time.Sleep(300 * time.Millisecond)
@@ -117,14 +125,14 @@ func TestMassDisconnectWindowSlides(t *testing.T) {
 			}
 		}
 		time.Sleep(7 * time.Second)
-		if got := len(r.View(keyOf("s")).Instances); got < wave {
-			t.Errorf("%d instances, want at least %d", got, wave)
+		if got := len(r.View(keyOf("s")).Instances); got != early+wave {
+			t.Errorf("%d instances, want %d", got, early+wave)
 		}
 	})
 }
 
 // After a pause, the client of a closed connection may have registered on a peer whose update has
-// not arrived yet.
+// not arrived yet. Further pauses do not restart its grace period.
 func TestDisconnectAfterPause(t *testing.T) {
 	var paused atomic.Bool
 	withFakeTime(t, naming.Options{Paused: paused.Load}, func(w fixture) {
@@ -138,10 +146,29 @@ func TestDisconnectAfterPause(t *testing.T) {
 		if len(w.s.View(keyOf("s")).Instances) != 1 {
 			t.Error("the instance was removed right after the pause")
 		}
-		paused.Store(false)
 		time.Sleep(7 * time.Second)
 		if len(w.s.View(keyOf("s")).Instances) != 0 {
 			t.Error("the instance is still listed although its client has not returned")
+		}
+	})
+}
+
+func TestOtherClientsCannotExtendALease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startStandalone(t, filepath.Join(t.TempDir(), "instances"))
+		defer r.kill()
+		r.publish(t, "dead", "s", reg("s", "10.0.0.1", 1))
+		r.Moving("dead")
+		for second := range 18 {
+			if listed := len(r.View(keyOf("s")).Instances) > 0; second <= 15 && !listed || second > 16 && listed {
+				t.Errorf("after %d s: listed is %v, want a removal after 15 to 16 s", second, listed)
+			}
+			for i := range 120 {
+				r.Lose("job", 120-i)
+			}
+			r.publish(t, strconv.Itoa(second), "other", reg("other", "10.0.0.2", 1))
+			r.Moving(strconv.Itoa(second))
+			time.Sleep(time.Second)
 		}
 	})
 }
