@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -11,14 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/mem"
-
-	"github.com/pharos-registry/pharos/controller/rpc"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/test/wait"
+	"github.com/pharos-registry/pharos/test/grpcclient"
 )
 
 // typeRule is the expected access rule of a gRPC request type, with a sample body. The test repeats
@@ -115,76 +109,29 @@ func (tn testNode) serveRPC(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// payloadCodec is the client-side gRPC codec for rpc.Payload.
-type payloadCodec struct{}
-
-func (payloadCodec) Name() string { return "proto" }
-
-func (payloadCodec) Marshal(v any) (mem.BufferSlice, error) {
-	p, ok := v.(*rpc.Payload)
-	if !ok {
-		return nil, errors.New("no payload")
-	}
-	return mem.BufferSlice{mem.SliceBuffer(p.Append(nil))}, nil
-}
-
-func (payloadCodec) Unmarshal(b mem.BufferSlice, v any) (err error) {
-	p, ok := v.(*rpc.Payload)
-	if !ok {
-		return errors.New("no payload")
-	}
-	*p, err = rpc.ParsePayload(b.Materialize())
-	return err
-}
-
 // rpcClient is a gRPC connection that behaves like a Nacos SDK.
 type rpcClient struct {
 	t  *testing.T
-	cc *grpc.ClientConn
+	cc *grpcclient.Client
 }
 
 // dialRPC opens a connection for a module, "naming" or "config", and waits until the server
 // acknowledges the setup.
 func dialRPC(t *testing.T, address, module string) rpcClient {
 	t.Helper()
-	cc, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(),
-		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(payloadCodec{})))
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	t.Cleanup(func() {
-		cancel()
-		_ = cc.Close()
-	})
-	c := rpcClient{t, cc}
-	c.call("ServerCheckRequest", `{}`, "")
-	stream, err := cc.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream")
-	if err != nil {
-		t.Fatal(err)
-	}
-	body := `{"clientVersion":"test","labels":{"source":"sdk","module":"` + module + `"},"abilityTable":{}}`
-	if err := stream.SendMsg(&rpc.Payload{Type: "ConnectionSetupRequest", Body: []byte(body)}); err != nil {
-		t.Fatal(err)
-	}
-	var p rpc.Payload
-	if err := stream.RecvMsg(&p); err != nil || p.Type != "SetupAckRequest" {
-		t.Fatalf("the first push is %s: %v", p.Type, err)
-	}
-	return c
+	cc, _ := grpcclient.Connect(t, address, grpcclient.Options{}, grpcclient.Setup{Module: module})
+	return rpcClient{t, cc}
 }
 
 // call sends a unary request and returns the response body.
 func (c rpcClient) call(kind, body, token string) string {
 	c.t.Helper()
-	p := rpc.Payload{Type: kind, Body: []byte(body)}
+	headers := map[string]string{}
 	if token != "" {
-		p.Headers = map[string]string{"accessToken": token}
+		headers["accessToken"] = token
 	}
-	ctx, cancel := context.WithTimeout(c.t.Context(), wait.Limit)
-	defer cancel()
-	var resp rpc.Payload
-	if err := c.cc.Invoke(ctx, "/Request/request", &p, &resp); err != nil {
+	resp, err := c.cc.Call(c.t.Context(), kind, body, headers)
+	if err != nil {
 		c.t.Fatalf("%s: %v", kind, err)
 	}
 	return string(resp.Body)

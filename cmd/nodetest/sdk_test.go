@@ -2,56 +2,31 @@ package nodetest_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"net"
 	"strings"
 	"testing"
 	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/mem"
-
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/test/grpcclient"
 )
-
-// payloadCodec is the gRPC codec for Nacos payloads.
-type payloadCodec struct{}
-
-func (payloadCodec) Name() string { return "proto" }
-
-func (payloadCodec) Marshal(v any) (mem.BufferSlice, error) {
-	p, ok := v.(*rpc.Payload)
-	if !ok {
-		return nil, errors.New("no payload")
-	}
-	return mem.BufferSlice{mem.SliceBuffer(p.Append(nil))}, nil
-}
-
-func (payloadCodec) Unmarshal(b mem.BufferSlice, v any) (err error) {
-	p, ok := v.(*rpc.Payload)
-	if !ok {
-		return errors.New("no payload")
-	}
-	*p, err = rpc.ParsePayload(b.Materialize())
-	return err
-}
 
 // sdk is a minimal gRPC client that behaves like a Nacos SDK.
 type sdk struct {
 	t      *testing.T
-	conn   *grpc.ClientConn
-	stream grpc.ClientStream
+	conn   *grpcclient.Client
+	stream *grpcclient.Stream
 	header map[string]string
 	silent bool // do not acknowledge pushes
 	pushes chan rpc.Payload
 	closed chan struct{} // closed when the stream has ended
 }
 
-const javaClient = `"clientVersion":"Nacos-Java-Client:v2.5.1","abilityTable":{}`
+const javaClient = grpcclient.Java2
+
+// sdkTimeout limits each request and the setup.
+const sdkTimeout = 3 * time.Second
 
 // dial connects to a node as a Java SDK and sets up the stream. module is the connection's label,
 // such as "naming" or "config".
@@ -78,17 +53,13 @@ func connect(t *testing.T, l *nodetest.Lab, m *nodetest.Member) *sdk {
 
 func tryConnect(t *testing.T, l *nodetest.Lab, m *nodetest.Member) (_ *sdk, err error) {
 	t.Helper()
-	from := l.Net.Host(clientHost)
 	s := &sdk{t: t, pushes: make(chan rpc.Payload, 1000), closed: make(chan struct{})}
-	s.conn, err = grpc.NewClient("passthrough:///"+grpcAddr(m),
-		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(),
-		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(payloadCodec{})),
-		grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) { return from.Dial(ctx, addr) }))
+	s.conn, err = grpcclient.New(grpcAddr(m), grpcclient.Options{Dial: l.Net.Host(clientHost).Dial, IP: "10.1.0.1", Timeout: sdkTimeout})
 	if err != nil {
 		return nil, err
 	}
-	if p, err := s.tryRequest("ServerCheckRequest", `{}`); err != nil || p.Type != "ServerCheckResponse" {
-		return nil, errors.Join(fmt.Errorf("ServerCheck returned %q %s", p.Type, p.Body), err, s.conn.Close())
+	if err := s.conn.Check(context.WithoutCancel(t.Context())); err != nil {
+		return nil, errors.Join(err, s.conn.Close())
 	}
 	return s, nil
 }
@@ -120,39 +91,23 @@ func tryDial(t *testing.T, l *nodetest.Lab, m *nodetest.Member, module string) (
 
 // setUp opens the stream, and returns the server's abilities.
 func (s *sdk) setUp(module, setup string) (p rpc.Payload, err error) {
-	s.stream, err = s.conn.NewStream(context.WithoutCancel(s.t.Context()), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream")
+	timeout := time.After(sdkTimeout)
+	s.stream, err = s.conn.SetUp(context.WithoutCancel(s.t.Context()), grpcclient.Setup{Module: module, Labels: map[string]string{"AppName": "test"}, SDK: setup})
 	if err != nil {
-		return p, err
-	}
-	body := `{"labels":{"source":"sdk","module":"` + module + `","AppName":"test"},` + setup + `}`
-	if err := s.stream.SendMsg(&rpc.Payload{Type: "ConnectionSetupRequest", ClientIP: "10.1.0.1", Body: []byte(body)}); err != nil {
+		close(s.closed)
+		<-timeout // a rejected client does not retry immediately
 		return p, err
 	}
 	go s.receivePushes()
-	select {
-	case p = <-s.pushes:
-	case <-time.After(3 * time.Second):
-	}
-	if p.Type != "SetupAckRequest" {
-		return p, fmt.Errorf("the first push is %q", p.Type)
-	}
-	return p, nil
+	return s.stream.Abilities, nil
 }
 
 // receivePushes queues pushes until the stream ends, and acknowledges them unless s.silent is set.
 func (s *sdk) receivePushes() {
 	defer close(s.closed)
-	for {
-		var p rpc.Payload
-		if s.stream.RecvMsg(&p) != nil {
-			return
-		}
-		var head struct {
-			ID string `json:"requestId"`
-		}
-		_ = json.Unmarshal(p.Body, &head)
-		if head.ID != "" && !s.silent {
-			_ = s.stream.SendMsg(&rpc.Payload{Type: "NotifySubscriberResponse", Body: []byte(`{"resultCode":200,"requestId":"` + head.ID + `"}`)})
+	for p := range s.stream.Pushes {
+		if !s.silent {
+			s.stream.Ack(p)
 		}
 		s.pushes <- p
 	}
@@ -187,10 +142,7 @@ func (s *sdk) request(kind, body string) rpc.Payload {
 }
 
 func (s *sdk) tryRequest(kind, body string) (p rpc.Payload, err error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.t.Context()), 3*time.Second)
-	defer cancel()
-	err = s.conn.Invoke(ctx, "/Request/request", &rpc.Payload{Type: kind, ClientIP: "10.1.0.1", Headers: s.header, Body: []byte(body)}, &p)
-	return p, err
+	return s.conn.Call(context.WithoutCancel(s.t.Context()), kind, body, s.header)
 }
 
 // mustRequest sends a request that must succeed, and returns the response body.

@@ -13,14 +13,14 @@ import (
 	"strings"
 	"testing"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/codes"
+	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 	"github.com/pharos-registry/pharos/cmd/settings"
-	"github.com/pharos-registry/pharos/controller/rpc"
 	"github.com/pharos-registry/pharos/service/doctor"
 	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/grpcclient"
 )
 
 // skipBaselineChecks disables the doctor checks that any test node would trigger: authentication,
@@ -86,22 +86,12 @@ func checksOf(found doctor.Findings) string {
 	return strings.Join(slices.Compact(ids), " ")
 }
 
-type codec struct{}
-
-func (codec) Name() string                  { return "proto" }
-func (codec) Marshal(v any) ([]byte, error) { return v.(*rpc.Payload).Append(nil), nil }
-
-func (codec) Unmarshal(b []byte, v any) (err error) {
-	*v.(*rpc.Payload), err = rpc.ParsePayload(b)
-	return err
-}
-
 // sdkClient is a gRPC client with the address sdkIP and the label zone=east.
 type sdkClient struct {
-	*grpc.ClientConn
+	*grpcclient.Client
 
 	t      *testing.T
-	stream grpc.ClientStream
+	stream *grpcclient.Stream
 }
 
 const sdkIP = "10.1.0.1"
@@ -114,31 +104,31 @@ func connect(t *testing.T, l *nodetest.Lab, m *nodetest.Member, module string) *
 
 func connectWithDialer(t *testing.T, dial func(context.Context, string) (net.Conn, error), address, module string) *sdkClient {
 	t.Helper()
-	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithDefaultCallOptions(grpc.ForceCodec(codec{})), grpc.WithContextDialer(dial))
+	conn, err := grpcclient.New(address, grpcclient.Options{Dial: dial, IP: sdkIP})
 	st.Must(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	s := &sdkClient{ClientConn: conn, t: t}
-	if s.stream, err = conn.NewStream(t.Context(), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream"); err != nil {
+	stream, err := conn.SetUp(t.Context(), grpcclient.Setup{Module: module, Labels: map[string]string{"AppName": "shop", "app_zone": "east"}})
+	if grpcstatus.Code(err) == codes.Unavailable {
 		return nil
 	}
-	setup := `{"clientVersion":"Nacos-Java-Client:v2.5.1","abilityTable":{},"labels":{"source":"sdk","AppName":"shop","app_zone":"east","module":"` + module + `"}}`
-	st.Must(t, s.stream.SendMsg(&rpc.Payload{Type: "ConnectionSetupRequest", ClientIP: sdkIP, Body: []byte(setup)}))
-	s.await("SetupAckRequest")
-	return s
+	st.Must(t, err)
+	return &sdkClient{Client: conn, t: t, stream: stream}
 }
 
 func (s *sdkClient) await(kind string) {
 	s.t.Helper()
-	for p := new(rpc.Payload); p.Type != kind; {
-		st.Must(s.t, s.stream.RecvMsg(p))
+	for p := range s.stream.Pushes {
+		if p.Type == kind {
+			return
+		}
 	}
+	s.t.Fatalf("the stream ended, want %s", kind)
 }
 
 func (s *sdkClient) request(kind, body string) string {
 	s.t.Helper()
-	var p rpc.Payload
-	st.Must(s.t, s.Invoke(s.t.Context(), "/Request/request", &rpc.Payload{Type: kind, ClientIP: sdkIP, Body: []byte(body)}, &p))
+	p, err := s.Call(s.t.Context(), kind, body, nil)
+	st.Must(s.t, err)
 	checkContains(s.t, string(p.Body), `"resultCode":200`)
 	return string(p.Body)
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 	"github.com/pharos-registry/pharos/cmd/settings"
-	"github.com/pharos-registry/pharos/controller/rpc"
 	"github.com/pharos-registry/pharos/service/doctor"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
@@ -18,7 +17,8 @@ import (
 // send sends a request and ignores the error in its response.
 func (s *sdkClient) send(kind string) {
 	s.t.Helper()
-	st.Must(s.t, s.Invoke(s.t.Context(), "/Request/request", &rpc.Payload{Type: kind, ClientIP: sdkIP, Body: []byte("{}")}, new(rpc.Payload)))
+	_, err := s.Call(s.t.Context(), kind, "{}", nil)
+	st.Must(s.t, err)
 }
 
 func examine(t *testing.T, m *nodetest.Member) doctor.Findings {

@@ -2,9 +2,7 @@
 package ratelimit
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -13,20 +11,10 @@ import (
 	"sync"
 	"testing"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
-
-	"github.com/pharos-registry/pharos/controller/rpc/message"
+	"github.com/pharos-registry/pharos/test/grpcclient"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // client sends requests to a server from one loopback address.
 type client struct {
@@ -34,8 +22,8 @@ type client struct {
 	server *server.Server
 	dialer *net.Dialer
 	http   *http.Client
-	grpc   *grpc.ClientConn  // nil until connectGRPC
-	header map[string]string // sent with every request
+	grpc   *grpcclient.Client // nil until connectGRPC
+	header map[string]string  // sent with every request
 }
 
 func newClient(t *testing.T, s *server.Server, ip string) *client {
@@ -64,51 +52,20 @@ func (c *client) call(method, target string) string {
 	return fmt.Sprintf("%d %s", res.StatusCode, b)
 }
 
-type codec struct{}
-
-func (codec) Name() string                  { return "proto" }
-func (codec) Marshal(v any) ([]byte, error) { return v.(*message.Payload).Append(nil), nil }
-
-func (codec) Unmarshal(b []byte, v any) (err error) {
-	*v.(*message.Payload), err = message.ParsePayload(bytes.Clone(b))
-	return err
-}
-
 // connectGRPC opens a gRPC connection as an SDK does, and returns c.
 func (c *client) connectGRPC() *client {
 	c.t.Helper()
-	var err error
-	c.grpc, err = grpc.NewClient(fmt.Sprint("passthrough:///127.0.0.1:", c.server.Port+1000),
-		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDefaultCallOptions(grpc.ForceCodec(codec{})),
-		grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
-			return c.dialer.DialContext(ctx, "tcp", addr)
-		}))
-	must(c.t, err)
-	c.t.Cleanup(func() { _ = c.grpc.Close() })
-	stream, err := c.grpc.NewStream(c.t.Context(), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream")
-	must(c.t, err)
-	must(c.t, stream.SendMsg(c.payload("ConnectionSetupRequest", `"clientVersion":"Nacos-Java-Client:v2.5.1","labels":{"source":"sdk"}`)))
-	wait.Eventually(c.t, func() error {
-		if got := c.invoke("HealthCheckRequest", ""); !strings.Contains(got, grpcOK) {
-			return errors.New(got)
-		}
-		return nil
-	})
+	dial := func(ctx context.Context, to string) (net.Conn, error) { return c.dialer.DialContext(ctx, "tcp", to) }
+	o := grpcclient.Options{Dial: dial, IP: "127.0.0.3"} // every client reports the same address
+	c.grpc, _ = grpcclient.Connect(c.t, fmt.Sprint("127.0.0.1:", c.server.Port+1000), o, grpcclient.Setup{})
 	return c
-}
-
-// payload returns a request in which every client reports the same address.
-func (c *client) payload(kind, fields string) *message.Payload {
-	return &message.Payload{Type: kind, ClientIP: "127.0.0.3", Headers: c.header, Body: []byte("{" + fields + "}")}
 }
 
 // invoke sends a gRPC request and returns the type and the body of the response, separated by a
 // space.
 func (c *client) invoke(kind, fields string) string {
-	ctx, cancel := context.WithTimeout(c.t.Context(), wait.Limit)
-	defer cancel()
-	var p message.Payload
-	if err := c.grpc.Invoke(ctx, "/Request/request", c.payload(kind, fields), &p); err != nil {
+	p, err := c.grpc.Call(c.t.Context(), kind, "{"+fields+"}", c.header)
+	if err != nil {
 		return err.Error()
 	}
 	return p.Type + " " + string(p.Body)

@@ -1,7 +1,6 @@
 package review
 
 import (
-	"bytes"
 	"fmt"
 	"net/url"
 	"regexp"
@@ -11,11 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
-
-	"github.com/pharos-registry/pharos/controller/rpc/message"
 	"github.com/pharos-registry/pharos/test/database"
+	"github.com/pharos-registry/pharos/test/grpcclient"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
@@ -174,7 +170,7 @@ func TestApprovalCannotBeBypassed(t *testing.T) {
 	admin.expect("PUT "+policy, "^200")
 	send := connectGRPC(admin)
 	for _, kind := range []string{"ConfigPublishRequest", "ConfigRemoveRequest"} {
-		wait.Equal(t, kind, true, func() bool { // the connection is set up in the background
+		wait.Equal(t, kind, true, func() bool {
 			return strings.Contains(send(kind, `{"tenant":"prod","group":"G","dataId":"a","content":"new"}`), needsApproval)
 		})
 	}
@@ -260,29 +256,13 @@ func testClusterOnADatabase(t *testing.T, db database.Server) {
 	bob.await("GET /v1/cs/configs?"+v1, "^200 canary$")
 }
 
-type codec struct{}
-
-func (codec) Name() string                  { return "proto" }
-func (codec) Marshal(v any) ([]byte, error) { return v.(*message.Payload).Append(nil), nil }
-
-func (codec) Unmarshal(b []byte, v any) (err error) {
-	*v.(*message.Payload), err = message.ParsePayload(bytes.Clone(b))
-	return err
-}
-
 // connectGRPC connects as a 2.x SDK. The returned function sends a request and returns the response
 // body.
 func connectGRPC(c caller) func(kind, body string) string {
-	conn, err := grpc.NewClient(fmt.Sprint("passthrough:///127.0.0.1:", c.s.Port+1000),
-		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithDefaultCallOptions(grpc.ForceCodec(codec{})))
-	must(c.t, err)
-	c.t.Cleanup(func() { _ = conn.Close() })
-	stream, err := conn.NewStream(c.t.Context(), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream")
-	must(c.t, err)
-	must(c.t, stream.SendMsg(&message.Payload{Type: "ConnectionSetupRequest", Body: []byte(`{"labels":{"source":"sdk","module":"config"}}`)}))
+	conn, _ := grpcclient.Connect(c.t, fmt.Sprint("127.0.0.1:", c.s.Port+1000), grpcclient.Options{}, grpcclient.Setup{Module: "config"})
 	return func(kind, body string) string {
-		var response message.Payload
-		must(c.t, conn.Invoke(c.t.Context(), "/Request/request", &message.Payload{Type: kind, Body: []byte(body)}, &response))
+		response, err := conn.Call(c.t.Context(), kind, body, nil)
+		must(c.t, err)
 		return string(response.Body)
 	}
 }

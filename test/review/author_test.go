@@ -28,7 +28,7 @@ func TestOnlyAdministratorsSetAuthor(t *testing.T) {
 			check(write)
 		}
 		body := `{"tenant":"prod","group":"G","dataId":"a","content":"4","additionMap":{"src_user":"eve"},"headers":{"accessToken":"` + c.token + `"}}`
-		wait.Equal(t, "published", true, func() bool { // the connection is set up in the background
+		wait.Equal(t, "published", true, func() bool {
 			return strings.Contains(send("ConfigPublishRequest", body), `"resultCode":200`)
 		})
 		check("gRPC")

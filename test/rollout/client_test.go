@@ -15,12 +15,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/mem"
-
-	"github.com/pharos-registry/pharos/controller/rpc"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/test/grpcclient"
 	"github.com/pharos-registry/pharos/test/server"
 )
 
@@ -55,9 +51,8 @@ func (c *client) follow(ctx context.Context, s *server.Server) error {
 	if c.generation == 1 {
 		return c.poll(ctx, s)
 	}
-	conn, err := grpc.NewClient("passthrough:///127.0.0.1:"+strconv.Itoa(s.Port+1000),
-		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithDefaultCallOptions(grpc.ForceCodecV2(payloadCodec{})),
-		grpc.WithContextDialer(func(ctx context.Context, to string) (net.Conn, error) { return c.dialer().DialContext(ctx, "tcp", to) }))
+	dial := func(ctx context.Context, to string) (net.Conn, error) { return c.dialer().DialContext(ctx, "tcp", to) }
+	conn, err := grpcclient.New("127.0.0.1:"+strconv.Itoa(s.Port+1000), grpcclient.Options{Dial: dial, IP: c.ip})
 	if err != nil {
 		return err
 	}
@@ -99,45 +94,36 @@ func (c *client) poll(ctx context.Context, s *server.Server) error {
 	}
 }
 
-func (c *client) payload(kind, body string) *rpc.Payload {
-	return &rpc.Payload{Type: kind, ClientIP: c.ip, Body: []byte(body)}
-}
-
-func (c *client) stream(ctx context.Context, conn *grpc.ClientConn) error {
-	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream")
+func (c *client) stream(ctx context.Context, conn *grpcclient.Client) error {
+	sdk, tenant := grpcclient.Java2, ""
+	if c.generation == 3 {
+		sdk, tenant = `"clientVersion":"Nacos-Java-Client:v3.0.3","abilityTable":{"fuzzyWatch":true,"lock":true}`, "public"
+	}
+	stream, err := conn.SetUp(ctx, grpcclient.Setup{Module: "config", Labels: map[string]string{"app_generation": strconv.Itoa(c.generation)}, SDK: sdk})
 	if err != nil {
 		return err
 	}
-	setup, tenant := `"clientVersion":"Nacos-Java-Client:v2.5.1","abilityTable":{}`, ""
-	if c.generation == 3 {
-		setup, tenant = `"clientVersion":"Nacos-Java-Client:v3.0.3","abilityTable":{"fuzzyWatch":true,"lock":true}`, "public"
-	}
-	labels := `"labels":{"source":"sdk","module":"config","app_generation":"` + strconv.Itoa(c.generation) + `"}`
-	err = stream.SendMsg(c.payload("ConnectionSetupRequest", `{`+labels+`,`+setup+`}`))
-	for err == nil {
-		var push rpc.Payload
-		if err := stream.RecvMsg(&push); err != nil {
+	for {
+		if err := c.catchUp(ctx, conn, `"dataId":"app","group":"G","tenant":"`+tenant+`"`); err != nil {
 			return err
 		}
-		var head struct{ RequestID string }
-		if json.Unmarshal(push.Body, &head) == nil && head.RequestID != "" {
-			kind := strings.TrimSuffix(push.Type, "Request") + "Response"
-			err = stream.SendMsg(c.payload(kind, `{"resultCode":200,"requestId":"`+head.RequestID+`"}`))
+		push, err := stream.Next()
+		if err != nil {
+			return err
 		}
-		err = errors.Join(err, c.catchUp(ctx, conn, `"dataId":"app","group":"G","tenant":"`+tenant+`"`))
+		stream.Ack(push)
 	}
-	return err
 }
 
 // catchUp sends listen requests and fetches the config until the server reports no further change.
-func (c *client) catchUp(ctx context.Context, conn *grpc.ClientConn, name string) error {
+func (c *client) catchUp(ctx context.Context, conn *grpcclient.Client, name string) error {
 	for {
-		var response rpc.Payload
-		listen := c.payload("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{`+name+`,"md5":"`+config.Digest(c.currentContent())+`"}]}`)
-		if err := conn.Invoke(ctx, "/Request/request", listen, &response); err != nil || strings.Contains(string(response.Body), `"changedConfigs":[]`) {
+		listen := `{"listen":true,"configListenContexts":[{` + name + `,"md5":"` + config.Digest(c.currentContent()) + `"}]}`
+		response, err := conn.Call(ctx, "ConfigBatchListenRequest", listen, nil)
+		if err != nil || strings.Contains(string(response.Body), `"changedConfigs":[]`) {
 			return err
 		}
-		if err := conn.Invoke(ctx, "/Request/request", c.payload("ConfigQueryRequest", `{`+name+`}`), &response); err != nil {
+		if response, err = conn.Call(ctx, "ConfigQueryRequest", `{`+name+`}`, nil); err != nil {
 			return err
 		}
 		var found struct{ Content string }
@@ -146,26 +132,4 @@ func (c *client) catchUp(ctx context.Context, conn *grpc.ClientConn, name string
 		}
 		c.setContent(found.Content)
 	}
-}
-
-// payloadCodec is the gRPC codec for Nacos payloads.
-type payloadCodec struct{}
-
-func (payloadCodec) Name() string { return "proto" }
-
-func (payloadCodec) Marshal(v any) (mem.BufferSlice, error) {
-	p, ok := v.(*rpc.Payload)
-	if !ok {
-		return nil, errors.New("no payload")
-	}
-	return mem.BufferSlice{mem.SliceBuffer(p.Append(nil))}, nil
-}
-
-func (payloadCodec) Unmarshal(b mem.BufferSlice, v any) (err error) {
-	p, ok := v.(*rpc.Payload)
-	if !ok {
-		return errors.New("no payload")
-	}
-	*p, err = rpc.ParsePayload(b.Materialize())
-	return err
 }

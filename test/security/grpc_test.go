@@ -1,47 +1,40 @@
 package security_test
 
 import (
-	"context"
 	"crypto/tls"
 	"maps"
 	"net"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/peer"
-
-	"github.com/pharos-registry/pharos/test/conformance"
+	"github.com/pharos-registry/pharos/test/grpcclient"
 	"github.com/pharos-registry/pharos/test/server"
-	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // grpcServerCheck sends a ServerCheckRequest, as SDKs do when they connect. It returns the serial
 // number of the server's certificate, or 0 without TLS.
-func grpcServerCheck(t *testing.T, port int, creds credentials.TransportCredentials) (serial int64, err error) {
+func grpcServerCheck(t *testing.T, port int, cfg *tls.Config) (serial int64, err error) {
 	t.Helper()
-	cc, err := grpc.NewClient("passthrough:///"+net.JoinHostPort("127.0.0.1", strconv.Itoa(port)),
-		grpc.WithTransportCredentials(creds), grpc.WithNoProxy(), grpc.WithDisableRetry(),
-		grpc.WithDefaultCallOptions(grpc.ForceCodec(conformance.PayloadCodec{})))
+	var seen atomic.Int64
+	if cfg = cfg.Clone(); cfg != nil {
+		cfg.VerifyConnection = func(s tls.ConnectionState) error {
+			seen.Store(s.PeerCertificates[0].SerialNumber.Int64())
+			return nil
+		}
+	}
+	cc, err := grpcclient.New(net.JoinHostPort("127.0.0.1", strconv.Itoa(port)), grpcclient.Options{TLS: cfg})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = cc.Close() }()
-	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
-	defer cancel()
-	response, who := &conformance.Payload{}, peer.Peer{}
-	err = cc.Invoke(ctx, "/Request/request", &conformance.Payload{Type: "ServerCheckRequest", Body: []byte(`{"module":"internal"}`)}, response, grpc.Peer(&who))
+	response, err := cc.Call(t.Context(), "ServerCheckRequest", `{"module":"internal"}`, nil)
 	if err == nil && response.Type != "ServerCheckResponse" {
 		t.Errorf("answered with a %q: %s", response.Type, response.Body)
 	}
-	if info, ok := who.AuthInfo.(credentials.TLSInfo); ok && len(info.State.PeerCertificates) > 0 {
-		serial = info.State.PeerCertificates[0].SerialNumber.Int64()
-	}
-	return serial, err
+	return seen.Load(), err
 }
 
 // The gRPC port uses the same TLS settings as the HTTP port. Like Nacos, it also accepts plaintext,
@@ -83,17 +76,17 @@ func TestGRPCOverTLS(t *testing.T) {
 				t.Errorf("plaintext warning logged: %v, want %v", warned, c.plain)
 			}
 			for _, client := range []struct {
-				who   string
-				creds credentials.TransportCredentials
-				may   bool
+				who string
+				cfg *tls.Config
+				may bool
 			}{
-				{"a client with a certificate", credentials.NewTLS(trust(ca, ca)), true},
-				{"a client without one", credentials.NewTLS(trust(ca, nil)), c.nobody},
-				{"a client with another authority's", credentials.NewTLS(trust(ca, other)), false},
-				{"a client that trusts another authority", credentials.NewTLS(trust(other, ca)), false},
-				{"a client without TLS", insecure.NewCredentials(), c.plain},
+				{"a client with a certificate", trust(ca, ca), true},
+				{"a client without one", trust(ca, nil), c.nobody},
+				{"a client with another authority's", trust(ca, other), false},
+				{"a client that trusts another authority", trust(other, ca), false},
+				{"a client without TLS", nil, c.plain},
 			} {
-				if _, err := grpcServerCheck(t, port+1000, client.creds); (err == nil) != client.may {
+				if _, err := grpcServerCheck(t, port+1000, client.cfg); (err == nil) != client.may {
 					t.Errorf("%s: %v, want accepted %v", client.who, err, client.may)
 				}
 			}

@@ -20,8 +20,6 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/grpc/credentials"
-
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
@@ -150,7 +148,7 @@ func TestConfiguredCertificate(t *testing.T) {
 	if _, _, _, err := getOverTLS(t, port, liveness, &tls.Config{RootCAs: certPool(ca.pem), MaxVersion: tls.VersionTLS11}); err == nil {
 		t.Error("TLS 1.1 is spoken")
 	}
-	if serial, err := grpcServerCheck(t, port+1000, credentials.NewTLS(trust)); err != nil || serial != 11 {
+	if serial, err := grpcServerCheck(t, port+1000, trust); err != nil || serial != 11 {
 		t.Fatalf("over gRPC: serial %d, %v", serial, err)
 	}
 	// The old certificate stays in use until both the certificate and the key are replaced.
@@ -162,7 +160,7 @@ func TestConfiguredCertificate(t *testing.T) {
 			_, _, serial, err := getOverTLS(t, port, liveness, trust)
 			return serial, err
 		},
-		"gRPC": func() (int64, error) { return grpcServerCheck(t, port+1000, credentials.NewTLS(trust)) },
+		"gRPC": func() (int64, error) { return grpcServerCheck(t, port+1000, trust) },
 	} {
 		wait.Equal(t, "the serial number over "+name, 12, func() int64 {
 			serial, err := serve()

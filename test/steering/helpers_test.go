@@ -15,10 +15,7 @@ import (
 	"sync"
 	"testing"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
-
-	"github.com/pharos-registry/pharos/controller/rpc/message"
+	"github.com/pharos-registry/pharos/test/grpcclient"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
@@ -161,44 +158,21 @@ func maybeGunzip(b []byte) io.Reader {
 	return bytes.NewReader(b)
 }
 
-type codec struct{}
-
-func (codec) Name() string                  { return "proto" }
-func (codec) Marshal(v any) ([]byte, error) { return v.(*message.Payload).Append(nil), nil }
-
-func (codec) Unmarshal(b []byte, v any) (err error) {
-	*v.(*message.Payload), err = message.ParsePayload(bytes.Clone(b))
-	return err
-}
-
 // subscribeGRPC subscribes to the service orders as a 2.x SDK.
 func (n caller) subscribeGRPC(app string) *subscriber {
-	conn, err := grpc.NewClient(fmt.Sprint("passthrough:///127.0.0.1:", n.Port+1000),
-		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithDefaultCallOptions(grpc.ForceCodec(codec{})))
-	must(n.t, err)
-	n.t.Cleanup(func() { _ = conn.Close() })
-	payload := func(kind, fields string) *message.Payload {
-		return &message.Payload{Type: kind, ClientIP: "10.1.0.1", Headers: map[string]string{"app": app, "accessToken": n.token}, Body: []byte("{" + fields + "}")}
-	}
+	conn, stream := grpcclient.Connect(n.t, fmt.Sprint("127.0.0.1:", n.Port+1000), grpcclient.Options{IP: "10.1.0.1"}, grpcclient.Setup{Module: "naming"})
 	s := &subscriber{request: func(kind, fields string) string {
-		var p message.Payload
-		must(n.t, conn.Invoke(n.t.Context(), "/Request/request", payload(kind, fields), &p))
+		p, err := conn.Call(n.t.Context(), kind, "{"+fields+"}", map[string]string{"app": app, "accessToken": n.token})
+		must(n.t, err)
 		return string(p.Body)
 	}}
-	stream, err := conn.NewStream(n.t.Context(), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream")
-	must(n.t, err)
-	must(n.t, stream.SendMsg(payload("ConnectionSetupRequest", `"clientVersion":"Nacos-Java-Client:v2.5.1","labels":{"source":"sdk","module":"naming"}`)))
 	go func() {
-		id := regexp.MustCompile(`"requestId":"\d+"`)
-		for p := new(message.Payload); stream.RecvMsg(p) == nil; {
-			response := payload("NotifySubscriberResponse", `"resultCode":200,`+string(id.Find(p.Body)))
-			if p.Type != "ClientDetectionRequest" {
-				s.recordPush(string(p.Body), func() { _ = stream.SendMsg(response) })
-				continue
+		for p := range stream.Pushes {
+			if p.Type == "ClientDetectionRequest" {
+				stream.Ack(p)
+			} else {
+				s.recordPush(string(p.Body), func() { stream.Ack(p) })
 			}
-			s.mu.Lock()
-			_ = stream.SendMsg(response)
-			s.mu.Unlock()
 		}
 	}()
 	awaitMatch(n.t, `"resultCode":200`, func() string { return s.request("SubscribeServiceRequest", orders+`,"subscribe":true`) })

@@ -11,12 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/test/conformance"
+	"github.com/pharos-registry/pharos/test/grpcclient"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
@@ -61,18 +59,6 @@ func checkNotContains(t *testing.T, text, part string) {
 	}
 }
 
-func connect(t *testing.T, s *server.Server) *grpc.ClientConn {
-	t.Helper()
-	conn, err := grpc.NewClient(fmt.Sprint("passthrough:///127.0.0.1:", s.Port+1000),
-		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithDefaultCallOptions(grpc.ForceCodec(conformance.PayloadCodec{})))
-	st.Must(t, err)
-	t.Cleanup(func() { _ = conn.Close() })
-	stream, err := conn.NewStream(t.Context(), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream")
-	st.Must(t, err)
-	st.Must(t, stream.SendMsg(&conformance.Payload{Type: "ConnectionSetupRequest", Body: []byte(`{"labels":{"source":"sdk","module":"config"}}`)}))
-	return conn
-}
-
 func TestTraceCrossesNodes(t *testing.T) {
 	t.Parallel()
 	c := newCollector(t)
@@ -100,12 +86,13 @@ func TestProtocols(t *testing.T) {
 			c.StartTLS()
 			st.Must(t, os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Certificate().Raw}), 0o600))
 			s := server.Start(t, server.Options{Env: c.env("OTEL_EXPORTER_OTLP_PROTOCOL="+protocol, "OTEL_EXPORTER_OTLP_CERTIFICATE="+ca, "OTEL_SERVICE_NAME=registry-eu")})
-			conn, body := connect(t, s), []byte(`{"dataId":"app","group":"G","content":"canary"}`)
+			conn, _ := grpcclient.Connect(t, fmt.Sprint("127.0.0.1:", s.Port+1000), grpcclient.Options{}, grpcclient.Setup{Module: "config"})
+			const body = `{"dataId":"app","group":"G","content":"canary"}`
 			awaitContains(t, func() string {
-				st.Must(t, conn.Invoke(t.Context(), "/Request/request",
-					&conformance.Payload{Type: "ConfigPublishRequest", Headers: map[string]string{"traceparent": parent}, Body: body}, &conformance.Payload{}))
-				st.Must(t, conn.Invoke(metadata.AppendToOutgoingContext(t.Context(), "traceparent", parent), "/Request/request",
-					&conformance.Payload{Type: "ConfigQueryRequest", Body: body}, &conformance.Payload{}))
+				_, err := conn.Call(t.Context(), "ConfigPublishRequest", body, map[string]string{"traceparent": parent})
+				st.Must(t, err)
+				_, err = conn.Call(metadata.AppendToOutgoingContext(t.Context(), "traceparent", parent), "ConfigQueryRequest", body, nil)
+				st.Must(t, err)
 				return c.spanPaths()
 			}, "caller > ConfigPublishRequest > write PublishConfig", "caller > ConfigQueryRequest")
 			send(t, s, "GET", "/v1/cs/configs?dataId=bad%ff&group=G&accessToken=canary")
