@@ -7,16 +7,21 @@ import (
 )
 
 // alignItems matches the items of two versions of a list by id, name or resource, so that a new item
-// does not appear to change all items after it. It leaves the lists as they are if the items have no
-// such identity or were reordered.
+// does not appear to change all items after it. A new order is one change of the list itself. It
+// leaves the lists as they are if the items have no such identity.
 func alignItems(path string, a, b setting) (setting, setting) {
 	for _, key := range identityKeys() {
 		x, oldIDs := a.byIdentity(path, key)
 		y, newIDs := b.byIdentity(path, key)
-		missing := func(id string) bool { return x.leaves[id+"."+key].node == nil || y.leaves[id+"."+key].node == nil }
-		if oldIDs != nil && newIDs != nil && slices.Equal(slices.DeleteFunc(oldIDs, missing), slices.DeleteFunc(newIDs, missing)) {
-			return x, y
+		if oldIDs == nil || newIDs == nil {
+			continue
 		}
+		order := func(ids []string) leaf {
+			ids = slices.DeleteFunc(ids, func(id string) bool { return x.leaves[id+"."+key].node == nil || y.leaves[id+"."+key].node == nil })
+			return leaf{node: &node{tag: "order", value: strings.Join(ids, ", ")}, label: path + "[*]." + key}
+		}
+		x.leaves[""], y.leaves[""] = order(oldIDs), order(newIDs)
+		return x, y
 	}
 	return a, b
 }

@@ -49,7 +49,7 @@ func TestChangedValues(t *testing.T) {
 		{"overridden profile", "yaml", inTest + "a: 1\n---\na: 3", inTest + "a: 2\n---\na: 3", ""},
 		{"list override", "yaml", "a: [1, 2]\n", "a: [1, 2]\n" + inTest + "a: [1]", "test remove a[1] 2>"},
 		{"inserted route", "yaml", "r: [{id: a, to: 1}]", "r: [{id: b}, {id: a, to: 1}]", "add r[0].id >b"},
-		{"reordered routes", "yaml", "r: [{id: a}, {id: b}]", "r: [{id: b}, {id: a}]", "update r[0].id a>b; update r[1].id b>a"},
+		{"reordered routes", "yaml", "r: [{id: a}, {id: b}]", "r: [{id: b}, {id: a}]", `update r[*].id "a", "b">"b", "a"`},
 		{"Spring Boot 2.3", "yaml", "spring: {profiles: [x, z]}\na: 1", "spring.profiles: x\na: 1", "z remove a 1>"},
 		{"properties documents", "properties", "a=1\n", "a=1\n#---\nspring.config.activate.on-profile=test\na=2", "test update a 1>2"},
 		{"resources", "yaml", "{apiVersion: v1, kind: A}\n---\n{apiVersion: v1, kind: B}", "{apiVersion: v1, kind: C}\n---\n{apiVersion: v1, kind: B}", "update kind A>C"},

@@ -47,6 +47,8 @@ export const splits = {
       all: 'Other instances receive traffic only if the new version has no serving instances. End the rollout after you remove the old version.',
       back: 'The new version receives traffic only if no other instances are serving. End the rollout after you remove the new version.',
     },
+    swapped: 'The blue-green switch disabled the old instances, so they do not take over if the new version fails. Roll back to enable them.',
+    swapBack: (name: string) => `This undoes the blue-green switch. All instances, including those of ${name}, return to their earlier weights.`,
     enables: (names: string) => `A traffic plan keeps ${names} enabled, even after a restart.`,
     forceEnd: 'Send traffic to the rolled-back version anyway',
     acts: { widen: 'Adjust', hold: 'Pause', all: 'Promote', back: 'Roll back', end: 'End' },

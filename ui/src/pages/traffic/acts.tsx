@@ -41,7 +41,7 @@ function Confirm({ traffic, act, onClose }: { traffic: Traffic; act: Exclude<Act
       size="medium"
       onClose={onClose}
       title={t.splits.titles[act](ref.serviceName)}
-      description={t.splits.texts[act](traffic.chosen.name)}
+      description={(act === 'back' && traffic.split?.plan ? t.splits.swapBack : t.splits.texts[act])(traffic.chosen.name)}
       submit={t.splits.acts[act]}
       danger={revives || force}
       why={revives && !accepted && t.errorKeys.rolled_back_gets_traffic}
