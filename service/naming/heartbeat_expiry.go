@@ -15,6 +15,9 @@ const sweepInterval = time.Second
 // firstCleanupDelay is the time from startup to the first removal of empty services.
 const firstCleanupDelay = 30 * time.Second
 
+// exemptCheckMillis is the interval between the checks of an instance that must not expire.
+const exemptCheckMillis = 5000
+
 // idleClientTimeout is the idle time after which a client without instances is removed.
 const idleClientTimeout = 30 * time.Second
 
@@ -79,6 +82,7 @@ func (s *Service) sweep(now time.Time) {
 	if s.replicas != nil {
 		s.recordPartition(now)
 	}
+	s.tombstones.removeExpired(lease.At(now))
 	for {
 		b, second := s.wheel.takeDue(now)
 		if b == nil {
@@ -89,9 +93,6 @@ func (s *Service) sweep(now time.Time) {
 		}
 		for _, c := range b.clients {
 			s.checkClient(c, second, now)
-		}
-		for _, k := range b.tombstones {
-			s.tombstones.removeIfExpired(k, now)
 		}
 		if len(b.keys) > 0 {
 			s.cleanupQueue.add(b.keys...)
@@ -142,7 +143,7 @@ func (s *Service) expireIfOverdue(reg *registration, now time.Time) (changed boo
 	case !owned: // Only the owner expires an instance. Check again later, in case this node becomes the owner.
 		s.wheel.scheduleFrom(reg, ms)
 	case exempt:
-		s.wheel.scheduleAt(reg, now.Add(5*time.Second))
+		s.wheel.scheduleAt(reg, ms+exemptCheckMillis)
 	case elapsed > deletion && s.o.Expire:
 		e.mu.Unlock()
 		s.removeRegistration(c, reg, ms)
@@ -161,7 +162,7 @@ func (s *Service) expireIfOverdue(reg *registration, now time.Time) (changed boo
 		}
 		changed = true
 	case elapsed > deletion: // Options.Expire is off
-		s.wheel.scheduleAt(reg, now.Add(5*time.Second))
+		s.wheel.scheduleAt(reg, ms+exemptCheckMillis)
 	default:
 		s.wheel.scheduleFrom(reg, ms-elapsed)
 	}

@@ -1,10 +1,9 @@
 package naming
 
 import (
+	"maps"
 	"sync"
 	"time"
-
-	"github.com/pharos-registry/pharos/consistency/lease"
 )
 
 // tombstoneTTL is how long after a deregistration a full heartbeat cannot register the instance
@@ -53,12 +52,10 @@ func (t *tombstoneSet) remove(client string, k Key) {
 	}
 }
 
-func (t *tombstoneSet) removeIfExpired(k tombstoneKey, now time.Time) {
+func (t *tombstoneSet) removeExpired(now int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.m[k] <= lease.At(now) {
-		delete(t.m, k)
-	}
+	maps.DeleteFunc(t.m, func(_ tombstoneKey, until int64) bool { return until <= now })
 	if len(t.m) == 0 {
 		t.m = nil // Go maps never shrink
 	}

@@ -17,10 +17,9 @@ type timerWheel struct {
 }
 
 type bucket struct {
-	regs       []*registration
-	clients    []*client
-	tombstones []tombstoneKey
-	keys       []Key // services whose overlays or settings may have expired
+	regs    []*registration
+	clients []*client
+	keys    []Key // services whose overlays or settings may have expired
 }
 
 // maxWheelSeconds limits how far ahead a check is scheduled. A later deadline gets intermediate
@@ -57,7 +56,12 @@ func (w *timerWheel) scheduleFrom(reg *registration, startMillis int64) {
 	}
 	// No rounding up is needed: a timeout is exceeded 1 ms after it is reached, and a second is
 	// swept only after it has ended.
-	due := (startMillis + limit) / 1000
+	w.scheduleAt(reg, startMillis+limit)
+}
+
+// scheduleAt schedules a check of reg no later than the timestamp dueMillis.
+func (w *timerWheel) scheduleAt(reg *registration, dueMillis int64) {
+	due := dueMillis / 1000
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if reg.checkDue != 0 && int64(reg.checkDue) <= due {
@@ -101,23 +105,6 @@ func (w *timerWheel) isScheduled(c *client) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return c.checkDue != 0
-}
-
-// scheduleAt schedules a check of reg at a fixed time, regardless of its heartbeats.
-func (w *timerWheel) scheduleAt(reg *registration, when time.Time) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	b, due := w.bucketAt(lease.At(when) / 1000)
-	reg.checkDue = due
-	b.regs = append(b.regs, reg)
-}
-
-// scheduleTombstone schedules the removal of a tombstone at dueMillis, a timestamp.
-func (w *timerWheel) scheduleTombstone(k tombstoneKey, dueMillis int64) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	b, _ := w.bucketAt(dueMillis / 1000)
-	b.tombstones = append(b.tombstones, k)
 }
 
 // scheduleCleanup schedules an expiry check of a service's settings and overlays at dueMillis, a

@@ -13,12 +13,6 @@ import (
 // A registration ends before its lease if its client registers the same address again over another
 // connection. The new registration is its successor.
 
-// hasSuccessor reports whether a client that is not an orphan has registered the address of
-// e.regs[i]. e.mu must be held.
-func (e *entry) hasSuccessor(i int) bool {
-	return e.anyAtSameAddress(i, func(reg *registration) bool { return !reg.client.orphaned.Load() })
-}
-
 // anyAtSameAddress reports whether match returns true for any other registration with the address
 // of e.regs[i]. e.mu must be held.
 func (e *entry) anyAtSameAddress(i int, match func(*registration) bool) bool {
@@ -62,26 +56,26 @@ func (s *Service) replaceBatch(c *client, k Key) {
 	if s.orphans.count.Load() == 0 && len(s.unreachableMembers()) == 0 {
 		return
 	}
-	s.removeOrphaned(k, func(e *entry) []*registration {
-		var previous []*client
-		for i, reg := range e.regs {
-			if reg.client.connected && reg.client != c && !slices.Contains(previous, reg.client) && e.anyAtSameAddress(i, func(o *registration) bool { return o.client == c }) {
-				previous = append(previous, reg.client)
-			}
-		}
-		return e.registrationsOf(previous)
+	s.removeBatches(k, func(e *entry, i int) bool {
+		return e.regs[i].client.connected && e.regs[i].client != c && e.anyAtSameAddress(i, func(o *registration) bool { return o.client == c })
 	})
 }
 
-// registrationsOf returns the registrations in e that belong to the given clients. e.mu must be
-// held.
-func (e *entry) registrationsOf(clients []*client) (all []*registration) {
-	for _, reg := range e.regs {
-		if slices.Contains(clients, reg.client) {
-			all = append(all, reg)
+// removeBatches applies removeOrphaned to all instances of k whose client has a matching
+// registration. match is called with e.mu held.
+func (s *Service) removeBatches(k Key, match func(e *entry, i int) bool) {
+	s.removeOrphaned(k, func(e *entry) []*registration {
+		var clients []*client
+		for i, reg := range e.regs {
+			if !slices.Contains(clients, reg.client) && match(e, i) {
+				clients = append(clients, reg.client)
+			}
 		}
-	}
-	return all
+		if clients == nil {
+			return nil
+		}
+		return slices.DeleteFunc(slices.Clone(e.regs), func(reg *registration) bool { return !slices.Contains(clients, reg.client) })
+	})
 }
 
 // Dismiss removes orphaned instances after a reconnected client deregisters ip:port. It removes all
@@ -91,14 +85,8 @@ func (s *Service) Dismiss(k Key, ip string, port uint16) {
 	if s.orphans.count.Load() == 0 {
 		return
 	}
-	s.removeOrphaned(k, func(e *entry) []*registration {
-		var returned []*client
-		for _, reg := range e.regs {
-			if reg.client.orphaned.Load() && reg.reported.IP == ip && reg.reported.Port == port {
-				returned = append(returned, reg.client)
-			}
-		}
-		return e.registrationsOf(returned)
+	s.removeBatches(k, func(e *entry, i int) bool {
+		return e.regs[i].client.orphaned.Load() && e.regs[i].reported.IP == ip && e.regs[i].reported.Port == port
 	})
 }
 

@@ -89,9 +89,7 @@ func (s *Service) deregisterEphemeral(r *Registration, mirrorOnly bool) (removed
 		return false
 	}
 	if reg != nil {
-		k := tombstoneKey{c.id, reg.entry.key}
-		s.tombstones.add(k, now+tombstoneTTL.Milliseconds())
-		s.wheel.scheduleTombstone(k, now+tombstoneTTL.Milliseconds())
+		s.tombstones.add(tombstoneKey{c.id, reg.entry.key}, now+tombstoneTTL.Milliseconds())
 		s.removeRegistration(c, reg, now)
 		s.recordDeregistration(reg.entry.key, reg.reported, r.By)
 		s.wheel.scheduleClient(c, now+idleClientTimeout.Milliseconds())

@@ -50,11 +50,10 @@ func (reg *registration) hasMissedBeats() bool { return !reg.client.connected &&
 // isSuperseded reports whether another client's registration hides e.regs[i]. e.mu must be held.
 func (e *entry) isSuperseded(i int) bool {
 	reg := e.regs[i]
-	if reg.client.orphaned.Load() && e.hasSuccessor(i) {
-		return true
-	}
 	return e.anyAtSameAddress(i, func(o *registration) bool {
 		switch {
+		case reg.client.orphaned.Load() && !o.client.orphaned.Load():
+			return true
 		case !reg.isDuplicate(o), o.client.orphaned.Load() && !reg.client.orphaned.Load():
 			return false
 		case o.hasMissedBeats() != reg.hasMissedBeats():
