@@ -35,7 +35,9 @@ function Body({ traffic, why, plans }: { traffic: Traffic; why: string | false; 
       <SplitNotes traffic={traffic} />
       {runs(traffic) && <Ignoring traffic={traffic} />}
       {runs(traffic) && split?.guard && !split.stopped?.reason && <p className="text-fg-2">{t.splits.guarded[split.guard]}</p>}
-      {(state === 'all' || state === 'back') && <p className="text-fg-2">{t.splits.stands[state]}</p>}
+      {(state === 'all' || state === 'back') && (
+        <p className="text-fg-2">{state === 'all' && traffic.split?.plan ? t.splits.swapped : t.splits.stands[state]}</p>
+      )}
       {split?.enables && <p className="text-fg-2 wrap-anywhere">{t.splits.enables(split.enables)}</p>}
       {plans && traffic.plans.map((plan) => <PlanLine key={plan.id} of={traffic} plan={plan} why={why} />)}
       <div className="flex flex-wrap gap-2">
