@@ -300,8 +300,9 @@ func (p *authPart) userReadBarrier() func(context.Context) error {
 		return p.store.readBarrier(p.store.mainDB)
 	}
 	var last atomic.Int64
+	start := time.Now().Add(-userRefreshInterval)
 	return func(ctx context.Context) error {
-		now, previous := time.Now().UnixNano(), last.Load()
+		now, previous := int64(time.Since(start)), last.Load()
 		if now-previous >= int64(userRefreshInterval) && last.CompareAndSwap(previous, now) {
 			p.service.Stale() // forces a reload
 			ctx, cancel := context.WithTimeout(ctx, userRefreshInterval)

@@ -18,7 +18,7 @@
 //   - A change made on this node applies to the next request. The tables are also reloaded after
 //     [Service.Stale] and every 15 seconds. A caller that was denied can use [Service.Fresh] to catch
 //     up with other nodes.
-//   - Access tokens are not stored. Revoking them stores a cutoff time for the user, which is checked
+//   - Access tokens are not stored. Revoking them raises the cutoff of the user, which is checked
 //     on every use, even if the token is cached.
 //   - A named token never has more permissions than its creator currently has.
 //   - A new local user does not inherit the login tokens or named tokens of a deleted user.

@@ -24,7 +24,13 @@ func (s *Service) Login(ctx context.Context, user, password, address string) (Se
 	if IsNamed(password) {
 		return s.loginNamed(ctx, password)
 	}
+	hash := s.hashOf(user)
 	name, err := s.Password(ctx, user, password, address)
+	if err == nil {
+		if s.syncCutoffs(ctx); s.hashOf(user) != hash { // an old password must not get the new generation
+			name, err = s.Password(ctx, user, password, address)
+		}
+	}
 	if err != nil {
 		return Session{}, err
 	}
@@ -34,27 +40,16 @@ func (s *Service) Login(ctx context.Context, user, password, address string) (Se
 // issueToken creates an access token for an authenticated user.
 func (s *Service) issueToken(name string) (Session, error) {
 	d := s.snapshots.Load()
-	at := time.Now()
-	// A token from the cutoff second would already be revoked, so date it to the next second.
-	if cutoff := d.cutoffOf(name); at.Unix() <= cutoff {
-		if cutoff-at.Unix() > maxCutoffLeadSeconds {
-			return Session{}, service.Errorf(service.TooMany, "too many logins and logouts; try again later")
-		}
-		at = time.Unix(cutoff+1, 0)
-	}
+	cutoff := d.cutoffOf(name)
 	if _, err := s.o.Signer.currentKey(); err != nil {
 		return Session{}, err
 	}
-	token, err := s.o.Signer.Sign(name, at)
+	token, err := s.o.Signer.sign(name, issueTime(cutoff), generationAfter(cutoff))
 	if err != nil {
 		return Session{}, service.Wrap(service.Internal, err, "failed to create an access token")
 	}
 	return Session{User: name, Token: token, TTL: s.o.Signer.ttl, Admin: d.isAdmin(name)}, nil
 }
-
-// maxCutoffLeadSeconds limits how far a cutoff may run ahead of the clock. Each further logout
-// within the same second advances the cutoff by one second.
-const maxCutoffLeadSeconds = 60
 
 // Resume logs in with an existing token instead of a password. It returns the same token with its
 // remaining lifetime, which for a named token is capped at the lifetime of an access token.

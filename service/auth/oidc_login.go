@@ -134,6 +134,7 @@ func (s *Service) FinishDevice(ctx context.Context, ticket string) (_ Session, s
 	if err != nil {
 		return Session{}, false, err
 	}
+	s.syncCutoffs(ctx)
 	session, err := s.issueToken(name)
 	session.TTL = min(session.TTL, maxSSOSessionTTL)
 	return session, false, err

@@ -1,6 +1,8 @@
 package auth
 
 import (
+	"cmp"
+	"context"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
@@ -27,7 +29,19 @@ type ConsoleSession struct {
 	User    string    `json:"u"`
 	Issued  time.Time `json:"t"`
 	Expires time.Time `json:"e"`
+
+	// The generations under the user's token cutoff and under the cutoff of EndSessions. Both are 0
+	// in a session from 0.4.0 or earlier.
+	TokenGeneration   int64 `json:"g,omitempty"`
+	SessionGeneration int64 `json:"s,omitempty"`
 }
+
+func (c ConsoleSession) asToken() Token {
+	return Token{User: c.User, Expires: c.Expires, Issued: c.Issued, generation: c.TokenGeneration}
+}
+
+// generation returns the lowest cutoff of EndSessions that revokes c.
+func (c ConsoleSession) generation() int64 { return cmp.Or(c.SessionGeneration, c.Issued.Unix()) }
 
 // sessionTracker holds this node's logged-out and recently used console sessions.
 type sessionTracker struct {
@@ -124,18 +138,15 @@ const maxSSOSessionTTL = 12 * time.Hour
 // OpenSession starts a console session for an authenticated user. text is the credential, and must
 // be sent only to that user's browser.
 func (s *Service) OpenSession(user string) (text string, c ConsoleSession, err error) {
-	at := time.Now()
-	if cutoff := s.snapshots.Load().sessionCutoffOf(user); at.Unix() <= cutoff { // a session from the cutoff second would already be revoked
-		if cutoff-at.Unix() > maxCutoffLeadSeconds {
-			return "", c, service.Errorf(service.TooMany, "too many logins and logouts; try again later")
-		}
-		at = time.Unix(cutoff+1, 0)
-	}
+	s.syncCutoffs(context.Background())
+	d := s.snapshots.Load()
+	at := issueTime(d.sessionCutoffOf(user))
 	lifetime := s.o.Signer.ttl
-	if s.isProviderUser(s.snapshots.Load(), user) {
+	if s.isProviderUser(d, user) {
 		lifetime = min(lifetime, maxSSOSessionTTL)
 	}
 	c = ConsoleSession{ID: rand.Text(), User: user, Issued: at.Truncate(time.Second), Expires: at.Add(lifetime).Truncate(time.Second)}
+	c.TokenGeneration, c.SessionGeneration = generationAfter(d.cutoffOf(user)), generationAfter(d.sessionCutoffOf(user))
 	text, err = s.o.Signer.encodeSession(c)
 	return text, c, err
 }
@@ -146,7 +157,7 @@ func (s *Service) Session(text string) (ConsoleSession, error) {
 	switch {
 	case err != nil:
 		return ConsoleSession{}, err
-	case !time.Now().Before(c.Expires), s.sessions.isLoggedOut(c.ID), s.snapshots.Load().revokedSessions.contains(&c), s.isInvalidated(Token{User: c.User, Expires: c.Expires, Issued: c.Issued}):
+	case !time.Now().Before(c.Expires), s.sessions.isLoggedOut(c.ID), s.snapshots.Load().revokedSessions.contains(&c), s.isInvalidated(c.asToken()):
 		return ConsoleSession{}, ErrExpired
 	}
 	return c, nil

@@ -33,7 +33,7 @@ func (r revokedSessions) contains(c *ConsoleSession) bool {
 		return true
 	}
 	row, ok := r.byUser[c.User]
-	return ok && c.ID != row.Kept && c.Issued.Unix() <= row.Before.Unix()
+	return ok && c.ID != row.Kept && c.generation() <= row.Before.Unix()
 }
 
 // sessionCutoffOf returns the Unix second up to which the user's sessions are revoked, or a
@@ -67,18 +67,12 @@ func (s *Service) EndSession(ctx context.Context, user, id string) error {
 // EndSessions revokes all console sessions of a user on all nodes, except the session current. If
 // that session is already revoked, it stays revoked.
 func (s *Service) EndSessions(ctx context.Context, user string, current ConsoleSession) error {
-	s.Fresh(ctx, 0) // the cutoff is computed from local data
-	now := time.Now()
-	at := now
-	// A login in the second of the last cutoff is dated to the next second, so the new cutoff must
-	// cover that second.
-	if last := s.snapshots.Load().sessionCutoffOf(user); at.Unix() <= last {
-		if last-at.Unix() > maxCutoffLeadSeconds {
-			return service.Errorf(service.TooMany, "too many logins and logouts; try again later")
-		}
-		at = time.Unix(last+1, 0)
-	}
-	return s.commitSessionRevocation(ctx, persistence.EndSession{User: user, Before: at, Kept: current.ID, Since: current.Issued, Expires: at.Add(s.o.Signer.ttl + clockSkewMargin), Now: now, Max: maxRevocationRows})
+	s.syncCutoffs(ctx)
+	at := nextCutoff(s.snapshots.Load().sessionCutoffOf(user))
+	return s.commitSessionRevocation(ctx, persistence.EndSession{
+		User: user, Before: at, Kept: current.ID, Since: time.Unix(current.generation(), 0),
+		Expires: at.Add(s.o.Signer.ttl + clockSkewMargin), Now: time.Now(), Max: maxRevocationRows,
+	})
 }
 
 func (s *Service) commitSessionRevocation(ctx context.Context, op persistence.EndSession) error {

@@ -169,16 +169,6 @@ func TestSessionRevocationWriteFailure(t *testing.T) {
 		}
 		one.o.Write = write
 	}
-	synctest.Test(t, func(t *testing.T) { // fake time does not advance
-		one := openNodes(t, 1, "li", "wang")[0]
-		refused := false
-		for range maxCutoffLeadSeconds + 5 {
-			refused = service.Is(one.EndSessions(t.Context(), "li", ConsoleSession{}), service.TooMany)
-		}
-		if !refused {
-			t.Error("the cut runs ahead of the clock without a bound")
-		}
-	})
 }
 
 // A node tracks the last use of each session, within per-user and total limits, and omits ended

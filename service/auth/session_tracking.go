@@ -88,7 +88,7 @@ func (s *Service) SessionsSeen(user *string) []SeenSession {
 	live := out[:0]
 	d := s.snapshots.Load()
 	for _, x := range out {
-		if now.Before(x.Expires) && !s.sessions.isLoggedOut(x.ID) && !d.revokedSessions.contains(&x.ConsoleSession) && !s.isInvalidated(Token{User: x.User, Expires: x.Expires, Issued: x.Issued}) {
+		if now.Before(x.Expires) && !s.sessions.isLoggedOut(x.ID) && !d.revokedSessions.contains(&x.ConsoleSession) && !s.isInvalidated(x.asToken()) {
 			live = append(live, x)
 		}
 	}

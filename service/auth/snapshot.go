@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"slices"
 	"strings"
@@ -112,11 +113,10 @@ func newSnapshot(users []persistence.User, roles []persistence.Role, perms []per
 	return d
 }
 
-// isRevoked reports whether a token was issued at or before its user's cutoff or the global cutoff.
-// Tokens have a resolution of one second, so a token from the cutoff second is also revoked. Login
-// avoids issuing such tokens.
+// isRevoked reports whether the user's cutoff or the global cutoff has reached the token's
+// generation, or its issue time if it has no generation.
 func (s *snapshot) isRevoked(t Token) bool {
-	return t.Issued.Unix() <= s.cutoffOf(t.User)
+	return cmp.Or(t.generation, t.Issued.Unix()) <= s.cutoffOf(t.User)
 }
 
 // cutoffOf returns the Unix second up to which the user's tokens are revoked, or a negative number

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"github.com/pharos-registry/pharos/persistence"
@@ -160,13 +159,8 @@ func (s *Service) revokeTokens(ctx context.Context, name string) error {
 
 // advanceCutoff stores a new cutoff, which revokes all login tokens issued to the user so far.
 func (s *Service) advanceCutoff(ctx context.Context, name string) error {
-	at := time.Now()
-	// A login in the second of the last cutoff is dated to the next second, so the new cutoff must
-	// cover that second.
-	if last := s.snapshots.Load().cutoffOf(name); at.Unix() <= last {
-		at = time.Unix(last+1, 0)
-	}
-	return s.commit(ctx, persistence.RevokeTokens{User: name, Before: at})
+	s.syncCutoffs(ctx)
+	return s.commit(ctx, persistence.RevokeTokens{User: name, Before: nextCutoff(s.snapshots.Load().cutoffOf(name))})
 }
 
 // AddRole assigns a role to a user, which implicitly creates the role. It rejects AdminRole.
