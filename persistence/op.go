@@ -108,6 +108,7 @@ var minLogVersions = map[opCode]int{ //nolint:gochecknoglobals // a table
 	opPutDocument:           4,
 	opImportHistory:         5,
 	opCorrectDigests:        7,
+	opShortenLock:           7,
 }
 
 // Since returns the minimum LogVersion that supports op.
@@ -190,6 +191,7 @@ var decoders = map[opCode]func([]byte) (Op, error){ //nolint:gochecknoglobals //
 	opRenewLock:   decode[RenewLock],
 	opReleaseLock: decode[ReleaseLock],
 	opPurgeLocks:  decode[PurgeLocks],
+	opShortenLock: decode[ShortenLock],
 
 	opPutDocument: decode[PutDocument],
 }

@@ -69,6 +69,7 @@ func sampleOps() []persistence.Op {
 		persistence.AcquireLock{LockClaim: claim, Expires: now.Add(time.Minute), Reentrant: true, Rows: 9},
 		persistence.RenewLock{LockClaim: claim, Expires: now.Add(time.Hour)},
 		persistence.ReleaseLock{LockClaim: claim},
+		persistence.ShortenLock{LockKey: claim.LockKey, From: now.Add(time.Hour), To: now},
 		persistence.PurgeLocks{Now: now},
 		persistence.PutDocument{Document: persistence.Document{Kind: "card", Key: "k", Modified: 7, Author: "u", Body: "{}"}, History: 2, Rows: 9},
 	}

@@ -12,6 +12,7 @@ const (
 	opRenewLock   opCode = 601
 	opReleaseLock opCode = 602
 	opPurgeLocks  opCode = 603
+	opShortenLock opCode = 604
 )
 
 // The tables are created by the first lock op instead of a migration, so that earlier versions can
@@ -193,6 +194,24 @@ func (l ReleaseLock) run(tx *txn) (Result, error) {
 	}
 	r.origin, r.serial, r.holds = l.Origin, l.Serial, r.holds-1
 	return l.writeLock(tx, r)
+}
+
+// ShortenLock corrects an expiry time that a wrong clock produced. It has no effect unless the lock
+// still expires at From.
+type ShortenLock struct {
+	LockKey
+
+	From, To time.Time
+}
+
+func (ShortenLock) code() opCode { return opShortenLock }
+
+func (l ShortenLock) run(tx *txn) (Result, error) {
+	if err := ensureLockTables(tx); err != nil {
+		return Result{}, err
+	}
+	n, err := tx.exec("UPDATE pharos_locks SET expires = ? WHERE kind = ? AND name = ? AND expires = ?", l.To.UnixMilli(), l.Kind, l.Name, l.From.UnixMilli())
+	return Result{N: n}, err
 }
 
 // PurgeLocks deletes expired locks. Result.N is the number of deleted locks.

@@ -70,6 +70,7 @@ type Service struct {
 	o               Options
 	receivers       *doctable.Table[Receiver]
 	silences        *doctable.Table[Silence]
+	futureSilences  sync.Map                        // silence ID → time.Time; see cappedSilences
 	positions       *doctable.Table[changeProgress] // change history positions of subscribed receivers
 	findingSources  []func() []Finding
 	deletedServices sync.Map                       // maps a naming.Key to the time an operator last deleted the service, in Unix ms

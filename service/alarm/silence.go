@@ -10,6 +10,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
 
 const maxSilenceDuration = 90 * 24 * time.Hour
@@ -26,7 +27,24 @@ type Silence struct {
 	Author    string `json:"author,omitempty"`
 }
 
-func (s *Silence) isExpired() bool { return age(s.Until) >= 0 }
+func (s *Silence) isExpired() bool { return time.Now().UnixMilli() >= s.Until }
+
+// cappedSilences returns all silences, sorted by ID. A silence that was stored in the future lasts
+// for its original duration, counted from when this node first noticed that. The record is not
+// changed, because this node's clock may be the wrong one.
+func (s *Service) cappedSilences() []*Silence {
+	all := make([]*Silence, 0, s.silences.Len())
+	for _, r := range s.silences.Records {
+		x := *r.Value
+		if wallclock.IsFuture(r.Modified) {
+			noticed, _ := s.futureSilences.LoadOrStore(x.ID, time.Now())
+			x.Until += time.Now().Add(-time.Since(noticed.(time.Time))).UnixMilli() - r.Modified
+		}
+		all = append(all, &x)
+	}
+	slices.SortFunc(all, func(a, b *Silence) int { return cmp.Compare(a.ID, b.ID) })
+	return all
+}
 
 func (s *Silence) matches(c *Cause) bool {
 	return (s.Condition == "" || s.Condition == c.Condition) && s.Covers(c.Subject)
@@ -50,7 +68,7 @@ func (s *Silence) Allows(viewer auth.Viewer) error {
 
 // Silences returns the active silences, sorted by expiry.
 func (s *Service) Silences() []*Silence {
-	all := slices.DeleteFunc(s.silences.All(), (*Silence).isExpired)
+	all := slices.DeleteFunc(s.cappedSilences(), (*Silence).isExpired)
 	slices.SortStableFunc(all, func(a, b *Silence) int { return cmp.Compare(a.Until, b.Until) })
 	return all
 }
@@ -75,7 +93,7 @@ func (s *Service) AddSilence(ctx context.Context, x Silence, length time.Duratio
 	if err != nil {
 		return nil, err
 	}
-	for _, old := range s.silences.All() { // remove expired silences first, because they count toward the limit
+	for _, old := range s.cappedSilences() { // remove expired silences first, because they count toward the limit
 		if old.isExpired() {
 			if err := s.RemoveSilence(ctx, old.ID); err != nil && !service.Is(err, service.NotFound) {
 				return nil, err

@@ -58,6 +58,7 @@ type Options struct {
 type Service struct {
 	o       Options
 	waiters *waiters
+	timers  leaseTimers
 	origin  string // a random ID of this process, which marks its claims
 	serial  atomic.Int64
 }
@@ -65,6 +66,8 @@ type Service struct {
 // New returns a Service. Call it before the first write to the database.
 func New(o Options) *Service {
 	s := &Service{o: o, waiters: newWaiters(o.Max), origin: rand.Text()}
+	s.timers.all = map[Key]leaseTimer{}
+	o.DB.Observe(s.timers.onCommit)
 	o.DB.Observe(s.waiters.onCommit)
 	return s
 }
@@ -211,19 +214,35 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// purge deletes expired locks. It writes only if a lease has expired, so that a cluster that uses
-// no locks never logs an op that an earlier version does not support.
+// purge deletes expired locks, and shortens the locks that expire later than any lease allows. It
+// writes only if there is such a lock, so that a cluster that uses no locks never logs an op that an
+// earlier version does not support.
 func (s *Service) purge(ctx context.Context) error {
 	leases, err := s.o.DB.Leases(ctx)
 	if err != nil {
 		return err
 	}
-	now := time.Now()
-	for _, expiry := range leases {
-		if !expiry.After(now) {
-			_, err = s.o.Write(ctx, persistence.PurgeLocks{Now: now})
-			break
+	now, expired := time.Now(), false
+	for k, expiry := range leases {
+		expired = expired || !expiry.After(now)
+		if err == nil && expiry.Sub(now) > s.o.MaxLease {
+			err = s.shorten(ctx, k, expiry)
 		}
 	}
+	if expired {
+		_, purgeErr := s.o.Write(ctx, persistence.PurgeLocks{Now: now})
+		return errors.Join(err, purgeErr)
+	}
+	return err
+}
+
+// shorten corrects a lock's expiry, but only after its lease has run out, because this node's clock
+// may be the wrong one. It grants one more lease, which covers a concurrent renewal.
+func (s *Service) shorten(ctx context.Context, k Key, expiry time.Time) error {
+	length, over := s.timers.elapsed(k, s.o.MaxLease)
+	if !over {
+		return nil
+	}
+	_, err := s.o.Write(ctx, persistence.ShortenLock{LockKey: k, From: expiry, To: time.Now().Add(length)})
 	return err
 }

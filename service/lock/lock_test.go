@@ -177,3 +177,20 @@ func TestFencingTokens(t *testing.T) {
 		servicetest.Equal(t, "greater in an empty database", l.must(newFixture(t).Acquire(ctx, r)).Token > res.ID, true)
 	})
 }
+
+func TestLockFromAFastClockExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, a, b := newFixture(t), request(lock.Simple, "k", "a"), request(lock.Simple, "k", "b")
+		ahead := time.Now().AddDate(1, 0, 0)
+		f.must(f.Acquire(t.Context(), a))
+		claim := persistence.LockClaim{LockKey: a.Key, Owner: `""a`, Now: ahead}
+		_, err := f.db.Apply(t.Context(), persistence.AcquireLock{LockClaim: claim, Expires: ahead.Add(10 * time.Second), Rows: 2})
+		servicetest.Must(t, err)
+		for range 20 {
+			faketime.Pass(7 * time.Second)
+			servicetest.Equal(t, "renewed", f.must(f.Renew(t.Context(), a)).Done, true)
+		}
+		faketime.Pass(80 * time.Second)
+		servicetest.Equal(t, "acquired by another owner", f.must(f.Acquire(t.Context(), b)).Done, true)
+	})
+}

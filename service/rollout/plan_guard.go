@@ -40,7 +40,7 @@ func (s *Service) planGap(k naming.Key, p *Plan, plans []Plan) gap {
 // needsAdvance reports whether a plan of k is due, or may have to restore its instances.
 func (s *Service) needsAdvance(k naming.Key, plans []Plan) bool {
 	return slices.ContainsFunc(plans, func(p Plan) bool {
-		return p.isDue() || p.hasRemovedTraffic() && len(s.planGap(k, &p, plans).Emptied) > 0
+		return p.isDue() || p.waitsTooLong() || p.hasRemovedTraffic() && len(s.planGap(k, &p, plans).Emptied) > 0
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -79,6 +80,23 @@ func (p Plan) isDue() bool {
 	return p.State == Confirming || p.mustRewind() || p.isRunning() && time.Now().UnixMilli() >= p.Due
 }
 
+// latestDue returns when the plan's current wait would end if it began now.
+func (p Plan) latestDue() int64 {
+	seconds := float64(p.Seconds) / float64(max(p.Steps-1, 1))
+	if p.State == Confirming {
+		seconds = float64(p.Timeout)
+	}
+	if p.State == Settling {
+		seconds = float64(p.Grace)
+	}
+	return unixMilliAfter(seconds)
+}
+
+// waitsTooLong reports whether the plan's current wait was scheduled by a clock that was ahead.
+func (p Plan) waitsTooLong() bool {
+	return p.isRunning() && wallclock.IsFuture(time.Now().UnixMilli()+p.Due-p.latestDue())
+}
+
 // advancePlans performs one transition of each due plan of a service, and stores the progress.
 func (s *Service) advancePlans(ctx context.Context, k naming.Key) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
@@ -95,6 +113,8 @@ func (s *Service) advancePlans(ctx context.Context, k naming.Key) error {
 			err = s.rewind(ctx, k, p)
 		case p.hasRemovedTraffic() && s.causesOutage(ctx, k, p, plans):
 			s.scheduleRewind(k, p)
+		case p.waitsTooLong():
+			p.Due = p.latestDue()
 		case !p.isDue():
 		case p.State == Confirming:
 			s.checkAcks(ctx, k, p, delivery)
