@@ -15,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -110,4 +111,4 @@ type View struct {
 	PossibleCause *PossibleCause `json:"possibleCause,omitempty"`
 }
 
-func age(at int64) time.Duration { return time.Since(time.UnixMilli(at)) }
+func age(at int64) time.Duration { return wallclock.Age(at) }

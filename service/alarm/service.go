@@ -17,6 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
@@ -194,7 +195,9 @@ func (s *Service) mergeStatus(st *nodeStatus) {
 // removes the entries of deleted receivers.
 func (s *Service) mergeDeliveries(into, from map[string]Delivery) {
 	for name, d := range from {
-		if d.At >= into[name].At {
+		// A delivery that is dated in the future must not hide the later ones.
+		wrong, oldWrong := wallclock.IsFuture(d.At), wallclock.IsFuture(into[name].At)
+		if into[name].At == 0 || oldWrong && !wrong || wrong == oldWrong && d.At >= into[name].At {
 			into[name] = d
 		}
 	}

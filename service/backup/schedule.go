@@ -81,7 +81,7 @@ func (s *Service) runSchedule(ctx context.Context, checkInterval time.Duration) 
 				return nil
 			case <-tick.C:
 			}
-			if term.Err() != nil || time.Now().Before(next) {
+			if term.Err() != nil || !s.isDue(next) {
 				continue
 			}
 			last, err := s.backUpIfDue(ctx)
@@ -92,6 +92,13 @@ func (s *Service) runSchedule(ctx context.Context, checkInterval time.Duration) 
 			}
 		}
 	})
+}
+
+// isDue reports whether to make the attempt that is scheduled for next. A wait of more than one
+// interval means that the clock was set back.
+func (s *Service) isDue(next time.Time) bool {
+	wait := time.Until(next)
+	return wait <= 0 || wait > s.o.Interval
 }
 
 func (s *Service) recordAttempt(ctx context.Context, last File, err error) {

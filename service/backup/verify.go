@@ -43,7 +43,7 @@ func (s *Service) verifyUpload(ctx context.Context, u upload) error {
 // unverifiedUpload returns the scheduled backup of the current interval if it was uploaded but could
 // not be verified, and nil otherwise.
 func (s *Service) unverifiedUpload() *upload {
-	if u := s.unverified.Load(); u != nil && !u.Created.Before(time.Now().Truncate(s.o.Interval)) {
+	if u := s.unverified.Load(); u != nil && u.Created.Truncate(s.o.Interval).Equal(time.Now().Truncate(s.o.Interval)) {
 		return u
 	}
 	return nil

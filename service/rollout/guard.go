@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -114,9 +115,9 @@ func (m *splitMonitor) nextSplit(k naming.Key, d doctable.Record[Split], alarms 
 	unhealthySince, unhealthy := m.unhealthySince[k]
 	if x.isGuarded() {
 		reason := ""
-		if i := slices.IndexFunc(alarms(), func(a Alarm) bool { return a.Key == k && a.Fired > since }); i >= 0 {
+		if i := slices.IndexFunc(alarms(), func(a Alarm) bool { return a.Key == k && (a.Fired > since || wallclock.IsFuture(since)) }); i >= 0 {
 			reason = alarms()[i].Condition
-		} else if unhealthy && min(time.Since(unhealthySince), time.Since(time.UnixMilli(since))) >= unhealthyWindow {
+		} else if unhealthy && min(time.Since(unhealthySince), wallclock.Age(since)) >= unhealthyWindow {
 			reason = HeldUnhealthy
 		}
 		if reason != "" {
@@ -125,7 +126,7 @@ func (m *splitMonitor) nextSplit(k naming.Key, d doctable.Record[Split], alarms 
 	}
 	// A gradual increase pauses while the canary is unhealthy. Otherwise the canary would, on
 	// recovering, get a percentage that it has never handled.
-	if x.Rise == nil || unhealthy || (time.Since(time.UnixMilli(d.Modified))+splitCheckInterval/2).Seconds() < x.Rise.Every {
+	if x.Rise == nil || unhealthy || (wallclock.Age(d.Modified)+splitCheckInterval/2).Seconds() < x.Rise.Every {
 		return nil, nil
 	}
 	next := *x

@@ -51,9 +51,6 @@ func (s *Service) load() {
 	if err == nil {
 		err = json.Unmarshal(file.All[clockKey], &savedClock)
 	}
-	if err == nil && savedClock.Now > s.clock.Now+hour {
-		err = errors.New("the file's timestamp is in the future")
-	}
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
 			s.o.Log.Warn("failed to load availability history; starting with an empty history", "file", s.o.File, "error", err)

@@ -85,6 +85,7 @@ func TestDepartedInstancesAreBounded(t *testing.T) {
 	s, _ := newLoadedService(t)
 	s.troubled, s.o.Exempt = map[naming.Key]*record{}, func(naming.Key) bool { return false }
 	const many, each, deployments = 2000, 50, 3
+	s.clock.Now -= many / 2 * deployments // the deployments end now
 	key := func(i int) naming.Key {
 		return naming.Key{Namespace: "public", Group: "G", Service: fmt.Sprint("s", i)}
 	}

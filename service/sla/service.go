@@ -138,8 +138,12 @@ func (s *Service) advanceClock(now Seconds) bool {
 func (s *Service) sample(feed *naming.Feed) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	wall := toUint32(time.Now().Unix())
+	if wall+maxPause < s.clock.Now {
+		s.rewind(wall)
+	}
 	before, timings := s.clock.Now, s.o.Timings.drain()
-	now := max(toUint32(time.Now().Unix()), before) // the wall clock may move backward
+	now := max(wall, before) // waits out a small step backward
 	if !s.advanceClock(now) {
 		return
 	}

@@ -79,11 +79,13 @@ type dayRange struct {
 	First, Last uint32 // days since the Unix epoch, inclusive
 }
 
-// tallyFor returns the tally for date, adding it if needed. For a date that precedes the last
-// recorded day, it returns the tally of the last recorded day.
+// tallyFor returns the tally for date, adding it if needed.
 func (c *calendar) tallyFor(date uint32) *Tally {
 	all, n := *c, len(*c)
-	if n > 0 && all[n-1].Last >= date {
+	if n > 0 && all[n-1].Last > date {
+		return c.earlierTally(date)
+	}
+	if n > 0 && all[n-1].Last == date {
 		return &all[n-1].Tally
 	}
 	if n > 1 && all[n-2].Tally == all[n-1].Tally && all[n-2].Last+1 == all[n-1].First {

@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
 
 const (
@@ -109,8 +110,13 @@ func (s *Service) catchUp(ctx context.Context) {
 // readEvents returns the unread events of the log, oldest first, and advances p. It skips events
 // that are older than feedMaxAge or are never reported.
 func (f *feed) readEvents(p *feedPosition) []*Event {
+	if wallclock.IsFuture(p.Time) { // the clock was set back
+		p.Time = time.Now().Add(-time.Minute).UnixMilli()
+	}
 	oldest := max(p.Time, time.Now().Add(-feedMaxAge).UnixMilli())
-	events := f.s.log.find(func(e *Event) bool { return e.At > oldest && p.Seen[e.ID] == 0 && changeKind(e) != "" })
+	events := f.s.log.find(func(e *Event) bool {
+		return e.At > oldest && !wallclock.IsFuture(e.At) && p.Seen[e.ID] == 0 && changeKind(e) != ""
+	})
 	slices.SortFunc(events, func(a, b *Event) int { return newestFirst(b, a) })
 	if p.Seen == nil {
 		p.Seen = map[string]int64{}
@@ -149,7 +155,7 @@ func (f *feed) readRows(ctx context.Context, p *feedPosition) ([]*Event, error) 
 			return false
 		}
 		missed++
-		return !f.history.Shared() || missed > feedMaxGaps || time.Since(time.UnixMilli(g.Missed)) > feedGapAge
+		return !f.history.Shared() || missed > feedMaxGaps || wallclock.Age(g.Missed) > feedGapAge
 	})
 	var events []*Event
 	for i := len(rows) - 1; i >= 0; i-- {
