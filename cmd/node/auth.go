@@ -47,7 +47,8 @@ func (p *authPart) open(ctx context.Context) error {
 		return err
 	}
 	o := auth.Options{
-		Store: p.store.mainDB, Write: p.store.writer(p.store.mainDB), Signer: signer, Log: p.env.log,
+		Retention: p.env.retention,
+		Store:     p.store.mainDB, Write: p.store.writer(p.store.mainDB), Signer: signer, Log: p.env.log,
 		Second: p.env.inputs.ldap, OIDC: p.env.inputs.oidc, Current: p.userReadBarrier(), Records: p.store.recordStore(),
 	}
 	o.MaxTokenLifetime, o.Upgraded = a.MaxTokenLifetime, p.env.settings.Origin.Upgrade

@@ -62,7 +62,8 @@ func newConfig(ctx context.Context, e *env, store *dataStore, c *clusterPart, de
 func (p *configPart) loadConfigs(ctx context.Context, deps *configDeps) error {
 	set := p.env.settings.Config
 	p.service = config.New(config.Options{
-		DB: p.store.mainDB, Write: p.store.writer(p.store.mainDB), Log: p.env.log, Leads: p.cluster.isLeader,
+		Retention: p.env.retention,
+		DB:        p.store.mainDB, Write: p.store.writer(p.store.mainDB), Log: p.env.log, Leads: p.cluster.isLeader,
 		Elected: p.cluster.leaderChanged, Current: p.store.readBarrier(p.store.mainDB), Shared: p.store.mainDB != p.store.embeddedDB,
 		Cache: set.Cache, MaxContent: set.MaxContent, MaxGray: set.GrayVersions, Gate: p.checkDirectWrite, Places: deps.places,
 		Quotas: persistence.Quotas{

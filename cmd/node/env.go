@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/pharos-registry/pharos/cmd/node/internal/retention"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/consistency/peer"
@@ -35,6 +36,8 @@ type env struct {
 	egress   egress.Rule    // restricts outgoing connections made on behalf of clients
 	limiter  *fleet.Limiter // counts and limits each client's HTTP and gRPC requests
 	inputs   inputs         // built from the settings by the startup checks
+
+	retention *retention.Clock // the clock for deleting old data
 
 	unsupported doctor.Unsupported // requests for missing features, over HTTP and gRPC
 

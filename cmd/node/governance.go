@@ -24,6 +24,7 @@ const (
 	usageFile  = "usage.bin"
 	slaFile    = "sla.bin"
 	alarmsFile = "alarms.bin"
+	clockFile  = "clock.json"
 )
 
 // governancePart holds the service catalog, usage tracking, config listeners, change requests,
@@ -60,7 +61,8 @@ type governanceDeps struct {
 func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart, deps *governanceDeps) (p *governancePart, err error) {
 	p = &governancePart{env: e, store: store, cluster: c, deps: *deps, rules: rules.New(deps.config)}
 	o := usage.Options{
-		Queries: p.deps.queries, Peers: p.cluster.allNodes, File: filepath.Join(p.env.settings.Data.Dir, usageFile), Log: p.env.log,
+		Retention: p.env.retention,
+		Queries:   p.deps.queries, Peers: p.cluster.allNodes, File: filepath.Join(p.env.settings.Data.Dir, usageFile), Log: p.env.log,
 	}
 	if p.env.settings.Server.HasNaming() {
 		o.Naming = p.deps.naming
@@ -96,7 +98,8 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 
 func (p *governancePart) openChangeRequests(ctx context.Context) (err error) {
 	p.changeRequests, err = review.New(ctx, review.Options{
-		Store: p.store.recordStore(), Gate: p.deps.approvalGate, Configs: p.deps.config, Listeners: p.listeners, InstanceEffects: p.deps.naming.CompleteEffects,
+		Retention: p.env.retention,
+		Store:     p.store.recordStore(), Gate: p.deps.approvalGate, Configs: p.deps.config, Listeners: p.listeners, InstanceEffects: p.deps.naming.CompleteEffects,
 		Keys: p.store.keys, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, ContentWarnings: p.rules.Warnings,
 	})
 	return err
@@ -112,7 +115,8 @@ func (p *governancePart) openTrafficControl(ctx context.Context) (err error) {
 	store := p.store.recordStore()
 	store.Current = p.deps.namingBarrier // rollouts also need the latest instances
 	p.rollouts, err = rollout.New(ctx, rollout.Options{
-		Store: servicedoc.Store(store), Naming: p.deps.naming, Hub: p.deps.hub, Peers: p.cluster.allNodes,
+		Retention: p.env.retention,
+		Store:     servicedoc.Store(store), Naming: p.deps.naming, Hub: p.deps.hub, Peers: p.cluster.allNodes,
 		Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, Alarms: p.deps.serviceAlarms,
 	})
 	return err
@@ -120,7 +124,8 @@ func (p *governancePart) openTrafficControl(ctx context.Context) (err error) {
 
 func (p *governancePart) openSLA(ctx context.Context) (err error) {
 	p.sla, err = sla.New(ctx, sla.Options{
-		Naming: p.deps.naming, Timings: p.deps.timings, Store: p.store.recordStore(),
+		Retention: p.env.retention,
+		Naming:    p.deps.naming, Timings: p.deps.timings, Store: p.store.recordStore(),
 		Peers: p.cluster.allNodes, File: filepath.Join(p.env.settings.Data.Dir, slaFile), Log: p.env.log,
 		Majority: func() bool { return p.cluster.members == nil || hasQuorum(p.cluster.members.View()) },
 		Exempt: func(k naming.Key) bool {

@@ -6,8 +6,10 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"path/filepath"
 	"sync/atomic"
 
+	"github.com/pharos-registry/pharos/cmd/node/internal/retention"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/controller"
@@ -111,6 +113,8 @@ func (n *Node) buildStorage(ctx context.Context) (err error) {
 	if n.storage, err = newStorage(ctx, n.env); err != nil {
 		return err
 	}
+	n.env.retention = retention.Open(filepath.Join(n.env.settings.Data.Dir, clockFile), n.env.log)
+	n.env.loops = append(n.env.loops, n.env.retention.Run)
 	embeddedDB, mainDB := n.storage.embeddedDB, n.storage.mainDB
 	n.cluster = newCluster(n.env, embeddedDB, mainDB)
 	n.store = newDataStore(n.env, n.cluster, embeddedDB, mainDB)

@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth/internal/idp"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
 
 // reloadInterval is how often the tables are reloaded, because another node or a Nacos server may
@@ -69,6 +70,8 @@ type Options struct {
 	// Upgraded is true if a release before 0.5.0 ran this server. No one then gains access: any holder
 	// of AdminRole closes the management APIs, and roles apply only to the exact username.
 	Upgraded bool
+
+	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
 }
 
 // Service authenticates callers and authorizes their requests. It is safe for concurrent use.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
 
 // revokedSessions is an immutable view of the console session revocations in the database.
@@ -61,7 +62,7 @@ const (
 // EndSession revokes one console session on all nodes.
 func (s *Service) EndSession(ctx context.Context, user, id string) error {
 	now := time.Now()
-	return s.commitSessionRevocation(ctx, persistence.EndSession{User: user, ID: id, Expires: now.Add(s.o.Signer.ttl + clockSkewMargin), Now: now, Max: maxRevocationRows})
+	return s.commitSessionRevocation(ctx, persistence.EndSession{User: user, ID: id, Expires: now.Add(s.o.Signer.ttl + clockSkewMargin), Now: wallclock.Now(s.o.Retention), Max: maxRevocationRows})
 }
 
 // EndSessions revokes all console sessions of a user on all nodes, except the session current. If
@@ -71,7 +72,7 @@ func (s *Service) EndSessions(ctx context.Context, user string, current ConsoleS
 	at := nextCutoff(s.snapshots.Load().sessionCutoffOf(user))
 	return s.commitSessionRevocation(ctx, persistence.EndSession{
 		User: user, Before: at, Kept: current.ID, Since: time.Unix(current.generation(), 0),
-		Expires: at.Add(s.o.Signer.ttl + clockSkewMargin), Now: time.Now(), Max: maxRevocationRows,
+		Expires: at.Add(s.o.Signer.ttl + clockSkewMargin), Now: wallclock.Now(s.o.Retention), Max: maxRevocationRows,
 	})
 }
 

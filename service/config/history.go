@@ -8,6 +8,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
 
 // HistoryRow is a stored row of the config history.
@@ -184,7 +185,7 @@ func (s *Service) purgeHistory(ctx context.Context) error {
 	}
 	for ctx.Err() == nil {
 		res, err := s.o.Write(ctx, persistence.PurgeHistory{
-			Before: time.Now().AddDate(0, 0, -s.o.RetentionDays), Keep: s.o.HistoryKeep, Limit: historyCleanupBatchSize,
+			Before: wallclock.Now(s.o.Retention).AddDate(0, 0, -s.o.RetentionDays), Keep: s.o.HistoryKeep, Limit: historyCleanupBatchSize,
 		})
 		if err != nil || res.N < historyCleanupBatchSize {
 			return err

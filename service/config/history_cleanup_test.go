@@ -19,7 +19,7 @@ func TestHistoryCleanup(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer func() { _ = db.Close() }()
-		s := newServiceOn(t, db, func(o *config.Options) { o.HistoryKeep, o.RetentionDays = 5, 1 })
+		s := newServiceOn(t, db, func(o *config.Options) { o.HistoryKeep, o.RetentionDays, o.Retention = 5, 1, dayBehind{} })
 		ctx, stop := context.WithCancel(context.Background())
 		done := make(chan error)
 		go func() { done <- s.Run(ctx) }()
@@ -41,7 +41,11 @@ func TestHistoryCleanup(t *testing.T) {
 		if n := rows(); n != 5 {
 			t.Errorf("%d rows are kept, not 5", n)
 		}
-		time.Sleep(2 * 24 * time.Hour)
+		time.Sleep(36 * time.Hour)
+		if n := rows(); n != 5 {
+			t.Errorf("%d rows are left before the retention clock reached their expiry", n)
+		}
+		time.Sleep(13 * time.Hour)
 		synctest.Wait()
 		if n := rows(); n != 0 {
 			t.Errorf("%d rows are left after their time", n)
@@ -52,3 +56,7 @@ func TestHistoryCleanup(t *testing.T) {
 		}
 	})
 }
+
+type dayBehind struct{}
+
+func (dayBehind) Now() time.Time { return time.Now().Add(-24 * time.Hour) }

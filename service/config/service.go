@@ -12,6 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
 
 // Writer commits one op, either directly to the database or through the Raft log.
@@ -62,6 +63,8 @@ type Options struct {
 
 	// HistoryStart returns where the history of a namespace begins; see WithFullHistory. It may be nil.
 	HistoryStart func(tenant string) persistence.HistoryStart
+
+	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
 }
 
 // Service publishes, reads and watches configs. It is safe for concurrent use.

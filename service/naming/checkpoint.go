@@ -21,8 +21,6 @@ const (
 	// checkpointIdleInterval is how often an idle server writes to the file to show that it is
 	// running.
 	checkpointIdleInterval = 10 * time.Minute
-	// checkpointTTL is the age at which a checkpoint is discarded as outdated.
-	checkpointTTL = 24 * time.Hour
 	// maxNotesPerCatchUp is how many checkpoint entries (notes) a rewrite emits before it saves
 	// concurrent changes. Rewriting a million entries takes seconds.
 	maxNotesPerCatchUp = 20_000
@@ -243,8 +241,9 @@ func (m *Memory) yieldTombstones(yield func(string, []byte) bool) {
 }
 
 // openPrevious opens the checkpoint of the previous run. file is nil if there is nothing to
-// restore, or the checkpoint is older than checkpointTTL. ok is false if the previous instances are
-// unknown, because the file is unreadable or unexpectedly missing.
+// restore. ok is false if the previous instances are unknown, because the file is unreadable or
+// unexpectedly missing. The file's age is ignored, because the clock may be wrong, and the leases of
+// restored instances expire anyway.
 func (m *Memory) openPrevious() (file *notes.Reader, ok bool) {
 	file, err := notes.Open(m.path)
 	switch {
@@ -253,9 +252,6 @@ func (m *Memory) openPrevious() (file *notes.Reader, ok bool) {
 	case err != nil:
 		m.s.o.Log.Warn("failed to read saved ephemeral instances; ignoring the file", "file", m.path, "error", err)
 		return nil, false
-	case time.Since(file.At) > checkpointTTL:
-		m.s.o.Log.Info("discarding saved ephemeral instances because they are more than a day old", "file", m.path)
-		return nil, true
 	case file.Torn:
 		m.s.o.Log.Info("ignoring incomplete last entry in saved ephemeral instances after an unclean shutdown", "file", m.path)
 	}

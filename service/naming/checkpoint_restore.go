@@ -137,7 +137,7 @@ func (m *Memory) Rejoin(completeFor time.Duration) (complete bool) {
 		return true
 	}
 	file, ok := m.openPrevious()
-	if file != nil && completeFor > time.Since(file.At) {
+	if file != nil && completeFor > time.Since(file.At).Abs() {
 		// The source node started recently and received no changes until its peers noticed. In a
 		// rolling restart, removals from that period may exist only in the peers' checkpoints, so
 		// restore the tombstones.

@@ -71,7 +71,7 @@ func TestRecallDamagedCheckpoint(t *testing.T) {
 	}{
 		{"foreign file", func([]byte) []byte { return []byte("this is not a checkpoint") }, 0, []string{}, false, "ignoring the file"},
 		{"incomplete last write", func(b []byte) []byte { return append(b, 9, 0, 0) }, 0, []string{"10.0.0.1"}, true, "incomplete last entry"},
-		{"older than a day", bytes.Clone, 25 * time.Hour, []string{}, true, "more than a day old"},
+		{"clock a day ahead", bytes.Clone, 25 * time.Hour, []string{"10.0.0.1"}, true, "restored saved"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
 
 const (
@@ -36,7 +37,7 @@ func (s *Service) Run(ctx context.Context) error {
 // finished. If reencrypt is set, it re-encrypts the rest with the current key.
 func (s *Service) expireAndReencrypt(ctx context.Context, reencrypt bool) (err error) {
 	for _, d := range s.drafts.All() {
-		age := time.Since(time.UnixMilli(max(d.Created, d.Decided)))
+		age := wallclock.Now(s.o.Retention).Sub(time.UnixMilli(max(d.Created, d.Decided)))
 		if age > draftTTL && !d.State.isInProgress() || age > time.Hour && d.State == saving {
 			err = s.remove(ctx, d.ID)
 		} else if reencrypt {

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/listeners"
 )
 
@@ -46,6 +47,8 @@ type Options struct {
 	Listeners *listeners.Service
 	// ContentWarnings returns the warnings about new content that a preview shows. It may be nil.
 	ContentWarnings func(k config.Key, content string) []service.Warning
+
+	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
 }
 
 // Service manages change requests. Their metadata is held in memory, and their content is read from

@@ -63,7 +63,7 @@ func (s *Service) runDuePlans(ctx context.Context) (busy bool) {
 		case !s.o.Naming.Ready() || s.o.Naming.Known(k) != nil:
 		case s.needsAdvance(k, *d.Value):
 			g.Go(func() error { return s.advancePlans(ctx, k) })
-		case !running && time.Since(time.UnixMilli(d.Modified)) > planTTL:
+		case !running && wallclock.Now(s.o.Retention).Sub(time.UnixMilli(d.Modified)) > planTTL:
 			g.Go(func() error {
 				_, err := s.plans.Put(ctx, key, d.Revision, "", nil)
 				return err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/push"
@@ -31,6 +32,8 @@ type Options struct {
 	Leads   func() bool            // reports whether this node is the leader
 	Elected func() <-chan struct{} // signals that leadership may have changed
 	Alarms  func() []Alarm         // returns the firing alarms, for rollout guards; may be nil
+
+	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
 }
 
 // Service manages the plans and splits of all services.

@@ -121,7 +121,7 @@ func TestRecordStaysBounded(t *testing.T) {
 		c.Now += day - i - 1
 		r.update(c, []*naming.Instance{{IP: "sick", Healthy: true}}, nil)
 		c.Now += i + 1
-		r.trim(c)
+		r.trim(c, c.firstDay(MaxDays))
 	}
 	sick := lastN(r.Instances, 1)[0]
 	got := fmt.Sprint(len(r.Days), len(r.Instances), len(r.Trouble.Outages), len(r.Trouble.Peaks), len(sick.Past.Days), r.Days[MaxDays-2].Down)

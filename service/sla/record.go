@@ -258,10 +258,9 @@ func (r *record) removeDeparted(cutoff Seconds, limit int) (n int) {
 	return n
 }
 
-// trim removes data older than MaxDays.
-func (r *record) trim(c *clock) {
+// trim removes data from before the day first.
+func (r *record) trim(c *clock, first uint32) {
 	r.accrue(c)
-	first := c.firstDay(MaxDays)
 	r.Days = slices.DeleteFunc(r.Days, func(x dayRange) bool { return x.Last < first })
 	r.Instances = slices.DeleteFunc(r.Instances, func(in instance) bool { return in.leftAt() != 0 && in.leftAt()/day < first })
 	r.pruneDeparted(c)

@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/notes"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 )
@@ -47,6 +48,8 @@ type Options struct {
 	Majority func() bool           // reports whether this node reaches a quorum
 	File     string                // persists the records across restarts
 	Log      *slog.Logger
+
+	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
 }
 
 // Service maintains one node's availability records. Client requests never acquire its lock, which
@@ -280,8 +283,12 @@ func (s *Service) pruneDeparted(limit int) {
 // removes all ended records.
 func (s *Service) trim() {
 	s.departedTotal = 0
+	retention := s.clock
+	if s.o.Retention != nil {
+		retention.Now = toUint32(s.o.Retention.Now().Unix())
+	}
 	for k, r := range s.records {
-		if r.trim(&s.clock); r.Ended && (len(r.Days) == 0 || s.atServiceLimit) {
+		if r.trim(&s.clock, retention.firstDay(MaxDays)); r.Ended && (len(r.Days) == 0 || s.atServiceLimit) {
 			delete(s.records, k)
 		} else {
 			s.departedTotal += r.departedCount()

@@ -144,7 +144,7 @@ func (c *clock) forEachDay(start Seconds, fn func(date uint32, observed Seconds)
 }
 
 // firstDay returns the first day of a window of the given length that ends today.
-func (c *clock) firstDay(days int) uint32 { return c.Now/day + 1 - toUint32(days) }
+func (c *clock) firstDay(days int) uint32 { return toUint32(max(int(c.Now/day)+1-days, 0)) }
 
 func lastN[T any](all []T, n int) []T { return all[max(0, len(all)-n):] }
 

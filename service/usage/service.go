@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 )
@@ -33,6 +34,8 @@ type Options struct {
 	Peers   *peers.Nodes
 	File    string // persists the table across restarts
 	Log     *slog.Logger
+
+	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
 }
 
 // Service maintains the usage table of one node. Client requests never acquire its lock. That lock
@@ -79,7 +82,7 @@ func (s *Service) Run(ctx context.Context) error {
 		case <-s.o.Queries.halfFull:
 			s.withLock(s.drainQueries)
 		case <-sample.C:
-			s.withLock(s.table.trim)
+			s.withLock(func(now time.Time) { s.table.trim(now, wallclock.Now(s.o.Retention)) })
 			s.withLock(s.sample)
 		case <-save.C:
 			s.save()

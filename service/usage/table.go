@@ -91,8 +91,8 @@ func (t *table) mapFor(key string) map[string]*Seen {
 }
 
 // trim removes expired entries, and evicts idle ones from maps that are full.
-func (t *table) trim(now time.Time) {
-	expiryCutoff, idleCutoff := now.Add(-MaxDays*day).UnixMilli(), now.Add(-time.Hour).UnixMilli()
+func (t *table) trim(now, retentionTime time.Time) {
+	expiryCutoff, idleCutoff := retentionTime.Add(-MaxDays*day).UnixMilli(), now.Add(-time.Hour).UnixMilli()
 	for key, s := range t.all {
 		if s.Last < expiryCutoff {
 			delete(t.mapFor(key), key)

@@ -20,3 +20,15 @@ func Age(at int64) time.Duration {
 	}
 	return age
 }
+
+// Retention is the clock by which old data is deleted. It does not follow a forward jump of the wall
+// clock immediately, and is never ahead of the wall clock.
+type Retention interface{ Now() time.Time }
+
+// Now returns the time of r, or the wall time if r is nil.
+func Now(r Retention) time.Time {
+	if r == nil {
+		return time.Now()
+	}
+	return r.Now()
+}
