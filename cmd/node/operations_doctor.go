@@ -54,6 +54,11 @@ func (n *Node) buildDiagnosis() {
 		Follower: n.config.follower, Unsupported: &n.env.unsupported,
 		Namespaces: n.operations.namespaces, Approvals: n.config.approvalGate,
 	})
+	if n.cluster.peer != nil {
+		source, run := d.Doctor.WatchClock()
+		n.alarms.service.Watch(source)
+		n.env.loops = append(n.env.loops, run)
+	}
 	d.Explain = explain.New(explain.Options{
 		Naming: n.naming.service, Causes: n.naming.causes, Config: n.config.service, Auth: n.auth.service,
 		Enforced: n.env.settings.Auth.Client() == settings.AuthEnforce, Peers: n.cluster.allNodes,

@@ -211,6 +211,17 @@ var conditionTable = [...]Condition{
 		Threshold: "A difference that is more than 30 seconds old.",
 	},
 	{
+		ID: "clock_skew", Severity: Warn, For: time.Minute,
+		Title: Words{"Clock skew", "时钟偏差"},
+		Text: Words{
+			"This node's clock differs from the clock of {other} by {offset}, so locks and tokens expire at the wrong time",
+			"该节点的时钟与 {other} 相差 {offset}，锁和令牌会在错误的时间过期",
+		},
+		Cure:      Words{"Synchronize all nodes with NTP: `timedatectl set-ntp true`.", "用 NTP 同步所有节点：`timedatectl set-ntp true`。"},
+		Meaning:   "A node's clock differs from the median of all nodes.",
+		Threshold: "More than 1 second.",
+	},
+	{
 		ID: "drained", Severity: Warn, For: 30 * time.Minute,
 		Title:   Words{"Node drained", "节点已摘流"},
 		Text:    Words{"The node is drained and rejects gRPC connections from SDKs", "该节点已摘流，不接受 SDK 的 gRPC 连接"},

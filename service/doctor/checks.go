@@ -101,11 +101,6 @@ var checks = [...]Check{
 		"The cluster has an even number of voting nodes.",
 	},
 	{
-		"clock_skew", Warn, "This node's clock differs from the clock of {other} by {offset}, so leases and tokens expire at the wrong time.",
-		"Synchronize all nodes with NTP: `timedatectl set-ntp true`.",
-		"A node's clock differs from the median of all nodes by more than 1 second.",
-	},
-	{
 		"versions_differ", Warn, "The nodes run different versions: {groups}.",
 		"Finish the upgrade, one node at a time. Until then, the cluster rejects writes that the older version does not support.",
 		"The nodes run different Pharos versions.",

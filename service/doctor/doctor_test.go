@@ -55,6 +55,9 @@ func TestClockSkewIsAttributedToTheOutlier(t *testing.T) {
 			for _, s := range all {
 				got := st.Join(s.Examine(t.Context(), auth.Viewer{}).Findings, func(f Finding) string { return f.Check + " " + f.Node + " " + f.Params["offset"] })
 				st.Equal(t, "asked at "+s.o.Self, got, "clock_skew 10.0.0.1:8848 1m0s")
+				source, run := s.WatchClock()
+				st.RunFor(t, 2*clockCheckInterval, run)
+				st.Equal(t, "alarm at "+s.o.Self, len(source()) == 1, s == all[1])
 			}
 		}
 		ahead.Store(0)

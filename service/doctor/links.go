@@ -43,14 +43,8 @@ func (s *Service) probeMembers(ctx context.Context) []linkProbe {
 // checks that the link is direct and that the gRPC port is open. Otherwise it identifies the fault
 // from the error or by connecting to the member's ports.
 func (s *Service) probeMember(ctx context.Context, m *cluster.Member) linkProbe {
-	call, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	sent := s.o.Now()
-	remoteTime, err := peer.Call[struct{}, time.Time](call, s.o.Peer, m.PeerAddr(), rpcClock, struct{}{})
-	l := linkProbe{To: m.Addr, Answers: err == nil || errors.Is(err, peer.ErrNoHandler)}
-	if err == nil {
-		l.Ahead = offsetFromInterval(remoteTime, sent, s.o.Now())
-	}
+	ahead, err := s.readClock(ctx, m)
+	l := linkProbe{To: m.Addr, Answers: err == nil || errors.Is(err, peer.ErrNoHandler), Ahead: ahead}
 	switch {
 	case l.Answers && s.o.Peer.Via(m.PeerAddr()) != "":
 		l.Fault = "link_broken"

@@ -29,7 +29,6 @@ export const checks: Record<string, [string, string]> = {
     '带着原有数据恢复缺失的节点。仅当半数及以上节点永久丢失时，才停止其余节点并运行 `pharos recover`。',
   ],
   even_voters: ['{all} 个投票节点的容错能力与少一个时相同。', '使用三个或五个投票节点，其余节点以 pharos.cluster.learner=true 启动。'],
-  clock_skew: ['时钟与 {other} 相差 {offset}，租约和令牌会在错误的时间过期。', '用 NTP 同步所有节点：`timedatectl set-ntp true`。'],
   versions_differ: ['节点版本不一致：{groups}。', '逐个节点完成升级。在此之前，旧版本不支持的写入会被拒绝。'],
   settings_differ: ['节点的 {key} 不一致：{groups}。', '在所有节点上为 {key} 设置相同的值，并重启修改过的节点。'],
   node_silent: ['该节点正在运行，但没有返回自检结果。', '若其版本较旧，请升级；否则运行 `pharos doctor --server {node}`。'],
