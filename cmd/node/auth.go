@@ -47,7 +47,8 @@ func (p *authPart) open(ctx context.Context) error {
 		return err
 	}
 	o := auth.Options{
-		Store: p.store.mainDB, Write: p.store.writer(p.store.mainDB), Signer: signer, Log: p.env.log,
+		Retention: p.env.retention,
+		Store:     p.store.mainDB, Write: p.store.writer(p.store.mainDB), Signer: signer, Log: p.env.log,
 		Second: p.env.inputs.ldap, OIDC: p.env.inputs.oidc, Current: p.userReadBarrier(), Records: p.store.recordStore(),
 	}
 	o.MaxTokenLifetime, o.Upgraded = a.MaxTokenLifetime, p.env.settings.Origin.Upgrade
@@ -300,8 +301,9 @@ func (p *authPart) userReadBarrier() func(context.Context) error {
 		return p.store.readBarrier(p.store.mainDB)
 	}
 	var last atomic.Int64
+	start := time.Now().Add(-userRefreshInterval)
 	return func(ctx context.Context) error {
-		now, previous := time.Now().UnixNano(), last.Load()
+		now, previous := int64(time.Since(start)), last.Load()
 		if now-previous >= int64(userRefreshInterval) && last.CompareAndSwap(previous, now) {
 			p.service.Stale() // forces a reload
 			ctx, cancel := context.WithTimeout(ctx, userRefreshInterval)

@@ -15,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -62,7 +63,7 @@ func (s *Service) runDuePlans(ctx context.Context) (busy bool) {
 		case !s.o.Naming.Ready() || s.o.Naming.Known(k) != nil:
 		case s.needsAdvance(k, *d.Value):
 			g.Go(func() error { return s.advancePlans(ctx, k) })
-		case !running && time.Since(time.UnixMilli(d.Modified)) > planTTL:
+		case !running && wallclock.Now(s.o.Retention).Sub(time.UnixMilli(d.Modified)) > planTTL:
 			g.Go(func() error {
 				_, err := s.plans.Put(ctx, key, d.Revision, "", nil)
 				return err
@@ -77,6 +78,23 @@ func (s *Service) runDuePlans(ctx context.Context) (busy bool) {
 
 func (p Plan) isDue() bool {
 	return p.State == Confirming || p.mustRewind() || p.isRunning() && time.Now().UnixMilli() >= p.Due
+}
+
+// latestDue returns when the plan's current wait would end if it began now.
+func (p Plan) latestDue() int64 {
+	seconds := float64(p.Seconds) / float64(max(p.Steps-1, 1))
+	if p.State == Confirming {
+		seconds = float64(p.Timeout)
+	}
+	if p.State == Settling {
+		seconds = float64(p.Grace)
+	}
+	return unixMilliAfter(seconds)
+}
+
+// waitsTooLong reports whether the plan's current wait was scheduled by a clock that was ahead.
+func (p Plan) waitsTooLong() bool {
+	return p.isRunning() && wallclock.IsFuture(time.Now().UnixMilli()+p.Due-p.latestDue())
 }
 
 // advancePlans performs one transition of each due plan of a service, and stores the progress.
@@ -95,6 +113,8 @@ func (s *Service) advancePlans(ctx context.Context, k naming.Key) error {
 			err = s.rewind(ctx, k, p)
 		case p.hasRemovedTraffic() && s.causesOutage(ctx, k, p, plans):
 			s.scheduleRewind(k, p)
+		case p.waitsTooLong():
+			p.Due = p.latestDue()
 		case !p.isDue():
 		case p.State == Confirming:
 			s.checkAcks(ctx, k, p, delivery)

@@ -79,11 +79,13 @@ type dayRange struct {
 	First, Last uint32 // days since the Unix epoch, inclusive
 }
 
-// tallyFor returns the tally for date, adding it if needed. For a date that precedes the last
-// recorded day, it returns the tally of the last recorded day.
+// tallyFor returns the tally for date, adding it if needed.
 func (c *calendar) tallyFor(date uint32) *Tally {
 	all, n := *c, len(*c)
-	if n > 0 && all[n-1].Last >= date {
+	if n > 0 && all[n-1].Last > date {
+		return c.earlierTally(date)
+	}
+	if n > 0 && all[n-1].Last == date {
 		return &all[n-1].Tally
 	}
 	if n > 1 && all[n-2].Tally == all[n-1].Tally && all[n-2].Last+1 == all[n-1].First {
@@ -142,7 +144,7 @@ func (c *clock) forEachDay(start Seconds, fn func(date uint32, observed Seconds)
 }
 
 // firstDay returns the first day of a window of the given length that ends today.
-func (c *clock) firstDay(days int) uint32 { return c.Now/day + 1 - toUint32(days) }
+func (c *clock) firstDay(days int) uint32 { return toUint32(max(int(c.Now/day)+1-days, 0)) }
 
 func lastN[T any](all []T, n int) []T { return all[max(0, len(all)-n):] }
 
