@@ -27,7 +27,7 @@ const (
 	// minReconnectGrace is how long SDKs may need to reconnect and register again. They wait up to
 	// 5 s between connection attempts, and check for pending registrations every 3 s.
 	minReconnectGrace = 15 * time.Second
-	gracePerThousand  = 5 * time.Second
+	gracePerThousand  = 15 * time.Second
 	maxReconnectGrace = 90 * time.Second
 
 	// resumeAllowance is how long clients and peers need to find a node again after its pause.
