@@ -13,6 +13,7 @@ import (
 type fault struct {
 	name   string
 	effect effect
+	leases leaseEffect
 	inject func(s *simulation, node int) (heal func())
 }
 
@@ -38,18 +39,32 @@ type step struct {
 
 	node     int
 	duration time.Duration
+	began    time.Time
 }
 
 func (st *step) outlastsHold() bool { return st.effect >= isolatesNode && st.duration >= holdTime }
 
-// drawSteps returns a schedule of two faults. Consecutive seeds start with different kinds, so a
-// few seeds cover all of them.
-func drawSteps(r *rand.Rand, seed uint64) []step {
-	steps := []step{{fault: faults[seed%uint64(len(faults))]}, {fault: faults[r.IntN(len(faults))]}}
-	for i := range steps {
-		steps[i].node, steps[i].duration = r.IntN(3), drawDuration(r)
+// drawSteps returns the number of nodes and a schedule of two faults. Every fifth seed has a
+// standalone server. Consecutive seeds have different kinds, so the first ten cover all of them.
+func drawSteps(r *rand.Rand, seed uint64) (size int, steps []step) {
+	pick := func(from []fault, n uint64) step { return step{fault: from[n%uint64(len(from))]} }
+	switch n := seed - seed/5; {
+	case seed%5 == 0:
+		size, steps = 1, []step{pick(hostFaults, seed/5), pick(hostFaults, seed/5+2+seed/20)}
+	case n%7 < uint64(len(hostFaults)):
+		size, steps = 3, []step{pick(faults, n), pick(hostFaults, n%7)}
+	default:
+		size, steps = 3, []step{pick(faults, n), pick(faults, r.Uint64())}
 	}
-	return steps
+	r.Shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })
+	for i := range steps {
+		st := &steps[i]
+		st.node, st.duration = r.IntN(size), drawDuration(r)
+		if st.leases == grantsGrace && st.name != drainFault && st.name != fullDisk { // leases must end while the fault repeats
+			st.duration = min(max(st.duration, 45*time.Second), 4*time.Minute)
+		}
+	}
+	return size, steps
 }
 
 // drawDuration favors short faults, because a simulated minute costs as much CPU as several of them.
@@ -66,33 +81,36 @@ func drawDuration(r *rand.Rand) time.Duration {
 	}
 }
 
-const fullDisk = "full disk"
+const (
+	fullDisk   = "full disk"
+	drainFault = "drain"
+)
 
 var faults = []fault{
-	{"partition", partitionsNode, func(s *simulation, i int) func() {
+	{"partition", partitionsNode, isUnreachable, func(s *simulation, i int) func() {
 		isolate(s.lab, s.lab.Nodes[i])
 		return s.healNetwork
 	}},
-	{"one-way partition", partitionsNode, func(s *simulation, i int) func() {
+	{"one-way partition", partitionsNode, isUnreachable, func(s *simulation, i int) func() {
 		for _, other := range s.lab.Nodes {
 			s.lab.Net.Cut(s.lab.Nodes[i].PeerAddr(), other.PeerAddr())
 		}
 		return s.healNetwork
 	}},
-	{"broken link", delaysReplication, func(s *simulation, i int) func() {
+	{"broken link", delaysReplication, isUnreachable, func(s *simulation, i int) func() {
 		s.lab.Net.Part(s.lab.Nodes[i].PeerAddr(), s.lab.Nodes[(i+1)%3].PeerAddr())
 		return s.healNetwork
 	}},
 	// A synctest bubble cannot stop the timers of one node, so this is a pause as its peers and
 	// clients see it. The tests in test/cluster send SIGSTOP to real processes.
-	{"pause", isolatesNode, func(s *simulation, i int) func() {
+	{"pause", isolatesNode, isUnreachable, func(s *simulation, i int) func() {
 		s.unplug(i)
 		return func() {
 			s.healNetwork()
 			s.setReachable(i, true)
 		}
 	}},
-	{"power loss", delaysReplication, func(s *simulation, i int) func() {
+	{"power loss", delaysReplication, isUnreachable, func(s *simulation, i int) func() {
 		s.unplug(i)
 		s.lab.Nodes[i].Stop()
 		return func() {
@@ -100,12 +118,12 @@ var faults = []fault{
 			s.start(i)
 		}
 	}},
-	{"restart", noEffect, func(s *simulation, i int) func() {
+	{"restart", noEffect, shutsDown, func(s *simulation, i int) func() {
 		s.setReachable(i, false)
 		s.lab.Nodes[i].Stop()
 		return func() { s.start(i) }
 	}},
-	{"drain", noEffect, func(s *simulation, i int) func() {
+	{drainFault, noEffect, grantsGrace, func(s *simulation, i int) func() {
 		drain := func(method string) {
 			if status, body := s.call(i, method, "/v3/admin/core/drain"); status != http.StatusOK {
 				s.failf("%s drain: %d %s", method, status, body)
@@ -114,14 +132,21 @@ var faults = []fault{
 		drain(http.MethodPut)
 		return func() { drain(http.MethodDelete) }
 	}},
-	{fullDisk, noEffect, func(s *simulation, i int) func() { return fillDisk(s.t, s.lab.Nodes[i]) }},
+	// A node with a full disk redirects its clients, as in a drain.
+	{fullDisk, noEffect, grantsGrace, func(s *simulation, i int) func() { return fillDisk(s.t, s.lab.Nodes[i]) }},
 }
 
 // unplug holds back all traffic of a node, without closing a connection.
 func (s *simulation) unplug(i int) {
-	m := s.lab.Nodes[i]
 	s.setReachable(i, false)
-	isolate(s.lab, m)
+	s.holdTraffic(i)
+}
+
+func (s *simulation) holdTraffic(i int) {
+	m := s.lab.Nodes[i]
+	for _, other := range s.lab.Nodes {
+		s.lab.Net.Isolate(m.PeerAddr(), other.PeerAddr())
+	}
 	s.lab.Net.Isolate(clientHost, grpcAddr(m), m.Addr())
 }
 

@@ -22,7 +22,7 @@ const replicationTime = time.Second
 func (s *simulation) beginFault(st *step) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.current, s.began = st, time.Now()
+	s.current, s.history, st.began = st, append(s.history, st), time.Now()
 	s.canaryOut = s.canaryOut || st.outlastsHold()
 	for _, in := range s.instances { // a registration may not have been replicated yet
 		if st.effect != noEffect && in.required.After(time.Now()) {
@@ -73,7 +73,7 @@ func (s *simulation) report(state int, ips ...string) {
 // s.mu must be held.
 func (s *simulation) holdExpired(node int) bool {
 	st := s.current
-	return st != nil && min(st.duration+healTime, time.Since(s.began)) >= holdTime && (st.effect == partitionsNode || st.effect == isolatesNode && st.node == node)
+	return st != nil && min(st.duration+healTime, time.Since(st.began)) >= holdTime && (st.effect == partitionsNode || st.effect == isolatesNode && st.node == node)
 }
 
 // checkList checks an instance list that a client has received from a node.

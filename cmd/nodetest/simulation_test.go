@@ -28,7 +28,7 @@ const (
 	maxStaleness = 15 * time.Second
 )
 
-// simulation runs clients against three nodes while faults happen, and checks what they see.
+// simulation runs clients against one or three nodes while faults happen, and checks what they see.
 type simulation struct {
 	t       *testing.T
 	lab     *nodetest.Lab
@@ -36,21 +36,31 @@ type simulation struct {
 	latency time.Duration // delay of the links between nodes
 	ending  atomic.Bool   // the clients are disconnecting
 
+	hostRandom *rand.Rand   // used by the current host fault
+	starting   atomic.Int32 // the node that was started last
+	mortals    atomic.Int32 // number of addresses used in mortalService
+
 	mu        sync.Mutex              // guards the following fields; never held during a request
-	up        [3]*nodetest.Member     // a copy of each member that clients can reach
+	up        []*nodetest.Member      // a copy of each member that clients can reach
 	current   *step                   // the fault that is active or healing; nil if there is none
-	began     time.Time               // start time of the current fault
+	history   []*step                 // the faults that have begun
 	canaryOut bool                    // the guard may have rolled the canary back, which removes it from the lists
 	instances map[string]*expectation // by IP
 	published []publication           // the acknowledged versions of the clock config, oldest first
+
+	stalls     []interval       // of all nodes, oldest first
+	resumes    [3]time.Time     // the end of each node's latest stall
+	deaths     map[string]death // by IP
+	deathsSeen map[ending]bool  // the kinds of dead providers that were ever listed
 }
 
 // TestSchedules runs seeded sequences of faults. It checks every push, and every node each second:
 // no list omits a registered instance or has a deregistered one, and no ready node or listener has
 // an old config. After each fault, all nodes must agree on a change set, a rollout step and a token
-// revocation that were attempted during the fault.
+// revocation that were attempted during the fault. Providers keep dying, and each must disappear by
+// the end of its lease, even while a fault continues.
 func TestSchedules(t *testing.T) {
-	schedule.Each(t, need.Size(8, 60), func(t *testing.T, seed uint64) {
+	schedule.Each(t, need.Size(10, 60), func(t *testing.T, seed uint64) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) { simulate(t, seed) })
 	})
@@ -60,8 +70,11 @@ func simulate(t *testing.T, seed uint64) {
 	t.Helper()
 	random := func(stream int) *rand.Rand { return rand.New(rand.NewPCG(seed, uint64(stream))) }
 	r := random(0)
-	steps := drawSteps(r, seed)
-	s := newSimulation(t, steps, time.Duration(r.IntN(2)*r.IntN(5))*time.Millisecond)
+	size, steps := drawSteps(r, seed)
+	s := newSimulation(t, size, steps, time.Duration(r.IntN(2)*r.IntN(5))*time.Millisecond)
+	if s.hostRandom = random(1); r.IntN(2) == 0 { // clock skew
+		s.advanceClock(r, r.IntN(size))
+	}
 
 	done := make(chan struct{})
 	var clients sync.WaitGroup
@@ -76,6 +89,7 @@ func simulate(t *testing.T, seed uint64) {
 		clients.Go(func() { s.subscribe(done, i) })
 		clients.Go(func() { s.listenOverGRPC(done, i) })
 		clients.Go(func() { s.poll(done, i) })
+		clients.Go(func() { s.killProviders(done, random(40+i), i) })
 	}
 	clients.Go(func() { s.listenOverHTTP(done, steps[0].node) })
 	clients.Go(func() { s.publishClock(done, random(30)) })
@@ -85,15 +99,27 @@ func simulate(t *testing.T, seed uint64) {
 	for i := 0; i < len(steps) && !t.Failed(); i++ {
 		s.runStep(r, i+1, &steps[i])
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.deathsSeen[fellSilent] || !s.deathsSeen[missedBeats] {
+		s.failf("the providers that die were never listed")
+	}
 }
 
-func newSimulation(t *testing.T, steps []step, latency time.Duration) *simulation {
+func newSimulation(t *testing.T, size int, steps []step, latency time.Duration) *simulation {
 	t.Helper()
-	s := &simulation{t: t, lab: nodetest.New(t, 3), latency: latency, instances: map[string]*expectation{}}
+	s := &simulation{
+		t: t, latency: latency, up: make([]*nodetest.Member, size),
+		instances: map[string]*expectation{}, deaths: map[string]death{}, deathsSeen: map[ending]bool{},
+	}
+	s.lab = nodetest.New(stallableTB{t, s}, size)
 	s.mountDisks(steps)
 	s.healNetwork()
 	for i, m := range s.lab.Nodes {
 		m.Tune(func(s *settings.Settings) {
+			if size == 1 {
+				s.Cluster.Standalone, s.Cluster.MemberList = true, nil
+			}
 			if s.Auth.Enabled = settings.Yes; i == 0 { // every node with the password would hash it
 				s.Auth.AdminPassword = "the-first-one"
 			}
@@ -154,6 +180,7 @@ func (s *simulation) failf(format string, args ...any) {
 }
 
 func (s *simulation) start(i int) {
+	s.starting.Store(int32(i))
 	s.lab.Nodes[i].Start()
 	s.setReachable(i, true)
 }
@@ -177,6 +204,7 @@ func (s *simulation) callAs(token string, node int, method, path string, pairs .
 		defer s.mu.Unlock()
 		return s.up[node]
 	}
+	s.awaitResume(node)
 	m := running()
 	if m == nil {
 		return 0, ""
@@ -188,11 +216,14 @@ func (s *simulation) callAs(token string, node int, method, path string, pairs .
 	return status, body
 }
 
-// poll checks the instance list and the clock config of a node every second.
+// poll checks the instance lists and the clock config of a node every second.
 func (s *simulation) poll(done <-chan struct{}, node int) {
 	for pause(done, time.Second) {
 		if status, list := s.call(node, http.MethodGet, "/v1/ns/instance/list", "serviceName", "x", "healthyOnly", "true"); status == http.StatusOK {
 			s.checkList("the list", node, list)
+		}
+		if status, list := s.call(node, http.MethodGet, "/v1/ns/instance/list", "serviceName", mortalService); status == http.StatusOK {
+			s.checkDeaths(node, list)
 		}
 		if status, _ := s.call(node, http.MethodGet, "/v1/console/health/readiness"); status != http.StatusOK {
 			continue

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/pharos-registry/pharos/internal/stall"
 )
 
 // epoch is the start of the process, at a whole millisecond.
@@ -74,6 +76,7 @@ func (c *Clock) Run(ctx context.Context) error {
 	ticker := time.NewTicker(tickMillis * time.Millisecond)
 	defer ticker.Stop()
 	for {
+		stall.Wait(ctx)
 		c.tick(Now())
 		select {
 		case <-ctx.Done():
