@@ -39,7 +39,7 @@ type replication struct {
 	beats *workQueue[*registration] // registrations with a heartbeat to forward to the owner
 
 	unreachable     atomic.Pointer[[]string] // addresses of the unreachable members
-	lastPartitioned atomic.Int64             // the last time that a partition from any member was suspected
+	lastPartitioned atomic.Int64             // the last time that a partition from a member silent for more than minPartition was suspected
 	lastIncomplete  atomic.Int64             // the last time that a partition from a member silent for less than maxIncompleteWindow was suspected
 	lastIsolated    atomic.Int64             // the last time that a partition from all members was suspected
 }

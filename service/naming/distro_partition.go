@@ -14,6 +14,11 @@ import (
 // instances of that node's connections, and does not count missed heartbeats, which may be going
 // to that node. An instance that registers again elsewhere replaces its old entry immediately.
 
+// minPartition is how long a member may be silent before renewals count as diverted, which restarts
+// grace periods. A stalling host misses single pings again and again, but its messages are only late.
+// One missed ping means up to 3 s of silence; a heartbeat can be 10 s late by default.
+const minPartition = 5 * time.Second
+
 // catchUpWindow is how long the nodes need to exchange their changes after a partition has healed.
 const catchUpWindow = 15 * time.Second
 
@@ -41,7 +46,9 @@ func (s *Service) recordPartition(now time.Time) {
 			continue
 		}
 		unreachable++
-		s.replicas.lastPartitioned.Store(lease.At(now))
+		if elapsed > minPartition {
+			s.replicas.lastPartitioned.Store(lease.At(now))
+		}
 		if elapsed < maxIncompleteWindow {
 			s.replicas.lastIncomplete.Store(lease.At(now))
 		}
@@ -57,15 +64,15 @@ const resyncWindow = 10 * time.Second
 // mayBeStale reports whether this node may have missed registrations on other nodes, because it was
 // recently paused or isolated.
 func (s *Service) mayBeStale() bool {
-	return s.o.Paused() || s.o.Clock.Since(s.lastIsolated()) < resyncWindow
+	return s.o.Paused() || s.replicas != nil && s.o.Clock.Since(s.replicas.lastIsolated.Load()) < resyncWindow
 }
 
-// lastIsolated returns when a partition from all members was last suspected, or 0.
-func (r *Registry) lastIsolated() int64 {
+// reconnectsHiddenUntil returns when a partition last hid all other nodes' registrations, or 0.
+func (r *Registry) reconnectsHiddenUntil() int64 {
 	if r.replicas == nil {
 		return 0
 	}
-	return r.replicas.lastIsolated.Load()
+	return min(r.replicas.lastIsolated.Load(), r.replicas.lastPartitioned.Load())
 }
 
 func isUnreachable(m *cluster.Member) bool {

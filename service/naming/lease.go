@@ -76,7 +76,7 @@ func (r *Registry) markOrphaned(c *client, crowd int) {
 // checkOrphan removes c if its lease has ended, and returns the services that it published.
 // Otherwise it schedules the next check. c.mu must be held.
 func (s *Service) checkOrphan(c *client, now int64) []Key {
-	left := time.Duration(c.graceSeconds)*time.Second - s.leaseAge(c.lastActive.Load(), s.lastIsolated())
+	left := time.Duration(c.graceSeconds)*time.Second - s.leaseAge(c.lastActive.Load(), s.reconnectsHiddenUntil())
 	if left < 0 && s.orphans.readySince != 0 {
 		return s.removeClient(c, now)
 	}
@@ -99,7 +99,7 @@ func (s *Service) checkStartup() {
 				s.markOrphaned(c, crowd)
 			}
 		})
-	case o.readySince != 0 && o.restoreFailed.Load() && s.leaseAge(o.readySince, s.lastIsolated()) > minReconnectGrace:
+	case o.readySince != 0 && o.restoreFailed.Load() && s.leaseAge(o.readySince, s.reconnectsHiddenUntil()) > minReconnectGrace:
 		o.restoreFailed.Store(false)
 		s.eachEntry(func(e *entry) {
 			e.mu.Lock()
