@@ -48,8 +48,8 @@
 //
 // In an embedded database, the writer goroutine serializes all writes, and sqliteDB.runExclusive
 // runs other work on it. Observers and hooks run on that goroutine, so they must not wait for a
-// write. Queries hold sqliteConns.mu for reading, and may then take readPool.mu. Only
-// [Log.Restore] and [DB.Close] hold sqliteConns.mu for writing.
+// write. Queries hold one unit of sqliteConns.readers, and may then take readPool.mu. Only
+// [Log.Restore] and [DB.Close] hold all units.
 //
 // A write to an external database acquires, in this order:
 //

@@ -201,8 +201,7 @@ func (l Log) Restore(r io.Reader) error {
 		return err
 	}
 	err := f.runExclusive(func() error {
-		f.mu.Lock()
-		defer f.mu.Unlock()
+		defer f.excludeReaders()()
 		if err := f.closeFile(); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"context"
 	"errors"
 	"io"
 	"os"
@@ -46,8 +47,8 @@ func awaitCopyStart(path string, done <-chan struct{}) (ended bool) {
 }
 
 func (d *sqliteDB) vacuumInto(path string) error {
-	d.mu.RLock()
-	defer d.mu.RUnlock()
+	_ = d.readers.Acquire(context.Background(), 1) // fails only if its context ends
+	defer d.readers.Release(1)
 	if d.read == nil {
 		return ErrClosed
 	}

@@ -5,12 +5,12 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/ncruces/go-sqlite3"
 	_ "github.com/ncruces/go-sqlite3/driver" // the database/sql driver
 	"github.com/ncruces/go-sqlite3/gormlite"
+	"golang.org/x/sync/semaphore"
 	"gorm.io/gorm"
 	"gorm.io/gorm/logger"
 )
@@ -20,10 +20,12 @@ const maxReadConns = 4
 
 // sqliteConns holds the open connections to an SQLite file.
 type sqliteConns struct {
-	mu    sync.RWMutex // guards the fields below, which Log.Restore replaces
-	conn  *writeConn
-	write *gorm.DB // used only by the writer goroutine
-	read  *gorm.DB
+	// readers has a unit for each read connection. The fields below are replaced only by the writer
+	// goroutine or after its end, while holding all units.
+	readers *semaphore.Weighted
+	conn    *writeConn
+	write   *gorm.DB // used only by the writer goroutine
+	read    *gorm.DB
 }
 
 // openFile opens the SQLite file at path and migrates it to the latest schema. If syncCommits is
@@ -111,18 +113,36 @@ func (c *sqliteConns) query(ctx context.Context, query string, args []any, fn fu
 	if tx, _ := ctx.Value(applyingKey{}).(*txn); tx != nil { // a write hook reads from its op's transaction
 		return tx.querier().run(ctx, query, args, fn)
 	}
-	c.mu.RLock()
-	defer c.mu.RUnlock()
+	if err := c.readers.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer c.readers.Release(1)
 	if c.read == nil {
 		return ErrClosed
 	}
-	return runQuery(ctx, c.read.Statement.ConnPool, query, args, fn)
+	err := runQuery(polledContext{ctx}, c.read.Statement.ConnPool, query, args, fn)
+	if errors.Is(err, sqlite3.INTERRUPT) && ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return err
+}
+
+// polledContext reports cancellation only through Err, which the SQLite driver polls. Given a Done
+// channel, database/sql starts a goroutine for each query. That goroutine waits for a mutex while
+// SQLite sleeps between attempts to lock the file, which stops a fake clock forever.
+type polledContext struct{ context.Context } //nolint:containedctx // it is a context
+
+// Done implements context.Context.
+func (polledContext) Done() <-chan struct{} { return nil }
+
+// excludeReaders waits for the running queries, and blocks new ones until release is called.
+func (c *sqliteConns) excludeReaders() (release func()) {
+	_ = c.readers.Acquire(context.Background(), maxReadConns) // fails only if its context ends
+	return func() { c.readers.Release(maxReadConns) }
 }
 
 // checkpoint copies as much of the write-ahead log into the database file as active readers allow.
 func (c *sqliteConns) checkpoint() error {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
 	if c.conn == nil {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"sync"
@@ -44,16 +45,17 @@ func (p *readPool) statement(ctx context.Context, query string) (*sql.Stmt, erro
 	if s != nil || cacheFull {
 		return s, nil
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if s := p.stmts[query]; s != nil {
-		return s, nil
-	}
 	s, err := p.PrepareContext(ctx, query) //nolint:sqlclosecheck // the statement is cached
 	if err != nil {
 		return nil, err
 	}
-	p.stmts[query] = s
+	p.mu.Lock()
+	cached := cmp.Or(p.stmts[query], s)
+	p.stmts[query] = cached
+	p.mu.Unlock()
+	if cached != s { // another query prepared it first
+		return cached, s.Close()
+	}
 	return s, nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ncruces/go-sqlite3"
+	"golang.org/x/sync/semaphore"
 	"gorm.io/gorm"
 )
 
@@ -48,6 +49,8 @@ type writeResponse struct {
 
 func newSQLiteDB(path string, db *DB, syncCommits bool) *sqliteDB {
 	return &sqliteDB{
+		sqliteConns: sqliteConns{readers: semaphore.NewWeighted(maxReadConns)},
+
 		db: db, path: path, syncCommits: syncCommits, layout: sqliteLayout(),
 		queue: make(chan writeRequest, maxGroupCommitOps), tasks: make(chan func()), stop: make(chan struct{}), done: make(chan struct{}),
 	}
@@ -188,8 +191,7 @@ func (d *sqliteDB) close() error {
 	return d.closed.do(func() error {
 		close(d.stop)
 		<-d.done
-		d.mu.Lock()
-		defer d.mu.Unlock()
+		defer d.excludeReaders()()
 		return errors.Join(d.closeFile())
 	})
 }
