@@ -65,6 +65,8 @@ test('a config with an uppercase type is edited, deleted and restored', { skip }
   const page = await open(/^404 GET .*ext\/config$/);
   const orders = `/ns/${production}/configs/DEFAULT_GROUP/orders.yaml`;
   await publish(page, orders, 'pool: 30');
+  await page.getByRole('tab', { name: /^Listeners/, selected: true }).waitFor();
+  await page.getByRole('tab', { name: 'Content' }).click();
   await page.locator('.cm-content[contenteditable=false], .cm-content[aria-readonly=true]', { hasText: 'pool: 30' }).waitFor();
   await page.getByRole('button', { name: 'More actions' }).click();
   await page.getByRole('menuitem', { name: 'Delete' }).click();

@@ -10,14 +10,14 @@ import { eventually } from './wait.mjs';
 
 const markup = '<img src=x onerror=alert(1)>';
 
-// billing is up; orders has lost its instance after a weight change.
+// billing is up; orders has lost its instance after its weight was lowered.
 async function fill(server) {
   const to = api(server.local);
   const register = (name, more) => to.register(name, '127.0.0.11', 80, { metadata: 'owner=ann,preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000', ...more });
   const counted = (text) => eventually(text, async () => (await to.get('v3/admin/governance/sla/list', {})).includes(text));
   for (const name of ['billing', 'orders']) await register(name);
   await counted('"fine":2');
-  await to.put('v1/ns/instance', { serviceName: 'orders', ip: '127.0.0.11', port: 80, weight: 2 });
+  await to.put('v1/ns/instance', { serviceName: 'orders', ip: '127.0.0.11', port: 80, weight: 0.5 });
   await register('orders', { healthy: false });
   await counted('"down":1');
   return to;
