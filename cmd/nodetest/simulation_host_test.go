@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/distro"
-	"github.com/pharos-registry/pharos/internal/stall"
+	"github.com/pharos-registry/pharos/consistency/lease"
 )
 
 // All nodes share the clock and the scheduler of one synctest bubble, so these faults are imitated:
@@ -75,7 +75,7 @@ type stallableTB struct {
 
 func (tb stallableTB) Context() context.Context {
 	node := int(tb.s.starting.Load())
-	return stall.With(tb.TB.Context(), func() { tb.s.awaitResume(node) })
+	return lease.WithStalls(tb.TB.Context(), func() { tb.s.awaitResume(node) })
 }
 
 type interval struct{ from, to time.Time }

@@ -11,8 +11,6 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
-
-	"github.com/pharos-registry/pharos/internal/stall"
 )
 
 // epoch is the start of the process, at a whole millisecond.
@@ -71,12 +69,22 @@ type Clock struct {
 
 type pause struct{ from, to int64 }
 
+type stallKey struct{}
+
+// WithStalls returns a context with which [Clock.Run] calls wait before each tick. Simulations use
+// it to pause one node, because timers are never late under fake time.
+func WithStalls(ctx context.Context, wait func()) context.Context {
+	return context.WithValue(ctx, stallKey{}, wait)
+}
+
 // Run watches for pauses until ctx is canceled.
 func (c *Clock) Run(ctx context.Context) error {
 	ticker := time.NewTicker(tickMillis * time.Millisecond)
 	defer ticker.Stop()
 	for {
-		stall.Wait(ctx)
+		if wait, ok := ctx.Value(stallKey{}).(func()); ok {
+			wait()
+		}
 		c.tick(Now())
 		select {
 		case <-ctx.Done():
