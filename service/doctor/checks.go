@@ -180,7 +180,7 @@ var checks = [...]Check{
 	{
 		"history_ahead", Warn, "The latest change in the config history is dated {offset} in the future, so a point-in-time restore would select the wrong versions.",
 		"Add the time zone that Nacos used to db.url, such as serverTimezone=Asia/Shanghai for the Nacos container image. Also check the clocks.",
-		"The config history contains a timestamp in the future, usually because of a wrong time zone.",
+		"The config history of an external database contains a timestamp in the future, usually because of a wrong time zone.",
 	},
 	{
 		"former_nacos", Warn, "Pharos behaves differently than Nacos would with this setup: {sign}.",

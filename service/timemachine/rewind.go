@@ -55,15 +55,15 @@ type historyCoverage struct {
 	targetTime   time.Time
 	horizon      time.Time // history rows before this time may have expired
 	presentState state
-	lastOp       map[Key]string          // operation of each config's last history row at or before targetTime
-	trimmed      []persistence.ConfigKey // configs whose history a retention rule has trimmed
+	lastChange   map[Key]*persistence.History // each config's last history row at or before targetTime
+	trimmed      []persistence.ConfigKey      // configs whose history a retention rule has trimmed
 }
 
 func loadCoverage(ctx context.Context, scope persistence.Scope, t time.Time, rules []persistence.Retention, now state) (*historyCoverage, error) {
 	if err := checkClock(ctx, scope); err != nil {
 		return nil, err
 	}
-	coverage := &historyCoverage{targetTime: t, presentState: now, lastOp: map[Key]string{}}
+	coverage := &historyCoverage{targetTime: t, presentState: now, lastChange: map[Key]*persistence.History{}}
 	for _, r := range rules {
 		trimmed, err := scope.TrimmedBy(ctx, t, r)
 		if err != nil {
@@ -75,19 +75,20 @@ func loadCoverage(ctx context.Context, scope persistence.Scope, t time.Time, rul
 	}
 	rows, err := scope.LastChanges(ctx, t)
 	for i := range rows {
-		coverage.lastOp[configKey(rows[i].ConfigKey)] = operation(&rows[i])
+		coverage.lastChange[configKey(rows[i].ConfigKey)] = &rows[i]
 	}
 	return coverage, err
 }
 
-// checkClock rejects a history that contains a timestamp more than a minute in the future, because
-// its other timestamps cannot be trusted either.
+// checkClock rejects a history that contains a timestamp in the future that a wrong time zone can
+// explain, because its other timestamps cannot be trusted either.
 func checkClock(ctx context.Context, scope persistence.Scope) error {
-	ahead, err := scope.DB.HistoryPage(ctx, persistence.HistoryFilter{Tenant: &scope.Tenant, From: time.Now().Add(time.Minute)}, 1)
+	const maxZoneDifference = 26 * time.Hour
+	ahead, err := scope.DB.HistoryPage(ctx, persistence.HistoryFilter{Tenant: &scope.Tenant, From: time.Now().Add(time.Minute), To: time.Now().Add(maxZoneDifference)}, 1)
 	if len(ahead) == 0 {
 		return err
 	}
-	return service.Errorf(service.BadParam, "the history of config %s contains a change with the future timestamp %s, caused by a different time zone or an incorrect clock; fix the time zone or clock, or restore from a backup",
+	return service.Errorf(service.BadParam, "the history of config %s contains a change with the future timestamp %s, caused by a different time zone or an incorrect clock; correct the time zone, wait until that time, or restore from a backup",
 		ahead[0].DataID, ahead[0].Modified.UTC().Format(time.RFC3339))
 }
 
@@ -95,12 +96,14 @@ func checkClock(ctx context.Context, scope persistence.Scope) error {
 // really the first change after that time. It is not if earlier rows may have been pruned.
 func (cov *historyCoverage) isFirstChange(h *persistence.History) bool {
 	k := configKey(h.ConfigKey)
-	last, anchored := cov.lastOp[k]
+	last, anchored := cov.lastChange[k]
 	switch {
+	case anchored && last.NID > h.NID, time.Until(h.Modified) > time.Minute: // a wrong clock dated one of the rows
+		return false
 	case !anchored && cov.targetTime.Before(cov.horizon):
 		return false
 	case operation(h) == "I": // a migration from another server is not a creation
-		return !h.Arrived() && (!anchored || last == "D")
+		return !h.Arrived() && (!anchored || operation(last) == "D")
 	case anchored: // pruning removes the oldest rows first, so none is missing
 		return true
 	case h.ID == 0: // the row was imported without its predecessors

@@ -109,3 +109,24 @@ func TestPrunedHistoryStaysUnknown(t *testing.T) {
 		})
 	}
 }
+
+func TestWrongClockAffectsOnlyItsOwnChanges(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const year = 365 * 24 * 60
+		c, began := st.New(t, 1), time.Now()
+		m := newService(c, 0, c.DB.Apply)
+		time.Sleep(time.Hour)
+		for name, minutes := range map[string][]int{"correct": {10, 20, 50}, "corrected": {10, 40, 20, 50}, "future": {10, year}} {
+			for _, minute := range minutes {
+				content := strconv.Itoa(minute)
+				_, err := c.DB.Apply(t.Context(), persistence.PublishConfig{
+					ConfigKey: st.Config("", name), Content: content, MD5: config.Digest(content),
+					Writer: persistence.Writer{Time: began.Add(time.Duration(minute) * time.Minute)},
+				})
+				st.Must(t, err)
+			}
+		}
+		st.Equal(t, "the view", viewAt(t, m, began.Add(30*time.Minute)), "correct:changed, corrected:unknown, future:unknown")
+	})
+}
