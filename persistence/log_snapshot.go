@@ -1,7 +1,6 @@
 package persistence
 
 import (
-	"context"
 	"errors"
 	"io"
 	"os"
@@ -47,8 +46,8 @@ func awaitCopyStart(path string, done <-chan struct{}) (ended bool) {
 }
 
 func (d *sqliteDB) vacuumInto(path string) error {
-	_ = d.readers.Acquire(context.Background(), 1) // fails only if its context ends
-	defer d.readers.Release(1)
+	d.readers <- struct{}{}
+	defer func() { <-d.readers }()
 	if d.read == nil {
 		return ErrClosed
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/ncruces/go-sqlite3"
 	_ "github.com/ncruces/go-sqlite3/driver" // the database/sql driver
 	"github.com/ncruces/go-sqlite3/gormlite"
-	"golang.org/x/sync/semaphore"
 	"gorm.io/gorm"
 	"gorm.io/gorm/logger"
 )
@@ -20,9 +19,9 @@ const maxReadConns = 4
 
 // sqliteConns holds the open connections to an SQLite file.
 type sqliteConns struct {
-	// readers has a unit for each read connection. The fields below are replaced only by the writer
+	// readers is a semaphore with a unit for each read connection. The fields below are replaced only by the writer
 	// goroutine or after its end, while holding all units.
-	readers *semaphore.Weighted
+	readers chan struct{}
 	conn    *writeConn
 	write   *gorm.DB // used only by the writer goroutine
 	read    *gorm.DB
@@ -113,14 +112,16 @@ func (c *sqliteConns) query(ctx context.Context, query string, args []any, fn fu
 	if tx, _ := ctx.Value(applyingKey{}).(*txn); tx != nil { // a write hook reads from its op's transaction
 		return tx.querier().run(ctx, query, args, fn)
 	}
-	if err := c.readers.Acquire(ctx, 1); err != nil {
-		return err
+	select {
+	case c.readers <- struct{}{}:
+		defer func() { <-c.readers }()
+	case <-ctx.Done():
+		return ctx.Err()
 	}
-	defer c.readers.Release(1)
 	if c.read == nil {
 		return ErrClosed
 	}
-	err := runQuery(polledContext{ctx}, c.read.Statement.ConnPool, query, args, fn)
+	err := runQuery(polledContext{ctx}, c.read.Statement.ConnPool, query, args, fn) //nolint:contextcheck // it wraps ctx
 	if errors.Is(err, sqlite3.INTERRUPT) && ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -137,8 +138,14 @@ func (polledContext) Done() <-chan struct{} { return nil }
 
 // excludeReaders waits for the running queries, and blocks new ones until release is called.
 func (c *sqliteConns) excludeReaders() (release func()) {
-	_ = c.readers.Acquire(context.Background(), maxReadConns) // fails only if its context ends
-	return func() { c.readers.Release(maxReadConns) }
+	for range maxReadConns {
+		c.readers <- struct{}{}
+	}
+	return func() {
+		for range maxReadConns {
+			<-c.readers
+		}
+	}
 }
 
 // checkpoint copies as much of the write-ahead log into the database file as active readers allow.

@@ -45,7 +45,7 @@ func (p *readPool) statement(ctx context.Context, query string) (*sql.Stmt, erro
 	if s != nil || cacheFull {
 		return s, nil
 	}
-	s, err := p.PrepareContext(ctx, query) //nolint:sqlclosecheck // the statement is cached
+	s, err := p.PrepareContext(ctx, query)
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +54,7 @@ func (p *readPool) statement(ctx context.Context, query string) (*sql.Stmt, erro
 	p.stmts[query] = cached
 	p.mu.Unlock()
 	if cached != s { // another query prepared it first
-		return cached, s.Close()
+		return cached, s.Close() //nolint:sqlclosecheck // only a duplicate is closed
 	}
 	return s, nil
 }

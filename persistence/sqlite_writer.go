@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ncruces/go-sqlite3"
-	"golang.org/x/sync/semaphore"
 	"gorm.io/gorm"
 )
 
@@ -49,7 +48,7 @@ type writeResponse struct {
 
 func newSQLiteDB(path string, db *DB, syncCommits bool) *sqliteDB {
 	return &sqliteDB{
-		sqliteConns: sqliteConns{readers: semaphore.NewWeighted(maxReadConns)},
+		sqliteConns: sqliteConns{readers: make(chan struct{}, maxReadConns)},
 
 		db: db, path: path, syncCommits: syncCommits, layout: sqliteLayout(),
 		queue: make(chan writeRequest, maxGroupCommitOps), tasks: make(chan func()), stop: make(chan struct{}), done: make(chan struct{}),
