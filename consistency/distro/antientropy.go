@@ -58,7 +58,7 @@ func (s *Syncer) expireUnreachable() {
 	v := s.opt.Members.View()
 	var gone []Record
 	s.records.each(s.unreachable(v), bucketRange(0, numBuckets), func(e Entry) bool {
-		if s.since(e.lastRenewed()) >= s.opt.Lost {
+		if s.since(e.lastRenewed()) >= s.opt.Lost+e.Allowance {
 			gone = append(gone, Record{ID: e.ID, Home: e.Home, Version: e.Version, Gone: true})
 		}
 		return false

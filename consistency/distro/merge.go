@@ -60,16 +60,22 @@ func (s *Syncer) mergeRecords(sender string, recs []Record) (rejected []Record) 
 			removals = append(removals, r)
 		}
 	}
-	for _, id := range slices.Concat(retained, s.opt.Store.Merge(sender, removals)) {
+	rejected = s.appendRetained(rejected, slices.Concat(retained, s.opt.Store.Merge(sender, removals)))
+	s.counters.received.Add(uint64(len(live)) + uint64(len(removals)))
+	s.counters.rejected.Add(uint64(len(rejected)))
+	return rejected
+}
+
+// appendRetained appends the local state of the records that the Store preferred to a peer's.
+func (s *Syncer) appendRetained(recs []Record, ids []string) []Record {
+	for _, id := range ids {
 		if r, ok := s.resolveState(id); ok {
-			if rejected = append(rejected, r); !r.Gone {
+			if recs = append(recs, r); !r.Gone {
 				s.tombstones.admit(id, r.Version) // The record has outlived its tombstone.
 			}
 		}
 	}
-	s.counters.received.Add(uint64(len(live)) + uint64(len(removals)))
-	s.counters.rejected.Add(uint64(len(rejected)))
-	return rejected
+	return recs
 }
 
 // resolveState returns the record for id, or its tombstone if that supersedes the record. It

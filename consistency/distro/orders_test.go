@@ -16,7 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/peer/peertest"
-	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/naming" //nolint:depguard // the test needs the real store
 )
 
 // relocation is a client's move from node 0 to another connection. The close of its old connection

@@ -77,6 +77,8 @@ type Entry struct {
 	// Home is the address of the node that the record is bound to, such as the node that holds the
 	// client's connection. A bound record never moves to another owner.
 	Home string
+
+	Allowance time.Duration // extends Options.Lost for this record
 }
 
 // Record is a record or a tombstone in the form that is sent between nodes.

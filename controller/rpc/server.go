@@ -217,7 +217,7 @@ func (s *Server) register(c *Conn) bool {
 	s.mu.Unlock()
 	c.detachHub = s.o.Hub.Attach(c.ID, c)
 	if c.Module() == moduleNaming {
-		s.o.Naming.Connect(c.ID, c.ClientIP)
+		s.o.Naming.ConnectSDK(c.ID, c.ClientIP, c.Version)
 	}
 	t.conn = c
 	return true

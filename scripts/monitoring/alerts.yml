@@ -176,6 +176,12 @@ groups:
         annotations:
           summary: 'Inconsistent data{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
           description: "Compare the nodes under Cluster › Nodes in the console, then restart the node whose data differs from the others."
+      - alert: PharosClockSkew
+        expr: max by (job, node) (pharos_alarms_firing{condition="clock_skew"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'Clock skew{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
+          description: "Synchronize all nodes with NTP: `timedatectl set-ntp true`."
       - alert: PharosLeftDrained
         expr: max by (job, node) (pharos_alarms_firing{condition="drained"}) > 0
         labels: {severity: warning}

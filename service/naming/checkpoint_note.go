@@ -60,7 +60,7 @@ func (r *Registry) encodeLiveNote(buf []byte, c *client, k Key) (b []byte) {
 			b = appendText(append(buf, noteLive), home)
 		}
 		b = binary.AppendUvarint(b, reg.rev)
-		rec := reg.reported.appendRecord(scratch[:0])
+		rec := reg.appendRecord(scratch[:0])
 		b = append(binary.AppendUvarint(b, uint64(len(rec))), rec...)
 	}
 }

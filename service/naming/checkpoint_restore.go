@@ -110,6 +110,7 @@ func (r *restorer) restoreNote(client []byte) error {
 		if err != nil {
 			return err
 		}
+		c.slowSDK = r.parser.slowSDK
 		if _, err := s.publishAt(c, slotKey{r.key, i}, &in, r.now, true); err != nil {
 			return err
 		}

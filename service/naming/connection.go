@@ -18,9 +18,12 @@ const MaxBatch = 10_000
 
 // Connect creates the client for a new connection to this node. Its instances and subscriptions
 // last until Disconnect. ip is the address shown for its subscriptions. id must not contain '#'.
-func (s *Service) Connect(id, ip string) {
+func (s *Service) Connect(id, ip string) { s.ConnectSDK(id, ip, "") }
+
+// ConnectSDK is like Connect, and selects the grace periods for the SDK's reported version.
+func (s *Service) ConnectSDK(id, ip, version string) {
 	c := s.lockClient([]byte(id))
-	c.open = true
+	c.open, c.slowSDK = true, strings.HasPrefix(version, "Nacos-Python-Client")
 	s.setHomeNode(c, "")
 	s.index.markStale(c)
 	c.ip = strings.Clone(ip)

@@ -49,13 +49,18 @@ const (
 	flagEnabled
 	flagDrained    // flagEnabled is then clear, so that older versions also disable the instance
 	flagWasEnabled // the client registered the drained instance as enabled
+	flagSlowSDK    // see client.slowSDK
 )
 
 var errMalformedRecord = errors.New("malformed instance record")
 
-// appendRecord appends the binary encoding of i that replication and the checkpoint use.
-func (i *Instance) appendRecord(b []byte) []byte {
-	flags := byte(0)
+// appendRecord appends the binary encoding that replication and the checkpoint use. client.mu must
+// be held.
+func (reg *registration) appendRecord(b []byte) []byte {
+	i, flags := reg.reported, byte(0)
+	if reg.client.slowSDK {
+		flags = flagSlowSDK
+	}
 	if i.Healthy {
 		flags |= flagHealthy
 	}
@@ -88,6 +93,7 @@ func appendText(b []byte, s string) []byte {
 type recordParser struct {
 	interner *interner
 	last     *Metadata // the previous record's metadata; reusing it saves a copy and a lock
+	slowSDK  bool      // the previous record has flagSlowSDK
 }
 
 // parse decodes the output of appendRecord.
@@ -98,6 +104,7 @@ func (p *recordParser) parse(b []byte) (i Instance, err error) {
 	}
 	flags := r.readByte()
 	i.Healthy, i.Enabled, i.Ephemeral = flags&flagHealthy != 0, flags&(flagEnabled|flagWasEnabled) != 0, true
+	p.slowSDK = flags&flagSlowSDK != 0
 	i.setDrained(flags&flagDrained != 0)
 	i.idKind = idKind(r.readByte())
 	i.IP = r.readString()

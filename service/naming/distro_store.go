@@ -29,7 +29,7 @@ func (r *Registry) Each(fn func(distro.Entry) bool) {
 
 // distroEntry returns the Distro entry for reg. client.mu must be held.
 func (r *Registry) distroEntry(reg *registration) distro.Entry {
-	return distro.Entry{Version: reg.version(), ID: reg.recordID(), Tag: reg.client.ownerTag(), Home: r.homeNode(reg.client)}
+	return distro.Entry{Version: reg.version(), ID: reg.recordID(), Tag: reg.client.ownerTag(), Home: r.homeNode(reg.client), Allowance: reg.client.allowance()}
 }
 
 // lookupDistroEntry locks reg's client and returns the Distro entry for reg. It returns false if
@@ -72,7 +72,7 @@ func (r *Registry) Encode(id string) (rec distro.Record, ok bool) {
 func (r *Registry) encode(reg *registration, id string) distro.Record {
 	return distro.Record{
 		Version: reg.version(), ID: id, Home: r.homeNode(reg.client),
-		Data: reg.reported.appendRecord(make([]byte, 0, typicalRecordSize)),
+		Data: reg.appendRecord(make([]byte, 0, typicalRecordSize)),
 	}
 }
 
@@ -157,6 +157,7 @@ func (r *Registry) mergeRecord(name string, p slotKey, rec *distro.Record, parse
 		return false, false
 	}
 	if c.connected {
+		c.slowSDK = parser.slowSDK
 		r.setHomeNode(c, rec.Home)
 		r.index.markStale(c)
 		r.markOrphaned(c, 0)

@@ -29,6 +29,8 @@ const (
 	minReconnectGrace = 15 * time.Second
 	gracePerThousand  = 15 * time.Second
 	maxReconnectGrace = 90 * time.Second
+	// slowSDKAllowance is added for the Python SDK, which checks for pending registrations every 30 s.
+	slowSDKAllowance = 30 * time.Second
 
 	// resumeAllowance is how long clients and peers need to find a node again after its pause.
 	resumeAllowance = 5 * time.Second
@@ -39,6 +41,14 @@ const (
 // reconnectGrace returns the time that the given number of connections and instances get to return.
 func reconnectGrace(count int) time.Duration {
 	return min(minReconnectGrace+time.Duration(count/1000)*gracePerThousand, maxReconnectGrace)
+}
+
+// allowance returns the extra time that c gets to register again. c.mu must be held.
+func (c *client) allowance() time.Duration {
+	if c.slowSDK {
+		return slowSDKAllowance
+	}
+	return 0
 }
 
 // leaseAge returns how much of its grace period a lease has used since it was renewed. Until
@@ -76,7 +86,7 @@ func (r *Registry) markOrphaned(c *client, crowd int) {
 // checkOrphan removes c if its lease has ended, and returns the services that it published.
 // Otherwise it schedules the next check. c.mu must be held.
 func (s *Service) checkOrphan(c *client, now int64) []Key {
-	left := time.Duration(c.graceSeconds)*time.Second - s.leaseAge(c.lastActive.Load(), s.reconnectsHiddenUntil())
+	left := time.Duration(c.graceSeconds)*time.Second + c.allowance() - s.leaseAge(c.lastActive.Load(), s.reconnectsHiddenUntil())
 	if left < 0 && s.orphans.readySince != 0 {
 		return s.removeClient(c, now)
 	}

@@ -41,6 +41,7 @@ type client struct {
 	stale     bool // queued for reindexing
 	open      bool // the connection is open on this node
 
+	slowSDK      bool  // every grace period is longer by slowSDKAllowance
 	graceSeconds uint8 // the grace period of an orphan, which starts at lastActive
 
 	checkDue uint32 // second of the next check, or 0; guarded by timerWheel.mu
