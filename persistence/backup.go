@@ -112,7 +112,7 @@ func (img Image) Install(path string) error {
 		return err
 	})
 	// SQLite would replay the write-ahead log of an earlier database into this one.
-	if err := errors.Join(err, img.DB.file.runExclusive(img.DB.file.checkpoint), img.DB.Close(), os.RemoveAll(path+"-wal"), os.RemoveAll(path+"-shm")); err != nil {
+	if err := errors.Join(err, img.DB.file.runExclusive(img.DB.file.checkpoint), img.DB.Close(), removeSideFiles(path)); err != nil {
 		return err
 	}
 	return Rename(img.DB.file.path, path)

@@ -42,6 +42,8 @@ type Options struct {
 	Replayed bool
 	// Keys encrypts content at rest. If it is nil, content is stored as plaintext.
 	Keys *seal.Keyring
+	// Checksums creates a checksum file, with which every page is verified; see [ChecksumSuffix].
+	Checksums bool
 }
 
 func (o Options) logger() *slog.Logger {
@@ -62,12 +64,13 @@ func OpenFile(path string, o Options) (*DB, error) {
 		return nil, err
 	}
 	d.file = newSQLiteDB(path, d, !o.Replayed)
+	d.file.checksums = o.Checksums
 	if !d.file.hasSealedMarker(d.keyring) {
 		if err := d.file.removeSealedMarker(); err != nil {
 			return nil, err
 		}
 	}
-	if err := d.file.openFile(path, d.file.syncCommits); err != nil {
+	if err := d.file.open(); err != nil {
 		return nil, d.file.layout.translate(err)
 	}
 	go d.file.run()

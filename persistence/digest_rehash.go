@@ -33,6 +33,8 @@ type digestCorrection struct {
 	ID       int64
 	Modified int64
 	Old, New string
+
+	key ConfigKey // for messages; not replicated
 }
 
 func (CorrectDigests) code() opCode { return opCorrectDigests }
@@ -130,7 +132,7 @@ func (s *digestScan) next(ctx context.Context, q querier) (found []digestCorrect
 		n, s.after = n+1, c.ID
 		content, decryptErr := q.decrypt(k, stored)
 		s.lacksKey = s.lacksKey || errors.Is(decryptErr, seal.ErrNoKey)
-		if c.New = md5Hex(content); decryptErr == nil && c.New != c.Old {
+		if c.key, c.New = k, md5Hex(content); decryptErr == nil && c.New != c.Old {
 			found = append(found, c)
 		}
 		return nil

@@ -70,7 +70,7 @@
 //	table_*       ops and queries for each kind of data
 //	digest*       computing MD5s from content
 //	db_*          health, identity, row counts and preflight checks
-//	sqlite_*      the embedded database; start with sqlite_writer.go
+//	sqlite_*      the embedded database; start with sqlite_writer.go, and see internal/pagesum
 //	log*          the Raft state machine, snapshots, fences and annotations
 //	external*     MySQL and PostgreSQL: connections, failover and layout detection
 //	readcache*    the read cache

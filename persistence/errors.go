@@ -59,6 +59,8 @@ func translateSQLite(err error) error {
 		return fmt.Errorf("%w: %w", ErrExists, err)
 	case errors.Is(err, sqlite3.CONSTRAINT), errors.Is(err, sqlite3.TOOBIG):
 		return fmt.Errorf("%w: %w", ErrValue, err)
+	case errors.Is(err, sqlite3.IOERR_DATA):
+		return fmt.Errorf("%w: %w: %w", ErrUnavailable, errPublicDamage, err)
 	case errors.Is(err, sqlite3.FULL):
 		return fmt.Errorf("%w: %w: %w", ErrUnavailable, publicError("the disk is full"), err)
 	case errors.Is(err, sqlite3.READONLY), errors.Is(err, sqlite3.PERM), errors.Is(err, sqlite3.CANTOPEN):

@@ -200,29 +200,31 @@ func (l Log) Restore(r io.Reader) error {
 	if err := checkSQLiteFile(next); err != nil {
 		return err
 	}
-	err := f.runExclusive(func() error {
-		defer f.excludeReaders()()
-		if err := f.closeFile(); err != nil {
-			return err
-		}
-		for _, suffix := range []string{"-wal", "-shm"} {
-			if err := os.RemoveAll(f.path + suffix); err != nil {
-				return err
-			}
-		}
-		if err := os.Rename(next, f.path); err != nil {
-			return err
-		}
-		if err := syncDir(filepath.Dir(f.path)); err != nil {
-			return err
-		}
-		return f.openFile(f.path, f.syncCommits)
-	})
-	if err != nil {
+	if err := f.replace(next); err != nil {
 		return err
 	}
 	l.db.notifyRestored()
 	return nil
+}
+
+// replace makes the file at next the database.
+func (d *sqliteDB) replace(next string) error {
+	return d.runExclusive(func() error {
+		defer d.excludeReaders()()
+		if err := d.closeFile(); err != nil {
+			return err
+		}
+		if err := errors.Join(removeSideFiles(d.path), syncDir(filepath.Dir(d.path))); err != nil {
+			return err
+		}
+		if err := os.Rename(next, d.path); err != nil {
+			return err
+		}
+		if err := syncDir(filepath.Dir(d.path)); err != nil {
+			return err
+		}
+		return d.open()
+	})
 }
 
 func writeFile(path string, r io.Reader) error {

@@ -36,11 +36,7 @@ type readCache struct {
 }
 
 func openReadCache(path string, src *DB) (*readCache, error) {
-	open := OpenFile
-	if src.external.rehearsal {
-		open = RehearseFile
-	}
-	db, err := open(path, Options{Log: src.log, Replayed: true, Keys: src.keyring}) // the next sync restores lost commits
+	db, err := openCacheFile(path, src)
 	if err != nil {
 		return nil, err
 	}
@@ -143,6 +139,8 @@ func (c *readCache) run(ctx context.Context) {
 			return
 		case <-c.syncNow:
 			err = c.sync(ctx)
+		case damage := <-c.db.Damage():
+			err = c.discard(damage)
 		case <-compare.C:
 			c.requestFullSync()
 		case now := <-follow.C:

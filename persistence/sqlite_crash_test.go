@@ -52,7 +52,7 @@ func TestCrash(t *testing.T) {
 // publishForever runs in the child process and prints each acknowledged publish.
 func publishForever(t *testing.T, path string) {
 	t.Helper()
-	db := must(persistence.Open(path))(t)
+	db := must(persistence.OpenFile(path, persistence.Options{Checksums: true}))(t)
 	var out sync.Mutex
 	var wg sync.WaitGroup
 	for w := range crashWriters {

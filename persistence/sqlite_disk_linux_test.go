@@ -37,7 +37,7 @@ func mountTmpfs(t *testing.T, options string) string {
 // available.
 func TestFullDisk(t *testing.T) {
 	dir := mountTmpfs(t, "size=1500k")
-	db := must(persistence.Open(filepath.Join(dir, "p.db")))(t)
+	db := must(persistence.OpenFile(filepath.Join(dir, "p.db"), persistence.Options{Checksums: true}))(t)
 	defer func() {
 		if err := db.Close(); err != nil {
 			t.Error(err)
@@ -72,7 +72,7 @@ func TestFullDisk(t *testing.T) {
 // A read-only disk produces a clear error at startup or on the first write.
 func TestReadOnlyDisk(t *testing.T) {
 	dir := mountTmpfs(t, "size=8m")
-	db := must(persistence.Open(filepath.Join(dir, "p.db")))(t)
+	db := must(persistence.OpenFile(filepath.Join(dir, "p.db"), persistence.Options{Checksums: true}))(t)
 	mustApply(t, db, publish("a", "one"))
 	if err := db.Close(); err != nil {
 		t.Fatal(err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/ncruces/go-sqlite3"
@@ -12,6 +11,8 @@ import (
 	"github.com/ncruces/go-sqlite3/gormlite"
 	"gorm.io/gorm"
 	"gorm.io/gorm/logger"
+
+	"github.com/pharos-registry/pharos/persistence/internal/pagesum"
 )
 
 // maxReadConns is the number of read connections to an SQLite file.
@@ -22,6 +23,7 @@ type sqliteConns struct {
 	// readers is a semaphore with a unit for each read connection. The fields below are replaced only by the writer
 	// goroutine or after its end, while holding all units.
 	readers chan struct{}
+	guard   *pagesum.Guard // nil without checksums
 	conn    *writeConn
 	write   *gorm.DB // used only by the writer goroutine
 	read    *gorm.DB
@@ -36,9 +38,12 @@ func (c *sqliteConns) openFile(path string, syncCommits bool) (err error) {
 	}
 	dsn := fileURI(path, "_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)&_pragma=synchronous("+sync+")"+
 		"&_pragma=journal_size_limit(67108864)&_pragma=wal_autocheckpoint(4000)")
+	if c.guard != nil {
+		dsn += "&vfs=" + c.guard.VFS
+	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(fmt.Errorf("open %s: %w", path, addRecoveryAdvice(err)), c.closeFile())
+			err = errors.Join(asDamage(path, err), c.closeFile())
 		}
 	}()
 	pool, err := sql.Open("sqlite3", dsn+"&_pragma=cache_size(-8192)") // in KiB; each reader has the default of 2,000 and relies on the OS cache
@@ -66,15 +71,6 @@ func (c *sqliteConns) openFile(path string, syncCommits bool) (err error) {
 	return nil
 }
 
-// addRecoveryAdvice adds recovery instructions to the error for a corrupt file.
-func addRecoveryAdvice(err error) error {
-	if errors.Is(err, sqlite3.NOTADB) || errors.Is(err, sqlite3.CORRUPT) {
-		return fmt.Errorf("the file is corrupt or is not a database; restore it from a backup, or move it away to start with an empty database "+
-			"(on a cluster node, move the whole data directory away, and the node will fetch all data from the other nodes): %w", err)
-	}
-	return err
-}
-
 func gormConfig() *gorm.Config {
 	return &gorm.Config{
 		Logger:                 logger.Discard,
@@ -94,7 +90,10 @@ func (c *sqliteConns) closeFile() error {
 	if c.conn != nil {
 		err = errors.Join(err, c.conn.Close())
 	}
-	c.read, c.write, c.conn = nil, nil, nil
+	if c.guard != nil {
+		err = errors.Join(err, c.guard.Close())
+	}
+	c.read, c.write, c.conn, c.guard = nil, nil, nil, nil
 	return err
 }
 

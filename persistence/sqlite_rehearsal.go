@@ -3,7 +3,6 @@ package persistence
 import (
 	"database/sql"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -12,6 +11,8 @@ import (
 	"github.com/ncruces/go-sqlite3/gormlite"
 	"github.com/ncruces/go-sqlite3/vfs"
 	"gorm.io/gorm"
+
+	"github.com/pharos-registry/pharos/persistence/internal/pagesum"
 )
 
 // RehearseFile fails where [OpenFile] would fail, but creates, locks and changes no file. The
@@ -19,10 +20,15 @@ import (
 // Do not call it while this process has the file open, because closing the file would release
 // SQLite's locks.
 func RehearseFile(path string, o Options) (*DB, error) {
+	if o.Checksums && path != "" {
+		if err := pagesum.Verify(path); err != nil {
+			return nil, err
+		}
+	}
 	d := &DB{log: o.logger(), keyring: o.Keys}
 	d.file = newSQLiteDB(path, d, false)
 	if err := d.file.openUntouched(); err != nil {
-		return nil, errors.Join(fmt.Errorf("open %s: %w", path, addRecoveryAdvice(err)), d.file.closeFile())
+		return nil, errors.Join(asDamage(path, err), d.file.closeFile())
 	}
 	go d.file.discardWrites()
 	return d, nil

@@ -27,6 +27,8 @@ type sqliteDB struct {
 	db          *DB
 	path        string
 	syncCommits bool
+	checksums   bool
+	damage      chan error
 	layout      *layout
 
 	queue  chan writeRequest
@@ -50,7 +52,7 @@ func newSQLiteDB(path string, db *DB, syncCommits bool) *sqliteDB {
 	return &sqliteDB{
 		sqliteConns: sqliteConns{readers: make(chan struct{}, maxReadConns)},
 
-		db: db, path: path, syncCommits: syncCommits, layout: sqliteLayout(),
+		db: db, path: path, syncCommits: syncCommits, layout: sqliteLayout(), damage: make(chan error, 1),
 		queue: make(chan writeRequest, maxGroupCommitOps), tasks: make(chan func()), stop: make(chan struct{}), done: make(chan struct{}),
 	}
 }

@@ -42,6 +42,9 @@ func (d *DB) Text(ctx context.Context, k ConfigKey, gray, digest string) (string
 	if err != nil {
 		return "", err
 	}
+	if d.external == nil {
+		return d.verifiedText(ctx, s, k, gray, digest)
+	}
 	return s.content(ctx, k, gray, digest)
 }
 

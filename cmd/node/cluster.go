@@ -63,6 +63,7 @@ type clusterPart struct {
 
 	notReady          atomic.Pointer[error] // why the node is not ready during startup or shutdown; nil otherwise
 	caughtUp          atomic.Bool           // Raft has caught up at least once since startup
+	rejoining         atomic.Bool           // this node lost its Raft log and has not caught up again
 	startedLeaderless atomic.Bool           // no leader was found at startup; an external database's configs are served anyway
 	awaitingPods      atomic.Bool           // too few pods exist for a quorum, so the readiness probe passes early
 	reloadFailing     atomic.Bool           // a reload after a snapshot has failed and is being retried
@@ -127,7 +128,8 @@ func (p *clusterPart) openMember(ctx context.Context, seed func(context.Context)
 	}
 	p.notReady.Store(&errCatchingUp)
 	p.reloadOnSnapshot() //nolint:contextcheck // reloads continue after startup
-	return p.openRaft(ctx, len(join) > 0, seed)
+	p.rejoining.Store(exists(filepath.Join(p.env.settings.Data.Dir, rejoinMarker)))
+	return p.openRaft(ctx, len(join) > 0 || p.rejoining.Load(), seed)
 }
 
 // reloadOnSnapshot runs the reload hooks whenever a snapshot replaces the database, and retries

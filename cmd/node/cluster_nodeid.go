@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
 )
@@ -22,7 +23,7 @@ func loadNodeID(dir string) (string, error) {
 	b, err := os.ReadFile(path) //nolint:gosec // the operator configures the directory
 	if err == nil {
 		id := strings.TrimSpace(string(b))
-		if id == "" || len(id) > 64 || strings.ContainsAny(id, " \t\n\"\\") {
+		if id == "" || len(id) > 64 || !utf8.ValidString(id) || strings.ContainsAny(id, " \t\n\"\\") {
 			return "", fmt.Errorf("%s does not contain a valid node ID; restore the file, or empty the data directory and rejoin the cluster", path)
 		}
 		return id, nil

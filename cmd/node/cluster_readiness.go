@@ -47,7 +47,7 @@ func (p *clusterPart) checkReady() error {
 		return errReloading
 	}
 	if reason := p.notReady.Load(); reason != nil {
-		return *reason
+		return p.withRejoinAdvice(*reason)
 	}
 	return p.raft.Failure()
 }
@@ -104,7 +104,7 @@ func (p *clusterPart) awaitVoter(ctx context.Context) {
 func (p *clusterPart) catchUp(ctx context.Context) bool {
 	err := p.raft.Read(ctx)
 	if err != nil && ctx.Err() == nil {
-		p.env.log.Warn("waiting for a reachable Raft leader", "error", err)
+		p.env.log.Warn("waiting for a reachable Raft leader", "error", p.withRejoinAdvice(err))
 	}
 	return err == nil
 }

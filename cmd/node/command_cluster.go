@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -126,6 +127,9 @@ func NewRescue(ctx context.Context, set settings.Settings, log *slog.Logger) (*R
 		return nil, err
 	}
 	r.db, r.release = persistence.NewLog(db), release
+	if err := verifyRaftLog(&set, db); err != nil { //nolint:contextcheck // reading local files is not cancelable
+		return nil, errors.Join(fmt.Errorf("%w; recover from another node", err), release())
+	}
 	if r.id, err = loadOrCreateNodeID(set.Data.Dir); err != nil {
 		return nil, errors.Join(err, release())
 	}

@@ -66,6 +66,9 @@ func (r Restore) Run(ctx context.Context) (_ *backup.Manifest, err error) {
 	if err := errors.Join(a.Image.BeginGeneration(ctx), markTakeover(r.Settings)); err != nil {
 		return nil, err
 	}
+	if err := errors.Join(os.RemoveAll(filepath.Join(dir, raftMarkFile)), os.RemoveAll(filepath.Join(dir, rejoinMarker))); err != nil {
+		return nil, err
+	}
 	if err := a.Image.Install(filepath.Join(dir, databaseFile)); err != nil {
 		return nil, err
 	}

@@ -128,6 +128,7 @@ func (n *Node) buildStorage(ctx context.Context) (err error) {
 	}
 	n.storage.warnOfNacosDifferences(ctx)
 	n.env.openTelemetry(ctx)
+	n.env.loops = append(n.env.loops, func(ctx context.Context) error { return n.storage.watchDamage(ctx, n.cluster.raft) })
 	return n.cluster.open(ctx, n.copier.seedCluster)
 }
 

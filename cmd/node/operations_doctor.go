@@ -154,6 +154,7 @@ func (lc *localChecker) checkAlarmConditions(ctx context.Context) (found doctor.
 		found.Add("drained", lc.self)
 	}
 	lc.checkDivergence(&found)
+	lc.storage.addDamageFindings(lc.self, &found)
 	return found
 }
 

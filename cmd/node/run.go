@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -13,7 +15,7 @@ import (
 )
 
 // Run serves until ctx is canceled, and then waits for in-flight requests. If a background loop
-// fails, Run shuts down and returns its error.
+// fails, Run shuts down and returns its error, or [ErrRepair].
 func (n *Node) Run(ctx context.Context) error {
 	l, err := n.listenHTTP(ctx)
 	if err != nil {
@@ -46,7 +48,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	n.printBanner()
 	err = g.Wait()
-	return errors.Join(err, n.cluster.stop(stack))
+	return n.env.scheduleRepair(ctx, errors.Join(err, n.cluster.stop(stack)))
 }
 
 // loopStack runs the loops that must start before the first request and outlive the last. It stops
@@ -150,6 +152,9 @@ func (n *Node) becomeReady(ctx context.Context) error {
 		}
 	}
 	n.cluster.caughtUp.Store(true)
+	if n.cluster.rejoining.Swap(false) {
+		_ = os.Remove(filepath.Join(n.env.settings.Data.Dir, rejoinMarker)) // it has no effect while there is a log
+	}
 	n.cluster.awaitingPods.Store(false)
 	n.cluster.awaitVoter(ctx)
 	if err := n.auth.service.Reload(ctx); err != nil {

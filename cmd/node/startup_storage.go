@@ -42,6 +42,16 @@ func (s *startup) checkDataDir() bool {
 	return !s.add(checkNoPendingRestore(dir))
 }
 
+// isDataDirLocked reports whether a running server may be changing the files in dir.
+func isDataDirLocked(dir string) bool {
+	f, err := os.Open(filepath.Join(dir, lockFileName)) //nolint:gosec // the operator configures the directory
+	if err != nil {
+		return false
+	}
+	defer func() { _ = f.Close() }() // releases the lock
+	return errors.Is(lockFile(f), errLocked)
+}
+
 // checkNotMember rejects the data directory of a cluster member for a standalone server, whose
 // writes would bypass the Raft log.
 func checkNotMember(dataDir string) error {
@@ -145,15 +155,25 @@ type embeddedOpener = func(settings.Settings, *slog.Logger) (*persistence.DB, fu
 // rehearseEmbedded is like OpenEmbedded, but neither locks nor changes the data directory.
 func rehearseEmbedded(set settings.Settings, _ *slog.Logger) (*persistence.DB, func() error, error) {
 	path := filepath.Join(set.Data.Dir, databaseFile)
-	if _, err := os.Stat(path); err != nil {
+	if _, err := os.Stat(path); err != nil && !exists(path+persistence.ChecksumSuffix) || restoresFromCopy(&set) {
 		path = "" // checkDataDir reports a directory that cannot be read
 	} else if err := checkOpenFile(path); err != nil {
 		return nil, nil, err
 	}
 	keys, _ := Keys(set.Config) // buildInputs reports invalid keys
-	db, err := persistence.RehearseFile(path, persistence.Options{Keys: keys})
+	o := persistence.Options{Keys: keys, Checksums: !hasOutdatedChecksums(set.Data.Dir) && !isDataDirLocked(set.Data.Dir)}
+	db, err := persistence.RehearseFile(path, o)
+	if empty := checkNotEmptied(set.Data.Dir); empty != nil {
+		if err == nil {
+			_ = db.Close() // it is in memory
+		}
+		err = empty
+	}
+	if errors.Is(err, persistence.ErrDamaged) && canRebuild(&set) {
+		db, err = persistence.RehearseFile("", o)
+	}
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, withRestoreAdvice(&set, err)
 	}
 	return db, db.Close, nil
 }
@@ -166,7 +186,7 @@ func (s *startup) rehearseStorage(ctx context.Context) {
 	switch file := filepath.Join(set.Data.Dir, databaseFile); {
 	case err == nil:
 		s.env.closers = append(s.env.closers, release)
-	case persistence.Foreign(file):
+	case errors.Is(err, persistence.ErrDamaged):
 		s.addAs("database_damaged", err, "file", file)
 	default:
 		s.add(err)

@@ -8,8 +8,10 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/node/internal/repair"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
@@ -31,12 +33,15 @@ type storagePart struct {
 	dbExisted  bool            // the embedded database existed before this startup
 	embeddedDB *persistence.DB // in the data directory
 	mainDB     *persistence.DB // stores configs, namespaces and users; external, or the embedded database
+
+	damage     atomic.Pointer[error]  // damage that this server cannot repair, or nil
+	lastRepair atomic.Pointer[string] // see repair.LastReason
 }
 
 // newStorage locks the data directory and opens the databases.
 func newStorage(ctx context.Context, e *env) (*storagePart, error) {
 	_, statErr := os.Stat(filepath.Join(e.settings.Data.Dir, databaseFile))
-	db, release, err := OpenEmbedded(e.settings, e.log) //nolint:contextcheck // opening a local file is not cancelable
+	db, release, err := e.openVerified(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -57,10 +62,10 @@ func OpenEmbedded(set settings.Settings, log *slog.Logger) (db *persistence.DB, 
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, lock.Close())
+			err = errors.Join(withRestoreAdvice(&set, err), lock.Close())
 		}
 	}()
-	if err = checkNoPendingRestore(set.Data.Dir); err != nil {
+	if err = errors.Join(checkNoPendingRestore(set.Data.Dir), repair.Complete(set.Data.Dir)); err != nil {
 		return nil, nil, err
 	}
 	if fs := networkFSType(set.Data.Dir); fs != "" {
@@ -74,14 +79,17 @@ func OpenEmbedded(set settings.Settings, log *slog.Logger) (db *persistence.DB, 
 	if err = markTakeover(&set); err != nil {
 		return nil, nil, err
 	}
-	if err = createPrivateFile(path); err != nil {
+	if restoresFromCopy(&set) {
+		err = os.RemoveAll(path + persistence.ChecksumSuffix)
+	}
+	if err = errors.Join(err, checkNotEmptied(set.Data.Dir)); err != nil {
 		return nil, nil, err
 	}
 	keys, err := Keys(set.Config)
 	if err != nil {
 		return nil, nil, err
 	}
-	if db, err = persistence.OpenFile(path, persistence.Options{Log: log, Keys: keys, Replayed: !set.Cluster.Standalone}); err != nil {
+	if db, err = persistence.OpenFile(path, persistence.Options{Log: log, Keys: keys, Replayed: !set.Cluster.Standalone, Checksums: true}); err != nil {
 		return nil, nil, err
 	}
 	if err = restrictPermissions(path); err != nil {

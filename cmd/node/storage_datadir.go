@@ -38,6 +38,9 @@ func openDataDir(dir string) (io.Closer, error) {
 		err = writePID(f)
 	}
 	if err == nil {
+		err = dropOutdatedChecksums(dir)
+	}
+	if err == nil {
 		err = resetTempDir(dir)
 	}
 	if err != nil {
@@ -101,7 +104,7 @@ func UseTemp(set settings.Settings) error {
 // behind.
 func resetTempDir(dir string) error {
 	dir = filepath.Join(dir, tempDir)
-	return errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700))
+	return errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700), createPrivateFile(filepath.Join(dir, checksumMarker)))
 }
 
 // writePID stores the process ID in the lock file, for describeLockHolder.

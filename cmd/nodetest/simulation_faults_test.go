@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"github.com/pharos-registry/pharos/test/damage"
 )
 
 // fault is a failure of one node. inject causes it, and returns a function that repairs it.
@@ -122,6 +124,18 @@ var faults = []fault{
 		s.setReachable(i, false)
 		s.lab.Nodes[i].Stop()
 		return func() { s.start(i) }
+	}},
+	{"damaged file", delaysReplication, isUnreachable, func(s *simulation, i int) func() {
+		description, apply := damage.Plan(s.lab.Nodes[i].Dir(), s.hostRandom)
+		s.unplug(i)
+		s.lab.Nodes[i].Stop()
+		if s.t.Log(description); apply() != nil {
+			s.failf("failed to %s", description)
+		}
+		return func() {
+			s.healNetwork()
+			s.start(i)
+		}
 	}},
 	{drainFault, noEffect, grantsGrace, func(s *simulation, i int) func() {
 		drain := func(method string) {

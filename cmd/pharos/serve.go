@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"sync"
 
 	"golang.org/x/term"
 
@@ -35,11 +36,15 @@ func serve(ctx context.Context, c *cli.Call) (err error) {
 	if l.Settings.Log.Format != settings.LogJSON && term.IsTerminal(int(os.Stderr.Fd())) {
 		o.Terminal = os.Stderr
 	}
-	n, err := node.New(l.Settings, o) //nolint:contextcheck // startup is not interruptible
-	if err != nil {
-		return err
+	tune := sync.OnceFunc(func() { tuneMemory(ctx, c.Env) })
+	for {
+		n, err := node.New(l.Settings, o) //nolint:contextcheck // startup is not interruptible
+		if err != nil {
+			return err
+		}
+		tune()
+		if err := errors.Join(n.Run(ctx), n.Close()); !errors.Is(err, node.ErrRepair) || ctx.Err() != nil {
+			return err
+		}
 	}
-	defer func() { err = errors.Join(err, n.Close()) }()
-	tuneMemory(ctx, c.Env)
-	return n.Run(ctx)
 }

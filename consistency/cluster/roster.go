@@ -62,7 +62,7 @@ func loadRoster(path string) (roster, error) {
 		err = json.Unmarshal(b, &r)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("failed to read the saved member list: %w", err)
+		return nil, fmt.Errorf("failed to read the saved member list %s: %w; restore or delete the file", path, err)
 	}
 	return r, nil
 }

@@ -22,6 +22,8 @@
 //     entries up to that index, so each command takes effect exactly once.
 //   - A node never skips a command that it cannot apply, unless the kind is marked as ignorable.
 //     It retries after [ErrAgain], and stops after any other error.
+//   - A node that has lost or damaged state does not vote: [Verify] rejects its files at startup,
+//     and later damage stops it with [ErrDamaged]. The checks are in the files named verify*.
 //   - The leader appends a command only if every server has announced support for it, and adds no
 //     server that is too old for the log or that has data from another log.
 //   - A write is retried only if it is certain that nothing was written. Otherwise, the caller gets

@@ -270,6 +270,9 @@ func (n *Node) loadAppliedIndexes() error {
 		applied[k] = index
 		highest = max(highest, index)
 	}
+	n.mu.Lock()
+	n.appliedIndex = min(n.appliedIndex, highest) // a snapshot may be older than the state that it replaced
+	n.mu.Unlock()
 	n.advanceApplied(highest, applied)
 	return nil
 }

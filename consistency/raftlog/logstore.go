@@ -27,8 +27,7 @@ const (
 type lazyLogStore struct {
 	raft.LogStore
 
-	blobs blobStore
-	path  string
+	disk *checkedStore // the same as LogStore
 
 	appendErr atomic.Pointer[error] // the result of the last StoreLogs; nil before the first
 
@@ -49,8 +48,8 @@ type entryInfo struct {
 
 var _ raft.LogStore = (*lazyLogStore)(nil)
 
-func newLazyLogStore(disk raft.LogStore, blobs blobStore, file string) *lazyLogStore {
-	return &lazyLogStore{LogStore: disk, blobs: blobs, path: file, commands: map[uint64]entryInfo{}}
+func newLazyLogStore(disk *checkedStore) *lazyLogStore {
+	return &lazyLogStore{LogStore: disk, disk: disk, commands: map[uint64]entryInfo{}}
 }
 
 // StoreLog implements raft.LogStore.
@@ -59,23 +58,21 @@ func (s *lazyLogStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.
 // StoreLogs implements raft.LogStore.
 func (s *lazyLogStore) StoreLogs(logs []*raft.Log) (err error) {
 	defer func() { s.appendErr.Store(new(err)) }()
-	stored, err := s.blobs.store(logs)
-	if err != nil {
+	if logs, err = withChecksums(logs); err != nil {
 		return err
 	}
-	if err := s.LogStore.StoreLogs(stored); err != nil {
+	if err := s.LogStore.StoreLogs(logs); err != nil {
 		return err
 	}
-	defer s.accountIO(sizeOf(stored))
+	defer s.accountIO(sizeOf(logs))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range logs {
 		if l.Type != raft.LogCommand {
 			continue
 		}
-		full := *l
 		s.forget(l.Index)
-		s.commands[l.Index] = entryInfo{term: l.Term, size: len(l.Data), cached: &full}
+		s.commands[l.Index] = entryInfo{term: l.Term, size: len(l.Data), cached: l}
 		s.totalBytes += len(l.Data)
 		if s.cachedBytes == 0 {
 			s.oldestCached = l.Index
@@ -101,9 +98,6 @@ func (s *lazyLogStore) trimCache(lastIndex uint64) {
 // DeleteRange implements raft.LogStore.
 func (s *lazyLogStore) DeleteRange(first, last uint64) error {
 	err := s.LogStore.DeleteRange(first, last)
-	if err == nil {
-		s.blobs.remove(first, last)
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range s.commands {
@@ -162,11 +156,8 @@ func (s *lazyLogStore) loadData(l *raft.Log) (*raft.Log, error) {
 	s.mu.Unlock()
 	if full == nil {
 		full = new(raft.Log)
-		err := s.LogStore.GetLog(l.Index, full)
-		if err == nil {
-			s.accountIO(len(full.Data))
-			err = s.blobs.load(full)
-		}
+		err := s.disk.getFull(l.Index, full)
+		s.accountIO(len(full.Data))
 		if err != nil {
 			s.mu.Lock() // GetLog may have cached the metadata just before the entry was deleted.
 			s.forget(l.Index)
@@ -217,7 +208,7 @@ func (s *lazyLogStore) accountIO(bytes int) {
 	}
 	s.mu.Unlock()
 	if overLimit {
-		releasePages(s.path)
+		releasePages(s.disk.path)
 	}
 }
 

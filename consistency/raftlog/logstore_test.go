@@ -2,7 +2,6 @@ package raftlog
 
 import (
 	"errors"
-	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -35,8 +34,8 @@ func TestLoadingDamagedEntryFails(t *testing.T) {
 		want   error
 	}{
 		{"intact", func(*store, string) error { return nil }, nil},
-		{"missing blob", func(_ *store, blob string) error { return os.Remove(blob) }, raft.ErrLogNotFound},
-		{"truncated blob", func(_ *store, blob string) error { return os.Truncate(blob, 10) }, io.ErrUnexpectedEOF},
+		{"missing blob", func(_ *store, blob string) error { return os.Remove(blob) }, ErrDamaged},
+		{"truncated blob", func(_ *store, blob string) error { return os.Truncate(blob, 10) }, ErrDamaged},
 		{"deleted entry", func(s *store, _ string) error { return s.logs.DeleteRange(1, 1) }, raft.ErrLogNotFound},
 		{"overwritten by a later leader", func(s *store, _ string) error { return s.logs.StoreLog(largeEntry(2)) }, raft.ErrLogNotFound},
 	} {
@@ -48,7 +47,7 @@ func TestLoadingDamagedEntryFails(t *testing.T) {
 			}
 			s = openTestStore(t, dir) // Reopen the store to empty its cache.
 			var l raft.Log
-			if err := errors.Join(s.logs.GetLog(1, &l), tt.damage(s, s.logs.blobs.path(&l))); err != nil {
+			if err := errors.Join(s.logs.GetLog(1, &l), tt.damage(s, s.bolt.blobs.path(&l))); err != nil {
 				t.Fatal(err)
 			}
 			if loaded, _, err := s.logs.loadBatch([]*raft.Log{&l}, maxApplyBytes); !errors.Is(err, tt.want) || (len(loaded) == 1) != (tt.want == nil) {
@@ -61,7 +60,7 @@ func TestLoadingDamagedEntryFails(t *testing.T) {
 func TestFailedAppendIsReportedUntilNextSuccess(t *testing.T) {
 	s := openTestStore(t, t.TempDir())
 	n := &Node{logs: s.logs}
-	if err := os.Remove(s.logs.blobs.dir); err != nil {
+	if err := os.Remove(s.bolt.blobs.dir); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.logs.StoreLog(largeEntry(1)); !errors.Is(err, fs.ErrNotExist) || !errors.Is(n.AppendError(), fs.ErrNotExist) {
@@ -70,7 +69,7 @@ func TestFailedAppendIsReportedUntilNextSuccess(t *testing.T) {
 	if err := s.logs.GetLog(1, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
 		t.Errorf("the log has an entry without its data: %v", err)
 	}
-	if err := errors.Join(os.Mkdir(s.logs.blobs.dir, 0o700), s.logs.StoreLog(largeEntry(1)), n.AppendError()); err != nil {
+	if err := errors.Join(os.Mkdir(s.bolt.blobs.dir, 0o700), s.logs.StoreLog(largeEntry(1)), n.AppendError()); err != nil {
 		t.Errorf("after the repair: %v", err)
 	}
 }

@@ -31,6 +31,7 @@ func testSnapshotToReturningNode(t *testing.T, slow time.Duration) {
 		l.startAndSettle()
 		lead := l.leader()
 		offline := l.nodes[(lead.i+1)%3]
+		offline.set("first", "v") // A state without any command is also restored from the local snapshot.
 		offline.stop()
 		offline.disk.restoreDelay = slow
 		for i := range 50 {

@@ -52,7 +52,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 			return ignoreIfCanceled(ctx, err)
 		}
 	}
-	if err := n.startRaft(s); err != nil {
+	if err := n.startRaft(s, empty); err != nil {
 		return err
 	}
 	g, gctx := errgroup.WithContext(ctx)
@@ -94,16 +94,17 @@ func (n *Node) setStore(s *store) {
 	n.mu.Unlock()
 }
 
-// startRaft starts Raft from the stored log and snapshots.
-func (n *Node) startRaft(s *store) error {
+// startRaft starts Raft from the stored log and snapshots. fresh means that this run created them.
+func (n *Node) startRaft(s *store, fresh bool) error {
 	if err := n.loadAppliedIndexes(); err != nil { // A bootstrap may have changed the state.
 		return err
 	}
 	c := n.opt.raftConfig()
 	var err error
-	if c.NoSnapshotRestoreOnStart, err = n.isStateCurrent(s); err != nil {
+	if c.NoSnapshotRestoreOnStart, err = n.isStateCurrent(s, fresh); err != nil {
 		return err
 	}
+	s.bolt.node = n
 	if n.raft, err = raft.NewRaft(c, fsm{n}, s.logs, s.bolt, s.snaps, n.transport); err != nil {
 		return fmt.Errorf("failed to start Raft: %w", err)
 	}

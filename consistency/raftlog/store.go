@@ -34,9 +34,9 @@ const (
 
 // store holds the on-disk log and snapshots.
 type store struct {
-	bolt  *raftboltdb.BoltStore
+	bolt  *checkedStore
 	logs  *lazyLogStore
-	snaps *raft.FileSnapshotStore
+	snaps snapshotStore
 }
 
 func openStore(o Options) (*store, error) {
@@ -69,7 +69,13 @@ func openStore(o Options) (*store, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("failed to open the Raft log: %w", err), bolt.Close())
 	}
-	return &store{bolt: bolt, logs: newLazyLogStore(bolt, blobs, filepath.Join(o.Dir, logFile)), snaps: snaps}, nil
+	disk := &checkedStore{BoltStore: bolt, path: filepath.Join(o.Dir, logFile), blobs: blobs}
+	term, err := disk.currentTerm()
+	if err != nil {
+		return nil, errors.Join(err, bolt.Close())
+	}
+	disk.mark = openMarkFile(o.Dir, term)
+	return &store{bolt: disk, logs: newLazyLogStore(disk), snaps: snapshotStore{snaps, o.Dir}}, nil
 }
 
 // removePartialSnapshots removes the snapshots that were being written or received when the process
@@ -82,7 +88,10 @@ func removePartialSnapshots(dir string) error {
 	return err
 }
 
-func (s *store) close() error { return s.bolt.Close() }
+func (s *store) close() error {
+	_ = s.bolt.mark.file.Close() // see markFile
+	return s.bolt.Close()
+}
 
 // bootstrapMarker is a file that exists while this node bootstraps a cluster. If it is found later,
 // the log may have the initial configuration but not the initial snapshot. No other node has used
@@ -106,7 +115,7 @@ func discardPartialBootstrap(dir string) error {
 		}
 		return err
 	}
-	return errors.Join(os.RemoveAll(filepath.Join(dir, logFile)), os.RemoveAll(filepath.Join(dir, "snapshots")), os.Remove(mark))
+	return errors.Join(os.RemoveAll(filepath.Join(dir, logFile)), os.RemoveAll(filepath.Join(dir, snapshotDir)), os.RemoveAll(markPath(dir)), os.Remove(mark))
 }
 
 // PeekLog reports what [HasLog] would report, but deletes nothing.
@@ -165,7 +174,7 @@ func orDefault[T comparable](v, d T) T {
 // isStateCurrent reports whether every Applier is at least as recent as the latest snapshot, or
 // there is no snapshot. Only then may Raft skip restoring the snapshot at startup. Otherwise, a
 // crash between receiving and restoring a snapshot would lose entries permanently.
-func (n *Node) isStateCurrent(s *store) (bool, error) {
+func (n *Node) isStateCurrent(s *store, bootstrapped bool) (bool, error) {
 	list, err := s.snaps.List()
 	if err != nil || len(list) == 0 {
 		return err == nil, err
@@ -181,7 +190,7 @@ func (n *Node) isStateCurrent(s *store) (bool, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for k, index := range h.Applied {
-		if n.appliedByKind[k] < index {
+		if n.appliedByKind[k] < index || !bootstrapped && n.appliedIndex == 0 { // the first snapshot has data, but no index
 			return false, nil
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -120,7 +121,7 @@ func growConfigs(ctx context.Context, s *growthServer, to int) error {
 		return fmt.Errorf("open the database: %w", err)
 	}
 	_, err = db.ExecContext(ctx, fmt.Sprintf(copyConfigSQL, max(1, s.size), to))
-	return errors.Join(err, db.Close())
+	return errors.Join(err, db.Close(), os.RemoveAll(filepath.Join(s.dir, "data", "pharos.db.check")))
 }
 
 // configProbes returns probes that read the existing config named by key, and that publish and

@@ -211,6 +211,23 @@ var conditionTable = [...]Condition{
 		Threshold: "A difference that is more than 30 seconds old.",
 	},
 	{
+		ID: "storage_damaged", Severity: Bad,
+		Title: Words{"Damaged data", "数据损坏"},
+		Text:  Words{"This server cannot repair its data: {error}", "该服务器无法自行修复数据：{error}"},
+		Cure: Words{
+			"Stop the server and move its data directory away. Restore a standalone server with `pharos storage restore`; a cluster node copies the data when it starts.",
+			"停止服务器并移走数据目录。单机请用 `pharos storage restore` 恢复；集群节点启动后会自动复制数据。",
+		},
+		Meaning: "The embedded database does not match its checksums. Requests that need the damaged part fail.",
+	},
+	{
+		ID: "storage_repaired", Severity: Warn,
+		Title:   Words{"Node rebuilt after damage", "节点因数据损坏而重建"},
+		Text:    Words{"This node found damage and moved its files to {dir}: {error}", "该节点发现数据损坏，已将文件移至 {dir}：{error}"},
+		Cure:    Words{"Check the node's disk. When the cluster is healthy, delete the directory `damaged` from the node's data directory.", "请检查该节点的磁盘。集群恢复正常后，删除该节点数据目录中的 `damaged` 目录。"},
+		Meaning: "A cluster node has replaced damaged files, and still keeps them.",
+	},
+	{
 		ID: "clock_skew", Severity: Warn, For: time.Minute,
 		Title: Words{"Clock skew", "时钟偏差"},
 		Text: Words{

@@ -23,9 +23,9 @@ var checks = [...]Check{
 		"Another process has locked the data directory.",
 	},
 	{
-		"database_damaged", Bad, "{file} is not an SQLite database.",
+		"database_damaged", Bad, "{file} is damaged.",
 		"Move the data directory aside. A cluster node then copies the data from the other nodes. Restore a standalone server from a backup with `pharos storage restore`.",
-		"The embedded database file is damaged. Only the file header is checked.",
+		"The embedded database file is malformed or does not match its checksums.",
 	},
 
 	// Checks of the links and differences between nodes.

@@ -48,6 +48,7 @@ func faults() []fault {
 		{name: "delays and losses", inject: degradeLinks},
 		{name: "full disk", inject: fillDisk, smallDisk: true},
 		{name: "wiped data directory", inject: wipeNode},
+		{name: "damaged file", inject: damageFile, weight: 2},
 		{name: "changed address", inject: changeAddress},
 		{name: "replaced member", inject: replaceNode},
 		{name: "rolling restart", inject: rollingRestart},

@@ -180,6 +180,8 @@ export const shell = {
       disk_low: 'The data directory has less free space than pharos.doctor.min-free-disk.',
       connections_high: 'A node has reached 70% of its connection limit.',
       memory_high: 'A node has reached 90% of its memory limit.',
+      storage_damaged: 'The embedded database does not match its checksums.',
+      storage_repaired: 'A node has replaced damaged files, and still keeps them.',
       clock_skew: 'The clock of a node differs from the other nodes by more than 1 second.',
       data_differs: 'Configs or services have differed between nodes for more than 30 seconds.',
       drained: 'A node is drained.',

@@ -182,6 +182,8 @@ export const shell: Pick<Dictionary, 'nav' | 'login' | 'palette' | 'thresholds' 
       disk_low: '数据目录的可用空间少于 pharos.doctor.min-free-disk。',
       connections_high: '节点的连接数达到上限的 70%。',
       memory_high: '节点的内存占用达到上限的 90%。',
+      storage_damaged: '内置数据库与其校验和不符。',
+      storage_repaired: '某个节点已替换损坏的文件，原文件仍保留着。',
       clock_skew: '某个节点的时钟与其他节点相差超过 1 秒。',
       data_differs: '节点间的配置或服务不一致超过 30 秒。',
       drained: '节点处于摘流状态。',

@@ -1,0 +1,67 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/node/internal/repair"
+	"github.com/pharos-registry/pharos/consistency/raftlog"
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/doctor"
+)
+
+// The pause after a scrub is scrubPauseFactor times as long as the scrub, within these limits.
+const (
+	scrubPauseFactor = 500
+	minScrubPause    = time.Minute
+	maxScrubPause    = 6 * time.Hour
+)
+
+// watchDamage verifies all stored data in the background, and handles the damage that reads find. It
+// returns damage that a restart can repair, and otherwise runs until ctx is canceled. raft may be nil.
+func (p *storagePart) watchDamage(ctx context.Context, raft *raftlog.Node) error {
+	timer := time.NewTimer(minScrubPause)
+	defer timer.Stop()
+	for {
+		var err error
+		p.lastRepair.Store(new(repair.LastReason(p.env.settings.Data.Dir)))
+		select {
+		case <-ctx.Done():
+			return nil
+		case err = <-p.embeddedDB.Damage():
+		case <-timer.C:
+			start := time.Now()
+			err = p.scrub(ctx, raft)
+			timer.Reset(min(max(scrubPauseFactor*time.Since(start), minScrubPause), maxScrubPause))
+		}
+		switch {
+		case err == nil || ctx.Err() != nil || errors.Is(err, raftlog.ErrDamaged): // Raft stops the node
+		case !errors.Is(err, persistence.ErrDamaged):
+			p.env.log.Warn("failed to verify stored data; will retry", "error", err)
+		case raft != nil && (!errors.Is(err, persistence.ErrWrongDigest) || *p.lastRepair.Load() != err.Error()):
+			return err
+		case p.damage.Swap(&err) == nil:
+			p.env.log.Error("found damaged data; requests that need it will fail", "error", withRestoreAdvice(&p.env.settings, err))
+		}
+	}
+}
+
+func (p *storagePart) scrub(ctx context.Context, raft *raftlog.Node) error {
+	if err := p.embeddedDB.Verify(ctx); err != nil {
+		return err
+	}
+	if p.damage.Store(nil); raft == nil {
+		return nil
+	}
+	return raft.Scrub(ctx)
+}
+
+func (p *storagePart) addDamageFindings(self string, found *doctor.Findings) {
+	if err := p.damage.Load(); err != nil {
+		found.Add("storage_damaged", self, "error", (*err).Error())
+	} else if reason := p.lastRepair.Load(); reason != nil && *reason != "" {
+		found.Add("storage_repaired", self, "error", *reason, "dir", filepath.Join(p.env.settings.Data.Dir, repair.Dir))
+	}
+}
