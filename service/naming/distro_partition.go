@@ -17,7 +17,7 @@ import (
 // minPartition is how long a member may be silent before renewals count as diverted, which restarts
 // grace periods. A stalling host misses single pings again and again, but its messages are only late.
 // One missed ping means up to 3 s of silence; a heartbeat can be 10 s late by default.
-const minPartition = 5 * time.Second
+const minPartition = 4 * time.Second
 
 // catchUpWindow is how long the nodes need to exchange their changes after a partition has healed.
 const catchUpWindow = 15 * time.Second
@@ -81,9 +81,10 @@ func isUnreachable(m *cluster.Member) bool {
 
 // watchMembers maintains the list of unreachable members until ctx is canceled. When a member
 // becomes unreachable, it removes that member's instances that were already registered again
-// elsewhere.
+// elsewhere. When a member returns, it forwards the heartbeats that this node handled in its place.
 func (s *Service) watchMembers(ctx context.Context) {
 	var before []string
+	alive := 0
 	for {
 		v := s.replicas.Members.View()
 		var now []string
@@ -96,7 +97,10 @@ func (s *Service) watchMembers(ctx context.Context) {
 		if slices.ContainsFunc(now, func(addr string) bool { return !slices.Contains(before, addr) }) {
 			s.eachEntry(func(e *entry) { s.removeSuperseded(e.key) })
 		}
-		before = now
+		if len(v.Alive()) > alive {
+			s.eachClient(s.queueRecentBeats)
+		}
+		before, alive = now, len(v.Alive())
 		select {
 		case <-ctx.Done():
 			return

@@ -37,6 +37,17 @@ func (r *replication) queueBeat(reg *registration) {
 	}
 }
 
+// queueRecentBeats queues c's heartbeats for an owner that may not have seen them.
+func (s *Service) queueRecentBeats(c *client) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, reg := range c.regs {
+		if c.ephemeral && lease.Now()-reg.lastBeat.Load() < reg.heartbeatTimeout() {
+			s.replicas.queueBeat(reg)
+		}
+	}
+}
+
 // Answers reports whether this node can handle a heartbeat locally for an instance that another
 // node owns. That requires a healthy replica that is not a mirror, and a timeout long enough for
 // forwarding. Answers is always false in standalone mode.
