@@ -43,6 +43,9 @@ type MySQLOptions struct {
 	// Mirror is the path of the read cache, a local file that serves reads during an outage. If it
 	// is empty, there is no read cache.
 	Mirror string
+	// Hold is how long the read cache keeps serving configs when many vanish without history; see
+	// [DB.Held]. Zero disables it.
+	Hold time.Duration
 	// OneGrayModel stores canary versions only in config_info_gray, if that table exists.
 	// Otherwise, writes also update the legacy beta and tag tables.
 	OneGrayModel bool
@@ -158,6 +161,7 @@ func openExternal(ctx context.Context, o ExternalOptions, rehearsal bool) (*DB, 
 		return d, nil
 	}
 	if e.cache != nil {
+		e.cache.holdTime = o.Hold
 		e.cache.prepare(ctx, err)
 	}
 	e.done.Go(func() { e.monitorPrimary(run) })
@@ -275,7 +279,7 @@ func (e *externalDB) querier(mode readMode) (querier, error) {
 				return err
 			}
 			defer free()
-			err = translateExternal(runQuery(ctx, c.db.Statement.ConnPool, query, args, fn))
+			err = translateExternal(c.query(ctx, query, args, fn))
 			if c.layout.lacksTableOf(query, err) {
 				return nil
 			}
@@ -334,7 +338,7 @@ func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
 	done := e.db.beginAttempt(op)
 	defer func() { done(err) }()
 	run := func(g *gorm.DB) (err error) {
-		res, err = op.run(&txn{g, c.layout, e.db.keyring})
+		res, err = e.db.runReinstating(ctx, &txn{g, c.layout, e.db.keyring}, op)
 		if f := fenceOf(ctx); err == nil && f != nil && f.Check != nil {
 			err = f.Check(ctx)
 		}

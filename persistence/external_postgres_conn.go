@@ -124,7 +124,7 @@ func (c *postgresConn) ExecContext(ctx context.Context, query string, args []dri
 // QueryContext implements driver.QueryerContext. In a SELECT, it replaces strings that PostgreSQL
 // cannot store with NULL, so that the query matches nothing instead of failing.
 func (c *postgresConn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
-	if strings.HasPrefix(query, "SELECT ") {
+	if strings.HasPrefix(strings.TrimPrefix(query, postgresPrimaryHint), "SELECT ") {
 		for i := range args {
 			if s, _ := args[i].Value.(string); !isValidPostgresText(s) {
 				args[i].Value = nil

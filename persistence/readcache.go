@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -28,11 +29,16 @@ type readCache struct {
 
 	syncNow chan struct{}
 
+	holdTime time.Duration // ExternalOptions.Hold
+	trusted  atomic.Bool   // the cache is a recent copy of this database, so it shows what has vanished
+
 	mu               sync.Mutex // guards the fields below
 	dirty            map[ConfigKey]bool
 	smallTablesDirty bool          // one of smallTables may have changed
 	needsFullSync    bool          // the next sync must compare all rows
 	pending          pendingWrites // content that the cache file does not have yet
+	hold             holdState
+	knownHistory     int64 // the highest history ID when the small tables were last copied
 }
 
 func openReadCache(path string, src *DB) (*readCache, error) {
@@ -53,6 +59,7 @@ func openReadCache(path string, src *DB) (*readCache, error) {
 // prepare updates the cache before the server starts serving, so that no content is missing if an
 // outage follows immediately. outage is the cause if the external database is already unavailable.
 func (c *readCache) prepare(ctx context.Context, outage error) {
+	originErr := c.loadOrigin(ctx)
 	var err error
 	if outage == nil {
 		err = c.sync(ctx)
@@ -60,7 +67,7 @@ func (c *readCache) prepare(ctx context.Context, outage error) {
 		c.src.log.Warn("external database is unavailable; serving reads from the local copy and rejecting writes", "error", outage)
 		err = c.db.Rehash(ctx, c.db.Apply) // no sync can replace the stale MD5s that an earlier release may have cached
 	}
-	if err != nil {
+	if err := errors.Join(originErr, err); err != nil {
 		c.src.log.Warn("failed to update local copy of external database", "error", err)
 	}
 }
@@ -81,7 +88,8 @@ func (c *readCache) markFilled(ctx context.Context) error {
 	if first {
 		c.src.log.Info("created local copy of external database for use during outages", "file", c.db.file.path)
 	}
-	return nil
+	c.trusted.Store(true)
+	return c.recordLastHistory(ctx)
 }
 
 func (c *readCache) close() error { return c.db.Close() }
@@ -92,9 +100,11 @@ func (c *readCache) recordWrite(op Op, res Result) {
 	c.mu.Lock()
 	switch op := op.(type) {
 	case PublishConfig:
+		delete(c.hold.configs, op.ConfigKey)
 		c.dirty[op.ConfigKey] = true
 		c.pending.put(op.ConfigKey, "", Text{MD5: op.MD5, Content: op.Content})
 	case RemoveConfig:
+		delete(c.hold.configs, op.ConfigKey)
 		c.dirty[op.ConfigKey] = true
 	case UpdateMetadata:
 		c.dirty[op.ConfigKey] = true
@@ -168,6 +178,7 @@ func (c *readCache) sync(ctx context.Context) error {
 	var err error
 	switch {
 	case all:
+		ctx := OnPrimary(ctx)
 		err = errors.Join(c.syncAllConfigs(ctx), c.syncAllGrays(ctx), c.syncSmallTables(ctx))
 		if err == nil {
 			err = errors.Join(c.markFilled(ctx), c.src.external.digests.save(c.db.file.path+digestMemoSuffix))
@@ -219,7 +230,10 @@ func (c *readCache) pollChanges(ctx context.Context, since time.Time) error {
 	if err := c.syncDiffering(ctx, slices.Collect(maps.Keys(keys))); err != nil {
 		return err
 	}
-	return c.syncSmallTables(ctx)
+	if err := c.syncSmallTables(ctx); err != nil {
+		return err
+	}
+	return c.recordLastHistory(ctx)
 }
 
 // syncDiffering copies the given configs whose digests differ from the cache. Rows with a timestamp
@@ -246,11 +260,7 @@ func (c *readCache) syncDiffering(ctx context.Context, keys []ConfigKey) error {
 
 // syncConfig copies one config and its canary versions.
 func (c *readCache) syncConfig(ctx context.Context, k ConfigKey) error {
-	row, err := c.src.LiveConfig(ctx, k)
-	if err != nil {
-		return err
-	}
-	grays, err := c.src.LiveGrays(ctx, k)
+	row, grays, err := c.readVersions(ctx, k)
 	if err != nil {
 		return err
 	}
@@ -260,6 +270,24 @@ func (c *readCache) syncConfig(ctx context.Context, k ConfigKey) error {
 	}
 	_, err = c.db.Apply(ctx, op)
 	return err
+}
+
+// readVersions reads a config for syncConfig. A plain read, which may reach a replica, is enough
+// if it returns the content that was just published.
+func (c *readCache) readVersions(ctx context.Context, k ConfigKey) (*ConfigInfo, []Gray, error) {
+	if before := c.pendingMD5(k); before != "" && !c.isHolding() {
+		row, grays, err := c.src.liveVersions(ctx, k)
+		if err != nil || row != nil && (row.MD5 == before || row.MD5 == c.pendingMD5(k)) {
+			return row, grays, err
+		}
+	}
+	return c.src.ServedConfig(ctx, k)
+}
+
+func (c *readCache) pendingMD5(k ConfigKey) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.pending.entries[pendingKey{k, ""}].MD5
 }
 
 // smallTables lists the tables that are replaced as a whole when they differ from the cache.
@@ -277,6 +305,7 @@ var smallTables = []struct{ table, cols string }{
 }
 
 func (c *readCache) syncSmallTables(ctx context.Context) error {
+	ctx = OnPrimary(ctx)
 	src, err := c.src.querier(liveOnly)
 	if err != nil {
 		return err
@@ -300,11 +329,22 @@ func (c *readCache) syncSmallTables(ctx context.Context) error {
 		if slices.EqualFunc(op.Rows, have, slices.Equal) {
 			continue
 		}
-		if _, err := c.db.Apply(ctx, op); err != nil {
+		if err := c.replaceTable(ctx, op); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// replaceTable applies op, unless the table is empty because a dump has not loaded the accounts yet.
+func (c *readCache) replaceTable(ctx context.Context, op mirrorTable) error {
+	if len(op.Rows) == 0 {
+		if held, err := c.src.HeldAccounts(ctx); err != nil || held != nil {
+			return err
+		}
+	}
+	_, err := c.db.Apply(ctx, op)
+	return err
 }
 
 // readTableAsStrings returns all rows of a table as strings, with nullMarker for NULL. It sorts

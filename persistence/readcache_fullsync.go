@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"slices"
 )
 
 // syncAllConfigs compares all configs and copies those that differ. It reads content only for
@@ -13,7 +14,7 @@ func (c *readCache) syncAllConfigs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := c.db.Apply(ctx, mirrorRows{IDs: gone}); err != nil {
+	if err := c.removeUnlessHeld(ctx, gone); err != nil {
 		return err
 	}
 	for len(stale) > 0 {
@@ -21,7 +22,7 @@ func (c *readCache) syncAllConfigs(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		op := mirrorRows{IDs: stale[:len(stale)-len(rest)], Configs: rows}
+		op := mirrorRows{Configs: rows}
 		for i := range rows {
 			op.Keys = append(op.Keys, rows[i].ConfigKey)
 		}
@@ -33,9 +34,25 @@ func (c *readCache) syncAllConfigs(ctx context.Context) error {
 	return nil
 }
 
+// removeUnlessHeld removes configs from the cache, except those that are held or exist again.
+func (c *readCache) removeUnlessHeld(ctx context.Context, gone []ConfigKey) error {
+	if len(gone) > 0 && c.canHold() {
+		n, err := c.updateHold(ctx)
+		if err != nil {
+			return err
+		}
+		gone = slices.DeleteFunc(gone, func(k ConfigKey) bool {
+			_, stored := n.stored[k]
+			return stored || c.isHeld(k)
+		})
+	}
+	_, err := c.db.Apply(ctx, mirrorRows{Keys: gone})
+	return err
+}
+
 // diffConfigs compares the cache with the external database in ID order. It returns the IDs of
-// configs that are missing or outdated in the cache, and of configs that exist only in the cache.
-func (c *readCache) diffConfigs(ctx context.Context) (stale, gone []int64, err error) {
+// configs that are missing or outdated in the cache, and the configs whose rows exist only in the cache.
+func (c *readCache) diffConfigs(ctx context.Context) (stale []int64, gone []ConfigKey, err error) {
 	cached, remote := configCursor{db: c.db}, configCursor{db: c.src}
 	for {
 		h, err := cached.current(ctx)
@@ -49,14 +66,14 @@ func (c *readCache) diffConfigs(ctx context.Context) (stale, gone []int64, err e
 			return nil, nil, err
 		case h == nil && t == nil:
 			return stale, gone, nil
-		case t == nil || h != nil && h.ID < t.ID:
-			gone = append(gone, h.ID)
+		case t == nil || h != nil && (h.ID < t.ID || h.ID == t.ID && h.ConfigKey != t.ConfigKey):
+			gone = append(gone, h.ConfigKey)
 			cached.pos++
 		case h == nil || t.ID < h.ID:
 			stale = append(stale, t.ID)
 			remote.pos++
 		default:
-			if h.MD5 != t.MD5 || !h.Modified.Equal(t.Modified) || h.ConfigKey != t.ConfigKey {
+			if h.MD5 != t.MD5 || !h.Modified.Equal(t.Modified) {
 				stale = append(stale, t.ID)
 			}
 			cached.pos++
@@ -139,11 +156,7 @@ func (c *readCache) syncAllGrays(ctx context.Context) error {
 		}
 	}
 	for k := range cached { // configs that differ or exist only in the cache
-		grays, err := c.src.LiveGrays(ctx, k)
-		if err != nil {
-			return err
-		}
-		if _, err := c.db.Apply(ctx, mirrorRows{GrayKeys: []ConfigKey{k}, Grays: grays}); err != nil {
+		if err := c.syncConfig(ctx, k); err != nil {
 			return err
 		}
 	}

@@ -8,7 +8,7 @@ import (
 // mirrorRows replaces rows in the read cache with rows from the external database. Its op code is
 // 0, because it is never written to the Raft log.
 type mirrorRows struct {
-	IDs      []int64     // IDs of the configs to remove
+	Park     []ConfigKey // configs to park; see firstParkedID
 	Keys     []ConfigKey // keys of the configs to remove
 	Configs  []ConfigInfo
 	GrayKeys []ConfigKey // configs whose canary versions are removed
@@ -18,8 +18,8 @@ type mirrorRows struct {
 func (mirrorRows) code() opCode { return 0 }
 
 func (r mirrorRows) run(tx *txn) (Result, error) {
-	for _, id := range r.IDs {
-		if err := tx.deleteConfigByID(id); err != nil {
+	for _, k := range r.Park {
+		if err := tx.parkConfig("data_id = ? AND group_id = ? AND tenant_id = ?", k.DataID, k.Group, k.Tenant); err != nil {
 			return Result{}, err
 		}
 	}
@@ -36,7 +36,7 @@ func (r mirrorRows) run(tx *txn) (Result, error) {
 		}
 	}
 	for _, c := range r.Configs {
-		if err := tx.deleteConfigByID(c.ID); err != nil { // the row may have been renamed with SQL
+		if err := tx.parkConfig("id = ?", c.ID); err != nil { // the ID was reused, or the row was renamed with SQL
 			return Result{}, err
 		}
 		// A name from a widened column does not fit. That config is read from the external database.
@@ -54,7 +54,7 @@ func (r mirrorRows) runGrays(tx *txn) error {
 		}
 	}
 	for _, g := range r.Grays {
-		if _, err := tx.exec("DELETE FROM config_info_gray WHERE id = ?", g.ID); err != nil {
+		if err := tx.parkGray(g.ID); err != nil {
 			return err
 		}
 		if err := tx.putGray(g); err != nil {

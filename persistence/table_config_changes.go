@@ -2,9 +2,10 @@ package persistence
 
 import (
 	"context"
-	"database/sql"
+	"math"
 	"slices"
 	"strings"
+	"time"
 )
 
 // HoldWriters blocks this node's writes to a config in an external database until release is
@@ -24,7 +25,8 @@ func (d *DB) Shared() bool { return d.external != nil }
 type Change struct {
 	ConfigKey
 
-	NID int64 // the history row's ID
+	NID      int64 // the history row's ID
+	Modified time.Time
 }
 
 // LastHistory returns the NID of the newest history row, or 0 if the history is empty.
@@ -41,16 +43,7 @@ func (d *DB) LastHistory(ctx context.Context) (nid int64, err error) {
 // order. It reads only the tail of the primary key, whereas ConfigsSince scans all configs.
 // Transactions can commit out of order, so rows with lower NIDs may still appear later.
 func (d *DB) HistorySince(ctx context.Context, afterNID int64, limit int) ([]Change, error) {
-	s, err := d.querier(liveOnly)
-	if err != nil {
-		return nil, err
-	}
-	return queryAll(ctx, s, "SELECT nid, data_id, group_id, tenant_id FROM his_config_info WHERE nid > ? ORDER BY nid LIMIT ?", []any{afterNID, limit},
-		func(r *sql.Rows, c *Change) error {
-			err := r.Scan(&c.NID, stringScanner{&c.DataID}, stringScanner{&c.Group}, stringScanner{&c.Tenant})
-			c.Tenant = s.layout.namespaceOf(c.Tenant)
-			return err
-		})
+	return d.HistoryIn(ctx, []IDRange{{First: afterNID + 1, Last: math.MaxInt64}}, limit)
 }
 
 // Digest identifies the state of a config and its canary versions, without their content.

@@ -42,7 +42,7 @@ func (d *DB) Text(ctx context.Context, k ConfigKey, gray, digest string) (string
 	if err != nil {
 		return "", err
 	}
-	return s.content(ctx, k, gray, digest)
+	return s.content(OnPrimary(ctx), k, gray, digest)
 }
 
 func (q querier) content(ctx context.Context, k ConfigKey, gray, digest string) (string, error) {

@@ -20,6 +20,7 @@
 //	  tracing      request tracing
 //	  internal/instanceplan  the instance writes of a dry run
 //	  internal/blocking    notice to the transport that a request is about to wait
+//	  internal/historytail new rows of the config history
 //	  internal/wallclock   stored times that a wrong clock may have produced
 //
 //	naming: base

@@ -1,7 +1,15 @@
 package node
 
 import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/doctor"
 	"github.com/pharos-registry/pharos/service/shared"
 )
 
@@ -25,4 +33,30 @@ func (p *configPart) watchSharedDatabase(users *auth.Service) {
 	}
 	p.follower = shared.New(o)
 	p.env.loops = append(p.env.loops, p.follower.Run)
+}
+
+// checkLostData reports the configs and changes that the external database no longer has.
+func (lc *localChecker) checkLostData(found *doctor.Findings) {
+	if lc.deps.follower == nil {
+		return
+	}
+	if held, until := lc.storage.mainDB.Held(); !until.IsZero() {
+		found.Add("configs_vanished", lc.self, "count", strconv.Itoa(len(held)), "configs", summarizeConfigs(held), "until", until.Format(time.RFC3339))
+	}
+	if lost := lc.deps.follower.LostChanges(); len(lost) > 0 {
+		found.Add("changes_lost", lc.self, "count", strconv.Itoa(len(lost)), "configs", summarizeConfigs(lost))
+	}
+}
+
+// summarizeConfigs names the first few configs in alphabetical order.
+func summarizeConfigs(keys []config.Key) string {
+	const limit = 5
+	names := make([]string, len(keys))
+	for i, k := range keys {
+		names[i] = cmp.Or(k.Tenant, "public") + "/" + k.Group + "/" + k.DataID
+	}
+	if slices.Sort(names); len(names) > limit {
+		names[limit] = "…"
+	}
+	return cmp.Or(strings.Join(names[:min(len(names), limit+1)], ", "), "-")
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/pharos-registry/pharos/service/doctor"
 	"github.com/pharos-registry/pharos/service/drain"
 	"github.com/pharos-registry/pharos/service/explain"
+	"github.com/pharos-registry/pharos/service/shared"
 )
 
 // buildDiagnosis builds the doctor and the services for explanations, drains and support bundles.
@@ -35,7 +36,7 @@ func (n *Node) buildDiagnosis() {
 		env: n.env, storage: n.storage, cluster: n.cluster, auth: n.auth, tls: n.tls, self: self,
 		deps: localCheckDeps{
 			connBudget: n.connBudget, copier: n.copier, backups: n.operations.backups,
-			consistency: n.operations.consistency, alarms: n.alarms.service,
+			consistency: n.operations.consistency, alarms: n.alarms.service, follower: n.config.follower,
 		},
 	}
 	if t := n.env.settings.Cluster.TLS; n.cluster.peer != nil && t.CertFile != "" {
@@ -115,6 +116,8 @@ type localChecker struct {
 }
 
 type localCheckDeps struct {
+	follower *shared.Follower // nil without an external database
+
 	connBudget  *conn.Budget
 	copier      *recoveryCopier // nil without an external database
 	backups     *backup.Service
@@ -146,6 +149,7 @@ func (lc *localChecker) checkAlarmConditions(ctx context.Context) (found doctor.
 	found.Load(lc.self, lc.deps.connBudget.Open(), maxConnections(lc.env.settings.Limits))
 	if lc.storage.mainDB != lc.storage.embeddedDB {
 		lc.checkDatabase(ctx, &found)
+		lc.checkLostData(&found)
 	}
 	if b := lc.deps.backups.Schedule(); b.Error != "" {
 		found.Add("backup_failing", lc.self, "target", b.Target, "error", b.Error)

@@ -141,7 +141,7 @@ func External(cfg settings.Settings) (persistence.ExternalOptions, error) {
 	set := cfg.Storage
 	keys, err := Keys(cfg.Config)
 	o := persistence.ExternalOptions{
-		Keys: keys, OneGrayModel: !cfg.Config.GrayCompatible, Layout: set.Layout, Zone: set.Zone,
+		Keys: keys, OneGrayModel: !cfg.Config.GrayCompatible, Layout: set.Layout, Zone: set.Zone, Hold: set.Hold,
 		Pool: persistence.Pool{
 			Max: set.Pool.Max, Idle: set.Pool.MinIdle, IdleTime: set.Pool.IdleTimeout, Lifetime: set.Pool.MaxLifetime,
 			Wait: set.Pool.ConnectionTimeout, Test: set.Pool.ValidationTimeout,

@@ -25,6 +25,8 @@ type Storage struct {
 
 	Layout string // pharos.db.layout: "2" or "3"; detected if empty
 	Zone   string // the time zone that Nacos would use here; empty means the process's zone
+
+	Hold time.Duration // pharos.db.hold-time: how long vanished configs are still served
 }
 
 // DataSource is one external database.
@@ -46,6 +48,7 @@ type Pool struct {
 
 func defaultStorage() Storage {
 	return Storage{
+		Hold: 30 * time.Minute,
 		Pool: Pool{
 			Max: 20, MinIdle: 2, ConnectionTimeout: 3 * time.Second, ValidationTimeout: 10 * time.Second,
 			IdleTimeout: 10 * time.Minute, MaxLifetime: 30 * time.Minute,
@@ -74,6 +77,7 @@ func (s *Storage) keys() []settingDef {
 	return append(
 		keys,
 		settingDef{name: "pharos.db.layout", doc: "How the external database stores the public namespace: `2` as in Nacos 1 and 2, or `3` as in Nacos 3. If unset, Pharos detects the layout.", value: oneOf(&s.Layout, "", "2", "3")},
+		settingDef{name: "pharos.db.hold-time", doc: "How long Pharos keeps serving configs when 10 or more vanish from the external database without history, as during a restore. In seconds or as a duration such as `1h`. 0 follows the database immediately.", value: seconds(&s.Hold, 0, 7*day)},
 		settingDef{name: pool + "maximumPoolSize", doc: "Maximum number of connections to each external database.", value: number(&s.Pool.Max, 1, 10_000)},
 		settingDef{name: pool + "minimumIdle", doc: "If greater than 0, all idle database connections stay open until they time out. If 0, at most 2 stay open.", value: number(&s.Pool.MinIdle, 0, 10_000)},
 		settingDef{name: pool + "connectionTimeout", env: []string{"DB_POOL_CONNECTION_TIMEOUT"}, doc: "Timeout for obtaining a database connection, in milliseconds.", value: millis(&s.Pool.ConnectionTimeout, time.Millisecond, time.Hour)},

@@ -48,6 +48,24 @@ var conditionTable = [...]Condition{
 		Meaning: "The last scheduled backup failed.",
 	},
 	{
+		ID: "configs_vanished", Severity: Bad,
+		Title: Words{"Configs vanished from the database", "配置从数据库中消失"},
+		Text: Words{
+			"The database is incomplete, so its missing accounts and {count} missing configs are served from the local copy until {until}: {configs}",
+			"数据库不完整，缺失的账号和 {count} 个缺失的配置由本地副本继续提供，直到 {until}：{configs}",
+		},
+		Cure:      Words{"If a dump is loading, wait for it. Otherwise, restore the database, or publish or delete these configs in Pharos.", "如果正在导入备份，请等待导入完成。否则请恢复数据库，或在 Pharos 中发布或删除这些配置。"},
+		Meaning:   "Configs or accounts vanished from the external database without history. Pharos serves them for `pharos.db.hold-time`.",
+		Threshold: "10 configs, or all configs together with the history.",
+	},
+	{
+		ID: "changes_lost", Severity: Bad,
+		Title:   Words{"Database lost changes", "数据库丢失变更"},
+		Text:    Words{"The database went backward and lost the last change of {count} configs: {configs}", "数据库发生回退，{count} 个配置的最近一次变更已丢失：{configs}"},
+		Cure:    Words{"Repeat the changes, which the node's log lists. If the restore was intended, silence this alarm.", "重新执行这些变更，节点日志中有完整列表。如果这是有意的恢复，请静默此告警。"},
+		Meaning: "A restore or a failover of the external database undid config changes in the last 24 hours, and they have not been repeated.",
+	},
+	{
 		ID: "change_set_stuck", Severity: Bad, For: time.Minute,
 		Title: Words{"Change set stuck", "变更集未完成"},
 		Text:  Words{"A change set in the namespace {name} was accepted but is not complete: {error}", "命名空间 {name} 中有一个变更集已被接受但尚未完成：{error}"},

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -41,24 +42,38 @@ type tableLoader struct {
 // reload reads all auth tables and installs the result.
 func (l *tableLoader) reload(ctx context.Context) error {
 	reload, changes := l.reloadCount.Add(1), l.changes.Load()
-	d, err := readAccounts(ctx, l.store, l.policy)
-	if err != nil {
-		return err
+	ctx = persistence.OnPrimary(ctx) // a lagging replica must not bring back revoked access
+	d, err := l.read(ctx, l.store)
+	if db, ok := l.store.(*persistence.DB); ok && err == nil && len(d.admins) == 0 { // a dump may be loading
+		var held *persistence.DB
+		if held, err = db.HeldAccounts(ctx); held != nil {
+			d, err = l.read(ctx, held)
+		}
 	}
-	revocations, err := l.store.Revocations(ctx)
-	if err != nil {
-		return err
+	if err == nil {
+		l.install(d, reload, changes)
 	}
-	ended, err := l.store.EndedSessions(ctx)
+	return err
+}
+
+func (l *tableLoader) read(ctx context.Context, store Store) (*snapshot, error) {
+	d, err := readAccounts(ctx, store, l.policy)
 	if err != nil {
-		return err
+		return nil, err
+	}
+	revocations, err := store.Revocations(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ended, err := store.EndedSessions(ctx)
+	if err != nil {
+		return nil, err
 	}
 	for _, c := range revocations {
 		d.cutoffs[c.User] = c.Before
 	}
 	d.revokedSessions = newRevokedSessions(ended)
-	l.install(d, reload, changes)
-	return nil
+	return d, nil
 }
 
 // install makes d the current snapshot, unless a reload that started later has already installed

@@ -62,7 +62,7 @@ func (s *Service) SetupState() (state SetupState) {
 	for name, u := range d.users {
 		state.Replaces = state.Replaces || u.stored && foldName(name) == foldName(AdminName)
 	}
-	state.NeedsCode = state.Replaces || d.hasAdminRole
+	state.NeedsCode = state.Replaces || d.hasAdminRole || len(d.admins) == 0 && s.tables.hadAdmin.Load() // a restore empties the tables
 	return state
 }
 

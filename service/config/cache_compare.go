@@ -73,6 +73,10 @@ func (s *Service) CompareRanges(ctx context.Context, ranges []persistence.IDRang
 			return stale, err
 		}
 	}
+	held, _ := s.db.Held()
+	for _, k := range held {
+		delete(rest, k)
+	}
 	n, err := s.Compare(ctx, slices.Collect(maps.Keys(rest)))
 	return stale + n, err
 }

@@ -40,6 +40,8 @@ func (l *loadState) drainOrphans(remove func(persistence.RemoveGray) error) erro
 // Load fills the cache with the metadata of all configs in the database. Writes that commit during
 // the load take precedence over the loaded rows.
 func (s *Service) Load(ctx context.Context) error {
+	ctx = persistence.OnPrimary(ctx)
+	held, _ := s.db.Held()
 	before := s.cache.snapshot()
 	seen := make(map[versionRef]bool, len(before))
 	if err := s.loadMainVersions(ctx, before, seen); err != nil {
@@ -48,10 +50,8 @@ func (s *Service) Load(ctx context.Context) error {
 	if err := s.loadGrays(ctx, before, seen); err != nil {
 		return fmt.Errorf("load gray configs: %w", err)
 	}
-	for k, it := range before {
-		if rest := withoutUnseen(k, it, seen); rest != it {
-			s.storeLoaded(k, it, rest)
-		}
+	if err := s.resolveUnseen(ctx, before, seen, held); err != nil {
+		return fmt.Errorf("load configs: %w", err)
 	}
 	s.loads.done.Store(true)
 	return nil

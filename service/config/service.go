@@ -137,7 +137,7 @@ func (s *Service) handleCommit(op persistence.Op, res persistence.Result) {
 	switch o := op.(type) {
 	case persistence.PublishConfig:
 		c := s.newCopy(&o.ConfigKey, o.Content, o.MD5, o.EncryptedDataKey, deref(res.Type), "", res.Time)
-		c.About = aboutAfterPublish(&o, &res)
+		c.About, c.committed = aboutAfterPublish(&o, &res), true
 		s.cache.setMainVersion(o.ConfigKey, c)
 	case persistence.UpdateMetadata:
 		s.cache.updateMetadata(&o)

@@ -18,9 +18,20 @@ type changeReport struct {
 	Found   []config.Key `json:"found,omitempty"` // those of Configs that the node did not write itself
 	Users   bool         `json:"users,omitempty"` // users, roles, permissions or token revocations changed
 	All     bool         `json:"all,omitempty"`   // there were too many changes to list
+
+	// MD5s has an element for each of Configs: the published MD5, or "" after any other change.
+	MD5s []string `json:"md5s,omitempty"`
 }
 
 func (c *changeReport) isEmpty() bool { return len(c.Configs) == 0 && !c.Users && !c.All }
+
+// md5 returns the published MD5 of Configs[i], or "" if it is unknown.
+func (c *changeReport) md5(i int) string {
+	if i < len(c.MD5s) {
+		return c.MD5s[i]
+	}
+	return ""
+}
 
 // written returns the configs that the reporting node wrote itself.
 func (c *changeReport) written() []config.Key {
@@ -38,6 +49,7 @@ func (c *changeReport) written() []config.Key {
 type changeBuffer struct {
 	mu           sync.Mutex          // guards the following fields
 	keys         map[config.Key]bool // true if the config was written, false if only found
+	md5s         map[config.Key]string
 	usersChanged bool
 	overflowed   bool
 }
@@ -48,7 +60,10 @@ func (b *changeBuffer) add(c *changeReport) {
 	b.usersChanged = b.usersChanged || c.Users
 	b.overflowed = b.overflowed || c.All
 	if b.keys == nil {
-		b.keys = map[config.Key]bool{}
+		b.keys, b.md5s = map[config.Key]bool{}, map[config.Key]string{}
+	}
+	for i, k := range c.Configs {
+		b.md5s[k] = c.md5(i)
 	}
 	for _, k := range c.Found {
 		if !b.keys[k] {
@@ -63,6 +78,7 @@ func (b *changeBuffer) add(c *changeReport) {
 	}
 	if b.overflowed {
 		clear(b.keys)
+		clear(b.md5s)
 	}
 }
 
@@ -71,10 +87,11 @@ func (b *changeBuffer) drain() changeReport {
 	defer b.mu.Unlock()
 	c := changeReport{Users: b.usersChanged, All: b.overflowed}
 	for k, written := range b.keys {
+		c.MD5s = append(c.MD5s, b.md5s[k])
 		if c.Configs = append(c.Configs, k); !written {
 			c.Found = append(c.Found, k)
 		}
 	}
-	b.keys, b.usersChanged, b.overflowed = nil, false, false
+	b.keys, b.md5s, b.usersChanged, b.overflowed = nil, nil, false, false
 	return c
 }

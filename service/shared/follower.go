@@ -18,6 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/internal/historytail"
 )
 
 // Options configures a Follower.
@@ -48,12 +49,16 @@ type Follower struct {
 	incoming      changeBuffer  // the changes that peers have reported
 	incomingReady chan struct{} // signals that incoming has changes; capacity 1
 
-	restored atomic.Bool // o.DB was restored, so its config history may have been replaced
+	restored atomic.Bool // changes may have been missed, so the next poll compares all configs
 
-	stamps stampTracker // used only by poll
+	// These fields are used only by poll.
+	stamps stampTracker
+	cursor *historytail.Cursor // nil until the first poll
+	hold   holdSummary         // the hold that the cache reflects
 
-	claims claims
-	stats  stats
+	journal journal
+	claims  claims
+	stats   stats
 }
 
 // New returns a Follower for o.DB. It immediately starts to accept reports from peers and to
@@ -69,6 +74,8 @@ func New(o Options) *Follower {
 		o.Full = 9 * time.Minute // and within the documented 10 minutes
 	}
 	f := &Follower{o: o, stamps: stampTracker{db: o.DB}, outgoingReady: make(chan struct{}, 1), incomingReady: make(chan struct{}, 1)}
+	f.journal.entries = map[config.Key]journalEntry{}
+	o.DB.Observe(f.recordWrite)
 	o.DB.ObserveRestore(func() { f.restored.Store(true) })
 	o.DB.ObserveAttempts(f.claims.begin)
 	if o.Peer != nil {
@@ -96,7 +103,7 @@ func (f *Follower) onCommit(op persistence.Op, res persistence.Result) {
 	var c changeReport
 	switch o := op.(type) {
 	case persistence.PublishConfig:
-		c.Configs = []config.Key{o.ConfigKey}
+		c.Configs, c.MD5s = []config.Key{o.ConfigKey}, []string{o.MD5}
 	case persistence.UpdateMetadata:
 		c.Configs = []config.Key{o.ConfigKey}
 	case persistence.RemoveConfig:
@@ -149,9 +156,9 @@ func (f *Follower) applyReports(ctx context.Context) {
 			}
 			continue
 		}
-		for _, k := range c.Configs {
+		for i, k := range c.Configs {
 			f.stats.reported.Add(1)
-			if err := f.o.Config.Refresh(ctx, k); err != nil {
+			if err := f.o.Config.RefreshPublished(ctx, k, c.md5(i)); err != nil {
 				f.logFailure(ctx, err)
 			}
 		}

@@ -7,17 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/config"
-)
-
-const (
-	// maxHistoryRows limits the config history rows in one poll. If the limit is reached, all configs
-	// are compared instead.
-	maxHistoryRows = 20_000
-	// commitWindow is how long a history row may still appear with a lower ID than existing rows,
-	// because transactions do not commit in the order in which they began.
-	commitWindow = 10 * time.Second
+	"github.com/pharos-registry/pharos/service/internal/historytail"
 )
 
 // Stats holds a Follower's counters since startup.
@@ -40,23 +31,26 @@ func (f *Follower) poll(ctx context.Context) {
 	defer history.Stop()
 	defer scan.Stop()
 	defer full.Stop()
-	t := historyTail{db: f.o.DB}
+	f.loadJournal(ctx)
+	defer f.saveJournal(ctx)
 	for {
 		var err error
 		select {
 		case <-ctx.Done():
 			return
 		case now := <-history.C:
-			if f.restored.Swap(false) {
-				t.started = false
+			if err = f.pollHistory(ctx, now); err != nil {
+				f.restored.Store(true) // the rows that were read may not have been applied
 			}
-			if err = f.pollHistory(ctx, &t, now); err != nil {
-				t.started = false // start over, because the rows marked as seen may not have been applied
-			}
+			f.saveJournal(ctx)
 		case <-scan.C:
-			err = f.scanModified(ctx)
+			if err = f.scanModified(ctx); err == nil {
+				err = f.findLosses(ctx, false)
+			}
 		case <-full.C:
-			err = f.compareAll(ctx)
+			if err = f.compareAll(ctx); err == nil {
+				err = f.findLosses(ctx, true)
+			}
 		}
 		if err != nil {
 			f.logFailure(ctx, err)
@@ -65,22 +59,83 @@ func (f *Follower) poll(ctx context.Context) {
 }
 
 // pollHistory reloads the configs that have new rows in the config history. It compares all configs
-// with the database instead if there are too many rows, or if t is starting or restarting.
-func (f *Follower) pollHistory(ctx context.Context, t *historyTail, now time.Time) error {
-	rows, all, err := t.readNew(ctx, now)
-	switch {
-	case err != nil:
+// with the database if a change may have been missed or lost.
+func (f *Follower) pollHistory(ctx context.Context, now time.Time) error {
+	all, err := f.followHistory(ctx, now)
+	if err != nil {
 		return err
-	case all:
-		return f.compareAll(ctx)
+	}
+	found := f.stats.found.Load()
+	if err := f.compare(ctx, f.journal.takeUnseen(now)); err != nil {
+		return err
+	}
+	all = f.restored.Swap(false) || all || f.stats.found.Load() > found
+	holdChanged, err := f.followHold(ctx, all)
+	if err != nil || !all && !holdChanged {
+		return err
+	}
+	if err := f.compareAll(ctx); err != nil {
+		return err
+	}
+	return f.findLosses(ctx, false)
+}
+
+// followHistory applies the new history rows, and reports whether all configs must be compared.
+func (f *Follower) followHistory(ctx context.Context, now time.Time) (all bool, err error) {
+	var batch historytail.Batch
+	if f.cursor != nil {
+		if batch, err = f.cursor.Read(ctx, f.o.DB); err != nil {
+			return false, err
+		}
+	}
+	if f.cursor == nil || batch.More {
+		end, err := historytail.End(ctx, f.o.DB)
+		if err == nil {
+			f.cursor = &end
+		}
+		return true, err
 	}
 	keys := map[config.Key]bool{}
-	for _, r := range rows {
+	for _, r := range batch.Rows {
 		keys[r.ConfigKey] = true
 	}
-	err = f.compare(ctx, slices.Collect(maps.Keys(keys)))
-	f.recordUnclaimed(ctx, rows, now)
-	return err
+	if err := f.compare(ctx, slices.Collect(maps.Keys(keys))); err != nil {
+		return false, err
+	}
+	for _, r := range batch.Rows {
+		f.journal.record(journalEntry{Key: r.ConfigKey, NID: r.NID, At: r.Modified.UnixMilli(), Digest: f.o.Config.Cache().Digest(r.ConfigKey)})
+	}
+	if !batch.Rewound && !f.restored.Load() {
+		f.recordUnclaimed(batch.Rows, now)
+	}
+	return batch.Rewound, nil
+}
+
+// holdSummary changes when a hold starts, makes progress or ends; see persistence.DB.Held.
+type holdSummary struct {
+	active  bool
+	configs int
+}
+
+// followHold updates the hold if there is one or if force is set, and reloads the caches if the hold
+// has changed.
+func (f *Follower) followHold(ctx context.Context, force bool) (changed bool, _ error) {
+	if force || f.hold.active {
+		if err := f.o.DB.UpdateHold(ctx); err != nil {
+			f.logFailure(ctx, err) // a broken read cache must not stop the comparison
+		}
+	}
+	held, until := f.o.DB.Held()
+	now := holdSummary{!until.IsZero(), len(held)}
+	if now == f.hold {
+		return false, nil
+	}
+	f.o.Auth.Stale()
+	if err := f.o.Config.Load(ctx); err != nil {
+		return false, err
+	}
+	f.hold = now
+	return true, nil
 }
 
 func (f *Follower) compare(ctx context.Context, keys []config.Key) error {
@@ -122,64 +177,4 @@ func (f *Follower) recordComparison(stale int, err error) error {
 		f.stamps.stamps = nil
 	}
 	return err
-}
-
-// historyTail follows the end of the config history. It does not rely on timestamps: a row is new
-// if its ID has not been seen before.
-type historyTail struct {
-	db           *persistence.DB
-	started      bool
-	lowWatermark int64          // no new row can appear at or below this ID
-	seen         map[int64]bool // the IDs greater than lowWatermark that have been read
-	watermarks   []watermark    // the highest ID at each recent poll, oldest first
-}
-
-// watermark is the highest history row ID at a point in time.
-type watermark struct {
-	at  time.Time
-	nid int64
-}
-
-// readNew returns the new history rows in ID order. It sets compareAll if every
-// config must be compared instead. That happens if there are too many rows, and whenever the tail
-// starts or restarts, because a write may have been missed.
-func (t *historyTail) readNew(ctx context.Context, now time.Time) (fresh []persistence.Change, compareAll bool, err error) {
-	if !t.started {
-		if t.lowWatermark, err = t.db.LastHistory(ctx); err != nil {
-			return nil, false, err
-		}
-		t.started, t.seen, t.watermarks = true, map[int64]bool{}, nil
-		return nil, true, nil
-	}
-	rows, err := t.db.HistorySince(ctx, t.lowWatermark, maxHistoryRows)
-	if err != nil {
-		return nil, false, err
-	}
-	if len(rows) == maxHistoryRows {
-		t.started = false // the next call restarts at the new end of the history
-		return nil, true, nil
-	}
-	last := t.lowWatermark
-	for _, r := range rows {
-		last = max(last, r.NID)
-		if !t.seen[r.NID] {
-			t.seen[r.NID] = true
-			fresh = append(fresh, r)
-		}
-	}
-	t.watermarks = append(t.watermarks, watermark{now, last})
-	t.advance(now)
-	return fresh, false, nil
-}
-
-// advance moves t.lowWatermark past the rows that were seen at least commitWindow ago.
-func (t *historyTail) advance(now time.Time) {
-	for len(t.watermarks) > 0 && now.Sub(t.watermarks[0].at) >= commitWindow {
-		t.lowWatermark, t.watermarks = t.watermarks[0].nid, t.watermarks[1:]
-	}
-	for nid := range t.seen {
-		if nid <= t.lowWatermark {
-			delete(t.seen, nid)
-		}
-	}
 }

@@ -32,6 +32,8 @@ type node struct {
 	config   *config.Service
 	auth     *auth.Service
 	follower *shared.Follower
+	db       *persistence.DB
+	stop     func()
 }
 
 func TestOneDatabase(t *testing.T) {
@@ -68,12 +70,20 @@ func host(i int) string { return "10.0.0." + strconv.Itoa(i) + ":7848" }
 
 func startNode(t *testing.T, s database.Server, name string, net *peertest.Network, i, n int, set func(*shared.Options)) *node {
 	t.Helper()
-	log := slog.New(slog.DiscardHandler)
-	keys := s.Settings(name)
+	return startNodeOn(t, storageOf(t, s.Settings(name)), net, i, n, set)
+}
+
+// storageOf returns the options for the database in keys, with a new read cache.
+func storageOf(t *testing.T, keys map[string]string) persistence.ExternalOptions {
+	t.Helper()
 	source := jdbc.Source{URL: keys["db.url.0"], User: keys["db.user.0"], Password: keys["db.password.0"]}
-	db, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{
-		Sources: []jdbc.Source{source}, Pool: persistence.Pool{Max: 10}, Log: log, Mirror: filepath.Join(t.TempDir(), "copy.db"),
-	})
+	return persistence.ExternalOptions{Sources: []jdbc.Source{source}, Pool: persistence.Pool{Max: 10}, Mirror: filepath.Join(t.TempDir(), "copy.db"), Hold: never}
+}
+
+func startNodeOn(t *testing.T, storage persistence.ExternalOptions, net *peertest.Network, i, n int, set func(*shared.Options)) *node {
+	t.Helper()
+	log := slog.New(slog.DiscardHandler)
+	db, err := persistence.OpenExternal(t.Context(), storage)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,7 +102,7 @@ func startNode(t *testing.T, s database.Server, name string, net *peertest.Netwo
 	if err != nil {
 		t.Fatal(err)
 	}
-	x := &node{t: t}
+	x := &node{t: t, db: db}
 	x.config = config.New(config.Options{
 		DB: db, Write: db.Apply, Log: log, MaxContent: 1 << 20, MaxGray: 10, Recount: never, RetentionDays: 30,
 		SearchQueue: 1, SearchThreads: 1, SearchWait: time.Second,
@@ -126,13 +136,14 @@ func startNode(t *testing.T, s database.Server, name string, net *peertest.Netwo
 			}
 		})
 	}
-	t.Cleanup(func() {
+	x.stop = sync.OnceFunc(func() {
 		stop()
 		group.Wait()
 		if err := db.Close(); err != nil {
 			t.Error(err)
 		}
 	})
+	t.Cleanup(x.stop)
 	return x
 }
 

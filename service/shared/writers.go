@@ -1,7 +1,6 @@
 package shared
 
 import (
-	"context"
 	"errors"
 	"maps"
 	"slices"
@@ -49,12 +48,12 @@ func (f *Follower) members() []string {
 
 // recordUnclaimed remembers the newest of rows that no write of this cluster accounts for. The
 // query that returned rows began at polled.
-func (f *Follower) recordUnclaimed(ctx context.Context, rows []persistence.Change, polled time.Time) {
+func (f *Follower) recordUnclaimed(rows []persistence.Change, polled time.Time) {
 	f.claims.forgetIfChanged(f.members())
 	rows = f.claims.filter(rows, polled)
 	for _, r := range rows[max(0, len(rows)-maxUnclaimed):] {
 		// Old rows come from a restored dump. The age limit is wider than any time zone error.
-		if h, err := f.o.DB.History(ctx, r.NID); err == nil && h != nil && polled.Sub(h.Modified) < unclaimedRetention {
+		if polled.Sub(r.Modified) < unclaimedRetention {
 			f.claims.add(Write{r.NID, r.ConfigKey, polled})
 		}
 	}

@@ -181,6 +181,8 @@ export const shell = {
       connections_high: 'A node has reached 70% of its connection limit.',
       memory_high: 'A node has reached 90% of its memory limit.',
       clock_skew: 'The clock of a node differs from the other nodes by more than 1 second.',
+      configs_vanished: '10 configs, or all configs together with the history, have vanished from the database.',
+      changes_lost: 'A restore or a failover of the database has undone a config change.',
       data_differs: 'Configs or services have differed between nodes for more than 30 seconds.',
       drained: 'A node is drained.',
       draft_waiting: 'A change request is waiting for approval.',

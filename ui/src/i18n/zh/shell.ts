@@ -183,6 +183,8 @@ export const shell: Pick<Dictionary, 'nav' | 'login' | 'palette' | 'thresholds' 
       connections_high: '节点的连接数达到上限的 70%。',
       memory_high: '节点的内存占用达到上限的 90%。',
       clock_skew: '某个节点的时钟与其他节点相差超过 1 秒。',
+      configs_vanished: '10 个配置，或全部配置连同历史记录，从数据库中消失。',
+      changes_lost: '数据库恢复或故障切换撤销了配置变更。',
       data_differs: '节点间的配置或服务不一致超过 30 秒。',
       drained: '节点处于摘流状态。',
       draft_waiting: '有变更申请等待审批。',

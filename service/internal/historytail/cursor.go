@@ -1,0 +1,179 @@
+// Package historytail follows the config history, and returns each new row once.
+//
+// It does not assume that row IDs follow time. Transactions commit out of order, and each server of
+// a distributed database such as TiDB takes IDs from its own block. A cursor therefore keeps reading
+// the ranges of IDs that were skipped.
+package historytail
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/internal/wallclock"
+)
+
+const (
+	// maxRows limits the rows in one read.
+	maxRows = 20_000
+	// maxGaps limits the blocks in a cursor, and separately its other gaps.
+	maxGaps = 64
+	// gapAge is how long a skipped ID may still belong to an open transaction.
+	gapAge = 5 * time.Minute
+	// minBlockSize is the number of skipped IDs from which a gap may be another server's block.
+	minBlockSize = 32
+	// blockSearchRows is the number of rows among which End looks for blocks.
+	blockSearchRows = 100_000
+)
+
+// Source is the part of persistence.DB that a cursor reads.
+type Source interface {
+	Shared() bool
+	HistoryIn(ctx context.Context, ranges []persistence.IDRange, limit int) ([]persistence.Change, error)
+	HistoryIDs(ctx context.Context, last int64, until time.Time, limit int) ([]int64, error)
+}
+
+// Cursor is a position in the history. It may be copied. Earlier releases read its JSON form, so
+// fields may only be added. Times are in Unix milliseconds.
+type Cursor struct {
+	Row     int64 `json:"row"`               // rows up to this ID have been read, except for Gaps
+	RowTime int64 `json:"rowTime,omitempty"` // the time of that row, which reveals a reused ID; 0 if unknown
+	Gaps    []gap `json:"gaps,omitempty"`    // highest first
+
+	// Row and RowTime before the last rewind. Rows up to both are not new when a dump brings them back.
+	OldRow  int64 `json:"oldRow,omitempty"`
+	OldTime int64 `json:"oldTime,omitempty"`
+}
+
+// gap is the unread IDs greater than After and less than Before.
+type gap struct {
+	After  int64 `json:"after"`
+	Before int64 `json:"before"`
+	Missed int64 `json:"missed,omitempty"` // when a read first skipped the IDs
+	Block  bool  `json:"block,omitempty"`  // the gap does not expire
+}
+
+// Batch is the result of a read.
+type Batch struct {
+	Rows    []persistence.Change // in ID order
+	More    bool                 // the next read continues with further rows
+	Rewound bool                 // the cursor's row is gone from the primary, after a restore or a purge
+}
+
+// End returns the position after all existing rows.
+func End(ctx context.Context, db Source) (c Cursor, _ error) {
+	ctx, limit := persistence.OnPrimary(ctx), 1
+	if db.Shared() {
+		limit = blockSearchRows
+	}
+	ids, err := db.HistoryIDs(ctx, 0, time.Time{}, limit)
+	if err != nil {
+		return c, err
+	}
+	if len(ids) < limit {
+		ids = append(ids, 0)
+	}
+	for i := 1; i < len(ids) && len(c.Gaps) < maxGaps; i++ {
+		if ids[i-1]-ids[i] > minBlockSize {
+			c.Gaps = append(c.Gaps, gap{ids[i], ids[i-1], time.Now().UnixMilli(), true})
+		}
+	}
+	c.Row = ids[0]
+	rows, err := db.HistoryIn(ctx, []persistence.IDRange{{First: c.Row, Last: c.Row}}, 1)
+	if len(rows) > 0 {
+		c.RowTime = rows[0].Modified.UnixMilli()
+	}
+	return c, err
+}
+
+// Read returns the unread rows, normally with one query. It advances c unless it fails.
+func (c *Cursor) Read(ctx context.Context, db Source) (b Batch, _ error) {
+	next := *c
+	rows, err := next.query(ctx, db)
+	if err == nil && !next.isIntact(rows) { // a replica may be lagging
+		ctx = persistence.OnPrimary(ctx)
+		rows, err = next.query(ctx, db)
+	}
+	if b.Rewound = err == nil && !next.isIntact(rows); b.Rewound {
+		if err = next.rewind(ctx, db); err == nil {
+			rows, err = next.query(ctx, db)
+		}
+	}
+	if err != nil {
+		return Batch{}, err
+	}
+	b.More = len(rows) == maxRows
+	known := next.Row
+	next.advance(rows, db.Shared())
+	b.Rows = slices.DeleteFunc(rows, func(r persistence.Change) bool {
+		return r.NID == known || r.NID <= next.OldRow && r.Modified.UnixMilli() <= next.OldTime
+	})
+	*c = next
+	return b, nil
+}
+
+// query returns the unread rows, and the cursor's own row.
+func (c *Cursor) query(ctx context.Context, db Source) ([]persistence.Change, error) {
+	ranges := append(make([]persistence.IDRange, 0, len(c.Gaps)+1), persistence.IDRange{First: c.Row, Last: math.MaxInt64})
+	for _, g := range c.Gaps {
+		ranges = append(ranges, persistence.IDRange{First: g.After + 1, Last: g.Before - 1})
+	}
+	return db.HistoryIn(ctx, ranges, maxRows)
+}
+
+// isIntact reports whether the result of query has the cursor's row, or was cut off before it.
+func (c *Cursor) isIntact(rows []persistence.Change) bool {
+	return c.Row == 0 || len(rows) == maxRows && rows[maxRows-1].NID < c.Row || slices.ContainsFunc(rows, func(r persistence.Change) bool {
+		return r.NID == c.Row && (c.RowTime == 0 || r.Modified.UnixMilli() == c.RowTime)
+	})
+}
+
+// rewind moves c back to the last remaining row that it has read.
+func (c *Cursor) rewind(ctx context.Context, db Source) error {
+	var until time.Time
+	if c.RowTime != 0 {
+		until = time.UnixMilli(c.RowTime)
+	}
+	ids, err := db.HistoryIDs(ctx, c.Row, until, 1)
+	c.OldRow, c.OldTime = max(c.OldRow, c.Row), min(max(c.OldTime, c.RowTime), time.Now().UnixMilli())
+	c.Row, c.RowTime = append(ids, 0)[0], 0
+	c.Gaps = slices.DeleteFunc(slices.Clone(c.Gaps), func(g gap) bool { return g.Before > c.Row })
+	return err
+}
+
+// advance marks the result of query as read. Only a shared database can fill a gap later.
+func (c *Cursor) advance(rows []persistence.Change, shared bool) {
+	now, readTo := time.Now().UnixMilli(), int64(math.MaxInt64)
+	if len(rows) == maxRows {
+		readTo = rows[maxRows-1].NID
+	}
+	open := slices.Clone(c.Gaps)
+	if n := len(rows); n > 0 && rows[n-1].NID >= c.Row {
+		open = append(open, gap{After: c.Row, Before: rows[n-1].NID + 1})
+		c.Row, c.RowTime = rows[n-1].NID, rows[n-1].Modified.UnixMilli()
+	}
+	var gaps []gap
+	for _, g := range open {
+		gaps = append(gaps, g.without(rows, now)...)
+	}
+	slices.SortFunc(gaps, func(a, b gap) int { return cmp.Compare(b.After, a.After) })
+	count := map[bool]int{}
+	c.Gaps = slices.DeleteFunc(gaps, func(g gap) bool {
+		count[g.Block]++
+		return g.Before <= readTo && (!shared || count[g.Block] > maxGaps || !g.Block && wallclock.Age(g.Missed) > gapAge)
+	})
+}
+
+// without returns the parts of g that rows leave empty.
+func (g gap) without(rows []persistence.Change, now int64) (parts []gap) {
+	for i := range rows {
+		if id := rows[i].NID; g.After < id && id < g.Before {
+			parts = append(parts, gap{g.After, id, now, id-g.After > minBlockSize})
+			g.After = id
+		}
+	}
+	return slices.DeleteFunc(append(parts, g), func(p gap) bool { return p.Before-p.After <= 1 })
+}

@@ -1,0 +1,181 @@
+package shared_test
+
+import (
+	"database/sql"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/consistency/peer/peertest"
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/config"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/service/shared"
+	"github.com/pharos-registry/pharos/test/database"
+	"github.com/pharos-registry/pharos/test/wait"
+)
+
+const manyConfigs = 14
+
+func numbered(i int) config.Key { return config.Key{Group: "G", DataID: fmt.Sprint("c", i)} }
+
+func pollOften(o *shared.Options) { o.Poll = 50 * time.Millisecond }
+
+// site is a cluster with manyConfigs configs and an administrator, and a dump of its database.
+type site struct {
+	t       *testing.T
+	raw     *sql.DB
+	storage []persistence.ExternalOptions
+	nodes   []*node
+}
+
+func newSite(t *testing.T, db database.Server, n int) *site {
+	t.Helper()
+	name := db.Create("nacos")
+	s := &site{t: t, raw: db.DB(name)}
+	for range n {
+		s.storage = append(s.storage, storageOf(t, db.Settings(name)))
+	}
+	s.restart(func(*shared.Options) {})
+	for i := range manyConfigs {
+		s.nodes[0].publish(numbered(i), "old")
+	}
+	_, err := s.nodes[0].auth.CreateAdmin(t.Context(), "a long password")
+	st.Must(t, err)
+	s.eachTable("UPDATE %s SET gmt_create = '2020-01-01', gmt_modified = '2020-01-01'", "config_info", "his_config_info")
+	s.eachTable("CREATE TABLE dump_%s AS SELECT * FROM %[1]s")
+	s.restart(pollOften) // completes the read caches
+	return s
+}
+
+// eachTable runs a statement on the given tables, or on all tables of the dump.
+func (s *site) eachTable(format string, tables ...string) {
+	if tables == nil {
+		tables = []string{"config_info", "his_config_info", "roles", "users"}
+	}
+	for _, table := range tables {
+		execSQL(s.t, s.raw, fmt.Sprintf(format, table))
+	}
+}
+
+func (s *site) restart(set func(*shared.Options)) {
+	for _, n := range s.nodes {
+		n.stop()
+	}
+	s.nodes = nil
+	net := peertest.NewNetwork()
+	for i := range s.storage {
+		s.nodes = append(s.nodes, startNodeOn(s.t, s.storage[i], net, i, len(s.storage), set))
+	}
+}
+
+// expect reloads every node, and checks the numbers of held and served configs.
+func (s *site) expect(held, served int) {
+	s.t.Helper()
+	for _, n := range s.nodes {
+		st.Must(s.t, n.config.Load(s.t.Context()))
+		st.Must(s.t, n.auth.Reload(s.t.Context()))
+		wait.Equal(s.t, "held configs", held, func() int { keys, _ := n.db.Held(); return len(keys) })
+		got := 0
+		for i := range manyConfigs {
+			st.Must(s.t, n.config.Refresh(s.t.Context(), numbered(i)))
+			if n.content(numbered(i), "") != "" {
+				got++
+			}
+		}
+		st.Equal(s.t, "served configs", got, served)
+		st.Equal(s.t, "has an administrator", n.auth.HasAdmin(), true)
+	}
+}
+
+func (s *site) awaitLost(want ...string) {
+	s.t.Helper()
+	wait.Equal(s.t, "lost changes", fmt.Sprint(want), func() string {
+		var names []string
+		for _, k := range s.nodes[0].follower.LostChanges() {
+			names = append(names, k.DataID)
+		}
+		slices.Sort(names)
+		return fmt.Sprint(names)
+	})
+}
+
+func TestDatabaseGoesBackward(t *testing.T) {
+	database.Each(t, func(t *testing.T, db database.Server) {
+		t.Helper()
+		t.Run("loading dump", func(t *testing.T) { newSite(t, db, 1).testLoadingDump() })
+		t.Run("writes to held configs", func(t *testing.T) { newSite(t, db, 3).testWritesToHeldConfigs() })
+		t.Run("lost changes", func(t *testing.T) { newSite(t, db, 1).testLostChanges() })
+		t.Run("deletions", func(t *testing.T) { newSite(t, db, 1).testDeletions() })
+	})
+}
+
+func (s *site) testLoadingDump() {
+	s.eachTable("TRUNCATE %s")
+	s.expect(manyConfigs, manyConfigs)
+	s.restart(pollOften)
+	s.expect(manyConfigs, manyConfigs)
+	s.eachTable("INSERT INTO %s SELECT * FROM dump_%[1]s WHERE data_id <> 'c0'", "config_info")
+	s.expect(1, manyConfigs)
+	s.eachTable("INSERT INTO %s SELECT * FROM dump_%[1]s", "his_config_info", "roles", "users")
+	s.storage[0].Hold = time.Millisecond
+	s.restart(pollOften)
+	s.expect(0, manyConfigs-1)
+}
+
+func (s *site) testWritesToHeldConfigs() {
+	ctx, n := s.t.Context(), s.nodes[0]
+	s.eachTable("TRUNCATE %s", "config_info", "his_config_info")
+	n.publish(app, "reuses an ID")
+	s.expect(manyConfigs, manyConfigs)
+	row, err := s.nodes[1].config.Detail(ctx, numbered(1))
+	st.Must(s.t, err)
+	st.Must(s.t, n.config.RemoveAll(ctx, []int64{row.ID}, config.Author{}, func(config.Key) error { return nil }))
+	st.Must(s.t, n.config.Remove(ctx, numbered(2), "", config.Author{}))
+	st.Must(s.t, n.config.Publish(ctx, config.Publish{Key: numbered(3), Content: "new", CASMD5: config.Digest("old")}))
+	for i, want := range []string{"old", "", "", "new"} {
+		awaitEverywhere(s.t, s.nodes, numbered(i), "", want)
+	}
+	s.expect(manyConfigs-3, manyConfigs-2)
+}
+
+func (s *site) testLostChanges() {
+	for _, stopped := range []bool{false, true} {
+		n := s.nodes[0]
+		n.publish(numbered(0), "new")
+		n.publish(app, "new")
+		st.Must(s.t, n.config.Remove(s.t.Context(), numbered(1), "", config.Author{}))
+		s.awaitLost()
+		if stopped {
+			n.stop()
+		}
+		execSQL(s.t, s.raw, "BEGIN; DELETE FROM config_info; INSERT INTO config_info SELECT * FROM dump_config_info; DELETE FROM his_config_info WHERE gmt_modified > '2020-01-02'; COMMIT")
+		if stopped {
+			s.restart(pollOften)
+		}
+		s.awaitLost("app", "c0", "c1")
+		awaitEverywhere(s.t, s.nodes, numbered(0), "", "old")
+	}
+}
+
+// Deletions with history, a few deletions with SQL, and a purge are neither held nor lost.
+func (s *site) testDeletions() {
+	s.nodes[0].publish(numbered(0), "new")
+	s.nodes[0].publish(numbered(1), "new")
+	s.nodes[0].stop()
+	execSQL(s.t, s.raw, "DELETE FROM his_config_info WHERE data_id = 'c0'; INSERT INTO his_config_info (id, data_id, group_id, tenant_id, content, op_type) "+
+		"SELECT id, data_id, group_id, tenant_id, content, 'D' FROM config_info WHERE data_id NOT IN ('c0', 'c1', 'c2'); DELETE FROM config_info WHERE data_id <> 'c0'")
+	s.restart(pollOften)
+	s.expect(0, 1)
+	for _, content := range []string{"a", "b"} { // the second poll shows that the first has finished
+		execSQL(s.t, s.raw, "DELETE FROM config_info WHERE data_id = 'c99'; INSERT INTO config_info (data_id, group_id, tenant_id, content) VALUES ('c99', 'G', '', '"+content+"'); "+
+			"INSERT INTO his_config_info (id, data_id, group_id, tenant_id, content, op_type) VALUES (0, 'c99', 'G', '', '', 'I')")
+		s.nodes[0].awaitContent(numbered(99), "", content)
+	}
+	s.awaitLost()
+	s.eachTable("DELETE FROM %s", "users", "roles")
+	st.Must(s.t, s.nodes[0].auth.Reload(s.t.Context()))
+	st.Equal(s.t, "has an administrator", s.nodes[0].auth.HasAdmin(), false)
+	st.Equal(s.t, "setup needs the code", s.nodes[0].auth.SetupState().NeedsCode, true)
+}
