@@ -98,6 +98,8 @@ type externalDB struct {
 	primary   atomic.Pointer[primaryHost] // nil while the database is unavailable
 	outageErr atomic.Pointer[error]       // cause of the most recent outage
 
+	wasNacos3 atomic.Bool // the last connection found the layout of Nacos 3
+
 	slots chan struct{} // semaphore for connections in use; nil means no limit
 
 	probeNow chan struct{} // requests an immediate probe

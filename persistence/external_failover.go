@@ -138,6 +138,7 @@ func (e *externalDB) probe(ctx context.Context) error {
 		}
 		c, err := e.connect(ctx, s)
 		if err == nil {
+			e.wasNacos3.Store(c.layout.publicTenantID != "")
 			e.primary.Store(c)
 			return nil
 		}

@@ -198,7 +198,8 @@ func (e *externalDB) detectPublicTenant(ctx context.Context, s *dataSource, lay 
 		return publicTenant, nil
 	}
 	all, err := readPublicPairs(ctx, s.db, lay)
-	if err == nil && len(all) == 0 && lay.hasAIResource && lay.hasGray { // only Nacos 3 creates these tables
+	// Only Nacos 3 creates these tables. Tables that a restore has emptied keep their layout.
+	if err == nil && len(all) == 0 && (lay.hasAIResource && lay.hasGray || e.wasNacos3.Load()) {
 		return publicTenant, nil
 	}
 	if err != nil || len(all) == 0 {

@@ -45,6 +45,9 @@ func (c *Cause) serviceKey() naming.Key {
 }
 
 func (c *Cause) resource() auth.Resource {
+	if c.Condition == "configs_vanished" || c.Condition == "changes_lost" { // like the audit log, these name configs of all namespaces
+		return auth.Resource{Fixed: "console/audit"}
+	}
 	switch s := c.Subject; s.Kind {
 	case subjectService:
 		return c.serviceKey().Resource()

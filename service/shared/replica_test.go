@@ -71,7 +71,7 @@ func (s *splitter) serve(ctx context.Context, client net.Conn) {
 func TestLaggingReplica(t *testing.T) {
 	t.Parallel()
 	if mariadb.IsMySQL() {
-		need.Missing(t, "MariaDB, for its replication commands")
+		need.Target(t, "test") // MySQL has other replication commands
 	}
 	primary := mariadb.Start(t, append(mariadb.Plain(), "--log-bin=bin", "--server-id=1")...)
 	replica := mariadb.Start(t, append(mariadb.Plain(), "--server-id=2")...)

@@ -1,0 +1,38 @@
+package storage
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
+)
+
+// The server reports a vanished config while it is held, and as lost when the hold has ended.
+func TestEmptiedDatabaseIsReported(t *testing.T) {
+	t.Parallel()
+	db := mariadb.Start(t)
+	set := db.Settings(db.Create("nacos"))
+	set["pharos.db.hold-time"] = "5s"
+	c := clientOf(server.Start(t, server.Options{Settings: set}))
+	c.send(t, apiRequest{"POST", "/v1/auth/users/admin", "password=" + adminPassword})
+	c.token = c.login(t, "password="+adminPassword)
+	status, body := c.publish(t.Context(), "a", "v1")
+	c.checkResponse(t, "publish", http.StatusOK, "true", status, body)
+	run := func(statements string) {
+		if _, err := db.DB("nacos").ExecContext(t.Context(), statements); err != nil {
+			t.Fatal(err)
+		}
+	}
+	run("INSERT INTO config_info (data_id, group_id, content) VALUES ('b', 'G', 'x'); INSERT INTO his_config_info (id, data_id, group_id, content, op_type) VALUES (0, 'b', 'G', 'x', 'I')")
+	wait.True(t, "a poll", func() bool { _, body := c.get(t.Context(), "b"); return body == "x" })
+	run("BEGIN; DELETE FROM his_config_info; DELETE FROM config_info; COMMIT")
+	for _, check := range []string{"configs_vanished", "changes_lost"} {
+		wait.True(t, check, func() bool {
+			_, report := c.send(t, apiRequest{method: "GET", path: "/v3/admin/core/doctor"})
+			return strings.Contains(report, `"check":"`+check+`"`) && strings.Contains(report, "public/G/a")
+		})
+	}
+}
