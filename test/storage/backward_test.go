@@ -17,8 +17,8 @@ func TestEmptiedDatabaseIsReported(t *testing.T) {
 	set := db.Settings(db.Create("nacos"))
 	set["pharos.db.hold-time"] = "5s"
 	c := clientOf(server.Start(t, server.Options{Settings: set}))
-	c.send(t, apiRequest{"POST", "/v1/auth/users/admin", "password=" + adminPassword})
-	c.token = c.login(t, "password="+adminPassword)
+	c.send(t, apiRequest{"POST", "/v1/auth/users/admin", "password=first-Lamp-17"})
+	c.token = c.login(t, "password=first-Lamp-17")
 	status, body := c.publish(t.Context(), "a", "v1")
 	c.checkResponse(t, "publish", http.StatusOK, "true", status, body)
 	run := func(statements string) {
