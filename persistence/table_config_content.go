@@ -45,7 +45,7 @@ func (d *DB) Text(ctx context.Context, k ConfigKey, gray, digest string) (string
 	if d.external == nil {
 		return d.verifiedText(ctx, s, k, gray, digest)
 	}
-	return s.content(ctx, k, gray, digest)
+	return s.content(OnPrimary(ctx), k, gray, digest)
 }
 
 func (q querier) content(ctx context.Context, k ConfigKey, gray, digest string) (string, error) {

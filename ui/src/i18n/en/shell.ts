@@ -183,6 +183,8 @@ export const shell = {
       storage_damaged: 'The embedded database does not match its checksums.',
       storage_repaired: 'A node has replaced damaged files, and still keeps them.',
       clock_skew: 'The clock of a node differs from the other nodes by more than 1 second.',
+      configs_vanished: '10 configs, or all configs together with the history, have vanished from the database.',
+      changes_lost: 'A restore or a failover of the database has undone a config change.',
       data_differs: 'Configs or services have differed between nodes for more than 30 seconds.',
       drained: 'A node is drained.',
       draft_waiting: 'A change request is waiting for approval.',
