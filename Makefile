@@ -14,6 +14,7 @@ FILES         ?= 1
 PAGES         ?= test/console-ui/*.test.mjs
 BENCH         ?= .
 PRODUCTS      ?= all
+DATABASES     ?= galera mysql-5.7 pgbouncer pgpool
 RUN           ?= .
 BIN           := $(CURDIR)/.bin
 LINT_VERSION  := v2.15.0
@@ -92,6 +93,7 @@ test-long: export PHAROS_TESTS := long
 test-long: coredns h2spec ## run the extended tests: more storage types, seeds, themes and SDKs, fuzzing, and a short benchmark run
 	$(MAKE) test
 	$(MAKE) test-mysql
+	$(MAKE) test-databases
 	PHAROS_TESTS= $(MAKE) race
 	$(MAKE) fuzz FUZZTIME=1000x # a count, because a time limit can stop a worker mid-input, which is reported as a failure
 	scripts/bench/run -seconds 1 -rounds 1 -n 1000 start notice ops auth push databases cluster
@@ -110,6 +112,10 @@ test-long: coredns h2spec ## run the extended tests: more storage types, seeds, 
 .PHONY: test-mysql
 test-mysql: build modules $(MYSQLD) ## run the storage tests on MySQL instead of MariaDB; uses the MYSQLD binary, or installs one with micromamba
 	@PHAROS_TEST_MYSQLD=$(MYSQLD) PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-skip 'Postgre|/PostgreSQL' ./persistence ./test/storage)
+
+.PHONY: test-databases
+test-databases: build modules ## run the storage tests on each of DATABASES: Galera, PgBouncer and Pgpool-II from Debian, and MySQL 5.7 from conda-forge
+	@for product in $(DATABASES); do PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(GC_ENV) test/database/run $$product || status=1; done; exit $${status:-0}
 
 coredns: $(BIN)/coredns ## build the CoreDNS binary that the DNS tests and benchmarks use
 

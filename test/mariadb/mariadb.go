@@ -23,6 +23,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -74,6 +75,9 @@ type Server struct {
 	cmd     *exec.Cmd     // nil for a server from PHAROS_TEST_MYSQL
 	done    chan struct{} // closed when the process has exited
 	admin   *sql.DB
+
+	galeraAddr  string // the address for other Galera nodes
+	galeraState string // the grastate.dat of a joining node
 }
 
 // Start starts a database server with extra mariadbd options, and waits until it responds. If
@@ -202,7 +206,7 @@ func (s *Server) launch() {
 		"--port=" + strconv.Itoa(s.Port), "--bind-address=127.0.0.1", "--skip-name-resolve", "--log-error=" + s.logFile(),
 		"--default-time-zone=+00:00", "--max-connections=500",
 		"--ssl-cert=" + s.certificatePath(), "--ssl-key=" + s.certificatePath(),
-	}, append(lightweightOptions(), s.options...)...)
+	}, slices.Concat(lightweightOptions(), s.prepareGalera(), s.options)...)
 	// The process must outlive the test's context, which is canceled before cleanups run.
 	cmd := exec.CommandContext(context.WithoutCancel(s.t.Context()), s.program(), args...)
 	cmd.SysProcAttr = diesWithParent()

@@ -33,11 +33,18 @@ func (s *Server) installMySQL(data string) {
 	}
 }
 
-// lightweightMySQLOptions is the equivalent of lightweightOptions for MySQL 8.0.30 or later.
+// lightweightMySQLOptions is the equivalent of lightweightOptions for MySQL 5.7, and 8.0.30 or later.
 func lightweightMySQLOptions() []string {
-	return []string{
-		"--innodb-redo-log-capacity=8M", "--innodb-log-buffer-size=2M", "--innodb-buffer-pool-size=32M", "--innodb-doublewrite=OFF",
+	options := []string{"--innodb-redo-log-capacity=8M"}
+	if need.Database() == need.MySQL57 {
+		options = []string{
+			"--innodb-log-file-size=24M", // a value is limited to a tenth of the two files
+			"--lc-messages-dir=" + filepath.Join(filepath.Dir(os.Getenv("PHAROS_TEST_MYSQLD")), "..", "share", "mysql"),
+		}
+	}
+	return append(options,
+		"--innodb-log-buffer-size=2M", "--innodb-buffer-pool-size=32M", "--innodb-doublewrite=OFF",
 		"--innodb-flush-log-at-trx-commit=2", "--innodb-flush-method=nosync", "--sync-binlog=0",
 		"--performance-schema=OFF", "--loose-mysqlx=OFF", "--secure-file-priv=NULL",
-	}
+	)
 }

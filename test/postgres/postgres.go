@@ -37,11 +37,13 @@ const (
 
 // Server is a PostgreSQL server that belongs to a test.
 type Server struct {
-	Port int
+	Port int // the port of the proxy, if there is one
 
 	t        testing.TB
 	cluster  Cluster
 	settings []string
+
+	parameters string // URL parameters that the proxy requires
 }
 
 // Start starts a database server with extra settings such as "ssl=off", and waits until it
@@ -53,6 +55,7 @@ func Start(tb testing.TB, settings ...string) *Server {
 	s.writeCertificate()
 	s.Restart()
 	s.Admin(fmt.Sprintf("CREATE ROLE %s LOGIN PASSWORD '%s'", user, password))
+	s.startProxy()
 	return s
 }
 
@@ -81,6 +84,7 @@ func (s *Server) Standby() *Server {
 	s.t.Helper()
 	other := prepare(s.t, s.settings)
 	other.Follow(s)
+	other.startProxy()
 	return other
 }
 
@@ -89,7 +93,7 @@ func (s *Server) Standby() *Server {
 func (s *Server) Follow(primary *Server) {
 	s.t.Helper()
 	s.must(os.RemoveAll(filepath.Join(s.cluster.Dir, "data")))
-	s.must(s.cluster.initDataDir(s.t.Context(), "pg_basebackup", "-h", primary.cluster.Dir, "-p", strconv.Itoa(primary.Port), "--write-recovery-conf", "--checkpoint=fast"))
+	s.must(s.cluster.initDataDir(s.t.Context(), "pg_basebackup", "-h", primary.cluster.Dir, "-p", strconv.Itoa(primary.cluster.Port), "--write-recovery-conf", "--checkpoint=fast"))
 	s.Restart()
 }
 
@@ -135,7 +139,7 @@ func (s *Server) Load(name, file string) {
 // DB opens a database until the test ends. The connection accepts several statements in one call.
 func (s *Server) DB(name string) *sql.DB {
 	s.t.Helper()
-	db, err := sql.Open("pgx", fmt.Sprintf("postgres://%s:%s@127.0.0.1:%d/%s?sslmode=disable&timezone=UTC", user, password, s.Port, name))
+	db, err := sql.Open("pgx", fmt.Sprintf("postgres://%s:%s@127.0.0.1:%d/%s?sslmode=disable&timezone=UTC", user, password, s.cluster.Port, name))
 	s.must(err)
 	s.t.Cleanup(func() { _ = db.Close() })
 	return db
@@ -148,7 +152,7 @@ func (s *Server) Settings(name string) map[string]string {
 		"spring.datasource.platform": "postgresql",
 		"db.num":                     "1",
 		"db.url.0": fmt.Sprintf("jdbc:postgresql://127.0.0.1:%d/%s?tcpKeepAlive=true&reWriteBatchedInserts=true&connectTimeout=120&socketTimeout=120&pharosTimeZone=UTC",
-			s.Port, name),
+			s.Port, name) + s.parameters,
 		"db.user.0":     user,
 		"db.password.0": password,
 
