@@ -121,15 +121,11 @@ func dumpTable(ctx context.Context, from querier, to *txn, table string, sourceC
 	if err != nil {
 		return err
 	}
-	rows, hasCompat := table, from.layout.publicTenantID != "" && slices.Contains(cols, "data_id")
-	if table == "config_info_gray" {
-		rows = from.layout.graySource()
-	}
-	if table == "config_info" {
-		source, _ := from.layout.configSource()
-		rows = strings.TrimPrefix(source, " FROM ")
-	} else if hasCompat {
-		rows += " WHERE tenant_id <> ''"
+	hasCompat := from.layout.publicTenantID != "" && slices.Contains(cols, "data_id")
+	rows := from.layout.dumpSource(table, hasCompat)
+	if table == "his_config_info" && from.layout.isHistoryByTime() { // renumber the rows, because the image is ordered by ID
+		cols = slices.DeleteFunc(cols, func(c string) bool { return c == "nid" })
+		rows += " ORDER BY " + from.layout.oldestFirst()
 	}
 	insert := insertInto(table, cols, 1) + ignoreRepeatedRows(table)
 	return from.eachRawRow(ctx, cols, rows, func(row []any) error {
@@ -150,6 +146,21 @@ func dumpTable(ctx context.Context, from querier, to *txn, table string, sourceC
 		_, err := to.exec(insert, row...)
 		return err
 	})
+}
+
+// dumpSource returns the FROM operand and WHERE clause that select the rows for dumpTable.
+func (l *layout) dumpSource(table string, hasCompat bool) string {
+	switch table {
+	case "config_info":
+		source, _ := l.configSource()
+		return strings.TrimPrefix(source, " FROM ")
+	case "config_info_gray":
+		table = l.graySource()
+	}
+	if hasCompat {
+		return table + " WHERE tenant_id <> ''"
+	}
+	return table
 }
 
 // ignoreRepeatedRows returns the suffix for inserting external rows into an SQLite table. Several
@@ -216,7 +227,7 @@ func (img Image) Load(ctx context.Context, to *DB, resumed bool, begin func() er
 		return err
 	}
 	// Taking the lock also waits for a killed process's transaction to end.
-	return withSchemaLock(ctx, c.db, func(g *gorm.DB) error {
+	return c.withSchemaLock(ctx, func(g *gorm.DB) error {
 		tables := slices.Sorted(maps.Keys(want))
 		have, err := (&txn{g, c.layout, nil}).querier().countRows(ctx, tables)
 		switch {

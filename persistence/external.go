@@ -91,6 +91,7 @@ type externalDB struct {
 	nacosVersion  int         // ExternalOptions.Nacos
 	zone          zoneResolver
 	digests       digestMemo
+	historyIDs    historyIDs
 
 	primary   atomic.Pointer[primaryHost] // nil while the database is unavailable
 	outageErr atomic.Pointer[error]       // cause of the most recent outage
@@ -331,6 +332,7 @@ func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
 	}
 	defer free()
 	var res Result
+	wasByTime := c.layout.isHistoryByTime()
 	done := e.db.beginAttempt(op)
 	defer func() { done(err) }()
 	run := func(g *gorm.DB) (err error) {
@@ -348,7 +350,7 @@ func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
 	if errors.Is(err, errNotRehearsed) {
 		return Result{N: 1}, nil
 	}
-	if c.connector.recycled.Load() {
+	if c.connector.recycled.Load() || !wasByTime && c.layout.isHistoryByTime() {
 		e.requestProbe()
 	}
 	if err != nil {

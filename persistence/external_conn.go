@@ -28,6 +28,7 @@ type connector struct {
 
 	sockets           socketTracker
 	lacksIdleVariable atomic.Bool // the server is MySQL, not MariaDB
+	fallbacks         fallbacks
 
 	generation  atomic.Int64 // incremented to replace all pooled connections
 	lastRecycle atomic.Int64 // time of the last recycle, in Unix nanoseconds
@@ -126,7 +127,8 @@ type conn struct {
 
 	connector          *connector
 	generation         int64
-	idleTimeoutSeconds int // the session's idle_transaction_timeout
+	idleTimeoutSeconds int  // the session's idle_transaction_timeout
+	hasSetTimeouts     bool // setMySQLTimeouts has sent a SET
 }
 
 // ResetSession implements driver.SessionResetter.

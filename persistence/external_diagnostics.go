@@ -19,6 +19,11 @@ type Doubts struct {
 
 	Unserved        string // IDs of config_info rows that have no name, or whose name another row takes
 	CaseInsensitive string // tables that ignore the case of names, with their collations
+
+	// The features that the database or its proxy has rejected since this node started.
+	NoIdleTimeout bool // session variables that limit idle transactions
+	NoSchemaLock  bool // GET_LOCK
+	NoReadOnly    bool // read-only transactions
 }
 
 // Doubts diagnoses the layout and time zone of an external database. It returns the zero value for
@@ -36,6 +41,8 @@ func (d *DB) Doubts(ctx context.Context) (Doubts, error) {
 		return Doubts{}, translateExternal(err)
 	}
 	found := Doubts{Zone: d.external.zone.mismatchedOffset(), CaseInsensitive: c.layout.caseInsensitiveTables()}
+	f := &c.connector.fallbacks
+	found.NoIdleTimeout, found.NoSchemaLock, found.NoReadOnly = f.pinsConnections.Load() || f.noIdleTimeout.Load(), f.noSchemaLock.Load(), f.noReadOnly.Load()
 	if found.Unserved, err = (&txn{c.db, c.layout, nil}).querier().unservedConfigs(ctx); err != nil {
 		return Doubts{}, err
 	}
@@ -45,7 +52,7 @@ func (d *DB) Doubts(ctx context.Context) (Doubts, error) {
 		found.Mistaken = cmp.Or(c.layoutSetting, d.external.layoutSetting) == "" && all.isMisdetected(c.layout)
 		found.Hidden = all.summarize(func(p publicPair) bool { return p.emptyTenant != nil && p.isInconsistent() || p.publicTenant == nil })
 	}
-	err = runQuery(ctx, c.db.Statement.ConnPool, "SELECT gmt_modified FROM his_config_info ORDER BY nid DESC LIMIT 1", nil, func(r *sql.Rows) error {
+	err = runQuery(ctx, c.db.Statement.ConnPool, "SELECT gmt_modified FROM his_config_info ORDER BY "+c.layout.newestFirst()+" LIMIT 1", nil, func(r *sql.Rows) error {
 		const skew = 10 * time.Minute // smaller differences are treated as clock skew
 		var last sql.NullTime
 		err := r.Scan(&last)

@@ -61,7 +61,7 @@ func lookUpError(err error) errorInfo {
 		return mysqlErrors[m.Number]
 	}
 	if p, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return lookUpSQLState(p.Code)
+		return lookUpPostgresError(p.Code, p.Message)
 	}
 	return errorInfo{}
 }

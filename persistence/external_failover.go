@@ -22,6 +22,7 @@ func (e *externalDB) start(ctx context.Context, o ExternalOptions) error {
 	if o.Takeover && !e.foreign {
 		e.markTakeover(ctx)
 	}
+	e.syncHistoryIDs(ctx)
 	return e.saveZone(ctx)
 }
 
@@ -74,6 +75,7 @@ func (e *externalDB) monitorPrimary(ctx context.Context) {
 			e.db.log.Warn("database server became read-only; reconnected to a writable server", "database", after.name)
 			e.db.notifyRestored()
 		}
+		e.syncHistoryIDs(ctx)
 		if after == nil {
 			timer.Reset(probeRetryInterval)
 		} else {
@@ -122,15 +124,10 @@ func (e *externalDB) probe(ctx context.Context) error {
 		}
 		s.probeErr.Store(nil)
 		if c := e.primary.Load(); c != nil && c.dataSource == s {
-			run := func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
-				ctx, cancel := context.WithTimeout(ctx, writeTimeout)
-				defer cancel()
-				return translateExternal(runQuery(ctx, s.db.Statement.ConnPool, query, args, fn))
-			}
 			// A Galera node without quorum rejects only statements that read a table.
-			err := run(ctx, "SELECT id FROM config_info LIMIT 1", nil, func(*sql.Rows) error { return nil })
+			err := s.probeQuery(ctx, "SELECT id FROM config_info LIMIT 1", nil, func(*sql.Rows) error { return nil })
 			if err == nil {
-				return c.layout.pharosTables.refresh(ctx, run)
+				return c.layout.pharosTables.refresh(ctx, s.probeQuery)
 			}
 			s.probeErr.Store(&err)
 			errs = append(errs, fmt.Errorf("%s: %w", s.name, err))
@@ -147,6 +144,19 @@ func (e *externalDB) probe(ctx context.Context) error {
 	e.outageErr.Store(&err)
 	e.primary.Store(nil)
 	return err
+}
+
+// probeQuery runs a query of a probe. It retries after a conflict, which is not an outage: Galera
+// aborts even a read when a schema change needs its table.
+func (s *dataSource) probeQuery(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	for try := 1; ; try++ {
+		err := runQuery(ctx, s.db.Statement.ConnPool, query, args, fn)
+		if classOf(err) != classConflict || try == maxTxAttempts/3 || !backOff(ctx, try) {
+			return translateExternal(err)
+		}
+	}
 }
 
 // checkHost returns an error if a host cannot be the primary. A read-only host is accepted if it is
@@ -197,11 +207,16 @@ func (s *dataSource) isReadOnly(ctx context.Context, pool gorm.ConnPool) (readOn
 // "on".
 func isSwitchedOn(value string) bool { return value != "0" && !strings.EqualFold(value, "OFF") }
 
-// ensureSchema creates the Nacos tables unless they exist. The connection g must hold the schema
-// lock.
+// ensureSchema creates the Nacos tables unless they exist. The connection g must come from
+// withSchemaLock.
 func (e *externalDB) ensureSchema(ctx context.Context, g *gorm.DB, s *dataSource) (*layout, error) {
-	if lay, hasTables, err := readLayout(ctx, g, s.loc); hasTables && err == nil || err != nil && !isSchemaPartial(ctx, g) {
-		return lay, err
+	if lay, hasTables, err := readLayout(ctx, g, s.loc); hasTables && err == nil {
+		return lay, nil
+	} else if err != nil && !isSchemaPartial(ctx, g) {
+		if lay, _, again := readLayout(ctx, g, s.loc); lay != nil && again == nil { // without the lock, another node may just have finished
+			return lay, nil
+		}
+		return nil, err
 	}
 	if err := createSchema(ctx, g); err != nil {
 		return nil, err
@@ -228,13 +243,13 @@ func (e *externalDB) connect(ctx context.Context, s *dataSource) (*primaryHost, 
 		return nil, publicError("no Nacos tables found; check the database name")
 	}
 	if !e.foreign && (!hasTables || err != nil) { // the database is empty, or another node may be creating the tables
-		err = withSchemaLock(ctx, s.db, func(g *gorm.DB) error {
+		err = s.withSchemaLock(ctx, func(g *gorm.DB) error {
 			lay, err = e.ensureSchema(ctx, g, s)
 			return err
 		})
 	}
-	if err == nil && lay.dialect == postgresDialect {
-		err = e.preparePostgres(ctx, (&txn{s.db, lay, nil}).querier())
+	if err == nil {
+		err = e.prepareDialect(ctx, (&txn{s.db, lay, nil}).querier())
 	}
 	if err == nil {
 		lay.digests = &e.digests
@@ -262,6 +277,15 @@ func (e *externalDB) connect(ctx context.Context, s *dataSource) (*primaryHost, 
 	}
 	e.logConnected(s, lay)
 	return &primaryHost{s, lay}, nil
+}
+
+// prepareDialect runs the steps of connect that differ between MySQL and PostgreSQL.
+func (e *externalDB) prepareDialect(ctx context.Context, q querier) error {
+	if q.layout.dialect == postgresDialect {
+		return e.preparePostgres(ctx, q)
+	}
+	q.layout.historyIDs = &e.historyIDs
+	return e.historyIDs.detect(ctx, q)
 }
 
 // migrateRows runs the row migrations that Nacos runs at startup.

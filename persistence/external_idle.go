@@ -3,12 +3,10 @@ package persistence
 import (
 	"context"
 	"database/sql/driver"
-	"errors"
 	"fmt"
 	"strconv"
 	"time"
 
-	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
 )
 
@@ -41,6 +39,9 @@ func idleTimeoutSeconds(ctx context.Context) int {
 // BeginTx begins a transaction with the idle timeout of ctx.
 func (c *conn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, error) {
 	if c.connector.setup.Postgres != nil {
+		if p, ok := c.driverConn.(*postgresConn); ok {
+			c.connector.fallbacks.noIdleTimeout.Store(!p.hasIdleTimeout)
+		}
 		return c.driverConn.BeginTx(ctx, o)
 	}
 	seconds := idleTimeoutSeconds(ctx)
@@ -48,7 +49,7 @@ func (c *conn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, erro
 	if err != nil {
 		return nil, err
 	}
-	tx, err := c.driverConn.BeginTx(ctx, o)
+	tx, err := c.beginMySQL(ctx, o)
 	switch {
 	case !restore:
 		return tx, err
@@ -67,9 +68,10 @@ func (c *conn) discard() { c.generation = -1 }
 // wait_timeout, which would also close the connection while it is idle in the pool. restore is true
 // if wait_timeout was changed and must be reset after the transaction.
 func (c *conn) setMySQLTimeouts(ctx context.Context, seconds int) (restore bool, err error) {
-	if seconds == c.idleTimeoutSeconds {
+	if seconds == c.idleTimeoutSeconds || c.connector.fallbacks.pinsConnections.Load() {
 		return false, nil
 	}
+	c.hasSetTimeouts = true
 	n := strconv.Itoa(seconds)
 	// MySQL rejects the whole statement without the cast.
 	const lockWait = ", SESSION innodb_lock_wait_timeout = CAST(LEAST(@@session.innodb_lock_wait_timeout, 5) AS UNSIGNED)"
@@ -87,15 +89,11 @@ func (c *conn) setMySQLTimeouts(ctx context.Context, seconds int) (restore bool,
 		return false, nil
 	}
 	_, err = c.ExecContext(ctx, "SET @pharos_wait_timeout = @@session.wait_timeout, SESSION wait_timeout = "+n+lockWait, nil)
+	c.connector.fallbacks.noIdleTimeout.Store(isRejectedByServer(err))
 	if isRejectedByServer(err) { // a proxy or another product; continue without the limit
 		return false, nil
 	}
 	return err == nil, err
-}
-
-func isRejectedByServer(err error) bool {
-	_, ok := errors.AsType[*mysql.MySQLError](err)
-	return ok && classOf(err) != classUnavailable
 }
 
 // mysqlTx restores wait_timeout when it ends.
@@ -150,8 +148,15 @@ type postgresTx struct {
 	tx  pgx.Tx
 }
 
-// Commit implements driver.Tx.
-func (t *postgresTx) Commit() error { return t.tx.Commit(t.ctx) }
+// Commit implements driver.Tx. It closes the connection after a failure, because Pgpool-II would
+// treat the next transaction on it as aborted.
+func (t *postgresTx) Commit() error {
+	err := t.tx.Commit(t.ctx)
+	if err != nil {
+		_ = t.tx.Conn().Close(t.ctx)
+	}
+	return err
+}
 
 // Rollback implements driver.Tx.
 func (t *postgresTx) Rollback() error { return t.tx.Rollback(t.ctx) }

@@ -146,15 +146,20 @@ func errSchemaLocked() error {
 }
 
 // withSchemaLock runs fn on a connection that holds the database-wide schema lock, which serializes
-// nodes that start together.
-func withSchemaLock(ctx context.Context, g *gorm.DB, fn func(g *gorm.DB) error) error {
-	if dialectOf(g) == postgresDialect {
-		return withPostgresSchemaLock(ctx, g, fn)
+// nodes that start together. If the server rejects GET_LOCK, fn runs without the lock.
+func (s *dataSource) withSchemaLock(ctx context.Context, fn func(g *gorm.DB) error) error {
+	if dialectOf(s.db) == postgresDialect {
+		return withPostgresSchemaLock(ctx, s.db, fn)
 	}
-	return g.WithContext(ctx).Connection(func(g *gorm.DB) error {
+	return s.db.WithContext(ctx).Connection(func(g *gorm.DB) error {
 		const name = "LEFT(CONCAT('pharos schema ', DATABASE()), 64)" // lock names are limited to 64 characters
 		var held sql.NullInt64
 		err := runQuery(ctx, g.Statement.ConnPool, "SELECT GET_LOCK("+name+", "+strconv.Itoa(schemaLockSeconds)+")", nil, func(r *sql.Rows) error { return r.Scan(&held) })
+		if isRejectedByServer(err) {
+			s.connector.fallbacks.noSchemaLock.Store(true)
+			s.connector.log.Warn("database rejects GET_LOCK; continuing without the schema lock", "database", s.name, "error", err)
+			return fn(g)
+		}
 		if err != nil {
 			return err
 		}
@@ -184,7 +189,12 @@ func execSchemaFile(ctx context.Context, g *gorm.DB, name string) error {
 		if strings.TrimSpace(stmt) == "" {
 			continue
 		}
-		if _, err := g.Statement.ConnPool.ExecContext(ctx, stmt); err != nil {
+		const keyTooLong, columnTooLong = 1071, 1709 // ER_TOO_LONG_KEY, ER_INDEX_COLUMN_TOO_LONG
+		_, err := g.Statement.ConnPool.ExecContext(ctx, stmt)
+		if hasErrorNumber(err, keyTooLong) || hasErrorNumber(err, columnTooLong) {
+			return fmt.Errorf("%w: %w", publicError("the database server limits the length of index keys; set innodb_large_prefix=ON, innodb_file_format=Barracuda and innodb_default_row_format=DYNAMIC"), err)
+		}
+		if err != nil {
 			return err
 		}
 	}

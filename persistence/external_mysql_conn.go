@@ -57,7 +57,7 @@ func (c *conn) ExecContext(ctx context.Context, query string, args []driver.Name
 			return nil, e
 		}
 	}
-	return res, err
+	return res, c.checkPinned(err)
 }
 
 // SizeError is returned for a value that exceeds MySQL's max_allowed_packet.

@@ -57,6 +57,8 @@ var mysqlErrors = map[uint16]errorInfo{
 	1180: {class: classConflict, reason: reasonClusterRejected}, // ER_ERROR_DURING_COMMIT; Galera: the node left its cluster during the commit
 	3100: {class: classConflict, reason: reasonClusterRejected}, // ER_RUN_HOOK_ERROR; Group Replication: the member is leaving, or group_replication_transaction_size_limit is exceeded
 
+	errorPinned: {class: classConflict, reason: "ProxySQL has pinned the connection to another host group; remove sessionVariables from db.url, or route all statements to the primary"},
+
 	1290: {class: classReadOnly, reason: reasonReadOnly}, // ER_OPTION_PREVENTS_STATEMENT: --read-only, --super-read-only; Aurora during fail-over (go-sql-driver, rejectReadOnly)
 	1792: {class: classReadOnly, reason: reasonReadOnly}, // ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION
 	1836: {class: classReadOnly, reason: reasonReadOnly}, // ER_READ_ONLY_MODE: innodb_read_only

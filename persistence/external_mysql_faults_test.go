@@ -15,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
@@ -69,6 +70,7 @@ func TestMySQLErrors(t *testing.T) {
 // statement-based binary logging rejects that level.
 func TestMySQLConflictWithStatementBinlog(t *testing.T) {
 	t.Parallel()
+	need.NotOn(t, "Galera requires binlog_format=ROW", need.Galera)
 	s := mariadb.Start(t, "--log-bin", "--server-id=1", "--binlog-format=STATEMENT", "--log-bin-trust-function-creators")
 	o := optionsFor(s, s.Create("nacos"), "")
 	o.Pool.Max = 1

@@ -19,6 +19,7 @@ func startMySQL(t *testing.T, options ...string) *mariadb.Server {
 
 // Managed MySQL services often set sql_require_primary_key.
 func TestMySQLRequiresPrimaryKeys(t *testing.T) {
+	need.NotOn(t, "sql_require_primary_key is new in MySQL 8.0", need.MySQL57)
 	s := startMySQL(t, "--sql-require-primary-key=ON")
 	for name, fn := range operationTests {
 		t.Run(name, func(t *testing.T) { fn(t, openExternal(t, optionsFor(s, s.Create("nacos"), ""))) })

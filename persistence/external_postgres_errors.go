@@ -1,5 +1,7 @@
 package persistence
 
+import "strings"
+
 // sqlStates classifies PostgreSQL SQLSTATE codes. A two-character key covers a whole class of
 // codes. The names come from "Appendix A. PostgreSQL Error Codes" in the PostgreSQL manual, which
 // is also installed as errcodes.txt.
@@ -45,6 +47,20 @@ var sqlStates = map[string]errorInfo{
 }
 
 const reasonPooler = "the connection pooler does not support prepared statements; add prepareThreshold=0 to db.url"
+
+// lookUpPostgresError describes an error of PostgreSQL or PgBouncer. PgBouncer uses one code for all
+// of its own errors.
+func lookUpPostgresError(code, message string) errorInfo {
+	const protocolViolation = "08P01"
+	switch {
+	case code != protocolViolation:
+	case strings.HasSuffix(message, "authentication failed"):
+		return errorInfo{classMisconfigured, reasonLogin}
+	case strings.HasPrefix(message, "unsupported startup parameter"):
+		return errorInfo{classMisconfigured, "the connection pooler rejects currentSchema and options in db.url; set them with ALTER ROLE instead"}
+	}
+	return lookUpSQLState(code)
+}
 
 // lookUpSQLState describes an SQLSTATE code, falling back to its two-character class.
 func lookUpSQLState(code string) errorInfo {

@@ -153,6 +153,7 @@ func testUsersWithoutAKey(t *testing.T, s *postgres.Server, name string) {
 
 func testPostgresStartupErrors(t *testing.T, s *postgres.Server) {
 	t.Helper()
+	need.NotOn(t, "the proxy handles TLS and logins instead of PostgreSQL", need.PgBouncer, need.Pgpool)
 	name := createNacosDatabase(s, "plugin-2.2")
 	opens := func(o persistence.ExternalOptions, want string) {
 		t.Helper()
@@ -251,6 +252,7 @@ func testNUL(t *testing.T, s *postgres.Server) {
 // Tables are looked up along the search path and created in its first schema.
 func testSearchPath(t *testing.T, s *postgres.Server) {
 	t.Helper()
+	need.NotOn(t, "PgBouncer rejects search_path as a startup parameter", need.PgBouncer)
 	name := createNacosDatabase(s, "nacos-3.2")
 	mustExec(t, s, name, "CREATE SCHEMA nacos; CREATE SCHEMA other") // "nacos" is the user's name, so it precedes public
 	for parameters, want := range map[string]int64{"": 1, "&currentSchema=other": 0, "&options=-c%20search_path=other": 0} {

@@ -37,6 +37,8 @@ type layout struct {
 	hash    contentHash // the function with which an external database hashes content
 	digests *digestMemo // may be nil
 
+	historyIDs *historyIDs // only for MySQL
+
 	pharosTables *pharosTables // nil for SQLite, which has all Pharos tables
 }
 

@@ -46,8 +46,7 @@ func (t *txn) addHistory(h historyRow) error {
 		}
 		q, marks, args = q+", publish_type, gray_name, ext_info", marks+",?,?,?", append(args, kind, h.grayName, withNote(h.extInfo, h.writer))
 	}
-	_, err := t.exec(q+marks+")", args...)
-	return err
+	return t.insertHistory(h.id, h.writer.Time, q+marks+")", args...)
 }
 
 // copyToHistory inserts a history row with the config's state before the op. The content is copied
@@ -69,8 +68,7 @@ func (t *txn) copyToHistory(old *storedConfig, writer Writer, op string) error {
 		q += ", publish_type, gray_name, ext_info"
 		sel, args = sel+", 'formal', '', ?", append(args, withNote(old.extInfo(), writer))
 	}
-	_, err := t.exec(q+sel+" FROM config_info WHERE id = ?", append(args, old.id)...)
-	return err
+	return t.insertHistory(old.id, writer.Time, q+sel+" FROM config_info WHERE id = ?", append(args, old.id)...)
 }
 
 // PurgeHistory deletes history rows that are older than Before, or that are not among the Keep
@@ -119,11 +117,15 @@ func (h PurgeHistory) trim(tx *txn, limit int) (n int64, err error) {
 		}
 		of, args := tx.layout.match(keyPairs("", k, k.Tenant)...)
 		var last int64
-		ok, err := tx.queryRow("SELECT nid FROM his_config_info WHERE "+of+" ORDER BY nid DESC LIMIT 1 OFFSET ?", append(args, h.Keep), &last)
+		ok, err := tx.queryRow("SELECT nid FROM his_config_info WHERE "+of+" ORDER BY "+tx.layout.newestFirst()+" LIMIT 1 OFFSET ?", append(args, h.Keep), &last)
 		if err != nil || !ok {
 			return n, err
 		}
-		m, err := tx.exec(tx.layout.purgeHistorySQL(of+" AND nid <= ?", "nid"), append(args, last, limit-int(n))...)
+		older, position, err := tx.querier().relativeTo(tx.Statement.Context, "<=", last)
+		if err != nil {
+			return n, err
+		}
+		m, err := tx.exec(tx.layout.purgeHistorySQL(of+" AND "+older, tx.layout.oldestFirst()), append(append(args, position...), limit-int(n))...)
 		if err != nil {
 			return n, err
 		}

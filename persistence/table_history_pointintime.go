@@ -51,7 +51,7 @@ func (sc Scope) changes(ctx context.Context, pick, relation string, t time.Time)
 		formal = " AND " + isMainVersionRow
 	}
 	cond, args := s.layout.match("tenant_id", s.layout.storedTenant(sc.Tenant))
-	return s.historyRows(ctx, false, "JOIN (SELECT "+pick+"(nid) AS nid FROM his_config_info"+
+	return s.historyRows(ctx, false, "JOIN (SELECT "+s.layout.edgeOfGroup(pick)+" AS nid FROM his_config_info"+
 		" WHERE "+cond+" AND gmt_modified "+relation+" ?"+formal+" GROUP BY "+s.layout.exactGroups("data_id", "group_id")+") f ON f.nid = h.nid",
 		append(args, s.layout.timeValue(t))...)
 }

@@ -96,7 +96,11 @@ func (d *DB) History(ctx context.Context, nid int64) (*History, error) {
 // HistoryPrevious returns the newest history row of the config with the given ID, or nil. It never
 // returns the row of an insert, which has no config ID.
 func (d *DB) HistoryPrevious(ctx context.Context, id int64) (*History, error) {
-	return firstOrNil(d.history(ctx, true, "h.nid = (SELECT MAX(n.nid) FROM his_config_info n WHERE n.id = ?)", id))
+	s, err := d.querier(liveOnly)
+	if err != nil {
+		return nil, err
+	}
+	return firstOrNil(s.historyRows(ctx, true, "WHERE h.nid = (SELECT "+s.layout.edgeOfGroup("MAX")+" FROM his_config_info n WHERE n.id = ?)", id))
 }
 
 // HistoryNext returns the row after h with the same config and publish type, or nil. For a canary
@@ -118,14 +122,17 @@ func (d *DB) HistoryNext(ctx context.Context, h History) (*History, error) {
 		names = []string{"h.publish_type", "gray"}
 	}
 	cond, args := s.layout.matchKey("h.", h.ConfigKey, names...)
-	cond, args = cond+kind+" AND h.nid > ?", append(args, h.NID)
-	return firstOrNil(d.history(ctx, true, cond+" ORDER BY h.nid LIMIT 1", args...))
+	later, position, err := s.relativeTo(ctx, ">", h.NID)
+	if err != nil {
+		return nil, err
+	}
+	return firstOrNil(d.history(ctx, true, cond+kind+" AND "+later+" ORDER BY "+s.layout.oldestFirst()+" LIMIT 1", append(args, position...)...))
 }
 
 // HistoryFilter selects history rows. A zero field matches every row.
 type HistoryFilter struct {
 	Tenant   *string // nil matches all namespaces
-	Before   int64   // only rows with a lower NID
+	Before   int64   // only rows that precede the row with this NID
 	From, To time.Time
 	Removals bool // only deletions of configs, not of canary versions
 }
@@ -137,7 +144,7 @@ func (d *DB) HistoryPage(ctx context.Context, f HistoryFilter, limit int) ([]His
 		return nil, err
 	}
 	cond, args := "1 = 1", []any{}
-	add := func(c string, v any) { cond, args = cond+" AND "+c, append(args, v) }
+	add := func(c string, v ...any) { cond, args = cond+" AND "+c, append(args, v...) }
 	if f.Tenant != nil {
 		column := "h.tenant_id"
 		if !s.layout.external && !f.From.IsZero() && !f.To.IsZero() {
@@ -146,7 +153,11 @@ func (d *DB) HistoryPage(ctx context.Context, f HistoryFilter, limit int) ([]His
 		cond, args = s.layout.match(column, s.layout.storedTenant(*f.Tenant))
 	}
 	if f.Before > 0 {
-		add("h.nid < ?", f.Before)
+		earlier, position, err := s.relativeTo(ctx, "<", f.Before)
+		if err != nil {
+			return nil, err
+		}
+		add(earlier, position...)
 	}
 	if !f.From.IsZero() {
 		add("h.gmt_modified >= ?", s.layout.timeValue(f.From))
@@ -160,7 +171,7 @@ func (d *DB) HistoryPage(ctx context.Context, f HistoryFilter, limit int) ([]His
 			cond += " AND " + isMainVersionRow
 		}
 	}
-	return d.history(ctx, false, cond+" ORDER BY h.nid DESC LIMIT ?", append(args, limit)...)
+	return d.history(ctx, false, cond+" ORDER BY "+s.layout.newestFirst()+" LIMIT ?", append(args, limit)...)
 }
 
 // RemovedSince returns up to limit history rows for deletions at or after since whose NID is
@@ -188,7 +199,7 @@ func (d *DB) RemovedAt(ctx context.Context, k ConfigKey) (at time.Time, err erro
 		formal = " AND " + isMainVersionRow
 	}
 	cond, args := s.layout.matchKey("", k)
-	_, err = s.queryRow(ctx, "SELECT gmt_modified FROM his_config_info WHERE "+cond+" AND op_type = 'D'"+formal+" ORDER BY nid DESC LIMIT 1", args, timeScanner{&at})
+	_, err = s.queryRow(ctx, "SELECT gmt_modified FROM his_config_info WHERE "+cond+" AND op_type = 'D'"+formal+" ORDER BY "+s.layout.newestFirst()+" LIMIT 1", args, timeScanner{&at})
 	return at, err
 }
 

@@ -15,7 +15,21 @@ const clockTolerance = time.Minute
 // move to another database renumbers the rows.
 type HistoryStart struct {
 	Time    int64 `json:"time"`              // when the namespace was created, in Unix ms
-	LastNID int64 `json:"lastNid,omitempty"` // NID of the namespace ID's last history row at that time
+	LastNID int64 `json:"lastNid,omitempty"` // highest NID of the older rows that Time does not exclude
+}
+
+// StartHistory returns the HistoryStart of a namespace that is created at the given time.
+func (d *DB) StartHistory(ctx context.Context, tenant string, at time.Time) (HistoryStart, error) {
+	start := HistoryStart{Time: at.UnixMilli()}
+	s, err := d.querier(liveOnly)
+	if err != nil {
+		return start, err
+	}
+	// Earlier rows are excluded by their time. If IDs come from blocks, their NIDs would hide new rows.
+	earliest, _ := start.bounds()
+	cond, args := s.layout.match("tenant_id", s.layout.storedTenant(tenant))
+	_, err = s.queryRow(ctx, "SELECT COALESCE(MAX(nid), 0) FROM his_config_info WHERE "+cond+" AND gmt_modified >= ?", append(args, s.layout.timeValue(earliest)), &start.LastNID)
+	return start, err
 }
 
 // bounds returns the range of times in which a row's NID decides whether it is excluded. Earlier
@@ -46,7 +60,7 @@ func (d *DB) HistoryFrom(ctx context.Context, k ConfigKey, start HistoryStart, p
 		from += " AND h.gmt_modified >= ? AND (h.nid > ? OR h.gmt_modified > ?)"
 		args = append(args, s.layout.timeValue(earliest), start.LastNID, s.layout.timeValue(latest))
 	}
-	p, err := queryPage(ctx, s, s.layout.historyCols(false), from, args, " ORDER BY h.nid DESC", pageNo, size, s.scanHistory)
+	p, err := queryPage(ctx, s, s.layout.historyCols(false), from, args, " ORDER BY "+s.layout.newestFirst(), pageNo, size, s.scanHistory)
 	if err != nil {
 		return p, err
 	}

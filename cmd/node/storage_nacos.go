@@ -61,6 +61,18 @@ func checkInheritedData(ctx context.Context, db *persistence.DB, set *settings.S
 	if err != nil {
 		return // the database_down check reports this error
 	}
+	if db.HistoryByTime() {
+		found.Add("history_ids_unordered", "")
+	}
+	if d.NoIdleTimeout {
+		found.Add("no_transaction_timeout", self)
+	}
+	if d.NoSchemaLock {
+		found.Add("no_schema_lock", "")
+	}
+	if d.NoReadOnly {
+		found.Add("no_read_only_transactions", "")
+	}
 	if d.Mistaken {
 		found.Add("layout_mistaken", "")
 	}

@@ -91,7 +91,7 @@ CREATE TABLE IF NOT EXISTS his_config_info (
   KEY idx_gmt_create (gmt_create),
   KEY idx_gmt_modified (gmt_modified),
   KEY idx_did (data_id)
-) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;
+) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin /*T![auto_id_cache] AUTO_ID_CACHE=1 */;
 CREATE TABLE IF NOT EXISTS tenant_capacity (
   id bigint unsigned NOT NULL AUTO_INCREMENT,
   tenant_id varchar(128) NOT NULL DEFAULT '',

@@ -20,7 +20,7 @@ type Check struct {
 // Checks returns all checks, including the conditions of package alarm. Causes precede their
 // effects.
 func Checks() []Check {
-	all := slices.Concat(connectionChecks[:], checks[:])
+	all := slices.Concat(connectionChecks[:], checks[:], databaseChecks[:])
 	for i := range all {
 		if all[i].Text == "" {
 			c := alarm.ForCheck(all[i].ID)

@@ -43,6 +43,8 @@ var sections = map[string]string{
 	"data_unwritable":  "Node and storage",
 	"no_admin":         "Access, switches and clients",
 	"single_node":      "Production readiness\n\nA development server does not need these, so they are notes.",
+
+	"history_ids_unordered": "Databases and proxies\n\nThese checks report the [fallbacks](databases.md#fallbacks) that a node uses.",
 }
 
 const alarmSection = `Alarms

@@ -148,9 +148,9 @@ func (t *Tombstones) prepareReuse(ctx context.Context, id string, lastDeleted fu
 			return err
 		}
 	}
-	start := persistence.HistoryStart{Time: time.Now().UnixMilli()}
-	if len(last) > 0 {
-		start.LastNID = last[0].NID
+	start, err := t.o.Rows.StartHistory(ctx, id, time.Now())
+	if err != nil {
+		return storageError(err)
 	}
 	return t.put(ctx, id, &tombstone{Start: start})
 }

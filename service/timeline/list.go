@@ -158,7 +158,7 @@ func (h *historyScan) nextTime() int64 {
 }
 
 // scanConfigHistory returns the visible config events that match q, newest first. If before is not
-// 0, it scans only the rows with a lower ID.
+// 0, it scans only the rows that precede that row.
 func (s *Service) scanConfigHistory(ctx context.Context, q *Query, before int64, viewer auth.Viewer) (scan historyScan, _ error) {
 	if !q.includesKind(kindConfig) {
 		return scan, nil

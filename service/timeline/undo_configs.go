@@ -60,6 +60,7 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 func (s *Service) configChanges(ctx context.Context, u *Undoing, events []*Event) (changes []configChange, err error) {
 	edits := s.log.find(func(e *Event) bool { return e.Subject.Kind == kindConfigMetadata })
 	slices.SortFunc(edits, newestFirst)
+	var nids []int64
 	for _, e := range events {
 		for _, m := range slices.Backward(e.Configs) {
 			x := newSubject(kindConfig, e.Subject.Namespace, m.Group, m.DataID, m.Gray)
@@ -72,10 +73,14 @@ func (s *Service) configChanges(ctx context.Context, u *Undoing, events []*Event
 				}
 			}
 			m.KeepDesc, m.KeepTags = editedSince(edits, newSubject(kindConfigMetadata, x.Namespace, x.Group, x.Name, ""), e.At)
-			changes = append(changes, configChange{x, m})
+			changes, nids = append(changes, configChange{x, m}), append(nids, m.NID)
 		}
 	}
-	slices.SortStableFunc(changes, func(a, b configChange) int { return cmp.Compare(b.made.NID, a.made.NID) })
+	compare, err := s.o.Config.HistoryOrder(ctx, nids)
+	if err != nil {
+		return nil, err
+	}
+	slices.SortStableFunc(changes, func(a, b configChange) int { return compare(b.made.NID, a.made.NID) })
 	return slices.CompactFunc(changes, func(a, b configChange) bool { return a.made.NID != 0 && a.made.NID == b.made.NID }), nil
 }
 

@@ -55,6 +55,7 @@ type historyCoverage struct {
 	targetTime   time.Time
 	horizon      time.Time // history rows before this time may have expired
 	presentState state
+	byTime       bool                         // row IDs do not show the order of the changes
 	lastChange   map[Key]*persistence.History // each config's last history row at or before targetTime
 	trimmed      []persistence.ConfigKey      // configs whose history a retention rule has trimmed
 }
@@ -63,7 +64,7 @@ func loadCoverage(ctx context.Context, scope persistence.Scope, t time.Time, rul
 	if err := checkClock(ctx, scope); err != nil {
 		return nil, err
 	}
-	coverage := &historyCoverage{targetTime: t, presentState: now, lastChange: map[Key]*persistence.History{}}
+	coverage := &historyCoverage{targetTime: t, presentState: now, byTime: scope.DB.HistoryByTime(), lastChange: map[Key]*persistence.History{}}
 	for _, r := range rules {
 		trimmed, err := scope.TrimmedBy(ctx, t, r)
 		if err != nil {
@@ -98,7 +99,7 @@ func (cov *historyCoverage) isFirstChange(h *persistence.History) bool {
 	k := configKey(h.ConfigKey)
 	last, anchored := cov.lastChange[k]
 	switch {
-	case anchored && last.NID > h.NID, time.Until(h.Modified) > time.Minute: // a wrong clock dated one of the rows
+	case anchored && !cov.byTime && last.NID > h.NID, time.Until(h.Modified) > time.Minute: // a wrong clock dated one of the rows
 		return false
 	case !anchored && cov.targetTime.Before(cov.horizon):
 		return false

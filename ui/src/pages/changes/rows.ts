@@ -93,7 +93,13 @@ export const recordsOf = (state: State | undefined) =>
 // A zone event contains only the records and settings that changed.
 const partsOf = ({ before, after }: ChangeEvent) => [...recordsOf(before), ...recordsOf(after), ...(before?.settings || after?.settings ? ['settings'] : [])];
 
-function follows(later: ChangeEvent, event: ChangeEvent): boolean {
+// The server lists config changes newest first. Their IDs are out of order on some databases.
+function isNewerVersion(later: ChangeEvent, event: ChangeEvent, listed: ChangeEvent[]): boolean {
+  const position = listed.findIndex(({ id }) => id === event.id);
+  return position < 0 ? Number(later.nid) > Number(event.nid) : listed.indexOf(later) < position;
+}
+
+function follows(later: ChangeEvent, event: ChangeEvent, listed: ChangeEvent[]): boolean {
   if (later.action === 'call' || later.drain || isSet(later)) return false; // a change set's configs are listed individually
   if (isSet(event))
     return (
@@ -103,7 +109,7 @@ function follows(later: ChangeEvent, event: ChangeEvent): boolean {
       Boolean(event.configs?.some((made) => names(made, later)))
     );
   if (subjectKey(later) !== subjectKey(event)) return false;
-  if (isConfig(event)) return Number(later.nid) > Number(event.nid);
+  if (isConfig(event)) return isNewerVersion(later, event, listed);
   if (event.subject.kind === 'zone' && event.before && !partsOf(later).some((part) => partsOf(event).includes(part))) return false;
   return later.at > event.at || (later.at === event.at && later.id > event.id);
 }
@@ -112,7 +118,7 @@ function follows(later: ChangeEvent, event: ChangeEvent): boolean {
 export function laterThan(rows: Row[], since: ChangeEvent[]): ChangeEvent[] {
   const chosen = rows.flatMap(undoable);
   const known = new Set(rows.flatMap((row) => [...row.events, ...row.configs]).map((event) => event.id));
-  return since.filter((later) => !known.has(later.id) && chosen.some((event) => follows(later, event)));
+  return since.filter((later) => !known.has(later.id) && chosen.some((event) => follows(later, event, since)));
 }
 
 const isPlain = (value: unknown): value is State => typeof value === 'object' && value !== null && !Array.isArray(value);

@@ -52,6 +52,12 @@ test('the events of an act are one row', () => {
   expect(rows.map((row) => summary(row, en.changes))).toEqual(['li changed the weight of 10.0.0.1:80, 10.0.0.2:80 in order from 1 to 0']);
 });
 
+test('later versions of a config are found by their position, not their ID', () => {
+  const base = weight('10.0.0.1', 1, 2);
+  const all = ['3', '2', '30001'].map((nid) => ({ ...base, id: `config-${nid}`, nid, subject: { ...base.subject, kind: 'config' as const } }));
+  expect(laterThan(rowsOf([all[1]!]), all)).toEqual([all[0]]);
+});
+
 test('only later changes of the same subject stand in the way of an undo', () => {
   const all = [weight('10.0.0.1', 1, 2), weight('10.0.0.1', 2, 3), weight('10.0.0.2', 1, 3), weight('10.0.0.1', 3, 4)];
   expect(laterThan(rowsOf([all[1]!]), all)).toEqual([all[3]]);

@@ -154,4 +154,17 @@ export const checks: Record<string, [string, string]> = {
   no_backups: ['{nodes} 未开启定时备份。', '设置 pharos.backup.interval（如 6h），并将 pharos.backup.target 设为 S3 或另一块磁盘上的目录。'],
   backups_beside_data: ['定时备份保存在数据目录中，会随数据目录一起丢失。', '将 pharos.backup.target 设为 S3 或另一块磁盘上的目录。'],
   no_receiver: ['告警没有接收方，不会通知任何人。', '在“告警 › 接收方”中添加接收方，然后发送一条测试通知。'],
+  history_ids_unordered: [
+    '数据库未按顺序分配配置历史的 ID，因此 Pharos 改按时间排序。此时若时钟或时区有误，回滚、撤销和按时间点恢复可能选错版本。',
+    '请保持时钟同步。在 TiDB 上，his_config_info 需要 AUTO_ID_CACHE 1，而已有的表无法添加该选项：请将新备份恢复到空数据库，Pharos 建表时会带上该选项。',
+  ],
+  no_transaction_timeout: [
+    '数据库或其代理不支持用于限制空闲事务的会话变量。如果节点在写入时断电，它持有的行锁会阻塞其他写入，直到数据库关闭该连接。',
+    '请在数据库或代理中限制空闲事务，例如设置 ProxySQL 的 mysql-max_transaction_idle_time。也可以将 db.user 的所有语句路由到主库，然后重启各节点。',
+  ],
+  no_schema_lock: [
+    '数据库拒绝 GET_LOCK，因此 Pharos 建表时未加锁，也无法阻止两个恢复操作同时写入该数据库。',
+    '每次只运行一个 `pharos storage restore`，待其完成后再启动节点。',
+  ],
+  no_read_only_transactions: ['数据库拒绝只读事务，因此备份使用普通事务。备份仍然一致，但数据库不会强制备份只读。', '无需处理。'],
 };
