@@ -80,7 +80,7 @@ test: build modules ## run the Go tests; requires only Go, and lists the tests s
 # A server that is killed by a test writes no counters.
 .PHONY: cover
 cover: COVER := $(BIN)/cover
-cover: COVER_FLAGS := -coverpkg=./cmd/...,./consistency/...,./controller/...,./middleware/...,./persistence/...,./service/...,./ui/...
+cover: COVER_FLAGS := -coverpkg=./cmd/...,./consistency/...,./controller/...,./internal/...,./middleware/...,./persistence/...,./service/...,./ui/...
 cover: modules ## run the Go tests and report statement coverage per package; the profile is .bin/cover/profile.txt
 	@rm -rf $(COVER) && mkdir -p $(COVER)/data
 	$(GC_ENV) go build $(COVER_FLAGS) -o $(COVER)/pharos ./cmd/pharos
@@ -138,7 +138,7 @@ kube: build modules ## test the image and the Helm chart on a real Kubernetes no
 # the timers of a synctest bubble share one race detector context, which fails if two threads fire
 # them concurrently (golang/go#78156). The detector relies on happens-before order, not on timing.
 race: UNINSTRUMENTED = golang.org/x/crypto/blowfish $(addprefix crypto/internal/fips140/,edwards25519 mlkem nistec) github.com/hashicorp/go-msgpack github.com/ncruces/go-sqlite3-wasm
-race: PACKAGES ?= $(addsuffix /...,./cmd ./consistency ./controller ./middleware ./persistence ./service ./ui)
+race: PACKAGES ?= $(addsuffix /...,./cmd ./consistency ./controller ./internal ./middleware ./persistence ./service ./ui)
 race: modules ## run the tests of the server's packages, or of PACKAGES, with the race detector
 	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(call tests,-race $(UNINSTRUMENTED:%='-gcflags=%/...=-race=false -dwarf=false') -cpu 1 -parallel 4 $(PACKAGES))
 

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/internal/stall"
 )
 
 // Log is the process log.
@@ -20,10 +21,16 @@ type Log struct {
 
 	Level *slog.LevelVar // may be changed at run time
 	file  io.Closer      // nil when logging to standard error
+	out   *stall.Writer
 }
 
-// Close closes the log's file, if it has one.
+// Close writes the pending lines and closes the log's file, if it has one.
 func (l *Log) Close() error {
+	if l.out != nil {
+		if err := l.out.Flush(); err != nil {
+			return fmt.Errorf("failed to write the log: %w", err)
+		}
+	}
 	if l.file == nil {
 		return nil
 	}
@@ -31,7 +38,8 @@ func (l *Log) Close() error {
 }
 
 // Open opens the log that cfg describes. If no file is configured, it writes to stderr. The
-// automatic format is text on a terminal and JSON otherwise.
+// automatic format is text on a terminal and JSON otherwise. While the destination blocks, lines
+// wait in memory, and are dropped if there are too many.
 func Open(cfg settings.Log, stderr *os.File) (*Log, error) {
 	var (
 		l                  = &Log{Level: new(slog.LevelVar)}
@@ -47,11 +55,16 @@ func Open(cfg settings.Log, stderr *os.File) (*Log, error) {
 		w, l.file, terminal = &fallbackWriter{primary: f, fallback: stderr}, f, false
 	}
 	o := &slog.HandlerOptions{Level: l.Level}
-	if cfg.Format == settings.LogText || (cfg.Format == settings.LogAuto && terminal) {
-		l.Logger = slog.New(slog.NewTextHandler(w, o))
-	} else {
-		l.Logger = slog.New(slog.NewJSONHandler(w, o))
+	newLogger := func(w io.Writer) *slog.Logger {
+		if cfg.Format == settings.LogText || (cfg.Format == settings.LogAuto && terminal) {
+			return slog.New(slog.NewTextHandler(w, o))
+		}
+		return slog.New(slog.NewJSONHandler(w, o))
 	}
+	l.out = &stall.Writer{Out: w, OnDrop: func(count int64) {
+		newLogger(w).Error("dropped log lines because the log's destination was blocked", "count", count)
+	}}
+	l.Logger = newLogger(l.out)
 	return l, nil
 }
 

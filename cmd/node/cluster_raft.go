@@ -45,6 +45,7 @@ func (p *clusterPart) openRaft(ctx context.Context, joining bool, seed func(cont
 		Logger: p.env.log, OwnData: hasLocalData, Joining: joining,
 		Follows:        p.env.settings.Cluster.Pods && !isFirstPod(),
 		Learner:        p.env.settings.Cluster.Learner,
+		Disk:           &p.env.disk,
 		Seed:           seed,
 		Since:          func(_ raftlog.Kind, data []byte) (int, error) { return p.embeddedDB.SinceSealed(data) },
 		Fatal:          func(error) {}, // raftlog.Node.Run returns the same error
@@ -190,6 +191,9 @@ func (p *clusterPart) awaitCurrent(ctx context.Context) error {
 		return nil
 	}
 	if err := p.raft.Read(ctx); err != nil {
+		if p.env.disk.Err() != nil {
+			return service.Wrap(service.Unavailable, err, "this node's disk is stalled, so it cannot confirm that its data is up to date; try again later")
+		}
 		return service.Wrap(service.Unavailable, err, "the cluster has no leader, so this node cannot confirm that its data is up to date; try again later")
 	}
 	return nil

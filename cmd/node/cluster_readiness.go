@@ -23,6 +23,9 @@ func (p *clusterPart) checkStale() error {
 	if p.raft == nil {
 		return nil
 	}
+	if _, err := p.raft.Stall(); err != nil {
+		return err
+	}
 	if leader, _, _ := p.raft.Leader(); leader == "" {
 		return errNoLeader
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/internal/stall"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/bundle"
 	"github.com/pharos-registry/pharos/service/doctor"
@@ -48,7 +49,8 @@ type env struct {
 	handoverHooks []func(context.Context)       // run before the node announces its departure
 	closers       []func() error                // run by Node.Close, in reverse order
 
-	leases lease.Clock // omits the pauses of this process from timeouts
+	leases lease.Clock   // omits the pauses of this process from timeouts
+	disk   stall.Monitor // detects a stall of the data directory
 }
 
 // newEnv returns an env for the startup checks, which complete it.

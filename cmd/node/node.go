@@ -113,6 +113,7 @@ func (n *Node) buildStorage(ctx context.Context) (err error) {
 	if n.storage, err = newStorage(ctx, n.env); err != nil {
 		return err
 	}
+	n.env.watchDisk()
 	n.env.retention = retention.Open(filepath.Join(n.env.settings.Data.Dir, clockFile), n.env.log)
 	n.env.loops = append(n.env.loops, n.env.retention.Run)
 	embeddedDB, mainDB := n.storage.embeddedDB, n.storage.mainDB

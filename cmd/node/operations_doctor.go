@@ -18,6 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/controller/diagnosis"
+	"github.com/pharos-registry/pharos/internal/stall"
 	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service/agreement"
 	"github.com/pharos-registry/pharos/service/alarm"
@@ -112,6 +113,8 @@ type localChecker struct {
 
 	self     string
 	peerCert *x509.Certificate // nil unless the nodes use mutual TLS
+
+	stats, fileChecks stall.Queue // run the checks that a stalled disk blocks
 }
 
 type localCheckDeps struct {
@@ -142,7 +145,13 @@ func (lc *localChecker) certificates() (all []doctor.Certificate) {
 // checkAlarmConditions runs the checks that can raise an alarm about this node. The alarm service
 // calls it on every evaluation, and the doctor on request.
 func (lc *localChecker) checkAlarmConditions(ctx context.Context) (found doctor.Findings) {
-	found.Disk(describeMachine(&lc.env.settings, lc.self, lc.env.settings.Data.Dir))
+	found, _ = stall.Fetch(&lc.stats, statTimeout, func() (space doctor.Findings) {
+		space.Disk(describeMachine(&lc.env.settings, lc.self, lc.env.settings.Data.Dir))
+		return space
+	})
+	if lc.env.disk.Err() != nil {
+		found.Add("disk_stalled", lc.self, "dir", lc.env.settings.Data.Dir)
+	}
 	found.Load(lc.self, lc.deps.connBudget.Open(), maxConnections(lc.env.settings.Limits))
 	if lc.storage.mainDB != lc.storage.embeddedDB {
 		lc.checkDatabase(ctx, &found)
@@ -165,13 +174,22 @@ func (lc *localChecker) checkDatabase(ctx context.Context, found *doctor.Finding
 	}
 }
 
-// checkAll runs all of the doctor's local checks.
-func (lc *localChecker) checkAll(ctx context.Context) doctor.Findings {
-	found := lc.checkAlarmConditions(ctx)
+func (lc *localChecker) checkMachine() (found doctor.Findings) {
 	m := describeMachine(&lc.env.settings, lc.self, lc.env.settings.Data.Dir)
 	m.Certificates = lc.certificates()
 	m.MinFree = 0 // checkAlarmConditions has checked the disk
 	found.Machine(m)
+	return found
+}
+
+// checkAll runs all of the doctor's local checks.
+func (lc *localChecker) checkAll(ctx context.Context) doctor.Findings {
+	found := lc.checkAlarmConditions(ctx)
+	if lc.env.disk.Overdue() > 0 { // many of the other checks would wait for the disk
+		return found
+	}
+	machine, _ := stall.Fetch(&lc.fileChecks, fileCheckTimeout, lc.checkMachine)
+	found = append(found, machine...)
 	lc.checkStorage(ctx, &found)
 	lc.storage.checkNacosDifferences(ctx, lc.self, &found)
 	if err := lc.cluster.checkReady(); err != nil {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -19,9 +20,13 @@ func (lc *localChecker) registerMetrics() {
 		return float64(lc.deps.connBudget.Open()) / float64(maxConnections(lc.env.settings.Limits))
 	})
 	if _, known := doctor.FreeBytes(lc.env.settings.Data.Dir); known {
+		var last atomic.Uint64
 		gauge("pharos_data_free_bytes", "Free disk space for the data directory. Not available on Windows.", nil, func() float64 {
-			free, _ := doctor.FreeBytes(lc.env.settings.Data.Dir)
-			return float64(free)
+			lc.stats.Do(statTimeout, func() {
+				free, _ := doctor.FreeBytes(lc.env.settings.Data.Dir)
+				last.Store(free)
+			})
+			return float64(last.Load())
 		})
 	}
 	gauge("pharos_databases_down", "Number of external database servers that failed their last probe. Always 0 with embedded storage.", nil, func() (down float64) {

@@ -47,6 +47,9 @@ func (s *dataStore) writer(db *persistence.DB) func(context.Context, persistence
 	if s.cluster.raft == nil || db != s.embeddedDB {
 		write = db.Apply
 	}
+	if db == s.embeddedDB {
+		write = failOnStall(&s.env.disk, write)
+	}
 	write = tracedWriter(s.env.observer.Tracer, write)
 	return func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 		if config.IsDryRun(ctx) { // a service that does not support dry runs must fail instead of writing

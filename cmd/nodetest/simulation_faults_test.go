@@ -55,12 +55,15 @@ func drawSteps(r *rand.Rand, seed uint64) (size int, steps []step) {
 		size, steps = 3, []step{pick(faults, n), pick(hostFaults, n%7)}
 	default:
 		size, steps = 3, []step{pick(faults, n), pick(faults, r.Uint64())}
+		if seed <= 10 { // these seeds have only eight clusters, so their second faults cover the remaining kinds
+			steps[1] = pick(faults, n+5)
+		}
 	}
 	r.Shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })
 	for i := range steps {
 		st := &steps[i]
 		st.node, st.duration = r.IntN(size), drawDuration(r)
-		if st.leases == grantsGrace && st.name != drainFault && st.name != fullDisk { // leases must end while the fault repeats
+		if st.leases == grantsGrace && st.name != drainFault && st.name != fullDisk && st.name != stalledDisk { // leases must end while the fault repeats
 			st.duration = min(max(st.duration, 45*time.Second), 4*time.Minute)
 		}
 	}
@@ -82,8 +85,9 @@ func drawDuration(r *rand.Rand) time.Duration {
 }
 
 const (
-	fullDisk   = "full disk"
-	drainFault = "drain"
+	fullDisk    = "full disk"
+	stalledDisk = "stalled disk"
+	drainFault  = "drain"
 )
 
 var faults = []fault{
@@ -134,6 +138,7 @@ var faults = []fault{
 	}},
 	// A node with a full disk redirects its clients, as in a drain.
 	{fullDisk, noEffect, grantsGrace, func(s *simulation, i int) func() { return fillDisk(s.t, s.lab.Nodes[i]) }},
+	{stalledDisk, noEffect, grantsGrace, (*simulation).stallDisk},
 }
 
 // unplug holds back all traffic of a node, without closing a connection.

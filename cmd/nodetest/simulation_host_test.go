@@ -12,6 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/consistency/lease"
+	"github.com/pharos-registry/pharos/internal/stall"
 )
 
 // All nodes share the clock and the scheduler of one synctest bubble, so these faults are imitated:
@@ -75,7 +76,8 @@ type stallableTB struct {
 
 func (tb stallableTB) Context() context.Context {
 	node := int(tb.s.starting.Load())
-	return lease.WithStalls(tb.TB.Context(), func() { tb.s.awaitResume(node) })
+	ctx := stall.WithDelays(tb.TB.Context(), tb.s.disks[node].wait)
+	return lease.WithStalls(ctx, func() { tb.s.awaitResume(node) })
 }
 
 type interval struct{ from, to time.Time }

@@ -39,6 +39,7 @@ type simulation struct {
 	hostRandom *rand.Rand   // used by the current host fault
 	starting   atomic.Int32 // the node that was started last
 	mortals    atomic.Int32 // number of addresses used in mortalService
+	disks      [3]fakeDisk
 
 	mu        sync.Mutex              // guards the following fields; never held during a request
 	up        []*nodetest.Member      // a copy of each member that clients can reach

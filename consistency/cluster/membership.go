@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/internal/stall"
 )
 
 // Default options.
@@ -60,7 +61,8 @@ type Membership struct {
 	reloadNow chan struct{} // triggers an immediate reload of the source
 	observers []func(before, after *View)
 
-	updateMu sync.Mutex // serializes updates, including observer calls
+	updateMu sync.Mutex  // serializes updates, including observer calls
+	saves    stall.Queue // writes the roster
 
 	mu          sync.Mutex // guards the following fields
 	source      Source
@@ -209,9 +211,7 @@ func (m *Membership) update(fn func()) {
 	}
 	m.mu.Unlock()
 	if save != nil {
-		if err := save.save(m.opt.Roster); err != nil {
-			m.opt.Logger.Error("failed to save cluster membership", "error", err)
-		}
+		m.saveRoster(save)
 	}
 	old := m.view.Swap(v)
 	if old == nil {

@@ -67,6 +67,15 @@ func loadRoster(path string) (roster, error) {
 	return r, nil
 }
 
+// saveRoster saves r. A stalled disk must not freeze the view, by which requests are routed.
+func (m *Membership) saveRoster(r roster) {
+	m.saves.Do(time.Second, func() {
+		if err := r.save(m.opt.Roster); err != nil {
+			m.opt.Logger.Error("failed to save cluster membership", "error", err)
+		}
+	})
+}
+
 func (r roster) save(path string) error {
 	if path == "" {
 		return nil

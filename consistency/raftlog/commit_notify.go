@@ -80,10 +80,8 @@ func (n *Node) sendCommitIndex(s raft.Server) bool {
 	if n.raft.State() != raft.Leader || n.logs.GetLog(index, &l) != nil || l.Term != term {
 		return true // There is nothing to send.
 	}
-	addr := raft.ServerAddress(n.selfPeerAddr())
-	me := n.transport.EncodePeer(raft.ServerID(n.ID()), addr)
 	req := &raft.AppendEntriesRequest{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n.ID()), Addr: me},
+		RPCHeader: n.rpcHeader(),
 		Term:      term, PrevLogEntry: index, PrevLogTerm: term, LeaderCommitIndex: index,
 	}
 	var resp raft.AppendEntriesResponse

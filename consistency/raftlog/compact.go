@@ -72,12 +72,11 @@ func (n *Node) compactOnce() error {
 // latestSnapshot returns the last index and the size of the latest snapshot, or zeros if there is
 // no snapshot.
 func (n *Node) latestSnapshot() (index uint64, size int64, err error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.store == nil {
+	s := n.currentStore()
+	if s == nil {
 		return 0, 0, ErrStopped
 	}
-	list, err := n.store.snaps.List()
+	list, err := s.snaps.List()
 	if err != nil || len(list) == 0 {
 		return 0, 0, err
 	}

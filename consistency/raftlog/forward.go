@@ -61,7 +61,7 @@ func (n *Node) handlePropose(ctx context.Context, entry []byte) ([]byte, error) 
 	if err != nil {
 		return nil, peer.Errorf(peer.BadRequest, "%v", err)
 	}
-	if !n.isLeader() {
+	if !n.isLeader() || n.opt.Disk.Overdue() > 0 { // The follower then waits for a successor.
 		return nil, peer.Errorf(codeNotLeader, "not the leader")
 	}
 	if err := n.checkSupported(items); err != nil {

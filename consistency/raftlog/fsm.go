@@ -179,6 +179,7 @@ func (n *Node) applyRun(r commandRun) (results []Answer, err error) {
 	if len(todo) == 0 {
 		return results, nil
 	}
+	defer n.opt.Disk.Begin("database write")()
 	got, err := a.Apply(todo)
 	if err != nil {
 		return nil, err

@@ -220,7 +220,8 @@ func (n *Node) runOnLeader(ctx context.Context, req adminRequest) error {
 		return err
 	}
 	if n.raft.State() == raft.Leader {
-		return n.executeAdmin(req)
+		_, err := awaitRaft(ctx, n, func() (bool, error) { return true, n.executeAdmin(req) })
+		return err
 	}
 	_, addr := n.currentLeader()
 	if addr == "" {

@@ -47,9 +47,7 @@ func (n *Node) handleProgress(context.Context, struct{}) (progress, error) {
 
 // entryChecksum returns the SHA-256 hash of the data and term of the entry at index.
 func (n *Node) entryChecksum(index uint64) ([]byte, error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.store == nil { // Raft may be shutting down
+	if n.currentStore() == nil { // Raft may be shutting down
 		return nil, ErrStopped
 	}
 	var l raft.Log

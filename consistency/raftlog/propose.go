@@ -12,6 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/internal/stall"
 )
 
 // Names and error codes of the peer RPCs.
@@ -77,12 +78,13 @@ func (n *Node) Propose(ctx context.Context, k Kind, minVersion int, data []byte)
 }
 
 // awaitOutcome waits for the outcome of a queued proposal. The Raft library blocks until the leader
-// has applied the entry, which never happens while the leader's disk is full. awaitOutcome
-// therefore checks periodically whether this node is failing to apply entries, and if so returns
-// ErrUnknown.
+// has applied the entry, which never happens while the leader's disk is full or its followers' disks
+// are stalled. awaitOutcome therefore checks periodically whether this node still applies entries,
+// and otherwise returns ErrUnknown.
 func (n *Node) awaitOutcome(ctx context.Context, p *proposal) proposalOutcome {
 	check := time.NewTicker(n.opt.ProposeTimeout)
 	defer check.Stop()
+	applied, appliedAt := n.Applied(), time.Now()
 	for {
 		select {
 		case o := <-p.done:
@@ -90,6 +92,11 @@ func (n *Node) awaitOutcome(ctx context.Context, p *proposal) proposalOutcome {
 		case <-check.C:
 			if err := n.retryErr.Load(); err != nil {
 				return proposalOutcome{err: fmt.Errorf("%w: %w", ErrUnknown, *err)}
+			}
+			if now := n.Applied(); now != applied {
+				applied, appliedAt = now, time.Now()
+			} else if time.Since(appliedAt) >= 2*stall.Limit { // the leader appends, and then its followers
+				return proposalOutcome{err: ErrUnknown}
 			}
 		case <-n.stopped:
 			select {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/internal/stall"
 )
 
 // Kind selects the Applier for a command. Kinds are never changed or removed. A node skips an
@@ -123,6 +124,8 @@ type Options struct {
 	Follows bool
 	// Learner makes the node replicate the log as a non-voter.
 	Learner bool
+	// Disk times the writes to the log and to the state. If it is nil, stalls are not detected.
+	Disk *stall.Monitor
 
 	ProposeTimeout    time.Duration // limits a write or a read barrier; default 10 s
 	LeaderTimeout     time.Duration // time within ProposeTimeout to find a leader; default ProposeTimeout
@@ -156,6 +159,9 @@ type Node struct {
 	retryErr    atomic.Pointer[error] // the error that applyWithRetry is retrying, or nil
 	configMu    sync.Mutex            // serializes updateConfig
 
+	stalled    atomic.Pointer[stallState] // nil unless the disk is stalled
+	firstIndex atomic.Uint64              // the first index in the log
+
 	grant bootstrapGrant
 
 	loggedForeign map[string]uint64    // applied index of each node logged as foreign, by ID; used only by reconcile
@@ -186,6 +192,9 @@ func New(o Options) (*Node, error) {
 	}
 	if o.LeaderTimeout == 0 {
 		o.LeaderTimeout = o.ProposeTimeout
+	}
+	if o.Disk == nil {
+		o.Disk = new(stall.Monitor)
 	}
 	n := &Node{
 		opt: o, queue: make(chan *proposal, 1024), inFlight: make(chan struct{}, maxInFlightEntries),

@@ -25,7 +25,7 @@ func (n *Node) Read(ctx context.Context) error {
 	}
 	for {
 		changed := n.leaderChanged()
-		index, err := n.readIndex(leaderCtx)
+		index, err := n.readIndex(ctx, leaderCtx)
 		if err == nil {
 			return n.waitApplied(ctx, index)
 		}
@@ -43,15 +43,16 @@ func (n *Node) Read(ctx context.Context) error {
 	}
 }
 
-func (n *Node) readIndex(ctx context.Context) (uint64, error) {
+// readIndex gets the read index from this node within ctx, or from the leader within leaderCtx.
+func (n *Node) readIndex(ctx, leaderCtx context.Context) (uint64, error) {
 	if n.raft.State() == raft.Leader {
-		return n.leaderReadIndex()
+		return awaitRaft(ctx, n, n.leaderReadIndex)
 	}
 	_, addr := n.currentLeader()
 	if addr == "" {
 		return 0, ErrNoLeader
 	}
-	b, err := n.opt.Peer.Call(ctx, addr, rpcRead, nil)
+	b, err := n.opt.Peer.Call(leaderCtx, addr, rpcRead, nil)
 	if err != nil {
 		return 0, err
 	}
@@ -62,11 +63,11 @@ func (n *Node) readIndex(ctx context.Context) (uint64, error) {
 }
 
 // handleReadIndex returns the read index to a follower.
-func (n *Node) handleReadIndex(context.Context, []byte) ([]byte, error) {
+func (n *Node) handleReadIndex(ctx context.Context, _ []byte) ([]byte, error) {
 	if !n.isLeader() {
 		return nil, peer.Errorf(codeNotLeader, "not the leader")
 	}
-	index, err := n.leaderReadIndex()
+	index, err := awaitRaft(ctx, n, n.leaderReadIndex)
 	if err != nil {
 		return nil, peer.Errorf(codeNotLeader, "%v", err)
 	}

@@ -21,6 +21,7 @@ func (n *Node) registerHandlers() {
 	n.opt.Peer.Handle(rpcRead, n.handleReadIndex)
 	peer.Handle(n.opt.Peer, rpcProgress, n.handleProgress)
 	peer.Handle(n.opt.Peer, rpcBootstrap, n.handleBootstrap)
+	peer.Handle(n.opt.Peer, rpcDisk, n.handleDisk)
 	peer.Handle(n.opt.Peer, rpcAdmin, n.handleAdmin)
 }
 
@@ -58,6 +59,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { n.runProposer(gctx); return nil })
 	g.Go(func() error { n.watchLeader(gctx); return nil })
+	g.Go(func() error { n.watchDisk(gctx); return nil })
 	g.Go(func() error { n.speedUpFailover(gctx); return nil })
 	g.Go(func() error { n.runCommitNotifier(gctx); return nil })
 	g.Go(func() error { n.reconcile(gctx); return nil })
@@ -94,6 +96,13 @@ func (n *Node) setStore(s *store) {
 	n.mu.Unlock()
 }
 
+// currentStore returns the store, or nil if it is closed. Reads fail once it has been closed.
+func (n *Node) currentStore() *store {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.store
+}
+
 // startRaft starts Raft from the stored log and snapshots.
 func (n *Node) startRaft(s *store) error {
 	if err := n.loadAppliedIndexes(); err != nil { // A bootstrap may have changed the state.
@@ -104,7 +113,8 @@ func (n *Node) startRaft(s *store) error {
 	if c.NoSnapshotRestoreOnStart, err = n.isStateCurrent(s); err != nil {
 		return err
 	}
-	if n.raft, err = raft.NewRaft(c, fsm{n}, s.logs, s.bolt, s.snaps, n.transport); err != nil {
+	timed := n.newTimedStore(s.logs, s.bolt)
+	if n.raft, err = raft.NewRaft(c, fsm{n}, timed, timed, s.snaps, n.transport); err != nil {
 		return fmt.Errorf("failed to start Raft: %w", err)
 	}
 	close(n.started)

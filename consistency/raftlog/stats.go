@@ -64,11 +64,7 @@ func (n *Node) Stats() Stats {
 			out.Servers = append(out.Servers, Server{ID: string(x.ID), Addr: string(x.Address), Voter: x.Suffrage == raft.Voter})
 		}
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.store != nil { // Raft may be shutting down
-		out.First, _ = n.logs.FirstIndex()
-	}
+	out.First = n.firstIndex.Load()
 	return out
 }
 

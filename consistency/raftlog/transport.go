@@ -23,7 +23,7 @@ func (n *Node) newTransport() transport {
 	t := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		ServerAddressProvider: addressResolver{n},
 		Logger:                newLogger(n.opt.Logger),
-		Stream:                streamLayer{n.stream, n.selfPeerAddr(), &n.inbound, n.suspectLeader, n.stopped},
+		Stream:                streamLayer{n.stream, n.selfPeerAddr(), &n.inbound, n.suspectLeader, n.isBacklogged, n.stopped},
 		MaxPool:               maxIdleConns,
 		Timeout:               transportTimeout,
 	})
@@ -82,7 +82,8 @@ type streamLayer struct {
 
 	addr    string
 	inbound *inboundSet
-	onClose func() // called when an accepted connection is closed
+	onClose func()      // called when an accepted connection is closed
+	isFull  func() bool // reports whether to reject a new connection
 
 	stopped <-chan struct{} // closed when this node stops
 }
@@ -106,6 +107,10 @@ func (l streamLayer) Dial(target raft.ServerAddress, timeout time.Duration) (net
 // Accept implements net.Listener.
 func (l streamLayer) Accept() (net.Conn, error) {
 	c, err := l.Stream.Accept()
+	for err == nil && l.isFull() {
+		_ = c.Close()
+		c, err = l.Stream.Accept()
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -18,6 +18,17 @@ var conditionTable = [...]Condition{
 		Meaning: "No node knows of a leader, so the cluster rejects durable writes.",
 	},
 	{
+		ID: "disk_stalled", Severity: Bad, Outage: true,
+		Title: Words{"Disk stalled", "磁盘无响应"},
+		Text:  Words{"Writes to the data directory {dir} are not completing in time", "对数据目录 {dir} 的写入无法及时完成"},
+		Cure: Words{
+			"Check the volume and the kernel log (`dmesg`). The node recovers without a restart when its disk does.",
+			"检查存储卷和内核日志（`dmesg`）。磁盘恢复后节点会自动恢复，无需重启。",
+		},
+		Meaning:   "A node's disk hangs or is extremely slow, so the node rejects durable writes.",
+		Threshold: "A write that takes more than 7 seconds.",
+	},
+	{
 		ID: DatabaseDown, Severity: Bad, For: 30 * time.Second, Outage: true,
 		Title: Words{"Database unreachable", "数据库不可用"},
 		Text:  Words{"The database {host} is unreachable: {error}", "无法访问数据库 {host}：{error}"},

@@ -152,9 +152,14 @@ func (s *Service) load() {
 	}
 }
 
+func (s *Service) trimLedger() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ledger.trim()
+}
+
 func (s *Service) save(file *notes.File) {
 	s.mu.Lock()
-	s.ledger.trim()
 	idle := len(s.ledger.unsaved) == 0
 	s.mu.Unlock()
 	if idle {

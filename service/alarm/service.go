@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pharos-registry/pharos/internal/stall"
 	"github.com/pharos-registry/pharos/persistence/notes"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
@@ -136,18 +137,23 @@ func (s *Service) Run(ctx context.Context) error {
 		s.retryDeferredMail(ctx)
 	})
 	file := notes.New(s.o.File)
-	defer func() { _ = file.Close() }()
+	var saves stall.Queue // a stalled disk must not delay the alarm about it
 	tick := time.NewTicker(evaluationInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
-			s.save(file)
+			saves.Go(func() {
+				s.save(file)
+				_ = file.Close()
+			})
+			_ = saves.Flush() // at worst, notifications are repeated
 			return nil
 		case <-tick.C:
 			s.runRound(ctx)
 			s.expireDeletions()
-			s.save(file)
+			s.trimLedger()
+			saves.Do(time.Second, func() { s.save(file) })
 		}
 	}
 }

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/DeRuina/timberjack"
+
+	"github.com/pharos-registry/pharos/internal/stall"
 )
 
 // Values of Record.Outcome.
@@ -48,9 +50,21 @@ type Log struct {
 	onCall           *func(*Record, *Act)
 	cleanFiles       *sync.Map // maps the path of each file known to contain no passwords to its fs.FileInfo
 
-	mu         sync.Mutex // guards the following fields and serializes writes
-	mainFile   *timberjack.Logger
-	deniedFile *timberjack.Logger
+	mainFile, deniedFile *logFile
+}
+
+// logFile is a rotated file whose writers do not wait for a stalled disk.
+type logFile struct {
+	stall.Writer
+
+	closer io.Closer
+}
+
+func (f *logFile) close() error {
+	if err := f.Flush(); err != nil {
+		return err
+	}
+	return f.closer.Close()
 }
 
 // megabyte is the unit in which the rotation library measures file sizes.
@@ -65,25 +79,25 @@ func Open(path string, maxSize, maxTotal int64) (*Log, error) {
 	}
 	ext := filepath.Ext(path)
 	denied := strings.TrimSuffix(path, ext) + ".denied" + ext
-	open := func(path string) *timberjack.Logger {
-		return &timberjack.Logger{
+	open := func(path string) *logFile {
+		f := &timberjack.Logger{
 			Filename:   path,
 			MaxSize:    int(max(1, maxSize/megabyte)),
 			MaxBackups: int(max(1, maxTotal/max(1, maxSize))),
 			FileMode:   0o600,
 		}
+		return &logFile{stall.Writer{Out: f}, f}
 	}
 	return &Log{path: path, deniedPath: denied, mainFile: open(path), deniedFile: open(denied), cleanFiles: new(sync.Map)}, nil
 }
 
-// Append writes r to the file before it returns.
+// Append writes r to the file before it returns, unless the disk is slow. The record then waits in
+// memory, or is dropped with an error if too many are waiting.
 func (l *Log) Append(r Record) error {
 	b, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	out := l.mainFile
 	if r.Outcome == Denied || r.Outcome == Failed && r.User == "" && r.Resource == "" { // any caller could flood the main log with failures on a public endpoint
 		out = l.deniedFile
@@ -94,9 +108,7 @@ func (l *Log) Append(r Record) error {
 
 // Close closes the files.
 func (l *Log) Close() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return errors.Join(l.mainFile.Close(), l.deniedFile.Close())
+	return errors.Join(l.mainFile.close(), l.deniedFile.close())
 }
 
 // Query selects records. A filter with its zero value matches every record, but Limit must be
@@ -138,6 +150,9 @@ func (l *Log) Find(q Query) ([]Record, error) { return l.FindRedacted(q, func(*R
 // FindRedacted returns the newest records that match q, newest first. It calls redact on each
 // record before matching it, so that a query cannot be used to guess a hidden value.
 func (l *Log) FindRedacted(q Query, redact func(*Record)) ([]Record, error) {
+	if l.mainFile.Flush() == nil { // otherwise, search the records that have reached the disk
+		_ = l.deniedFile.Flush()
+	}
 	found := []Record{}
 	for _, path := range []string{l.path, l.deniedPath} {
 		records, err := searchLog(path, q, redact)

@@ -138,11 +138,18 @@ func describeGroups(byValue map[string][]string) string {
 	return strings.Join(texts, " ≠ ")
 }
 
+func (e *nodeReport) isStalled() bool {
+	return slices.ContainsFunc(e.Findings, func(f Finding) bool { return f.Check == "disk_stalled" })
+}
+
 func (list *Findings) checkQuorum(reports []nodeReport, voters []string, alive map[string]bool) {
 	up := len(slices.DeleteFunc(slices.Clone(voters), func(v string) bool { return !alive[v] }))
 	counts := []string{"up", strconv.Itoa(up), "all", strconv.Itoa(len(voters))}
 	confirmed := slices.ContainsFunc(reports, func(e nodeReport) bool { return e.Current }) // a quorum has just confirmed some node's read, so a leader exists
-	switch condition := alarm.QuorumCondition(confirmed, up, len(voters)); {
+	// If a quorum is up but waits for its disks, restarting or recovering nodes does not help.
+	stalled := slices.ContainsFunc(reports, func(e nodeReport) bool { return e.isStalled() })
+	waiting := up > len(voters)/2 && (stalled || slices.ContainsFunc(reports, func(e nodeReport) bool { return e.Leads }))
+	switch condition := alarm.QuorumCondition(confirmed || waiting, up, len(voters)); {
 	case condition == alarm.NoLeader:
 		list.Add("no_quorum", "", counts...)
 		return
@@ -152,7 +159,7 @@ func (list *Findings) checkQuorum(reports []nodeReport, voters []string, alive m
 		list.Add("even_voters", "", counts...)
 	}
 	for i := range reports {
-		if !reports[i].Current {
+		if !reports[i].Current && !reports[i].isStalled() && (confirmed || !stalled) {
 			list.Add("node_behind", reports[i].Node)
 		}
 	}

@@ -102,6 +102,8 @@ type nodeReport struct {
 	Unsaved  bool              `json:"unsaved"` // the node has no backup schedule
 	Findings Findings          `json:"findings"`
 
+	Leads bool `json:"leads"` // the node considers itself the leader
+
 	Unclaimed   []int64  `json:"unclaimed"`   // config history rows that the node did not write
 	AIClients   []string `json:"aiClients"`   // clients of the AI registry
 	Unsupported []string `json:"unsupported"` // requests for other missing features
@@ -192,6 +194,7 @@ func (s *Service) localReport(ctx context.Context, viewer auth.Viewer) nodeRepor
 			ctx, cancel := context.WithTimeout(ctx, 2*probeTimeout)
 			defer cancel()
 			e.Current = s.o.Log.Read(ctx) == nil
+			e.Leads = s.o.Log.Leads()
 		})
 	}
 	e.Findings, e.Old, e.Wide = s.o.Local(ctx), s.legacyClients(viewer), s.overprivilegedAccounts(viewer)

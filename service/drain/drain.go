@@ -79,6 +79,8 @@ type Status struct {
 	Leader      bool   `json:"leader"`
 	Connections int    `json:"connections"` // gRPC connections from SDKs
 	Done        bool   `json:"done"`        // the node is draining, is not the leader, and has no connections
+
+	Stalled bool `json:"stalled,omitempty"` // the node's disk is stalled, or the node has not caught up since
 }
 
 // applyAndGetStatus sets this node's drain state, unless draining is nil, and returns its status.
@@ -89,6 +91,7 @@ func (s *Service) applyAndGetStatus(draining *bool) Status {
 	}
 	st := Status{Node: s.o.Self, Draining: s.o.On.Load(), Ready: s.o.Ready() == nil, Leader: s.isLeader(), Connections: s.o.Clients.Count()}
 	st.Current = s.o.Stale == nil || s.o.Stale() == nil
+	_, st.Stalled = s.diskState()
 	st.Done = st.Draining && !st.Leader && st.Connections == 0
 	return st
 }
@@ -149,8 +152,8 @@ func (s *Service) callNode(ctx context.Context, node string, draining *bool) (St
 	return st, nil
 }
 
-// availableVoters returns the peer addresses of the voters that are ready and not draining, except
-// the member at the address excluded. It also returns the total number of voters.
+// availableVoters returns the peer addresses of the voters that are ready and neither draining nor
+// stalled, except the member at the address excluded. It also returns the number of voters.
 func (s *Service) availableVoters(ctx context.Context, excluded string) (available []string, voters int) {
 	if s.o.Log == nil {
 		return nil, 1
@@ -165,7 +168,7 @@ func (s *Service) availableVoters(ctx context.Context, excluded string) (availab
 		}
 		voters++
 		serves := func(a cluster.Answer[Status]) bool { // older versions lack the RPC and are never drained
-			return a.Address == member && (a.Value.Ready && !a.Value.Draining || errors.Is(a.Err, peer.ErrNoHandler))
+			return a.Address == member && (a.Value.Ready && !a.Value.Draining && !a.Value.Stalled || errors.Is(a.Err, peer.ErrNoHandler))
 		}
 		if member != excluded && slices.ContainsFunc(all, serves) {
 			available = append(available, x.Addr)
@@ -209,11 +212,13 @@ func (s *Service) Run(ctx context.Context) error {
 // transferLeadership hands leadership to an available voter, if this node is the leader. Successive
 // values of attempt select different voters, in case one of them cannot take over.
 func (s *Service) transferLeadership(ctx context.Context, attempt int) {
-	if !s.isLeader() {
+	if _, stalled := s.diskState(); stalled || !s.isLeader() { // a stalled leader hands over by itself
 		return
 	}
 	if available, _ := s.availableVoters(ctx, s.o.Self); len(available) > 0 {
-		if err := s.o.Log.TransferLeadership(ctx, available[attempt%len(available)]); err != nil && ctx.Err() == nil {
+		limited, cancel := context.WithTimeout(ctx, peerTimeout)
+		defer cancel()
+		if err := s.o.Log.TransferLeadership(limited, available[attempt%len(available)]); err != nil && ctx.Err() == nil {
 			s.o.Logger.Warn("failed to transfer leadership from drained node; will retry", "error", err)
 		}
 	}

@@ -22,6 +22,10 @@ const (
 	// clients.
 	evacuationDelay     = 10 * time.Second
 	healthCheckInterval = time.Second
+	// stallDelay replaces evacuationDelay for a stall, which is already seconds old when it is
+	// detected. It counts from when a healthier node exists, because the nodes do not recover from a
+	// stall of shared storage at the same instant.
+	stallDelay = 2500 * time.Millisecond
 )
 
 // healthRank ranks the node for serving clients. Higher is better.
@@ -43,6 +47,7 @@ func (s *Service) watchHealth(ctx context.Context) {
 	tick := time.NewTicker(healthCheckInterval)
 	defer tick.Stop()
 	var lastHealthy time.Time // zero while the node is starting
+	var lastBest time.Time    // when no healthier node was last known
 	for {
 		select {
 		case <-ctx.Done():
@@ -53,24 +58,46 @@ func (s *Service) watchHealth(ctx context.Context) {
 		if local.healthRank() == rankHealthy {
 			lastHealthy = time.Now()
 		}
-		evacuate := !lastHealthy.IsZero() && time.Since(lastHealthy) >= evacuationDelay && s.hasHealthierPeer(ctx, local.healthRank())
-		if ctx.Err() != nil || s.o.Evacuating.Swap(evacuate) == evacuate {
-			continue
+		evacuate := !lastHealthy.IsZero() && (local.Stalled || time.Since(lastHealthy) >= evacuationDelay) && s.hasHealthierPeer(ctx, local.healthRank())
+		if !evacuate {
+			lastBest = time.Now()
+		} else if local.Stalled && !s.isEvacuating() {
+			evacuate = time.Since(lastBest) >= stallDelay
 		}
-		if evacuate {
-			s.o.Logger.Warn("moving clients to healthier nodes", "error", errors.Join(s.o.Ready(), s.o.Stale()))
-		} else {
-			s.o.Logger.Info("accepting clients again")
+		if ctx.Err() == nil {
+			s.setEvacuating(evacuate)
 		}
-		s.wakeLoop()
 	}
+}
+
+func (s *Service) setEvacuating(evacuate bool) {
+	if s.o.Evacuating.Swap(evacuate) == evacuate {
+		return
+	}
+	if evacuate {
+		s.o.Logger.Warn("moving clients to healthier nodes", "error", errors.Join(s.o.Ready(), s.o.Stale()))
+	} else {
+		s.o.Logger.Info("accepting clients again")
+	}
+	s.wakeLoop()
+}
+
+// diskState reports whether this node is stalled, and if so, which members have healthy disks.
+func (s *Service) diskState() (faster []string, stalled bool) {
+	if s.o.Log == nil {
+		return nil, false
+	}
+	faster, err := s.o.Log.Stall()
+	return faster, err != nil
 }
 
 func (s *Service) hasHealthierPeer(ctx context.Context, localRank int) bool {
 	ctx, cancel := context.WithTimeout(ctx, 2*healthCheckInterval)
 	defer cancel()
+	faster, stalled := s.diskState()
+	anyDisk := !stalled || s.isEvacuating() // one slow probe must not bring the clients back
 	return slices.ContainsFunc(cluster.Ask[*bool, Status](ctx, s.o.Members, s.o.Peer, rpcStatus, nil), func(a cluster.Answer[Status]) bool {
-		return a.Err == nil && !a.Value.Draining && a.Value.healthRank() > localRank
+		return a.Err == nil && !a.Value.Draining && a.Value.healthRank() > localRank && (anyDisk || slices.Contains(faster, a.Address))
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"iter"
+	"maps"
 
 	"github.com/pharos-registry/pharos/persistence/notes"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -68,31 +69,43 @@ func (s *Service) load() {
 	s.clock, s.graceEnd, s.needsResync = savedClock, savedClock.Now+reconnectGracePeriod, true
 }
 
-// save writes the changed records. It needs no lock, because it runs on the Run goroutine, which is
-// the only one that modifies the records.
+// save writes the changed records. It holds no lock during I/O.
 func (s *Service) save(file *notes.File) {
-	if s.lastSave = s.clock.Now; len(s.records) == 0 { // an idle server writes nothing
+	s.mu.RLock()
+	idle := len(s.records) == 0
+	s.mu.RUnlock()
+	if idle {
 		return
 	}
 	if err := file.Save(s.fileEntries); err != nil {
 		s.o.Log.Warn("failed to save availability history", "file", s.o.File, "error", err)
 	}
-	s.unsaved = map[naming.Key]*record{}
 }
 
 // fileEntries returns the encoded clock and the changed records, or all records if includeUnchanged
-// is set. An unchanged record stays valid, because elapsed time is accrued lazily.
+// is set, and marks them as saved. An unchanged record stays valid, because elapsed time is accrued
+// lazily. The clock is repeated if it advances meanwhile, so that no record is ahead of it.
 func (s *Service) fileEntries(includeUnchanged bool) iter.Seq2[string, []byte] {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	records := s.unsaved
-	if includeUnchanged {
-		records = s.records
+	if s.unsaved = map[naming.Key]*record{}; includeUnchanged {
+		records = maps.Clone(s.records)
 	}
+	saved := s.clock.Now
+	first, _ := json.Marshal(s.clock) // cannot fail; the clock contains only numbers
 	return func(yield func(string, []byte) bool) {
-		b, _ := json.Marshal(s.clock) // cannot fail; the clock contains only numbers
-		more := yield(clockKey, b)
+		var b []byte
+		more := yield(clockKey, first)
 		for k, r := range records {
-			b = (&fileEntry{k, *r}).append(b[:0])
-			more = more && yield(fileKey(k), b)
+			var later []byte
+			s.mu.RLock()
+			if b = (&fileEntry{k, *r}).append(b[:0]); s.clock.Now != saved {
+				saved = s.clock.Now
+				later, _ = json.Marshal(s.clock)
+			}
+			s.mu.RUnlock()
+			more = more && (later == nil || yield(clockKey, later)) && yield(fileKey(k), b)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pharos-registry/pharos/internal/stall"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/notes"
 	"github.com/pharos-registry/pharos/service/doctable"
@@ -63,13 +64,13 @@ type Service struct {
 	lastSweep, lastSave Seconds
 	inMinority          bool
 	needsResync         bool // the records were loaded from the file and may include vanished services
-	unsaved             map[naming.Key]*record
-	departedTotal       int // total departed instances in all records
+	departedTotal       int  // total departed instances in all records
 
-	mu             sync.RWMutex // guards the following fields, which only Run writes
+	mu             sync.RWMutex // guards the following fields
 	clock          clock
 	graceEnd       Seconds // no samples are taken before this time
 	records        map[naming.Key]*record
+	unsaved        map[naming.Key]*record
 	troubled       map[naming.Key]*record // services that are down, below their usual count or flapping
 	atServiceLimit bool                   // a service was not recorded because of maxServices
 }
@@ -100,8 +101,14 @@ func (s *Service) Reload(ctx context.Context) error { return s.objectives.Reload
 func (s *Service) Run(ctx context.Context) error {
 	s.load()
 	file := notes.New(s.o.File)
-	defer func() { _ = file.Close() }()
-	defer s.save(file)
+	var saves stall.Queue // alarms need new samples even if the disk is stalled
+	defer func() {
+		saves.Go(func() {
+			s.save(file)
+			_ = file.Close()
+		})
+		_ = saves.Flush() // at worst, the last minute counts as unobserved
+	}()
 	feed := naming.OpenFeed(s.o.Naming.Registry)
 	defer feed.Close()
 	tick := time.NewTicker(time.Second)
@@ -116,7 +123,8 @@ func (s *Service) Run(ctx context.Context) error {
 		}
 		s.sample(feed)
 		if s.clock.Now-s.lastSave >= saveInterval {
-			s.save(file)
+			s.lastSave = s.clock.Now
+			saves.Do(time.Second, func() { s.save(file) })
 		}
 	}
 }

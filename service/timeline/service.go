@@ -8,9 +8,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
+	"github.com/pharos-registry/pharos/internal/stall"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/audit"
@@ -54,7 +54,7 @@ type Service struct {
 	o     Options
 	log   *eventLog
 	kinds map[string]subjectKind
-	saves sync.WaitGroup
+	saves stall.Queue
 }
 
 // New returns a Service with the events stored in o.File. Call it before the node serves requests,
@@ -92,7 +92,9 @@ func (s *Service) Run(ctx context.Context) error {
 
 // Close waits for pending saves and flushes the file to disk.
 func (s *Service) Close() error {
-	s.saves.Wait()
+	if err := s.saves.Flush(); err != nil {
+		return err
+	}
 	s.log.saveMu.Lock()
 	defer s.log.saveMu.Unlock()
 	return s.log.file.Close()
@@ -110,7 +112,7 @@ func (s *Service) fetchFromPeers(ctx context.Context) (responses []peers.Answer)
 			more = more || len(batch.Events) > 0 && batch.Have == nil
 		})
 	}
-	s.save()
+	s.saveSoon()
 	return responses
 }
 
@@ -152,15 +154,7 @@ func (s *Service) attributeAndAudit(act *audit.Act, events []*Event) {
 // or a slow disk.
 func (s *Service) saveSoon() {
 	const saveTimeout = 20 * time.Millisecond
-	saved := make(chan struct{})
-	s.saves.Go(func() {
-		s.save()
-		close(saved)
-	})
-	select {
-	case <-saved:
-	case <-time.After(saveTimeout):
-	}
+	s.saves.Do(saveTimeout, s.save)
 }
 
 func (s *Service) auditJobEvent(e *Event) {

@@ -63,6 +63,7 @@ type node struct {
 	client     *http.Client
 
 	unresponsive atomic.Bool // the node is paused or has lost power
+	disk         stallableDisk
 }
 
 // harnessCount counts the harnesses in this process. Each gets its own addresses, because a power
@@ -136,7 +137,7 @@ func (l *harness) add(s *server.Server, known, host string) *node {
 	l.nodes = append(l.nodes, n)
 	l.mu.Unlock()
 	if l.firewall != nil {
-		s.Change(func(o *server.Options) { o.Group = l.firewall.group(n.number) })
+		s.Change(func(o *server.Options) { o.Group, o.Start = l.firewall.group(n.number), n.disk.start })
 	}
 	l.proxyPeerPort(n, known, host)
 	return n

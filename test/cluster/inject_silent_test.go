@@ -17,6 +17,8 @@ func silentFaults() []fault {
 		{name: "dropped packets, one link", inject: dropBetween, weight: 2},
 		{name: "power loss", inject: func(w *workload) { losePower(w, w.pickNode()) }, weight: 2},
 		{name: "power loss of the leader", inject: func(w *workload) { losePower(w, w.l.leader()) }},
+		{name: "stalled disk", inject: func(w *workload) { stallDisk(w, w.pickNode()) }},
+		{name: "stalled disk of the leader", inject: func(w *workload) { stallDisk(w, w.l.leader()) }},
 		{name: "drain", inject: drain},
 	}
 }

@@ -94,7 +94,7 @@ func build(name string, env ...string) (string, error) {
 // touchSources reads the binary's source directories, so that "go test" invalidates cached results
 // when they change. A black-box test does not import these packages.
 func touchSources(root string) error {
-	for _, top := range []string{"cmd", "controller", "middleware", "service", "consistency", "persistence", "ui"} {
+	for _, top := range []string{"cmd", "controller", "internal", "middleware", "service", "consistency", "persistence", "ui"} {
 		err := filepath.WalkDir(filepath.Join(root, top), func(_ string, d fs.DirEntry, err error) error {
 			if err == nil && d.Name() == "node_modules" {
 				return filepath.SkipDir

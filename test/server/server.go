@@ -46,6 +46,8 @@ type Options struct {
 	Context  string            // the context path that Settings configures; defaults to /nacos
 	Root     string            // a chroot in which /pharos runs as nobody; Dir must be under Root/data
 	Group    uint32            // group ID of the process, which requires root; 0 inherits the test's
+
+	Start func(*exec.Cmd) error // starts the process; defaults to its Start method
 }
 
 // Server is a pharos server process. It can be restarted.
@@ -268,7 +270,11 @@ func (s *Server) launch() {
 	if s.opts.Root != "" {
 		confine(cmd, s.opts.Root)
 	}
-	if err := cmd.Start(); err != nil {
+	start := s.opts.Start
+	if start == nil {
+		start = (*exec.Cmd).Start
+	}
+	if err := start(cmd); err != nil {
 		s.t.Fatalf("start pharos: %v", err)
 	}
 	done := make(chan struct{})

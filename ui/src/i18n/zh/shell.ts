@@ -179,6 +179,7 @@ export const shell: Pick<Dictionary, 'nav' | 'login' | 'palette' | 'thresholds' 
       rollout_stopped: '自动保护已暂停或回滚某个服务的灰度发布。',
       rollout_withholds: '已全量的灰度发布使服务的大部分实例闲置。',
       plan_held: '流量计划的下一步不安全。',
+      disk_stalled: '对数据目录的一次写入耗时超过 7 秒。',
       disk_low: '数据目录的可用空间少于 pharos.doctor.min-free-disk。',
       connections_high: '节点的连接数达到上限的 70%。',
       memory_high: '节点的内存占用达到上限的 90%。',

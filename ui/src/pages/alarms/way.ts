@@ -19,6 +19,7 @@ const ofServer: Record<string, string> = {
   database_down: '/cluster/doctor',
   change_set_stuck: '/cluster/doctor',
   certificate_expiring: '/cluster/doctor',
+  disk_stalled: '/cluster/doctor',
   disk_low: '/cluster/doctor',
   memory_high: '/cluster/charts',
   connections_high: '/cluster/charts',

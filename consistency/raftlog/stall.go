@@ -1,0 +1,160 @@
+package raftlog
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/internal/stall"
+)
+
+// The Raft library sends heartbeats without touching the disk, so a leader whose disk hangs stays
+// the leader. Its main loop hangs too, so it cannot be asked to transfer leadership.
+
+const (
+	rpcDisk = "raft.disk"
+
+	// blindLimit replaces stall.Limit for peers that are too old to probe their disks. They may be
+	// just as slow as this node.
+	blindLimit = 11 * time.Second
+	// handOverInterval is the time that a successor gets to win its election.
+	handOverInterval = 3 * time.Second
+	// maxStalledConns limits the inbound connections during a stall. The leader opens a new one
+	// after each timeout, while the handler of the previous one still waits for the disk.
+	maxStalledConns = 32
+)
+
+var errBehind = errors.New("this node has not caught up since its disk stalled")
+
+// stallState describes a stall from its detection until the node has caught up.
+type stallState struct {
+	err    error
+	faster []string
+}
+
+// Stall returns an error if this node's disk is stalled, or if the node has not caught up since.
+// It then also returns the addresses of the members whose disks are healthy.
+func (n *Node) Stall() (faster []string, err error) {
+	if s := n.stalled.Load(); s != nil {
+		return s.faster, s.err
+	}
+	return nil, nil
+}
+
+// handleDisk probes the disk. Being idle proves nothing: followers receive no entries while the
+// leader is stalled.
+func (n *Node) handleDisk(context.Context, struct{}) (bool, error) {
+	return n.opt.Disk.IsFast() && n.Failure() == nil, nil
+}
+
+// watchDisk maintains n.stalled, and hands over leadership during a stall.
+func (n *Node) watchDisk(ctx context.Context) {
+	var handedOver time.Time
+	for ; ctx.Err() == nil; sleep(ctx, stall.Interval) {
+		err := n.opt.Disk.Err()
+		if err == nil {
+			if n.stalled.Load() == nil || n.isCurrent(ctx) {
+				n.stalled.Store(nil)
+				continue
+			}
+			err = errBehind
+		}
+		faster := n.findFasterMembers(ctx)
+		n.stalled.Store(&stallState{err, faster})
+		if n.isLeader() && n.opt.Disk.Overdue() > 0 && time.Since(handedOver) >= handOverInterval && n.handOver(ctx, faster) {
+			handedOver = time.Now()
+		}
+	}
+}
+
+func (n *Node) isCurrent(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
+	defer cancel()
+	return n.Read(ctx) == nil
+}
+
+func (n *Node) findFasterMembers(ctx context.Context) (faster []string) {
+	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
+	defer cancel()
+	blind := !n.isLeader() || n.opt.Disk.Overdue() >= blindLimit
+	for _, a := range cluster.Ask[struct{}, bool](ctx, n.opt.Members, n.opt.Peer, rpcDisk, struct{}{}) {
+		if a.Value || blind && errors.Is(a.Err, peer.ErrNoHandler) {
+			faster = append(faster, a.Address)
+		}
+	}
+	return faster
+}
+
+// handOver tells the most current of the faster voters to start an election, as the last step of
+// a leadership transfer does. It returns false if those voters are not a quorum, because an
+// election would then only leave the cluster without a leader.
+func (n *Node) handOver(ctx context.Context, faster []string) bool {
+	var successor raft.Server
+	var last uint64
+	voters, healthy := 0, 0
+	for _, s := range n.raft.GetConfiguration().Configuration().Servers {
+		if s.Suffrage != raft.Voter {
+			continue
+		}
+		voters++
+		m, _ := n.opt.Members.View().ByID(string(s.ID))
+		if !slices.Contains(faster, m.Addr) {
+			continue
+		}
+		p, _, err := n.fetchProgress(ctx, raft.ServerAddress(m.PeerAddr()))
+		if err != nil {
+			continue
+		}
+		if p.Last > n.raft.LastIndex() { // There is a new leader, which has not reached this node.
+			return false
+		}
+		if healthy++; p.Last >= last {
+			successor, last = s, p.Last
+		}
+	}
+	if healthy <= voters/2 {
+		return false
+	}
+	n.opt.Logger.Warn("giving up Raft leadership because the disk is stalled", "successor", string(successor.Address))
+	if err := n.transport.TimeoutNow(successor.ID, successor.Address, &raft.TimeoutNowRequest{RPCHeader: n.rpcHeader()}, new(raft.TimeoutNowResponse)); err != nil {
+		n.opt.Logger.Warn("failed to transfer Raft leadership; will retry", "error", err)
+	}
+	return true
+}
+
+func (n *Node) rpcHeader() raft.RPCHeader {
+	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n.ID()), Addr: []byte(n.selfPeerAddr())}
+}
+
+// isBacklogged reports whether to reject a new inbound connection.
+func (n *Node) isBacklogged() bool {
+	n.inbound.mu.Lock()
+	defer n.inbound.mu.Unlock()
+	return len(n.inbound.conns) >= maxStalledConns && n.opt.Disk.Overdue() > 0
+}
+
+// awaitRaft returns the result of call, which waits for Raft's main loop and cannot be canceled.
+// During a stall it fails immediately, so that abandoned calls do not accumulate.
+func awaitRaft[T any](ctx context.Context, n *Node, call func() (T, error)) (none T, _ error) {
+	if n.opt.Disk.Overdue() > 0 {
+		return none, stall.ErrStalled
+	}
+	var result T
+	done := make(chan error, 1)
+	go func() { // The goroutine exits when Raft responds or shuts down.
+		var err error
+		result, err = call()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return result, err
+	case <-ctx.Done():
+		return none, ctx.Err()
+	}
+}
