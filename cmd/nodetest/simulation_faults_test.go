@@ -66,6 +66,9 @@ func drawSteps(r *rand.Rand, seed uint64) (size int, steps []step) {
 		if st.leases == grantsGrace && st.name != drainFault && st.name != fullDisk && st.name != stalledDisk { // leases must end while the fault repeats
 			st.duration = min(max(st.duration, 45*time.Second), 4*time.Minute)
 		}
+		if st.name == stalledDisk && seed <= 10 { // long enough to be detected
+			st.duration = max(st.duration, 45*time.Second)
+		}
 	}
 	return size, steps
 }

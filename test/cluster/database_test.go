@@ -171,7 +171,7 @@ func (l *harness) startLongPoll(ctx context.Context, n *node, dataID, group, sum
 // nodes. It stores the administrator's token in l.token.
 func (l *harness) login(ctx context.Context) {
 	l.t.Helper()
-	a, b := l.nodes[0], l.nodes[1]
+	a, b, c := l.nodes[0], l.nodes[1%len(l.nodes)], l.nodes[2%len(l.nodes)]
 	in := func(n *node, user, password string) func() string {
 		return func() string {
 			r := n.callPatiently(ctx, http.MethodPost, "/v1/auth/login", values("username", user, "password", password))
@@ -194,7 +194,7 @@ func (l *harness) login(ctx context.Context) {
 	l.waitUntil("a user that node 1 made can log in at node 0", in(a, "ann", "secret"))
 	ann := l.token
 	l.waitUntil("her token counts at node 2", func() string {
-		if r := l.nodes[2].callPatiently(ctx, http.MethodGet, "/v1/console/namespaces", nil, "Authorization", "Bearer "+ann); !r.ok() {
+		if r := c.callPatiently(ctx, http.MethodGet, "/v1/console/namespaces", nil, "Authorization", "Bearer "+ann); !r.ok() {
 			return r.String()
 		}
 		return ""
@@ -203,7 +203,7 @@ func (l *harness) login(ctx context.Context) {
 		l.t.Fatal(r)
 	}
 	l.waitUntil("and no more when she has logged out at node 0", func() string {
-		if r := l.nodes[2].callPatiently(ctx, http.MethodGet, "/v1/console/namespaces", nil, "Authorization", "Bearer "+ann); r.ok() {
+		if r := c.callPatiently(ctx, http.MethodGet, "/v1/console/namespaces", nil, "Authorization", "Bearer "+ann); r.ok() {
 			return r.String()
 		}
 		return ""
