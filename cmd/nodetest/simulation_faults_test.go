@@ -57,13 +57,19 @@ func drawSteps(r *rand.Rand, seed uint64) (size int, steps []step) {
 		size, steps = 3, []step{pick(faults, n), pick(hostFaults, n%7)}
 	default:
 		size, steps = 3, []step{pick(faults, n), pick(faults, r.Uint64())}
+		if seed <= 10 { // these seeds have only eight clusters, so their second faults cover the remaining kinds
+			steps[1] = pick(faults, n+5)
+		}
 	}
 	r.Shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })
 	for i := range steps {
 		st := &steps[i]
 		st.node, st.duration = r.IntN(size), drawDuration(r)
-		if st.leases == grantsGrace && st.name != drainFault && st.name != fullDisk { // leases must end while the fault repeats
+		if st.leases == grantsGrace && st.name != drainFault && st.name != fullDisk && st.name != stalledDisk { // leases must end while the fault repeats
 			st.duration = min(max(st.duration, 45*time.Second), 4*time.Minute)
+		}
+		if st.name == stalledDisk && seed <= 10 { // long enough to be detected
+			st.duration = max(st.duration, 45*time.Second)
 		}
 	}
 	return size, steps
@@ -84,8 +90,9 @@ func drawDuration(r *rand.Rand) time.Duration {
 }
 
 const (
-	fullDisk   = "full disk"
-	drainFault = "drain"
+	fullDisk    = "full disk"
+	stalledDisk = "stalled disk"
+	drainFault  = "drain"
 )
 
 var faults = []fault{
@@ -125,6 +132,18 @@ var faults = []fault{
 		s.lab.Nodes[i].Stop()
 		return func() { s.start(i) }
 	}},
+	{drainFault, noEffect, grantsGrace, func(s *simulation, i int) func() {
+		drain := func(method string) {
+			if status, body := s.call(i, method, "/v3/admin/core/drain"); status != http.StatusOK {
+				s.failf("%s drain: %d %s", method, status, body)
+			}
+		}
+		drain(http.MethodPut)
+		return func() { drain(http.MethodDelete) }
+	}},
+	// A node with a full disk redirects its clients, as in a drain.
+	{fullDisk, noEffect, grantsGrace, func(s *simulation, i int) func() { return fillDisk(s.t, s.lab.Nodes[i]) }},
+	{stalledDisk, noEffect, grantsGrace, (*simulation).stallDisk},
 	{"damaged file", delaysReplication, isUnreachable, func(s *simulation, i int) func() {
 		description, apply := damage.Plan(s.lab.Nodes[i].Dir(), s.hostRandom)
 		s.unplug(i)
@@ -137,17 +156,6 @@ var faults = []fault{
 			s.start(i)
 		}
 	}},
-	{drainFault, noEffect, grantsGrace, func(s *simulation, i int) func() {
-		drain := func(method string) {
-			if status, body := s.call(i, method, "/v3/admin/core/drain"); status != http.StatusOK {
-				s.failf("%s drain: %d %s", method, status, body)
-			}
-		}
-		drain(http.MethodPut)
-		return func() { drain(http.MethodDelete) }
-	}},
-	// A node with a full disk redirects its clients, as in a drain.
-	{fullDisk, noEffect, grantsGrace, func(s *simulation, i int) func() { return fillDisk(s.t, s.lab.Nodes[i]) }},
 }
 
 // unplug holds back all traffic of a node, without closing a connection.

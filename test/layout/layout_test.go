@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -39,6 +40,15 @@ func sources(t *testing.T) map[string][]byte {
 		t.Fatal(err)
 	}
 	return all
+}
+
+func TestTopLevelIsFixed(t *testing.T) {
+	allowed := []string{"cmd", "consistency", "controller", "docs", "middleware", "persistence", "scripts", "service", "test", "ui"}
+	for name := range sources(t) {
+		if top, _, _ := strings.Cut(name, "/"); !slices.Contains(allowed, top) {
+			t.Errorf("%s must be in one of %v", name, allowed)
+		}
+	}
 }
 
 func TestSizes(t *testing.T) {
