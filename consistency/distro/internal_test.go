@@ -88,7 +88,7 @@ func TestVersion(t *testing.T) {
 }
 
 func TestTombstones(t *testing.T) {
-	tb := tombstoneSet{byID: map[string]removal{}}
+	tb := tombstoneSet{byID: map[string]*tombstone{}}
 	now := time.Now()
 	v := Version{Rev: 100 << quietBits}
 	tb.add(Record{ID: "a", Version: v}, now)

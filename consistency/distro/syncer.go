@@ -124,7 +124,7 @@ func New(o Options) (*Syncer, error) {
 	o.Batch = orDefault(o.Batch, DefaultBatch)
 	o.Verify = orDefault(o.Verify, DefaultVerify)
 	o.Lost = orDefault(o.Lost, DefaultLost)
-	s := &Syncer{opt: o, records: storeScanner{o.Store}, startedAt: time.Now(), readyCh: make(chan struct{}), links: map[string]*link{}, tombstones: tombstoneSet{byID: map[string]removal{}}}
+	s := &Syncer{opt: o, records: storeScanner{o.Store}, startedAt: time.Now(), readyCh: make(chan struct{}), links: map[string]*link{}, tombstones: tombstoneSet{byID: map[string]*tombstone{}}}
 	s.clock.node = fnv(o.Peer.Self().ID) & (1<<nodeBits - 1)
 	s.registerHandlers()
 	return s, nil

@@ -23,27 +23,25 @@ const (
 // tombstoneSet holds the recent removals.
 type tombstoneSet struct {
 	mu    sync.Mutex // guards the following fields
-	byID  map[string]removal
-	queue []tombstone // oldest first; an ID appears once per removal
+	byID  map[string]*tombstone
+	queue []*tombstone // oldest first; an ID appears once per removal
 }
 
-// removal is the stored form of a tombstone.
-type removal struct {
+// tombstone is a stored removal. It is immutable.
+type tombstone struct {
 	Version
 
-	subject string
+	id, subject string
+	addedAt     time.Time
+	bucket      int
 }
 
-func (r removal) record(id string) Record {
-	return Record{ID: id, Subject: r.subject, Version: r.Version, Gone: true}
-}
-
-// tombstone is an entry in the expiry queue.
-type tombstone struct {
-	id      string
-	version Version
-	addedAt time.Time
-	bucket  int
+// supersedes returns x as a record, and reports whether it supersedes version v. x may be nil.
+func (x *tombstone) supersedes(v Version) (Record, bool) {
+	if x == nil {
+		return Record{}, false
+	}
+	return Record{ID: x.id, Subject: x.subject, Version: x.Version, Gone: true}, x.Ends(v)
 }
 
 // add records that r was removed at its version, unless an existing tombstone supersedes it. If the
@@ -55,8 +53,8 @@ func (t *tombstoneSet) add(r Record, now time.Time) {
 	if old, ok := t.byID[id]; ok && old.Ends(v) {
 		return
 	}
-	t.byID[id] = removal{v, r.Subject}
-	t.queue = append(t.queue, tombstone{id, v, now, bucketOf(id)})
+	x := &tombstone{v, id, r.Subject, now, bucketOf(id)}
+	t.byID[id], t.queue = x, append(t.queue, x)
 	if len(t.queue) > maxTombstones {
 		t.evictOldest()
 	}
@@ -66,8 +64,7 @@ func (t *tombstoneSet) add(r Record, now time.Time) {
 func (t *tombstoneSet) superseding(id string, v Version) (Record, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	at, ok := t.byID[id]
-	return at.record(id), ok && at.Ends(v)
+	return t.byID[id].supersedes(v)
 }
 
 // admit returns the tombstone for id, and reports whether it supersedes version v. A tombstone that
@@ -75,11 +72,11 @@ func (t *tombstoneSet) superseding(id string, v Version) (Record, bool) {
 func (t *tombstoneSet) admit(id string, v Version) (Record, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	at, superseded := t.byID[id]
-	if superseded = superseded && at.Ends(v); !superseded {
+	gone, superseded := t.byID[id].supersedes(v)
+	if !superseded {
 		delete(t.byID, id)
 	}
-	return at.record(id), superseded
+	return gone, superseded
 }
 
 // sweep deletes the tombstones that are at least tombstoneTTL old.
@@ -93,10 +90,10 @@ func (t *tombstoneSet) sweep(now time.Time) {
 
 // evictOldest deletes the oldest tombstone. The caller must hold t.mu.
 func (t *tombstoneSet) evictOldest() {
-	if x := t.queue[0]; t.byID[x.id].Version == x.version { // Otherwise, a newer tombstone has replaced it.
+	if x := t.queue[0]; t.byID[x.id] == x { // Otherwise, a newer tombstone has replaced it.
 		delete(t.byID, x.id)
 	}
-	t.queue = t.queue[1:]
+	t.queue[0], t.queue = nil, t.queue[1:]
 }
 
 // ids returns the IDs that have a tombstone.
@@ -112,8 +109,8 @@ func (t *tombstoneSet) idsInBuckets(from, to int) map[int][]string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	byBucket := map[int][]string{}
-	for i := range t.queue {
-		if x := &t.queue[i]; x.bucket >= from && x.bucket < to {
+	for _, x := range t.queue {
+		if x.bucket >= from && x.bucket < to {
 			byBucket[x.bucket] = append(byBucket[x.bucket], x.id)
 		}
 	}
