@@ -68,6 +68,12 @@ groups:
         annotations:
           summary: 'No leader{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
           description: "Restore a quorum by bringing more than half of the nodes back online. Durable writes fail until then. `pharos doctor` shows which nodes are unreachable."
+      - alert: PharosDiskStalled
+        expr: max by (job, node) (pharos_alarms_firing{condition="disk_stalled"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'Disk stalled{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
+          description: "Check the volume and the kernel log (`dmesg`). The node recovers without a restart when its disk does."
       - alert: PharosDatabaseDown
         expr: max by (job, node) (pharos_alarms_firing{condition="database_down"}) > 0
         labels: {severity: critical}
@@ -86,6 +92,18 @@ groups:
         annotations:
           summary: 'Backup failed{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
           description: "Check the free space, permissions and credentials of `pharos.backup.target`, then test it with `pharos backup create`. Pharos retries within 15 minutes."
+      - alert: PharosConfigsVanished
+        expr: max by (job, node) (pharos_alarms_firing{condition="configs_vanished"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'Configs vanished from the database{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
+          description: "If a dump is loading, wait for it. Otherwise, restore the database, or publish or delete these configs in Pharos."
+      - alert: PharosChangesLost
+        expr: max by (job, node) (pharos_alarms_firing{condition="changes_lost"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'Database lost changes{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
+          description: "Repeat the changes, which the node's log lists. If the restore was intended, silence this alarm."
       - alert: PharosChangeSetStuck
         expr: max by (job, node) (pharos_alarms_firing{condition="change_set_stuck"}) > 0
         labels: {severity: critical}
@@ -176,6 +194,18 @@ groups:
         annotations:
           summary: 'Inconsistent data{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
           description: "Compare the nodes under Cluster › Nodes in the console, then restart the node whose data differs from the others."
+      - alert: PharosStorageDamaged
+        expr: max by (job, node) (pharos_alarms_firing{condition="storage_damaged"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'Damaged data{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
+          description: "Stop the server and move its data directory away. Restore a standalone server with `pharos storage restore`; a cluster node copies the data when it starts."
+      - alert: PharosStorageRepaired
+        expr: max by (job, node) (pharos_alarms_firing{condition="storage_repaired"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'Node rebuilt after damage{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
+          description: "Check the node's disk. When the cluster is healthy, delete the directory `damaged` from the node's data directory."
       - alert: PharosClockSkew
         expr: max by (job, node) (pharos_alarms_firing{condition="clock_skew"}) > 0
         labels: {severity: warning}
