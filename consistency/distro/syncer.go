@@ -281,10 +281,8 @@ func (s *Syncer) Take(recs []Record) { s.mergeRecords(s.opt.Members.Self(), recs
 
 // Gone returns the version of the tombstone for id, if any node removed the record recently.
 func (s *Syncer) Gone(id string) (at Version, ok bool) {
-	s.tombstones.mu.Lock()
-	defer s.tombstones.mu.Unlock()
-	r, ok := s.tombstones.byID[id]
-	return r.Version, ok
+	r, _ := s.tombstones.superseding(id, Version{})
+	return r.Version, r.Gone
 }
 
 // EachGone calls fn for each tombstone until fn returns false.

@@ -98,7 +98,7 @@ func (s *Service) watchMembers(ctx context.Context) {
 			s.eachEntry(func(e *entry) { s.removeSuperseded(e.key) })
 		}
 		if len(v.Alive()) > alive {
-			s.eachClient(s.queueRecentBeats)
+			s.eachEphemeral(s.replicas.queueRecentBeat)
 		}
 		before, alive = now, len(v.Alive())
 		select {

@@ -13,16 +13,16 @@ var _ distro.Store = (*Registry)(nil)
 // Each implements distro.Store. It calls fn with the record of every ephemeral instance.
 func (r *Registry) Each(fn func(distro.Entry) bool) {
 	more := true
+	r.eachEphemeral(func(reg *registration) { more = more && fn(r.distroEntry(reg)) })
+}
+
+// eachEphemeral calls fn for every ephemeral registration, with client.mu held.
+func (r *Registry) eachEphemeral(fn func(*registration)) {
 	r.eachClient(func(c *client) {
-		if !more || !c.ephemeral {
-			return
-		}
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		for _, reg := range c.regs {
-			if more = fn(r.distroEntry(reg)); !more {
-				return
-			}
+		for i := 0; c.ephemeral && i < len(c.regs); i++ {
+			fn(c.regs[i])
 		}
 	})
 }
@@ -51,21 +51,20 @@ func (r *Registry) homeNode(c *client) string {
 // Encode implements distro.Store. It returns the current state of a record, or false if this node
 // does not have the record.
 func (r *Registry) Encode(id string) (rec distro.Record, ok bool) {
+	r.withRecord(id, func(reg *registration) { rec, ok = r.encode(reg, id), true })
+	return rec, ok
+}
+
+// withRecord calls fn with client.mu held if a registration has the given record ID.
+func (r *Registry) withRecord(id string, fn func(*registration)) {
 	name, p, ok := splitRecordID(id)
-	if !ok {
-		return rec, false
+	if c := r.client([]byte(name)); ok && c != nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if reg := c.registrationAt(p); reg != nil {
+			fn(reg)
+		}
 	}
-	c := r.client([]byte(name))
-	if c == nil {
-		return rec, false
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	reg := c.registrationAt(p)
-	if reg == nil {
-		return rec, false
-	}
-	return r.encode(reg, id), true
 }
 
 // encode returns the record of reg, which has the given ID. client.mu must be held.
@@ -214,17 +213,9 @@ func (r *Registry) markConfirmed(reg *registration, now int64) {
 
 // Renew implements distro.Store. It records that a peer has confirmed all matching records.
 func (r *Registry) Renew(match func(distro.Entry) bool, at time.Time) {
-	ms := lease.At(at)
-	r.eachClient(func(c *client) {
-		if !c.ephemeral {
-			return
-		}
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		for _, reg := range c.regs {
-			if match(r.distroEntry(reg)) {
-				reg.lastConfirmed.Store(ms)
-			}
+	r.eachEphemeral(func(reg *registration) {
+		if match(r.distroEntry(reg)) {
+			reg.lastConfirmed.Store(lease.At(at))
 		}
 	})
 }

@@ -2,6 +2,7 @@ package naming
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -37,14 +38,10 @@ func (r *replication) queueBeat(reg *registration) {
 	}
 }
 
-// queueRecentBeats queues c's heartbeats for an owner that may not have seen them.
-func (s *Service) queueRecentBeats(c *client) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, reg := range c.regs {
-		if c.ephemeral && lease.Now()-reg.lastBeat.Load() < reg.heartbeatTimeout() {
-			s.replicas.queueBeat(reg)
-		}
+// queueRecentBeat queues reg's last heartbeat for an owner that may not have seen it.
+func (r *replication) queueRecentBeat(reg *registration) {
+	if lease.Now()-reg.lastBeat.Load() < reg.heartbeatTimeout() {
+		r.queueBeat(reg)
 	}
 }
 
@@ -106,10 +103,8 @@ func (s *Service) forwardBeats(ctx context.Context) {
 	var wg sync.WaitGroup
 	for owner, regs := range byOwner {
 		wg.Go(func() {
-			for len(regs) > 0 {
-				n := min(len(regs), maxForwardBatch)
-				s.sendBeats(ctx, owner, regs[:n])
-				regs = regs[n:]
+			for batch := range slices.Chunk(regs, maxForwardBatch) {
+				s.sendBeats(ctx, owner, batch)
 			}
 		})
 	}
@@ -134,9 +129,7 @@ func (s *Service) sendBeats(ctx context.Context, owner string, regs []*registrat
 	if err != nil {
 		s.replicas.log.Debug("failed to forward heartbeats", "to", owner, "count", len(regs), "error", err)
 		for _, reg := range regs {
-			if reg.forwardPending.CompareAndSwap(false, true) {
-				s.replicas.beats.add(reg)
-			}
+			s.replicas.queueBeat(reg)
 		}
 		return
 	}
@@ -162,23 +155,12 @@ func (s *Service) serveBeats() {
 }
 
 // receiveBeat records a forwarded heartbeat for a record ID at the given time, unless a
-// later heartbeat is known. It returns false if id is valid but this node lacks the instance.
+// later heartbeat is known. It returns false if this node lacks the instance.
 func (s *Service) receiveBeat(id string, at int64) bool {
-	name, p, ok := splitRecordID(id)
-	if !ok {
-		return true // the ID is invalid, so there is no record to request
+	var found *registration
+	s.withRecord(id, func(reg *registration) { found = reg })
+	if found != nil && at > found.lastBeat.Load() {
+		s.recordHeartbeat([]byte(found.client.id), found.entry.key, at, heartbeatOptions{forwarded: true})
 	}
-	c := s.client([]byte(name))
-	if c == nil {
-		return false
-	}
-	c.mu.Lock()
-	reg := c.registrationAt(p)
-	known := reg != nil
-	newer := known && at > reg.lastBeat.Load()
-	c.mu.Unlock()
-	if newer {
-		s.recordHeartbeat([]byte(name), p.Key, at, heartbeatOptions{forwarded: true})
-	}
-	return known
+	return found != nil
 }

@@ -26,18 +26,6 @@ type bucket struct {
 // checks, so that the wheel does not retain removed objects for long.
 const maxWheelSeconds = 300
 
-// bucketAt returns the bucket for a second, clamped to the wheel's range, and the clamped
-// second. w.mu must be held.
-func (w *timerWheel) bucketAt(second int64) (*bucket, uint32) {
-	second = min(max(second, w.lastSweptSecond+1), w.lastSweptSecond+maxWheelSeconds)
-	b := w.buckets[second]
-	if b == nil {
-		b = &bucket{}
-		w.buckets[second] = b
-	}
-	return b, uint32(second) //nolint:gosec // fits until the year 2106
-}
-
 // schedule schedules a check of reg for when its heartbeat becomes overdue. It does nothing for a
 // persistent instance or a connection's instance. It also does nothing if an earlier check is
 // pending, because that check schedules the next one. entry.mu must be held.
@@ -61,32 +49,29 @@ func (w *timerWheel) scheduleFrom(reg *registration, startMillis int64) {
 
 // scheduleAt schedules a check of reg no later than the timestamp dueMillis.
 func (w *timerWheel) scheduleAt(reg *registration, dueMillis int64) {
-	due := dueMillis / 1000
+	w.advance(&reg.checkDue, dueMillis, func(b *bucket) { b.regs = append(b.regs, reg) })
+}
+
+// advance moves the check at *due to dueMillis and calls add, unless an earlier check is pending.
+func (w *timerWheel) advance(due *uint32, dueMillis int64, add func(*bucket)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if reg.checkDue != 0 && int64(reg.checkDue) <= due {
-		return
+	if *due == 0 || int64(*due) > dueMillis/1000 {
+		second := min(max(dueMillis/1000, w.lastSweptSecond+1), w.lastSweptSecond+maxWheelSeconds)
+		if w.buckets[second] == nil {
+			w.buckets[second] = &bucket{}
+		}
+		*due = uint32(second) //nolint:gosec // fits until the year 2106
+		add(w.buckets[second])
 	}
-	b, second := w.bucketAt(due)
-	reg.checkDue = second
-	b.regs = append(b.regs, reg)
 }
 
 // scheduleClient schedules an idle check of c no later than dueMillis, a timestamp. It does nothing
 // for a persistent client, or a connection that is not an orphan.
 func (w *timerWheel) scheduleClient(c *client, dueMillis int64) {
-	if !c.ephemeral || c.connected && !c.orphaned.Load() {
-		return
+	if c.ephemeral && (!c.connected || c.orphaned.Load()) {
+		w.advance(&c.checkDue, dueMillis, func(b *bucket) { b.clients = append(b.clients, c) })
 	}
-	due := dueMillis / 1000
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if c.checkDue != 0 && int64(c.checkDue) <= due {
-		return
-	}
-	b, second := w.bucketAt(due)
-	c.checkDue = second
-	b.clients = append(b.clients, c)
 }
 
 // claim reports whether *due is the given second, and clears it if so.
@@ -110,10 +95,7 @@ func (w *timerWheel) isScheduled(c *client) bool {
 // scheduleCleanup schedules an expiry check of a service's settings and overlays at dueMillis, a
 // timestamp.
 func (w *timerWheel) scheduleCleanup(k Key, dueMillis int64) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	b, _ := w.bucketAt(dueMillis / 1000)
-	b.keys = append(b.keys, k)
+	w.advance(new(uint32), dueMillis, func(b *bucket) { b.keys = append(b.keys, k) })
 }
 
 // takeDue removes and returns the oldest bucket whose second has ended, or nil.

@@ -36,9 +36,6 @@ func (e *entry) anyAtSameAddress(i int, match func(*registration) bool) bool {
 // from a peer in pieces.
 func (s *Service) removeSuperseded(k Key) {
 	hasUnreachable := len(s.unreachableMembers()) > 0
-	if s.orphans.count.Load() == 0 && !hasUnreachable {
-		return
-	}
 	s.removeOrphaned(k, func(e *entry) (old []*registration) {
 		for i, reg := range e.regs {
 			if (hasUnreachable || reg.client.orphaned.Load()) && e.isReplaced(i) {
@@ -53,9 +50,6 @@ func (s *Service) removeSuperseded(k Key) {
 // an address with c. It runs after c has published its complete batch, so the provider no longer
 // has any instance that c's batch lacks.
 func (s *Service) replaceBatch(c *client, k Key) {
-	if s.orphans.count.Load() == 0 && len(s.unreachableMembers()) == 0 {
-		return
-	}
 	s.removeBatches(k, func(e *entry, i int) bool {
 		return e.regs[i].client.connected && e.regs[i].client != c && e.anyAtSameAddress(i, func(o *registration) bool { return o.client == c })
 	})
@@ -82,9 +76,6 @@ func (s *Service) removeBatches(k Key, match func(e *entry, i int) bool) {
 // instances of k from the orphaned connections that publish this address, because those connections
 // belonged to the same client.
 func (s *Service) Dismiss(k Key, ip string, port uint16) {
-	if s.orphans.count.Load() == 0 {
-		return
-	}
 	s.removeBatches(k, func(e *entry, i int) bool {
 		return e.regs[i].client.orphaned.Load() && e.regs[i].reported.IP == ip && e.regs[i].reported.Port == port
 	})
@@ -93,6 +84,10 @@ func (s *Service) Dismiss(k Key, ip string, port uint16) {
 // removeOrphaned removes the registrations of k that choose returns, if their client is an orphan
 // or is connected to an unreachable node. choose is called with e.mu held.
 func (s *Service) removeOrphaned(k Key, choose func(e *entry) []*registration) {
+	unreachable := s.unreachableMembers()
+	if s.orphans.count.Load() == 0 && len(unreachable) == 0 {
+		return
+	}
 	e := s.entry(k)
 	if e == nil {
 		return
@@ -100,21 +95,11 @@ func (s *Service) removeOrphaned(k Key, choose func(e *entry) []*registration) {
 	e.mu.Lock()
 	old := choose(e)
 	e.mu.Unlock()
-	unreachable := s.unreachableMembers()
-	old = slices.DeleteFunc(old, func(reg *registration) bool {
-		reg.client.mu.Lock()
-		defer reg.client.mu.Unlock()
-		return !reg.client.orphaned.Load() && !slices.Contains(unreachable, reg.client.homeNode)
-	})
-	if len(old) == 0 {
-		return
-	}
-	now := lease.Now()
-	changed := map[*client]bool{}
+	now, changed := lease.Now(), map[*client]bool{}
 	for _, reg := range old {
 		c := reg.client
 		c.mu.Lock()
-		if reg.isRemoved() {
+		if reg.isRemoved() || !c.orphaned.Load() && !slices.Contains(unreachable, c.homeNode) {
 			c.mu.Unlock()
 			continue
 		}
@@ -145,16 +130,13 @@ func subjectOf(in *Instance) string { return strconv.Itoa(int(in.Port)) + " " + 
 
 func (x subjects) MayBeStale() bool { return x.s.mayBeStale() }
 
-func (x subjects) Of(id string) string {
-	name, p, _ := splitRecordID(id)
-	if c := x.s.client([]byte(name)); c != nil && c.connected {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if reg := c.registrationAt(p); reg != nil {
-			return subjectOf(reg.reported)
+func (x subjects) Of(id string) (subject string) {
+	x.s.withRecord(id, func(reg *registration) {
+		if reg.client.connected {
+			subject = subjectOf(reg.reported)
 		}
-	}
-	return ""
+	})
+	return subject
 }
 
 func (x subjects) Successor(id, subject string) (distro.Record, bool) {

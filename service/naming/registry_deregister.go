@@ -214,11 +214,9 @@ func (s *Service) applyWithdrawal(w *withdrawal) bool {
 	removed := s.removeFromBatch(c, w)
 	if removed {
 		s.releaseClient(c)
+		s.notify(c.id, w.Key)
 	} else {
 		c.mu.Unlock()
-	}
-	if removed {
-		s.notify(c.id, w.Key)
 	}
 	return removed
 }
