@@ -100,6 +100,7 @@ func (d *DB) correctAllDigests(ctx context.Context, write func(context.Context, 
 			if err != nil {
 				return false, fmt.Errorf("correct the MD5s in %s: %w", table, err)
 			}
+			d.logCorrections(table, rows)
 			corrected += res.N
 		}
 		if corrected > 0 {
@@ -108,6 +109,13 @@ func (d *DB) correctAllDigests(ctx context.Context, write func(context.Context, 
 		complete = complete && !scan.lacksKey
 	}
 	return complete, nil
+}
+
+func (d *DB) logCorrections(table string, rows []digestCorrection) {
+	for i := 0; table != "his_config_info" && i < len(rows); i++ {
+		k := rows[i].key
+		d.log.Warn("accepted config content that does not match its stored MD5", "namespace", k.Tenant, "group", k.Group, "dataId", k.DataID)
+	}
 }
 
 // digestScan searches a table for rows whose MD5 does not match their content.

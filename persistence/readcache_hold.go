@@ -136,7 +136,7 @@ func (c *readCache) updateHold(ctx context.Context) (*census, error) {
 	case over:
 		return n, c.endHold(ctx, n)
 	case !wasActive:
-		c.src.log.Warn("data vanished from the database without history; serving it from the local copy", "configs", len(n.vanished), "accounts", n.accountsGone, "limit", c.holdTime)
+		c.src.log.Warn("data vanished from the database without history; serving it from the local copy", "configs", len(n.vanished), "accounts", n.accountsGone, "limit", c.holdTime.String())
 	}
 	op := mirrorRows{}
 	for k, row := range n.vanished {

@@ -60,6 +60,9 @@ func (p *clusterPart) checkReady() error {
 func (p *clusterPart) checkServing() error {
 	err := p.checkReady()
 	if err == nil && p.evacuating.Load() {
+		if cause := p.checkStale(); cause != nil {
+			return fmt.Errorf("%w: %w", drain.ErrEvacuating, cause)
+		}
 		return drain.ErrEvacuating
 	}
 	return err

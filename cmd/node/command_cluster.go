@@ -130,6 +130,9 @@ func NewRescue(ctx context.Context, set settings.Settings, log *slog.Logger) (*R
 	if err := verifyRaftLog(&set, db); err != nil { //nolint:contextcheck // reading local files is not cancelable
 		return nil, errors.Join(fmt.Errorf("%w; recover from another node", err), release())
 	}
+	if exists(filepath.Join(r.dir, rejoinMarker)) && !raftlog.PeekLog(filepath.Join(r.dir, raftDir)) {
+		return nil, errors.Join(errors.New("this node has lost its Raft log; recover from another node, or restore a backup if no node has a log"), release())
+	}
 	if r.id, err = loadOrCreateNodeID(set.Data.Dir); err != nil {
 		return nil, errors.Join(err, release())
 	}

@@ -31,8 +31,8 @@ const (
 	// nodes that lost their logs from forming a new, empty cluster.
 	rejoinMarker = "rejoin.pending"
 
-	rejoinAdvice = `this node lost its Raft log and waits for a leader; start the other nodes, or if a majority has lost its data, ` +
-		`stop all nodes and run "pharos recover" on an intact one`
+	rejoinAdvice = `this node lost its Raft log and rejoins once the other nodes have a leader; if too few of them still have their logs, ` +
+		`stop all nodes and run "pharos recover" on a node that does, or restore a backup`
 )
 
 // openVerified opens the embedded database, after repairing a cluster node's damage.

@@ -43,7 +43,8 @@ func (p *storagePart) watchDamage(ctx context.Context, raft *raftlog.Node) error
 		case raft != nil && (!errors.Is(err, persistence.ErrWrongDigest) || *p.lastRepair.Load() != err.Error()):
 			return err
 		case p.damage.Swap(&err) == nil:
-			p.env.log.Error("found damaged data; requests that need it will fail", "error", withRestoreAdvice(&p.env.settings, err))
+			p.env.log.Error("found damaged data; requests that need it will fail", "error", withRestoreAdvice(&p.env.settings, err),
+				"hint", "before you stop the server, try \"pharos backup save\"")
 		}
 	}
 }

@@ -3,6 +3,7 @@ package nodetest_test
 import (
 	"errors"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"path/filepath"
 	"testing"
@@ -61,6 +62,20 @@ func TestRunningNodeRepairsDamage(t *testing.T) {
 	}
 }
 
+// bbolt panics with its locks held when its mapped file shrinks.
+func TestRunningNodeRepairsEmptiedLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.Cluster(t, 3)
+		leader := waitForLeader(t, l)
+		m := l.Nodes[(leader+1)%3]
+		faketime.Pass(10 * time.Second)
+		st.Must(t, os.Truncate(filepath.Join(m.Dir(), "raft", "raft.db"), 0))
+		publish(t, l.Nodes[leader], "a", "b")
+		awaitRepair(t, l, m)
+		expectConfig(t, m, "a", "b")
+	})
+}
+
 func TestRunningStandaloneServerReportsDamage(t *testing.T) {
 	c := crashCluster(t, "standalone")
 	synctest.Test(t, func(t *testing.T) {
@@ -71,6 +86,14 @@ func TestRunningStandaloneServerReportsDamage(t *testing.T) {
 		flipBits(t, m, "pharos.db")
 		l.Eventually(2*time.Minute, func() bool { return isFiring(t, m, "", "storage_damaged") })
 		expectConfig(t, m, "c0", "v0")
+	})
+	synctest.Test(t, func(t *testing.T) {
+		m := c.restore(t).Nodes[0]
+		m.Start()
+		st.Must(t, os.Remove(filepath.Join(m.Dir(), "pharos.db-wal")))
+		faketime.Pass(61 * time.Second)
+		status, _ := m.Call(http.MethodPost, "/v1/cs/configs", configForm("a", "b"))
+		st.Equal(t, "a publish to a deleted file", status, http.StatusServiceUnavailable)
 	})
 }
 

@@ -131,7 +131,7 @@ func (n *Node) recover(r Recovery, s *store) error {
 		}
 	}
 	if alive+1 > voters/2 && voters > 1 {
-		return fmt.Errorf("%w (%d of %d voters)", ErrQuorum, alive+1, voters)
+		return fmt.Errorf("%w (%d of %d voters); if those nodes have lost their data, stop them first", ErrQuorum, alive+1, voters)
 	}
 	if err := n.loadAppliedIndexes(); err != nil {
 		return err

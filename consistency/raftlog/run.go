@@ -27,7 +27,22 @@ func (n *Node) registerHandlers() {
 
 // Run runs the Raft server until ctx is canceled or an entry cannot be applied. The peer node must
 // already be running, and must stay open until Run returns.
-func (n *Node) Run(ctx context.Context) (err error) {
+func (n *Node) Run(ctx context.Context) error {
+	done := make(chan error, 1)
+	go func() { done <- n.run(ctx) }()
+	for <-n.stopped; ; {
+		select {
+		case err := <-done:
+			return err
+		case <-time.After(2 * shutdownStepTimeout):
+		}
+		if s := n.currentStore(); s != nil && s.bolt.broken.Load() != nil { // Raft is stuck on a lock of bbolt.
+			return n.stopReason()
+		}
+	}
+}
+
+func (n *Node) run(ctx context.Context) (err error) {
 	defer n.stop()
 	if err := n.loadAppliedIndexes(); err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"io"
 	"runtime/debug"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
@@ -51,6 +52,8 @@ type checkedStore struct {
 	blobs blobStore
 	mark  *markFile // nil if the store is read-only
 	node  *Node     // nil unless the node is running
+
+	broken atomic.Pointer[error] // set after a panic, which may have left the locks of bbolt held
 }
 
 // check stops the node if err is damage, and returns err.
@@ -62,10 +65,14 @@ func (s *checkedStore) check(err error) error {
 }
 
 func (s *checkedStore) guard(fn func() error) (err error) {
+	if broken := s.broken.Load(); broken != nil {
+		return *broken
+	}
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true)) // the file is mapped into memory
 	defer func() {
 		if p := recover(); p != nil {
-			err = damaged(s.path, "%v", p)
+			err = damaged(s.path, "it is truncated or malformed (%v)", p)
+			s.broken.Store(new(err))
 		}
 		err = s.check(err)
 	}()
@@ -96,8 +103,8 @@ func (s *checkedStore) bounds() (first, last uint64, err error) {
 
 func (s *checkedStore) currentTerm() (term uint64, err error) {
 	err = s.guard(func() (err error) {
-		_, _ = s.GetUint64([]byte("LastVoteTerm")) // a malformed value must panic here and not in Raft
-		if term, err = s.GetUint64([]byte(keyCurrentTerm)); errors.Is(err, raftboltdb.ErrKeyNotFound) {
+		_, _ = s.BoltStore.GetUint64([]byte("LastVoteTerm")) // a malformed value must panic here and not in Raft
+		if term, err = s.BoltStore.GetUint64([]byte(keyCurrentTerm)); errors.Is(err, raftboltdb.ErrKeyNotFound) {
 			return nil
 		}
 		return err
@@ -162,13 +169,42 @@ func (s *checkedStore) StoreLogs(logs []*raft.Log) error {
 	return err
 }
 
+// Get implements raft.StableStore.
+func (s *checkedStore) Get(key []byte) (value []byte, err error) {
+	err = s.guard(func() (err error) { value, err = s.BoltStore.Get(key); return err })
+	return value, err
+}
+
+// GetUint64 implements raft.StableStore.
+func (s *checkedStore) GetUint64(key []byte) (value uint64, err error) {
+	err = s.guard(func() (err error) { value, err = s.BoltStore.GetUint64(key); return err })
+	return value, err
+}
+
+// Set implements raft.StableStore.
+func (s *checkedStore) Set(key, value []byte) error {
+	return s.guard(func() error { return s.BoltStore.Set(key, value) })
+}
+
 // SetUint64 implements raft.StableStore.
 func (s *checkedStore) SetUint64(key []byte, value uint64) error {
-	err := s.BoltStore.SetUint64(key, value)
-	if err == nil && string(key) == keyCurrentTerm {
+	err := s.guard(func() error { return s.BoltStore.SetUint64(key, value) })
+	switch {
+	case string(key) != keyCurrentTerm:
+	case err == nil:
 		s.mark.setTerm(value)
+	case errors.Is(err, ErrDamaged): // The library would panic. A broken store grants no vote anyway.
+		return nil
 	}
 	return err
+}
+
+// Close closes the file, unless that could block forever.
+func (s *checkedStore) Close() error {
+	if s.broken.Load() != nil {
+		return nil
+	}
+	return s.BoltStore.Close()
 }
 
 // DeleteRange implements raft.LogStore. A leader replaces an applied entry only if a quorum has lost

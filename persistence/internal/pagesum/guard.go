@@ -28,6 +28,7 @@ type Guard struct {
 	// These fields are used only by the writing connection.
 	synced    position       // as in the file
 	committed position       // the last commit that was written to the log
+	deleted   error          // set once a file is gone, so that no more writes are lost with it
 	unsaved   map[int64]bool // the chunks of pages whose checksums are not in the file yet
 
 	mu     sync.RWMutex // guards the following fields
@@ -74,7 +75,8 @@ func (g *Guard) Close() error {
 func (g *Guard) Scrub(chunk int64) (more bool, _ error) {
 	for _, path := range []string{g.path, g.path + walSuffix} {
 		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-			return false, Damaged(path, "it was deleted")
+			g.deleted = Damaged(path, "it was deleted")
+			return false, g.deleted
 		}
 	}
 	want := g.chunk(chunk)

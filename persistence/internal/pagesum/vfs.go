@@ -146,6 +146,9 @@ func (f *logFile) wasResetElsewhere(off int64, salt uint64) bool {
 
 // WriteAt implements vfs.File.
 func (f *logFile) WriteAt(p []byte, off int64) (int, error) {
+	if f.g.deleted != nil {
+		return 0, f.g.fail(f.g.deleted)
+	}
 	if off == 0 && len(p) == walHeaderSize {
 		if err := f.g.resetLog(binary.BigEndian.Uint64(p[16:])); err != nil {
 			return 0, err
