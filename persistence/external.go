@@ -148,7 +148,7 @@ func openExternal(ctx context.Context, o ExternalOptions, rehearsal bool) (*DB, 
 	}
 	if o.Mirror != "" {
 		var err error
-		if e.cache, err = openReadCache(o.Mirror, d); err != nil {
+		if e.cache, err = openReadCache(o.Mirror, d); err != nil { //nolint:contextcheck // opening a local file is not cancelable
 			e.closeSources()
 			return nil, err
 		}
@@ -324,11 +324,9 @@ func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	if n, ok := op.(tableRequirer); ok {
-		if t := n.requiredTable(c.layout); t != "" {
-			if err := e.ensurePharosTable(ctx, c, t); err != nil {
-				return Result{}, err
-			}
+	if n, ok := op.(tableRequirer); ok && n.requiredTable(c.layout) != "" {
+		if err := e.ensurePharosTable(ctx, c, n.requiredTable(c.layout)); err != nil {
+			return Result{}, err
 		}
 	}
 	defer e.writeLocks.acquire(op)()

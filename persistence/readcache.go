@@ -150,7 +150,7 @@ func (c *readCache) run(ctx context.Context) {
 		case <-c.syncNow:
 			err = c.sync(ctx)
 		case damage := <-c.db.Damage():
-			err = c.discard(damage)
+			err = c.discard(damage) //nolint:contextcheck // replacing a local file is not cancelable
 		case <-compare.C:
 			c.requestFullSync()
 		case now := <-follow.C:

@@ -90,7 +90,7 @@ func (d *stallableDisk) start(cmd *exec.Cmd) error {
 			return
 		}
 		for again := true; again; { // the process is killed when this thread exits
-			again = unix.Waitid(unix.P_PID, cmd.Process.Pid, new(unix.Siginfo), unix.WEXITED|unix.WNOWAIT, nil) == unix.EINTR //nolint:errorlint // a plain errno
+			again = unix.Waitid(unix.P_PID, cmd.Process.Pid, new(unix.Siginfo), unix.WEXITED|unix.WNOWAIT, nil) == unix.EINTR
 		}
 	}()
 	return <-started
