@@ -77,7 +77,10 @@ func (l *harness) awaitStatus(n *node, ok bool, method, path string, pairs ...st
 func (d *stallableDisk) start(cmd *exec.Cmd) error {
 	started := make(chan error)
 	go func() {
-		runtime.LockOSThread() // never unlocked, so that the thread is discarded
+		// The thread cannot be reused with its filter. It must not exit either, because that would
+		// kill the databases that it has started earlier.
+		runtime.LockOSThread()
+		defer func() { select {} }()
 		var exited atomic.Bool
 		defer exited.Store(true)
 		if listener, ok := d.installFilter(); ok {
@@ -89,7 +92,7 @@ func (d *stallableDisk) start(cmd *exec.Cmd) error {
 		if started <- err; err != nil {
 			return
 		}
-		for again := true; again; { // the process is killed when this thread exits
+		for again := true; again; {
 			again = unix.Waitid(unix.P_PID, cmd.Process.Pid, new(unix.Siginfo), unix.WEXITED|unix.WNOWAIT, nil) == unix.EINTR
 		}
 	}()
