@@ -34,7 +34,7 @@ type digestCorrection struct {
 	Modified int64
 	Old, New string
 
-	key ConfigKey // for messages; not replicated
+	Key ConfigKey `json:"-"` // for messages
 }
 
 func (CorrectDigests) code() opCode { return opCorrectDigests }
@@ -113,7 +113,7 @@ func (d *DB) correctAllDigests(ctx context.Context, write func(context.Context, 
 
 func (d *DB) logCorrections(table string, rows []digestCorrection) {
 	for i := 0; table != "his_config_info" && i < len(rows); i++ {
-		k := rows[i].key
+		k := rows[i].Key
 		d.log.Warn("accepted config content that does not match its stored MD5", "namespace", k.Tenant, "group", k.Group, "dataId", k.DataID)
 	}
 }
@@ -140,7 +140,7 @@ func (s *digestScan) next(ctx context.Context, q querier) (found []digestCorrect
 		n, s.after = n+1, c.ID
 		content, decryptErr := q.decrypt(k, stored)
 		s.lacksKey = s.lacksKey || errors.Is(decryptErr, seal.ErrNoKey)
-		if c.key, c.New = k, md5Hex(content); decryptErr == nil && c.New != c.Old {
+		if c.Key, c.New = k, md5Hex(content); decryptErr == nil && c.New != c.Old {
 			found = append(found, c)
 		}
 		return nil

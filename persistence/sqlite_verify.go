@@ -87,7 +87,7 @@ func (d *DB) Verify(ctx context.Context) error {
 				return err
 			}
 			if len(wrong) > 0 {
-				return d.wrongDigest(wrong[0].key)
+				return d.wrongDigest(wrong[0].Key)
 			}
 		}
 	}

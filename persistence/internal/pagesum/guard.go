@@ -23,6 +23,7 @@ type Guard struct {
 
 	path           string
 	file, database *os.File
+	opened         sync.Map // the fs.FileInfo of each file when SQLite first opened it, by path
 	report         func(error)
 
 	// These fields are used only by the writing connection.
@@ -74,7 +75,7 @@ func (g *Guard) Close() error {
 // numbered from 0. No write may run at the same time.
 func (g *Guard) Scrub(chunk int64) (more bool, _ error) {
 	for _, path := range []string{g.path, g.path + walSuffix} {
-		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		if g.isReplaced(path) {
 			g.deleted = Damaged(path, "it was deleted")
 			return false, g.deleted
 		}
@@ -85,6 +86,20 @@ func (g *Guard) Scrub(chunk int64) (more bool, _ error) {
 		return false, err
 	}
 	return len(want) == chunkPages, compare(g.path, chunk*chunkPages, want, actual)
+}
+
+// remember records which file is at path, unless that is already known.
+func (g *Guard) remember(path string) {
+	if info, err := os.Stat(path); err == nil {
+		g.opened.LoadOrStore(path, info)
+	}
+}
+
+// isReplaced reports whether an open file was deleted. A new connection may have created it again.
+func (g *Guard) isReplaced(path string) bool {
+	now, err := os.Stat(path)
+	was, ok := g.opened.Load(path)
+	return ok && (errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(was.(fs.FileInfo), now))
 }
 
 func (g *Guard) chunk(n int64) sums {

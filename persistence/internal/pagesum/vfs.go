@@ -30,8 +30,10 @@ func (v *guardedVFS) OpenFilename(name *vfs.Filename, flags vfs.OpenFlag) (vfs.F
 	switch {
 	case err != nil:
 	case flags&vfs.OPEN_MAIN_DB != 0 && v.isOwn(name.String(), ""):
+		v.g.remember(v.g.path)
 		f = databaseFile{f, v.g}
 	case flags&vfs.OPEN_WAL != 0 && v.isOwn(name.String(), walSuffix):
+		v.g.remember(v.g.path + walSuffix)
 		f = &logFile{File: f, g: v.g}
 	}
 	return f, flags, err
@@ -40,6 +42,7 @@ func (v *guardedVFS) OpenFilename(name *vfs.Filename, flags vfs.OpenFlag) (vfs.F
 // Delete implements vfs.VFS.
 func (v *guardedVFS) Delete(name string, syncDir bool) error {
 	if v.isOwn(name, walSuffix) {
+		v.g.opened.Delete(v.g.path + walSuffix)
 		if err := v.g.resetLog(0); err != nil {
 			return err
 		}

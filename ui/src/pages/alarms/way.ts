@@ -20,6 +20,8 @@ const ofServer: Record<string, string> = {
   change_set_stuck: '/cluster/doctor',
   certificate_expiring: '/cluster/doctor',
   disk_stalled: '/cluster/doctor',
+  storage_damaged: '/cluster/doctor',
+  storage_repaired: '/cluster/doctor',
   disk_low: '/cluster/doctor',
   memory_high: '/cluster/charts',
   connections_high: '/cluster/charts',

@@ -99,6 +99,7 @@ export const docs: Record<string, string> = {
   'pharos.data.dir': '存放所有持久数据的目录：数据库、密钥、锁、集群日志',
   'spring.sql.init.platform': 'mysql 或 postgresql 表示使用 db.* 指定的数据库；为空时，设置了 db.url.0 的集群使用该数据库，其余使用内嵌数据库',
   'pharos.db.layout': '外部数据库中的公共命名空间按 Nacos 1、2 还是按 3 的方式存储；为空则自动判断',
+  'pharos.db.hold-time': '10 个及以上的配置从外部数据库消失且没有历史记录时（如正在恢复数据），继续提供这些配置的时长；0 表示立即跟随数据库',
   'db.num': '外部数据库 URL 的数量，从 db.url.0 开始；指定了平台时 0 即 1',
   'db.url.0': '数据库 {n} 的 JDBC URL',
   'db.user.0': '数据库 {n} 的用户名；未指定用户名的数据库使用 db.user.0 和 db.password.0',
