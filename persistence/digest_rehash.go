@@ -114,7 +114,7 @@ func (d *DB) correctAllDigests(ctx context.Context, write func(context.Context, 
 func (d *DB) logCorrections(table string, rows []digestCorrection) {
 	for i := 0; table != "his_config_info" && i < len(rows); i++ {
 		k := rows[i].Key
-		d.log.Warn("accepted config content that does not match its stored MD5", "namespace", k.Tenant, "group", k.Group, "dataId", k.DataID)
+		d.log.Warn("accepted config content that does not match its stored MD5", "namespace", k.Tenant, "group", k.Group, "data_id", k.DataID)
 	}
 }
 
