@@ -78,7 +78,7 @@ func (p *namingPart) appendSubscribers(t push.Topic, into []push.Subscriber) []p
 func (p *namingPart) renderPush(t push.Topic, s push.Subscriber, f push.Form) (kind string, body []byte) {
 	switch k := naming.Key(t); {
 	case s.Hidden:
-		body = naming.EmptyPush(k, s.Clusters, f == push.Stream, s.Unsaid, p.service.Switches().PushCacheMillis)
+		body = p.service.EmptyPush(k, s.Clusters, f == push.Stream, s.Unsaid)
 	case f == push.Stream:
 		body = p.service.StreamData(k, s.Clusters, s.Consumer, s.Unsaid)
 	default:

@@ -1,5 +1,7 @@
 package naming
 
+import "github.com/pharos-registry/pharos/consistency/distro"
+
 // Followed reports whether k has subscribers.
 func (r *Registry) Followed(k Key) bool {
 	e := r.entry(k)
@@ -47,9 +49,19 @@ type Caller struct {
 	App     string `json:"app,omitempty"`  // the self-reported application name
 }
 
+// EmptyPush is like [Service.EmptyPush], but dates the list by the system clock alone.
+func EmptyPush(k Key, clusters string, stream, omitClusters bool, cacheMillis int64) []byte {
+	return emptyPush(k, listQuery{clock: new(distro.Clock), clusters: clusters, stream: stream, omitClusters: omitClusters, cacheMillis: cacheMillis})
+}
+
 // EmptyPush returns a push payload without instances, for a subscriber that is not allowed to see
 // them.
-func EmptyPush(k Key, clusters string, stream, omitClusters bool, cacheMillis int64) []byte {
+func (s *Service) EmptyPush(k Key, clusters string, stream, omitClusters bool) []byte {
+	return emptyPush(k, listQuery{clock: s.revisions, clusters: clusters, stream: stream, omitClusters: omitClusters, cacheMillis: s.switches.load().PushCacheMillis})
+}
+
+func emptyPush(k Key, q listQuery) []byte {
 	v := View{Key: k, Grouped: k.Grouped()}
-	return v.response(listQuery{clusters: clusters, push: true, stream: stream, omitClusters: omitClusters, cacheMillis: cacheMillis}, "", nil).Body
+	q.push = true
+	return v.response(q, "", nil).Body
 }
