@@ -77,6 +77,20 @@ func TestStalledNodeIsEvacuated(t *testing.T) {
 	}
 }
 
+func TestHandoverSurvivesLostElection(t *testing.T) {
+	withDisks(t, "followers are partitioned", func(s *simulation, leader int) {
+		a, b := (leader+1)%3, (leader+2)%3
+		defer s.disks[leader].slow("", forever)()
+		go s.publishAt(leader)
+		time.Sleep(6500 * time.Millisecond) // until just before the stall is detected
+		s.lab.Net.Part(s.lab.Nodes[a].PeerAddr(), s.lab.Nodes[b].PeerAddr())
+		time.Sleep(5 * time.Second)
+		s.lab.Net.HealAll()
+		time.Sleep(10 * time.Second)
+		s.expectWritable(a, b)
+	})
+}
+
 func TestStalledVote(t *testing.T) {
 	withDisks(t, "successor of a drained leader", func(s *simulation, leader int) {
 		bad := (leader + 1) % 3

@@ -160,6 +160,8 @@ type Node struct {
 	configMu    sync.Mutex            // serializes updateConfig
 
 	stalled    atomic.Pointer[stallState] // nil unless the disk is stalled
+
+	resignedTerm atomic.Uint64 // see hasResigned
 	firstIndex atomic.Uint64              // the first index in the log
 
 	grant bootstrapGrant

@@ -22,14 +22,15 @@ const (
 	// blindLimit replaces stall.Limit for peers that are too old to probe their disks. They may be
 	// just as slow as this node.
 	blindLimit = 11 * time.Second
-	// handOverInterval is the time that a successor gets to win its election.
-	handOverInterval = 3 * time.Second
 	// maxStalledConns limits the inbound connections during a stall. The leader opens a new one
 	// after each timeout, while the handler of the previous one still waits for the disk.
 	maxStalledConns = 32
 )
 
-var errBehind = errors.New("this node has not caught up since its disk stalled")
+var (
+	errBehind   = errors.New("this node has not caught up since its disk stalled")
+	errResigned = errors.New("this node has given up leadership")
+)
 
 // stallState describes a stall from its detection until the node has caught up.
 type stallState struct {
@@ -54,7 +55,6 @@ func (n *Node) handleDisk(context.Context, struct{}) (bool, error) {
 
 // watchDisk maintains n.stalled, and hands over leadership during a stall.
 func (n *Node) watchDisk(ctx context.Context) {
-	var handedOver time.Time
 	for ; ctx.Err() == nil; sleep(ctx, stall.Interval) {
 		err := n.opt.Disk.Err()
 		if err == nil {
@@ -66,8 +66,8 @@ func (n *Node) watchDisk(ctx context.Context) {
 		}
 		faster := n.findFasterMembers(ctx)
 		n.stalled.Store(&stallState{err, faster})
-		if n.isLeader() && n.opt.Disk.Overdue() > 0 && time.Since(handedOver) >= handOverInterval && n.handOver(ctx, faster) {
-			handedOver = time.Now()
+		if term := n.raft.CurrentTerm(); n.isLeader() && n.opt.Disk.Overdue() > 0 && !n.hasResigned(term) {
+			n.handOver(ctx, term, faster)
 		}
 	}
 }
@@ -90,10 +90,14 @@ func (n *Node) findFasterMembers(ctx context.Context) (faster []string) {
 	return faster
 }
 
-// handOver tells the most current of the faster voters to start an election, as the last step of
-// a leadership transfer does. It returns false if those voters are not a quorum, because an
-// election would then only leave the cluster without a leader.
-func (n *Node) handOver(ctx context.Context, faster []string) bool {
+// hasResigned reports whether this node gave up leadership in term. It then sends no heartbeats or
+// entries, because followers that hear from a leader reject every ordinary candidate.
+func (n *Node) hasResigned(term uint64) bool { return term <= n.resignedTerm.Load() }
+
+// handOver resigns, and tells the most current of the faster voters to start an election without
+// waiting for a timeout. It does nothing if those voters are not a quorum, because an election
+// would then only leave the cluster without a leader.
+func (n *Node) handOver(ctx context.Context, term uint64, faster []string) {
 	var successor raft.Server
 	var last uint64
 	voters, healthy := 0, 0
@@ -111,20 +115,20 @@ func (n *Node) handOver(ctx context.Context, faster []string) bool {
 			continue
 		}
 		if p.Last > n.raft.LastIndex() { // There is a new leader, which has not reached this node.
-			return false
+			return
 		}
 		if healthy++; p.Last >= last {
 			successor, last = s, p.Last
 		}
 	}
 	if healthy <= voters/2 {
-		return false
+		return
 	}
+	n.resignedTerm.Store(term)
 	n.opt.Logger.Warn("giving up Raft leadership because the disk is stalled", "successor", string(successor.Address))
 	if err := n.transport.TimeoutNow(successor.ID, successor.Address, &raft.TimeoutNowRequest{RPCHeader: n.rpcHeader()}, new(raft.TimeoutNowResponse)); err != nil {
-		n.opt.Logger.Warn("failed to transfer Raft leadership; will retry", "error", err)
+		n.opt.Logger.Warn("failed to transfer Raft leadership; waiting for an election", "error", err)
 	}
-	return true
 }
 
 func (n *Node) rpcHeader() raft.RPCHeader {

@@ -195,6 +195,9 @@ func (transport) EncodePeer(_ raft.ServerID, addr raft.ServerAddress) []byte { r
 // If the follower is back at a new address, AppendEntries fails so that the library resolves the
 // address again.
 func (t transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if t.n.hasResigned(args.Term) {
+		return errResigned
+	}
 	batch, _, err := t.n.logs.loadBatch(args.Entries, maxMessageBytes)
 	if err != nil {
 		return err
@@ -274,7 +277,7 @@ func (t transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAdd
 	if err != nil {
 		return nil, err
 	}
-	return pipeline{p, t.n.logs}, nil
+	return pipeline{p, t.n}, nil
 }
 
 // pipeline wraps the library's pipeline, and closes it if a send blocks for too long. When a
@@ -285,16 +288,19 @@ func (t transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAdd
 type pipeline struct {
 	raft.AppendPipeline
 
-	logs *lazyLogStore
+	n *Node
 }
 
 // AppendEntries implements raft.AppendPipeline. It splits a request that exceeds maxMessageBytes
 // into several messages, each with its own response.
 func (p pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if p.n.hasResigned(args.Term) {
+		return nil, errResigned
+	}
 	message := *args
 	for rest := args.Entries; ; {
 		var err error
-		if message.Entries, rest, err = p.logs.loadBatch(rest, maxMessageBytes); err != nil {
+		if message.Entries, rest, err = p.n.logs.loadBatch(rest, maxMessageBytes); err != nil {
 			return nil, err
 		}
 		f, err := p.send(message, resp)
