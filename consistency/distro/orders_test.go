@@ -79,7 +79,7 @@ type orderRun struct {
 	key          naming.Key
 	oldID, newID string // connection IDs
 	path         []orderEvent
-	ids          []string            // record IDs, those of the old connection first
+	ids          []string            // record IDs; the old connection's IDs come first
 	revisions    map[string][]uint64 // by record ID
 	queued       [3][]string
 	states       [3]string
@@ -153,7 +153,7 @@ func (x *explorer) replay(path []orderEvent) {
 }
 
 func (x *explorer) publish(node int, connection string, ips []string) {
-	time.Sleep(time.Millisecond)
+	time.Sleep(time.Millisecond) // gives each registration its own timestamp
 	batch := make([]naming.Registration, len(ips))
 	for i, ip := range ips {
 		batch[i].IP, batch[i].Port, batch[i].Cluster = ip, 80, "DEFAULT"

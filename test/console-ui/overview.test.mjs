@@ -7,6 +7,7 @@ import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { startServer } from './server.mjs';
 import { done, logIn, password, stage } from './stage.mjs';
+import { eventually } from './wait.mjs';
 
 const lasting = { namespaceId: 'prod', metadata: 'preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000' };
 const on = stage({
@@ -206,6 +207,9 @@ test('a bad publish is undone with two clicks from Overview, and the service pag
   await on.to.post('v1/console/namespaces', { customNamespaceId: uuid, namespaceName: 'Production' });
   await on.to.publish(config.dataId, 'pool: 10\n', config);
   await register(true);
+  // Availability is sampled once per second, and a service that has never served has no outage.
+  const availability = async () => JSON.parse(await on.to.get('v3/admin/governance/sla', { namespaceId: uuid, serviceName: 'billing' })).data;
+  await eventually('billing is up', async () => (await availability()).state === 'up');
   await on.to.get('v1/cs/configs', config);
   const page = await enter('nacos');
   await on.to.publish(config.dataId, 'pool: 0\n', config);
