@@ -220,22 +220,62 @@ func (x *index) isNamespaceUsedAt(ip, namespace string) bool {
 }
 
 // ClientCounts returns the number of this node's clients that publish or subscribe to a service in
-// a scope, and the number of subscribers of those services. Unlike Counts, it visits each instance.
+// a scope, and the number of subscribers of those services. It visits instances only in namespaces
+// of which the viewer may see a part.
 func (s *Service) ClientCounts(in Scope) (owned, subscribers int) {
-	clients := map[*client]bool{}
-	for _, b := range s.Briefs(in) {
-		b.e.mu.Lock()
-		for _, reg := range b.e.regs {
-			clients[reg.client] = true
-		}
-		for _, sub := range b.e.subs {
-			clients[sub.client] = true
-		}
-		b.e.mu.Unlock()
-		subscribers += b.Subscribers()
+	x := s.index.lock()
+	defer x.unlock()
+	visible := x.visibleNamespaces(in)
+	// recount holds the clients that the namespace totals may get wrong. The value is true if the
+	// client uses a visible service of a partly visible namespace.
+	recount := map[*client]bool{}
+	for c := range x.multiNamespace {
+		recount[c] = false
 	}
-	for c := range clients {
-		owned += oneIf(s.ownsClient(c))
+	for c := range x.interactive {
+		if !c.isIndexedAsOwned() {
+			recount[c] = false
+		}
+	}
+	for _, v := range visible {
+		if v.seesAll {
+			owned, subscribers = owned+v.clients, subscribers+v.sums.subscribers
+		} else {
+			subscribers += v.addClients(recount)
+		}
+	}
+	var buf [1]string
+	for c, inScope := range recount {
+		for _, namespace := range x.namespacesOf(c, &buf) {
+			if visible[namespace].seesAll {
+				owned, inScope = owned-1, true
+			}
+		}
+		owned += oneIf(inScope && c.isIndexedAsOwned())
 	}
 	return owned, subscribers
+}
+
+func (c *client) isIndexedAsOwned() bool {
+	return c.indexed != (summaryHandle{}) && c.indexed.Value().owned
+}
+
+// addClients adds the clients of the visible services to a set, and returns the number of their
+// subscribers.
+func (v visibleNamespace) addClients(clients map[*client]bool) (subscribers int) {
+	for e := range v.byName.all {
+		if !v.canSee(e) {
+			continue
+		}
+		e.mu.Lock()
+		for _, reg := range e.regs {
+			clients[reg.client] = true
+		}
+		for _, sub := range e.subs {
+			clients[sub.client] = true
+		}
+		e.mu.Unlock()
+		subscribers += e.brief.Subscribers()
+	}
+	return subscribers
 }

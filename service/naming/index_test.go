@@ -135,6 +135,8 @@ func compareScope(t *testing.T, what string, n *naming.Service, in naming.Scope)
 		st.Equal(t, what+": "+name, got, want[name])
 	}
 	st.Equal(t, what+": faulty", len(n.Faulty(in)), faulty)
+	owned := slices.DeleteFunc(n.ClientsHere(func(*naming.ClientInfo) bool { return true }, isVisible), func(id string) bool { return !n.AnswersFor(id) })
+	st.Equal(t, what+": clients and subscribers", fmt.Sprint(n.ClientCounts(in)), fmt.Sprint(len(owned), len(n.FindSubscribers(isVisible))))
 
 	slices.SortFunc(views, func(a, b *naming.View) int {
 		return cmp.Or(cmp.Compare(a.Key.Service, b.Key.Service), cmp.Compare(a.Key.Group, b.Key.Group), cmp.Compare(a.Key.Namespace, b.Key.Namespace))
@@ -158,4 +160,14 @@ func TestAListByAddressVisitsFewClients(t *testing.T) {
 	}
 	ids, more := n.Roll(&naming.Roll{First: 20})
 	st.Equal(t, "clients, and further addresses", fmt.Sprint(len(ids), more), "40 980")
+}
+
+func TestClientCountsOfANamespaceVisitNoInstance(t *testing.T) {
+	n := start(t, "")
+	for i := range 20_000 {
+		register(t, n, reg("s", fmt.Sprintf("10.0.%d.%d", i/250, i%250), 80))
+	}
+	if allocs := testing.AllocsPerRun(100, func() { n.ClientCounts(naming.Scope{Namespace: naming.DefaultNamespace}) }); allocs > 20 {
+		t.Errorf("%v allocations, want at most 20", allocs)
+	}
 }
