@@ -159,10 +159,10 @@ type Node struct {
 	retryErr    atomic.Pointer[error] // the error that applyWithRetry is retrying, or nil
 	configMu    sync.Mutex            // serializes updateConfig
 
-	stalled    atomic.Pointer[stallState] // nil unless the disk is stalled
+	stalled atomic.Pointer[stallState] // nil unless the disk is stalled
 
 	resignedTerm atomic.Uint64 // see hasResigned
-	firstIndex atomic.Uint64              // the first index in the log
+	firstIndex   atomic.Uint64 // the first index in the log
 
 	grant bootstrapGrant
 

@@ -241,7 +241,12 @@ func (s *Service) ClientCounts(in Scope) (owned, subscribers int) {
 		if v.seesAll {
 			owned, subscribers = owned+v.clients, subscribers+v.sums.subscribers
 		} else {
-			subscribers += v.addClients(recount)
+			v.addPublishers(recount)
+		}
+	}
+	for e := range x.subscribed { // includes services that do not exist
+		if v, ok := visible[e.key.Namespace]; ok && !v.seesAll && v.canSee(e) {
+			subscribers += e.addSubscribers(recount)
 		}
 	}
 	var buf [1]string
@@ -260,9 +265,8 @@ func (c *client) isIndexedAsOwned() bool {
 	return c.indexed != (summaryHandle{}) && c.indexed.Value().owned
 }
 
-// addClients adds the clients of the visible services to a set, and returns the number of their
-// subscribers.
-func (v visibleNamespace) addClients(clients map[*client]bool) (subscribers int) {
+// addPublishers adds the clients that publish a visible service to a set.
+func (v visibleNamespace) addPublishers(clients map[*client]bool) {
 	for e := range v.byName.all {
 		if !v.canSee(e) {
 			continue
@@ -271,11 +275,16 @@ func (v visibleNamespace) addClients(clients map[*client]bool) (subscribers int)
 		for _, reg := range e.regs {
 			clients[reg.client] = true
 		}
-		for _, sub := range e.subs {
-			clients[sub.client] = true
-		}
 		e.mu.Unlock()
-		subscribers += e.brief.Subscribers()
 	}
-	return subscribers
+}
+
+// addSubscribers adds the subscribers of e to a set, and returns their number.
+func (e *entry) addSubscribers(clients map[*client]bool) int {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, sub := range e.subs {
+		clients[sub.client] = true
+	}
+	return len(e.subs)
 }
