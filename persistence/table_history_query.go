@@ -216,3 +216,10 @@ func (d *DB) HistoryKeys(ctx context.Context, tenant string) ([]ConfigKey, error
 			return r.Scan(stringScanner{&k.DataID}, stringScanner{&k.Group})
 		})
 }
+
+// HistoryLacksAttributes reports whether the history table is known to have the layout of Nacos
+// before 2.5, which records neither notes nor a config's type, tags and description.
+func (d *DB) HistoryLacksAttributes() bool {
+	s, err := d.querier(liveOnly)
+	return err == nil && !s.layout.hasHistoryExt
+}

@@ -193,3 +193,9 @@ func (s *Service) purgeHistory(ctx context.Context) error {
 	}
 	return nil
 }
+
+// RestoredType returns the type that k would have if it were deleted and restored, and true, if the
+// history does not record attributes. Its other attributes would then be lost.
+func (s *Service) RestoredType(k Key) (_ string, isGuess bool) {
+	return typeFromExtension(k.DataID), s.db.HistoryLacksAttributes()
+}

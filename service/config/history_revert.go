@@ -286,6 +286,7 @@ func (s *Service) publishState(ctx context.Context, t versionRef, current, next 
 	if next.hasAttributes {
 		p.Type, p.Tags, p.Desc, p.Use, p.Effect, p.Schema, p.Whole = next.configType, new(deref(next.tags)), next.desc, next.use, next.effect, next.schema, true
 	}
+	p.NewType = typeFromExtension(t.key.DataID)
 	return s.publishMain(ctx, p, p.Absent)
 }
 

@@ -22,6 +22,9 @@ func (s *Service) describeContent(actor Actor, c *configChange, e *service.Effec
 	}
 	before, after := stringOrEmpty(e.Before), stringOrEmpty(e.After)
 	if actor.maskEffect(c.key, e, secrets); after == "" {
+		if e.Action == "delete" && e.Part == "" {
+			e.Warnings = append(e.Warnings, s.deletionWarnings(c)...)
+		}
 		return
 	}
 	// A warning can quote the content, which is safe only if the content has no masked secrets.
@@ -43,6 +46,19 @@ func (s *Service) describeContent(actor Actor, c *configChange, e *service.Effec
 // isEncrypted reports whether a client encrypted any of the changed versions.
 func (c *configChange) isEncrypted() bool {
 	return slices.ContainsFunc(c.changes, func(x *Change) bool { return merge.Encrypted(c.key.DataID, x.Before.content(), x.After.content()) })
+}
+
+// deletionWarnings returns a warning if a restore would not return all attributes of a config.
+func (s *Service) deletionWarnings(c *configChange) []service.Warning {
+	a := c.before[""].Attributes
+	typ, isGuess := s.o.Configs.RestoredType(c.key)
+	if a.Type = strings.ToLower(cmp.Or(a.Type, typ)); !isGuess || a == (Attributes{Type: typ, App: a.App}) {
+		return nil
+	}
+	return []service.Warning{{
+		Key: "attributes_not_restorable", Params: map[string]string{"type": typ},
+		Message: "this database's history table (Nacos before 2.5) records no attributes, so a restored config has no tags or description, and the type " + typ,
+	}}
 }
 
 // syntaxWarnings returns a warning if clients cannot parse the content.

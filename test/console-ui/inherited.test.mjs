@@ -77,5 +77,22 @@ test('a config with an uppercase type is edited, deleted and restored', { skip }
   await page.getByRole('button', { name: 'Restore' }).click();
   await page.getByRole('heading', { level: 1, name: 'orders.yaml' }).waitFor();
   assert.equal(await read('orders.yaml', production), 'pool: 30');
+  assert.equal(JSON.parse(await on.to.get('v1/cs/configs', { show: 'all', dataId: 'orders.yaml', group: 'DEFAULT_GROUP', tenant: production })).type, 'yaml');
+
+  await visit(page, at('/ns/public/configs/DEFAULT_GROUP/app.yaml'));
+  await page.getByRole('button', { name: 'More actions' }).click();
+  await page.getByRole('menuitem', { name: 'Delete' }).click();
+  await page.getByRole('dialog').getByText('it has no tags or description').waitFor();
+  await done(page);
+});
+
+test('a new config with an existing name is rejected without a merge', { skip }, async () => {
+  const page = await open(/^409 /);
+  await page.getByRole('link', { name: 'New config' }).click();
+  await page.getByRole('textbox', { name: 'Data ID' }).fill('app.yaml');
+  await write(page, 'a: 1');
+  await page.getByRole('button', { name: 'Review and publish' }).click();
+  await page.getByRole('dialog', { name: 'This config already exists' }).getByRole('button', { name: 'Back to editor' }).click();
+  await page.locator('.cm-content', { hasText: 'a: 1' }).waitFor();
   await done(page);
 });

@@ -24,6 +24,7 @@ export const rollouts = {
       address: 'Enter an address or select a client',
     },
     to: {
+      none: 'no clients',
       share: (percent: string) => `${percent}% of clients`,
       count: (count: string) => s(Number(count), 'client', 'clients'),
       label: (labels: string) => `clients with ${labels}`,

@@ -89,6 +89,7 @@ export const preview: Pick<Dictionary, 'preview'> = {
         `${rollout === 'beta' ? '正在进行的灰度' : `灰度 ${rollout} `}中的${Number(count) ? ` ${count} 个客户端（${addresses}）` : '客户端'}不会收到本次变更。全量之前，请在灰度内容中做同样的修改，或回滚灰度。`,
       rollout_no_clients: ({ total }) => `当前 ${total} 个监听者都不在灰度范围内。请改为按数量或按地址选择客户端。`,
       listeners_lose_config: ({ count }) => `${count} 个客户端将失去此配置。`,
+      attributes_not_restorable: ({ type }) => `此数据库的历史表（Nacos 2.5 之前）不记录属性。恢复后的配置没有标签和描述，格式为 ${type}。`,
       invalid_syntax: ({ line, problem }) => `客户端可能无法读取此内容。第 ${line} 行：${problem}`,
       rule_problem: ({ problem }) => `客户端可能丢弃或误读这些规则。详情：${problem}`,
       undo_may_be_skipped: ({ reason }) => `此变更可能会被跳过。详情：${reason}`,

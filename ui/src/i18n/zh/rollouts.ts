@@ -24,6 +24,7 @@ export const rollouts: Pick<Dictionary, 'rollouts'> = {
       address: '请填写地址或勾选客户端',
     },
     to: {
+      none: '无客户端',
       share: (percent) => `${percent}% 的客户端`,
       count: (count) => `${count} 个客户端`,
       label: (labels) => `带 ${labels} 的客户端`,

@@ -21,9 +21,11 @@ export function audienceText(t: Dictionary, { addresses, tag, rule }: Pick<Rollo
   if (!addresses) return t.rollouts.to.label((JSON.parse(rule) as { expr: string }).expr);
   const audience = audienceOf(addresses);
   const chosen = itemsOf(audience.address).length;
-  return kinds
-    .flatMap((kind) => (!audience[kind] ? [] : kind === 'address' && chosen > 3 ? t.rollouts.to.many(chosen) : t.rollouts.to[kind](audience[kind])))
-    .join(t.rollouts.or);
+  return (
+    kinds
+      .flatMap((kind) => (!audience[kind] ? [] : kind === 'address' && chosen > 3 ? t.rollouts.to.many(chosen) : t.rollouts.to[kind](audience[kind])))
+      .join(t.rollouts.or) || t.rollouts.to.none
+  );
 }
 
 /** Returns the reason why a target is invalid or incomplete, or false. */

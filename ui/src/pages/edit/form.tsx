@@ -259,7 +259,8 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
           latest={latest}
           written={written}
           problems={problems}
-          masks={secret && hiding}
+          masks={!masked && hiding}
+          fresh={fresh}
           onClose={() => setReviewing(false)}
           onMerged={(content, on) => {
             setBase(on);

@@ -1,3 +1,4 @@
+import { Link } from '@tanstack/react-router';
 import { CircleCheck, Send, TriangleAlert } from 'lucide-react';
 import { useEffect, useState, type ReactNode } from 'react';
 import { currentIn, maskToken, publish, type ConfigName, type Current } from '../../api/config';
@@ -9,6 +10,7 @@ import { audienceOf } from '../../lib/audience';
 import type { Problem } from '../../lib/lint/found';
 import { Button } from '../../ui/button';
 import { Dialog } from '../../ui/dialog';
+import { buttonLink } from '../../ui/link';
 import { useTarget } from '../config/audience';
 import { PreviewPane } from '../preview/preview';
 import { mergeFields } from './fields';
@@ -23,6 +25,8 @@ interface Props {
   problems: Problem[];
   /** True if secrets are masked in the editor. */
   masks: boolean;
+  /** True if the user is creating a config. */
+  fresh: boolean;
   onClose: () => void;
   onMerged: (content: string, on: Base) => void;
   /** Receives the config page's tab that shows the progress of the publish. */
@@ -63,7 +67,7 @@ function Scope({ some, onChange }: { some: boolean; onChange: (some: boolean) =>
 }
 
 /** The review dialog before a publish. It shows the changes, the affected clients and any concurrent publish. */
-export function Review({ name, base, latest, written, problems, masks, onClose, onMerged, onDone, onProposed }: Props) {
+export function Review({ name, base, latest, written, problems, masks, fresh, onClose, onMerged, onDone, onProposed }: Props) {
   const t = useT();
   const namespaceName = useNamespaceName(name.ns);
   const [current, setCurrent] = useState<Base | undefined>(latest.md5 !== base.md5 ? latest : undefined);
@@ -107,6 +111,24 @@ export function Review({ name, base, latest, written, problems, masks, onClose, 
   // biome-ignore lint/correctness/useExhaustiveDependencies: each error is handled once, not on every render.
   useEffect(() => void onConflict(preview.error), [preview.error]);
 
+  const where = `${namespaceName} › ${name.group} › ${name.dataId}`;
+  if (current && fresh) {
+    const footer = (
+      <>
+        <Link to="/ns/$ns/configs/$group/$name" params={{ ns: name.ns, group: name.group, name: name.dataId }} target="_blank" className={buttonLink()}>
+          {t.edit.openExisting}
+        </Link>
+        <Button look="primary" onClick={onClose}>
+          {t.edit.goOn}
+        </Button>
+      </>
+    );
+    return (
+      <Dialog open onClose={onClose} title={t.edit.existsTitle} description={where} footer={footer}>
+        <p className="text-sm">{t.edit.existsText}</p>
+      </Dialog>
+    );
+  }
   if (current) {
     return (
       <Merge
@@ -124,7 +146,6 @@ export function Review({ name, base, latest, written, problems, masks, onClose, 
       />
     );
   }
-  const where = `${namespaceName} › ${name.group} › ${name.dataId}`;
   return (
     <Dialog
       open
