@@ -77,7 +77,8 @@ test('a config with an uppercase type is edited, deleted and restored', { skip }
   await page.getByRole('button', { name: 'Restore' }).click();
   await page.getByRole('heading', { level: 1, name: 'orders.yaml' }).waitFor();
   assert.equal(await read('orders.yaml', production), 'pool: 30');
-  assert.equal(JSON.parse(await on.to.get('v1/cs/configs', { show: 'all', dataId: 'orders.yaml', group: 'DEFAULT_GROUP', tenant: production })).type, 'yaml');
+  const restored = await fetch(`${on.server.local}v1/cs/configs?dataId=orders.yaml&group=DEFAULT_GROUP&tenant=${production}`);
+  assert.equal(restored.headers.get('Config-Type'), 'yaml');
 
   await visit(page, at('/ns/public/configs/DEFAULT_GROUP/app.yaml'));
   await page.getByRole('button', { name: 'More actions' }).click();
