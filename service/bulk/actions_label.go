@@ -127,8 +127,11 @@ func (r *relabelConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act
 		return nil, errStale()
 	}
 	tags := strings.Join(r.after.Tags, ",")
+	if r.after.Type != r.before.Type { // otherwise, NULL stays NULL
+		row.Type = &r.after.Type
+	}
 	err = s.config.Publish(ctx, config.Publish{
-		Key: r.key, Content: row.Content, EncryptedKey: row.EncryptedDataKey, AppName: &r.after.App, Type: &r.after.Type, Desc: &r.after.Desc, Tags: &tags,
+		Key: r.key, Content: row.Content, EncryptedKey: row.EncryptedDataKey, AppName: &r.after.App, Type: row.Type, ExactType: true, Desc: &r.after.Desc, Tags: &tags,
 		Use: row.Use, Effect: row.Effect, Schema: row.Schema, CASMD5: r.md5, Present: true, By: actor.By,
 	})
 	return &relabelConfig{key: r.key, md5: r.md5, before: r.after, after: r.before, isUndo: true}, err

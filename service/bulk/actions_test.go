@@ -108,6 +108,31 @@ func TestConfigActions(t *testing.T) {
 	})
 }
 
+func TestInheritedTypesSurviveEdits(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 1)
+		n, o := c.Nodes[0], newOperator(t, c, auth.Viewer{})
+		for _, typ := range []string{"JSON", "nginx", ""} {
+			k := servicetest.Config("dev", "a"+typ)
+			expectType := func(what string) { servicetest.Equal(t, what, n.Config.Copy(k, "").Type, typ) }
+			servicetest.Must(t, n.Config.Publish(t.Context(), config.Publish{Key: k, Content: "1", Type: &typ, ExactType: true}))
+			undo := o.apply(o.plan("update", bulk.LabelConfig(k, bulk.Relabel{Add: []string{"x"}}, "")), bulk.Done)
+			expectType("tagged")
+			o.apply(o.plan("update", undo...), bulk.Done)
+			undo = o.apply(o.plan("update", bulk.LabelConfig(k, bulk.Relabel{Type: new("yaml")}, "")), bulk.Done)
+			o.apply(o.plan("update", undo...), bulk.Done)
+			expectType("type change undone")
+			undo = o.apply(o.plan("delete", bulk.RemoveConfig(k, "")), bulk.Done)
+			o.apply(o.plan("create", undo...), bulk.Done)
+			if expectType("deletion undone"); typ != "" {
+				servicetest.Must(t, n.Config.Publish(t.Context(), config.Publish{Key: k, Content: "2", Type: &typ}))
+				expectType("edited")
+			}
+		}
+	})
+}
+
 func instanceAt(ip string) bulk.Instance {
 	return bulk.Instance{IP: ip, Port: 80, Cluster: naming.DefaultCluster, Ephemeral: true}
 }

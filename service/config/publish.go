@@ -63,6 +63,7 @@ type Publish struct {
 	Effect       *string
 	Schema       *string
 	NewType      string // the type of a new config if Type is nil; defaults to text
+	ExactType    bool   // Type comes from stored data, and is stored even if it is not a known type
 	Whole        bool   // full replacement: clear nil fields instead of retaining their values
 	EncryptedKey string // the wrapped data key if the client encrypted the content
 	CASMD5       string // if set, the required current MD5; zeros also allow creation
@@ -79,9 +80,10 @@ func (s *Service) Publish(ctx context.Context, p Publish) error {
 	if err := p.check(s.o.MaxContent); err != nil {
 		return err
 	}
-	if p.Type != nil {
-		t := validType(*p.Type)
-		p.Type = &t
+	if p.Type != nil && !p.ExactType && !knownTypes[*p.Type] {
+		if c := s.Copy(p.Key, ""); c == nil || c.Type == "" || c.Type != *p.Type { // an edit keeps an inherited type
+			p.Type = new(defaultType)
+		}
 	}
 	if !isBlank(p.BetaIPs) {
 		return s.publishGray(ctx, p, persistence.BetaName, persistence.BetaRule(p.BetaIPs))

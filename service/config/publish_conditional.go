@@ -211,7 +211,7 @@ func (s *Service) Restore(ctx context.Context, k Key, nid int64, expect string, 
 	}
 	p := Publish{Key: k, Content: v.Content, EncryptedKey: v.EncryptedKey, By: author}
 	n := parseExtInfo(v.ExtInfo)
-	p.Type, p.NewType = n.Type, typeFromExtension(k.DataID)
+	p.Type, p.ExactType, p.NewType = n.Type, true, typeFromExtension(k.DataID)
 	if s.Copy(k, "") == nil { // the config was deleted, so restore its metadata too
 		p.AppName, p.Tags, p.Desc, p.Use, p.Effect, p.Schema = &h.AppName, n.Tags, n.Desc, n.Use, n.Effect, n.Schema
 	}

@@ -104,7 +104,7 @@ func (c *Change) write(ctx context.Context, configs *config.Service, k config.Ke
 	p := config.Publish{
 		Key: k, Content: c.After.Content, EncryptedKey: a.DataKey, By: author, CASMD5: c.Before.MD5, Present: c.Before.exists(), Absent: !c.Before.exists(),
 		Type: ifChanged(old.Type, a.Type), AppName: ifChanged(old.App, a.App), Tags: ifChanged(old.Tags, a.Tags), Desc: ifChanged(old.Desc, a.Desc),
-		Use: ifChanged(old.Use, a.Use), Effect: ifChanged(old.Effect, a.Effect), Schema: ifChanged(old.Schema, a.Schema),
+		Use: ifChanged(old.Use, a.Use), Effect: ifChanged(old.Effect, a.Effect), Schema: ifChanged(old.Schema, a.Schema), ExactType: true,
 	}
 	if c.Gray == "" {
 		return configs.Publish(ctx, p)

@@ -52,12 +52,12 @@ func (c *configChange) isEncrypted() bool {
 func (s *Service) deletionWarnings(c *configChange) []service.Warning {
 	a := c.before[""].Attributes
 	typ, isGuess := s.o.Configs.RestoredType(c.key)
-	if a.Type = strings.ToLower(cmp.Or(a.Type, typ)); !isGuess || a == (Attributes{Type: typ, App: a.App}) {
+	if a.Type = strings.ToLower(cmp.Or(a.Type, typ)); !isGuess || a == (Attributes{Type: typ, App: a.App, DataKey: a.DataKey}) {
 		return nil
 	}
 	return []service.Warning{{
-		Key: "attributes_not_restorable", Params: map[string]string{"type": typ},
-		Message: "this database's history table (Nacos before 2.5) records no attributes, so a restored config has no tags or description, and the type " + typ,
+		Key: "attributes_not_restorable", Params: map[string]string{"type": typ, "tags": a.Tags},
+		Message: "a restore will not bring back the tags or the description, and will set the type to " + typ + ", because the history table predates Nacos 2.5",
 	}}
 }
 

@@ -83,7 +83,7 @@ test('a config with an uppercase type is edited, deleted and restored', { skip }
   await visit(page, at('/ns/public/configs/DEFAULT_GROUP/app.yaml'));
   await page.getByRole('button', { name: 'More actions' }).click();
   await page.getByRole('menuitem', { name: 'Delete' }).click();
-  await page.getByRole('dialog').getByText('it has no tags or description').waitFor();
+  await page.getByRole('dialog').getByText('will not bring back the tags (core)').waitFor();
   await done(page);
 });
 

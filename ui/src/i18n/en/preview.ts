@@ -91,8 +91,8 @@ export const preview = {
       },
       rollout_no_clients: ({ total }) => `The rollout reaches none of the current listeners (${total}). Select clients by number or by address instead.`,
       listeners_lose_config: ({ count }) => `${s(Number(count), 'client', 'clients')} will lose this config.`,
-      attributes_not_restorable: ({ type }) =>
-        `This database’s history table (Nacos before 2.5) records no attributes. If you restore this config, it has no tags or description, and the type ${type}.`,
+      attributes_not_restorable: ({ type, tags }) =>
+        `A restore will not bring back the tags${tags ? ` (${tags})` : ''} or the description, and will set the type to ${type}, because the history table predates Nacos 2.5.`,
       invalid_syntax: ({ line, problem }) => `Clients may fail to read this content. Line ${line}: ${problem}`,
       rule_problem: ({ problem }) => `Clients may drop or misread these rules. Details: ${problem}`,
       undo_may_be_skipped: ({ reason }) => `This change may be skipped. Details: ${reason}`,
