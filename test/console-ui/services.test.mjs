@@ -222,7 +222,7 @@ test('a service is created, given a health check, and deleted', { skip }, async 
   await dialog.getByLabel('Path').fill('/alive');
   await dialog.getByRole('button', { name: 'Save' }).click();
   await page.getByText('/alive').waitFor();
-  assert.equal(await page.getByRole('button', { name: 'Delete', exact: true }).getAttribute('aria-disabled'), 'true');
+  await page.getByRole('button', { name: 'Delete', exact: true, disabled: true }).waitFor(); // the header is refreshed separately from the list
   await on.to.delete('v1/ns/instance', { serviceName: 'made-here', namespaceId: 'dev', ip: '10.5.0.1', port: 80, ephemeral: false });
   await page.waitForFunction(() => [...document.querySelectorAll('button')].some((one) => one.textContent === 'Delete' && !one.ariaDisabled));
   await page.getByRole('button', { name: 'Delete', exact: true }).click();
