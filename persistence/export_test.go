@@ -149,3 +149,6 @@ func DisableHashes(ctx context.Context, d *DB, n int) error {
 func PollMirror(ctx context.Context, d *DB, since time.Time) error {
 	return d.external.cache.pollChanges(ctx, since)
 }
+
+// CacheOf returns the read cache of an external database.
+func CacheOf(d *DB) *DB { return d.external.cache.db }

@@ -71,6 +71,26 @@ func (l *layout) matchKey(prefix string, k ConfigKey, more ...string) (cond stri
 	return l.match(keyPairs(prefix, k, l.storedTenant(k.Tenant), more...)...)
 }
 
+// matchKeys is matchKey for any of several keys. It lists the data IDs of each group together,
+// because the database would otherwise compare each row with every key.
+func (l *layout) matchKeys(prefix string, keys []ConfigKey) (cond string, args []any) {
+	var conds []string
+	byGroup := map[ConfigKey][]any{}
+	for _, k := range keys {
+		group := ConfigKey{Tenant: k.Tenant, Group: k.Group}
+		byGroup[group] = append(byGroup[group], k.DataID)
+	}
+	for group, dataIDs := range byGroup {
+		one, groupArgs := l.match(prefix+"group_id", group.Group, prefix+"tenant_id", l.storedTenant(group.Tenant))
+		args = append(args, groupArgs...)
+		for _, column := range slices.Compact([]string{prefix + "data_id", l.exact(prefix + "data_id")}) {
+			one, args = one+" AND "+column+" IN (?"+strings.Repeat(",?", len(dataIDs)-1)+")", append(args, dataIDs...)
+		}
+		conds = append(conds, one)
+	}
+	return "(" + strings.Join(conds, " OR ") + ")", args
+}
+
 // servedFirst orders the rows of one key so that the served row comes first; see servedRows.
 const servedFirst = " ORDER BY tenant_id IS NULL, id DESC"
 

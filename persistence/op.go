@@ -35,6 +35,8 @@ type Result struct {
 	Tags    *string `json:"-"` // comma-separated; nil if there are no tags
 	Type    *string `json:"-"`
 	Desc    *string `json:"-"`
+
+	Row *ConfigInfo `json:"-"` // the row that PublishConfig wrote to an external database
 }
 
 // normalizeTags returns a request's tags as a query would return them after they are stored.

@@ -19,6 +19,8 @@ const (
 	cachePollInterval = 30 * time.Second
 	// fullSyncInterval is how often all rows are compared, to repair missed changes.
 	fullSyncInterval = 10 * time.Minute
+	// cacheWriteInterval is the least time between two syncs, so that a burst shares transactions.
+	cacheWriteInterval = 50 * time.Millisecond
 )
 
 // readCache is a local SQLite copy of an external database, excluding history and capacity. During
@@ -32,11 +34,11 @@ type readCache struct {
 	holdTime time.Duration // ExternalOptions.Hold
 	trusted  atomic.Bool   // the cache is a recent copy of this database, so it shows what has vanished
 
-	mu               sync.Mutex // guards the fields below
-	dirty            map[ConfigKey]bool
-	smallTablesDirty bool          // one of smallTables may have changed
-	needsFullSync    bool          // the next sync must compare all rows
-	pending          pendingWrites // content that the cache file does not have yet
+	mu               sync.Mutex         // guards the fields below
+	dirty            map[ConfigKey]bool // configs to read from the external database
+	smallTablesDirty bool               // one of smallTables may have changed
+	needsFullSync    bool               // the next sync must compare all rows
+	pending          pendingWrites      // content that the cache file does not have yet
 	hold             holdState
 	knownHistory     int64 // the highest history ID when the small tables were last copied
 }
@@ -97,8 +99,7 @@ func (c *readCache) recordWrite(op Op, res Result) {
 	switch op := op.(type) {
 	case PublishConfig:
 		delete(c.hold.configs, op.ConfigKey)
-		c.dirty[op.ConfigKey] = true
-		c.pending.put(op.ConfigKey, "", Text{MD5: op.MD5, Content: op.Content})
+		c.addRow(res.Row)
 	case RemoveConfig:
 		delete(c.hold.configs, op.ConfigKey)
 		c.dirty[op.ConfigKey] = true
@@ -106,7 +107,7 @@ func (c *readCache) recordWrite(op Op, res Result) {
 		c.dirty[op.ConfigKey] = true
 	case PublishGray:
 		c.dirty[op.ConfigKey] = true
-		c.pending.put(op.ConfigKey, op.Name, Text{MD5: op.MD5, Content: op.Content})
+		c.pending.put(op.ConfigKey, op.Name, Text{MD5: op.MD5, Content: op.Content}, nil)
 	case RemoveGray:
 		c.dirty[op.ConfigKey] = true
 	case RemoveConfigs:
@@ -146,9 +147,11 @@ func (c *readCache) run(ctx context.Context) {
 		var err error
 		select {
 		case <-ctx.Done():
+			c.flush(ctx)
 			return
 		case <-c.syncNow:
 			err = c.sync(ctx)
+			c.pause(ctx)
 		case damage := <-c.db.Damage():
 			err = c.discard(damage) //nolint:contextcheck // replacing a local file is not cancelable
 		case <-compare.C:
@@ -172,8 +175,9 @@ func (c *readCache) sync(ctx context.Context) error {
 	c.mu.Lock()
 	dirty, small, all, seq := c.dirty, c.smallTablesDirty, c.needsFullSync, c.pending.currentSeq()
 	c.dirty, c.smallTablesDirty, c.needsFullSync = map[ConfigKey]bool{}, false, false
+	rows := c.pending.takeRows()
 	c.mu.Unlock()
-	var err error
+	err := c.storeRows(ctx, rows)
 	switch {
 	case all:
 		ctx := OnPrimary(ctx)
@@ -182,7 +186,7 @@ func (c *readCache) sync(ctx context.Context) error {
 			err = errors.Join(c.markFilled(ctx), c.src.external.digests.save(c.db.file.path+digestMemoSuffix))
 		}
 	default:
-		if small {
+		if small && err == nil {
 			err = c.syncSmallTables(ctx)
 		}
 		for k := range dirty {
@@ -258,7 +262,7 @@ func (c *readCache) syncDiffering(ctx context.Context, keys []ConfigKey) error {
 
 // syncConfig copies one config and its canary versions.
 func (c *readCache) syncConfig(ctx context.Context, k ConfigKey) error {
-	row, grays, err := c.readVersions(ctx, k)
+	row, grays, err := c.src.ServedConfig(ctx, k)
 	if err != nil {
 		return err
 	}
@@ -268,24 +272,6 @@ func (c *readCache) syncConfig(ctx context.Context, k ConfigKey) error {
 	}
 	_, err = c.db.Apply(ctx, op)
 	return err
-}
-
-// readVersions reads a config for syncConfig. A plain read, which may reach a replica, is enough
-// if it returns the content that was just published.
-func (c *readCache) readVersions(ctx context.Context, k ConfigKey) (*ConfigInfo, []Gray, error) {
-	if before := c.pendingMD5(k); before != "" && !c.isHolding() {
-		row, grays, err := c.src.liveVersions(ctx, k)
-		if err != nil || row != nil && (row.MD5 == before || row.MD5 == c.pendingMD5(k)) {
-			return row, grays, err
-		}
-	}
-	return c.src.ServedConfig(ctx, k)
-}
-
-func (c *readCache) pendingMD5(k ConfigKey) string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.pending.entries[pendingKey{k, ""}].MD5
 }
 
 // smallTables lists the tables that are replaced as a whole when they differ from the cache.

@@ -18,7 +18,7 @@ func (c *readCache) syncAllConfigs(ctx context.Context) error {
 		return err
 	}
 	for len(stale) > 0 {
-		rows, rest, err := c.src.readConfigBatch(ctx, stale)
+		rows, rest, err := c.src.readConfigBatch(ctx, allowCache, stale)
 		if err != nil {
 			return err
 		}

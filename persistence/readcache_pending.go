@@ -1,6 +1,9 @@
 package persistence
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // maxPendingBytes limits the content in pendingWrites. Content that does not fit is read from the
 // external database instead.
@@ -25,20 +28,35 @@ type pendingEntry struct {
 	Text
 
 	seq uint64
+	row *ConfigInfo // the whole main version, if it is known and no sync has taken it
 }
 
-func (p *pendingWrites) put(k ConfigKey, gray string, t Text) {
+// put adds an entry, and reports whether it fits. row may be nil.
+func (p *pendingWrites) put(k ConfigKey, gray string, t Text, row *ConfigInfo) bool {
 	id := pendingKey{k, gray}
 	p.drop(id)
 	if p.bytes+len(t.Content) > maxPendingBytes {
-		return
+		return false
 	}
 	if p.entries == nil {
 		p.entries = map[pendingKey]pendingEntry{}
 	}
 	p.lastSeq++
-	p.entries[id] = pendingEntry{t, p.lastSeq}
+	p.entries[id] = pendingEntry{t, p.lastSeq, row}
 	p.bytes += len(t.Content)
+	return true
+}
+
+// takeRows returns the op that stores the known rows. Their content stays pending.
+func (p *pendingWrites) takeRows() (op mirrorRows) {
+	for id, e := range p.entries {
+		if e.row != nil {
+			op.Keys, op.Configs = append(op.Keys, id.ConfigKey), append(op.Configs, *e.row)
+			e.row = nil
+			p.entries[id] = e
+		}
+	}
+	return op
 }
 
 func (p *pendingWrites) drop(id pendingKey) {
@@ -56,6 +74,46 @@ func (p *pendingWrites) dropThrough(mark uint64) {
 			p.drop(id)
 		}
 	}
+}
+
+// addRow schedules a main version to be stored without being read again. During a hold it is read
+// anyway, because that read releases it. c.mu must be held.
+func (c *readCache) addRow(row *ConfigInfo) {
+	if !c.pending.put(row.ConfigKey, "", Text{MD5: row.MD5, Content: row.Content}, row) || c.hold.isActive() {
+		c.dirty[row.ConfigKey] = true
+	}
+}
+
+// recordRow is like recordWrite, for another node's publish.
+func (c *readCache) recordRow(row *ConfigInfo) {
+	c.mu.Lock()
+	c.addRow(row)
+	c.mu.Unlock()
+	c.wake()
+}
+
+func (c *readCache) storeRows(ctx context.Context, op mirrorRows) (err error) {
+	if len(op.Configs) > 0 {
+		_, err = c.db.Apply(ctx, op)
+	}
+	return err
+}
+
+func (*readCache) pause(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(cacheWriteInterval):
+	}
+}
+
+// flush stores the known rows at shutdown, in case the next start is during an outage.
+func (c *readCache) flush(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	c.mu.Lock()
+	rows := c.pending.takeRows()
+	c.mu.Unlock()
+	_ = c.storeRows(ctx, rows) // every start with a database begins with a full sync
 }
 
 // content returns the content with the given MD5 digest from the pending writes or the cache file.
@@ -84,11 +142,11 @@ func (d *DB) Seen(k ConfigKey, row *ConfigInfo, grays []Gray) {
 	m.mu.Lock()
 	m.dirty[k] = true
 	if row != nil && row.Err == nil {
-		m.pending.put(k, "", Text{MD5: row.MD5, Content: row.Content})
+		m.pending.put(k, "", Text{MD5: row.MD5, Content: row.Content}, nil)
 	}
 	for i := range grays {
 		if grays[i].Err == nil {
-			m.pending.put(k, grays[i].Name, Text{MD5: grays[i].MD5, Content: grays[i].Content})
+			m.pending.put(k, grays[i].Name, Text{MD5: grays[i].MD5, Content: grays[i].Content}, nil)
 		}
 	}
 	m.mu.Unlock()

@@ -135,6 +135,7 @@ func (c PublishConfig) insert(tx *txn) (Result, error) {
 	}); err != nil {
 		return Result{}, err
 	}
+	res.Row = c.writtenRow(tx, &res, res.Time)
 	return res, c.Count.adjustUsage(tx, c.ConfigKey, 1, c.Time)
 }
 
@@ -201,6 +202,7 @@ func (c PublishConfig) update(tx *txn, old *storedConfig) (Result, error) {
 		c.Tags = old.tags
 	}
 	c.AppName, res.AppName, res.Tags, res.Type, res.Desc = &app, app, normalizeTags(c.Tags), c.Type, c.Desc
+	res.Row = c.writtenRow(tx, &res, old.created)
 	return res, tx.writeCompatRow(c, sealed)
 }
 

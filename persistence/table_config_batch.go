@@ -44,9 +44,13 @@ var errBatchFull = errors.New("batch is full")
 // content and tags. It reads batches of a few megabytes, and holds no lock or open query while fn
 // runs.
 func (d *DB) EachConfig(ctx context.Context, ids []int64, fn func(*ConfigInfo) error) error {
+	return d.eachConfig(ctx, allowCache, ids, fn)
+}
+
+func (d *DB) eachConfig(ctx context.Context, mode readMode, ids []int64, fn func(*ConfigInfo) error) error {
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
 	for len(ids) > 0 {
-		rows, rest, err := d.readConfigBatch(ctx, ids)
+		rows, rest, err := d.readConfigBatch(ctx, mode, ids)
 		if err != nil {
 			return err
 		}
@@ -62,8 +66,8 @@ func (d *DB) EachConfig(ctx context.Context, ids []int64, fn func(*ConfigInfo) e
 
 // readConfigBatch reads one batch of configs from the start of ids, which must be sorted, and
 // returns the remaining IDs.
-func (d *DB) readConfigBatch(ctx context.Context, ids []int64) (rows []ConfigInfo, rest []int64, err error) {
-	s, err := d.querier(allowCache)
+func (d *DB) readConfigBatch(ctx context.Context, mode readMode, ids []int64) (rows []ConfigInfo, rest []int64, err error) {
+	s, err := d.querier(mode)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"math"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -16,6 +15,25 @@ func (d *DB) HoldWriters(k ConfigKey) (release func()) {
 		return func() {} // SQLite observers are already notified in commit order
 	}
 	return d.external.writeLocks.acquire(k)
+}
+
+// Reread reads the main versions with the given IDs from an external database, in batches. It calls
+// accept for each while it blocks this node's writes to that config, and stores the accepted rows in
+// the read cache. It skips the configs that this node may have written or reloaded during the read.
+func (d *DB) Reread(ctx context.Context, ids []int64, accept func(*ConfigInfo) bool) error {
+	if d.external == nil {
+		return nil
+	}
+	locks, cache := &d.external.writeLocks, d.external.cache
+	since := locks.releases.Load()
+	return d.eachConfig(ctx, liveOnly, ids, func(row *ConfigInfo) error {
+		locks.ifUnchanged(row.ConfigKey, since, func() {
+			if row.Err == nil && accept(row) && cache != nil {
+				cache.recordRow(new(*row)) // a copy does not keep the whole batch in memory
+			}
+		})
+		return nil
+	})
 }
 
 // Shared reports whether the database is external, so that other processes may write to it.
@@ -71,16 +89,7 @@ func (d *DB) Digests(ctx context.Context, keys []ConfigKey) (map[ConfigKey]Diges
 	}
 	out := make(map[ConfigKey]Digest, len(keys))
 	for part := range slices.Chunk(keys, digestBatchSize) {
-		of := func(prefix string) (string, []any) {
-			var conds []string
-			var all []any
-			for _, k := range part {
-				cond, args := s.layout.matchKey(prefix, k)
-				conds, all = append(conds, cond), append(all, args...)
-			}
-			return "(" + strings.Join(conds, " OR ") + ")", all
-		}
-		cond, args := of("c.")
+		cond, args := s.layout.matchKeys("c.", part)
 		rows, err := s.configs(ctx, false, false, cond, args, "")
 		if err != nil {
 			return nil, err
@@ -88,7 +97,7 @@ func (d *DB) Digests(ctx context.Context, keys []ConfigKey) (map[ConfigKey]Diges
 		for i := range rows {
 			out[rows[i].ConfigKey] = Digest{Formal: true, MD5: rows[i].MD5}
 		}
-		grays, err := s.graysWithoutContent(ctx, func(*layout) (string, []any) { return of("g.") })
+		grays, err := s.graysWithoutContent(ctx, func(l *layout) (string, []any) { return l.matchKeys("g.", part) })
 		if err != nil {
 			return nil, err
 		}

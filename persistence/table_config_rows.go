@@ -3,6 +3,7 @@ package persistence
 import (
 	"strconv"
 	"strings"
+	"time"
 )
 
 // storedConfig holds the columns of an existing config that ops need, which excludes the content.
@@ -18,6 +19,7 @@ type storedConfig struct {
 	effect  *string
 	schema  *string
 	tags    *string
+	created time.Time
 
 	shadowed []int64 // IDs of other rows with the same name, which are not served
 }
@@ -51,8 +53,8 @@ func (t *txn) lockConfig(k ConfigKey) (*storedConfig, error) {
 		}
 		where, args, c.shadowed = "c.id = ?", []any{ids[0]}, ids[1:]
 	}
-	q := "SELECT c.id, c.md5, c.app_name, c.src_user, c.type, c.c_desc, c.c_use, c.effect, c.c_schema, " + t.layout.dataKeyColumn("c") + ", " + t.layout.tagsQuery
-	ok, err := t.queryRow(q+" FROM config_info c WHERE "+where+lock, args, &c.id, stringScanner{&c.md5}, stringScanner{&c.appName}, &c.srcUser, &c.typ, &c.desc, &c.use, &c.effect, &c.schema, stringScanner{&c.dataKey}, &c.tags)
+	q := "SELECT c.id, c.gmt_create, c.md5, c.app_name, c.src_user, c.type, c.c_desc, c.c_use, c.effect, c.c_schema, " + t.layout.dataKeyColumn("c") + ", " + t.layout.tagsQuery
+	ok, err := t.queryRow(q+" FROM config_info c WHERE "+where+lock, args, &c.id, timeScanner{&c.created}, stringScanner{&c.md5}, stringScanner{&c.appName}, &c.srcUser, &c.typ, &c.desc, &c.use, &c.effect, &c.schema, stringScanner{&c.dataKey}, &c.tags)
 	if !ok {
 		return nil, err
 	}
@@ -60,6 +62,19 @@ func (t *txn) lockConfig(k ConfigKey) (*storedConfig, error) {
 		c.dataKey, err = t.dataKey(k)
 	}
 	return &c, err
+}
+
+// writtenRow returns the row that c has just written, which saves the read cache a query. It returns
+// nil for an embedded database.
+func (c *PublishConfig) writtenRow(tx *txn, res *Result, created time.Time) *ConfigInfo {
+	if !tx.layout.external {
+		return nil
+	}
+	return &ConfigInfo{
+		ConfigKey: c.ConfigKey, ID: res.ID, Content: c.Content, MD5: c.MD5, EncryptedDataKey: c.EncryptedDataKey, AppName: res.AppName,
+		Type: c.Type, SrcUser: c.SrcUser, SrcIP: new(tx.layout.truncateAddress(c.SrcIP)), Desc: c.Desc, Use: c.Use, Effect: c.Effect, Schema: c.Schema,
+		Created: created, Modified: res.Time, Tags: res.Tags,
+	}
 }
 
 // configKeyByID returns the key of the config with the given ID, or nil if it does not exist.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -17,15 +18,11 @@ var errChanging = errors.New("the config kept changing while it was being read")
 // Refresh reloads one config after another node or program has written it. It notifies the
 // listeners if the content or the gray rules changed. It reads from the primary, so that a lagging
 // replica cannot revert a change.
-func (s *Service) Refresh(ctx context.Context, k Key) error { return s.RefreshPublished(ctx, k, "") }
-
-// RefreshPublished is like Refresh, but is cheaper if md5 is the MD5 of the main version that another
-// node has just published.
-func (s *Service) RefreshPublished(ctx context.Context, k Key, md5 string) error {
+func (s *Service) Refresh(ctx context.Context, k Key) error {
 	defer s.db.HoldWriters(k)()
 	for range maxRefreshAttempts {
 		old := s.cache.Get(k)
-		r, err := s.readStored(ctx, k, old, md5)
+		r, err := s.readStored(ctx, k, old)
 		if err != nil {
 			return err
 		}
@@ -42,6 +39,54 @@ func (s *Service) RefreshPublished(ctx context.Context, k Key, md5 string) error
 	return errChanging
 }
 
+// PeerWrite identifies the row that another node's publish has written.
+type PeerWrite struct {
+	ID  int64  `json:"id,omitempty"`
+	MD5 string `json:"md5,omitempty"`
+}
+
+// RefreshPublished is like Refresh for configs of which other nodes have changed only the main
+// version. It normally needs one query for all of them. It removes entries from writes.
+func (s *Service) RefreshPublished(ctx context.Context, writes map[Key]PeerWrite) error {
+	// A plain read may reach a replica, so it counts only if it shows the publish as a step forward.
+	err := s.rereadMainVersions(ctx, writes, func(r *Row, old *Item) bool { return r.MD5 == writes[r.ConfigKey].MD5 && follows(r, old) })
+	if err == nil {
+		err = s.rereadMainVersions(persistence.OnPrimary(ctx), writes, func(*Row, *Item) bool { return true })
+	}
+	if err != nil {
+		return err
+	}
+	for k := range writes {
+		err = cmp.Or(s.Refresh(ctx, k), err)
+	}
+	return err
+}
+
+// rereadMainVersions caches the rows of writes that isCurrent accepts, and removes them from writes.
+func (s *Service) rereadMainVersions(ctx context.Context, writes map[Key]PeerWrite, isCurrent func(*Row, *Item) bool) error {
+	ids, before := make([]int64, 0, len(writes)), make(map[Key]*Item, len(writes))
+	for k, w := range writes {
+		if it := s.cache.Get(k); it == nil || len(it.grays) == 0 { // the versions of a rollout must change together
+			ids, before[k] = append(ids, w.ID), it
+		}
+	}
+	return s.db.Reread(ctx, ids, func(r *Row) bool {
+		old, wanted := before[r.ConfigKey]
+		if !wanted || !isCurrent(r, old) {
+			return false
+		}
+		it := s.itemFromRows(r, nil, old)
+		if s.replaceItem(r.ConfigKey, old, it) {
+			delete(writes, r.ConfigKey)
+		}
+		shown := s.cache.Get(r.ConfigKey)
+		if shown != it {
+			s.contents.evictReplaced(it, shown)
+		}
+		return shown == it
+	})
+}
+
 // storedConfig holds the database rows of a config and the Item built from them.
 type storedConfig struct {
 	item  *Item
@@ -49,21 +94,10 @@ type storedConfig struct {
 	grays []persistence.Gray
 }
 
-// readStored reads a config's rows from the database and builds its Item. It accepts a plain read,
-// which may reach a replica, only if the read shows the publish of md5 as a step forward from old.
-func (s *Service) readStored(ctx context.Context, k Key, old *Item, md5 string) (r storedConfig, err error) {
-	if md5 != "" {
-		if r.row, err = s.db.LiveConfig(ctx, k); err != nil {
-			return r, err
-		}
-		if r.grays, err = s.db.LiveGrays(ctx, k); err != nil {
-			return r, err
-		}
-	}
-	if r.row == nil || r.row.MD5 != md5 || !r.follows(old) {
-		if r.row, r.grays, err = s.db.ServedConfig(ctx, k); err != nil {
-			return r, err
-		}
+// readStored reads a config's rows from the primary and builds its Item.
+func (s *Service) readStored(ctx context.Context, k Key, old *Item) (r storedConfig, err error) {
+	if r.row, r.grays, err = s.db.ServedConfig(ctx, k); err != nil {
+		return r, err
 	}
 	if r.row == nil && len(r.grays) > 0 { // omit orphans that a Nacos server left behind when it removed the main version
 		removed, err := s.db.RemovedAt(persistence.OnPrimary(ctx), k)
@@ -76,15 +110,12 @@ func (s *Service) readStored(ctx context.Context, k Key, old *Item, md5 string) 
 	return r, nil
 }
 
-// follows reports whether the main version in r is no older than old, and no canary version is involved.
-func (r *storedConfig) follows(old *Item) bool {
-	if len(r.grays) > 0 || old != nil && len(old.grays) > 0 {
-		return false
-	}
+// follows reports whether row is no older than the main version of old.
+func follows(row *Row, old *Item) bool {
 	if old == nil || old.Formal == nil {
 		return true
 	}
-	at := r.row.Modified.UnixMilli() // in whole seconds, so a tie must not replace this node's own write
+	at := row.Modified.UnixMilli() // in whole seconds, so a tie must not replace this node's own write
 	return at > old.Formal.Modified || at == old.Formal.Modified && !old.Formal.committed
 }
 

@@ -15,6 +15,10 @@ const rpcChanged = "shared.changed"
 // reportTimeout limits one report. A peer that takes longer finds the change by polling.
 const reportTimeout = 3 * time.Second
 
+// reportInterval is the least time between two reports. A single write is reported immediately, and
+// the writes of a burst share a call and a query on each peer.
+const reportInterval = 15 * time.Millisecond
+
 // handleReport queues a peer's report of changed data and returns, so that the peer does not wait
 // while applyReports reloads the data.
 func (f *Follower) handleReport(_ context.Context, c changeReport) (struct{}, error) {
@@ -49,6 +53,10 @@ func (f *Follower) broadcast(ctx context.Context) {
 		for _, queue := range b.syncPeers(ctx) {
 			queue.pending.add(&c)
 			wake(queue.ready)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(reportInterval):
 		}
 	}
 }

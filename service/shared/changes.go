@@ -19,18 +19,19 @@ type changeReport struct {
 	Users   bool         `json:"users,omitempty"` // users, roles, permissions or token revocations changed
 	All     bool         `json:"all,omitempty"`   // there were too many changes to list
 
-	// MD5s has an element for each of Configs: the published MD5, or "" after any other change.
-	MD5s []string `json:"md5s,omitempty"`
+	// Writes has an element for each of Configs. It is zero unless all changes were publishes of the
+	// main version.
+	Writes []config.PeerWrite `json:"writes,omitempty"`
 }
 
 func (c *changeReport) isEmpty() bool { return len(c.Configs) == 0 && !c.Users && !c.All }
 
-// md5 returns the published MD5 of Configs[i], or "" if it is unknown.
-func (c *changeReport) md5(i int) string {
-	if i < len(c.MD5s) {
-		return c.MD5s[i]
+// write returns the element of Writes for Configs[i]. Releases up to 0.4.0 send none.
+func (c *changeReport) write(i int) config.PeerWrite {
+	if i < len(c.Writes) {
+		return c.Writes[i]
 	}
-	return ""
+	return config.PeerWrite{}
 }
 
 // written returns the configs that the reporting node wrote itself.
@@ -49,7 +50,7 @@ func (c *changeReport) written() []config.Key {
 type changeBuffer struct {
 	mu           sync.Mutex          // guards the following fields
 	keys         map[config.Key]bool // true if the config was written, false if only found
-	md5s         map[config.Key]string
+	writes       map[config.Key]config.PeerWrite
 	usersChanged bool
 	overflowed   bool
 }
@@ -60,10 +61,12 @@ func (b *changeBuffer) add(c *changeReport) {
 	b.usersChanged = b.usersChanged || c.Users
 	b.overflowed = b.overflowed || c.All
 	if b.keys == nil {
-		b.keys, b.md5s = map[config.Key]bool{}, map[config.Key]string{}
+		b.keys, b.writes = map[config.Key]bool{}, map[config.Key]config.PeerWrite{}
 	}
 	for i, k := range c.Configs {
-		b.md5s[k] = c.md5(i)
+		if earlier, ok := b.writes[k]; !ok || earlier.ID != 0 {
+			b.writes[k] = c.write(i)
+		}
 	}
 	for _, k := range c.Found {
 		if !b.keys[k] {
@@ -78,7 +81,7 @@ func (b *changeBuffer) add(c *changeReport) {
 	}
 	if b.overflowed {
 		clear(b.keys)
-		clear(b.md5s)
+		clear(b.writes)
 	}
 }
 
@@ -87,11 +90,11 @@ func (b *changeBuffer) drain() changeReport {
 	defer b.mu.Unlock()
 	c := changeReport{Users: b.usersChanged, All: b.overflowed}
 	for k, written := range b.keys {
-		c.MD5s = append(c.MD5s, b.md5s[k])
+		c.Writes = append(c.Writes, b.writes[k])
 		if c.Configs = append(c.Configs, k); !written {
 			c.Found = append(c.Found, k)
 		}
 	}
-	b.keys, b.md5s, b.usersChanged, b.overflowed = nil, nil, false, false
+	b.keys, b.writes, b.usersChanged, b.overflowed = nil, nil, false, false
 	return c
 }

@@ -103,7 +103,7 @@ func (f *Follower) onCommit(op persistence.Op, res persistence.Result) {
 	var c changeReport
 	switch o := op.(type) {
 	case persistence.PublishConfig:
-		c.Configs, c.MD5s = []config.Key{o.ConfigKey}, []string{o.MD5}
+		c.Configs, c.Writes = []config.Key{o.ConfigKey}, []config.PeerWrite{{ID: res.ID, MD5: o.MD5}}
 	case persistence.UpdateMetadata:
 		c.Configs = []config.Key{o.ConfigKey}
 	case persistence.RemoveConfig:
@@ -156,12 +156,22 @@ func (f *Follower) applyReports(ctx context.Context) {
 			}
 			continue
 		}
-		for i, k := range c.Configs {
-			f.stats.reported.Add(1)
-			if err := f.o.Config.RefreshPublished(ctx, k, c.md5(i)); err != nil {
-				f.logFailure(ctx, err)
-			}
+		f.refreshReported(ctx, &c)
+	}
+}
+
+func (f *Follower) refreshReported(ctx context.Context, c *changeReport) {
+	f.stats.reported.Add(int64(len(c.Configs)))
+	published := map[config.Key]config.PeerWrite{}
+	for i, k := range c.Configs {
+		if w := c.write(i); w.ID != 0 {
+			published[k] = w
+		} else if err := f.o.Config.Refresh(ctx, k); err != nil {
+			f.logFailure(ctx, err)
 		}
+	}
+	if err := f.o.Config.RefreshPublished(ctx, published); err != nil {
+		f.logFailure(ctx, err)
 	}
 }
 

@@ -21,8 +21,8 @@ import (
 // splitter is a MySQL proxy that sends each SELECT outside a transaction to a replica. It ignores
 // hints, and requires an account without a password.
 type splitter struct {
-	ports  [2]int // of the primary and the replica
-	hinted atomic.Int64
+	ports      [2]int // of the primary and the replica
+	statements atomic.Int64
 }
 
 // readPacket returns a MySQL packet, or nil if the connection has failed.
@@ -55,10 +55,8 @@ func (s *splitter) serve(ctx context.Context, client net.Conn) {
 	go func() { _, _ = io.Copy(client, replica) }()
 	inTransaction := false
 	for p := login; len(p) > 4; p = readPacket(client) {
-		query, hinted := strings.CutPrefix(string(p[5:]), "/*FORCE_MASTER*/ ")
-		if hinted {
-			s.hinted.Add(1)
-		}
+		query := strings.TrimPrefix(string(p[5:]), "/*FORCE_MASTER*/ ")
+		s.statements.Add(1)
 		inTransaction = strings.HasPrefix(query, "START TRANS") || inTransaction && query != "COMMIT" && query != "ROLLBACK"
 		if strings.HasPrefix(query, "SELECT") && !inTransaction {
 			_, _ = replica.Write(p)
@@ -103,17 +101,17 @@ func TestLaggingReplica(t *testing.T) {
 			}
 		}
 	})
-	t.Run("a publish needs no confirmation without lag", func(t *testing.T) {
+	t.Run("without lag, a publish takes six statements and one on each other node", func(t *testing.T) {
 		proxy := &splitter{ports: [2]int{primary.Port, primary.Port}}
 		nodes, round := proxy.startNodes(t, quiet), 0
-		wait.Equal(t, "reads on the primary", 0, func() int64 { // retries if periodic work interferes
-			before := proxy.hinted.Load()
+		wait.Equal(t, "statements of five publishes", 5*(6+1), func() int64 { // retries if periodic work interferes
+			before := proxy.statements.Load()
 			round++
 			for i := range 5 {
 				nodes[0].publish(numbered(i), fmt.Sprint("v", round))
 				nodes[1].awaitContent(numbered(i), "", fmt.Sprint("v", round))
 			}
-			return proxy.hinted.Load() - before
+			return proxy.statements.Load() - before
 		})
 	})
 }
