@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
 )
@@ -18,15 +19,34 @@ func (s *Service) ObserveStale(fn func(Key)) { s.onStale = fn }
 // Compare refreshes the given configs whose cached state differs from the database, and returns how
 // many were stale.
 func (s *Service) Compare(ctx context.Context, keys []Key) (stale int, err error) {
+	before := make(map[Key]*Item, len(keys))
+	for _, k := range keys {
+		before[k] = s.cache.Get(k)
+	}
 	digests, err := s.db.Digests(ctx, keys)
 	if err != nil {
 		return 0, err
 	}
-	var errs error
-	for _, k := range keys {
-		if matchesDigest(s.cache.Get(k), digests[k]) {
-			continue
+	return s.refreshDiffering(ctx, slices.Clone(keys), func(k Key) bool {
+		return matchesDigest(before[k], digests[k]) || matchesDigest(s.cache.Get(k), digests[k]) // a write may follow the query
+	})
+}
+
+// reportDelay is how long a comparison waits for the report of a change that it has found.
+const reportDelay = 100 * time.Millisecond
+
+// refreshDiffering refreshes the configs that match neither now nor after reportDelay, and returns how
+// many were stale. Without the delay, every node would reload each publish that is in progress.
+func (s *Service) refreshDiffering(ctx context.Context, keys []Key, matches func(Key) bool) (stale int, errs error) {
+	if keys = slices.DeleteFunc(keys, matches); len(keys) > 0 && s.db.Shared() {
+		select {
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		case <-time.After(reportDelay):
+			keys = slices.DeleteFunc(keys, matches)
 		}
+	}
+	for _, k := range keys {
 		n, err := s.refreshStale(ctx, k)
 		stale, errs = stale+n, errors.Join(errs, err)
 	}
@@ -103,7 +123,7 @@ func containsID(merged []persistence.IDRange, id int64) bool {
 
 // compareMainVersions refreshes the configs in a range of IDs whose row differs from the cached main
 // version, and returns how many were stale. It adds all configs in the range to seen.
-func (s *Service) compareMainVersions(ctx context.Context, ids persistence.IDRange, seen map[Key]bool) (stale int, errs error) {
+func (s *Service) compareMainVersions(ctx context.Context, ids persistence.IDRange, seen map[Key]bool) (stale int, _ error) {
 	for {
 		rows, err := s.db.ConfigsBetween(ctx, ids.First, ids.Last, loadPageSize)
 		if err != nil || len(rows) == 0 {
@@ -114,15 +134,13 @@ func (s *Service) compareMainVersions(ctx context.Context, ids persistence.IDRan
 		if err != nil {
 			return stale, err
 		}
+		byKey := make(map[Key]*Row, len(rows))
 		for i := range rows {
-			r := &rows[i]
-			if seen[r.ConfigKey] = true; !matchesRow(s.cache.Get(r.ConfigKey), r, tags[r.ID]) {
-				n, err := s.refreshStale(ctx, r.ConfigKey)
-				stale, errs = stale+n, errors.Join(errs, err)
-			}
+			seen[rows[i].ConfigKey], byKey[rows[i].ConfigKey] = true, &rows[i]
 		}
-		if errs != nil || len(rows) < loadPageSize {
-			return stale, errs
+		n, err := s.refreshDiffering(ctx, slices.Collect(maps.Keys(byKey)), func(k Key) bool { return matchesRow(s.cache.Get(k), byKey[k], tags[byKey[k].ID]) })
+		if stale += n; err != nil || len(rows) < loadPageSize {
+			return stale, err
 		}
 		ids.First = last + 1
 	}
