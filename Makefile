@@ -101,6 +101,7 @@ test-long: coredns h2spec ## run the extended tests: more storage types, seeds, 
 	scripts/bench/run -rounds 1 -n 200 -hold 1s grpc polls
 	scripts/bench/run -n 20 stored log abuse
 	scripts/bench/run -seconds 1 -rounds 1 -n 200 -hold 1s million join growth storms
+	scripts/bench/run -release= -seconds 1 -rounds 1 -n 200 production goals
 	$(MAKE) e2e
 	$(MAKE) integrations PRODUCTS=ci
 	$(MAKE) integrations PRODUCTS=parsers

@@ -15,7 +15,11 @@ import (
 const (
 	benchUser     = "bench"
 	benchPassword = "only-for-the-bench"
+	benchResource = ":DEFAULT_GROUP:*"
 )
+
+// authOnArgs are server arguments that enforce authentication.
+const authOnArgs = "--set nacos.core.auth.enabled=true"
 
 // auth measures each operation with authorization enforced, as a non-administrator.
 func (b *bench) auth(ctx context.Context) error {
@@ -59,10 +63,10 @@ func (b *bench) startWithAuth(ctx context.Context, p serverKind) (c *deployment,
 	case kindRnacos:
 		c, err = b.deployRnacos(ctx, 1, true)
 	default:
-		enforcing := b.withArgs("--set nacos.core.auth.enabled=true")
+		enforcing := b.withArgs(authOnArgs)
 		enforcing.base = ""
 		if c, err = single(enforcing.open(ctx)); err == nil {
-			c.token, err = createPharosUser(ctx, c.nodes[0])
+			c.token, err = createUser(ctx, c.nodes[0], benchResource)
 		}
 	}
 	if err == nil {
@@ -81,27 +85,42 @@ func checkAuthEnforced(ctx context.Context, t *target) error {
 	return nil
 }
 
-// createPharosUser creates a user who may read and write one group, and returns the user's token.
-func createPharosUser(ctx context.Context, t *target) (string, error) {
-	if err := postForm(ctx, t.base+"/v1/auth/users/admin", url.Values{"password": {benchPassword}}, nil, nil); err != nil {
-		return "", err
-	}
+// logInAdmin creates the first administrator unless it exists, and returns its token.
+func logInAdmin(ctx context.Context, t *target) (string, error) {
+	createErr := postForm(ctx, t.base+"/v1/auth/users/admin", url.Values{"password": {benchPassword}}, nil, nil)
 	token, err := logIn(ctx, t, "nacos")
+	if err != nil {
+		return "", errors.Join(createErr, err)
+	}
+	return token, nil
+}
+
+// createUser creates a Pharos or Nacos user who may read and write the resources, and returns the
+// user's token.
+func createUser(ctx context.Context, t *target, resources ...string) (string, error) {
+	token, err := logInAdmin(ctx, t)
 	if err != nil {
 		return "", err
 	}
-	form := url.Values{"username": {benchUser}, "password": {benchPassword}, "role": {benchUser}, "resource": {":DEFAULT_GROUP:*"}, "action": {"rw"}}
-	for _, path := range []string{"users", "roles", "permissions"} {
-		if err := postForm(ctx, t.base+"/v1/auth/"+path, form, map[string]string{"Authorization": "Bearer " + token}, nil); err != nil {
-			return "", err
-		}
+	create := func(kind, resource string) error {
+		form := url.Values{"username": {benchUser}, "password": {benchPassword}, "role": {benchUser}, "resource": {resource}, "action": {"rw"}}
+		return postForm(ctx, t.base+"/v1/auth/"+kind, form, map[string]string{"Authorization": "Bearer " + token}, nil)
+	}
+	err = errors.Join(create("users", ""), create("roles", ""))
+	for _, resource := range resources {
+		err = errors.Join(err, create("permissions", resource))
+	}
+	if err != nil {
+		return "", err
 	}
 	return logIn(ctx, t, benchUser)
 }
 
 func logIn(ctx context.Context, t *target, user string) (string, error) {
 	var response struct{ AccessToken string }
-	err := postForm(ctx, t.base+"/v1/auth/users/login", url.Values{"username": {user}, "password": {benchPassword}}, nil, &response)
+	err := retry(ctx, func() error { // Nacos accepts a new user only after it has refreshed its cache
+		return postForm(ctx, t.base+"/v1/auth/users/login", url.Values{"username": {user}, "password": {benchPassword}}, nil, &response)
+	})
 	return response.AccessToken, err
 }
 

@@ -34,16 +34,19 @@ func (b *bench) cluster(ctx context.Context) error {
 		ops = ops[1:]
 	}
 	for _, op := range ops {
-		err := b.clusterRow(ctx, op)
-		if e, ok := errors.AsType[deploymentError](err); ok && e.kind == kindRnacos && ctx.Err() == nil {
-			progress("%v", err)
-			without := *b
-			without.rnacos, failed = "", append(failed, op.title)
-			err = without.clusterRow(ctx, op)
-		}
+		c, rnacosFailed, err := b.optionalRelease().measureClustered(ctx, op, true)
 		if err != nil {
 			return err
 		}
+		if rnacosFailed {
+			failed = append(failed, op.title)
+		}
+		ratio := formatNumber(c.cpuRatio(kindRnacos))
+		if op.durable {
+			ratio = c.cpuVerdict(kindRnacos, clusterPublishGoal)
+		}
+		b.row(op.title, c.pair(kindRnacos, perSecond), c.pair(kindRnacos, serverCPU), ratio,
+			c.cpuRatio(kindRelease), c.pair(kindRnacos, latency), c.pair(kindRnacos, residentMB))
 	}
 	if len(failed) > 0 {
 		b.printf("\nThe r-nacos cluster failed to start or rejected requests in these rows: %s.", strings.Join(failed, "; "))
@@ -54,17 +57,19 @@ func (b *bench) cluster(ctx context.Context) error {
 	return b.measureDelays(ctx)
 }
 
-func (b *bench) clusterRow(ctx context.Context, op *operation) error {
-	return compare(ctx, b.optionalRelease().enabledKinds(), b.startClustered, func(l deploymentSet) error {
-		return b.measureOperations(ctx, l, []*operation{op}, true, func(op *operation, t *results) {
-			ratio := formatNumber(t.cpuRatio(kindRnacos))
-			if op.durable {
-				ratio = t.cpuVerdict(kindRnacos, clusterPublishGoal)
-			}
-			b.row(op.title, t.pair(kindRnacos, perSecond), t.pair(kindRnacos, serverCPU), ratio,
-				t.cpuRatio(kindRelease), t.pair(kindRnacos, latency), t.pair(kindRnacos, residentMB))
-		})
-	})
+// measureClustered measures an operation on three embedded nodes of each kind. If r-nacos fails, it
+// measures again without r-nacos.
+func (b *bench) measureClustered(ctx context.Context, op *operation, withLatency bool) (c *comparison, rnacosFailed bool, err error) {
+	measure := func(l deploymentSet) (err error) {
+		c, err = b.measureOperation(ctx, l, op, withLatency)
+		return err
+	}
+	err = compare(ctx, b.enabledKinds(), b.startClustered, measure)
+	if e, ok := errors.AsType[deploymentError](err); ok && e.kind == kindRnacos && ctx.Err() == nil {
+		progress("%v", err)
+		rnacosFailed, err = true, compare(ctx, b.versions(), b.startClustered, measure)
+	}
+	return c, rnacosFailed, err
 }
 
 // startClustered starts a three-node deployment of the given kind.
@@ -72,10 +77,7 @@ func (b *bench) startClustered(ctx context.Context, p serverKind) (*deployment, 
 	if p == kindRnacos {
 		return b.deployRnacos(ctx, clusterSize, false)
 	}
-	if p == kindRelease {
-		b = b.lastRelease()
-	}
-	nodes, stop, err := b.openCluster(ctx)
+	nodes, stop, err := b.version(p).openCluster(ctx)
 	return &deployment{nodes: nodes, stop: stop}, err
 }
 
@@ -106,39 +108,59 @@ func (b *bench) measureDelays(ctx context.Context) error {
 
 // openCluster starts a fresh three-node Pharos cluster.
 func (b *bench) openCluster(ctx context.Context) (nodes []*target, stop func(), err error) {
+	ports, members, err := clusterPorts()
+	if err != nil {
+		return nil, nil, err
+	}
 	dir, err := os.MkdirTemp("", "pharos-bench-")
 	if err != nil {
 		return nil, nil, fmt.Errorf("data directory: %w", err)
 	}
-	var ports []int
-	var list []string
-	for first := 21000; len(ports) < clusterSize; first += 10 {
-		if first, err = freePortFrom(first); err != nil {
-			return nil, nil, err
-		}
-		ports = append(ports, first)
-		list = append(list, "127.0.0.1:"+strconv.Itoa(first))
-	}
 	secret := rand.Text()
+	nodes, stopNodes, err := startNodes(func(i int) (*target, error) {
+		args := append([]string{
+			"--mode", "cluster", "--bind", "127.0.0.1", "--port", strconv.Itoa(ports[i]), "--data", filepath.Join(dir, strconv.Itoa(i)),
+			"--set", "nacos.member.list=" + members, "--set", "pharos.cluster.secret=" + secret, "--set", "nacos.console.port=0",
+		}, strings.Fields(b.args)...)
+		return launch(ctx, "node "+strconv.Itoa(i+1), ports[i], filepath.Join(dir, strconv.Itoa(i)+".log"), b.pharos, args...)
+	})
+	if err != nil {
+		_ = os.RemoveAll(dir)
+		return nil, nil, err
+	}
+	return nodes, func() {
+		stopNodes()
+		_ = os.RemoveAll(dir)
+	}, nil
+}
+
+// clusterPorts returns a free port for each node of a cluster, and the cluster's member list.
+func clusterPorts() (ports []int, members string, err error) {
+	var list []string
+	for port := 21000; len(ports) < clusterSize; port += 10 {
+		if port, err = freePortFrom(port); err != nil {
+			return nil, "", err
+		}
+		ports, list = append(ports, port), append(list, "127.0.0.1:"+strconv.Itoa(port))
+	}
+	return ports, strings.Join(list, ","), nil
+}
+
+// startNodes starts the nodes of a cluster concurrently. If one fails, it stops the others.
+func startNodes(start func(i int) (*target, error)) (nodes []*target, stop func(), _ error) {
 	nodes, errs := make([]*target, clusterSize), make([]error, clusterSize)
 	var wg sync.WaitGroup
-	for i, port := range ports {
-		wg.Go(func() {
-			args := append([]string{
-				"--mode", "cluster", "--bind", "127.0.0.1", "--port", strconv.Itoa(port), "--data", filepath.Join(dir, strconv.Itoa(i)),
-				"--set", "nacos.member.list=" + strings.Join(list, ","), "--set", "pharos.cluster.secret=" + secret, "--set", "nacos.console.port=0",
-			}, strings.Fields(b.args)...)
-			nodes[i], errs[i] = launch(ctx, "node "+strconv.Itoa(i+1), port, filepath.Join(dir, strconv.Itoa(i)+".log"), b.pharos, args...)
-		})
+	for i := range nodes {
+		wg.Go(func() { nodes[i], errs[i] = start(i) })
 	}
 	wg.Wait()
 	stop = func() {
 		for _, n := range nodes {
 			if n != nil {
+				n.kill() // a graceful shutdown would hand the node's work to the others
 				n.stop()
 			}
 		}
-		_ = os.RemoveAll(dir)
 	}
 	if err := errors.Join(errs...); err != nil {
 		stop()

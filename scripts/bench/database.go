@@ -3,12 +3,16 @@ package main
 import (
 	"bytes"
 	"context"
+	"database/sql"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"time"
+
+	_ "github.com/go-sql-driver/mysql" // registers the driver
 
 	"github.com/pharos-registry/pharos/test/postgres"
 )
@@ -35,7 +39,57 @@ func (b *bench) databases(ctx context.Context) error {
 	})
 }
 
+// database is an external database server.
+type database struct {
+	*target
+
+	args   string  // Pharos arguments that select this database
+	client *sql.DB // nil for PostgreSQL
+}
+
+func (c *deployment) databaseCPU() time.Duration {
+	if c.database == nil {
+		return 0
+	}
+	return c.database.cpu()
+}
+
+// countStatements runs work, and returns the number of SQL statements that MariaDB received
+// meanwhile. It returns 0 for other storage.
+func (c *deployment) countStatements(ctx context.Context, work func() error) (int, error) {
+	if c.database == nil || c.database.client == nil {
+		return 0, work()
+	}
+	read := func(into *int) error {
+		ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+		defer cancel()
+		return c.database.client.QueryRowContext(ctx, "SHOW GLOBAL STATUS LIKE 'Questions'").Scan(new(string), into)
+	}
+	var before, after int
+	err := errors.Join(read(&before), work(), read(&after))
+	return after - before - 1, err // the second read counts itself
+}
+
+// startOnMariaDB starts a three-node deployment of the given kind on its own MariaDB server.
+func (b *bench) startOnMariaDB(ctx context.Context, p serverKind) (*deployment, error) {
+	return withDatabase(ctx, p, func(db *database) (*deployment, error) {
+		if p == kindNacos {
+			return b.deployNacosCluster(ctx, db)
+		}
+		return b.withArgs(db.args).startClustered(ctx, p)
+	})
+}
+
 func (b *bench) startWithDatabase(ctx context.Context, p serverKind) (*deployment, error) {
+	return withDatabase(ctx, p, func(db *database) (*deployment, error) {
+		own := b.withArgs(db.args)
+		own.base = ""
+		return own.standalone(ctx, p)
+	})
+}
+
+// withDatabase starts a database and a deployment on it. The database stops with the deployment.
+func withDatabase(ctx context.Context, p serverKind, deploy func(*database) (*deployment, error)) (*deployment, error) {
 	start := startMariaDB
 	if p == kindPostgres {
 		start = startPostgres
@@ -48,24 +102,22 @@ func (b *bench) startWithDatabase(ctx context.Context, p serverKind) (*deploymen
 	if err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	t, args, err := start(ctx, dir, port)
+	db, err := start(ctx, dir, port)
 	if err != nil {
 		_ = os.RemoveAll(dir)
 		return nil, err
 	}
 	end := func() {
-		t.kill()
+		db.kill()
 		_ = os.RemoveAll(dir)
 	}
-	own := b.withArgs(args)
-	own.base = ""
-	c, err := own.standalone(ctx, p)
+	c, err := deploy(db)
 	if err != nil {
 		end()
 		return nil, err
 	}
 	stop := c.stop
-	c.database, c.stop = []*target{t}, func() {
+	c.database, c.stop = db, func() {
 		stop()
 		end()
 	}
@@ -73,22 +125,22 @@ func (b *bench) startWithDatabase(ctx context.Context, p serverKind) (*deploymen
 }
 
 // startPostgres is like startMariaDB, but for PostgreSQL.
-func startPostgres(ctx context.Context, dir string, port int) (*target, string, error) {
+func startPostgres(ctx context.Context, dir string, port int) (*database, error) {
 	c := postgres.Cluster{Dir: dir, Port: port}
 	if err := c.Create(ctx); err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	if err := c.Start(ctx); err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	err := c.Run(ctx, fmt.Sprintf("CREATE ROLE %s LOGIN PASSWORD '%s'", benchUser, benchPassword), "CREATE DATABASE nacos OWNER "+benchUser)
 	if err != nil {
 		c.Crash()
-		return nil, "", err
+		return nil, err
 	}
 	host := "127.0.0.1:" + strconv.Itoa(port)
 	t := &target{name: "PostgreSQL", host: host, port: port, pid: c.PID(), kill: c.Crash, forks: true}
-	return t, databaseArgs("postgresql", host+"/nacos"), nil
+	return &database{target: t, args: databaseArgs("postgresql", host+"/nacos")}, nil
 }
 
 // databaseArgs returns the server arguments that select an external database.
@@ -111,27 +163,33 @@ func childrenCPU(pid int) (sum time.Duration) {
 }
 
 // startMariaDB starts MariaDB in an empty directory with default settings, which make commits
-// durable. It also returns the Pharos arguments that select this database.
-func startMariaDB(ctx context.Context, dir string, port int) (*target, string, error) {
+// durable.
+func startMariaDB(ctx context.Context, dir string, port int) (*database, error) {
 	options := []string{"--no-defaults", "--datadir=" + filepath.Join(dir, "data"), "--tmpdir=" + dir}
 	if os.Getuid() == 0 {
 		options = append(options, "--user=root") // required to run as root
 	}
 	install := exec.CommandContext(ctx, "mariadb-install-db", append(options, "--skip-test-db", "--force")...) // --force skips a DNS lookup of this host
 	if out, err := install.CombinedOutput(); err != nil {
-		return nil, "", fmt.Errorf("install (Debian: apt-get install mariadb-server): %w\n%s", err, out)
+		return nil, fmt.Errorf("install (Debian: apt-get install mariadb-server): %w\n%s", err, out)
 	}
 	first, log, host := filepath.Join(dir, "first.sql"), filepath.Join(dir, "log"), "127.0.0.1:"+strconv.Itoa(port)
-	statements := fmt.Sprintf("CREATE DATABASE nacos DEFAULT CHARACTER SET utf8mb4;\nGRANT ALL ON nacos.* TO '%s'@'127.0.0.1' IDENTIFIED BY '%s';\n", benchUser, benchPassword)
-	if err := os.WriteFile(first, []byte(statements), 0o600); err != nil {
-		return nil, "", fmt.Errorf("the first statements: %w", err)
+	setup := fmt.Sprintf("CREATE DATABASE nacos DEFAULT CHARACTER SET utf8mb4;\nGRANT ALL ON nacos.* TO '%s'@'127.0.0.1' IDENTIFIED BY '%s';\n", benchUser, benchPassword)
+	if err := os.WriteFile(first, []byte(setup), 0o600); err != nil {
+		return nil, fmt.Errorf("the first statements: %w", err)
 	}
 	cmd := exec.CommandContext(context.WithoutCancel(ctx), "mariadbd", append(options, "--init-file="+first, "--log-error="+log,
 		"--socket="+filepath.Join(dir, "socket"), "--bind-address=127.0.0.1", "--port="+strconv.Itoa(port), "--skip-name-resolve", "--default-time-zone=+00:00")...)
+	client, err := sql.Open("mysql", fmt.Sprintf("%s:%s@tcp(%s)/nacos?multiStatements=true", benchUser, benchPassword, host)) // connects on first use
+	if err != nil {
+		return nil, fmt.Errorf("create a database client: %w", err)
+	}
 	if err := cmd.Start(); err != nil {
-		return nil, "", fmt.Errorf("start: %w", err)
+		_ = client.Close()
+		return nil, fmt.Errorf("start: %w", err)
 	}
 	t := &target{name: "MariaDB", host: host, port: port, pid: cmd.Process.Pid, kill: func() {
+		_ = client.Close()
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait() // the exit status is irrelevant
 	}}
@@ -139,10 +197,10 @@ func startMariaDB(ctx context.Context, dir string, port int) (*target, string, e
 		if time.Since(start) > readyTimeout || !pause(ctx, 20*time.Millisecond) {
 			t.kill()
 			text, _ := os.ReadFile(log)
-			return nil, "", fmt.Errorf("it does not answer:\n%s", text)
+			return nil, fmt.Errorf("it does not answer:\n%s", text)
 		}
 	}
-	return t, databaseArgs("mysql", host+"/nacos?characterEncoding=utf8&serverTimezone=UTC"), nil
+	return &database{target: t, client: client, args: databaseArgs("mysql", host+"/nacos?characterEncoding=utf8&serverTimezone=UTC")}, nil
 }
 
 // sendsGreeting reports whether a server sends data on a new connection, as MySQL does once it is

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
@@ -12,10 +13,12 @@ import (
 // deployment is a server or cluster under comparison.
 type deployment struct {
 	nodes    []*target
-	database []*target // external database processes, if any
+	database *database // nil for embedded storage
 	token    string    // client access token; empty if authentication is disabled
 	jvm      *jvm      // nil unless the server is Nacos
 	stop     func()
+
+	singleEntry bool // all HTTP load goes to the first node
 
 	sdks   []*sdk    // kept open so that their instances stay registered
 	seeded time.Time // when the test data was last loaded
@@ -30,12 +33,13 @@ const (
 	kindRelease
 	kindBaseline
 	kindNacos
-	kindPostgres // Pharos on PostgreSQL, compared with Pharos on MySQL
+	kindPostgres   // Pharos on PostgreSQL, compared with Pharos on MySQL
+	kindStandalone // one node, compared with a cluster
 	numKinds
 )
 
 func (p serverKind) String() string {
-	return [numKinds]string{"Pharos", "r-nacos", "the last release", "empty Gin", "Nacos", "Pharos on PostgreSQL"}[p]
+	return [numKinds]string{"Pharos", "r-nacos", "the last release", "empty Gin", "Nacos", "Pharos on PostgreSQL", "one node"}[p]
 }
 
 // deploymentError is a failure of one deployment.
@@ -60,6 +64,11 @@ func (b *bench) enabledKinds() []serverKind {
 		all = append(all, kindRelease)
 	}
 	return all
+}
+
+// versions returns Pharos, and the last release if it was given on the command line.
+func (b *bench) versions() []serverKind {
+	return slices.DeleteFunc(b.enabledKinds(), func(p serverKind) bool { return p == kindRnacos })
 }
 
 // withNacos appends Nacos to kinds if a distribution was given on the command line.
@@ -162,6 +171,34 @@ func (c *deployment) startMeter() func() time.Duration {
 	}
 	before := cpuOf(c.nodes)
 	return func() time.Duration { return max(cpuOf(c.nodes)-before-overhead(), 0) }
+}
+
+// How long a cluster must be idle after it has loaded test data, and around a measurement.
+const (
+	shortIdle = 250 * time.Millisecond
+	fullIdle  = 2 * time.Second // the interval at which nodes poll a database
+)
+
+// awaitDeferred waits for the work that a deployment does after it has responded. Only a cluster on a
+// database defers much, and must become idle for the given period.
+func (c *deployment) awaitDeferred(ctx context.Context, period time.Duration) {
+	if c.database != nil && len(c.nodes) > 1 {
+		c.awaitIdle(ctx, period)
+	} else {
+		pause(ctx, 50*time.Millisecond)
+	}
+}
+
+// awaitIdle waits for a period in which the nodes and the database use less than 0.1 cores.
+func (c *deployment) awaitIdle(ctx context.Context, period time.Duration) {
+	const maxPeriods = 30
+	for range maxPeriods {
+		used, before := c.startMeter(), c.databaseCPU()
+		if !pause(ctx, period) || used()+c.databaseCPU()-before < period/10 {
+			return
+		}
+	}
+	progress("the servers are still busy %v after the load; continuing", maxPeriods*period)
 }
 
 func cpuOf(all []*target) (sum time.Duration) {

@@ -18,9 +18,8 @@ const silentDuration = 8 * time.Second
 
 // Goals for gRPC connections.
 const (
-	idleConnectionGoal = 16  // KB per connection
-	idleCPUGoal        = 0.5 // CPU use of an idle fleet, relative to the last release
-	reconnectGoal      = 12  // seconds until a fleet has reconnected
+	idleConnectionGoal = 16 // KB per connection
+	reconnectGoal      = 12 // seconds until a fleet has reconnected
 )
 
 // silentCost is the memory in KB of a silent connection with one instance, for each server. It is
@@ -140,6 +139,6 @@ func (s *fleetRun) reportIdle(silent silentCost, now, previous idleCost) {
 	s.row("memory per application, KB", atMost(now.kb, 60), previous.kb, "")
 	s.row("CPU for "+apps+" applications, cores", now.cores, previous.cores, "")
 	if !math.IsNaN(ratio) {
-		s.row("CPU ÷ release", atMost(ratio, idleCPUGoal), "", "")
+		s.row("CPU ÷ release", atMost(ratio, regressionGoal), "", "")
 	}
 }

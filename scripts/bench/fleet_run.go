@@ -55,12 +55,18 @@ func (b *bench) connections(ctx context.Context, grpc bool) error {
 	}
 	s.reportIdle(silent, now, previous)
 	s.table("with "+thousands(len(s.fleet.apps))+" applications", "Pharos")
-	return errors.Join(
-		s.fanOuts(ctx, s.rounds, s.reportFan),
-		s.reconnect(ctx, "all connections closed", func() error { s.fleet.disconnectAll(); return nil }),
-		s.reconnect(ctx, "server killed and restarted", func() error { return s.killAndRestart(ctx) }),
-		s.checkNothingLost(ctx),
-	)
+	errs := []error{s.fanOuts(ctx, s.rounds, s.reportFan)}
+	for _, fault := range fleetFaults() {
+		took, err := s.reconnect(ctx, fault)
+		if errs = append(errs, err); err == nil {
+			s.row(fault.title+", until all clients have reconnected, s", atMost(took.Seconds(), reconnectGoal))
+		}
+	}
+	return errors.Join(append(errs, s.checkNothingLost(ctx))...)
+}
+
+func (b *bench) fleetSize() int {
+	return max(b.size(10000)/instancesPerService, 3) * instancesPerService
 }
 
 // startFleet starts a server and a fleet, and waits until the fleet has converged.
@@ -85,7 +91,7 @@ func (b *bench) startFleet(ctx context.Context, grpc bool) (_ *fleetRun, err err
 	if grpc {
 		host, live = "127.0.0.1:"+strconv.Itoa(s.server.port+1000), (*app).runGRPC
 	}
-	n := max(b.size(10000)/instancesPerService, 3) * instancesPerService
+	n := b.fleetSize()
 	s.fleet, s.stopFleet = newFleet(ctx, n, func(a *app, ctx context.Context) error { return live(a, ctx, host) })
 	took, err := s.awaitConvergence(ctx, 0)
 	if err != nil {
@@ -185,23 +191,35 @@ func (s *fleetRun) fanOut(ctx context.Context, f *fanOutStats, rounds int, chang
 	return nil
 }
 
-// reconnect injects a fault and measures the time until the fleet has converged.
-func (s *fleetRun) reconnect(ctx context.Context, name string, fault func() error) error {
+// fleetFault is an event that makes a whole fleet reconnect.
+type fleetFault struct {
+	name, title string
+	inject      func(*fleetRun, context.Context) error
+}
+
+func fleetFaults() []fleetFault {
+	return []fleetFault{
+		{"reconnect", "all connections closed", func(s *fleetRun, _ context.Context) error { s.fleet.disconnectAll(); return nil }},
+		{"restart", "server killed and restarted", (*fleetRun).killAndRestart},
+	}
+}
+
+// reconnect injects a fault and returns the time until the fleet has converged.
+func (s *fleetRun) reconnect(ctx context.Context, fault fleetFault) (time.Duration, error) {
 	pause(ctx, 2*time.Second)
+	defer s.startProfiles(ctx, fault.name, profileSeconds, s.server.host)()
 	s.fleet.empty.Store(0)
 	joins, start := s.fleet.joins.Load(), time.Now()
-	if err := fault(); err != nil {
-		return err
+	if err := fault.inject(s, ctx); err != nil {
+		return 0, err
 	}
 	if _, err := s.awaitConvergence(ctx, joins); err != nil {
-		return err
+		return 0, err
 	}
-	empty := s.fleet.empty.Load()
-	s.row(name+", until all clients have reconnected, s", atMost(time.Since(start).Seconds(), reconnectGoal))
-	if empty > 0 {
-		return fmt.Errorf("%w: %s: clients received empty instance lists", errFleet, name)
+	if s.fleet.empty.Load() > 0 {
+		return 0, fmt.Errorf("%w: %s: clients received empty instance lists", errFleet, fault.title)
 	}
-	return nil
+	return time.Since(start), nil
 }
 
 // killAndRestart kills the server and restarts it on the same port and data.

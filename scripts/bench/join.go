@@ -33,10 +33,23 @@ type joinCluster struct {
 	weight      int // instance weight set by the latest change
 }
 
+// joinInstances is the default number of instances in a joinCluster.
+const joinInstances = 1_000_000
+
+func (b *bench) newJoinCluster() *joinCluster {
+	return &joinCluster{bench: b, secret: rand.Text(), instances: b.size(joinInstances), weight: 1}
+}
+
+// joinResult holds the measurements of a join.
+type joinResult struct {
+	ready, cpu           time.Duration // of the new node, until it is ready
+	registrations, lists []float64     // latencies in milliseconds
+}
+
 // join measures how a third node loads the instances of two existing nodes, and what replicas cost
 // each node.
 func (b *bench) join(ctx context.Context) (err error) {
-	g := &joinCluster{bench: b, secret: rand.Text(), instances: b.size(1_000_000), weight: 1}
+	g := b.newJoinCluster()
 	defer g.close()
 	if err := g.start(ctx); err != nil {
 		return err
@@ -49,9 +62,16 @@ func (b *bench) join(ctx context.Context) (err error) {
 	if c.two, err = g.measureCosts(ctx); err != nil {
 		return err
 	}
-	if c.load, err = g.addThird(ctx); err != nil {
+	n := g.instances
+	r, err := g.addThird(ctx)
+	if err != nil {
 		return err
 	}
+	b.table("a third node joins two that have "+thousands(n)+" instances", "measured")
+	b.row("from its start until it is ready and has them all, s", atMost(r.ready.Seconds(), 60))
+	b.row("p99 of "+thousands(len(r.registrations))+" registrations meanwhile, none refused, ms", quantile(r.registrations, 0.99))
+	b.row("p99 of "+thousands(len(r.lists))+" lists meanwhile, none refused, ms", quantile(r.lists, 0.99))
+	c.load = float64(r.cpu.Microseconds()) / float64(n)
 	if c.three, err = g.measureCosts(ctx); err != nil {
 		return err
 	}
@@ -67,11 +87,8 @@ func (g *joinCluster) start(ctx context.Context) (err error) {
 	if g.dir, err = os.MkdirTemp("", "pharos-bench-"); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	for port := 21000; len(g.ports) < 3; port += 10 {
-		if port, err = freePortFrom(port); err != nil {
-			return err
-		}
-		g.ports = append(g.ports, port)
+	if g.ports, _, err = clusterPorts(); err != nil {
+		return err
 	}
 	g.nodes = make([]*target, 2)
 	list := fmt.Sprintf("nacos.member.list=127.0.0.1:%d,127.0.0.1:%d", g.ports[0], g.ports[1])
@@ -160,9 +177,9 @@ func (g *joinCluster) awaitAll(ctx context.Context) error {
 	})
 }
 
-// addThird starts the third node while clients register on the first and list on the second. It
-// returns the new node's CPU time per replica, in µs.
-func (g *joinCluster) addThird(ctx context.Context) (float64, error) {
+// addThird starts the third node while clients register on the first and list on the second.
+func (g *joinCluster) addThird(ctx context.Context) (*joinResult, error) {
+	defer g.startProfiles(ctx, "join", profileSeconds, append(hostsOf(g.nodes), "127.0.0.1:"+strconv.Itoa(g.ports[2]))...)()
 	progress("join: the third node starts")
 	n, host := g.instances, g.nodes[1].host
 	requests := []func(int) []byte{
@@ -191,16 +208,12 @@ func (g *joinCluster) addThird(ctx context.Context) (float64, error) {
 	err = errors.Join(err, <-ended)
 	g.nodes, g.instances = append(g.nodes, third), n+len(took[0])
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	if has < n {
-		return 0, fmt.Errorf("the third node is ready with %d instances of %d", has, n)
+		return nil, fmt.Errorf("the third node is ready with %d instances of %d", has, n)
 	}
-	g.table("a third node joins two that have "+thousands(n)+" instances", "measured")
-	g.row("from its start until it is ready and has them all, s", atMost(third.ready.Seconds(), 60))
-	g.row("p99 of "+thousands(len(took[0]))+" registrations meanwhile, none refused, ms", quantile(took[0], 0.99))
-	g.row("p99 of "+thousands(len(took[1]))+" lists meanwhile, none refused, ms", quantile(took[1], 0.99))
-	return float64(cpu.Microseconds()) / float64(n), g.awaitAll(ctx)
+	return &joinResult{third.ready, cpu, took[0], took[1]}, g.awaitAll(ctx)
 }
 
 // sendAtJoinRate runs sendAtRate on joinClients connections, which share joinRate and one sequence

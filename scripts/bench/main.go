@@ -25,26 +25,28 @@ import (
 
 // bench holds the options of one run.
 type bench struct {
-	out        io.Writer
-	pharos     string        // path of the Pharos binary
-	base       string        // URL of a running server; if empty, each benchmark starts its own
-	pid        int           // process ID of the running server, for CPU and memory
-	release    string        // path of the last release's binary; optional
-	report     string        // file that receives a copy of the output; optional
-	profileDir string        // directory for CPU profiles of missed goals; optional
-	rnacos     string        // path of the r-nacos binary; optional
-	nacosDir   string        // directory of a Nacos distribution; optional
-	coredns    string        // path of the CoreDNS binary, for the dns benchmark
-	args       string        // extra server arguments, separated by spaces
-	only       string        // comma-separated operations to measure; empty means all
-	conns      int           // number of load generator connections
-	seconds    int           // length of one round of load
-	rounds     int           // number of rounds; the median is reported
-	n          int           // workload size; 0 uses each benchmark's default
-	wait       time.Duration // timeout of a fan-out
-	hold       time.Duration // duration of idle measurements
-	warmup     time.Duration // limit of the Nacos warm-up for one table row
-	short      bool          // skip comparisons that have no goal
+	out         io.Writer
+	pharos      string        // path of the Pharos binary
+	base        string        // URL of a running server; if empty, each benchmark starts its own
+	pid         int           // process ID of the running server, for CPU and memory
+	release     string        // path of the last release's binary; optional
+	report      string        // file that receives a copy of the output; optional
+	profileDir  string        // directory for CPU profiles of missed goals; optional
+	cpuProfiles string        // directory for CPU profiles of the measured nodes; optional
+	rnacos      string        // path of the r-nacos binary; optional
+	nacosDir    string        // directory of a Nacos distribution; optional
+	coredns     string        // path of the CoreDNS binary, for the dns benchmark
+	args        string        // extra server arguments, separated by spaces
+	only        string        // comma-separated operations to measure; empty means all
+	conns       int           // number of load generator connections
+	seconds     int           // length of one round of load
+	rounds      int           // number of rounds; the median is reported
+	n           int           // workload size; 0 uses each benchmark's default
+	wait        time.Duration // timeout of a fan-out
+	hold        time.Duration // duration of idle measurements
+	warmup      time.Duration // limit of the Nacos warm-up for one table row
+	short       bool          // skip comparisons that have no goal
+	isRelease   bool          // these options run the last release
 
 	chart *comparisonChart // shared by all copies of the options
 }
@@ -68,6 +70,8 @@ func benchmarks() []benchmark {
 		{"join", "a third node joins a cluster with a million instances: replication cost, and estimated capacity of 3, 5 and 9 nodes", (*bench).join},
 		{"growth", "CPU, memory and startup time with N, 10 N and 100 N instances, configs and namespaces", (*bench).grow},
 		{"cluster", "three nodes: cost of registrations and publishes, replication delay, and leader failover", (*bench).cluster},
+		{"production", "three nodes on MariaDB with authentication enforced: mixed 1.x and gRPC requests, compared with Nacos and the last release", (*bench).production},
+		{"goals", "goals for clusters and load spikes, compared with the last release and r-nacos; parts: publish, register, raft, reconnect, break, end, join, latency", (*bench).goals},
 		{"storms", "three nodes: a network outage, a rolling restart, frequent publishes, and 100,000 instances that disappear together", (*bench).storms},
 		{"dns", "dnsperf on 10,000 services with 10 instances each, compared with CoreDNS", (*bench).dns},
 		{"footprint", "runs start, restart, parked, beats and log", footprint().run},
@@ -127,17 +131,18 @@ func (b *bench) flags() *flag.FlagSet {
 	f.StringVar(&b.pharos, "pharos", "pharos", "path of the Pharos `binary`")
 	f.StringVar(&b.release, "release", "", "compare with this `binary` of the last release")
 	f.StringVar(&b.rnacos, "rnacos", "", "compare with this r-nacos `binary`")
-	f.StringVar(&b.nacosDir, "nacos", "", "compare with the Nacos 2.x distribution in this `directory`, in the ops, push and start benchmarks; requires Java 9 or later")
+	f.StringVar(&b.nacosDir, "nacos", "", "compare with the Nacos 2.x distribution in this `directory`, in the ops, push, start and production benchmarks; requires Java 9 or later")
 	f.DurationVar(&b.warmup, "warmup", 2*time.Minute, "time limit for warming up Nacos before each table row")
 	f.BoolVar(&b.short, "short", false, "save time in ops, push, grpc and cluster: skip the last release except for gRPC requests and idle applications,\n"+
 		"the p99 latency of publishes, and all cluster measurements except the publish")
 	f.StringVar(&b.report, "report", "", "also save the results to this Markdown `file`, and the charts to its directory")
 	f.StringVar(&b.profileDir, "profiles", "", "save a CPU profile to this `directory` for each operation that misses its goal in the growth benchmark")
+	f.StringVar(&b.cpuProfiles, "cpuprofiles", "", "save CPU profiles of each node to this `directory`, for request loads, reconnections, storms and joins")
 	f.StringVar(&b.coredns, "coredns", ".bin/coredns", "path of the CoreDNS `binary`, for the dns benchmark")
 	f.StringVar(&b.base, "base", "", "measure the running server at `http://host:port` instead of starting one")
 	f.IntVar(&b.pid, "pid", 0, "process `ID` of the -base server")
 	f.StringVar(&b.args, "args", "", "additional server `arguments`, separated by spaces")
-	f.StringVar(&b.only, "ops", "", "run only these comma-separated `parts` of ops, auth, growth and storms, such as list, grpc-list, http, configs or break")
+	f.StringVar(&b.only, "ops", "", "run only these comma-separated `parts` of ops, auth, goals, growth and storms, such as list, grpc-list, http, configs or break")
 	f.IntVar(&b.conns, "conns", 64, "number of load generator connections")
 	f.IntVar(&b.seconds, "seconds", 5, "length of one round of load")
 	f.IntVar(&b.rounds, "rounds", 3, "number of rounds; the median is reported")

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -25,13 +26,18 @@ func checkNacosDir(dir string) (string, error) {
 	return filepath.Abs(dir) //nolint:wrapcheck // fails only without a working directory
 }
 
-// openNacos starts a standalone Nacos server. Its home is a temporary directory with a copy of
-// conf, so the distribution is not modified.
-func (b *bench) openNacos(ctx context.Context) (_ *target, err error) {
+// openNacos starts a Nacos server as "startup.sh -m standalone" does.
+func (b *bench) openNacos(ctx context.Context) (*target, error) {
 	port, err := freePort()
 	if err != nil {
 		return nil, err
 	}
+	return b.nacosNode(ctx, port, "-Xms512m", "-Xmx512m", "-Xmn256m", "-Dnacos.standalone=true", "-Dnacos.member.list=")
+}
+
+// nacosNode starts Nacos with the given JVM options. Its home is a temporary directory with a copy of
+// conf, so the distribution is not modified.
+func (b *bench) nacosNode(ctx context.Context, port int, options ...string) (_ *target, err error) {
 	home, err := os.MkdirTemp("", "nacos-bench-")
 	if err != nil {
 		return nil, fmt.Errorf("create the Nacos home directory: %w", err)
@@ -45,7 +51,7 @@ func (b *bench) openNacos(ctx context.Context) (_ *target, err error) {
 		return nil, fmt.Errorf("prepare the Nacos home directory: %w", err)
 	}
 	// Tomcat and Derby write their logs under the working directory.
-	args := append([]string{"-c", `cd "$0" && exec "$@"`, home}, nacosCommand(b.nacosDir, home, port)...)
+	args := append([]string{"-c", `cd "$0" && exec "$@"`, home}, nacosCommand(b.nacosDir, home, port, options)...)
 	t, err := launch(ctx, "Nacos", port, filepath.Join(home, "logs", "start.out"), "/bin/sh", args...)
 	if err != nil {
 		return nil, err
@@ -57,15 +63,14 @@ func (b *bench) openNacos(ctx context.Context) (_ *target, err error) {
 	return t, nil
 }
 
-// nacosCommand returns the command line that "startup.sh -m standalone" uses on Java 9 and later,
+// nacosCommand returns the command line that startup.sh uses on Java 9 and later,
 // with the benchmark's address and port.
-func nacosCommand(distribution, home string, port int) []string {
+func nacosCommand(distribution, home string, port int, options []string) []string {
 	java := "java"
 	if dir := os.Getenv("JAVA_HOME"); dir != "" {
 		java = filepath.Join(dir, "bin", "java")
 	}
-	return []string{
-		java, "-Xms512m", "-Xmx512m", "-Xmn256m", "-Dnacos.standalone=true", "-Dnacos.member.list=",
+	return slices.Concat([]string{java}, options, []string{
 		"-Xlog:gc*:file=logs/nacos_gc.log:time,tags:filecount=10,filesize=100m",
 		"-Dloader.path=" + filepath.Join(distribution, "plugins"), "-Dnacos.home=" + home, "-Duser.home=" + home,
 		"-Dnacos.server.ip=127.0.0.1", "-jar", filepath.Join(distribution, nacosJar),
@@ -74,27 +79,30 @@ func nacosCommand(distribution, home string, port int) []string {
 		// By default, Tomcat closes a connection after 100 requests. The other servers do not pay for
 		// reconnections, so neither does Nacos.
 		"--server.tomcat.max-keep-alive-requests=-1",
-	}
+	})
 }
 
-// deployNacos starts Nacos, waits until it accepts gRPC clients, and measures its idle CPU use.
+// deployNacos starts a standalone Nacos server.
 func (b *bench) deployNacos(ctx context.Context) (*deployment, error) {
 	c, err := single(b.openNacos(ctx))
 	if err != nil {
 		return nil, err
 	}
+	return prepareJVMs(ctx, c)
+}
+
+// prepareJVMs waits until the Nacos nodes accept gRPC clients, and measures their idle CPU use. It
+// stops them after an error.
+func prepareJVMs(ctx context.Context, c *deployment) (*deployment, error) {
 	// Nacos can pass the readiness probe while it still rejects gRPC requests.
-	for start := time.Now(); ; {
-		if err = c.connect(ctx, 1, nil); err == nil {
-			break
-		}
-		if time.Since(start) > readyTimeout || !pause(ctx, 100*time.Millisecond) {
-			c.close()
-			return nil, err
-		}
+	if err := retry(ctx, func() error { return c.connect(ctx, len(c.nodes), nil) }); err != nil {
+		c.close()
+		return nil, err
 	}
-	c.sdks[0].close()
-	c.sdks, c.jvm = nil, &jvm{target: c.nodes[0]}
+	for _, s := range c.sdks {
+		s.close()
+	}
+	c.sdks, c.jvm = nil, &jvm{nodes: c.nodes}
 	var cores []float64
 	for range 3 {
 		used := c.startMeter()
@@ -102,20 +110,25 @@ func (b *bench) deployNacos(ctx context.Context) (*deployment, error) {
 		cores = append(cores, used().Seconds())
 	}
 	c.jvm.idleCores = quantile(cores, 0.5)
-	progress("Nacos: ready after %.1f s; uses %.3f cores when idle", c.jvm.ready.Seconds(), c.jvm.idleCores)
+	progress("Nacos: ready after %.1f s; uses %.3f cores when idle", c.nodes[0].ready.Seconds(), c.jvm.idleCores)
 	return c, nil
 }
 
-// jvm is a server that runs on a Java virtual machine.
+// jvm is the Java virtual machines of a deployment, which are measured together.
 type jvm struct {
-	*target
-
+	nodes     []*target
 	idleCores float64 // background CPU use without clients, excluding the JIT compiler
 }
 
+func (j *jvm) cpu() time.Duration { return cpuOf(j.nodes) }
+
 // compilerCPU returns the CPU time of each JIT compiler thread, by thread ID.
 func (j *jvm) compilerCPU() map[string]time.Duration {
-	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", j.pid)) // the pattern is valid
+	var threads []string
+	for _, t := range j.nodes {
+		own, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", t.pid)) // the pattern is valid
+		threads = append(threads, own...)
+	}
 	used := make(map[string]time.Duration)
 	for _, dir := range threads {
 		// The kernel truncates names such as "C2 CompilerThread0". A read fails if the thread has exited.
@@ -159,6 +172,11 @@ func (j *jvm) awaitIdle(ctx context.Context) {
 // suspend stops the JVM until resume is called, so that its background threads cannot add to the
 // latency of other servers.
 func (j *jvm) suspend() (resume func()) {
-	_ = syscall.Kill(j.pid, syscall.SIGSTOP) // if the process has exited, its next request fails
-	return func() { _ = syscall.Kill(j.pid, syscall.SIGCONT) }
+	send := func(signal syscall.Signal) {
+		for _, t := range j.nodes {
+			_ = syscall.Kill(t.pid, signal) // if the process has exited, its next request fails
+		}
+	}
+	send(syscall.SIGSTOP)
+	return func() { send(syscall.SIGCONT) }
 }

@@ -142,13 +142,16 @@ func (b *bench) measureOperations(ctx context.Context, l deploymentSet, ops []*o
 }
 
 func (b *bench) measureOperation(ctx context.Context, l deploymentSet, op *operation, withLatency bool) (*comparison, error) {
-	c := &comparison{bench: b, op: op, length: time.Duration(b.seconds) * time.Second, resultRow: resultRow{title: op.title}}
+	c := b.newComparison(op)
 	err := c.prepare(ctx, l)
 	if err == nil {
 		err = c.saturate(ctx)
 	}
 	if err == nil && withLatency && (!b.short || !op.durable) {
-		err = c.measureLatency(ctx)
+		err = c.measureLatency(ctx, c.latencyKinds())
+	}
+	if err == nil {
+		err = c.profileRound(ctx, func(t *workload) error { return t.saturate(ctx, c.length, new(samples)) })
 	}
 	c.workloads = [numKinds]*workload{} // release the prepared requests
 	return c, err
@@ -165,6 +168,10 @@ type comparison struct {
 	kinds     []serverKind
 	workloads [numKinds]*workload
 	rate      float64 // requests per second while the latency was measured; 0 if it was not
+}
+
+func (b *bench) newComparison(op *operation) *comparison {
+	return &comparison{bench: b, op: op, length: time.Duration(b.seconds) * time.Second, resultRow: resultRow{title: op.title}}
 }
 
 // prepare builds the requests and warms up the deployments.
@@ -212,23 +219,27 @@ func (c *comparison) saturate(ctx context.Context) error {
 	return c.runRounds(ctx, c.rounds, c.kinds, func(t *workload, f *samples) error { return t.saturate(ctx, c.length, f) })
 }
 
-// measureLatency measures the p99 latency of Pharos and of r-nacos, or else of the last release, at
-// half the throughput of the slower one. A database comparison measures all deployments. At
-// saturation on shared cores, the latency would reflect the OS scheduler instead.
-func (c *comparison) measureLatency(ctx context.Context) error {
-	both := slices.DeleteFunc(slices.Clone(c.kinds), func(p serverKind) bool { return p == kindBaseline || p == kindNacos })
-	both = both[:min(2, len(both))]
+// latencyKinds returns Pharos and r-nacos, or else the last release. For a database comparison, it
+// returns all deployments.
+func (c *comparison) latencyKinds() []serverKind {
 	if c.workloads[kindPostgres] != nil {
-		both = c.kinds
+		return c.kinds
 	}
-	c.rate = c.median(both[0], perSecond) / 2
-	for _, p := range both {
+	kinds := slices.DeleteFunc(slices.Clone(c.kinds), func(p serverKind) bool { return p == kindBaseline || p == kindNacos })
+	return kinds[:min(2, len(kinds))]
+}
+
+// measureLatency measures the p99 latency of some deployments at half the throughput of the slowest.
+// At saturation on shared cores, the latency would reflect the OS scheduler instead.
+func (c *comparison) measureLatency(ctx context.Context, kinds []serverKind) error {
+	c.rate = c.median(kinds[0], perSecond) / 2
+	for _, p := range kinds {
 		c.rate = min(c.rate, c.median(p, perSecond)/2)
 	}
 	if t := c.workloads[kindNacos]; t != nil {
 		defer t.to.jvm.suspend()()
 	}
-	return c.runRounds(ctx, c.rounds, both, func(t *workload, f *samples) error { return t.measureLatency(ctx, c.rate, c.length, f) })
+	return c.runRounds(ctx, c.rounds, kinds, func(t *workload, f *samples) error { return t.measureLatency(ctx, c.rate, c.length, f) })
 }
 
 func (c *comparison) runRounds(ctx context.Context, rounds int, of []serverKind, turn func(*workload, *samples) error) error {
@@ -273,5 +284,6 @@ func (c *comparison) seed(ctx context.Context, p serverKind) error {
 		progress("%s: retrying after an error: %v", p, err)
 		err = t.sendOnce(ctx)
 	}
+	to.awaitDeferred(ctx, shortIdle)
 	return err
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -37,11 +36,7 @@ func (s *growthServer) profile(ctx context.Context, p probe, file string) error 
 	var g errgroup.Group
 	g.Go(func() error {
 		defer done()
-		body, err := callSlow(ctx, s.host, s.adminRequest(http.MethodGet, "/v3/admin/core/profile", "kind=cpu&seconds=3"))
-		if err != nil {
-			return err
-		}
-		return os.WriteFile(file, body, 0o600)
+		return saveProfile(ctx, s.host, s.adminRequest(http.MethodGet, "/v3/admin/core/profile", "kind=cpu&seconds=3"), file)
 	})
 	g.Go(func() (err error) {
 		for err == nil && recording.Err() == nil {

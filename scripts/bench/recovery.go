@@ -48,7 +48,7 @@ func (b *bench) recovery(ctx context.Context, now, release *target, n int) error
 		}
 		b.row(name, of(took[0]), of(took[1]), judge(of(took[0])/of(took[1])))
 	}
-	row("until ready, s", func(r recoveryCost) float64 { return r.seconds }, func(x float64) string { return atMost(x, 1.0/3) })
+	row("until ready, s", func(r recoveryCost) float64 { return r.seconds }, func(x float64) string { return atMost(x, regressionGoal) })
 	row("CPU until then, s", func(r recoveryCost) float64 { return r.cpu }, formatNumber)
 	row("peak memory until then, MB", func(r recoveryCost) float64 { return r.peakMB }, formatNumber)
 	row("data directory, MB", func(r recoveryCost) float64 { return r.diskMB }, formatNumber)

@@ -90,10 +90,15 @@ func formatWithGoal(x float64, sign string, goal float64, met bool) string {
 
 // describeRun returns the date, duration, version and machine of the run.
 func (b *bench) describeRun(ctx context.Context, took time.Duration) string {
-	version, _ := exec.CommandContext(ctx, b.pharos, "version").Output() // the benchmarks already report a broken binary
-	first, _, _ := strings.Cut(string(version), "\n")
 	return fmt.Sprintf("Measured on %s in %.0f minutes, with `%s`, on %s with %d cores, which the load generator shares.",
-		time.Now().Format(time.DateOnly), took.Minutes(), first, runtime.GOOS, runtime.NumCPU())
+		time.Now().Format(time.DateOnly), took.Minutes(), versionOf(ctx, b.pharos), runtime.GOOS, runtime.NumCPU())
+}
+
+// versionOf returns the version of a Pharos binary, or an empty string if it does not run.
+func versionOf(ctx context.Context, binary string) string {
+	version, _ := exec.CommandContext(ctx, binary, "version").Output() // the benchmarks already report a broken binary
+	first, _, _ := strings.Cut(string(version), "\n")
+	return first
 }
 
 // saveReport writes the results so far to the -report file, if there is one.

@@ -21,6 +21,10 @@ type operation struct {
 
 	want  string // substring of a correct response
 	times int    // required occurrences of want; 0 means 1
+
+	// mix, if not nil, holds the operations that each connection sends instead. They are repeated until
+	// the first has covered the test data.
+	mix []*operation
 }
 
 func (op *operation) isGRPC() bool { return op.kind != "" }
@@ -47,6 +51,9 @@ type dataset int
 
 func (p dataset) service(i int) string { return "bench-svc-" + strconv.Itoa(i%int(p)) }
 
+// address returns the IP address of an HTTP instance.
+func (p dataset) address(i int) string { return address(i % (int(p) * instancesPerService)) }
+
 // readConfigID returns the data ID of a config that never changes.
 func (p dataset) readConfigID(i int) string { return "bench-" + strconv.Itoa(i%int(p)) }
 
@@ -59,16 +66,19 @@ func kilobyte() string { return strings.Repeat("k=v;", 256) }
 func (p dataset) operations() []*operation {
 	return []*operation{
 		p.httpRegister(), p.httpBeat(), p.httpList(), p.httpRead(), p.httpListen(), p.httpPublish(),
-		{name: "grpc-health", title: "gRPC health check", naming: true, kind: "HealthCheckRequest", text: func(int) string { return internalBody }},
-		p.grpcRegister(), p.grpcList(), p.grpcRead(), p.grpcListen(), p.grpcPublish(),
+		grpcHealth(), p.grpcRegister(), p.grpcList(), p.grpcRead(), p.grpcListen(), p.grpcPublish(),
 	}
+}
+
+func grpcHealth() *operation {
+	return &operation{name: "grpc-health", title: "gRPC health check", naming: true, kind: "HealthCheckRequest", text: func(int) string { return internalBody }}
 }
 
 func (p dataset) httpRegister() *operation {
 	return &operation{
 		name: "register", title: "HTTP re-register", naming: true, method: http.MethodPost, path: "/v1/ns/instance", want: "ok",
 		text: func(i int) string {
-			return "serviceName=" + p.service(i) + "&ip=" + address(i) + "&port=8000&ephemeral=true"
+			return "serviceName=" + p.service(i) + "&ip=" + p.address(i) + "&port=8000&ephemeral=true"
 		},
 	}
 }
@@ -80,7 +90,7 @@ func (p dataset) httpBeat() *operation {
 		text: func(i int) string {
 			name := "DEFAULT_GROUP@@" + p.service(i)
 			return url.Values{
-				"serviceName": {name}, "ip": {address(i)}, "port": {"8000"}, "namespaceId": {"public"}, "beat": {fmt.Sprintf(beat, address(i), name)},
+				"serviceName": {name}, "ip": {p.address(i)}, "port": {"8000"}, "namespaceId": {"public"}, "beat": {fmt.Sprintf(beat, p.address(i), name)},
 			}.Encode()
 		},
 	}

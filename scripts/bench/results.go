@@ -12,6 +12,9 @@ const (
 	perSecond   metric = iota // requests per second
 	serverCPU                 // µs per request
 	databaseCPU               // µs per request
+	totalCPU                  // µs per request, of the servers and the database
+	statements                // SQL statements per request
+	elapsed                   // seconds
 	residentMB
 	latency // milliseconds
 	startupMS

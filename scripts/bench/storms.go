@@ -26,6 +26,7 @@ type storm struct {
 	*bench
 	*clientPool
 
+	name             string
 	nodes            []*target
 	firing, resolved atomic.Int64 // notifications delivered to the alarm receiver
 }
@@ -39,6 +40,14 @@ type stormPlan struct {
 	converged func(*stormClient) bool         // reports whether a watcher has the final state
 	after     func(ctx context.Context) error // optional; runs after all watchers have converged
 	alarms    int64                           // expected number of firing, and of resolved, notifications
+
+	skipRecovery bool // end as soon as all watchers have converged
+}
+
+// stormKind is a scenario, with its name for the -ops flag.
+type stormKind struct {
+	name string
+	plan func(*storm, context.Context) (*stormPlan, error)
 }
 
 // stormResult holds the measurements of a storm.
@@ -54,14 +63,18 @@ func (b *bench) storms(ctx context.Context) error {
 	b.table("storm", "changes, pushes for a client", "pushes ÷ changes", "all have the last state after, s", "lists that lacked instances; that were empty",
 		"MB of all nodes: before, peak, after", "after ÷ before", "messages to a receiver: firing, resolved", "bystander: p99 ms", "slowest ms")
 	var errs []error
-	for _, kind := range []struct {
-		name string
-		plan func(*storm, context.Context) (*stormPlan, error)
-	}{{"break", (*storm).networkBreak}, {"rolling", (*storm).rollingRestart}, {"config", (*storm).changingConfig}, {"end", (*storm).massDisconnect}} {
+	for _, kind := range []stormKind{{"break", (*storm).networkBreak}, {"rolling", (*storm).rollingRestart}, {"config", (*storm).changingConfig}, {"end", (*storm).massDisconnect}} {
 		if b.only != "" && !slices.Contains(strings.Split(b.only, ","), kind.name) {
 			continue
 		}
-		if err := b.oneStorm(ctx, kind.plan); err != nil {
+		err := b.withStorm(ctx, kind, func(ctx context.Context, s *storm, p *stormPlan) error {
+			r, err := s.observe(ctx, p)
+			if err != nil {
+				return err
+			}
+			return s.report(p, r)
+		})
+		if err != nil {
 			progress("%s: %v", kind.name, err)
 			errs = append(errs, fmt.Errorf("%s: %w", kind.name, err))
 		}
@@ -69,13 +82,14 @@ func (b *bench) storms(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-func (b *bench) oneStorm(ctx context.Context, plan func(*storm, context.Context) (*stormPlan, error)) error {
+// withStorm starts a cluster, connects the clients of a storm, and calls measure.
+func (b *bench) withStorm(ctx context.Context, kind stormKind, measure func(context.Context, *storm, *stormPlan) error) error {
 	nodes, stop, err := b.openCluster(ctx)
 	if err != nil {
 		return err
 	}
 	defer stop()
-	s := &storm{bench: b, clientPool: newClientPool(nodes), nodes: nodes}
+	s := &storm{bench: b, clientPool: newClientPool(nodes), name: kind.name, nodes: nodes}
 	defer s.running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -96,15 +110,11 @@ func (b *bench) oneStorm(ctx context.Context, plan func(*storm, context.Context)
 	if err := errors.Join(publish(ctx, host, quietConfig, "quiet"), publish(ctx, host, hotConfig, "0"), callOnce(ctx, host, add)); err != nil {
 		return err
 	}
-	p, err := plan(s, ctx)
+	p, err := kind.plan(s, ctx)
 	if err != nil {
 		return err
 	}
-	r, err := s.observe(ctx, p)
-	if err != nil {
-		return err
-	}
-	return s.report(p, r)
+	return measure(ctx, s, p)
 }
 
 // isSmallRun reports whether -n has scaled the storm down, making it too short for alarms to fire
@@ -136,8 +146,10 @@ func (s *storm) memory() (sum float64) {
 // observe runs a storm and the recovery after it, and measures memory and bystander latency.
 func (s *storm) observe(ctx context.Context, p *stormPlan) (r stormResult, err error) {
 	pause(ctx, 2*time.Second) // wait for the initial pushes to subscribers
+	stopProfiles := s.startProfiles(ctx, s.name, profileSeconds, hostsOf(s.nodes)...)
 	end, err := s.startBystander(ctx)
 	if err != nil {
+		stopProfiles()
 		return r, err
 	}
 	s.pushes.Store(0)
@@ -158,7 +170,8 @@ func (s *storm) observe(ctx context.Context, p *stormPlan) (r stormResult, err e
 	progress("%s: the nodes used %.1f s of CPU", p.title, (cpuOf(s.nodes) - used).Seconds())
 	var failed error
 	r.calls, failed = end() // calls during recovery would dilute the slow ones
-	if err = errors.Join(err, failed); err == nil {
+	stopProfiles()
+	if err = errors.Join(err, failed); err == nil && !p.skipRecovery {
 		err = s.awaitRecovery(ctx, p, &r)
 	}
 	stop()

@@ -50,8 +50,16 @@ func (b *bench) lastRelease() *bench {
 		return nil
 	}
 	other := *b
-	other.pharos, other.base = b.release, ""
+	other.pharos, other.base, other.isRelease = b.release, "", true
 	return &other
+}
+
+// version returns the options that run the Pharos binary of the given kind.
+func (b *bench) version(p serverKind) *bench {
+	if p == kindRelease {
+		return b.lastRelease()
+	}
+	return b
 }
 
 // open starts a fresh Pharos server, or returns the one given by the -base flag.

@@ -18,12 +18,20 @@ type workload struct {
 	conns []*connLoad
 }
 
-// connLoad is one connection and its share of the requests, which it sends in a cycle.
+// connLoad is one connection and its share of the requests, which it sends in a cycle. For a mixed
+// operation, it has a connection for each protocol.
 type connLoad struct {
 	host     string
 	sdk      *sdk // nil for HTTP
-	requests [][]byte
+	requests []preparedRequest
 	sent     int
+}
+
+// preparedRequest is a request in wire format.
+type preparedRequest struct {
+	op   *operation
+	data []byte
+	want []byte // op.want
 }
 
 var errWrongResponse = errors.New("unexpected response")
@@ -31,22 +39,31 @@ var errWrongResponse = errors.New("unexpected response")
 // newWorkload distributes n requests over connections, and the connections over the nodes.
 func (b *bench) newWorkload(ctx context.Context, c *deployment, op *operation, n int) (*workload, error) {
 	t := &workload{op: op, to: c, conns: make([]*connLoad, min(b.conns, n))}
-	if op.isGRPC() {
+	if op.isGRPC() || op.mix != nil {
 		if err := c.connect(ctx, len(t.conns), nil); err != nil {
 			return nil, err
 		}
 	}
+	wants := make(map[*operation][]byte)
 	for k := range t.conns {
 		l := &connLoad{host: c.nodes[k%len(c.nodes)].host}
+		if c.singleEntry {
+			l.host = c.nodes[0].host
+		}
 		t.conns[k] = l
-		for i := k; i < n; i += len(t.conns) {
+		op.requestsOf(k, len(t.conns), n, func(op *operation, i int) {
+			if wants[op] == nil {
+				wants[op] = []byte(op.want)
+			}
+			r := preparedRequest{op: op, want: wants[op]}
 			if op.isGRPC() {
 				l.sdk = c.sdks[k]
-				l.requests = append(l.requests, l.sdk.encode(op.kind, op.text(i)))
+				r.data = l.sdk.encode(op.kind, op.text(i))
 			} else {
-				l.requests = append(l.requests, op.httpRequest(l.host, c.token, i))
+				r.data = op.httpRequest(l.host, c.token, i)
 			}
-		}
+			l.requests = append(l.requests, r)
+		})
 	}
 	return t, nil
 }
@@ -57,7 +74,8 @@ func (b *bench) newWorkload(ctx context.Context, c *deployment, op *operation, n
 func (t *workload) withConnections(ctx context.Context, expected time.Duration, work func([]requestFunc) error) error {
 	ctx, cancel := context.WithTimeout(ctx, expected+2*readyTimeout)
 	defer cancel()
-	senders, conns := make([]requestFunc, len(t.conns)), make([]net.Conn, len(t.conns))
+	senders := make([]requestFunc, len(t.conns))
+	var conns []net.Conn
 	var httpConns []*httpConn
 	defer func() {
 		for _, w := range httpConns {
@@ -66,7 +84,10 @@ func (t *workload) withConnections(ctx context.Context, expected time.Duration, 
 	}()
 	for k, l := range t.conns {
 		if l.sdk != nil {
-			senders[k], conns[k] = t.newRequestFunc(l, l.sdk.callEncoded), l.sdk.conn
+			conns = append(conns, l.sdk.conn)
+		}
+		if t.op.isGRPC() {
+			senders[k] = l.newRequestFunc(nil)
 			continue
 		}
 		w, err := dial(ctx, l.host)
@@ -75,7 +96,7 @@ func (t *workload) withConnections(ctx context.Context, expected time.Duration, 
 		}
 		w.in, w.reused = bufio.NewReaderSize(w.conn, 8<<10), new(bytes.Buffer) // one read and no allocation per response
 		httpConns = append(httpConns, w)
-		senders[k], conns[k] = t.newRequestFunc(l, w.fetch), w.conn
+		senders[k], conns = l.newRequestFunc(w), append(conns, w.conn)
 	}
 	defer context.AfterFunc(ctx, func() {
 		for _, c := range conns {
@@ -92,12 +113,17 @@ func (t *workload) withConnections(ctx context.Context, expected time.Duration, 
 	return nil
 }
 
-func (t *workload) newRequestFunc(l *connLoad, call func([]byte) ([]byte, error)) requestFunc {
-	want, times := []byte(t.op.want), max(t.op.times, 1)
-	return func() error {
-		response, err := call(l.requests[l.sent%len(l.requests)])
+func (l *connLoad) newRequestFunc(w *httpConn) requestFunc {
+	return func() (err error) {
+		r := &l.requests[l.sent%len(l.requests)]
 		l.sent++
-		if err == nil && len(want) > 0 && bytes.Count(response, want) != times {
+		var response []byte
+		if r.op.isGRPC() {
+			response, err = l.sdk.callEncoded(r.data)
+		} else {
+			response, err = w.fetch(r.data)
+		}
+		if err == nil && len(r.want) > 0 && bytes.Count(response, r.want) != max(r.op.times, 1) {
 			return fmt.Errorf("%w: %.300s", errWrongResponse, response)
 		}
 		return err
@@ -119,13 +145,23 @@ func (t *workload) sendOnce(ctx context.Context) error {
 // saturate runs one round at maximum throughput and adds the results to f.
 func (t *workload) saturate(ctx context.Context, length time.Duration, f *samples) error {
 	return t.withConnections(ctx, length, func(senders []requestFunc) error {
-		used, stored := t.to.startMeter(), cpuOf(t.to.database)
-		start := time.Now()
-		n, err := closedLoop(ctx, senders, length)
-		f.add(perSecond, float64(n)/time.Since(start).Seconds())
-		pause(ctx, 50*time.Millisecond) // include work that the server defers
-		f.add(serverCPU, float64(used().Microseconds())/float64(n))
-		f.add(databaseCPU, float64((cpuOf(t.to.database)-stored).Microseconds())/float64(n))
+		if t.op.durable {
+			t.to.awaitDeferred(ctx, fullIdle) // exclude the requests of withConnections
+		}
+		used, before := t.to.startMeter(), t.to.databaseCPU()
+		var n int
+		executed, err := t.to.countStatements(ctx, func() (err error) {
+			start := time.Now()
+			n, err = closedLoop(ctx, senders, length)
+			f.add(perSecond, float64(n)/time.Since(start).Seconds())
+			t.to.awaitDeferred(ctx, fullIdle)
+			return err
+		})
+		nodes, db := float64(used().Microseconds())/float64(n), float64((t.to.databaseCPU()-before).Microseconds())/float64(n)
+		f.add(serverCPU, nodes)
+		f.add(databaseCPU, db)
+		f.add(totalCPU, nodes+db)
+		f.add(statements, float64(executed)/float64(n))
 		f.add(residentMB, t.to.rss())
 		return err
 	})

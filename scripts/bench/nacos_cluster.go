@@ -1,0 +1,39 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// deployNacosCluster starts three Nacos nodes that enforce authentication, on an empty database.
+func (b *bench) deployNacosCluster(ctx context.Context, db *database) (*deployment, error) {
+	schema, err := os.ReadFile(filepath.Join(b.nacosDir, "conf", "mysql-schema.sql"))
+	if err != nil {
+		return nil, fmt.Errorf("read the Nacos schema: %w", err)
+	}
+	loading, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	if _, err := db.client.ExecContext(loading, string(schema)); err != nil {
+		return nil, fmt.Errorf("load the Nacos schema: %w", err)
+	}
+	ports, members, err := clusterPorts()
+	if err != nil {
+		return nil, err
+	}
+	options := []string{
+		"-Xms2g", "-Xmx2g", "-Xmn1g", "-Dnacos.member.list=" + members, // the heap that startup.sh gives a cluster node
+		"-Dnacos.core.auth.enabled=true", "-Dnacos.core.auth.server.identity.key=bench", "-Dnacos.core.auth.server.identity.value=" + rand.Text(),
+		"-Dnacos.core.auth.plugin.nacos.token.secret.key=" + base64.StdEncoding.EncodeToString([]byte(rand.Text()+rand.Text())),
+	}
+	options = append(options, strings.Fields(strings.ReplaceAll(db.args, "--set ", "-D"))...) // Pharos uses the setting names of Nacos
+	nodes, stop, err := startNodes(func(i int) (*target, error) { return b.nacosNode(ctx, ports[i], options...) })
+	if err != nil {
+		return nil, err
+	}
+	return prepareJVMs(ctx, &deployment{nodes: nodes, stop: stop})
+}
