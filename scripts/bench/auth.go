@@ -15,7 +15,6 @@ import (
 const (
 	benchUser     = "bench"
 	benchPassword = "only-for-the-bench"
-	benchResource = ":DEFAULT_GROUP:*"
 )
 
 // authOnArgs are server arguments that enforce authentication.
@@ -66,7 +65,7 @@ func (b *bench) startWithAuth(ctx context.Context, p serverKind) (c *deployment,
 		enforcing := b.withArgs(authOnArgs)
 		enforcing.base = ""
 		if c, err = single(enforcing.open(ctx)); err == nil {
-			c.token, err = createUser(ctx, c.nodes[0], benchResource)
+			c.token, err = createUser(ctx, c.nodes[0], ":DEFAULT_GROUP:*")
 		}
 	}
 	if err == nil {
@@ -95,23 +94,18 @@ func logInAdmin(ctx context.Context, t *target) (string, error) {
 	return token, nil
 }
 
-// createUser creates a Pharos or Nacos user who may read and write the resources, and returns the
+// createUser creates a Pharos or Nacos user who may read and write a resource, and returns the
 // user's token.
-func createUser(ctx context.Context, t *target, resources ...string) (string, error) {
+func createUser(ctx context.Context, t *target, resource string) (string, error) {
 	token, err := logInAdmin(ctx, t)
 	if err != nil {
 		return "", err
 	}
-	create := func(kind, resource string) error {
-		form := url.Values{"username": {benchUser}, "password": {benchPassword}, "role": {benchUser}, "resource": {resource}, "action": {"rw"}}
-		return postForm(ctx, t.base+"/v1/auth/"+kind, form, map[string]string{"Authorization": "Bearer " + token}, nil)
-	}
-	err = errors.Join(create("users", ""), create("roles", ""))
-	for _, resource := range resources {
-		err = errors.Join(err, create("permissions", resource))
-	}
-	if err != nil {
-		return "", err
+	form := url.Values{"username": {benchUser}, "password": {benchPassword}, "role": {benchUser}, "resource": {resource}, "action": {"rw"}}
+	for _, path := range []string{"users", "roles", "permissions"} {
+		if err := postForm(ctx, t.base+"/v1/auth/"+path, form, map[string]string{"Authorization": "Bearer " + token}, nil); err != nil {
+			return "", err
+		}
 	}
 	return logIn(ctx, t, benchUser)
 }

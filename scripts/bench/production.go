@@ -31,16 +31,7 @@ func (b *bench) production(ctx context.Context) error {
 		b.productionRow(p, &c.results)
 	}
 	if b.nacosDir != "" {
-		// Nacos runs alone, because even idle JVMs would add to the latency of the other servers.
-		n := b.newComparison(op)
-		err = compare(ctx, []serverKind{kindNacos}, b.startProduction, func(l deploymentSet) error {
-			if err := n.prepare(ctx, l); err != nil || n.nacos.unstable {
-				return err
-			}
-			return n.saturate(ctx)
-		})
-		n.nacos.err = errors.Join(err, n.nacos.err)
-		err = b.reportNacosCluster(&n.resultRow)
+		err = b.reportNacosCluster(b.measureNacosCluster(ctx, op))
 	}
 	b.printf("\nLatency was measured at %s requests per second.", formatNumber(c.rate))
 	return err
@@ -53,6 +44,20 @@ func (b *bench) productionRow(p serverKind, r *results) {
 	}
 	b.row(p, r.median(p, perSecond), r.median(p, serverCPU), r.median(p, databaseCPU), r.median(p, totalCPU), ratio,
 		r.median(p, statements), r.median(p, latency), r.median(p, residentMB))
+}
+
+// measureNacosCluster runs Nacos alone, because even idle JVMs would add to the latency of the other
+// servers.
+func (b *bench) measureNacosCluster(ctx context.Context, op *operation) *resultRow {
+	c := b.newComparison(op)
+	err := compare(ctx, []serverKind{kindNacos}, b.startProduction, func(l deploymentSet) error {
+		if err := c.prepare(ctx, l); err != nil || c.nacos.unstable {
+			return err
+		}
+		return c.saturate(ctx)
+	})
+	c.nacos.err = errors.Join(err, c.nacos.err)
+	return &c.resultRow
 }
 
 // reportNacosCluster prints the figures of Nacos if its JVMs became stable, and returns its failure.
@@ -81,11 +86,8 @@ func (b *bench) startProduction(ctx context.Context, p serverKind) (_ *deploymen
 			c.close()
 		}
 	}()
-	resources := []string{benchResource}
-	if p == kindNacos {
-		resources = append(resources, "public"+benchResource) // Nacos 2.x distinguishes the two IDs of the default namespace
-	}
-	if c.token, err = createUser(ctx, c.nodes[0], resources...); err != nil {
+	// Nacos allows gRPC listen requests only with a permission for the whole namespace.
+	if c.token, err = createUser(ctx, c.nodes[0], ":*:*"); err != nil {
 		return nil, err
 	}
 	seed := b.dataset().configSeed()
