@@ -208,14 +208,14 @@ func (d *Distro) sendToOwner(ctx context.Context, q *Request, v *cluster.View, o
 	ctx, cancel := context.WithTimeout(ctx, ownerTimeout)
 	defer cancel()
 	ctx = peer.WithForwarded(ctx, peer.Forwarded{Caller: []byte(q.User), Remote: q.Gin.Request.RemoteAddr})
-	r, err := q.cloneForPeer(ctx, m.PeerAddr())
-	if err != nil {
-		return raw, false, err
-	}
+	r := q.cloneForPeer(ctx, m.PeerAddr())
 	r.Header[headerRevision] = []string{d.lastRevision()} // Overwrite any value from the client.
 	resp, err := d.opts.Peer.HTTP().RoundTrip(r)
-	if err != nil {
-		return raw, ctx.Err() != nil, err
+	if errors.Is(err, peer.ErrTooLarge) {
+		return raw, false, errResponseTooLarge
+	}
+	if err != nil { // The owner enforces the deadline too, and may reach it first.
+		return raw, ctx.Err() != nil || errors.Is(err, peer.ErrTimeout), err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	d.observeRevision(resp.Header)
@@ -240,7 +240,7 @@ func (d *Distro) sendToOwner(ctx context.Context, q *Request, v *cluster.View, o
 
 // cloneForPeer builds the request to forward to addr. It has the same method, path, parameters and
 // headers, but no credential headers, because the caller is already authenticated.
-func (q *Request) cloneForPeer(ctx context.Context, addr string) (*http.Request, error) {
+func (q *Request) cloneForPeer(ctx context.Context, addr string) *http.Request {
 	from := q.Gin.Request
 	u := url.URL{Scheme: "http", Host: addr, Path: from.URL.Path, RawPath: from.URL.RawPath, RawQuery: from.URL.RawQuery}
 	body, form := q.Params.Body, true
@@ -249,11 +249,11 @@ func (q *Request) cloneForPeer(ctx context.Context, addr string) (*http.Request,
 	} else if body == nil {
 		form = false
 	}
-	r, err := http.NewRequestWithContext(ctx, from.Method, u.String(), bytes.NewReader(body))
-	if err != nil {
-		return nil, err
+	r := http.Request{Method: from.Method, URL: &u, Host: from.Host, Header: make(http.Header, len(from.Header)), ContentLength: int64(len(body))}
+	if len(body) > 0 {
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		r.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil }
 	}
-	r.Host = from.Host
 	for name, value := range from.Header {
 		if !hopByHopHeaders[name] && !credentialHeaders[name] {
 			r.Header[name] = value
@@ -265,7 +265,7 @@ func (q *Request) cloneForPeer(ctx context.Context, addr string) (*http.Request,
 			r.Header["Content-Type"] = []string{ct} // Preserve the charset.
 		}
 	}
-	return r, nil
+	return r.WithContext(ctx)
 }
 
 // hopByHopHeaders are specific to one connection or message, and are not copied when forwarding.

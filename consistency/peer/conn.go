@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -19,6 +20,9 @@ type clientConn struct {
 	writer        *frameWriter
 	maxFrameBytes int
 
+	forwardSlots chan struct{} // a semaphore for maxForwardCalls
+	needsStream  atomic.Bool   // the peer does not support callHTTP
+
 	mu             sync.Mutex // guards the following fields
 	lastID         uint64
 	pending        map[uint64]chan callResult
@@ -27,7 +31,10 @@ type clientConn struct {
 }
 
 func newClientConn(sc *secureConn, limit int) *clientConn {
-	return &clientConn{conn: sc, writer: newFrameWriter(sc), maxFrameBytes: limit, pending: map[uint64]chan callResult{}}
+	return &clientConn{
+		conn: sc, writer: newFrameWriter(sc), maxFrameBytes: limit, pending: map[uint64]chan callResult{},
+		forwardSlots: make(chan struct{}, maxForwardCalls),
+	}
 }
 
 // run dispatches responses to their callers until the connection closes.
@@ -80,17 +87,23 @@ func (c *clientConn) isDead() bool {
 	return c.err != nil
 }
 
+// checkHangup rejects new calls if the peer has closed the connection, which the read loop may not
+// have noticed yet. It leaves closing to the read loop, which may still have responses to deliver.
+func (c *clientConn) checkHangup() {
+	if isPeerClosed(c.conn.NetConn()) {
+		c.mu.Lock()
+		c.err = cmp.Or(c.err, error(ErrInterrupted))
+		c.mu.Unlock()
+	}
+}
+
 // call sends a request and waits for the response. sent is false only if the request certainly did
 // not leave this node.
 func (c *clientConn) call(ctx context.Context, kind, traceParent string, body []byte) (out []byte, sent bool, err error) {
 	ch := make(chan callResult, 1)
 	began := time.Now()
-	// The read loop may not have noticed yet that the peer has closed the connection. Reject new
-	// calls, but leave closing to the read loop, which may still have responses to deliver.
-	if isPeerClosed(c.conn.NetConn()) {
-		c.mu.Lock()
-		c.err = cmp.Or(c.err, error(ErrInterrupted))
-		c.mu.Unlock()
+	if kind != callHTTP { // A forwarded request is safe to repeat, so it saves the system call.
+		c.checkHangup()
 	}
 	c.mu.Lock()
 	if c.err != nil {
@@ -100,9 +113,10 @@ func (c *clientConn) call(ctx context.Context, kind, traceParent string, body []
 	c.lastID++
 	id := c.lastID
 	c.pending[id] = ch
+	c.writer.concurrent.Store(len(c.pending) > 1)
 	c.mu.Unlock()
 
-	deadline, _ := ctx.Deadline() // Node.call always sets a deadline.
+	deadline, _ := ctx.Deadline() // Every caller sets a deadline.
 	frames := encodeRequest(id, time.Until(deadline), kind, body)
 	if traceParent != "" {
 		frames = append(encodeFrame(frameTrace, id, []byte(traceParent)), frames...)

@@ -9,7 +9,8 @@
 //   - Calls are request-response RPCs, multiplexed over two connections per peer so that large
 //     requests do not delay small ones. See [Call] and [Handle].
 //   - A [Stream] provides raw connections, which Raft uses.
-//   - Forwarded HTTP requests run on a stream of their own. See [Node.HTTP].
+//   - Forwarded HTTP requests are calls on a third connection. Large requests, and requests to
+//     earlier versions, run on a stream. See [Node.HTTP].
 //   - A relay connection tunnels any of these through a third node. See [Node.Reroute].
 //
 // The package neither interprets the messages nor discovers nodes; package cluster does the latter.
@@ -34,5 +35,5 @@
 //
 // Start with peer.go, then credentials.go and handshake.go. The client side of a call is in pool.go
 // and conn.go, the server side in serve.go, and the wire format in frame.go. Forwarding is in
-// http.go and clock.go.
+// http.go, http_call.go and clock.go.
 package peer

@@ -18,13 +18,13 @@ const (
 	headerClock    = "Pharos-Clock"           // in a response: the responder's clock
 	headerLate     = "Pharos-Forwarded-Late"  // in a response: the request was rejected as late
 	maxCallerBytes = 16 << 10
-	// maxForwardConns limits the connections to one peer for forwarded requests. Each carries one
-	// request at a time, and further requests wait.
+	// maxForwardConns limits the HTTP stream's connections to one peer. Each carries one request at
+	// a time, and further requests wait.
 	maxForwardConns = 32
 )
 
-// Forwarded is the metadata of an HTTP request that one node forwards to another. It travels in
-// headers over an authenticated connection, and reaches the handler only through the request
+// Forwarded is the metadata of an HTTP request that one node forwards to another. It travels
+// over an authenticated connection, and reaches the handler only through the request
 // context. A client cannot forge it: the sender overwrites the caller and address headers, and the
 // public port ignores them.
 type Forwarded struct {
@@ -62,6 +62,7 @@ func (n *Node) HTTP() http.RoundTripper { return n.forwarder }
 
 // HandleHTTP sets the handler for requests that peers forward. Call it before Run.
 func (n *Node) HandleHTTP(h http.Handler) {
+	n.Handle(callHTTP, func(ctx context.Context, b []byte) ([]byte, error) { return n.serveHTTPCall(ctx, h, b) })
 	n.Stream(streamHTTP)
 	n.http = &http.Server{
 		Handler:           http.MaxBytesHandler(n.receiveForwarded(h), int64(n.opt.MaxFrame)),
@@ -112,13 +113,14 @@ func (n *Node) receiveForwarded(h http.Handler) http.Handler {
 
 // forwarder is the http.RoundTripper that sends forwarded requests.
 type forwarder struct {
-	transport *http.Transport
+	n         *Node
+	transport *http.Transport // for the HTTP stream
 	clocks    *remoteClocks
 }
 
 func newForwarder(n *Node) *forwarder {
 	s := &Stream{n: n, name: streamHTTP}
-	return &forwarder{clocks: newRemoteClocks(), transport: &http.Transport{
+	return &forwarder{n: n, clocks: newRemoteClocks(), transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return s.DialContext(ctx, addr) },
 		// Keep every connection in the pool. Otherwise, a burst would need a handshake per request,
 		// which would slow the requests down and enlarge the burst.
@@ -135,15 +137,12 @@ var errLate = &Error{Code: Busy, Msg: "the request reached the peer after its de
 
 // RoundTrip implements http.RoundTripper.
 func (f *forwarder) RoundTrip(r *http.Request) (*http.Response, error) {
-	v, _ := ForwardedFrom(r.Context())
-	r = r.Clone(r.Context())
-	r.Header.Set(headerCaller, base64.StdEncoding.EncodeToString(v.Caller))
-	r.Header.Set(headerRemote, v.Remote)
 	resp, err := f.sendWithDeadline(r)
 	// The rejection carried a fresh reading of the peer's clock, so retry once. The previous
 	// reading may have been missing, from before a restart, or too low because of a slow response.
-	if errors.Is(err, errLate) && (r.Body == nil || r.GetBody != nil) {
+	if errors.Is(err, errLate) && (!hasBody(r) || r.GetBody != nil) {
 		if r.GetBody != nil {
+			r = r.WithContext(r.Context()) // A RoundTripper must not modify the caller's request.
 			if r.Body, err = r.GetBody(); err != nil {
 				return nil, err
 			}
@@ -153,14 +152,33 @@ func (f *forwarder) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// sendWithDeadline sends r once, with its start deadline, and records the peer's clock from the
-// response.
+// sendWithDeadline sends r once, with its start deadline.
 func (f *forwarder) sendWithDeadline(r *http.Request) (*http.Response, error) {
+	v, _ := ForwardedFrom(r.Context())
+	v.deadline = ""
 	if at, ok := r.Context().Deadline(); ok {
 		if !time.Now().Before(at) { // The context's timer may not have fired yet.
 			return nil, wrap(ErrUnreachable, context.DeadlineExceeded)
 		}
-		r.Header.Set(headerDeadline, f.clocks.toRemote(r.URL.Host, at))
+		v.deadline = f.clocks.toRemote(r.URL.Host, at)
+	}
+	resp, err := f.sendAsCall(r, &v)
+	if errors.Is(err, errNeedsStream) {
+		return f.sendOverStream(r, &v)
+	}
+	if r.Body != nil {
+		_ = r.Body.Close()
+	}
+	return resp, err
+}
+
+// sendOverStream sends r once over the HTTP stream, and records the peer's clock from the response.
+func (f *forwarder) sendOverStream(r *http.Request, v *Forwarded) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.Header.Set(headerCaller, base64.StdEncoding.EncodeToString(v.Caller))
+	r.Header.Set(headerRemote, v.Remote)
+	if v.deadline != "" {
+		r.Header.Set(headerDeadline, v.deadline)
 	}
 	resp, err := f.transport.RoundTrip(r)
 	if err != nil {

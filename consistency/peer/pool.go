@@ -12,9 +12,13 @@ import (
 // does not delay pings.
 const largeBodyBytes = 64 << 10
 
-// numLanes is the number of call connections per peer: one for small requests and one for large
-// ones.
-const numLanes = 2
+// Each lane is one call connection to a peer.
+const (
+	laneSmall = iota
+	laneLarge
+	laneForward // forwarded requests, which must neither delay pings nor wait for replication
+	numLanes
+)
 
 // peerConns holds the call connections to one peer.
 type peerConns struct {
@@ -81,9 +85,9 @@ func (n *Node) call(ctx context.Context, addr, kind, traceParent string, body []
 		ctx, cancel = context.WithTimeout(ctx, DefaultTimeout)
 		defer cancel()
 	}
-	lane := 0
+	lane := laneSmall
 	if len(body) >= largeBodyBytes {
-		lane = 1
+		lane = laneLarge
 	}
 	for {
 		c, fresh, err := n.getConn(ctx, addr, lane)

@@ -97,13 +97,16 @@ type serverConn struct {
 	ctx    context.Context
 	writer *frameWriter
 
+	work    chan func() // unbuffered; passes a request to an idle worker
+	workers int         // number of workers; used only by the read loop
+
 	mu       sync.Mutex // guards the following field
 	inFlight map[uint64]context.CancelFunc
 }
 
 func (n *Node) serveCalls(sc *secureConn) {
 	ctx, cancel := context.WithCancel(context.WithValue(n.ctx, identKey{}, sc.remote))
-	s := &serverConn{n: n, ctx: ctx, writer: newFrameWriter(sc), inFlight: map[uint64]context.CancelFunc{}}
+	s := &serverConn{n: n, ctx: ctx, writer: newFrameWriter(sc), work: make(chan func()), inFlight: map[uint64]context.CancelFunc{}}
 	var wg sync.WaitGroup
 	wg.Go(s.writer.run)
 	r := bufio.NewReaderSize(sc, 64<<10)
@@ -125,6 +128,7 @@ func (n *Node) serveCalls(sc *secureConn) {
 		}
 	}
 	cancel()
+	close(s.work)
 	s.writer.close()
 	_ = sc.Close()
 	wg.Wait()
@@ -139,7 +143,7 @@ func (s *serverConn) cancel(id uint64) {
 	}
 }
 
-// startRequest runs a request's handler in a new goroutine. Under overload, it rejects the request
+// startRequest runs a request's handler in another goroutine. Under overload, it rejects the request
 // instead of waiting, because the read loop must keep receiving cancellations.
 func (s *serverConn) startRequest(f frame, traceParent string, wg *sync.WaitGroup) {
 	timeout, kind, body, err := decodeRequest(f.payload)
@@ -158,6 +162,7 @@ func (s *serverConn) startRequest(f frame, traceParent string, wg *sync.WaitGrou
 	busy := s.n.inFlightBytes.Add(size) > maxInFlightBytes || len(s.inFlight) >= maxInFlightRequests
 	if !busy {
 		s.inFlight[f.id] = cancel
+		s.writer.concurrent.Store(len(s.inFlight) > 1)
 	}
 	s.mu.Unlock()
 	if busy {
@@ -166,7 +171,7 @@ func (s *serverConn) startRequest(f frame, traceParent string, wg *sync.WaitGrou
 		s.writer.send(s.ctx, encodeFrame(frameError, f.id, encodeError(ErrBusy)))
 		return
 	}
-	wg.Go(func() {
+	s.dispatch(wg, func() {
 		defer cancel()
 		out := s.runHandler(ctx, f.id, s.n.withSpan(kind, traceParent, h), body)
 		s.n.inFlightBytes.Add(-size)
@@ -175,6 +180,30 @@ func (s *serverConn) startRequest(f frame, traceParent string, wg *sync.WaitGrou
 		s.mu.Unlock()
 		s.writer.send(s.ctx, out) //nolint:contextcheck // the response is sent even if the request's context is done
 	})
+}
+
+// maxWorkers limits the goroutines that a connection retains for reuse. Growing a new goroutine's
+// stack costs about as much as handling a small request.
+const maxWorkers = 32
+
+// dispatch runs serve on an idle worker, or else in a new goroutine. It never waits for a handler.
+func (s *serverConn) dispatch(wg *sync.WaitGroup, serve func()) {
+	select {
+	case s.work <- serve:
+		return
+	default:
+	}
+	if s.workers == maxWorkers {
+		wg.Go(serve)
+		return
+	}
+	s.workers++
+	wg.Go(func() {
+		for next := range s.work {
+			next()
+		}
+	})
+	s.work <- serve
 }
 
 // runHandler calls h and returns the encoded response or error frame.

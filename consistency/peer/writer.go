@@ -4,7 +4,9 @@ import (
 	"bufio"
 	"context"
 	"net"
+	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -15,6 +17,8 @@ type frameWriter struct {
 	queue chan []byte
 	done  chan struct{}
 	once  sync.Once
+
+	concurrent atomic.Bool // the latest call started while another was in progress
 }
 
 func newFrameWriter(nc net.Conn) *frameWriter {
@@ -51,6 +55,9 @@ func (w *frameWriter) run() {
 		case f = <-w.queue:
 		case <-w.done:
 			return
+		}
+		if w.concurrent.Load() { // Let the other calls add their frames to this write.
+			runtime.Gosched()
 		}
 		_ = w.nc.SetWriteDeadline(time.Now().Add(writeTimeout))
 		if err := w.drain(b, f); err != nil {

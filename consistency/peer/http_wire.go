@@ -1,0 +1,151 @@
+package peer
+
+import (
+	"cmp"
+	"encoding/binary"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+)
+
+// The messages of callHTTP consist of varints and length-prefixed strings. Readers ignore trailing
+// bytes, so a later version can append fields.
+//
+//	request:  deadline, caller, client address, method, host, path, raw path, query, headers, body
+//	response: clock, status, headers, body
+//	headers:  a name and a value for each header value, and then an empty name
+
+// statusLate replaces the HTTP status if the request was rejected as late.
+const statusLate = 0
+
+// These buffer sizes fit most messages, excluding the query and the body.
+const (
+	typicalRequestBytes  = 384
+	typicalResponseBytes = 128
+)
+
+var (
+	errMalformedRequest  = &Error{Code: BadRequest, Msg: "malformed forwarded request"}
+	errMalformedResponse = &Error{Code: Internal, Msg: "peer sent a malformed response to a forwarded request"}
+)
+
+func appendField[T string | []byte](b []byte, field T) []byte {
+	return append(binary.AppendUvarint(b, uint64(len(field))), field...)
+}
+
+// appendHTTPHeader appends h without the forwarding headers of the HTTP stream, which a client may
+// have forged.
+func appendHTTPHeader(b []byte, h http.Header) []byte {
+	for name, values := range h {
+		if name == "" || name == headerCaller || name == headerRemote || name == headerDeadline {
+			continue
+		}
+		for _, value := range values {
+			b = appendField(appendField(b, name), value)
+		}
+	}
+	return appendField(b, "")
+}
+
+// encodeHTTPRequest encodes r. If r has a body, GetBody and ContentLength must be set.
+func encodeHTTPRequest(r *http.Request, f *Forwarded) ([]byte, error) {
+	size := int(max(r.ContentLength, 0))
+	b := make([]byte, 0, typicalRequestBytes+len(r.URL.RawQuery)+size)
+	b = appendField(appendField(b, f.deadline), f.Caller)
+	for _, field := range [...]string{
+		f.Remote, cmp.Or(r.Method, http.MethodGet), cmp.Or(r.Host, r.URL.Host), cmp.Or(r.URL.Path, "/"), r.URL.RawPath, r.URL.RawQuery,
+	} {
+		b = appendField(b, field)
+	}
+	if b = appendHTTPHeader(b, r.Header); !hasBody(r) {
+		return appendField(b, ""), nil
+	}
+	body, err := r.GetBody()
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = body.Close() }()
+	b = slices.Grow(binary.AppendUvarint(b, uint64(size)), size) //nolint:gosec // never negative
+	_, err = io.ReadFull(body, b[len(b):len(b)+size])
+	return b[:len(b)+size], err
+}
+
+// decodeHTTPRequest fills r and f. Strings are copied, so that storing one does not retain b.
+func decodeHTTPRequest(b []byte, r *http.Request, f *Forwarded) error {
+	if len(b) >= largeBodyBytes {
+		return errMalformedRequest
+	}
+	in := fieldReader{b: b}
+	f.deadline, f.Caller, f.Remote = in.text(), in.field(), in.text()
+	r.Method, r.Host = in.text(), in.text()
+	r.URL = &url.URL{Path: in.text(), RawPath: in.text(), RawQuery: in.text()}
+	r.Header = in.header()
+	body := in.field()
+	if in.failed || len(f.Caller) > maxCallerBytes {
+		return errMalformedRequest
+	}
+	r.Proto, r.ProtoMajor, r.ProtoMinor = "HTTP/1.1", 1, 1
+	r.RequestURI, r.RemoteAddr = r.URL.RequestURI(), f.Remote
+	r.Body, r.ContentLength = newBody(body), int64(len(body))
+	return nil
+}
+
+func encodeHTTPResponse(timestamp string, status int, h http.Header, body []byte) []byte {
+	b := appendField(make([]byte, 0, typicalResponseBytes+len(body)), timestamp)
+	b = binary.AppendUvarint(b, uint64(status)) //nolint:gosec // never negative
+	return appendField(appendHTTPHeader(b, h), body)
+}
+
+func decodeHTTPResponse(b []byte) (resp *http.Response, timestamp string, err error) {
+	const maxStatus = 999
+	in := fieldReader{b: b}
+	timestamp, status, header, body := in.text(), in.number(), in.header(), in.field()
+	if in.failed || status > maxStatus || status != statusLate && status < http.StatusOK {
+		return nil, "", errMalformedResponse
+	}
+	code := int(status)
+	return &http.Response{
+		Status: strconv.Itoa(code) + " " + http.StatusText(code), StatusCode: code, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
+		Header: header, Body: newBody(body), ContentLength: int64(len(body)),
+	}, timestamp, nil
+}
+
+// fieldReader decodes a message. After an error, failed is set and all reads return zero values.
+type fieldReader struct {
+	b      []byte
+	failed bool
+}
+
+func (r *fieldReader) number() uint64 {
+	n, size := binary.Uvarint(r.b)
+	if size <= 0 {
+		r.failed, r.b = true, nil
+		return 0
+	}
+	r.b = r.b[size:]
+	return n
+}
+
+// field returns the next string as a slice of the message.
+func (r *fieldReader) field() []byte {
+	n := r.number()
+	if n > uint64(len(r.b)) {
+		r.failed, r.b = true, nil
+		return nil
+	}
+	out := r.b[:n:n]
+	r.b = r.b[n:]
+	return out
+}
+
+func (r *fieldReader) text() string { return string(r.field()) }
+
+func (r *fieldReader) header() http.Header {
+	h := http.Header{}
+	for name := r.text(); name != ""; name = r.text() {
+		h[name] = append(h[name], r.text())
+	}
+	return h
+}
