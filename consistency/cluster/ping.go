@@ -73,11 +73,15 @@ func (m *Membership) selfStatus() pingStatus {
 }
 
 // mergePingRoster merges the roster from an incoming ping. It leaves the sender's state unchanged,
-// because an incoming ping does not prove that this node can reach the sender.
+// because an incoming ping does not prove that this node can reach the sender. If the sender has
+// just become ready, it is pinged immediately: until then, the nodes disagree about most owners.
 func (m *Membership) mergePingRoster(s pingStatus) {
 	m.mu.Lock()
 	clone := maps.Clone(m.roster)
 	changed := clone.merge(s.Roster)
+	if x := m.members[s.Addr]; x != nil && x.State == Starting && x.Fails == 0 && s.State == Up && !m.pinging[s.Addr] {
+		m.triggerPings()
+	}
 	m.mu.Unlock()
 	if changed {
 		m.update(func() { m.roster.merge(s.Roster) })

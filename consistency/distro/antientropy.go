@@ -121,7 +121,7 @@ func (s *Syncer) call(ctx context.Context, l *link, kind string, body []byte) ([
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	out, err := s.opt.Peer.Call(ctx, l.peerAddr, kind, body)
-	if err != nil && ctx.Err() == nil {
+	if err != nil && ctx.Err() == nil && peer.CodeOf(err) != codeNotReady {
 		s.counters.errors.Add(1)
 		s.opt.Logger.Debug("digest request failed", "by", l.member, "call", kind, "error", err)
 	}

@@ -17,6 +17,8 @@ type recordFinder interface {
 	// each calls fn for each selected record, and confirms the record if fn returns true. fn must
 	// not call the Store.
 	each(of ownerFilter, in *bucketSet, fn func(Entry) (confirmed bool))
+	// eachRecord calls fn with each record of a bucket. fn must not retain the record's Data.
+	eachRecord(bucket int, fn func(Record))
 }
 
 // ownerKey is the input from which a record's owner is computed, independent of the current
@@ -83,6 +85,22 @@ func (s storeScanner) checksums(match ownerFilter) *checksums {
 
 func (s storeScanner) confirm(match ownerFilter, in *bucketSet, at time.Time) {
 	s.store.Renew(func(e Entry) bool { return match(ownerKeyOf(e)) && in.has(bucketOf(e.ID)) }, at)
+}
+
+func (s storeScanner) eachRecord(bucket int, fn func(Record)) { encodeByID(s, s.store, bucket, fn) }
+
+// encodeByID implements eachRecord by looking up each record in the Store.
+func encodeByID(f recordFinder, store Store, bucket int, fn func(Record)) {
+	var ids []string
+	f.each(anyOwner, bucketRange(bucket, bucket+1), func(e Entry) bool {
+		ids = append(ids, e.ID)
+		return false
+	})
+	for _, id := range ids {
+		if rec, ok := store.Encode(id); ok {
+			fn(rec)
+		}
+	}
 }
 
 func (s storeScanner) each(match ownerFilter, in *bucketSet, fn func(Entry) (confirmed bool)) {

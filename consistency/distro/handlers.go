@@ -78,6 +78,9 @@ func (s *Syncer) handleList(ctx context.Context, b []byte) ([]byte, error) {
 	if r.err != nil {
 		return nil, badRequestError(r.err)
 	}
+	if s.loading.Load() { // The digest preceded the dump, which a repair would only duplicate.
+		return nil, peer.Errorf(codeNotReady, "the node is still starting")
+	}
 	plan := s.planRepair(s.opt.Members.View(), from, roundStart, &buckets, listed)
 	return plan.encode(s), nil
 }

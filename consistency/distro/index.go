@@ -14,6 +14,8 @@ import (
 // record.
 type Index[T any] struct {
 	describe func(T) (Entry, bool)
+	encode   func(T, []byte) (Record, bool) // may be nil
+	store    Store
 	count    atomic.Int64
 	buckets  [numBuckets]indexBucket[T]
 }
@@ -52,10 +54,15 @@ func (l *Listing[T]) Seen() int64 {
 // describe returns a record's Entry, or false if the record has been removed. Call NewIndex before
 // s and its peer node run.
 func NewIndex[T any](s *Syncer, describe func(T) (Entry, bool)) *Index[T] {
-	x := &Index[T]{describe: describe}
+	x := &Index[T]{describe: describe, store: s.opt.Store}
 	s.records = x
 	return x
 }
+
+// SetEncoder lets an initial load read records by their handles, which is cheaper than
+// Store.Encode. encode appends the record's Data to buf, and returns false if the record has been
+// removed. Call SetEncoder before the Syncer and its peer node run.
+func (i *Index[T]) SetEncoder(encode func(record T, buf []byte) (Record, bool)) { i.encode = encode }
 
 // Put adds a record to the index, or updates it after its revision or home has changed.
 func (i *Index[T]) Put(l *Listing[T], record T, e Entry) {
@@ -132,6 +139,22 @@ func (i *Index[T]) confirm(match ownerFilter, in *bucketSet, at time.Time) {
 	ms := lease.At(at)
 	for b := range in.all() {
 		i.buckets[b].eachCell(match, func(c *cell[T]) { c.confirmedAt.Store(ms) })
+	}
+}
+
+func (i *Index[T]) eachRecord(bucket int, fn func(Record)) {
+	if i.encode == nil {
+		encodeByID(i, i.store, bucket, fn)
+		return
+	}
+	var handles []T
+	i.buckets[bucket].eachCell(anyOwner, func(c *cell[T]) { handles = append(handles, c.record) })
+	var buf []byte
+	for _, h := range handles {
+		if rec, ok := i.encode(h, buf[:0]); ok {
+			fn(rec)
+			buf = rec.Data
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
@@ -88,32 +89,40 @@ func (s *Syncer) loadFromAnyPeer(ctx context.Context) (peers, unresponsive int, 
 }
 
 // loadFromPeer loads all records and tombstones from m, a range of buckets at a time, and returns
-// how many it received.
+// how many it received. m encodes the next range while this node merges the previous one.
 func (s *Syncer) loadFromPeer(ctx context.Context, m cluster.Member) (n int, err error) {
 	defer s.loading.Store(false)
-	for next := uint64(0); next < numBuckets; {
-		w := newWriter(16)
-		w.uvarint(next)
-		cctx, cancel := context.WithTimeout(ctx, dumpTimeout)
-		b, err := s.opt.Peer.Call(cctx, m.PeerAddr(), rpcDump, w.b)
-		cancel()
-		if err != nil {
+	var merging sync.WaitGroup
+	defer merging.Wait()
+	var recs, spare []Record
+	for next := uint64(0); next < numBuckets; recs, spare = spare, recs {
+		if recs, next, err = s.fetchDump(ctx, m, next, recs); err != nil {
 			return n, err
 		}
-		r := newReader(b)
-		to := r.uvarint()
-		var recs []Record
-		for r.more() {
-			recs = append(recs, r.record())
-		}
-		if r.err != nil || to <= next {
-			return n, fmt.Errorf("%s: %w", m.Addr, errMalformedMessage)
-		}
 		s.loading.Store(!s.Ready())
-		n, next = n+len(recs), to
-		s.mergeRecords(m.Addr, recs)
+		n += len(recs)
+		batch := recs
+		merging.Wait()
+		merging.Go(func() { s.mergeRecords(m.Addr, batch) })
 	}
 	return n, nil
+}
+
+// fetchDump reads the range of buckets that starts at from into buf, and returns the next bucket.
+func (s *Syncer) fetchDump(ctx context.Context, m cluster.Member, from uint64, buf []Record) (recs []Record, next uint64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, dumpTimeout)
+	defer cancel()
+	w := newWriter(16)
+	w.uvarint(from)
+	b, err := s.opt.Peer.Call(ctx, m.PeerAddr(), rpcDump, w.b)
+	if err != nil {
+		return nil, 0, err
+	}
+	r := newReader(b)
+	if next, recs = r.uvarint(), r.records(buf); r.err != nil || next <= from {
+		return nil, 0, fmt.Errorf("%s: %w", m.Addr, errMalformedMessage)
+	}
+	return recs, next, nil
 }
 
 // fetchCompleteFor returns how long m has had a complete copy of the records. It returns
@@ -169,26 +178,33 @@ func (s *Syncer) handleDump(_ context.Context, b []byte) ([]byte, error) {
 	s.noteDump()
 	next := int(from)
 	to := min(next+s.bucketsPerMessage(), numBuckets)
-	idsByBucket := s.tombstones.idsInBuckets(next, to)
-	s.records.each(anyOwner, bucketRange(next, to), func(e Entry) bool {
-		b := bucketOf(e.ID)
-		idsByBucket[b] = append(idsByBucket[b], e.ID)
-		return false
-	})
-	recs := newWriter(initialMessageBytes)
+	removed := s.tombstones.idsInBuckets(next, to)
+	recs, _ := s.dumpBuffers.Get().(*messageWriter)
+	defer s.dumpBuffers.Put(recs)
+	recs.b = recs.b[:0]
 	for ; next < to && len(recs.b) < maxDumpBytes; next++ {
-		slices.Sort(idsByBucket[next])
-		for _, id := range slices.Compact(idsByBucket[next]) { // An ID can have both a record and a tombstone.
-			if rec, ok := s.resolveState(id); ok {
-				s.writeRecord(recs, rec)
-			}
-		}
+		s.dumpBucket(recs, next, removed[next])
 	}
 	if next == numBuckets {
 		s.appendRecent(recs)
 	}
 	w := newWriter(len(recs.b) + 16)
 	w.uvarint(uint64(next))
-	w.b = append(w.b, recs.b[1:]...)
+	w.b = append(w.b, recs.b...)
 	return w.b, nil
+}
+
+// dumpBucket writes the records of a bucket, and the state of its removed IDs.
+func (s *Syncer) dumpBucket(w *messageWriter, bucket int, removed []string) {
+	slices.Sort(removed)
+	s.records.eachRecord(bucket, func(rec Record) {
+		if _, both := slices.BinarySearch(removed, rec.ID); !both { // An ID can have both a record and a tombstone.
+			s.writeRecord(w, rec)
+		}
+	})
+	for _, id := range slices.Compact(removed) {
+		if rec, ok := s.resolveState(id); ok {
+			s.writeRecord(w, rec)
+		}
+	}
 }

@@ -85,7 +85,7 @@ func (l *link) beginBatch() (ids map[string]struct{}, waiting chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	ids, waiting = l.dirtyIDs, l.attemptDone
-	l.dirtyIDs, l.attemptDone = map[string]struct{}{}, nil
+	l.dirtyIDs, l.attemptDone = make(map[string]struct{}, min(len(ids), recordsPerMessage)), nil
 	l.inFlight, l.batchStart = len(ids), time.Now()
 	select {
 	case <-l.skipDelay:
@@ -150,8 +150,8 @@ func (l *link) run() {
 
 // send sends the records for ids in chunks. If a chunk fails, all unsent IDs are queued again.
 func (l *link) send(ids map[string]struct{}) error {
-	w := newWriter(initialMessageBytes)
-	var chunk []string
+	w := newWriter(min(len(ids)*typicalRecordBytes, maxChunkBytes))
+	chunk := make([]string, 0, min(len(ids), recordsPerMessage))
 	for id := range ids {
 		r, ok := l.syncer.resolveState(id)
 		if !ok {
@@ -161,7 +161,7 @@ func (l *link) send(ids map[string]struct{}) error {
 			if err := l.sendChunk(w, ids, chunk); err != nil {
 				return err
 			}
-			w, chunk = newWriter(initialMessageBytes), nil
+			w.b, chunk = w.b[:1], chunk[:0]
 		}
 		l.syncer.writeRecord(w, r)
 		chunk = append(chunk, id)
@@ -200,9 +200,6 @@ func (l *link) sendChunk(w *messageWriter, ids map[string]struct{}, chunk []stri
 
 func readRecords(b []byte) ([]Record, error) {
 	r := newReader(b)
-	var out []Record
-	for r.more() {
-		out = append(out, r.record())
-	}
+	out := r.records(nil)
 	return out, r.err
 }

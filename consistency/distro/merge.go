@@ -36,17 +36,8 @@ func (s *Syncer) writeRecord(w *messageWriter, r Record) (count uint64) {
 // state of the records that it rejected, so that the sender can catch up. Once this node is ready,
 // live records that are bound to it are ignored and not returned.
 func (s *Syncer) mergeRecords(sender string, recs []Record) (rejected []Record) {
-	live, now, self := make([]Record, 0, len(recs)), time.Now(), s.opt.Members.Self()
-	for _, r := range recs {
-		if s.clock.See(r.Rev); r.Gone || r.Home == self && s.Ready() {
-			continue
-		}
-		if gone, superseded := s.tombstones.admit(r.ID, r.Version); superseded {
-			rejected = append(rejected, gone)
-		} else {
-			live = append(live, r)
-		}
-	}
+	now := time.Now()
+	live, rejected := s.admitRecords(recs)
 	retained := s.opt.Store.Merge(sender, live)
 	var removals []Record
 	for _, r := range live { // A removal that ran during the merge found nothing to remove.
@@ -64,6 +55,27 @@ func (s *Syncer) mergeRecords(sender string, recs []Record) (rejected []Record) 
 	s.counters.received.Add(uint64(len(live)) + uint64(len(removals)))
 	s.counters.rejected.Add(uint64(len(rejected)))
 	return rejected
+}
+
+// admitRecords returns the live records that may be stored, and the tombstones that supersede
+// others. To save a copy, live aliases recs until a record is left out.
+func (s *Syncer) admitRecords(recs []Record) (live, rejected []Record) {
+	self := s.opt.Members.Self()
+	for i := range recs {
+		r := &recs[i]
+		if s.clock.See(r.Rev); r.Gone || r.Home == self && s.Ready() {
+			continue
+		}
+		switch gone, superseded := s.tombstones.admit(r.ID, r.Version); {
+		case superseded:
+			rejected = append(rejected, gone)
+		case len(live) == i:
+			live = slices.Clip(recs[:i+1])
+		default:
+			live = append(live, *r)
+		}
+	}
+	return live, rejected
 }
 
 // appendRetained appends the local state of the records that the Store preferred to a peer's.

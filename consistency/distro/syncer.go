@@ -86,6 +86,7 @@ type Syncer struct {
 	loading       atomic.Bool   // the initial load is receiving records from a peer
 	leaving       atomic.Bool
 	counters      counters
+	dumpBuffers   sync.Pool // of *messageWriter
 
 	mu    sync.Mutex // guards the following fields
 	links map[string]*link
@@ -126,6 +127,7 @@ func New(o Options) (*Syncer, error) {
 	o.Lost = orDefault(o.Lost, DefaultLost)
 	s := &Syncer{opt: o, records: storeScanner{o.Store}, startedAt: time.Now(), readyCh: make(chan struct{}), links: map[string]*link{}, tombstones: tombstoneSet{byID: map[string]*tombstone{}}}
 	s.clock.node = fnv(o.Peer.Self().ID) & (1<<nodeBits - 1)
+	s.dumpBuffers.New = func() any { return new(messageWriter) }
 	s.registerHandlers()
 	return s, nil
 }

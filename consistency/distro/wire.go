@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 	"math/bits"
+	"slices"
 	"time"
 )
 
@@ -21,6 +22,9 @@ var errMalformedMessage = errors.New("malformed Distro message")
 // initialMessageBytes is a message buffer's initial capacity. Most messages have only a few
 // records.
 const initialMessageBytes = 2 << 10
+
+// typicalRecordBytes estimates the size of an encoded record, for sizing buffers.
+const typicalRecordBytes = 128
 
 // messageWriter encodes a message.
 type messageWriter struct{ b []byte }
@@ -83,13 +87,14 @@ func (w *messageWriter) bucketSet(s bucketSet) {
 type messageReader struct {
 	b   []byte
 	err error
+	now time.Time // the time that ages refer to
 }
 
 func newReader(b []byte) *messageReader {
 	if len(b) == 0 || b[0] != wireVersion {
 		return &messageReader{err: errMalformedMessage}
 	}
-	return &messageReader{b: b[1:]}
+	return &messageReader{b: b[1:], now: time.Now()}
 }
 
 func (r *messageReader) uvarint() uint64 {
@@ -129,6 +134,15 @@ func (r *messageReader) record() Record {
 	return out
 }
 
+// records reads the rest of the message into buf, which it overwrites.
+func (r *messageReader) records(buf []Record) []Record {
+	buf = slices.Grow(buf[:0], min(len(r.b)/typicalRecordBytes, recordsPerMessage))
+	for r.more() {
+		buf = append(buf, r.record())
+	}
+	return buf
+}
+
 func (r *messageReader) version() Version {
 	return Version{Rev: r.uvarint(), Heard: r.age(), Seen: r.age()}
 }
@@ -138,7 +152,7 @@ func (r *messageReader) age() time.Time {
 	if n == 0 {
 		return time.Time{}
 	}
-	return time.Now().Add(-time.Duration(min(n-1, maxAgeMillis)) * time.Millisecond)
+	return r.now.Add(-time.Duration(min(n-1, maxAgeMillis)) * time.Millisecond)
 }
 
 func (r *messageReader) header() recordHeader {

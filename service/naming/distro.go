@@ -49,6 +49,7 @@ type replication struct {
 func (s *Service) Replicate(o Spread) {
 	s.replicas = &replication{Spread: o, self: o.Members.Self(), log: s.o.Log, beats: newWorkQueue[*registration]()}
 	s.replicas.index = distro.NewIndex(o.Syncer, s.lookupDistroEntry)
+	s.replicas.index.SetEncoder(s.lookupRecord)
 	s.revisions = o.Syncer.Clock()
 	o.Syncer.SetSubjects(subjects{s})
 	if o.Ready == nil {
@@ -177,9 +178,14 @@ func (reg *registration) recordID() string { return recordID(reg.client.id, reg.
 // indexRecord adds or updates reg in the Distro index and returns its record ID. client.mu must be
 // held.
 func (r *Registry) indexRecord(reg *registration) string {
-	e := r.distroEntry(reg)
-	r.replicas.index.Put(&reg.listing, reg, e)
-	return e.ID
+	id := reg.recordID()
+	r.indexRecordAs(reg, id)
+	return id
+}
+
+// indexRecordAs is like indexRecord, for a caller that already has the record ID.
+func (r *Registry) indexRecordAs(reg *registration, id string) {
+	r.replicas.index.Put(&reg.listing, reg, distro.Entry{Version: distro.Version{Rev: reg.rev}, ID: id, Tag: reg.client.ownerTag(), Home: r.homeNode(reg.client)})
 }
 
 // unindexRecord removes reg from the Distro index. client.mu must be held.

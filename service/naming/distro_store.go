@@ -51,7 +51,7 @@ func (r *Registry) homeNode(c *client) string {
 // Encode implements distro.Store. It returns the current state of a record, or false if this node
 // does not have the record.
 func (r *Registry) Encode(id string) (rec distro.Record, ok bool) {
-	r.withRecord(id, func(reg *registration) { rec, ok = r.encode(reg, id), true })
+	r.withRecord(id, func(reg *registration) { rec, ok = r.encode(reg, id, make([]byte, 0, typicalRecordSize)), true })
 	return rec, ok
 }
 
@@ -67,12 +67,18 @@ func (r *Registry) withRecord(id string, fn func(*registration)) {
 	}
 }
 
-// encode returns the record of reg, which has the given ID. client.mu must be held.
-func (r *Registry) encode(reg *registration, id string) distro.Record {
-	return distro.Record{
-		Version: reg.version(), ID: id, Home: r.homeNode(reg.client),
-		Data: reg.appendRecord(make([]byte, 0, typicalRecordSize)),
-	}
+// lookupRecord locks reg's client and returns the record of reg, with its data appended to buf. It
+// returns false if reg was removed.
+func (r *Registry) lookupRecord(reg *registration, buf []byte) (distro.Record, bool) {
+	reg.client.mu.Lock()
+	defer reg.client.mu.Unlock()
+	return r.encode(reg, reg.recordID(), buf), !reg.isRemoved()
+}
+
+// encode returns the record of reg, which has the given ID, with its data appended to buf.
+// client.mu must be held.
+func (r *Registry) encode(reg *registration, id string, buf []byte) distro.Record {
+	return distro.Record{Version: reg.version(), ID: id, Home: r.homeNode(reg.client), Data: reg.appendRecord(buf)}
 }
 
 // typicalRecordSize is a buffer size, in bytes, that fits most records.
@@ -182,7 +188,7 @@ func (r *Registry) storeReplica(c *client, p slotKey, in *Instance, rec *distro.
 	c.lastActive.Store(max(c.lastActive.Load(), heard))
 	if reg := c.registrationAt(p); reg != nil {
 		reg.rev = rec.Rev
-		r.indexRecord(reg)
+		r.indexRecordAs(reg, rec.ID)
 		reg.lastBeat.Store(max(reg.lastBeat.Load(), heard))
 		r.markConfirmed(reg, now)
 		if changed = !reg.reported.equal(in); changed {
@@ -198,7 +204,7 @@ func (r *Registry) storeReplica(c *client, p slotKey, in *Instance, rec *distro.
 	reg.lastBeat.Store(heard)
 	reg.lastConfirmed.Store(now)
 	r.addRegistration(reg, e, now)
-	r.indexRecord(reg)
+	r.indexRecordAs(reg, rec.ID)
 	return true
 }
 

@@ -140,6 +140,7 @@ func (s *Service) recordHeartbeat(id []byte, k Key, now int64, hb heartbeatOptio
 	if hb.forwarded {
 		now = max(now, reg.lastBeat.Load())
 	}
+	c.sentBeat = true
 	c.lastActive.Store(now)
 	reg.lastBeat.Store(now)
 	revived := !reg.reported.Healthy && (!hb.forwarded || lease.Now()-now <= reg.heartbeatTimeout())

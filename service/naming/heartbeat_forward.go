@@ -38,9 +38,11 @@ func (r *replication) queueBeat(reg *registration) {
 	}
 }
 
-// queueRecentBeat queues reg's last heartbeat for an owner that may not have seen it.
+// queueRecentBeat queues reg's last heartbeat for an owner that may not have seen it. It skips a time
+// that stems from a registration or a replica, because the record carries that time to every node.
+// client.mu must be held.
 func (r *replication) queueRecentBeat(reg *registration) {
-	if lease.Now()-reg.lastBeat.Load() < reg.heartbeatTimeout() {
+	if reg.client.sentBeat && lease.Now()-reg.lastBeat.Load() < reg.heartbeatTimeout() {
 		r.queueBeat(reg)
 	}
 }

@@ -84,6 +84,9 @@ func (e *entry) markStale() {
 
 // run updates the index in the background until ctx is canceled.
 func (x *index) run(ctx context.Context) {
+	if x.r.replicas != nil { // The initial load changes each service many times.
+		x.r.replicas.Syncer.WaitReady(ctx)
+	}
 	var took time.Duration
 	for {
 		select {
@@ -121,17 +124,32 @@ func (x *index) lock() *index {
 
 func (x *index) unlock() { x.mu.Unlock() }
 
-// updateRing marks all clients stale if the set of live nodes, and thus ownership, has changed.
+// updateRing marks the clients stale that this node has gained or lost, if the set of live nodes
+// has changed. It queues them in the order of the client list, so that consecutive updates of that
+// list read the same memory.
 func (x *index) updateRing(ring *cluster.View) {
 	if x.ring != nil && slices.Equal(x.ring.Alive(), ring.Alive()) {
 		return
 	}
 	x.ring = ring
+	type movedClient struct {
+		id string
+		c  *client
+	}
+	var moved []movedClient
 	x.r.eachClient(func(c *client) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		x.markStale(c)
+		if !c.stale && x.owns(c) != c.isIndexedAsOwned() {
+			moved = append(moved, movedClient{c.id, c})
+		}
 	})
+	slices.SortFunc(moved, func(a, b movedClient) int { return strings.Compare(a.id, b.id) })
+	for _, m := range moved {
+		m.c.mu.Lock()
+		x.markStale(m.c)
+		m.c.mu.Unlock()
+	}
 }
 
 // ensureNamespace returns the index of a namespace, creating it if necessary.

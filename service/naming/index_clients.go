@@ -63,8 +63,8 @@ func (x *index) owns(c *client) bool {
 		return true
 	case c.connected:
 		return c.homeNode == "" || c.homeNode == x.r.replicas.self
-	default:
-		return distro.Responsible(x.ring, c.ownerTag())
+	default: // A starting node handles all requests, but the other nodes still list the clients.
+		return distro.Owner(x.ring, c.ownerTag()) == x.ring.Self
 	}
 }
 

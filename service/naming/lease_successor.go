@@ -158,10 +158,7 @@ func (x subjects) Successor(id, subject string) (distro.Record, bool) {
 		if next == nil {
 			break
 		}
-		next.client.mu.Lock()
-		rec, removed := x.s.encode(next, next.recordID()), next.isRemoved()
-		next.client.mu.Unlock()
-		if !removed {
+		if rec, ok := x.s.lookupRecord(next, make([]byte, 0, typicalRecordSize)); ok {
 			return rec, true
 		}
 	}

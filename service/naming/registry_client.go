@@ -41,6 +41,7 @@ type client struct {
 	stale     bool // queued for reindexing
 	open      bool // the connection is open on this node
 
+	sentBeat     bool  // this node has received a heartbeat, directly or from a peer
 	slowSDK      bool  // every grace period is longer by slowSDKAllowance
 	graceSeconds uint8 // the grace period of an orphan, which starts at lastActive
 
