@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/pharos-registry/pharos/controller/rpc/internal/nacosmetrics"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -21,7 +22,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		Help:    "gRPC request duration in seconds, by request type and error code (0 is success).",
 		Buckets: []float64{.0001, .0005, .001, .005, .01, .05, .1, .5, 1, 5, 30},
 	}, []string{"type", "code"})}
-	reg.MustRegister(m.seconds, newNacosRequests(m.seconds))
+	reg.MustRegister(m.seconds, nacosmetrics.Requests(m.seconds))
 	return m
 }
 

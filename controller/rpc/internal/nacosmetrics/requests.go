@@ -1,4 +1,5 @@
-package rpc
+// Package nacosmetrics exports gRPC metrics under their Nacos names.
+package nacosmetrics
 
 import (
 	"strconv"
@@ -14,7 +15,8 @@ type nacosRequests struct {
 	seconds *prometheus.HistogramVec
 }
 
-func newNacosRequests(seconds *prometheus.HistogramVec) *nacosRequests {
+// Requests returns a collector for a histogram that has the labels "type" and "code".
+func Requests(seconds *prometheus.HistogramVec) prometheus.Collector {
 	return &nacosRequests{seconds: seconds, desc: prometheus.NewDesc("grpc_server_requests_seconds",
 		"Count and total duration of gRPC requests in seconds, by request type and outcome.", []string{"requestClass", "success", "errorCode"}, nil)}
 }
