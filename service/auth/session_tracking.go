@@ -39,7 +39,7 @@ func (s *sessionTracker) recordUse(c ConsoleSession, address, agent string, now 
 			known.Expires = c.Expires
 		}
 		if known.Address != address || known.Agent != agent {
-			known.Address, known.Agent = address, strings.ToValidUTF8(agent, "")
+			known.Address, known.Agent = address, strings.Clone(strings.ToValidUTF8(agent, ""))
 		}
 		return
 	}
@@ -47,7 +47,7 @@ func (s *sessionTracker) recordUse(c ConsoleSession, address, agent string, now 
 		s.recentlyUsed = map[string]*SeenSession{}
 	}
 	s.makeRoom(c.User, now)
-	s.recentlyUsed[c.ID] = &SeenSession{ConsoleSession: c, Address: address, Agent: strings.ToValidUTF8(agent, ""), Last: now}
+	s.recentlyUsed[c.ID] = &SeenSession{ConsoleSession: c, Address: address, Agent: strings.Clone(strings.ToValidUTF8(agent, "")), Last: now}
 }
 
 // makeRoom removes expired sessions and, if a limit is reached, the least recently used session.

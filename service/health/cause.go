@@ -92,7 +92,7 @@ func truncateLine(s string) string {
 	if len(s) > maxCauseBytes {
 		s = strings.ToValidUTF8(s[:maxCauseBytes], "") + "…"
 	}
-	return s
+	return strings.Clone(s) // a single word still shares memory with the response
 }
 
 // Cause explains why an instance is unhealthy or could not be checked. text is "" for a healthy

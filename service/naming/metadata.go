@@ -251,12 +251,35 @@ func (in *interner) parse(raw string) (*Metadata, error) {
 	if err != nil || m == nil {
 		return nil, err
 	}
+	if m.isPadded(raw) {
+		return m.clone(), nil
+	}
 	m.raw = raw
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.m[raw] = weak.Make(m)
 	runtime.AddCleanup(m, s.forget, raw)
 	return m, nil
+}
+
+// isPadded reports whether most of raw, from which m was parsed, is white space or repeated names.
+// The limit on metadata counts neither, so raw must not be retained.
+func (m *Metadata) isPadded(raw string) bool {
+	const slack, perPair, perByte = 256, 16, 6 // a JSON escape has six bytes
+	size := slack
+	for _, p := range m.pairs {
+		size += perPair + perByte*(len(p.Name)+len(p.Value))
+	}
+	return len(raw) > size
+}
+
+// clone returns a copy of m's entries that shares no memory with m.
+func (m *Metadata) clone() *Metadata {
+	pairs := make([]Pair, len(m.pairs))
+	for i, p := range m.pairs {
+		pairs[i] = Pair{strings.Clone(p.Name), strings.Clone(p.Value), p.Null}
+	}
+	return &Metadata{pairs: pairs}
 }
 
 // MetadataLength parses a metadata parameter and returns the total length of its names and values

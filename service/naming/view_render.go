@@ -2,6 +2,7 @@ package naming
 
 import (
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -55,10 +56,11 @@ func (v *View) response(q listQuery, consumer string, labels Labels) *Answer {
 	case v.Meta != nil && v.Meta.Selector.dependsOnConsumer():
 	case plain:
 		v.defaultResponse.Store(a)
-	case len(v.responses) < maxCachedResponses:
+	case len(v.responses) < maxCachedResponses && len(q.clusters) <= maxSubscriptionBytes:
 		if v.responses == nil {
 			v.responses = map[listQuery]*Answer{}
 		}
+		q.clusters = strings.Clone(q.clusters) // it shares memory with the request
 		v.responses[q] = a
 	}
 	return a
