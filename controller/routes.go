@@ -14,6 +14,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/doctor"
 	"github.com/pharos-registry/pharos/service/fleet"
@@ -27,6 +28,7 @@ type Options struct {
 	MaxUpload   int64             // limit on a multipart form, in bytes
 	Uploads     string            // temporary directory for large uploads
 	BodyTime    time.Duration     // total time that a client has to send a body
+	Memory      *conn.Memory      // the node's budget; if nil, the API gets a budget of its own
 	Off         middleware.Module // the module that the function mode disables; Core disables nothing
 	HSTS        bool              // send Strict-Transport-Security
 
@@ -105,12 +107,13 @@ func (a *API) middlewares() []middleware.Middleware {
 	mw = append(mw,
 		a.requireReady(),
 		delayOverLimit,
-		middleware.Parse(o.MaxBody, o.MaxUpload, o.BodyTime, o.Uploads),
+		middleware.BodyLimits{MaxForm: o.MaxBody, MaxUpload: o.MaxUpload, Timeout: o.BodyTime, Dir: o.Uploads, Memory: o.Memory, Guard: o.Guard}.Parse(),
 		perRoute(func(r *middleware.Route) middleware.Middleware { return r.Gate }),
 		middleware.Audit(o.Audit, o.Log),
 		o.Guard.LogHostMismatch(),
 		middleware.Console(),
 		o.Guard.Authorize(),
+		middleware.LeaveBacklog,
 		o.Guard.RejectCrossOrigin(),
 		rejectOverLimit,
 		perRoute(func(r *middleware.Route) middleware.Middleware { return r.Validate }),

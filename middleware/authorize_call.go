@@ -107,6 +107,20 @@ func (g *Guard) authenticateCall(ctx context.Context, mode Mode, c *Call) (strin
 	return user, err
 }
 
+// Recognizes reports whether a call's headers contain a valid token or the server identity. It
+// checks no permission, and only selects the caller's share of the memory budget.
+func (g *Guard) Recognizes(header func(name string) string) bool {
+	return g.hasServerIdentity(header) || g.hasValidToken(header)
+}
+
+func (g *Guard) hasValidToken(header func(name string) string) bool {
+	if token := (&Call{Header: header}).token(); token != "" {
+		return g.Holds(token)
+	}
+	password := header("password")
+	return auth.IsNamed(password) && g.Holds(password)
+}
+
 // Holds reports whether a named token is still valid. The check counts as a use of the token.
 func (g *Guard) Holds(token string) bool {
 	_, err := g.opts.Auth.Token(token)

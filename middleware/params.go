@@ -20,7 +20,8 @@ type Params struct {
 	Body []byte
 
 	files       []formFile
-	dropRepeats bool // Joined counts repetitions of one value once
+	fileBytes   int64 // the memory that files use
+	dropRepeats bool  // Joined counts repetitions of one value once
 }
 
 // formFile is an uploaded file and the name of its form field.
@@ -169,105 +170,31 @@ func (p *Params) reset() {
 	}
 	clear(p.pairs)
 	clear(p.files)
-	p.pairs, p.files, p.Body = p.pairs[:0], p.files[:0], nil
+	p.pairs, p.files, p.fileBytes, p.Body = p.pairs[:0], p.files[:0], 0, nil
 }
 
 // maxPreallocBytes is the largest Content-Length for which a buffer is allocated before the body
 // arrives.
 const maxPreallocBytes = 64 << 10
 
-// Parse returns the middleware that fills Request.Params.
-//
-// A form body is limited to maxBody bytes, unless the route sets a higher limit, and a multipart
-// form to maxUpload bytes. bodyTimeout limits the time to receive a body. Large files are stored in
-// dir.
-//
-// Concurrent forms share a memory budget of a few maximum-size bodies, and uploads share another. A
-// request that exceeds its budget fails with service.TooMany.
-func Parse(maxBody, maxUpload int64, bodyTimeout time.Duration, dir string) Middleware {
-	const (
-		maxLargeForms     = 4
-		maxLargeUploads   = 2
-		maxRouteBodyBytes = 64 << 20 // the largest Route.MaxBody that the budget allows for
-	)
-	var forms, files memoryBudget
-	forms.available.Store(maxLargeForms * max(maxBody, min(maxUpload, maxRouteBodyBytes)))
-	files.available.Store(maxLargeUploads * maxUpload)
-	return func(route *Route, next Handler) Handler {
-		maxBody, dropRepeats := max(maxBody, route.MaxBody), strings.HasPrefix(route.Path, "/v1/ns/")
-		return func(q *Request) (any, error) {
-			r := q.Gin.Request
-			q.Params.dropRepeats = dropRepeats
-			if err := q.Params.parseEncoded(r.URL.RawQuery); err != nil {
-				return nil, err
-			}
-			if r.Body == nil || r.Body == http.NoBody {
-				return next(q)
-			}
-			limits := bodyLimits{maxBody, maxUpload, bodyTimeout, dir}
-			if r.ContentLength >= 0 && r.ContentLength <= unmeteredBytes { // Small bodies bypass the budgets.
-				if err := q.Params.parseBody(q, &limits); err != nil {
-					return nil, err
-				}
-				return next(q)
-			}
-			done, err := receiveBody(q, &limits, &forms, &files)
-			defer done() // The budget also covers the handler's own reads.
-			if err != nil {
-				return nil, err
-			}
-			return next(q)
-		}
+// setBodyDeadline starts the timeout for receiving the body. Setting the deadline fails only without
+// a real connection, as in tests. net/http clears the deadline before the next request. After a
+// failed read, it must remain set, or net/http would wait for the rest of the body.
+func setBodyDeadline(q *Request, l *BodyLimits) {
+	wait := l.Timeout
+	if n := q.Gin.Request.ContentLength; isMultipart(q.Header("Content-Type")) && n <= l.MaxUpload {
+		wait += time.Duration(max(n, 0)/minUploadRate) * time.Second
 	}
-}
-
-// receiveBody parses a large body, and charges it to the forms or the files budget. The caller must
-// call done after the handler returns, even if err is not nil.
-func receiveBody(q *Request, limits *bodyLimits, forms, files *memoryBudget) (done func(), err error) {
-	r, body := q.Gin.Request, &q.body
-	upload := isMultipart(q.Header("Content-Type"))
-	*body = meteredBody{ReadCloser: r.Body, budget: forms}
-	if upload {
-		body.budget = files
-	}
-	r.Body = body
-	done = func() {
-		body.release()
-		r.Body = body.ReadCloser
-		*body = meteredBody{}
-	}
-	err = q.Params.parseBody(q, limits)
-	if !upload {
-		body.release() // Release early, so that a long poll does not hold the budget.
-	}
-	if body.exhausted { // Override the parser's error.
-		err = errBodyBudgetExhausted
-	}
-	return done, err
-}
-
-// bodyLimits holds the size limits, in bytes, and the timeout for receiving a body.
-type bodyLimits struct {
-	maxFormBytes, maxUploadBytes int64
-	timeout                      time.Duration
-	dir                          string // directory for large uploads
+	_ = http.NewResponseController(q.Gin.Writer).SetReadDeadline(time.Now().Add(wait))
 }
 
 // parseBody sets the read deadline and, if the body is a form, adds its parameters.
-func (p *Params) parseBody(q *Request, l *bodyLimits) error {
+func (p *Params) parseBody(q *Request, l *BodyLimits) error {
 	r := q.Gin.Request
-	// Setting the deadline fails only without a real connection, as in tests. net/http clears the
-	// deadline before the next request. After a failed read, it must remain set, or net/http would
-	// wait for the rest of the body.
-	conn := http.NewResponseController(q.Gin.Writer)
-	wait := l.timeout
-	if isMultipart(q.Header("Content-Type")) && r.ContentLength <= l.maxUploadBytes {
-		wait += time.Duration(max(r.ContentLength, 0)/minUploadRate) * time.Second
-	}
-	_ = conn.SetReadDeadline(time.Now().Add(wait))
+	setBodyDeadline(q, l)
 	switch {
 	case isForm(q.Header("Content-Type")):
-		body, err := readBody(r, l.maxFormBytes)
+		body, err := readBody(r, l.MaxForm)
 		if err != nil {
 			return err
 		}
@@ -283,7 +210,7 @@ func (p *Params) parseBody(q *Request, l *bodyLimits) error {
 	default: // The handler reads the body, under the same deadline.
 		return nil
 	}
-	_ = conn.SetReadDeadline(time.Time{}) // Otherwise, a long poll would mistake the timeout for a disconnect.
+	_ = http.NewResponseController(q.Gin.Writer).SetReadDeadline(time.Time{}) // Otherwise, a long poll would mistake the timeout for a disconnect.
 	return nil
 }
 
@@ -317,14 +244,22 @@ func readBody(r *http.Request, limit int64) ([]byte, error) {
 	return body, nil
 }
 
+// maxSharedBytes is the size of the largest query or form whose parameters all share its memory.
+const maxSharedBytes = 1 << 10
+
 // parseEncoded adds the parameters in the URL-encoded string s. Like Tomcat, it skips pairs that
-// cannot be decoded.
+// cannot be decoded. It copies the short pairs of a long s, so that a stored value does not keep
+// the request in memory.
 func (p *Params) parseEncoded(s string) error {
+	total := len(s)
 	for s != "" {
 		var part string
 		part, s, _ = strings.Cut(s, "&")
 		if part == "" {
 			continue
+		}
+		if total > maxSharedBytes && len(part) < total/2 {
+			part = strings.Clone(part)
 		}
 		name, value, _ := strings.Cut(part, "=")
 		name, ok := unescape(name)

@@ -54,7 +54,7 @@ func LimitRate(l *fleet.Limiter) (delay, reject Middleware) {
 			if err == nil || !q.exceedsRate(l) {
 				return v, err
 			}
-			q.Params.reset() // Release the body.
+			q.ReleaseBody()
 			timer := time.NewTimer(fleet.OverLimitDelay)
 			defer timer.Stop()
 			select {

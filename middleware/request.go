@@ -37,10 +37,10 @@ type Request struct {
 	// for the audit log.
 	Before, After string
 
-	rate    rateVerdict // set by LimitRate
-	reply   Raw         // storage for Reply
-	scratch [96]byte    // storage for Scratch
-	body    meteredBody // wraps a large body while the request is served
+	rate    rateVerdict  // set by LimitRate
+	reply   Raw          // storage for Reply
+	scratch [96]byte     // storage for Scratch
+	body    *meteredBody // nil unless the body is charged to the memory budget
 
 	anonymous        bool    // a WhoAmI request without credentials, which is not audited
 	access           *Access // the required permission; set by Authorize
@@ -120,7 +120,7 @@ func (q *Request) Header(canonical string) string {
 func (q *Request) ClientIP() string {
 	if v := q.Header("X-Forwarded-For"); v != "" {
 		first, _, _ := strings.Cut(v, ",")
-		return strings.TrimSpace(first)
+		return strings.Clone(strings.TrimSpace(first))
 	}
 	if v := q.Header("X-Real-Ip"); v != "" {
 		return v
@@ -159,6 +159,11 @@ func Serve(r *Route, h Handler, observe func(status int, since time.Time)) gin.H
 	return func(c *gin.Context) {
 		q, _ := pool.Get().(*Request)
 		q.reset(c)
+		defer func() { // also if the Dialect panics
+			q.ReleaseBody()
+			q.Gin, q.reply = nil, Raw{}
+			pool.Put(q)
+		}()
 		v, err := h(q)
 		if _, ok := v.(Answered); !ok || err != nil {
 			r.Dialect(q, v, err)
@@ -168,8 +173,5 @@ func Serve(r *Route, h Handler, observe func(status int, since time.Time)) gin.H
 				observe(c.Writer.Status(), q.Arrived)
 			}
 		}
-		q.Gin, q.reply = nil, Raw{}
-		q.Params.reset()
-		pool.Put(q)
 	}
 }

@@ -17,6 +17,10 @@ import (
 // memory.
 const maxInMemoryUpload = 1 << 20
 
+// maxInMemoryFiles limits the bytes in the small files of one form. No endpoint reads more than one
+// file.
+const maxInMemoryFiles = 4 * maxInMemoryUpload
+
 // Upload is a file from a multipart form. It is valid only until the request completes.
 type Upload struct {
 	io.ReaderAt
@@ -67,21 +71,21 @@ func isMultipart(contentType string) bool {
 	return strings.HasPrefix(contentType, "multipart/form-data")
 }
 
-// parseMultipart adds the fields and files of a multipart form. l.maxUploadBytes limits the whole
-// body, and l.maxFormBytes limits the total size of the non-file fields.
-func (p *Params) parseMultipart(r *http.Request, l *bodyLimits) error {
+// parseMultipart adds the fields and files of a multipart form. l.MaxUpload limits the whole
+// body, and l.MaxForm limits the total size of the non-file fields.
+func (p *Params) parseMultipart(r *http.Request, l *BodyLimits) error {
 	tooLarge := func() error {
-		return service.Errorf(service.TooLarge, "the request body is larger than %d bytes; raise pharos.limits.upload to allow larger uploads", l.maxUploadBytes)
+		return service.Errorf(service.TooLarge, "the request body is larger than %d bytes; raise pharos.limits.upload to allow larger uploads", l.MaxUpload)
 	}
-	if r.ContentLength > l.maxUploadBytes {
+	if r.ContentLength > l.MaxUpload {
 		return tooLarge()
 	}
-	r.Body = http.MaxBytesReader(nil, r.Body, l.maxUploadBytes)
+	r.Body = http.MaxBytesReader(nil, r.Body, l.MaxUpload)
 	m, err := r.MultipartReader()
 	if err != nil {
 		return service.Wrap(service.BadParam, err, "failed to read the multipart form")
 	}
-	for remaining := l.maxFormBytes; ; {
+	for remaining := l.MaxForm; ; {
 		part, err := m.NextPart()
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -91,7 +95,7 @@ func (p *Params) parseMultipart(r *http.Request, l *bodyLimits) error {
 		}
 		if err == nil {
 			var n int64
-			n, err = p.addPart(part, remaining, l.dir)
+			n, err = p.addPart(part, remaining, l.Dir)
 			remaining -= n
 		}
 		_, over := errors.AsType[*http.MaxBytesError](err)
@@ -113,17 +117,30 @@ func (p *Params) parseMultipart(r *http.Request, l *bodyLimits) error {
 // addPart adds one field or file, and returns the bytes that count toward the form limit, which is
 // 0 for a file. remaining is the unused part of that limit.
 func (p *Params) addPart(part *multipart.Part, remaining int64, dir string) (int64, error) {
+	name := strings.Clone(part.FormName()) // It shares memory with the part's header.
 	if part.FileName() != "" {
-		u, err := receiveUpload(part, dir)
-		if err == nil {
-			p.files = append(p.files, formFile{part.FormName(), u})
-		}
-		return 0, err
+		return 0, p.addFile(name, part, dir)
 	}
+	remaining -= int64(len(name))
 	data, err := io.ReadAll(io.LimitReader(part, remaining+1))
 	if err == nil && int64(len(data)) > remaining {
 		err = service.Errorf(service.TooLarge, "the form fields of the request exceed the size limit; see pharos.limits.body")
 	}
-	p.pairs = append(p.pairs, param{part.FormName(), string(data)})
-	return int64(len(data)), err
+	p.pairs = append(p.pairs, param{name, string(data)})
+	return int64(len(name) + len(data)), err
+}
+
+func (p *Params) addFile(name string, content io.Reader, dir string) error {
+	u, err := receiveUpload(content, dir)
+	if err != nil {
+		return err
+	}
+	p.files = append(p.files, formFile{name, u})
+	if p.fileBytes += int64(len(name)); u.tempFile == nil {
+		p.fileBytes += u.size
+	}
+	if p.fileBytes > maxInMemoryFiles {
+		return service.Errorf(service.TooLarge, "the request has too many files; upload one file at a time")
+	}
+	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/stall"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service/bundle"
 	"github.com/pharos-registry/pharos/service/doctor"
 	"github.com/pharos-registry/pharos/service/egress"
@@ -36,6 +37,7 @@ type env struct {
 	network  peer.Transport
 	egress   egress.Rule    // restricts outgoing connections made on behalf of clients
 	limiter  *fleet.Limiter // counts and limits each client's HTTP and gRPC requests
+	memory   *conn.Memory   // limits the HTTP and gRPC requests in progress
 	inputs   inputs         // built from the settings by the startup checks
 
 	retention *retention.Clock // the clock for deleting old data
@@ -57,6 +59,7 @@ type env struct {
 func newEnv(set *settings.Settings, o *Options) *env {
 	e := &env{settings: *set, loaded: o.Loaded, version: o.Version, metrics: prometheus.NewRegistry(), network: o.Network}
 	e.log, e.level = e.warnings.Tee(o.Log), cmp.Or(o.Level, new(slog.LevelVar))
+	e.memory = conn.NewMemory(doctor.UsableMemory(), set.Limits.Upload)
 	if e.network == nil {
 		e.network = peer.TCP{}
 	}

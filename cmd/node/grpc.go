@@ -66,6 +66,7 @@ func (p *rpcPart) open(t *tlsPart) error {
 		MaxMetadata:  p.env.settings.Naming.MaxMetadataLength,
 		NoParamCheck: !p.env.settings.Naming.ParamCheck,
 		AckTimeout:   p.env.settings.Naming.PushTimeout, Leave: min(grpcLeaveTimeout, p.env.settings.Limits.Drain),
+		Memory: p.env.memory, RequestTimeout: p.env.settings.Limits.BodyTimeout,
 		KeepAliveTime: set.KeepAliveTime, KeepAliveTimeout: set.KeepAliveTimeout, PermitKeepAlive: set.PermitKeepAlive,
 	}
 	if p.cluster.members != nil {

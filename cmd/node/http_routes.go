@@ -42,6 +42,7 @@ func (n *Node) openAPI() (err error) {
 		MaxUpload:   set.Limits.Upload,
 		Uploads:     set.Data.Dir,
 		BodyTime:    set.Limits.BodyTimeout,
+		Memory:      n.env.memory,
 		Off:         disabledModule(set.Server),
 		HSTS:        n.tls.httpConfig != nil,
 		Ready:       n.checkModuleReady,

@@ -76,10 +76,13 @@ func (n *Node) startHTTPServer(ctx context.Context, g *errgroup.Group, l net.Lis
 	srv := &http.Server{
 		Handler:           n.withAccessLog(h),
 		ReadHeaderTimeout: limits.HeaderTimeout,
+		ReadTimeout:       limits.HeaderTimeout + limits.BodyTimeout, // for a body that no route reads
 		IdleTimeout:       limits.IdleTimeout,
 		MaxHeaderBytes:    limits.Header,
+		HTTP2:             conn.HTTP2(),
 		ConnContext:       conn.WithConn,
 		ConnState: func(c net.Conn, s http.ConnState) {
+			n.env.memory.TrackHeaders(c, s)
 			if s == http.StateClosed {
 				n.config.service.Lags().Closed(c.RemoteAddr().String())
 			}

@@ -39,7 +39,7 @@ func (l *Limits) keys() []settingDef {
 			doc: "Maximum combined size of an HTTP request line and its headers.", value: sizeInt(&l.Header, 4<<10, 1<<20),
 		},
 		{name: "pharos.limits.header-timeout", doc: "Timeout for reading the headers of an HTTP request, in seconds.", value: seconds(&l.HeaderTimeout, 100*time.Millisecond, time.Hour)},
-		{name: "pharos.limits.body-timeout", doc: "Timeout for reading the body of an HTTP request, in seconds.", value: seconds(&l.BodyTimeout, 100*time.Millisecond, time.Hour)},
+		{name: "pharos.limits.body-timeout", doc: "Timeout for reading the body of an HTTP request or a gRPC message, in seconds. It also limits how long a large request waits for memory.", value: seconds(&l.BodyTimeout, 100*time.Millisecond, time.Hour)},
 		{name: "pharos.limits.idle-timeout", doc: "Time after which an idle HTTP connection is closed, in seconds.", value: seconds(&l.IdleTimeout, 100*time.Millisecond, 24*time.Hour)},
 		{name: "pharos.limits.drain", doc: "Grace period for in-flight requests at shutdown, in seconds.", value: seconds(&l.Drain, 0, time.Hour)},
 		{

@@ -141,6 +141,12 @@ func (s *Configs) handleQuery(ctx context.Context, c *Call, r *configQueryReques
 		return nil, &RefusalError{Code: codeInternal, Msg: m + " is missing", Fields: noConfigResponse{}}
 	}
 	k := r.key()
+	// Wait before the content is loaded. A cached response is shared, and needs no memory.
+	if size := s.config.Cache().Get(k).MaxSize(); size > maxCachedContent {
+		if err := c.stream.Reserve(size); err != nil {
+			return nil, err
+		}
+	}
 	v, err := s.config.ReadAs(ctx, k, c.Conn.viewer, string(r.Tag))
 	if err != nil {
 		return nil, err

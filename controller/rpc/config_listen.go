@@ -122,7 +122,7 @@ func (s *Configs) handleListen(ctx context.Context, c *Call, r *listenRequest) (
 				changed = append(changed, x)
 			}
 			if existed { // a new listener does not count as outdated
-				lags.Told(client.client, k, string(x.MD5))
+				lags.Told(client.client, k, truncateLabel(string(x.MD5)))
 			}
 		case lags.Any():
 			lags.Caught(client.client, k)

@@ -111,7 +111,7 @@ func (c *configClient) setFetched(n configName, md5 string) bool {
 func (c *configClient) addListener(x *listenContext, user unique.Handle[string]) (existed, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	n, md5 := x.name(), string(x.MD5)
+	n, md5 := x.name(), truncateLabel(string(x.MD5))
 	if w := c.listeners[n]; w != nil {
 		w.clientMD5.Store(&md5)
 		w.fetchedMD5.Store(nil)

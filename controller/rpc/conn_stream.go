@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
@@ -17,6 +18,8 @@ const (
 var (
 	errRejected   = errors.New("the client rejected the message")
 	errSuperseded = errors.New("superseded by a newer message")
+
+	errTooManyValues = errors.New("the message has too many JSON values")
 )
 
 // Limits on the labels stored per connection: their number, and the bytes in each key and value.
@@ -51,6 +54,9 @@ func (t *transport) ServeMessage(stream *h2grpc.Stream, message []byte) error {
 	if err != nil {
 		return err
 	}
+	if p.DecodingCost() > maxStreamMessageCost {
+		return errTooManyValues
+	}
 	if p.Type == typeSetup {
 		if !t.handleSetup(stream, &p) {
 			stream.End()
@@ -84,6 +90,8 @@ func (t *transport) handleSetup(stream *h2grpc.Stream, p *Payload) bool {
 		if c = t.newConn(stream, p, &r); !s.register(c) {
 			return false
 		}
+		t.setupTimer.Stop()
+		t.chargeSetup(c)
 		if c.Module() == moduleAI {
 			s.o.Unsupported.AI(hostOf(c.Remote), c.describe())
 		}
@@ -124,7 +132,13 @@ func (t *transport) newConn(stream *h2grpc.Stream, p *Payload, r *setupRequest) 
 	return c
 }
 
-func truncateLabel(s string) string { return s[:min(len(s), maxLabelBytes)] }
+// truncateLabel limits s to maxLabelBytes. The result does not keep a longer s in memory.
+func truncateLabel(s string) string {
+	if len(s) <= maxLabelBytes {
+		return s
+	}
+	return strings.Clone(s[:maxLabelBytes])
+}
 
 // handleAck completes the push that p acknowledges, and ignores any other message. It disregards
 // p.Type because SDKs mix up the response types.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"log/slog"
-	"math"
 	"net"
 	"strconv"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/socket"
+	"github.com/pharos-registry/pharos/middleware/conn"
 )
 
 // Limits of a transport.
@@ -29,9 +29,8 @@ const (
 	// maxStreams limits the concurrent calls per connection; a client queues further calls. SDKs
 	// make a few hundred concurrent calls.
 	maxStreams = 1024
-	// minBuffered is the least that a connection may buffer in each direction, in bytes. The limit
-	// is higher if four messages of the largest size need more.
-	minBuffered = 64 << 20
+	// setupTimeout is how long a connection may stay open without a setup request.
+	setupTimeout = 30 * time.Second
 )
 
 // transportConfig returns the configuration of the HTTP/2 server. A keepalive option that is zero
@@ -39,8 +38,8 @@ const (
 func (s *Server) transportConfig() h2grpc.Config {
 	config := h2grpc.Config{
 		UnaryMethod: "/Request/request", StreamMethod: "/BiRequestStream/requestBiStream", NewHandler: s.newTransport,
-		MaxStreams: maxStreams, MaxMessage: s.o.MaxMessage, MaxBuffered: max(minBuffered, 4*min(s.o.MaxMessage, math.MaxInt/4)),
-		HandshakeTimeout: handshakeTimeout, WriteTimeout: writeTimeout,
+		MaxStreams: maxStreams, MaxMessage: s.o.MaxMessage, Memory: cmp.Or(s.o.Memory, conn.NewMemory(0, 0)),
+		HandshakeTimeout: handshakeTimeout, WriteTimeout: writeTimeout, RequestTimeout: cmp.Or(s.o.RequestTimeout, time.Minute),
 		KeepAliveTime:    max(cmp.Or(s.o.KeepAliveTime, 2*time.Hour), time.Second),
 		KeepAliveTimeout: cmp.Or(s.o.KeepAliveTimeout, 20*time.Second),
 		MinPingInterval:  cmp.Or(s.o.PermitKeepAlive, 5*time.Minute),
@@ -68,6 +67,7 @@ type transport struct {
 	id     string
 	remote string // the socket's remote host:port
 
+	setupTimer      *time.Timer  // closes the connection after setupTimeout
 	firstEarlyCheck atomic.Int64 // time of the first health check before setup, in Unix ms
 
 	mu     sync.Mutex // guards the following fields
@@ -77,7 +77,7 @@ type transport struct {
 
 func (s *Server) newTransport(c *h2grpc.Conn) h2grpc.Handler {
 	remote := c.RemoteAddr().String()
-	return &transport{http2: c, server: s, id: s.nextID(remote, time.Now()), remote: remote}
+	return &transport{http2: c, server: s, id: s.nextID(remote, time.Now()), remote: remote, setupTimer: time.AfterFunc(setupTimeout, c.Close)}
 }
 
 // client returns the Conn registered on t, or nil.
@@ -93,6 +93,7 @@ func (t *transport) closeAfterGrace() { time.AfterFunc(closeGracePeriod, t.http2
 // Closed implements h2grpc.Handler. It unregisters the client, regardless of which side closed the
 // connection.
 func (t *transport) Closed(reason string) {
+	t.setupTimer.Stop()
 	t.mu.Lock()
 	c := t.conn
 	t.closed = true

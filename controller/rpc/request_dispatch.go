@@ -95,7 +95,10 @@ func (s *Server) dispatch(ctx context.Context, t *Type, c *Call) (any, error) {
 	if !t.inMemory {
 		c.stream.Detach()
 	}
-	var err error
+	err := c.reserveDecoding()
+	if err != nil {
+		return nil, err
+	}
 	if c.request, err = t.parse(p.Body); err != nil {
 		return nil, err
 	}
@@ -140,6 +143,11 @@ func (s *Server) invoke(ctx context.Context, c *Call) (v any, err error) {
 	if err := s.checkModuleReady(t); err != nil {
 		return nil, err
 	}
+	if t.Access.Action == middleware.Read { // the response may be large
+		if err := c.stream.Reserve(0); err != nil {
+			return nil, err
+		}
+	}
 	return t.handler(ctx, c, c.request)
 }
 
@@ -154,6 +162,7 @@ func (c *Call) authorize(ctx context.Context, g *middleware.Guard, r auth.Resour
 func (c *Call) authorizeCall(ctx context.Context, g *middleware.Guard, call *middleware.Call) (err error) {
 	if c.User, err = g.Admit(ctx, call); err == nil {
 		c.Conn.tokens.Add(call.Named)
+		c.transport.http2.Memory.Trust()
 	}
 	return c.rate.apply(c.Conn.server.o.Limiter, c, err)
 }

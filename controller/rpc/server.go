@@ -17,6 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/doctor"
 	"github.com/pharos-registry/pharos/service/fleet"
@@ -72,6 +73,9 @@ type Options struct {
 
 	Drained    *atomic.Bool // while true, new connections are closed; may be nil
 	Evacuating *atomic.Bool // while true, new connections are closed; set by the node itself rather than an operator; may be nil
+
+	Memory         *conn.Memory  // the node's budget; if nil, the server gets a budget of its own
+	RequestTimeout time.Duration // limits the time to receive a request; 0 means one minute
 
 	MaxMessage       int           // limit on a received message, in bytes
 	MaxMetadata      int           // limit on one instance's metadata, in characters

@@ -3,6 +3,8 @@
 // A [Budget] limits the number of open connections across listeners. The connections that it
 // accepts also avoid most of the system calls that net/http makes around each request. [Pulse] and
 // [HungUp] together detect requests whose clients gave up while the process was paused.
+//
+// [Memory] limits the bytes that the requests and responses on all connections hold.
 package conn
 
 import (
@@ -124,6 +126,7 @@ type countedConn struct {
 
 	listener *limitedListener
 	once     sync.Once
+	headers  headerMeter
 }
 
 // Socket returns the underlying connection, without the optimizations for net/http. The caller must

@@ -196,3 +196,17 @@ func sameContent(a, b *Item) bool {
 	return slices.EqualFunc(a.grays, b.grays, func(x, y grayEntry) bool { return x.Gray == y.Gray && x.MD5 == y.MD5 && x.storedRule == y.storedRule }) &&
 		(a.Formal == nil) == (b.Formal == nil) && (a.Formal == nil || a.Formal.MD5 == b.Formal.MD5)
 }
+
+// MaxSize returns the size in bytes of the config's largest version. The item may be nil.
+func (it *Item) MaxSize() (size int) {
+	if it == nil {
+		return 0
+	}
+	if it.Formal != nil {
+		size = it.Formal.Size
+	}
+	for i := range it.grays {
+		size = max(size, it.grays[i].Size)
+	}
+	return size
+}

@@ -89,3 +89,11 @@ func TestCgroupLimit(t *testing.T) {
 		"sys/fs/cgroup/a/memory.max":     {Data: []byte("100\n")},
 	}), 100)
 }
+
+func TestUsableMemory(t *testing.T) {
+	root := fstest.MapFS{"proc/meminfo": {Data: []byte("MemTotal:       2 kB\nMemFree: 1 kB\n")}}
+	st.Equal(t, "the machine's memory", usableMemory(root), 2048)
+	root["proc/self/cgroup"] = &fstest.MapFile{Data: []byte("4:memory:/a/b\n1:cpu:/\n")}
+	root["sys/fs/cgroup/memory/a/memory.limit_in_bytes"] = &fstest.MapFile{Data: []byte("100\n")}
+	st.Equal(t, "the limit of cgroup v1", usableMemory(root), 100)
+}

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io/fs"
 	"math"
 	"os"
@@ -101,10 +102,31 @@ func (list *Findings) Load(node string, open, maxOpen int) {
 	if open > maxOpen-maxOpen*3/10 { // a single port may be limited to 80% of the total
 		list.Add("connections_high", node, "open", strconv.Itoa(open), "limit", strconv.Itoa(maxOpen))
 	}
-	limit := min(cgroupMemoryLimit(os.DirFS("/")), uint64(max(debug.SetMemoryLimit(-1), 0)))
+	limit := memoryLimit(os.DirFS("/"))
 	if used := ops.ProcessMemory(); used > limit/10*9 {
 		list.Add("memory_high", node, "used", formatMegabytes(used), "limit", formatMegabytes(limit))
 	}
+}
+
+// UsableMemory returns the lowest of the container's memory limit, GOMEMLIMIT and the machine's
+// memory, in bytes. It returns 0 if none of them is known.
+func UsableMemory() int64 { return usableMemory(os.DirFS("/")) }
+
+func usableMemory(root fs.FS) int64 {
+	limit := memoryLimit(root)
+	info, _ := fs.ReadFile(root, "proc/meminfo") // Linux only
+	var kilobytes uint64
+	if _, err := fmt.Sscanf(string(info), "MemTotal: %d", &kilobytes); err == nil {
+		limit = min(limit, kilobytes<<10)
+	}
+	if limit >= math.MaxInt64 {
+		return 0
+	}
+	return int64(limit)
+}
+
+func memoryLimit(root fs.FS) uint64 {
+	return min(cgroupMemoryLimit(root), uint64(max(debug.SetMemoryLimit(-1), 0)))
 }
 
 // cgroupMemoryLimit returns the lowest memory limit of this process's cgroup and its ancestors, in
@@ -112,9 +134,16 @@ func (list *Findings) Load(node string, open, maxOpen int) {
 func cgroupMemoryLimit(root fs.FS) uint64 {
 	files := []string{"memory/memory.limit_in_bytes", "memory.max"} // cgroup v1 and v2, as seen inside a container
 	own, _ := fs.ReadFile(root, "proc/self/cgroup")                 // Linux only
-	_, dir, _ := strings.Cut(string(own), "0::")
-	for dir = strings.TrimSpace(dir); len(dir) > 1; dir = path.Dir(dir) {
-		files = append(files, dir+"/memory.max")
+	for line := range strings.Lines(string(own)) {
+		dir, ok := strings.CutPrefix(line, "0::")
+		base, name := "", "memory.max"
+		if !ok {
+			_, dir, _ = strings.Cut(line, ":memory:")
+			base, name = "memory", "memory.limit_in_bytes"
+		}
+		for dir = strings.TrimSpace(dir); len(dir) > 1; dir = path.Dir(dir) {
+			files = append(files, path.Join(base, dir, name))
+		}
 	}
 	limit := uint64(math.MaxUint64)
 	for _, name := range files {

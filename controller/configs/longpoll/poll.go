@@ -346,6 +346,7 @@ func (h *handler) wait(q *middleware.Request, p *poll, entries []listenEntry, ti
 	if changed := p.subscribe(entries, fixed); len(changed) > 0 {
 		return p.response(changed), nil
 	}
+	q.ReleaseBody()
 	t := time.NewTimer(timeout)
 	defer t.Stop()
 	select {

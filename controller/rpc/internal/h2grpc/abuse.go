@@ -14,6 +14,14 @@ const (
 	overheadPerSecond  = 500
 	overheadPerMessage = 4   // frames granted for each message that is sent
 	bytesPerOverhead   = 256 // sending this many bytes grants another frame
+
+	// Each call earns in advance the frames that cancel it. Calls that time out are then no flood,
+	// however many there are.
+	overheadPerCall   = 3
+	maxOverheadCredit = 5000
+	// minDiscardedData is the size from which a DATA frame for a reset stream is not overhead. A
+	// client may have a whole window of them in flight.
+	minDiscardedData = 1 << 10
 )
 
 // maxPingStrikes is how many early pings are tolerated between two responses, as in gRFC A8.
@@ -40,7 +48,7 @@ var (
 // abuseGuard detects a client that makes the server work without making calls. The zero value has
 // a full budget.
 type abuseGuard struct {
-	spent    int // overhead frames that have not been paid off
+	spent    int // overhead frames that have not been paid off; negative for credit
 	refilled time.Time
 
 	lastPing    time.Time
@@ -50,7 +58,7 @@ type abuseGuard struct {
 // charge records an overhead frame, and returns an error if the budget is exhausted.
 func (g *abuseGuard) charge(now time.Time) error {
 	if elapsed := now.Sub(g.refilled); elapsed >= time.Second {
-		g.spent = max(0, g.spent-overheadPerSecond*int(min(elapsed, time.Minute)/time.Second))
+		g.spent = max(min(g.spent, 0), g.spent-overheadPerSecond*int(min(elapsed, time.Minute)/time.Second))
 		g.refilled = now
 	}
 	if g.spent++; g.spent > overheadBurst {
@@ -59,13 +67,15 @@ func (g *abuseGuard) charge(now time.Time) error {
 	return nil
 }
 
+func (g *abuseGuard) earn(frames int) { g.spent = max(-maxOverheadCredit, g.spent-frames) }
+
 // recordSent records that n bytes of response data were sent, which entitles the client to more
 // overhead frames and to an immediate ping.
 func (g *abuseGuard) recordSent(n int, endsMessage bool) {
 	if endsMessage {
-		g.spent -= overheadPerMessage
+		g.earn(overheadPerMessage)
 	}
-	g.spent = max(0, g.spent-n/bytesPerOverhead)
+	g.earn(n / bytesPerOverhead)
 	g.lastPing, g.pingStrikes = time.Time{}, 0
 }
 

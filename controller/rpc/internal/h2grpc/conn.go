@@ -24,8 +24,8 @@ const (
 )
 
 const (
-	// receiveWindow is the flow control window of the connection and of each stream. It is fixed,
-	// as in Nacos.
+	// receiveWindow is the flow control window of the connection, and of a stream that may send a
+	// large message. It is fixed, as in Nacos.
 	receiveWindow = 1 << 20
 	// maxHeaderSize limits the decoded headers of a request, in bytes.
 	maxHeaderSize = 64 << 10
@@ -38,6 +38,8 @@ var ErrClosed = errors.New("the stream is closed")
 
 // Conn is a client's HTTP/2 connection.
 type Conn struct {
+	Memory Meter
+
 	server    *Server
 	config    *Config
 	handler   Handler
@@ -49,7 +51,7 @@ type Conn struct {
 	decoder *hpack.Decoder
 
 	mu        sync.Mutex   // guards the following fields, and those of each Stream
-	writable  sync.Cond    // signaled when a stream's queue shrinks or the stream ends
+	writable  sync.Cond    // signaled when a stream's queue shrinks, or a stream or call ends
 	socket    *socket.Conn // set once, after Config.Handshake
 	started   bool         // the client has sent its first SETTINGS frame
 	closed    bool
@@ -64,7 +66,10 @@ type Conn struct {
 	inline       *Stream // the call whose handler is running on the reader
 	untimed      *Stream // a stream whose deadline has no timer yet
 
-	requestBytes int // bytes held for incomplete and running requests
+	expiryTimer *time.Timer // runs expireRequests
+	slotsStuck  bool        // awaitSlot has timed out, and no slot has been free since
+
+	requestBytes int // bytes held for requests without a reservation
 	unrefunded   int // received bytes that have not been returned to the client's window
 	lastRead     time.Time
 	pingSent     time.Time // when the server last sent a keepalive ping
@@ -83,7 +88,7 @@ func newConn(s *Server, accepted net.Conn) *Conn {
 		server: s, config: &s.config, accepted: accepted, decoder: hpack.NewDecoder(headerTableSize, nil),
 		streams: map[uint32]*Stream{}, window: defaultWindow, initialWindow: defaultWindow,
 	}
-	c.writable.L = &c.mu
+	c.writable.L, c.Memory.conn = &c.mu, c
 	return c
 }
 
@@ -182,6 +187,9 @@ func (c *Conn) closeWith(code http2.ErrCode, reason string) {
 	for _, s := range c.streams {
 		s.close()
 	}
+	stopTimer(&c.expiryTimer)
+	c.Memory.update()
+	c.writable.Broadcast()
 	if c.socket == nil {
 		c.mu.Unlock()
 		c.closeSocket()

@@ -20,9 +20,11 @@
 //
 //   - A stream counts against Config.MaxStreams until its handler returns, even if the client has
 //     reset it. Rapid resets therefore cannot start more handlers (CVE-2023-44487).
-//   - Config.MaxBuffered limits both the request bytes and the response bytes that a connection
-//     holds. Memory is allocated as data arrives, not when a message announces its length.
-//   - Frames that carry no request data are charged to a budget, which time and responses refill.
+//   - Large requests and responses wait for room in Config.Memory. A request waits under its
+//     stream's flow control, and a response in [Stream.Reserve], so the reader keeps serving small
+//     calls. What a client can send without permission is charged to the budget's backlog.
+//   - A message that is incomplete after Config.RequestTimeout is reset.
+//   - Frames that carry no request data are charged to a budget, which time and calls refill.
 //     A client that exhausts it is disconnected (CVE-2019-9511 to CVE-2019-9518).
 //   - The wire size of a header block is limited, including empty CONTINUATION frames
 //     (CVE-2023-45288).
@@ -32,9 +34,10 @@
 //
 // Conn.mu guards a connection and all its streams. It is never held during I/O or a call to the
 // Handler. Server.mu guards the set of connections, and is never held together with Conn.mu.
+// The locks of the memory budget are taken after Conn.mu.
 //
 // # Files
 //
 // Read server.go and conn.go first. Then follow a call through read.go, frames.go, headers.go,
-// message.go, stream.go, write.go and encode.go.
+// message.go, memory.go, stream.go, write.go and encode.go.
 package h2grpc

@@ -54,12 +54,18 @@ func (f *frameBuffer) writeUint32(t http2.FrameType, id, value uint32) {
 	*f.data = binary.BigEndian.AppendUint32(*f.data, value)
 }
 
+// refund adds a count of bytes to a window of the client, and resets the count.
+func (f *frameBuffer) refund(id uint32, count *int) {
+	f.writeUint32(http2.FrameWindowUpdate, id, uint32(*count)) //nolint:gosec // a window plus at most one message
+	*count = 0
+}
+
 // writeSettings writes the server's preface.
 func (c *Conn) writeSettings() {
 	var payload []byte
 	for _, s := range []http2.Setting{
 		{ID: http2.SettingMaxConcurrentStreams, Val: uint32(c.config.MaxStreams)}, //nolint:gosec // a small constant
-		{ID: http2.SettingInitialWindowSize, Val: receiveWindow},
+		{ID: http2.SettingInitialWindowSize, Val: smallMessage},
 		{ID: http2.SettingMaxHeaderListSize, Val: maxHeaderSize},
 	} {
 		payload = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16(payload, uint16(s.ID)), s.Val)

@@ -76,7 +76,7 @@ func floods() []flood {
 		{name: "WINDOW_UPDATE", steps: 100_000, reason: overhead, step: func(c *rawClient) error { return c.WriteWindowUpdate(0, 1) }},
 		{name: "unknown frames", steps: 100_000, reason: overhead, step: func(c *rawClient) error { return c.WriteRawFrame(0xf0, 0, 0, nil) }},
 		{name: "empty DATA", steps: 100_000, reason: overhead, begin: openUnary, step: func(c *rawClient) error { return c.WriteData(1, false, nil) }},
-		{name: "unfinished messages", steps: maxStreams / 2, reads: true, step: func(c *rawClient) error {
+		{name: "unfinished messages without flow control", steps: maxStreams / 2, reads: true, reason: backlogFull, step: func(c *rawClient) error {
 			err := errors.Join(c.open(unaryMethod), c.WriteData(c.lastID, false, binary.BigEndian.AppendUint32([]byte{0}, maxMessage)))
 			for range maxMessage / 2 / len(frame) {
 				err = errors.Join(err, c.WriteData(c.lastID, false, frame))
@@ -98,7 +98,7 @@ func floods() []flood {
 // TestFloods checks that a hostile client gets a bounded share of memory and handlers, and that
 // another client is served throughout.
 func TestFloods(t *testing.T) {
-	const memoryLimit = maxBuffered + 3*maxMessage
+	const memoryLimit = poolSize + 3*maxMessage
 	for _, f := range floods() {
 		t.Run(f.name, func(t *testing.T) {
 			server := startTCP(t)

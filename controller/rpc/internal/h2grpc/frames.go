@@ -1,6 +1,7 @@
 package h2grpc
 
 import (
+	"encoding/binary"
 	"errors"
 
 	"golang.org/x/net/http2"
@@ -9,7 +10,7 @@ import (
 // This file handles received frames. All its methods run on the reader, with Conn.mu held. An error
 // closes the connection.
 
-// handleFrame returns the frame's stream if the handler must now be called for it.
+// handleFrame returns the frame's stream if it must now be admitted or served.
 func (c *Conn) handleFrame(frame http2.Frame) (ready *Stream, err error) {
 	if !c.started {
 		if f, ok := frame.(*http2.SettingsFrame); !ok || f.IsAck() {
@@ -90,10 +91,16 @@ func (c *Conn) handleData(f *http2.DataFrame) (*Stream, error) {
 	if c.isIdle(f.StreamID) {
 		return nil, errIdleStream
 	}
-	c.refundWindow(0, &c.unrefunded, f.Length)
+	// The connection's window never runs out, so a waiting stream blocks no other stream.
+	if c.unrefunded += int(f.Length); c.unrefunded >= receiveWindow/4 {
+		c.out.refund(0, &c.unrefunded)
+	}
 	s := c.streams[f.StreamID]
 	switch {
 	case s == nil && f.StreamID <= c.lastResetID: // the client may not have seen the reset yet
+		if f.Length >= minDiscardedData {
+			return nil, nil
+		}
 		return nil, c.abuse.charge(c.lastRead)
 	case s == nil, s.requestEnded:
 		return nil, c.rejectStream(f.StreamID, http2.ErrCodeStreamClosed)
@@ -102,6 +109,7 @@ func (c *Conn) handleData(f *http2.DataFrame) (*Stream, error) {
 	s.bodyLength += int64(len(data))
 	discard := s.status != nil || s.kind == plainHTTP
 	if !discard {
+		s.requestClaim.Progress(len(data))
 		if failure := s.assemble(data); failure != nil {
 			s.end(failure)
 		}
@@ -114,21 +122,33 @@ func (c *Conn) handleData(f *http2.DataFrame) (*Stream, error) {
 	if f.StreamEnded() {
 		return c.endRequest(s)
 	}
-	c.refundWindow(s.id, &s.unrefunded, f.Length)
-	if len(c.input.messages) > 0 {
+	if s.refundWindow(int(f.Length)) || len(c.input.messages) > 0 {
 		return s, nil
 	}
 	return nil, nil
 }
 
-// refundWindow adds n received bytes to a count, and returns them to the client's window once they
-// amount to a quarter of it. The window therefore never runs out at the server, and only limits the
-// data in flight. Config.MaxBuffered limits the data that is kept.
-func (c *Conn) refundWindow(id uint32, unrefunded *int, n uint32) {
-	if *unrefunded += int(n); *unrefunded >= receiveWindow/4 {
-		c.out.writeUint32(http2.FrameWindowUpdate, id, uint32(*unrefunded)) //nolint:gosec // less than receiveWindow
-		*unrefunded = 0
+// refundWindow returns n received bytes to the stream's window, in batches. It withholds them from
+// a large unary request that has no memory yet, and returns true if that memory must now be reserved.
+func (s *Stream) refundWindow(n int) (mustAdmit bool) {
+	s.unrefunded += n
+	switch {
+	case s.wide && s.unrefunded < receiveWindow/4, s.unrefunded < smallMessage/2:
+	case !s.wide && s.kind != unary:
+		s.widenWindow()
+	case !s.wide && s.isOpen() && s.prefixLen == prefixSize && binary.BigEndian.Uint32(s.prefix[1:]) > smallMessage:
+		return s.requestClaim == nil
+	default:
+		s.conn.out.refund(s.id, &s.unrefunded)
 	}
+	return false
+}
+
+// widenWindow raises the stream's window to receiveWindow.
+func (s *Stream) widenWindow() {
+	s.wide = true
+	s.unrefunded += receiveWindow - smallMessage
+	s.conn.out.refund(s.id, &s.unrefunded)
 }
 
 // endRequest handles the end of the client's side of a stream.
@@ -151,6 +171,14 @@ func (c *Conn) endRequest(s *Stream) (ready *Stream, err error) {
 		return s, c.abuse.charge(c.lastRead)
 	case s.status != nil:
 		return nil, c.abuse.charge(c.lastRead)
+	}
+	if s.admitted {
+		s.requestClaim.Watch(false)
+	} else { // the client has not waited for its window, so Stream.content waits instead
+		s.requestClaim.Release()
+	}
+	if c.responseBytes >= congestedBytes {
+		s.estimate = max(smallMessage, c.Memory.lastResponse)
 	}
 	s.running, c.inline = true, s
 	return s, nil

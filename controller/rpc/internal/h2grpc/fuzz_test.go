@@ -70,7 +70,7 @@ func FuzzFrames(f *testing.F) {
 			for ; len(steps) >= 3 && sendStep(c, steps[0], steps[1], steps[2]) == nil; steps = steps[3:] {
 				synctest.Wait()
 				calls, in, out := conn.Usage()
-				if calls < 0 || calls > maxStreams || in < 0 || in > maxBuffered || out < 0 || out > maxBuffered+3*maxMessage {
+				if calls < 0 || calls > maxStreams || in < 0 || in > poolSize || out < 0 || out > poolSize+3*maxMessage {
 					t.Fatalf("the connection has %d calls, %d request bytes and %d response bytes", calls, in, out)
 				}
 			}
@@ -81,6 +81,7 @@ func FuzzFrames(f *testing.F) {
 			if calls, in, out := conn.Usage(); calls != 0 || in != 0 || out != 0 || len(server.closed) != 1 {
 				t.Errorf("after %d calls to Closed: %d calls, %d request bytes and %d response bytes", len(server.closed), calls, in, out)
 			}
+			server.checkNoClaims(t)
 		})
 	})
 }

@@ -89,11 +89,13 @@ func (c *Conn) handleHeaders(f *http2.MetaHeadersFrame) (ready *Stream, err erro
 		return nil, c.rejectStream(f.StreamID, http2.ErrCodeFrameSize)
 	case !h.parse(f.Fields), f.HasPriority() && f.Priority.StreamDep == f.StreamID:
 		return nil, c.rejectStream(f.StreamID, http2.ErrCodeProtocol)
-	case c.activeCalls >= c.config.MaxStreams:
+	case !c.awaitSlot():
 		return nil, c.rejectStream(f.StreamID, http2.ErrCodeRefusedStream)
 	}
 	s := c.openStream(f.StreamID)
-	s.contentLength = h.contentLength
+	if s.contentLength = h.contentLength; h.path != c.config.StreamMethod || !h.isGRPC() {
+		s.startReceiving()
+	}
 	if failure := s.configure(&h); failure != nil {
 		s.end(failure)
 		if err := c.abuse.charge(c.lastRead); err != nil {
@@ -104,6 +106,35 @@ func (c *Conn) handleHeaders(f *http2.MetaHeadersFrame) (ready *Stream, err erro
 		return c.endRequest(s)
 	}
 	return nil, nil
+}
+
+// slotTimeout limits the wait for the handler of a canceled call.
+const slotTimeout = 3 * time.Second
+
+// awaitSlot reports whether the connection may start another call. A client cannot know that the
+// handlers of its canceled calls are still running, so the reader waits for one of them. It releases
+// c.mu in the meantime.
+func (c *Conn) awaitSlot() bool {
+	limit := c.config.MaxStreams
+	if c.activeCalls >= limit && len(c.streams) < limit && !c.slotsStuck {
+		timer := time.AfterFunc(slotTimeout, func() {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.slotsStuck = true
+			c.writable.Broadcast()
+		})
+		c.flushAndUnlock()
+		c.mu.Lock()
+		for c.activeCalls >= limit && !c.slotsStuck && !c.closed {
+			c.writable.Wait()
+		}
+		timer.Stop()
+	}
+	if c.activeCalls >= limit || c.closed {
+		return false
+	}
+	c.slotsStuck = false
+	return true
 }
 
 // configure sets up a new stream from its headers. It returns a status if the call is rejected.
@@ -134,9 +165,8 @@ func (s *Stream) configure(h *requestHeaders) *status {
 		c.startDeadlineTimer() // for the previous stream
 		s.deadline, c.untimed = c.lastRead.Add(timeout), s
 	}
-	if failure := s.reserve(h.size); failure != nil {
-		return failure
-	}
+	s.charge(h.size)
+	c.abuse.earn(overheadPerCall)
 	s.userAgent, s.metadata = h.userAgent, h.metadata
 	return nil
 }

@@ -16,18 +16,20 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
+	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
 const (
-	unaryMethod  = "/Test/unary"
-	streamMethod = "/Test/stream"
-	maxMessage   = 2 << 20
-	maxBuffered  = 8 << 20
-	maxStreams   = 100
-	writeTimeout = 5 * time.Minute
-	idleTime     = 2 * time.Hour
-	pingTimeout  = 20 * time.Second
+	unaryMethod    = "/Test/unary"
+	streamMethod   = "/Test/stream"
+	maxMessage     = 2 << 20
+	poolSize       = 8 << 20 // of each part of the trusted share
+	requestTimeout = 2 * time.Minute
+	maxStreams     = 100
+	writeTimeout   = 5 * time.Minute
+	idleTime       = 2 * time.Hour
+	pingTimeout    = 20 * time.Second
 )
 
 // The first byte of a request selects what the test service does. Other requests are echoed.
@@ -42,6 +44,14 @@ var errRequested = errors.New("failed as requested: 100% ünusual")
 
 func produce(n int) []byte { return binary.BigEndian.AppendUint32([]byte(opProduce), uint32(n)) }
 
+// producedSize returns the argument of an opProduce request, or 0 for any other request.
+func producedSize(request []byte) int {
+	if len(request) != len(produce(0)) || request[0] != opProduce[0] {
+		return 0
+	}
+	return int(binary.BigEndian.Uint32(request[1:]) % (2 * maxMessage))
+}
+
 // respond implements the test service for both transports.
 func respond(ctx context.Context, request []byte) ([]byte, error) {
 	switch op := string(request[:min(len(request), 1)]); {
@@ -51,7 +61,7 @@ func respond(ctx context.Context, request []byte) ([]byte, error) {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	case op == opProduce && len(request) == len(produce(0)):
-		n := int(binary.BigEndian.Uint32(request[1:]) % (2 * maxMessage))
+		n := producedSize(request)
 		return bytes.Repeat([]byte("0123456"), n/7+1)[:n], nil
 	}
 	return request, nil
@@ -59,13 +69,15 @@ func respond(ctx context.Context, request []byte) ([]byte, error) {
 
 // testServer runs the test service on the transport.
 type testServer struct {
-	dial    func() (net.Conn, error)
-	addr    string
-	release chan struct{}       // closing it ends the opHold calls
-	running atomic.Int32        // unary handlers that have not returned
-	conns   chan *h2grpc.Conn   // receives each accepted connection
-	streams chan *h2grpc.Stream // receives a bidirectional stream for each empty message on it
-	closed  chan string         // receives the reason of each closed connection
+	dial      func() (net.Conn, error)
+	addr      string
+	memory    *conn.Memory
+	anonymous atomic.Bool         // new connections are not trusted
+	release   chan struct{}       // closing it ends the opHold calls
+	running   atomic.Int32        // unary handlers that have not returned
+	conns     chan *h2grpc.Conn   // receives each accepted connection
+	streams   chan *h2grpc.Stream // receives a bidirectional stream for each empty message on it
+	closed    chan string         // receives the reason of each closed connection
 }
 
 func offer[T any](c chan T, v T) {
@@ -82,6 +94,9 @@ func (s *testServer) ServeUnary(stream *h2grpc.Stream, request []byte) ([][]byte
 		stream.Detach()
 		<-s.release
 	}
+	if err := stream.Reserve(producedSize(request)); err != nil {
+		return nil, err
+	}
 	response, err := respond(stream, request)
 	return [][]byte{response[:len(response)/2], response[len(response)/2:]}, err
 }
@@ -97,18 +112,26 @@ func (s *testServer) ServeMessage(stream *h2grpc.Stream, message []byte) error {
 	return nil
 }
 
+func (*testServer) Identify([]byte) {}
+
 func (s *testServer) Closed(reason string) { offer(s.closed, reason) }
 
 func start(t *testing.T, l net.Listener, dial func() (net.Conn, error)) *testServer {
 	t.Helper()
 	s := &testServer{
-		dial: dial, addr: l.Addr().String(), release: make(chan struct{}),
+		dial: dial, addr: l.Addr().String(), release: make(chan struct{}), memory: conn.NewMemory(16*poolSize, 0),
 		conns: make(chan *h2grpc.Conn, 10), streams: make(chan *h2grpc.Stream, 10), closed: make(chan string, 10),
 	}
 	server := h2grpc.NewServer(h2grpc.Config{
 		UnaryMethod: unaryMethod, StreamMethod: streamMethod,
-		NewHandler: func(c *h2grpc.Conn) h2grpc.Handler { offer(s.conns, c); return s },
-		MaxStreams: maxStreams, MaxMessage: maxMessage, MaxBuffered: maxBuffered,
+		NewHandler: func(c *h2grpc.Conn) h2grpc.Handler {
+			if !s.anonymous.Load() {
+				c.Memory.Trust()
+			}
+			offer(s.conns, c)
+			return s
+		},
+		MaxStreams: maxStreams, MaxMessage: maxMessage, Memory: s.memory, RequestTimeout: requestTimeout,
 		HandshakeTimeout: time.Minute, WriteTimeout: writeTimeout,
 		KeepAliveTime: idleTime, KeepAliveTimeout: pingTimeout, MinPingInterval: 10 * time.Second,
 	})

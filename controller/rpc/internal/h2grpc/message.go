@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"sync"
 
 	"google.golang.org/grpc/codes"
 )
@@ -28,6 +29,9 @@ func (s *Stream) assemble(data []byte) *status {
 		if s.request.data != nil {
 			return internalStatus("a unary call cannot have more than one request message")
 		}
+		if s.kind == bidirectional && s.prefixLen == 0 && !startsWithMessage(data) {
+			s.startReceiving()
+		}
 		n := copy(s.prefix[s.prefixLen:], data)
 		if data, s.prefixLen = data[n:], s.prefixLen+n; s.prefixLen < prefixSize {
 			return nil
@@ -37,9 +41,7 @@ func (s *Stream) assemble(data []byte) *status {
 			return failure
 		}
 		n = min(len(data), size-len(s.partial))
-		if failure := s.grow(n, size); failure != nil {
-			return failure
-		}
+		s.grow(n, size)
 		if data, s.partial = data[n:], append(s.partial, data[:n]...); len(s.partial) < size {
 			return nil
 		}
@@ -48,11 +50,17 @@ func (s *Stream) assemble(data []byte) *status {
 		if s.kind == unary {
 			s.request = complete
 		} else {
-			s.release(size)
+			s.charge(-size)
+			s.conn.Memory.messageBytes += size
 			s.conn.input.messages = append(s.conn.input.messages, complete)
 		}
 	}
 	return nil
+}
+
+// startsWithMessage reports whether data starts with a complete message.
+func startsWithMessage(data []byte) bool {
+	return len(data) >= prefixSize && int64(len(data)-prefixSize) >= int64(binary.BigEndian.Uint32(data[1:]))
 }
 
 // checkPrefix returns the size of the message that is being received.
@@ -71,51 +79,72 @@ func (s *Stream) checkPrefix() (int, *status) {
 
 // grow makes room for n more bytes of a message of the given size. The buffer at most doubles, so a
 // client cannot make the server allocate much more than it sends.
-func (s *Stream) grow(n, size int) *status {
-	if s.partial != nil && len(s.partial)+n <= cap(s.partial) {
-		return nil
+func (s *Stream) grow(n, size int) {
+	needed := len(s.partial) + n
+	if s.partial != nil && needed <= cap(s.partial) {
+		return
 	}
-	capacity := min(size, 2*(len(s.partial)+n))
-	if failure := s.reserve(capacity - cap(s.partial)); failure != nil {
-		return failure
+	capacity := min(size, 2*needed)
+	if needed <= smallMessage { // the request may have to wait at this size
+		capacity = min(capacity, smallMessage)
+	}
+	if !s.admitted {
+		s.charge(capacity - cap(s.partial))
 	}
 	s.partial = append(make([]byte, 0, capacity), s.partial...)
-	return nil
 }
 
-// reserve charges n bytes of request data to the connection, until the stream is done with them.
-// The caller must hold Conn.mu.
-func (s *Stream) reserve(n int) *status {
-	if s.conn.requestBytes+n > s.conn.config.MaxBuffered {
-		return exhaustedStatus("too much request data is in progress on this connection; make fewer large calls at a time")
-	}
+// charge adds n to the request bytes that the stream holds without a reservation. The caller must
+// hold Conn.mu.
+func (s *Stream) charge(n int) {
 	s.conn.requestBytes += n
-	s.reserved += n
-	return nil
+	s.charged += n
 }
 
-func (s *Stream) release(n int) {
-	s.conn.requestBytes -= n
-	s.reserved -= n
-}
-
-// decode returns the content of m, which it decompresses to at most limit bytes.
-func (m message) decode(limit int) ([]byte, *status) {
+// size returns the length of m's content, which it does not store. It fails above limit.
+func (m message) size(limit int) (int, *status) {
 	if !m.compressed {
-		return m.data, nil
+		return len(m.data), nil
 	}
-	var content []byte
-	r, err := gzip.NewReader(bytes.NewReader(m.data))
-	if err == nil {
-		content, err = io.ReadAll(io.LimitReader(r, int64(limit)+1))
-	}
+	var n int64
+	err := m.decompress(func(r io.Reader) (err error) {
+		n, err = io.Copy(io.Discard, io.LimitReader(r, int64(limit)+1))
+		return err
+	})
 	switch {
 	case err != nil:
-		return nil, internalStatus("failed to decompress the message: " + err.Error())
-	case len(content) > limit:
-		return nil, exhaustedStatus(fmt.Sprintf("grpc: received message after decompression larger than max %d", limit))
+		return 0, internalStatus("failed to decompress the message: " + err.Error())
+	case n > int64(limit):
+		return 0, exhaustedStatus(fmt.Sprintf("grpc: received message after decompression larger than max %d", limit))
 	}
-	return content, nil
+	return int(n), nil
+}
+
+// read returns the first n bytes of m's content, or fewer if m is incomplete or damaged.
+func (m message) read(n int) []byte {
+	if !m.compressed {
+		return m.data[:min(n, len(m.data))]
+	}
+	content, length := make([]byte, n), 0
+	_ = m.decompress(func(r io.Reader) (err error) { // size reports the errors
+		length, err = io.ReadFull(r, content)
+		return err
+	})
+	return content[:length]
+}
+
+var gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }} //nolint:gochecknoglobals // a buffer pool
+
+// decompress calls use with a reader of m's content.
+func (m message) decompress(use func(io.Reader) error) error {
+	r, _ := gzipReaders.Get().(*gzip.Reader)
+	defer gzipReaders.Put(r)
+	source := bytes.NewReader(m.data)
+	defer source.Reset(nil) // the pooled reader must not retain the message
+	if err := r.Reset(source); err != nil {
+		return err
+	}
+	return use(r)
 }
 
 // status is the outcome of a call.

@@ -13,6 +13,8 @@ const (
 	readBufferSize = 16 << 10
 	// maxHeaderBlock limits the bytes on the wire of a HEADERS frame and its CONTINUATION frames.
 	maxHeaderBlock = 2 * maxHeaderSize
+	// headerExpansion is the most memory that one byte of a header block needs once it is decoded.
+	headerExpansion = 64
 	// framesPerYield is how many frames the reader handles before it lets other connections run.
 	framesPerYield = 128
 	// maxInlineRequest is the size in bytes of the largest request that is handled on the reader.
@@ -45,7 +47,7 @@ func (in *input) Read(b []byte) (int, error) {
 		return 0, errHeaderBlock
 	}
 	if len(in.unread) == 0 {
-		in.conn.prepareToWait()
+		in.conn.prepareToWait(readBufferSize + maxFrameSize + min(headerExpansion*in.consumed, maxHeaderBlock))
 		n, err := in.conn.socket.Read(in.buf)
 		if n == 0 {
 			return 0, err
@@ -94,6 +96,8 @@ func (c *Conn) readLoop() {
 		case ready == nil:
 		case ready.kind == bidirectional:
 			c.serveMessages(ready)
+		case !ready.requestEnded: // only the reader writes this field
+			ready.admit()
 		case !c.serveUnary(ready):
 			return
 		}
@@ -101,9 +105,10 @@ func (c *Conn) readLoop() {
 }
 
 // prepareToWait does the work that the reader postpones while it has input, because it is often
-// unnecessary or cheaper in a batch.
-func (c *Conn) prepareToWait() {
+// unnecessary or cheaper in a batch. frameBytes is the memory that the reader holds while it waits.
+func (c *Conn) prepareToWait(frameBytes int) {
 	c.mu.Lock()
+	c.Memory.frameBytes = frameBytes
 	c.startDeadlineTimer()
 	c.flushAndUnlock()
 }
@@ -113,7 +118,7 @@ func (c *Conn) awaitInput() error {
 	if c.input != nil {
 		(*readBuffer)(c).Release()
 	}
-	c.prepareToWait()
+	c.prepareToWait(0)
 	n, err := c.socket.ReadWhenReady((*readBuffer)(c))
 	if err == nil {
 		c.input.unread = c.input.buf[:n]
@@ -121,8 +126,8 @@ func (c *Conn) awaitInput() error {
 	return err
 }
 
-// readFrame reads and handles one frame. It returns the frame's stream if the handler must now be
-// called for it. An error closes the connection.
+// readFrame reads and handles one frame. It returns the frame's stream if it must now be admitted or
+// served. An error closes the connection.
 func (c *Conn) readFrame() (ready *Stream, err error) {
 	c.input.consumed = 0
 	header, err := c.input.framer.ReadFrameHeader()
@@ -141,7 +146,9 @@ func (c *Conn) readFrame() (ready *Stream, err error) {
 	default:
 		ready, err = c.handleFrame(frame)
 	}
-	if c.out.len() > maxOutputBacklog {
+	if c.Memory.update(); c.Memory.evicted {
+		err = errBacklog
+	} else if c.out.len() > maxOutputBacklog {
 		err = errOutputBacklog
 	}
 	if c.out.len()+c.responseBytes < writeBufferSize {
@@ -169,10 +176,10 @@ func (c *Conn) fail(err error) {
 // the calling goroutine is still the reader.
 func (c *Conn) serveUnary(s *Stream) (isReader bool) {
 	var response [][]byte
-	request, failure := s.request.decode(c.config.MaxMessage)
-	if failure == nil && s.request.compressed {
+	request, claim, failure := s.content(s.request)
+	if s.request.compressed && len(request) <= smallMessage {
 		c.mu.Lock()
-		failure = s.reserve(len(request))
+		s.charge(len(request))
 		c.mu.Unlock()
 	}
 	if failure == nil {
@@ -184,6 +191,7 @@ func (c *Conn) serveUnary(s *Stream) (isReader bool) {
 			failure = internalStatus(err.Error())
 		}
 	}
+	claim.Release()
 
 	c.mu.Lock()
 	s.finishCall(response, failure)
@@ -201,19 +209,14 @@ func (c *Conn) serveUnary(s *Stream) (isReader bool) {
 func (c *Conn) serveMessages(s *Stream) {
 	var failure *status
 	for _, m := range c.input.messages {
-		var content []byte
-		if content, failure = m.decode(c.config.MaxMessage); failure != nil {
-			break
-		}
-		if err := c.handler.ServeMessage(s, content); err != nil {
-			failure = internalStatus(err.Error())
+		if failure = s.serveMessage(m); failure != nil {
 			break
 		}
 	}
-	c.input.dropMessages()
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.input.dropMessages()
 	switch {
 	case failure != nil:
 		s.end(failure)
@@ -222,7 +225,23 @@ func (c *Conn) serveMessages(s *Stream) {
 	}
 }
 
+// serveMessage passes a message to the handler. A large message makes the reader wait for memory,
+// which keeps the messages in order; SDKs send only small ones.
+func (s *Stream) serveMessage(m message) *status {
+	content, claim, failure := s.content(m)
+	defer claim.Release()
+	if failure != nil {
+		return failure
+	}
+	if err := s.conn.handler.ServeMessage(s, content); err != nil {
+		return internalStatus(err.Error())
+	}
+	return nil
+}
+
+// dropMessages must be called with Conn.mu held.
 func (in *input) dropMessages() {
+	in.conn.Memory.messageBytes = 0
 	clear(in.messages)
 	in.messages = in.messages[:0]
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/pharos-registry/pharos/middleware/conn"
 )
 
 // Delays between attempts to accept a connection after a temporary error, such as running out of
@@ -25,6 +27,9 @@ type Handler interface {
 	// ServeMessage handles a message on a bidirectional stream. It runs on the connection's reader
 	// and must not block. An error ends the stream with the status Internal.
 	ServeMessage(s *Stream, message []byte) error
+	// Identify receives the start of a large message on an anonymous connection, before memory is
+	// reserved for it. It may call Meter.Trust, and must not block.
+	Identify(start []byte)
 	// Closed is called once when the connection closes, possibly while calls are still running. It
 	// must not block. The reason is empty unless the client has broken a rule or a limit.
 	Closed(reason string)
@@ -40,11 +45,13 @@ type Config struct {
 	// Handshake negotiates transport security, and returns the connection that carries HTTP/2.
 	Handshake func(net.Conn) (net.Conn, error)
 
-	MaxStreams  int // concurrent streams per connection
-	MaxMessage  int // bytes in a received message, both before and after decompression
-	MaxBuffered int // bytes that a connection may hold in each direction; must exceed MaxMessage
+	MaxStreams int // concurrent streams per connection
+	MaxMessage int // bytes in a received message, both before and after decompression
+
+	Memory *conn.Memory // the budget that all connections share
 
 	HandshakeTimeout time.Duration // limits Handshake and the HTTP/2 preface together
+	RequestTimeout   time.Duration // limits the wait for memory, and then the time to receive a message
 	WriteTimeout     time.Duration // how long a client may accept no data
 	KeepAliveTime    time.Duration // idle time before the server sends a ping
 	KeepAliveTimeout time.Duration // how long a client has to respond to that ping

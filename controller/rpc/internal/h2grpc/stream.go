@@ -9,6 +9,8 @@ import (
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+
+	"github.com/pharos-registry/pharos/middleware/conn"
 )
 
 // maxStreamBacklog is the number of queued bytes at which a stream accepts no further messages. It
@@ -47,8 +49,19 @@ type Stream struct {
 	partial      []byte  // the part of the current message that has been received
 	request      message // the complete request of a unary call
 	bodyLength   int64
-	reserved     int // this stream's share of Conn.requestBytes
+	charged      int // this stream's share of Conn.requestBytes
 	unrefunded   int // received bytes that have not been returned to the client's window
+
+	receiving    time.Time   // when the timeout of the current message started
+	requestClaim *conn.Claim // the reservation for a large request
+	admitted     bool        // requestClaim was granted before the request ended
+	wide         bool        // the client's window has been raised to receiveWindow
+
+	// While the call is running, these fields belong to its handler.
+	responseClaim *conn.Claim
+	responseRoom  int  // bytes that Reserve has reserved
+	estimate      int  // bytes to reserve for a response of unknown size
+	sized         bool // the handler has announced a large response
 
 	queue      [][]byte // message data that has not been framed
 	queued     int      // bytes in queue
@@ -144,7 +157,7 @@ func (s *Stream) Send(parts ...[]byte) error {
 func (s *Stream) TrySend(parts ...[]byte) bool {
 	s.conn.mu.Lock()
 	defer s.conn.flushAndUnlock()
-	if !s.isOpen() || s.queued >= maxStreamBacklog || s.conn.responseBytes >= s.conn.config.MaxBuffered {
+	if !s.isOpen() || s.queued >= maxStreamBacklog {
 		return false
 	}
 	s.enqueueMessage(parts)
@@ -173,18 +186,20 @@ func (s *Stream) isOpen() bool { return !s.closed && s.status == nil }
 
 // finishCall queues the result of ServeUnary.
 func (s *Stream) finishCall(response [][]byte, failure *status) {
-	s.running, s.request = false, message{}
-	s.release(s.reserved)
+	s.running = false
+	s.releaseRequest()
 	switch c := s.conn; {
 	case s.closed:
+		s.responseClaim.Release()
 		c.activeCalls--
+		c.writable.Broadcast()
 	case s.ctx != nil && s.ctx.Err() != nil: // the handler saw the deadline before the timer did
 		c.resetStream(s.id, http2.ErrCodeCancel)
 	case failure != nil:
+		s.responseClaim.Release()
 		s.end(failure)
-	case c.responseBytes >= c.config.MaxBuffered && totalLen(response) > maxFrameSize: // health checks still succeed
-		s.end(exhaustedStatus("too much response data is unread on this connection; make fewer large calls at a time"))
 	default:
+		c.Memory.chargeResponse(s, totalLen(response))
 		s.enqueueMessage(response)
 		s.end(statusOK)
 	}
@@ -254,7 +269,8 @@ func (s *Stream) close() {
 		s.cancel()
 	}
 	if !s.running {
-		s.release(s.reserved)
+		s.releaseRequest()
+		s.responseClaim.Release()
 		c.activeCalls--
 	}
 	if c.untimed == s {

@@ -33,6 +33,7 @@ func releaseOutput(b *[]byte) {
 // socket does not accept immediately is left to a goroutine.
 func (c *Conn) flushAndUnlock() {
 	if c.writing { // the writer checks for more output before it stops
+		c.Memory.update()
 		c.mu.Unlock()
 		return
 	}
@@ -55,6 +56,7 @@ func (c *Conn) flushAndUnlock() {
 // until the result is nil. The socket of a closed connection is closed at that point.
 func (c *Conn) nextOutputAndUnlock() *[]byte {
 	c.frameStreams()
+	c.Memory.update()
 	b, closed, lingering := c.out.data, c.closed, c.lingering
 	c.out.data, c.writing = nil, b != nil
 	c.mu.Unlock()
@@ -143,6 +145,7 @@ func (s *Stream) writeData(n int) {
 	c.window -= int64(n)
 	s.queued -= n
 	c.responseBytes -= n
+	s.responseClaim.Progress(n)
 	c.abuse.recordSent(n, s.queued == 0)
 	c.out.writeFrameHeader(http2.FrameData, 0, s.id, n)
 	for n > 0 {

@@ -86,7 +86,7 @@ export const docs: Record<string, string> = {
   'pharos.limits.upload': '导入文件的最大长度',
   'pharos.limits.header': '请求行与请求头合计的最大长度',
   'pharos.limits.header-timeout': '发送请求头的时限，秒',
-  'pharos.limits.body-timeout': '发送请求体的时限，秒',
+  'pharos.limits.body-timeout': '发送 HTTP 请求体或 gRPC 消息的时限，也是大请求等待内存的时限，秒',
   'pharos.limits.idle-timeout': '空闲连接超过此时间后关闭，秒',
   'pharos.limits.drain': '服务停止时留给进行中请求的时间，秒',
   'pharos.limits.connections': 'HTTP、控制台和 gRPC 端口同时打开的连接总数，各保留十分之一；0 表示按可打开文件数确定',
