@@ -15,7 +15,7 @@ const (
 	anonymousDivisor = 32
 	minPartBytes     = 4 << 20
 	maxTrustedPart   = 1 << 30
-	maxAnonymousPart = 24 << 20
+	maxAnonymousPart = 16 << 20
 )
 
 // Memory is a node's budget for the requests and responses in progress, over HTTP and gRPC. Its
