@@ -219,8 +219,8 @@ integrations-prepare: modules ui/node_modules/.stamp ## download and build PRODU
 	PHAROS_PRODUCTS=$(PRODUCTS) go test ./test/integrations -run '^TestPrepare$$' -count=1 -v -timeout 60m
 
 restarts: modules ## test the SDKs and Dubbo while a server or a whole cluster is killed and restarted ten times
-	PHAROS_SDK=1 go test ./test/sdk -run '^TestPrepare$$' -count=1 -timeout 20m
-	PHAROS_SDK=1 PHAROS_TESTS=long PHAROS_RESTARTS=10 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/sdk -run '^TestRestart$$' -count=1 -v -timeout 20m
+	PHAROS_SDK=1 PHAROS_TESTS=long go test ./test/sdk -run '^TestPrepare$$' -count=1 -timeout 20m
+	PHAROS_SDK=1 PHAROS_TESTS=long PHAROS_RESTARTS=10 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/sdk -run '^TestRestart' -count=1 -v -timeout 20m
 	mvn -q -B -f test/integrations/dubbo package
 	PHAROS_RESTARTS=10 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/integrations -count=1 -v -timeout 20m
 

@@ -39,7 +39,7 @@ func LimitRate(l *fleet.Limiter) (delay, reject Middleware) {
 		}
 		errOverLimit := &BareError{Status: http.StatusServiceUnavailable, Msg: l.Message()}
 		return func(q *Request) (any, error) {
-			if q.exceedsRate(l) {
+			if q.exceedsRate(l, q.stateRequest(l)) {
 				return nil, errOverLimit
 			}
 			return next(q)
@@ -51,7 +51,7 @@ func LimitRate(l *fleet.Limiter) (delay, reject Middleware) {
 		}
 		return func(q *Request) (any, error) {
 			v, err := next(q)
-			if err == nil || !q.exceedsRate(l) {
+			if err == nil || !q.exceedsRate(l, fleet.StateRequest{}) {
 				return v, err
 			}
 			q.Params.reset() // Release the body.
@@ -70,15 +70,31 @@ func LimitRate(l *fleet.Limiter) (delay, reject Middleware) {
 
 // exceedsRate reports whether the request is over its client's limit. Only the first call counts
 // the request. A forwarded request was counted by the node that received it.
-func (q *Request) exceedsRate(l *fleet.Limiter) bool {
+func (q *Request) exceedsRate(l *fleet.Limiter, state fleet.StateRequest) bool {
 	if q.rate == rateUnchecked {
 		q.rate = rateAllowed
 		exempt := q.FromPeer || q.Route.Heartbeat != nil && q.Route.Heartbeat(q)
-		if !exempt && !l.Allow(q.Arrived, q.User, q.HTTP().RemoteAddr, q.lastForwardedFor()) {
+		if !exempt && !l.AllowState(q.Arrived, q.User, q.HTTP().RemoteAddr, q.lastForwardedFor(), state) {
 			q.rate = rateExceeded
 		}
 	}
 	return q.rate == rateExceeded
+}
+
+// stateRequest describes a client's read of one config or service. The Java 1.x SDK turns a
+// rejection of these into a missing config or an empty list. The 1.x SDKs repeat or report all other
+// rejected requests.
+func (q *Request) stateRequest(l *fleet.Limiter) (r fleet.StateRequest) {
+	if a := q.access; !l.Limited() || a == nil || a.Class != Client || a.Action != Read || a.Each || a.Wide {
+		return r
+	}
+	r.Key = q.Asks()
+	// Applications at one address read the same names, each on its own connections. Other tools may
+	// open a connection per request.
+	if strings.HasPrefix(q.Header("User-Agent"), "Nacos-") || q.Header("Client-Requestts") != "" {
+		r.Key += " " + q.HTTP().RemoteAddr
+	}
+	return r
 }
 
 // lastForwardedFor returns the last address in X-Forwarded-For, which the nearest proxy added. A

@@ -270,6 +270,7 @@ func (c *configClient) sendQueued() {
 		generation, done := w.turnGeneration, w.done
 		w.done = nil
 		c.mu.Unlock()
+		c.conn.notifications.Add(1)
 		c.conn.Push("ConfigChangeNotifyRequest", changeNotification(w.name.Value()), notifyTimeout, func(err error) {
 			if done != nil {
 				done()

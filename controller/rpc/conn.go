@@ -12,6 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/unacked"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/fleet"
 	"github.com/pharos-registry/pharos/service/push"
 )
 
@@ -47,6 +48,9 @@ type Conn struct {
 	resetAt        atomic.Int64 // time of the last reconnect request, in Unix ms; 0 if none
 	probing        atomic.Bool  // a liveness probe is awaiting its response
 	reportedActive int64        // lastActive as last reported to the registry; used only by checkConn
+
+	allowance     fleet.Allowance // for state requests over the rate limit
+	notifications atomic.Int32    // config change notifications sent; may wrap around
 
 	tokens credentials.Set // named tokens that the connection has used
 	users  credentials.Set // users that have subscribed or listened on the connection

@@ -73,10 +73,7 @@ func (t *transport) handleSetup(stream *h2grpc.Stream, p *Payload) bool {
 		s.o.Log.Debug("failed to decode connection setup request", "address", t.remote, "error", err)
 		return true
 	}
-	// Reject a naming client until naming is ready. The Go SDK restores its registrations and
-	// subscriptions only once, right after it connects.
-	early := r.Labels["module"] == moduleNaming && s.o.Off != middleware.Naming && !s.o.Naming.Ready()
-	if early || s.checkStarted() != nil || s.stopping.Load() {
+	if s.isTooEarly(r.Labels["module"]) || s.checkStarted() != nil || s.stopping.Load() {
 		return false
 	}
 	c := t.client()
@@ -93,6 +90,20 @@ func (t *transport) handleSetup(stream *h2grpc.Stream, p *Payload) bool {
 		c.sendAbilities(stream)
 	}
 	return true
+}
+
+// isTooEarly reports whether a client must connect again because its module is not ready. The Go
+// SDK restores its registrations and subscriptions only once, right after it connects. The Java SDK
+// would stay on this node and report configs as missing, although other nodes can serve them.
+func (s *Server) isTooEarly(module Text) bool {
+	switch module {
+	case moduleNaming:
+		return s.o.Off != middleware.Naming && !s.o.Naming.Ready()
+	case moduleConfig:
+		return s.o.Off != middleware.Config && s.o.Place != nil && s.o.Ready != nil && s.o.Ready() != nil
+	default:
+		return false
+	}
 }
 
 // sendAbilities sends the server's ability table. An SDK that sent its own table drops the

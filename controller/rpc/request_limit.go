@@ -1,6 +1,10 @@
 package rpc
 
 import (
+	"fmt"
+	"hash/crc32"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/service/fleet"
@@ -22,10 +26,52 @@ type rateCheck struct {
 // exempt.
 func (r *rateCheck) apply(l *fleet.Limiter, c *Call, denial error) error {
 	if l != nil && !r.counted {
-		r.counted, r.exceeded = true, !l.Allow(r.arrived, c.User, c.Conn.Remote, c.Conn.ClientIP)
+		state := fleet.StateRequest{Connection: &c.Conn.allowance}
+		if l.Limited() && denial == nil {
+			state.Key = c.stateKey()
+		}
+		r.counted, r.exceeded = true, !l.AllowState(r.arrived, c.User, c.Conn.Remote, c.Conn.ClientIP, state)
 	}
 	if denial != nil || !r.exceeded {
 		return denial
 	}
 	return &RefusalError{Code: codeOverLimit, Msg: "Tps Flow restricted:" + l.Message(), Fields: c.Type.Failed}
+}
+
+// stateKey returns the key of a request with which an SDK builds its connection's state, or "" for
+// any other request. A config request is not a repeat if the server has sent a notification since.
+func (c *Call) stateKey() string {
+	var detail string
+	switch r := c.request.(type) {
+	case *instanceRequest:
+		if !c.Type.inMemory { // a persistent instance outlives the connection
+			return ""
+		}
+		detail = strconv.FormatBool(r.Type == registerInstance)
+	case *batchRequest:
+		detail = strconv.Itoa(len(r.Instances))
+	case *subscribeRequest:
+		detail = strconv.FormatBool(bool(r.Subscribe)) + derefText(r.Clusters)
+	case *queryRequest:
+		detail = string(r.Cluster)
+	case *configQueryRequest:
+		detail = strconv.Itoa(int(c.Conn.notifications.Load()))
+	case *listenRequest:
+		detail = fmt.Sprint(c.Conn.notifications.Load(), r.checksum())
+	case *fuzzyRequest:
+	default:
+		return ""
+	}
+	name := c.request.resource()
+	return strings.Join([]string{c.Conn.ID, c.Type.Name, name.Namespace, name.Group, name.Name, detail}, "\n")
+}
+
+// checksum identifies the configs and versions in r.
+func (r *listenRequest) checksum() (sum uint32) {
+	var b []byte
+	for _, x := range r.Contexts {
+		b = append(append(append(b[:0], x.Group...), x.DataID...), x.MD5...)
+		sum = crc32.Update(sum, crc32.IEEETable, b)
+	}
+	return sum
 }

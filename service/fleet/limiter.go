@@ -50,6 +50,9 @@ type Limiter struct {
 	start    time.Time // all times in the table are monotonic offsets from start
 	rejected atomic.Uint64
 	sets     [limiterSets]clientSet
+
+	allowanceCapacity time.Duration               // time to fill an empty Allowance
+	recent            *[recentSlots]atomic.Uint32 // fingerprints of the recent state requests; nil without a limit
 }
 
 // clientSet holds the clients whose hashes select it. It contains no pointers, so that adding a
@@ -61,9 +64,10 @@ type clientSet struct {
 }
 
 type clientState struct {
-	fullAt           time.Duration // when the bucket is, or was, full again
-	counts           requestCounts
-	address, account label
+	fullAt               time.Duration // when the bucket is, or was, full again
+	counts               requestCounts
+	allConnections, http Allowance
+	address, account     label
 }
 
 // label is a string stored inline, for display. A longer string is truncated.
@@ -86,6 +90,8 @@ func NewLimiter(o LimiterOptions) *Limiter {
 		}
 		l.interval = time.Second / time.Duration(o.Rate)
 		l.capacity = l.interval * time.Duration(l.o.Burst)
+		l.allowanceCapacity = l.interval * time.Duration(min(max(allowanceBursts*l.o.Burst, minAllowance), maxAllowance))
+		l.recent = new([recentSlots]atomic.Uint32)
 	}
 	return l
 }
@@ -100,12 +106,19 @@ func (l *Limiter) Rejected() uint64 { return l.rejected.Load() }
 // account is the authenticated user, or "" if there is none. remote is the socket's host:port, and
 // reported is the client address that the request claims, if any. Allow never waits.
 func (l *Limiter) Allow(now time.Time, account, remote, reported string) bool {
+	return l.AllowState(now, account, remote, reported, StateRequest{})
+}
+
+// AllowState is like Allow, but also allows a request over the limit if r is not a repeat and the
+// client has allowance left.
+func (l *Limiter) AllowState(now time.Time, account, remote, reported string, r StateRequest) bool {
 	var address string
 	if account == "" || !l.o.ByAccount {
 		address = l.clientAddress(remote, reported)
 	}
 	hash := maphash.Comparable(l.seed, [2]uint64{maphash.String(l.seed, account), maphash.String(l.seed, address)})
 	at, set := max(now.Sub(l.start), 0), &l.sets[hash%limiterSets]
+	first := l.recordFirst(hash, r.Key, at)
 
 	set.mu.Lock()
 	c := set.findOrAdd(hash|1, account, address)
@@ -114,6 +127,8 @@ func (l *Limiter) Allow(now time.Time, account, remote, reported string) bool {
 	allowed := fullAt-at <= l.capacity
 	if allowed {
 		c.fullAt = fullAt
+	} else if first {
+		allowed = l.spendAllowance(c, r.Connection, at)
 	}
 	c.counts.add(allowed)
 	set.mu.Unlock()

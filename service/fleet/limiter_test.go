@@ -188,3 +188,28 @@ func BenchmarkLimiter(b *testing.B) {
 		l.Allow(now, "orders", "10.20.30.40:51234", "10.20.30.40")
 	}
 }
+
+func TestAllowanceIsBounded(t *testing.T) {
+	l, now := fleet.NewLimiter(fleet.LimiterOptions{Rate: 1, Burst: 5}), time.Now()
+	connections := 0
+	connect := func(requests, names int) (allowed int) {
+		connections++
+		var own fleet.Allowance
+		for i := range requests {
+			if l.AllowState(now, "", "127.0.0.1:1", "", fleet.StateRequest{Key: fmt.Sprint(connections, i%names), Connection: &own}) {
+				allowed++
+			}
+		}
+		return allowed
+	}
+	got := []int{connect(100, 1), connect(100, 1), connect(3000, 3000), 0}
+	for range 20 {
+		got[3] += connect(1000, 1000)
+	}
+	now = now.Add(7 * time.Second)
+	got = append(got, connect(100, 100))
+	// The burst; one first request; one connection; the rest for the client; both buckets refilled.
+	if diff := cmp.Diff([]int{5, 1, 1000, 8999, 5 + 7}, got); diff != "" {
+		t.Error(diff)
+	}
+}

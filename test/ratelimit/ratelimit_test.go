@@ -187,3 +187,33 @@ func TestClusterCountsForwardedRequestsOnce(t *testing.T) {
 		t.Errorf("loudest clients: got %v, want %v", got, want)
 	}
 }
+
+// A neighbor at the same address has used up the burst.
+func TestFirstStateRequestsPass(t *testing.T) {
+	t.Parallel()
+	s := startLimited(t, nil)
+	neighbor, app := newClient(t, s, "127.0.0.2").connectGRPC(), newClient(t, s, "127.0.0.2").connectGRPC()
+	wantLimited(t, flood(floodSize, func() string { return neighbor.invoke("ServiceQueryRequest", orders) }), grpcOK, grpcOverLimit)
+	const instance = `{"ip":"127.0.0.2","port":80}`
+	for i := range 2 * burst {
+		service, config := fmt.Sprintf(`"groupName":"g","serviceName":"s%d"`, i), fmt.Sprintf(`"group":"g","dataId":"c%d"`, i)
+		wantAll(t, "gRPC", grpcOK,
+			app.invoke("InstanceRequest", service+`,"type":"registerInstance","instance":`+instance),
+			app.invoke("InstanceRequest", service+`,"type":"deregisterInstance","instance":`+instance),
+			app.invoke("BatchInstanceRequest", service+`,"type":"batchRegisterInstance","instances":[`+instance+`]`),
+			app.invoke("SubscribeServiceRequest", service+`,"subscribe":true`),
+			neighbor.invoke("SubscribeServiceRequest", service+`,"subscribe":true`),
+			app.invoke("ServiceQueryRequest", service),
+			app.invoke("ConfigBatchListenRequest", `"configListenContexts":[{`+config+`}]`))
+		sdk := newClient(t, s, "127.0.0.2")
+		sdk.header["Client-RequestTS"] = "1"
+		wantAll(t, "config reads", "config data not exist",
+			app.invoke("ConfigQueryRequest", config),
+			app.call("GET", fmt.Sprint("/v1/cs/configs?group=g&dataId=c", i)),
+			sdk.call("GET", "/v1/cs/configs?group=g&dataId=c0"))
+		wantAll(t, "HTTP list", httpOK, app.call("GET", fmt.Sprint("/v1/ns/instance/list?serviceName=s", i)))
+	}
+	if count(flood(floodSize, func() string { return app.call("GET", "/v1/cs/configs?group=g&dataId=c0") }), httpOverLimit) == 0 {
+		t.Error("a flood of repeated reads was not limited")
+	}
+}

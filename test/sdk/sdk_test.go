@@ -58,6 +58,9 @@ func TestPrepare(t *testing.T) {
 	for _, l := range languages() {
 		t.Run(l.name, func(t *testing.T) {
 			t.Parallel()
+			if l.longOnly {
+				need.Long(t)
+			}
 			l.ensureBuilt(t)
 		})
 	}
@@ -180,7 +183,7 @@ func runSuite(t *testing.T, s suite) {
 			if l.usesGRPC {
 				own.checks, own.tokenSeconds = s.grpcChecks, grpcTokenSeconds
 			}
-			if l.name == s.skipLanguage || len(own.checks) == 0 || len(s.onlyLanguages) > 0 && !slices.Contains(s.onlyLanguages, l.name) {
+			if l.name == s.skipLanguage || len(own.checks) == 0 || (l.longOnly || len(s.onlyLanguages) > 0) && !slices.Contains(s.onlyLanguages, l.name) {
 				continue
 			}
 			t.Run(l.name, func(t *testing.T) {
@@ -202,6 +205,7 @@ func runProgram(t *testing.T, s suite, name string, command []string) []checkRes
 		actions[fmt.Sprintf("kill %d", i+1)] = srv.Kill
 		actions[fmt.Sprintf("start %d", i+1)] = srv.Restart
 	}
+	actions["restart and change"] = func() { restartAndChange(t, servers[0]) }
 	actions["kill all"] = func() {
 		for _, srv := range servers {
 			srv.Kill()

@@ -23,6 +23,7 @@ type language struct {
 	tools []string // required executables
 
 	usesGRPC      bool   // whether the SDK is 2.x and uses gRPC
+	longOnly      bool   // the project is built only for the long suite, and runs only in suites that name it
 	sharedProject string // another project whose sources this project uses
 
 	prepare [][]string                    // commands that install the pinned dependencies and compile
@@ -40,6 +41,9 @@ func languages() []language {
 	// The browser tests and test/integrations build with the same flags, so the SDKs are compiled once.
 	compile := [][]string{{"go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", "sdkcheck", "."}}
 	compiled := func(project string) []string { return []string{filepath.Join(project, "sdkcheck")} }
+	python := func(project string) []string {
+		return []string{filepath.Join(project, "venv", "bin", "python"), filepath.Join(project, "main.py")}
+	}
 	return []language{
 		{name: "java", tools: []string{"java", "mvn"}, prepare: maven, command: java("sdkcheck.Main")},
 		{name: "go", tools: []string{"go"}, prepare: compile, command: compiled},
@@ -56,9 +60,15 @@ func languages() []language {
 				{"python3", "-m", "venv", "venv"},
 				{"venv/bin/pip", "install", "--quiet", "--disable-pip-version-check", "--no-input", "--require-hashes", "-r", "requirements.txt"},
 			},
-			command: func(project string) []string {
-				return []string{filepath.Join(project, "venv", "bin", "python"), filepath.Join(project, "main.py")}
+			command: python,
+		},
+		{
+			name: "python3", tools: []string{"python3"}, usesGRPC: true, longOnly: true, sharedProject: "python",
+			prepare: [][]string{
+				{"python3", "-m", "venv", "venv"},
+				{"venv/bin/pip", "install", "--quiet", "--disable-pip-version-check", "--no-input", "--no-compile", "--no-deps", "-r", "requirements.txt"},
 			},
+			command: python,
 		},
 	}
 }

@@ -23,7 +23,7 @@ import (
 
 func main() {
 	if len(os.Args) < 2 {
-		fmt.Fprintln(os.Stderr, "usage: sdkcheck naming|config|auth|cluster|restart|provider|live|serve|call")
+		fmt.Fprintln(os.Stderr, "usage: sdkcheck naming|config|auth|cluster|restart|limited|provider|live|serve|call")
 		os.Exit(2)
 	}
 	r := &report{}
@@ -50,6 +50,8 @@ func main() {
 		cluster(r)
 	case "restart":
 		restart(r)
+	case "limited":
+		limited(r)
 	default:
 		fmt.Fprintln(os.Stderr, "unknown suite", os.Args[1])
 		os.Exit(2)

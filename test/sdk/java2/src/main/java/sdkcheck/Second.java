@@ -46,6 +46,9 @@ public final class Second {
             case "restart":
                 new Restart(report, Second.class).run();
                 break;
+            case "limited":
+                new Limited().run(report);
+                break;
             default:
                 System.err.println("unknown suite " + args[0]);
                 System.exit(2);
