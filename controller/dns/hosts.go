@@ -29,8 +29,9 @@ const (
 type hostCache struct {
 	lookUp func(ctx context.Context, name string) ([]netip.Addr, error) // returns no error for a name without addresses
 
-	mu      sync.Mutex // guards entries and their fields
-	entries map[string]*hostEntry
+	mu       sync.Mutex // guards the following fields and every entry
+	entries  map[string]*hostEntry
+	lastScan time.Time
 }
 
 type hostEntry struct {
@@ -67,10 +68,11 @@ func (c *hostCache) Addresses(name string) ([]netip.Addr, error) {
 	return h.addresses, nil
 }
 
-// makeRoom evicts unused entries if the cache is full, and reports whether another entry fits. The
-// caller must hold c.mu.
+// makeRoom evicts unused entries if the cache is full, and reports whether another entry fits. It
+// scans the cache at most once per second. The caller must hold c.mu.
 func (c *hostCache) makeRoom() bool {
-	if len(c.entries) >= maxHosts {
+	if len(c.entries) >= maxHosts && time.Since(c.lastScan) >= time.Second {
+		c.lastScan = time.Now()
 		maps.DeleteFunc(c.entries, func(_ string, h *hostEntry) bool { return h.lookupDone == nil && time.Since(h.lastLookupAt) > hostTTL })
 	}
 	return len(c.entries) < maxHosts

@@ -174,16 +174,16 @@ func (t *loginThrottle) abandon(p throttleKey) {
 	}
 }
 
-// evict removes the keys whose window has expired. If the map is still full, it clears the map,
-// because the throttle cannot slow down an attacker with that many addresses anyway. The caller
-// holds t.mu.
+// evict removes the keys whose window has expired. If the map is still 99% full, it clears the
+// map, because the next logins would scan it again, and the throttle cannot slow down an attacker
+// with that many addresses anyway. The caller holds t.mu.
 func (t *loginThrottle) evict(now time.Time) {
 	for p, a := range t.attempts {
 		if now.Sub(a.windowStart) > failureWindow && a.pendingCount == 0 {
 			delete(t.attempts, p)
 		}
 	}
-	if len(t.attempts) >= maxThrottleKeys {
+	if len(t.attempts) >= maxThrottleKeys-maxThrottleKeys/100 {
 		clear(t.attempts)
 	}
 }

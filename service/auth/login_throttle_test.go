@@ -144,3 +144,13 @@ func TestThrottleEvictsKeys(t *testing.T) {
 		t.Errorf("a very long name: %v", err)
 	}
 }
+
+func TestThrottleEvictionMakesRoomForMany(t *testing.T) {
+	g, now := loginThrottle{attempts: map[throttleKey]*loginAttempts{}}, time.Now()
+	for i := range maxThrottleKeys + 1 { // one key has expired when the table is full
+		g.attemptsFor(throttleKey{user: strconv.Itoa(i)}, now.Add(time.Duration(min(i, 1))*2*failureWindow))
+	}
+	if len(g.attempts) == maxThrottleKeys {
+		t.Error("the table is full again, so the next login scans it too")
+	}
+}

@@ -3,7 +3,6 @@ package naming
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 
 	"github.com/pharos-registry/pharos/consistency/lease"
@@ -133,8 +132,7 @@ func (s *Service) Follow(id string, sub Subscriber) error {
 		return err
 	}
 	added := false
-	if i := slices.IndexFunc(c.subs, func(b *subscription) bool { return b.entry.key == sub.Key }); i >= 0 {
-		b := c.subs[i]
+	if b := s.findSubscription(c, sub.Key, ""); b != nil {
 		s.updateCaller(b, sub.By)
 		b.entry.mu.Lock()
 		b.clusters, b.omitClusters = strings.Clone(sub.Clusters), sub.Unsaid
@@ -158,8 +156,8 @@ func (s *Service) Unfollow(id string, k Key) error {
 		return err
 	}
 	defer c.mu.Unlock()
-	if i := slices.IndexFunc(c.subs, func(b *subscription) bool { return b.entry.key == k }); i >= 0 {
-		s.unsubscribe(c, c.subs[i])
+	if b := s.findSubscription(c, k, ""); b != nil {
+		s.unsubscribe(c, b)
 	}
 	return nil
 }

@@ -72,3 +72,28 @@ func TestOversizedSubscriptionIsRejected(t *testing.T) {
 	wantCode(t, s.Follow("conn", naming.Subscriber{Key: keyOf("s"), Clusters: strings.Repeat("c", 4096), Agent: "a"}), service.BadParam,
 		"the cluster names, application name and user agent of a subscription are limited to 4096 bytes in total")
 }
+
+func TestFullResponseCacheAcceptsNewQueries(t *testing.T) {
+	s := startInMemory(t)
+	s.Connect("conn", "10.0.0.1")
+	publish(t, s, "conn", "s", 1)
+	for i := range 100 {
+		q := naming.List{Key: keyOf("s"), Clusters: strings.Repeat("c", i)}
+		if first := s.Info(q, false); first != s.Info(q, false) {
+			t.Fatalf("query %d was rendered twice", i)
+		}
+	}
+}
+
+func TestUnsubscribingPreservesTheOrder(t *testing.T) {
+	s, k, order := startInMemory(t), keyOf("s"), []string{}
+	for _, id := range strings.Split("abcdefga", "") {
+		s.Connect(id, "10.0.0.1")
+		mustSucceed(t, s.Follow(id, naming.Subscriber{Key: k}))
+	}
+	mustSucceed(t, errors.Join(s.Unfollow("c", k), s.Unfollow("f", k)))
+	for _, sub := range s.Subscribers(k) {
+		order = append(order, sub.ClientID)
+	}
+	assertEqual(t, strings.Join(order, ""), "abdeg")
+}

@@ -76,7 +76,7 @@ func (s *Service) Reauthorize() {
 func (s *Service) reauthorize(c *client) (resumed []Subscriber) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, b := range slices.Backward(c.subs) { // unsubscribe moves only the later elements
+	for _, b := range slices.Backward(slices.Clone(c.subs)) { // unsubscribe modifies c.subs
 		switch denied := s.isDenied(b.entry.key, b.caller.Value()); {
 		case denied && !c.open:
 			s.unsubscribe(c, b)
@@ -132,11 +132,9 @@ func (s *Service) Subscribe(sub Subscriber) {
 // stored values. It returns false at the limit, and for an existing subscription, whose caller it
 // updates. c.mu must be held.
 func (s *Service) subscribe(c *client, sub *Subscriber) bool {
-	for _, b := range c.subs {
-		if b.entry.key == sub.Key && b.clusters == sub.Clusters {
-			s.updateCaller(b, sub.By)
-			return false
-		}
+	if b := s.findSubscription(c, sub.Key, sub.Clusters); b != nil {
+		s.updateCaller(b, sub.By)
+		return false
 	}
 	if len(c.subs) >= maxSubscriptions {
 		return false
@@ -154,12 +152,49 @@ func (s *Service) subscribe(c *client, sub *Subscriber) bool {
 	return true
 }
 
+// findSubscription returns c's subscription to k, or nil. The clusters matter only for a UDP client.
+// It searches the shorter of the client's and the service's lists. c.mu must be held.
+func (s *Service) findSubscription(c *client, k Key, clusters string) *subscription {
+	e := s.entry(k)
+	if e == nil {
+		return nil
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	subs := c.subs
+	if len(e.subs) < len(subs) {
+		subs = e.subs
+	}
+	for _, b := range subs {
+		if b.client == c && b.entry == e && (c.connected || b.clusters == clusters) {
+			return b
+		}
+	}
+	return nil
+}
+
+// withoutSubscription removes b from subs, preserving the order. It searches from both ends, because
+// subscriptions mostly end in the order of their creation, or in the reverse order.
+func withoutSubscription(subs []*subscription, b *subscription) []*subscription {
+	for i, j := 0, len(subs)-1; i <= j; i, j = i+1, j-1 {
+		if subs[j] == b {
+			return slices.Delete(subs, j, j+1)
+		}
+		if subs[i] == b {
+			copy(subs[1:], subs[:i])
+			subs[0] = nil
+			return subs[1:]
+		}
+	}
+	return subs
+}
+
 // unsubscribe removes b from its client and its service. c.mu must be held.
 func (s *Service) unsubscribe(c *client, b *subscription) {
-	c.subs = slices.DeleteFunc(c.subs, func(x *subscription) bool { return x == b })
+	c.subs = withoutSubscription(c.subs, b)
 	e := b.entry
 	e.mu.Lock()
-	e.subs = slices.DeleteFunc(e.subs, func(x *subscription) bool { return x == b })
+	e.subs = withoutSubscription(e.subs, b)
 	s.index.markBothStale(c, e)
 	s.releaseEntry(e)
 }

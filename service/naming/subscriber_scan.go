@@ -8,6 +8,7 @@ import "slices"
 func (r *Registry) EachSubscription(fn func(to *Key, own []*Key, ip, app string)) {
 	var own []*Key
 	var subs []*subscription
+	lastClient := map[*entry]*client{} // the UDP client that was last reported for each service
 	for _, c := range snapshotSet(&r.index, r.index.interactive) {
 		c.mu.Lock()
 		own, subs = own[:0], append(subs[:0], c.subs...)
@@ -20,11 +21,15 @@ func (r *Registry) EachSubscription(fn func(to *Key, own []*Key, ip, app string)
 		if len(own) > maxOwnServices {
 			own = own[:0]
 		}
-		for i, b := range subs {
+		for _, b := range subs {
 			// A UDP client has one subscription per cluster list, so skip duplicates.
-			if c.connected || !slices.ContainsFunc(subs[:i], func(x *subscription) bool { return x.entry == b.entry }) {
-				fn(&b.entry.key, own, c.ip, b.app)
+			if lastClient[b.entry] == c {
+				continue
 			}
+			if !c.connected {
+				lastClient[b.entry] = c
+			}
+			fn(&b.entry.key, own, c.ip, b.app)
 		}
 	}
 }

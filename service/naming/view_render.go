@@ -55,9 +55,15 @@ func (v *View) response(q listQuery, consumer string, labels Labels) *Answer {
 	case v.Meta != nil && v.Meta.Selector.dependsOnConsumer():
 	case plain:
 		v.defaultResponse.Store(a)
-	case len(v.responses) < maxCachedResponses:
+	default:
 		if v.responses == nil {
 			v.responses = map[listQuery]*Answer{}
+		}
+		for other := range v.responses { // evict at random, so that rare queries cannot keep a frequent one out
+			if len(v.responses) < maxCachedResponses {
+				break
+			}
+			delete(v.responses, other)
 		}
 		v.responses[q] = a
 	}

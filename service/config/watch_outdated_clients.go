@@ -1,0 +1,220 @@
+package config
+
+import (
+	"container/list"
+	"net"
+	"strings"
+	"time"
+)
+
+// configLags holds the outdated clients of one config. Thousands of clients can share a host, so no
+// request may scan a host's entries. Lags.mu must be held for all methods.
+type configLags struct {
+	owner    *Lags
+	key      Key
+	position *list.Element // in Lags.order
+
+	notified   []Listener // notified listeners; they are moved to byHost later, to keep the publish fast
+	oldItem    *Item
+	notifiedAt time.Time
+
+	byHost        map[string]*hostLags // by IP address
+	outdatedCount int                  // the number of clients in byHost that have not caught up
+	// movable lists the outdated clients that may return on another connection, longest outdated
+	// first. They use long polling, or their connection has closed.
+	movable map[clientTraits]*list.List
+}
+
+// hostLags holds the clients of one config at one IP address, until all have caught up.
+type hostLags struct {
+	ip            string
+	byAddress     map[string]*trackedLag
+	outdatedCount int
+}
+
+// trackedLag is a Lag with its positions in the indexes.
+type trackedLag struct {
+	Lag
+
+	config   *configLags
+	host     *hostLags
+	index    int           // in Lags.byAddress
+	position *list.Element // in configLags.movable, or nil
+}
+
+// clientTraits holds the properties that a client retains when it reconnects.
+type clientTraits struct{ host, transport, ip, app, agent, tag string }
+
+func traitsOf(c *Client) clientTraits {
+	return clientTraits{hostOf(c.Address), c.Transport, c.IP, c.App, c.Agent, c.Tag}
+}
+
+func hostOf(address string) string {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return address
+	}
+	return host
+}
+
+// flushNotified moves the listeners in the notified list to byHost.
+func (l *configLags) flushNotified() {
+	for _, x := range l.notified {
+		if f, ok := x.(Follower); ok && l.accepts(f.Client().Address) {
+			c := f.Client()
+			l.add(Lag{Key: l.key, Client: *c, MD5: l.oldItem.MD5(Viewer{IP: c.IP, Tag: c.Tag, Labels: c.Labels}), Since: l.notifiedAt})
+		}
+	}
+	l.notified, l.oldItem = nil, nil
+	delete(l.owner.unflushed, l)
+}
+
+// find returns the entry of the connection from address, or nil.
+func (l *configLags) find(address string) *trackedLag {
+	if host := l.byHost[hostOf(address)]; host != nil {
+		return host.byAddress[address]
+	}
+	return nil
+}
+
+// accepts reports whether the client at address should be recorded as outdated. It is false at
+// maxLagClients, and for a client that is already outdated, which retains its earlier entry.
+func (l *configLags) accepts(address string) bool {
+	old := l.find(address)
+	return (old == nil || old.caughtUp) && l.outdatedCount < maxLagClients
+}
+
+// add records an outdated client that l accepts.
+func (l *configLags) add(lag Lag) {
+	ip := hostOf(lag.Client.Address)
+	host := l.byHost[ip]
+	if host == nil {
+		host = &hostLags{ip: ip, byAddress: map[string]*trackedLag{}}
+		l.byHost[ip] = host
+	}
+	if old := host.byAddress[lag.Client.Address]; old != nil {
+		l.unlink(old)
+	}
+	x := &trackedLag{Lag: lag, config: l, host: host}
+	l.link(x)
+	host.outdatedCount++
+	l.outdatedCount++
+	if x.isLongPoll() {
+		l.markMovable(x)
+	}
+}
+
+// link indexes x by its address.
+func (l *configLags) link(x *trackedLag) {
+	address, all := x.Client.Address, l.owner.byAddress
+	x.host.byAddress[address], x.index = x, len(all[address])
+	all[address] = append(all[address], x)
+}
+
+// unlink reverses link.
+func (l *configLags) unlink(x *trackedLag) {
+	address, all := x.Client.Address, l.owner.byAddress
+	delete(x.host.byAddress, address)
+	entries := all[address]
+	last := len(entries) - 1
+	if last == 0 {
+		delete(all, address)
+		return
+	}
+	entries[last].index, entries[x.index] = x.index, entries[last]
+	entries[last], all[address] = nil, entries[:last]
+}
+
+// markMovable adds an outdated client to l.movable.
+func (l *configLags) markMovable(x *trackedLag) {
+	if x.position != nil {
+		return
+	}
+	if l.movable == nil {
+		l.movable = map[clientTraits]*list.List{}
+	}
+	traits := traitsOf(&x.Client)
+	if l.movable[traits] == nil {
+		l.movable[traits] = list.New()
+	}
+	similar := l.movable[traits]
+	for e := similar.Back(); e != nil; e = e.Prev() { // x normally belongs at the end
+		if other, _ := e.Value.(*trackedLag); !other.Since.After(x.Since) {
+			x.position = similar.InsertAfter(x, e)
+			return
+		}
+	}
+	x.position = similar.PushFront(x)
+}
+
+// markCaughtUp marks client as up to date. If its connection is not tracked, the client may have
+// reconnected, so markCaughtUp marks the longest-outdated movable client with the same traits.
+func (l *configLags) markCaughtUp(client *Client) {
+	x := l.find(client.Address)
+	if x == nil {
+		similar := l.movable[traitsOf(client)]
+		if similar == nil {
+			return
+		}
+		x, _ = similar.Front().Value.(*trackedLag)
+		l.unlink(x)
+		x.Client.Address = strings.Clone(client.Address)
+		l.link(x)
+	}
+	l.clearOutdated(x)
+}
+
+// clearOutdated stops counting x as outdated, and removes its host if x was the last such client.
+func (l *configLags) clearOutdated(x *trackedLag) {
+	if x.caughtUp {
+		return
+	}
+	if x.position != nil {
+		traits := traitsOf(&x.Client)
+		if l.movable[traits].Remove(x.position); l.movable[traits].Len() == 0 {
+			delete(l.movable, traits)
+		}
+	}
+	x.caughtUp, x.position = true, nil
+	l.outdatedCount--
+	if x.host.outdatedCount--; x.host.outdatedCount == 0 {
+		l.removeHost(x.host)
+	}
+}
+
+func (l *configLags) removeHost(host *hostLags) {
+	for _, x := range host.byAddress {
+		l.unlink(x)
+	}
+	delete(l.byHost, host.ip)
+}
+
+func (l *configLags) remove(x *trackedLag) {
+	l.unlink(x)
+	l.clearOutdated(x)
+}
+
+// removeExpired removes the clients that have exceeded lagTTL or closedLagTTL, and l itself if no
+// outdated client remains.
+func (l *configLags) removeExpired(now time.Time) {
+	l.flushNotified()
+	for _, host := range l.byHost {
+		for _, x := range host.byAddress {
+			if now.Sub(x.Since) > lagTTL || !x.Connected() && now.Sub(x.closedAt) > closedLagTTL {
+				l.remove(x)
+			}
+		}
+	}
+	l.owner.removeIfEmpty(l)
+}
+
+func (l *configLags) appendOutdated(out []Lag) []Lag {
+	for _, host := range l.byHost {
+		for _, x := range host.byAddress {
+			if !x.caughtUp {
+				out = append(out, x.Lag)
+			}
+		}
+	}
+	return out
+}

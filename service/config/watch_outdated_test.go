@@ -1,0 +1,68 @@
+package config
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"testing"
+	"time"
+)
+
+func TestLagIndexesStayConsistent(t *testing.T) {
+	l, random := newLags(), rand.New(rand.NewPCG(1, 1))
+	for i := range 50_000 {
+		port := random.IntN(8)
+		c := Client{Address: fmt.Sprintf("127.0.0.%d:%d", random.IntN(2), port), Transport: []string{"", "grpc"}[port%2]}
+		switch k := (Key{DataID: strconv.Itoa(random.IntN(3))}); random.IntN(4) {
+		case 0:
+			l.Told(c, k, "old")
+		case 1:
+			l.Told(c, Key{DataID: strconv.Itoa(i)}, "old") // fills the table
+		case 2:
+			l.Caught(c, k)
+		default:
+			l.Closed(c.Address)
+		}
+	}
+	for k, n := range l.Count() {
+		if got := len(l.Of(k)); got != n || n == 0 {
+			t.Errorf("%v lists %d outdated clients, but counts %d", k, got, n)
+		}
+	}
+	l.removeExpired(time.Now().Add(2 * lagTTL))
+	if l.Any() || len(l.byAddress)+l.order.Len() > 0 {
+		t.Errorf("%d addresses and %d configs remain after all have expired", len(l.byAddress), l.order.Len())
+	}
+}
+
+// A scan made each operation hundreds of times slower. The fastest of many short runs does not
+// depend on the machine's load.
+func TestFullLagTableStaysFast(t *testing.T) {
+	client := func(i int) Client { return Client{Address: fmt.Sprint("127.0.0.1:", i), Transport: "grpc"} }
+	for name, operation := range map[string]func(*Lags, int){
+		"new config":     func(l *Lags, i int) { l.Told(client(0), Key{DataID: strconv.Itoa(i)}, "") },
+		"unknown client": func(l *Lags, i int) { l.Caught(client(i), Key{}) },
+		"close":          func(l *Lags, i int) { l.Closed(client(i).Address) },
+	} {
+		cost := func(size int) time.Duration {
+			l, fastest := newLags(), time.Hour
+			for i := range size {
+				l.Told(client(0), Key{DataID: strconv.Itoa(i)}, "")
+			}
+			for i := range size {
+				l.Told(client(i), Key{}, "")
+			}
+			for run := range 50 {
+				start := time.Now()
+				for i := range 10 {
+					operation(l, size+10*run+i)
+				}
+				fastest = min(fastest, time.Since(start))
+			}
+			return max(fastest, time.Microsecond)
+		}
+		if small, full := cost(1), cost(3*maxLagConfigs); full > 20*small {
+			t.Errorf("%s: %v on a full table, %v on a small table", name, full, small)
+		}
+	}
+}
