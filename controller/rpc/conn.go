@@ -55,9 +55,10 @@ type Conn struct {
 	tokens credentials.Set // named tokens that the connection has used
 	users  credentials.Set // users that have subscribed or listened on the connection
 
-	mu      sync.Mutex // guards the following fields
-	closed  bool
-	pending unacked.Set
+	mu        sync.Mutex // guards the following fields
+	closed    bool
+	pending   unacked.Set
+	largeRead chan struct{} // holds a token while a large read runs; created on first use
 }
 
 // Module returns the connection's "module" label. SDKs set it to "naming" or "config", but a client

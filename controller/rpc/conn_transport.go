@@ -16,7 +16,6 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
-	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/socket"
 )
 
@@ -68,6 +67,8 @@ type transport struct {
 	id     string
 	remote string // the socket's remote host:port
 
+	inStorm bool // accepted together with many others
+
 	firstEarlyCheck atomic.Int64 // time of the first health check before setup, in Unix ms
 
 	mu     sync.Mutex // guards the following fields
@@ -77,7 +78,7 @@ type transport struct {
 
 func (s *Server) newTransport(c *h2grpc.Conn) h2grpc.Handler {
 	remote := c.RemoteAddr().String()
-	return &transport{http2: c, server: s, id: s.nextID(remote, time.Now()), remote: remote}
+	return &transport{http2: c, server: s, id: s.nextID(remote, time.Now()), remote: remote, inStorm: s.admission.Accepted(time.Now())}
 }
 
 // client returns the Conn registered on t, or nil.
@@ -111,14 +112,13 @@ func (t *transport) Closed(reason string) {
 type listener struct {
 	net.Listener
 
-	server    *Server
-	admission pace.Admission
+	server *Server
 }
 
 // Accept implements net.Listener. It throttles new connections, and closes them while the server is
 // draining.
 func (l *listener) Accept() (net.Conn, error) {
-	l.admission.Await()
+	l.server.admission.Await()
 	c, err := l.Listener.Accept()
 	for err == nil && l.server.isDraining() { // SDKs then try their next server
 		_ = c.Close()

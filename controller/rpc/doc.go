@@ -13,7 +13,8 @@
 //
 // The HTTP/2 server is the internal package h2grpc. Requests that are served from memory run on the
 // goroutine that reads the connection. All others are detached from it first, so that a slow
-// request never delays a health check.
+// request never delays a health check. During a reconnect storm, the requests of new connections
+// yield to all other work; see Call.awaitTurn.
 //
 // # Invariants
 //

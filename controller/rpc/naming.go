@@ -26,6 +26,8 @@ const (
 	batchRegister      = "batchRegisterInstance"
 )
 
+const typeSubscribe = "SubscribeServiceRequest"
+
 // Naming adapts service discovery to gRPC.
 type Naming struct{ naming *naming.Service }
 
@@ -47,7 +49,7 @@ func (n *Naming) Types() []Type {
 		Handle(newType("PersistentInstanceRequest", "InstanceResponse", middleware.Write), n.handlePersistentInstance),
 		Handle(inMemory(newType("ServiceQueryRequest", "QueryServiceResponse", middleware.Read)), n.handleServiceQuery),
 		Handle(newType("ServiceListRequest", "ServiceListResponse", middleware.Read), n.handleServiceList),
-		Handle(inMemory(newType("SubscribeServiceRequest", "SubscribeServiceResponse", middleware.Read)), n.handleSubscribe),
+		Handle(inMemory(newType(typeSubscribe, "SubscribeServiceResponse", middleware.Read)), n.handleSubscribe),
 	}
 }
 

@@ -92,10 +92,11 @@ func (s *Server) dispatch(ctx context.Context, t *Type, c *Call) (any, error) {
 	if c.Conn == nil {
 		return nil, unregisteredError(c)
 	}
-	if !t.inMemory {
-		c.stream.Detach()
+	done, err := c.awaitTurn(ctx)
+	if err != nil {
+		return nil, err
 	}
-	var err error
+	defer done()
 	if c.request, err = t.parse(p.Body); err != nil {
 		return nil, err
 	}

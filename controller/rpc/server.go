@@ -98,6 +98,7 @@ type Server struct {
 	decodeSetup func([]byte, *setupRequest) error
 	decodeAck   func([]byte, *pushAck) error
 
+	admission   pace.Admission // only the accepting goroutine calls its methods
 	stopping    atomic.Bool
 	cleanups    sync.WaitGroup // goroutines that clean up closed connections
 	notifyPacer push.Pacer     // starts the goroutines that send config change notifications, a few at a time
@@ -111,6 +112,7 @@ type Server struct {
 // returns an error if a type is incomplete, lacks an access rule or is declared twice.
 func New(o Options, extraTypes ...Type) (*Server, error) {
 	s := &Server{o: o, types: map[string]*Type{}, disabledTypes: map[string]bool{}, conns: map[string]*Conn{}, limits: limits{maxMetadata: o.MaxMetadata}}
+	s.admission = pace.Admission{Clustered: o.Place != nil, Lane: pace.NewLane()}
 	s.decodeSetup, s.decodeAck = newDecoder[setupRequest](), newDecoder[pushAck]()
 	for _, t := range slices.Concat(s.internalTypes(), (&Naming{o.Naming}).Types(), extraTypes) {
 		if err := t.Check(); err != nil {
@@ -148,7 +150,7 @@ func (s *Server) OnClosed(fn func(*Conn)) { s.onClosed = append(s.onClosed, fn) 
 // Serve closes all connections immediately and returns the error.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	failed := make(chan error, 1)
-	paced := &listener{Listener: l, server: s, admission: pace.Admission{Clustered: s.o.Place != nil}}
+	paced := &listener{Listener: l, server: s}
 	go func() { failed <- s.grpc.Serve(paced) }() // exits when l is closed
 	err := s.monitor(ctx, failed)
 	s.stopping.Store(true)

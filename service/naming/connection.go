@@ -55,21 +55,27 @@ func (s *Service) lockConnection(id string) (*client, error) {
 // Publish replaces the ephemeral instances that a connection publishes for k. An empty list removes
 // them.
 func (s *Service) Publish(id string, k Key, all []Registration) error {
+	_, err := s.replacePublished(id, k, all)
+	return err
+}
+
+// replacePublished implements Publish. It reports whether it has deregistered an address.
+func (s *Service) replacePublished(id string, k Key, all []Registration) (deregistered bool, _ error) {
 	if len(all) > MaxBatch {
-		return service.Errorf(service.TooLarge, "a connection is limited to %d instances per service", MaxBatch)
+		return false, service.Errorf(service.TooLarge, "a connection is limited to %d instances per service", MaxBatch)
 	}
 	user, ins := "", make([]Instance, 0, len(all))
 	for i := range all {
 		all[i].Key, all[i].Ephemeral, user = k, true, all[i].By
 		in, err := s.buildInstance(&all[i])
 		if err != nil {
-			return err
+			return false, err
 		}
 		ins = append(ins, in)
 	}
 	c, err := s.lockConnection(id)
 	if err != nil {
-		return err
+		return false, err
 	}
 	now := lease.Now()
 	before := c.publishedInstances(k)
@@ -91,17 +97,17 @@ func (s *Service) Publish(id string, k Key, all []Registration) error {
 	}
 	c.mu.Unlock()
 	if changed {
-		s.replaceBatch(c, k)
+		deregistered = lacksAny(ins, append(before, s.replaceBatch(c, k)...))
 		s.notify(id, k)
 	}
-	return err
+	return deregistered, err
 }
 
-// PublishBatch replaces the ephemeral instances that a connection publishes for k, and waits until
-// the change has reached all reachable nodes. It waits because SDKs deregister part of a batch by
-// publishing the remainder.
+// PublishBatch replaces the ephemeral instances that a connection publishes for k. SDKs deregister
+// part of a batch by publishing the remainder. PublishBatch then waits until the change has reached
+// all reachable nodes.
 func (s *Service) PublishBatch(ctx context.Context, id string, k Key, all []Registration) error {
-	if err := s.Publish(id, k, all); err != nil {
+	if deregistered, err := s.replacePublished(id, k, all); err != nil || !deregistered {
 		return err
 	}
 	return s.replicateRemovals(ctx)

@@ -1,5 +1,7 @@
 package naming
 
+import "slices"
+
 // Each instance of a batch is replicated as a separate record, identified by its slot. Peers apply
 // updates in any order, and removals last. An instance therefore moves to another slot only if its
 // old slot is removed; otherwise a peer could briefly omit it.
@@ -30,4 +32,16 @@ func assignSlots(previous []*Instance, ins []Instance) []Instance {
 		}
 	}
 	return out
+}
+
+// lacksAny reports whether batch lacks the address of any previous instance.
+func lacksAny(batch []Instance, previous []*Instance) bool {
+	if len(previous) == 0 {
+		return false
+	}
+	has := make(map[overlayKey]bool, len(batch))
+	for i := range batch {
+		has[overlayKeyOf(&batch[i])] = true
+	}
+	return slices.ContainsFunc(previous, func(in *Instance) bool { return !has[overlayKeyOf(in)] })
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -96,4 +98,27 @@ func TestUnsubscribingPreservesTheOrder(t *testing.T) {
 		order = append(order, sub.ClientID)
 	}
 	assertEqual(t, strings.Join(order, ""), "abdeg")
+}
+
+func TestOnlyADeregisteringBatchWaitsForPeers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestCluster(t, 2)
+		c.net.Delay(peerAt(0), peerAt(1), 50*time.Millisecond)
+		s := c.node(0).s
+		waits := func(id string, ports ...uint16) bool {
+			var batch []naming.Registration
+			for _, port := range ports {
+				batch = append(batch, *reg("s", "10.0.0.1", port))
+			}
+			start := time.Now()
+			s.Connect(id, "10.0.0.1")
+			mustSucceed(t, s.PublishBatch(t.Context(), id, keyOf("s"), batch))
+			return time.Since(start) > 0
+		}
+		assertEqual(t, []bool{waits("a", 1), waits("a", 1, 2), waits("a", 1, 3)}, []bool{false, false, true})
+		s.Moving("a")
+		assertEqual(t, waits("b", 1, 3), false)
+		s.Moving("b")
+		assertEqual(t, waits("c", 1), true)
+	})
 }

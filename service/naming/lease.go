@@ -1,6 +1,7 @@
 package naming
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -67,6 +68,7 @@ type orphanState struct {
 	restoreFailed atomic.Bool  // the previous run's instances could not be restored
 	readySince    int64        // when clients could first reconnect to this node, or 0; used only by Run
 	disconnects   disconnectTracker
+	removing      sync.Mutex // serializes endLease; acquired before client.mu
 }
 
 // markOrphaned starts the grace period of c, if its connection belonged to this node and is not

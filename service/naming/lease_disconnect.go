@@ -1,6 +1,7 @@
 package naming
 
 import (
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -144,8 +145,12 @@ func (s *Service) closeConnection(id string) *client {
 	return c
 }
 
-// endLease removes c with its instances.
+// endLease removes c with its instances. Clients are removed one at a time, so that requests do not
+// queue behind all removals when many connections end together.
 func (s *Service) endLease(c *client) {
+	s.orphans.removing.Lock()
+	defer s.orphans.removing.Unlock()
+	defer runtime.Gosched()
 	c.mu.Lock()
 	keys := s.removeClient(c, lease.Now())
 	c.mu.Unlock()

@@ -48,17 +48,17 @@ func (s *Service) removeSuperseded(k Key) {
 
 // replaceBatch removes all instances of k from each orphaned or unreachable connection that shares
 // an address with c. It runs after c has published its complete batch, so the provider no longer
-// has any instance that c's batch lacks.
-func (s *Service) replaceBatch(c *client, k Key) {
-	s.removeBatches(k, func(e *entry, i int) bool {
+// has any instance that c's batch lacks. It returns the removed instances.
+func (s *Service) replaceBatch(c *client, k Key) []*Instance {
+	return s.removeBatches(k, func(e *entry, i int) bool {
 		return e.regs[i].client.connected && e.regs[i].client != c && e.anyAtSameAddress(i, func(o *registration) bool { return o.client == c })
 	})
 }
 
 // removeBatches applies removeOrphaned to all instances of k whose client has a matching
 // registration. match is called with e.mu held.
-func (s *Service) removeBatches(k Key, match func(e *entry, i int) bool) {
-	s.removeOrphaned(k, func(e *entry) []*registration {
+func (s *Service) removeBatches(k Key, match func(e *entry, i int) bool) []*Instance {
+	return s.removeOrphaned(k, func(e *entry) []*registration {
 		var clients []*client
 		for i, reg := range e.regs {
 			if !slices.Contains(clients, reg.client) && match(e, i) {
@@ -83,14 +83,14 @@ func (s *Service) Dismiss(k Key, ip string, port uint16) {
 
 // removeOrphaned removes the registrations of k that choose returns, if their client is an orphan
 // or is connected to an unreachable node. choose is called with e.mu held.
-func (s *Service) removeOrphaned(k Key, choose func(e *entry) []*registration) {
+func (s *Service) removeOrphaned(k Key, choose func(e *entry) []*registration) (removed []*Instance) {
 	unreachable := s.unreachableMembers()
 	if s.orphans.count.Load() == 0 && len(unreachable) == 0 {
-		return
+		return nil
 	}
 	e := s.entry(k)
 	if e == nil {
-		return
+		return nil
 	}
 	e.mu.Lock()
 	old := choose(e)
@@ -105,12 +105,14 @@ func (s *Service) removeOrphaned(k Key, choose func(e *entry) []*registration) {
 		}
 		s.removeRegistration(c, reg, now)
 		s.replicateWithdrawal(reg)
+		removed = append(removed, reg.reported)
 		s.releaseClient(c)
 		changed[c] = true
 	}
 	for c := range changed {
 		s.notify(c.id, k)
 	}
+	return removed
 }
 
 // isReplaced reports whether e.regs[i] belongs to a connection and has a successor. A successor

@@ -13,26 +13,46 @@ const (
 	acceptBatchSize = 16
 	// minBatchInterval is the minimum time per batch on one CPU. Requests arrive shortly after
 	// their connections, so without a pause the load would look low until all were accepted.
-	minBatchInterval = 32 * time.Millisecond
+	minBatchInterval = 8 * time.Millisecond
 	// clusterSlowdown multiplies minBatchInterval in a cluster, where each node also replicates the
 	// registrations that the others accept. Overloaded nodes would consider each other down.
-	clusterSlowdown = 2
+	clusterSlowdown = 8
 	// maxSchedulerDelay is the scheduling delay above which the server counts as busy.
 	maxSchedulerDelay = 2 * time.Millisecond
 	// maxAcceptDelay limits the wait per batch, so that a busy server still accepts new clients.
 	maxAcceptDelay = 100 * time.Millisecond
+	// More than stormSize connections within stormWindow are a storm.
+	stormSize   = 128
+	stormWindow = 2 * time.Second
 )
 
-// Admission throttles the goroutine that accepts connections. The zero value is ready for use.
+// Admission throttles the goroutine that accepts connections.
 type Admission struct {
-	Clustered bool // the server has peers
+	Clustered bool  // the server has peers
+	Lane      *Lane // where the requests of new connections wait; its delay measures the load
 
 	count      int
-	batchStart time.Time // start of the current batch
+	batchStart time.Time            // start of the current batch
+	recent     [stormSize]time.Time // a ring of the latest accept times
+	next       int                  // index of the oldest time in recent
 }
 
 // Await blocks until the next connection may be accepted.
-func (a *Admission) Await() { a.await(measureSchedulerDelay) }
+func (a *Admission) Await() {
+	a.await(func() time.Duration {
+		start := time.Now()
+		a.Lane.Yield()
+		return time.Since(start)
+	})
+}
+
+// Accepted records a new connection, and reports whether it is part of a storm.
+func (a *Admission) Accepted(now time.Time) (inStorm bool) {
+	oldest := &a.recent[a.next]
+	inStorm = now.Sub(*oldest) < stormWindow
+	*oldest, a.next = now, (a.next+1)%stormSize
+	return inStorm
+}
 
 // await implements Await. measure yields the CPU once and returns the scheduling delay.
 func (a *Admission) await(measure func() time.Duration) {
