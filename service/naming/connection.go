@@ -96,11 +96,19 @@ func (s *Service) replacePublished(id string, k Key, all []Registration) (deregi
 		s.recordBatchChanges(k, before, c.publishedInstances(k), user)
 	}
 	c.mu.Unlock()
-	if changed {
-		deregistered = lacksAny(ins, append(before, s.replaceBatch(c, k)...))
-		s.notify(id, k)
+	if !changed {
+		return false, err
 	}
-	return deregistered, err
+	replaced := s.replaceBatch(c, k)
+	if len(before) == 0 && c.hasOnlyRestored(replaced) { // pushes would multiply the work of a reconnect storm
+		return false, err
+	}
+	s.notifyRemoved(k, replaced)
+	s.notify(id, k)
+	for _, reg := range replaced {
+		before = append(before, reg.effective.Load())
+	}
+	return lacksAny(ins, before), err
 }
 
 // PublishBatch replaces the ephemeral instances that a connection publishes for k. SDKs deregister

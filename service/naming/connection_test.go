@@ -122,3 +122,20 @@ func TestOnlyADeregisteringBatchWaitsForPeers(t *testing.T) {
 		assertEqual(t, waits("c", 1), true)
 	})
 }
+
+func TestReconnectNotifiesOnlyOfChanges(t *testing.T) {
+	s, notified := startInMemory(t), false
+	s.Observe(func(string, []naming.Key) { notified = true })
+	a, b, heavy := *reg("s", "10.0.0.1", 1), *reg("s", "10.0.0.1", 2), *reg("s", "10.0.0.1", 2)
+	heavy.Weight = 7
+	var got []bool
+	for i, batch := range [][]naming.Registration{{a}, {a}, {a, b}, {b, a}, {a, heavy}, {a}} {
+		id := strings.Repeat("c", i+1)
+		s.Connect(id, "10.0.0.1")
+		notified = false
+		mustSucceed(t, s.Publish(id, keyOf("s"), batch))
+		got = append(got, notified)
+		s.Moving(id)
+	}
+	assertEqual(t, got, []bool{true, false, true, false, true, true})
+}

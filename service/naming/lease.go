@@ -68,7 +68,7 @@ type orphanState struct {
 	restoreFailed atomic.Bool  // the previous run's instances could not be restored
 	readySince    int64        // when clients could first reconnect to this node, or 0; used only by Run
 	disconnects   disconnectTracker
-	removing      sync.Mutex // serializes endLease; acquired before client.mu
+	removing      sync.Mutex // serializes the removal of large clients; acquired before client.mu
 }
 
 // markOrphaned starts the grace period of c, if its connection belonged to this node and is not

@@ -145,13 +145,20 @@ func (s *Service) closeConnection(id string) *client {
 	return c
 }
 
-// endLease removes c with its instances. Clients are removed one at a time, so that requests do not
-// queue behind all removals when many connections end together.
+// minLargeClient is the number of instances from which removing a client takes longer than a request.
+const minLargeClient = 64
+
+// endLease removes c with its instances. Large clients are removed one at a time, so that requests
+// do not queue behind all removals when many connections end together.
 func (s *Service) endLease(c *client) {
-	s.orphans.removing.Lock()
-	defer s.orphans.removing.Unlock()
-	defer runtime.Gosched()
 	c.mu.Lock()
+	if len(c.regs) >= minLargeClient {
+		c.mu.Unlock()
+		s.orphans.removing.Lock()
+		defer s.orphans.removing.Unlock()
+		runtime.Gosched()
+		c.mu.Lock()
+	}
 	keys := s.removeClient(c, lease.Now())
 	c.mu.Unlock()
 	if len(keys) > 0 {

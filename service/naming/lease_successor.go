@@ -36,7 +36,7 @@ func (e *entry) anyAtSameAddress(i int, match func(*registration) bool) bool {
 // from a peer in pieces.
 func (s *Service) removeSuperseded(k Key) {
 	hasUnreachable := len(s.unreachableMembers()) > 0
-	s.removeOrphaned(k, func(e *entry) (old []*registration) {
+	removed := s.removeOrphaned(k, func(e *entry) (old []*registration) {
 		for i, reg := range e.regs {
 			if (hasUnreachable || reg.client.orphaned.Load()) && e.isReplaced(i) {
 				old = append(old, reg)
@@ -44,12 +44,13 @@ func (s *Service) removeSuperseded(k Key) {
 		}
 		return old
 	})
+	s.notifyRemoved(k, removed)
 }
 
 // replaceBatch removes all instances of k from each orphaned or unreachable connection that shares
 // an address with c. It runs after c has published its complete batch, so the provider no longer
-// has any instance that c's batch lacks. It returns the removed instances.
-func (s *Service) replaceBatch(c *client, k Key) []*Instance {
+// has any instance that c's batch lacks. It returns the removed registrations.
+func (s *Service) replaceBatch(c *client, k Key) []*registration {
 	return s.removeBatches(k, func(e *entry, i int) bool {
 		return e.regs[i].client.connected && e.regs[i].client != c && e.anyAtSameAddress(i, func(o *registration) bool { return o.client == c })
 	})
@@ -57,7 +58,7 @@ func (s *Service) replaceBatch(c *client, k Key) []*Instance {
 
 // removeBatches applies removeOrphaned to all instances of k whose client has a matching
 // registration. match is called with e.mu held.
-func (s *Service) removeBatches(k Key, match func(e *entry, i int) bool) []*Instance {
+func (s *Service) removeBatches(k Key, match func(e *entry, i int) bool) []*registration {
 	return s.removeOrphaned(k, func(e *entry) []*registration {
 		var clients []*client
 		for i, reg := range e.regs {
@@ -76,14 +77,16 @@ func (s *Service) removeBatches(k Key, match func(e *entry, i int) bool) []*Inst
 // instances of k from the orphaned connections that publish this address, because those connections
 // belonged to the same client.
 func (s *Service) Dismiss(k Key, ip string, port uint16) {
-	s.removeBatches(k, func(e *entry, i int) bool {
+	removed := s.removeBatches(k, func(e *entry, i int) bool {
 		return e.regs[i].client.orphaned.Load() && e.regs[i].reported.IP == ip && e.regs[i].reported.Port == port
 	})
+	s.notifyRemoved(k, removed)
 }
 
 // removeOrphaned removes the registrations of k that choose returns, if their client is an orphan
-// or is connected to an unreachable node. choose is called with e.mu held.
-func (s *Service) removeOrphaned(k Key, choose func(e *entry) []*registration) (removed []*Instance) {
+// or is connected to an unreachable node. choose is called with e.mu held. The caller must notify
+// the observers of the returned registrations.
+func (s *Service) removeOrphaned(k Key, choose func(e *entry) []*registration) (removed []*registration) {
 	unreachable := s.unreachableMembers()
 	if s.orphans.count.Load() == 0 && len(unreachable) == 0 {
 		return nil
@@ -95,7 +98,7 @@ func (s *Service) removeOrphaned(k Key, choose func(e *entry) []*registration) (
 	e.mu.Lock()
 	old := choose(e)
 	e.mu.Unlock()
-	now, changed := lease.Now(), map[*client]bool{}
+	now := lease.Now()
 	for _, reg := range old {
 		c := reg.client
 		c.mu.Lock()
@@ -105,14 +108,43 @@ func (s *Service) removeOrphaned(k Key, choose func(e *entry) []*registration) (
 		}
 		s.removeRegistration(c, reg, now)
 		s.replicateWithdrawal(reg)
-		removed = append(removed, reg.reported)
+		removed = append(removed, reg)
 		s.releaseClient(c)
-		changed[c] = true
-	}
-	for c := range changed {
-		s.notify(c.id, k)
 	}
 	return removed
+}
+
+// notifyRemoved notifies the observers once for each client that has lost registrations of k.
+func (s *Service) notifyRemoved(k Key, removed []*registration) {
+	notified := map[*client]bool{}
+	for _, reg := range removed {
+		if !notified[reg.client] {
+			notified[reg.client] = true
+			s.notify(reg.client.id, k)
+		}
+	}
+}
+
+// hasOnlyRestored reports whether c's instances of a service equal the registrations that they have
+// replaced, so that the instance list is unchanged. replaced must be in list order.
+func (c *client) hasOnlyRestored(replaced []*registration) bool {
+	if len(replaced) == 0 {
+		return false
+	}
+	e := replaced[0].entry
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	var own []*registration
+	for i, reg := range e.regs {
+		if reg.client != c {
+			continue
+		}
+		if e.anyAtSameAddress(i, func(*registration) bool { return true }) { // another registration may have been listed
+			return false
+		}
+		own = append(own, reg)
+	}
+	return slices.EqualFunc(own, replaced, func(a, b *registration) bool { return a.effective.Load().equal(b.effective.Load()) })
 }
 
 // isReplaced reports whether e.regs[i] belongs to a connection and has a successor. A successor
