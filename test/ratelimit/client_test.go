@@ -57,7 +57,7 @@ func (c *client) connectGRPC() *client {
 	c.t.Helper()
 	dial := func(ctx context.Context, to string) (net.Conn, error) { return c.dialer.DialContext(ctx, "tcp", to) }
 	o := grpcclient.Options{Dial: dial, IP: "127.0.0.3"} // every client reports the same address
-	c.grpc, _ = grpcclient.Connect(c.t, fmt.Sprint("127.0.0.1:", c.server.Port+1000), o, grpcclient.Setup{})
+	c.grpc, _ = grpcclient.Connect(c.t, fmt.Sprint("127.0.0.1:", c.server.Port+1000), o, grpcclient.Setup{Module: "naming"})
 	return c
 }
 
