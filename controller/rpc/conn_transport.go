@@ -15,7 +15,6 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
-	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/socket"
 	"github.com/pharos-registry/pharos/middleware/conn"
 )
@@ -67,6 +66,8 @@ type transport struct {
 	id     string
 	remote string // the socket's remote host:port
 
+	inStorm bool // accepted together with many others
+
 	setupTimer      *time.Timer  // closes the connection after setupTimeout
 	firstEarlyCheck atomic.Int64 // time of the first health check before setup, in Unix ms
 
@@ -77,7 +78,10 @@ type transport struct {
 
 func (s *Server) newTransport(c *h2grpc.Conn) h2grpc.Handler {
 	remote := c.RemoteAddr().String()
-	return &transport{http2: c, server: s, id: s.nextID(remote, time.Now()), remote: remote, setupTimer: time.AfterFunc(setupTimeout, c.Close)}
+	return &transport{
+		http2: c, server: s, id: s.nextID(remote, time.Now()), remote: remote,
+		inStorm: s.admission.Accepted(time.Now()), setupTimer: time.AfterFunc(setupTimeout, c.Close),
+	}
 }
 
 // client returns the Conn registered on t, or nil.
@@ -112,14 +116,13 @@ func (t *transport) Closed(reason string) {
 type listener struct {
 	net.Listener
 
-	server    *Server
-	admission pace.Admission
+	server *Server
 }
 
 // Accept implements net.Listener. It throttles new connections, and closes them while the server is
 // draining.
 func (l *listener) Accept() (net.Conn, error) {
-	l.admission.Await()
+	l.server.admission.Await()
 	c, err := l.Listener.Accept()
 	for err == nil && l.server.isDraining() { // SDKs then try their next server
 		_ = c.Close()

@@ -92,11 +92,12 @@ func (s *Server) dispatch(ctx context.Context, t *Type, c *Call) (any, error) {
 	if c.Conn == nil {
 		return nil, unregisteredError(c)
 	}
-	if !t.inMemory {
-		c.stream.Detach()
-	}
-	err := c.reserveDecoding()
+	done, err := c.awaitTurn(ctx)
 	if err != nil {
+		return nil, err
+	}
+	defer done()
+	if err := c.reserveDecoding(); err != nil {
 		return nil, err
 	}
 	if c.request, err = t.parse(p.Body); err != nil {

@@ -3,7 +3,6 @@ package naming
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 
 	"github.com/pharos-registry/pharos/consistency/lease"
@@ -56,21 +55,27 @@ func (s *Service) lockConnection(id string) (*client, error) {
 // Publish replaces the ephemeral instances that a connection publishes for k. An empty list removes
 // them.
 func (s *Service) Publish(id string, k Key, all []Registration) error {
+	_, err := s.replacePublished(id, k, all)
+	return err
+}
+
+// replacePublished implements Publish. It reports whether it has deregistered an address.
+func (s *Service) replacePublished(id string, k Key, all []Registration) (deregistered bool, _ error) {
 	if len(all) > MaxBatch {
-		return service.Errorf(service.TooLarge, "a connection is limited to %d instances per service", MaxBatch)
+		return false, service.Errorf(service.TooLarge, "a connection is limited to %d instances per service", MaxBatch)
 	}
 	user, ins := "", make([]Instance, 0, len(all))
 	for i := range all {
 		all[i].Key, all[i].Ephemeral, user = k, true, all[i].By
 		in, err := s.buildInstance(&all[i])
 		if err != nil {
-			return err
+			return false, err
 		}
 		ins = append(ins, in)
 	}
 	c, err := s.lockConnection(id)
 	if err != nil {
-		return err
+		return false, err
 	}
 	now := lease.Now()
 	before := c.publishedInstances(k)
@@ -91,18 +96,26 @@ func (s *Service) Publish(id string, k Key, all []Registration) error {
 		s.recordBatchChanges(k, before, c.publishedInstances(k), user)
 	}
 	c.mu.Unlock()
-	if changed {
-		s.replaceBatch(c, k)
-		s.notify(id, k)
+	if !changed {
+		return false, err
 	}
-	return err
+	replaced := s.replaceBatch(c, k)
+	if len(before) == 0 && c.hasOnlyRestored(replaced) { // pushes would multiply the work of a reconnect storm
+		return false, err
+	}
+	s.notifyRemoved(k, replaced)
+	s.notify(id, k)
+	for _, reg := range replaced {
+		before = append(before, reg.effective.Load())
+	}
+	return lacksAny(ins, before), err
 }
 
-// PublishBatch replaces the ephemeral instances that a connection publishes for k, and waits until
-// the change has reached all reachable nodes. It waits because SDKs deregister part of a batch by
-// publishing the remainder.
+// PublishBatch replaces the ephemeral instances that a connection publishes for k. SDKs deregister
+// part of a batch by publishing the remainder. PublishBatch then waits until the change has reached
+// all reachable nodes.
 func (s *Service) PublishBatch(ctx context.Context, id string, k Key, all []Registration) error {
-	if err := s.Publish(id, k, all); err != nil {
+	if deregistered, err := s.replacePublished(id, k, all); err != nil || !deregistered {
 		return err
 	}
 	return s.replicateRemovals(ctx)
@@ -133,8 +146,7 @@ func (s *Service) Follow(id string, sub Subscriber) error {
 		return err
 	}
 	added := false
-	if i := slices.IndexFunc(c.subs, func(b *subscription) bool { return b.entry.key == sub.Key }); i >= 0 {
-		b := c.subs[i]
+	if b := s.findSubscription(c, sub.Key, ""); b != nil {
 		s.updateCaller(b, sub.By)
 		b.entry.mu.Lock()
 		b.clusters, b.omitClusters = strings.Clone(sub.Clusters), sub.Unsaid
@@ -158,8 +170,8 @@ func (s *Service) Unfollow(id string, k Key) error {
 		return err
 	}
 	defer c.mu.Unlock()
-	if i := slices.IndexFunc(c.subs, func(b *subscription) bool { return b.entry.key == k }); i >= 0 {
-		s.unsubscribe(c, c.subs[i])
+	if b := s.findSubscription(c, k, ""); b != nil {
+		s.unsubscribe(c, b)
 	}
 	return nil
 }

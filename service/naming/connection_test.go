@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -71,4 +73,69 @@ func TestOversizedSubscriptionIsRejected(t *testing.T) {
 	mustSucceed(t, s.Follow("conn", naming.Subscriber{Key: keyOf("s"), Clusters: strings.Repeat("c", 4096)}))
 	wantCode(t, s.Follow("conn", naming.Subscriber{Key: keyOf("s"), Clusters: strings.Repeat("c", 4096), Agent: "a"}), service.BadParam,
 		"the cluster names, application name and user agent of a subscription are limited to 4096 bytes in total")
+}
+
+func TestFullResponseCacheAcceptsNewQueries(t *testing.T) {
+	s := startInMemory(t)
+	s.Connect("conn", "10.0.0.1")
+	publish(t, s, "conn", "s", 1)
+	for i := range 100 {
+		q := naming.List{Key: keyOf("s"), Clusters: strings.Repeat("c", i)}
+		if first := s.Info(q, false); first != s.Info(q, false) {
+			t.Fatalf("query %d was rendered twice", i)
+		}
+	}
+}
+
+func TestUnsubscribingPreservesTheOrder(t *testing.T) {
+	s, k, order := startInMemory(t), keyOf("s"), []string{}
+	for _, id := range strings.Split("abcdefga", "") {
+		s.Connect(id, "10.0.0.1")
+		mustSucceed(t, s.Follow(id, naming.Subscriber{Key: k}))
+	}
+	mustSucceed(t, errors.Join(s.Unfollow("c", k), s.Unfollow("f", k)))
+	for _, sub := range s.Subscribers(k) {
+		order = append(order, sub.ClientID)
+	}
+	assertEqual(t, strings.Join(order, ""), "abdeg")
+}
+
+func TestOnlyADeregisteringBatchWaitsForPeers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestCluster(t, 2)
+		c.net.Delay(peerAt(0), peerAt(1), 50*time.Millisecond)
+		s := c.node(0).s
+		waits := func(id string, ports ...uint16) bool {
+			var batch []naming.Registration
+			for _, port := range ports {
+				batch = append(batch, *reg("s", "10.0.0.1", port))
+			}
+			start := time.Now()
+			s.Connect(id, "10.0.0.1")
+			mustSucceed(t, s.PublishBatch(t.Context(), id, keyOf("s"), batch))
+			return time.Since(start) > 0
+		}
+		assertEqual(t, []bool{waits("a", 1), waits("a", 1, 2), waits("a", 1, 3)}, []bool{false, false, true})
+		s.Moving("a")
+		assertEqual(t, waits("b", 1, 3), false)
+		s.Moving("b")
+		assertEqual(t, waits("c", 1), true)
+	})
+}
+
+func TestReconnectNotifiesOnlyOfChanges(t *testing.T) {
+	s, notified := startInMemory(t), false
+	s.Observe(func(string, []naming.Key) { notified = true })
+	a, b, heavy := *reg("s", "10.0.0.1", 1), *reg("s", "10.0.0.1", 2), *reg("s", "10.0.0.1", 2)
+	heavy.Weight = 7
+	var got []bool
+	for i, batch := range [][]naming.Registration{{a}, {a}, {a, b}, {b, a}, {a, heavy}, {a}} {
+		id := strings.Repeat("c", i+1)
+		s.Connect(id, "10.0.0.1")
+		notified = false
+		mustSucceed(t, s.Publish(id, keyOf("s"), batch))
+		got = append(got, notified)
+		s.Moving(id)
+	}
+	assertEqual(t, got, []bool{true, false, true, false, true, true})
 }

@@ -56,9 +56,15 @@ func (v *View) response(q listQuery, consumer string, labels Labels) *Answer {
 	case v.Meta != nil && v.Meta.Selector.dependsOnConsumer():
 	case plain:
 		v.defaultResponse.Store(a)
-	case len(v.responses) < maxCachedResponses && len(q.clusters) <= maxSubscriptionBytes:
+	case len(q.clusters) <= maxSubscriptionBytes:
 		if v.responses == nil {
 			v.responses = map[listQuery]*Answer{}
+		}
+		for other := range v.responses { // evict at random, so that rare queries cannot keep a frequent one out
+			if len(v.responses) < maxCachedResponses {
+				break
+			}
+			delete(v.responses, other)
 		}
 		q.clusters = strings.Clone(q.clusters) // it shares memory with the request
 		v.responses[q] = a
