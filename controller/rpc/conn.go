@@ -10,6 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/credentials"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
+	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/unacked"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/fleet"
@@ -49,16 +50,16 @@ type Conn struct {
 	probing        atomic.Bool  // a liveness probe is awaiting its response
 	reportedActive int64        // lastActive as last reported to the registry; used only by checkConn
 
+	largeReads    pace.Serial     // see largeReadBytes
 	allowance     fleet.Allowance // for state requests over the rate limit
 	notifications atomic.Int32    // config change notifications sent; may wrap around
 
 	tokens credentials.Set // named tokens that the connection has used
 	users  credentials.Set // users that have subscribed or listened on the connection
 
-	mu        sync.Mutex // guards the following fields
-	closed    bool
-	pending   unacked.Set
-	largeRead chan struct{} // holds a token while a large read runs; created on first use
+	mu      sync.Mutex // guards the following fields
+	closed  bool
+	pending unacked.Set
 }
 
 // Module returns the connection's "module" label. SDKs set it to "naming" or "config", but a client

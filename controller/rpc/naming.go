@@ -68,12 +68,12 @@ func (n *Naming) handleInstance(ctx context.Context, c *Call, r *instanceRequest
 	switch {
 	case r.Type == deregisterInstance && r.Instance != nil:
 		c.stream.Detach()
-		reg := r.Instance.registration(k, c.User)
+		reg := r.Instance.Registration(k, c.User)
 		reg.Ephemeral, reg.ShowID = true, false
 		err = n.naming.Withdraw(ctx, c.Conn.ID, &reg)
 		n.naming.Dismiss(k, reg.IP, reg.Port)
 	case r.Type == registerInstance && r.Instance != nil:
-		err = n.naming.Publish(c.Conn.ID, k, []naming.Registration{r.Instance.registration(k, c.User)})
+		err = n.naming.Publish(c.Conn.ID, k, []naming.Registration{r.Instance.Registration(k, c.User)})
 	default:
 		err = r.validationError()
 	}
@@ -93,7 +93,7 @@ func (n *Naming) handleBatch(ctx context.Context, c *Call, r *batchRequest) (any
 	}
 	all := make([]naming.Registration, 0, len(r.Instances))
 	for i := range r.Instances {
-		all = append(all, r.Instances[i].registration(k, c.User))
+		all = append(all, r.Instances[i].Registration(k, c.User))
 	}
 	err = n.naming.PublishBatch(ctx, c.Conn.ID, k, all)
 	if e, ok := errors.AsType[*service.Error](err); ok && e.Code == service.WrongKind {
@@ -112,7 +112,7 @@ func (n *Naming) handlePersistentInstance(ctx context.Context, c *Call, r *insta
 	if r.Instance == nil || r.Type != registerInstance && r.Type != deregisterInstance {
 		return nil, r.validationError()
 	}
-	reg := r.Instance.registration(k, c.User)
+	reg := r.Instance.Registration(k, c.User)
 	if r.Type == registerInstance {
 		err = n.naming.Register(ctx, &reg)
 	} else {

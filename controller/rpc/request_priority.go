@@ -14,7 +14,8 @@ const (
 	// sdkTimeout is how long the Java SDK waits for a response by default. It sends no deadline, and
 	// repeats a request without canceling it.
 	sdkTimeout = 3 * time.Second
-	// largeReadBytes is the request size above which a connection's reads run one at a time.
+	// largeReadBytes is the request size above which a connection's reads run one at a time. If the
+	// retries of a slow listen request ran concurrently, all would time out.
 	largeReadBytes = 64 << 10
 )
 
@@ -36,29 +37,11 @@ func (c *Call) awaitTurn(ctx context.Context) (done func(), err error) {
 			return nil, errAbandoned
 		}
 		if len(c.payload.Body) > largeReadBytes {
-			return c.Conn.startLargeRead(ctx)
+			if !c.Conn.largeReads.Enter(ctx, sdkTimeout) {
+				return nil, errAbandoned
+			}
+			return c.Conn.largeReads.Leave, nil
 		}
 	}
 	return func() {}, nil
-}
-
-// startLargeRead waits until no other large read, such as a listen request for thousands of configs,
-// runs on the connection. If the retries of a slow request ran concurrently, all would time out.
-func (c *Conn) startLargeRead(ctx context.Context) (done func(), err error) {
-	c.mu.Lock()
-	if c.largeRead == nil {
-		c.largeRead = make(chan struct{}, 1)
-	}
-	running := c.largeRead
-	c.mu.Unlock()
-	if ctx.Err() != nil {
-		return nil, errAbandoned
-	}
-	select {
-	case running <- struct{}{}:
-		return func() { <-running }, nil
-	case <-ctx.Done():
-	case <-time.After(sdkTimeout):
-	}
-	return nil, errAbandoned
 }

@@ -55,7 +55,7 @@ func restartAndChange(t *testing.T, s *server.Server) {
 	for i := range stateSize {
 		for _, list := range []string{"publisher/list?serviceName=own-", "subscriber/list?serviceName=peer-"} {
 			wait.Eventually(t, func() error {
-				body := callUnlimited(t, s, http.MethodGet, fmt.Sprint("/v2/ns/client/service/", list, i))
+				body := callUnlimited(t, s, http.MethodGet, fmt.Sprint("/v3/admin/ns/client/service/", list, i))
 				if !slices.ContainsFunc(connectedAt.FindAllStringSubmatch(body, -1), func(m []string) bool { return m[1] > killed }) {
 					return fmt.Errorf("%s%d has no new connection: %s", list, i, body)
 				}

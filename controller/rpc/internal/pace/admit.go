@@ -31,6 +31,9 @@ type Admission struct {
 	Clustered bool  // the server has peers
 	Lane      *Lane // where the requests of new connections wait; its delay measures the load
 
+	// backoff is the time per batch in a cluster. It grows quickly under load and shrinks slowly,
+	// because replication and pushes cause most of a connection's work later, on every node.
+	backoff    time.Duration
 	count      int
 	batchStart time.Time            // start of the current batch
 	recent     [stormSize]time.Time // a ring of the latest accept times
@@ -61,16 +64,22 @@ func (a *Admission) await(measure func() time.Duration) {
 	}
 	interval := minBatchInterval / time.Duration(runtime.GOMAXPROCS(0))
 	if a.Clustered {
-		interval *= clusterSlowdown
+		interval = max(interval*clusterSlowdown, a.backoff)
 	}
-	time.Sleep(interval - time.Since(a.batchStart)) //nolint:forbidigo // rate limiting, not polling
-	defer func() { a.batchStart = time.Now() }()
+	start := time.Now()
+	pause := max(interval-start.Sub(a.batchStart), 0)
+	time.Sleep(pause) //nolint:forbidigo // rate limiting, not polling
 	for total := time.Duration(0); total < maxAcceptDelay; {
 		waited := measure()
 		if waited <= maxSchedulerDelay {
-			return
+			break
 		}
 		total += waited
+	}
+	a.batchStart = time.Now()
+	a.backoff = interval - interval/16
+	if late := a.batchStart.Sub(start) - pause; late > maxSchedulerDelay { // includes waiting for other processes
+		a.backoff = min(interval+interval/2, maxAcceptDelay)
 	}
 }
 

@@ -45,3 +45,17 @@ func TestStormDetection(t *testing.T) {
 		t.Error("the storm did not end")
 	}
 }
+
+func TestClusterAdmissionBacksOffAndRecovers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := Admission{Clustered: true}
+		for _, delay := range []time.Duration{5 * time.Millisecond, 0} {
+			for range 30 * acceptBatchSize {
+				a.await(func() time.Duration { time.Sleep(delay); return 0 })
+			}
+			if (a.backoff == maxAcceptDelay) != (delay > 0) {
+				t.Errorf("with a delay of %v, a batch takes %v", delay, a.backoff)
+			}
+		}
+	})
+}
