@@ -11,6 +11,7 @@ import (
 	"unique"
 
 	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
+	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -75,10 +76,10 @@ func listenResponse(changed []*listenContext) Raw {
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = appendString(append(b, `{"group":`...), string(x.Group))
-		b = appendString(append(b, `,"dataId":`...), string(x.DataID))
+		b = wire.AppendString(append(b, `{"group":`...), string(x.Group))
+		b = wire.AppendString(append(b, `,"dataId":`...), string(x.DataID))
 		if x.Tenant != nil {
-			b = appendString(append(b, `,"tenant":`...), string(*x.Tenant))
+			b = wire.AppendString(append(b, `,"tenant":`...), string(*x.Tenant))
 		}
 		b = append(b, '}')
 	}

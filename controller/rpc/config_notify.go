@@ -10,6 +10,7 @@ import (
 	"unique"
 
 	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
+	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 	"github.com/pharos-registry/pharos/service/config"
 )
 
@@ -180,10 +181,10 @@ func (c *configClient) deferReport(x *listenContext) bool {
 // changeNotification returns the fields of a change notification for x, which do not include the
 // content. Like Nacos, it omits an empty tenant.
 func changeNotification(x rawConfigName) Raw {
-	b := appendString(Raw(`,"dataId":`), x.dataID)
-	b = appendString(append(b, `,"group":`...), x.group)
+	b := wire.AppendString(Raw(`,"dataId":`), x.dataID)
+	b = wire.AppendString(append(b, `,"group":`...), x.group)
 	if x.tenant != "" {
-		b = appendString(append(b, `,"tenant":`...), x.tenant)
+		b = wire.AppendString(append(b, `,"tenant":`...), x.tenant)
 	}
 	return append(b, `,"module":"config"`...)
 }

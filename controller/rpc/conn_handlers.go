@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 
+	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/push"
 )
@@ -37,5 +38,5 @@ func handleServerCheck(t *transport) (any, error) {
 
 // encodeContent encodes a push. It is the encoder passed to push.Content.Wire.
 func (s *Server) encodeContent(c *push.Content) []byte {
-	return encodePush(c.Type, s.o.Self, c.Seq, c.Body)
+	return wire.EncodePush(c.Type, s.o.Self, c.Seq, c.Body)
 }

@@ -3,10 +3,10 @@ package rpc
 import (
 	"context"
 	"net"
-	"strconv"
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/lease"
+	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 )
 
 // monitor checks all connections periodically until ctx is canceled or the server fails.
@@ -88,9 +88,9 @@ func (c *Conn) Reset(target string) {
 	c.resetAt.Store(lease.Now())
 	fields := Raw(nil)
 	if host, port, err := net.SplitHostPort(target); err == nil {
-		fields = appendString(append(fields, `,"serverIp":`...), host)
-		fields = appendString(append(fields, `,"serverPort":`...), port)
-		fields = appendString(append(fields, `,"connectionId":`...), c.ID)
+		fields = wire.AppendString(append(fields, `,"serverIp":`...), host)
+		fields = wire.AppendString(append(fields, `,"serverPort":`...), port)
+		fields = wire.AppendString(append(fields, `,"connectionId":`...), c.ID)
 	}
 	fields = append(fields, `,"module":"internal"`...)
 	c.Push("ConnectResetRequest", fields, resetTimeout, func(error) {}) // a client that ignores it stays connected
@@ -98,17 +98,6 @@ func (c *Conn) Reset(target string) {
 
 // wasJustReset reports whether the client was asked to reconnect within the last moveWindow.
 func (c *Conn) wasJustReset() bool { return time.Since(lease.Time(c.resetAt.Load())) < moveWindow }
-
-// encodePush encodes a push payload. seq becomes the requestId that the acknowledgment echoes.
-func encodePush(kind, self string, seq int64, fields []byte) []byte {
-	body := make([]byte, 0, len(fields)+64)
-	body = append(body, `{"headers":{},"requestId":"`...)
-	body = strconv.AppendInt(body, seq, 10)
-	body = append(body, '"')
-	body = append(append(body, fields...), '}')
-	p := Payload{Type: kind, ClientIP: self, Body: body}
-	return p.Append(make([]byte, 0, len(body)+128))
-}
 
 func hostOf(addr string) string {
 	host, _, err := net.SplitHostPort(addr)

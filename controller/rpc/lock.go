@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -122,10 +123,10 @@ func millisToDuration(n *Int) time.Duration {
 
 // notifyLockAvailable queues a push that tells a waiting client that the lock is free.
 func (c *Conn) notifyLockAvailable(k lock.Key, owner string) {
-	b := appendString(Raw(`,"lockKey":`), k.Name)
-	b = appendString(append(b, `,"lockType":`...), k.Kind)
+	b := wire.AppendString(Raw(`,"lockKey":`), k.Name)
+	b = wire.AppendString(append(b, `,"lockType":`...), k.Kind)
 	if owner != "" {
-		b = appendString(append(b, `,"owner":`...), owner)
+		b = wire.AppendString(append(b, `,"owner":`...), owner)
 	}
 	b = append(b, `,"notificationType":"AVAILABLE","module":"lock"`...)
 	hub := c.server.o.Hub

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -55,7 +56,7 @@ func (n *Naming) Types() []Type {
 
 // instanceResponse returns the response to an instance request, which echoes the operation.
 func instanceResponse(kind Text) Raw {
-	return appendString(append(make(Raw, 0, 32), `,"type":`...), string(kind))
+	return wire.AppendString(append(make(Raw, 0, 32), `,"type":`...), string(kind))
 }
 
 // handleInstance registers or deregisters an ephemeral instance. The request type makes the
@@ -170,12 +171,12 @@ func (n *Naming) handleServiceQuery(_ context.Context, c *Call, r *queryRequest)
 func (n *Naming) emptyServiceInfo(r *serviceName, clusters string) Raw {
 	b := Raw(`,"serviceInfo":{`)
 	if r.Service != nil {
-		b = append(appendString(append(b, `"name":`...), string(*r.Service)), ',')
+		b = append(wire.AppendString(append(b, `"name":`...), string(*r.Service)), ',')
 	}
 	if r.Group != nil {
-		b = append(appendString(append(b, `"groupName":`...), string(*r.Group)), ',')
+		b = append(wire.AppendString(append(b, `"groupName":`...), string(*r.Group)), ',')
 	}
-	b = appendString(append(b, `"clusters":`...), clusters)
+	b = wire.AppendString(append(b, `"clusters":`...), clusters)
 	b = append(b, `,"cacheMillis":10000,"hosts":[],"lastRefTime":`...)
 	b = strconv.AppendInt(b, n.naming.ListTime().UnixMilli(), 10)
 	return append(b, `,"checksum":"","allIPs":false,"reachProtectionThreshold":false,"valid":true}`...)

@@ -1,6 +1,6 @@
 package rpc
 
-import "strings"
+import "github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 
 // moduleAI is the "module" label of an AI registry client's connection.
 const moduleAI = "ai"
@@ -12,7 +12,7 @@ func (s *Server) rejectUnknown(c *Call) error {
 	if conn := c.transport.client(); conn != nil {
 		client = conn.describe()
 	}
-	if isAIType(kind) {
+	if wire.IsAIType(kind) {
 		s.o.Unsupported.AI(hostOf(c.transport.remote), client)
 		return newThrownError(codeNoHandler, truncateLabel(kind)+" is not supported: Pharos has no AI registry")
 	}
@@ -20,17 +20,6 @@ func (s *Server) rejectUnknown(c *Call) error {
 		s.o.Unsupported.Request(hostOf(c.transport.remote), client, "gRPC "+truncateLabel(kind))
 	}
 	return errNoHandler
-}
-
-// isAIType recognizes AI registry request types by keyword, because each Nacos release adds more of
-// them.
-func isAIType(kind string) bool {
-	for _, noun := range [...]string{"Mcp", "Agent", "Prompt", "Skill"} {
-		if strings.Contains(kind, noun) {
-			return true
-		}
-	}
-	return false
 }
 
 // describe returns the client's application, if it names one, and its SDK version.

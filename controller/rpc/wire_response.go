@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 )
@@ -191,7 +192,7 @@ func encodeEnvelope(kind string, result, code int, msg string, fields any) [][]b
 	head = strconv.AppendInt(head, int64(result), 10)
 	head = strconv.AppendInt(append(head, `,"errorCode":`...), int64(code), 10)
 	if msg != "" {
-		head = appendString(append(head, `,"message":`...), msg)
+		head = wire.AppendString(append(head, `,"message":`...), msg)
 	}
 	tail := `,"success":false}`
 	if result == codeOK {
@@ -230,19 +231,4 @@ func encodeFields(fields any) ([]byte, error) {
 	}
 	b[0] = ','
 	return b[:len(b)-1], nil
-}
-
-// appendString appends s to b as a JSON string. A string of printable ASCII that needs no escaping
-// is copied directly.
-func appendString(b []byte, s string) []byte {
-	for i := range len(s) {
-		if c := s[i]; c < ' ' || c >= 0x7F || c == '"' || c == '\\' {
-			q, err := json.Marshal(s)
-			if err != nil { // unreachable: every string can be encoded
-				return append(b, `""`...)
-			}
-			return append(b, q...)
-		}
-	}
-	return append(append(append(b, '"'), s...), '"')
 }
