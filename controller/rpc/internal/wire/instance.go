@@ -1,4 +1,4 @@
-// Package wire converts the instances in gRPC requests to registrations.
+// Package wire converts the contents of gRPC messages, independently of any connection.
 package wire
 
 import (
