@@ -160,28 +160,27 @@ func (d *Distro) Outdated(ctx context.Context) error {
 // not retried. Forwarded requests are idempotent, so retrying is safe.
 func (d *Distro) forward(q *Request, next Handler, tag string, v *cluster.View) (any, error) {
 	d.forwardedTotal.Inc()
-	ctx, cancel := context.WithTimeout(q.Context(), forwardTimeout)
-	defer cancel()
+	deadline := time.Now().Add(forwardTimeout)
 	owner := distro.Owner(v, tag)
 	for retried := false; ; {
 		if err := d.Outdated(q.Context()); err != nil {
 			return nil, err
 		}
-		raw, timedOut, err := d.sendToOwner(ctx, q, v, owner)
+		raw, timedOut, err := d.sendToOwner(q, v, owner, deadline)
 		if err == nil {
 			return raw, nil
 		}
 		if errors.Is(err, errResponseTooLarge) {
 			return nil, err
 		}
-		if timedOut || ctx.Err() != nil {
+		if timedOut {
 			return d.failForward(err)
 		}
 		if !retried && !peer.NotSent(err) {
 			retried = true
 			continue
 		}
-		if v, err = d.opts.Members.Wait(ctx, func(v *cluster.View) bool { return distro.Owner(v, tag) != owner }); err != nil {
+		if v, err = d.awaitNewOwner(q.Context(), tag, owner, deadline); err != nil {
 			return d.failForward(err)
 		}
 		if owner, retried = distro.Owner(v, tag), true; owner == v.Self {
@@ -193,6 +192,16 @@ func (d *Distro) forward(q *Request, next Handler, tag string, v *cluster.View) 
 	}
 }
 
+// awaitNewOwner waits for a view in which owner no longer owns tag.
+func (d *Distro) awaitNewOwner(ctx context.Context, tag, owner string, deadline time.Time) (*cluster.View, error) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	return d.opts.Members.Wait(ctx, func(v *cluster.View) bool { return distro.Owner(v, tag) != owner })
+}
+
 func (d *Distro) failForward(err error) (any, error) {
 	d.failedTotal.Inc()
 	return nil, service.Wrap(service.Unavailable, err, "the node that owns this instance is not responding; try again")
@@ -200,12 +209,12 @@ func (d *Distro) failForward(err error) (any, error) {
 
 // sendToOwner forwards q once and returns the response. timedOut reports whether the owner failed
 // to respond in time.
-func (d *Distro) sendToOwner(ctx context.Context, q *Request, v *cluster.View, owner string) (raw Raw, timedOut bool, err error) {
+func (d *Distro) sendToOwner(q *Request, v *cluster.View, owner string, deadline time.Time) (raw Raw, timedOut bool, err error) {
 	m, ok := v.Member(owner)
 	if !ok {
 		return raw, false, peer.ErrUnreachable
 	}
-	ctx, cancel := context.WithTimeout(ctx, ownerTimeout)
+	ctx, cancel := context.WithTimeout(q.Context(), min(ownerTimeout, time.Until(deadline)))
 	defer cancel()
 	ctx = peer.WithForwarded(ctx, peer.Forwarded{Caller: []byte(q.User), Remote: q.Gin.Request.RemoteAddr})
 	r := q.cloneForPeer(ctx, m.PeerAddr())
@@ -219,7 +228,7 @@ func (d *Distro) sendToOwner(ctx context.Context, q *Request, v *cluster.View, o
 	}
 	defer func() { _ = resp.Body.Close() }()
 	d.observeRevision(resp.Header)
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
+	body, err := readResponse(resp)
 	if err != nil {
 		return raw, ctx.Err() != nil, err
 	}
@@ -236,6 +245,16 @@ func (d *Distro) sendToOwner(ctx context.Context, q *Request, v *cluster.View, o
 		}
 	}
 	return raw, false, nil
+}
+
+// readResponse reads the body of resp, up to one byte more than maxResponseBytes.
+func readResponse(resp *http.Response) ([]byte, error) {
+	if resp.ContentLength < 0 {
+		return io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
+	}
+	body := make([]byte, min(resp.ContentLength, maxResponseBytes+1))
+	_, err := io.ReadFull(resp.Body, body)
+	return body, err
 }
 
 // cloneForPeer builds the request to forward to addr. It has the same method, path, parameters and

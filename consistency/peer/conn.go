@@ -113,7 +113,7 @@ func (c *clientConn) call(ctx context.Context, kind, traceParent string, body []
 	c.lastID++
 	id := c.lastID
 	c.pending[id] = ch
-	c.writer.concurrent.Store(len(c.pending) > 1)
+	c.writer.concurrent.Store(len(c.pending) >= minCallsToYield)
 	c.mu.Unlock()
 
 	deadline, _ := ctx.Deadline() // Every caller sets a deadline.

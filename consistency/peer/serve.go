@@ -162,7 +162,7 @@ func (s *serverConn) startRequest(f frame, traceParent string, wg *sync.WaitGrou
 	busy := s.n.inFlightBytes.Add(size) > maxInFlightBytes || len(s.inFlight) >= maxInFlightRequests
 	if !busy {
 		s.inFlight[f.id] = cancel
-		s.writer.concurrent.Store(len(s.inFlight) > 1)
+		s.writer.concurrent.Store(len(s.inFlight) >= minCallsToYield)
 	}
 	s.mu.Unlock()
 	if busy {
@@ -182,8 +182,8 @@ func (s *serverConn) startRequest(f frame, traceParent string, wg *sync.WaitGrou
 	})
 }
 
-// maxWorkers limits the goroutines that a connection retains for reuse. Growing a new goroutine's
-// stack costs about as much as handling a small request.
+// maxWorkers limits the goroutines that a connection retains for reuse. A new goroutine would
+// have to grow its stack for each request.
 const maxWorkers = 32
 
 // dispatch runs serve on an idle worker, or else in a new goroutine. It never waits for a handler.

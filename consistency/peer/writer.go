@@ -10,6 +10,10 @@ import (
 	"time"
 )
 
+// minCallsToYield is the number of concurrent calls at which a writer yields before it writes. With
+// fewer, yielding saves little, and can put the write behind long-running background work.
+const minCallsToYield = 4
+
 // frameWriter writes queued frames to a connection in order, and coalesces them to save system
 // calls.
 type frameWriter struct {
@@ -18,7 +22,7 @@ type frameWriter struct {
 	done  chan struct{}
 	once  sync.Once
 
-	concurrent atomic.Bool // the latest call started while another was in progress
+	concurrent atomic.Bool // at least minCallsToYield calls were in progress when the latest one started
 }
 
 func newFrameWriter(nc net.Conn) *frameWriter {
