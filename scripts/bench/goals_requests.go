@@ -9,6 +9,10 @@ import (
 // authOffArgs are server arguments that disable authentication.
 const authOffArgs = "--set nacos.core.auth.enabled=false"
 
+// rescanDelay is how long after a publish a node may read it again. Nodes scan for changes every 30
+// seconds, and the scans overlap by 10 seconds.
+const rescanDelay = 42 * time.Second
+
 // startSingleEntry starts three nodes on MariaDB without authentication. All load goes to one node.
 func (b *bench) startSingleEntry(ctx context.Context, p serverKind) (*deployment, error) {
 	c, err := b.withArgs(authOffArgs).startOnMariaDB(ctx, p)
@@ -32,17 +36,32 @@ func (g goalTable) mysqlPublish(ctx context.Context) error {
 		g.add("… publishes per second", &c.results, perSecond, limits{})
 		g.add("SQL statements per publish, at saturation", &c.results, statements, limits{value: statementsGoal})
 		var alone results
-		err = g.eachVersion(func(_ *bench, p serverKind) error { return l[p].countSpacedStatements(ctx, op, &alone[p]) })
+		settle := rescanDelay
+		if g.n > 0 {
+			settle = fullIdle
+		}
+		err = runParallel(ctx, len(c.kinds), func(ctx context.Context, i int) error {
+			return l[c.kinds[i]].countSpacedStatements(ctx, op, settle, &alone[c.kinds[i]])
+		})
 		g.add("SQL statements per publish, one at a time", &alone, statements, limits{value: statementsGoal})
 		return err
 	})
 }
 
 // countSpacedStatements adds the SQL statements per request to f, for requests that are too far apart
-// to be batched. It subtracts the statements of an equally long idle period.
-func (c *deployment) countSpacedStatements(ctx context.Context, op *operation, f *samples) error {
-	const requests, interval = 40, 50 * time.Millisecond
+// to be batched. It waits for settle before and after them. It subtracts the polling of an idle
+// cluster, as measured in the quietest period, so that deferred work is not subtracted.
+func (c *deployment) countSpacedStatements(ctx context.Context, op *operation, settle time.Duration, f *samples) error {
+	const requests, interval = 100, 50 * time.Millisecond
 	const unusedIndex = 1 << 30 // gives content that no earlier request has published
+	idle := math.MaxInt
+	for range settle / fullIdle {
+		n, err := c.countStatements(ctx, func() error { pause(ctx, fullIdle); return nil })
+		if err != nil {
+			return err
+		}
+		idle = min(idle, n)
+	}
 	host, start := c.nodes[0].host, time.Now()
 	busy, err := c.countStatements(ctx, func() error {
 		for i := range requests {
@@ -51,15 +70,13 @@ func (c *deployment) countSpacedStatements(ctx context.Context, op *operation, f
 			}
 			pause(ctx, interval)
 		}
+		pause(ctx, settle)
 		c.awaitIdle(ctx, fullIdle)
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	idle, err := c.countStatements(ctx, func() error { pause(ctx, time.Since(start)); return nil })
 	if err == nil {
-		f.add(statements, math.Round(float64(busy-idle)/requests)) // the fraction is periodic work
+		polling := float64(idle) * time.Since(start).Seconds() / fullIdle.Seconds()
+		f.add(statements, (float64(busy)-polling)/requests)
 	}
 	return err
 }
