@@ -67,7 +67,7 @@ func encodeHTTPRequest(r *http.Request, f *Forwarded) ([]byte, error) {
 		return nil, err
 	}
 	defer func() { _ = body.Close() }()
-	b = slices.Grow(binary.AppendUvarint(b, uint64(size)), size) //nolint:gosec // never negative
+	b = slices.Grow(binary.AppendUvarint(b, uint64(size)), size)
 	_, err = io.ReadFull(body, b[len(b):len(b)+size])
 	return b[:len(b)+size], err
 }

@@ -121,15 +121,14 @@ func (l *Limiter) loudest(now time.Time) []LoudClient {
 	for i := range l.sets {
 		set := &l.sets[i]
 		set.mu.Lock()
-		clients := set.clients
-		set.mu.Unlock()
-		for j := range clients {
-			c := &clients[j]
+		for j := range set.clients {
+			c := &set.clients[j]
 			if row := c.counts.lastMinute(now.Sub(l.start)); row.Requests > 0 {
 				row.Address, row.Account = c.address.String(), strings.ToValidUTF8(c.account.String(), "")
 				all = append(all, row)
 			}
 		}
+		set.mu.Unlock()
 	}
 	return firstLoudest(all, maxLoudestPerNode)
 }

@@ -89,7 +89,7 @@ func TestFullResponseCacheAcceptsNewQueries(t *testing.T) {
 
 func TestUnsubscribingPreservesTheOrder(t *testing.T) {
 	s, k, order := startInMemory(t), keyOf("s"), []string{}
-	for _, id := range strings.Split("abcdefga", "") {
+	for id := range strings.SplitSeq("abcdefga", "") {
 		s.Connect(id, "10.0.0.1")
 		mustSucceed(t, s.Follow(id, naming.Subscriber{Key: k}))
 	}

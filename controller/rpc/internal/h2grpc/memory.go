@@ -130,6 +130,8 @@ func (m *Meter) chargeResponse(s *Stream, size int) {
 // Reserve waits until the budget has room for a response of n bytes. If n is small, or 0 because the
 // size is unknown, it waits only on a connection whose client is behind with reading. Only the
 // handler of a unary call may use it. It returns an error if the call ends first.
+//
+//nolint:contextcheck,nolintlint // a Stream is the context of its call; the finding appears at the callers
 func (s *Stream) Reserve(n int) error {
 	if n > smallMessage {
 		s.sized = true
@@ -199,6 +201,8 @@ func (s *Stream) resume() {
 
 // content returns the decompressed content of a complete message. If the content is large and admit
 // has not reserved memory for it, content first waits for a claim, which the caller must release.
+//
+//nolint:contextcheck,nolintlint // a Stream is the context of its call; the finding appears at the callers
 func (s *Stream) content(m message) (_ []byte, claim *conn.Claim, _ *status) {
 	c := s.conn
 	size, failure := m.size(c.config.MaxMessage)
