@@ -19,7 +19,8 @@ const (
 	clusterSlowdown = 8
 	// maxSchedulerDelay is the scheduling delay above which the server counts as busy.
 	maxSchedulerDelay = 2 * time.Millisecond
-	// maxAcceptDelay limits the wait per batch, so that a busy server still accepts new clients.
+	// maxAcceptDelay limits the wait per batch, including the backoff, so that a busy server accepts
+	// its clients again before their instances expire.
 	maxAcceptDelay = 100 * time.Millisecond
 	// More than stormSize connections within stormWindow are a storm.
 	stormSize   = 128
@@ -69,7 +70,7 @@ func (a *Admission) await(measure func() time.Duration) {
 	start := time.Now()
 	pause := max(interval-start.Sub(a.batchStart), 0)
 	time.Sleep(pause) //nolint:forbidigo // rate limiting, not polling
-	for total := time.Duration(0); total < maxAcceptDelay; {
+	for total := a.backoff; total < maxAcceptDelay; {
 		waited := measure()
 		if waited <= maxSchedulerDelay {
 			break
@@ -79,7 +80,7 @@ func (a *Admission) await(measure func() time.Duration) {
 	a.batchStart = time.Now()
 	a.backoff = interval - interval/16
 	if late := a.batchStart.Sub(start) - pause; late > maxSchedulerDelay { // includes waiting for other processes
-		a.backoff = min(interval+interval/2, maxAcceptDelay)
+		a.backoff = min(interval+interval/2, maxAcceptDelay/2)
 	}
 }
 

@@ -53,7 +53,7 @@ func TestClusterAdmissionBacksOffAndRecovers(t *testing.T) {
 			for range 30 * acceptBatchSize {
 				a.await(func() time.Duration { time.Sleep(delay); return 0 })
 			}
-			if (a.backoff == maxAcceptDelay) != (delay > 0) {
+			if (a.backoff == maxAcceptDelay/2) != (delay > 0) {
 				t.Errorf("with a delay of %v, a batch takes %v", delay, a.backoff)
 			}
 		}
