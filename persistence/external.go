@@ -271,7 +271,7 @@ func (e *externalDB) querier(mode readMode) (querier, error) {
 	c := e.primary.Load()
 	if c == nil {
 		if mode == allowCache && e.cache != nil {
-			return e.cache.db.querier(allowCache)
+			return e.cache.fallback()
 		}
 		return querier{}, e.unavailableError()
 	}

@@ -3,6 +3,7 @@ package persistence
 import (
 	"context"
 	"database/sql"
+	"fmt"
 )
 
 // Some proxies send even the reads of a transaction to a replica, unless they start with a hint.
@@ -17,6 +18,30 @@ type primaryKey struct{}
 // proxy that sends reads to replicas. Each such read costs a transaction.
 func OnPrimary(ctx context.Context) context.Context {
 	return context.WithValue(ctx, primaryKey{}, true)
+}
+
+type withoutFallbackKey struct{}
+
+// ErrNoFallback is the error of a read with [WithoutFallback] during an outage.
+var ErrNoFallback = fmt.Errorf("%w, and its local copy may be outdated", ErrUnavailable)
+
+// WithoutFallback returns a context whose reads fail during an outage instead of using the read
+// cache. Use it to replace data in memory, which may be newer than the cache.
+func WithoutFallback(ctx context.Context) context.Context {
+	return context.WithValue(ctx, withoutFallbackKey{}, true)
+}
+
+// fallback returns the querier for reads during an outage.
+func (c *readCache) fallback() (querier, error) {
+	q, err := c.db.querier(allowCache)
+	run := q.run
+	q.run = func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
+		if ctx.Value(withoutFallbackKey{}) != nil {
+			return ErrNoFallback
+		}
+		return run(ctx, query, args, fn)
+	}
+	return q, err
 }
 
 // query runs a read on the host, and honors OnPrimary.

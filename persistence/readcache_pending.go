@@ -152,3 +152,13 @@ func (d *DB) Seen(k ConfigKey, row *ConfigInfo, grays []Gray) {
 	m.mu.Unlock()
 	m.wake()
 }
+
+// SeenAccounts schedules a read cache update after another node has changed users or permissions.
+func (d *DB) SeenAccounts() {
+	if c := d.readCache(); c != nil {
+		c.mu.Lock()
+		c.smallTablesDirty = true
+		c.mu.Unlock()
+		c.wake()
+	}
+}

@@ -29,6 +29,7 @@ func (r *rateCheck) apply(l *fleet.Limiter, c *Call, denial error) error {
 		state := fleet.StateRequest{Connection: &c.Conn.allowance}
 		if l.Limited() && denial == nil {
 			state.Key = c.stateKey()
+			_, state.Twice = c.request.(*configQueryRequest) // the Rust SDK reads again when it adds a listener
 		}
 		r.counted, r.exceeded = true, !l.AllowState(r.arrived, c.User, c.Conn.Remote, c.Conn.ClientIP, state)
 	}

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"strconv"
 	"sync"
@@ -43,7 +44,13 @@ type tableLoader struct {
 func (l *tableLoader) reload(ctx context.Context) error {
 	reload, changes := l.reloadCount.Add(1), l.changes.Load()
 	ctx = persistence.OnPrimary(ctx) // a lagging replica must not bring back revoked access
+	if l.loaded.Load() {
+		ctx = persistence.WithoutFallback(ctx) // nor must an outage
+	}
 	d, err := l.read(ctx, l.store)
+	if errors.Is(err, persistence.ErrNoFallback) {
+		return nil
+	}
 	if db, ok := l.store.(*persistence.DB); ok && err == nil && len(d.admins) == 0 { // a dump may be loading
 		var held *persistence.DB
 		if held, err = db.HeldAccounts(ctx); held != nil {

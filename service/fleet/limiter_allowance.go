@@ -29,6 +29,7 @@ type Allowance struct{ fullAt atomic.Int64 }
 // other request.
 type StateRequest struct {
 	Key        string     // equal for requests that repeat each other
+	Twice      bool       // an SDK needs the first repeat too
 	Connection *Allowance // nil selects the allowance that the client's HTTP requests share
 }
 

@@ -149,6 +149,7 @@ func (f *Follower) applyReports(ctx context.Context) {
 		c := f.incoming.drain()
 		if c.Users {
 			f.o.Auth.Stale()
+			f.o.DB.SeenAccounts()
 		}
 		if c.All {
 			if _, err := f.o.Config.CompareAll(ctx); err != nil {

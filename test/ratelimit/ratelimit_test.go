@@ -209,6 +209,7 @@ func TestFirstStateRequestsPass(t *testing.T) {
 		sdk.header["Client-RequestTS"] = "1"
 		wantAll(t, "config reads", "config data not exist",
 			app.invoke("ConfigQueryRequest", config),
+			app.invoke("ConfigQueryRequest", config), // as the Rust SDK does to add a listener
 			app.call("GET", fmt.Sprint("/v1/cs/configs?group=g&dataId=c", i)),
 			sdk.call("GET", "/v1/cs/configs?group=g&dataId=c0"))
 		wantAll(t, "HTTP list", httpOK, app.call("GET", fmt.Sprint("/v1/ns/instance/list?serviceName=s", i)))
