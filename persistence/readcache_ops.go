@@ -47,6 +47,41 @@ func (r mirrorRows) run(tx *txn) (Result, error) {
 	return Result{N: int64(len(r.Configs))}, r.runGrays(tx)
 }
 
+// mirrorPublished stores main versions that were just published in the read cache. It is never
+// written to the Raft log.
+type mirrorPublished []*ConfigInfo
+
+func (mirrorPublished) code() opCode { return 0 }
+
+func (p mirrorPublished) run(tx *txn) (Result, error) {
+	var rest mirrorRows
+	for _, c := range p {
+		updated, err := tx.updateConfigInPlace(c)
+		if err != nil && !errors.Is(err, ErrValue) {
+			return Result{}, err
+		}
+		if !updated {
+			rest.Keys, rest.Configs = append(rest.Keys, c.ConfigKey), append(rest.Configs, *c)
+		}
+	}
+	return rest.run(tx)
+}
+
+// updateConfigInPlace overwrites the row that has the ID, key and tags of c, and reports whether there
+// is one. Unlike a replacement, it writes to no index.
+func (t *txn) updateConfigInPlace(c *ConfigInfo) (bool, error) {
+	sealed, err := t.encrypt(c.ConfigKey, c.Content)
+	if err != nil {
+		return false, err
+	}
+	n, err := t.exec("UPDATE config_info AS c SET app_name = ?, content = ?, md5 = ?, src_ip = ?, src_user = ?, gmt_create = ?, gmt_modified = ?, "+
+		"c_desc = ?, c_use = ?, effect = ?, type = ?, c_schema = ?, encrypted_data_key = ? "+
+		"WHERE id = ? AND data_id = ? AND group_id = ? AND tenant_id = ? AND "+t.layout.tagsQuery+" IS ?",
+		c.AppName, sealed, c.MD5, c.SrcIP, c.SrcUser, t.layout.timeValue(c.Created), t.layout.timeValue(c.Modified),
+		c.Desc, c.Use, c.Effect, c.Type, c.Schema, c.EncryptedDataKey, c.ID, c.DataID, c.Group, c.Tenant, c.Tags)
+	return n > 0, err
+}
+
 func (r mirrorRows) runGrays(tx *txn) error {
 	for _, k := range r.GrayKeys {
 		if _, err := tx.exec("DELETE FROM config_info_gray WHERE data_id = ? AND group_id = ? AND tenant_id = ?", k.DataID, k.Group, k.Tenant); err != nil {

@@ -48,10 +48,10 @@ func (p *pendingWrites) put(k ConfigKey, gray string, t Text, row *ConfigInfo) b
 }
 
 // takeRows returns the op that stores the known rows. Their content stays pending.
-func (p *pendingWrites) takeRows() (op mirrorRows) {
+func (p *pendingWrites) takeRows() (op mirrorPublished) {
 	for id, e := range p.entries {
 		if e.row != nil {
-			op.Keys, op.Configs = append(op.Keys, id.ConfigKey), append(op.Configs, *e.row)
+			op = append(op, e.row)
 			e.row = nil
 			p.entries[id] = e
 		}
@@ -92,8 +92,8 @@ func (c *readCache) recordRow(row *ConfigInfo) {
 	c.wake()
 }
 
-func (c *readCache) storeRows(ctx context.Context, op mirrorRows) (err error) {
-	if len(op.Configs) > 0 {
+func (c *readCache) storeRows(ctx context.Context, op mirrorPublished) (err error) {
+	if len(op) > 0 {
 		_, err = c.db.Apply(ctx, op)
 	}
 	return err

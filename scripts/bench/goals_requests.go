@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"math"
 	"time"
 )
 
@@ -49,18 +48,15 @@ func (g goalTable) mysqlPublish(ctx context.Context) error {
 }
 
 // countSpacedStatements adds the SQL statements per request to f, for requests that are too far apart
-// to be batched. It waits for settle before and after them. It subtracts the polling of an idle
-// cluster, as measured in the quietest period, so that deferred work is not subtracted.
+// to be batched. It includes the work that is deferred for up to settle, and subtracts what the
+// cluster sends when it has been idle for that long.
 func (c *deployment) countSpacedStatements(ctx context.Context, op *operation, settle time.Duration, f *samples) error {
-	const requests, interval = 100, 50 * time.Millisecond
+	const requests, interval = 200, 50 * time.Millisecond
 	const unusedIndex = 1 << 30 // gives content that no earlier request has published
-	idle := math.MaxInt
-	for range settle / fullIdle {
-		n, err := c.countStatements(ctx, func() error { pause(ctx, fullIdle); return nil })
-		if err != nil {
-			return err
-		}
-		idle = min(idle, n)
+	pause(ctx, settle)
+	idle, err := c.countStatements(ctx, func() error { pause(ctx, settle); return nil })
+	if err != nil {
+		return err
 	}
 	host, start := c.nodes[0].host, time.Now()
 	busy, err := c.countStatements(ctx, func() error {
@@ -75,7 +71,7 @@ func (c *deployment) countSpacedStatements(ctx context.Context, op *operation, s
 		return nil
 	})
 	if err == nil {
-		polling := float64(idle) * time.Since(start).Seconds() / fullIdle.Seconds()
+		polling := float64(idle) * time.Since(start).Seconds() / settle.Seconds()
 		f.add(statements, (float64(busy)-polling)/requests)
 	}
 	return err
