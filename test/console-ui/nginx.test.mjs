@@ -40,7 +40,7 @@ async function startNginx(t, { tls = false, headers, server = on.server } = {}) 
     .replace(/\/var\/log\/nginx|\/etc\/nginx/g, directory)
     .replace(/listen (\d+)/g, (_, listen) => `listen ${outsideAddress()}:${port + Number(listen) - 8848}`)
     .replace(/server \S+:(\d+);/g, (_, upstream) => `server 127.0.0.1:${server.port + Number(upstream) - 8848};`);
-  if (tls) execFileSync('bash', ['-ec', codeBlock('security.md', 'sh', '\n## TLS\n')], { cwd: directory, stdio: 'pipe' });
+  if (tls) execFileSync('bash', ['-ec', codeBlock('secure.md', 'sh', '\n## TLS\n')], { cwd: directory, stdio: 'pipe' });
   else conf = conf.replace(/^ *ssl_.*\n| ssl\b/gm, '');
   if (headers !== undefined) conf = conf.replace(/^( *proxy_set_header .*\n)+/m, () => `${headers}\n`);
   writeFileSync(path.join(directory, 'nginx.conf'), conf);

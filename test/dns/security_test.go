@@ -11,6 +11,6 @@ func TestSecurityPage(t *testing.T) {
 	if enterNamespaces(t) {
 		t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 		server.Spawn(t, t.TempDir(), "pharos")
-		runPage(t, "security.md")
+		runPage(t, "secure.md")
 	}
 }

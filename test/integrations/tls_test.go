@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// tlsTrial is the cluster that a reader has after following production.md and the TLS steps of security.md.
+// tlsTrial is the cluster that a reader has after following production.md and the TLS steps of secure.md.
 type tlsTrial struct {
 	dir     string   // the directory of the trial
 	env     []string // for the pharos command, which is logged in as the administrator
@@ -26,17 +26,17 @@ type tlsTrial struct {
 	nodes   []int
 }
 
-// tlsStep returns the commands of a numbered step in the TLS section of security.md.
+// tlsStep returns the commands of a numbered step in the TLS section of secure.md.
 func tlsStep(t *testing.T, number int) string {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/security.md")
+	text, err := os.ReadFile("../../docs/secure.md")
 	st.Must(t, err)
 	_, step, _ := strings.Cut(string(text), "\n## TLS\n")
 	_, step, _ = strings.Cut(step, fmt.Sprintf("\n### %d. ", number))
 	step, _, _ = strings.Cut(step, "\n##")
 	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(step, -1)
 	if len(blocks) != 1 {
-		t.Fatalf("TLS step %d of docs/security.md has %d sh blocks, want 1", number, len(blocks))
+		t.Fatalf("TLS step %d of docs/secure.md has %d sh blocks, want 1", number, len(blocks))
 	}
 	return blocks[0][1]
 }
@@ -169,7 +169,7 @@ func (c *tlsTrial) checkSDK(t *testing.T, p *product) {
 	}
 }
 
-// TestJavaOverTLS connects Java clients with the TLS settings of security.md. Neither the nodes nor
+// TestJavaOverTLS connects Java clients with the TLS settings of secure.md. Neither the nodes nor
 // nginx accept plaintext gRPC, so a client that works uses TLS.
 func TestJavaOverTLS(t *testing.T) {
 	for _, c := range []struct {

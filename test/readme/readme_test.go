@@ -73,7 +73,7 @@ func TestIndexListsEveryPage(t *testing.T) {
 // With a link to the index, every page is at most two clicks from the README.
 func TestReadmeLinksToTheMainPages(t *testing.T) {
 	links := linksOf(read(t, "README.md"), "")
-	for _, page := range []string{"README", "quickstart", "connect", "migration", "production", "cluster", "security", "troubleshooting"} {
+	for _, page := range []string{"README", "quickstart", "connect", "migration", "production", "cluster", "secure", "troubleshooting"} {
 		if !slices.Contains(links, "docs/"+page+".md") {
 			t.Errorf("README.md does not link to docs/%s.md", page)
 		}
