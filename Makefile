@@ -1,5 +1,5 @@
 # Run `make` to list the targets. Each target installs the tools that it needs
-# into ./.bin and the Go caches.
+# into ./.bin and the Go caches, or names them before it starts (scripts/needs.mk).
 
 SHELL       := /bin/bash
 .SHELLFLAGS := -eo pipefail -c
@@ -25,10 +25,14 @@ VULN_VERSION  := v1.8.0
 VULN          := $(BIN)/govulncheck-$(VULN_VERSION)
 API_VERSION   := v0.0.0-20261121134650-e1094eeca1b5
 API           := $(BIN)/apidiff-$(API_VERSION)
+FLOW_VERSION  := v1.7.12
+ACTIONLINT    := $(BIN)/actionlint-$(FLOW_VERSION)
 ALONE         := $(CURDIR)/scripts/alone
 MYSQL_VERSION := 9.6.0
 MYSQLD        ?= $(BIN)/mysql-$(MYSQL_VERSION)/bin/mysqld
 RELEASES      := $(shell sed -n 's/^const releases = "\(.*\)"/\1/p' test/server/releases.go)
+
+include scripts/needs.mk
 
 export GOFLAGS     := $(shell . scripts/goenv 2>/dev/null; echo "$$GOFLAGS")
 export CGO_ENABLED := 0
@@ -45,7 +49,11 @@ tests = $(GC_ENV) $(ALONE) go test -json -vet=off -timeout 40m $(1) | $(BIN)/sum
 .PHONY: help modules run build check format api test test-long coredns h2spec race lint vuln fix fuzz bench e2e integrations integrations-prepare restarts crash schedules faults soak upgrade ui ui-check ui-lock e2e-ui timed
 
 help: ## list the targets
-	@sed -n 's/^\([a-z0-9-]*\):.*## /\1\t/p' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' -v first='run demo build test check fix' ' \
+		function show(name) { if (name in text) printf "  %-21s %s\n", name, text[name]; delete text[name] } \
+		/^[a-z0-9-]+:.*## / { names[++n] = $$1; text[$$1] = $$2 } \
+		END { print "Start here:"; m = split(first, lead, " "); for (i = 1; i <= m; i++) show(lead[i]); \
+			print "\nOther targets:"; for (i = 1; i <= n; i++) show(names[i]) }' Makefile
 
 run: build ## build and run a server with its data in ./data; pass flags in ARGS
 	@exec bin/pharos $(ARGS)
@@ -67,7 +75,7 @@ check: format ui-check modules api lint ## run all checks and tests that need no
 	@PHAROS_TESTS=check $(call tests,-timeout 10m ./...)
 
 format:
-	@files=$$(git ls-files -co --exclude-standard '*.go' | xargs gofmt -l); \
+	@files=$$(find . \( -name '.?*' -o -name node_modules \) -prune -o -name '*.go' -exec gofmt -l {} +); \
 		[ -z "$$files" ] || { printf 'these files are not formatted; run "make fix":\n%s\n' "$$files"; exit 1; }
 
 api: $(API) ## check that the Go API is compatible with the last release
@@ -90,7 +98,7 @@ cover: modules ## run the Go tests and report statement coverage per package; th
 		go tool covdata textfmt -i $(COVER)/data -o $(COVER)/profile.txt; scripts/coverage $(COVER)/profile.txt; exit $${status:-0}
 
 test-long: export PHAROS_TESTS := long
-test-long: coredns h2spec ## run the extended tests: more storage types, seeds, themes and SDKs, fuzzing, and a short benchmark run
+test-long: workflows coredns h2spec ## run the extended tests: more storage types, seeds, themes and SDKs, fuzzing, and a short benchmark run
 	$(MAKE) test
 	$(MAKE) test-mysql
 	$(MAKE) test-databases
@@ -126,7 +134,7 @@ h2spec: $(BIN)/h2spec ## build the HTTP/2 conformance tool that the gRPC transpo
 packages: ## build all release files in ./dist
 	scripts/package
 
-packages-check: ## package the server and test its image with Compose, and render the Helm chart; requires root
+packages-check: modules ## package the server and test its image with Compose, and render the Helm chart; requires root
 	test/packages/prepare short
 	PHAROS_PACKAGES=short $(ALONE) go test -vet=off ./test/packages -count=1
 
@@ -152,6 +160,10 @@ race: modules ## run the tests of the server's packages, or of PACKAGES, with th
 lint: $(LINT) ## run the linters, including the checks of go vet and go fix
 	$(GC_ENV) $(LINT) run ./...
 	go mod tidy -diff
+
+.PHONY: workflows
+workflows: $(ACTIONLINT) ## check the GitHub workflows with actionlint
+	$(ACTIONLINT) .github/workflows/*.yml
 
 vuln: $(VULN) ## scan for known vulnerabilities; set VULNDB=file:///dir to use a local copy of the database
 	@$(VULN) $(if $(VULNDB),-db $(VULNDB)) ./... || { code=$$?; [ $$code -eq 3 ] || \
@@ -209,7 +221,7 @@ soak: modules ## run a three-node cluster with churn and faults for the duration
 upgrade: modules ## test a rolling upgrade under load from each release, or from the commit or tag OLD
 	$(if $(OLD),PHAROS_OLD_REF=$(OLD)) $(ALONE) go test ./test/cluster -run '^TestUpgrade$$' -count=1 -v -timeout 20m
 
-e2e: ## test the Java, Go, Node.js and Python SDKs against the server
+e2e: modules ## test the Java, Go, Node.js and Python SDKs against the server
 	PHAROS_SDK=1 go test ./test/sdk -run '^TestPrepare$$' -count=1 -timeout 20m
 	PHAROS_SDK=1 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/sdk -count=1 -v -timeout 20m
 
@@ -280,6 +292,10 @@ $(LINT):
 	GOBIN=$(BIN) $(GC_ENV) go install -ldflags '-s -w' github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VERSION)
 	mv $(BIN)/golangci-lint $@
 
+$(ACTIONLINT):
+	GOBIN=$(BIN) $(GC_ENV) go install -ldflags '-s -w' github.com/rhysd/actionlint/cmd/actionlint@$(FLOW_VERSION)
+	mv $(BIN)/actionlint $@
+
 $(VULN):
 	GOBIN=$(BIN) go install golang.org/x/vuln/cmd/govulncheck@$(VULN_VERSION)
 	mv $(BIN)/govulncheck $@
@@ -287,7 +303,6 @@ $(VULN):
 $(STAT):
 	GOBIN=$(BIN) go install golang.org/x/perf/cmd/benchstat@$(STAT_VERSION)
 
-# Tests migration from every recorded database, and replication between three-node clusters.
 .PHONY: migration
-migration: modules
+migration: modules ## test migration from every recorded database, and replication between three-node clusters
 	PHAROS_TESTS=long $(ALONE) go test -count=1 ./test/migration

@@ -13,7 +13,7 @@ const axe = require.resolve('axe-core/axe.min.js');
 // Prefer Debian's chromium-headless-shell, which needs half the CPU time to open a page.
 export const program = process.env.CHROMIUM ?? ['/usr/bin/chromium-headless-shell'].find(existsSync) ?? '/usr/bin/chromium';
 
-/** Returns a skip reason if Chromium is not installed. With REQUIRE_BROWSER=1 or in CI, it throws instead. */
+/** Returns a skip reason if Chromium is not installed. With PHAROS_TEST_STRICT or REQUIRE_BROWSER, it throws instead. */
 export const missing = () => !existsSync(program) && lacking(`${program} (apt-get install chromium-headless-shell, or set CHROMIUM)`);
 
 export const launch = () => chromium.launch({ executablePath: program, timeout: patience, args: ['--no-sandbox', '--disable-dev-shm-usage'] });

@@ -9,8 +9,8 @@ export const target = (name) => `left out: make ${name} runs it`;
 /** The skip reason for a test that is too slow for CI, or false in a long run. */
 export const slow = !long && target('test-long');
 
-/** Returns the skip reason for a test whose prerequisite is missing. In CI, it throws instead. */
+/** Returns the skip reason for a test whose prerequisite is missing. With PHAROS_TEST_STRICT or REQUIRE_BROWSER, it throws instead. */
 export function lacking(what) {
-  if (process.env.CI || process.env.REQUIRE_BROWSER) throw new Error(`CI must run this test, and it needs ${what}`);
+  if (process.env.PHAROS_TEST_STRICT || process.env.REQUIRE_BROWSER) throw new Error(`This test is required, and it needs ${what}`);
   return `left out: it needs ${what}`;
 }

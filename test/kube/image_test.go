@@ -35,7 +35,8 @@ func currentRelease(t *testing.T) release {
 	return current.get(t, func() release { return packageRelease(newShell(t), "1.0.0-rc.10", server.Static(t)) })
 }
 
-// previousRelease packages the last release, using that release's own script and chart.
+// previousRelease packages the last release, using that release's own image config and chart. It
+// uses the current script, because the script of 0.4.0 always needs rpmbuild.
 func previousRelease(t *testing.T) release {
 	t.Helper()
 	return previous.get(t, func() release {
@@ -43,7 +44,7 @@ func previousRelease(t *testing.T) release {
 		commit, sh, dir := releases[len(releases)-1], newShell(t), t.TempDir()
 		binary := server.Release(t, commit)
 		sh = sh.withEnv("SOURCE_DATE_EPOCH=" + sh.run("git log -1 --format=%ct "+commit))
-		sh.run("git archive " + commit + " | tar -x -C " + dir)
+		sh.run("git archive " + commit + " | tar -x -C " + dir + "; cp scripts/package " + dir + "/scripts")
 		sh.dir = dir
 		return packageRelease(sh, "1.0.0-rc.9", binary)
 	})
@@ -52,7 +53,7 @@ func previousRelease(t *testing.T) release {
 func packageRelease(sh shell, version, binary string) release {
 	sh.t.Helper()
 	r := release{version: version, dir: sharedDir(sh.t)}
-	sh.withEnv("VERSION="+version, "OUT="+r.dir, "BINARY="+binary, "LEVEL=1").run(`scripts/package linux/amd64
+	sh.withEnv("VERSION="+version, "OUT="+r.dir, "BINARY="+binary, "FORMATS=image", "LEVEL=1").run(`scripts/package linux/amd64
 		ctr -n k8s.io images import "$OUT"/*.image.tar
 		ctr -n k8s.io images tag "docker.io/library/pharos:$VERSION" "` + registry + `/pharos:$VERSION"`)
 	return r

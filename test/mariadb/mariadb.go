@@ -81,7 +81,7 @@ type Server struct {
 }
 
 // Start starts a database server with extra mariadbd options, and waits until it responds. If
-// MariaDB is not installed, the test is skipped, or fails with CI=true.
+// MariaDB is not installed, it calls need.Missing.
 func Start(tb testing.TB, options ...string) *Server {
 	tb.Helper()
 	need.Process(tb)

@@ -1,10 +1,12 @@
 // Package need is the only place that skips tests. It words the reasons so that test/summary can
-// collect them. In CI, a missing program or privilege fails the test instead.
+// collect them. If PHAROS_TEST_STRICT is set, as in .ci/run, a missing program, privilege or commit
+// fails the test instead.
 package need
 
 import (
 	"os"
 	"os/exec"
+	"runtime"
 	"testing"
 )
 
@@ -43,14 +45,30 @@ func Target(tb testing.TB, target string) {
 	tb.Skipf("left out: make %s runs it", target)
 }
 
-// Missing skips a test that lacks a prerequisite, or fails it in CI. The argument completes the
-// sentence "it needs …", and should explain how to get the prerequisite.
+// Missing skips a test that lacks a prerequisite, or fails it if PHAROS_TEST_STRICT is set. The
+// argument completes the sentence "it needs …", and should explain how to get the prerequisite.
 func Missing(tb testing.TB, what string) {
 	tb.Helper()
-	if os.Getenv("CI") != "" {
-		tb.Fatalf("CI must run this test, and it needs %s", what)
+	if os.Getenv("PHAROS_TEST_STRICT") != "" {
+		tb.Fatalf("PHAROS_TEST_STRICT requires this test, and it needs %s", what)
 	}
 	tb.Skipf("left out: it needs %s", what)
+}
+
+// Linux calls Missing on other systems. The purpose completes the sentence "it needs Linux, …".
+func Linux(tb testing.TB, purpose string) {
+	tb.Helper()
+	if runtime.GOOS != "linux" {
+		Missing(tb, "Linux, "+purpose)
+	}
+}
+
+// Unix calls Missing on Windows. The purpose completes the sentence "it needs a Unix system, …".
+func Unix(tb testing.TB, purpose string) {
+	tb.Helper()
+	if runtime.GOOS == "windows" {
+		Missing(tb, "a Unix system, "+purpose)
+	}
 }
 
 // Program returns the path of a program that the test runs, or calls Missing if it is not

@@ -1,6 +1,7 @@
 package packages
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -30,6 +31,25 @@ func testFiles(t *testing.T, r release) {
 	sh.checkOutput(`jq -r '.components[] | select(.purl | startswith("pkg:golang")).name' $LINUX.cdx.json | grep -vx stdlib | sort`,
 		sh.run(`awk '/^======== [a-z]/ { print $2 }' "$T/$LINUX/THIRD-PARTY.txt" | sort`))
 	sh.run(`grep pkg:npm/react@ $LINUX.cdx.json; grep 'Mozilla Public License' "$T/$LINUX/THIRD-PARTY.txt"`)
+}
+
+// testDockerfile runs the Dockerfile's build commands on a copy of its build context, and compares
+// the result with the release's image. It packages the release's binary instead of compiling again.
+func testDockerfile(t *testing.T, r release) {
+	t.Helper()
+	dir := t.TempDir()
+	sh := hostShell(t).withEnv("T="+dir, "ROOT="+r.image.root, "BINARY="+r.image.root+"/usr/bin/pharos", "TARGETARCH=amd64", "VERSION="+r.version)
+	sh.run(`cp -a --parents $(sed -n 's/^!//p' ` + dockerfile + `.dockerignore) "$T"`)
+	sh.dir = dir
+	_, steps, _ := strings.Cut(strings.ReplaceAll(readSource(t, dockerfile), "\\\n", ""), "\nCOPY . .\n")
+	for _, m := range regexp.MustCompile(`(?m)^RUN (?:--mount=\S+ +)*(.*)`).FindAllStringSubmatch(steps, -1) {
+		sh.withEnv("STEP=" + m[1]).run(`sh -c "$STEP"`)
+	}
+	const list = ` -mindepth 1 -printf '%P %U:%G %M\n' | sort`
+	sh.checkOutput("find dist/rootfs"+list, sh.run(`find "$ROOT"`+list))
+	sh.run(`diff -r dist/rootfs "$ROOT"`)
+	sh.checkOutput("find dist -name '*.rpm' -o -name '*.deb'", "")
+	sh.checkFails("FORMATS=msi scripts/package linux/amd64", "unsupported format")
 }
 
 // testVersions builds releases of a stub program in a temporary Git repository. The program prints

@@ -40,6 +40,7 @@ func TestPackages(t *testing.T) {
 	}
 	net := newNetwork(t)
 	t.Run("files", func(t *testing.T) { testFiles(t, next) })
+	t.Run("dockerfile", func(t *testing.T) { testDockerfile(t, next) })
 	t.Run("compose", func(t *testing.T) { testDocker(t, net, "compose.yaml", last, next) })
 	t.Run("values", func(t *testing.T) { testValues(t, next) })
 	t.Run("effects", func(t *testing.T) { testValueEffects(t, next) })

@@ -47,7 +47,7 @@ type Server struct {
 }
 
 // Start starts a database server with extra settings such as "ssl=off", and waits until it
-// responds. If PostgreSQL is not installed, the test is skipped, or fails with CI=true.
+// responds. If PostgreSQL is not installed, it calls need.Missing.
 func Start(tb testing.TB, settings ...string) *Server {
 	tb.Helper()
 	s := prepare(tb, settings)

@@ -46,10 +46,11 @@ func linksOf(text, prefix string) []string {
 	return submatches(`\]\((?:`+regexp.QuoteMeta(prefix)+`)?([\w./-]+\.md)[#)]`, text)
 }
 
-// taskPages returns the pages of the manual, which excludes the references and the contributor guide.
+// taskPages returns the pages of the manual, which excludes the references, the contributor guide
+// and the security policy.
 func taskPages(t *testing.T) []string {
 	t.Helper()
-	return slices.DeleteFunc(pagesOf(t, "docs"), func(page string) bool { return page == "CONTRIBUTING.md" })
+	return slices.DeleteFunc(pagesOf(t, "docs"), func(page string) bool { return page == "CONTRIBUTING.md" || page == "SECURITY.md" })
 }
 
 func TestIndexListsEveryPage(t *testing.T) {

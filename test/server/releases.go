@@ -47,7 +47,8 @@ func Release(tb testing.TB, commit string) string {
 		}
 		return path
 	}
-	out, err := exec.CommandContext(tb.Context(), "git", "-C", Root(), "rev-parse", "--verify", "--quiet", commit+"^{commit}").Output()
+	// Without --git-dir, a source archive would use the history of an enclosing repository.
+	out, err := exec.CommandContext(tb.Context(), "git", "-C", Root(), "--git-dir=.git", "rev-parse", "--verify", "--quiet", commit+"^{commit}").Output()
 	if err != nil {
 		if commit == os.Getenv("PHAROS_OLD_REF") {
 			tb.Fatalf("PHAROS_OLD_REF: git finds no commit %s: %v", commit, err)
@@ -79,6 +80,9 @@ func buildRelease(tb testing.TB, hash string) (string, error) {
 	defer unlock()
 	if _, err := os.Stat(path); err == nil {
 		return path, nil
+	}
+	if os.Getenv("CGO_ENABLED") != "0" { // compiling every dependency again could exceed the default timeout of go test
+		need.Missing(tb, "the binaries of earlier releases (make upgrade builds them)")
 	}
 	dir := tb.TempDir()
 	files, unfinished := filepath.Join(dir, "files.tar"), fmt.Sprint(path, ".", os.Getpid())

@@ -22,11 +22,13 @@ import (
 // not a parallel test.
 func TestStartWithDefaults(t *testing.T) {
 	need.Process(t)
-	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", ":8848")
-	if err != nil {
-		need.Missing(t, "the port 8848, which is in use")
+	for _, port := range []string{"8848", "9848"} {
+		l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", ":"+port)
+		if err != nil {
+			need.Missing(t, "the port "+port+", which is in use")
+		}
+		_ = l.Close()
 	}
-	_ = l.Close()
 	dir := t.TempDir()
 	p := startProcess(t, dir, nil)
 	record, warnings := p.awaitStartup()

@@ -29,6 +29,9 @@ import (
 func mountEmptyRoot(t *testing.T) string {
 	t.Helper()
 	need.Process(t)
+	if os.Geteuid() != 0 {
+		need.Missing(t, "root's right to mount a file system")
+	}
 	root, data := t.TempDir(), t.TempDir()
 	program, err := os.ReadFile(server.Static(t))
 	if err == nil {

@@ -1,0 +1,42 @@
+# Lists what each make target needs besides Go and cannot install itself, as arguments of scripts/need.
+# Make checks this before it runs any recipe. Tools that only some of a target's tests use are not
+# listed: those tests are skipped with a message.
+
+# $(call conda,FILE) requires micromamba unless FILE is already installed.
+conda = $(if $(wildcard $(1)),,micromamba)
+# $(call products,IDS,NEEDS) requires NEEDS if PRODUCTS includes one of IDS.
+comma := ,
+products = $(if $(filter $(1),$(subst $(comma), ,$(PRODUCTS))),$(2))
+
+needs.ui                   = node npm
+needs.ui-check             = $(needs.ui)
+needs.ui-lock              = $(needs.ui)
+needs.check                = $(needs.ui)
+needs.fix                  = $(needs.ui)
+needs.e2e-ui               = $(needs.ui) chromium
+needs.pictures             = $(needs.e2e-ui)
+needs.sso-dex              = $(needs.e2e-ui)
+needs.sso                  = $(needs.e2e-ui) java mvn
+needs.timed                = $(needs.e2e-ui) $(needs.restarts)
+needs.race                 = $(firstword $(shell go env CC 2>/dev/null))
+needs.upgrade              = $(if $(OLD)$(PHAROS_OLD_BINARY),,history)
+needs.e2e                  = $(if $(shell command -v python3),venv)
+needs.restarts             = $(needs.e2e) java mvn
+needs.integrations-prepare = $(needs.ui) $(call products,all ci parsers rules-%,java mvn) $(call products,all ci,venv prometheus) $(call products,all,cargo)
+needs.integrations         = $(needs.integrations-prepare)
+needs.faults               = root ip unshare nft
+needs.backup-s3            = curl $(if $(WEED),,$(call conda,$(BIN)/seaweedfs/bin/weed))
+needs.test-mysql           = $(call conda,$(MYSQLD))
+needs.test-databases       = $(if $(filter galera,$(DATABASES)),apt-get mariadbd) $(if $(filter pg%,$(DATABASES)),apt-get postgresql) \
+                             $(if $(filter mysql-5.7,$(DATABASES)),$(call conda,$(BIN)/mysql-5.7.*))
+needs.packages             = ca-certificates jq dpkg rpmbuild zip
+needs.packages-check       = $(filter-out zip,$(needs.packages)) root ip unshare curl $(call conda,$(BIN)/packages/short/pinned)
+needs.packages-trial       = $(needs.packages-check) history apt-get bwrap zip unzip $(call conda,$(BIN)/packages/full/pinned) \
+                             $(if $(wildcard $(BIN)/packages/debian),,debootstrap)
+needs.kube                 = ca-certificates jq root ip unshare apt-get curl dig mariadbd $(call conda,$(BIN)/kube/conda/pinned)
+needs.test-long            = history venv prometheus dnsperf $(foreach target,test-mysql test-databases race sso kube,$(needs.$(target)))
+
+needs := $(sort $(foreach target,$(filter-out help,$(MAKECMDGOALS)),$(if $(filter ui%,$(target)),,go) $(needs.$(target))))
+ifneq ($(shell scripts/need $(needs) || echo missing),)
+$(error cannot run "make $(MAKECMDGOALS)" without the prerequisites above)
+endif
