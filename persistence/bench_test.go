@@ -8,11 +8,10 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/test/server"
 )
 
 // BenchmarkPublish compares durable publishes by 1 and 64 writers with the disk's raw fsync rate.
@@ -44,7 +43,7 @@ func publishWith(b *testing.B, writers int) {
 	db := open(b)
 	body := strings.Repeat("k=v\n", 256)
 	b.ReportAllocs()
-	before := cpuTime(b)
+	before, _ := server.CPU(os.Getpid()) // the second call reports the same error
 	var n atomic.Int64
 	var wg sync.WaitGroup
 	b.ResetTimer()
@@ -66,16 +65,9 @@ func publishWith(b *testing.B, writers int) {
 	wg.Wait()
 	b.StopTimer()
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "publishes/s")
-	b.ReportMetric(float64((cpuTime(b)-before).Microseconds())/float64(b.N), "cpu-us/op")
-}
-
-func cpuTime(b *testing.B) time.Duration {
-	b.Helper()
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
+	if after, err := server.CPU(os.Getpid()); err == nil {
+		b.ReportMetric(float64((after-before).Microseconds())/float64(b.N), "cpu-us/op")
 	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 // BenchmarkLoad reads 50,000 configs page by page, as the server does at startup.

@@ -4,9 +4,6 @@
 
 # $(call conda,FILE) requires micromamba unless FILE is already installed.
 conda = $(if $(wildcard $(1)),,micromamba)
-# $(call products,IDS,NEEDS) requires NEEDS if PRODUCTS includes one of IDS.
-comma := ,
-products = $(if $(filter $(1),$(subst $(comma), ,$(PRODUCTS))),$(2))
 
 needs.ui                   = node npm
 needs.ui-check             = $(needs.ui)
@@ -22,7 +19,7 @@ needs.race                 = $(firstword $(shell go env CC 2>/dev/null))
 needs.upgrade              = $(if $(OLD)$(PHAROS_OLD_BINARY),,history)
 needs.e2e                  = $(if $(shell command -v python3),venv)
 needs.restarts             = $(needs.e2e) java mvn
-needs.integrations-prepare = $(needs.ui) $(call products,all ci parsers rules-%,java mvn) $(call products,all ci,venv prometheus) $(call products,all,cargo)
+needs.integrations-prepare = $(needs.ui) # TestPrepare first checks the tools of the selected products
 needs.integrations         = $(needs.integrations-prepare)
 needs.faults               = root ip unshare nft
 needs.backup-s3            = curl $(if $(WEED),,$(call conda,$(BIN)/seaweedfs/bin/weed))

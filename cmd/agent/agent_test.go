@@ -11,7 +11,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -31,9 +30,7 @@ import (
 
 func TestChecks(t *testing.T) {
 	need.Process(t)
-	if runtime.GOOS != "linux" {
-		need.Missing(t, "the /proc of Linux")
-	}
+	need.Linux(t, "to read /proc")
 	web := httptest.NewServer(http.FileServer(http.Dir(t.TempDir())))
 	defer web.Close()
 	secure := httptest.NewTLSServer(web.Config.Handler)

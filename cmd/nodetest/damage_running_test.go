@@ -16,6 +16,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/damage"
 	"github.com/pharos-registry/pharos/test/faketime"
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 // awaitRepair waits until a node stops for a repair, and restarts it as the server command does.
@@ -42,6 +43,7 @@ func flipBits(t *testing.T, m *nodetest.Member, pattern string) {
 }
 
 func TestRunningNodeRepairsDamage(t *testing.T) {
+	need.Unix(t, "to damage open files")
 	c := crashCluster(t, "leader")
 	for _, pattern := range []string{"pharos.db", "raft/large/*", "raft/snapshots/*/state.bin", "content"} {
 		t.Run(pattern, func(t *testing.T) {
@@ -64,6 +66,7 @@ func TestRunningNodeRepairsDamage(t *testing.T) {
 
 // bbolt panics with its locks held when its mapped file shrinks.
 func TestRunningNodeRepairsEmptiedLog(t *testing.T) {
+	need.Unix(t, "to damage open files")
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
 		leader := waitForLeader(t, l)
@@ -77,6 +80,7 @@ func TestRunningNodeRepairsEmptiedLog(t *testing.T) {
 }
 
 func TestRunningStandaloneServerReportsDamage(t *testing.T) {
+	need.Unix(t, "to damage open files")
 	c := crashCluster(t, "standalone")
 	synctest.Test(t, func(t *testing.T) {
 		l := c.restore(t)

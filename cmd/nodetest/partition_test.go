@@ -267,3 +267,11 @@ func TestDeregistrationDuringRestart(t *testing.T) {
 		})
 	}
 }
+
+func registerBatch(c *sdk, version int, ips []string) bool {
+	var batch []string
+	for _, ip := range ips {
+		batch = append(batch, fmt.Sprintf(`{"ip":%q,"port":80,"clusterName":"DEFAULT","metadata":{"version":"%d"}}`, ip, version))
+	}
+	return c.succeeds("BatchInstanceRequest", serviceRequest("x", `"type":"batchRegisterInstance","instances":[`+strings.Join(batch, ",")+`]`))
+}

@@ -58,14 +58,6 @@ func (s *simulation) stayConnected(done <-chan struct{}, node int, module string
 	}
 }
 
-func registerBatch(c *sdk, version int, ips []string) bool {
-	var batch []string
-	for _, ip := range ips {
-		batch = append(batch, fmt.Sprintf(`{"ip":%q,"port":80,"clusterName":"DEFAULT","metadata":{"version":"%d"}}`, ip, version))
-	}
-	return c.succeeds("BatchInstanceRequest", serviceRequest("x", `"type":"batchRegisterInstance","instances":[`+strings.Join(batch, ",")+`]`))
-}
-
 // canarySubnet is the prefix of the addresses of the first gRPC provider.
 const canarySubnet = "10.20."
 

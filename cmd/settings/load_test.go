@@ -90,7 +90,7 @@ func TestSourcePrecedence(t *testing.T) {
 			if l.Settings.Server.Port != tt.port {
 				t.Errorf("port %d, want %d", l.Settings.Server.Port, tt.port)
 			}
-			if got := printedLine(t, l, "server.port"); !strings.HasSuffix(got, "("+tt.source+")") {
+			if got := printedLine(t, l, "server.port"); !strings.HasSuffix(filepath.ToSlash(got), "("+tt.source+")") {
 				t.Errorf("printed %q, want the source %q", got, tt.source)
 			}
 		})
@@ -213,7 +213,7 @@ func TestConfigFile(t *testing.T) {
 		write(t, dir, "conf/application.properties", "server.port=2001")
 		write(t, dir, "d/conf/application.properties", "server.port=2002")
 		l, err := settings.Load([]string{"--data", "d"}, nil)
-		if err != nil || l.Settings.Server.Port != 2002 || l.File != "d/conf/application.properties" {
+		if err != nil || l.Settings.Server.Port != 2002 || filepath.ToSlash(l.File) != "d/conf/application.properties" {
 			t.Errorf("%+v, %v", l, err)
 		}
 	})

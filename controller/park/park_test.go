@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/controller/park"
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
@@ -222,6 +223,7 @@ func TestSentWhileParked(t *testing.T) {
 }
 
 func TestClientDisconnects(t *testing.T) {
+	need.Linux(t, "to watch connections with epoll")
 	h := newTestServer(t, park.Options{})
 	for range 3 { // reuses the file descriptor
 		c := h.dial()
@@ -252,6 +254,7 @@ func TestConnectionCloseIsHonored(t *testing.T) {
 }
 
 func TestIdleTimeout(t *testing.T) {
+	need.Linux(t, "to watch connections with epoll")
 	h := newTestServer(t, park.Options{Idle: 100 * time.Millisecond})
 	c := h.dial()
 	c.send("/wait?for=1h")
@@ -283,6 +286,7 @@ func TestHTTP10StaysInNetHTTP(t *testing.T) {
 }
 
 func TestCloseRespondsToAll(t *testing.T) {
+	need.Linux(t, "to watch connections with epoll")
 	h := newTestServer(t, park.Options{})
 	parked, idle := h.dial(), h.dial()
 	idle.send("/wait?for=1h")

@@ -12,6 +12,7 @@ import (
 	"testing/fstest"
 
 	"github.com/pharos-registry/pharos/controller/site"
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 type server interface {
@@ -167,6 +168,7 @@ func TestNoIndex(t *testing.T) {
 
 // TestDir checks that only regular, non-hidden files inside the directory are served.
 func TestDir(t *testing.T) {
+	need.Unix(t, "to create symbolic links")
 	top := t.TempDir()
 	dir := filepath.Join(top, "site")
 	for name, data := range map[string]string{

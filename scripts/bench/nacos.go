@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"syscall"
 	"time"
 )
 
@@ -167,16 +166,4 @@ func (j *jvm) awaitIdle(ctx context.Context) {
 			return
 		}
 	}
-}
-
-// suspend stops the JVM until resume is called, so that its background threads cannot add to the
-// latency of other servers.
-func (j *jvm) suspend() (resume func()) {
-	send := func(signal syscall.Signal) {
-		for _, t := range j.nodes {
-			_ = syscall.Kill(t.pid, signal) // if the process has exited, its next request fails
-		}
-	}
-	send(syscall.SIGSTOP)
-	return func() { send(syscall.SIGCONT) }
 }

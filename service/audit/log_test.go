@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 func TestFind(t *testing.T) {
@@ -56,6 +57,7 @@ func TestFind(t *testing.T) {
 			t.Errorf("%s: from %s to %s, want from %s to %s", name, got[0].Path, got[len(got)-1].Path, c.newest, c.old)
 		}
 	}
+	need.Unix(t, "to check file modes")
 	info, err := os.Stat(path)
 	if err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("%v, %v: others may read the log", info.Mode(), err)

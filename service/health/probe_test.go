@@ -40,6 +40,7 @@ func onLoopback(tb testing.TB) egress.Rule {
 // port, so that no other test can listen on it.
 func refusingAddr(tb testing.TB) string {
 	tb.Helper()
+	need.Unix(tb, "to detect a refused connection")
 	c, err := net.Dial("tcp", silentServer(tb))
 	if err != nil {
 		tb.Fatal(err)

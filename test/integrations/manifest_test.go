@@ -64,7 +64,7 @@ func loadProducts(t *testing.T) []*product {
 				continue
 			}
 			for _, p := range list {
-				p.dir = filepath.Dir(file)
+				p.dir = filepath.ToSlash(filepath.Dir(file))
 			}
 			all = append(all, list...)
 		}
@@ -119,10 +119,27 @@ func TestManifests(t *testing.T) {
 	}
 }
 
+// requireToolchains fails the test with a list of the missing tools that the products need.
+func requireToolchains(t *testing.T, products []*product) {
+	t.Helper()
+	byDir := map[string][]string{"java": {"java", "mvn"}, "prometheus": {"prometheus"}, "python": {"venv"}, "rust": {"cargo"}}
+	var tools []string
+	for _, p := range products {
+		top, _, _ := strings.Cut(p.dir, "/")
+		tools = append(tools, byDir[top]...)
+	}
+	slices.Sort(tools)
+	if out, err := exec.CommandContext(t.Context(), "../../scripts/need", slices.Compact(tools)...).CombinedOutput(); err != nil {
+		t.Fatalf("cannot build the selected products: %v\n%s", err, out)
+	}
+}
+
 // TestPrepare downloads and builds the products, so that TestProducts needs no network.
 func TestPrepare(t *testing.T) {
+	products := selectedProducts(t)
+	requireToolchains(t, products)
 	done := map[[2]string]bool{}
-	for _, p := range selectedProducts(t) {
+	for _, p := range products {
 		key := [2]string{p.dir, p.Prepare}
 		if done[key] {
 			continue

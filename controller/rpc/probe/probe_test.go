@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/probe"
 	"github.com/pharos-registry/pharos/service/egress"
 	"github.com/pharos-registry/pharos/service/health"
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
@@ -37,6 +38,7 @@ func serve(tb testing.TB, register func(*grpc.Server)) string {
 }
 
 func TestHealthProbe(t *testing.T) {
+	need.Unix(t, "to detect a refused connection")
 	rule, err := egress.New([]string{egress.Loopback}, nil)
 	if err != nil {
 		t.Fatal(err)

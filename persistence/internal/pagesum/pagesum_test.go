@@ -11,6 +11,8 @@ import (
 	"github.com/ncruces/go-sqlite3"
 	"github.com/ncruces/go-sqlite3/util/vfsutil"
 	"github.com/ncruces/go-sqlite3/vfs"
+
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 func must(t *testing.T, err error) {
@@ -85,6 +87,7 @@ func TestCrashNeverLooksLikeDamage(t *testing.T) {
 }
 
 func TestReadFindsDamage(t *testing.T) {
+	need.Unix(t, "to create symbolic links")
 	for suffix, prepare := range map[string]string{"": "PRAGMA wal_checkpoint(TRUNCATE)", walSuffix: ""} {
 		link := filepath.Join(t.TempDir(), "link") // SQLite resolves links before it opens a file
 		must(t, os.Symlink(t.TempDir(), link))
