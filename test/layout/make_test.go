@@ -20,7 +20,7 @@ func TestCommandsWithoutHistory(t *testing.T) {
 		{"PHAROS_TEST_STRICT=1 scripts/apidiff false 0250c2ae", "git fetch --unshallow", true},
 		{"make -n upgrade", "Missing history", true},
 		{"CHROMIUM=/absent make -n e2e-ui", "Missing chromium", true},
-		{"make -n test", "go test", false},
+		{"make -n build", "scripts/build", false},
 		{"make", "Start here:\n  run ", false},
 	} {
 		cmd := exec.CommandContext(t.Context(), "sh", "-c", c.line)
