@@ -170,3 +170,8 @@ func (s *sdk) close() {
 	_ = s.conn.Close()
 	<-s.closed
 }
+
+func (s *sdk) succeeds(kind, body string) bool {
+	p, err := s.tryRequest(kind, body)
+	return err == nil && strings.Contains(string(p.Body), `"resultCode":200`)
+}

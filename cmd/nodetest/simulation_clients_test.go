@@ -22,11 +22,6 @@ func pause(done <-chan struct{}, d time.Duration) bool {
 	}
 }
 
-func (s *sdk) succeeds(kind, body string) bool {
-	p, err := s.tryRequest(kind, body)
-	return err == nil && strings.Contains(string(p.Body), `"resultCode":200`)
-}
-
 // stayConnected keeps one connection as an SDK does, starting at node, until done is closed. When the
 // connection fails or the server asks it to move, it connects to the next node. It calls step every
 // few seconds, with fresh set until step has succeeded once on the connection.
