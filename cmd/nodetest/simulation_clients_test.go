@@ -22,11 +22,6 @@ func pause(done <-chan struct{}, d time.Duration) bool {
 	}
 }
 
-func (s *sdk) succeeds(kind, body string) bool {
-	p, err := s.tryRequest(kind, body)
-	return err == nil && strings.Contains(string(p.Body), `"resultCode":200`)
-}
-
 // stayConnected keeps one connection as an SDK does, starting at node, until done is closed. When the
 // connection fails or the server asks it to move, it connects to the next node. It calls step every
 // few seconds, with fresh set until step has succeeded once on the connection.
@@ -56,14 +51,6 @@ func (s *simulation) stayConnected(done <-chan struct{}, node int, module string
 		tick.Stop()
 		c.close()
 	}
-}
-
-func registerBatch(c *sdk, version int, ips []string) bool {
-	var batch []string
-	for _, ip := range ips {
-		batch = append(batch, fmt.Sprintf(`{"ip":%q,"port":80,"clusterName":"DEFAULT","metadata":{"version":"%d"}}`, ip, version))
-	}
-	return c.succeeds("BatchInstanceRequest", serviceRequest("x", `"type":"batchRegisterInstance","instances":[`+strings.Join(batch, ",")+`]`))
 }
 
 // canarySubnet is the prefix of the addresses of the first gRPC provider.

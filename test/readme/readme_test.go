@@ -46,10 +46,11 @@ func linksOf(text, prefix string) []string {
 	return submatches(`\]\((?:`+regexp.QuoteMeta(prefix)+`)?([\w./-]+\.md)[#)]`, text)
 }
 
-// taskPages returns the pages of the manual, which excludes the references and the contributor guide.
+// taskPages returns the pages of the manual, which excludes the references, the contributor guide
+// and the security policy.
 func taskPages(t *testing.T) []string {
 	t.Helper()
-	return slices.DeleteFunc(pagesOf(t, "docs"), func(page string) bool { return page == "CONTRIBUTING.md" })
+	return slices.DeleteFunc(pagesOf(t, "docs"), func(page string) bool { return page == "CONTRIBUTING.md" || page == "SECURITY.md" })
 }
 
 func TestIndexListsEveryPage(t *testing.T) {
@@ -73,7 +74,7 @@ func TestIndexListsEveryPage(t *testing.T) {
 // With a link to the index, every page is at most two clicks from the README.
 func TestReadmeLinksToTheMainPages(t *testing.T) {
 	links := linksOf(read(t, "README.md"), "")
-	for _, page := range []string{"README", "quickstart", "connect", "migration", "production", "cluster", "security", "troubleshooting"} {
+	for _, page := range []string{"README", "quickstart", "connect", "migration", "production", "cluster", "secure", "troubleshooting"} {
 		if !slices.Contains(links, "docs/"+page+".md") {
 			t.Errorf("README.md does not link to docs/%s.md", page)
 		}
