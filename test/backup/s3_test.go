@@ -11,6 +11,7 @@ import (
 
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/bucket"
+	"github.com/pharos-registry/pharos/test/internal/manual"
 	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
@@ -29,7 +30,7 @@ func s3Settings(url string) settingMap {
 func startWithScheduledBackups(t *testing.T, url string) *adminSession {
 	t.Helper()
 	set := settingMap{}
-	for line := range strings.FieldsSeq(codeBlocks(t, "properties", "pharos.backup.")) {
+	for line := range strings.FieldsSeq(manual.Code(t, "storage.md#Schedule backups", "properties")) {
 		k, v, _ := strings.Cut(line, "=")
 		set[k] = v
 	}

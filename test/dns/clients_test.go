@@ -3,64 +3,35 @@ package dns
 import (
 	"fmt"
 	"net"
-	"regexp"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/pharos-registry/pharos/test/internal/manual"
 	"github.com/pharos-registry/pharos/test/server"
-	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// loadPage writes the files shown on a manual page to a new directory. It returns the page's
-// commands, each followed by its expected output. A name of the form PAGE#Heading selects one
-// section.
-func loadPage(t *testing.T, name string) (dir string, commands []string) {
+// writePageFiles writes the files that the DNS page shows to dir. The first line of each file is a
+// comment with its name.
+func writePageFiles(t *testing.T, dir string) {
 	t.Helper()
-	dir = t.TempDir()
-	name, heading, section := strings.Cut(name, "#")
-	doc := readFile(server.Root(), "docs/"+name)
-	if section {
-		_, doc, _ = strings.Cut(doc, "## "+heading+"\n")
-		doc, _, _ = strings.Cut(doc, "\n## ")
-	}
-	for _, block := range regexp.MustCompile("(?s)```\\w*(\n.*?)```").FindAllStringSubmatch(doc, -1) {
-		if rest, ok := strings.CutPrefix(block[1], "\n# "); ok {
+	for _, block := range append(manual.Blocks(t, "dns.md", ""), manual.Blocks(t, "dns.md", "yaml")...) {
+		if rest, ok := strings.CutPrefix(block, "# "); ok {
 			file, text, _ := strings.Cut(rest, "\n")
 			writeFile(t, dir, file, text)
-		} else {
-			commands = append(commands, strings.Split(block[1], "\n$ ")[1:]...)
 		}
 	}
-	if len(commands) == 0 {
-		t.Fatalf("%s has no commands", name)
-	}
-	return dir, commands
 }
 
-func runPage(t *testing.T, name string) {
-	t.Helper()
-	dir, commands := loadPage(t, name)
-	runCommands(t, dir, commands)
-}
-
-// runCommands retries each command until it prints the expected lines that follow it. In those
-// lines, … matches any text.
-func runCommands(t *testing.T, dir string, commands []string) {
-	t.Helper()
-	for _, c := range commands {
-		line, want, _ := strings.Cut(strings.TrimSpace(c), "\n")
-		if background, ok := strings.CutSuffix(line, " &"); ok {
-			server.Spawn(t, dir, "sh", "-c", "exec "+background)
-			continue
-		}
-		like := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "$")
-		wait.Equal(t, line, want, func() string { return like.ReplaceAllLiteralString(runShell(t, dir, line), want) })
-	}
-}
-
+// The page restarts the quick start's server with DNS enabled, so the login must survive a restart.
 func TestDNSPage(t *testing.T) {
 	if enterNamespaces(t, "dig", "curl", "python3") {
-		runPage(t, "dns.md")
+		sh := afterQuickStart(t)
+		sh.Server.Stop()
+		must(t, os.Symlink(sh.Server.Dir, filepath.Join(sh.Home, "data")))
+		writePageFiles(t, sh.Home)
+		sh.Await(manual.Code(t, "dns.md", "console"))
 	}
 }
 
@@ -132,7 +103,8 @@ func checkForwarding(t *testing.T, program string, args []string) {
 	n.register("mixed", "localhost")
 	n.register("mixed", "10.0.0.9")
 	seed(n)
-	dir, _ := loadPage(t, "dns.md")
+	dir := t.TempDir()
+	writePageFiles(t, dir)
 	writeFile(t, dir, "unbound.conf", readFile(dir, "unbound.conf")+`server:
     username: ""
     chroot: ""

@@ -1,11 +1,9 @@
 package dns
 
 import (
-	"os"
-	"path/filepath"
 	"testing"
 
-	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/internal/manual"
 )
 
 // The quick start is tested in this package because it needs the default ports. Its last command
@@ -14,12 +12,6 @@ func TestQuickStartPage(t *testing.T) {
 	if !enterNamespaces(t, "curl") {
 		return
 	}
-	// The result must not depend on this machine's free disk space. Commands do not inherit
-	// PHAROS_ variables from the test, so a wrapper sets this one.
-	bin := t.TempDir()
-	wrapper := "#!/bin/sh\nPHAROS_DOCTOR_MIN_FREE_DISK=0 exec '" + server.Binary(t) + "' \"$@\"\n"
-	must(t, os.Chmod(writeFile(t, bin, "pharos", wrapper), 0o700))
-	t.Setenv("PATH", bin+string(filepath.ListSeparator)+os.Getenv("PATH"))
-	t.Setenv("XDG_CONFIG_HOME", t.TempDir()) // "pharos login" saves a profile there
-	runPage(t, "quickstart.md")
+	// The result must not depend on this machine's free disk space.
+	manual.NewShell(t, nil, "PHAROS_DOCTOR_MIN_FREE_DISK=0").Await(manual.Code(t, "quickstart.md", "console"))
 }

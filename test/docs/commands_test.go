@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
 
+	"github.com/pharos-registry/pharos/test/internal/manual"
 	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 )
@@ -53,7 +53,7 @@ func untestedTranscripts(t *testing.T, root fs.FS) (problems []string) {
 
 func TestTranscriptsAreRun(t *testing.T) {
 	for _, place := range untestedTranscripts(t, os.DirFS("../..")) {
-		t.Errorf("%s: no test runs these commands: add one, as with runPage in test/dns, or give the reason in notRun", place)
+		t.Errorf("%s: no test runs these commands: add one, with manual.AfterQuickStart, or give the reason in notRun", place)
 	}
 }
 
@@ -69,23 +69,21 @@ func TestUntestedTranscriptsAreFound(t *testing.T) {
 	}
 }
 
-// These pages show curl commands without their responses, so each command only has to succeed.
+// These pages show HTTP requests without their responses, so each command only has to succeed.
 func TestCurlExamplesSucceed(t *testing.T) {
 	need.Program(t, "curl")
-	call := regexp.MustCompile(`(?m)^ *(?:TOKEN=\$\()?curl .*(?:localhost|127\.0\.0\.1):8848(?:.*\\\n)*.*`)
+	call := regexp.MustCompile(`(?m)^ *(?:pharos api |(?:TOKEN=\$\()?curl .*(?:localhost|127\.0\.0\.1):8848)(?:.*\\\n)*.*`)
 	for _, name := range []string{"reference/http-api.md", "reference/permissions.md", "secure.md"} {
 		t.Run(name, func(t *testing.T) {
-			text, err := os.ReadFile("../../docs/" + name)
-			calls := call.FindAllString(string(text), -1)
+			t.Parallel()
+			calls := call.FindAllString(manual.Text(t, name), -1)
 			if len(calls) == 0 {
-				t.Fatalf("no calls: %v", err)
+				t.Fatal("the page has no requests")
 			}
-			s := server.Start(t, server.Options{})
-			script := strings.NewReplacer("localhost:8848", s.Addr(), "127.0.0.1:8848", s.Addr(), "curl ", "curl -fsS ").Replace(strings.Join(calls, "\n"))
-			cmd := exec.CommandContext(t.Context(), "sh", "-exc", script)
-			cmd.Dir = t.TempDir()
-			if out, err := cmd.CombinedOutput(); err != nil {
-				t.Errorf("%v:\n%s", err, out)
+			sh := manual.AfterQuickStart(t, server.Start(t, server.Options{}))
+			script := strings.ReplaceAll(strings.Join(calls, "\n"), "curl ", "curl -fsS ")
+			if out := sh.Output("set -exo pipefail\n" + script + "\necho succeeded"); !strings.HasSuffix(out, "succeeded") {
+				t.Error(out)
 			}
 		})
 	}

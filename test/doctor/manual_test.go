@@ -10,41 +10,17 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/internal/manual"
 	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
-
-// drainExample runs after the manual's transcripts, because it takes a node out of service.
-const drainExample = "```console\n" + `$ pharos drain 127.0.0.1:8858
-drain of node "127.0.0.1:8858" started
-127.0.0.1:8858 is drained.
-$ pharos drain 127.0.0.1:8858 --undo
-drain of node "127.0.0.1:8858" canceled
-127.0.0.1:8858 accepts clients again.` + "\n```"
-
-// readManual returns a page of the manual, or one section for a name of the form PAGE#Heading.
-func readManual(t *testing.T, name string) string {
-	t.Helper()
-	file, heading, ok := strings.Cut(name, "#")
-	text := readFile(t, "../../docs/"+file)
-	if !ok {
-		return text
-	}
-	if _, text, ok = strings.Cut(text, "\n## "+heading+"\n"); !ok {
-		t.Fatalf("%s has no section %q", file, heading)
-	}
-	text, _, _ = strings.Cut(text, "\n## ")
-	return text
-}
 
 func readFile(t *testing.T, path string) string {
 	t.Helper()
@@ -74,28 +50,14 @@ func TestManual(t *testing.T) {
 		"nacos.remote.server.rpc.tls.compatibility": "false",
 	}})
 	slices.SortFunc(c.Nodes, func(a, b *server.Server) int { return strings.Compare(a.Addr(), b.Addr()) })
-	first, dir := c.Nodes[0], t.TempDir()
-	st.Must(t, os.Symlink(server.Binary(t), filepath.Join(dir, "pharos")))
-	// Retry each command, because a busy machine can cause an election at any time.
-	run := func(command, want string) {
-		t.Helper()
-		wait.Equal(t, command, want, func() string {
-			cmd := exec.Command("sh", "-c", command)
-			cmd.Dir, cmd.Env = dir, append(server.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "PHAROS_SERVER="+first.URL(""))
-			out, _ := cmd.CombinedOutput()
-			return strings.TrimSpace(string(out))
-		})
-	}
-	examples := readManual(t, "monitoring.md#Doctor") + readManual(t, "troubleshooting.md") + drainExample
-	page := strings.NewReplacer(loopback(8848), first.Addr(), loopback(8858), c.Nodes[1].Addr(), loopback(8868), c.Nodes[2].Addr(),
+	first := c.Nodes[0]
+	sh := manual.AfterQuickStart(t, first)
+	// The drain comes last, because it takes a node out of service.
+	examples := manual.Code(t, "monitoring.md#Doctor", "console") + manual.Code(t, "troubleshooting.md", "console") + manual.Code(t, "cluster.md#Drain a node", "console")
+	page := strings.NewReplacer(loopback(8858), c.Nodes[1].Addr(), loopback(8868), c.Nodes[2].Addr(),
 		"&port=80", `&port=80&metadata={"preserved.heart.beat.timeout":"900000","preserved.ip.delete.timeout":"900000"}`).Replace(examples)
-	for _, block := range regexp.MustCompile("(?s)```console(\n.*?)\n```").FindAllStringSubmatch(page, -1) {
-		for _, step := range strings.Split(block[1], "\n$ ")[1:] {
-			command, want, _ := strings.Cut(step, "\n")
-			run(command, want)
-		}
-	}
-	checkContains(t, readFile(t, filepath.Join(dir, "support.zip")), "doctor.json")
+	sh.Await(page) // a busy machine can cause an election at any time
+	checkContains(t, readFile(t, filepath.Join(sh.Home, "support.zip")), "doctor.json")
 	t.Run("monitoring", func(t *testing.T) {
 		secure := &tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}}}
 		dial := func(ctx context.Context, address string) (net.Conn, error) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service/alarm"
 	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/internal/manual"
 	"github.com/pharos-registry/pharos/test/need"
 )
 
@@ -66,7 +67,7 @@ func TestAlerts(t *testing.T) {
 	rules, dir := readFile(t, monitoring+"alerts.yml"), t.TempDir()
 	promtool(t, "test", "rules", monitoring+"alerts.test.yml")
 	writeFile(t, filepath.Join(dir, "alerts.yml"), rules)
-	example := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindStringSubmatch(readManual(t, "monitoring.md#Prometheus and Grafana"))[1]
+	example := manual.Code(t, "monitoring.md#Prometheus and Grafana", "yaml")
 	promtool(t, "check", "config", writeFile(t, filepath.Join(dir, "prometheus.yml"), example))
 }
 

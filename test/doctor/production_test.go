@@ -14,17 +14,18 @@ import (
 
 	"github.com/pharos-registry/pharos/service/doctor"
 	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/internal/manual"
 	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-const checklist = "../../docs/production.md"
+const checklist = "production.md"
 
 func TestChecklistNamesChecks(t *testing.T) {
 	named := regexp.MustCompile("`([a-z]+(?:_[a-z]+)+)`")
-	for _, page := range []string{checklist, "../../docs/zh/production.md"} {
-		text := readFile(t, page)
+	for _, page := range []string{checklist, "zh/production.md"} {
+		text := manual.Text(t, page)
 		checkContains(t, text, strings.Split(productionChecks, ",")...)
 		for _, m := range named.FindAllStringSubmatch(text, -1) {
 			if !doctor.Known(m[1]) {
@@ -62,28 +63,19 @@ func TestChecklist(t *testing.T) {
 	defer hook.Close()
 	ports := []string{strconv.Itoa(server.FreePort(t)), strconv.Itoa(server.FreePort(t)), strconv.Itoa(server.FreePort(t))}
 	slices.Sort(ports)
-	page := strings.NewReplacer("8848", ports[0], "8858", ports[1], "8868", ports[2], "make build\n", "").Replace(readFile(t, checklist))
-	var script strings.Builder
-	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(page, -1) {
-		script.WriteString(block[1])
-	}
+	edits := strings.NewReplacer("8848", ports[0], "8858", ports[1], "8868", ports[2], "make build\n", "")
 
-	dir := t.TempDir()
-	st.Must(t, os.Mkdir(filepath.Join(dir, "bin"), 0o700))
-	st.Must(t, os.Symlink(server.Binary(t), filepath.Join(dir, "bin", "pharos")))
+	sh := manual.NewShell(t, nil) // the page creates its own administrator
 	// Ignore low disk space. A busy machine must not cause an election, because no command is
 	// retried.
-	env := append(server.Environ(), "XDG_CONFIG_HOME="+dir, "WEBHOOK="+hook.URL, "PHAROS_BIND=127.0.0.1", "NACOS_CONSOLE_PORT=0",
+	env := append(sh.Environ(), "WEBHOOK="+hook.URL, "PHAROS_BIND=127.0.0.1", "NACOS_CONSOLE_PORT=0",
 		"PHAROS_DOCTOR_MIN_FREE_DISK=0", "NACOS_CORE_PROTOCOL_RAFT_DATA_ELECTION_TIMEOUT_MS=2000")
-	startShell(t, dir, env, script.String())
+	startShell(t, sh.Home, env, edits.Replace(manual.Code(t, checklist, "sh")))
 	wait.Receive(t, "the test message", notified)
 
-	want := regexp.MustCompile("(?s)\\$ pharos doctor\n(.*?)```").FindStringSubmatch(page)[1]
-	checkContains(t, want, "No findings.")
-	wait.Equal(t, "pharos doctor", want, func() string {
-		_, out := server.Run(t, []string{"XDG_CONFIG_HOME=" + dir}, "doctor")
-		return out
-	})
+	report := edits.Replace(manual.Code(t, checklist, "console"))
+	checkContains(t, report, "No findings.")
+	sh.Await(report)
 }
 
 // startShell runs a script and returns when it has succeeded. The script's background processes run

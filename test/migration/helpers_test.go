@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/test/internal/manual"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
@@ -219,10 +220,8 @@ func (d workspace) write(name, text string) {
 // old and new strings.
 func manualBlocks(t *testing.T, language string, replace ...string) (blocks []string) {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(server.Root(), "docs/migration.md"))
-	must(t, err)
-	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
-		blocks = append(blocks, strings.NewReplacer(replace...).Replace(m[1]))
+	for _, block := range manual.Blocks(t, "migration.md", language) {
+		blocks = append(blocks, strings.NewReplacer(replace...).Replace(block))
 	}
 	return blocks
 }

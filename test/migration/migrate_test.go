@@ -23,7 +23,8 @@ func TestMigrateAndRollBack(t *testing.T) {
 // simulated Nacos server lacks.
 func migrateAndRollBack(t *testing.T, hidden string) {
 	t.Helper()
-	old, fresh, d := start(t, nil), start(t, nil), newWorkspace(t)
+	old, fresh := start(t, nil).withAdmin(), start(t, nil).withAdmin()
+	d := newWorkspace(t, "PHAROS_FROM_PASSWORD="+password, "PHAROS_PASSWORD="+password)
 	steps := manualBlocks(t, "console", "old:8848", old.asNacos(hidden), "new:8848", fresh.Addr(), "$ pharos ", "", " &", " --interval 100ms --grace 5m")
 	step := func(i, status int) {
 		t.Helper()

@@ -26,7 +26,8 @@ func TestReplicationAfterPartition(t *testing.T) {
 		}
 		return newSite(t, server.StartCluster(t, nodes, server.ClusterOptions{Env: []string{longExpiryEnv}}).Nodes[1], "")
 	}
-	east, west, d := cluster(), cluster(), newWorkspace(t)
+	east, west := cluster().withAdmin(), cluster().withAdmin()
+	d := newWorkspace(t, "PHAROS_FROM_PASSWORD="+password, "PHAROS_TO_PASSWORD="+password)
 	var broken atomic.Bool
 	wan := west.startProxy(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if broken.Load() {

@@ -4,12 +4,11 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/pharos-registry/pharos/test/internal/manual"
 	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 )
@@ -19,15 +18,15 @@ type workspace struct {
 	t      *testing.T
 	server *server.Server
 	home   string
+	shell  *manual.Shell
 }
 
 const password = "first password"
 
 func newWorkspace(t *testing.T, s *server.Server) *workspace {
 	t.Helper()
-	need.Program(t, "bash")
-	d := &workspace{t, s, t.TempDir()}
-	must(t, os.Symlink(server.Binary(t), filepath.Join(d.home, "pharos")))
+	sh := manual.NewShell(t, s, "PASSWORD="+password)
+	d := &workspace{t, s, sh.Home, sh}
 	d.write(".gitconfig", "[user]\nname = Ann\nemail = ann@example.com\n[init]\ndefaultBranch = main\n[maintenance]\nauto = false\n")
 	return d
 }
@@ -49,42 +48,30 @@ func (d *workspace) write(name, text string) {
 	must(d.t, os.WriteFile(name, []byte(text), 0o600))
 }
 
-func (d *workspace) env() []string {
-	return []string{
-		"HOME=" + d.home, "TMPDIR=" + d.home, "PATH=" + d.home + ":" + os.Getenv("PATH"),
-		"PASSWORD=" + password, "PHAROS_SERVER=" + d.server.URL(""), server.CoverEnv(),
-	}
-}
+func (d *workspace) env() []string { return d.shell.Environ() }
 
-// runTranscript runs the commands of a transcript. Each command must succeed and print the lines
-// that follow it, in which … matches any text within a line.
 func (d *workspace) runTranscript(transcript string) {
 	d.t.Helper()
-	transcript = regexp.MustCompile(`(?m)^#.*\n`).ReplaceAllString(transcript, "")
-	commands := strings.Split("\n"+strings.ReplaceAll(transcript, "127.0.0.1:8848", d.server.Addr()), "\n$ ")[1:]
-	if len(commands) == 0 {
-		d.t.Fatal("there are no commands")
-	}
-	for _, c := range commands {
-		line, want, _ := strings.Cut(strings.TrimSpace(c), "\n")
-		cmd := exec.CommandContext(d.t.Context(), "bash", "-c", line)
-		cmd.Dir, cmd.Env = d.home, d.env()
-		out, err := cmd.CombinedOutput()
-		if like := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "\n?$"); err != nil || !like.Match(out) {
-			d.t.Errorf("$ %s: %v\n%s\nwant\n%s", line, err, out, want)
-		}
-	}
+	d.shell.Run(transcript)
 }
 
 func TestCommandManual(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile(filepath.Join(server.Root(), "docs/cli.md"))
-	must(t, err)
-	var all strings.Builder
-	for _, block := range regexp.MustCompile("(?s)```console\n(.*?)```").FindAllSubmatch(page, -1) {
-		all.Write(block[1])
-	}
-	newAuthWorkspace(t).runTranscript(all.String())
+	manual.AfterQuickStart(t, server.Start(t, server.Options{})).Run(manual.Code(t, "cli.md", "console"))
+}
+
+// The first example creates the administrator, so a reader of the quick start skips it. The TLS
+// steps are run by test/integrations.
+func TestSecurityPage(t *testing.T) {
+	t.Parallel()
+	examples := manual.Blocks(t, "secure.md", "console")
+	manual.NewShell(t, server.Start(t, server.Options{})).Run(examples[0])
+	manual.AfterQuickStart(t, server.Start(t, server.Options{})).Run(strings.Join(examples[1:], ""))
+}
+
+func TestRulePresetExample(t *testing.T) {
+	t.Parallel()
+	manual.AfterQuickStart(t, server.Start(t, server.Options{})).Run(manual.Code(t, "reference/traffic-behavior.md", "console"))
 }
 
 func TestCommandTasks(t *testing.T) {

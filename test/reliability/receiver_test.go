@@ -5,6 +5,10 @@ import (
 	"net/http/httptest"
 	"sync/atomic"
 	"testing"
+
+	"github.com/pharos-registry/pharos/test/internal/manual"
+	"github.com/pharos-registry/pharos/test/need"
+	"github.com/pharos-registry/pharos/test/server"
 )
 
 func TestFailingReceiverIsReported(t *testing.T) {
@@ -16,7 +20,13 @@ func TestFailingReceiverIsReported(t *testing.T) {
 		}
 	}))
 	defer hook.Close()
-	_, run := startWithShell(t)
+	need.Program(t, "curl")
+	sh := manual.NewShell(t, server.Start(t, server.Options{}))
+	run := func(line, want string) {
+		t.Helper()
+		sh.Await("$ " + line + "\n" + want)
+	}
+	const curl = "curl -s localhost:8848/nacos"
 	const test, doctor = curl + api + "/alarm/receiver/test -d name=ops", curl + "/v3/admin/core/doctor"
 	const metric = curl + "/actuator/prometheus | grep ^pharos_alarm_receivers_failing"
 	run(curl+api+"/alarm/receiver -X PUT -d 'name=ops&type=webhook&secretUrl="+hook.URL+"'", `…"data":true}`)
@@ -25,6 +35,6 @@ func TestFailingReceiverIsReported(t *testing.T) {
 	run(metric, "… 1")
 	fixed.Store(true)
 	run(test, `…"test":true…`)
-	run(doctor+" | grep -c receiver_failing", "0")
+	run(doctor+" | grep -c receiver_failing", "0\nexit status 1")
 	run(metric, "… 0")
 }

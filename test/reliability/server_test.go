@@ -11,9 +11,7 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -22,6 +20,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/internal/manual"
 	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
@@ -31,84 +30,55 @@ import (
 // line.
 func awaitMatch(t *testing.T, what, want string, get func() string) {
 	t.Helper()
-	like := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "$")
 	wait.Equal(t, what, want, func() string {
-		if got := get(); !like.MatchString(got) {
+		if got := get(); !manual.Matches(want, got) {
 			return got
 		}
 		return want
 	})
 }
 
-// startWithShell starts a server. The returned function retries a shell command until its output
-// matches want.
-func startWithShell(t *testing.T) (*server.Server, func(line, want string)) {
-	t.Helper()
-	need.Program(t, "curl")
-	s, dir := server.Start(t, server.Options{}), t.TempDir()
-	st.Must(t, os.Symlink(server.Binary(t), filepath.Join(dir, "pharos")))
-	return s, func(line, want string) {
-		t.Helper()
-		awaitMatch(t, line, want, func() string {
-			cmd := exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(line, "localhost:8848", s.Addr()))
-			cmd.Env = append(server.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "PHAROS_SERVER="+s.URL(""))
-			out, _ := cmd.CombinedOutput()
-			return strings.TrimSpace(string(out))
-		})
-	}
-}
-
-const curl = "curl -s localhost:8848/nacos"
-
-// codeBlocks returns the concatenated code blocks in a language from the manual section
-// PAGE#Heading.
-func codeBlocks(t *testing.T, section, language string) string {
-	t.Helper()
-	file, heading, _ := strings.Cut(section, "#")
-	page, err := os.ReadFile("../../docs/" + file)
-	st.Must(t, err)
-	_, text, _ := strings.Cut(string(page), "\n## "+heading+"\n")
-	text, _, _ = strings.Cut(text, "\n## ")
-	var all strings.Builder
-	for _, m := range regexp.MustCompile("(?s)```"+language+"(\n.*?)\n```").FindAllStringSubmatch(text, -1) {
-		all.WriteString(m[1])
-	}
-	if all.Len() == 0 {
-		t.Fatalf("%s has no %s block", section, language)
-	}
-	return all.String()
-}
-
 func TestDocumentedExamples(t *testing.T) {
 	t.Parallel()
 	const alarms = "monitoring.md#Alarms" // continues from the outage in the previous section
-	commands := codeBlocks(t, "monitoring.md#Availability objectives", "console") + codeBlocks(t, alarms, "console")
+	need.Program(t, "curl")
 	b, hook := startWebhook(t)
-	s, run := startWithShell(t)
+	s := server.Start(t, server.Options{})
+	sh := manual.AfterQuickStart(t, s)
+	commands := manual.Code(t, "monitoring.md#Availability objectives", "console") + manual.Code(t, alarms, "console")
+	const list = "$ pharos alarm list"
+	before, after, _ := strings.Cut(strings.ReplaceAll(commands, "http://localhost:9000", hook), list)
+	sh.Await(before)
+	// Wait here, because the alarm takes seconds to fire and each retry starts a process.
 	var sent []message
-	for _, command := range strings.Split(commands, "\n$ ")[1:] {
-		line, want, _ := strings.Cut(strings.ReplaceAll(command, "http://localhost:9000", hook), "\n")
-		if line == "pharos alarm list" { // wait first: the alarm takes seconds to fire, and each retry starts a process
-			wait.True(t, "a message", func() bool { sent = b.drain(); return len(sent) > 0 })
-			run(curl+api+"/alarm/list", `…"state":"firing","condition":"service_down",…"notified":…`)
-		}
-		run(line, want)
+	wait.True(t, "a message", func() bool { sent = b.drain(); return len(sent) > 0 })
+	call := func(args, want string) {
+		t.Helper()
+		sh.Await("$ pharos api " + args + "\n" + want)
 	}
+	call(api+"/alarm/list", `…"state":"firing","condition":"service_down",…"notified":…`)
+	sh.Await(list + after)
 	got := st.Join(append(sent, b.drain()...), func(m message) string { return m.Title + "\n" + m.Text })
-	awaitMatch(t, "the message", strings.TrimSpace(codeBlocks(t, alarms, "text")), func() string { return got })
+	awaitMatch(t, "the message", strings.TrimSpace(manual.Code(t, alarms, "text")), func() string { return got })
 
-	run(curl+api+"/alarm/list", `…"silenced":true…`)
+	call(api+"/alarm/list", `…"silenced":true…`)
 	for _, path := range []string{api + "/alarm/receiver/list", "/v3/console/ext/audit"} {
-		run(curl+path+` | grep '"ops"' | grep -vc -e s3cret -e /hook`, "1")
+		call(path+` | grep '"ops"' | grep -vc -e s3cret -e /hook`, "1")
 	}
 	if strings.Contains(s.Log(), "s3cret") || strings.Contains(s.Log(), "/hook") {
 		t.Error(s.Log())
 	}
+}
+
+func TestInvalidParametersAreRejected(t *testing.T) {
+	t.Parallel()
+	need.Program(t, "curl")
+	sh := manual.NewShell(t, server.Start(t, server.Options{}))
 	for _, bad := range []string{
 		"/sla", "/sla -G -d serviceName=G@@a@@b", "/sla/list -G -d namespaceId=a/b", "/sla/objective -X PUT -d serviceName=a -d target=high",
 		"/alarm/list -G -d language=fr", "/alarm/receiver -X PUT -d name=x -d type=slack", "/alarm/silence -d name=a -d duration=1s",
 	} {
-		run(curl+api+bad+" -o /dev/null -w '%{http_code}'", "400")
+		sh.Run("$ curl -s localhost:8848/nacos" + api + bad + " -o /dev/null -w '%{http_code}'\n400")
 	}
 }
 

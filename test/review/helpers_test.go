@@ -2,17 +2,16 @@
 package review
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/pharos-registry/pharos/test/internal/manual"
 	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
@@ -108,48 +107,32 @@ func createUsers(t *testing.T, s *server.Server) (admin, bob caller) {
 type workspace struct {
 	caller
 
-	home string
+	home  string
+	shell *manual.Shell
+}
+
+func startWithMasking(t *testing.T) *server.Server {
+	t.Helper()
+	return server.Start(t, server.Options{Settings: map[string]string{"pharos.console.mask": "true"}})
 }
 
 func newWorkspace(t *testing.T) workspace {
 	t.Helper()
-	need.Program(t, "bash")
+	return workspaceOf(t, manual.NewShell(t, startWithMasking(t), "PASSWORD="+password))
+}
+
+func workspaceOf(t *testing.T, sh *manual.Shell) workspace {
+	t.Helper()
 	need.Program(t, "git")
-	d := workspace{caller{t: t, s: server.Start(t, server.Options{Settings: map[string]string{"pharos.console.mask": "true"}})}, t.TempDir()}
-	must(t, os.Symlink(server.Binary(t), filepath.Join(d.home, "pharos")))
+	d := workspace{caller{t: t, s: sh.Server}, sh.Home, sh}
 	const config = "[user]\nname = Eve\nemail = eve@example.com\n[init]\ndefaultBranch = main\n[maintenance]\nauto = false\n[receive]\nautogc = false\n"
 	must(t, os.WriteFile(filepath.Join(d.home, ".gitconfig"), []byte(config), 0o600))
 	return d
 }
 
-func (d workspace) env() []string {
-	return []string{
-		"HOME=" + d.home, "TMPDIR=" + d.home, "PATH=" + d.home + ":" + os.Getenv("PATH"),
-		"PASSWORD=" + password, "PHAROS_SERVER=" + d.s.URL(""), server.CoverEnv(),
-	}
-}
-
-func (d workspace) run(line string) string {
-	cmd := exec.CommandContext(d.t.Context(), "bash", "-c", line)
-	cmd.Dir, cmd.Env = d.home, d.env()
-	out, err := cmd.CombinedOutput()
-	return strings.TrimSpace(fmt.Sprint(string(out), cmp.Or[any](err, "")))
-}
-
-// runTranscript runs the commands of a transcript. Each command must print the lines that follow
-// it, in which … matches any text. A failed command also prints its exit status.
 func (d workspace) runTranscript(transcript string) {
 	d.t.Helper()
-	commands := strings.Split("\n"+regexp.MustCompile(`(?m)^#.*\n`).ReplaceAllString(transcript, ""), "\n$ ")[1:]
-	if len(commands) == 0 {
-		d.t.Fatal("there are no commands")
-	}
-	for _, c := range commands {
-		line, want, _ := strings.Cut(strings.TrimSpace(c), "\n")
-		if out := d.run(line); !regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "$").MatchString(out) {
-			d.t.Errorf("$ %s\n%s\nwant\n%s", line, out, want)
-		}
-	}
+	d.shell.Run(transcript)
 }
 
 func readRepoFile(t *testing.T, name string) string {

@@ -3,22 +3,20 @@ package review
 import (
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/pharos-registry/pharos/test/internal/manual"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
 func TestManual(t *testing.T) {
 	t.Parallel()
-	d := newWorkspace(t)
-	for _, block := range regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(readRepoFile(t, "docs/configs.md"), -1) {
-		d.runTranscript(block[1])
-	}
+	d := workspaceOf(t, manual.AfterQuickStart(t, startWithMasking(t)))
+	d.runTranscript(manual.Code(t, "configs.md", "console"))
 	d.runTranscript(readRepoFile(t, "test/review/testdata/drafts.txt"))
 }
 
@@ -47,10 +45,10 @@ func TestMirrorMissesNothing(t *testing.T) {
 		}
 	}
 	caughtUp := func() {
-		wait.Equal(t, "the commits", strconv.Itoa(len(want)), func() string { return d.run("git -C r.git rev-list --count main") })
+		wait.Equal(t, "the commits", strconv.Itoa(len(want)), func() string { return d.shell.Output("git -C r.git rev-list --count main") })
 	}
 	start := func() *server.Program {
-		return server.Spawn(t, d.home, "env", slices.Concat([]string{"-i"}, d.env(), strings.Fields("pharos config mirror r.git --two-way"))...)
+		return server.Spawn(t, d.home, "env", slices.Concat([]string{"-i"}, d.shell.Environ(), strings.Fields("pharos config mirror r.git --two-way"))...)
 	}
 	d.runTranscript("$ git init -q --bare r.git")
 	publish(210)
@@ -77,7 +75,7 @@ func TestMirrorStopsOnDataLoss(t *testing.T) {
 config "a" published
 config "b" published
 Pushed …; new config changes: 2.`)
-	d.s = newWorkspace(t).s
+	d.shell.Server = startWithMasking(t)
 	// The mirror identifies a publish by its history ID and timestamp, so use up the IDs that the
 	// first server assigned.
 	d.runTranscript(`$ pharos namespace create other >/dev/null 2>&1; for c in a b; do echo 1 | pharos config set $c - -n other; done
