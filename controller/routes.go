@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -68,7 +69,7 @@ type API struct {
 
 // New returns an API that serves routes. It returns an error if a route is incomplete.
 func New(o Options, routes ...[]middleware.Route) (*API, error) {
-	gin.SetMode(gin.ReleaseMode)
+	defer silenceGin()()
 	a := &API{o: o, engine: gin.New(), knownPaths: map[string]bool{}, rejectHandler: newRejectHandler()}
 	a.engine.RedirectTrailingSlash = false
 	a.engine.HandleMethodNotAllowed = false
@@ -86,6 +87,25 @@ func New(o Options, routes ...[]middleware.Route) (*API, error) {
 	a.safeParams = middleware.SafeParamsOf(o.ContextPath, a.routes)
 	a.engine.NoRoute(a.unmatchedHandler())
 	return a, nil
+}
+
+var ginModeMu sync.Mutex //nolint:gochecknoglobals // guards Gin's mode, which is global
+
+// silenceGin suspends Gin's debug mode, which prints every route that is registered. The mode must
+// be restored, because the server may run inside the tests of an application that also uses Gin.
+func silenceGin() (restore func()) {
+	ginModeMu.Lock()
+	if !gin.IsDebugging() {
+		ginModeMu.Unlock()
+		return func() {}
+	}
+	gin.SetMode(gin.ReleaseMode)
+	return func() {
+		defer ginModeMu.Unlock()
+		if gin.Mode() == gin.ReleaseMode {
+			gin.SetMode(gin.DebugMode)
+		}
+	}
 }
 
 // middlewares returns the middleware chain shared by all routes, outermost first.

@@ -38,12 +38,7 @@ func isProxied(r *http.Request) bool {
 // cross-origin. This blocks a web page in a local browser, whose requests carry either its own
 // origin or, with DNS rebinding, its own host name.
 func isAddressedToLocalhost(r *http.Request) bool {
-	host := r.Host
-	if h, _, err := net.SplitHostPort(host); err == nil {
-		host = h
-	}
-	host = strings.Trim(host, "[]")
-	if !strings.EqualFold(host, "localhost") && !isLoopback(host) {
+	if !isLocalhost(r.Host) {
 		return false
 	}
 	if site := r.Header.Get("Sec-Fetch-Site"); site != "" && site != "same-origin" && site != "none" {
@@ -51,6 +46,29 @@ func isAddressedToLocalhost(r *http.Request) bool {
 	}
 	origin := r.Header.Get("Origin")
 	return origin == "" || origin == "http://"+r.Host || origin == "https://"+r.Host
+}
+
+// LocalOnly protects a server without authentication from web pages in a local browser. It rejects
+// requests that are cross-origin or not addressed to localhost. Another site can still link to the
+// server; [Guard.RejectCrossOrigin] keeps such a link from writing.
+func LocalOnly(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		isLink := r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Dest") == "document"
+		if isAddressedToLocalhost(r) || isLink && isLocalhost(r.Host) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		http.Error(w, "a development server rejects other host names and cross-origin requests; connect to 127.0.0.1 or localhost directly", http.StatusForbidden)
+	})
+}
+
+// isLocalhost reports whether a Host header names localhost or a loopback IP.
+func isLocalhost(host string) bool {
+	if h, _, err := net.SplitHostPort(host); err == nil {
+		host = h
+	}
+	host = strings.Trim(host, "[]")
+	return strings.EqualFold(host, "localhost") || isLoopback(host)
 }
 
 func isLoopback(ip string) bool {

@@ -189,7 +189,12 @@ func planTree(ctx context.Context, c *Call) (*applyPlan, error) {
 	if err := checkNamespaceExists(ctx, c, c.Namespace); err != nil {
 		return nil, errors.Join(source.faults.Err(), err)
 	}
-	p, err := newPlan(ctx, c, want, source.isIgnored)
+	return checkedPlan(ctx, c, source, want, source.isIgnored)
+}
+
+// checkedPlan is like newPlan, but its error also lists all invalid files of source.
+func checkedPlan(ctx context.Context, c *Call, source *treeSource, want fileTree, isIgnored func(name string) bool) (*applyPlan, error) {
+	p, err := newPlan(ctx, c, want, isIgnored)
 	if err != nil {
 		return nil, errors.Join(source.faults.Err(), err)
 	}

@@ -35,7 +35,7 @@ func commands() []*Command {
 //
 //nolint:gochecknoglobals // read-only table
 var helpGroups = []struct{ title, words string }{
-	{"Run a server or an agent", "serve settings preflight ready agent"},
+	{"Run a server or an agent", "serve dev settings preflight ready agent"},
 	{"Configs and services", "config service instance namespace rule dns"},
 	{"Changes", "changes change-request rollout"},
 	{"Access", "login logout whoami profile user token"},

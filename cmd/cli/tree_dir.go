@@ -18,9 +18,18 @@ import (
 // maxTreeDepth limits directory traversal, which symbolic links could make endless.
 const maxTreeDepth = 16
 
-// readDir reads the files in a directory. It rejects links that point outside it, because in an
-// untrusted repository they could publish the user's own files.
+// readDir reads the files in a directory, and finds the paths that Git has not checked out.
 func (s *treeSource) readDir(ctx context.Context, dir string) error {
+	if err := s.readFiles(ctx, dir); err != nil {
+		return err
+	}
+	s.findMissing(ctx, dir, "")
+	return ctx.Err()
+}
+
+// readFiles reads the files in a directory. It rejects links that point outside it, because in an
+// untrusted repository they could publish the user's own files.
+func (s *treeSource) readFiles(ctx context.Context, dir string) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return err
@@ -30,11 +39,7 @@ func (s *treeSource) readDir(ctx context.Context, dir string) error {
 	if s.readIgnoreFile(files); len(s.faults) > 0 { // Stop, or ignored files could be published.
 		return s.faults.Err()
 	}
-	if err := s.addDir(ctx, files, ""); err != nil {
-		return err
-	}
-	s.findMissing(ctx, dir, "")
-	return ctx.Err()
+	return s.addDir(ctx, files, "")
 }
 
 func (s *treeSource) readIgnoreFile(files fs.FS) {

@@ -35,6 +35,7 @@ type env struct {
 	metrics  *prometheus.Registry
 	observer middleware.Observer // slow request log and tracer; see openTelemetry
 	network  peer.Transport
+	dev      *Dev           // nil for a regular server
 	egress   egress.Rule    // restricts outgoing connections made on behalf of clients
 	limiter  *fleet.Limiter // counts and limits each client's HTTP and gRPC requests
 	memory   *conn.Memory   // limits the HTTP and gRPC requests in progress
@@ -57,7 +58,7 @@ type env struct {
 
 // newEnv returns an env for the startup checks, which complete it.
 func newEnv(set *settings.Settings, o *Options) *env {
-	e := &env{settings: *set, loaded: o.Loaded, version: o.Version, metrics: prometheus.NewRegistry(), network: o.Network}
+	e := &env{settings: *set, loaded: o.Loaded, version: o.Version, metrics: prometheus.NewRegistry(), network: o.Network, dev: o.Dev}
 	e.log, e.level = e.warnings.Tee(o.Log), cmp.Or(o.Level, new(slog.LevelVar))
 	e.memory = conn.NewMemory(doctor.UsableMemory(), set.Limits.Upload)
 	if e.network == nil {

@@ -14,6 +14,9 @@ import (
 // openTelemetry sets up the slow request log and OpenTelemetry, if they are enabled.
 func (e *env) openTelemetry(ctx context.Context) {
 	e.observer.Slow = slowlog.New(e.settings.Log.Slow, e.log)
+	if e.dev != nil {
+		return
+	}
 	sdk := telemetry.Open(ctx, telemetry.Options{
 		Version: e.version, Port: e.settings.Server.Port, Metrics: e.metrics, Egress: e.egress, Log: e.log,
 	})

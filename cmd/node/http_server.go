@@ -36,6 +36,12 @@ func (n *Node) listenHTTP(ctx context.Context) (net.Listener, error) {
 
 // listen opens a port at the bind address. The error names its use.
 func (e *env) listen(ctx context.Context, use string, port int) (net.Listener, error) {
+	switch {
+	case e.dev != nil && port == e.settings.Server.Port:
+		return e.dev.HTTP, nil
+	case e.dev != nil && port == e.settings.Server.GRPCPort():
+		return e.dev.GRPC, nil
+	}
 	l, err := e.network.Listen(ctx, net.JoinHostPort(e.settings.Server.Bind, strconv.Itoa(port)))
 	if err == nil {
 		return l, nil
@@ -72,6 +78,9 @@ func maxConnections(l settings.Limits) int {
 // startHTTPServer adds goroutines to g that serve h on l until ctx is canceled, and then shut down
 // gracefully.
 func (n *Node) startHTTPServer(ctx context.Context, g *errgroup.Group, l net.Listener, h http.Handler) {
+	if n.env.dev != nil {
+		h = middleware.LocalOnly(h)
+	}
 	limits := n.env.settings.Limits
 	srv := &http.Server{
 		Handler:           n.withAccessLog(h),

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"path/filepath"
 	"sync/atomic"
@@ -32,7 +33,15 @@ type Options struct {
 
 	// CheckPorts makes New fail if Run could not open a port, so that such a startup writes nothing.
 	CheckPorts bool
+
+	// Dev makes the node a development server. It is nil for a regular server.
+	Dev *Dev
 }
+
+// Dev holds the ports of a development server, which the caller has already opened. Such a server
+// accepts only HTTP requests that are addressed to localhost, ignores the OTEL_* environment
+// variables, and does not ask for an administrator.
+type Dev struct{ HTTP, GRPC net.Listener }
 
 // Node is a Pharos server. It constructs and connects the parts, and serves them on its ports.
 // No part holds a reference to the Node.

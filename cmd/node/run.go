@@ -43,7 +43,7 @@ func (n *Node) Run(ctx context.Context) error {
 		n.startHTTPServer(gctx, g, console, n.consolePortHandler(n.api))
 	}
 	n.logStarted(console)
-	if n.cluster.raft == nil {
+	if n.cluster.raft == nil && n.env.dev == nil {
 		n.auth.logSetupCode()
 	}
 	n.printBanner()

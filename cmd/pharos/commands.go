@@ -29,6 +29,7 @@ func commands() []*cli.Command {
 			Name: "serve", Summary: "Start the server", Local: true, Flags: server, Run: serve,
 			Example: "pharos serve --port 8858 --data /var/lib/pharos\npharos serve --config conf/application.properties",
 		},
+		devCommand(),
 		{
 			Name: "settings", Former: "config", Summary: "Print each server setting with its value and source", Local: true, Flags: server, Run: printSettings,
 			Example: "pharos settings --config conf/application.properties",

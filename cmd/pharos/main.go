@@ -9,10 +9,13 @@ import (
 	"syscall"
 	_ "time/tzdata" // an image made from scratch has no zones, and JDBC URLs and TZ name them
 
+	"github.com/gin-gonic/gin"
+
 	"github.com/pharos-registry/pharos/cmd/cli"
 )
 
 func main() {
+	gin.SetMode(gin.ReleaseMode)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal kills the process immediately
 	p := cli.Process{Env: os.Environ(), Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}

@@ -1,0 +1,72 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/pharos-registry/pharos/cmd/cli"
+	"github.com/pharos-registry/pharos/cmd/internal/devserver"
+	"github.com/pharos-registry/pharos/cmd/logging"
+	"github.com/pharos-registry/pharos/cmd/settings"
+)
+
+func devCommand() *cli.Command {
+	return &cli.Command{
+		Name: "dev", Summary: "Start a throwaway server on 127.0.0.1, with temporary data and no login", Local: true, Run: runDev,
+		Flags: func(f *flag.FlagSet) {
+			f.Int("port", settings.Default().Server.Port, "HTTP `port`; gRPC uses this port plus 1000; 0 selects a free pair")
+			f.String("configs", "", "publish the files in this `directory` as configs, and follow edits to them")
+		},
+		Example: "pharos dev\npharos dev --port 0 --configs testdata/configs",
+	}
+}
+
+// runDev runs a development server until ctx is canceled or the terminal closes.
+func runDev(ctx context.Context, c *cli.Call) error {
+	const minPort, maxPort = 1001, 64535 // as for server.port
+	port := cli.Flag[int](c, "port")
+	if port != 0 && (port < minPort || port > maxPort) {
+		return cli.Usagef("--port must be 0, or from %d to %d", minPort, maxPort)
+	}
+	// By default, these two signals would kill the process before it deletes its data.
+	signal.Ignore(syscall.SIGPIPE)
+	if !signal.Ignored(syscall.SIGHUP) { // respect nohup
+		var stop context.CancelFunc
+		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+		defer stop()
+	}
+	log, err := logging.Open(settings.Log{Format: settings.LogText}, os.Stderr)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = log.Close() }() // standard error may be closed by now
+	err = serveDev(ctx, c, devserver.Options{
+		Port: port, Configs: cli.Flag[string](c, "configs"), Log: log.Logger, Level: log.Level, Version: currentVersion(),
+	})
+	if ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx))) {
+		err = nil // a signal interrupted the startup
+	}
+	return err
+}
+
+// serveDev starts the server, prints its URL, and waits until it must stop.
+func serveDev(ctx context.Context, c *cli.Call, o devserver.Options) (err error) {
+	s, err := devserver.Start(ctx, o)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, s.Close()) }()
+	if err := c.Printf("%s\n", s.URL); err != nil {
+		return err
+	}
+	o.Log.Info("development server is ready; its data is deleted on exit", "console", s.URL+"/", "server_addr", s.HTTPAddr)
+	select {
+	case <-ctx.Done():
+	case <-s.Done():
+	}
+	return nil
+}
