@@ -21,17 +21,22 @@ const (
 	springExample = examplePrefix + "spring"
 	dubboExample  = examplePrefix + "dubbo"
 	goExample     = examplePrefix + "go"
+
+	// No test is in the group "none", so Maven only downloads the test runner.
+	buildSpringExample = "./build spring package -Dgroups=none"
+
+	// On a busy machine, a JVM's first call can exceed the SDK's default timeout of 3 s.
+	grpcOption        = " -Dnacos.remote.client.grpc."
+	exampleJVMOptions = `-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xmx256m -Duser.home="$WORK" -Djava.io.tmpdir="$WORK"` +
+		grpcOption + "timeout=100000" + grpcOption + "server.check.timeout=100000" + grpcOption + "channel.capability.negotiation.timeout=100000"
 )
 
 // examples returns the example programs of docs/connect.md. They are built like products, but do
 // not use the driver protocol.
 func examples() []*product {
-	// On a busy machine, a JVM's first call can exceed the SDK's default timeout of 3 s.
-	const grpc = " -Dnacos.remote.client.grpc."
-	const java = `cd "$WORK"; exec java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xmx256m -Duser.home="$WORK" -Djava.io.tmpdir="$WORK"` +
-		grpc + "timeout=100000" + grpc + "server.check.timeout=100000" + grpc + "channel.capability.negotiation.timeout=100000"
+	const java = `cd "$WORK"; exec java ` + exampleJVMOptions
 	return []*product{
-		{ID: springExample, dir: "java/examples", CI: true, Prepare: "./build spring package", Run: java + ` -jar "$OUT/spring/target/orders-1.jar"`},
+		{ID: springExample, dir: "java/examples", CI: true, Prepare: buildSpringExample, Run: java + ` -jar "$OUT/spring/target/orders-1.jar"`},
 		{
 			ID: dubboExample, dir: "java/examples", CI: true, Prepare: "./build dubbo compile dependency:copy-dependencies",
 			Run: java + ` -cp "$OUT/dubbo/target/classes:$OUT/dubbo/target/dependency/*" example.Orders`,
@@ -47,16 +52,22 @@ func examples() []*product {
 
 func (p *product) isExample() bool { return strings.HasPrefix(p.ID, examplePrefix) }
 
-func connectPage(t *testing.T) string {
+func readDocsPage(t *testing.T, name string) string {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/connect.md")
+	text, err := os.ReadFile("../../docs/" + name)
 	st.Must(t, err)
 	return string(text)
 }
 
 // Each code block on the page must follow a link to its source file and be identical to that file.
 func TestExamplesMatchPage(t *testing.T) {
-	blocks := regexp.MustCompile("(?s)(?:\\(\\.\\./test/integrations/([^)]+)\\):\n\n)?```(\\w+)\n(.*?)```").FindAllStringSubmatch(connectPage(t), -1)
+	checkPageShows(t, "connect.md", examples())
+	checkPageShows(t, "testing.md", appTests())
+}
+
+func checkPageShows(t *testing.T, page string, programs []*product) {
+	t.Helper()
+	blocks := regexp.MustCompile("(?s)(?:\\(\\.\\./test/integrations/([^)]+)\\):\n\n)?```(\\w+)\n(.*?)```").FindAllStringSubmatch(readDocsPage(t, page), -1)
 	var shown []string
 	for _, m := range blocks {
 		file, language, code := m[1], m[2], m[3]
@@ -65,22 +76,26 @@ func TestExamplesMatchPage(t *testing.T) {
 		}
 		shown = append(shown, file)
 		if text, err := os.ReadFile(file); err != nil || string(text) != code {
-			t.Errorf("docs/connect.md differs from the file %q (%v) in:\n%s", file, err, code)
+			t.Errorf("docs/%s differs from the file %q (%v) in:\n%s", page, file, err, code)
 		}
 	}
-	for _, p := range examples() {
+	for _, p := range programs {
 		if !slices.ContainsFunc(shown, func(file string) bool { return strings.HasPrefix(file, p.dir) }) {
-			t.Errorf("docs/connect.md does not show %s", p.ID)
+			t.Errorf("docs/%s does not show %s", page, p.ID)
 		}
 	}
 }
 
-// Each example runs against three nodes, with only the account and permissions that the page
-// creates.
+// Each example of docs/connect.md runs against three nodes, with only the account and permissions
+// that the page creates.
 func TestExamples(t *testing.T) {
 	for _, p := range slices.DeleteFunc(selectedProducts(t), func(p *product) bool { return !p.isExample() }) {
 		t.Run(p.ID, func(t *testing.T) {
 			t.Parallel()
+			if strings.HasPrefix(p.ID, appTestPrefix) {
+				runAppTest(t, p)
+				return
+			}
 			runExample(t, p, false)
 		})
 		if p.ID == goExample {
@@ -160,7 +175,7 @@ func runExample(t *testing.T, p *product, withToken bool) {
 // commandsUnder returns the first shell block under a heading of docs/connect.md.
 func commandsUnder(t *testing.T, heading string) string {
 	t.Helper()
-	m := regexp.MustCompile("(?s)\n## " + heading + "\n.*?```sh\n(.*?)```").FindStringSubmatch(connectPage(t))
+	m := regexp.MustCompile("(?s)\n## " + heading + "\n.*?```sh\n(.*?)```").FindStringSubmatch(readDocsPage(t, "connect.md"))
 	if m == nil {
 		t.Fatalf("docs/connect.md has no commands below %q", heading)
 	}

@@ -80,7 +80,7 @@ func selectedProducts(t *testing.T) []*product {
 	if which == "" {
 		need.Target(t, "integrations")
 	}
-	all := append(append(loadProducts(t), examples()...), parserProduct())
+	all := append(slices.Concat(loadProducts(t), examples(), appTests()), parserProduct())
 	switch which {
 	case "all":
 		return all

@@ -23,6 +23,11 @@
       <artifactId>spring-cloud-starter-alibaba-nacos-config</artifactId>
       <version>2025.1.0.0</version>
     </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-starter-test</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
   <build>
     <plugins>

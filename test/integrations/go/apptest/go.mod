@@ -1,0 +1,4 @@
+// The script "build" supplies the dependencies.
+module example/orders
+
+go 1.26.0
