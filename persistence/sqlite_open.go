@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/ncruces/go-sqlite3"
-	_ "github.com/ncruces/go-sqlite3/driver" // the database/sql driver
+	"github.com/ncruces/go-sqlite3/driver" // called directly, because users of pharostest may register another "sqlite3"
 	"github.com/ncruces/go-sqlite3/gormlite"
 	"gorm.io/gorm"
 	"gorm.io/gorm/logger"
@@ -46,7 +46,7 @@ func (c *sqliteConns) openFile(path string, syncCommits bool) (err error) {
 			err = errors.Join(asDamage(path, err), c.closeFile())
 		}
 	}()
-	pool, err := sql.Open("sqlite3", dsn+"&_pragma=cache_size(-8192)") // in KiB; each reader has the default of 2,000 and relies on the OS cache
+	pool, err := driver.Open(dsn+"&_pragma=cache_size(-8192)") // in KiB; each reader has the default of 2,000 and relies on the OS cache
 	if err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func (c *sqliteConns) openFile(path string, syncCommits bool) (err error) {
 	if err = migrateSchema(c.write); err != nil {
 		return err
 	}
-	r, err := sql.Open("sqlite3", dsn)
+	r, err := driver.Open(dsn)
 	if err != nil {
 		return err
 	}

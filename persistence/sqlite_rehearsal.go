@@ -1,13 +1,13 @@
 package persistence
 
 import (
-	"database/sql"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 
 	"github.com/ncruces/go-sqlite3"
+	"github.com/ncruces/go-sqlite3/driver"
 	"github.com/ncruces/go-sqlite3/gormlite"
 	"github.com/ncruces/go-sqlite3/vfs"
 	"gorm.io/gorm"
@@ -49,7 +49,7 @@ func (d *sqliteDB) openUntouched() error {
 		vfs.Register(untouchedVFSName, untouchedVFS{})
 		dsn = fileURI(d.path, "mode=ro&vfs="+untouchedVFSName+"&_pragma=locking_mode(exclusive)&_pragma=temp_store(memory)")
 	}
-	pool, err := sql.Open("sqlite3", dsn)
+	pool, err := driver.Open(dsn)
 	if err != nil {
 		return err
 	}
