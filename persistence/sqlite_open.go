@@ -46,7 +46,7 @@ func (c *sqliteConns) openFile(path string, syncCommits bool) (err error) {
 			err = errors.Join(asDamage(path, err), c.closeFile())
 		}
 	}()
-	pool, err := driver.Open(dsn+"&_pragma=cache_size(-8192)") // in KiB; each reader has the default of 2,000 and relies on the OS cache
+	pool, err := driver.Open(dsn + "&_pragma=cache_size(-8192)") // in KiB; each reader has the default of 2,000 and relies on the OS cache
 	if err != nil {
 		return err
 	}
