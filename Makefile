@@ -50,6 +50,10 @@ help: ## list the targets
 run: build ## build and run a server with its data in ./data; pass flags in ARGS
 	@exec bin/pharos $(ARGS)
 
+.PHONY: demo
+demo: build ## build and run a throwaway server with a sample fleet; pass flags in ARGS
+	@exec bin/pharos dev --demo $(ARGS)
+
 build: ## build the static binary ./bin/pharos
 	@scripts/build
 
@@ -245,7 +249,6 @@ sso-dex: build ui/node_modules/.stamp $(BIN)/dex ## test single sign-on with Dex
 
 .PHONY: pictures
 pictures: build ui/node_modules/.stamp ## regenerate the console screenshots in docs/images; requires Chromium and a Chinese font
-	node --input-type=module -e "import { prepare } from './test/console-ui/sdk.mjs'; prepare()"
 	PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos ALONE_INTERFACE=eth0 $(ALONE) node scripts/pictures.mjs
 
 timed: ## measure console latency and how quickly SDKs receive changes and apply rules; run this on an idle machine

@@ -1,50 +1,37 @@
 #!/usr/bin/env node
-// Takes the screenshots for the manual. They show the console of a small online shop whose clients are real SDKs.
+// Takes the screenshots for the manual. They show the console with the sample fleet of `pharos dev --demo`.
 // `make pictures` regenerates docs/images; `scripts/pictures.mjs DIRECTORY` writes to another directory.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { crc32, deflateSync, inflateSync } from 'node:zlib';
 import { launch, openPage, settled, visit } from '../test/console-ui/browser.mjs';
-import { startClient } from '../test/console-ui/sdk.mjs';
 import { api } from '../test/console-ui/seed.mjs';
-import { root, startServer } from '../test/console-ui/server.mjs';
+import { root, startDemo } from '../test/console-ui/server.mjs';
 import { eventually } from '../test/console-ui/wait.mjs';
 
 const [directory = path.join(root, 'docs/images')] = process.argv.slice(2);
 const password = 'A-long-pass-42';
-const prod = { namespaceId: 'prod', groupName: 'DEFAULT_GROUP' };
+const shop = { namespaceId: 'public', groupName: 'DEFAULT_GROUP' };
 const governance = 'v3/admin/governance';
 
-const database = (name) => `datasource:\n  url: jdbc:mysql://db-1.internal/${name}\n  pool: 20\n`;
-const configs = {
-  'orders.yaml': `${database('orders')}checkout:\n  timeout: 3s\n`,
-  'payments.yaml': `${database('payments')}retries: 2\n`,
-  'stock.yaml': `${database('stock')}reserve-minutes: 15\n`,
-  'cart.yaml': 'max-items: 50\n',
-  'mail.yaml': 'retries: 5\n',
-  'gateway.yaml': 'rate-limit: 2000\n',
-};
-
-/** Maps each application to its instance count, followed by the services that it calls. */
-const applications = { gateway: [2, 'orders', 'cart', 'mail'], orders: [4, 'stock', 'payments'], cart: [2, 'stock'], payments: [2], stock: [2], mail: [1] };
-
-/** The rest of the fleet, with instance counts. These services register over HTTP, and appear only on Overview. */
-const otherServices = { accounts: 4, auth: 6, catalog: 8, coupons: 2, 'fraud-check': 3, invoices: 2, loyalty: 2, media: 4, notifications: 3, pricing: 4, returns: 2, reviews: 3, search: 6, shipping: 4, warehouse: 3 };
-
 const teams = {
-  shop: { join: ['shop-dev', 'shop-lead'], rights: { prod: 'rw', staging: 'rw' } },
-  support: { join: ['helpdesk'], rights: { prod: 'r' } },
+  shop: { join: ['shop-dev', 'shop-lead'], rights: { public: 'rw', staging: 'rw' } },
+  support: { join: ['helpdesk'], rights: { public: 'r' } },
   quality: { join: ['qa'], rights: { staging: 'rw' } },
 };
 
-const server = await startServer({ 'pharos.auth.admin.password': password, 'nacos.core.auth.enabled': 'true', 'pharos.doctor.min-free-disk': 0 });
+const server = await startDemo();
 const as = async (username) => api(server.local, JSON.parse(await api(server.local).post('v1/auth/users/login', { username, password })).accessToken);
 const data = async (answer) => JSON.parse(await answer).data;
-const clients = new Map();
 let browser;
 
-async function furnish(admin) {
-  for (const [id, name] of [['prod', 'Production'], ['staging', 'Staging']]) await admin.post('v1/console/namespaces', { customNamespaceId: id, namespaceName: name });
+/** Returns the fields of a request that replaces text in a sample config. */
+async function edited(to, dataId, from, replacement) {
+  const content = await to.get('v1/cs/configs', { dataId, group: shop.groupName });
+  return { ...shop, dataId, type: 'yaml', content: content.replace(from, replacement) };
+}
+
+async function createTeams(admin) {
   for (const [name, { join, rights }] of Object.entries(teams)) {
     await admin.put('v3/console/ext/team', {
       name,
@@ -53,47 +40,21 @@ async function furnish(admin) {
       rights: JSON.stringify(Object.entries(rights).map(([namespaceId, right]) => ({ namespaceId, config: right, naming: right }))),
     });
   }
-  await admin.post('v1/auth/users', { username: 'apps', password });
-  await admin.post('v1/auth/roles', { username: 'apps', role: 'applications' });
-  for (const [kind, action] of [['discovery', 'rw'], ['config', 'r']]) await admin.post('v1/auth/permissions', { role: 'applications', resource: `prod:*:${kind}/*`, action });
-  for (const tenant of ['staging', 'prod']) {
-    for (const [dataId, content] of Object.entries(configs)) await admin.publish(dataId, content, { tenant, type: 'yaml' });
-  }
-}
-
-/** Starts the clients. The last orders instance runs a new version, and mail requests a config by a wrong name. */
-function startApplications() {
-  process.setMaxListeners(30); // each client adds an exit listener
-  return Promise.all(Object.entries(applications).flatMap(([name, [count, ...calls]], net) => Array.from({ length: count }, async (_, i) => {
-    const who = { name, login: `apps:${password}`, namespace: 'prod', address: `10.20.${net + 1}.${i + 11}`, version: name === 'orders' && i === count - 1 ? '2.0' : '1.9' };
-    const steps = [`register ${name}:8080`, `listen ${name}.${name === 'mail' ? 'yml' : 'yaml'}`, ...calls.map((one) => `subscribe ${one}`)];
-    clients.set(`${name}-${i}`, await startClient(`127.0.0.1:${server.port}`, who, ...steps));
-  })));
 }
 
 /** Simulates a day of operator activity, which leaves a running rollout and a pending change request. */
 async function work(admin) {
   const [dev, lead] = [await as('shop-dev'), await as('shop-lead')];
-  await eventually('mail is measured', async () => (await admin.get(`${governance}/sla/list`, prod)).includes('"mail"'));
-  await lead.put(`${governance}/card`, {
-    ...prod, serviceName: 'orders', description: 'Takes orders and follows them until they are shipped.', owner: 'shop-lead', team: 'shop', criticality: 'critical',
-    links: 'Runbook https://wiki.example.com/orders',
-  });
-  await admin.put('v3/admin/cs/draft/policy', { namespaceId: 'prod' });
-  const propose = (dataId, from, to) => dev.post('v3/admin/cs/config/propose', { ...prod, dataId, type: 'yaml', content: configs[dataId].replace(from, to) });
+  await admin.put('v3/admin/cs/draft/policy', shop);
+  const propose = async (...change) => dev.post('v3/admin/cs/config/propose', await edited(dev, ...change));
   await propose('gateway.yaml', '2000', '200');
   await lead.post('v3/admin/cs/draft/approve', { draftId: (await data(admin.get('v3/console/ext/pending'))).approvals[0].draftId });
-  await dev.put('v1/ns/instance', { ...prod, serviceName: 'stock', ip: '10.20.5.12', port: 8080, weight: 1 });
-  await lead.put(`${governance}/split`, { ...prod, serviceName: 'orders', instances: 'version=2.0', share: 10, guard: 'back' });
+  await dev.put('v1/ns/instance', { ...shop, serviceName: 'stock', ip: '127.0.12.12', port: 8080, weight: 2 });
+  await lead.put(`${governance}/split`, { ...shop, serviceName: 'orders', instances: 'version=2.0', share: 10, guard: 'back' });
   await propose('payments.yaml', 'retries: 2', 'retries: 3');
 }
 
-/** Registers the other services, and waits until the trends on Overview include them. */
-async function growFleet(admin) {
-  const metadata = 'preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000';
-  for (const [net, [name, count]] of Object.entries(otherServices).entries()) {
-    for (let i = 0; i < count; i++) await admin.register(name, `10.21.${net + 1}.${i + 11}`, 8080, { ...prod, metadata });
-  }
+async function awaitTrends(admin) {
   await eventually('the trends include the whole fleet', async () => {
     const { tiles, trends } = await data(admin.get('v3/console/ext/overview'));
     return trends.healthyInstances.at(-1) === tiles.instances.healthy;
@@ -150,11 +111,11 @@ async function take(page, name, address, act) {
 
 async function takeAll(admin) {
   const page = await open('en');
-  const orders = '/ns/prod/services/DEFAULT_GROUP/orders';
+  const orders = '/ns/public/services/DEFAULT_GROUP/orders';
   await take(page, 'service', `${orders}?tab=summary`);
   await take(page, 'rollout', `${orders}?tab=traffic`, () => page.getByText('At 10%').waitFor());
-  await take(page, 'changes', '/changes?ns=prod', () => page.getByRole('checkbox', { name: /^Select shop-dev .*stock/ }).click());
-  await take(page, 'why', '/ns/prod/clients', async () => {
+  await take(page, 'changes', '/changes?ns=public', () => page.getByRole('checkbox', { name: /^Select shop-dev .*stock/ }).click());
+  await take(page, 'why', '/ns/public/clients', async () => {
     await page.getByRole('row', { name: /^mail.*Config not found/ }).getByRole('button', { name: /^Why/ }).click();
     await page.getByRole('dialog').getByText('different suffix').first().waitFor();
   });
@@ -165,22 +126,32 @@ async function takeAll(admin) {
     await page.getByLabel('Replace with').fill('db-2.internal');
   });
   await take(page, 'teams', '/teams');
-  await growFleet(admin);
-  await take(page, 'overview', '/overview');
+  await awaitTrends(admin);
   const chinese = await open('zh');
-  await visit(chinese, `${server.local}#${orders}`); // the console remembers the last namespace
+  await take(page, 'overview', '/overview');
   await take(chinese, 'overview.zh', '/overview');
+
+  // Break orders as the quick start does.
+  await admin.delete('v3/admin/cs/draft/policy', shop);
+  await admin.delete(`${governance}/split`, { ...shop, serviceName: 'orders' });
+  await admin.post('v3/admin/cs/config', await edited(admin, 'orders.yaml', 'pool: 20', 'pool: 0'));
+  await eventually('the outage has a cause', async () => (await data(admin.get('v3/console/ext/overview'))).incidents.some((one) => one.since && one.possibleCause));
+  for (const [one, name] of [[page, 'cause'], [chinese, 'cause.zh']]) {
+    await one.setViewportSize({ width: 1280, height: 640 });
+    await one.reload();
+    await take(one, name, '/overview');
+  }
 }
 
 try {
   mkdirSync(directory, { recursive: true });
+  await api(server.local).post('v1/auth/users/admin', { password }); // the pictures show users and approvals
   const admin = await as('nacos');
-  await furnish(admin);
-  await startApplications();
+  await createTeams(admin);
   await work(admin);
   browser = await launch();
   await takeAll(admin);
 } finally {
-  await Promise.all([browser?.close(), ...[...clients.values()].map((one) => one.stop())]);
+  await browser?.close();
   await server.stop();
 }

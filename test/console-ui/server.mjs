@@ -74,22 +74,17 @@ export async function dnsPort() {
   return (await isFree(port)) ? port : dnsPort();
 }
 
-const ready = (url, child, log) =>
+const ready = (isReady, child, log) =>
   eventually(() => `the server did not start:\n${log.join('')}`, () => {
     if (child.exitCode !== null) throw new Error(`the server ended with ${child.exitCode}:\n${log.join('')}`);
-    return fetch(url).then((answer) => answer.ok, () => false);
+    return isReady();
   });
 
 /** Restricts the servers' health checks and pushes to this machine. */
 const outbound = ['loopback', ...Object.values(os.networkInterfaces()).flat().filter((one) => !one.internal && !one.address.startsWith('fe80')).map((one) => one.address)].join();
 
-/** Starts a server with the given settings. It serves the embedded console, or the files in PHAROS_CONSOLE_DIR. */
-export async function startServer(settings = {}, known = {}) {
-  const directory = known.directory ?? mkdtempSync(path.join(os.tmpdir(), 'pharos-console-'));
-  const [port, consolePort] = known.ports ?? (await freePorts(2));
-  const page = process.env.PHAROS_CONSOLE_DIR ? { 'pharos.console.dir': process.env.PHAROS_CONSOLE_DIR } : {};
-  const all = { 'nacos.console.port': consolePort, ...page, ...settings };
-  const args = ['--port', String(port), '--data', directory, ...(known.args ?? []), ...Object.entries(all).flatMap(([key, value]) => ['--set', `${key}=${value}`])];
+/** Runs the binary and collects its output. end sends a signal and waits for the exit. */
+function run(port, args) {
   const child = spawn(binary(), args, { stdio: ['ignore', 'pipe', 'pipe'], env: { ...process.env, PHAROS_OUTBOUND_ALLOW: outbound } });
   const log = [];
   const one = { port, log };
@@ -101,15 +96,36 @@ export async function startServer(settings = {}, known = {}) {
   process.once('exit', () => child.kill('SIGKILL'));
   child.stdout.on('data', (part) => log.push(String(part)));
   child.stderr.on('data', (part) => log.push(String(part)));
-  const host = known.host ?? '127.0.0.1';
-  const local = `http://${host}:${port}/nacos/`;
-  await ready(`${local}v3/console/health/readiness`, child, log);
   const end = (signal = 'SIGTERM') => new Promise((done) => {
     if (child.exitCode !== null || child.signalCode) return done();
     child.ref();
     child.once('exit', done);
     child.kill(signal);
   });
+  return { child, log, end };
+}
+
+/** Runs `pharos dev --demo`, and waits until it prints its URL. */
+export async function startDemo() {
+  const [port] = await freePorts(1);
+  const { child, log, end } = run(port, ['dev', '--demo', '--port', String(port)]);
+  let printed = '';
+  child.stdout.on('data', (part) => (printed += part));
+  await ready(() => printed.includes('\n'), child, log);
+  return { local: printed.split('\n')[0].replace(/\/?$/, '/'), log, stop: end };
+}
+
+/** Starts a server with the given settings. It serves the embedded console, or the files in PHAROS_CONSOLE_DIR. */
+export async function startServer(settings = {}, known = {}) {
+  const directory = known.directory ?? mkdtempSync(path.join(os.tmpdir(), 'pharos-console-'));
+  const [port, consolePort] = known.ports ?? (await freePorts(2));
+  const page = process.env.PHAROS_CONSOLE_DIR ? { 'pharos.console.dir': process.env.PHAROS_CONSOLE_DIR } : {};
+  const all = { 'nacos.console.port': consolePort, ...page, ...settings };
+  const args = ['--port', String(port), '--data', directory, ...(known.args ?? []), ...Object.entries(all).flatMap(([key, value]) => ['--set', `${key}=${value}`])];
+  const { child, log, end } = run(port, args);
+  const host = known.host ?? '127.0.0.1';
+  const local = `http://${host}:${port}/nacos/`;
+  await ready(() => fetch(`${local}v3/console/health/readiness`).then((answer) => answer.ok, () => false), child, log);
   return {
     host,
     port,

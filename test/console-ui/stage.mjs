@@ -14,7 +14,7 @@ export const password = 'A-long-pass-42';
  * With local, pages are opened over loopback, because some remote changes are denied until an administrator exists.
  * A file whose tests are all skipped passes the reason as skip, so that nothing is started.
  */
-export function stage({ settings, skip = false, local = false, fill = (server) => seed(server.local) } = {}) {
+export function stage({ settings, start = startServer, skip = false, local = false, fill = (server) => seed(server.local) } = {}) {
   const on = {
     skip: missing() || skip,
     at: (path) => `${local ? on.server.local : on.server.outside}#${path}`,
@@ -22,7 +22,7 @@ export function stage({ settings, skip = false, local = false, fill = (server) =
   };
   before(async () => {
     if (on.skip) return;
-    on.server = await startServer(settings);
+    on.server = await start(settings);
     on.to = await fill(on.server);
     on.browser = await launch();
   });

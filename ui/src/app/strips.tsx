@@ -1,5 +1,5 @@
 import { Link } from '@tanstack/react-router';
-import { Crown, RefreshCw, ShieldOff, X } from 'lucide-react';
+import { Crown, FlaskConical, RefreshCw, ShieldOff, X } from 'lucide-react';
 import { useState } from 'react';
 import { useT } from '../i18n';
 import { useStore } from '../lib/store';
@@ -20,9 +20,14 @@ export function Strips({ onOverview }: { onOverview: boolean }) {
   const old = useStore(outdated);
   const refused = useLeader();
   const [hidden, setHidden] = useState(() => sessionStorage.getItem(key) === '1');
-  const open = !me.loginRequired && !hidden && !onOverview; // the overview already lists this problem
+  const open = !me.loginRequired && !has.features.sampleData && !hidden && !onOverview; // the overview already lists this problem
   return (
     <div className="mb-4 flex flex-col gap-2 empty:hidden">
+      {has.features.sampleData && (
+        <Strip tone="info" icon={FlaskConical}>
+          {t.states.sampleData}
+        </Strip>
+      )}
       <Silence />
       {refused !== 'none' && (
         <div role="alert">

@@ -94,6 +94,7 @@ export const common = {
     newConsole: 'A new version of the console is available.',
     reload: 'Reload',
     partial: (silent: string) => `No response from ${silent}, so these counts may be incomplete.`,
+    sampleData: 'Sample data. These services are simulated, and all changes are discarded when the server stops.',
     noAuth: 'Anyone can view and change configs and services in the console without authentication.',
     remedy: 'Set up authentication',
     progress: (done: string, of: string) => `${done} of ${of}`,

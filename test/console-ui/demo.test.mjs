@@ -1,0 +1,85 @@
+// Follows the story of docs/quickstart.md on `pharos dev --demo`, with the default choices of every dialog.
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { api } from './seed.mjs';
+import { root, startDemo } from './server.mjs';
+import { done, stage, write } from './stage.mjs';
+import { eventually } from './wait.mjs';
+
+const on = stage({ start: startDemo, local: true, fill: (server) => api(server.local) });
+const quickStart = readFileSync(`${root}/docs/quickstart.md`, 'utf8');
+
+/** Clicks a control, which the quick start must call by the same name. */
+function select(within, role, name) {
+  assert.match(quickStart, new RegExp(`(\\*\\*|› )${name}(\\*\\*| ›)`));
+  return within.getByRole(role, { name, exact: true }).click();
+}
+
+const open = (page, name) => select(page.getByRole('navigation').first(), 'link', name);
+const content = () => on.to.get('v1/cs/configs', { dataId: 'orders.yaml', group: 'DEFAULT_GROUP' });
+
+/** Waits until callers of orders receive healthy instances of exactly these versions. */
+const serving = (...versions) => eventually(`orders is served by [${versions}]`, async () => {
+  const { hosts } = JSON.parse(await on.to.get('v1/ns/instance/list', { serviceName: 'orders' }));
+  return String(hosts.filter((one) => one.healthy).map((one) => one.metadata.version).sort()) === String(versions);
+});
+
+async function confirm(page, name) {
+  await select(page.getByRole('dialog'), 'button', name);
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+}
+
+async function reviewBadValue(page) {
+  await open(page, 'Configs');
+  await select(page, 'link', 'orders.yaml');
+  await select(page, 'link', 'Edit');
+  await write(page, (await content()).replace('pool: 20', 'pool: 0'));
+  await select(page, 'button', 'Review and publish');
+}
+
+async function expectHealthy(page) {
+  await open(page, 'Overview');
+  await page.getByText('All nodes and services are healthy.').waitFor();
+  await serving('1.9', '1.9', '1.9', '2.0');
+}
+
+test('a bad value is found on Overview, undone, and retried on a canary that is rolled back automatically', { skip: on.skip }, async () => {
+  const { tiles } = JSON.parse(await on.to.get('v3/console/ext/overview')).data;
+  assert.match(quickStart, new RegExp(`${tiles.services.total} services and ${tiles.instances.healthy} instances`));
+  const page = await on.open();
+  const dialog = page.getByRole('dialog');
+  await page.goto(on.server.local);
+  await page.getByText(/^Sample data/).waitFor();
+  await expectHealthy(page);
+
+  await reviewBadValue(page);
+  await confirm(page, 'Publish to 4 clients');
+  await open(page, 'Overview');
+  const incident = page.getByRole('listitem').filter({ hasText: /Service down.*Possible cause: .*orders\.yaml/ });
+  await incident.getByText('4 clients affected').waitFor(); // the subscribers in gateway and cart
+  await incident.getByRole('link', { name: /^Undo/ }).click();
+  await confirm(page, 'Undo');
+  await expectHealthy(page);
+
+  await open(page, 'Services');
+  await select(page, 'link', 'orders');
+  await select(page, 'tab', 'Traffic');
+  await select(page, 'button', 'Start a rollout');
+  await confirm(page, 'Start');
+  await reviewBadValue(page);
+  await select(dialog, 'radio', 'Some clients first');
+  await dialog.getByText('Affects 1 of 4 clients').waitFor();
+  await confirm(page, 'Publish to these clients');
+  await open(page, 'Traffic');
+  await page.getByText('The guard rolled back from 10% because the new version was unhealthy').waitFor();
+  await serving('1.9', '1.9', '1.9');
+
+  await select(page, 'button', 'Roll back');
+  await confirm(page, 'Roll back');
+  await select(page, 'button', 'End');
+  await select(dialog, 'checkbox', 'Send traffic to the rolled-back version anyway');
+  await confirm(page, 'End');
+  await expectHealthy(page);
+  await done(page);
+});
