@@ -46,6 +46,9 @@ func (n *Node) consoleAbout() console.About {
 		Enforced: s.Auth.Client() == settings.AuthEnforce, HasConfig: s.Server.HasConfig(), HasNaming: s.Server.HasNaming(),
 		Port: n.cluster.ops.Port(), ContextPath: s.Server.ContextPath, MaxContent: s.Config.MaxContent, MaxImport: s.Limits.Upload,
 	}
+	if dev := n.env.dev; dev != nil {
+		a.Dev, a.SampleData = true, dev.SampleData
+	}
 	a.Build = func() string { return "" }
 	if n.site != nil {
 		a.Build = n.site.Build

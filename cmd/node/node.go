@@ -41,7 +41,11 @@ type Options struct {
 // Dev holds the ports of a development server, which the caller has already opened. Such a server
 // accepts only HTTP requests that are addressed to localhost, ignores the OTEL_* environment
 // variables, and does not ask for an administrator.
-type Dev struct{ HTTP, GRPC net.Listener }
+type Dev struct {
+	HTTP, GRPC net.Listener
+
+	SampleData bool // the console labels the data as sample data
+}
 
 // Node is a Pharos server. It constructs and connects the parts, and serves them on its ports.
 // No part holds a reference to the Node.

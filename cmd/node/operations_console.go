@@ -26,7 +26,7 @@ func (n *Node) buildConsole() {
 		Pushes: n.naming.pushStats, Masker: n.masker, Alarms: n.alarms.service,
 		Enforced: n.env.settings.Auth.Client() == settings.AuthEnforce, Requests: n.requests.Totals,
 		Drafts: n.governance.changeRequests, Listeners: n.governance.listeners, SLA: n.governance.sla, Fleet: n.operations.fleet,
-		PublicSecrets: n.env.settings.Auth.PublicSecrets,
+		PublicSecrets: n.env.settings.Auth.PublicSecrets, Dev: n.env.dev != nil,
 	}
 	if n.cluster.raft != nil {
 		o.Leader = n.cluster.leadership

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -9,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
+	"github.com/pharos-registry/pharos/cmd/internal/demo"
 	"github.com/pharos-registry/pharos/cmd/internal/devserver"
 	"github.com/pharos-registry/pharos/cmd/logging"
 	"github.com/pharos-registry/pharos/cmd/settings"
@@ -20,8 +22,9 @@ func devCommand() *cli.Command {
 		Flags: func(f *flag.FlagSet) {
 			f.Int("port", settings.Default().Server.Port, "HTTP `port`; gRPC uses this port plus 1000; 0 selects a free pair")
 			f.String("configs", "", "publish the files in this `directory` as configs, and follow edits to them")
+			f.Bool("demo", false, "run a sample fleet whose clients register, subscribe and listen")
 		},
-		Example: "pharos dev\npharos dev --port 0 --configs testdata/configs",
+		Example: "pharos dev\npharos dev --demo\npharos dev --port 0 --configs testdata/configs",
 	}
 }
 
@@ -46,6 +49,7 @@ func runDev(ctx context.Context, c *cli.Call) error {
 	defer func() { _ = log.Close() }() // standard error may be closed by now
 	err = serveDev(ctx, c, devserver.Options{
 		Port: port, Configs: cli.Flag[string](c, "configs"), Log: log.Logger, Level: log.Level, Version: currentVersion(),
+		SampleData: cli.Flag[bool](c, "demo"),
 	})
 	if ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx))) {
 		err = nil // a signal interrupted the startup
@@ -60,6 +64,13 @@ func serveDev(ctx context.Context, c *cli.Call, o devserver.Options) (err error)
 		return err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
+	if o.SampleData {
+		stop, err := demo.Start(ctx, s.URL, s.GRPCAddr, o.Log)
+		if err != nil {
+			return cmp.Or(ctx.Err(), err) // gRPC errors do not wrap a cancellation
+		}
+		defer stop()
+	}
 	if err := c.Printf("%s\n", s.URL); err != nil {
 		return err
 	}

@@ -34,6 +34,8 @@ type About struct {
 	Function   string // function mode, which selects the modules: all, naming or config
 	AuthSystem string // authentication system: nacos, ldap or oidc
 	Enforced   bool   // SDK requests require authentication
+	Dev        bool   // this is a development server, which is open by design
+	SampleData bool   // the server runs the sample fleet
 
 	// Build returns the digest of the console files, or "" if they can change at any time. The
 	// first call reads the files.

@@ -36,6 +36,7 @@ type Options struct {
 	Masker     *mask.Masker      // nil if secret masking is disabled
 	Leader     func() Leadership // nil if the server does not use Raft
 	Enforced   bool              // clients must authenticate
+	Dev        bool              // this is a development server, which is open by design
 
 	PublicSecrets string // the settings that are ignored because their values are publicly known
 

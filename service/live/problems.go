@@ -42,7 +42,7 @@ func levelOf(severity string) string {
 // accessFindings reports that the server has no administrator or, if it has one, that clients need
 // not authenticate. It also reports ignored secrets.
 func (m *Monitor) accessFindings() (found []alarm.Finding) {
-	if all := alarm.AccessConditions(m.o.Auth, m.o.Enforced); len(all) > 0 {
+	if all := alarm.AccessConditions(m.o.Auth, m.o.Enforced); len(all) > 0 && !m.o.Dev {
 		found = append(found, alarm.Found(all[0], service.Subject{}))
 	}
 	if m.o.PublicSecrets != "" {

@@ -33,6 +33,8 @@ type Options struct {
 	Log     *slog.Logger   // nil discards the log
 	Level   *slog.LevelVar // the level of Log; may be nil
 	Version string
+
+	SampleData bool // the console labels the data as sample data
 }
 
 // Server is a running development server.
@@ -95,6 +97,7 @@ func (s *Server) startNode(ctx context.Context, o Options) error {
 	s.Port, s.HTTPAddr, s.GRPCAddr = portOf(ports.HTTP), ports.HTTP.Addr().String(), ports.GRPC.Addr().String()
 	set := newSettings(dir, s.Port)
 	s.URL = "http://" + s.HTTPAddr + set.Server.ContextPath
+	ports.SampleData = o.SampleData
 	n, err := node.New(set, node.Options{Log: o.Log, Level: o.Level, Version: cmp.Or(o.Version, "dev"), Dev: ports}) //nolint:contextcheck // startup is not interruptible
 	if err != nil {
 		return err

@@ -20,7 +20,7 @@ export function Strips({ onOverview }: { onOverview: boolean }) {
   const old = useStore(outdated);
   const refused = useLeader();
   const [hidden, setHidden] = useState(() => sessionStorage.getItem(key) === '1');
-  const open = !me.loginRequired && !has.features.sampleData && !hidden && !onOverview; // the overview already lists this problem
+  const open = !me.loginRequired && !has.features.dev && !hidden && !onOverview; // the overview already lists this problem
   return (
     <div className="mb-4 flex flex-col gap-2 empty:hidden">
       {has.features.sampleData && (

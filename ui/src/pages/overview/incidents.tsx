@@ -5,7 +5,7 @@ import type { Incident, Overview, Problem } from '../../api/overview';
 import type { Alarm } from '../../api/reliability';
 import type { Me } from '../../api/session';
 import { useNamespaceNames } from '../../app/namespace';
-import { mayGlobal, owns, useMe } from '../../app/server';
+import { mayGlobal, owns, server, useMe } from '../../app/server';
 import { hasProvider } from '../../app/sso';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
@@ -34,7 +34,7 @@ const styles = {
 /** The server's incidents, with at most one notice about disabled authentication, for users who can enable it. */
 function incidentsFor({ incidents }: Overview, me: Me, t: Dictionary): Incident[] {
   const has = ({ problems }: Incident, kind: string) => problems.some((one) => one.kind === kind);
-  const consoleOpen = !me.loginRequired && !incidents.some((one) => has(one, 'setup_needed'));
+  const consoleOpen = !me.loginRequired && !server.get()?.features.dev && !incidents.some((one) => has(one, 'setup_needed'));
   const showsAuthOpen = !consoleOpen && mayGlobal(me, 'settings', 'r');
   const shown = incidents.filter(({ problems: [{ kind }] }) =>
     kind === 'auth_open' ? showsAuthOpen : kind !== 'public_secret' || mayGlobal(me, 'settings', 'r'),
