@@ -57,7 +57,7 @@ test('a bad value is found on Overview, undone, and retried on a canary that is 
   await confirm(page, 'Publish to 4 clients');
   await open(page, 'Overview');
   const incident = page.getByRole('listitem').filter({ hasText: /Service down.*Possible cause: .*orders\.yaml/ });
-  await incident.getByText('4 clients affected').waitFor(); // the subscribers in gateway and cart
+  await incident.getByText('4 callers affected').waitFor(); // the subscribers in gateway and cart
   await incident.getByRole('link', { name: /^Undo/ }).click();
   await confirm(page, 'Undo');
   await expectHealthy(page);

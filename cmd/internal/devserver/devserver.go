@@ -34,7 +34,9 @@ type Options struct {
 	Level   *slog.LevelVar // the level of Log; may be nil
 	Version string
 
-	SampleData bool // the console labels the data as sample data
+	// SampleData makes the console label the data as sample data. It also lets the user enable the
+	// login by creating an administrator, which approvals and teams require.
+	SampleData bool
 }
 
 // Server is a running development server.
@@ -97,7 +99,9 @@ func (s *Server) startNode(ctx context.Context, o Options) error {
 	s.Port, s.HTTPAddr, s.GRPCAddr = portOf(ports.HTTP), ports.HTTP.Addr().String(), ports.GRPC.Addr().String()
 	set := newSettings(dir, s.Port)
 	s.URL = "http://" + s.HTTPAddr + set.Server.ContextPath
-	ports.SampleData = o.SampleData
+	if o.SampleData {
+		ports.SampleData, set.Auth.Enabled = true, settings.Unsaid
+	}
 	n, err := node.New(set, node.Options{Log: o.Log, Level: o.Level, Version: cmp.Or(o.Version, "dev"), Dev: ports}) //nolint:contextcheck // startup is not interruptible
 	if err != nil {
 		return err
