@@ -27,7 +27,7 @@ let browser;
 
 /** Returns the fields of a request that replaces text in a sample config. */
 async function edited(to, dataId, from, replacement) {
-  const content = await to.get('v1/cs/configs', { dataId, group: shop.groupName });
+  const { content } = await data(to.get('v3/console/cs/config', { ...shop, dataId }));
   return { ...shop, dataId, type: 'yaml', content: content.replace(from, replacement) };
 }
 

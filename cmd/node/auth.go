@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -63,9 +64,13 @@ func (p *authPart) open(ctx context.Context) error {
 	}
 	p.watchAccounts()
 	p.warnOfShortenedTokens()
+	guardLog := p.env.log
+	if p.env.dev != nil { // clients without credentials are expected
+		guardLog = slog.New(slog.DiscardHandler)
+	}
 	p.guard = middleware.NewGuard(middleware.GuardOptions{
 		Auth: p.service, Client: guardMode(a.Client()), Management: guardMode(a.AdminAPI()), Console: new(guardMode(a.ConsoleAPI())),
-		IdentityKey: a.IdentityKey, IdentityValue: a.IdentityValue, Log: p.env.log, Reg: p.env.metrics,
+		IdentityKey: a.IdentityKey, IdentityValue: a.IdentityValue, Log: guardLog, Reg: p.env.metrics,
 	})
 	if err := p.openAudit(); err != nil || p.cluster.raft != nil { // a cluster node runs the steps below in Node.becomeReady
 		return err

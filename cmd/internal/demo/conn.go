@@ -63,7 +63,7 @@ func (c *conn) setUp(ctx context.Context, module string) (err error) {
 		return err
 	}
 	labels := object{"source": "sdk", "module": module, "AppName": c.of.app.name}
-	setup := object{"clientVersion": "Pharos-Demo-Client:v2.5.1", "labels": labels, "abilityTable": object{}}
+	setup := object{"clientVersion": "Pharos-Demo", "labels": labels, "abilityTable": object{}}
 	if err := c.stream.SendMsg(c.payload("ConnectionSetupRequest", setup)); err != nil {
 		return err
 	}
