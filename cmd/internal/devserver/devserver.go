@@ -156,7 +156,7 @@ func newSettings(dir string, port int) settings.Settings {
 	set.Cluster.Mode, set.Cluster.SelfIP = settings.ModeStandalone, Host
 	set.Auth.Enabled = settings.No
 	set.Limits.Drain = drainTimeout
-	set.Doctor.Skip = []string{"auth_open", "management_open", "single_node", "no_backups", "no_receiver"}
+	set.Doctor.Skip = []string{"no_admin", "auth_open", "management_open", "single_node", "no_backups", "no_receiver"}
 
 	// Tests register made-up addresses, which health checks must not contact. SDKs register the
 	// address of a network interface.
