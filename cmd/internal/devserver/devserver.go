@@ -33,6 +33,10 @@ type Options struct {
 	Log     *slog.Logger   // nil discards the log
 	Level   *slog.LevelVar // the level of Log; may be nil
 	Version string
+
+	// SampleData makes the console label the data as sample data. It also lets the user enable the
+	// login by creating an administrator, which approvals and teams require.
+	SampleData bool
 }
 
 // Server is a running development server.
@@ -95,6 +99,9 @@ func (s *Server) startNode(ctx context.Context, o Options) error {
 	s.Port, s.HTTPAddr, s.GRPCAddr = portOf(ports.HTTP), ports.HTTP.Addr().String(), ports.GRPC.Addr().String()
 	set := newSettings(dir, s.Port)
 	s.URL = "http://" + s.HTTPAddr + set.Server.ContextPath
+	if o.SampleData {
+		ports.SampleData, set.Auth.Enabled = true, settings.Unsaid
+	}
 	n, err := node.New(set, node.Options{Log: o.Log, Level: o.Level, Version: cmp.Or(o.Version, "dev"), Dev: ports}) //nolint:contextcheck // startup is not interruptible
 	if err != nil {
 		return err
@@ -149,7 +156,7 @@ func newSettings(dir string, port int) settings.Settings {
 	set.Cluster.Mode, set.Cluster.SelfIP = settings.ModeStandalone, Host
 	set.Auth.Enabled = settings.No
 	set.Limits.Drain = drainTimeout
-	set.Doctor.Skip = []string{"auth_open", "management_open", "single_node", "no_backups", "no_receiver"}
+	set.Doctor.Skip = []string{"no_admin", "auth_open", "management_open", "single_node", "no_backups", "no_receiver"}
 
 	// Tests register made-up addresses, which health checks must not contact. SDKs register the
 	// address of a network interface.
