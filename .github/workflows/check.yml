@@ -34,7 +34,7 @@ jobs:
           cache: npm
           cache-dependency-path: ui/package-lock.json
       - run: make workflows check
-      - run: make test
+      - run: make test FULL=1
 
   short:
     strategy:

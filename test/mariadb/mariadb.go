@@ -85,6 +85,7 @@ type Server struct {
 func Start(tb testing.TB, options ...string) *Server {
 	tb.Helper()
 	need.Process(tb)
+	need.Full(tb)
 	if dsn := os.Getenv("PHAROS_TEST_MYSQL"); dsn != "" {
 		return connectExisting(tb, dsn)
 	}

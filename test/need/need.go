@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// scope returns "check" under make check, "long" under make test-long, and "" otherwise.
+// scope returns "check" under make check, "quick" under make test without FULL, "long" under make
+// test-long, and "" otherwise.
 func scope() string { return os.Getenv("PHAROS_TESTS") }
 
 // Process marks a test that starts a process. Such tests are skipped under make check and -short.
@@ -18,6 +19,18 @@ func Process(tb testing.TB) {
 	tb.Helper()
 	if scope() == "check" || testing.Short() {
 		Target(tb, "test")
+	}
+}
+
+// Quick reports whether the tests run under make test without FULL.
+func Quick() bool { return scope() == "quick" }
+
+// Full skips an expensive test under make test, unless FULL is set as in CI. Starting a database
+// server, a cluster of processes or an earlier release implies it.
+func Full(tb testing.TB) {
+	tb.Helper()
+	if Quick() {
+		Target(tb, "test FULL=1")
 	}
 }
 

@@ -62,6 +62,7 @@ func Start(tb testing.TB, settings ...string) *Server {
 func prepare(tb testing.TB, settings []string) *Server {
 	tb.Helper()
 	need.Process(tb)
+	need.Full(tb)
 	if _, err := binDir(); err != nil {
 		need.Missing(tb, err.Error())
 	}

@@ -7,6 +7,8 @@ import (
 	"os"
 	"strconv"
 	"testing"
+
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 // Each calls run in a subtest for each of few consecutive seeds, and stops at the first failure.
@@ -16,6 +18,9 @@ import (
 func Each(t *testing.T, few int, run func(t *testing.T, seed uint64)) {
 	t.Helper()
 	few, seed := max(few/seedDivisor, 1), uint64(1)
+	if need.Quick() {
+		few = 1
+	}
 	if n, err := strconv.Atoi(os.Getenv("PHAROS_SCHEDULES")); err == nil {
 		few, seed = n, rand.Uint64N(1<<32)
 	}

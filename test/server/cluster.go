@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
@@ -58,6 +59,7 @@ func (s *Server) WaitMembers(n int) {
 // NewCluster is like StartCluster, but does not start the servers.
 func NewCluster(tb testing.TB, n int, o ClusterOptions) *Cluster {
 	tb.Helper()
+	need.Full(tb)
 	if len(o.Hosts) == 0 {
 		o.Hosts = slices.Repeat([]string{"127.0.0.1"}, n)
 	}

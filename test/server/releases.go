@@ -41,6 +41,7 @@ func Releases() []string {
 func Release(tb testing.TB, commit string) string {
 	tb.Helper()
 	need.Process(tb)
+	need.Full(tb)
 	if path := os.Getenv("PHAROS_OLD_BINARY"); path != "" {
 		if _, err := os.Stat(path); err != nil {
 			tb.Fatalf("PHAROS_OLD_BINARY: %v", err)
