@@ -85,15 +85,16 @@ format:
 api: $(API) ## check that the Go API is compatible with the last release
 	$(GC_ENV) scripts/apidiff $(API) $(lastword $(RELEASES))
 
-# Nearly all tests of these packages need FULL, so they are not even compiled without it.
-FULL_ONLY := test/cluster test/storage test/integrations test/kube test/packages test/sdk scripts/bench
+# These packages mostly test clusters, storage or other products, so they are not compiled without FULL.
+FULL_ONLY := cmd/nodetest scripts/bench service/shared \
+	$(addprefix test/,backup cluster integrations kube mariadb migration packages preflight reliability rollout sdk steering storage)
 test: export PHAROS_TESTS := $(or $(PHAROS_TESTS),$(if $(FULL),,quick))
 test: OMITTED = $(if $(filter quick,$(PHAROS_TESTS)),$(FULL_ONLY))
-test: build modules ## run the Go tests, which require only Go; FULL=1 adds database servers, multi-process clusters and upgrades
+test: build modules ## run the Go tests, which require only Go; FULL=1 adds clusters, database servers, backups and upgrades
 	@echo "Compiling and running the tests. Each package is reported when it finishes."
 	@$(if $(OMITTED),echo 'Only "make test FULL=1" runs $(OMITTED).')
 	@PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-p $(TEST_JOBS) \
-		$(filter-out $(addprefix %/,$(OMITTED)),$(shell go list ./cmd/nodetest ./cmd/node ./test/... ./...))) # start the slowest packages first
+		$(filter-out $(addprefix %/,$(OMITTED)),$(shell go list ./cmd/nodetest ./cmd/node ./test/openapi ./test/... ./...))) # start the slowest packages first
 
 # Unit tests and the servers started by black-box tests write coverage counters to one directory.
 # A server that is killed by a test writes no counters.

@@ -122,7 +122,6 @@ func (c *crashedCluster) restore(t *testing.T) *nodetest.Lab {
 // Every kind of damage to any one file ends with correct data, or with an error that names the file.
 // The short suite tries one kind for each file.
 func TestEveryFileDamaged(t *testing.T) {
-	need.Full(t)
 	need.Process(t)
 	for offset, role := range []string{"standalone", "leader", "follower"} {
 		c := crashCluster(t, role)

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/test/need"
 )
 
 func (s *simulation) isReady(node int) bool {
@@ -128,7 +127,6 @@ func TestStalledFollowersFailWrites(t *testing.T) {
 }
 
 func TestSlowDisksCauseNoRepeatedElections(t *testing.T) {
-	need.Full(t)
 	for _, delay := range []time.Duration{4 * time.Second, 9 * time.Second, forever} {
 		withDisks(t, "leader "+delay.String(), func(s *simulation, leader int) {
 			defer s.disks[leader].slow("", delay)()
