@@ -11,17 +11,18 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/stray"
 )
 
 // followInterval is the time between two reads of a followed directory.
 const followInterval = 300 * time.Millisecond
 
-// ApplyDir publishes a directory to the public namespace, as "config apply" does. The returned
+// ApplyDir publishes a directory to a namespace, as "config apply" does. The returned
 // function applies later edits until its context is canceled, and logs the edits that are invalid.
 // It writes or deletes only the configs whose files have changed.
-func ApplyDir(ctx context.Context, to *client.Client, dir string, log *slog.Logger) (follow func(context.Context), err error) {
+func ApplyDir(ctx context.Context, to *client.Client, namespace, dir string, log *slog.Logger) (follow func(context.Context), err error) {
 	c := (&Command{Name: "config apply", Flags: applyFlags}).newCall(Process{Stdout: io.Discard, Stderr: io.Discard})
-	c.Client = to
+	c.Client, c.Namespace = to, namespace
 	_ = c.flags.Set("prune", "true") // applyFlags declares this flag
 	f := &dirFollower{call: c, dir: dir, log: log}
 	first := f.read(ctx)
@@ -99,7 +100,10 @@ func (f *dirFollower) apply(ctx context.Context, s dirSnapshot) error {
 		return err
 	}
 	if len(p.Steps) > 0 {
-		skipped, err := f.call.Client.Apply(ctx, "", p.changes(), client.Consent{})
+		skipped, err := f.call.Client.Apply(ctx, f.call.Namespace, p.changes(), client.Consent{})
+		if e, ok := errors.AsType[*client.Error](err); ok && e.Key == invalidContentKey {
+			return fmt.Errorf(`%w (add the file to %s, and publish it with "pharos config set --skip-check")`, err, stray.IgnoreFile)
+		}
 		if err != nil {
 			return err
 		}

@@ -22,6 +22,7 @@ func devCommand() *cli.Command {
 		Flags: func(f *flag.FlagSet) {
 			f.Int("port", settings.Default().Server.Port, "HTTP `port`; gRPC uses this port plus 1000; 0 selects a free pair")
 			f.String("configs", "", "publish the files in this `directory` as configs, and follow edits to them")
+			f.String("configs-namespace", "", "create the namespace with this `id`, and publish --configs there instead of in public")
 			f.Bool("demo", false, "run a sample fleet whose clients register, subscribe and listen")
 		},
 		Example: "pharos dev\npharos dev --demo\npharos dev --port 0 --configs testdata/configs",
@@ -49,7 +50,7 @@ func runDev(ctx context.Context, c *cli.Call) error {
 	defer func() { _ = log.Close() }() // standard error may be closed by now
 	err = serveDev(ctx, c, devserver.Options{
 		Port: port, Configs: cli.Flag[string](c, "configs"), Log: log.Logger, Level: log.Level, Version: currentVersion(),
-		SampleData: cli.Flag[bool](c, "demo"),
+		SampleData: cli.Flag[bool](c, "demo"), Namespace: cli.Flag[string](c, "configs-namespace"),
 	})
 	if ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx))) {
 		err = nil // a signal interrupted the startup
@@ -75,6 +76,9 @@ func serveDev(ctx context.Context, c *cli.Call, o devserver.Options) (err error)
 		return err
 	}
 	o.Log.Info("development server is ready; its data is deleted on exit", "console", s.URL+"/", "server_addr", s.HTTPAddr)
+	if o.SampleData {
+		o.Log.Info("to break a sample service, open the console and set pool to 0 in the config orders.yaml")
+	}
 	select {
 	case <-ctx.Done():
 	case <-s.Done():

@@ -36,10 +36,15 @@ type Server struct {
 // Option configures a server.
 type Option func(*devserver.Options)
 
-// Configs publishes the files in dir to the public namespace, and follows edits to them. A file's
+// Configs publishes the files in dir, and follows edits to them. A file's
 // path is GROUP/NAME, or NAME for DEFAULT_GROUP. An invalid file makes the startup fail.
 func Configs(dir string) Option {
 	return func(o *devserver.Options) { o.Configs = dir }
+}
+
+// Namespace creates a namespace with the given ID, which [Configs] then uses instead of public.
+func Namespace(id string) Option {
+	return func(o *devserver.Options) { o.Namespace = id }
 }
 
 // Start returns a server that is ready, or fails the test. The server logs its warnings to the

@@ -70,6 +70,21 @@ func TestLeavesTheProcessUnchanged(t *testing.T) {
 	wait.True(t, "all descriptors are closed", func() bool { return countEntries("/proc/self/fd") <= descriptors })
 }
 
+func TestApplicationKeepsItsCredentialsAndNamespace(t *testing.T) {
+	t.Parallel()
+	s := pharostest.Start(t, pharostest.Configs("testdata/configs"), pharostest.Namespace("dev"))
+	k := client.ConfigKey{Namespace: "dev", Group: "DEFAULT_GROUP", DataID: "orders.properties"}
+	want, err := os.ReadFile("testdata/configs/" + k.DataID)
+	st.Must(t, err)
+	for _, v1 := range []bool{true, false} {
+		c, err := client.New(client.Options{Server: s.URL, User: "orders", Password: "any", LoginV1: v1})
+		st.Must(t, err)
+		content, err := c.SDK().Content(t.Context(), k)
+		st.Must(t, err)
+		st.Equal(t, "content", string(content), string(want))
+	}
+}
+
 func TestRejectsForeignWebPages(t *testing.T) {
 	t.Parallel()
 	s := pharostest.Start(t, pharostest.Configs("testdata/configs"))

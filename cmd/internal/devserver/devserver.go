@@ -34,6 +34,9 @@ type Options struct {
 	Level   *slog.LevelVar // the level of Log; may be nil
 	Version string
 
+	// Namespace is the ID of a namespace to create and to publish Configs to. It defaults to public.
+	Namespace string
+
 	// SampleData makes the console label the data as sample data. It also lets the user enable the
 	// login by creating an administrator, which approvals and teams require.
 	SampleData bool
@@ -124,10 +127,15 @@ func (s *Server) prepare(ctx context.Context, o Options) error {
 	if _, err := c.Download(ctx, "/v1/console/health/readiness", nil); err != nil {
 		return fmt.Errorf("the server did not become ready: %w", err)
 	}
+	if o.Namespace != "" && o.Namespace != "public" {
+		if err := c.CreateNamespace(ctx, client.Namespace{ID: o.Namespace, Name: o.Namespace}); err != nil {
+			return fmt.Errorf("failed to create the namespace %q: %w", o.Namespace, err)
+		}
+	}
 	if o.Configs == "" {
 		return nil
 	}
-	follow, err := cli.ApplyDir(ctx, c, o.Configs, o.Log)
+	follow, err := cli.ApplyDir(ctx, c, o.Namespace, o.Configs, o.Log)
 	if err != nil {
 		return fmt.Errorf("failed to publish the configs in %s: %w", o.Configs, err)
 	}
