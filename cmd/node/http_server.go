@@ -79,7 +79,7 @@ func maxConnections(l settings.Limits) int {
 // gracefully.
 func (n *Node) startHTTPServer(ctx context.Context, g *errgroup.Group, l net.Listener, h http.Handler) {
 	if n.env.dev != nil {
-		h = middleware.LocalOnly(h)
+		h = middleware.LocalOnly(n.acceptAnyLogin(h))
 	}
 	limits := n.env.settings.Limits
 	srv := &http.Server{

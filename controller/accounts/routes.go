@@ -29,10 +29,6 @@ type Deps struct {
 	ContextPath string                         // "/nacos", or "" for the root
 	SetUp       func(*middleware.Request) bool // reports whether the caller may create the first administrator; see auth.SetupState
 	SafeParams  middleware.SafeParams          // used to redact audit records; nil hides all parameters
-
-	// Dev lets every login succeed until an administrator exists, so that applications can keep their
-	// credentials on a development server. The token of such a login grants nothing.
-	Dev bool
 }
 
 // Access rules for the routes. Writes are marked Closed, which denies them until the first

@@ -3,7 +3,6 @@ package accounts
 import (
 	"errors"
 	"net/http"
-	"time"
 
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
@@ -25,9 +24,7 @@ func (h *userHandlers) login(q *middleware.Request) (any, error) {
 	}
 	var s auth.Session
 	var err error
-	if h.Dev && !h.Auth.HasAdmin() {
-		s = auth.Session{User: user, Token: "development", TTL: time.Hour}
-	} else if t := middleware.BearerToken(q); t != "" {
+	if t := middleware.BearerToken(q); t != "" {
 		s, err = h.Auth.Resume(t)
 	} else if t = q.Params.Get("accessToken"); t != "" {
 		s, err = h.Auth.Resume(t)
