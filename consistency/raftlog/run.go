@@ -128,7 +128,7 @@ func (n *Node) startRaft(s *store, fresh bool) error {
 	if c.NoSnapshotRestoreOnStart, err = n.isStateCurrent(s, fresh); err != nil {
 		return err
 	}
-	s.bolt.node = n
+	s.bolt.node.Store(n)
 	timed := n.newTimedStore(s.logs, s.bolt)
 	if n.raft, err = raft.NewRaft(c, fsm{n}, timed, timed, s.snaps, n.transport); err != nil {
 		return fmt.Errorf("failed to start Raft: %w", err)

@@ -50,16 +50,16 @@ type checkedStore struct {
 
 	path  string
 	blobs blobStore
-	mark  *markFile // nil if the store is read-only
-	node  *Node     // nil unless the node is running
+	mark  *markFile            // nil if the store is read-only
+	node  atomic.Pointer[Node] // nil unless the node is running
 
 	broken atomic.Pointer[error] // set after a panic, which may have left the locks of bbolt held
 }
 
 // check stops the node if err is damage, and returns err.
 func (s *checkedStore) check(err error) error {
-	if s.node != nil && errors.Is(err, ErrDamaged) {
-		s.node.stopDamaged(err)
+	if n := s.node.Load(); n != nil && errors.Is(err, ErrDamaged) {
+		n.stopDamaged(err)
 	}
 	return err
 }
@@ -215,8 +215,8 @@ func (s *checkedStore) DeleteRange(first, last uint64) error {
 	if err != nil {
 		return err
 	}
-	if s.node != nil && last >= end {
-		if applied := s.node.minApplied(); first <= applied && applied <= last {
+	if n := s.node.Load(); n != nil && last >= end {
+		if applied := n.minApplied(); first <= applied && applied <= last {
 			return s.check(damaged(s.path, "the cluster has lost entries %d to %d, which this node has applied", first, applied))
 		}
 	}
