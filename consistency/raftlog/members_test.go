@@ -88,7 +88,7 @@ func TestNewMemberStartsAsNonvoter(t *testing.T) {
 		l.startAndSettle()
 		l.nodes[0].set("a", "1")
 		added := l.newNode(3, "id3")
-		added.withoutRaft = true
+		added.disk.restoreDelay = 30 * time.Second
 		l.nodes = append(l.nodes, added)
 		added.start()
 		vote := func() (known, voter bool) {
@@ -106,9 +106,6 @@ func TestNewMemberStartsAsNonvoter(t *testing.T) {
 		l.nodes[1].stop()
 		l.nodes[0].set("b", "1") // With four voters, two would not be a quorum.
 		l.nodes[1].start()
-		added.stop()
-		added.withoutRaft = false
-		added.start()
 		if err := added.AwaitVote(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -143,6 +140,11 @@ func TestMemberOfAnotherLog(t *testing.T) {
 		for i := range 20 {
 			l.leader().set(fmt.Sprintf("new%d", i), "1")
 		}
+		third.withoutRaft = true // A node that has not opened its log yet must not count as empty.
+		third.start()
+		faketime.Pass(15 * time.Second)
+		third.stop()
+		third.withoutRaft = false
 		third.start()
 		faketime.Pass(15 * time.Second)
 		if s := third.disk.currentState(); s.Chain != before.Chain || s.Applied != before.Applied {

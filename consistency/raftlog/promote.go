@@ -32,13 +32,13 @@ type progress struct {
 	Sum     []byte `json:"sum,omitempty"`
 }
 
-// handleProgress reports this node's progress to the leader. Before Raft has started, it reports an
-// empty log.
-func (n *Node) handleProgress(context.Context, struct{}) (progress, error) {
-	select {
-	case <-n.started:
-	default:
-		return progress{}, nil
+// handleProgress reports this node's progress to the leader. It waits for Raft to start, because the
+// log is unknown until then, and the leader admits any node that reports an empty log.
+func (n *Node) handleProgress(ctx context.Context, _ struct{}) (progress, error) {
+	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
+	defer cancel()
+	if n.waitStarted(ctx) != nil {
+		return progress{}, peer.Errorf(peer.Busy, "Raft is not running")
 	}
 	p := progress{Last: n.raft.LastIndex(), Applied: n.Applied()}
 	p.Sum, _ = n.entryChecksum(p.Applied)
