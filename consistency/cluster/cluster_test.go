@@ -194,7 +194,9 @@ func TestAddressChanges(t *testing.T) {
 		l := newTestCluster(t)
 		n := l.startThree()
 		n[2].stop()
-		l.waitForStates(n[0], "UP UP DOWN", 5*time.Second)
+		for _, x := range n[:2] { // Otherwise, a view from before the stop would satisfy the next wait.
+			l.waitForStates(x, "UP UP DOWN", 5*time.Second)
+		}
 		n[2] = l.start(7, "id2", cluster.Options{Source: cluster.Static(addrs(0, 1, 7))})
 		for _, x := range n {
 			l.waitForStates(x, "UP UP UP", 5*time.Second)
