@@ -172,7 +172,7 @@ func TestEditsChangeOnlyTheirOwnConfigs(t *testing.T) {
 	for _, name := range []string{"overridden", "published"} {
 		st.Must(t, f.client.PublishConfig(t.Context(), client.Config{ConfigKey: key(name), Content: "api"}, ""))
 	}
-	for _, name := range []string{"edited", "new", "edited~", ".edited.swp", "#edited#"} {
+	for _, name := range []string{"edited", "new", "edited~", ".edited.swp", "#edited#", "edited___jb_tmp___", "edited___jb_old___"} {
 		f.write(name, "2")
 	}
 	st.Must(t, os.Remove(filepath.Join(f.dir, "GROUP", "deleted")))

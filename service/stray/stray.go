@@ -78,6 +78,7 @@ func strayReason(base string, dir bool) string {
 	case ext == ".orig", ext == ".rej", mergeTempFile.MatchString(base):
 		return "probably a file left over from a merge"
 	case ext == ".bak", ext == ".swp", ext == ".swo", strings.HasSuffix(base, "~"), strings.HasPrefix(base, "~$"), strings.HasPrefix(base, ".#"),
+		strings.HasSuffix(base, "___jb_tmp___"), strings.HasSuffix(base, "___jb_old___"),
 		strings.HasPrefix(base, "#") && strings.HasSuffix(base, "#"):
 		return "probably an editor's backup or temporary file"
 	}
