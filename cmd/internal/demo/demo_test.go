@@ -49,5 +49,5 @@ func TestOrdersFollowsItsConfig(t *testing.T) {
 
 	_, err = c.Download(ctx, "/v2/core/loader/reloadCurrent", url.Values{"count": {"0"}}) // disconnects every client
 	must(t, err)
-	publish("datasource: {pool: 2}", 4)
+	publish("datasource: {pool: '2'}", 4)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strconv"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -65,11 +66,11 @@ func instanceIP(appIndex, instanceIndex int) string {
 
 // checkPool returns an error if an application could not open its connection pool with this config.
 func checkPool(content string) error {
-	var config struct{ Datasource struct{ Pool int } }
+	var config struct{ Datasource struct{ Pool string } } // like Spring, accept a quoted number
 	if err := yaml.Unmarshal([]byte(content), &config); err != nil {
 		return err
 	}
-	if config.Datasource.Pool < 1 {
+	if size, err := strconv.Atoi(config.Datasource.Pool); err != nil || size < 1 {
 		return errors.New("datasource.pool must be at least 1")
 	}
 	return nil
