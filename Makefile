@@ -85,9 +85,10 @@ format:
 api: $(API) ## check that the Go API is compatible with the last release
 	$(GC_ENV) scripts/apidiff $(API) $(lastword $(RELEASES))
 
-# These packages mostly test clusters, storage or other products, so they are not compiled without FULL.
-FULL_ONLY := cmd/nodetest scripts/bench service/shared \
-	$(addprefix test/,backup cluster integrations kube mariadb migration packages preflight reliability rollout sdk steering storage)
+# These packages are exhaustive, or mostly test clusters, storage or other products, so they are not compiled without FULL.
+FULL_ONLY := cmd/nodetest consistency/raftlog scripts/bench service/shared \
+	$(addprefix test/,backup cluster dns doctor integrations kube mariadb migration openapi packages preflight) \
+	$(addprefix test/,reliability review rewrites rollout sdk steering storage)
 test: export PHAROS_TESTS := $(or $(PHAROS_TESTS),$(if $(FULL),,quick))
 test: OMITTED = $(if $(filter quick,$(PHAROS_TESTS)),$(FULL_ONLY))
 test: build modules ## run the Go tests, which require only Go; FULL=1 adds clusters, database servers, backups and upgrades
