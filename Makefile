@@ -127,7 +127,7 @@ test-long: workflows coredns h2spec ## run the extended tests: more storage type
 	$(MAKE) integrations PRODUCTS=parsers
 	$(MAKE) integrations-prepare PRODUCTS=rules-sentinel
 	$(MAKE) e2e-ui FILES=2
-	$(MAKE) sso-dex
+	$(MAKE) sso sso-dex
 	$(MAKE) kube
 
 .PHONY: test-mysql
