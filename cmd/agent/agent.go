@@ -1,5 +1,6 @@
 // Package agent implements a sidecar for applications that have no Nacos SDK. It registers them
 // while their health checks pass, syncs their configs to files, and serves DNS for service lookups.
+// It can also register the endpoints of Kubernetes Services.
 package agent
 
 import (
@@ -28,8 +29,8 @@ type Options struct {
 // retryDelay is the wait after a failed server request.
 const retryDelay = time.Second
 
-// Run runs the agent until ctx is canceled, then deregisters its instances. It starts even if no
-// server is reachable.
+// Run runs the agent until ctx is canceled, then deregisters the instances of f.Services. It starts
+// even if no server is reachable.
 func Run(ctx context.Context, f *File, o Options) error {
 	servers, err := newServerPool(ctx, f, o)
 	if err != nil {
@@ -68,6 +69,9 @@ func Run(ctx context.Context, f *File, o Options) error {
 		files := newFileSyncer(f, o.Log)
 		work.Go(func() { files.run(ctx) })
 		work.Go(func() { newConfigWatcher(f, servers, o.Log).run(ctx, files) })
+	}
+	if f.Kubernetes != nil {
+		work.Go(func() { syncKubernetes(ctx, f, servers, o) })
 	}
 	o.Log.Info("agent started", "services", len(f.Services), "configs", len(f.Configs))
 	return nil

@@ -29,6 +29,9 @@ type File struct {
 	Configs      []Config  `yaml:"configs"`
 	DNS          *DNS      `yaml:"dns"`
 
+	Kubernetes *Kubernetes `yaml:"kubernetes"`
+
+	program  string          // User-Agent of logins; empty means "pharos agent"
 	dir      string          // base for relative paths; working directory for commands
 	warnings textfile.Faults // problems that do not prevent startup
 }

@@ -50,6 +50,12 @@ var invalidFiles = map[string]string{
 	"dns: &a {txt: *a}":                    "refers to itself",
 	"configs: [{reload: nginx -s reload}]": "must be a list",
 
+	"kubernetes:":                              "kubernetes requires a name",
+	"kubernetes: {name: a}":                    "kubernetes requires namespaces",
+	"kubernetes: {namespaces: [a/b]}":          "invalid Kubernetes namespace",
+	"kubernetes: {namespaces: [a, '*']}":       "invalid Kubernetes namespace",
+	"kubernetes: {server: 'http://127.0.0.1'}": "server must be the API server's URL",
+
 	"ip: 10.0.0.3:80\nservices: [{name: a, port: 1}]":                 "no service has a valid address",
 	"configs: [{dataId: a, path: a, mode: 999}]":                      "mode must be octal",
 	"configs:\n- {dataId: a, path: a}\n- {dataId: b, path: ./a}":      "line 4: path /a is used by more than one config",

@@ -41,6 +41,11 @@ func (p *fileParser) inspect(ctx context.Context, password string) {
 		p.inspectCommand(fieldNode(n, "verify"), c.Verify)
 		p.inspectCommand(fieldNode(n, "reload"), c.Reload)
 	}
+	if f.Kubernetes != nil {
+		if _, _, err := f.Kubernetes.api().Credentials(ctx); err != nil {
+			p.warnf(fieldNode(p.root, "kubernetes"), "%v", err)
+		}
+	}
 	if f.DNS != nil {
 		p.inspectDNS(ctx, fieldNode(p.root, "dns"), f.DNS)
 	}

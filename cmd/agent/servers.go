@@ -40,8 +40,7 @@ type serverPool struct {
 
 // endpoint is one server in the pool.
 type endpoint struct {
-	client.SDK
-
+	api         *client.Client
 	name        string       // URL with the password redacted
 	lastWarning atomic.Int64 // time of the last failover warning, in Unix seconds
 }
@@ -98,12 +97,12 @@ func newServerPool(ctx context.Context, f *File, o Options) (*serverPool, error)
 		if user == "" && auth.IsNamed(password) { // a named token needs no user name
 			user = "token"
 		}
-		c, err := client.New(client.Options{Server: address, User: user, Password: password, Program: "pharos agent", HTTP: p.http, LoginV1: true, LoginPause: minLoginInterval})
+		c, err := client.New(client.Options{Server: address, User: user, Password: password, Program: cmp.Or(f.program, "pharos agent"), HTTP: p.http, LoginV1: true, LoginPause: minLoginInterval})
 		if err != nil {
 			return nil, err
 		}
 		u, _ := url.Parse(address) // validated by client.New
-		p.endpoints = append(p.endpoints, &endpoint{SDK: c.SDK(), name: u.Redacted()})
+		p.endpoints = append(p.endpoints, &endpoint{api: c, name: u.Redacted()})
 	}
 	p.currentIndex.Store(rand.Int64N(int64(len(p.endpoints)))) //nolint:gosec // spreads agents over the servers
 	return p, nil
@@ -113,13 +112,18 @@ func newServerPool(ctx context.Context, f *File, o Options) (*serverPool, error)
 // or until ctx is canceled. timeout applies to each attempt. A 400 or 403 response may come from a
 // proxy, so it is returned only if all other servers fail too.
 func (p *serverPool) call(ctx context.Context, timeout time.Duration, attempt func(context.Context, client.SDK) error) error {
+	return p.callClient(ctx, timeout, func(ctx context.Context, c *client.Client) error { return attempt(ctx, c.SDK()) })
+}
+
+// callClient is like call, for requests that client.SDK does not provide.
+func (p *serverPool) callClient(ctx context.Context, timeout time.Duration, attempt func(context.Context, *client.Client) error) error {
 	first, n := p.currentIndex.Load(), int64(len(p.endpoints))
 	var failures []error
 	var rejected error
 	for i := range n {
 		at := (first + i) % n
 		limited, cancel := context.WithTimeout(ctx, timeout)
-		err := attempt(limited, p.endpoints[at].SDK)
+		err := attempt(limited, p.endpoints[at].api)
 		cancel()
 		switch {
 		case ctx.Err() != nil:

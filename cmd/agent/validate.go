@@ -40,11 +40,16 @@ func (p *fileParser) validate() {
 	if f.DNS == nil && fieldNode(p.root, "dns") != p.root { // an empty "dns:" section
 		f.DNS = &DNS{}
 	}
+	if n := fieldNode(p.root, "kubernetes"); n != p.root || f.Kubernetes != nil {
+		f.Kubernetes = cmp.Or(f.Kubernetes, &Kubernetes{})
+		p.validateKubernetes(n, f.Kubernetes)
+	}
 	switch {
 	case f.DNS != nil:
 		p.validateDNS(fieldNode(p.root, "dns"), f.DNS)
+	case f.Kubernetes != nil:
 	case len(f.Services)+len(f.Configs) == 0:
-		p.reportMissing(p.root, "nothing to do; add a services, configs or dns section")
+		p.reportMissing(p.root, "nothing to do; add a services, configs, dns or kubernetes section")
 	case len(f.Configs) == 0 && !slices.ContainsFunc(f.Services, func(s Service) bool { return !s.invalidIP }):
 		p.errorf(fieldNode(p.root, "services"), "nothing to do because no service has a valid address; fix the ip value")
 	}
@@ -120,6 +125,12 @@ func (p *fileParser) checkGroup(n *yaml.Node, group string) {
 	}
 }
 
+func (p *fileParser) checkCluster(n *yaml.Node, cluster string) {
+	if !clusterName.MatchString(cluster) {
+		p.warnf(n, "invalid cluster name %q: a name is limited to 64 characters from a-z, A-Z, 0-9 and -", cluster)
+	}
+}
+
 func (p *fileParser) validateServers() {
 	const expected = "servers must list addresses such as 10.0.0.1:8848 or https://pharos.example/nacos"
 	if len(p.file.Servers) == 0 {
@@ -165,9 +176,7 @@ func (p *fileParser) validateService(n *yaml.Node, i int) {
 	if _, name, grouped := strings.Cut(s.Name, "@@"); !grouped && legal.ServiceName(s.Name) != nil || legal.ServiceName(name) != nil {
 		p.warnf(fieldNode(n, "name"), "invalid service name %q: a name is limited to 512 characters and must not contain spaces or Chinese characters", s.Name)
 	}
-	if !clusterName.MatchString(s.Cluster) {
-		p.warnf(fieldNode(n, "cluster"), "invalid cluster name %q: a name is limited to 64 characters from a-z, A-Z, 0-9 and -", s.Cluster)
-	}
+	p.checkCluster(fieldNode(n, "cluster"), s.Cluster)
 	p.checkGroup(fieldNode(n, "group"), s.Group)
 	p.validateCheck(fieldNode(n, "check"), &s.Check)
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // runAgent runs the agent until ctx is canceled. With --check, it only validates the configuration
-// file.
+// file. With --create-token, it only creates the token for the Kubernetes sync.
 func runAgent(ctx context.Context, c *cli.Call) error {
 	f, err := agent.Read(ctx, c.Args[0], c.Getenv("PHAROS_PASSWORD"))
 	if err == nil && cli.Flag[bool](c, "check") {
@@ -30,6 +30,11 @@ func runAgent(ctx context.Context, c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	err = agent.Run(ctx, f, agent.Options{Password: c.Getenv("PHAROS_PASSWORD"), Log: log.Logger})
+	o := agent.Options{Password: c.Getenv("PHAROS_PASSWORD"), Log: log.Logger}
+	if cli.Flag[bool](c, "create-token") {
+		err = agent.CreateSyncToken(ctx, f, c.Getenv("PHAROS_USER"), o)
+	} else {
+		err = agent.Run(ctx, f, o)
+	}
 	return errors.Join(err, log.Close())
 }

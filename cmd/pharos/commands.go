@@ -48,7 +48,10 @@ func commands() []*cli.Command {
 		},
 		{
 			Name: "agent", Args: "FILE", Summary: "Run an agent that provides registration, config files and DNS to applications without an SDK", Local: true, Run: runAgent,
-			Flags:   func(f *flag.FlagSet) { f.Bool("check", false, "validate the file and exit") },
+			Flags: func(f *flag.FlagSet) {
+				f.Bool("check", false, "validate the file and exit")
+				f.Bool("create-token", false, "log in as PHAROS_USER, write a new token for the Kubernetes sync to passwordFile, and exit")
+			},
 			Example: "pharos agent agent.yaml --check\npharos agent agent.yaml",
 		},
 	}

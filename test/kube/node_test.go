@@ -98,6 +98,9 @@ func writeNodeConfig(t *testing.T) {
 	}
 }
 
+// daemons maps the name of each of the node's programs to its *exec.Cmd.
+var daemons sync.Map
+
 // startDaemon starts one of the node's programs in stateDir, with its output in /var/log.
 func startDaemon(t *testing.T, command string) {
 	t.Helper()
@@ -108,6 +111,7 @@ func startDaemon(t *testing.T, command string) {
 	cmd.Dir, cmd.Stdout, cmd.Stderr = stateDir, log, log
 	cmd.Env = []string{"PATH=" + stateDir + ":" + os.Getenv("PATH"), "HOME=" + stateDir, "TMPDIR=" + os.TempDir()}
 	must(t, cmd.Start())
+	daemons.Store(args[0], cmd)
 	must(t, log.Close())
 	go func() {
 		err := cmd.Wait()

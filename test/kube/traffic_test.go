@@ -65,16 +65,25 @@ var sdkBinary once[string]
 // notification is a line of output from the live mode of test/sdk/go2.
 type notification struct {
 	Service, Content string
-	Hosts            []struct{ Healthy, Enabled bool }
+	Hosts            []struct {
+		IP               string
+		Healthy, Enabled bool
+	}
 }
 
 // startSDK runs an application that uses the Nacos Go SDK until the test ends. It passes the
 // application's notifications to handle.
 func startSDK(t *testing.T, ip string, handle func(notification), steps ...string) {
 	t.Helper()
+	startSDKAs(t, ip, "", handle, steps...)
+}
+
+// startSDKAs is like startSDK, with a login of the form USER:PASSWORD.
+func startSDKAs(t *testing.T, ip, login string, handle func(notification), steps ...string) {
+	t.Helper()
 	binary := sdkBinary.get(t, func() string { return buildStatic(t, "test/sdk/go2") })
 	cmd := exec.CommandContext(t.Context(), binary, append([]string{"live", "shop"}, steps...)...)
-	cmd.Env, cmd.Stderr = []string{"NACOS_SERVER=" + ip + ":8848", "SDK_ADDRESS=" + nodeIP, "SDK_WORK=" + t.TempDir()}, os.Stderr
+	cmd.Env, cmd.Stderr = []string{"NACOS_SERVER=" + ip + ":8848", "SDK_ADDRESS=" + nodeIP, "SDK_WORK=" + t.TempDir(), "SDK_LOGIN=" + login}, os.Stderr
 	_, err := cmd.StdinPipe() // the application exits when its input is closed
 	must(t, err)
 	out, err := cmd.StdoutPipe()

@@ -116,7 +116,7 @@ func TestChartKeepsImmutableFields(t *testing.T) {
 	want := root.packChart(dir+"/old").query("", immutable)
 	for _, chart := range []string{sourceChart, dir + "/new"} {
 		sh := root.packChart(chart)
-		for _, flags := range []string{"", "--set backup.size=1Gi,podLabels.a=b,ingress.enabled=true,ingress.host=a.test,serviceMonitor.enabled=true,prometheusRule.enabled=true,dashboard.enabled=true"} {
+		for _, flags := range []string{"", "--set backup.size=1Gi,podLabels.a=b,ingress.enabled=true,ingress.host=a.test,serviceMonitor.enabled=true,prometheusRule.enabled=true,dashboard.enabled=true,sync.enabled=true"} {
 			if got := sh.query(flags, immutable); got != want {
 				t.Errorf("%s %s: the immutable fields are %s, want %s", chart, flags, got, want)
 			}

@@ -21,6 +21,9 @@ const (
 	withPolicy      = "networkPolicy.enabled=true"
 	withJob         = "maintenance.enabled=true,maintenance.args={recover}"
 	withIngress     = "ingress.enabled=true,ingress.host=a.test"
+	withSync        = "sync.enabled=true"
+	syncPodFilter   = ".Deployment.spec.template.spec"
+	syncFileFilter  = `(.ConfigMap.data["agent.yaml"] | fromjson)`
 	withMonitor     = "serviceMonitor.enabled=true"
 )
 
@@ -77,6 +80,14 @@ var effects = map[string]valueEffect{
 	"prometheusRule.labels":    {value: `{"a":"b"}`, filter: ".PrometheusRule.metadata.labels | {a}", requires: "prometheusRule.enabled=true"},
 	"dashboard.enabled":        {value: `true`, filter: `.ConfigMap | [.metadata.labels.grafana_dashboard, .data["pharos.json"] > ""]`, want: `["1",true]`},
 	"dashboard.labels":         {value: `{"a":"b"}`, filter: ".ConfigMap.metadata.labels | {a}", requires: "dashboard.enabled=true"},
+
+	"sync.enabled":           {value: `true`, filter: "[.Deployment.spec.replicas, ([.Role.rules[]?.verbs[]] | unique)]", want: `[1,["list","watch"]]`},
+	"sync.namespaces":        {value: `["*"]`, filter: "[.ClusterRoleBinding.roleRef.kind, " + syncFileFilter + ".kubernetes.namespaces[]]", want: `["ClusterRole","*"]`, requires: withSync},
+	"sync.registryNamespace": {value: `"prod"`, filter: syncFileFilter + ".namespace", requires: withSync},
+	"sync.group":             {value: `"K8S"`, filter: syncFileFilter + ".kubernetes.group", requires: withSync},
+	"sync.existingSecret":    {value: `"own"`, filter: syncPodFilter + " | [.initContainers, .volumes[1].secret.secretName]", want: `[null,"own"]`, requires: withSync},
+	"sync.caSecret":          {value: `"ca"`, filter: "[" + syncPodFilter + ".volumes[2].secret.secretName, " + syncFileFilter + ".caFile]", want: `["ca","/sync/ca/ca.crt"]`, requires: withSync},
+	"sync.resources":         {value: `{"limits":{"memory":"2Gi"}}`, filter: syncPodFilter + ".containers[0].resources | {limits}", requires: withSync},
 
 	"networkPolicy.enabled": {value: `true`, filter: ".NetworkPolicy.spec.ingress[1].ports", want: `[{"port":8848},{"port":9848}]`},
 	"networkPolicy.from":    {value: `[{"namespaceSelector":{}}]`, filter: ".NetworkPolicy.spec.ingress[1].from", requires: withPolicy},

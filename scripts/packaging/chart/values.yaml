@@ -74,6 +74,23 @@ dashboard:
   # Labels that the sidecar selects dashboards by. If empty, the label is grafana_dashboard: "1".
   labels: {}
 
+# Register the ready endpoints of Kubernetes Services that have the label pharos.sync=true.
+sync:
+  enabled: false
+  # Kubernetes namespaces to watch, or ["*"] for all. Defaults to the release's namespace.
+  # Anyone who can edit a Service there can add instances to any service in the group.
+  namespaces: []
+  # Pharos namespace ID and group of the instances.
+  registryNamespace: public
+  group: DEFAULT_GROUP
+  # Name of a Secret with a Pharos token in the key "token". If empty, an init container uses admin-password to create one.
+  existingSecret: ""
+  # Name of a Secret with the CA of the Pharos servers in the key ca.crt, if probeScheme is HTTPS.
+  caSecret: ""
+  resources:
+    requests: {cpu: 10m, memory: 64Mi}
+    limits: {memory: 256Mi}
+
 # Maintenance mode runs the commands that require a stopped server:
 # storage restore, storage migrate, storage reset-password and recover.
 maintenance:

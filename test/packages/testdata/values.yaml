@@ -17,6 +17,7 @@ podSecurityContext: {runAsUser: null, runAsGroup: null, fsGroup: null}
 backup: {size: 1Gi, className: shared}
 ingress: {enabled: true, host: pharos.test, className: nginx, tlsSecret: tls, annotations: {a: b}}
 dashboard: {enabled: true}
+sync: {enabled: true, namespaces: ["*"], existingSecret: token, caSecret: tls}
 podLabels: {a: b}
 podAnnotations: {a: b}
 priorityClassName: system-cluster-critical

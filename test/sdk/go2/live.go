@@ -117,7 +117,7 @@ func own(svc string, port uint64) vo.RegisterInstanceParam {
 func (a *application) tell(svc string, all []model.Instance) {
 	hosts := []map[string]any{}
 	for _, one := range all {
-		hosts = append(hosts, map[string]any{"port": one.Port, "weight": one.Weight, "enabled": one.Enable, "healthy": one.Healthy})
+		hosts = append(hosts, map[string]any{"ip": one.Ip, "port": one.Port, "weight": one.Weight, "enabled": one.Enable, "healthy": one.Healthy})
 	}
 	a.say(map[string]any{"service": svc, "hosts": hosts})
 }

@@ -27,6 +27,12 @@ app.kubernetes.io/name: pharos
 app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- end }}
 
+{{/* The sync's pod must not match pharos.selector, or the Services would send requests to it. */}}
+{{- define "pharos.syncSelector" -}}
+app.kubernetes.io/name: pharos-sync
+app.kubernetes.io/instance: {{ quote .Release.Name }}
+{{- end }}
+
 {{- define "pharos.metadata" -}}
 {{ include "pharos.metadataWith" (list . dict) }}
 {{- end }}

@@ -67,17 +67,32 @@ annotations: {{ toJson .Values.podAnnotations }}
 {{- end }}
 {{- end }}
 
-{{- define "pharos.container" -}}
+{{- define "pharos.baseContainer" -}}
 image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
 imagePullPolicy: {{ .Values.image.pullPolicy }}
-{{- with .Values.envFrom }}
-envFrom: {{ toJson . }}
-{{- end }}
-resources: {{ toJson .Values.resources }}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
+{{- end }}
+
+{{- define "pharos.syncContainer" -}}
+{{ include "pharos.baseContainer" . }}
+resources: {{ .Values.sync.resources | default dict | toJson }}
+volumeMounts:
+  - {name: config, mountPath: /sync/config}
+  - {name: token, mountPath: /sync/token}
+  {{- if .Values.sync.caSecret }}
+  - {name: ca, mountPath: /sync/ca}
+  {{- end }}
+{{- end }}
+
+{{- define "pharos.container" -}}
+{{ include "pharos.baseContainer" . }}
+{{- with .Values.envFrom }}
+envFrom: {{ toJson . }}
+{{- end }}
+resources: {{ toJson .Values.resources }}
 volumeMounts:
   - {name: data, mountPath: /home/nacos/data}
   {{- if include "pharos.backupClaim" . }}

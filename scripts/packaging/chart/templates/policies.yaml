@@ -30,6 +30,11 @@ spec:
         - {port: 5353}
         - {port: 5353, protocol: UDP}
         {{- end }}
+    {{- if (.Values.sync | default dict).enabled }}
+    - from:
+        - podSelector: {matchLabels: {{ include "pharos.syncSelector" . | fromYaml | toJson }}}
+      ports: [{port: 8848}]
+    {{- end }}
   egress:
     - to:
         - podSelector: {{ $nodes }}

@@ -1,0 +1,129 @@
+package kubesync
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/textfile"
+)
+
+const (
+	connectTimeout = 5 * time.Second
+	maxFileBytes   = 1 << 20
+	maxErrorBytes  = 4 << 10
+	maxBodyBytes   = 256 << 20
+)
+
+// API is a Kubernetes API server.
+type API struct {
+	Server, TokenFile, CAFile string
+
+	Dial func(ctx context.Context, network, address string) (net.Conn, error) // nil means TCP
+}
+
+// Credentials reads the token and the CA certificates.
+func (a API) Credentials(ctx context.Context) (token string, roots *x509.CertPool, err error) {
+	if token, err = textfile.Read(ctx, a.TokenFile, maxFileBytes); err != nil {
+		return "", nil, fmt.Errorf("kubernetes.tokenFile: %w", err)
+	}
+	pem, err := textfile.Read(ctx, a.CAFile, maxFileBytes)
+	if err != nil {
+		return "", nil, fmt.Errorf("kubernetes.caFile: %w", err)
+	}
+	if roots = x509.NewCertPool(); !roots.AppendCertsFromPEM([]byte(pem)) {
+		return "", nil, errors.New("kubernetes.caFile: no PEM certificate found")
+	}
+	return strings.TrimSpace(token), roots, nil
+}
+
+// get passes the body of a successful response to read. ctx must have a deadline. Requests are
+// rare, so each one rereads the credentials, which Kubernetes rotates, and opens its own connection,
+// because an earlier connection may be dead. Redirects are not followed.
+func (a API) get(ctx context.Context, path string, query url.Values, accept string, read func(io.Reader) error) error {
+	token, roots, err := a.Credentials(ctx)
+	if err != nil {
+		return err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(a.Server, "/")+path+"?"+query.Encode(), http.NoBody)
+	if err != nil {
+		return err
+	}
+	req.Header = http.Header{"Authorization": {"Bearer " + token}, "Accept": {accept}, "User-Agent": {"pharos-agent"}}
+	t := &http.Transport{
+		DialContext: a.Dial, DisableKeepAlives: true, TLSHandshakeTimeout: connectTimeout,
+		TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
+	}
+	if a.Dial == nil {
+		t.DialContext = (&net.Dialer{Timeout: connectTimeout}).DialContext
+	}
+	resp, err := t.RoundTrip(req)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	if resp.StatusCode != http.StatusOK {
+		var status struct{ Message string }
+		_ = json.NewDecoder(io.LimitReader(resp.Body, maxErrorBytes)).Decode(&status) // a proxy may not send JSON
+		return fmt.Errorf("the API server responded with %s: %s", resp.Status, status.Message)
+	}
+	return read(io.LimitReader(resp.Body, maxBodyBytes))
+}
+
+// object holds the fields that the sync uses from a Service, an EndpointSlice or a pod.
+type object struct {
+	Metadata struct {
+		Namespace, Name, ResourceVersion string
+
+		Labels      labels
+		Annotations struct {
+			Service string `json:"pharos.service"`
+			Port    string `json:"pharos.port"`
+		}
+	}
+	Spec struct { // of a Service
+		IPFamilies []string
+		Ports      []port
+	}
+
+	// The fields of an EndpointSlice.
+	AddressType string
+	Ports       []port
+	Endpoints   []endpoint
+}
+
+func (o *object) key() string { return o.Metadata.Namespace + "/" + o.Metadata.Name }
+
+type port struct {
+	Name, Protocol string
+	Port           uint16
+}
+
+type endpoint struct {
+	Addresses  []string
+	Conditions struct{ Ready *bool } // nil means ready
+	TargetRef  struct{ Kind, Name string }
+}
+
+// labels is an undecoded JSON object, which is smaller than a map and can be a map key.
+type labels string
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (l *labels) UnmarshalJSON(b []byte) error {
+	*l = labels(b)
+	return nil
+}
+
+func (l *labels) decode() (all map[string]string) {
+	_ = json.Unmarshal([]byte(*l), &all) // fails if the object has no labels
+	return all
+}

@@ -1,0 +1,166 @@
+package kubesync
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"net/netip"
+	"sync/atomic"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+)
+
+const (
+	leaseDuration = time.Hour        // how long the servers keep an instance that is not renewed
+	renewInterval = 10 * time.Minute // maximum time between two renewals
+	checkInterval = 15 * time.Second // maximum time between two comparisons with the registry
+
+	// handoverDelay postpones the removal of a service's last instances. Their replacements may
+	// arrive in another EndpointSlice, and must reach every Pharos node first.
+	handoverDelay = time.Second
+)
+
+// worker keeps the instances of one service in line with its target.
+type worker struct {
+	registry *registry
+	service  string
+	target   atomic.Pointer[target]
+	changed  chan struct{}
+
+	// written holds the registrations of this process. The registry's list cannot replace it,
+	// because that list includes operators' overrides and may lack the latest writes.
+	written    map[netip.AddrPort]registration
+	emptySince time.Time // when the service was found to have only outdated instances
+}
+
+type registration struct {
+	metadata       string
+	added, renewAt time.Time
+}
+
+func newWorker(r *registry, service string, t *target) *worker {
+	w := &worker{registry: r, service: service, changed: make(chan struct{}, 1), written: map[netip.AddrPort]registration{}}
+	w.target.Store(t)
+	return w
+}
+
+func (w *worker) setTarget(t *target) {
+	if !w.target.Swap(t).equal(t) {
+		signal(w.changed)
+	}
+}
+
+// jitter returns a duration between d/2 and d.
+func jitter(d time.Duration) time.Duration {
+	return d/2 + rand.N(d/2) //nolint:gosec // spreads requests over time
+}
+
+// run returns when ctx is canceled, or when both the Service and its instances are gone.
+func (w *worker) run(ctx context.Context, report func(context.Context, error) bool) {
+	for backoff := retryDelay; ctx.Err() == nil; {
+		t := w.target.Load()
+		next, err := w.reconcile(ctx, t)
+		switch {
+		case !report(ctx, err):
+			next, backoff = cmp.Or(next, backoff), min(2*backoff, checkInterval)
+		case !t.selected && len(w.written) == 0:
+			return
+		default:
+			next, backoff = cmp.Or(next, jitter(checkInterval)), retryDelay
+		}
+		select {
+		case <-ctx.Done():
+		case <-w.changed:
+		case <-time.After(next):
+		}
+	}
+}
+
+// reconcile registers the wanted instances, and then removes the outdated ones. If a removal must
+// wait, it returns the delay.
+func (w *worker) reconcile(ctx context.Context, t *target) (time.Duration, error) {
+	own, foreign, err := w.registry.list(ctx, w.service)
+	if err != nil {
+		return 0, err
+	}
+	wanted := w.wantedInstances(t, own, foreign)
+	var rejected error
+	for at, metadata := range wanted {
+		err := w.ensure(ctx, at, metadata, own[at].Healthy)
+		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusBadRequest {
+			rejected = err // a retry will not help, so this must not block the other instances
+		} else if err != nil {
+			return 0, err
+		}
+	}
+	outdated := map[netip.AddrPort]bool{}
+	for at := range own {
+		outdated[at] = true
+	}
+	for at := range w.written {
+		outdated[at] = true
+	}
+	maps.DeleteFunc(outdated, func(at netip.AddrPort, _ bool) bool { return wanted[at] != "" })
+	if delay := w.removalDelay(wanted); t.selected && len(outdated) > 0 && delay > 0 {
+		return delay, rejected
+	}
+	for at := range outdated {
+		if err := w.registry.deregister(ctx, w.service, at); err != nil {
+			return 0, err
+		}
+		delete(w.written, at)
+	}
+	return 0, rejected
+}
+
+// wantedInstances returns the target's instances and those that it retains, except at addresses
+// that another client has registered. It also forgets the registrations at those addresses.
+func (w *worker) wantedInstances(t *target, own map[netip.AddrPort]instance, foreign map[netip.AddrPort]bool) map[netip.AddrPort]string {
+	wanted := map[netip.AddrPort]string{}
+	for at, in := range own {
+		if t.retains(at, in.Metadata) {
+			wanted[at] = cmp.Or(w.written[at].metadata, encode(in.Metadata))
+		}
+	}
+	maps.Copy(wanted, t.instances)
+	for at := range foreign {
+		delete(wanted, at)
+		delete(w.written, at)
+	}
+	return wanted
+}
+
+// ensure registers an instance if it is missing, has changed or is due for renewal.
+func (w *worker) ensure(ctx context.Context, at netip.AddrPort, metadata string, listed bool) error {
+	old := w.written[at]
+	if listed && old.metadata == metadata && time.Now().Before(old.renewAt) {
+		return nil
+	}
+	if err := w.registry.register(ctx, w.service, at, metadata); err != nil {
+		return err
+	}
+	now := time.Now()
+	w.written[at] = registration{metadata: metadata, added: cmp.Or(old.added, now), renewAt: now.Add(jitter(renewInterval))}
+	return nil
+}
+
+// removalDelay returns the time until a wanted instance has been registered for handoverDelay. If
+// none is registered, it returns the time until that has been the case for handoverDelay.
+func (w *worker) removalDelay(wanted map[netip.AddrPort]string) time.Duration {
+	var oldest time.Time
+	for at, r := range w.written {
+		if wanted[at] != "" && (oldest.IsZero() || r.added.Before(oldest)) {
+			oldest = r.added
+		}
+	}
+	if !oldest.IsZero() {
+		w.emptySince = time.Time{}
+		return handoverDelay - time.Since(oldest)
+	}
+	w.emptySince = cmp.Or(w.emptySince, time.Now())
+	return handoverDelay - time.Since(w.emptySince)
+}
