@@ -82,7 +82,11 @@ func (k *fakeKubernetes) set(name string, hosts ...int) {
 	k.emit("MODIFIED", "endpointslices", name, `"ports": [{"port": 80}], "endpoints": [`+strings.Join(endpoints, ",")+`]`)
 }
 
-func (k *fakeKubernetes) remove(name string) { k.emit("DELETED", "services", name, `"spec": {}`) }
+// remove deletes a Service, and then its EndpointSlice, as the garbage collector does.
+func (k *fakeKubernetes) remove(name string) {
+	k.emit("DELETED", "services", name, `"spec": {}`)
+	k.emit("DELETED", "endpointslices", name, `"endpoints": []`)
+}
 
 func (k *fakeKubernetes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	k.mu.Lock()

@@ -105,7 +105,8 @@ func TestServiceSync(t *testing.T) {
 	step("kubectl scale deployment web --replicas 1", 1)
 	step(`kubectl patch deployment web -p '{"spec":{"template":{"metadata":{"labels":{"version":"v2"}}}}}'`, 1)
 	awaitVersion("v2")
-	step("kubectl rollout restart deployment pharos-sync; kubectl rollout status deployment pharos-sync --timeout 5m", 1)
+	// The new value replaces the agent's pod, its token and its Role.
+	step(`helm upgrade pharos pharos-$VERSION.tgz --reuse-values --set 'sync.namespaces={*}'; kubectl rollout status deployment pharos-sync --timeout 5m`, 1)
 	sh.await("grep 'Services listed' " + agentLog)
 	restartAPIServer(sh)
 	step("kubectl scale deployment web --replicas 2", 2)
