@@ -9,6 +9,7 @@ import { drafts } from './en/drafts';
 import { flow } from './en/flow';
 import { byKey } from './en/keys';
 import { lint } from './en/lint';
+import { mcp } from './en/mcp';
 import { naming } from './en/naming';
 import { preview } from './en/preview';
 import { reliability } from './en/reliability';
@@ -27,6 +28,7 @@ export const en = {
   ...shell,
   ...configs,
   ...naming,
+  ...mcp,
   ...backups,
   ...cards,
   ...dns,

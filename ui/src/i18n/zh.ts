@@ -10,6 +10,7 @@ import { drafts } from './zh/drafts';
 import { flow } from './zh/flow';
 import { byKey } from './zh/keys';
 import { lint } from './zh/lint';
+import { mcp } from './zh/mcp';
 import { naming } from './zh/naming';
 import { preview } from './zh/preview';
 import { reliability } from './zh/reliability';
@@ -28,6 +29,7 @@ export const zh: Dictionary = {
   ...shell,
   ...configs,
   ...naming,
+  ...mcp,
   ...backups,
   ...cards,
   ...dns,

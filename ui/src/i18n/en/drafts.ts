@@ -13,7 +13,8 @@ export const drafts = {
     approversHint: 'Users, groups (GROUP_name) or teams (team:name).',
     anyWriter: 'Anyone with write permission',
     exempt: 'Configs exempt from approval',
-    exemptHint: 'GROUP/NAME patterns, separated by commas. Use * as a wildcard. Add “dubbo” if Dubbo stores its metadata in this namespace.',
+    exemptHint:
+      'GROUP/NAME patterns, separated by commas. Use * as a wildcard. Add “dubbo” if Dubbo stores its metadata in this namespace, and “mcp” if MCP servers register in it.',
     closedToo: 'Include closed',
     none: 'No open change requests',
     noneText: 'When a namespace requires approval, submitted changes appear here.',

@@ -15,7 +15,7 @@ export const drafts: Pick<Dictionary, 'drafts'> = {
     approversHint: '用户、用户组（GROUP_名称）或团队（team:名称）。',
     anyWriter: '所有有写权限的用户',
     exempt: '免审批的配置',
-    exemptHint: '格式为 分组/名称，* 表示任意文本，以逗号分隔。若 Dubbo 在此存放元数据，请加上“dubbo”。',
+    exemptHint: '格式为 分组/名称，* 表示任意文本，以逗号分隔。若 Dubbo 在此存放元数据，请加上“dubbo”；若 MCP 服务在此注册，请加上“mcp”。',
     closedToo: '同时显示已关闭的变更申请',
     none: '没有待审批的变更申请',
     noneText: '要求审批时，编辑器会把变更提交到这里。',

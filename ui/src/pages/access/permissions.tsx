@@ -101,6 +101,7 @@ function GrantForm({ onClose }: { onClose: () => void }) {
               <option value="config">{t.samples.config}</option>
               <option value="naming">{t.samples.service}</option>
               <option value="discovery">{t.access.discovery}</option>
+              <option value="ai">{t.mcp.kind}</option>
               <option value="reveal">{t.secrets.kind}</option>
             </Select>
           )}

@@ -30,16 +30,24 @@ function permissionOf(line: string): Permission {
   return { resource: line.slice(0, at), action: line.slice(at + 1) };
 }
 
-/** Shows a request that uses the token: it looks up a service, or lists the configs of a namespace. */
-function Example({ secret, ns, services }: { secret: string; ns: string; services: boolean }) {
+// The example request for each kind of resource, without the namespace ID.
+const examples = {
+  configs: 'v3/admin/cs/config/list?namespaceId=',
+  services: 'v1/ns/instance/list?serviceName=orders&namespaceId=',
+  mcp: 'v3/admin/ai/mcp/list?namespaceId=',
+};
+
+type Kind = keyof typeof examples;
+
+/** Shows a request that uses the token. */
+function Example({ secret, ns, kind }: { secret: string; ns: string; kind: Kind }) {
   const words = useT().tokens;
   const subject = { namespaceId: ns, groupName: 'DEFAULT_GROUP', dataId: 'application.yaml' };
   const samples = useQuery({ queryKey: ['samples', subject], queryFn: () => getSamples(subject), staleTime: 60_000 }).data;
   // The server knows the port and the context path of its API. They can differ from the console's.
   const server = /'(https?:[^'\s]+?)\/v1\/cs\/configs/.exec(samples?.find((one) => one.language === 'bash')?.code ?? '')?.[1];
   if (!server) return null;
-  const id = encodeURIComponent(ns);
-  const path = services ? `v1/ns/instance/list?namespaceId=${id}&serviceName=orders` : `v3/admin/cs/config/list?namespaceId=${id}`;
+  const path = examples[kind] + encodeURIComponent(ns);
   const code = [
     `export PHAROS_SERVER='${server}'`,
     `export PHAROS_PASSWORD='${secret}'`,
@@ -52,11 +60,11 @@ function Example({ secret, ns, services }: { secret: string; ns: string; service
 interface SecretProps {
   token: Token & { secret: string };
   ns: string;
-  services: boolean;
+  kind: Kind;
   onClose: () => void;
 }
 
-function Secret({ token: { name, secret, warnings }, ns, services, onClose }: SecretProps) {
+function Secret({ token: { name, secret, warnings }, ns, kind, onClose }: SecretProps) {
   const t = useT();
   return (
     <Dialog
@@ -77,7 +85,7 @@ function Secret({ token: { name, secret, warnings }, ns, services, onClose }: Se
     >
       <code className="block rounded-lg bg-sunken p-3 font-mono text-sm wrap-anywhere select-all">{secret}</code>
       <p className="text-sm text-fg-2">{t.tokens.use}</p>
-      <Example secret={secret} ns={ns} services={services} />
+      <Example secret={secret} ns={ns} kind={kind} />
       {warnings?.map((warning) => (
         <NeverMatches key={warning} warning={warning} />
       ))}
@@ -98,11 +106,13 @@ export function TokenForm({ onClose }: { onClose: () => void }) {
   const lifetimes = limited ? [...usualLifetimes.filter((one) => one < limit), limit] : usualLifetimes;
   const lifetimeText = (seconds: number) =>
     seconds % day === 0 ? words.days(seconds / day) : seconds % 3600 === 0 ? words.hours(seconds / 3600) : words.seconds(seconds);
-  const { draft, edited, line, choice } = useDraft({ name: '', lifetime: String(Math.min(90 * day, limit)), ns: here, configs: 'r', services: '' });
+  const { draft, edited, line, choice } = useDraft({ name: '', lifetime: String(Math.min(90 * day, limit)), ns: here, configs: 'r', services: '', mcp: '' });
   const [admin, setAdmin] = useState(false);
   const [further, setFurther] = useState('');
   const name = draft.name.trim();
-  const chosen = [draft.configs && `config/*=${draft.configs}`, onServices[draft.services]].filter(Boolean).map((right) => `${draft.ns}:*:${right}`);
+  const chosen = [draft.configs && `config/*=${draft.configs}`, onServices[draft.services], draft.mcp && `ai/*=${draft.mcp}`]
+    .filter(Boolean)
+    .map((right) => `${draft.ns}:*:${right}`);
   const lines = admin
     ? []
     : [
@@ -114,8 +124,8 @@ export function TokenForm({ onClose }: { onClose: () => void }) {
       ];
   const odd = lines.find((one) => !isPermission(one));
   const act = useAct({ run: () => createToken(name, draft.lifetime, admin, lines.map(permissionOf)), stale: [tokensQuery.queryKey], fail: () => true });
-  if (act.data)
-    return <Secret token={act.data} ns={draft.ns} services={!modules.config || (!admin && !draft.configs && Boolean(draft.services))} onClose={onClose} />;
+  const granted = (['configs', 'services', 'mcp'] as const).find((kind) => admin || draft[kind]) ?? 'configs';
+  if (act.data) return <Secret token={act.data} ns={draft.ns} kind={modules.config ? granted : 'services'} onClose={onClose} />;
   const why = (!name && words.nameMissing) || (!admin && !lines.length && words.scopeMissing) || (odd && words.badLine(odd));
   return (
     <FormDialog
@@ -136,10 +146,11 @@ export function TokenForm({ onClose }: { onClose: () => void }) {
       {me.admin && <Checkbox checked={admin} onChange={setAdmin} label={words.admin} />}
       {!admin && (
         <>
-          {choice('ns', t.common.namespace, namespaces)}
           <div className="grid gap-3 sm:grid-cols-2">
+            {choice('ns', t.common.namespace, namespaces)}
             {choice('configs', t.nav.configs, words.configs)}
             {choice('services', t.nav.services, words.services)}
+            {choice('mcp', t.mcp.servers, words.configs)}
           </div>
           <Field label={words.further} hint={words.furtherHint}>
             {(props) => <Area {...props} rows={2} className="font-mono" value={further} onChange={(event) => setFurther(event.target.value)} />}

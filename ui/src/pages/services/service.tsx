@@ -27,6 +27,7 @@ import { ClustersTab } from './clusters';
 import { Fold, tabOf } from './fold';
 import { isOffline, Protected, ProtectedStrip, StateOf } from './health';
 import { InstanceTable } from './instancetable';
+import { useMcpTab } from './mcp';
 import { Problems } from './problems';
 import { ServiceForm } from './serviceform';
 import { SummaryTab } from './summary';
@@ -104,16 +105,18 @@ function Body({ service, row }: { service: ServiceDetail | undefined; row: Servi
   });
   const refused = !may(me, ns, 'naming', 'w') && t.configs.mayNot;
   const titles = t.summary.tabs;
+  const mcp = useMcpTab();
   const tabs = [
     { key: 'instances', title: titles.instances, content: () => <InstancesTab service={service} why={refused} /> },
     { key: 'summary', title: titles.summary, content: () => <SummaryTab service={service} why={refused} /> },
     { key: 'callers', title: titles.callers, content: () => <CallersTab why={refused} /> },
     { key: 'traffic', title: titles.traffic, content: () => <TrafficTab why={refused} /> },
     { key: 'changes', title: titles.changes, content: () => <ChangesTab /> },
+    ...(mcp ? [mcp] : []),
   ];
   // A service that has only a catalog entry has no instances to show.
   const [firstTab] = useState(service || row?.expected ? 'instances' : 'summary');
-  const tab = tabOf(search.tab ?? firstTab);
+  const tab = mcp && search.tab === mcp.key ? mcp.key : tabOf(search.tab ?? firstTab);
   const absent = !service && t.summary.unregisteredText;
   return (
     <>
