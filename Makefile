@@ -124,7 +124,7 @@ test-long: workflows coredns h2spec ## run the extended tests: more storage type
 	scripts/bench/run -release= -seconds 1 -rounds 1 -n 200 production goals
 	$(MAKE) e2e
 	$(MAKE) integrations PRODUCTS=ci
-	$(MAKE) integrations PRODUCTS=parsers
+	$(MAKE) integrations PRODUCTS=parsers,java-ai,mcp-wrapper,mcp-router
 	$(MAKE) integrations-prepare PRODUCTS=rules-sentinel
 	$(MAKE) e2e-ui FILES=2
 	$(MAKE) sso-dex

@@ -3,9 +3,10 @@
 import itertools
 import json
 import os
+import socket
 import sys
 from pathlib import Path
-from subprocess import PIPE, Popen
+from subprocess import DEVNULL, PIPE, Popen
 
 import harness as h
 
@@ -22,22 +23,49 @@ def call(method, **params):
     return json.loads(router.stdout.readline())["result"]
 
 
-def tools():
-    h.equal({t["name"] for t in call("tools/list")["tools"]}, {"search_mcp_server", "add_mcp_server", "use_tool"})
+def tool(name, **arguments):
+    return call("tools/call", name=name, arguments=arguments)["content"][0]["text"]
 
 
-def refusals():
-    return sum("/ai/mcp/list" in line and "not supported" in line for line in LOG.read_text().splitlines())
+def logged(text):
+    return LOG.read_text().count(text)
 
 
-def refused():
-    before = refusals()
-    h.becomes(lambda: refusals() > before, True)
+def search():
+    # Wait for a refresh, because the router keeps its cache when a request fails.
+    def refreshes():
+        return logged("from nacos, size: ") - logged("from nacos, size: 0")
+
+    before = refreshes()
+    h.becomes(lambda: refreshes() > before, True)
+    h.becomes(lambda: f'"{h.NAME}"' in tool("search_mcp_server", task_description="forecast", key_words="weather"), True)
+
+
+def add():
+    """The router writes the tools of an added server back to the registry, and only logs the result."""
+    updated = f"Update mcp tools, name: {h.NAME}, result: True"
+    before = logged(updated)
+    result = tool("add_mcp_server", mcp_server_name=h.NAME)
+    assert "forecast" in result, result
+    h.equal(logged(updated), before + 1)
+
+
+def use():
+    result = tool("use_tool", mcp_server_name=h.NAME, mcp_tool_name="forecast", params='{"city": "Hangzhou"}')
+    assert "Sunny in Hangzhou" in result, result
+
+
+def listening():
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", h.PORT)) == 0
 
 
 h.versions("nacos-mcp-router")
+weather = Popen(["./run", "wrapper", "mcp_weather.py", str(h.PORT)], stdin=DEVNULL, stdout=sys.stderr)
+h.becomes(listening, True)
+# The proxy port is closed, which keeps the router from downloading a model for semantic search.
 router = Popen([sys.executable, "-m", "nacos_mcp_router"], stdin=PIPE, stdout=PIPE, text=True,
-               cwd=h.WORK, env={**os.environ, "UPDATE_INTERVAL": "10"})
+               cwd=h.WORK, env={**os.environ, "UPDATE_INTERVAL": "10", "https_proxy": f"http://127.0.0.1:{h.PORT + 1}"})
 call("initialize", protocolVersion="2024-11-05", capabilities={}, clientInfo={"name": h.NAME, "version": "1"})
 send(method="notifications/initialized")
-h.serve({"lists its own tools": tools, 'logs "not supported"': refused})
+h.serve({"keyword search": search, "add a server and update its tools": add, "tool call": use})

@@ -11,6 +11,7 @@
     <module>poms/client2.xml</module>
     <module>poms/client3.xml</module>
     <module>poms/maintainer.xml</module>
+    <module>poms/mcp.xml</module>
     <module>poms/spring.xml</module>
     <module>poms/dubbo.xml</module>
     <module>poms/sentinel.xml</module>

@@ -27,10 +27,11 @@ function GrantForm({ onClose }: { onClose: () => void }) {
   const { data: namespaces = [] } = useNamespaces();
   const [role, setRole] = useState('');
   const [ns, setNs] = useState('public');
-  const [group, setGroup] = useState(star);
+  const [typedGroup, setGroup] = useState(star);
   const [kind, setKind] = useState(star);
   const [name, setName] = useState(star);
   const [action, setAction] = useState('r');
+  const group = kind === 'ai' ? star : typedGroup; // MCP servers have no group of their own
   const what = kind === star ? star : `${kind}/${name || star}`;
   const resource = `${ns}:${group || star}:${what}`;
   const act = useAct({
@@ -92,7 +93,7 @@ function GrantForm({ onClose }: { onClose: () => void }) {
           )}
         </Field>
         <Field label={t.common.group} hint={t.access.starText}>
-          {(props) => <Input {...props} value={group} onChange={(event) => setGroup(event.target.value)} />}
+          {(props) => <Input {...props} disabled={kind === 'ai'} value={group} onChange={(event) => setGroup(event.target.value)} />}
         </Field>
         <Field label={t.access.kind} hint={kind === 'discovery' && t.access.discoveryText}>
           {(props) => (

@@ -113,8 +113,8 @@ function McpTab({ server }: { server: McpServer }) {
 export function useMcpTab() {
   const t = useT();
   const { ns, group, name } = usePath();
-  // Dubbo names such as providers:Greeter::group have a third colon.
-  const [, mcpName = '', version = ''] = /^([^:]+)::([^:]+)$/.exec(name) ?? [];
+  // Only valid MCP names match, which excludes Dubbo names such as providers:Greeter::group.
+  const [, mcpName = '', version = ''] = /^([\w./-]{1,128})::([\w:.-]+)$/.exec(name) ?? [];
   const query = useQuery({ ...mcpServerQuery(ns, mcpName, version), enabled: Boolean(mcpName) });
   const backend = query.data?.remoteServerConfig?.serviceRef;
   const unrelated = query.data !== undefined && (backend?.groupName !== group || backend.serviceName !== name);

@@ -2,6 +2,7 @@ package check;
 
 import static check.Driver.*;
 
+import com.alibaba.nacos.api.ai.model.mcp.McpEndpointSpec;
 import com.alibaba.nacos.maintainer.client.ai.AiMaintainerFactory;
 import com.alibaba.nacos.maintainer.client.ai.AiMaintainerService;
 import com.alibaba.nacos.maintainer.client.config.ConfigMaintainerFactory;
@@ -38,7 +39,8 @@ public final class Maintainer {
     check("server state", this::state);
     check("operations", this::operations);
     check("plugins refused", this::plugins);
-    check("AI refused", this::ai);
+    check("MCP servers", this::mcpServers);
+    check("other AI methods rejected", this::ai);
   }
 
   static <T, F> List<F> each(Collection<T> items, Function<T, F> field) {
@@ -85,9 +87,28 @@ public final class Maintainer {
     refused("updatePluginConfig", "not supported", () -> core.updatePluginConfig("auth", "nacos", Map.of(), true));
   }
 
+  private void mcpServers() throws Exception {
+    String local = fresh("local");
+    String id = ai.createLocalMcpServer(local, "1.0.0");
+    var server = ai.getMcpServerDetail(local, "1.0.0");
+    expect("getMcpServerDetail", id, server.getId());
+    server.getVersionDetail().setVersion("2.0.0");
+    expect("updateMcpServer", true, ai.updateMcpServer(local, server, null, null));
+    expect("listMcpServer", List.of("2.0.0"), each(ai.listMcpServer(local, 1, 10).getPageItems(), s -> s.getVersion()));
+
+    String remote = fresh("remote");
+    var endpoint = new McpEndpointSpec();
+    endpoint.setType("DIRECT");
+    endpoint.setData(Map.of("address", HOST, "port", "" + PORT));
+    ai.createRemoteMcpServer(remote, "1.0.0", "mcp-sse", endpoint);
+    until("endpoints", List.of(PORT), () -> each(ai.getMcpServerDetail(remote, "1.0.0").getBackendEndpoints(), e -> e.getPort()));
+    expect("searchMcpServer", 2, ai.searchMcpServer(NAME).getTotalCount());
+
+    expect("deleteMcpServer", true, ai.deleteMcpServer(local) && ai.deleteMcpServer(remote));
+    expect("searchMcpServer after deletion", 0, ai.searchMcpServer(NAME).getTotalCount());
+  }
+
   private void ai() throws Exception {
-    refused("listMcpServer", "not supported", ai::listMcpServer);
-    refused("createLocalMcpServer", "not supported", () -> ai.createLocalMcpServer(NAME, "1.0.0"));
     refused("listAgentCards", "not supported", ai::listAgentCards);
     refused("listPrompts", "not supported", () -> ai.prompt().listPrompts("", 1, 10));
     refused("listSkills", "not supported", () -> ai.skill().listSkills("", 1, 10));

@@ -1,0 +1,23 @@
+"""mcp_weather.py PORT runs an MCP server that registers itself as NAME through nacos-mcp-wrapper-python."""
+
+import sys
+
+from nacos_mcp_wrapper.server.nacos_mcp import NacosMCP
+from nacos_mcp_wrapper.server.nacos_settings import NacosSettings
+
+import harness as h
+
+port = int(sys.argv[1])
+settings = NacosSettings(SERVER_ADDR=h.ADDR, USERNAME=h.USER, PASSWORD=h.PASSWORD, SERVICE_IP="127.0.0.1")
+server = NacosMCP(h.NAME, version="1.0.0", instructions="Weather forecasts", nacos_settings=settings,
+                  port=port, stateless_http=True, json_response=True)
+
+
+@server.tool()
+def forecast(city: str) -> str:
+    """Returns the forecast for a city."""
+    return f"Sunny in {city}, from port {port}"
+
+
+h.versions("nacos-mcp-wrapper-python", "nacos-sdk-python")
+server.run("streamable-http")
