@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"strings"
+
+	"github.com/pharos-registry/pharos/service/auth"
 )
 
 // consoleMode returns the configured mode of the console API.
@@ -27,7 +29,7 @@ func (g *Guard) configuredMode(r *Route) Mode {
 		return g.strictestMode()
 	case api == "console":
 		return g.consoleMode()
-	case r.Session != Ignored:
+	case r.Session != Ignored && r.Access.Resource != auth.AI: // applications use the MCP routes, as in Nacos
 		return g.strictestMode()
 	default:
 		return g.opts.Management

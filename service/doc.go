@@ -62,6 +62,7 @@
 //	  alarm        alarms and their conditions
 //	  notify       notifications to receivers
 //	  team         teams: a role with its users, permissions and receivers
+//	  internal/mcp the MCP registry
 //	  servicedoc   deprecated: see doctable
 //
 //	operations: base naming config dns cluster governance
@@ -76,7 +77,7 @@
 //
 //	views: base naming config dns cluster governance operations
 //	  live         the overview, search and live updates
-//	  catalog      queries for the console's tables
+//	  catalog      queries for the console's tables, and access to the MCP registry
 //	  fleet        clients, by application and address, and their rate limit
 //	  timeline     change history and undo
 //	  bulk         bulk operations

@@ -32,7 +32,7 @@ func draftCommands() []*Command {
 		{Name: "change-request withdraw", Args: "ID", Summary: "Withdraw your own change request", Run: decisionHandler("withdraw", "withdrawn"), Flags: comment},
 		{Name: "change-request require", Args: "NAMESPACE", Summary: "Require approval for config changes in a namespace", Run: setApprovalPolicy, Flags: func(f *flag.FlagSet) {
 			f.String("approvers", "", "comma-separated `names` of the users, groups (GROUP_name) and teams (team:name) that can approve (default: everyone with write permission)")
-			f.String("exempt", "", "comma-separated GROUP/NAME `patterns` of configs that need no approval; the keyword dubbo exempts Dubbo metadata")
+			f.String("exempt", "", "comma-separated GROUP/NAME `patterns` of configs that need no approval; the keyword dubbo exempts Dubbo metadata, and mcp exempts MCP servers")
 		}},
 		{Name: "change-request lift", Args: "NAMESPACE", Summary: "Stop requiring approval in a namespace", Run: removeApprovalPolicy},
 		{Name: "change-request policies", Summary: "List the namespaces that require approval", Run: listApprovalPolicies},

@@ -75,7 +75,7 @@ func submitChangeRequest(ctx context.Context, c *Client, r request) error {
 type ReviewPolicy struct {
 	Namespace string   `json:"namespaceId"`
 	Approvers []string `json:"approvers,omitempty"`
-	Exempt    []string `json:"exempt,omitempty"` // configs that need no approval, as GROUP/NAME patterns or "dubbo"
+	Exempt    []string `json:"exempt,omitempty"` // configs that need no approval, as GROUP/NAME patterns, "dubbo" or "mcp"
 }
 
 // Drafts provides the change request calls.

@@ -192,7 +192,7 @@ func (p *preflight) describeLosses(ctx context.Context) (lines []string) {
 		lines = append(lines, "publishing configs, because the database user cannot write; grant it INSERT, UPDATE and DELETE")
 	}
 	if n, err := db.AIData(ctx); err == nil && n != (persistence.AIData{}) {
-		lines = append(lines, fmt.Sprintf("the AI registry (rows of ai_resource: %d; configs of MCP servers and agents: %d)", n.Resources, n.Configs))
+		lines = append(lines, fmt.Sprintf("the AI registry, except MCP servers (rows of ai_resource: %d; configs of agents: %d)", n.Resources, n.Configs))
 	}
 	if keys, _ := db.Aggregated(ctx); len(keys) > 0 { // the findings report an outage
 		lines = append(lines, fmt.Sprintf("updates to the parts of aggregated configs (configs: %d); their merged content is still served", len(keys)))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/card"
+	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/listeners"
@@ -28,7 +29,7 @@ const (
 )
 
 // governancePart holds the service catalog, usage tracking, config listeners, change requests,
-// rollouts, intentions, traffic rules and availability objectives.
+// rollouts, intentions, traffic rules, availability objectives and the MCP registry.
 type governancePart struct {
 	env     *env
 	store   *dataStore
@@ -43,6 +44,7 @@ type governancePart struct {
 	rules          *rules.Service
 	intentions     *intention.Service
 	sla            *sla.Service
+	mcp            *catalog.MCP // nil unless both naming and config are enabled
 }
 
 type governanceDeps struct {
@@ -69,6 +71,9 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 	}
 	if p.env.settings.Server.HasConfig() {
 		o.Config = p.deps.config
+	}
+	if p.env.settings.Server.HasNaming() && p.env.settings.Server.HasConfig() {
+		p.mcp = catalog.NewMCP(p.deps.config, p.deps.naming)
 	}
 	p.usage = usage.New(o)
 	p.listeners = listeners.NewWithNamer(p.deps.config, p.cluster.allNodes, p.deps.auth, p.usage.Namer)

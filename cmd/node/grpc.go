@@ -12,6 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/fuzzy"
 	"github.com/pharos-registry/pharos/service/intention"
@@ -48,13 +49,13 @@ type rpcDeps struct {
 	requests   *middleware.Metrics
 }
 
-func newRPC(e *env, store *dataStore, c *clusterPart, t *tlsPart, deps *rpcDeps) (*rpcPart, error) {
+func newRPC(e *env, store *dataStore, c *clusterPart, t *tlsPart, mcp *catalog.MCP, deps *rpcDeps) (*rpcPart, error) {
 	p := &rpcPart{env: e, store: store, cluster: c, deps: *deps}
-	return p, p.open(t)
+	return p, p.open(t, mcp)
 }
 
-// open builds the gRPC server and its handlers.
-func (p *rpcPart) open(t *tlsPart) error {
+// open builds the gRPC server and its handlers. mcp may be nil.
+func (p *rpcPart) open(t *tlsPart, mcp *catalog.MCP) error {
 	set := p.env.settings.GRPC
 	o := rpc.Options{
 		Naming: p.deps.naming, Hub: p.deps.hub, Stats: p.deps.pushStats, Guard: p.deps.guard, Audit: p.deps.audit, Log: p.env.log,
@@ -85,7 +86,11 @@ func (p *rpcPart) open(t *tlsPart) error {
 	var err error
 	p.configListeners = rpc.NewConfigs(p.deps.config, p.deps.guard, p.env.log)
 	watches, locks := p.openFuzzyWatches(), p.openLocks()
-	if p.server, err = rpc.New(o, slices.Concat(p.configListeners.Types(), watches.Types(), locks.Types())...); err != nil {
+	types := slices.Concat(p.configListeners.Types(), watches.Types(), locks.Types())
+	if mcp != nil {
+		types = append(types, rpc.MCPTypes(mcp)...)
+	}
+	if p.server, err = rpc.New(o, types...); err != nil {
 		return err
 	}
 	p.server.OnClosed(p.configListeners.Closed)

@@ -72,6 +72,9 @@ func (n *Node) openAPI() (err error) {
 func (n *Node) routes() [][]middleware.Route {
 	all := slices.Concat(n.accountRoutes(), n.namingRoutes(), n.configRoutes(), n.governanceRoutes(), n.operationsRoutes())
 	all = append(all, domains.Routes(n.dns.routeDeps))
+	if n.governance.mcp != nil {
+		all = append(all, system.MCPRoutes(n.governance.mcp, n.naming.intentions, n.masker))
+	}
 	return append(all, drafts.Routes(drafts.Deps{
 		Drafts: n.governance.changeRequests, Gate: n.config.approvalGate, Namespaces: n.operations.namespaces, Masker: n.masker,
 		Doctor: n.operations.diagnosisDeps.Doctor,

@@ -110,7 +110,7 @@ func (n *Node) build() (err error) {
 	if err = n.buildServices(ctx); err != nil {
 		return err
 	}
-	if n.rpc, err = newRPC(n.env, n.store, n.cluster, n.tls, &rpcDeps{
+	if n.rpc, err = newRPC(n.env, n.store, n.cluster, n.tls, n.governance.mcp, &rpcDeps{
 		auth: n.auth.service, guard: n.auth.guard, audit: n.auth.audit,
 		naming: n.naming.service, hub: n.naming.hub, pushStats: n.naming.pushStats,
 		intentions: n.naming.intentions, config: n.config.service, queries: n.queries, requests: n.requests,

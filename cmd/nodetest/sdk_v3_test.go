@@ -53,15 +53,15 @@ func TestAbilitiesByVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 1)
 		for _, c := range []struct{ setup, more, flag string }{
-			{`"clientVersion":"Nacos-Java-Client:v3.0.3","abilityTable":{}`, `,"fuzzyWatch":true,"lock":true`, `"allIps"`},
-			{`"clientVersion":"repackaged","abilityTable":{"lock":true}`, `,"fuzzyWatch":true,"lock":true`, `"allIps"`},
+			{`"clientVersion":"Nacos-Java-Client:v3.0.3","abilityTable":{}`, `,"fuzzyWatch":true,"lock":true,"mcp":true`, `"allIps"`},
+			{`"clientVersion":"repackaged","abilityTable":{"lock":true}`, `,"fuzzyWatch":true,"lock":true,"mcp":true`, `"allIps"`},
 			{`"clientVersion":"Nacos-Java-Client:v2.5.1","abilityTable":{}`, ``, `"allIPs"`},
 		} {
 			s, ack := dialAs(t, l, l.Nodes[0], "naming", c.setup)
 			expectContains(t, ack, `{"supportPersistentInstanceByGrpc":true`+c.more+`}`)
 			expectContains(t, s.request("SubscribeServiceRequest", serviceRequest("s", `"subscribe":true`)), c.flag)
 			expectContains(t, s.nextPush(), c.flag)
-			expectContains(t, s.request("QueryMcpServerRequest", `{}`), `"errorCode":302`, "not supported")
+			expectContains(t, s.request("QueryAgentCardRequest", `{}`), `"errorCode":302`, "not supported")
 			s.close()
 		}
 	})

@@ -89,7 +89,7 @@ func openDatabase(ctx context.Context, s jdbc.Source) (*link.Side, error) {
 }
 
 // uncountedAILimit applies to a source whose AI data cannot be counted.
-const uncountedAILimit = "AI resources such as skills and prompts, if there are any: Pharos has no AI registry (--from-db counts them)"
+const uncountedAILimit = "AI resources such as skills and prompts, if there are any: Pharos serves only MCP servers (--from-db counts them)"
 
 // aiLimits describes the data of the Nacos 3 AI registry that a migration from db omits.
 func aiLimits(ctx context.Context, db *persistence.DB) []string {
@@ -99,8 +99,8 @@ func aiLimits(ctx context.Context, db *persistence.DB) []string {
 	case n == persistence.AIData{}:
 		return nil
 	default:
-		return []string{fmt.Sprintf("the AI registry, which Pharos does not have (rows of ai_resource: %d, omitted; "+
-			"configs of MCP servers and agents: %d, treated as ordinary configs)", n.Resources, n.Configs)}
+		return []string{fmt.Sprintf("the AI registry, except MCP servers (rows of ai_resource: %d, omitted; "+
+			"configs of agents: %d, treated as ordinary configs)", n.Resources, n.Configs)}
 	}
 }
 

@@ -34,7 +34,7 @@ func (d Deps) render() ([]byte, error) {
 	}
 	paths := map[string]object{}
 	for _, r := range d.Table() {
-		if strings.Contains(r.Path, "*") { // OpenAPI has no wildcards; these routes are stubs for unsupported features
+		if strings.Contains(r.Path, "*") || strings.HasSuffix(r.Path, "/ai/:kind") { // OpenAPI has no wildcards; these routes are stubs for unsupported features
 			continue
 		}
 		h, doc := known.Of(r.Method, r.Path), docs.operation(r.Method, r.Path)

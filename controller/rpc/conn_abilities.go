@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"strconv"
 	"strings"
+
+	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 )
 
 // isV3 reports whether the client is a 3.x or later SDK, based on its version or its abilities.
@@ -14,8 +16,8 @@ func (r *setupRequest) isV3() bool {
 	return err == nil && n >= 3 || bool(r.Abilities["fuzzyWatch"] || r.Abilities["lock"])
 }
 
-// abilityTable returns the server's ability table for c as JSON. It lists an ability only if its
-// request type is registered, and lists fuzzy watches and locks only for 3.x clients.
+// abilityTable returns the server's ability table for c as JSON. An ability is true only if its
+// request type is registered. Fuzzy watches, locks and MCP are listed only for 3.x clients.
 func (s *Server) abilityTable(c *Conn) string {
 	var abilities []string
 	if s.types["PersistentInstanceRequest"] != nil {
@@ -26,6 +28,12 @@ func (s *Server) abilityTable(c *Conn) string {
 	}
 	if c.v3 && s.types[typeLock] != nil {
 		abilities = append(abilities, `"lock":true`)
+	}
+	if c.v3 || c.Module() == moduleAI {
+		abilities = append(abilities, `"mcp":`+strconv.FormatBool(s.types[wire.MCPQuery] != nil))
+	}
+	if c.Module() == moduleAI { // the Java SDK fails early only if an ability is explicitly false
+		abilities = append(abilities, `"agent":false,"agentCardV1":false`)
 	}
 	return "{" + strings.Join(abilities, ",") + "}"
 }

@@ -89,9 +89,6 @@ func (t *transport) handleSetup(stream *h2grpc.Stream, p *Payload) bool {
 		}
 		t.setupTimer.Stop()
 		t.chargeSetup(c)
-		if c.Module() == moduleAI {
-			s.o.Unsupported.AI(hostOf(c.Remote), c.describe())
-		}
 	}
 	c.touch()
 	if r.Abilities != nil {
@@ -107,6 +104,8 @@ func (s *Server) isTooEarly(module Text) bool {
 	switch module {
 	case moduleNaming:
 		return s.o.Off != middleware.Naming && !s.o.Naming.Ready()
+	case moduleAI:
+		return s.isTooEarly(moduleNaming) || s.isTooEarly(moduleConfig)
 	case moduleConfig:
 		return s.o.Off != middleware.Config && s.o.Place != nil && s.o.Ready != nil && s.o.Ready() != nil
 	default:

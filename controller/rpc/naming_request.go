@@ -55,16 +55,6 @@ func (n *serviceName) check(*limits) error {
 	return legal.Group(k.Group)
 }
 
-// validateClusters validates a comma-separated list of cluster names.
-func validateClusters(csv string) error {
-	for c := range strings.SplitSeq(csv, ",") {
-		if err := legal.Cluster(c); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // instanceRequest is an InstanceRequest or a PersistentInstanceRequest.
 type instanceRequest struct {
 	serviceName
@@ -109,7 +99,7 @@ func (r *queryRequest) check(l *limits) error {
 	if err := r.serviceName.check(l); err != nil {
 		return err
 	}
-	return validateClusters(string(r.Cluster))
+	return wire.ValidateClusters(string(r.Cluster))
 }
 
 // listRequest is a ServiceListRequest.
@@ -138,5 +128,5 @@ func (r *subscribeRequest) check(l *limits) error {
 	if err := r.serviceName.check(l); err != nil {
 		return err
 	}
-	return validateClusters(derefText(r.Clusters))
+	return wire.ValidateClusters(derefText(r.Clusters))
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
+	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/audit"
@@ -76,7 +77,7 @@ func (s *Server) handleRequest(ctx context.Context, c *Call) (out [][]byte) {
 // the Nacos order, so a request with several problems gets the same error as from Nacos.
 func (s *Server) dispatch(ctx context.Context, t *Type, c *Call) (any, error) {
 	p := c.payload
-	if peerOnlyTypes[p.Type] {
+	if wire.IsPeerType(p.Type) {
 		return nil, newThrownError(codeInvalidRequest, " invoke "+p.Type+" from sdk is forbidden")
 	}
 	if err := s.checkStarted(); err != nil {

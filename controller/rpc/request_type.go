@@ -125,13 +125,3 @@ func (t *Type) Check() error {
 	}
 	return nil
 }
-
-// peerOnlyTypes holds the request types that Nacos servers send to each other. Pharos nodes use
-// their own protocol, so these are always rejected.
-var peerOnlyTypes = map[string]bool{ //nolint:gochecknoglobals // read-only table
-	"DistroDataRequest":              true,
-	"MemberReportRequest":            true,
-	"ServerReloadRequest":            true,
-	"ServerLoaderInfoRequest":        true,
-	"ConfigChangeClusterSyncRequest": true,
-}

@@ -2,9 +2,6 @@ package rpc
 
 import "github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 
-// moduleAI is the "module" label of an AI registry client's connection.
-const moduleAI = "ai"
-
 // rejectUnknown records a request of an unregistered type for the doctor, and returns its error. AI
 // registry types get a specific message.
 func (s *Server) rejectUnknown(c *Call) error {
@@ -14,7 +11,7 @@ func (s *Server) rejectUnknown(c *Call) error {
 	}
 	if wire.IsAIType(kind) {
 		s.o.Unsupported.AI(hostOf(c.transport.remote), client)
-		return newThrownError(codeNoHandler, truncateLabel(kind)+" is not supported: Pharos has no AI registry")
+		return newThrownError(codeNoHandler, truncateLabel(kind)+" is not supported: of the AI registry, Pharos serves only the MCP API of Nacos 3.0, and only if both naming and config are enabled")
 	}
 	if !s.disabledTypes[kind] {
 		s.o.Unsupported.Request(hostOf(c.transport.remote), client, "gRPC "+truncateLabel(kind))

@@ -222,7 +222,7 @@ func (s *Server) register(c *Conn) bool {
 	s.conns[c.ID] = c
 	s.mu.Unlock()
 	c.detachHub = s.o.Hub.Attach(c.ID, c)
-	if c.Module() == moduleNaming {
+	if c.Module() == moduleNaming || c.Module() == moduleAI {
 		s.o.Naming.ConnectSDK(c.ID, c.ClientIP, c.Version)
 	}
 	t.conn = c

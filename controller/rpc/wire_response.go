@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"slices"
-	"strconv"
 
 	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 	"github.com/pharos-registry/pharos/middleware"
@@ -188,33 +186,7 @@ func encodeEnvelope(kind string, result, code int, msg string, fields any) [][]b
 		}
 		parts = rawParts{encoded}
 	}
-	head := append(make([]byte, 0, 64), `{"resultCode":`...)
-	head = strconv.AppendInt(head, int64(result), 10)
-	head = strconv.AppendInt(append(head, `,"errorCode":`...), int64(code), 10)
-	if msg != "" {
-		head = wire.AppendString(append(head, `,"message":`...), msg)
-	}
-	tail := `,"success":false}`
-	if result == codeOK {
-		tail = `,"success":true}`
-	}
-	size := len(head) + len(tail)
-	for _, piece := range parts {
-		size += len(piece)
-	}
-	const maxCopied = 256 // bytes; parts up to this size are cheaper to copy
-	var out [][]byte
-	b := (&Payload{Type: kind}).AppendHead(make([]byte, 0, min(size+len(kind)+16, maxCopied)), size)
-	b = append(b, head...)
-	for _, piece := range parts {
-		if len(piece) <= maxCopied {
-			b = append(b, piece...)
-			continue
-		}
-		out = append(slices.Grow(out, 3), b, piece)
-		b = b[len(b):]
-	}
-	return append(out, append(b, tail...))
+	return wire.EncodeResponse(kind, result, code, msg, parts)
 }
 
 // encodeFields encodes fields in the format of Raw.

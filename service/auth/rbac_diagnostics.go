@@ -83,7 +83,7 @@ func kindNeverMatchReason(namespace, group, pattern, action string) string {
 		if group != "*" || name != "*" || action != ReadWrite {
 			return "to grant ownership of a namespace, use the resource NAMESPACE:*:owner/* and the action rw"
 		}
-	case Config, Naming, Discovery, Reveal, Lock:
+	case Config, Naming, Discovery, Reveal, Lock, AI:
 		switch {
 		case name == "":
 			return "the name is missing; use " + kind + "/* for all names"
@@ -96,8 +96,8 @@ func kindNeverMatchReason(namespace, group, pattern, action string) string {
 		}
 	default: // a wildcard can stand for these kinds only
 		prefix, _, wildcard := strings.Cut(pattern, "*")
-		if !wildcard || !slices.ContainsFunc([]string{Config, Naming, Lock}, func(k string) bool { return strings.HasPrefix(k, prefix) }) {
-			return fmt.Sprintf("unknown kind %.40q; use config, naming, discovery, reveal, lock, owner or *", kind)
+		if !wildcard || !slices.ContainsFunc([]string{Config, Naming, Lock, AI}, func(k string) bool { return strings.HasPrefix(k, prefix) }) {
+			return fmt.Sprintf("unknown kind %.40q; use config, naming, discovery, reveal, lock, ai, owner or *", kind)
 		}
 	}
 	return ""

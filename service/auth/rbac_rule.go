@@ -22,7 +22,7 @@ type Resource struct {
 
 	Namespace string // empty for the public namespace
 	Group     string // empty means all groups
-	Kind      string // Naming, Config, Lock, Reveal, Discovery or Owner
+	Kind      string // Naming, Config, Lock, AI, Reveal, Discovery or Owner
 	Name      string // the service name or data ID; empty means all
 }
 
@@ -31,6 +31,7 @@ const (
 	Naming = "naming" // services
 	Config = "config"
 	Lock   = "lock" // locks exist only in the public namespace
+	AI     = "ai"   // MCP servers
 )
 
 // Reveal is the kind for viewing the secrets in configs. A permission must name it explicitly, as

@@ -194,9 +194,9 @@ var checks = [...]Check{
 	},
 	{ID: "public_secret"},
 	{
-		"nacos_ai_data", Note, "The database holds data of the Nacos AI registry (rows of ai_resource: {resources}; configs of MCP servers and agents: {configs}). Pharos has no AI API, so AI clients cannot use this data.",
-		"Keep a Nacos server for AI clients. Pharos retains the rows, and serves the configs as ordinary configs.",
-		"The database holds skills, prompts, MCP servers or agents from Nacos 3.",
+		"nacos_ai_data", Note, "The database holds data of the Nacos AI registry (rows of ai_resource: {resources}; configs of agents: {configs}). Pharos serves only MCP servers, so AI clients cannot use this data.",
+		"Keep a Nacos server for the clients of agents, prompts and skills. Pharos retains the rows, and serves the configs as ordinary configs.",
+		"The database holds skills, prompts or agents from Nacos 3.",
 	},
 	{
 		"nacos_istio", Note, "{key} enables the Istio integration of Nacos, which Pharos does not have. Istio receives no services from Pharos.",
@@ -328,9 +328,9 @@ var checks = [...]Check{
 		"SDKs subscribe to services over UDP, or listen to configs with long polling.",
 	},
 	{
-		"ai_clients", Note, "These clients use the AI registry of Nacos 3, which Pharos does not have: {clients}.",
-		"Keep a Nacos 3 server for these clients. They may keep running even though their MCP servers and agents are not registered.",
-		"In the last 24 hours, a client opened an AI connection or sent an MCP, agent, prompt or skill request.",
+		"ai_clients", Note, "These clients use parts of the Nacos 3 AI registry that Pharos does not have: {clients}.",
+		"Keep a Nacos 3 server for these clients. They may keep running even though their agents are not registered.",
+		"In the last 24 hours, a client sent an unsupported AI request, such as for an agent, a prompt or a skill.",
 	},
 	{
 		"unsupported_requests", Note, "These clients sent requests that Pharos does not support: {requests}.",

@@ -105,7 +105,7 @@ type nodeReport struct {
 	Leads bool `json:"leads"` // the node considers itself the leader
 
 	Unclaimed   []int64  `json:"unclaimed"`   // config history rows that the node did not write
-	AIClients   []string `json:"aiClients"`   // clients of the AI registry
+	AIClients   []string `json:"aiClients"`   // clients that sent unsupported AI requests
 	Unsupported []string `json:"unsupported"` // requests for other missing features
 }
 

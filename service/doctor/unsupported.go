@@ -22,7 +22,7 @@ type Unsupported struct {
 	ai, other recentSet // separate, so that a port scan does not displace the AI clients
 }
 
-// AI records that a client uses the AI registry. client is its application or user agent.
+// AI records that a client sent an unsupported AI request. client is its application or user agent.
 func (u *Unsupported) AI(address, client string) {
 	if u != nil {
 		u.ai.add(describeClient(address, client))

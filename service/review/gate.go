@@ -23,13 +23,14 @@ const (
 	maxEntries            = 50  // the maximum length of Policy.Approvers and of Policy.Exempt
 	maxEntryBytes         = 400 // the maximum size of one entry in those lists
 	exemptDubbo           = "dubbo"
+	exemptMCP             = "mcp"
 )
 
 // Policy requires approval for the config changes in a namespace.
 type Policy struct {
 	Namespace string   `json:"namespaceId"`
 	Approvers []string `json:"approvers,omitempty"` // users, GROUP_name or team:name; if empty, any user who may write the configs
-	Exempt    []string `json:"exempt,omitempty"`    // configs that need no approval, as GROUP/NAME patterns or "dubbo"
+	Exempt    []string `json:"exempt,omitempty"`    // configs that need no approval, as GROUP/NAME patterns, "dubbo" or "mcp"
 }
 
 func (p *Policy) validate() error {
@@ -38,8 +39,8 @@ func (p *Policy) validate() error {
 		return service.Errorf(service.BadParam, "approvers and exempt are each limited to %d entries of at most %d bytes", maxEntries, maxEntryBytes)
 	}
 	for _, pattern := range p.Exempt {
-		if pattern != exemptDubbo && strings.Count(pattern, "/") != 1 {
-			return service.Errorf(service.BadParam, "invalid exempt entry %q; use GROUP/NAME (with * as a wildcard) or the keyword dubbo", pattern)
+		if pattern != exemptDubbo && pattern != exemptMCP && strings.Count(pattern, "/") != 1 {
+			return service.Errorf(service.BadParam, "invalid exempt entry %q; use GROUP/NAME (with * as a wildcard) or the keyword dubbo or mcp", pattern)
 		}
 	}
 	return nil
@@ -47,8 +48,20 @@ func (p *Policy) validate() error {
 
 func (p *Policy) exempts(k config.Key) bool {
 	return slices.ContainsFunc(p.Exempt, func(pattern string) bool {
-		return service.NewPattern(pattern).Match(k.Group+"/"+k.DataID) || pattern == exemptDubbo && dubbo.IsMetadata(k.Group, k.DataID)
+		return service.NewPattern(pattern).Match(k.Group+"/"+k.DataID) ||
+			pattern == exemptDubbo && dubbo.IsMetadata(k.Group, k.DataID) || pattern == exemptMCP && isMCP(k)
 	})
+}
+
+// isMCP reports whether the MCP registry stores a part of a server under k.
+func isMCP(k config.Key) bool {
+	switch k.Group {
+	case "mcp-server-versions":
+		return strings.HasSuffix(k.DataID, "-mcp-versions.json")
+	case "mcp-server", "mcp-tools", "mcp-resources":
+		return strings.HasSuffix(k.DataID, "-"+k.Group+".json")
+	}
+	return false
 }
 
 // Gate enforces the approval policies, which it holds in memory.

@@ -81,11 +81,17 @@ func suites() []suite {
 		{name: "cluster-auth-mariadb", longOnly: true, files: []string{"auth"}, settings: auth, database: database.MariaDB, nodes: 3},
 		{name: "v3", files: []string{"v3"}, settings: v3},
 		{name: "cluster-v3", longOnly: true, files: []string{"v3"}, settings: v3, nodes: 3, skip: []string{"the v1 and v2 calls that 3.x refuses"}},
+		{name: "mcp", files: []string{"mcp"}, settings: v3},
+		{name: "mcp-mariadb", longOnly: true, files: []string{"mcp"}, settings: v3, database: database.MariaDB},
+		{name: "mcp-postgresql", longOnly: true, files: []string{"mcp"}, settings: v3, database: database.PostgreSQL},
+		{name: "cluster-mcp", longOnly: true, files: []string{"mcp"}, settings: v3, nodes: 3},
 		{name: "v3-console", settings: v3, console: "v3-console"},
 		{name: "grpc-core", talk: "core", shards: 3, skip: []string{"g16 "}},     // the choice of connections to close is arbitrary
 		{name: "grpc-naming", talk: "naming", shards: 3, skip: []string{"n10 "}}, // the batching of changes depends on timing
 		{name: "grpc-config", talk: "config", shards: 3},
 		{name: "grpc-v3", talk: "v3", sdk: "3.0.3", settings: v3, shards: 3},
+		{name: "grpc-mcp", talk: "mcp", settings: v3, shards: 2},
+		{name: "cluster-grpc-mcp", longOnly: true, talk: "mcp", settings: v3, nodes: 3},
 		{name: "cluster-grpc-v3", talk: "v3", sdk: "3.0.3", settings: v3, nodes: 3},
 		{name: "cluster-grpc-v3-mariadb", longOnly: true, talk: "v3", sdk: "3.0.3", settings: v3, database: database.MariaDB, nodes: 3, skip: []string{"v01 ", "v02 ", "v03 ", "v04 ", "v06 ", "v07 "}},
 	}

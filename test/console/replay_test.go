@@ -214,7 +214,7 @@ func importForm(t *testing.T) (body, kind string) {
 
 // isUnsupported reports whether path is an endpoint that Pharos must report as not supported.
 func isUnsupported(path string) bool {
-	return strings.Contains(path, "v3/console/ai/") || path == "v3/console/core/cluster/server/leave"
+	return strings.Contains(path, "v3/console/ai/") && !strings.Contains(path, "/mcp") || path == "v3/console/core/cluster/server/leave"
 }
 
 // replay sends a recorded request. It returns a description of the problem with the response, or ""
@@ -240,6 +240,8 @@ func (f *consoleSession) replay(r Request, fields map[string][]string) string {
 	var response any
 	_ = json.Unmarshal(body, &response) // some responses are plain text
 	switch {
+	case r.Path == "v3/console/ai/mcp" && strings.Contains(string(body), "MCP server not found"): // the recorded IDs do not exist
+		return ""
 	case isUnsupported(r.Path):
 		if m, ok := response.(map[string]any); !ok || status != http.StatusNotImplemented || m["code"] != 40001.0 || !strings.Contains(string(body), "not supported") {
 			return "it is not said that this is not supported: " + http.StatusText(status) + " " + string(body)

@@ -31,15 +31,17 @@ func TestUnsupportedRequestsOfAllNodes(t *testing.T) {
 		l := start(t, 3, skipBaselineChecks)
 		a, b, c := leaderFirst(l)
 
-		// Feature detection and requests outside the API are not findings.
+		// MCP clients, feature detection and requests outside the API are not findings.
+		ai := connect(t, l, b, "ai")
+		ai.send("QueryMcpServerRequest")
 		do(t, b, "GET /v3/client/ai/capabilities")
 		do(t, b, "GET /v3/admin/core/plugin/list")
 		try(b, "GET /wp-login.php")
 		try(b, "GET /v2/probe", "User-Agent", "Go-http-client/1.1")
 		l.Eventually(time.Minute, func() bool { return len(examine(t, a)) == 0 })
 
-		connect(t, l, b, "ai")
-		status, _ := try(c, "GET /v3/admin/ai/mcp/list", "User-Agent", "router/1.0", "X-Real-Ip", "10.1.0.2")
+		ai.send("QueryAgentCardRequest")
+		status, _ := try(c, "GET /v3/admin/ai/a2a/list", "User-Agent", "router/1.0", "X-Real-Ip", "10.1.0.2")
 		st.Equal(t, "status", status, http.StatusNotImplemented)
 		found := examine(t, a)
 		checkFindings(t, found, "ai_clients", "Nacos 3")

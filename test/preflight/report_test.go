@@ -69,15 +69,15 @@ func TestInheritedDatabase(t *testing.T) {
 	s.exec("DELETE FROM config_info", "DELETE FROM tenant_info", "DELETE FROM roles", "DELETE FROM users",
 		"INSERT INTO tenant_info (kp, tenant_id, tenant_name, gmt_create, gmt_modified) VALUES ('1', 'f00d', 'shop', 0, 0)",
 		insertConfig+"('public', 'mcp-server-versions', 'a-mcp-versions.json', '{}', MD5('{}'), NOW(), NOW()), ('', 'G', 'old', 'a', MD5('a'), NOW(), NOW()),"+
-			"('f00d', 'G', 'a', 'a', MD5('a'), NOW(), NOW()), ('lost', 'G', 'a', 'a', MD5('a'), NOW(), NOW())",
-		"CREATE TABLE ai_resource (id int)", "INSERT INTO ai_resource VALUES (1), (2), (3)",
+			"('f00d', 'agent-version', 'a', 'a', MD5('a'), NOW(), NOW()), ('lost', 'G', 'a', 'a', MD5('a'), NOW(), NOW())",
+		"CREATE TABLE ai_resource (type text)", "INSERT INTO ai_resource VALUES ('skill'), ('skill'), ('prompt'), ('mcp')",
 		"INSERT INTO users VALUES ('app', '$2a$10$"+strings.Repeat("a", 53)+"', 1), ('typed', 'plain text', 1)",
 		"INSERT INTO roles VALUES ('ghost', 'ROLE_ADMIN')")
 	s.set(adminPassword, password, "pharos.db.layout", "3")
 
 	code, output := s.preflight("--config", s.write("application.properties", "nacos.k8s.sync.enabled=true"))
 	st.Equal(t, "exit status of "+output, code, 0)
-	const counts = "rows of ai_resource: 3; configs of MCP servers and agents: 1"
+	const counts = "rows of ai_resource: 3; configs of agents: 1"
 	checkContains(t, output, "public: 2", "f00d (shop): 1", "lost (not in the namespace list): 1", counts, "plugin that nacos.k8s.sync.enabled",
 		"console: required\n", "administrator role: ghost", "bcrypt hash: typed", "no permission: app", "nacos the first administrator")
 

@@ -98,7 +98,7 @@ func TestUnauthenticatedEndpoints(t *testing.T) {
 	c.token = ""
 	c.expectOK("GET /v3/client/ai/capabilities", `"schemaVersion":1`, `{"agentSpec":false,"mcp":false,"prompt":false,"radV1":false,"skill":false}`)
 	c.expectOK("GET /v3/console/plugin/list", `"data":[]`)
-	for _, request := range []string{"GET /v3/client/ai/prompt", "POST /v3/admin/ai/mcp", "PUT /v3/admin/core/plugin/status"} {
+	for _, request := range []string{"GET /v3/client/ai/prompt", "POST /v3/admin/ai/a2a", "POST /v3/console/ai/mcp/import/execute", "PUT /v3/admin/core/plugin/status"} {
 		c.expect(501, request, `"code":40001`, "not supported")
 	}
 	if got := c.expect(200, "GET /serverlist"); got != "127.0.0.1\n" {

@@ -33,7 +33,10 @@ func (s recordedRequest) replayOrder() int {
 
 // expected returns a substring of the expected response.
 func (s recordedRequest) expected() string {
-	if strings.HasPrefix(s.Path, "v3/console/ai/") {
+	if s.Path == "v3/console/ai/mcp" { // the recorded IDs do not exist
+		return "MCP server not found"
+	}
+	if strings.HasPrefix(s.Path, "v3/console/ai/") && s.Path != "v3/console/ai/mcp/list" {
 		return "not supported"
 	}
 	return cmp.Or(map[string]string{

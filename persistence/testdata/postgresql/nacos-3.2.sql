@@ -40,7 +40,7 @@ CREATE TABLE tenant_info (
 CREATE TABLE users (username varchar(50) NOT NULL, password varchar(500) NOT NULL, enabled boolean NOT NULL);
 CREATE TABLE roles (username varchar(50) NOT NULL, role varchar(50) NOT NULL, UNIQUE (username, role));
 CREATE TABLE permissions (role varchar(50) NOT NULL, resource varchar(512) NOT NULL, action varchar(8) NOT NULL, UNIQUE (role, resource, action));
-CREATE TABLE ai_resource (id bigserial PRIMARY KEY);
+CREATE TABLE ai_resource (id bigserial PRIMARY KEY, type varchar(32) NOT NULL);
 
 -- Rows with their ids, as a tool copies them: the sequences stay at 1.
 INSERT INTO config_info (id, data_id, group_id, tenant_id, content, md5, encrypted_data_key, gmt_create, gmt_modified)

@@ -2,6 +2,8 @@ package wire
 
 import (
 	"encoding/json"
+	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/pharos-registry/pharos/controller/rpc/message"
@@ -31,4 +33,36 @@ func EncodePush(kind, self string, seq int64, fields []byte) []byte {
 	body = append(append(body, fields...), '}')
 	p := message.Payload{Type: kind, ClientIP: self, Body: body}
 	return p.Append(make([]byte, 0, len(body)+128))
+}
+
+// EncodeResponse encodes a response payload: the common result fields, followed by parts. Large parts
+// are not copied.
+func EncodeResponse(kind string, result, code int, msg string, parts [][]byte) [][]byte {
+	head := append(make([]byte, 0, 64), `{"resultCode":`...)
+	head = strconv.AppendInt(head, int64(result), 10)
+	head = strconv.AppendInt(append(head, `,"errorCode":`...), int64(code), 10)
+	if msg != "" {
+		head = AppendString(append(head, `,"message":`...), msg)
+	}
+	tail := `,"success":false}`
+	if result == http.StatusOK {
+		tail = `,"success":true}`
+	}
+	size := len(head) + len(tail)
+	for _, piece := range parts {
+		size += len(piece)
+	}
+	const maxCopied = 256 // bytes; parts up to this size are cheaper to copy
+	var out [][]byte
+	b := (&message.Payload{Type: kind}).AppendHead(make([]byte, 0, min(size+len(kind)+16, maxCopied)), size)
+	b = append(b, head...)
+	for _, piece := range parts {
+		if len(piece) <= maxCopied {
+			b = append(b, piece...)
+			continue
+		}
+		out = append(slices.Grow(out, 3), b, piece)
+		b = b[len(b):]
+	}
+	return append(out, append(b, tail...))
 }

@@ -4,6 +4,7 @@ package wire
 import (
 	"encoding/json"
 	"strconv"
+	"strings"
 
 	"github.com/pharos-registry/pharos/controller/legal"
 	"github.com/pharos-registry/pharos/controller/rpc/message"
@@ -102,4 +103,14 @@ func (i *Instance) clusterName() string {
 		return ""
 	}
 	return string(*i.Cluster)
+}
+
+// ValidateClusters validates a comma-separated list of cluster names.
+func ValidateClusters(csv string) error {
+	for c := range strings.SplitSeq(csv, ",") {
+		if err := legal.Cluster(c); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -12,3 +12,13 @@ func IsAIType(kind string) bool {
 	}
 	return false
 }
+
+// IsPeerType recognizes the request types that Nacos servers send to each other. Pharos nodes use
+// their own protocol, so these are always rejected.
+func IsPeerType(kind string) bool {
+	switch kind {
+	case "DistroDataRequest", "MemberReportRequest", "ServerReloadRequest", "ServerLoaderInfoRequest", "ConfigChangeClusterSyncRequest":
+		return true
+	}
+	return false
+}

@@ -81,8 +81,8 @@ export const checks: Record<string, [string, string]> = {
   former_nacos: ['本服务与此处原有 Nacos 的行为不同：{sign}。', '消除差异的方法：{cure}。'],
   settings_ambiguous: ['Pharos 对这些服务端配置项的理解可能与 Nacos 不同：{sign}。', '请做出选择：{cure}。'],
   nacos_ai_data: [
-    '数据库中存有 Nacos AI 注册中心的数据（ai_resource 表 {resources} 行，MCP 服务和 Agent 的配置 {configs} 个）。Pharos 没有 AI 接口，AI 客户端无法使用这些数据。',
-    '为 AI 客户端保留一个 Nacos 服务端。Pharos 会保留这些数据，并把其中的配置作为普通配置提供。',
+    '数据库中存有 Nacos AI 注册中心的数据（ai_resource 表 {resources} 行，Agent 的配置 {configs} 个）。Pharos 只支持 MCP 服务，AI 客户端无法使用这些数据。',
+    '为使用 Agent、Prompt 和 Skill 的客户端保留一个 Nacos 服务端。Pharos 会保留这些数据，并把其中的配置作为普通配置提供。',
   ],
   nacos_istio: [
     '{key} 启用了 Nacos 的 Istio 集成，但 Pharos 没有该功能，Istio 无法从 Pharos 获取服务。',
@@ -140,8 +140,8 @@ export const checks: Record<string, [string, string]> = {
   status_overridden: ['服务状态被强制设为 {status}，服务发现的请求会被拒绝。', '在“集群 › 开关”中清除 overriddenServerStatus。'],
   old_clients: ['以下客户端使用已弃用的 Nacos 1.x 协议：{clients}。', '将其 SDK 升级到 2.x 或 3.x。Pharos 会继续为它们提供服务。'],
   ai_clients: [
-    '以下客户端在使用 Nacos 3 的 AI 注册中心，而 Pharos 没有此功能：{clients}。',
-    '请为这些客户端保留一台 Nacos 3 服务器。即使 MCP 服务和 Agent 未能注册，它们也可能照常运行。',
+    '以下客户端在使用 Nacos 3 AI 注册中心中 Pharos 不支持的功能：{clients}。',
+    '请为这些客户端保留一台 Nacos 3 服务器。即使 Agent 未能注册，它们也可能照常运行。',
   ],
   unsupported_requests: [
     '以下客户端发送了 Pharos 不支持的请求：{requests}。',

@@ -1,0 +1,147 @@
+package system
+
+import (
+	"cmp"
+	"net/http"
+	"strings"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/controller/legal"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/catalog"
+	"github.com/pharos-registry/pharos/service/intention"
+	"github.com/pharos-registry/pharos/service/mask"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+type mcpHandlers struct {
+	registry   *catalog.MCP
+	intentions *intention.Gate
+	masker     *mask.Masker
+}
+
+// MCPRoutes returns the routes of the MCP registry. masker is nil if masking is disabled.
+func MCPRoutes(registry *catalog.MCP, intentions *intention.Gate, masker *mask.Masker) []middleware.Route {
+	const admin, console = "/v3/admin/ai/mcp", "/v3/console/ai/mcp"
+	const maxBody = 7 << 20 // all specifications at their limits, percent-encoded
+	h := &mcpHandlers{registry, intentions, masker}
+	read, write := middleware.ManageEach(middleware.Read, auth.AI).Open(), middleware.ManageEach(middleware.Write, auth.AI).Open()
+	routes := dialect.V3Rows(middleware.Config, []middleware.Route{
+		{Method: http.MethodGet, Path: admin + "/list", Access: read, Unmasked: true, Do: h.list},
+		{Method: http.MethodGet, Path: admin, Access: read, Unmasked: true, Do: h.get},
+		{Method: http.MethodGet, Path: console + "/list", Access: read, Do: h.list},
+		{Method: http.MethodGet, Path: console, Access: read, Do: h.get},
+		{Method: http.MethodPost, Path: console, Access: write, MaxBody: maxBody, Do: h.create},
+		{Method: http.MethodPut, Path: console, Access: write, MaxBody: maxBody, Do: h.update},
+		{Method: http.MethodDelete, Path: console, Access: write, Do: h.remove},
+	})
+	return middleware.DeclareSafe("latest mcpId mcpName search version", append(routes, dialect.ProgramRows(middleware.Config, []middleware.Route{
+		{Method: http.MethodPost, Path: admin, Access: write, MaxBody: maxBody, Do: h.create},
+		{Method: http.MethodPut, Path: admin, Access: write, MaxBody: maxBody, Do: h.update},
+		{Method: http.MethodDelete, Path: admin, Access: write, Do: h.remove},
+	})...))
+}
+
+// mcpRequest reads the parameters that all routes share. wildcards are also valid in the name.
+func mcpRequest(q *middleware.Request, f *form.Form, wildcards string) *catalog.MCPRequest {
+	r := &catalog.MCPRequest{Tenant: form.Tenant(q), Name: f.Optional("mcpName", ""), May: q.May, Nulls: true}
+	f.Keep(cmp.Or(legal.NamespaceID(r.Tenant), legal.Chars("mcpName", r.Name, 128, "_./-"+wildcards)))
+	return r
+}
+
+func mcpID(f *form.Form) string {
+	id := f.Optional("mcpId", "")
+	f.Keep(legal.Chars("mcpId", id, 128, "_:.-"))
+	return id
+}
+
+func mcpWrite(q *middleware.Request, f *form.Form) *catalog.MCPRequest {
+	r := mcpRequest(q, f, "")
+	r.Server, r.Endpoint = f.Text("serverSpecification"), f.Text("endpointSpecification")
+	r.Tools, r.Resources, r.By = f.Text("toolSpecification"), f.Text("resourceSpecification"), form.Author(q, "srcUser")
+	return r
+}
+
+// secrets is like form.Secrets, but also masks the admin API for the console, whose session it accepts.
+func (h *mcpHandlers) secrets(q *middleware.Request) mask.Viewer {
+	if middleware.FromConsole(q) {
+		return h.masker.Viewer(q.Reveals, q.Params.Get("masked") == "true").Telling(q.Shows)
+	}
+	return form.Secrets(q, h.masker)
+}
+
+func (h *mcpHandlers) list(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	r, search := mcpRequest(q, &f, "*"), strings.ToLower(f.Optional("search", "accurate"))
+	if search != "accurate" && search != "blur" {
+		f.Fail(service.BadParam, "Request parameter `search` should be `accurate` or `blur`.")
+	}
+	pageNo, size := f.Page()
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	r.Secrets = h.secrets(q)
+	page, total, err := h.registry.List(q.Context(), r, q.Sees, search == "blur", pageNo, size)
+	return dialect.NewPage(total, pageNo, size, page), err
+}
+
+func (h *mcpHandlers) get(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	r := mcpRequest(q, &f, "")
+	if r.ID, r.Version, r.Secrets = mcpID(&f), f.Optional("version", ""), h.secrets(q); f.Err != nil {
+		return nil, f.Err
+	}
+	r.Lookup = func(k naming.Key) error {
+		if !h.intentions.Covers(k) || q.Sees(k.Resource()) { // as on other management routes
+			return nil
+		}
+		return h.intentions.Admit(k, q.Caller())
+	}
+	server, err := h.registry.Get(q.Context(), r)
+	return server, mcpError(err)
+}
+
+func (h *mcpHandlers) create(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	r := mcpWrite(q, &f)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	id, err := h.registry.Create(q.Context(), r)
+	return id, mcpError(err)
+}
+
+func (h *mcpHandlers) update(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	r, latest := mcpWrite(q, &f), f.Flag("latest", true)
+	if r.ID = mcpID(&f); f.Err != nil {
+		return nil, f.Err
+	}
+	return "ok", mcpError(h.registry.Update(q.Context(), r, latest))
+}
+
+func (h *mcpHandlers) remove(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	r := mcpRequest(q, &f, "")
+	if r.ID, r.Version, r.By = mcpID(&f), f.Optional("version", ""), form.Author(q, "srcUser"); f.Err != nil {
+		return nil, f.Err
+	}
+	return "ok", mcpError(h.registry.Delete(q.Context(), r))
+}
+
+// mcpError applies the statuses and codes that Nacos uses only for MCP servers.
+func mcpError(err error) error {
+	switch service.CodeOf(err) {
+	case service.NotFound:
+		return dialect.Coded(dialect.Wire{Status: http.StatusNotFound, Code: 50000, Text: "MCP server not found"}, service.Text(err))
+	case service.ServiceMissing:
+		return dialect.Coded(dialect.Wire{Status: http.StatusNotFound, Code: 50001, Text: "MCP server version not found"}, service.Text(err))
+	case service.Conflict:
+		return dialect.Coded(dialect.Wire{Status: http.StatusConflict, Code: 20005, Text: "resource conflict"}, service.Text(err))
+	default:
+		return err
+	}
+}

@@ -1,0 +1,125 @@
+package mcp
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"strings"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+)
+
+// changeKind is the kind of the config.Extra that holds a change.
+const changeKind = "mcp server"
+
+// change is a write to one server. It is planned without a lock, and applied as a change set that
+// holds the lock on the server's name. Its exported fields are stored in the journal.
+type change struct {
+	store
+
+	by config.Author
+
+	Tenant, Name string
+	NewID        string // set if the server is created
+	Configs      []configState
+	Services     []directService
+}
+
+// configState holds the MD5 of a config before and after a change.
+type configState struct {
+	Key           config.Key
+	Before, After string
+}
+
+var errChanged = service.Errorf(service.Stale, "the MCP server was modified by another request")
+
+// write plans a change and applies it. It plans again if another change is applied first.
+func (r *Registry) write(ctx context.Context, q *Request, operation string, plan func(context.Context, *change) error) error {
+	err := r.withCurrent(ctx, q, func(ctx context.Context, s store) error {
+		set, c := r.configs.NewSet(operation, q.Tenant, q.By), &change{store: s, by: q.By, Tenant: q.Tenant, Name: q.Name}
+		if err := plan(set.Plan(ctx), c); err != nil {
+			return err
+		}
+		for _, w := range set.Writes {
+			c.Configs = append(c.Configs, configState{w.Key, w.Before, w.After})
+		}
+		set.Lock, set.Halts = lockName(q.Name), true
+		if err := set.Add(changeKind, c); err != nil {
+			return err
+		}
+		out, err := set.Apply(ctx)
+		if err == nil && len(out.Skipped) > 0 {
+			err = service.Errorf(service.Internal, "the MCP server was only partly changed; fix the cause and repeat the request: %s", strings.Join(out.Skipped, "; "))
+		}
+		return err
+	})
+	if e, ok := errors.AsType[*service.Error](err); ok && e.Key == "review_required" {
+		return service.Errorf(service.Forbidden, "changes in the namespace %s require approval; to allow changes to MCP servers, add the exemption mcp to its approval policy", q.namespace())
+	}
+	return err
+}
+
+// checkUnchanged cancels a change whose plan is outdated. It runs with the lock held, and again if
+// another node resumes the change.
+func (r *Registry) checkUnchanged(ctx context.Context, data []byte, _ *config.Applied) error {
+	var c change
+	if err := json.Unmarshal(data, &c); err != nil {
+		return err
+	}
+	ctx, s := persistence.OnPrimary(ctx), store{configs: r.configs, tenant: c.Tenant, fresh: true}
+	for _, state := range c.Configs {
+		if md5, err := s.md5(ctx, state.Key); err != nil || md5 != state.Before && md5 != state.After {
+			return cmp.Or[error](err, errChanged)
+		}
+	}
+	if c.NewID == "" {
+		return nil
+	}
+	x, err := s.indexByName(ctx, c.Name)
+	if x.object != nil && x.text("id") != c.NewID {
+		return errChanged
+	}
+	return err
+}
+
+const internalTag = "nacos.internal.config=mcp"
+
+func (c *change) publication(k config.Key, doc object) config.Publish {
+	return config.Publish{Key: k, Content: encode(doc), AppName: &c.Name, Type: new("json"), Tags: new(internalTag), By: c.by}
+}
+
+// put plans to write a config, or to remove it if doc is nil.
+func (c *change) put(ctx context.Context, k config.Key, doc object) error {
+	if doc != nil {
+		return c.configs.Publish(ctx, c.publication(k, doc))
+	}
+	if md5, err := c.md5(ctx, k); err != nil || md5 == config.ExpectAbsent || config.CheckKey(k) != nil { // Nacos stores invalid data IDs
+		return err
+	}
+	return c.configs.RemoveExactly(ctx, k, "", c.by)
+}
+
+// putIndex plans to write x, or to remove it if it has no versions. The stored index must be the one
+// from which x was read.
+func (c *change) putIndex(ctx context.Context, x index) error {
+	const maxTagLength = 64
+	k := c.indexKey(x.text("id"))
+	if len(x.versions()) == 0 {
+		return c.configs.RemoveExactly(ctx, k, x.md5, c.by)
+	}
+	p := c.publication(k, x.object)
+	p.CASMD5, p.Absent = x.md5, x.md5 == ""
+	if tag := "mcpServerName=" + c.Name; len(tag) <= maxTagLength {
+		p.Tags = new(internalTag + "," + tag)
+	} else if !p.Absent {
+		p.Tags = nil // retain a longer tag that Nacos wrote
+	}
+	err := c.configs.Publish(ctx, p)
+	if config.Overtook(err) {
+		return errChanged
+	}
+	return err
+}

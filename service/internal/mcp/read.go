@@ -1,0 +1,116 @@
+package mcp
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+)
+
+// Server is the JSON form of a server in a response. It includes the members that Pharos does not know.
+type Server map[string]any
+
+// Get returns a version of a server with its tools, resources and endpoints.
+func (r *Registry) Get(ctx context.Context, q *Request) (Server, error) {
+	if err := r.authorize(ctx, q, auth.Read); err != nil {
+		return nil, err
+	}
+	var server object
+	err := r.view(ctx, q, func(ctx context.Context, s store) (err error) {
+		server, err = s.detail(ctx, q)
+		return err
+	})
+	if err == nil && !isLocal(server) {
+		err = r.addEndpoints(q, server)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if q.Nulls {
+		detailShape().addNulls(server)
+	}
+	return Server(server), nil
+}
+
+// detail joins the configs of a version.
+func (s store) detail(ctx context.Context, q *Request) (object, error) {
+	server, x, err := s.version(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	for _, part := range []struct {
+		group, ref, member string
+		shape              shape
+	}{{toolsGroup, toolsRef, "toolSpec", toolsShape()}, {resourcesGroup, resourcesRef, "resourceSpec", nil}} {
+		k := config.Key{Tenant: s.tenant, Group: part.group, DataID: server.text(part.ref)}
+		if delete(server, part.ref); k.DataID == "" {
+			continue
+		}
+		doc, _, err := s.read(ctx, k, part.shape)
+		if err != nil {
+			return nil, err
+		} else if doc == nil {
+			return nil, service.Errorf(service.ServiceMissing, "the config %s/%s is missing; restore it from its history, or update the MCP server", k.Group, k.DataID)
+		}
+		q.maskSecrets(k, doc, "securitySchemes")
+		for tool := range doc.child("toolsMeta") {
+			q.maskSecrets(k, doc.child("toolsMeta").child(tool), "invokeContext", "templates")
+		}
+		server[part.member] = doc
+	}
+	k, latest := s.versionKey(serverGroup, x.text("id"), server.text("version")), x.text("latestPublishedVersion")
+	q.maskSecrets(k, server, "repository", "packages", "localServerConfig")
+	for _, front := range frontends(server) {
+		q.maskSecrets(k, front, "headers")
+	}
+	x.markLatest(latest)
+	server.child("versionDetail")["is_latest"] = server.text("version") == latest
+	server["allVersions"], server["namespaceId"] = x.versions(), q.namespace()
+	return server, nil
+}
+
+// maskSecrets masks the named members of o, which is part of config k. Masking a whole config would
+// also hide a tool named reset_password, or the schema of its parameters.
+func (q *Request) maskSecrets(k config.Key, o object, names ...string) {
+	for _, name := range names {
+		if o[name] == nil || !q.Secrets.Masks() {
+			continue
+		}
+		plain := encode(o[name])
+		if shown := q.Secrets.Show(k, plain); shown != plain {
+			o[name] = json.RawMessage(shown)
+		}
+	}
+}
+
+// List returns a page of the visible servers, oldest first, and their total number. q.Name filters by
+// name, or with blur by a part of the name.
+func (r *Registry) List(ctx context.Context, q *Request, visible func(auth.Resource) bool, blur bool, pageNo, size int) (page []Server, total int, _ error) {
+	s, part := store{configs: r.configs, tenant: q.Tenant}, service.NewPattern("*"+q.Name+"*")
+	all, _ := s.scan(ctx, "")
+	all = slices.DeleteFunc(all, func(e entry) bool {
+		matches := q.Name == "" || e.name == q.Name || blur && part.Match(e.name)
+		return !matches || !visible(q.Resource(e.name))
+	})
+	rest := all[min(int64(pageNo-1)*int64(size), int64(len(all))):]
+	page = []Server{}
+	for _, e := range rest[:min(size, len(rest))] {
+		x, err := s.indexByID(ctx, e.id)
+		if err != nil && !service.Is(err, service.Internal) {
+			return nil, 0, err
+		} else if x.object == nil { // an invalid config must not hide the other servers
+			x.object = object{"id": e.id, "name": e.name, "enabled": false}
+		}
+		if i := x.position(x.text("latestPublishedVersion")); i >= 0 {
+			latest := x.versions()[i]
+			x.object["versionDetail"], x.object["version"], latest["is_latest"] = latest, latest["version"], true
+		}
+		q.maskSecrets(s.indexKey(e.id), x.object, "repository")
+		indexShape().addNulls(x.object)
+		page = append(page, Server(x.object))
+	}
+	return page, len(all), nil
+}

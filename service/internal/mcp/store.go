@@ -1,0 +1,192 @@
+package mcp
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+)
+
+// The layout of Nacos. A server's index is the config that lists its versions.
+const (
+	indexGroup     = "mcp-server-versions"
+	indexSuffix    = "-mcp-versions.json"
+	serverGroup    = "mcp-server"
+	toolsGroup     = "mcp-tools"
+	resourcesGroup = "mcp-resources"
+	endpointsGroup = "mcp-endpoints"
+
+	// The members of a version that hold the data IDs of its other configs.
+	toolsRef     = "toolsDescriptionRef"
+	resourcesRef = "resourceDescriptionRef"
+)
+
+// store reads the MCP configs of one namespace.
+type store struct {
+	configs *config.Service
+	tenant  string
+	fresh   bool // first reload each config from an external database
+}
+
+func (s store) indexKey(id string) config.Key {
+	return config.Key{Tenant: s.tenant, Group: indexGroup, DataID: id + indexSuffix}
+}
+
+func (s store) versionKey(group, id, version string) config.Key {
+	return config.Key{Tenant: s.tenant, Group: group, DataID: id + "-" + version + "-" + group + ".json"}
+}
+
+// md5 returns the current MD5 of a config, or config.ExpectAbsent.
+func (s store) md5(ctx context.Context, k config.Key) (string, error) {
+	err := s.configs.Current(ctx, k)
+	return cmp.Or(s.configs.MD5(k, ""), config.ExpectAbsent), err
+}
+
+// read returns the main version of a config and its MD5, or nil if the config does not exist.
+func (s store) read(ctx context.Context, k config.Key, of shape) (_ object, md5 string, _ error) {
+	if s.fresh {
+		if err := s.configs.Current(ctx, k); err != nil {
+			return nil, "", err
+		}
+	}
+	t, err := s.configs.Text(ctx, k, "")
+	if t == nil {
+		return nil, "", err
+	}
+	o, err := of.parse(t.Content)
+	if err != nil {
+		return nil, "", service.Errorf(service.Internal, "the config %s/%s is invalid (%v); restore it from its history, or delete it", k.Group, k.DataID, err)
+	}
+	return o, t.MD5, nil
+}
+
+// entry identifies a stored server.
+type entry struct{ id, name string }
+
+// scan returns the servers whose name contains text, oldest first. The name of a server whose index
+// cannot be read comes from the config's application.
+func (s store) scan(ctx context.Context, text string) (found []entry, total int) {
+	all, _ := s.configs.Cache().ByID(&s.tenant)
+	for c := range all {
+		id, ok := strings.CutSuffix(c.Key.DataID, indexSuffix)
+		if c.Key.Group != indexGroup || !ok {
+			continue
+		}
+		total++
+		doc := struct{ Name string }{c.About().AppName}
+		if t, err := s.configs.Text(ctx, *c.Key, ""); err == nil && t != nil && bytes.Contains(t.Content, []byte(text)) {
+			_ = json.Unmarshal(t.Content, &doc) // read reports invalid JSON
+		}
+		if strings.Contains(doc.Name, text) {
+			found = append(found, entry{id, doc.Name})
+		}
+	}
+	return found, total
+}
+
+// index is the parsed index of a server.
+type index struct {
+	object
+
+	md5 string
+}
+
+func (x index) versions() []object { return x.list("versionDetails") }
+
+func (x index) position(version string) int {
+	return slices.IndexFunc(x.versions(), func(v object) bool { return v.text("version") == version })
+}
+
+func (x index) markLatest(version string) {
+	x.object["latestPublishedVersion"] = version
+	for _, v := range x.versions() {
+		v["is_latest"] = v.text("version") == version
+	}
+}
+
+// describe makes the index summarize the given version.
+func (x index) describe(server object) {
+	x.copyFrom(server, "protocol", "frontProtocol", "description", "repository", "enabled", "status", "capabilities")
+}
+
+func (x index) versionMissing(version string) error {
+	return service.Errorf(service.ServiceMissing, "mcp server `%s` for version `%.128s` not found", x.text("id"), version)
+}
+
+// indexByID returns a server's index, whose object is nil if the server does not exist.
+func (s store) indexByID(ctx context.Context, id string) (index, error) {
+	o, md5, err := s.read(ctx, s.indexKey(id), indexShape())
+	if o != nil {
+		o["id"] = id // the content of a cloned config names the original
+	}
+	return index{o, md5}, err
+}
+
+// indexByName is like indexByID. If several servers have the name, it returns the oldest.
+func (s store) indexByName(ctx context.Context, name string) (index, error) {
+	if s.fresh { // the cache of an external database lags
+		const maxNamesakes = 20
+		page, err := s.configs.Search(ctx, config.Search{Tenant: s.tenant, Group: indexGroup, AppName: name}, 1, maxNamesakes)
+		for i := 0; i < len(page.Items) && err == nil; i++ {
+			err = s.configs.Current(ctx, config.Key{Tenant: s.tenant, Group: indexGroup, DataID: page.Items[i].DataID})
+		}
+		if err != nil {
+			return index{}, err
+		}
+	}
+	found, _ := s.scan(ctx, name)
+	for _, e := range slices.DeleteFunc(found, func(e entry) bool { return e.name != name }) {
+		if x, err := s.indexByID(ctx, e.id); err != nil || x.text("name") == name {
+			return x, err
+		}
+	}
+	return index{}, nil
+}
+
+// index returns the index of the server that q selects.
+func (s store) index(ctx context.Context, q *Request) (x index, err error) {
+	if q.ID != "" {
+		x, err = s.indexByID(ctx, q.ID)
+	} else {
+		x, err = s.indexByName(ctx, q.Name)
+	}
+	if err == nil && x.object == nil {
+		err = service.Errorf(service.NotFound, "MCP server `%.128s` not found in namespaceId: `%s`", cmp.Or(q.ID, q.Name), q.namespace())
+	}
+	return x, err
+}
+
+// version returns the version that q selects, and its server's index.
+func (s store) version(ctx context.Context, q *Request) (object, index, error) {
+	x, err := s.index(ctx, q)
+	if err != nil {
+		return nil, x, err
+	}
+	version := q.Version
+	if all := x.versions(); version == "" && len(all) > 0 {
+		version = all[len(all)-1].text("version")
+	}
+	if x.position(version) < 0 {
+		return nil, x, x.versionMissing(version)
+	}
+	server, _, err := s.read(ctx, s.versionKey(serverGroup, x.text("id"), version), serverShape().with(textKind, toolsRef+" "+resourcesRef))
+	if server == nil {
+		return nil, x, cmp.Or(err, x.versionMissing(version))
+	}
+	server.copyFrom(x.object, "id", "name")
+	setVersion(server, version)
+	server["version"] = version
+	return server, x, nil
+}
+
+func setVersion(server object, version string) {
+	if server.child("versionDetail") == nil {
+		server["versionDetail"] = object{}
+	}
+	server.child("versionDetail")["version"] = version
+}

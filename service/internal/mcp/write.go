@@ -1,0 +1,228 @@
+package mcp
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+)
+
+// Create stores a new server, and returns its ID.
+func (r *Registry) Create(ctx context.Context, q *Request) (string, error) {
+	p, err := parseSpec(q)
+	if err != nil {
+		return "", err
+	}
+	if q.ID, q.Name = "", cmp.Or(p.server.text("name"), q.Name); q.Name == "" {
+		return "", errNoName
+	}
+	if err := p.requireEndpoint(); err != nil {
+		return "", err
+	}
+	return r.save(ctx, q, p, true, func(index) error {
+		return service.Errorf(service.Conflict, "mcp server `%s` has existed, please update it rather than create.", q.Name)
+	})
+}
+
+// Update adds or replaces a version of an existing server.
+func (r *Registry) Update(ctx context.Context, q *Request, latest bool) error {
+	p, err := parseSpec(q)
+	if err != nil {
+		return err
+	}
+	q.ID, q.Name = cmp.Or(p.server.text("id"), q.ID), cmp.Or(p.server.text("name"), q.Name)
+	if err = p.requireEndpoint(); err == nil {
+		_, err = r.save(ctx, q, p, latest, nil)
+	}
+	return err
+}
+
+// Release adds a version for an SDK, creates the server if necessary, and returns the server's ID.
+func (r *Registry) Release(ctx context.Context, q *Request) (string, error) {
+	p, err := parseSpec(q)
+	if err != nil {
+		return "", err
+	}
+	if q.ID, q.Name = "", p.server.text("name"); q.Name == "" {
+		return "", errNoName
+	}
+	detail := p.server.child("versionDetail")
+	if detail.text("version") == "" {
+		return "", invalidf("Required parameter `serverSpecification.versionDetail.version` not present")
+	}
+	latest, _ := detail["is_latest"].(bool)
+	return r.save(ctx, q, p, latest, func(x index) error {
+		if x.position(q.Version) >= 0 {
+			return service.Errorf(service.Conflict, "Mcp Server %s and target version %s already exist, do not do release", q.Name, q.Version)
+		}
+		return nil
+	})
+}
+
+func (p *spec) requireEndpoint() error {
+	if p.endpoint == nil && !isLocal(p.server) {
+		return service.Errorf(service.ParamMissing, "request parameter `endpointSpecification` is required if mcp server type not `local`.")
+	}
+	return nil
+}
+
+// save stores a version. If conflict is nil, the server must exist. Otherwise a missing server is
+// created, and conflict may reject an existing one.
+func (r *Registry) save(ctx context.Context, q *Request, p *spec, latest bool, conflict func(index) error) (string, error) {
+	if err := r.authorize(ctx, q, auth.Write); err != nil {
+		return "", err
+	}
+	if err := p.resolve(q); err != nil {
+		return "", err
+	}
+	if v := r.naming.View(q.ownService(q.Version)); p.direct != nil && v.Ephemeral && len(v.Instances) > 0 {
+		return "", invalidf("clients have registered endpoints for this version, so it cannot have a DIRECT endpoint; use a new version")
+	}
+	requestedID := p.server.text("id")
+	err := r.write(ctx, q, "save MCP server", func(ctx context.Context, c *change) error {
+		x, err := c.index(ctx, q)
+		if conflict != nil && err == nil {
+			err = conflict(x)
+		}
+		if conflict != nil && service.Is(err, service.NotFound) {
+			return c.create(ctx, q, p, requestedID)
+		} else if err != nil {
+			return err
+		}
+		return c.update(ctx, q, p, x, latest)
+	})
+	return p.server.text("id"), err
+}
+
+func (c *change) create(ctx context.Context, q *Request, p *spec, id string) error {
+	id = cmp.Or(id, newID())
+	switch _, total := c.scan(ctx, q.Name); {
+	case !validName.MatchString(q.Name):
+		return invalidf("invalid MCP server name %.140q; use up to 128 letters, digits and _./-", q.Name)
+	case !validID.MatchString(id):
+		return invalidf("parameter `serverSpecification.id` is not match uuid pattern,  must obey uuid pattern")
+	case total >= maxServers:
+		return service.Errorf(service.TooLarge, "a namespace is limited to %d MCP servers; delete unused servers", maxServers)
+	}
+	if other, err := c.indexByID(ctx, id); err != nil {
+		return err
+	} else if other.text("name") == q.Name { // created since the lookup by name
+		return errChanged
+	} else if other.object != nil {
+		return invalidf("parameter `serverSpecification.id` conflict with exist mcp server id")
+	}
+	detail := p.server.child("versionDetail")
+	detail["release_date"], c.NewID = now(), id
+	if err := c.putVersion(ctx, q, p, id); err != nil {
+		return err
+	}
+	x := index{object: object{"id": id, "name": q.Name, "latestPublishedVersion": q.Version, "versionDetails": []object{detail}}}
+	x.describe(p.server)
+	return c.putIndex(ctx, x)
+}
+
+func (c *change) update(ctx context.Context, q *Request, p *spec, x index, latest bool) error {
+	switch own := q.ownService(q.Version); {
+	case x.position(q.Version) >= 0:
+		if isLocal(p.server) || q.service(backendRef(p.server)) != own {
+			c.Services = append(c.Services, directService{Key: own})
+		}
+	case len(x.versions()) >= maxVersions:
+		return service.Errorf(service.TooLarge, "an MCP server is limited to %d versions; delete old versions", maxVersions)
+	case slices.ContainsFunc(x.versions(), func(v object) bool { return strings.EqualFold(v.text("version"), q.Version) }):
+		return invalidf("version %s differs from an existing version only in case; use another version", q.Version) // some databases ignore case
+	default:
+		x.object["versionDetails"] = append(x.versions(), object{"version": q.Version})
+	}
+	if err := c.putVersion(ctx, q, p, x.text("id")); err != nil {
+		return err
+	}
+	if latest {
+		x.versions()[x.position(q.Version)]["release_date"] = now()
+		x.markLatest(q.Version)
+	}
+	if x.text("latestPublishedVersion") == q.Version {
+		x.describe(p.server)
+	}
+	return c.putIndex(ctx, x)
+}
+
+func (c *change) putVersion(ctx context.Context, q *Request, p *spec, id string) error {
+	capabilities := []string{}
+	for _, part := range []struct {
+		group, ref, capability string
+		doc                    object
+	}{{toolsGroup, toolsRef, "TOOL", p.tools}, {resourcesGroup, resourcesRef, "RESOURCE", p.resources}} {
+		k := c.versionKey(part.group, id, q.Version)
+		if err := c.put(ctx, k, part.doc); err != nil {
+			return err
+		}
+		if part.doc != nil {
+			p.server[part.ref], capabilities = k.DataID, append(capabilities, part.capability)
+		}
+	}
+	if p.direct != nil {
+		c.Services = append(c.Services, directService{q.ownService(q.Version), p.direct})
+	}
+	p.server["id"], p.server["capabilities"] = id, capabilities
+	return c.put(ctx, c.versionKey(serverGroup, id, q.Version), p.server)
+}
+
+// Delete removes one version of a server, or all versions if q has no Version.
+func (r *Registry) Delete(ctx context.Context, q *Request) error {
+	if err := r.authorize(ctx, q, auth.Write); err != nil {
+		return err
+	}
+	return r.write(ctx, q, "delete MCP server", func(ctx context.Context, c *change) error {
+		x, err := c.index(ctx, q)
+		if err != nil {
+			return err
+		} else if q.Version != "" && x.position(q.Version) < 0 {
+			return x.versionMissing(q.Version)
+		}
+		return c.removeVersions(ctx, q, x)
+	})
+}
+
+func (c *change) removeVersions(ctx context.Context, q *Request, x index) error {
+	var kept []object
+	for _, v := range x.versions() {
+		version := v.text("version")
+		if q.Version != "" && version != q.Version {
+			kept = append(kept, v)
+			continue
+		}
+		c.Services = append(c.Services, directService{Key: q.ownService(version)})
+		for _, group := range []string{serverGroup, toolsGroup, resourcesGroup} {
+			if err := c.put(ctx, c.versionKey(group, x.text("id"), version), nil); err != nil {
+				return err
+			}
+		}
+	}
+	if x.object["versionDetails"] = kept; len(kept) > 0 && x.text("latestPublishedVersion") == q.Version {
+		last := kept[len(kept)-1].text("version")
+		server, _, err := c.read(ctx, c.versionKey(serverGroup, x.text("id"), last), serverShape())
+		if err != nil {
+			return err
+		}
+		x.markLatest(last)
+		x.describe(server)
+	}
+	return c.putIndex(ctx, x)
+}
+
+func now() string { return time.Now().UTC().Format(time.RFC3339) }
+
+// newID returns a random UUID.
+func newID() string {
+	var b [16]byte
+	_, _ = rand.Read(b[:]) // never fails
+	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
+	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+}
