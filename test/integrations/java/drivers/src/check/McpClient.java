@@ -74,7 +74,7 @@ public final class McpClient {
     settings.put("serverAddr", livingNode());
     AiService anonymous = AiFactory.createAiService(settings);
     try {
-      refused("getMcpServer", "not found!", () -> anonymous.getMcpServer(NAME));
+      refused("getMcpServer", "user not found", () -> anonymous.getMcpServer(NAME));
     } finally {
       anonymous.shutdown();
     }
