@@ -34,6 +34,9 @@ func loadAPI(t *testing.T) *api {
 	}
 	a.docs = docs
 	for _, row := range regexp.MustCompile(`(?m)^(/[^\s*?]*) +(\w+) +\w+ +(.+?)(?:  .*)?$`).FindAllStringSubmatch(string(table), -1) {
+		if isStub(row[1]) {
+			continue
+		}
 		a.access[row[2]+" "+row[1]] = row[3]
 	}
 	for endpoint := range a.handlers.Routes { // a setting enables these, so the table lacks them

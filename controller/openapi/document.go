@@ -34,7 +34,7 @@ func (d Deps) render() ([]byte, error) {
 	}
 	paths := map[string]object{}
 	for _, r := range d.Table() {
-		if strings.Contains(r.Path, "*") || strings.HasSuffix(r.Path, "/ai/:kind") { // OpenAPI has no wildcards; these routes are stubs for unsupported features
+		if isStub(r.Path) {
 			continue
 		}
 		h, doc := known.Of(r.Method, r.Path), docs.operation(r.Method, r.Path)
@@ -289,4 +289,9 @@ func camelCase(path string) string {
 		b.WriteString(strings.ToUpper(word[:1]) + word[1:])
 	}
 	return b.String()
+}
+
+// isStub reports whether a route only rejects the requests for unsupported features.
+func isStub(path string) bool {
+	return strings.Contains(path, "*") || strings.HasSuffix(path, "/ai/:kind")
 }

@@ -37,9 +37,7 @@ func checkConcurrentReleases(t *testing.T, settings map[string]string) {
 			sdk, version := caller{t: t, base: base}.connectAI(), strconv.Itoa(n)
 			replicas.Go(func() {
 				<-begin
-				if got := sdk(releaseMCP, releaseBody("shared", version)); !strings.Contains(got, succeeded) {
-					expectParts(t, got, "already exist")
-				}
+				sdk(releaseMCP, releaseBody("shared", version), succeeded)
 				sdk(queryMCP, `{"mcpName":"shared","version":"`+version+`"}`, succeeded, `"name":"t"`)
 			})
 		}

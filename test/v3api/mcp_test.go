@@ -147,7 +147,9 @@ func checkMCPVersions(c caller) {
 	c.expectOK("GET /v3/admin/ns/service/list", `"totalCount":0`)
 
 	sdk := c.connectAI() // the Java SDK deregisters without a version
-	sdk(releaseMCP, releaseBody("rolling", "1"), succeeded)
+	first := sdk(releaseMCP, releaseBody("rolling", "1"), succeeded)
+	sdk(releaseMCP, releaseBody("rolling", "1"), first)
+	sdk(releaseMCP, strings.Replace(releaseBody("rolling", "1"), `"t"`, `"u"`, 1), `"errorCode":409`)
 	sdk(endpointMCP, endpointBody("rolling", "register"), succeeded)
 	c.saveMCP("PUT", mcpServer("rolling", "1", ""), "", direct(1), "status 400", "new version")
 	sdk(releaseMCP, releaseBody("rolling", "2"), succeeded)
@@ -175,6 +177,7 @@ func checkMCPContent(admin caller) {
 func checkMCPPermissions(admin caller) {
 	const id = "00000000-0000-4000-8000-000000000001"
 	admin.saveMCP("POST", mcpServer("theirs", "1", `,"id":"`+id+`"`), "{}", direct(1), saved)
+	admin.expectOK("GET /v3/admin/cs/config?groupName=mcp-server-versions&dataId="+id+"-mcp-versions.json", "nacos.internal.config=mcp", "mcpServerName=theirs", `"createUser":"nacos"`)
 	c := admin.withScope("mine", ":*:ai/mine")
 	c.saveMCP("POST", mcpServer("mine", "1", `,"toolsDescriptionRef":"`+id+`-1-mcp-tools.json"`), "", direct(1), saved)
 	c.expectOK("GET"+mcpPath+"?mcpName=mine", `"toolSpec":null`)

@@ -133,6 +133,9 @@ func (r *Registry) addEndpoints(q *Request, server object) error {
 			frontend = append(frontend, backend...)
 		}
 	}
+	if len(backend)+len(frontend) > maxResponseBytes/len(encode(server["remoteServerConfig"])) { // each endpoint repeats a part of it
+		return service.Errorf(service.TooLarge, "the endpoints of this MCP server could exceed %d MiB; shorten its remoteServerConfig", maxResponseBytes>>20)
+	}
 	server["backendEndpoints"], server["frontendEndpoints"] = backend, frontend
 	return nil
 }

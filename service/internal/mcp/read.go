@@ -96,8 +96,11 @@ func (r *Registry) List(ctx context.Context, q *Request, visible func(auth.Resou
 		return !matches || !visible(q.Resource(e.name))
 	})
 	rest := all[min(int64(pageNo-1)*int64(size), int64(len(all))):]
-	page = []Server{}
+	page, pageBytes := []Server{}, 0
 	for _, e := range rest[:min(size, len(rest))] {
+		if pageBytes += r.configs.Cache().Get(s.indexKey(e.id)).MaxSize(); pageBytes > maxResponseBytes {
+			return nil, 0, service.Errorf(service.TooLarge, "a page is limited to %d MiB; use a smaller pageSize", maxResponseBytes>>20)
+		}
 		x, err := s.indexByID(ctx, e.id)
 		if err != nil && !service.Is(err, service.Internal) {
 			return nil, 0, err

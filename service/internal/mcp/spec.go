@@ -17,6 +17,7 @@ const (
 	maxServerBytes   = 128 << 10
 	maxToolsBytes    = 1 << 20 // also of the resources
 	maxEndpointBytes = 4 << 10
+	maxResponseBytes = 16 << 20
 	maxFrontends     = 16
 	maxVersions      = 500  // per server
 	maxServers       = 2000 // per namespace

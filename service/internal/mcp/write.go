@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -44,6 +45,7 @@ func (r *Registry) Update(ctx context.Context, q *Request, latest bool) error {
 }
 
 // Release adds a version for an SDK, creates the server if necessary, and returns the server's ID.
+// Repeating an identical release succeeds, because a replica whose release fails does not register.
 func (r *Registry) Release(ctx context.Context, q *Request) (string, error) {
 	p, err := parseSpec(q)
 	if err != nil {
@@ -57,12 +59,28 @@ func (r *Registry) Release(ctx context.Context, q *Request) (string, error) {
 		return "", invalidf("Required parameter `serverSpecification.versionDetail.version` not present")
 	}
 	latest, _ := detail["is_latest"].(bool)
-	return r.save(ctx, q, p, latest, func(x index) error {
+	id, err := r.save(ctx, q, p, latest, func(x index) error {
 		if x.position(q.Version) >= 0 {
 			return service.Errorf(service.Conflict, "Mcp Server %s and target version %s already exist, do not do release", q.Name, q.Version)
 		}
 		return nil
 	})
+	if service.Is(err, service.Conflict) && p.direct == nil {
+		stored, readErr := store{configs: r.configs, tenant: q.Tenant, fresh: true}.detail(ctx, q)
+		if readErr != nil || p.equals(stored) {
+			return stored.text("id"), readErr
+		}
+	}
+	return id, err
+}
+
+// equals reports whether p specifies the stored version, apart from the members that the registry sets.
+func (p *spec) equals(stored object) bool {
+	a, b := maps.Clone(p.server), maps.Clone(stored)
+	a["toolSpec"], a["resourceSpec"] = p.tools, p.resources
+	b["toolSpec"], b["resourceSpec"] = stored.child("toolSpec"), stored.child("resourceSpec")
+	a.copyFrom(b, "id", "version", "versionDetail", "capabilities", "allVersions", "namespaceId", toolsRef, resourcesRef)
+	return encode(a) == encode(b)
 }
 
 func (p *spec) requireEndpoint() error {
