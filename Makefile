@@ -128,6 +128,7 @@ test-long: workflows coredns h2spec ## run the extended tests: more storage type
 	$(MAKE) integrations-prepare PRODUCTS=rules-sentinel
 	$(MAKE) e2e-ui FILES=2
 	$(MAKE) sso-dex
+	$(MAKE) login-policy
 	$(MAKE) kube
 
 .PHONY: test-mysql
@@ -266,6 +267,11 @@ sso: build ui/node_modules/.stamp ## test single sign-on with Keycloak for the c
 
 sso-dex: build ui/node_modules/.stamp $(BIN)/dex ## test single sign-on with Dex for the console and pharos login
 	PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos ALONE_INTERFACE=eth0 $(ALONE) node --test --test-timeout=900000 test/sso/dex.test.mjs
+
+.PHONY: login-policy
+login-policy: build ui/node_modules/.stamp ## test the login policy on three nodes with Chromium and the Java SDK; requires Java and Maven
+	mvn -q -B -f test/sso/java dependency:copy-dependencies@sdk
+	PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos ALONE_INTERFACE=eth0 $(ALONE) node --test --test-timeout=900000 test/sso/policy.test.mjs
 
 .PHONY: pictures
 pictures: build ui/node_modules/.stamp ## regenerate the console screenshots in docs/images; requires Chromium and a Chinese font

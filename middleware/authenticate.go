@@ -51,6 +51,8 @@ func (g *Guard) checkPassword(ctx context.Context, mode Mode, login passwordLogi
 	user, err := check(ctx, login.user, login.password, login.address)
 	if err == nil {
 		g.opts.Auth.NotePassword(user, login.address, login.userAgent)
+	} else {
+		g.opts.Auth.NoteFailedLogin(login.user, login.userAgent)
 	}
 	return user, err
 }

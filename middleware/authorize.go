@@ -155,6 +155,9 @@ func (g *Guard) checkRequest(q *Request) error {
 	}
 	q.User = user
 	a := q.access
+	if a.Class == Client {
+		g.opts.Auth.NoteClient(user, q.Header("User-Agent"))
+	}
 	if a.Each || a.Self || a.Owners && g.opts.Auth.OwnsSome(user) {
 		return nil // The handler checks the permissions itself.
 	}

@@ -101,7 +101,11 @@ func (g *Guard) authenticateCall(ctx context.Context, mode Mode, c *Call) (strin
 		}
 	}
 	user, err := g.opts.Auth.Token(token)
-	if err == nil && mode == Enforce && auth.IsNamed(token) {
+	switch {
+	case err != nil:
+	case !auth.IsNamed(token):
+		g.opts.Auth.NoteClient(user, "")
+	case mode == Enforce:
 		c.Named = token
 	}
 	return user, err

@@ -14,6 +14,7 @@ needs.e2e-ui               = $(needs.ui) chromium
 needs.pictures             = $(needs.e2e-ui)
 needs.sso-dex              = $(needs.e2e-ui)
 needs.sso                  = $(needs.e2e-ui) java mvn
+needs.login-policy         = $(needs.sso)
 needs.timed                = $(needs.e2e-ui) $(needs.restarts)
 needs.race                 = $(firstword $(shell go env CC 2>/dev/null))
 needs.upgrade              = $(if $(OLD)$(PHAROS_OLD_BINARY),,history)

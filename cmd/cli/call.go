@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bufio"
 	"context"
 	"flag"
 	"fmt"
@@ -28,6 +29,7 @@ type Call struct {
 	command *Command
 	flags   *flag.FlagSet
 	warned  map[string]bool // warnings already shown
+	lines   *bufio.Scanner  // buffers Stdin between calls to readLine
 }
 
 // Flag returns the value of a flag that the command has declared with the type T.

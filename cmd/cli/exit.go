@@ -118,6 +118,10 @@ func overrideFlag(e *client.Error) (name, hint string) {
 		return "confirm", "add --confirm with the namespace ID"
 	case e.Key == "plan_unsafe", e.Key == "split_needed", e.Key == "rolled_back_gets_traffic":
 		return "force", "add --force"
+	case e.Key == "policy_undecided":
+		return "applications", "add --applications or --people"
+	case e.Key == "policy_last_admin":
+		return "new-admin", "add --new-admin USER"
 	case e.Key == "note_required":
 		return "note", "add --note"
 	}

@@ -93,10 +93,14 @@ func checkContent(text string) error {
 }
 
 func readLine(ctx context.Context, c *Call) (string, error) {
+	if c.lines == nil {
+		c.lines = bufio.NewScanner(c.Stdin)
+	}
 	b, err := readWithContext(ctx, func() ([]byte, error) {
-		lines := bufio.NewScanner(c.Stdin)
-		lines.Scan()
-		return lines.Bytes(), lines.Err()
+		if !c.lines.Scan() {
+			return nil, c.lines.Err()
+		}
+		return c.lines.Bytes(), nil
 	})
 	return string(b), err
 }

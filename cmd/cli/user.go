@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,7 +21,10 @@ func userCommands() []*Command {
 		{Name: "user create", Args: "NAME", Summary: "Create a user; the password is prompted for or read from standard input", Run: withNewPassword(client.Users.Create, "user %q created")},
 		n.setCommand(), n.editCommand(), n.diffCommand(),
 		{Name: "user delete", Args: "NAME", Summary: "Delete a user", Run: deleteUser},
-		{Name: "user password", Args: "NAME", Summary: "Change a user's password", Run: withNewPassword(client.Users.SetPassword, "password of user %q changed")},
+		{Name: "user password", Args: "NAME", Summary: "Change a user's password", Run: changePassword, Flags: func(f *flag.FlagSet) {
+			f.Bool("expired", false, "do not log in; read the current password, and then the new one")
+		}},
+		{Name: "user unlock", Args: "NAME", Summary: "Unlock a user after too many failed logins", Run: unlockUser},
 		{Name: "user permissions", Args: "[ROLE]", Summary: "List the permissions of one role or all roles", Run: listPermissions},
 		{Name: "user grant", Args: "ROLE RESOURCE r|w|rw", Summary: "Grant a permission to a role", Run: grantPermission},
 		{Name: "user revoke", Args: "ROLE RESOURCE r|w|rw", Summary: "Revoke a permission from a role", Run: revokePermission},

@@ -70,7 +70,10 @@ func ResetPassword(ctx context.Context, set *settings.Settings, log *slog.Logger
 	case err != nil:
 		return ResetResult{}, err
 	case member && !set.Storage.External():
-		return storePendingReset(set.Data.Dir, reset)
+		if err := storePendingReset(set.Data.Dir, pendingReset{PasswordReset: reset}); err != nil {
+			return ResetResult{}, err
+		}
+		return newResetResult(reset, true), nil
 	}
 	auditLog, err := openAuditLog(set)
 	if err != nil {
@@ -80,7 +83,8 @@ func ResetPassword(ctx context.Context, set *settings.Settings, log *slog.Logger
 	if err := users.ResetPassword(ctx, reset); err != nil {
 		return ResetResult{}, err
 	}
-	return newResetResult(reset, false), auditReset(auditLog, reset.User, nil)
+	rest := pendingReset{PasswordReset: auth.PasswordReset{User: reset.User, Hash: reset.Hash}, Applied: true}
+	return newResetResult(reset, false), errors.Join(auditReset(auditLog, reset.User, nil), storePendingReset(set.Data.Dir, rest))
 }
 
 // openUserStore locks the data directory and opens the database that holds the users.
@@ -111,15 +115,24 @@ func openUserStore(ctx context.Context, set *settings.Settings, log *slog.Logger
 	return db, func() error { return errors.Join(db.Close(), lock.Close()) }, nil
 }
 
-func storePendingReset(dir string, reset auth.PasswordReset) (ResetResult, error) {
+// pendingReset is the content of pendingResetFile.
+type pendingReset struct {
+	auth.PasswordReset
+
+	// Applied is true if the password is already stored and audited. Only the exemption from the login
+	// policy remains, which is a record and therefore needs a running node.
+	Applied bool `json:"applied,omitempty"`
+}
+
+func storePendingReset(dir string, reset pendingReset) error {
 	content, err := json.Marshal(reset)
 	if err == nil {
 		err = atomicfile.Write(filepath.Join(dir, pendingResetFile), content)
 	}
 	if err != nil {
-		return ResetResult{}, fmt.Errorf("failed to store the password reset: %w", err)
+		return fmt.Errorf("failed to store the password reset: %w", err)
 	}
-	return newResetResult(reset, true), nil
+	return nil
 }
 
 // auditReset records a password reset in the audit log. If failure is not nil, the reset is
@@ -147,23 +160,28 @@ func (p *authPart) applyPendingReset(ctx context.Context) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
-	var reset auth.PasswordReset
+	var reset pendingReset
 	if err == nil && (json.Unmarshal(content, &reset) != nil || reset.Hash == "") {
 		err = errors.New("the file is corrupt; run " + resetCommand + " again")
 	}
 	if err == nil {
-		err = commitReset(ctx, p.service, reset)
+		err = commitReset(ctx, p.service, reset.PasswordReset)
 	}
 	switch {
 	case err == nil:
 		p.env.log.Warn("administrator password was reset", "user", reset.User, "command", resetCommand)
+	case service.Is(err, service.Conflict) && reset.Applied: // the user has since changed the password on another node
 	case service.Is(err, service.Conflict):
 		p.env.log.Error("discarded outdated password reset; stop this node and run the command again", "command", resetCommand, "error", err)
 	default:
 		p.env.log.Error("failed to apply password reset; will retry at next startup", "file", path, "error", err)
 		return
 	}
-	if err := errors.Join(auditReset(p.audit, reset.User, err), os.Remove(path)); err != nil {
+	var errAudit error
+	if !reset.Applied {
+		errAudit = auditReset(p.audit, reset.User, err)
+	}
+	if err := errors.Join(errAudit, os.Remove(path)); err != nil {
 		p.env.log.Error("failed to finish password reset", "error", err)
 	}
 }

@@ -59,7 +59,8 @@ func selfAccess(do middleware.Action, resource string) middleware.Access {
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = `
 	action admin cluster duration error error_description format from id join key leave name namespaces newNamespaces others outcome resource rights
-	role scope search tell to type untell user`
+	role scope search tell to type untell user
+	applications expirySeconds idleSeconds lockoutSeconds maxFailures minClasses minLength newAdmin people ssoOnly`
 
 // Routes returns the Nacos-compatible account routes.
 func Routes(d Deps) []middleware.Route {
@@ -148,6 +149,11 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 		{Method: del, Path: "/session", Access: publicAccess, Do: s.logout},
 		{Method: post, Path: "/setup", Access: publicAccess, Audited: true, Do: s.setup},
 		{Method: put, Path: "/me/password", Access: selfAccess(middleware.Write, password).Closed(), Do: s.changePassword},
+		{Method: put, Path: "/password", Access: publicAccess, Login: true, Audited: true, Do: s.replacePassword},
+
+		{Method: get, Path: "/login-policy", Access: readUsers.Open(), Do: s.getLoginPolicy},
+		{Method: put, Path: "/login-policy", Access: writeUsers.Always(), Do: s.setLoginPolicy},
+		{Method: post, Path: "/user/unlock", Access: writeUsers.Always(), Do: s.unlock},
 
 		// These handlers check whether the caller may manage other users' sessions and tokens.
 		{Method: get, Path: "/sessions", Access: selfAccess(middleware.Read, others).Open(), Do: s.list},

@@ -60,17 +60,21 @@ func (h *sessionHandlers) getIdentity(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	if s, err := h.Auth.Session(q.Cookie(middleware.SessionCookie)); err == nil && s.User == q.User {
-		cookie, s, err := h.Auth.RenewSession(s) // an active user's session is extended
-		if err != nil {
+		if m.Expires, err = h.renewSession(q, s); err != nil {
 			return nil, err
-		}
-		m.Expires = s.Expires.UnixMilli()
-		if cookie != "" {
-			h.setCookie(q, cookie, s.Expires)
-			h.Auth.SeeSession(s, q.Address(), q.Header("User-Agent"))
 		}
 	}
 	return m, nil
+}
+
+// renewSession extends the session of an active user, and returns its expiry in Unix milliseconds.
+func (h *sessionHandlers) renewSession(q *middleware.Request, s auth.ConsoleSession) (expires int64, err error) {
+	cookie, s, err := h.Auth.RenewSession(s)
+	if cookie != "" {
+		h.setCookie(q, cookie, s.Expires)
+		h.Auth.SeeSession(s, q.Address(), q.Header("User-Agent"))
+	}
+	return s.Expires.UnixMilli(), err
 }
 
 // buildIdentity returns the identity of user. If authentication is not required, every caller has
@@ -209,12 +213,12 @@ func (h *sessionHandlers) changePassword(q *middleware.Request) (any, error) {
 	case q.User == "":
 		return nil, dialect.Refuse(http.StatusUnauthorized, service.Unauthorized, "login", "not logged in")
 	}
-	if _, err := h.Auth.Password(q.Context(), q.User, old, q.Address()); err != nil {
+	if err := h.Auth.ReplacePassword(q.Context(), q.User, old, password, q.Address()); err != nil {
 		return nil, loginError(err)
 	}
-	if err := h.Auth.ChangePassword(q.Context(), q.User, password); err != nil {
-		return nil, err
-	}
 	_, err := h.startSession(q, q.User)
+	if service.Is(err, service.Forbidden) { // the password has changed, but the login policy allows this user no session
+		return true, nil
+	}
 	return err == nil, err
 }

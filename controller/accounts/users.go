@@ -30,6 +30,11 @@ func (h *userHandlers) login(q *middleware.Request) (any, error) {
 		s, err = h.Auth.Resume(t)
 	} else if s, err = h.Auth.Login(q.Context(), user, password, q.Address()); err == nil {
 		h.Auth.NotePassword(s.User, q.Address(), form.Agent(q))
+	} else {
+		h.Auth.NoteFailedLogin(user, form.Agent(q))
+	}
+	if err == nil && isBrowserLogin(q) {
+		s, err = h.Auth.AdmitBrowser(s)
 	}
 	if err != nil {
 		return nil, err
@@ -149,13 +154,11 @@ func (h *userHandlers) changeOwnPassword(q *middleware.Request) (any, error) {
 	if q.User == "" {
 		return nil, &middleware.PageError{Status: http.StatusUnauthorized, Msg: "session expired!"}
 	}
-	if _, err := h.Auth.Password(q.Context(), q.User, old, q.Address()); err != nil {
-		if service.CodeOf(err) == service.Unauthorized {
-			return dialect.RestResult{Code: http.StatusUnauthorized, Data: "Old password is invalid"}, nil
-		}
-		return nil, err
+	err := h.Auth.ReplacePassword(q.Context(), q.User, old, password, q.Address())
+	if service.Is(err, service.Unauthorized) {
+		return dialect.RestResult{Code: http.StatusUnauthorized, Data: "Old password is invalid"}, nil
 	}
-	return dialect.RestOK("Update password success"), h.Auth.ChangePassword(q.Context(), q.User, password)
+	return dialect.RestOK("Update password success"), err
 }
 
 // maskedHash replaces the password hash in responses, because no client needs it.

@@ -29,6 +29,13 @@ type authState struct {
 	System    string `json:"system"`
 
 	SetupReplaces bool `json:"setupReplaces,omitempty"` // setup replaces the password of an existing user
+
+	// The parts of the login policy that the login and password forms need.
+	MinLength   int  `json:"minLength,omitempty"`
+	MinClasses  int  `json:"minClasses,omitempty"`
+	IdleSeconds int  `json:"idleSeconds,omitempty"`
+	Lockout     bool `json:"lockout,omitempty"`
+	SSOOnly     bool `json:"ssoOnly,omitempty"`
 }
 
 func (h *pageHandlers) capabilities(q *middleware.Request) (any, error) {
@@ -45,5 +52,8 @@ func (h *pageHandlers) capabilities(q *middleware.Request) (any, error) {
 	}
 	c.Auth.SetupHere = c.Auth.Setup && h.SetUp(q)
 	c.Auth.SetupReplaces = c.Auth.Setup && h.Auth.SetupState().Replaces
+	r := h.Auth.LoginRules()
+	c.Auth.MinLength, c.Auth.MinClasses, c.Auth.IdleSeconds = r.MinLength, r.MinClasses, r.IdleSeconds
+	c.Auth.Lockout, c.Auth.SSOOnly = r.MaxFailures > 0, r.SSOOnly
 	return c, nil
 }

@@ -36,6 +36,7 @@
 //
 //   - snapshot: the in-memory view, and how it is loaded
 //   - login: password checks and throttling
+//   - policy: how the login policy is changed and applied; internal/policy holds its rules and state
 //   - token: access tokens, signing secrets and named tokens
 //   - session: console sessions
 //   - rbac: permissions, namespace owners and teams

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -82,11 +83,13 @@ const nonexistentUser = "pharos-nobody-7f3a"
 // Authenticate implements [Authenticator]. It looks up the user with the search account, and then
 // binds as that user.
 func (l *LDAP) Authenticate(ctx context.Context, user, password string) (string, error) {
-	m, err := l.login(ctx, user, password)
+	m, err := l.login(ctx, user, password, func(_ string, correct bool) bool { return correct })
 	return m.name, err
 }
 
-func (l *LDAP) login(ctx context.Context, user, password string) (ldapUser, error) {
+// login verifies a password. If the user exists in the directory, admit receives the result and
+// decides whether the login proceeds.
+func (l *LDAP) login(ctx context.Context, user, password string, admit func(account string, correct bool) bool) (ldapUser, error) {
 	if password == "" { // a bind with an empty password succeeds for any name (RFC 4513 §5.1.2)
 		return ldapUser{}, service.Errorf(service.Unauthorized, msgUserNotFound)
 	}
@@ -119,14 +122,14 @@ func (l *LDAP) login(ctx context.Context, user, password string) (ldapUser, erro
 		}
 		return ldapUser{}, err
 	}
+	account := policyName(ldapPrefix + cmp.Or(entry.GetEqualFoldAttributeValue(l.o.Attribute), user))
 	switch err := c.Bind(entry.DN, password); {
-	case err == nil:
-		return l.resolveGroups(c, user, entry), nil
-	case isAccountRejection(err):
-		return ldapUser{}, service.Wrap(service.Unauthorized, err, msgUserNotFound)
-	default:
+	case err != nil && !isAccountRejection(err):
 		return ldapUser{}, service.Wrap(service.Unavailable, err, "the LDAP server is unavailable")
+	case !admit(account, err == nil):
+		return ldapUser{}, service.Wrap(service.Unauthorized, err, msgUserNotFound)
 	}
+	return l.resolveGroups(c, user, entry), nil
 }
 
 // queueTimeout limits the wait for a connection slot. The slots of an unresponsive server are

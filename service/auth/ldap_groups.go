@@ -103,7 +103,7 @@ func (s *Service) authenticateExternal(ctx context.Context, user, password strin
 	if !ok || s.snapshots.externalUsers == nil {
 		return s.o.Second.Authenticate(ctx, user, password)
 	}
-	m, err := l.login(ctx, user, password)
+	m, err := l.login(ctx, user, password, s.policy.Attempt)
 	if err != nil {
 		return "", err
 	}

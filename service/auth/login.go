@@ -68,36 +68,50 @@ func (s *Service) Resume(token string) (Session, error) {
 // Password verifies a password and returns the name to which the user's roles are bound. After
 // repeated failures, the call is delayed by the login throttle.
 func (s *Service) Password(ctx context.Context, user, password, address string) (string, error) {
-	return s.checkPassword(ctx, user, password, address, true)
+	return s.checkLogin(ctx, passwordCheck{user: user, password: password, address: address, mayWait: true})
 }
 
 // Glance verifies a password without waiting, and returns the name to which the user's roles are
 // bound. It fails if the login throttle would delay the check, and does not wait for the writes of
 // other nodes. It is for requests that are served even without valid credentials.
 func (s *Service) Glance(ctx context.Context, user, password, address string) (string, error) {
-	return s.checkPassword(ctx, user, password, address, false)
+	return s.checkLogin(ctx, passwordCheck{user: user, password: password, address: address})
 }
 
-// checkPassword implements Password and Glance. If mayWait is set, it may be delayed by the
-// throttle, and retries a rejected password after catching up with other nodes.
-func (s *Service) checkPassword(ctx context.Context, user, password, address string, mayWait bool) (string, error) {
-	if user == "" || password == "" || len(user) > maxLoginNameBytes || IsNamed(password) { // never send a named token to LDAP
+// passwordCheck is a request to verify a password.
+type passwordCheck struct {
+	user, password, address string
+
+	mayWait   bool // the throttle may delay the check, and a rejection is retried after catching up with other nodes
+	localOnly bool // the password of an LDAP user with the same name does not match
+}
+
+// checkPassword verifies a password, subject to throttling and lockout. It ignores password expiry.
+func (s *Service) checkPassword(ctx context.Context, a passwordCheck) (string, error) {
+	if a.user == "" || a.password == "" || len(a.user) > maxLoginNameBytes || IsNamed(a.password) { // never send a named token to LDAP
 		return "", ErrAnonymous
 	}
-	version, hash := s.Version(), s.loginHash(user, password)
-	if s.passwords.isCached(hash, password) {
-		return user, nil
+	version, hash, account := s.Version(), s.loginHash(a.user, a.password), policyName(a.user)
+	if s.passwords.isCached(hash, a.password) && s.policy.Attempt(account, true) {
+		return a.user, nil
+	}
+	if s.policy.CanLock(account) { // guesses that are throttled or canceled are not counted, so they must not probe the cache
+		s.passwords.verified.Invalidate(hash)
 	}
 	blocking.Begin(ctx)
-	p := newThrottleKey(user, address)
-	if err := s.throttle.begin(ctx, p, mayWait); err != nil {
+	p := newThrottleKey(a.user, a.address)
+	if err := s.throttle.begin(ctx, p, a.mayWait); err != nil {
 		return "", err
 	}
-	name, err := s.verifyPassword(ctx, user, hash, password)
-	if service.Is(err, service.Unauthorized) && mayWait && s.Fresh(ctx, version) {
-		if now := s.loginHash(user, password); now != hash {
-			name, err = s.verifyPassword(ctx, user, now, password)
+	name, err := s.verifyPassword(ctx, a, hash)
+	if service.Is(err, service.Unauthorized) && a.mayWait && s.Fresh(ctx, version) {
+		if now := s.loginHash(a.user, a.password); now != hash && now != "" {
+			hash = now
+			name, err = s.verifyPassword(ctx, a, hash)
 		}
+	}
+	if hash != "" && s.isLocalFailure(err) {
+		s.policy.Attempt(account, false)
 	}
 	if err != nil && ctx.Err() != nil { // a canceled caller learns nothing, so this is not a failed guess
 		s.throttle.abandon(p)
@@ -107,10 +121,20 @@ func (s *Service) checkPassword(ctx context.Context, user, password, address str
 	return name, err
 }
 
+// isLocalFailure reports whether a result of verifyPassword counts as a wrong local password. An LDAP
+// outage does, because LDAP is tried only after the local password has failed.
+func (s *Service) isLocalFailure(err error) bool {
+	return service.Is(err, service.Unauthorized) || err != nil && s.o.Second != nil
+}
+
 // loginHash returns the hash against which to check a login, or "" if no local password may match.
 // Nacos creates a row for each LDAP user with a shared password, "nacos" by default, which must not
-// grant that user's roles and groups.
+// grant that user's roles and groups. A locked account has no hash either, so that its logins take
+// the same path as those of an unknown user.
 func (s *Service) loginHash(user, password string) string {
+	if s.policy.LockedUntil(policyName(user)) != 0 {
+		return ""
+	}
 	if strings.HasPrefix(user, ldapPrefix) && (s.GroupsOf(user) != nil || s.o.Second != nil && password == "nacos") {
 		return ""
 	}
@@ -127,17 +151,17 @@ func (s *Service) hashOf(user string) string {
 
 // verifyPassword checks a password against the local hash, and then with Options.Second. If that
 // authenticator fails, the error does not reveal whether a local user exists.
-func (s *Service) verifyPassword(ctx context.Context, user, hash, password string) (string, error) {
-	ok, err := s.passwords.check(ctx, hash, password)
+func (s *Service) verifyPassword(ctx context.Context, a passwordCheck, hash string) (string, error) {
+	ok, err := s.passwords.check(ctx, hash, a.password)
 	switch {
 	case err != nil:
 		return "", err
-	case ok:
-		return user, nil
-	case s.o.Second == nil:
+	case ok && s.policy.Attempt(policyName(a.user), true):
+		return a.user, nil
+	case s.o.Second == nil || a.localOnly:
 		return "", ErrAnonymous
 	}
-	name, err := s.authenticateExternal(ctx, user, password)
+	name, err := s.authenticateExternal(ctx, a.user, a.password)
 	if err != nil && service.CodeOf(err) != service.Unauthorized {
 		s.o.Log.Warn("failed to verify password with LDAP", "error", err)
 	}

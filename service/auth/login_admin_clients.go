@@ -1,7 +1,6 @@
 package auth
 
 import (
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -28,11 +27,11 @@ type adminLogin struct {
 	hash string // the password hash at that time
 }
 
-// NotePassword records a successful password login for the report of [Service.Holders]. It ignores
-// non-administrators, browsers and interactive Pharos commands.
+// NotePassword records a successful password login for the report of [Service.Holders], which ignores
+// non-administrators, browsers and interactive Pharos commands. It also calls [Service.NoteClient].
 func (s *Service) NotePassword(user, address, agent string) {
-	interactiveAgents := []string{"Mozilla/", "pharos login", "pharos doctor", "pharos token"}
-	if !s.IsAdmin(user) || Person(user) != user || slices.ContainsFunc(interactiveAgents, func(p string) bool { return strings.HasPrefix(agent, p) }) {
+	s.NoteClient(user, agent)
+	if !s.IsAdmin(user) || Person(user) != user || isInteractive(agent) {
 		return
 	}
 	s.adminClients.record(adminClient{user, address, agent[:min(len(agent), maxAdminClientAgentBytes)]}, adminLogin{time.Now(), s.hashOf(user)})

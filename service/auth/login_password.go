@@ -38,18 +38,18 @@ func isUsableHash(hash string) bool { return bcryptPattern.MatchString(hash) }
 
 // passwordChecker verifies passwords against bcrypt hashes, and caches successes.
 type passwordChecker struct {
-	secret   []byte // HMAC key for the cache keys; never stored
-	verified service.Cache[[sha256.Size]byte, struct{}]
-	slots    chan struct{} // semaphore that limits concurrent hashing
+	secret   []byte                                   // HMAC key for the cached digests; never stored
+	verified service.Cache[string, [sha256.Size]byte] // bcrypt hash → digest of its password
+	slots    chan struct{}                            // semaphore that limits concurrent hashing
 }
 
 func newPasswordChecker() (*passwordChecker, error) {
 	p := &passwordChecker{secret: make([]byte, sha256.Size), slots: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
 	_, _ = rand.Read(p.secret) // never fails (crypto/rand)
 	var err error
-	p.verified, err = otter.New(&otter.Options[[sha256.Size]byte, struct{}]{
+	p.verified, err = otter.New(&otter.Options[string, [sha256.Size]byte]{
 		MaximumSize:      maxCachedPasswords,
-		ExpiryCalculator: otter.ExpiryWriting[[sha256.Size]byte, struct{}](passwordCacheTTL),
+		ExpiryCalculator: otter.ExpiryWriting[string, [sha256.Size]byte](passwordCacheTTL),
 	})
 	return p, err
 }
@@ -59,8 +59,9 @@ func (p *passwordChecker) isCached(hash, password string) bool {
 	if hash == "" || len(password) > maxPasswordBytes {
 		return false
 	}
-	_, ok := p.verified.GetIfPresent(p.cacheKey(hash, password))
-	return ok
+	want, ok := p.verified.GetIfPresent(hash)
+	got := p.digest(hash, password)
+	return ok && hmac.Equal(got[:], want[:])
 }
 
 // check reports whether password matches hash. It takes equally long for an empty or non-bcrypt
@@ -83,12 +84,12 @@ func (p *passwordChecker) check(ctx context.Context, hash, password string) (boo
 	if err != nil || !possible {
 		return false, nil
 	}
-	p.verified.Set(p.cacheKey(hash, password), struct{}{})
+	p.verified.Set(hash, p.digest(hash, password))
 	return true, nil
 }
 
-// cacheKey returns an HMAC of hash and password, which reveals neither.
-func (p *passwordChecker) cacheKey(hash, password string) (k [sha256.Size]byte) {
+// digest returns an HMAC of hash and password, which reveals neither.
+func (p *passwordChecker) digest(hash, password string) (k [sha256.Size]byte) {
 	m := hmac.New(sha256.New, p.secret)
 	m.Write([]byte(hash))
 	m.Write([]byte{0})

@@ -42,7 +42,7 @@ type throttleKey struct{ user, address string }
 // newThrottleKey returns the key for a login. It ignores case and extra spaces in the username, as
 // LDAP does, and treats an IPv6 /64 network as one address.
 func newThrottleKey(user, address string) throttleKey {
-	user = strings.ToLower(strings.Join(strings.Fields(user), " "))
+	user = foldLoginName(user)
 	if a, err := netip.ParseAddr(address); err == nil && a.Unmap().Is6() {
 		const network = 64 // a site gets at least a /64
 		if p, err := a.WithZone("").Prefix(network); err == nil {
@@ -50,6 +50,10 @@ func newThrottleKey(user, address string) throttleKey {
 		}
 	}
 	return throttleKey{strings.Clone(user), strings.Clone(address)}
+}
+
+func foldLoginName(user string) string {
+	return strings.ToLower(strings.Join(strings.Fields(user), " "))
 }
 
 // loginAttempts tracks the logins for one key. Pending logins count as failures, so parallel guesses

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -53,7 +54,7 @@ func (s *Service) CheckMember(ctx context.Context, name, password string) (creat
 	}
 	u := s.snapshots.Load().users[name]
 	if u == nil || u.passwordHash == "" {
-		return true, s.checkLocalName(name)
+		return true, cmp.Or(s.checkLocalName(name), s.policy.CheckPassword(password))
 	}
 	same, err := s.passwords.check(ctx, u.passwordHash, password)
 	if err == nil && !same {

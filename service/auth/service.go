@@ -13,8 +13,10 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth/internal/idp"
+	"github.com/pharos-registry/pharos/service/auth/internal/policy"
 	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
+	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // reloadInterval is how often the tables are reloaded, because another node or a Nacos server may
@@ -72,6 +74,9 @@ type Options struct {
 	Upgraded bool
 
 	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
+
+	Peers  *peers.Nodes      // nil means that there are no other nodes
+	Locked func(user string) // called on one node when failed logins lock an account; may be nil
 }
 
 // Service authenticates callers and authorizes their requests. It is safe for concurrent use.
@@ -79,6 +84,7 @@ type Service struct {
 	o         Options
 	passwords *passwordChecker
 	throttle  *loginThrottle
+	policy    *policy.Store
 	provider  *idp.Provider // nil without single sign-on
 	snapshots snapshotStore
 	tokens    service.Cache[string, Token] // verified tokens; expiry and revocation are checked on every use
@@ -89,6 +95,7 @@ type Service struct {
 	sessions      sessionTracker
 	adminClients  adminClients
 	hooks         UserHooks
+	sdkUsers      sync.Map // the keys are the accounts that SDKs have used; see NoteClient
 	registrants   sync.Map // user → Resource: a service for which the user registered an instance and has management access
 }
 
@@ -96,7 +103,7 @@ type Service struct {
 // local user can log in until a reload succeeds.
 func New(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{o: o, throttle: newLoginThrottle()}
-	s.tables = tableLoader{store: o.Store, policy: newLoginPolicy(&o), log: o.Log, snapshots: &s.snapshots, reloadRequested: make(service.Signal, 1)}
+	s.tables = tableLoader{store: o.Store, methods: newLoginMethods(&o), log: o.Log, snapshots: &s.snapshots, reloadRequested: make(service.Signal, 1)}
 	if o.OIDC != nil {
 		s.provider, s.snapshots.issuer = idp.New(*o.OIDC, o.Log), strings.TrimSuffix(o.OIDC.Issuer, "/")
 	}
@@ -110,7 +117,14 @@ func New(ctx context.Context, o Options) (*Service, error) {
 	if err := s.snapshots.openTables(ctx, o.Records); err != nil {
 		return nil, err
 	}
+	if s.policy, err = policy.Open(ctx, o.Records); err != nil {
+		return nil, err
+	}
 	s.snapshots.Store(newSnapshot(nil, nil, nil))
+	if o.Peers == nil {
+		s.o.Peers = peers.Alone("")
+	}
+	peers.Handle(s.o.Peers, querySDKAccounts, s.localSDKAccounts)
 	if err := s.Reload(ctx); err != nil {
 		o.Log.Warn("failed to load users and permissions; will retry", "error", err)
 	}
@@ -123,8 +137,11 @@ func (s *Service) Reload(ctx context.Context) error {
 }
 
 // Run reloads the tables, periodically and after Stale, and stores the last-used times of named
-// tokens. It returns when ctx is canceled.
+// tokens and the failed logins. It returns when ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
+	var lockouts sync.WaitGroup
+	defer lockouts.Wait()
+	lockouts.Go(func() { s.policy.Run(ctx, s.reportLockout) })
 	tick := time.NewTicker(reloadInterval)
 	defer tick.Stop()
 	for {
@@ -142,7 +159,9 @@ func (s *Service) Run(ctx context.Context) error {
 }
 
 // Version returns the version of this node's auth data, to be passed to Fresh.
-func (s *Service) Version() uint64 { return s.tables.loadedChanges.Load() + s.snapshots.changes.Load() }
+func (s *Service) Version() uint64 {
+	return s.tables.loadedChanges.Load() + s.snapshots.changes.Load() + s.policy.Version()
+}
 
 // catchUpTimeout limits the wait for the writes of other nodes.
 const catchUpTimeout = time.Second
@@ -256,6 +275,12 @@ func (s *Service) commit(ctx context.Context, op persistence.Op) error {
 	}
 	if err := s.Reload(ctx); err != nil { // the write succeeded, and the next reload will include it
 		s.o.Log.Warn("failed to reload users and permissions after a change; will retry", "error", err)
+	}
+	switch op := op.(type) {
+	case persistence.CreateUser:
+		s.restartPasswordAge(ctx, op.Name)
+	case persistence.UpdatePassword:
+		s.restartPasswordAge(ctx, op.Name)
 	}
 	return nil
 }

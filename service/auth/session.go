@@ -34,6 +34,8 @@ type ConsoleSession struct {
 	// in a session from 0.4.0 or earlier.
 	TokenGeneration   int64 `json:"g,omitempty"`
 	SessionGeneration int64 `json:"s,omitempty"`
+
+	Active int64 `json:"a,omitempty"` // the last activity in Unix seconds; set only under an idle timeout
 }
 
 func (c ConsoleSession) asToken() Token {
@@ -139,13 +141,12 @@ const maxSSOSessionTTL = 12 * time.Hour
 // be sent only to that user's browser.
 func (s *Service) OpenSession(user string) (text string, c ConsoleSession, err error) {
 	s.syncCutoffs(context.Background())
+	if err := s.admitToConsole(user); err != nil {
+		return "", ConsoleSession{}, err
+	}
 	d := s.snapshots.Load()
 	at := issueTime(d.sessionCutoffOf(user))
-	lifetime := s.o.Signer.ttl
-	if s.isProviderUser(d, user) {
-		lifetime = min(lifetime, maxSSOSessionTTL)
-	}
-	c = ConsoleSession{ID: rand.Text(), User: user, Issued: at.Truncate(time.Second), Expires: at.Add(lifetime).Truncate(time.Second)}
+	c = s.extendSession(ConsoleSession{ID: rand.Text(), User: user, Issued: at.Truncate(time.Second)}, at)
 	c.TokenGeneration, c.SessionGeneration = generationAfter(d.cutoffOf(user)), generationAfter(d.sessionCutoffOf(user))
 	text, err = s.o.Signer.encodeSession(c)
 	return text, c, err
@@ -157,21 +158,46 @@ func (s *Service) Session(text string) (ConsoleSession, error) {
 	switch {
 	case err != nil:
 		return ConsoleSession{}, err
-	case !time.Now().Before(c.Expires), s.sessions.isLoggedOut(c.ID), s.snapshots.Load().revokedSessions.contains(&c), s.isInvalidated(c.asToken()):
+	case s.hasEnded(&c):
 		return ConsoleSession{}, ErrExpired
 	}
 	return c, nil
 }
 
-// RenewSession extends a session to its full lifetime once less than half remains. The ID and issue
-// time stay the same, so revocations still apply. text is empty if renewal is not due, or if the
-// user must log in again at the identity provider.
+// hasEnded reports whether a session has expired, was revoked, or violates the login policy.
+func (s *Service) hasEnded(c *ConsoleSession) bool {
+	// Expires does not reflect an idle timeout that was set after the last renewal.
+	if idle := s.policy.IdleTimeout(); idle > 0 && time.Since(time.Unix(cmp.Or(c.Active, c.Issued.Unix()), 0)) >= idle {
+		return true
+	}
+	return !time.Now().Before(c.Expires) || s.sessions.isLoggedOut(c.ID) || s.snapshots.Load().revokedSessions.contains(c) ||
+		s.isInvalidated(c.asToken()) || s.admitToConsole(c.User) != nil
+}
+
+// extendSession returns c with the expiry that follows from activity at the given time.
+func (s *Service) extendSession(c ConsoleSession, at time.Time) ConsoleSession {
+	lifetime := s.o.Signer.ttl
+	if s.isProviderUser(s.snapshots.Load(), c.User) {
+		lifetime = min(lifetime, maxSSOSessionTTL) - at.Sub(c.Issued)
+	}
+	c.Active = 0
+	if idle := s.policy.IdleTimeout(); idle > 0 {
+		lifetime, c.Active = min(lifetime, idle), at.Unix()
+	}
+	c.Expires = at.Add(lifetime).Truncate(time.Second)
+	return c
+}
+
+// RenewSession records the user's activity. It restarts the idle timeout if there is one, and
+// otherwise extends the session to its full lifetime once less than half remains. The ID and issue
+// time stay the same, so revocations still apply. text is empty if renewal is not due, if the
+// password has expired, or if the user must log in again at the identity provider.
 func (s *Service) RenewSession(c ConsoleSession) (text string, _ ConsoleSession, err error) {
-	now := time.Now()
-	if c.Expires.Sub(now) >= s.o.Signer.ttl/2 || s.isProviderUser(s.snapshots.Load(), c.User) {
+	due := s.policy.IdleTimeout() > 0 || c.Active != 0 || time.Until(c.Expires) < s.o.Signer.ttl/2 && !s.isProviderUser(s.snapshots.Load(), c.User)
+	if !due || s.isPasswordExpired(c.User) {
 		return "", c, nil
 	}
-	c.Expires = now.Add(s.o.Signer.ttl).Truncate(time.Second)
+	c = s.extendSession(c, time.Now())
 	text, err = s.o.Signer.encodeSession(c)
 	return text, c, err
 }

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"slices"
 	"strings"
 	"time"
 )
@@ -35,8 +36,8 @@ func (s *sessionTracker) recordUse(c ConsoleSession, address, agent string, now 
 	defer s.mu.Unlock()
 	if known := s.recentlyUsed[c.ID]; known != nil {
 		known.Last = now
-		if known.Expires.Before(c.Expires) {
-			known.Expires = c.Expires
+		if known.Expires.Before(c.Expires) || known.Active < c.Active {
+			known.Expires, known.Active = c.Expires, c.Active
 		}
 		if known.Address != address || known.Agent != agent {
 			known.Address, known.Agent = address, strings.Clone(strings.ToValidUTF8(agent, ""))
@@ -83,16 +84,7 @@ func (s *sessionTracker) makeRoom(user string, now time.Time) {
 // SessionsSeen returns the valid sessions that have been used on this node, in unspecified order. A
 // nil user means all users.
 func (s *Service) SessionsSeen(user *string) []SeenSession {
-	now := time.Now()
-	out := s.sessions.list(user)
-	live := out[:0]
-	d := s.snapshots.Load()
-	for _, x := range out {
-		if now.Before(x.Expires) && !s.sessions.isLoggedOut(x.ID) && !d.revokedSessions.contains(&x.ConsoleSession) && !s.isInvalidated(x.asToken()) {
-			live = append(live, x)
-		}
-	}
-	return live
+	return slices.DeleteFunc(s.sessions.list(user), func(x SeenSession) bool { return s.hasEnded(&x.ConsoleSession) })
 }
 
 func (s *sessionTracker) list(user *string) []SeenSession {

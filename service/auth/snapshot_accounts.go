@@ -9,7 +9,7 @@ import (
 )
 
 // readAccounts reads the users, roles and permissions into a new snapshot.
-func readAccounts(ctx context.Context, store Store, policy loginPolicy) (*snapshot, error) {
+func readAccounts(ctx context.Context, store Store, methods loginMethods) (*snapshot, error) {
 	users, err := store.Users(ctx, persistence.Match{}, 1, wholeTablePageSize)
 	if err != nil {
 		return nil, err
@@ -23,13 +23,13 @@ func readAccounts(ctx context.Context, store Store, policy loginPolicy) (*snapsh
 		return nil, err
 	}
 	d := newSnapshot(users.Items, roles.Items, perms.Items)
-	if !policy.upgraded {
+	if !methods.upgraded {
 		if err := d.linkSpellings(ctx, store); err != nil {
 			return nil, err
 		}
 	}
 	for _, u := range d.users {
-		if u.admin && policy.admits(u) {
+		if u.admin && methods.admits(u) {
 			d.admins = append(d.admins, u)
 		}
 	}

@@ -21,7 +21,7 @@ const wholeTablePageSize = 1 << 30
 // replaces the result of one that started later.
 type tableLoader struct {
 	store     Store
-	policy    loginPolicy
+	methods   loginMethods
 	log       *slog.Logger
 	snapshots *snapshotStore
 
@@ -64,7 +64,7 @@ func (l *tableLoader) reload(ctx context.Context) error {
 }
 
 func (l *tableLoader) read(ctx context.Context, store Store) (*snapshot, error) {
-	d, err := readAccounts(ctx, store, l.policy)
+	d, err := readAccounts(ctx, store, l.methods)
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (l *tableLoader) install(d *snapshot, reload, changes uint64) {
 	l.snapshots.Store(d)
 	l.loadedChanges.Store(changes)
 	// Turning off a provider must not open the management APIs that its administrators closed.
-	if len(d.admins) > 0 || d.hasProviderAdmin || d.hasAdminRole && l.policy.upgraded {
+	if len(d.admins) > 0 || d.hasProviderAdmin || d.hasAdminRole && l.methods.upgraded {
 		l.hadAdmin.Store(true)
 	}
 	l.loaded.Store(true)

@@ -25,6 +25,9 @@ func (s *Service) CreateUser(ctx context.Context, name, password string) error {
 	if u, err := s.storedUser(ctx, name); u != nil || err != nil { // fail early, so that the existing user's tokens are not revoked
 		return cmp.Or[error](err, taken)
 	}
+	if err := s.policy.CheckPassword(password); err != nil {
+		return err
+	}
 	hash, err := hashPassword(password)
 	if err != nil {
 		return err
@@ -117,11 +120,24 @@ func (s *Service) ChangePassword(ctx context.Context, name, password string) err
 	if u := s.snapshots.Load().users[name]; u == nil || !u.stored {
 		return service.Errorf(service.BadParam, "user %s not exist!", name)
 	}
+	if err := s.checkNewPassword(ctx, name, password); err != nil {
+		return err
+	}
 	hash, err := hashPassword(password)
 	if err != nil {
 		return err
 	}
 	return s.setPassword(ctx, name, hash)
+}
+
+// ReplacePassword changes a local user's password after verifying the old one, which may have
+// expired. The verification counts as a login from address, and fails with service.Unauthorized.
+func (s *Service) ReplacePassword(ctx context.Context, name, old, password, address string) error {
+	s.Fresh(ctx, 0) // another node may have replaced the old password
+	if _, err := s.checkPassword(ctx, passwordCheck{user: name, password: old, address: address, mayWait: true, localOnly: true}); err != nil {
+		return err
+	}
+	return s.ChangePassword(ctx, name, password)
 }
 
 // setPassword revokes a user's login tokens and sessions, and stores a new password hash.
@@ -195,6 +211,9 @@ func (s *Service) RemoveRole(ctx context.Context, role, user string) error {
 	defer s.roleRemovalMu.Unlock()
 	if role == AdminRole && s.isLastAdmin(user) {
 		return service.Errorf(service.BadParam, "the last administrator cannot be removed")
+	}
+	if role == AdminRole && s.isLastConsoleAdmin(user) {
+		return service.Errorf(service.BadParam, "the last administrator who can use the console cannot be removed; change the login policy first")
 	}
 	return translateDBError(s.commit(ctx, persistence.RemoveRole{Role: role, User: user}))
 }

@@ -20,18 +20,18 @@ var ErrAdminExists = errors.New("an administrator already exists")
 var ErrSetupCode = service.Errorf(service.Forbidden, "the database already has accounts, but no administrator who can log in; "+
 	"creating one requires the one-time code that the server logs at startup")
 
-// loginPolicy decides which rows of the auth tables stand for someone who can log in.
-type loginPolicy struct {
+// loginMethods decides which rows of the auth tables stand for someone who can log in.
+type loginMethods struct {
 	ldap, oidc bool // the provider is configured
 	upgraded   bool // see Options.Upgraded
 }
 
-func newLoginPolicy(o *Options) loginPolicy {
-	return loginPolicy{ldap: o.Second != nil, oidc: o.OIDC != nil, upgraded: o.Upgraded}
+func newLoginMethods(o *Options) loginMethods {
+	return loginMethods{ldap: o.Second != nil, oidc: o.OIDC != nil, upgraded: o.Upgraded}
 }
 
 // admits reports whether someone can log in as a, or as a member of the group a.
-func (p loginPolicy) admits(a *account) bool {
+func (p loginMethods) admits(a *account) bool {
 	return isUsableHash(a.passwordHash) || p.ldap && strings.HasPrefix(a.name, ldapPrefix) ||
 		p.oidc && strings.HasPrefix(a.name, oidcPrefix) || (p.ldap || p.oidc) && strings.HasPrefix(a.name, groupPrefix)
 }
@@ -92,6 +92,9 @@ func (s *Service) CreateAdmin(ctx context.Context, password string) (string, err
 // generated if it is empty. If the user already exists, its password is replaced. hasCode reports
 // whether the caller presented the setup code; see [SetupState].
 func (s *Service) SetUpAdmin(ctx context.Context, password string, hasCode bool) (FirstAdmin, error) {
+	if err := s.policy.CheckPassword(password); err != nil && password != "" {
+		return FirstAdmin{}, err
+	}
 	return s.setUpAdmin(ctx, password, func(replaces bool) error {
 		if !hasCode && (replaces || s.SetupState().NeedsCode) {
 			return ErrSetupCode

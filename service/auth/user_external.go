@@ -214,11 +214,15 @@ func (s *Service) GroupsOf(user string) []string {
 	return nil
 }
 
-// removeUserRecords deletes a user's named tokens and external user record, so that a later user
-// with the same name does not inherit them.
+// removeUserRecords deletes a user's named tokens, login policy state and external user record, so
+// that a later user with the same name does not inherit them.
 func (s *Service) removeUserRecords(ctx context.Context, name string) error {
 	if s.snapshots.namedTokens == nil {
 		return nil
+	}
+	s.sdkUsers.Delete(policyName(name))
+	if err := s.policy.Forget(ctx, policyName(name)); err != nil {
+		return err
 	}
 	for k, r := range s.snapshots.namedTokens.Records {
 		if r.Value != nil && r.Value.Maker == name {

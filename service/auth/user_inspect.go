@@ -25,14 +25,14 @@ type InspectOptions struct {
 // InspectAccounts reads the users, roles and permissions in store as a Service would. It writes
 // nothing.
 func InspectAccounts(ctx context.Context, store Store, o InspectOptions) (a Accounts, _ error) {
-	policy := loginPolicy{ldap: o.LDAP, oidc: o.OIDC, upgraded: o.Upgraded}
-	d, err := readAccounts(ctx, store, policy)
+	methods := loginMethods{ldap: o.LDAP, oidc: o.OIDC, upgraded: o.Upgraded}
+	d, err := readAccounts(ctx, store, methods)
 	if err != nil {
 		return a, err
 	}
 	for name, u := range d.users {
 		switch {
-		case u.admin && policy.admits(u):
+		case u.admin && methods.admits(u):
 			a.Admins = append(a.Admins, name)
 		case u.admin:
 			a.LockedAdmins = append(a.LockedAdmins, name)

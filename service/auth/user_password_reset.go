@@ -61,7 +61,8 @@ func (s *Service) PreparePasswordReset(user, password string) (PasswordReset, er
 
 // ResetPassword applies a reset, and revokes the user's login tokens and sessions if it changes the
 // password. It is idempotent. It returns a service.Conflict if the user was deleted or the password
-// has changed since the reset was prepared.
+// has changed since the reset was prepared. For an hour, the user is exempt from lockout and from the
+// login policy's restrictions on who may use the console.
 func (s *Service) ResetPassword(ctx context.Context, r PasswordReset) error {
 	if err := s.Reload(ctx); err != nil {
 		return translateDBError(err)
@@ -79,6 +80,9 @@ func (s *Service) ResetPassword(ctx context.Context, r PasswordReset) error {
 		err = Importer{To: s}.User(ctx, r.User, r.Hash, false)
 	case current != r.Hash:
 		err = s.setPassword(ctx, r.User, r.Hash)
+	}
+	if err == nil {
+		err = s.policy.Recover(ctx, r.User)
 	}
 	if err != nil || !r.Promote {
 		return err

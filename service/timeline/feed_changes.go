@@ -37,7 +37,7 @@ func changeKind(e *Event) string {
 		return "approvals"
 	case kindZone:
 		return "dns"
-	case kindUser, kindPassword, kindRole, kindPermission, "token", kindNamespace, kindProtection:
+	case kindUser, kindPassword, kindRole, kindPermission, "token", "login policy", "account", "lockout", kindNamespace, kindProtection:
 		return "access"
 	case "receiver", "silence":
 		return "alarms"

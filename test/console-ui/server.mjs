@@ -150,13 +150,14 @@ export async function startServer(settings = {}, known = {}) {
   };
 }
 
-/** Starts a cluster. hostOf returns each node's IP address. Each node uses its port minus 1000 for peer traffic. */
-export async function startCluster(size = 3, hostOf = () => '127.0.0.1') {
+/** Starts a cluster. hostOf returns each node's IP address, and more has additional settings. Each node uses its port minus 1000 for peer traffic. */
+export async function startCluster(size = 3, hostOf = () => '127.0.0.1', more = {}) {
   const ports = await freePorts(size);
   const settings = {
     'nacos.member.list': ports.map((port, i) => `${hostOf(i)}:${port}`).join(','),
     'pharos.cluster.secret': randomBytes(32).toString('base64'),
     'nacos.console.port': 0,
+    ...more,
   };
   return Promise.all(ports.map((port, i) => startServer(settings, { host: hostOf(i), ports: [port, 0], args: ['--mode', 'cluster', '--bind', hostOf(i)] })));
 }

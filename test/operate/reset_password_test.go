@@ -76,6 +76,21 @@ func loginToken(t *testing.T, s *server.Server, password string) string {
 	return token
 }
 
+// lockAdmin turns on lockout, and waits until s has stored a lockout of the administrator.
+func lockAdmin(t *testing.T, s *server.Server, token string) {
+	t.Helper()
+	rules := url.Values{"maxFailures": {"1"}, "lockoutSeconds": {"3600"}, "people": {`["nacos"]`}}
+	if _, err := client.Do[any](t.Context(), adminClient(t, s, client.Options{Token: token}), http.MethodPut, "/v3/console/ext/login-policy", rules); err != nil {
+		t.Fatal(err)
+	}
+	wait.Eventually(t, func() error {
+		if _, _, err := adminClient(t, s, client.Options{Password: "a wrong password"}).Token(t.Context()); !strings.Contains(s.Log(), "account locked") {
+			return errors.Join(errors.New("the account is not locked"), err)
+		}
+		return nil
+	})
+}
+
 // checkReset verifies that s accepts password, and rejects lostPassword and a token issued for it.
 func checkReset(t *testing.T, s *server.Server, password, oldToken string) {
 	t.Helper()
@@ -124,6 +139,7 @@ func TestResetPasswordStandalone(t *testing.T) {
 		}
 	}
 	fails("is in use by process", "")
+	lockAdmin(t, s, token)
 	s.Stop()
 	fails("local administrators: nacos", "", "ann")
 	fails("local administrators: nacos", "", chosenPassword)
@@ -149,6 +165,7 @@ func TestResetPasswordInExternalDatabase(t *testing.T) {
 		settings := withAdmin(db.Settings(db.Create("reset")))
 		s := server.Start(t, server.Options{Settings: settings})
 		token := loginToken(t, s, lostPassword)
+		lockAdmin(t, s, token)
 		s.Stop()
 		if out, err := resetPassword(t, s, nil, ""); err == nil || !strings.Contains(out, "external database") {
 			t.Errorf("reset without the database settings: %v: %s", err, out)
@@ -165,6 +182,7 @@ func TestResetPasswordInCluster(t *testing.T) {
 	c := server.StartCluster(t, 3, server.ClusterOptions{Settings: withAdmin(nil)})
 	first, last := c.Nodes[0], c.Nodes[2]
 	token := loginToken(t, first, lostPassword)
+	lockAdmin(t, first, token)
 	last.Stop()
 	password := resetToGenerated(t, last, nil)
 	pending := filepath.Join(last.Dir, "pharos.password-reset")

@@ -9,7 +9,20 @@ export interface Capabilities {
   function: string;
   modules: { config: boolean; naming: boolean };
   features: Record<string, boolean>;
-  auth: { enforced: boolean; loginRequired: boolean; setupNeeded: boolean; setupHere: boolean; setupReplaces?: boolean; system: string };
+  auth: {
+    enforced: boolean;
+    loginRequired: boolean;
+    setupNeeded: boolean;
+    setupHere: boolean;
+    setupReplaces?: boolean;
+    system: string;
+    // The parts of the login policy that are turned on.
+    minLength?: number;
+    minClasses?: number;
+    idleSeconds?: number;
+    lockout?: boolean;
+    ssoOnly?: boolean;
+  };
   limits: { maxContent: number; maxImport: number; maxPage: number; maxTokenLifetime?: number };
 }
 
@@ -53,6 +66,12 @@ export const logOut = () => del<boolean>(`${root}/session`, {});
 export const setUp = (password: string, code: string) => quiet<Me>({ method: 'POST', path: `${root}/setup`, form: { password, code: code || undefined } });
 
 export const changePassword = (old: string, next: string) => quiet<boolean>({ method: 'PUT', path: `${root}/me/password`, form: { old, new: next } });
+
+export const changeExpiredPassword = (username: string, old: string, next: string) =>
+  quiet<boolean>({ method: 'PUT', path: `${root}/password`, form: { username, old, new: next } });
+
+/** Prompts for a login if the session has ended. Unlike getMe, it does not count as activity. */
+export const requireSession = () => get<unknown>(`${root}/prefs`);
 
 export interface Explanation {
   allowed: boolean;

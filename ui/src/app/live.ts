@@ -1,9 +1,9 @@
 import type { QueryClient } from '@tanstack/react-query';
-import type { EventsAt } from '../api/session';
+import { type EventsAt, requireSession } from '../api/session';
 import { settings } from '../lib/settings';
 import { createStore } from '../lib/store';
 import { createHub, type Link, type Message } from './hub';
-import { server } from './server';
+import { leaving, server } from './server';
 
 /** The state of the live update connection. */
 export const link = createStore<Link | 'paused'>('connecting');
@@ -56,10 +56,17 @@ function greeted({ uiBuild, epoch, seq }: Extract<Message, { kind: 'hello' }>, c
   if (missed && settings.get().live) void client.invalidateQueries();
 }
 
+// A stream ends when the cookie that opened it reaches the idle timeout, even if activity has since renewed the cookie.
+async function resume(): Promise<void> {
+  await requireSession().catch(() => undefined);
+  send?.('restart');
+}
+
 function onMessage(message: Message, client: QueryClient): void {
   switch (message.kind) {
     case 'link':
       link.set(settings.get().live ? message.link : 'paused');
+      if (message.link === 'ended' && server.get()?.auth.idleSeconds && !leaving.get()) void resume();
       break;
     case 'hello':
       greeted(message, client);

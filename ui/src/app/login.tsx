@@ -1,7 +1,7 @@
 import { KeyRound } from 'lucide-react';
 import { useEffect, useState, type ReactNode } from 'react';
 import { ApiError } from '../api/errors';
-import { getMe, logIn, setUp, type Me } from '../api/session';
+import { changeExpiredPassword, getMe, logIn, setUp, type Me } from '../api/session';
 import { useT } from '../i18n';
 import { errorText } from '../i18n/errors';
 import { change, settings } from '../lib/settings';
@@ -11,7 +11,8 @@ import { Checkbox } from '../ui/choice';
 import { CopyButton } from '../ui/copybutton';
 import { Field, Input, Password } from '../ui/field';
 import { Logo } from './header';
-import { usePasswordProblem } from './password';
+import { useAct } from './mutate';
+import { usePasswordRules } from './password';
 import { useServer } from './server';
 import { hasProvider, leaveToLogIn, logInBeside, ofProvider, onLoginBeside, outcome } from './sso';
 
@@ -72,10 +73,40 @@ function SingleSignOn({ beside, onDone }: { beside: boolean; onDone: (me: Me) =>
       <Button look="primary" icon={KeyRound} autoFocus onClick={beside ? logInBeside : leaveToLogIn} className="h-9 w-full">
         {t.login.sso}
       </Button>
-      <p className="flex items-center gap-3 text-xs text-fg-2 before:h-px before:flex-1 before:bg-line after:h-px after:flex-1 after:bg-line">
-        {t.login.orLocal}
-      </p>
     </>
+  );
+}
+
+/** The form that replaces an expired password. */
+function ExpiredForm({ username, old, onChanged, onCancel }: { username: string; old: string; onChanged: (next: string) => void; onCancel: () => void }) {
+  const t = useT();
+  const { hint, weak } = usePasswordRules();
+  const [next, setNext] = useState('');
+  const [again, setAgain] = useState('');
+  const save = useAct({ run: () => changeExpiredPassword(username, old, next), then: () => onChanged(next) });
+  const why = weak(next) || (next !== again && t.login.differ);
+  return (
+    <form
+      className="flex flex-col gap-4"
+      onSubmit={(event) => {
+        event.preventDefault();
+        if (!why && !save.isPending) save.mutate();
+      }}
+    >
+      <p role="alert" className="rounded-md bg-warn-soft px-3 py-2 text-sm text-warn">
+        {t.errorKeys.password_expired}
+      </p>
+      <Field label={t.login.next} hint={hint}>
+        {(props) => <Password {...props} autoFocus autoComplete="new-password" value={next} onChange={(event) => setNext(event.target.value)} />}
+      </Field>
+      <Field label={t.login.again} error={again !== '' && next !== again && t.login.differ}>
+        {(props) => <Password {...props} autoComplete="new-password" value={again} onChange={(event) => setAgain(event.target.value)} />}
+      </Field>
+      <Button look="primary" type="submit" busy={save.isPending} why={why} onClick={() => undefined} className="h-9 w-full">
+        {t.loginPolicy.changeAndLogIn}
+      </Button>
+      <Button onClick={onCancel}>{t.common.cancel}</Button>
+    </form>
   );
 }
 
@@ -88,30 +119,57 @@ export function LoginForm({ name: was, onDone }: { name?: string; onDone: (me: M
   const [password, setPassword] = useState('');
   const [problem, setProblem] = useState('');
   const [busy, setBusy] = useState(false);
+  const { auth } = useServer();
+  const [expired, setExpired] = useState(false);
+  const [recovering, setRecovering] = useState(false);
   const [left, wait] = useCountdown();
-  const submit = async () => {
+  const submit = async (secret: string) => {
     if (busy || left > 0) return;
     setBusy(true);
     try {
-      onDone(await logIn(username, password));
+      onDone(await logIn(username, secret));
     } catch (error) {
+      const key = error instanceof ApiError && error.key;
+      if (key === 'password_expired') return setExpired(true);
       const throttled = error instanceof ApiError && error.key === 'throttled';
       if (throttled) wait(Math.max(1, Math.ceil(Number(error.params.retryAfter) || 5)));
-      setProblem(throttled ? '' : errorText(error));
+      const text = key === 'password' && auth.lockout ? `${errorText(error)} ${t.loginPolicy.mayBeLocked}` : errorText(error);
+      setProblem(throttled ? '' : text);
       setPassword('');
     } finally {
       setBusy(false);
     }
   };
+  const changed = (next: string) => {
+    setExpired(false);
+    setProblem('');
+    setPassword(next);
+    void submit(next);
+  };
+  if (expired) return <ExpiredForm username={username} old={password} onChanged={changed} onCancel={() => setExpired(false)} />;
+  if (sso && auth.ssoOnly && !recovering)
+    return (
+      <div className="flex flex-col gap-4">
+        <SingleSignOn beside={was !== undefined} onDone={onDone} />
+        <button type="button" className="h-6 text-xs text-fg-2 underline" onClick={() => setRecovering(true)}>
+          {t.loginPolicy.recover}
+        </button>
+      </div>
+    );
   return (
     <form
       className="flex flex-col gap-4"
       onSubmit={(event) => {
         event.preventDefault();
-        void submit();
+        void submit(password);
       }}
     >
       {sso && <SingleSignOn beside={was !== undefined} onDone={onDone} />}
+      {sso && (
+        <p className="flex items-center gap-3 text-xs text-fg-2 before:h-px before:flex-1 before:bg-line after:h-px after:flex-1 after:bg-line">
+          {t.login.orLocal}
+        </p>
+      )}
       <Field label={t.login.user}>
         {(props) => (
           <Input
@@ -184,7 +242,7 @@ function invent(length = 20): string {
 export function SetupForm({ onDone }: { onDone: (me: Me) => void }) {
   const t = useT();
   const has = useServer();
-  const weak = usePasswordProblem();
+  const { hint, weak } = usePasswordRules();
   const [password, setPassword] = useState('');
   const [again, setAgain] = useState('');
   const [code, setCode] = useState('');
@@ -225,7 +283,7 @@ export function SetupForm({ onDone }: { onDone: (me: Me) => void }) {
     >
       {has.auth.setupReplaces && <p className="rounded-md bg-warn-soft px-3 py-2 text-sm text-warn">{t.login.setupReplaces}</p>}
       <Field label={t.login.user}>{(props) => <Input {...props} readOnly value="nacos" autoComplete="username" />}</Field>
-      <Field label={t.login.next} hint={t.login.rules(8)}>
+      <Field label={t.login.next} hint={hint}>
         {(props) => (
           <Password
             {...props}

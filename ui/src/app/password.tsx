@@ -4,12 +4,22 @@ import { useT } from '../i18n';
 import { FormDialog } from '../ui/dialog';
 import { Field, Password } from '../ui/field';
 import { useAct } from './mutate';
+import { useServer } from './server';
 
-const least = 8; // minimum length, to catch mistakes; the server enforces the actual policy
+const classes = [/\p{Ll}/u, /\p{Lu}/u, /\p{Nd}/u, /[^\p{Ll}\p{Lu}\p{Nd}]/u];
 
-export function usePasswordProblem(): (password: string) => string {
+/** Returns a description of the password rules, and a function that says why a password violates them. */
+export function usePasswordRules(): { hint: string; weak: (password: string) => string } {
   const t = useT();
-  return (password) => (password.length < least ? t.login.tooShort(least) : '');
+  const { minLength = 8, minClasses = 0 } = useServer().auth; // without a login policy, the minimum only catches mistakes
+  const mixed = minClasses > 1 ? t.loginPolicy.needsClasses(minClasses) : '';
+  return {
+    hint: `${t.login.rules(minLength)} ${mixed}`.trim(),
+    weak: (password) => {
+      if ([...password].length < minLength) return t.login.tooShort(minLength);
+      return classes.filter((one) => one.test(password)).length < minClasses ? mixed : '';
+    },
+  };
 }
 
 export function PasswordDialog({ open, onClose }: { open: boolean; onClose: () => void }) {
@@ -18,12 +28,12 @@ export function PasswordDialog({ open, onClose }: { open: boolean; onClose: () =
 
 function PasswordForm({ onClose }: { onClose: () => void }) {
   const t = useT();
-  const problem = usePasswordProblem();
+  const { hint, weak } = usePasswordRules();
   const [old, setOld] = useState('');
   const [next, setNext] = useState('');
   const [again, setAgain] = useState('');
   const save = useAct({ run: () => changePassword(old, next), done: t.login.passwordChanged, then: onClose });
-  const why = !old ? t.login.currentMissing : problem(next) || (next !== again && t.login.differ);
+  const why = !old ? t.login.currentMissing : weak(next) || (next !== again && t.login.differ);
   return (
     <FormDialog
       open
@@ -38,7 +48,7 @@ function PasswordForm({ onClose }: { onClose: () => void }) {
       <Field label={t.login.current}>
         {(props) => <Password {...props} autoFocus autoComplete="current-password" value={old} onChange={(event) => setOld(event.target.value)} />}
       </Field>
-      <Field label={t.login.next} hint={t.login.rules(least)}>
+      <Field label={t.login.next} hint={hint}>
         {(props) => <Password {...props} autoComplete="new-password" value={next} onChange={(event) => setNext(event.target.value)} />}
       </Field>
       <Field label={t.login.again} error={again !== '' && next !== again && t.login.differ}>

@@ -10,6 +10,7 @@ import { useStore } from '../lib/store';
 import { Dialog } from '../ui/dialog';
 import { Failure } from '../ui/states';
 import { Toasts } from '../ui/toast';
+import { reportActivity } from './activity';
 import { client } from './client';
 import { goLive } from './live';
 import { LoginForm, LoginPage, SetupForm } from './login';
@@ -53,6 +54,7 @@ function Renewal() {
   useEffect(() => {
     onExpired(() => new Promise<void>((resolve) => setDone((waiting) => [...waiting, resolve])));
   }, []);
+  useEffect(reportActivity, []);
   if (!done.length) return null;
   const finish = (user: Me) => {
     // With authorization off, only the credential endpoints use the session. For all others, the user remains
@@ -60,6 +62,7 @@ function Renewal() {
     const next = user.loginRequired ? user : (me ?? user);
     const other = next.username !== me?.username;
     caller.set(next);
+    void getCapabilities().then(server.set);
     goLive(client, next.events);
     setDone([]);
     done.forEach((resolve) => resolve());
@@ -68,10 +71,6 @@ function Renewal() {
   // If the console requires no login, no session has expired, and no user may exist yet.
   const open = me?.loginRequired === false;
   const first = open && has?.auth.setupNeeded;
-  const made = (next: Me) => {
-    void getCapabilities().then(server.set);
-    finish(next);
-  };
   return (
     <Dialog
       open
@@ -80,7 +79,7 @@ function Renewal() {
       title={first ? t.login.setup : open ? t.login.title : t.login.expired}
       description={open ? t.login.neededText : t.login.expiredText}
     >
-      {first ? <SetupForm onDone={made} /> : <LoginForm name={me?.username ?? ''} onDone={finish} />}
+      {first ? <SetupForm onDone={finish} /> : <LoginForm name={me?.username ?? ''} onDone={finish} />}
     </Dialog>
   );
 }

@@ -9,6 +9,7 @@ import { drafts } from './en/drafts';
 import { flow } from './en/flow';
 import { byKey } from './en/keys';
 import { lint } from './en/lint';
+import { loginPolicy } from './en/loginpolicy';
 import { naming } from './en/naming';
 import { preview } from './en/preview';
 import { reliability } from './en/reliability';
@@ -45,5 +46,6 @@ export const en = {
   ...summary,
   ...teams,
   ...tokens,
+  ...loginPolicy,
   ...why,
 };

@@ -10,6 +10,7 @@ import { drafts } from './zh/drafts';
 import { flow } from './zh/flow';
 import { byKey } from './zh/keys';
 import { lint } from './zh/lint';
+import { loginPolicy } from './zh/loginpolicy';
 import { naming } from './zh/naming';
 import { preview } from './zh/preview';
 import { reliability } from './zh/reliability';
@@ -46,5 +47,6 @@ export const zh: Dictionary = {
   ...summary,
   ...teams,
   ...tokens,
+  ...loginPolicy,
   ...why,
 };

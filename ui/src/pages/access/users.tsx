@@ -1,15 +1,18 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import { KeyRound, Plus, Trash2, Users } from 'lucide-react';
+import { KeyRound, Plus, ShieldCheck, Trash2, UserCog, Users } from 'lucide-react';
 import { useState } from 'react';
 import { accessKeys, createUser, deleteUser, listUsers, resetPassword } from '../../api/access';
+import { type LoginAccount, loginPolicyQuery } from '../../api/loginpolicy';
 import { isOutside } from '../../api/teams';
 import type { UserRow } from '../../api/types';
 import { useAct } from '../../app/mutate';
-import { usePasswordProblem } from '../../app/password';
+import { usePasswordRules } from '../../app/password';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { mayGlobal, useMe } from '../../app/server';
+import { ofProvider } from '../../app/sso';
 import { useT } from '../../i18n';
+import { errorText } from '../../i18n/errors';
 import { Button, IconButton } from '../../ui/button';
 import { Confirm } from '../../ui/confirm';
 import { FormDialog } from '../../ui/dialog';
@@ -20,10 +23,11 @@ import { Card } from '../../ui/page';
 import { Blank } from '../../ui/states';
 import { UserRights } from './explain';
 import { useLoginReport } from './login';
+import { AccountBadge, AccountTypeDialog, LockedAccounts, PolicyDialog } from './policy';
 
 function UserForm({ name, onClose }: { name?: string; onClose: () => void }) {
   const t = useT();
-  const weak = usePasswordProblem();
+  const { hint, weak } = usePasswordRules();
   const [username, setUsername] = useState(name ?? '');
   const [password, setPassword] = useState('');
   const [again, setAgain] = useState('');
@@ -50,7 +54,7 @@ function UserForm({ name, onClose }: { name?: string; onClose: () => void }) {
           {(props) => <Input {...props} autoFocus required value={username} onChange={(event) => setUsername(event.target.value)} />}
         </Field>
       )}
-      <Field label={t.login.next} hint={t.login.rules(8)}>
+      <Field label={t.login.next} hint={hint}>
         {(props) => <Password {...props} autoComplete="new-password" value={password} onChange={(event) => setPassword(event.target.value)} />}
       </Field>
       <Field label={t.login.again} error={again !== '' && password !== again && t.login.differ}>
@@ -60,11 +64,11 @@ function UserForm({ name, onClose }: { name?: string; onClose: () => void }) {
   );
 }
 
-function UserName({ user }: { user: UserRow }) {
+function UserName({ user, account, now }: { user: UserRow; account: LoginAccount; now: number }) {
   const t = useT();
   return (
     <span className="block min-w-32 font-medium wrap-anywhere">
-      {user.username}
+      {user.username} <AccountBadge account={account} now={now} />
       {user.groups && (
         <span className="line-clamp-3 text-xs font-normal text-fg-2">{t.access.groups(user.groups.map((group) => `GROUP_${group}`).join(', '))}</span>
       )}
@@ -84,12 +88,17 @@ export function UsersTab() {
   const [search, change] = useAddress();
   const { page, size } = usePaging();
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined, page: undefined }));
-  const [dialog, setDialog] = useState<{ kind: 'create' } | { kind: 'reset' | 'delete'; name: string }>();
+  const [dialog, setDialog] = useState<{ kind: 'create' | 'policy' } | { kind: 'type' | 'reset' | 'delete'; name: string }>();
   const query = useQuery({
     queryKey: accessKeys.users(search.q ?? '', page, size),
     queryFn: () => listUsers(search.q ?? '', page, size),
     placeholderData: keepPreviousData,
   });
+  const policy = useQuery({ ...loginPolicyQuery, refetchInterval: ({ state }) => (state.data?.rules.maxFailures ? 15_000 : false) });
+  const accountOf = (username: string): LoginAccount => {
+    const stored = username.startsWith('LDAP_') ? `LDAP_${username.slice(5).toLowerCase()}` : username;
+    return policy.data?.accounts.find((account) => account.username === stored) ?? { username };
+  };
   const close = () => setDialog(undefined);
   const remove = useAct({ run: (name: string) => deleteUser(name), done: (_, name) => t.access.userDeleted(name), stale: [accessKeys.all], then: close });
   const why = !mayGlobal(me, 'users', 'w') && t.errors.forbidden;
@@ -97,16 +106,25 @@ export function UsersTab() {
     <Card flush>
       <div className="flex flex-wrap items-center justify-between gap-2 gutter border-b border-line py-3">
         <SearchInput data-filter label={t.access.findUser} value={q} onChange={setQ} className="w-full sm:w-72" />
+        <Button
+          icon={ShieldCheck}
+          why={why || (policy.isError && errorText(policy.error))}
+          className="sm:ml-auto"
+          onClick={() => setDialog({ kind: 'policy' })}
+        >
+          {t.loginPolicy.title}
+        </Button>
         <Button writes data-key="n" look="primary" icon={Plus} why={why} onClick={() => setDialog({ kind: 'create' })}>
           {t.access.createUser}
         </Button>
       </div>
+      <LockedAccounts accounts={policy.data?.accounts ?? []} why={why} />
       <Listing
         label={t.access.users}
         query={query}
         rowKey={(row) => row.username}
         columns={[
-          { key: 'name', title: t.login.user, cell: (row) => <UserName user={row} /> },
+          { key: 'name', title: t.login.user, cell: (row) => <UserName user={row} account={accountOf(row.username)} now={policy.dataUpdatedAt} /> },
           {
             key: 'roles',
             title: t.access.roles,
@@ -133,11 +151,14 @@ export function UsersTab() {
             key: 'acts',
             title: t.common.actions,
             quiet: true,
-            width: '6rem',
+            width: '8rem',
             align: 'end',
             cell: (row) =>
               !why && (
                 <span className="inline-flex">
+                  {!ofProvider(row.username) && (
+                    <IconButton label={t.loginPolicy.typeOf(row.username)} icon={UserCog} onClick={() => setDialog({ kind: 'type', name: row.username })} />
+                  )}
                   {!isOutside(row.username) && (
                     <IconButton label={t.access.resetTitle(row.username)} icon={KeyRound} onClick={() => setDialog({ kind: 'reset', name: row.username })} />
                   )}
@@ -163,6 +184,8 @@ export function UsersTab() {
           onClose={() => change({ user: undefined })}
         />
       )}
+      {dialog?.kind === 'policy' && policy.data && <PolicyDialog policy={policy.data} onClose={close} />}
+      {dialog?.kind === 'type' && policy.data && <AccountTypeDialog account={accountOf(dialog.name)} onClose={close} />}
       {dialog?.kind === 'create' && <UserForm onClose={close} />}
       {dialog?.kind === 'reset' && <UserForm name={dialog.name} onClose={close} />}
       {dialog?.kind === 'delete' && (

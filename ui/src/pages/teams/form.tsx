@@ -7,7 +7,7 @@ import { alarmsKey, receiversQuery } from '../../api/reliability';
 import { isOutside, saveTeam, teamsQuery, userNamesQuery, type Level, type Rights, type Team, type TeamChange } from '../../api/teams';
 import { useAct } from '../../app/mutate';
 import { useNamespaces } from '../../app/namespace';
-import { usePasswordProblem } from '../../app/password';
+import { usePasswordRules } from '../../app/password';
 import { owned, owns, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
@@ -84,7 +84,7 @@ function RightsRow({ rights, title, isNew, onChange }: { rights: Rights; title: 
 export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) {
   const t = useT();
   const words = t.teams;
-  const weak = usePasswordProblem();
+  const { hint, weak } = usePasswordRules();
   const teams = useQuery(teamsQuery);
   const me = useMe();
   const users = useQuery({ ...userNamesQuery, enabled: me.admin }).data;
@@ -141,7 +141,7 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
     misnamed ||
     (typed && words.pending(typed)) ||
     (team.mayStaff && !team.members.length && words.memberMissing) ||
-    (unsafe && words.passwordMissing(unsafe, weak(''))) ||
+    (unsafe && words.passwordMissing(unsafe, weak(passwords.get(unsafe) ?? ''))) ||
     (adding && !draft.secretUrl && words.urlMissing);
   const { mail: _, ...types } = t.alarms.types;
   return (
@@ -203,7 +203,7 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
                 {team.mayStaff && <IconButton label={words.drop(user)} icon={X} onClick={() => edit({ members: without(team.members, [user]) })} />}
               </div>
             ))}
-            {unsafe && <p className="text-xs text-fg-3">{t.login.rules(8)}</p>}
+            {unsafe && <p className="text-xs text-fg-3">{hint}</p>}
           </Part>
           <Part title={t.nav.namespaces}>
             <Adder

@@ -1,0 +1,63 @@
+package accounts
+
+import (
+	"encoding/json"
+
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+)
+
+func (h *sessionHandlers) getLoginPolicy(q *middleware.Request) (any, error) {
+	return h.Auth.LoginPolicy(q.Context()), nil
+}
+
+// setLoginPolicy changes the rules and accounts that the request names.
+func (h *sessionHandlers) setLoginPolicy(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	c := auth.LoginPolicyChange{NewAdmin: f.Text("newAdmin")}
+	if json.Unmarshal([]byte(f.Optional("applications", "[]")), &c.Applications) != nil || json.Unmarshal([]byte(f.Optional("people", "[]")), &c.People) != nil {
+		return nil, service.Errorf(service.BadParam, `applications and people must be JSON arrays of usernames, such as ["orders"]`)
+	}
+	c.Edit = func(r *auth.LoginRules) error {
+		r.MinLength, r.MinClasses = f.Integer("minLength", r.MinLength), f.Integer("minClasses", r.MinClasses)
+		r.MaxFailures, r.LockoutSeconds = f.Integer("maxFailures", r.MaxFailures), f.Integer("lockoutSeconds", r.LockoutSeconds)
+		r.ExpirySeconds, r.IdleSeconds = f.Integer("expirySeconds", r.ExpirySeconds), f.Integer("idleSeconds", r.IdleSeconds)
+		r.SSOOnly = f.Flag("ssoOnly", r.SSOOnly)
+		return f.Err
+	}
+	session := h.currentSession(q)
+	err := h.Auth.ChangeLoginPolicy(q.Context(), c)
+	if err == nil && session.ID != "" { // a new idle timeout must not end the session that set it
+		_, err = h.renewSession(q, session)
+	}
+	return h.Auth.LoginRules(), err
+}
+
+func (h *sessionHandlers) unlock(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	user := f.FullText("username")
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return true, h.Auth.Unlock(q.Context(), user)
+}
+
+// replacePassword changes a password without a login, which an expired password does not allow.
+func (h *sessionHandlers) replacePassword(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	user, old, password := f.FullText("username"), f.FullText("old"), f.FullText("new")
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	if err := h.Auth.ReplacePassword(q.Context(), user, old, password, q.Address()); err != nil {
+		return nil, loginError(err)
+	}
+	q.User = user // for the audit log
+	return true, nil
+}
+
+// isBrowserLogin reports whether a login request comes from a web page. Browsers send Origin with
+// every POST. The User-Agent would not do, because some HTTP libraries imitate that of a browser.
+func isBrowserLogin(q *middleware.Request) bool { return q.Header("Origin") != "" }

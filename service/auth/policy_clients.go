@@ -1,0 +1,58 @@
+package auth
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service/peers"
+)
+
+// querySDKAccounts is the name of the peer query for the accounts that SDKs use.
+const querySDKAccounts = "sdk-accounts"
+
+// isInteractive reports whether a User-Agent is that of a browser or an interactive Pharos command.
+func isInteractive(agent string) bool {
+	prefixes := []string{"Mozilla/", "pharos login", "pharos doctor", "pharos token"}
+	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(agent, p) })
+}
+
+// NoteClient records that an SDK or a script has authenticated as user. agent is its User-Agent, if
+// it has one. For a user who is already recorded, the cost is one lock-free lookup.
+func (s *Service) NoteClient(user, agent string) {
+	name := policyName(user)
+	if _, known := s.sdkUsers.Load(name); !known && !isInteractive(agent) && s.hasPassword(user) {
+		s.sdkUsers.Store(strings.Clone(name), nil)
+	}
+}
+
+// NoteFailedLogin records that an SDK or a script has tried to log in as a local user. Unless
+// authentication is enforced, such a client works with a wrong password, and would keep the account
+// locked.
+func (s *Service) NoteFailedLogin(user, agent string) {
+	if s.hashOf(user) != "" {
+		s.NoteClient(user, agent)
+	}
+}
+
+// localSDKAccounts returns the accounts that SDKs have used on this node since it started.
+func (s *Service) localSDKAccounts(struct{}) (names []string) {
+	for key := range s.sdkUsers.Range {
+		if name := key.(string); s.hasPassword(name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// sdkAccounts returns the sorted accounts that SDKs use on any node, and the nodes that did not respond.
+func (s *Service) sdkAccounts(ctx context.Context) (names, unreachable []string) {
+	names = s.localSDKAccounts(struct{}{})
+	for _, node := range peers.Ask(ctx, s.o.Peers, querySDKAccounts, struct{}{}, func(more []string) { names = append(names, more...) }) {
+		if !node.OK {
+			unreachable = append(unreachable, node.Address)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), unreachable
+}

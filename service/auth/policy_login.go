@@ -1,0 +1,122 @@
+package auth
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth/internal/policy"
+	"github.com/pharos-registry/pharos/service/internal/blocking"
+)
+
+// Only a caller with valid credentials receives these errors. A lockout has no error of its own,
+// which would reveal that the account exists.
+var (
+	errPasswordExpired = service.Errorf(service.Forbidden, `the password has expired; change it in the console, or run "pharos user password NAME --expired"`).Keyed("password_expired")
+	errApplication     = service.Errorf(service.Forbidden, "an application cannot use the console; log in with a personal account").Keyed("application_account")
+	errSSOOnly         = service.Errorf(service.Forbidden, "the login policy allows only single sign-on in the console").Keyed("sso_only")
+)
+
+// policyName returns the name under which the login policy knows a user. LDAP ignores case and extra
+// spaces, so all spellings of an LDAP name share one state.
+func policyName(user string) string {
+	if name, ok := strings.CutPrefix(user, ldapPrefix); ok {
+		return ldapPrefix + foldLoginName(name)
+	}
+	return user
+}
+
+// hasPassword reports whether user is a local user or a possible LDAP user.
+func (s *Service) hasPassword(user string) bool {
+	return s.hashOf(user) != "" || s.o.Second != nil && strings.HasPrefix(user, ldapPrefix) && Person(user) == user && len(user) <= len(ldapPrefix)+maxLoginNameBytes
+}
+
+// passwordExpiry returns when a user's password expires, in Unix milliseconds, or 0 if it does not.
+func (s *Service) passwordExpiry(user string) int64 {
+	if at := s.policy.PasswordExpiry(user); at != 0 && s.snapshots.Load().isLocalUser(user) {
+		return at
+	}
+	return 0
+}
+
+func (s *Service) isPasswordExpired(user string) bool {
+	at := s.passwordExpiry(user)
+	return at != 0 && at <= time.Now().UnixMilli()
+}
+
+// checkLogin verifies a password, and then that it has not expired.
+func (s *Service) checkLogin(ctx context.Context, a passwordCheck) (string, error) {
+	name, err := s.checkPassword(ctx, a)
+	if err != nil || !s.isPasswordExpired(name) {
+		return name, err
+	}
+	if a.mayWait { // another node may have just changed the password
+		blocking.Begin(ctx)
+		if s.Fresh(ctx, 0); !s.isPasswordExpired(name) && s.passwords.isCached(s.hashOf(name), a.password) {
+			return name, nil
+		}
+	}
+	return "", errPasswordExpired
+}
+
+// checkNewPassword applies the login policy to a password that replaces the user's current one.
+func (s *Service) checkNewPassword(ctx context.Context, user, password string) error {
+	if err := s.policy.CheckPassword(password); err != nil || s.passwordExpiry(user) == 0 {
+		return err
+	}
+	same, err := s.passwords.check(ctx, s.hashOf(user), password)
+	if same {
+		return service.Errorf(service.BadParam, "the new password must differ from the current password").Keyed("password_unchanged")
+	}
+	return err
+}
+
+// restartPasswordAge records that a user's new password has been stored.
+func (s *Service) restartPasswordAge(ctx context.Context, user string) {
+	if err := s.policy.PasswordChanged(ctx, user); err != nil {
+		s.o.Log.Warn("failed to store the time of a password change; the new password may expire early", "user", user, "error", err)
+	}
+}
+
+// reportLockout logs that failed logins have locked an account.
+func (s *Service) reportLockout(user string) {
+	s.o.Log.Warn("account locked after failed logins", "user", user)
+	if s.o.Locked != nil {
+		s.o.Locked(user)
+	}
+}
+
+// admitToConsole returns an error if the login policy keeps an authenticated user out of the console.
+func (s *Service) admitToConsole(user string) error {
+	switch {
+	case s.policy.IsRecovering(user):
+	case s.policy.Type(policyName(Person(user))) == policy.Application:
+		return errApplication
+	case s.provider != nil && s.policy.Rules().SSOOnly && !s.isProviderUser(s.snapshots.Load(), user):
+		return errSSOOnly
+	}
+	return nil
+}
+
+// AdmitBrowser applies the login policy's console rules to a browser that has logged in for an access
+// token, as the Nacos console does. Such a console reports no activity, so the returned token
+// expires within the idle timeout.
+func (s *Service) AdmitBrowser(login Session) (Session, error) {
+	idle := s.policy.IdleTimeout()
+	switch err := s.admitToConsole(login.User); {
+	case err != nil:
+		return Session{}, err
+	case idle > 0 && IsNamed(login.Token): // its lifetime cannot be shortened
+		return Session{}, errApplication
+	case idle == 0 || login.TTL <= idle:
+		return login, nil
+	}
+	t, err := s.validateToken(login.Token)
+	if err != nil {
+		return Session{}, err
+	}
+	login.TTL = idle
+	login.Token, err = s.o.Signer.sign(t.User, time.Now().Add(idle-s.o.Signer.ttl), t.generation)
+	return login, err
+}
