@@ -20,12 +20,24 @@ func (h *sessionHandlers) setLoginPolicy(q *middleware.Request) (any, error) {
 	if json.Unmarshal([]byte(f.Optional("applications", "[]")), &c.Applications) != nil || json.Unmarshal([]byte(f.Optional("people", "[]")), &c.People) != nil {
 		return nil, service.Errorf(service.BadParam, `applications and people must be JSON arrays of usernames, such as ["orders"]`)
 	}
+	length, classes := f.IntegerOrNil("minLength"), f.IntegerOrNil("minClasses")
+	failures, lockout := f.IntegerOrNil("maxFailures"), f.IntegerOrNil("lockoutSeconds")
+	expiry, idle, ssoOnly := f.IntegerOrNil("expirySeconds"), f.IntegerOrNil("idleSeconds"), f.FlagOrNil("ssoOnly")
+	if f.Err != nil {
+		return nil, f.Err
+	}
 	c.Edit = func(r *auth.LoginRules) error {
-		r.MinLength, r.MinClasses = f.Integer("minLength", r.MinLength), f.Integer("minClasses", r.MinClasses)
-		r.MaxFailures, r.LockoutSeconds = f.Integer("maxFailures", r.MaxFailures), f.Integer("lockoutSeconds", r.LockoutSeconds)
-		r.ExpirySeconds, r.IdleSeconds = f.Integer("expirySeconds", r.ExpirySeconds), f.Integer("idleSeconds", r.IdleSeconds)
-		r.SSOOnly = f.Flag("ssoOnly", r.SSOOnly)
-		return f.Err
+		for rule, value := range map[*int]*int64{
+			&r.MinLength: length, &r.MinClasses: classes, &r.MaxFailures: failures, &r.LockoutSeconds: lockout, &r.ExpirySeconds: expiry, &r.IdleSeconds: idle,
+		} {
+			if value != nil {
+				*rule = int(*value)
+			}
+		}
+		if ssoOnly != nil {
+			r.SSOOnly = *ssoOnly
+		}
+		return nil
 	}
 	session := h.currentSession(q)
 	err := h.Auth.ChangeLoginPolicy(q.Context(), c)
