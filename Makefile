@@ -87,7 +87,7 @@ api: $(API) ## check that the Go API is compatible with the last release
 
 # These packages are exhaustive, or mostly test clusters, storage or other products, so they are not compiled without FULL.
 FULL_ONLY := cmd/nodetest consistency/raftlog scripts/bench service/shared \
-	$(addprefix test/,backup cluster dns doctor integrations kube mariadb migration openapi packages preflight) \
+	$(addprefix test/,backup cluster dns doctor integrations kube mariadb migration openapi operate packages preflight) \
 	$(addprefix test/,reliability review rewrites rollout sdk steering storage)
 test: export PHAROS_TESTS := $(or $(PHAROS_TESTS),$(if $(FULL),,quick))
 test: OMITTED = $(if $(filter quick,$(PHAROS_TESTS)),$(FULL_ONLY))
