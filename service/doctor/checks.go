@@ -204,8 +204,8 @@ var checks = [...]Check{
 		"The Istio (MCP and xDS) server of Nacos is enabled.",
 	},
 	{
-		"nacos_kubernetes_sync", Note, "{key} enables the Kubernetes sync of Nacos, which Pharos does not have. Kubernetes Services are not registered.",
-		"Register the pods with an SDK or with `pharos agent`. Then remove the setting.",
+		"nacos_kubernetes_sync", Note, "{key} enables the Kubernetes sync of Nacos. The setting has no effect, because Pharos syncs Kubernetes Services through its agent.",
+		"Set the chart value sync.enabled, or add a kubernetes section to the file of `pharos agent`. Label the Services with pharos.sync=true. Then remove the setting.",
 		"The Kubernetes sync of Nacos is enabled.",
 	},
 	{

@@ -89,8 +89,8 @@ export const checks: Record<string, [string, string]> = {
     '为 Istio 保留一个 Nacos 服务端，或改用通过 Pharos DNS 解析的 ServiceEntry 资源，然后删除该配置项。',
   ],
   nacos_kubernetes_sync: [
-    '{key} 启用了 Nacos 的 Kubernetes 同步，但 Pharos 没有该功能，Kubernetes Service 不会被注册。',
-    '用 SDK 或 `pharos agent` 注册 Pod，然后删除该配置项。',
+    '{key} 启用了 Nacos 的 Kubernetes 同步。Pharos 通过 Agent 同步 Kubernetes Service，因此该配置项不生效。',
+    '设置 Chart 参数 sync.enabled，或在 `pharos agent` 的文件中添加 kubernetes 一节；给 Service 加上标签 pharos.sync=true，然后删除该配置项。',
   ],
   nacos_control_plugin: [
     '{key} 启用了 Nacos 的流量控制插件，但 Pharos 不会执行其请求和连接规则。',
