@@ -49,6 +49,9 @@ func typeRules() map[string]typeRule {
 		"ConfigFuzzyWatchRequest":   {readsConfig, watch},
 		"NamingFuzzyWatchRequest":   {reads, watch},
 		"LockOperationRequest":      {to(middleware.Write, auth.Lock), `{"lockOperationEnum":"RELEASE","lockInstance":{"key":"k","lockType":"NACOS_LOCK"}}`},
+		"QueryMcpServerRequest":     {to(middleware.Read, auth.AI), `{"mcpName":"m"}`},
+		"ReleaseMcpServerRequest":   {to(middleware.Write, auth.AI), `{"mcpName":"m","serverSpecification":{"name":"m","versionDetail":{"version":"1"},"remoteServerConfig":{}}}`},
+		"McpServerEndpointRequest":  {to(middleware.Write, auth.AI), `{"mcpName":"m","type":"registerEndpoint","address":"192.0.2.1","port":80}`},
 		"ConfigRemoveRequest":       {writesConfig, `{` + config + `}`},
 	}
 }
@@ -60,6 +63,7 @@ func (tn testNode) checkRPCAccess(t *testing.T, table io.Writer, callers []strin
 	rules := typeRules()
 	address := tn.serveRPC(t)
 	naming, config := dialRPC(t, address, "naming"), dialRPC(t, address, "config")
+	config.call("ReleaseMcpServerRequest", rules["ReleaseMcpServerRequest"].body, tn.tokens["admin"]) // for the other MCP requests
 	names := map[string]middleware.Module{}
 	for _, x := range tn.rpc.server.Types() {
 		names[x.Name] = x.Module

@@ -60,7 +60,7 @@ func TestRouteClasses(t *testing.T) {
 // wantAllowed reports whether the caller should pass a route's authorization. It restates the rules
 // independently of middleware.Guard.
 func wantAllowed(a middleware.Access, caller string) bool {
-	byName := a.Resource == middleware.NamingResource || a.Resource == middleware.ConfigResource || a.Resource == "lock"
+	byName := a.Resource == middleware.NamingResource || a.Resource == middleware.ConfigResource || a.Resource == "lock" || a.Resource == "ai"
 	switch {
 	case a.Class == middleware.Public, caller == "admin":
 		return true
