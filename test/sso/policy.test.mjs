@@ -16,10 +16,10 @@ import { eventually } from '../console-ui/wait.mjs';
 import { java } from './keycloak.mjs';
 
 const home = mkdtempSync(path.join(os.tmpdir(), 'pharos-policy-'));
-let nodes, browser, sdk, exited, output;
+let nodes, browser, sdk, exited, output, token;
 
 async function pharos(command, input = '') {
-  const env = { HOME: home, PHAROS_SERVER: nodes[0].local, PHAROS_USER: 'nacos', PHAROS_PASSWORD: password };
+  const env = { HOME: home, PHAROS_SERVER: nodes[0].local, PHAROS_USER: 'nacos', PHAROS_PASSWORD: token ?? password };
   const running = promisify(execFile)(binary(), command.split(' '), { env });
   running.child.stdin.end(input);
   return (await running).stdout;
@@ -32,6 +32,7 @@ async function checkSDK(step) {
 
 before(async () => {
   nodes = await startCluster(3, undefined, { 'nacos.core.auth.enabled': 'true', 'pharos.auth.admin.password': password });
+  token = (await pharos('token create test --admin')).trim(); // so that only the SDK counts as a client of nacos
   for (const user of ['ann', 'bob']) await pharos(`user create ${user}`, password);
   const servers = nodes.map((node) => `127.0.0.1:${node.port}`).join(',');
   sdk = spawn('java', ['-XX:TieredStopAtLevel=1', `-Duser.home=${home}`, '-cp', 'target/lib/*', 'Scaffold.java', servers, password], { cwd: java, stdio: ['pipe', 'pipe', 'inherit'] });
