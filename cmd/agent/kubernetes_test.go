@@ -210,6 +210,8 @@ func TestSyncToken(t *testing.T) {
 		st.Equal(t, "a wrong password is denied", errors.Is(CreateSyncToken(t.Context(), f, "nacos", o), client.ErrDenied), true)
 		st.Equal(t, "without a retry", time.Since(started) < minLoginInterval, true)
 		o.Password = password
+		assertContains(t, "a restart", CreateSyncToken(t.Context(), f, "nacos", o), "previous attempt was denied")
+		st.Must(t, os.Remove(f.PasswordFile+".denied"))
 		k.set("web", 1)
 		for _, want := range []string{"1e", ""} {
 			st.Must(t, CreateSyncToken(t.Context(), f, "nacos", o))

@@ -29,6 +29,21 @@ func CreateSyncToken(ctx context.Context, f *File, user string, o Options) error
 	if old, _ := f.password(ctx, ""); old != "" && !auth.IsNamed(old) {
 		return fmt.Errorf("%s does not contain a token and would be overwritten; remove it, or change passwordFile", f.PasswordFile)
 	}
+	// Kubernetes restarts a failed init container indefinitely, and repeated logins could lock the account.
+	marker := f.PasswordFile + ".denied"
+	advice := fmt.Sprintf("check the password of %s and that the account is not locked, then remove %s (in Kubernetes, delete the pod)", user, marker)
+	if _, err := os.Stat(marker); err == nil {
+		return errors.New("the previous attempt was denied; " + advice)
+	}
+	err := writeSyncToken(ctx, f, user, o)
+	if errors.Is(err, client.ErrDenied) {
+		return errors.Join(fmt.Errorf("%w; %s", err, advice), os.WriteFile(marker, nil, 0o600))
+	}
+	return err
+}
+
+// writeSyncToken retries until a server creates the token or rejects the request.
+func writeSyncToken(ctx context.Context, f *File, user string, o Options) error {
 	servers, err := newServerPool(ctx, &File{Servers: f.Servers, CAFile: f.CAFile, User: user, program: "pharos token"}, o)
 	if err != nil {
 		return err
@@ -46,7 +61,6 @@ func CreateSyncToken(ctx context.Context, f *File, user string, o Options) error
 			o.Log.Info("token created", "file", f.PasswordFile)
 			return os.WriteFile(f.PasswordFile, []byte(secret+"\n"), 0o600)
 		}
-		// A wrong password is not retried, because that could lock the account.
 		final := rejectionError(err) != nil || errors.Is(err, client.ErrDenied) || errors.Is(err, client.ErrNotFound)
 		if !final {
 			failures.record(ctx, err)
