@@ -102,6 +102,7 @@ func TestMCP(t *testing.T) {
 		{"newer fields and secrets", checkMCPContent},
 		{"permissions", checkMCPPermissions},
 		{"edited configs", checkMCPEditedConfigs},
+		{"duplicate names", checkMCPDuplicateNames},
 		{"approval", checkMCPApproval},
 	} {
 		t.Run(step.name, func(t *testing.T) { step.check(caller{t, admin.base, admin.token}) })
@@ -245,5 +246,19 @@ func TestMCPWithOpenAdminAPI(t *testing.T) {
 	for _, request := range []string{"GET" + mcpPath + "?mcpName=a", "GET /v3/console/ai/mcp?mcpName=a"} {
 		c.expect(403, request)
 		admin.expectOK(request)
+	}
+}
+
+// A migration or a restore can add a server whose name is already in use.
+func checkMCPDuplicateNames(c caller) {
+	c.saveMCP("POST", mcpServer("twin", "2", ""), "", refToOrders, saved)
+	for config, content := range map[string]string{
+		"groupName=mcp-server-versions&dataId=migrated-mcp-versions.json": `{"name":"twin","versionDetails":[{"version":"1"}]}`,
+		"groupName=mcp-server&dataId=migrated-1-mcp-server.json":          `{"protocol":"stdio"}`,
+	} {
+		c.expectOK("POST /v3/admin/cs/config?" + config + "&content=" + url.QueryEscape(content))
+	}
+	for version, protocol := range map[string]string{"1": "stdio", "2": "mcp-sse", "": "mcp-sse"} {
+		expectParts(c.t, c.expectOK("GET"+mcpPath+"?mcpName=twin&version="+version), protocol)
 	}
 }

@@ -78,7 +78,7 @@ func (r *Registry) checkUnchanged(ctx context.Context, data []byte, _ *config.Ap
 	if c.NewID == "" {
 		return nil
 	}
-	x, err := s.indexByName(ctx, c.Name)
+	x, err := s.indexByName(ctx, c.Name, "")
 	if x.object != nil && x.text("id") != c.NewID {
 		return errChanged
 	}

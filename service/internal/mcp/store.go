@@ -127,8 +127,9 @@ func (s store) indexByID(ctx context.Context, id string) (index, error) {
 	return index{o, md5}, err
 }
 
-// indexByName is like indexByID. If several servers have the name, it returns the oldest.
-func (s store) indexByName(ctx context.Context, name string) (index, error) {
+// indexByName is like indexByID. If several servers have the name, as can happen after a migration
+// or a restore, it returns the oldest that has the given version, or else the oldest of all.
+func (s store) indexByName(ctx context.Context, name, version string) (index, error) {
 	if s.fresh { // the cache of an external database lags
 		const maxNamesakes = 20
 		page, err := s.configs.Search(ctx, config.Search{Tenant: s.tenant, Group: indexGroup, AppName: name}, 1, maxNamesakes)
@@ -139,13 +140,20 @@ func (s store) indexByName(ctx context.Context, name string) (index, error) {
 			return index{}, err
 		}
 	}
+	var oldest index
 	found, _ := s.scan(ctx, name)
 	for _, e := range slices.DeleteFunc(found, func(e entry) bool { return e.name != name }) {
-		if x, err := s.indexByID(ctx, e.id); err != nil || x.text("name") == name {
+		switch x, err := s.indexByID(ctx, e.id); {
+		case err != nil:
 			return x, err
+		case x.text("name") != name:
+		case version == "" || x.position(version) >= 0:
+			return x, nil
+		case oldest.object == nil:
+			oldest = x
 		}
 	}
-	return index{}, nil
+	return oldest, nil
 }
 
 // index returns the index of the server that q selects.
@@ -153,7 +161,7 @@ func (s store) index(ctx context.Context, q *Request) (x index, err error) {
 	if q.ID != "" {
 		x, err = s.indexByID(ctx, q.ID)
 	} else {
-		x, err = s.indexByName(ctx, q.Name)
+		x, err = s.indexByName(ctx, q.Name, q.Version)
 	}
 	if err == nil && x.object == nil {
 		err = service.Errorf(service.NotFound, "MCP server `%.128s` not found in namespaceId: `%s`", cmp.Or(q.ID, q.Name), q.namespace())
