@@ -107,7 +107,7 @@ func (p *authPart) openAudit() (err error) {
 // auditLockout records that failed logins have locked an account.
 func (p *authPart) auditLockout(user string) {
 	err := p.audit.Append(audit.Record{
-		Time: time.Now(), Method: "JOB", Path: "login policy", Resource: "console/users",
+		Time: time.Now(), User: user, Method: "JOB", Path: "login policy", Resource: "console/users",
 		Params: map[string]string{"subject": "lockout " + user}, Outcome: audit.Done,
 	})
 	if err != nil {

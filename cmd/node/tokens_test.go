@@ -175,6 +175,24 @@ func TestDoctorReportsClientsUsingAdminPassword(t *testing.T) {
 	}
 }
 
+func TestDoctorReportsUnmarkedSDKAccounts(t *testing.T) {
+	t.Parallel()
+	f := newShopNode(t)
+	reported := func() bool {
+		_, report := f.sendAs("ann", request{line: "GET /v3/admin/core/doctor"})
+		return strings.Contains(report, "which SDKs or scripts use: carl.")
+	}
+	st.Must(t, f.auth.service.ChangeLoginPolicy(t.Context(), auth.LoginPolicyChange{People: f.auth.service.Users("", false), Edit: func(r *auth.LoginRules) error {
+		r.ExpirySeconds = 3600
+		return nil
+	}}))
+	f.addMember("carl", "shop")
+	f.sendAs("carl", request{line: readShop})
+	st.Equal(t, "an account that was created later", reported(), true)
+	st.Must(t, f.auth.service.ChangeLoginPolicy(t.Context(), auth.LoginPolicyChange{Applications: []string{"carl"}}))
+	st.Equal(t, "a marked account", reported(), false)
+}
+
 func TestIntentionsApplyToUserTokens(t *testing.T) {
 	t.Parallel()
 	f := newShopNode(t)

@@ -3,6 +3,7 @@ package auth
 import (
 	"context"
 	"errors"
+	"strconv"
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
@@ -40,6 +41,9 @@ func (s *Service) BeginLogin(ctx context.Context, callback, page string) (authUR
 	t := browserTicket{Page: page}
 	if authURL, t.Attempt, err = s.provider.Begin(ctx, callback); err != nil {
 		return "", "", err
+	}
+	if idle := s.policy.IdleTimeout(); idle > 0 { // otherwise, the provider's own session would outlast the timeout
+		authURL += "&max_age=" + strconv.Itoa(int(idle.Seconds()))
 	}
 	ticket, err = s.o.Signer.encodeSigned(purposeBrowserLogin, t)
 	return authURL, ticket, err

@@ -287,6 +287,11 @@ var checks = [...]Check{
 		"An application sent an administrator's current password within the last day.",
 	},
 	{
+		"accounts_unmarked", Warn, "The login policy can lock or expire these accounts, which SDKs or scripts use: {users}.",
+		"Mark each account with `pharos login-policy set --applications NAME` or `--people NAME`.",
+		"Lockout or password expiry is on, and an SDK or a script has used an unmarked account since a node started.",
+	},
+	{
 		"token_expires", Warn, "These tokens are in use and expire within 14 days: {tokens}.",
 		"Create replacement tokens with `pharos token create` and deploy them. Then revoke the old tokens with `pharos token revoke`.",
 		"A token was used in the last 14 days and expires within 14 days. Tokens issued for 14 days or less are not reported.",

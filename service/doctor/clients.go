@@ -156,3 +156,23 @@ func (list *Findings) checkSwitches(n *naming.Service) {
 		list.Add("status_overridden", "", "status", *st)
 	}
 }
+
+// checkLoginPolicy reports the unmarked accounts that SDKs use while lockout or expiry is on. Such an
+// account was created, or first seen, after the rule was turned on.
+func (s *Service) checkLoginPolicy(ctx context.Context, found *Findings, viewer auth.Viewer) {
+	if !s.canListUsers(viewer) {
+		return
+	}
+	if r := s.o.Auth.LoginRules(); r.MaxFailures == 0 && r.ExpirySeconds == 0 {
+		return
+	}
+	var users []string
+	for _, a := range s.o.Auth.LoginPolicy(ctx).Accounts {
+		if a.UsedBySDK && a.Type == "" {
+			users = append(users, a.User)
+		}
+	}
+	if len(users) > 0 {
+		found.Add("accounts_unmarked", "", "users", abbreviateList(users))
+	}
+}

@@ -144,6 +144,7 @@ func (s *Service) Examine(ctx context.Context, viewer auth.Viewer) Report {
 	s.checkOtherWriter(&found, reports, viewer)
 	found.checkOverprivilegedAccounts(reports)
 	s.checkCredentials(&found, reports, viewer)
+	s.checkLoginPolicy(ctx, &found, viewer)
 	s.checkProduction(&found, reports)
 	if s.o.Peer != nil {
 		s.checkCluster(&found, reports)

@@ -27,6 +27,7 @@ func TestSSOOnlyAndOfflineRecovery(t *testing.T) {
 	ann.get(p.LogIn(ann.get(s.URL(routes+"/login")), "ann", admin))
 	expect(ann, http.MethodPut, turnOn, `"ssoOnly":true`)
 	expect(ann, http.MethodGet, me, "OIDC_ann")
+	expect(local, http.MethodGet, routes+"/login", "&max_age=3600")
 	expect(local, http.MethodGet, me, `"key":"login"`)
 	expect(local, http.MethodPost, logIn, "sso_only")
 	expect(local, http.MethodPost, "/v1/auth/login"+credentials, "only single sign-on", "Origin", "http://"+s.Addr())

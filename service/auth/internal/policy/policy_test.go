@@ -20,7 +20,7 @@ import (
 //	/     continue on the other node
 //	.     six minutes pass
 //	!     storage fails, or works again
-//	u, a, r, d  unlock, mark as an application, reset offline, delete
+//	u, a, p, r, d  unlock, mark as an application or a person, reset offline, delete
 func TestLockout(t *testing.T) {
 	for name, script := range map[string]string{
 		"nodes count together":      "x/x/xN/N",
@@ -28,7 +28,7 @@ func TestLockout(t *testing.T) {
 		"failures lapse":            "xx..xxY",
 		"attempts do not extend":    "xxx.xN.Y/Y",
 		"unlock":                    "xxx/u/xxY",
-		"application":               "xxxaYxxxY",
+		"application":               "xxxaYxxxYpY",
 		"recovery lasts an hour":    "xxxrYxxxY..........xxxN",
 		"deletion clears all state": "adxxxNdY",
 		"locks without storage":     "x!xxN/!.N",
@@ -77,6 +77,8 @@ func runScript(t *testing.T, script string) {
 			must(s.Unlock(ctx, "ann"))
 		case 'a':
 			must(s.Mark(ctx, "ann", Application))
+		case 'p':
+			must(s.Mark(ctx, "ann", Person))
 		case 'r':
 			must(s.Recover(ctx, "ann"))
 		case 'd':

@@ -151,9 +151,12 @@ func (s *Store) Names() (names []string) {
 // Type returns Person, Application, or "" for an unmarked account.
 func (s *Store) Type(name string) string { return read(s.accounts, name).Type }
 
-// Mark sets the type of an account.
+// Mark sets the type of an account. Marking an application also clears its failed logins.
 func (s *Store) Mark(ctx context.Context, name, accountType string) error {
-	return s.editAccount(ctx, name, func(a *account) { a.Type = accountType })
+	if err := s.editAccount(ctx, name, func(a *account) { a.Type = accountType }); err != nil || accountType != Application {
+		return err
+	}
+	return s.Unlock(ctx, name)
 }
 
 func (s *Store) editAccount(ctx context.Context, name string, edit func(*account)) error {

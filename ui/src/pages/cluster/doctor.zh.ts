@@ -125,6 +125,10 @@ export const checks: Record<string, [string, string]> = {
     '用 `pharos user grant` 为应用的账号授予 discovery/NAME 权限，取代 naming/NAME、* 或管理员角色。请在不再有旧版服务器使用这些账号之后再操作。',
   ],
   admin_password_held: ['以下应用最近使用管理员的密码登录过：{programs}。', '用 `pharos token create` 为每个应用创建令牌并作为其密码，然后修改管理员密码。'],
+  accounts_unmarked: [
+    '以下账号正被 SDK 或脚本使用，登录策略可能将其锁定或使其密码过期：{users}。',
+    '用 `pharos login-policy set --applications NAME` 或 `--people NAME` 标记每个账号。',
+  ],
   token_expires: [
     '以下令牌仍在使用，但将在 14 天内过期：{tokens}。',
     '用 `pharos token create` 为相应的应用创建新令牌，然后用 `pharos token revoke` 吊销旧令牌。',
