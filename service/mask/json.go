@@ -30,6 +30,7 @@ type jsonFrame struct {
 	expectsValue bool   // the next token is a value, not a key
 	hidden       bool   // the whole container is secret
 	namesSecret  bool   // a member names a secret, so the value members are secret
+	afterFlag    bool   // the previous element is a flag with a secret value
 	values       []span // the value members, to hide if namesSecret is set
 }
 
@@ -141,14 +142,12 @@ func (s *jsonScanner) handleScalar(t string, from int) {
 	if top != nil {
 		defer func() { top.expectsValue = false }()
 	}
-	var passwords []span
+	hidden = s.isFlagValue(t) || hidden
 	if !hidden && s.masker.mayHaveSecrets(t) {
-		var rest string
-		passwords, rest = s.masker.findInConnections(t, true)
-		hidden = s.masker.containsSecrets(rest)
-	}
-	if !hidden {
-		s.hideParts(t, from, path, passwords)
+		passwords, rest := s.masker.findInConnections(t, true)
+		if hidden = s.masker.containsSecrets(rest); !hidden {
+			s.hideParts(t, from, path, slices.Concat(passwords, s.masker.findInArguments(t), findHTTPCredentials(t)))
+		}
 	}
 	switch {
 	case raw == "null" || raw == `""` || top != nil && top.hidden: // empty, or hidden together with its object
@@ -159,6 +158,14 @@ func (s *jsonScanner) handleScalar(t string, from int) {
 	case top != nil && top.object && isValueKey(top.key):
 		top.values = append(top.values, secret)
 	}
+}
+
+// isFlagValue reports whether t follows a secret flag in an array. Call it once for each scalar.
+func (s *jsonScanner) isFlagValue(t string) (secret bool) {
+	if top := s.top(); top != nil && !top.object {
+		secret, top.afterFlag = top.afterFlag && !strings.HasPrefix(t, "--"), s.masker.isSecretFlag(t)
+	}
+	return secret
 }
 
 // hideParts hides parts of the decoded string t, whose opening quote is at from.

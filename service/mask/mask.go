@@ -1,6 +1,6 @@
 // Package mask replaces the secrets in a config with a token. It finds them by key name, and
-// inside URLs and connection strings. If the format of a config is uncertain, the package reads
-// it in every possible format, and prefers hiding too much to showing part of a secret.
+// inside URLs, connection strings and command lines. If the format of a config is uncertain, the
+// package reads it in every possible format, and prefers hiding too much to showing part of a secret.
 package mask
 
 import (
@@ -132,6 +132,7 @@ func (m *Masker) findSecrets(text string) []span {
 		passwords, rest := m.findInConnections(text, false)
 		spans = append(m.findInLines(rest), m.findInMarkup(rest)...)
 		spans = append(spans, m.findInYAML(text, spans)...)
+		passwords = slices.Concat(passwords, m.findInArguments(text), findHTTPCredentials(text))
 		spans = append(spans, withPaths(text, passwords)...)
 		spans = append(spans, m.findInProperties(text)...)
 	}
@@ -141,7 +142,8 @@ func (m *Masker) findSecrets(text string) []span {
 // mayHaveSecrets returns false if text certainly has no secrets. Most texts need only this cheap
 // check.
 func (m *Masker) mayHaveSecrets(text string) bool {
-	return strings.ContainsAny(text, `@\`) || strings.Contains(text, pemHeader) || m.keyword.MatchString(text) || suffixWord.MatchString(text)
+	return strings.ContainsAny(text, `@\`) || strings.Contains(text, pemHeader) || hasHTTPScheme(text) ||
+		m.keyword.MatchString(text) || suffixWord.MatchString(text)
 }
 
 // mergeSpans sorts spans, trims white space from their ends, drops empty spans and merges

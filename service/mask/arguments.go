@@ -1,0 +1,63 @@
+package mask
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	flagName = regexp.MustCompile(`^--?\pL[\w.-]*$`)
+	// flagEntry matches a flag and what separates it from its value: the comma of a list, the dash of
+	// the next YAML item, or white space.
+	flagEntry = regexp.MustCompile(`\B(--?\pL[\w.-]*)(?:["']?(,\s*)|["']?([ \t\r]*\n[ \t]*-[ \t]+)|[ \t]+)`)
+	// flagValues match the value after each of those separators. None of them matches another flag.
+	flagValues = []*regexp.Regexp{flagValue(`[^\n,\]]*`), flagValue(`[^\n]*`), flagValue(`(?:\S*[^\s"'])?`)}
+
+	httpCredentials = regexp.MustCompile(`\b(?:Bearer|Basic) +([\w.~+/=-]+)`)
+	plainWord       = regexp.MustCompile(`^(?:[A-Z]?[a-z-]{0,15}|[A-Z]{0,8})\.?$`)
+)
+
+func flagValue(unquoted string) *regexp.Regexp {
+	return regexp.MustCompile(`^(?:"([^"\n-](?:[^"\\\n]|\\.)*)"|'([^'\n-][^'\n]*)'|([^\s"'=:\]\\-]` + unquoted + `))`)
+}
+
+// isSecretFlag reports whether arg is a flag such as --api-key, so that the next argument is secret.
+func (m *Masker) isSecretFlag(arg string) bool {
+	return flagName.MatchString(arg) && m.isSecret("", arg)
+}
+
+// findInArguments returns the values that follow secret flags in a command line or an argument list.
+func (m *Masker) findInArguments(text string) (spans []span) {
+	end := 0
+	for _, at := range flagEntry.FindAllStringSubmatchIndex(text, -1) {
+		if at[0] < end || !m.isSecretFlag(text[at[2]:at[3]]) {
+			continue
+		}
+		separator := slices.Index([]bool{at[4] >= 0, at[6] >= 0, true}, true)
+		if value := flagValues[separator].FindStringSubmatchIndex(text[at[1]:]); value != nil {
+			i := 2 + slices.IndexFunc(value[2:], func(n int) bool { return n >= 0 })
+			end = at[1] + value[i+1]
+			spans = append(spans, span{from: at[1] + value[i], to: end})
+		}
+	}
+	return spans
+}
+
+func hasHTTPScheme(text string) bool {
+	return strings.Contains(text, "Bearer ") || strings.Contains(text, "Basic ")
+}
+
+// findHTTPCredentials returns the credentials in the values of Authorization headers, whatever their
+// keys are. It skips prose such as "Basic settings".
+func findHTTPCredentials(text string) (spans []span) {
+	if !hasHTTPScheme(text) {
+		return nil
+	}
+	for _, at := range httpCredentials.FindAllStringSubmatchIndex(text, -1) {
+		if !plainWord.MatchString(text[at[2]:at[3]]) {
+			spans = append(spans, span{from: at[2], to: at[3]})
+		}
+	}
+	return spans
+}
