@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"maps"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -127,6 +128,17 @@ func (s *Service) writeService(ctx context.Context, x *Subject, v *serviceSettin
 		ServiceKey: x.rowKey(), Ephemeral: v.Ephemeral, Threshold: v.Threshold, Metadata: v.Metadata, Selector: v.Selector,
 	}})
 	return err
+}
+
+// withClusters returns the clusters of service x that have settings, followed by x. An undo runs in
+// reverse order, so it restores the service first.
+func (s *Service) withClusters(x Subject) (all []Subject) {
+	if meta := s.o.Naming.View(x.serviceKey()).Meta; meta != nil {
+		for _, name := range slices.Sorted(maps.Keys(meta.Clusters)) {
+			all = append(all, newSubject(kindCluster, x.Namespace, x.Group, x.Name, name))
+		}
+	}
+	return append(all, x)
 }
 
 type clusterSettings struct {

@@ -233,7 +233,7 @@ func (s *Service) prepareNaming(ctx context.Context, op persistence.Op) eventsFu
 		if row, err := s.o.DB.ServiceRow(ctx, o.ServiceKey); row == nil && err == nil { // the service had no stored settings
 			return fixedEvents(&Event{Subject: subjectOf(kindService, o.ServiceKey, ""), Before: opaqueState()})
 		}
-		return s.trackChanges(ctx, subjectOf(kindService, o.ServiceKey, ""))
+		return s.trackChanges(ctx, s.withClusters(subjectOf(kindService, o.ServiceKey, ""))...)
 	case persistence.PutCluster:
 		return s.trackChanges(ctx, subjectOf(kindCluster, o.ServiceKey, o.Cluster.Cluster))
 	case persistence.SetSwitch:

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/service/timeline"
 	"github.com/pharos-registry/pharos/test/grpcclient"
 	"github.com/pharos-registry/pharos/test/server"
 )
@@ -103,6 +104,7 @@ func TestMCP(t *testing.T) {
 		{"permissions", checkMCPPermissions},
 		{"edited configs", checkMCPEditedConfigs},
 		{"duplicate names", checkMCPDuplicateNames},
+		{"undo", checkMCPUndo},
 		{"approval", checkMCPApproval},
 	} {
 		t.Run(step.name, func(t *testing.T) { step.check(caller{t, admin.base, admin.token}) })
@@ -218,6 +220,33 @@ func checkMCPEditedConfigs(c caller) {
 	publish("mcp-server", "e-1-mcp-server.json", "[]")
 	c.expect(500, "GET"+mcpPath+"?mcpName=edited", "e-1-mcp-server.json is invalid")
 	c.expectOK("DELETE" + mcpPath + "?mcpName=edited")
+}
+
+// undoLast undoes all events of the latest request, as the console does.
+func (c caller) undoLast() {
+	c.t.Helper()
+	var page struct{ Data timeline.Page }
+	st.Must(c.t, json.Unmarshal([]byte(c.expectOK("GET /v3/console/ext/timeline?namespaceId=public")), &page))
+	var ids []string
+	events := slices.DeleteFunc(page.Data.Items, func(e *timeline.Event) bool { return e.Subject.Kind == "config" })
+	for _, e := range events {
+		if e.Act == events[0].Act && e.Undoable {
+			ids = append(ids, e.ID)
+		}
+	}
+	c.expectOK("POST /v3/console/ext/timeline/undo?ids="+strings.Join(ids, ","), `"skipped":[]`)
+}
+
+func checkMCPUndo(c caller) {
+	const selected = mcpPath + "?mcpName=undone"
+	c.saveMCP("POST", mcpServer("undone", "1", `,"description":"one"`), "{}", direct(1), saved)
+	c.saveMCP("PUT", mcpServer("undone", "1", `,"description":"two"`), "{}", direct(2), saved)
+	c.undoLast()
+	st.Equal(c.t, "endpoints", strings.Count(c.expectOK("GET"+selected, `"one"`, `"port":1`), `"port"`), 1)
+	c.expectOK("DELETE" + selected)
+	c.undoLast()
+	c.expectOK("GET"+selected, `"one"`, `"port":1`)
+	c.expectOK("GET /v3/admin/ns/service?groupName=mcp-endpoints&serviceName=undone::1", `"type":"NONE"`)
 }
 
 func checkMCPApproval(c caller) {
