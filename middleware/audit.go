@@ -169,6 +169,9 @@ func newAuditRecord(q *Request, err error, denied bool) audit.Record {
 			r.Params[truncate(name)] = truncate(value)
 		}
 	})
+	if name, _, ok := q.HTTP().BasicAuth(); ok && q.Route.Access.Basic && q.User == "" {
+		r.Params["username"] = truncate(name) // the name is unverified, so it must not become r.User
+	}
 	r.Redact(q.Route.Safe)
 	return r
 }

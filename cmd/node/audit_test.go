@@ -125,3 +125,27 @@ func TestAuditOfV3BatchDelete(t *testing.T) {
 		t.Errorf("before %q, after %q", r.Before, r.After)
 	}
 }
+
+func TestAuditOfLogins(t *testing.T) {
+	t.Parallel()
+	g := newEnforcingNode(t)
+	logIn := func(path, password string) {
+		g.call(http.MethodPost, path+"?username=nacos&password="+url.QueryEscape(password), asConsole(func(*http.Request) {}))
+	}
+	expectOne := func(path, outcome, user string) {
+		t.Helper()
+		found, err := g.auth.audit.Find(audit.Query{User: "nacos", Contains: path, Outcome: outcome, Limit: 9})
+		if err != nil || len(found) != 1 || found[0].User != user {
+			t.Errorf("%s, %s: got %v, %v", path, outcome, found, err)
+		}
+	}
+	logIn(consoleAPI+"/session", testPassword)
+	expectOne("/session", audit.Done, "nacos")
+	logIn(consoleAPI+"/session", "wrong")
+	expectOne("/session", audit.Denied, "")
+	g.call(http.MethodPut, consoleAPI+"/login-policy?minLength=8", asConsole(withCookie(g.openSession(t, "nacos"))))
+	for range 3 {
+		logIn("/nacos/v1/auth/login", testPassword)
+	}
+	expectOne("/auth/login", audit.Done, "nacos")
+}

@@ -71,5 +71,5 @@ func (h *sessionHandlers) replacePassword(q *middleware.Request) (any, error) {
 }
 
 // isBrowserLogin reports whether a login request comes from a web page. Browsers send Origin with
-// every POST. The User-Agent would not do, because some HTTP libraries imitate that of a browser.
+// every POST. The User-Agent is unreliable, because some HTTP libraries identify as browsers.
 func isBrowserLogin(q *middleware.Request) bool { return q.Header("Origin") != "" }

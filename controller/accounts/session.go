@@ -131,6 +131,7 @@ func isHTTPS(r *http.Request) bool {
 
 // completeLogin starts a session for an authenticated user and returns their identity.
 func (h *sessionHandlers) completeLogin(q *middleware.Request, user string) (any, error) {
+	q.User = user // for the audit log
 	expires, err := h.startSession(q, user)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
@@ -38,6 +39,10 @@ func (h *userHandlers) login(q *middleware.Request) (any, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if r := q.HTTP(); h.Auth.ShouldAuditLogin(s.User, form.Agent(q)) {
+		// A full disk must not block logins. The next audited request logs the failure.
+		_ = h.Audit.Append(audit.Record{Time: q.Arrived, User: s.User, Address: q.Address(), Outcome: audit.Done, Method: r.Method, Path: r.URL.Path})
 	}
 	q.Gin.Writer.Header().Set("Authorization", "Bearer "+s.Token)
 	return struct {

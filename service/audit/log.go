@@ -114,7 +114,7 @@ func (l *Log) Close() error {
 // Query selects records. A filter with its zero value matches every record, but Limit must be
 // positive.
 type Query struct {
-	User     string
+	User     string // the authenticated user, or the username that a denied, unauthenticated request claimed
 	Outcome  string
 	Contains string // substring of the path or of a parameter value
 	From, To time.Time
@@ -124,7 +124,7 @@ type Query struct {
 // Matches reports whether q selects a record.
 func (q Query) Matches(r *Record) bool {
 	switch {
-	case q.User != "" && r.User != q.User,
+	case q.User != "" && r.User != q.User && (r.User != "" || r.Outcome != Denied || r.Params["username"] != q.User),
 		q.Outcome != "" && r.Outcome != q.Outcome,
 		!q.From.IsZero() && r.Time.Before(q.From),
 		!q.To.IsZero() && r.Time.After(q.To):

@@ -129,8 +129,8 @@ func (s *Service) isLocalFailure(err error) bool {
 
 // loginHash returns the hash against which to check a login, or "" if no local password may match.
 // Nacos creates a row for each LDAP user with a shared password, "nacos" by default, which must not
-// grant that user's roles and groups. A locked account has no hash either, so that its logins take
-// the same path as those of an unknown user.
+// grant that user's roles and groups. A locked account has no hash either, so that a login treats
+// it like an unknown user.
 func (s *Service) loginHash(user, password string) string {
 	if s.policy.LockedUntil(policyName(user)) != 0 {
 		return ""

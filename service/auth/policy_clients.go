@@ -4,14 +4,16 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/pharos-registry/pharos/service/auth/internal/policy"
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // querySDKAccounts is the name of the peer query for the accounts that SDKs use.
 const querySDKAccounts = "sdk-accounts"
 
-// isInteractive reports whether a User-Agent is that of a browser or an interactive Pharos command.
+// isInteractive reports whether a User-Agent identifies a browser or an interactive Pharos command.
 func isInteractive(agent string) bool {
 	prefixes := []string{"Mozilla/", "pharos login", "pharos doctor", "pharos token"}
 	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(agent, p) })
@@ -55,4 +57,21 @@ func (s *Service) sdkAccounts(ctx context.Context) (names, unreachable []string)
 	}
 	slices.Sort(names)
 	return slices.Compact(names), unreachable
+}
+
+// ShouldAuditLogin reports whether a successful login for an access token gets an audit record. Call
+// it once per login. SDKs and scripts are limited to about one record per account per minute.
+func (s *Service) ShouldAuditLogin(user, agent string) bool {
+	name := policyName(Person(user))
+	if s.policy.Rules() == (LoginRules{}) || s.policy.Type(name) == policy.Application {
+		return false
+	}
+	if isInteractive(agent) {
+		return true
+	}
+	if last, ok := s.auditedLogins.Load(name); ok && time.Since(last.(time.Time)) < time.Minute {
+		return false
+	}
+	s.auditedLogins.Store(strings.Clone(name), time.Now())
+	return true
 }

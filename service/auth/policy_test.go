@@ -51,7 +51,7 @@ func TestPasswordRules(t *testing.T) {
 		for i, err := range []error{
 			errTeam, errSetup, s.CreateUser(t.Context(), "new", weak), s.ChangePassword(t.Context(), "li", weak), s.ReplacePassword(t.Context(), "li", password, weak, ""),
 		} {
-			if !strings.Contains(service.Text(err), "login policy requires") {
+			if !strings.Contains(service.Text(err), "at least 8 characters, with at least 3 of") {
 				t.Errorf("%q, operation %d: %v", weak, i, err)
 			}
 		}

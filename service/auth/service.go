@@ -96,6 +96,7 @@ type Service struct {
 	adminClients  adminClients
 	hooks         UserHooks
 	sdkUsers      sync.Map // the keys are the accounts that SDKs have used; see NoteClient
+	auditedLogins sync.Map // account → time.Time of its last audited SDK login
 	registrants   sync.Map // user → Resource: a service for which the user registered an instance and has management access
 }
 

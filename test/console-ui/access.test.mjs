@@ -64,6 +64,9 @@ test('a user, a role and a permission are created, explained and deleted', { ski
   };
   const said = await explained('prod', 'Allowed', 'The user has a role with a matching permission');
   await said.getByText('prod:*:*').waitFor();
+  await page.getByLabel('Resource type').selectOption('ai');
+  await page.getByRole('button', { name: 'Explain' }).click();
+  await said.getByText('prod:DEFAULT_GROUP:ai/order.yaml').waitFor();
   await page.reload();
   await explained('staging', 'Denied', 'None of the user’s roles has a matching permission');
   const hers = JSON.parse(await api(on.server.local).post('v1/auth/users/login', { username: 'ada', password })).accessToken;

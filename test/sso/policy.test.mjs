@@ -146,6 +146,7 @@ test('people replace an expired password, and the application does not expire', 
   await page.getByRole('button', { name: 'Change password and log in' }).click();
   await account(page, 'ann').waitFor();
   await assert.rejects(pharos('user password bob --expired', `${password}\nshort\n`), /at least 12 characters/);
+  await assert.rejects(pharos('user create eve', 'short'), /(?<!caused: )the login policy requires .* other characters(?!;)/);
   await pharos('user password bob --expired', `${password}\n${next}\n`);
   assert.match(await api(nodes[1].local).post('v1/auth/login', { username: 'bob', password: next }), /accessToken/);
   await done(page);

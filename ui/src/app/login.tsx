@@ -13,7 +13,7 @@ import { Field, Input, Password } from '../ui/field';
 import { Logo } from './header';
 import { useAct } from './mutate';
 import { usePasswordRules } from './password';
-import { useServer } from './server';
+import { server, useServer } from './server';
 import { hasProvider, leaveToLogIn, logInBeside, ofProvider, onLoginBeside, outcome } from './sso';
 
 /** The card layout of the login and setup pages. */
@@ -131,6 +131,10 @@ export function LoginForm({ name: was, onDone }: { name?: string; onDone: (me: M
     } catch (error) {
       const key = error instanceof ApiError && error.key;
       if (key === 'password_expired') return setExpired(true);
+      if (key === 'sso_only') {
+        server.set({ ...server.get()!, auth: { ...auth, ssoOnly: true } }); // the policy may be newer than the page
+        setRecovering(false);
+      }
       const throttled = error instanceof ApiError && error.key === 'throttled';
       if (throttled) wait(Math.max(1, Math.ceil(Number(error.params.retryAfter) || 5)));
       const text = key === 'password' && auth.lockout ? `${errorText(error)} ${t.loginPolicy.mayBeLocked}` : errorText(error);
@@ -150,6 +154,7 @@ export function LoginForm({ name: was, onDone }: { name?: string; onDone: (me: M
   if (sso && auth.ssoOnly && !recovering)
     return (
       <div className="flex flex-col gap-4">
+{problem && <p role="alert" className="rounded-md bg-bad-soft px-3 py-2 text-sm text-bad">{problem}</p>}
         <SingleSignOn beside={was !== undefined} onDone={onDone} />
         <button type="button" className="h-6 text-xs text-fg-2 underline" onClick={() => setRecovering(true)}>
           {t.loginPolicy.recover}

@@ -53,6 +53,10 @@ func Validate(r Rules) error {
 // CheckPassword returns an error if a new password is too short or too simple.
 func (s *Store) CheckPassword(password string) error {
 	switch r := s.Rules(); {
+	case r.MinLength > 0 && r.MinClasses > 1 && (utf8.RuneCountInString(password) < r.MinLength || countClasses(password) < r.MinClasses):
+		return service.Errorf(service.BadParam, "the login policy requires a password of at least %d characters, with at least %d of these: "+
+			"lowercase letters, uppercase letters, digits, other characters", r.MinLength, r.MinClasses).
+			Keyed("invalid", "reason", "password_rules", "limit", strconv.Itoa(r.MinLength), "classes", strconv.Itoa(r.MinClasses))
 	case utf8.RuneCountInString(password) < r.MinLength:
 		return service.Errorf(service.BadParam, "the login policy requires a password of at least %d characters", r.MinLength).
 			Keyed("invalid", "reason", "password_length", "limit", strconv.Itoa(r.MinLength))

@@ -138,6 +138,7 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' |
     target_percentage: () => '客户端百分比必须在 0.01 到 100 之间，且最多保留两位小数。',
     target_separator: (p) => `“${p.target}”不是有效的灰度范围。多个值之间请用英文逗号（,）分隔。`,
     target_label: (p) => `“${p.target}”不是有效的灰度范围。标签请按 key=value 填写，可用区请填写名称，均不能包含空格。`,
+    password_rules: (p) => `密码至少需要 ${p.limit} 个字符，且须包含小写字母、大写字母、数字、符号中的至少 ${p.classes} 类。`,
     password_length: (p) => `密码至少需要 ${p.limit} 个字符。`,
     password_classes: (p) => `密码须包含小写字母、大写字母、数字、符号中的至少 ${p.limit} 类。`,
     policy_nodes: (p) => `无法确定 SDK 在使用哪些账号。请先启动、升级或移除这些节点：${p.nodes}。`,

@@ -64,6 +64,7 @@ function Check({ user }: { user: string }) {
     type: 'config',
     name: '',
   });
+  const groupName = question.type === 'ai' ? 'DEFAULT_GROUP' : question.groupName; // MCP servers have no group of their own
   const act = useMutation({ mutationFn: explain });
   const set = (part: Partial<Question>) => setQuestion({ ...question, ...part });
   return (
@@ -74,7 +75,7 @@ function Check({ user }: { user: string }) {
           className="grid gap-4 sm:grid-cols-2"
           onSubmit={(event) => {
             event.preventDefault();
-            act.mutate(question);
+            act.mutate({ ...question, groupName });
           }}
         >
           <Field label={t.access.action}>
@@ -101,11 +102,12 @@ function Check({ user }: { user: string }) {
               <Select {...props} value={question.type} onChange={(event) => set({ type: event.target.value })}>
                 <option value="config">{t.samples.config}</option>
                 <option value="naming">{t.samples.service}</option>
+<option value="ai">{t.mcp.kind}</option>
               </Select>
             )}
           </Field>
           <Field label={t.common.group}>
-            {(props) => <Input {...props} value={question.groupName} onChange={(event) => set({ groupName: event.target.value })} />}
+            {(props) => <Input {...props} disabled={question.type === 'ai'} value={groupName} onChange={(event) => set({ groupName: event.target.value })} />}
           </Field>
           <Field label={t.common.name}>
             {(props) =>
