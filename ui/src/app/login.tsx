@@ -154,7 +154,11 @@ export function LoginForm({ name: was, onDone }: { name?: string; onDone: (me: M
   if (sso && auth.ssoOnly && !recovering)
     return (
       <div className="flex flex-col gap-4">
-{problem && <p role="alert" className="rounded-md bg-bad-soft px-3 py-2 text-sm text-bad">{problem}</p>}
+        {problem && (
+          <p role="alert" className="rounded-md bg-bad-soft px-3 py-2 text-sm text-bad">
+            {problem}
+          </p>
+        )}
         <SingleSignOn beside={was !== undefined} onDone={onDone} />
         <button type="button" className="h-6 text-xs text-fg-2 underline" onClick={() => setRecovering(true)}>
           {t.loginPolicy.recover}

@@ -137,7 +137,8 @@ export const common = {
     target_percentage: () => 'The percentage of clients must be from 0.01 to 100, with at most two decimal places.',
     target_separator: (p) => `“${p.target}” is not a valid rollout target. Separate multiple values with ASCII commas (,).`,
     target_label: (p) => `“${p.target}” is not a valid rollout target. Enter a label as key=value or a zone by its name, without spaces.`,
-    password_rules: (p) => `The password needs at least ${p.limit} characters and at least ${p.classes} of these: lowercase letters, uppercase letters, digits, symbols.`,
+    password_rules: (p) =>
+      `The password needs at least ${p.limit} characters and at least ${p.classes} of these: lowercase letters, uppercase letters, digits, symbols.`,
     password_length: (p) => `The password must be at least ${p.limit} characters.`,
     password_classes: (p) => `The password needs at least ${p.limit} of these: lowercase letters, uppercase letters, digits, symbols.`,
     policy_nodes: (p) => `Cannot determine which accounts SDKs use. Start, upgrade or remove these nodes first: ${p.nodes}.`,

@@ -102,7 +102,7 @@ function Check({ user }: { user: string }) {
               <Select {...props} value={question.type} onChange={(event) => set({ type: event.target.value })}>
                 <option value="config">{t.samples.config}</option>
                 <option value="naming">{t.samples.service}</option>
-<option value="ai">{t.mcp.kind}</option>
+                <option value="ai">{t.mcp.kind}</option>
               </Select>
             )}
           </Field>
