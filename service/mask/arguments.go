@@ -11,15 +11,17 @@ var (
 	// flagEntry matches a flag and what separates it from its value: the comma of a list, the dash of
 	// the next YAML item, or white space.
 	flagEntry = regexp.MustCompile(`\B(--?\pL[\w.-]*)(?:["']?(,\s*)|["']?([ \t\r]*\n[ \t]*-[ \t]+)|[ \t]+)`)
-	// flagValues match the value after each of those separators. None of them matches another flag.
-	flagValues = []*regexp.Regexp{flagValue(`[^\n,\]]*`), flagValue(`[^\n]*`), flagValue(`(?:\S*[^\s"'])?`)}
+	// These match the value after each of those separators. None of them matches another flag.
+	valueAfterComma = regexp.MustCompile(flagValue(`[^\n,\]]*`))
+	valueAfterDash  = regexp.MustCompile(flagValue(`[^\n]*`))
+	valueAfterSpace = regexp.MustCompile(flagValue(`(?:\S*[^\s"'])?`))
 
 	httpCredentials = regexp.MustCompile(`\b(?:Bearer|Basic) +([\w.~+/=-]+)`)
 	plainWord       = regexp.MustCompile(`^(?:[A-Z]?[a-z-]{0,15}|[A-Z]{0,8})\.?$`)
 )
 
-func flagValue(unquoted string) *regexp.Regexp {
-	return regexp.MustCompile(`^(?:"([^"\n-](?:[^"\\\n]|\\.)*)"|'([^'\n-][^'\n]*)'|([^\s"'=:\]\\-]` + unquoted + `))`)
+func flagValue(unquoted string) string {
+	return `^(?:"([^"\n-](?:[^"\\\n]|\\.)*)"|'([^'\n-][^'\n]*)'|([^\s"'=:\]\\-]` + unquoted + `))`
 }
 
 // isSecretFlag reports whether arg is a flag such as --api-key, so that the next argument is secret.
@@ -34,8 +36,14 @@ func (m *Masker) findInArguments(text string) (spans []span) {
 		if at[0] < end || !m.isSecretFlag(text[at[2]:at[3]]) {
 			continue
 		}
-		separator := slices.Index([]bool{at[4] >= 0, at[6] >= 0, true}, true)
-		if value := flagValues[separator].FindStringSubmatchIndex(text[at[1]:]); value != nil {
+		pattern := valueAfterSpace
+		switch {
+		case at[4] >= 0:
+			pattern = valueAfterComma
+		case at[6] >= 0:
+			pattern = valueAfterDash
+		}
+		if value := pattern.FindStringSubmatchIndex(text[at[1]:]); value != nil {
 			i := 2 + slices.IndexFunc(value[2:], func(n int) bool { return n >= 0 })
 			end = at[1] + value[i+1]
 			spans = append(spans, span{from: at[1] + value[i], to: end})
