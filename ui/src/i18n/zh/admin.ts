@@ -280,7 +280,7 @@ export const admin: Pick<
     users: '用户',
     roles: '角色',
     permissions: '权限',
-    explainOf: '能做什么？',
+    explainOf: '查看权限',
     role: '角色',
     rolesOf: '查看角色',
     permissionsOf: '查看权限',

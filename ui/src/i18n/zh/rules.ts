@@ -27,7 +27,7 @@ export const rules: Pick<Dictionary, 'rules'> = {
     kept: '原样保留：',
     raw: '原始文本',
     history: '历史与回滚',
-    whoHasIt: '谁已收到',
+    whoHasIt: '监听者',
     gray: '灰度发布',
     publish: '发布',
     published: (name) => `${name} 已发布。`,
