@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/service/audit"
 )
 
 // prometheusTargets returns the Prometheus service discovery targets that each caller receives
@@ -56,6 +57,12 @@ func prometheusTargets(t *testing.T, enabled settings.Choice) map[string][]strin
 		w := g.call(http.MethodPost, set.Server.ContextPath+"/v1/ns/instance?"+q, func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens["admin"]) })
 		if w.Code != http.StatusOK {
 			t.Fatal(w.Code, w.Body)
+		}
+	}
+	if enabled == settings.Yes {
+		g.call(http.MethodGet, set.Server.ContextPath+"/prometheus", func(r *http.Request) { r.SetBasicAuth("scraper", "wrong") })
+		if found, err := n.auth.audit.Find(audit.Query{User: "scraper", Limit: 2}); err != nil || len(found) != 1 || found[0].User != "" {
+			t.Errorf("audit records of a failed Basic login: %v, %v", found, err)
 		}
 	}
 	got := map[string][]string{}

@@ -67,7 +67,7 @@ func (s *Service) checkNewPassword(ctx context.Context, user, password string) e
 	}
 	same, err := s.passwords.check(ctx, s.hashOf(user), password)
 	if same {
-		return service.Errorf(service.BadParam, "the new password must differ from the current password").Keyed("password_unchanged")
+		return service.Errorf(service.BadParam, "the login policy requires a password that differs from the current one").Keyed("password_unchanged")
 	}
 	return err
 }

@@ -116,3 +116,20 @@ func BenchmarkNoteClient(b *testing.B) {
 		s.NoteClient("orders", "Nacos-Java-Client")
 	}
 }
+
+func TestOnlyLoginsOfPeopleUnderAPolicyAreAudited(t *testing.T) {
+	t.Parallel()
+	s := withDeveloper(t)
+	expect := func(when string, want bool) {
+		t.Helper()
+		if got := s.ShouldAuditLogin("li", "pharos login"); got != want {
+			t.Errorf("%s: got %t, want %t", when, got, want)
+		}
+	}
+	expect("without a policy", false)
+	requireNoError(t, setRules(t, s, LoginRules{MinLength: 8}))
+	expect("first login", true)
+	expect("second login", true)
+	requireNoError(t, s.ChangeLoginPolicy(t.Context(), LoginPolicyChange{Applications: []string{"li"}}))
+	expect("as an application", false)
+}

@@ -64,7 +64,7 @@ async function stop() {
   rmSync(home, { recursive: true, force: true });
 }
 
-const open = () => openPage(browser, { allow: [/^401 GET .*ext\/me$/, /favicon/, /Cross-Origin-Opener-Policy/] });
+const open = (...expected) => openPage(browser, { allow: [/^401 GET .*ext\/me$/, /favicon/, /Cross-Origin-Opener-Policy/, ...expected] });
 const ssoButton = (page) => page.getByRole('button', { name: /single sign-on/ });
 const account = (page, name) => page.getByRole('button', { name: `Account OIDC_${name}` });
 const me = (page) => page.evaluate(async () => (await (await fetch('v3/console/ext/me', { headers: { 'X-Console': '1' } })).json()).data);
@@ -130,6 +130,22 @@ for (const [name, client] of Object.entries(clients)) {
       assert.match(output, /logged in as "OIDC_bob"/);
       assert.match((await run(binary(), ['config', 'get', 'shop.txt', '--namespace', 'shop'], { env })).stdout, /content of shop/);
       await assert.rejects(run(binary(), ['config', 'get', 'bank.txt', '--namespace', 'bank'], { env }), { code: 5 });
+    });
+
+    test('an open login page drops its password form once the policy allows only single sign-on', async () => {
+      const stale = await open(/^403 POST .*ext\/session$/);
+      await stale.goto(server.outside);
+      await stale.getByLabel('Username').fill('nacos');
+      const field = stale.getByLabel('Password', { exact: true });
+      await field.fill(password);
+      const admin = await logIn('ann');
+      const turnOn = async () => (await fetch('v3/console/ext/login-policy?ssoOnly=true', { method: 'PUT', headers: { 'X-Console': '1' } })).status;
+      assert.equal(await admin.evaluate(turnOn), 200);
+      await field.press('Enter');
+      await stale.getByRole('alert').getByText('only single sign-on').waitFor();
+      await field.waitFor({ state: 'detached' });
+      await ssoButton(stale).waitFor();
+      await done(stale, admin);
     });
   });
 }
