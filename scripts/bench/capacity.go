@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 )
@@ -69,13 +70,17 @@ var errNotIdle = errors.New("the nodes do not come to rest")
 // Otherwise, the work that follows a fill or a join would count as idle cost and be subtracted from
 // the cost of changes.
 func (g *joinCluster) measureIdle(ctx context.Context, span time.Duration) (cpu []float64, took float64, err error) {
-	const quiet = 0.15 // cores
+	// On a slow machine, idle nodes exceed quiet. A steady load below busy then counts as idle.
+	const quiet, busy, tolerance = 0.15, 0.4, 0.1
+	var previous float64
 	for start := time.Now(); time.Since(start) < readyTimeout && ctx.Err() == nil; {
 		cpu, took, _ = g.measureCPU(func() error { pause(ctx, span); return nil })
-		if slices.Max(cpu)/took < quiet {
+		cores := slices.Max(cpu) / took
+		if cores < quiet || cores < busy && math.Abs(cores-previous) < tolerance*cores {
 			return cpu, took, nil
 		}
-		progress("join: a node still takes %.2f cores", slices.Max(cpu)/took)
+		previous = cores
+		progress("join: a node still takes %.2f cores", cores)
 	}
 	return nil, 0, errNotIdle
 }

@@ -114,6 +114,8 @@ func (b *bench) measureAxis(ctx context.Context, a axis) (d axisResult, err erro
 		}
 		memory.cost[step], memory.responseSize[step] = s.rss(), float64(size)
 		start.cost[step], start.responseSize[step] = milliseconds(s.ready), float64(size)
+		// The background work that follows a startup must not count as the cost of requests.
+		(&deployment{nodes: []*target{s.target}}).awaitIdle(ctx, max(shortIdle, s.ready/4))
 		if err := s.measure(ctx, &d, step, a.probes(s), 3*b.rounds); err != nil {
 			return d, err
 		}
