@@ -17,8 +17,7 @@ func (s *Service) CountsHere() Counts {
 	cache, lags := s.configs.Cache(), s.configs.Lags()
 	n := Counts{cache.Watching(), map[config.Key]int{}}
 	for k, behind := range lags.Count() {
-		waiting := cache.WatchersOf(k)
-		n.All[k], n.Behind[k] = len(waiting)+lags.Away(k, waiting), behind
+		n.All[k], n.Behind[k] = s.countWithOutdated(k, behind), behind
 	}
 	return n
 }
@@ -30,13 +29,19 @@ func (s *Service) CountsOf(keys []config.Key) Counts {
 	n, lagging := Counts{map[config.Key]int{}, map[config.Key]int{}}, lags.Count()
 	for _, k := range keys {
 		if behind, ok := lagging[k]; ok {
-			waiting := cache.WatchersOf(k)
-			n.All[k], n.Behind[k] = len(waiting)+lags.Away(k, waiting), behind
+			n.All[k], n.Behind[k] = s.countWithOutdated(k, behind), behind
 		} else if all := cache.WatchingOf(k); all > 0 {
 			n.All[k] = all
 		}
 	}
 	return n
+}
+
+// countWithOutdated counts the listeners of a config that had behind outdated listeners a moment ago.
+// A client that catches up meanwhile can be neither waiting nor away, so behind is the lower bound.
+func (s *Service) countWithOutdated(k config.Key, behind int) int {
+	waiting := s.configs.Cache().WatchersOf(k)
+	return max(len(waiting)+s.configs.Lags().Away(k, waiting), behind)
 }
 
 // countsRequest requests a node's listener counts for Keys. If Keys is empty, it requests the
