@@ -224,7 +224,7 @@ func (s *Server) launch() {
 	s.ping(root)
 }
 
-// ping waits until the server responds.
+// ping waits until the server accepts statements.
 func (s *Server) ping(cfg *mysql.Config) {
 	s.t.Helper()
 	db, err := sql.Open("mysql", cfg.FormatDSN())
@@ -238,7 +238,8 @@ func (s *Server) ping(cfg *mysql.Config) {
 			s.t.Fatalf("mariadbd ended: %s", s.log())
 		default:
 		}
-		return db.PingContext(s.t.Context())
+		// A Galera node responds to pings before it accepts statements on tables.
+		return db.QueryRowContext(s.t.Context(), "SELECT COUNT(*) FROM mysql.db").Scan(new(int))
 	})
 	if err != nil {
 		s.t.Fatalf("mariadb does not answer: %v\n%s", err, s.log())
