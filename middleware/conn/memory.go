@@ -23,6 +23,8 @@ const (
 type Memory struct {
 	Trusted   Share // callers that have logged in, or that need no login
 	Anonymous Share // all other callers
+
+	accepted atomic.Uint32 // HTTP connections so far
 }
 
 // Share is the part of a Memory for one class of callers. A request that needs several pools must

@@ -16,6 +16,8 @@ const (
 	// headerGrowth is the factor by which headers are charged in advance. Charging each read would
 	// make thousands of connections queue for the backlog's lock, each holding its headers.
 	headerGrowth = 4
+	// acceptBatch is how many connections are accepted between two waits for the backlog's lock.
+	acceptBatch = 32
 )
 
 // HTTP2Window is how many bytes of a request's body net/http buffers over HTTP/2 before the handler
@@ -47,6 +49,9 @@ func (m *Memory) TrackHeaders(c net.Conn, state http.ConnState) {
 	if counted == nil {
 		return
 	}
+	if state == http.StateNew {
+		m.paceAccept()
+	}
 	h := &counted.headers
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -56,6 +61,15 @@ func (m *Memory) TrackHeaders(c net.Conn, state http.ConnState) {
 	}
 	if state != http.StateActive {
 		h.release()
+	}
+}
+
+// paceAccept makes the accept loop queue behind the connections that are waiting to be charged. Those
+// hold memory that cannot be evicted yet, so an overloaded server must leave new connections in the
+// kernel's queue. Waiting only once per batch keeps open connections from starving new ones.
+func (m *Memory) paceAccept() {
+	if m.accepted.Add(1)%acceptBatch == 0 {
+		m.Anonymous.Backlog.Open(nil).Release()
 	}
 }
 
