@@ -209,7 +209,7 @@ func withHint(err error) error {
 		return fmt.Errorf(`%w (run "pharos login", or check PHAROS_USER and PHAROS_PASSWORD)`, rewordUnknownUser(err))
 	case ok && isNotLoggedIn(e):
 		return fmt.Errorf(`%w (run "pharos login")`, err)
-	case ok && strings.HasPrefix(e.Msg, "caused: the login policy "): // the user endpoints wrap errors as Nacos does
+	case ok && (strings.HasPrefix(e.Msg, "caused: the login policy ") || strings.HasPrefix(e.Msg, "caused: Password ")): // the user endpoints wrap errors as Nacos does
 		return rewordedError{err, e.Msg, strings.TrimSuffix(strings.TrimPrefix(e.Msg, "caused: "), ";")}
 	case ok && e.Msg == msgResourceConflict:
 		return rewordedError{err, msgResourceConflict, "conflict: another user modified the item after it was read"}
