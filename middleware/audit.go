@@ -10,6 +10,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 )
 
@@ -102,7 +103,7 @@ func shouldAudit(r *Route, q *Request, denied bool) bool {
 }
 
 // Verdict is implemented by response values that can report a failure in their body rather than in
-// the HTTP status. Audit uses it to record the real outcome.
+// the HTTP status, and by errors that a Dialect words itself. Audit uses it to record the real outcome.
 type Verdict interface {
 	// Verdict returns the equivalent HTTP status, and the message.
 	Verdict() (status int, msg string)
@@ -126,10 +127,15 @@ func errorText(err error) string {
 	if p, ok := errors.AsType[*PageError](err); ok {
 		return p.Msg
 	}
-	if e, ok := errors.AsType[*service.Error](err); ok {
-		return e.Msg
+	if b, ok := errors.AsType[*BareError](err); ok {
+		return b.Msg
 	}
-	return "internal error"
+	var v Verdict
+	if errors.As(err, &v) {
+		_, msg := v.Verdict()
+		return msg
+	}
+	return service.Text(err)
 }
 
 // isDenial reports whether err is an authentication or authorization failure.
@@ -169,7 +175,7 @@ func newAuditRecord(q *Request, err error, denied bool) audit.Record {
 			r.Params[truncate(name)] = truncate(value)
 		}
 	})
-	if name, _, ok := q.HTTP().BasicAuth(); ok && q.Route.Access.Basic && q.User == "" {
+	if name := passwordLoginOf(q).user; denied && q.User == "" && name != "" && !auth.IsNamed(name) {
 		r.Params["username"] = truncate(name) // the name is unverified, so it must not become r.User
 	}
 	r.Redact(q.Route.Safe)

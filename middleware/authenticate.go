@@ -27,11 +27,16 @@ func (g *Guard) authenticate(q *Request) (string, error) {
 	if t := paramOrHeader(q, "accessToken", "Accesstoken"); t != "" {
 		return g.opts.Auth.Token(t)
 	}
+	return g.checkPassword(q.Context(), q.mode, passwordLoginOf(q))
+}
+
+// passwordLoginOf returns the unverified user name and password of a request.
+func passwordLoginOf(q *Request) passwordLogin {
 	login := passwordLogin{paramOrHeader(q, "username", "Username"), paramOrHeader(q, "password", "Password"), q.Address(), q.Header("User-Agent")}
 	if user, password, ok := q.HTTP().BasicAuth(); ok && q.Route.Access.Basic {
 		login.user, login.password = user, password
 	}
-	return g.checkPassword(q.Context(), q.mode, login)
+	return login
 }
 
 // passwordLogin holds the user name and password of a request, and the client's address and user

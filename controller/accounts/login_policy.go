@@ -26,7 +26,9 @@ func (h *sessionHandlers) setLoginPolicy(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
+	var before, after auth.LoginRules
 	c.Edit = func(r *auth.LoginRules) error {
+		before = *r
 		for rule, value := range map[*int]*int64{
 			&r.MinLength: length, &r.MinClasses: classes, &r.MaxFailures: failures, &r.LockoutSeconds: lockout, &r.ExpirySeconds: expiry, &r.IdleSeconds: idle,
 		} {
@@ -37,14 +39,23 @@ func (h *sessionHandlers) setLoginPolicy(q *middleware.Request) (any, error) {
 		if ssoOnly != nil {
 			r.SSOOnly = *ssoOnly
 		}
+		after = *r
 		return nil
 	}
 	session := h.currentSession(q)
 	err := h.Auth.ChangeLoginPolicy(q.Context(), c)
+	if err == nil { // the audit log would otherwise show the first marked account
+		q.Before, q.After = describeRules(before), describeRules(after)
+	}
 	if err == nil && session.ID != "" { // a new idle timeout must not end the session that set it
 		_, err = h.renewSession(q, session)
 	}
 	return h.Auth.LoginRules(), err
+}
+
+func describeRules(r auth.LoginRules) string {
+	text, _ := json.Marshal(r) // numbers and flags always encode
+	return string(text)
 }
 
 func (h *sessionHandlers) unlock(q *middleware.Request) (any, error) {

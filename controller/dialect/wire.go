@@ -126,6 +126,9 @@ type restError struct {
 // Error returns the result's message.
 func (r *restError) Error() string { return *r.body.Message }
 
+// Verdict implements middleware.Verdict.
+func (r *restError) Verdict() (status int, msg string) { return r.body.Verdict() }
+
 // codedError is an error whose wire form does not correspond to any service.Code.
 type codedError struct {
 	Wire
@@ -134,6 +137,9 @@ type codedError struct {
 
 // Error returns the message for the caller.
 func (c *codedError) Error() string { return c.msg }
+
+// Verdict implements middleware.Verdict.
+func (c *codedError) Verdict() (status int, msg string) { return c.Status, c.msg }
 
 // Coded returns an error that V3 writes with the custom wire form w.
 func Coded(w Wire, msg string) error { return &codedError{w, msg} }

@@ -1,6 +1,7 @@
 package form
 
 import (
+	"net/http"
 	"regexp"
 	"strconv"
 	"strings"
@@ -32,6 +33,11 @@ func (c *ConversionError) Error() string {
 		exception = "java.lang.IllegalArgumentException: "
 	}
 	return "Failed to convert value of type 'java.lang.String' to required type '" + c.Kind + "'; nested exception is " + exception + c.Cause()
+}
+
+// Verdict implements middleware.Verdict. The message omits the value, which may be secret.
+func (c *ConversionError) Verdict() (status int, msg string) {
+	return http.StatusBadRequest, "a parameter is not a valid " + c.Kind
 }
 
 func (c *ConversionError) isEnum() bool { return strings.HasSuffix(c.Kind, "SameConfigPolicy") }

@@ -28,6 +28,7 @@ func MCPTypes(registry *catalog.MCP) []Type {
 		q := r.Request(c.Conn.server.o.Guard.Viewer(&c.Type.Access, c.User))
 		q.By, q.Lookup = config.Author{User: c.User, IP: cmp.Or(c.Conn.ClientIP, hostOf(c.Conn.Remote))}, c.checkIntentions
 		fields, err := r.Execute(ctx, registry, q, c.Type.Name, c.Conn.ID)
+		c.After = q.Saved
 		if config.Transient(err) { // SDKs retry these errors
 			return nil, convertDisconnected(c, err)
 		}

@@ -222,6 +222,9 @@ func (s *Server) writeAudit(c *Call, err error) {
 	switch {
 	case denied:
 		rec.Outcome, rec.Error = audit.Denied, r.Msg
+		if name := c.Header("username"); c.User == "" && name != "" && !auth.IsNamed(name) {
+			rec.Params["username"] = truncateLabel(name) // the name is unverified, so it must not become rec.User
+		}
 	case err != nil:
 		rec.Outcome, rec.Error = audit.Failed, "error "+strconv.Itoa(httpStatus(err))
 		if ok {

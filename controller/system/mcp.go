@@ -111,6 +111,7 @@ func (h *mcpHandlers) create(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	id, err := h.registry.Create(q.Context(), r)
+	q.After = r.Saved
 	return id, mcpError(err)
 }
 
@@ -120,7 +121,9 @@ func (h *mcpHandlers) update(q *middleware.Request) (any, error) {
 	if r.ID = mcpID(&f); f.Err != nil {
 		return nil, f.Err
 	}
-	return "ok", mcpError(h.registry.Update(q.Context(), r, latest))
+	err := h.registry.Update(q.Context(), r, latest)
+	q.After = r.Saved
+	return "ok", mcpError(err)
 }
 
 func (h *mcpHandlers) remove(q *middleware.Request) (any, error) {

@@ -3,7 +3,6 @@ package v3api
 import (
 	"encoding/json"
 	"fmt"
-	"net"
 	"net/url"
 	"slices"
 	"strconv"
@@ -47,11 +46,7 @@ func (c caller) saveMCP(method, spec, tools, endpoint string, parts ...string) {
 // connectAI opens an AI connection. The returned function sends a request and checks its response.
 func (c caller) connectAI() func(kind, body string, parts ...string) string {
 	c.t.Helper()
-	u, err := url.Parse(c.base)
-	st.Must(c.t, err)
-	port, err := strconv.Atoi(u.Port())
-	st.Must(c.t, err)
-	client, stream := grpcclient.Connect(c.t, net.JoinHostPort(u.Hostname(), strconv.Itoa(port+1000)), grpcclient.Options{}, grpcclient.Setup{Module: "ai"})
+	client, stream := grpcclient.Connect(c.t, c.grpcAddress(), grpcclient.Options{}, grpcclient.Setup{Module: "ai"})
 	expectParts(c.t, string(stream.Abilities.Body), `"mcp":true`, `"agent":false`)
 	return func(kind, body string, parts ...string) string {
 		c.t.Helper()

@@ -44,6 +44,8 @@ type Request struct {
 	Lookup  func(naming.Key) error                 // checks the intentions of a service
 	Secrets mask.Viewer                            // the zero value masks nothing
 	Nulls   bool                                   // return missing members as null, as Nacos does over HTTP
+
+	Saved string // set to NAME::VERSION when a version has been stored, for the audit log
 }
 
 // Resource returns the authorization resource of the named server. Nacos uses the default group.

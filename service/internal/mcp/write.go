@@ -115,6 +115,9 @@ func (r *Registry) save(ctx context.Context, q *Request, p *spec, latest bool, c
 		}
 		return c.update(ctx, q, p, x, latest)
 	})
+	if err == nil {
+		q.Saved = q.ownService(q.Version).Service
+	}
 	return p.server.text("id"), err
 }
 

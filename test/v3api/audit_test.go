@@ -1,0 +1,66 @@
+package v3api
+
+import (
+	"net"
+	"net/url"
+	"strconv"
+	"testing"
+
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/grpcclient"
+)
+
+// expectAudit checks that the newest audit record that matches filter contains all parts.
+func (c caller) expectAudit(filter string, parts ...string) {
+	c.t.Helper()
+	expectParts(c.t, c.expectOK("GET /v3/console/ext/audit?limit=1&"+filter), parts...)
+}
+
+func (c caller) grpcAddress() string {
+	c.t.Helper()
+	u, err := url.Parse(c.base)
+	st.Must(c.t, err)
+	port, err := strconv.Atoi(u.Port())
+	st.Must(c.t, err)
+	return net.JoinHostPort(u.Hostname(), strconv.Itoa(port+1000))
+}
+
+func TestAuditRecordsReasonOfFailure(t *testing.T) {
+	t.Parallel()
+	c := start(t, nil)
+	for request, reason := range map[string]string{
+		"DELETE" + mcpPath + "?mcpName=none":          "not found",
+		"DELETE /v1/cs/configs?group=G":               "is not present",
+		"DELETE /v1/cs/configs?delType=ids&ids=first": "is not a valid",
+		"DELETE /v1/cs/configs?group=G&dataId=a%20b":  "illegal",
+	} {
+		c.send(request, map[string]string{"accessToken": c.token}, "")
+		c.expectAudit("outcome=failed", reason)
+	}
+}
+
+func TestAuditRecordsWhatChanged(t *testing.T) {
+	t.Parallel()
+	c := start(t, nil)
+	c.saveMCP("POST", mcpServer("orders", "1", ""), "", direct(9001), saved)
+	c.expectAudit("", `"after":"orders::1"`)
+	c.saveMCP("PUT", mcpServer("orders", "2", ""), "", direct(9001), saved)
+	c.expectAudit("", `"after":"orders::2"`)
+	c.connectAI()(releaseMCP, releaseBody("orders", "3"), succeeded)
+	c.expectAudit("", `"after":"orders::3"`)
+
+	c.expectOK("PUT /v3/console/ext/login-policy?minLength=9&people=" + url.QueryEscape(`["nacos"]`))
+	c.expectAudit("", `"before":"{\"minLength\":0,`, `"after":"{\"minLength\":9,`)
+}
+
+func TestAuditRecordsNameInHeaders(t *testing.T) {
+	t.Parallel()
+	c := start(t, nil)
+	c.send("GET /v1/cs/configs?group=G&dataId=a", map[string]string{"username": "web", "password": "wrong"}, "")
+	c.expectAudit("user=web", `"outcome":"denied"`, `"username":"web"`)
+
+	client, _ := grpcclient.Connect(t, c.grpcAddress(), grpcclient.Options{}, grpcclient.Setup{Module: "config"})
+	_, err := client.Call(t.Context(), "ConfigQueryRequest", `{"group":"G","dataId":"a"}`, map[string]string{"username": "sdk", "password": "wrong"})
+	st.Must(t, err)
+	c.expectAudit("user=sdk", `"outcome":"denied"`, `"username":"sdk"`)
+}
