@@ -229,14 +229,14 @@ func (m *Membership) handlePingResponse(addr string, s pingStatus) {
 	})
 }
 
-// findDuplicateID returns the address of a member other than x that has the given ID and is not
-// down, or "". The caller must hold m.mu.
+// findDuplicateID returns the address of a member other than x that has the given ID and answered
+// its last ping, or "". The caller must hold m.mu.
 func (m *Membership) findDuplicateID(x *Member, id string) string {
 	if x.ID == id {
 		return "" // A duplicate was reported when x got this ID.
 	}
 	for a, o := range m.members {
-		if a != x.Addr && o.ID == id && o.State != Down {
+		if a != x.Addr && o.ID == id && o.State <= Up && o.Fails == 0 && !o.Refresh.IsZero() {
 			return a
 		}
 	}

@@ -130,18 +130,17 @@ func (n *Node) canAdd(ctx context.Context, v *cluster.View, m cluster.Member, ad
 // it had foreign data, may be down before it is removed from the membership.
 const dismissTimeout = 2 * time.Minute
 
-// dismissAbandoned removes members that joined dynamically, are not in the Raft group, and have
-// been down for dismissTimeout or are delisted. Members from the configured list are retained.
+// dismissAbandoned removes delisted addresses that the Raft group does not use, such as the former
+// address of a pod. It also removes members that joined dynamically, are not in the Raft group, and
+// have been down for dismissTimeout. Members from the configured list are retained.
 func (n *Node) dismissAbandoned(v *cluster.View, inLog map[raft.ServerID]raft.Server, byAddr map[raft.ServerAddress]raft.Server) {
 	absent := map[string]time.Time{}
 	for _, m := range v.Members {
-		if _, ok := inLog[raft.ServerID(m.ID)]; ok || m.State != cluster.Down {
-			continue
-		}
 		since, ok := n.downSince[m.Addr]
 		switch {
 		case n.isDelisted(m) && byAddr[raft.ServerAddress(m.PeerAddr())].ID == "":
 			n.opt.Members.Retire(m.Addr)
+		case inLog[raft.ServerID(m.ID)].ID != "" || m.State != cluster.Down:
 		case !ok:
 			absent[m.Addr] = time.Now()
 		case time.Since(since) < dismissTimeout:
