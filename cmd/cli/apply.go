@@ -74,7 +74,7 @@ type applyPlan struct {
 	Unchanged int        `json:"unchanged"`
 	Kept      int        `json:"kept"` // number of configs that have no file but are not deleted
 
-	// SelfPublished lists those of Kept that applications publish by themselves; --prune preserves them.
+	// SelfPublished lists the configs in Kept that applications publish by themselves; --prune preserves them.
 	SelfPublished []string `json:"selfPublished,omitempty"`
 
 	Preview *service.Preview `json:"preview,omitempty"`

@@ -159,7 +159,7 @@ func (s *Store) dropRepeats(ctx context.Context, name string, exchange Exchange)
 }
 
 // forgetUnrepeated runs when an account's count is cleared. It retains only the passwords that a
-// client repeats, and those of pending failures. The caller holds s.mu.
+// client repeats, or that a pending failure used. The caller holds s.mu.
 func (s *Store) forgetUnrepeated(name string) {
 	pending := valueOf(s.pending[name]).unstored
 	s.guesses.remove(name, func(g guess) bool {
