@@ -22,6 +22,9 @@ func WriteImage(ctx context.Context, path string, embedded, configDB *DB) error 
 	if configDB.external == nil {
 		return embedded.file.vacuumInto(path)
 	}
+	if t := configDB.tracker(); t != nil {
+		return t.writeImage(ctx, path, embedded.file)
+	}
 	return configDB.external.writeImage(ctx, path, embedded.file)
 }
 

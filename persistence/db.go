@@ -20,6 +20,7 @@ var ErrClosed = errors.New("the database is closed")
 type DB struct {
 	log              *slog.Logger
 	keyring          *seal.Keyring
+	feed             feed
 	observers        []observer
 	restoreObservers []func()
 	hooksFor         func(Op, []byte) Hooks // set by ObserveAnnotated; may be nil
@@ -87,12 +88,14 @@ func (d *DB) Observe(fn func(Op, Result)) { d.observers = append(d.observers, fn
 func (d *DB) ObserveRestore(fn func()) { d.restoreObservers = append(d.restoreObservers, fn) }
 
 func (d *DB) notifyRestored() {
+	d.feed.emitTables([]string{usersTable, tenantsTable}, Reloaded)
 	for _, fn := range d.restoreObservers {
 		fn()
 	}
 }
 
 func (d *DB) notify(op Op, res Result) {
+	d.emitCommit(op, &res)
 	for _, fn := range d.observers {
 		fn(op, res)
 	}
@@ -101,9 +104,12 @@ func (d *DB) notify(op Op, res Result) {
 // Apply runs op in a transaction and returns after the commit. A [Refusal] means that the op was
 // rejected and changed nothing. If ctx is canceled first, the outcome is unknown.
 func (d *DB) Apply(ctx context.Context, op Op) (res Result, err error) {
-	if d.external != nil {
+	switch t := d.tracker(); {
+	case t != nil:
+		res, err = t.write(ctx, op)
+	case d.external != nil:
 		res, err = d.external.apply(ctx, op)
-	} else {
+	default:
 		res, err = d.file.apply(ctx, op)
 	}
 	if err != nil {
@@ -152,12 +158,16 @@ type readMode int
 const (
 	liveOnly   readMode = iota // fail with ErrUnavailable
 	allowCache                 // fall back to the read cache
+	withHeld                   // like allowCache, but also use the read cache while configs are held
 )
 
 // querier returns the querier for a read in the given mode.
 func (d *DB) querier(mode readMode) (querier, error) {
+	if t := d.tracker(); mode == withHeld && t != nil && t.holdsConfigs() {
+		return t.cache.current()
+	}
 	if d.external != nil {
-		return d.external.querier(mode)
+		return d.external.querier(min(mode, allowCache))
 	}
 	return querier{run: d.file.query, layout: d.file.layout, keyring: d.keyring}, nil
 }

@@ -128,7 +128,7 @@ func TestDigestsOnMySQL(t *testing.T) {
 			before := s.BytesSent()
 			db := must(persistence.OpenExternal(t.Context(), o))(t)
 			got := must(db.ConfigSizes(t.Context(), 0, 9))(t)[0].MD5
-			if err := errors.Join(persistence.PollMirror(t.Context(), db, now), db.Close()); err != nil {
+			if err := errors.Join(db.Sync(t.Context(), persistence.SyncScope{All: true}), db.Close()); err != nil {
 				t.Fatal(err)
 			}
 			if sent := s.BytesSent() - before; got != digest(content) || sent > limit {

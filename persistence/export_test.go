@@ -145,10 +145,5 @@ func DisableHashes(ctx context.Context, d *DB, n int) error {
 	return err
 }
 
-// PollMirror copies the changes since the given time to the read cache, as its timer does.
-func PollMirror(ctx context.Context, d *DB, since time.Time) error {
-	return d.external.cache.pollChanges(ctx, since)
-}
-
 // CacheOf returns the read cache of an external database.
 func CacheOf(d *DB) *DB { return d.external.cache.db }

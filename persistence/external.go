@@ -44,7 +44,7 @@ type MySQLOptions struct {
 	// is empty, there is no read cache.
 	Mirror string
 	// Hold is how long the read cache keeps serving configs when many vanish without history; see
-	// [DB.Held]. Zero disables it.
+	// [DB.Missing]. Zero disables it.
 	Hold time.Duration
 	// OneGrayModel stores canary versions only in config_info_gray, if that table exists.
 	// Otherwise, writes also update the legacy beta and tag tables.
@@ -85,7 +85,8 @@ type externalDB struct {
 	db            *DB
 	pool          Pool
 	sources       []*dataSource
-	cache         *readCache  // nil if there is no read cache
+	cache         *readCache // nil if there is no read cache
+	tracker       *tracker
 	writeLocks    stripedLock // keeps observer notifications in commit order
 	oneGrayModel  bool        // do not update the legacy beta and tag tables
 	foreign       bool        // another server's database; create and migrate nothing
@@ -156,6 +157,7 @@ func openExternal(ctx context.Context, o ExternalOptions, rehearsal bool) (*DB, 
 			return nil, err
 		}
 	}
+	e.tracker = newTracker(d, e.cache, o.Hold)
 	run, stop := context.WithCancel(context.WithoutCancel(ctx))
 	e.stop = stop
 	e.done.Go(func() { e.enforceStallLimits(run) })
@@ -166,14 +168,8 @@ func openExternal(ctx context.Context, o ExternalOptions, rehearsal bool) (*DB, 
 	if rehearsal {
 		return d, nil
 	}
-	if e.cache != nil {
-		e.cache.holdTime = o.Hold
-		e.cache.prepare(ctx, err)
-	}
+	e.tracker.start(ctx, run, &e.done, err)
 	e.done.Go(func() { e.monitorPrimary(run) })
-	if e.cache != nil {
-		e.done.Go(func() { e.cache.run(run) })
-	}
 	return d, nil
 }
 
@@ -364,8 +360,5 @@ func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
 		return Result{}, err
 	}
 	e.db.notify(op, res)
-	if e.cache != nil {
-		e.cache.recordWrite(op, res)
-	}
 	return res, nil
 }

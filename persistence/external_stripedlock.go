@@ -3,7 +3,6 @@ package persistence
 import (
 	"hash/maphash"
 	"sync"
-	"sync/atomic"
 )
 
 // stripedLock serializes this node's writes to each config in an external database. A writer holds
@@ -12,16 +11,7 @@ import (
 type stripedLock struct {
 	seed    maphash.Seed
 	all     sync.RWMutex // read-locked before a stripe; write-locked by ops that are not on a single config
-	stripes [256]stripe
-
-	releases    atomic.Uint64 // counts the releases of acquire
-	allReleased uint64        // the count at the last release of all stripes; guarded by all
-}
-
-type stripe struct {
-	sync.Mutex
-
-	released uint64 // the count at the last release
+	stripes [256]sync.Mutex
 }
 
 // lockKey returns the key to lock. Ops on a single config inherit it by embedding ConfigKey.
@@ -32,36 +22,13 @@ func (l *stripedLock) acquire(op any) (release func()) {
 	one, ok := op.(interface{ lockKey() ConfigKey })
 	if !ok {
 		l.all.Lock()
-		return func() {
-			l.allReleased = l.releases.Add(1)
-			l.all.Unlock()
-		}
+		return l.all.Unlock
 	}
-	s := l.lockStripe(one.lockKey())
-	return func() {
-		s.released = l.releases.Add(1)
-		l.unlockStripe(s)
-	}
-}
-
-// ifUnchanged calls fn with k locked, unless k may have been locked since l.releases had the value
-// since. It lets a caller read without the lock, and still never apply an outdated result.
-func (l *stripedLock) ifUnchanged(k ConfigKey, since uint64, fn func()) {
-	s := l.lockStripe(k)
-	defer l.unlockStripe(s)
-	if max(s.released, l.allReleased) <= since {
-		fn()
-	}
-}
-
-func (l *stripedLock) lockStripe(k ConfigKey) *stripe {
 	l.all.RLock()
-	s := &l.stripes[maphash.Comparable(l.seed, k)%uint64(len(l.stripes))]
+	s := &l.stripes[maphash.Comparable(l.seed, one.lockKey())%uint64(len(l.stripes))]
 	s.Lock()
-	return s
-}
-
-func (l *stripedLock) unlockStripe(s *stripe) {
-	s.Unlock()
-	l.all.RUnlock()
+	return func() {
+		s.Unlock()
+		l.all.RUnlock()
+	}
 }

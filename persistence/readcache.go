@@ -2,45 +2,50 @@ package persistence
 
 import (
 	"context"
+	"database/sql"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 )
 
 const (
-	// cachePageSize is the number of rows per query during a full sync.
-	cachePageSize = 1000
-	// cachePollInterval is how often changes by other nodes are copied to the cache.
-	cachePollInterval = 30 * time.Second
-	// fullSyncInterval is how often all rows are compared, to repair missed changes.
-	fullSyncInterval = 10 * time.Minute
-	// cacheWriteInterval is the least time between two syncs, so that a burst shares transactions.
+	// cacheWriteInterval is the least time between two writes, so that a burst shares transactions.
 	cacheWriteInterval = 50 * time.Millisecond
+	// cacheReadTimeout limits the wait of a request for the queued writes.
+	cacheReadTimeout = 2 * time.Second
+	// maxQueuedBytes limits the queue. Content that does not fit is read from the external database later.
+	maxQueuedBytes = 48 << 20
+	// queuedOverhead is the estimated size of a queued event without its content.
+	queuedOverhead = 512
+
+	logCacheFailed = "failed to update local copy of external database"
 )
 
-// readCache is a local SQLite copy of an external database, excluding history and capacity. During
-// an outage, it serves reads and allows the server to start.
+// readCache is a local SQLite copy of the data that a node serves from an external database. It serves
+// reads during an outage or a hold, and allows the server to start. It follows the tracker's events
+// through a queue, so that nothing else waits for the disk, and never reads the external database.
 type readCache struct {
 	db  *DB // the cache file
 	src *DB // the external database
 
-	syncNow chan struct{}
+	wake, hurry signal
+	isStarting  atomic.Bool // the node is not serving yet
+	needsOrigin atomic.Bool // the tracker's state has changed
 
-	holdTime time.Duration // ExternalOptions.Hold
-	trusted  atomic.Bool   // the cache is a recent copy of this database, so it shows what has vanished
-
-	mu               sync.Mutex         // guards the fields below
-	dirty            map[ConfigKey]bool // configs to read from the external database
-	smallTablesDirty bool               // one of smallTables may have changed
-	needsFullSync    bool               // the next sync must compare all rows
-	pending          pendingWrites      // content that the cache file does not have yet
-	hold             holdState
-	knownHistory     int64 // the highest history ID when the small tables were last copied
+	mu       sync.Mutex // guards the following fields; acquired after tracker.mu
+	queue    mirrorBatch
+	tables   map[string]mirrorTable       // the queued tables
+	pending  map[ConfigKey][]*mirrorEvent // the events that are queued or being written, oldest first
+	bytes    int                          // the size of pending
+	uncopied map[ConfigKey]bool           // configs with an event that did not fit
+	written  chan struct{}                // closed when the queue has been written; nil if nobody waits
 }
 
 func openReadCache(path string, src *DB) (*readCache, error) {
@@ -48,305 +53,260 @@ func openReadCache(path string, src *DB) (*readCache, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &readCache{db: db, src: src, syncNow: make(chan struct{}, 1), dirty: map[ConfigKey]bool{}, needsFullSync: true}
 	src.external.digests.load(path + digestMemoSuffix)
-	src.ObserveRestore(m.requestFullSync)
-	return m, nil
+	return &readCache{
+		db: db, src: src, wake: make(signal, 1), hurry: make(signal, 1),
+		tables: map[string]mirrorTable{}, pending: map[ConfigKey][]*mirrorEvent{}, uncopied: map[ConfigKey]bool{},
+	}, nil
 }
 
-// prepare updates the cache before the server starts serving, so that no content is missing if an
-// outage follows immediately. outage is the cause if the external database is already unavailable.
-func (c *readCache) prepare(ctx context.Context, outage error) {
-	originErr := c.loadOrigin(ctx)
-	var err error
-	if outage == nil {
-		err = c.sync(ctx)
-	} else {
-		c.src.log.Warn("external database is unavailable; serving reads from the local copy and rejecting writes", "error", outage)
-		err = c.db.Rehash(ctx, c.db.Apply) // no sync can replace the stale MD5s that an earlier release may have cached
-	}
-	if err := errors.Join(originErr, err); err != nil {
-		c.src.log.Warn("failed to update local copy of external database", "error", err)
-	}
-}
-
-// isUnfilled reports whether the cache has never completed a full sync, and therefore cannot be
-// served.
+// isUnfilled reports whether the cache has never been complete, and therefore cannot be served.
 func (c *readCache) isUnfilled(ctx context.Context) bool {
 	at, err := c.db.MovedAt(ctx)
 	return err != nil || at.IsZero()
 }
 
-// markFilled records that a full sync has completed. It reuses the column pharos_meta.moved.
-func (c *readCache) markFilled(ctx context.Context) error {
-	first := c.isUnfilled(ctx)
-	if _, err := c.db.Apply(ctx, markMoved{time.Now()}); err != nil {
-		return err
-	}
-	if first {
-		c.src.log.Info("created local copy of external database for use during outages", "file", c.db.file.path)
-	}
-	c.trusted.Store(true)
-	return c.recordLastHistory(ctx)
-}
-
 func (c *readCache) close() error { return c.db.Close() }
 
-// recordWrite schedules the rows that a local op changed for the next sync, and holds published
-// content in the pending writes until then.
-func (c *readCache) recordWrite(op Op, res Result) {
+// addEvent queues an event, and reports whether its records fit.
+func (c *readCache) addEvent(e *Event, records []reconcile.Record) bool {
+	op := &mirrorEvent{event: e, key: e.Key, records: records, size: versions{e.Main, e.Grays}.size() + queuedOverhead}
+	defer c.wake.notify()
 	c.mu.Lock()
-	switch op := op.(type) {
-	case PublishConfig:
-		delete(c.hold.configs, op.ConfigKey)
-		c.addRow(res.Row)
-	case RemoveConfig:
-		delete(c.hold.configs, op.ConfigKey)
-		c.dirty[op.ConfigKey] = true
-	case UpdateMetadata:
-		c.dirty[op.ConfigKey] = true
-	case PublishGray:
-		c.dirty[op.ConfigKey] = true
-		c.pending.put(op.ConfigKey, op.Name, Text{MD5: op.MD5, Content: op.Content}, nil)
-	case RemoveGray:
-		c.dirty[op.ConfigKey] = true
-	case RemoveConfigs:
-		for _, k := range res.Keys {
-			c.dirty[k] = true
+	defer c.mu.Unlock()
+	earlier := c.pending[e.Key]
+	switch n := len(earlier); {
+	case c.bytes > maxQueuedBytes && (op.size > queuedOverhead || c.bytes > 2*maxQueuedBytes):
+		if c.uncopied[e.Key] = true; len(records) == 0 || c.bytes > 2*maxQueuedBytes {
+			return false
 		}
-	case PurgeHistory, EnsureCapacity, UpdateCapacity, CorrectUsage, MergeAggregate:
-	default:
-		c.smallTablesDirty = true
+		op.event, op.size = nil, queuedOverhead
+	case e.Kind == ConfigChanged:
+		delete(c.uncopied, e.Key)
+	case e.Kind == MainChanged && len(records) == 0 && n > 0 && earlier[n-1].isReplaceable():
+		last := earlier[n-1]
+		c.bytes += op.size - last.size
+		last.event, last.size = e, op.size
+		return true
 	}
-	c.mu.Unlock()
-	c.wake()
+	c.queue, c.pending[e.Key], c.bytes = append(c.queue, op), append(earlier, op), c.bytes+op.size
+	return true
 }
 
-func (c *readCache) requestFullSync() {
+func (c *readCache) addTable(table mirrorTable) {
 	c.mu.Lock()
-	c.needsFullSync = true
-	c.mu.Unlock()
-	c.wake()
+	defer c.mu.Unlock()
+	c.tables[table.Table] = table
+	c.wake.notify()
 }
 
-func (c *readCache) wake() {
+func (c *readCache) addOp(op Op) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.queue = append(c.queue, op)
+	c.wake.notify()
+}
+
+func (c *readCache) isPending(k ConfigKey) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.pending[k]) > 0
+}
+
+// lacks reports whether the cache needs an event with the whole config.
+func (c *readCache) lacks(k ConfigKey) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.uncopied[k]
+}
+
+// lacking returns up to limit configs that the cache lacks.
+func (c *readCache) lacking(limit int) (keys []ConfigKey) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for k := range c.uncopied {
+		if keys = append(keys, k); len(keys) == limit {
+			break
+		}
+	}
+	return keys
+}
+
+// flush waits until the file has everything that was queued before the call.
+func (c *readCache) flush(ctx context.Context, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	c.mu.Lock()
+	if c.written == nil {
+		c.written = make(chan struct{})
+	}
+	done := c.written
+	c.mu.Unlock()
+	c.hurry.notify()
+	c.wake.notify()
 	select {
-	case c.syncNow <- struct{}{}:
-	default:
+	case <-done:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("the local copy is not up to date: %w", ctx.Err())
 	}
 }
 
-// run keeps the cache in sync until ctx is canceled.
-func (c *readCache) run(ctx context.Context) {
-	follow, compare := time.NewTicker(cachePollInterval), time.NewTicker(fullSyncInterval)
-	defer follow.Stop()
-	defer compare.Stop()
-	since := time.Now()
-	c.wake()
-	for {
+// current returns a querier that first waits for the queued writes. If the disk fails, it still shows
+// more of the held data than the external database would.
+func (c *readCache) current() (querier, error) {
+	q, err := c.db.querier(liveOnly)
+	run := q.run
+	q.run = func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
+		_ = c.flush(ctx, cacheReadTimeout)
+		return run(ctx, query, args, fn)
+	}
+	return q, err
+}
+
+// run writes the queue until ctx is canceled, and once more afterward.
+func (c *readCache) run(ctx context.Context, t *tracker) {
+	var failures failureThrottle
+	for ctx.Err() == nil {
 		var err error
 		select {
 		case <-ctx.Done():
-			c.flush(ctx)
-			return
-		case <-c.syncNow:
-			err = c.sync(ctx)
-			c.pause(ctx)
+		case <-c.wake:
+			err = c.write(ctx, t)
 		case damage := <-c.db.Damage():
 			err = c.discard(damage) //nolint:contextcheck // replacing a local file is not cancelable
-		case <-compare.C:
-			c.requestFullSync()
-		case now := <-follow.C:
-			// The windows overlap, because timestamps are whole seconds and come from the clocks of
-			// several nodes.
-			if err = c.pollChanges(ctx, since.Add(-10*time.Second)); err == nil {
-				since = now
-			}
+			t.recopy()
 		}
-		if err != nil && ctx.Err() == nil && !errors.Is(err, ErrUnavailable) {
-			c.src.log.Warn("failed to update local copy of external database", "error", err)
+		if err != nil && ctx.Err() == nil {
+			if _, ok := failures.record(); ok {
+				c.src.log.Warn(logCacheFailed, "error", err)
+			}
+			pause(ctx, syncRetryDelay)
+			t.checkpoint()
+		}
+		select {
+		case <-ctx.Done():
+		case <-c.hurry:
+		case <-time.After(cacheWriteInterval):
 		}
 	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cacheReadTimeout)
+	defer cancel()
+	t.checkpoint()
+	_ = c.write(ctx, t) // every startup with a database compares all configs
 }
 
-// sync copies the rows that are marked as changed or, if a full sync is due, compares all rows. If
-// it fails, the next sync is a full sync.
-func (c *readCache) sync(ctx context.Context) error {
-	c.mu.Lock()
-	dirty, small, all, seq := c.dirty, c.smallTablesDirty, c.needsFullSync, c.pending.currentSeq()
-	c.dirty, c.smallTablesDirty, c.needsFullSync = map[ConfigKey]bool{}, false, false
-	rows := c.pending.takeRows()
-	c.mu.Unlock()
-	err := c.storeRows(ctx, rows)
-	switch {
-	case all:
-		ctx := OnPrimary(ctx)
-		err = errors.Join(c.syncAllConfigs(ctx), c.syncAllGrays(ctx), c.syncSmallTables(ctx))
-		if err == nil {
-			err = errors.Join(c.markFilled(ctx), c.src.external.digests.save(c.db.file.path+digestMemoSuffix))
-		}
-	default:
-		if small && err == nil {
-			err = c.syncSmallTables(ctx)
-		}
-		for k := range dirty {
-			if err == nil {
-				err = c.syncConfig(ctx, k)
-			}
-		}
+// write stores the queue. After a failure, the queue is retained.
+func (c *readCache) write(ctx context.Context, t *tracker) (err error) {
+	var origin *cacheOrigin
+	if c.needsOrigin.Swap(false) {
+		origin = t.origin() // taken first, so that the stored position is never ahead of the rows
 	}
 	c.mu.Lock()
-	if err != nil {
-		c.needsFullSync = true // probably an outage; compare everything after it
+	batch, tables, done, isComplete := slices.Clone(c.queue), c.tables, c.written, len(c.uncopied) == 0
+	c.tables, c.written = map[string]mirrorTable{}, nil
+	batch.eachEvent(func(e *mirrorEvent) { e.isTaken = true })
+	c.mu.Unlock()
+	queued := len(batch)
+	for _, table := range tables {
+		batch = append(batch, table)
+	}
+	if len(batch) > 0 {
+		_, err = c.db.Apply(ctx, batch)
+	}
+	c.mu.Lock()
+	if err == nil {
+		c.dequeue(queued)
 	} else {
-		c.pending.dropThrough(seq)
+		maps.Copy(tables, c.tables)
+		c.tables = tables
 	}
-	c.mu.Unlock()
-	return err
-}
-
-// pollChanges copies the rows that any node has changed since the given time.
-func (c *readCache) pollChanges(ctx context.Context, since time.Time) error {
-	changed, err := c.src.ConfigsSince(ctx, since, maxRows)
-	if err != nil {
+	if c.mu.Unlock(); err != nil {
 		return err
 	}
-	grays, err := c.src.GraysSince(ctx, since, maxRows)
-	if err != nil {
-		return err
+	if done != nil {
+		defer close(done)
 	}
-	deleted, err := c.src.RemovedSince(ctx, since, 0, maxRows)
-	if err != nil {
-		return err
+	if !isComplete && (queued > 0 || origin != nil) {
+		t.requestUncopied()
 	}
-	keys := map[ConfigKey]bool{}
-	for _, r := range changed {
-		keys[r.ConfigKey] = true
-	}
-	for _, r := range grays {
-		keys[r.ConfigKey] = true
-	}
-	for _, r := range deleted {
-		keys[r.ConfigKey] = true
-	}
-	if err := c.syncDiffering(ctx, slices.Collect(maps.Keys(keys))); err != nil {
-		return err
-	}
-	if err := c.syncSmallTables(ctx); err != nil {
-		return err
-	}
-	return c.recordLastHistory(ctx)
-}
-
-// syncDiffering copies the given configs whose digests differ from the cache. Rows with a timestamp
-// in the future appear in every poll, and their content must not be transferred each time.
-func (c *readCache) syncDiffering(ctx context.Context, keys []ConfigKey) error {
-	remote, err := c.src.Digests(ctx, keys)
-	if err != nil {
-		return err
-	}
-	cached, err := c.db.Digests(ctx, keys)
-	if err != nil {
-		return err
-	}
-	for _, k := range keys {
-		if a, b := remote[k], cached[k]; a.Formal == b.Formal && a.MD5 == b.MD5 && maps.Equal(a.Grays, b.Grays) {
-			continue
-		}
-		if err := c.syncConfig(ctx, k); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// syncConfig copies one config and its canary versions.
-func (c *readCache) syncConfig(ctx context.Context, k ConfigKey) error {
-	row, grays, err := c.src.ServedConfig(ctx, k)
-	if err != nil {
-		return err
-	}
-	op := mirrorRows{Keys: []ConfigKey{k}, GrayKeys: []ConfigKey{k}, Grays: grays}
-	if row != nil {
-		op.Configs = []ConfigInfo{*row}
-	}
-	_, err = c.db.Apply(ctx, op)
-	return err
-}
-
-// smallTables lists the tables that are replaced as a whole when they differ from the cache.
-//
-//nolint:gochecknoglobals // a table
-var smallTables = []struct{ table, cols string }{
-	{"tenant_info", "id, kp, tenant_id, tenant_name, tenant_desc, create_source, gmt_create, gmt_modified"},
-	{"users", "username, password, enabled"},
-	{"roles", "username, role"},
-	{"permissions", "role, resource, action"},
-	{"pharos_revocations", "username, issued_before"},
-	{endedSessionsTable, "id, username, kept, issued_before, expires"},
-	{preferencesTable, "username, name, value"},
-	{policiesTable, "tenant_id, policy"},
-}
-
-func (c *readCache) syncSmallTables(ctx context.Context) error {
-	ctx = OnPrimary(ctx)
-	src, err := c.src.querier(liveOnly)
-	if err != nil {
-		return err
-	}
-	dst, err := c.db.querier(liveOnly)
-	if err != nil {
-		return err
-	}
-	for _, t := range smallTables {
-		if strings.HasPrefix(t.table, "pharos_") && !src.layout.hasPharosTable(t.table) {
-			continue
-		}
-		op := mirrorTable{Table: t.table, Columns: t.cols}
-		if op.Rows, err = readTableAsStrings(ctx, src, t.table, t.cols); err != nil {
-			return err
-		}
-		have, err := readTableAsStrings(ctx, dst, t.table, t.cols)
-		if err != nil {
-			return err
-		}
-		if slices.EqualFunc(op.Rows, have, slices.Equal) {
-			continue
-		}
-		if err := c.replaceTable(ctx, op); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// replaceTable applies op, unless the table is empty because a dump has not loaded the accounts yet.
-func (c *readCache) replaceTable(ctx context.Context, op mirrorTable) error {
-	if len(op.Rows) == 0 {
-		if held, err := c.src.HeldAccounts(ctx); err != nil || held != nil {
-			return err
-		}
-	}
-	_, err := c.db.Apply(ctx, op)
-	return err
-}
-
-// readTableAsStrings returns all rows of a table as strings, with nullMarker for NULL. It sorts
-// them in Go, because collations differ between databases.
-func readTableAsStrings(ctx context.Context, s querier, table, cols string) (all [][]string, _ error) {
-	err := s.eachRawRow(ctx, strings.Split(cols, ", "), table, func(row []any) error {
-		texts := make([]string, len(row))
-		for i, v := range row {
-			if texts[i] = nullMarker; v != nil {
-				texts[i] = fmt.Sprint(v)
-			}
-		}
-		all = append(all, texts)
+	if origin == nil {
 		return nil
-	})
-	slices.SortFunc(all, slices.Compare)
-	return all, s.layout.translate(err)
+	}
+	return c.saveOrigin(ctx, origin, isComplete)
 }
 
-// nullMarker represents NULL in the result of readTableAsStrings.
-const nullMarker = "\x00"
+// dequeue forgets the first n ops. c.mu must be held.
+func (c *readCache) dequeue(n int) {
+	c.queue[:n].eachEvent(func(e *mirrorEvent) {
+		if c.bytes, c.pending[e.key] = c.bytes-e.size, slices.Delete(c.pending[e.key], 0, 1); len(c.pending[e.key]) == 0 {
+			delete(c.pending, e.key)
+		}
+	})
+	c.queue = slices.Clone(c.queue[n:])
+}
+
+// saveOrigin stores the tracker's state. The column pharos_meta.moved holds a recent time at which the
+// cache was complete.
+func (c *readCache) saveOrigin(ctx context.Context, o *cacheOrigin, isComplete bool) error {
+	filled, err := c.db.MovedAt(ctx)
+	if err == nil && isComplete && (o.Seen.Sub(filled) > time.Minute || c.isStarting.Load()) {
+		if _, err = c.db.Apply(ctx, mirrorBatch{markMoved{o.Seen}, pruneOutbox{}}); err == nil && filled.IsZero() {
+			c.src.log.Info("created local copy of external database for use during outages", "file", c.db.file.path)
+		}
+		err = errors.Join(err, c.src.external.digests.save(c.db.file.path+digestMemoSuffix))
+	}
+	if !isComplete && o.HeldSince.IsZero() { // after a restart, the outdated rows would look like SQL edits
+		c.needsOrigin.Store(true)
+		return err
+	}
+	return errors.Join(err, c.saveDocument(ctx, cacheOriginName, o))
+}
+
+func (c *readCache) saveDocument(ctx context.Context, name string, v any) error {
+	body, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	doc, err := c.db.storeDocument(ctx, name)
+	if err != nil || doc.Body == string(body) {
+		return err
+	}
+	doc.Body = string(body)
+	if err := putStoreDocument(ctx, c.db.Apply, doc); !errors.Is(err, ErrConflict) { // a concurrent caller saved it
+		return err
+	}
+	return nil
+}
+
+// content returns the content with the given MD5 digest from the queue or the file. An acknowledged
+// write thus stays readable if an outage follows immediately.
+func (c *readCache) content(ctx context.Context, k ConfigKey, gray, digest string) (string, bool) {
+	if text, ok := c.pendingContent(k, digest); ok {
+		return text, true
+	}
+	s, err := c.db.querier(liveOnly)
+	if err != nil {
+		return "", false
+	}
+	text, err := s.content(ctx, k, gray, digest)
+	return text, err == nil && md5Hex(text) == digest // an earlier release may have cached a stale MD5
+}
+
+func (c *readCache) pendingContent(k ConfigKey, digest string) (string, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, op := range c.pending[k] {
+		e := op.event
+		if e == nil {
+			continue
+		}
+		if e.Main != nil && e.Main.Err == nil && e.Main.MD5 == digest {
+			return e.Main.Content, true
+		}
+		if i := slices.IndexFunc(e.Grays, func(g Gray) bool { return g.Err == nil && g.MD5 == digest }); i >= 0 {
+			return e.Grays[i].Content, true
+		}
+	}
+	return "", false
+}

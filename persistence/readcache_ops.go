@@ -1,70 +1,109 @@
 package persistence
 
 import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"strings"
+
+	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 )
 
-// mirrorRows replaces rows in the read cache with rows from the external database. Its op code is
-// 0, because it is never written to the Raft log.
-type mirrorRows struct {
-	Park     []ConfigKey // configs to park; see firstParkedID
-	Keys     []ConfigKey // keys of the configs to remove
-	Configs  []ConfigInfo
-	GrayKeys []ConfigKey // configs whose canary versions are removed
-	Grays    []Gray
+// The ops in this file write to the read cache. Their op code is 0, because they are never written to
+// the Raft log.
+
+// mirrorBatch applies several ops in one transaction.
+type mirrorBatch []Op
+
+func (mirrorBatch) code() opCode { return 0 }
+
+func (b mirrorBatch) run(tx *txn) (Result, error) {
+	for _, op := range b {
+		// A value from a widened column does not fit. That config is read from the external database.
+		if _, err := op.run(tx); err != nil && !errors.Is(err, ErrValue) && !errors.Is(err, ErrExists) {
+			return Result{}, err
+		}
+	}
+	return Result{}, nil
 }
 
-func (mirrorRows) code() opCode { return 0 }
-
-func (r mirrorRows) run(tx *txn) (Result, error) {
-	for _, k := range r.Park {
-		if err := tx.parkConfig("data_id = ? AND group_id = ? AND tenant_id = ?", k.DataID, k.Group, k.Tenant); err != nil {
-			return Result{}, err
+func (b mirrorBatch) eachEvent(fn func(*mirrorEvent)) {
+	for _, op := range b {
+		if e, ok := op.(*mirrorEvent); ok {
+			fn(e)
 		}
 	}
-	for _, k := range r.Keys {
-		var id int64
-		ok, err := tx.queryRow("SELECT id FROM config_info WHERE data_id = ? AND group_id = ? AND tenant_id = ?", []any{k.DataID, k.Group, k.Tenant}, &id)
-		if err != nil {
-			return Result{}, err
-		}
-		if ok {
-			if err := tx.deleteConfigByID(id); err != nil {
-				return Result{}, err
-			}
-		}
-	}
-	for _, c := range r.Configs {
-		if err := tx.parkConfig("id = ?", c.ID); err != nil { // the ID was reused, or the row was renamed with SQL
-			return Result{}, err
-		}
-		// A name from a widened column does not fit. That config is read from the external database.
-		if err := tx.insertConfigWithID(c); err != nil && !errors.Is(err, ErrValue) {
-			return Result{}, err
-		}
-	}
-	return Result{N: int64(len(r.Configs))}, r.runGrays(tx)
 }
 
-// mirrorPublished stores main versions that were just published in the read cache. It is never
-// written to the Raft log.
-type mirrorPublished []*ConfigInfo
+// mirrorEvent moves the versions that records name to the outbox, and then applies an event.
+type mirrorEvent struct {
+	key     ConfigKey
+	event   *Event // nil if it did not fit into the queue
+	records []reconcile.Record
+	size    int
+	isTaken bool // the op is being written
+}
 
-func (mirrorPublished) code() opCode { return 0 }
+func (*mirrorEvent) code() opCode { return 0 }
 
-func (p mirrorPublished) run(tx *txn) (Result, error) {
-	var rest mirrorRows
-	for _, c := range p {
-		updated, err := tx.updateConfigInPlace(c)
-		if err != nil && !errors.Is(err, ErrValue) {
-			return Result{}, err
+// isReplaceable reports whether a later main version can take the event's place in the queue.
+func (m *mirrorEvent) isReplaceable() bool {
+	return !m.isTaken && m.event != nil && m.event.Kind == MainChanged
+}
+
+func (m *mirrorEvent) run(tx *txn) (_ Result, err error) {
+	e := m.event
+	if err := tx.saveRecords(m.records); err != nil || e == nil {
+		return Result{}, err
+	}
+	cond, args := tx.layout.matchKey("", e.Key)
+	switch e.Kind {
+	case MetadataChanged: // a look follows any other change of metadata
+		if isParked(e.Main.ID) {
+			err = tx.parkConfig(cond, args...)
 		}
-		if !updated {
-			rest.Keys, rest.Configs = append(rest.Keys, c.ConfigKey), append(rest.Configs, *c)
+		return Result{}, err
+	case MainChanged:
+		return Result{}, tx.replaceMain(e.Key, e.Main)
+	case ConfigChanged:
+		err = tx.replaceMain(e.Key, e.Main)
+	default:
+		cond, args = tx.layout.matchKey("", e.Key, "gray_name", e.Grays[0].Name)
+	}
+	if err == nil {
+		_, err = tx.exec("DELETE FROM config_info_gray WHERE "+cond, args...)
+	}
+	for _, g := range e.Grays {
+		if g.ID = cmp.Or(g.ID, parkedID(e.Key, g.Name)); err == nil && g.Err == nil && e.Kind != GrayRemoved {
+			err = firstErr(tx.parkGray(g.ID), tx.putGray(g))
 		}
 	}
-	return rest.run(tx)
+	return Result{}, err
+}
+
+// replaceMain stores a main version, or deletes it if c is nil. Unreadable content replaces nothing.
+func (t *txn) replaceMain(k ConfigKey, c *ConfigInfo) error {
+	if c != nil && c.Err != nil {
+		return nil //nolint:nilerr // clients keep the previous version too
+	}
+	if c != nil {
+		if updated, err := t.updateConfigInPlace(c); updated || err != nil && !errors.Is(err, ErrValue) {
+			return err
+		}
+	}
+	var id int64
+	found, err := t.queryRow("SELECT id FROM config_info WHERE data_id = ? AND group_id = ? AND tenant_id = ?", []any{k.DataID, k.Group, k.Tenant}, &id)
+	if found {
+		err = t.deleteConfigByID(id)
+	}
+	if err != nil || c == nil {
+		return err
+	}
+	if err := t.parkConfig("id = ?", c.ID); err != nil { // the ID was reused, or the row was renamed with SQL
+		return err
+	}
+	return t.insertConfigWithID(*c)
 }
 
 // updateConfigInPlace overwrites the row that has the ID, key and tags of c, and reports whether there
@@ -80,23 +119,6 @@ func (t *txn) updateConfigInPlace(c *ConfigInfo) (bool, error) {
 		c.AppName, sealed, c.MD5, c.SrcIP, c.SrcUser, t.layout.timeValue(c.Created), t.layout.timeValue(c.Modified),
 		c.Desc, c.Use, c.Effect, c.Type, c.Schema, c.EncryptedDataKey, c.ID, c.DataID, c.Group, c.Tenant, c.Tags)
 	return n > 0, err
-}
-
-func (r mirrorRows) runGrays(tx *txn) error {
-	for _, k := range r.GrayKeys {
-		if _, err := tx.exec("DELETE FROM config_info_gray WHERE data_id = ? AND group_id = ? AND tenant_id = ?", k.DataID, k.Group, k.Tenant); err != nil {
-			return err
-		}
-	}
-	for _, g := range r.Grays {
-		if err := tx.parkGray(g.ID); err != nil {
-			return err
-		}
-		if err := tx.putGray(g); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func (t *txn) deleteConfigByID(id int64) error {
@@ -139,7 +161,7 @@ func (t *txn) putGray(g Gray) error {
 	return err
 }
 
-// mirrorTable replaces all rows of a table in the read cache. It is never written to the Raft log.
+// mirrorTable replaces all rows of a table.
 type mirrorTable struct {
 	Table, Columns string
 	Rows           [][]string
@@ -164,4 +186,43 @@ func (t mirrorTable) run(tx *txn) (Result, error) {
 		}
 	}
 	return Result{N: int64(len(t.Rows))}, nil
+}
+
+// firstParkedID is the lowest ID of a parked row. A restored database reuses IDs, so the read cache
+// parks a vanished row under an ID that no database reaches, but that JavaScript can still represent.
+const firstParkedID = 1 << 52
+
+func isParked(id int64) bool { return id >= firstParkedID && id < 2*firstParkedID }
+
+// parkedID returns the ID under which every node parks a version.
+func parkedID(k ConfigKey, gray string) int64 {
+	sum := sha256.Sum256(append(k.associatedData(), gray...))
+	return firstParkedID + int64(binary.BigEndian.Uint64(sum[:])%firstParkedID)
+}
+
+// parkConfig parks the config that matches cond, if there is one.
+func (t *txn) parkConfig(cond string, args ...any) error {
+	var id int64
+	var k ConfigKey
+	found, err := t.queryRow("SELECT id, data_id, group_id, tenant_id FROM config_info WHERE "+cond, args, &id, &k.DataID, &k.Group, &k.Tenant)
+	if !found {
+		return err
+	}
+	for _, table := range []string{"config_info", "config_tags_relation"} {
+		if _, err := t.exec("UPDATE "+table+" SET id = ? WHERE id = ?", parkedID(k, ""), id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// parkGray parks the canary version with the given ID, if there is one.
+func (t *txn) parkGray(id int64) error {
+	var k ConfigKey
+	var name string
+	found, err := t.queryRow("SELECT data_id, group_id, tenant_id, gray_name FROM config_info_gray WHERE id = ?", []any{id}, &k.DataID, &k.Group, &k.Tenant, &name)
+	if found {
+		_, err = t.exec("UPDATE config_info_gray SET id = ? WHERE id = ?", parkedID(k, name), id)
+	}
+	return err
 }

@@ -2,7 +2,11 @@ package persistence
 
 import (
 	"errors"
+	"iter"
 	"os"
+	"slices"
+
+	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 )
 
 // A damaged read cache is discarded, because the external database has all of its data.
@@ -29,13 +33,33 @@ func openCacheFile(path string, src *DB) (*DB, error) {
 	return OpenFile(path, o)
 }
 
-// discard empties the cache file, and requests a full sync.
+// discard empties the cache file.
 func (c *readCache) discard(damage error) error {
 	c.src.log.Warn(logCacheDamaged, "error", damage)
-	defer c.requestFullSync()
 	empty := c.db.file.path + restoreSuffix
 	if err := os.WriteFile(empty, nil, 0o600); err != nil {
 		return err
 	}
 	return c.db.file.replace(empty)
+}
+
+// reset notes that the file is empty, and lacks the given configs.
+func (c *readCache) reset(keys iter.Seq[reconcile.Key]) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.queue = slices.Insert(c.queue, 0, Op(pruneOutbox{}))
+	for k := range keys {
+		c.uncopied[ConfigKey(k)] = true
+	}
+}
+
+// requestCopy schedules a config whose content the read cache lacks to be copied again.
+func (d *DB) requestCopy(k ConfigKey) {
+	if t := d.tracker(); t != nil && t.cache != nil {
+		k = ConfigKey(k.retained())
+		t.cache.mu.Lock()
+		t.cache.uncopied[k] = true
+		t.cache.mu.Unlock()
+		t.locked(func() { t.requestLook(k, 0) })
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -15,6 +16,8 @@ func (d *DB) KeysByIDs(ctx context.Context, ids []int64) (keys []ConfigKey, err 
 		return nil, err
 	}
 	from, and := s.layout.configSource()
+	held := d.heldByID(ids)
+	keys, ids = slices.Collect(maps.Values(held)), slices.DeleteFunc(slices.Clone(ids), func(id int64) bool { return held[id] != ConfigKey{} })
 	for part := range slices.Chunk(ids, 512) {
 		in, args := idPlaceholders(part)
 		err := s.eachRow(ctx, "SELECT c.data_id, c.group_id, c.tenant_id"+from+and+"c.id IN "+in, args, func(r *sql.Rows) error {
@@ -44,7 +47,10 @@ var errBatchFull = errors.New("batch is full")
 // content and tags. It reads batches of a few megabytes, and holds no lock or open query while fn
 // runs.
 func (d *DB) EachConfig(ctx context.Context, ids []int64, fn func(*ConfigInfo) error) error {
-	return d.eachConfig(ctx, allowCache, ids, fn)
+	return d.eachConfig(ctx, withHeld, ids, func(row *ConfigInfo) error {
+		d.notice([]ConfigInfo{*row})
+		return fn(row)
+	})
 }
 
 func (d *DB) eachConfig(ctx context.Context, mode readMode, ids []int64, fn func(*ConfigInfo) error) error {

@@ -17,25 +17,6 @@ func (d *DB) HoldWriters(k ConfigKey) (release func()) {
 	return d.external.writeLocks.acquire(k)
 }
 
-// Reread reads the main versions with the given IDs from an external database, in batches. It calls
-// accept for each while it blocks this node's writes to that config, and stores the accepted rows in
-// the read cache. It skips the configs that this node may have written or reloaded during the read.
-func (d *DB) Reread(ctx context.Context, ids []int64, accept func(*ConfigInfo) bool) error {
-	if d.external == nil {
-		return nil
-	}
-	locks, cache := &d.external.writeLocks, d.external.cache
-	since := locks.releases.Load()
-	return d.eachConfig(ctx, liveOnly, ids, func(row *ConfigInfo) error {
-		locks.ifUnchanged(row.ConfigKey, since, func() {
-			if row.Err == nil && accept(row) && cache != nil {
-				cache.recordRow(new(*row)) // a copy does not keep the whole batch in memory
-			}
-		})
-		return nil
-	})
-}
-
 // Shared reports whether the database is external, so that other processes may write to it.
 func (d *DB) Shared() bool { return d.external != nil }
 

@@ -36,7 +36,7 @@ func (d *DB) Text(ctx context.Context, k ConfigKey, gray, digest string) (string
 		if text, ok := d.external.cache.content(ctx, k, gray, digest); ok {
 			return text, nil
 		}
-		d.Seen(k, nil, nil)
+		d.requestCopy(k)
 	}
 	s, err := d.querier(liveOnly)
 	if err != nil {

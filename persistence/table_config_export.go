@@ -20,7 +20,7 @@ type ConfigExport struct {
 // EachKey calls fn with the ID and key of every selected config, in ID order. It stops at the first
 // error from fn and returns that error.
 func (d *DB) EachKey(ctx context.Context, q ConfigExport, fn func(id int64, k ConfigKey) error) error {
-	s, err := d.querier(allowCache)
+	s, err := d.querier(withHeld)
 	if err != nil {
 		return err
 	}

@@ -88,7 +88,7 @@ func (q querier) scanRawConfig(r *sql.Rows, c *ConfigInfo) error {
 
 // configs lists the configs that match an SQL condition. tail holds ORDER BY and LIMIT clauses.
 func (d *DB) configs(ctx context.Context, content, tags bool, cond string, args []any, tail string) ([]ConfigInfo, error) {
-	s, err := d.querier(allowCache)
+	s, err := d.querier(withHeld)
 	if err != nil {
 		return nil, err
 	}
@@ -104,19 +104,24 @@ func (q querier) configs(ctx context.Context, content, tags bool, cond string, a
 	return out, q.completeConfigs(ctx, out, content)
 }
 
-// Config returns a config with its content and tags, or nil if it does not exist.
+// Config returns a config with its content and tags, or nil if it does not exist. If the database has
+// other content than the node serves, Config first applies that change; see [DB.Sync].
 func (d *DB) Config(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
-	s, err := d.querier(allowCache)
-	if err != nil {
-		return nil, err
+	row, err := d.config(ctx, d.modeFor(k), k)
+	if t := d.tracker(); err == nil && t != nil && t.isBehind(k, row) && t.catchUp(ctx, k) == nil {
+		return d.config(OnPrimary(ctx), d.modeFor(k), k)
 	}
-	return s.config(ctx, k)
+	return row, err
 }
 
 // LiveConfig returns a config with its content and tags, or nil if it does not exist. It never
 // falls back to the read cache.
 func (d *DB) LiveConfig(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
-	s, err := d.querier(liveOnly)
+	return d.config(ctx, liveOnly, k)
+}
+
+func (d *DB) config(ctx context.Context, mode readMode, k ConfigKey) (*ConfigInfo, error) {
+	s, err := d.querier(mode)
 	if err != nil {
 		return nil, err
 	}
@@ -156,7 +161,7 @@ func (d *DB) ConfigPage(ctx context.Context, afterID int64, limit int, withConte
 // ConfigSizes returns up to limit configs whose ID is greater than afterID, in ID order. Each has
 // its Size set, but no content or tags.
 func (d *DB) ConfigSizes(ctx context.Context, afterID int64, limit int) ([]ConfigInfo, error) {
-	s, err := d.querier(allowCache)
+	s, err := d.querier(withHeld)
 	if err != nil {
 		return nil, err
 	}
@@ -188,23 +193,29 @@ func (d *DB) ConfigsSince(ctx context.Context, since time.Time, limit int) ([]Co
 
 // ConfigsOf lists the configs of a namespace in ID order, without content.
 func (d *DB) ConfigsOf(ctx context.Context, tenant string) ([]ConfigInfo, error) {
-	s, err := d.querier(allowCache)
+	s, err := d.querier(withHeld)
 	if err != nil {
 		return nil, err
 	}
 	cond, args := s.layout.match("c.tenant_id", s.layout.storedTenant(tenant))
-	return s.configs(ctx, false, false, cond, args, " ORDER BY c.id")
+	rows, err := s.configs(ctx, false, false, cond, args, " ORDER BY c.id")
+	d.notice(rows)
+	return rows, err
 }
 
 // TagsBetween returns the tags of the configs with IDs from first to last inclusive,
 // comma-separated in their original order. One call covers a whole ConfigPage.
 func (d *DB) TagsBetween(ctx context.Context, first, last int64) (map[int64]string, error) {
-	s, err := d.querier(allowCache)
+	s, err := d.querier(withHeld)
 	if err != nil {
 		return nil, err
 	}
+	return s.tagsBetween(ctx, first, last)
+}
+
+func (q querier) tagsBetween(ctx context.Context, first, last int64) (map[int64]string, error) {
 	out := map[int64]string{}
-	err = s.eachRow(ctx, "SELECT id, tag_name FROM config_tags_relation WHERE id BETWEEN ? AND ? ORDER BY id, nid", []any{first, last}, func(r *sql.Rows) error {
+	err := q.eachRow(ctx, "SELECT id, tag_name FROM config_tags_relation WHERE id BETWEEN ? AND ? ORDER BY id, nid", []any{first, last}, func(r *sql.Rows) error {
 		var id int64
 		var tag string
 		if err := r.Scan(&id, stringScanner{&tag}); err != nil {
@@ -245,7 +256,7 @@ func (d *DB) Sealed() bool { return d.keyring.Seals() }
 
 // SearchConfigs returns one page of matching configs, in ID order.
 func (d *DB) SearchConfigs(ctx context.Context, q ConfigSearch, pageNo, size int) (Page[ConfigInfo], error) {
-	s, err := d.querier(allowCache)
+	s, err := d.querier(withHeld)
 	if err != nil {
 		return Page[ConfigInfo]{}, err
 	}
@@ -257,6 +268,7 @@ func (d *DB) SearchConfigs(ctx context.Context, q ConfigSearch, pageNo, size int
 	if err != nil {
 		return p, err
 	}
+	defer d.notice(p.Items)
 	return p, s.completeConfigs(ctx, p.Items, q.Content)
 }
 
@@ -311,7 +323,7 @@ func (s ConfigSearch) whereTags(l *layout, from string, w []string, args []any) 
 
 // CountConfigs counts the configs of all namespaces.
 func (d *DB) CountConfigs(ctx context.Context) (n int64, err error) {
-	s, err := d.querier(allowCache)
+	s, err := d.querier(withHeld)
 	if err != nil {
 		return 0, err
 	}
@@ -322,7 +334,7 @@ func (d *DB) CountConfigs(ctx context.Context) (n int64, err error) {
 
 // CountOf counts the configs of a namespace.
 func (d *DB) CountOf(ctx context.Context, tenant string) (n int64, err error) {
-	s, err := d.querier(allowCache)
+	s, err := d.querier(withHeld)
 	if err != nil {
 		return 0, err
 	}
@@ -334,7 +346,7 @@ func (d *DB) CountOf(ctx context.Context, tenant string) (n int64, err error) {
 
 // CountByTenant counts the configs of every namespace that has some.
 func (d *DB) CountByTenant(ctx context.Context) (map[string]int64, error) {
-	s, err := d.querier(allowCache)
+	s, err := d.querier(withHeld)
 	if err != nil {
 		return nil, err
 	}

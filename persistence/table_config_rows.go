@@ -35,6 +35,14 @@ func (l *layout) dataKeyColumn(c string) string {
 // lockConfig reads a config's row without its content, and locks the row until the transaction
 // ends. It returns nil if the config does not exist.
 func (t *txn) lockConfig(k ConfigKey) (*storedConfig, error) {
+	c, err := t.lockConfigRow(k)
+	if err == nil && t.layout.external {
+		err = t.checkNoticed(k, c)
+	}
+	return c, err
+}
+
+func (t *txn) lockConfigRow(k ConfigKey) (*storedConfig, error) {
 	lock := ""
 	where, args := "c.data_id = ? AND c.group_id = ? AND c.tenant_id = ?", []any{k.DataID, k.Group, k.Tenant}
 	var c storedConfig
@@ -53,7 +61,7 @@ func (t *txn) lockConfig(k ConfigKey) (*storedConfig, error) {
 		}
 		where, args, c.shadowed = "c.id = ?", []any{ids[0]}, ids[1:]
 	}
-	q := "SELECT c.id, c.gmt_create, c.md5, c.app_name, c.src_user, c.type, c.c_desc, c.c_use, c.effect, c.c_schema, " + t.layout.dataKeyColumn("c") + ", " + t.layout.tagsQuery
+	q := "SELECT c.id, c.gmt_create, " + t.layout.copiedDigest() + ", c.app_name, c.src_user, c.type, c.c_desc, c.c_use, c.effect, c.c_schema, " + t.layout.dataKeyColumn("c") + ", " + t.layout.tagsQuery
 	ok, err := t.queryRow(q+" FROM config_info c WHERE "+where+lock, args, &c.id, timeScanner{&c.created}, stringScanner{&c.md5}, stringScanner{&c.appName}, &c.srcUser, &c.typ, &c.desc, &c.use, &c.effect, &c.schema, stringScanner{&c.dataKey}, &c.tags)
 	if !ok {
 		return nil, err

@@ -57,14 +57,14 @@ func (k ConfigKey) grayCondition(l *layout) (string, []any) {
 
 // Gray returns a canary version of a config, or nil if it does not exist.
 func (d *DB) Gray(ctx context.Context, k ConfigKey, name string) (*Gray, error) {
-	return firstOrNil(d.grays(ctx, allowCache, func(l *layout) (string, []any) {
+	return firstOrNil(d.grays(ctx, d.modeFor(k), func(l *layout) (string, []any) {
 		return l.matchKey("g.", k, "g.gray_name", name)
 	}))
 }
 
 // GraysOf returns all canary versions of a config, ordered by name.
 func (d *DB) GraysOf(ctx context.Context, k ConfigKey) ([]Gray, error) {
-	return d.grays(ctx, allowCache, k.grayCondition)
+	return d.grays(ctx, d.modeFor(k), k.grayCondition)
 }
 
 // LiveGrays returns all canary versions of a config, ordered by name. It never falls back to the
@@ -75,13 +75,13 @@ func (d *DB) LiveGrays(ctx context.Context, k ConfigKey) ([]Gray, error) {
 
 // GrayPage returns up to limit canary versions whose ID is greater than afterID, in ID order.
 func (d *DB) GrayPage(ctx context.Context, afterID int64, limit int) ([]Gray, error) {
-	return d.grays(ctx, allowCache, func(*layout) (string, []any) { return "g.id > ? ORDER BY g.id LIMIT ?", []any{afterID, limit} })
+	return d.grays(ctx, withHeld, func(*layout) (string, []any) { return "g.id > ? ORDER BY g.id LIMIT ?", []any{afterID, limit} })
 }
 
 // GraySizes returns up to limit canary versions whose ID is greater than afterID, in ID order. Each
 // has its Size set, but no content.
 func (d *DB) GraySizes(ctx context.Context, afterID int64, limit int) ([]Gray, error) {
-	s, err := d.querier(allowCache)
+	s, err := d.querier(withHeld)
 	if err != nil {
 		return nil, err
 	}

@@ -47,7 +47,7 @@ type Policy struct{ Tenant, Policy string }
 
 // Policies lists the policies of all namespaces that have one.
 func (d *DB) Policies(ctx context.Context) ([]Policy, error) {
-	s, err := d.querier(allowCache)
+	s, err := d.tableQuerier(policiesTable)
 	if err != nil {
 		return nil, err
 	}

@@ -95,7 +95,7 @@ type EndedSession struct {
 
 // EndedSessions lists the revoked console sessions.
 func (d *DB) EndedSessions(ctx context.Context) ([]EndedSession, error) {
-	s, err := d.querier(allowCache)
+	s, err := d.tableQuerier(endedSessionsTable)
 	if err != nil {
 		return nil, err
 	}

@@ -94,7 +94,7 @@ func (t RemoveTenant) run(tx *txn) (Result, error) {
 
 // Tenants lists the namespaces in creation order, excluding the public namespace.
 func (d *DB) Tenants(ctx context.Context) ([]Tenant, error) {
-	s, err := d.querier(allowCache)
+	s, err := d.tableQuerier(tenantsTable)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func (d *DB) Tenants(ctx context.Context) ([]Tenant, error) {
 
 // Tenant returns a namespace, or nil if it does not exist.
 func (d *DB) Tenant(ctx context.Context, id string) (*Tenant, error) {
-	s, err := d.querier(allowCache)
+	s, err := d.tableQuerier(tenantsTable)
 	if err != nil {
 		return nil, err
 	}

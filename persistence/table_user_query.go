@@ -34,7 +34,7 @@ func whereClause(clauses []string) string {
 
 // User returns a user, or nil if it does not exist.
 func (d *DB) User(ctx context.Context, name string) (*User, error) {
-	s, err := d.querier(allowCache)
+	s, err := d.tableQuerier(usersTable)
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func (d *DB) User(ctx context.Context, name string) (*User, error) {
 
 // Users returns one page of matching users, ordered by name.
 func (d *DB) Users(ctx context.Context, name Match, pageNo, size int) (Page[User], error) {
-	s, err := d.querier(allowCache)
+	s, err := d.tableQuerier(usersTable)
 	if err != nil {
 		return Page[User]{}, err
 	}
@@ -68,7 +68,7 @@ func (d *DB) RoleNames(ctx context.Context, substring string) ([]string, error) 
 }
 
 func (d *DB) searchNames(ctx context.Context, column, table, substring string) ([]string, error) {
-	s, err := d.querier(allowCache)
+	s, err := d.tableQuerier(table)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +79,7 @@ func (d *DB) searchNames(ctx context.Context, column, table, substring string) (
 
 // Roles returns one page of matching role assignments.
 func (d *DB) Roles(ctx context.Context, user, role Match, pageNo, size int) (Page[Role], error) {
-	s, err := d.querier(allowCache)
+	s, err := d.tableQuerier(rolesTable)
 	if err != nil {
 		return Page[Role]{}, err
 	}
@@ -91,7 +91,7 @@ func (d *DB) Roles(ctx context.Context, user, role Match, pageNo, size int) (Pag
 
 // Permissions returns one page of the permissions of matching roles.
 func (d *DB) Permissions(ctx context.Context, role Match, pageNo, size int) (Page[Permission], error) {
-	s, err := d.querier(allowCache)
+	s, err := d.tableQuerier(permissionsTable)
 	if err != nil {
 		return Page[Permission]{}, err
 	}
@@ -104,7 +104,7 @@ func (d *DB) Permissions(ctx context.Context, role Match, pageNo, size int) (Pag
 
 // Revocations lists the token revocations, ordered by user.
 func (d *DB) Revocations(ctx context.Context) ([]Revocation, error) {
-	s, err := d.querier(allowCache)
+	s, err := d.tableQuerier(revocationsTable)
 	if err != nil {
 		return nil, err
 	}

@@ -331,18 +331,11 @@ func (p *authPart) userReadBarrier() func(context.Context) error {
 	}
 }
 
-// watchAccounts refreshes the cached users and permissions when a Raft entry or snapshot changes
-// them. It does nothing on a standalone server or with an external database.
+// watchAccounts reloads the users and permissions before a node serves a Raft snapshot.
+// It does nothing on a standalone server or with an external database.
 func (p *authPart) watchAccounts() {
 	if p.cluster.raft == nil || p.store.mainDB != p.store.embeddedDB {
 		return
 	}
 	p.env.reloadHooks = append(p.env.reloadHooks, p.service.Reload)
-	p.store.embeddedDB.Observe(func(op persistence.Op, _ persistence.Result) {
-		switch op.(type) {
-		case persistence.CreateUser, persistence.UpdatePassword, persistence.RemoveUser, persistence.AddRole, persistence.RemoveRole,
-			persistence.AddPermission, persistence.RemovePermission, persistence.RevokeTokens, persistence.EndSession:
-			p.service.Stale()
-		}
-	})
 }

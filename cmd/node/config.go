@@ -64,7 +64,7 @@ func (p *configPart) loadConfigs(ctx context.Context, deps *configDeps) error {
 	p.service = config.New(config.Options{
 		Retention: p.env.retention,
 		DB:        p.store.mainDB, Write: p.store.writer(p.store.mainDB), Log: p.env.log, Leads: p.cluster.isLeader,
-		Elected: p.cluster.leaderChanged, Current: p.store.readBarrier(p.store.mainDB), Peers: p.cluster.allNodes, Shared: p.store.mainDB != p.store.embeddedDB,
+		Elected: p.cluster.leaderChanged, Current: p.store.readBarrier(p.store.mainDB), Shared: p.store.mainDB != p.store.embeddedDB,
 		Cache: set.Cache, MaxContent: set.MaxContent, MaxGray: set.GrayVersions, Gate: p.checkDirectWrite, Places: deps.places,
 		Quotas: persistence.Quotas{
 			Cluster: int64(set.ClusterQuota), Group: int64(set.GroupQuota),
@@ -78,8 +78,8 @@ func (p *configPart) loadConfigs(ctx context.Context, deps *configDeps) error {
 	})
 	if p.store.mainDB == p.store.embeddedDB && p.cluster.raft != nil {
 		p.env.reloadHooks = append(p.env.reloadHooks, p.service.Load)
-	} else {
-		p.store.mainDB.ObserveRestore(p.service.Reload) // for example, after an external database outage
+	} else if !p.store.mainDB.Shared() {
+		p.store.mainDB.ObserveRestore(p.service.Reload)
 	}
 	return p.service.Load(ctx)
 }

@@ -33,6 +33,7 @@ func (p *configPart) watchSharedDatabase(users *auth.Service) {
 	}
 	p.follower = shared.New(o)
 	p.env.loops = append(p.env.loops, p.follower.Run)
+	p.env.warmUpHooks = append(p.env.warmUpHooks, p.follower.Join)
 }
 
 // checkLostData reports the configs and changes that the external database no longer has.

@@ -38,13 +38,15 @@ func (n *Node) buildConsole() {
 // a standalone server.
 func publishLiveEvents(console *live.Monitor, store *dataStore, members *cluster.Membership, configs *config.Service, registry *naming.Service) {
 	events := console.Events
-	store.mainDB.Observe(func(op persistence.Op, _ persistence.Result) {
-		switch op.(type) {
-		case persistence.CreateTenant, persistence.UpdateTenant, persistence.RemoveTenant, persistence.PutPolicy:
+	store.mainDB.Watch(func(e *persistence.Event) {
+		switch e.Kind {
+		case persistence.NamespacesChanged:
 			events.Changed(live.Topic{Kind: live.Namespaces})
-		case persistence.CreateUser, persistence.UpdatePassword, persistence.RemoveUser, persistence.AddRole, persistence.RemoveRole,
-			persistence.AddPermission, persistence.RemovePermission:
+		case persistence.AccountsChanged:
 			events.Changed(live.Topic{Kind: live.Access})
+		case persistence.HistoryChanged:
+			events.Changed(live.Topic{Kind: live.Changes})
+		default:
 		}
 	})
 	store.embeddedDB.Observe(func(op persistence.Op, _ persistence.Result) {

@@ -129,6 +129,7 @@ func New(ctx context.Context, o Options) (*Service, error) {
 	}
 	peers.Handle(s.o.Peers, querySDKAccounts, s.localSDKAccounts)
 	peers.Handle(s.o.Peers, queryGuesses, s.policy.Merge)
+	s.tables.watch()
 	if err := s.Reload(ctx); err != nil {
 		o.Log.Warn("failed to load users and permissions; will retry", "error", err)
 	}
@@ -154,6 +155,7 @@ func (s *Service) Run(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 			s.storeLastUsed(ctx)
+			_ = s.tables.sync(ctx) // the reload reports a failure
 		case <-s.tables.reloadRequested:
 		}
 		if err := s.Reload(ctx); err != nil && ctx.Err() == nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -40,6 +41,37 @@ type tableLoader struct {
 	installedReload uint64     // the number of the reload whose result is in use
 }
 
+// watch requests a reload whenever the database reports a change of accounts.
+func (l *tableLoader) watch() {
+	if db, ok := l.store.(*persistence.DB); ok {
+		db.Watch(func(e *persistence.Event) {
+			if e.Kind == persistence.AccountsChanged {
+				l.markStale()
+			}
+		})
+	}
+}
+
+// sync asks an external database to look for changes that no node has reported.
+func (l *tableLoader) sync(ctx context.Context) error {
+	if db, ok := l.store.(*persistence.DB); ok {
+		return db.Sync(ctx, persistence.SyncScope{Tables: true})
+	}
+	return nil
+}
+
+// lacksTableOf reports whether a table that had rows in old appears to be empty.
+func (d *snapshot) lacksTableOf(old *snapshot) bool {
+	sizes := func(s *snapshot) []int {
+		rules := 0
+		for _, r := range s.roles {
+			rules += len(r)
+		}
+		return []int{len(s.users), len(s.admins), rules, len(s.cutoffs), len(s.revokedSessions.byID) + len(s.revokedSessions.byUser)}
+	}
+	return !slices.EqualFunc(sizes(d), sizes(old), func(now, before int) bool { return now > 0 || before == 0 })
+}
+
 // reload reads all auth tables and installs the result.
 func (l *tableLoader) reload(ctx context.Context) error {
 	reload, changes := l.reloadCount.Add(1), l.changes.Load()
@@ -51,10 +83,9 @@ func (l *tableLoader) reload(ctx context.Context) error {
 	if errors.Is(err, persistence.ErrNoFallback) {
 		return nil
 	}
-	if db, ok := l.store.(*persistence.DB); ok && err == nil && len(d.admins) == 0 { // a dump may be loading
-		var held *persistence.DB
-		if held, err = db.HeldAccounts(ctx); held != nil {
-			d, err = l.read(ctx, held)
+	if db, ok := l.store.(*persistence.DB); ok && db.Shared() && err == nil && d.lacksTableOf(l.snapshots.Load()) {
+		if err = l.sync(ctx); err == nil { // if a dump is loading, the table is held from now on
+			d, err = l.read(ctx, l.store)
 		}
 	}
 	if err == nil {

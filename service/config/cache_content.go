@@ -130,7 +130,7 @@ func (s *Service) syncStaleItem(ctx context.Context, k Key, it *Item) error {
 	if err := s.db.Notified(ctx, k); err != nil || s.cache.Get(k) != it {
 		return err
 	}
-	return s.Refresh(ctx, k)
+	return s.db.Sync(ctx, persistence.SyncScope{Keys: []Key{k}})
 }
 
 // contentReadError converts an error from reading content into a service error.

@@ -1,7 +1,9 @@
 package config
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -41,7 +43,9 @@ func (l *loadState) drainOrphans(remove func(persistence.RemoveGray) error) erro
 // the load take precedence over the loaded rows.
 func (s *Service) Load(ctx context.Context) error {
 	ctx = persistence.OnPrimary(ctx)
-	held, _ := s.db.Held()
+	if s.db.Shared() && s.loads.done.Load() {
+		return cmp.Or(s.db.Sync(ctx, persistence.SyncScope{All: true}), s.joinFeed(ctx))
+	}
 	before := s.cache.snapshot()
 	seen := make(map[versionRef]bool, len(before))
 	if err := s.loadMainVersions(ctx, before, seen); err != nil {
@@ -50,19 +54,24 @@ func (s *Service) Load(ctx context.Context) error {
 	if err := s.loadGrays(ctx, before, seen); err != nil {
 		return fmt.Errorf("load gray configs: %w", err)
 	}
-	if err := s.resolveUnseen(ctx, before, seen, held); err != nil {
-		return fmt.Errorf("load configs: %w", err)
+	for k, it := range before {
+		if now := withoutUnseen(k, it, seen); now != it {
+			s.storeLoaded(k, it, now)
+		}
+	}
+	if s.db.Shared() {
+		if err := s.joinFeed(ctx); err != nil && !errors.Is(err, persistence.ErrUnavailable) {
+			return fmt.Errorf("load configs: %w", err)
+		}
 	}
 	s.loads.done.Store(true)
 	return nil
 }
 
-// storeLoaded replaces the cached item old with now, unless a write has replaced it meanwhile. If a
-// reload changes the content, the read cache and the other nodes probably lack that change too.
+// storeLoaded replaces the cached item old with now, unless a write has replaced it meanwhile.
 func (s *Service) storeLoaded(k Key, old, now *Item) {
-	if s.cache.compareAndSwap(k, old, now) && s.loads.done.Load() && !sameContent(old, now) {
-		s.db.Seen(k, nil, nil)
-		s.onStale(k)
+	if s.cache.compareAndSwap(k, old, now) {
+		s.countIfStale(k, old)
 	}
 }
 
@@ -265,7 +274,7 @@ func (s *Service) Current(ctx context.Context, k Key) error {
 	if !s.o.Shared {
 		return nil
 	}
-	return service.Stored(s.Refresh(ctx, k))
+	return service.Stored(s.db.Sync(ctx, persistence.SyncScope{Keys: []Key{k}}))
 }
 
 // Reload requests a Load in the background.

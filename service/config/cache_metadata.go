@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"unique"
@@ -27,26 +28,20 @@ func intern(s string) string {
 }
 
 func aboutOf(r *persistence.ConfigInfo, tags string) *About {
-	return &About{ID: r.ID, AppName: intern(r.AppName), User: intern(deref(r.SrcUser)), Desc: deref(r.Desc), Tags: intern(tags), Typed: r.Type != nil}
-}
-
-// aboutAfterPublish returns the metadata that a committed publish gave its config.
-func aboutAfterPublish(o *persistence.PublishConfig, res *persistence.Result) *About {
-	return &About{
-		ID: res.ID, AppName: intern(res.AppName), User: intern(deref(o.SrcUser)), Desc: strings.Clone(deref(res.Desc)), Tags: intern(deref(res.Tags)), Typed: res.Type != nil,
-	}
+	return &About{ID: r.ID, AppName: intern(r.AppName), User: intern(deref(r.SrcUser)), Desc: strings.Clone(deref(r.Desc)), Tags: intern(tags), Typed: r.Type != nil}
 }
 
 // equal reports whether a and b hold the same metadata. Either may be nil.
 func (a *About) equal(b *About) bool { return a == b || a != nil && b != nil && *a == *b }
 
-// updateMetadata applies a change of description or tags to the cache. It notifies no listeners.
-func (c *Cache) updateMetadata(o *persistence.UpdateMetadata) {
-	c.update(o.ConfigKey, func(it *Item) (*Item, bool) {
+// updateMetadata applies a change of ID, description or tags to the cache. It notifies no listeners.
+func (c *Cache) updateMetadata(k Key, o *Row) {
+	c.update(k, func(it *Item) (*Item, bool) {
 		if it == nil || it.Formal == nil || it.Formal.About == nil {
 			return it, false
 		}
 		about := *it.Formal.About
+		about.ID = cmp.Or(o.ID, about.ID)
 		if o.Desc != nil {
 			about.Desc = strings.Clone(*o.Desc)
 		}

@@ -23,8 +23,6 @@ type Copy struct {
 	About *About // nil for canary versions
 
 	switches *Switches // the parsed content; set only for the switch config
-
-	committed bool // the version comes from a commit on this node, not from a read
 }
 
 func (c *Copy) modified() time.Time { return time.UnixMilli(c.Modified).UTC() }

@@ -6,7 +6,6 @@ import (
 	"crypto/md5" //nolint:gosec // the digest that configs have on the wire
 	"encoding/hex"
 	"errors"
-	"slices"
 	"strings"
 	"time"
 
@@ -280,8 +279,7 @@ func (s *Service) RemoveBeta(ctx context.Context, k Key, author Author) error {
 // config keys are not known in advance.
 type Permit func(Key) error
 
-// RemoveAll atomically removes the configs with the given IDs. It ignores unknown IDs. Held configs
-// have no row, so they are removed one by one.
+// RemoveAll atomically removes the configs with the given IDs. It ignores unknown IDs.
 func (s *Service) RemoveAll(ctx context.Context, ids []int64, author Author, authorize Permit) error {
 	if len(ids) == 0 {
 		return nil
@@ -290,14 +288,8 @@ func (s *Service) RemoveAll(ctx context.Context, ids []int64, author Author, aut
 	if err != nil {
 		return service.Stored(err)
 	}
-	held := s.heldByIDs(ids)
-	for _, k := range slices.Concat(keys, held) {
+	for _, k := range keys {
 		if err := authorize(k); err != nil {
-			return err
-		}
-	}
-	for _, k := range held {
-		if err := s.Remove(ctx, k, "", author); err != nil {
 			return err
 		}
 	}

@@ -30,11 +30,6 @@ const maxPageBytes = 64 << 20
 // Detail reads a config from the database. It returns nil if the config does not exist.
 func (s *Service) Detail(ctx context.Context, k Key) (*Row, error) {
 	r, err := s.db.Config(ctx, k)
-	if c := s.Copy(k, ""); err == nil && s.db.Shared() && ((c == nil) != (r == nil) || c != nil && c.MD5 != r.MD5) {
-		if served, _, err := s.db.ServedConfig(ctx, k); err == nil { // a replica may be lagging, or the config is held
-			r = served
-		}
-	}
 	if err == nil && r != nil {
 		err = r.Err
 	}

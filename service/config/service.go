@@ -13,7 +13,6 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // Writer commits one op, either directly to the database or through the Raft log.
@@ -42,7 +41,6 @@ type Options struct {
 	// Shared is set if other programs write to the same database. The cache sees their changes only
 	// after a delay.
 	Shared bool
-	Peers  *peers.Nodes // the other nodes, for CountHeld; may be nil
 
 	Cache         int64 // content cache size in bytes; 0 means 32 MB
 	MaxContent    int64 // the size limit of one config, in characters
@@ -85,7 +83,8 @@ type Service struct {
 	archiveMemory *semaphore.Weighted // memory budget of open archives, in bytes
 
 	loads   loadState
-	onStale func(Key) // see ObserveStale
+	stale   atomic.Int64              // counts the changes that reads have revealed
+	onStale atomic.Pointer[func(Key)] // see ObserveStale
 
 	reads, publishes, fuzzySearches atomic.Int64 // request counts since startup
 }
@@ -102,13 +101,12 @@ func (s *Service) Asked() Asked {
 	return Asked{Reads: s.reads.Load(), Publishes: s.publishes.Load(), Fuzzy: s.fuzzySearches.Load()}
 }
 
-// New returns a Service that observes the commits of o.DB. Call Load to fill its cache.
+// New returns a Service that follows the changes of o.DB. Call Load to fill its cache.
 func New(o Options) *Service {
 	if o.Leads == nil {
 		o.Leads, o.Elected = func() bool { return true }, func() <-chan struct{} { return nil }
 	}
 	s := &Service{o: o, db: o.DB, cache: NewCache(), loads: loadState{requested: make(service.Signal, 1)}, finishers: map[string]Finisher{}}
-	s.onStale = func(Key) {}
 	s.o.Write = s.gatedWriter(o.Write)
 	s.contents = newContentCache(o.DB, cmp.Or(o.Cache, defaultCacheSize))
 	s.cache.onReplace = s.contents.evictReplaced
@@ -118,10 +116,7 @@ func New(o Options) *Service {
 	}
 	s.archiveMemory = semaphore.NewWeighted(archiveMemoryBudget)
 	s.searchLimiter = newSearchLimiter(o.SearchThreads, o.SearchQueue, o.SearchWait)
-	if o.Peers != nil {
-		peers.Handle(o.Peers, heldCountQuery, s.countHeldForPeer)
-	}
-	o.DB.Observe(s.handleCommit)
+	o.DB.Watch(s.handleEvent)
 	return s
 }
 
@@ -135,33 +130,6 @@ func (s *Service) Cache() *Cache { return s.cache }
 // MaxContent characters, because of URL encoding, plus 1 MiB. Multibyte content can reach this
 // limit before it reaches MaxContent.
 func (s *Service) MaxBody() int64 { return 3*s.o.MaxContent + 1<<20 }
-
-// handleCommit applies a committed op to the cache. The database calls it in commit order, before
-// the write returns.
-func (s *Service) handleCommit(op persistence.Op, res persistence.Result) {
-	switch o := op.(type) {
-	case persistence.PublishConfig:
-		c := s.newCopy(&o.ConfigKey, o.Content, o.MD5, o.EncryptedDataKey, deref(res.Type), "", res.Time)
-		c.About, c.committed = aboutAfterPublish(&o, &res), true
-		s.cache.setMainVersion(o.ConfigKey, c)
-	case persistence.UpdateMetadata:
-		s.cache.updateMetadata(&o)
-	case persistence.RemoveConfig:
-		s.cache.removeConfig(o.ConfigKey)
-	case persistence.RemoveConfigs:
-		for _, k := range res.Keys {
-			s.cache.removeConfig(k)
-		}
-	case persistence.PublishGray:
-		if r, ok := s.compileFor(o.ConfigKey, o.Rule); ok {
-			s.cache.setGray(o.ConfigKey, grayEntry{r, o.Rule.String(), s.newCopy(&o.ConfigKey, o.Content, o.MD5, o.EncryptedDataKey, "", o.Name, res.Time)})
-		}
-	case persistence.RemoveGray:
-		s.cache.removeGray(o.ConfigKey, o.Name)
-	case persistence.CorrectDigests:
-		s.Reload()
-	}
-}
 
 // newCopy returns a Copy and caches its content, so that the next read needs no database query. It
 // copies the strings, which could otherwise keep a whole request in memory.

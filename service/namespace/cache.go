@@ -25,10 +25,8 @@ func (s *Service) Keep(db *persistence.DB, configCount func(id string) (n int64,
 	s.cache = &cache{configCount: configCount}
 	invalidate := func() { s.cache.entry.Store(&cacheEntry{}) }
 	invalidate()
-	db.ObserveRestore(invalidate)
-	db.Observe(func(op persistence.Op, _ persistence.Result) {
-		switch op.(type) {
-		case persistence.CreateTenant, persistence.UpdateTenant, persistence.RemoveTenant:
+	db.Watch(func(e *persistence.Event) {
+		if e.Kind == persistence.NamespacesChanged {
 			invalidate()
 		}
 	})

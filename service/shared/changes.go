@@ -1,9 +1,11 @@
 package shared
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/config"
 )
 
@@ -21,17 +23,22 @@ type changeReport struct {
 
 	// Writes has an element for each of Configs. It is zero unless all changes were publishes of the
 	// main version.
-	Writes []config.PeerWrite `json:"writes,omitempty"`
+	Writes []persistence.PublishedRow `json:"writes,omitempty"`
+
+	Tables []string `json:"tables,omitempty"` // the tables of accounts and namespaces that were written
+	Scan   uint64   `json:"scan,omitempty"`   // the node has scanned the configs, with this checksum
 }
 
-func (c *changeReport) isEmpty() bool { return len(c.Configs) == 0 && !c.Users && !c.All }
+func (c *changeReport) isEmpty() bool {
+	return len(c.Configs) == 0 && !c.Users && !c.All && len(c.Tables) == 0 && c.Scan == 0
+}
 
 // write returns the element of Writes for Configs[i]. Releases up to 0.4.0 send none.
-func (c *changeReport) write(i int) config.PeerWrite {
+func (c *changeReport) write(i int) persistence.PublishedRow {
 	if i < len(c.Writes) {
 		return c.Writes[i]
 	}
-	return config.PeerWrite{}
+	return persistence.PublishedRow{}
 }
 
 // written returns the configs that the reporting node wrote itself.
@@ -50,9 +57,11 @@ func (c *changeReport) written() []config.Key {
 type changeBuffer struct {
 	mu           sync.Mutex          // guards the following fields
 	keys         map[config.Key]bool // true if the config was written, false if only found
-	writes       map[config.Key]config.PeerWrite
+	writes       map[config.Key]persistence.PublishedRow
 	usersChanged bool
 	overflowed   bool
+	tables       []string
+	scan         uint64
 }
 
 func (b *changeBuffer) add(c *changeReport) {
@@ -60,8 +69,11 @@ func (b *changeBuffer) add(c *changeReport) {
 	defer b.mu.Unlock()
 	b.usersChanged = b.usersChanged || c.Users
 	b.overflowed = b.overflowed || c.All
+	if b.scan = cmp.Or(c.Scan, b.scan); len(c.Tables) > 0 {
+		b.tables = slices.Compact(slices.Sorted(slices.Values(append(b.tables, c.Tables...))))
+	}
 	if b.keys == nil {
-		b.keys, b.writes = map[config.Key]bool{}, map[config.Key]config.PeerWrite{}
+		b.keys, b.writes = map[config.Key]bool{}, map[config.Key]persistence.PublishedRow{}
 	}
 	for i, k := range c.Configs {
 		if earlier, ok := b.writes[k]; !ok || earlier.ID != 0 {
@@ -88,13 +100,26 @@ func (b *changeBuffer) add(c *changeReport) {
 func (b *changeBuffer) drain() changeReport {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	c := changeReport{Users: b.usersChanged, All: b.overflowed}
+	c := changeReport{Users: b.usersChanged, All: b.overflowed, Tables: b.tables, Scan: b.scan}
 	for k, written := range b.keys {
 		c.Writes = append(c.Writes, b.writes[k])
 		if c.Configs = append(c.Configs, k); !written {
 			c.Found = append(c.Found, k)
 		}
 	}
-	b.keys, b.writes, b.usersChanged, b.overflowed = nil, nil, false, false
+	b.keys, b.writes, b.usersChanged, b.overflowed, b.tables, b.scan = nil, nil, false, false, nil, 0
 	return c
+}
+
+// scope returns where the receiver of c must look.
+func (c *changeReport) scope() persistence.SyncScope {
+	s := persistence.SyncScope{Reported: true, Keys: c.Found, All: c.All, Tables: c.Users, WrittenTables: c.Tables}
+	s.Written = make(map[config.Key]persistence.PublishedRow, len(c.Configs))
+	for i, k := range c.Configs {
+		s.Written[k] = c.write(i)
+	}
+	for _, k := range c.Found {
+		delete(s.Written, k)
+	}
+	return s
 }

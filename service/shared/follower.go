@@ -1,8 +1,9 @@
-// Package shared keeps a node's caches consistent with an external database that other servers also
-// write to. These are the other nodes of the cluster, or a Nacos server that runs alongside.
+// Package shared tells a node when to look at an external database that others also write to: the
+// other nodes of the cluster, a Nacos server that runs alongside, or a DBA.
 //
-// Each node reports the rows that it has changed to its peers, which reload them. Polling finds the
-// changes that were not reported, and reveals servers outside the cluster that write configs.
+// Each node reports the rows that it has changed to its peers. Polling finds the changes that were
+// not reported, and reveals servers outside the cluster that write configs. Both only call
+// [persistence.DB.Sync], which decides what a difference means.
 package shared
 
 import (
@@ -49,16 +50,15 @@ type Follower struct {
 	incoming      changeBuffer  // the changes that peers have reported
 	incomingReady chan struct{} // signals that incoming has changes; capacity 1
 
-	restored atomic.Bool // changes may have been missed, so the next poll compares all configs
+	peerScanned chan struct{} // signals that peerScan has been set; capacity 1
+	peerScan    atomic.Uint64 // the checksum of a peer's latest scan
+	holdsDiffer atomic.Bool   // a peer has another hold
 
-	// These fields are used only by poll.
-	stamps stampTracker
-	cursor *historytail.Cursor // nil until the first poll
-	hold   holdSummary         // the hold that the cache reflects
+	restored atomic.Bool         // the new history rows may come from a dump
+	cursor   *historytail.Cursor // nil until the first poll; used only by poll
 
-	journal journal
-	claims  claims
-	stats   stats
+	claims claims
+	stats  stats
 }
 
 // New returns a Follower for o.DB. It immediately starts to accept reports from peers and to
@@ -73,14 +73,12 @@ func New(o Options) *Follower {
 	if o.Full == 0 {
 		o.Full = 9 * time.Minute // and within the documented 10 minutes
 	}
-	f := &Follower{o: o, stamps: stampTracker{db: o.DB}, outgoingReady: make(chan struct{}, 1), incomingReady: make(chan struct{}, 1)}
-	f.journal.entries = map[config.Key]journalEntry{}
-	o.DB.Observe(f.recordWrite)
+	f := &Follower{o: o, peerScanned: make(chan struct{}, 1), outgoingReady: make(chan struct{}, 1), incomingReady: make(chan struct{}, 1)}
+	o.DB.Watch(f.handleEvent)
 	o.DB.ObserveRestore(func() { f.restored.Store(true) })
 	o.DB.ObserveAttempts(f.claims.begin)
 	if o.Peer != nil {
-		o.DB.Observe(f.onCommit)
-		o.Config.ObserveStale(f.onStale)
+		peer.Handle(o.Peer, rpcExchange, f.handleExchange)
 		peer.Handle(o.Peer, rpcChanged, f.handleReport)
 	}
 	return f
@@ -91,44 +89,37 @@ func (f *Follower) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { f.applyReports(ctx); return nil })
 	g.Go(func() error { f.poll(ctx); return nil })
+	g.Go(func() error { f.scan(ctx); return nil })
 	if f.o.Peer != nil {
 		g.Go(func() error { f.broadcast(ctx); return nil })
+		g.Go(func() error { f.shareHolds(ctx); return nil })
 	}
 	return g.Wait()
 }
 
-// onCommit queues a write of this node to be reported to its peers, if the write changes configs,
-// users, roles, permissions or tokens. It ignores all other writes.
-func (f *Follower) onCommit(op persistence.Op, res persistence.Result) {
-	var c changeReport
-	switch o := op.(type) {
-	case persistence.PublishConfig:
-		c.Configs, c.Writes = []config.Key{o.ConfigKey}, []config.PeerWrite{{ID: res.ID, MD5: o.MD5}}
-	case persistence.UpdateMetadata:
-		c.Configs = []config.Key{o.ConfigKey}
-	case persistence.RemoveConfig:
-		c.Configs = []config.Key{o.ConfigKey}
-	case persistence.RemoveConfigs:
-		c.Configs = res.Keys
-	case persistence.PublishGray:
-		c.Configs = []config.Key{o.ConfigKey}
-	case persistence.RemoveGray:
-		c.Configs = []config.Key{o.ConfigKey}
-	case persistence.CreateUser, persistence.UpdatePassword, persistence.RemoveUser, persistence.AddRole, persistence.RemoveRole,
-		persistence.AddPermission, persistence.RemovePermission, persistence.RevokeTokens, persistence.EndSession:
-		c.Users = true
-	default:
+// handleEvent reports the changes that this node has made or found to its peers, so that the nodes do
+// not serve different data until each of them has polled.
+func (f *Follower) handleEvent(e *persistence.Event) {
+	c := changeReport{Configs: []config.Key{e.Key}}
+	switch {
+	case e.Cause == persistence.Reloaded, e.Kind == persistence.ConfigsReset:
 		return
+	case e.Tables != nil:
+		c = changeReport{Users: true, Tables: e.Tables}
+	case e.Cause == persistence.Found:
+		f.stats.found.Add(1)
+		c.Found = c.Configs
+	case e.Kind == persistence.MainChanged:
+		c.Writes = []persistence.PublishedRow{{ID: e.Main.ID, MD5: e.Main.MD5}}
 	}
-	f.outgoing.add(&c)
-	wake(f.outgoingReady)
+	f.report(&c)
 }
 
-// onStale reports a change that this node has found in the database to its peers, so that the nodes
-// do not serve different content until each of them has polled.
-func (f *Follower) onStale(k config.Key) {
-	f.outgoing.add(&changeReport{Configs: []config.Key{k}, Found: []config.Key{k}})
-	wake(f.outgoingReady)
+func (f *Follower) report(c *changeReport) {
+	if f.o.Peer != nil {
+		f.outgoing.add(c)
+		wake(f.outgoingReady)
+	}
 }
 
 func wake(c chan struct{}) {
@@ -148,38 +139,21 @@ func (f *Follower) applyReports(ctx context.Context) {
 		}
 		c := f.incoming.drain()
 		if c.Users {
-			f.o.Auth.Stale()
-			f.o.DB.SeenAccounts()
+			f.o.Auth.Stale() // a revocation must not wait for the configs
 		}
-		if c.All {
-			if _, err := f.o.Config.CompareAll(ctx); err != nil {
-				f.logFailure(ctx, err)
-			}
-			continue
+		f.stats.reported.Add(int64(len(c.Configs)))
+		f.logFailure(ctx, f.o.DB.Sync(ctx, c.scope()))
+		if c.Scan != 0 {
+			f.peerScan.Store(c.Scan)
+			wake(f.peerScanned)
 		}
-		f.refreshReported(ctx, &c)
 	}
 }
 
-func (f *Follower) refreshReported(ctx context.Context, c *changeReport) {
-	f.stats.reported.Add(int64(len(c.Configs)))
-	published := map[config.Key]config.PeerWrite{}
-	for i, k := range c.Configs {
-		if w := c.write(i); w.ID != 0 {
-			published[k] = w
-		} else if err := f.o.Config.Refresh(ctx, k); err != nil {
-			f.logFailure(ctx, err)
-		}
-	}
-	if err := f.o.Config.RefreshPublished(ctx, published); err != nil {
-		f.logFailure(ctx, err)
-	}
-}
-
-// logFailure logs a failure to read changes, unless ctx is canceled or the database is unavailable.
+// logFailure logs any failure to read changes, unless ctx is canceled or the database is unavailable.
 // The changes are not lost, because polling finds them later.
 func (f *Follower) logFailure(ctx context.Context, err error) {
-	if ctx.Err() != nil || errors.Is(err, persistence.ErrUnavailable) { // a database outage has already been logged
+	if err == nil || ctx.Err() != nil || errors.Is(err, persistence.ErrUnavailable) { // a database outage has already been logged
 		return
 	}
 	f.o.Log.Warn("failed to read changes that other servers made to the database; will retry", "error", err)

@@ -2,12 +2,11 @@ package shared
 
 import (
 	"context"
-	"maps"
-	"slices"
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/internal/historytail"
 )
 
@@ -25,156 +24,74 @@ func (f *Follower) Stats() Stats {
 	return Stats{Told: f.stats.reported.Load(), Found: f.stats.found.Load(), Lost: f.stats.failedReports.Load()}
 }
 
-// poll checks the database for other servers' writes until ctx is canceled.
+// poll follows the config history until ctx is canceled.
 func (f *Follower) poll(ctx context.Context) {
-	history, scan, full := time.NewTicker(f.o.Poll), time.NewTicker(f.o.Scan), time.NewTicker(f.o.Full)
-	defer history.Stop()
-	defer scan.Stop()
+	tick := time.NewTicker(f.o.Poll)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case now := <-tick.C:
+			f.logFailure(ctx, f.pollHistory(ctx, now))
+		}
+	}
+}
+
+// pollHistory passes the new history rows to the database. The cursor advances only if that succeeds.
+func (f *Follower) pollHistory(ctx context.Context, now time.Time) (err error) {
+	var next historytail.Cursor
+	var batch historytail.Batch
+	if f.cursor != nil {
+		next = *f.cursor
+		if batch, err = next.Read(ctx, f.o.DB); err != nil {
+			return err
+		}
+	}
+	scope := persistence.SyncScope{Modified: f.cursor == nil, All: batch.More}
+	if f.cursor == nil || batch.More { // a comparison replaces the skipped rows
+		if next, err = historytail.End(ctx, f.o.DB); err != nil {
+			return err
+		}
+		ctx, batch = persistence.OnPrimary(ctx), historytail.Batch{Rewound: true}
+	}
+	last := persistence.Change{NID: next.Row, Modified: time.UnixMilli(next.RowTime)}
+	scope.History = &persistence.HistoryTail{Rows: batch.Rows, Last: last, Unread: next.Unread(), Rewound: batch.Rewound}
+	if err := f.o.DB.Sync(ctx, scope); err != nil {
+		f.restored.Store(true)
+		return err
+	}
+	if f.cursor = &next; !f.restored.Swap(false) && !batch.Rewound {
+		f.recordUnclaimed(batch.Rows, now)
+	}
+	return nil
+}
+
+// scan looks for changes that have no history row until ctx is canceled. While the database is idle,
+// one node scans the modification times, and the others only compare its checksum.
+func (f *Follower) scan(ctx context.Context) {
+	due, full := time.NewTimer(f.o.Scan), time.NewTicker(f.o.Full)
+	defer due.Stop()
 	defer full.Stop()
-	f.loadJournal(ctx)
-	defer f.saveJournal(ctx)
 	for {
 		var err error
 		select {
 		case <-ctx.Done():
 			return
-		case now := <-history.C:
-			if err = f.pollHistory(ctx, now); err != nil {
-				f.restored.Store(true) // the rows that were read may not have been applied
+		case <-due.C:
+			due.Reset(f.o.Scan)
+			if err = f.o.DB.Sync(ctx, persistence.SyncScope{Modified: true}); err == nil {
+				f.report(&changeReport{Scan: f.o.DB.ScanChecksum()})
 			}
-			f.saveJournal(ctx)
-		case <-scan.C:
-			if err = f.scanModified(ctx); err == nil {
-				err = f.findLosses(ctx, false)
+		case <-f.peerScanned:
+			margin := f.o.Scan / 25
+			due.Reset(f.o.Scan + margin + rand.N(margin+1)) //nolint:gosec // only jitter
+			if f.peerScan.Load() != f.o.DB.ScanChecksum() {
+				err = f.o.DB.Sync(ctx, persistence.SyncScope{Modified: true})
 			}
 		case <-full.C:
-			if err = f.compareAll(ctx); err == nil {
-				err = f.findLosses(ctx, true)
-			}
+			err = f.o.DB.Sync(ctx, persistence.SyncScope{All: true})
 		}
-		if err != nil {
-			f.logFailure(ctx, err)
-		}
+		f.logFailure(ctx, err)
 	}
-}
-
-// pollHistory reloads the configs that have new rows in the config history. It compares all configs
-// with the database if a change may have been missed or lost.
-func (f *Follower) pollHistory(ctx context.Context, now time.Time) error {
-	all, err := f.followHistory(ctx, now)
-	if err != nil {
-		return err
-	}
-	found := f.stats.found.Load()
-	if err := f.compare(ctx, f.journal.takeUnseen(now)); err != nil {
-		return err
-	}
-	all = f.restored.Swap(false) || all || f.stats.found.Load() > found
-	holdChanged, err := f.followHold(ctx, all)
-	if err != nil || !all && !holdChanged {
-		return err
-	}
-	if err := f.compareAll(ctx); err != nil {
-		return err
-	}
-	return f.findLosses(ctx, false)
-}
-
-// followHistory applies the new history rows, and reports whether all configs must be compared.
-func (f *Follower) followHistory(ctx context.Context, now time.Time) (all bool, err error) {
-	var batch historytail.Batch
-	if f.cursor != nil {
-		if batch, err = f.cursor.Read(ctx, f.o.DB); err != nil {
-			return false, err
-		}
-	}
-	if f.cursor == nil || batch.More {
-		end, err := historytail.End(ctx, f.o.DB)
-		if err == nil {
-			f.cursor = &end
-		}
-		return true, err
-	}
-	keys := map[config.Key]bool{}
-	for _, r := range batch.Rows {
-		keys[r.ConfigKey] = true
-	}
-	if err := f.compare(ctx, slices.Collect(maps.Keys(keys))); err != nil {
-		return false, err
-	}
-	for _, r := range batch.Rows {
-		f.journal.record(journalEntry{Key: r.ConfigKey, NID: r.NID, At: r.Modified.UnixMilli(), Digest: f.o.Config.Cache().Digest(r.ConfigKey)})
-	}
-	if !batch.Rewound && !f.restored.Load() {
-		f.recordUnclaimed(batch.Rows, now)
-	}
-	return batch.Rewound, nil
-}
-
-// holdSummary changes when a hold starts, makes progress or ends; see persistence.DB.Held.
-type holdSummary struct {
-	active  bool
-	configs int
-}
-
-// followHold updates the hold if there is one or if force is set, and reloads the caches if the hold
-// has changed.
-func (f *Follower) followHold(ctx context.Context, force bool) (changed bool, _ error) {
-	if force || f.hold.active {
-		if err := f.o.DB.UpdateHold(ctx); err != nil {
-			f.logFailure(ctx, err) // a broken read cache must not stop the comparison
-		}
-	}
-	held, until := f.o.DB.Held()
-	now := holdSummary{!until.IsZero(), len(held)}
-	if now == f.hold {
-		return false, nil
-	}
-	f.o.Auth.Stale()
-	if err := f.o.Config.Load(ctx); err != nil {
-		return false, err
-	}
-	f.hold = now
-	return true, nil
-}
-
-func (f *Follower) compare(ctx context.Context, keys []config.Key) error {
-	if len(keys) == 0 {
-		return nil
-	}
-	n, err := f.o.Config.Compare(ctx, keys)
-	f.stats.found.Add(int64(n))
-	return err
-}
-
-func (f *Follower) compareAll(ctx context.Context) error {
-	if f.stamps.stamps == nil {
-		if err := f.stamps.start(ctx); err != nil {
-			return err
-		}
-	}
-	return f.recordComparison(f.o.Config.CompareAll(ctx))
-}
-
-// scanModified uses modification times to find changes that have no history row: canary versions
-// (Nacos: gray) that an older Nacos server published, and rows that were edited by hand.
-func (f *Follower) scanModified(ctx context.Context) error {
-	if f.stamps.stamps == nil {
-		return f.compareAll(ctx)
-	}
-	ranges, err := f.stamps.advance(ctx)
-	if err != nil {
-		return err
-	}
-	return f.recordComparison(f.o.Config.CompareRanges(ctx, ranges))
-}
-
-// recordComparison counts the stale configs that a comparison has found, and returns err. After a
-// failure, the next scan compares all configs, because the stamps may cover unapplied changes.
-func (f *Follower) recordComparison(stale int, err error) error {
-	f.stats.found.Add(int64(stale))
-	if err != nil {
-		f.stamps.stamps = nil
-	}
-	return err
 }

@@ -117,11 +117,18 @@ func (c *Cursor) Read(ctx context.Context, db Source) (b Batch, _ error) {
 
 // query returns the unread rows, and the cursor's own row.
 func (c *Cursor) query(ctx context.Context, db Source) ([]persistence.Change, error) {
-	ranges := append(make([]persistence.IDRange, 0, len(c.Gaps)+1), persistence.IDRange{First: c.Row, Last: math.MaxInt64})
+	ranges := c.Unread()
+	ranges[0].First = c.Row
+	return db.HistoryIn(ctx, ranges, maxRows)
+}
+
+// Unread returns the ranges of IDs in which new rows can appear, highest first.
+func (c *Cursor) Unread() []persistence.IDRange {
+	ranges := append(make([]persistence.IDRange, 0, len(c.Gaps)+1), persistence.IDRange{First: c.Row + 1, Last: math.MaxInt64})
 	for _, g := range c.Gaps {
 		ranges = append(ranges, persistence.IDRange{First: g.After + 1, Last: g.Before - 1})
 	}
-	return db.HistoryIn(ctx, ranges, maxRows)
+	return ranges
 }
 
 // isIntact reports whether the result of query has the cursor's row, or was cut off before it.

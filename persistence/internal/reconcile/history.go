@@ -1,0 +1,249 @@
+package reconcile
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+)
+
+const (
+	// maxJournalEntries is the number of configs whose last change a node remembers.
+	maxJournalEntries = 500
+	// lossRetention is how long a lost change is reported.
+	lossRetention = 24 * time.Hour
+	// RestoreWindow is the longest time from a dump's configs to its history.
+	RestoreWindow = 10 * time.Minute
+	// floorDelay is how long after its history a row may be deleted for both to count as one purge.
+	floorDelay = time.Minute
+)
+
+// History describes the history table, relative to [State.Anchor].
+type History struct {
+	Loading bool  // a dump is loading
+	First   Mark  // the first row; zero if the table is empty
+	Intact  bool  // the anchor exists
+	Reached int64 // the highest remaining ID among the rows up to the anchor
+	Next    int64 // an ID that the table was about to assign when the anchor vanished; 0 if unknown
+}
+
+// Rewind describes the disappearance of the newest history rows. That is a restore, a failover or
+// a cleanup.
+type Rewind struct {
+	Noticed    time.Time `json:"noticed"`
+	From       Mark      `json:"from"`                 // the last row that the node had read
+	Unread     bool      `json:"unread,omitempty"`     // a later row, of a write on this node, is gone
+	Reached    int64     `json:"reached,omitempty"`    // see History
+	HasOldRows bool      `json:"hasOldRows,omitempty"` // the table was not simply emptied
+	Undone     bool      `json:"undone,omitempty"`     // the rows are back
+	Confirmed  bool      `json:"confirmed,omitempty"`  // a cleanup cannot have caused it
+}
+
+// IsOpen reports whether there is a rewind that has not settled.
+func (r *Rewind) IsOpen() bool { return !r.Noticed.IsZero() }
+
+// Anchor returns the newest history row that the database should have.
+func (s *State) Anchor() Mark {
+	if s.Rewind.IsOpen() && !s.Rewind.Undone {
+		return s.Rewind.From
+	}
+	return s.Position.End
+}
+
+// observeHistory follows a rewind, and reports whether one has just begun.
+func (s *State) observeHistory(o *Observation) (began bool) {
+	h, r := o.History, &s.Rewind
+	if h == nil {
+		return false
+	}
+	unread := slices.ContainsFunc(o.Configs, func(c Config) bool {
+		m, ok := s.journal[c.Key]
+		return ok && m.NID == 0 && len(c.Rows) == 0 && !s.IsExplained(&c, o.Now)
+	})
+	if began = s.Trusted && (!r.IsOpen() || r.Undone) && (!h.Intact || unread); began {
+		*r = Rewind{Noticed: o.Now, From: s.Anchor(), Unread: unread}
+	}
+	if began || h.Loading || r.IsOpen() && !r.Undone && r.Reached != h.Reached {
+		s.progress = o.Now
+	}
+	if !r.IsOpen() {
+		s.followFloor(h.First, o.Now)
+		return false
+	}
+	r.Reached, r.Undone = h.Reached, h.Intact && !r.Unread
+	r.HasOldRows = h.First.NID != 0 && (h.First.At < r.From.At || h.First == s.Floor)
+	r.Confirmed = r.Confirmed || !h.Loading && s.isRestore(h)
+	return began
+}
+
+// isRestore reports whether the rewind has a feature that deleting rows cannot produce.
+func (s *State) isRestore(h *History) bool {
+	r, lastID := &s.Rewind, s.Rewind.From.NID
+	if r.Unread {
+		lastID++
+	}
+	if !r.Undone && r.HasOldRows && (h.Next > 0 && h.Next <= lastID || r.Noticed.Sub(s.reconnected) < settleTime) {
+		return true
+	}
+	for _, u := range s.undone {
+		if u.Reverted && u.Lost.IsZero() && r.removed(u.Change) {
+			return true
+		}
+	}
+	return false
+}
+
+// removed reports whether the rewind has removed a row.
+func (r *Rewind) removed(m Mark) bool {
+	return !r.Undone && (m.NID == 0 || m.NID > r.Reached) && m.At <= max(r.From.At, r.Noticed.UnixMilli())
+}
+
+func (s *State) closeRewind() {
+	maps.DeleteFunc(s.journal, func(_ Key, m Mark) bool { return s.Rewind.removed(m) })
+	maps.DeleteFunc(s.undone, func(_ Key, u Undone) bool { return u.Lost.IsZero() })
+	s.Rewind = Rewind{}
+}
+
+func (s *State) followFloor(first Mark, now time.Time) {
+	switch {
+	case first == s.Floor, s.Floor.NID == 0, !s.floorChanged.IsZero() && now.Sub(s.floorChanged) >= floorDelay:
+		s.Floor, s.floorChanged = first, time.Time{}
+	case s.floorChanged.IsZero():
+		s.floorChanged = now
+	}
+}
+
+// hadHistory reports whether a served config has recently had history rows.
+func (s *State) hadHistory(k Key) bool {
+	m, recent := s.journal[k]
+	served := s.Served[k]
+	return recent && m.At >= s.Floor.At || s.Floor.NID != 0 && served.Modified >= s.Floor.At && !served.Unlogged
+}
+
+// Remember adds a change to the journal. m has no ID if this node has just made the change.
+func (s *State) Remember(k Key, m Mark) {
+	if s.journal[k] = m; len(s.journal) <= 2*maxJournalEntries {
+		return
+	}
+	newestFirst := slices.SortedFunc(slices.Values(s.Journal()), func(a, b Entry) int { return cmp.Compare(b.At, a.At) })
+	for _, e := range newestFirst[maxJournalEntries:] {
+		delete(s.journal, e.Key)
+	}
+}
+
+// Entry is an entry of the journal.
+type Entry struct {
+	Mark
+
+	Key Key `json:"key"`
+}
+
+// Journal returns the last change of each recently changed config, in no particular order.
+func (s *State) Journal() []Entry {
+	entries := make([]Entry, 0, len(s.journal))
+	for k, m := range s.journal {
+		entries = append(entries, Entry{m, k})
+	}
+	return entries
+}
+
+// Unread returns the changes of this node whose history rows it has not read.
+func (s *State) Unread() (entries []Entry) {
+	for k, m := range s.journal {
+		if m.NID == 0 {
+			entries = append(entries, Entry{m, k})
+		}
+	}
+	return entries
+}
+
+// Advance moves the position, after the configs of rows and of an earlier result of Unread have been
+// observed.
+func (s *State) Advance(to Position, rows, unread []Entry) {
+	for _, e := range unread {
+		if s.journal[e.Key] == e.Mark {
+			s.journal[e.Key] = Mark{NID: to.End.NID + 1, At: e.At} // until a row shows the real ID
+		}
+	}
+	for _, e := range rows {
+		s.Remember(e.Key, e.Mark)
+	}
+	s.Position = to
+}
+
+// Undone is a change whose effect is gone. It is lost if a restore has removed its history row too.
+type Undone struct {
+	Key      Key       `json:"key"`
+	Change   Mark      `json:"change"`
+	MD5      string    `json:"md5,omitempty"` // with Modified, the state that has replaced the change
+	Modified int64     `json:"modified,omitempty"`
+	Reverted bool      `json:"reverted,omitempty"` // that state is older than the change
+	Found    time.Time `json:"found"`
+	Lost     time.Time `json:"lost,omitzero"`
+}
+
+func (s *State) noteUndone(a *Action, now time.Time) {
+	served := s.Served[a.Key]
+	change, recent := s.journal[a.Key]
+	accepted := s.IsHolding() && !s.HeldSince.After(s.Accepted)
+	if !recent || served.MD5 == a.Stored.MD5 || accepted || len(s.undone) >= 2*maxJournalEntries {
+		return
+	}
+	change.NID = cmp.Or(change.NID, a.lastRow("").NID)
+	reverted := a.Stored.HasMain && (a.Stored.Modified < served.Modified || !served.HasMain && a.Stored.Modified <= change.At)
+	s.undone[a.Key] = Undone{Key: a.Key, Change: change, MD5: a.Stored.MD5, Modified: a.Stored.Modified, Reverted: reverted, Found: now}
+}
+
+// applies reports whether u is recent, is not dismissed, and still describes its config.
+func (s *State) applies(u *Undone, now time.Time) bool {
+	served, limit := s.Served[u.Key], lossRetention
+	if u.Lost.IsZero() && !s.Rewind.IsOpen() {
+		limit = RestoreWindow
+	}
+	return served.MD5 == u.MD5 && served.Modified == u.Modified && now.Sub(u.Found) < limit && u.Found.After(s.Dismissed)
+}
+
+func (s *State) findLosses(o *Observation) (found []Undone) {
+	for k, u := range s.undone {
+		switch {
+		case !s.applies(&u, o.Now):
+			delete(s.undone, k)
+		case u.Lost.IsZero() && s.Rewind.Confirmed && !o.History.Loading && s.Rewind.removed(u.Change):
+			u.Lost = o.Now
+			s.undone[k], found = u, append(found, u)
+		}
+	}
+	return found
+}
+
+// Losses returns the lost changes, newest first.
+func (s *State) Losses(now time.Time) []Undone {
+	all := slices.DeleteFunc(slices.Collect(maps.Values(s.undone)), func(u Undone) bool { return u.Lost.IsZero() || !s.applies(&u, now) })
+	slices.SortFunc(all, func(a, b Undone) int {
+		return cmp.Or(cmp.Compare(b.Change.At, a.Change.At), cmp.Compare(a.Key.DataID, b.Key.DataID))
+	})
+	return all
+}
+
+// AddLosses adopts the losses that a peer or an earlier process has found.
+func (s *State) AddLosses(losses []Undone, now time.Time) {
+	for _, u := range losses {
+		if s.undone[u.Key].Lost.IsZero() && s.applies(&u, now) && len(s.undone) < 2*maxJournalEntries {
+			s.undone[u.Key] = u
+		}
+	}
+}
+
+// Interrupted marks what the node has just found as having happened at any time since lastSeen,
+// because the node was stopped. Its peers may know better.
+func (s *State) Interrupted(lastSeen time.Time) {
+	for k, h := range s.Held {
+		s.Held[k] = Holding{Outdated: h.Outdated, Doubted: true}
+	}
+	for k, u := range s.undone {
+		if u.Found.After(lastSeen) {
+			u.Found = lastSeen
+			s.undone[k] = u
+		}
+	}
+}

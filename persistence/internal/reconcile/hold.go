@@ -1,0 +1,117 @@
+package reconcile
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+const (
+	// holdThreshold is the number of missing configs that starts a hold.
+	holdThreshold = 10
+	// settleTime is how long a database must show no progress for a restore to count as complete.
+	settleTime = 15 * time.Second
+)
+
+// IsHolding reports whether there is a hold.
+func (s *State) IsHolding() bool { return !s.HeldSince.IsZero() }
+
+// CanHold reports whether data may be added to a hold that began at since.
+func (s *State) CanHold(since, now time.Time) bool {
+	return s.Trusted && !s.releasing && now.Sub(since) < s.HoldTime && since.After(s.Accepted)
+}
+
+// Hold adds a served config to the hold, which began at since or earlier.
+func (s *State) Hold(k Key, h Holding, since time.Time) {
+	s.Held[k] = h
+	s.Backdate(since)
+}
+
+// HoldTable is like Hold, for a table.
+func (s *State) HoldTable(name string, since time.Time) {
+	if !slices.Contains(s.HeldTables, name) {
+		s.HeldTables = append(slices.Clip(s.HeldTables), name)
+	}
+	s.Backdate(since)
+}
+
+// Backdate makes the hold begin no later than since, so that it ends on all nodes together.
+func (s *State) Backdate(since time.Time) {
+	if !since.After(s.Accepted) { // the clock of the accepting node is ahead
+		since = s.Accepted.Add(time.Millisecond)
+	}
+	if !s.IsHolding() || since.Before(s.HeldSince) {
+		s.HeldSince = since
+	}
+}
+
+func (s *State) closeEmptyHold() {
+	if len(s.Held)+len(s.HeldTables) == 0 {
+		s.HeldSince, s.refilled, s.releasing = time.Time{}, false, false
+	}
+}
+
+// isIncomplete reports whether tables that follow config_info in a dump may still be empty.
+func (s *State) isIncomplete(h *History) bool {
+	return s.HoldTime > 0 && !s.releasing && (h.Loading || h.First.NID == 0 && (s.IsHolding() || s.Rewind.IsOpen()))
+}
+
+// judgeMissing returns the verdict for the configs whose absence nothing explains.
+func (s *State) judgeMissing(o *Observation, missing int) Verdict {
+	switch {
+	case s.HoldTime == 0, s.releasing:
+		return Deleted
+	case o.History.Loading:
+		s.refilled = true
+		return Held
+	case s.IsHolding():
+		return Held
+	case !o.Complete:
+		return Undecided
+	case missing >= holdThreshold, missing == len(s.Served) && o.History.First.NID == 0:
+		return Held
+	}
+	return Deleted
+}
+
+// judgeTables holds each emptied table while other data shows that the database is incomplete. An
+// essential table then stays held until it has rows again.
+func (s *State) judgeTables(o *Observation) {
+	incomplete := len(s.Held) > 0 || s.Rewind.IsOpen() || o.Now.Sub(s.progress) < settleTime
+	for _, t := range o.Tables {
+		held := slices.Contains(s.HeldTables, t.Name)
+		switch {
+		case t.Emptied && !t.Written && s.Trusted && s.HoldTime > 0 && !s.releasing && (incomplete || held && t.Essential):
+			s.HoldTable(t.Name, o.Now)
+		case held:
+			s.HeldTables = slices.DeleteFunc(slices.Clone(s.HeldTables), func(name string) bool { return name == t.Name })
+			defer s.closeEmptyHold() // the release must first reach every table
+		}
+	}
+}
+
+// IsRestoring reports whether the hold is expected to end by itself within settleTime.
+func (s *State) IsRestoring() bool { return s.releasing || s.Rewind.HasOldRows && !s.Rewind.Undone }
+
+// review makes the decisions that depend on time.
+func (s *State) review(o *Observation, p *Plan) {
+	s.closeEmptyHold()
+	still := o.Now.Sub(s.progress) >= settleTime
+	if s.IsHolding() && !s.releasing {
+		expired := o.Now.Sub(s.HeldSince) >= s.HoldTime
+		completed := s.IsRestoring() || s.refilled && len(s.Held) < holdThreshold && len(s.HeldTables) == 0
+		s.releasing = expired || still && completed || !s.HeldSince.After(s.Accepted)
+		s.Rewind.Confirmed = s.Rewind.Confirmed || expired && s.Rewind.IsOpen()
+	}
+	if s.releasing {
+		p.Released, p.Recheck = true, slices.Collect(maps.Keys(s.Held))
+	}
+	if !s.isIncomplete(o.History) {
+		p.Recheck = slices.AppendSeq(p.Recheck, maps.Keys(s.waiting))
+	}
+	p.Lost = s.findLosses(o)
+	if s.Rewind.IsOpen() && still && (!s.IsHolding() || s.Rewind.Undone) {
+		p.Restored, p.CompareAll = s.Rewind.Confirmed, true
+		s.closeRewind()
+	}
+}

@@ -1,0 +1,295 @@
+package persistence
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+)
+
+// SyncScope says where [DB.Sync] looks for changes. Its fields can be combined.
+type SyncScope struct {
+	// Keys lists configs to read. Each yields an event, even if it is unchanged.
+	Keys []ConfigKey
+	// Written lists the configs that peers have written. The value is zero unless the writes changed
+	// only the main version.
+	Written map[ConfigKey]PublishedRow
+	// Reported means that a peer asked for the sync, so that no event has the cause Found.
+	Reported bool
+
+	History  *HistoryTail // the configs of new history rows
+	Modified bool         // the rows whose modification times have changed
+	All      bool         // every config and table
+
+	Tables        bool     // the accounts and namespaces
+	WrittenTables []string // like Tables, after a peer's event with these tables
+}
+
+// PublishedRow identifies the row that a publish has written.
+type PublishedRow struct {
+	ID  int64  `json:"id,omitempty"`
+	MD5 string `json:"md5,omitempty"`
+}
+
+// HistoryTail is the result of reading the new history rows.
+type HistoryTail struct {
+	Rows    []Change
+	Last    Change    // the last row that has been read; only NID and Modified are set
+	Unread  []IDRange // where further rows can appear
+	Rewound bool      // the previous last row is gone
+}
+
+// Sync looks for changes that this node did not make, and passes them to the watchers before it
+// returns; see [DB.Watch]. An embedded database has no other writers, and honors only Keys.
+func (d *DB) Sync(ctx context.Context, s SyncScope) error {
+	switch {
+	case d.external == nil:
+		return d.repeatEmbedded(ctx, s.Keys)
+	case d.external.rehearsal:
+		return nil
+	}
+	return d.external.tracker.sync(ctx, &s)
+}
+
+// repeatEmbedded emits the state of configs between two commits.
+func (d *DB) repeatEmbedded(ctx context.Context, keys []ConfigKey) error {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	for _, k := range keys {
+		if err := d.file.runExclusive(func() error {
+			stored, err := d.readVersions(ctx, []ConfigKey{k})
+			if err == nil {
+				d.feed.emit(&Event{Kind: ConfigChanged, Cause: Reloaded, Key: k, Main: stored[k].Main, Grays: stored[k].Grays})
+			}
+			return err
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Served returns the MD5 of each main version that the events of an external database add up to. The
+// MD5 is "" for a config that has only canary versions.
+func (d *DB) Served() map[ConfigKey]string {
+	all := map[ConfigKey]string{}
+	if t := d.tracker(); t != nil {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		for k, v := range t.state.Served {
+			all[ConfigKey(k)] = v.MD5
+		}
+	}
+	return all
+}
+
+const (
+	// syncRetryDelay is the pause after a failure of background work.
+	syncRetryDelay = time.Second
+	// maxRequestedKeys limits the configs that wait for a look. Beyond it, all are compared.
+	maxRequestedKeys = 10_000
+)
+
+// tracker owns the answer to what a node serves from an external database. It reads the database,
+// lets package reconcile decide, and emits the result to the watchers and the read cache.
+type tracker struct {
+	db      *DB
+	cache   *readCache // nil if there is none; nothing is then held or recorded
+	started time.Time
+	active  atomic.Bool // Sync has been called; tools that only read and write never call it
+
+	wakeSync, wakeRecorder signal
+	tablesTurn, recordTurn turn
+
+	mu         sync.Mutex // guards the following fields; never held during I/O
+	state      *reconcile.State
+	looks      map[*look]struct{} // the looks in progress
+	filled     bool               // the state has been compared with the whole database
+	stamps     stampState
+	tables     map[string][][]string // the served rows of the small tables
+	requested  request
+	unrecorded map[ConfigKey]int // the number of records that are owed for each config
+	seen       time.Time         // when the state was last known to be current
+	stoppedAt  time.Time         // the value of seen when the previous process ended
+	reviewed   time.Time         // when the history table was last observed
+}
+
+// request is the work that waits for the tracker's goroutine.
+type request struct {
+	keys          map[ConfigKey]hint
+	all, tables   bool
+	writtenTables []string
+}
+
+func newTracker(d *DB, cache *readCache, holdTime time.Duration) *tracker {
+	t := &tracker{
+		db: d, cache: cache, started: time.Now(), state: reconcile.New(holdTime),
+		wakeSync: make(signal, 1), wakeRecorder: make(signal, 1), tablesTurn: make(turn, 1), recordTurn: make(turn, 1),
+		looks: map[*look]struct{}{}, tables: map[string][][]string{}, unrecorded: map[ConfigKey]int{},
+	}
+	d.ObserveRestore(func() {
+		t.locked(func() { t.state.Reconnected(time.Now()) })
+		t.requestAll()
+	})
+	return t
+}
+
+// tracker returns the tracker of an external database that is being followed, and otherwise nil.
+func (d *DB) tracker() *tracker {
+	if d.external == nil || !d.external.tracker.active.Load() {
+		return nil
+	}
+	return d.external.tracker
+}
+
+func (t *tracker) locked(fn func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	fn()
+}
+
+func (t *tracker) sync(ctx context.Context, s *SyncScope) error {
+	if t.active.Store(true); t.db.external.primary.Load() == nil {
+		return t.db.external.unavailableError()
+	}
+	var filled bool
+	if t.locked(func() { filled = t.filled }); !filled && (s.All || s.Modified || s.History != nil) {
+		if err := t.fill(OnPrimary(ctx)); err != nil || s.History == nil {
+			return err
+		}
+	}
+	err := t.syncConfigs(ctx, s)
+	if err == nil && (s.All || s.Tables || s.WrittenTables != nil) {
+		err = t.lookAtTables(ctx, s.WrittenTables)
+	}
+	if err == nil && s.History != nil {
+		err = t.followHistory(ctx, s.History)
+	}
+	return err
+}
+
+func (t *tracker) syncConfigs(ctx context.Context, s *SyncScope) error {
+	keys := make(map[ConfigKey]hint, len(s.Keys)+len(s.Written))
+	for _, k := range s.Keys {
+		keys[k] = repeat
+	}
+	err := t.lookAtPublished(ctx, s.Written, keys)
+	var stamps *stampState
+	if err == nil {
+		stamps, err = t.scan(ctx, s, keys)
+	}
+	if err == nil {
+		err = t.lookAt(ctx, keys, s.Reported)
+	}
+	if err == nil && stamps != nil {
+		t.locked(func() { t.stamps = *stamps })
+	}
+	return err
+}
+
+// requestLook schedules a look at a config. t.mu must be held.
+func (t *tracker) requestLook(k ConfigKey, h hint) {
+	r := &t.requested
+	if r.keys == nil {
+		r.keys = map[ConfigKey]hint{}
+	}
+	if r.keys[k] |= h; len(r.keys) > maxRequestedKeys {
+		r.keys, r.all = nil, true
+	}
+	t.wakeSync.notify()
+}
+
+func (t *tracker) requestAll() {
+	t.locked(func() { t.requested.all = true })
+	t.wakeSync.notify()
+}
+
+func (t *tracker) requestTables(written []string) {
+	t.locked(func() {
+		t.requested.tables = true
+		t.requested.writtenTables = slices.Compact(slices.Sorted(slices.Values(append(t.requested.writtenTables, written...))))
+	})
+	t.wakeSync.notify()
+}
+
+// syncRequested does the requested work. If it fails, the next attempt compares everything.
+func (t *tracker) syncRequested(ctx context.Context) error {
+	var r request
+	if t.locked(func() { r, t.requested = t.requested, request{} }); !t.active.Load() {
+		return nil
+	}
+	err := t.lookAt(ctx, r.keys, false)
+	if err == nil && (r.all || r.tables) {
+		err = t.sync(OnPrimary(ctx), &SyncScope{All: r.all, Tables: r.tables, WrittenTables: r.writtenTables})
+	}
+	if err != nil {
+		t.requestAll()
+	}
+	return err
+}
+
+// work calls fn after each signal, and again with growing delays while fn fails.
+func (t *tracker) work(ctx context.Context, wake signal, task string, fn func(context.Context) error) {
+	const maxDelay = 8 * syncRetryDelay
+	var failures failureThrottle
+	for delay := time.Duration(0); wake.wait(ctx); pause(ctx, max(delay, cacheWriteInterval)) {
+		err := fn(ctx)
+		if delay = min(max(2*delay, syncRetryDelay), maxDelay); err == nil || ctx.Err() != nil {
+			delay = 0
+			continue
+		}
+		wake.notify()
+		if errors.Is(err, ErrUnavailable) { // the outage has been logged
+			delay = syncRetryDelay
+		} else if _, ok := failures.record(); ok {
+			t.db.log.Warn("failed to follow the external database; will retry", "task", task, "error", err)
+		}
+	}
+}
+
+// signal wakes a goroutine. Its capacity is 1.
+type signal chan struct{}
+
+func (s signal) notify() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// wait returns false if ctx is canceled.
+func (s signal) wait(ctx context.Context) bool {
+	select {
+	case <-s:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+// turn queues the calls of a task that must not overlap. Its capacity is 1.
+type turn chan struct{}
+
+// run limits both the wait and fn to writeTimeout.
+func (t turn) run(ctx context.Context, fn func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	select {
+	case t <- struct{}{}:
+		defer func() { <-t }()
+		return fn(ctx)
+	case <-ctx.Done():
+		return fmt.Errorf("%w: %w", ErrUnavailable, ctx.Err())
+	}
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}

@@ -1,0 +1,225 @@
+package persistence
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+)
+
+const logHolding = "data vanished from the database without history; serving it from the local copy"
+
+// Missing describes the data that an external database has lost. Each list of configs is sorted.
+type Missing struct {
+	// Since and Until delimit the hold, during which clients still receive the vanished data. They are
+	// zero if there is no hold.
+	Since, Until time.Time
+	Configs      []ConfigKey // the held configs
+	Tables       []string    // the held tables of accounts and namespaces, which the database has emptied
+	Restoring    bool        // the hold looks like a completed restore, and is about to end by itself
+
+	Lost []ConfigKey // the configs whose last change a restore or a failover has undone, newest first
+}
+
+// Missing returns what this node knows without a query.
+func (d *DB) Missing() (m Missing) {
+	t := d.tracker()
+	if t == nil {
+		return m
+	}
+	t.locked(func() {
+		s := t.state
+		if len(s.Held)+len(s.HeldTables) > 0 {
+			m = Missing{Since: s.HeldSince, Until: s.HeldSince.Add(s.HoldTime), Tables: slices.Sorted(slices.Values(s.HeldTables)), Restoring: s.IsRestoring()}
+		}
+		for k := range s.Held {
+			m.Configs = append(m.Configs, ConfigKey(k))
+		}
+		for _, u := range s.Losses(time.Now()) {
+			m.Lost = append(m.Lost, ConfigKey(u.Key))
+		}
+	})
+	slices.SortFunc(m.Configs, compareKeys)
+	return m
+}
+
+// Resolution is an operator's decision about [Missing] data.
+type Resolution uint8
+
+// The resolutions.
+const (
+	AcceptDatabase Resolution = iota + 1 // end the hold, and record the held configs as deleted
+	WriteBack                            // store the held data in the database
+	DismissLosses                        // stop reporting the lost changes
+)
+
+// Resolve carries out a decision. Peers learn of it through [DB.Exchange] and through the history.
+func (d *DB) Resolve(ctx context.Context, r Resolution, by Writer) error {
+	t := d.tracker()
+	if t == nil || t.cache == nil {
+		return nil
+	}
+	defer t.checkpoint()
+	ctx = OnPrimary(ctx)
+	switch r {
+	case AcceptDatabase:
+		t.locked(func() { // the hold may have begun by a clock that is ahead
+			t.state.Merge(reconcile.Decisions{Accepted: time.Now()})
+			t.state.Merge(reconcile.Decisions{Accepted: t.state.HeldSince})
+		})
+		if err := t.review(ctx); err != nil {
+			return err
+		}
+		_ = t.record(ctx, nil) // the recorder retries
+	case WriteBack:
+		return t.writeBack(ctx, by)
+	case DismissLosses:
+		t.locked(func() { t.state.Merge(reconcile.Decisions{Dismissed: time.Now()}) })
+	}
+	return nil
+}
+
+// writeBack continues after a config that the database rejects, and returns the first such error.
+func (t *tracker) writeBack(ctx context.Context, by Writer) (rejected error) {
+	m := t.db.Missing()
+	if err := t.writeBackTables(ctx, m.Tables); err != nil {
+		return err
+	}
+	for _, k := range m.Configs {
+		by.Time = time.Now()
+		_, err := t.db.Apply(ctx, writeBackConfig{k, by})
+		if _, isRefusal := errors.AsType[Refusal](err); err != nil && !isRefusal {
+			return err
+		} else if err != nil && rejected == nil && t.isHeld(k) {
+			rejected = fmt.Errorf("%s/%s: %w", k.Group, k.DataID, err)
+		}
+	}
+	return rejected
+}
+
+func (t *tracker) isHeld(k ConfigKey) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	_, held := t.state.Held[reconcile.Key(k)]
+	return held
+}
+
+// HeldConfig returns the versions of a held config without querying the external database. The
+// main version is nil if the config is not held.
+func (d *DB) HeldConfig(ctx context.Context, k ConfigKey) (*ConfigInfo, []Gray, error) {
+	t := d.tracker()
+	if t == nil {
+		return nil, nil, nil
+	}
+	v, err := t.heldVersions(ctx, k)
+	return v.Main, v.Grays, err
+}
+
+func (t *tracker) heldVersions(ctx context.Context, k ConfigKey) (versions, error) {
+	if !t.isHeld(k) {
+		return versions{}, nil
+	}
+	return t.copiedVersions(ctx, k)
+}
+
+// copiedVersions returns the served versions of a config, or nothing if the read cache lacks them.
+func (t *tracker) copiedVersions(ctx context.Context, k ConfigKey) (versions, error) {
+	if t.cache.isPending(k) {
+		_ = t.cache.flush(ctx, cacheReadTimeout) // the comparison below rejects outdated content
+	}
+	all, err := t.cache.db.readVersions(ctx, []ConfigKey{k})
+	v, served := all[k], t.served(k)
+	if err != nil || v.Main == nil || v.Main.Err != nil || v.Main.MD5 != served.MD5 {
+		return versions{}, err
+	}
+	v.Main.ID = served.ID
+	return v, nil
+}
+
+// heldByID returns the held configs that have the given IDs.
+func (d *DB) heldByID(ids []int64) map[int64]ConfigKey {
+	t, found := d.tracker(), map[int64]ConfigKey{}
+	if t == nil || !slices.ContainsFunc(ids, isParked) {
+		return found
+	}
+	ids = slices.Sorted(slices.Values(ids))
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for k := range t.state.Held {
+		if _, ok := slices.BinarySearch(ids, t.state.Served[k].ID); ok {
+			found[t.state.Served[k].ID] = ConfigKey(k)
+		}
+	}
+	return found
+}
+
+// holdsConfigs reports whether only the read cache has all served configs.
+func (t *tracker) holdsConfigs() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.state.Held) > 0
+}
+
+// modeFor returns the read mode for the served versions of one config.
+func (d *DB) modeFor(k ConfigKey) readMode {
+	if t := d.tracker(); t != nil && t.isHeld(k) {
+		return withHeld
+	}
+	return allowCache
+}
+
+// writeImage is like externalDB.writeImage, but includes the held data. Rows can vanish or come back
+// while the image is written, so it looks before and after.
+func (t *tracker) writeImage(ctx context.Context, path string, embedded *sqliteDB) error {
+	var keys []ConfigKey
+	var tables []mirrorTable
+	collect := func() error {
+		err := t.sync(OnPrimary(ctx), &SyncScope{Modified: true, Tables: true})
+		keys = append(keys, t.db.Missing().Configs...)
+		t.locked(func() { tables = append(tables, t.heldTables()...) })
+		return err
+	}
+	if err := collect(); err != nil {
+		return err
+	}
+	if err := t.db.external.writeImage(ctx, path, embedded); err != nil {
+		return err
+	}
+	if err := collect(); err != nil || len(keys)+len(tables) == 0 {
+		return err
+	}
+	db, err := Open(path) //nolint:contextcheck // opening a file cannot be canceled
+	if err != nil {
+		return err
+	}
+	slices.SortFunc(keys, compareKeys)
+	return errors.Join(Image{db}.transact(func(tx *txn) error { return t.addToImage(ctx, tx, slices.Compact(keys), tables) }), db.Close())
+}
+
+func (t *tracker) addToImage(ctx context.Context, tx *txn, keys []ConfigKey, tables []mirrorTable) error {
+	tx.keyring = t.db.keyring
+	if _, err := tx.exec("DELETE FROM config_tags_relation WHERE id NOT IN (SELECT id FROM config_info)"); err != nil {
+		return err
+	}
+	for _, table := range tables {
+		if _, err := table.run(tx); err != nil {
+			return err
+		}
+	}
+	for _, k := range keys {
+		v, err := t.copiedVersions(ctx, k)
+		if err == nil && v.Main == nil && t.isHeld(k) {
+			err = fmt.Errorf("config %s/%s has vanished from the database, and this node's local copy lacks it; create the backup on another node", k.Group, k.DataID)
+		}
+		if err == nil {
+			_, err = tx.reinstate(v)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

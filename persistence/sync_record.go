@@ -1,0 +1,301 @@
+package persistence
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+)
+
+// A version that SQL has replaced moves to an outbox in the read cache, and from there to the history
+// of the external database. It stays in the outbox for reconcile.RestoreWindow, because a dump may yet
+// replace that history. Earlier releases ignore the table.
+const createOutbox = `CREATE TABLE IF NOT EXISTS pharos_outbox (
+	seq INTEGER PRIMARY KEY, data_id TEXT NOT NULL, group_id TEXT NOT NULL, tenant_id TEXT NOT NULL,
+	sent INTEGER NOT NULL DEFAULT 0, restored INTEGER NOT NULL DEFAULT 0, body TEXT NOT NULL)`
+
+// directUser is the src_user of the history rows that record changes made with SQL.
+const directUser = "(SQL)"
+
+// IsDirect reports whether the row records a change that was made directly in the database. Such a
+// deletion has no content if the config's history was deleted with it.
+func (h *History) IsDirect() bool { return deref(h.SrcUser) == directUser }
+
+// outboxEntry is a record, and the version that it preserves. Its JSON is stored like config content.
+type outboxEntry struct {
+	Record   reconcile.Record `json:"record"`
+	Versions versions         `json:"versions"`
+
+	seq     int64
+	discard bool // the content must not be retained
+}
+
+// saveRecords adds records to the outbox, with the content that the read cache still has.
+func (t *txn) saveRecords(records []reconcile.Record) error {
+	ctx, q := t.Statement.Context, t.querier()
+	for _, r := range records {
+		k, entry := ConfigKey(r.Key), outboxEntry{Record: r}
+		var err error
+		if r.Canary != "" {
+			entry.Versions.Grays, err = q.grays(ctx, grayCols, func(l *layout) (string, []any) { return l.matchKey("g.", k, "g.gray_name", r.Canary) }, q.scanGray)
+		} else if r.Op != reconcile.Insert {
+			entry.Versions.Main, err = q.config(ctx, k)
+		}
+		body, marshalErr := json.Marshal(entry)
+		sealed, sealErr := t.encrypt(k, string(body))
+		if err := errors.Join(err, marshalErr, sealErr); err != nil {
+			return err
+		}
+		if _, err := t.exec("INSERT INTO pharos_outbox (data_id, group_id, tenant_id, body) VALUES (?,?,?,?)", k.DataID, k.Group, k.Tenant, sealed); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// reopenRecords makes the outbox send its entries again after a restore.
+type reopenRecords struct{}
+
+func (reopenRecords) code() opCode { return 0 }
+
+func (reopenRecords) run(tx *txn) (Result, error) {
+	_, err := tx.exec("UPDATE pharos_outbox SET sent = 0, restored = 1")
+	return Result{}, err
+}
+
+// markSent updates the outbox after its entries were sent.
+type markSent []outboxEntry
+
+func (markSent) code() opCode { return 0 }
+
+func (m markSent) run(tx *txn) (_ Result, err error) {
+	for i := 0; i < len(m) && err == nil; i++ {
+		if m[i].discard {
+			k := m[i].Record.Key
+			_, err = tx.exec("DELETE FROM pharos_outbox WHERE seq <= ? AND data_id = ? AND group_id = ? AND tenant_id = ?", m[i].seq, k.DataID, k.Group, k.Tenant)
+		} else {
+			_, err = tx.exec("UPDATE pharos_outbox SET sent = ? WHERE seq = ?", time.Now().UnixMilli(), m[i].seq)
+		}
+	}
+	return Result{}, err
+}
+
+// pruneOutbox creates the outbox if needed, and deletes the entries that were sent long ago.
+type pruneOutbox struct{}
+
+func (pruneOutbox) code() opCode { return 0 }
+
+func (pruneOutbox) run(tx *txn) (Result, error) {
+	for _, statement := range []string{createOutbox, "CREATE INDEX IF NOT EXISTS pharos_outbox_sent ON pharos_outbox (sent)"} {
+		if _, err := tx.exec(statement); err != nil {
+			return Result{}, err
+		}
+	}
+	_, err := tx.exec("DELETE FROM pharos_outbox WHERE sent BETWEEN 1 AND ?", time.Now().Add(-reconcile.RestoreWindow).UnixMilli())
+	return Result{}, err
+}
+
+// readOutbox returns a batch of unsent entries, of one config if only is not nil. An entry that
+// cannot be decrypted has no operation.
+func (c *readCache) readOutbox(ctx context.Context, only *ConfigKey) ([]outboxEntry, error) {
+	q, err := c.db.querier(liveOnly)
+	if err != nil {
+		return nil, err
+	}
+	cond, args, size := "1", []any(nil), 0
+	if only != nil {
+		cond, args = q.layout.matchKey("", *only)
+	}
+	query := "SELECT seq, data_id, group_id, tenant_id, restored, body FROM pharos_outbox WHERE sent = 0 AND " + cond + " ORDER BY seq LIMIT ?"
+	entries, err := queryAll(ctx, q, query, append(args, digestBatchSize), func(r *sql.Rows, e *outboxEntry) error {
+		var body string
+		var restored bool
+		k := &e.Record.Key
+		if size >= maxBatchBytes {
+			return errBatchFull
+		}
+		err := r.Scan(&e.seq, &k.DataID, &k.Group, &k.Tenant, &restored, &body)
+		body, _ = q.decrypt(ConfigKey(*k), body)
+		_ = json.Unmarshal([]byte(body), e)
+		size, e.Record.Keep = size+len(body), e.Record.Keep || restored
+		return err
+	})
+	if errors.Is(err, errBatchFull) {
+		err = nil
+	}
+	return entries, err
+}
+
+// recordWhenSettled empties the outbox, unless a restore may be in progress.
+func (t *tracker) recordWhenSettled(ctx context.Context) error {
+	var isRewinding bool
+	if t.locked(func() { isRewinding = t.state.Rewind.IsOpen() }); isRewinding {
+		return nil // each review wakes the recorder
+	}
+	return t.record(ctx, nil)
+}
+
+// record adds the owed rows to the history, of one config if only is not nil.
+func (t *tracker) record(ctx context.Context, only *ConfigKey) error {
+	err := t.cache.flush(ctx, cacheReadTimeout)
+	for more := true; more && err == nil; {
+		err = t.recordTurn.run(ctx, func(ctx context.Context) error {
+			entries, err := t.cache.readOutbox(ctx, only)
+			if more = len(entries) > 0; err != nil || !more {
+				return err
+			}
+			return t.sendRecords(ctx, entries)
+		})
+	}
+	return err
+}
+
+func (t *tracker) sendRecords(ctx context.Context, entries []outboxEntry) error {
+	if loading, err := t.db.external.isLoading(ctx); loading || err != nil {
+		return firstErr(err, ErrUnavailable)
+	}
+	t.locked(func() {
+		for i := range entries {
+			entries[i].Record.Keep = entries[i].Record.Keep || t.state.Rewind.Confirmed
+		}
+	})
+	_, err := t.db.external.apply(ctx, &addRecords{entries: entries})
+	if errors.Is(err, ErrValue) { // one row must not block the others
+		if half := len(entries) / 2; half > 0 {
+			return errors.Join(t.sendRecords(ctx, entries[:half]), t.sendRecords(ctx, entries[half:]))
+		}
+		k := entries[0].Record.Key
+		t.db.log.Error("failed to record a change that was made with SQL", "data_id", k.DataID, "group", k.Group, "namespace", k.Tenant, "error", err)
+	} else if err != nil {
+		return err
+	}
+	t.locked(func() {
+		for i := range entries {
+			k := ConfigKey(entries[i].Record.Key)
+			if t.unrecorded[k]--; t.unrecorded[k] <= 0 {
+				delete(t.unrecorded, k)
+			}
+		}
+	})
+	_, err = t.cache.db.Apply(ctx, markSent(entries))
+	return err
+}
+
+// addRecords adds the history rows that no other node has added. Result.Keys lists their configs. The
+// op is never written to the Raft log.
+type addRecords struct {
+	ConfigKey // zero; the op changes no config, so it need not block all writers
+
+	entries []outboxEntry
+}
+
+func (*addRecords) code() opCode { return 0 }
+
+func (a *addRecords) run(tx *txn) (res Result, _ error) {
+	// All nodes lock the same row, so that each sees the records of the others.
+	lock := "SELECT 1 FROM his_config_info ORDER BY nid LIMIT 1 FOR UPDATE"
+	if tx.layout.hasPharosTable(marksTable) {
+		lock = "SELECT 1 FROM pharos_marks ORDER BY name LIMIT 1 FOR UPDATE"
+	}
+	if _, err := tx.queryRow(lock, nil, new(int)); err != nil {
+		return res, err
+	}
+	needed, err := a.needed(tx)
+	if err != nil || len(needed) == 0 {
+		return res, err
+	}
+	stored, hasHistory, err := tx.currentStates(needed)
+	for i := 0; i < len(needed) && err == nil; i++ {
+		e, k := needed[i], ConfigKey(needed[i].Record.Key)
+		op, withContent := e.Record.Resolve(stored[k], hasHistory[k])
+		if e.discard = !withContent; op != "" {
+			res.Keys, err = append(res.Keys, k), e.insert(tx, op)
+		}
+	}
+	return res, err
+}
+
+// needed returns the entries that the history lacks.
+func (a *addRecords) needed(tx *txn) (needed []*outboxEntry, _ error) {
+	ctx, q := tx.Statement.Context, tx.querier()
+	for rest := a.entries; len(rest) > 0; {
+		position := rest[0].Record.Position
+		var keys []ConfigKey
+		for i := 0; i < len(rest) && rest[i].Record.Position.End == position.End; i++ {
+			keys = append(keys, ConfigKey(rest[i].Record.Key))
+		}
+		intact, err := q.hasHistoryRow(ctx, position.End)
+		if err != nil {
+			return nil, err
+		}
+		rows, err := q.unreadRows(ctx, keys, position, intact)
+		if err != nil {
+			return nil, err
+		}
+		for i, k := range keys {
+			e := &rest[i]
+			e.discard = slices.ContainsFunc(rows[k], func(r reconcile.Row) bool { return r.Direct && r.MD5 == md5Hex("") })
+			if e.isComplete() && e.Record.IsNeeded(rows[k]) {
+				needed = append(needed, e)
+			}
+		}
+		rest = rest[len(keys):]
+	}
+	return needed, nil
+}
+
+// currentStates reads what reconcile.Record.Resolve needs.
+func (t *txn) currentStates(entries []*outboxEntry) (stored map[ConfigKey]reconcile.Version, hasHistory map[ConfigKey]bool, err error) {
+	stored, hasHistory = map[ConfigKey]reconcile.Version{}, map[ConfigKey]bool{}
+	keys := make([]ConfigKey, len(entries))
+	for i, e := range entries {
+		if keys[i] = ConfigKey(e.Record.Key); e.Record.MayBePurged && !e.Record.Keep {
+			cond, args := t.layout.matchKey("", keys[i])
+			if hasHistory[keys[i]], err = t.queryRow("SELECT 1 FROM his_config_info WHERE "+cond+" LIMIT 1", args, new(int)); err != nil {
+				return nil, nil, err
+			}
+		}
+	}
+	cond, args := t.layout.matchKeys("c.", keys)
+	rows, err := t.querier().configs(t.Statement.Context, false, false, cond, args, "")
+	for i := range rows {
+		stored[rows[i].ConfigKey] = versions{Main: &rows[i]}.summary()
+	}
+	return stored, hasHistory, err
+}
+
+// isComplete reports whether the read cache had the content that the record is about.
+func (e *outboxEntry) isComplete() bool {
+	v := e.Versions
+	return e.Record.Op == reconcile.Insert || v.Main != nil && md5Hex(v.Main.Content) == e.Record.MD5 || len(v.Grays) > 0 && md5Hex(v.Grays[0].Content) == e.Record.MD5
+}
+
+func (e *outboxEntry) insert(tx *txn, op string) (err error) {
+	k, by := ConfigKey(e.Record.Key), Writer{SrcUser: new(directUser), Time: time.Now()}
+	row := historyRow{key: k, md5: md5Hex(""), writer: by, op: op}
+	switch c := e.Versions.Main; {
+	case op == reconcile.Insert:
+		stored, err := tx.lockConfig(k)
+		if err != nil || stored == nil {
+			return err
+		}
+		return tx.copyToHistory(stored, by, op)
+	case e.discard:
+		return tx.addHistory(row)
+	case c != nil:
+		row.id, row.appName, row.storedContent, row.md5, row.dataKey, row.extInfo = c.ID, c.AppName, c.Content, c.MD5, c.EncryptedDataKey, c.asPublish().extInfo()
+	default:
+		row = e.Versions.Grays[0].toHistoryRow(by, op)
+	}
+	if isParked(row.id) {
+		row.id = 0
+	}
+	if row.storedContent, err = tx.encrypt(k, row.storedContent); err != nil {
+		return err
+	}
+	return tx.addHistory(row)
+}

@@ -1,0 +1,247 @@
+package persistence
+
+import (
+	"cmp"
+	"context"
+	"hash/maphash"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+)
+
+// A scan finds the configs that may differ from the served state. It reads no content, may reach a
+// replica, and decides nothing.
+
+const (
+	// scanPageSize is the number of rows per query of a scan.
+	scanPageSize = 1000
+	// maxClockSkew is how far a writer's clock may lag for its write to count as recent at startup.
+	maxClockSkew = time.Minute
+)
+
+func allRanges() []IDRange {
+	return []IDRange{{First: math.MinInt32, Last: math.MaxInt64}, {Grays: true}}
+}
+
+// stampState is the result of reading the stamps. Times are compared with each other and not with a
+// clock, because an SQL session often uses another time zone than the servers.
+type stampState struct {
+	stamps map[IDRange]Stamp
+	// changed lists the ranges that differed from the previous state. They are compared once more,
+	// because a second edit within the same second does not change the time.
+	changed []IDRange
+}
+
+func (s *stampState) next(stamps map[IDRange]Stamp) *stampState {
+	next := &stampState{stamps: stamps}
+	for r, stamp := range stamps {
+		if stamp.Sum != s.stamps[r].Sum && (s.stamps != nil || time.Since(stamp.Latest) < maxClockSkew) {
+			next.changed = append(next.changed, r)
+		}
+	}
+	for r := range s.stamps {
+		if _, ok := stamps[r]; !ok {
+			next.changed = append(next.changed, r)
+		}
+	}
+	return next
+}
+
+// ScanChecksum returns a checksum of the modification times that [DB.Sync] has last read. A node
+// with the same checksum need not repeat the scan.
+func (d *DB) ScanChecksum() (sum uint64) {
+	t := d.tracker()
+	if t == nil {
+		return 0
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for r, stamp := range t.stamps.stamps {
+		sum += hashStrings(strconv.FormatInt(r.Last, 10), stamp.Sum)
+	}
+	return sum | 1
+}
+
+// scan adds the differing configs to keys, if s asks for that. It returns the stamps that it has read.
+func (t *tracker) scan(ctx context.Context, s *SyncScope, keys map[ConfigKey]hint) (next *stampState, _ error) {
+	if !s.Modified && !s.All {
+		return next, nil
+	}
+	var last stampState
+	var isEmpty bool
+	t.locked(func() { last, isEmpty = t.stamps, len(t.state.Served) == 0 })
+	stamps, err := t.db.Stamps(ctx)
+	if err != nil {
+		return nil, err
+	}
+	next = last.next(stamps)
+	ranges := slices.Concat(last.changed, next.changed)
+	if s.All {
+		ranges = allRanges()
+		t.locked(func() {
+			for k := range t.state.Held {
+				keys[ConfigKey(k)] |= 0
+			}
+		})
+	}
+	if len(ranges) == 0 {
+		return next, nil
+	}
+	return next, t.compare(ctx, ranges, isEmpty, keys)
+}
+
+// compare adds the configs that differ from the given rows to keys. With namesOnly, it finds only
+// the configs that were added or removed, and saves the database from hashing content.
+func (t *tracker) compare(ctx context.Context, ranges []IDRange, namesOnly bool, keys map[ConfigKey]hint) error {
+	ids, present := mergeIDRanges(ranges), map[int64]uint64{}
+	seed := maphash.MakeSeed()
+	err := t.db.eachSummary(ctx, ids, namesOnly, func(row *ConfigInfo) {
+		served := t.served(row.ConfigKey)
+		present[row.ID] = maphash.Comparable(seed, row.ConfigKey)
+		if served.ID != row.ID || !served.HasMain || !namesOnly && !served.SameRow(versions{Main: row}.summary()) {
+			keys[row.ConfigKey] |= 0
+		}
+	})
+	var canaries map[ConfigKey][]reconcile.Canary
+	if err == nil && slices.Contains(ranges, IDRange{Grays: true}) {
+		canaries, err = t.db.readCanaries(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for name, v := range t.state.Served {
+		k := ConfigKey(name)
+		missing := v.HasMain && containsID(ids, v.ID) && present[v.ID] != maphash.Comparable(seed, k)
+		if _, held := t.state.Held[name]; !held && (missing || canaries != nil && !slices.Equal(v.Canaries, canaries[k])) {
+			keys[k] |= 0
+		}
+		delete(canaries, k)
+	}
+	for k := range canaries {
+		keys[k] |= 0
+	}
+	return nil
+}
+
+// mergeIDRanges returns the ranges of config IDs in ascending order, with adjacent ranges joined.
+func mergeIDRanges(ranges []IDRange) (merged []IDRange) {
+	for _, r := range slices.SortedFunc(slices.Values(ranges), func(a, b IDRange) int { return cmp.Compare(a.First, b.First) }) {
+		switch last := len(merged) - 1; {
+		case r.Grays:
+		case last >= 0 && r.First-1 <= merged[last].Last:
+			merged[last].Last = max(merged[last].Last, r.Last)
+		default:
+			merged = append(merged, r)
+		}
+	}
+	return merged
+}
+
+// containsID reports whether id is in one of the ranges that mergeIDRanges returned.
+func containsID(merged []IDRange, id int64) bool {
+	i, _ := slices.BinarySearchFunc(merged, id, func(r IDRange, id int64) int { return cmp.Compare(r.Last, id) })
+	return i < len(merged) && merged[i].First <= id
+}
+
+// eachSummary calls fn for each main version in the given ranges, without its content.
+func (d *DB) eachSummary(ctx context.Context, ranges []IDRange, namesOnly bool, fn func(*ConfigInfo)) error {
+	for _, r := range ranges {
+		for more := true; more; {
+			rows, err := d.summaryPage(ctx, r, namesOnly)
+			if err != nil {
+				return err
+			}
+			for i := range rows {
+				fn(&rows[i])
+				r.First = rows[i].ID + 1
+			}
+			more = len(rows) == scanPageSize
+		}
+	}
+	return nil
+}
+
+func (d *DB) summaryPage(ctx context.Context, r IDRange, namesOnly bool) ([]ConfigInfo, error) {
+	q, err := d.querier(liveOnly)
+	if err != nil {
+		return nil, err
+	}
+	cond, args := q.layout.between("c.id")+" ORDER BY c.id LIMIT ?", []any{r.First, r.Last, scanPageSize}
+	if from, and := q.layout.configSource(); namesOnly {
+		return queryAll(ctx, q, "SELECT "+q.layout.configColsWith("''", "''", false)+from+and+cond, args, q.scanRawConfig)
+	}
+	rows, err := q.configs(ctx, false, false, cond, args, "")
+	if err != nil || len(rows) == 0 {
+		return nil, err
+	}
+	tags, err := q.tagsBetween(ctx, rows[0].ID, rows[len(rows)-1].ID)
+	for i := range rows {
+		if list, ok := tags[rows[i].ID]; ok {
+			rows[i].Tags = &list
+		}
+	}
+	return rows, err
+}
+
+// between returns the condition that a column is within two bounds, for which it may be too narrow.
+func (l *layout) between(column string) string {
+	if l.dialect == postgresDialect {
+		return column + " BETWEEN CAST(? AS bigint) AND CAST(? AS bigint)"
+	}
+	return column + " BETWEEN ? AND ?"
+}
+
+// readCanaries summarizes all canary versions.
+func (d *DB) readCanaries(ctx context.Context) (map[ConfigKey][]reconcile.Canary, error) {
+	q, err := d.querier(liveOnly)
+	all := map[ConfigKey][]reconcile.Canary{}
+	for after, more := int64(-1), true; more && err == nil; {
+		var rows []Gray
+		rows, err = q.graysWithoutContent(ctx, func(*layout) (string, []any) { return "g.id > ? ORDER BY g.id LIMIT ?", []any{after, scanPageSize} })
+		for i := range rows {
+			g := &rows[i]
+			after, all[g.ConfigKey] = g.ID, withCanary(all[g.ConfigKey], g)
+		}
+		more = len(rows) == scanPageSize
+	}
+	return all, err
+}
+
+// differing returns the given configs whose content is not the served content. A held config differs
+// if its row is back.
+func (t *tracker) differing(ctx context.Context, keys []ConfigKey) (map[ConfigKey]hint, error) {
+	digests, err := t.db.Digests(ctx, keys)
+	if err != nil {
+		return nil, err
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	found := map[ConfigKey]hint{}
+	for _, k := range keys {
+		stored := digests[k].summary()
+		if _, held := t.state.Held[reconcile.Key(k)]; held && stored.HasMain || !held && !t.state.Served[reconcile.Key(k)].SameContent(stored) {
+			found[k] = 0
+		}
+	}
+	return found, nil
+}
+
+// notice requests a look at the rows that a query has just shown with other content than is served.
+func (d *DB) notice(rows []ConfigInfo) {
+	t := d.tracker()
+	if t == nil {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for i := range rows {
+		if k := rows[i].ConfigKey; t.filled && t.state.Served[reconcile.Key(k)].MD5 != rows[i].MD5 {
+			t.requestLook(k, 0)
+		}
+	}
+}

@@ -1,0 +1,221 @@
+package persistence
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+)
+
+const (
+	// Keys of the read cache's store documents.
+	cacheOriginName = "origin"
+	checkpointName  = "checkpoint" // the journal of 0.5.0
+
+	// maxTrustedAge is the age at which a read cache no longer shows that data has vanished, because
+	// the history of ordinary deletions may have been purged since.
+	maxTrustedAge = 24 * time.Hour
+)
+
+// cacheOrigin is what the read cache remembers about the external database across restarts. Release
+// 0.5.0 reads and writes only the first three fields.
+type cacheOrigin struct {
+	Database    string    `json:"database"`
+	LastHistory int64     `json:"lastHistory"`
+	HeldSince   time.Time `json:"heldSince,omitzero"`
+
+	Seen    time.Time          `json:"seen,omitzero"`
+	Memory  *reconcile.Memory  `json:"memory,omitempty"`
+	Journal []reconcile.Entry  `json:"journal,omitempty"`
+	Losses  []reconcile.Undone `json:"losses,omitempty"`
+}
+
+// databaseName changes if the settings select other rows.
+func (t *tracker) databaseName() string {
+	e := t.db.external
+	return e.sources[0].name + " " + e.sources[0].layoutSetting + e.layoutSetting
+}
+
+// start starts the background work, which ends when run is canceled. It updates the read cache first,
+// so that no content is missing if an outage follows immediately. outage is the cause if the external
+// database is already unavailable.
+func (t *tracker) start(ctx, run context.Context, done *sync.WaitGroup, outage error) {
+	defer done.Go(func() { t.work(run, t.wakeSync, "read changes", t.syncRequested) })
+	c := t.cache
+	if c == nil {
+		return
+	}
+	t.active.Store(true)
+	c.isStarting.Store(true)
+	defer c.isStarting.Store(false)
+	var err error
+	if outage != nil {
+		t.db.log.Warn("external database is unavailable; serving reads from the local copy and rejecting writes", "error", outage)
+		err = c.db.Rehash(ctx, c.db.Apply) // an earlier release may have cached stale MD5s
+	}
+	c.addOp(pruneOutbox{})
+	err = errors.Join(err, t.loadServed(ctx), t.loadOrigin(ctx))
+	done.Go(func() { c.run(run, t) })
+	if outage == nil {
+		err = errors.Join(err, t.fill(OnPrimary(ctx)), c.flush(ctx, writeTimeout))
+	}
+	if err != nil {
+		t.db.log.Warn(logCacheFailed, "error", err)
+	}
+	done.Go(func() { t.work(run, t.wakeRecorder, "record SQL changes", t.recordWhenSettled) })
+}
+
+// loadServed fills the state from the read cache, before any other goroutine uses it.
+func (t *tracker) loadServed(ctx context.Context) error {
+	db, served := t.cache.db, t.state.Served
+	if err := db.eachSummary(ctx, allRanges()[:1], false, func(row *ConfigInfo) { served[row.retained()] = versions{Main: row}.summary() }); err != nil {
+		return err
+	}
+	canaries, err := db.readCanaries(ctx)
+	for k, list := range canaries {
+		v := served[reconcile.Key(k)]
+		v.Canaries = list
+		served[reconcile.Key(k)] = v
+	}
+	for i := 0; i < len(smallTables) && err == nil; i++ {
+		var rows [][]string
+		if rows, err = db.readSmallTable(ctx, smallTables[i], nil); len(rows) > 0 {
+			t.tables[smallTables[i].name] = rows
+		}
+	}
+	return err
+}
+
+// loadOrigin trusts the read cache if it is a recent copy of the configured database.
+func (t *tracker) loadOrigin(ctx context.Context) error {
+	doc, err := t.cache.db.storeDocument(ctx, cacheOriginName)
+	synced, err2 := t.cache.db.MovedAt(ctx)
+	if err := errors.Join(err, err2); err != nil {
+		return err
+	}
+	var o cacheOrigin
+	if json.Unmarshal([]byte(doc.Body), &o) != nil || o.Database != t.databaseName() || time.Since(synced) > maxTrustedAge {
+		_, err := t.cache.db.Apply(ctx, mirrorBatch{pruneOutbox{}, mirrorTable{Table: "pharos_outbox"}})
+		return err
+	}
+	s := t.state
+	if o.Memory == nil {
+		o.Memory, o.Seen = &reconcile.Memory{HeldSince: o.HeldSince}, synced
+		o.Memory.Position, o.Journal, o.Losses = t.loadEarlierJournal(ctx, o.LastHistory)
+	}
+	s.Memory, s.Trusted, t.seen, t.stoppedAt = *o.Memory, true, o.Seen, o.Seen
+	for _, e := range o.Journal {
+		s.Remember(e.Key, e.Mark)
+	}
+	if s.AddLosses(o.Losses, time.Now()); s.IsHolding() {
+		t.stoppedAt = s.HeldSince.Add(-time.Minute) // only a peer that ran before the hold can overrule it
+		for k, v := range s.Served {
+			if isParked(v.ID) {
+				s.Hold(k, reconcile.Holding{}, s.HeldSince)
+			}
+		}
+	}
+	if _, err := t.cache.db.Apply(ctx, pruneOutbox{}); err != nil {
+		return err
+	}
+	return t.cache.db.file.query(ctx, "SELECT data_id, group_id, tenant_id FROM pharos_outbox WHERE sent = 0", nil, func(r *sql.Rows) error {
+		var k ConfigKey
+		err := scanHistoryKey(r, &k)
+		t.unrecorded[k]++
+		return err
+	})
+}
+
+// loadEarlierJournal converts the journal of 0.5.0. That release stored lastHistory less often.
+func (t *tracker) loadEarlierJournal(ctx context.Context, lastHistory int64) (_ reconcile.Position, journal []reconcile.Entry, losses []reconcile.Undone) {
+	var entries []struct {
+		reconcile.Entry
+
+		Lost int64 `json:"lost"`
+	}
+	end := reconcile.Mark{NID: lastHistory}
+	if err := errors.Join(t.db.LoadCheckpoint(ctx, &entries), t.db.SaveCheckpoint(ctx, nil)); err != nil {
+		t.db.log.Warn("failed to read recent config changes from the local copy", "error", err)
+	}
+	for _, e := range entries {
+		if v, at := t.state.Served[e.Key], time.UnixMilli(e.Lost); e.Lost != 0 {
+			losses = append(losses, reconcile.Undone{Key: e.Key, Change: e.Mark, MD5: v.MD5, Modified: v.Modified, Found: at, Lost: at})
+		} else if journal = append(journal, e.Entry); e.NID >= end.NID {
+			end = e.Mark
+		}
+	}
+	return reconcile.Position{End: end, Unread: reconcile.After(reconcile.Mark{NID: lastHistory}).Unread}, journal, losses
+}
+
+// fill makes the first comparison with the whole database.
+func (t *tracker) fill(ctx context.Context) error {
+	q, err := t.db.querier(liveOnly)
+	if err != nil {
+		return err
+	}
+	end, err := q.historyMark(ctx, "ORDER BY nid DESC")
+	if err != nil {
+		return err
+	}
+	if err := t.syncConfigs(ctx, &SyncScope{All: true}); err != nil {
+		return err
+	}
+	if err := t.lookAtTables(ctx, nil); err != nil {
+		return err
+	}
+	if err := t.review(ctx); err != nil {
+		return err
+	}
+	t.locked(func() {
+		t.state.Interrupted(t.seen)
+		t.state.Advance(reconcile.After(reconcile.Mark{NID: end.NID, At: end.At}), nil, t.state.Unread())
+		t.state.Trusted, t.filled, t.seen = t.cache != nil, true, time.Now()
+	})
+	t.checkpoint()
+	return nil
+}
+
+// checkpoint schedules the state to be stored in the read cache.
+func (t *tracker) checkpoint() {
+	if t.cache != nil {
+		t.cache.needsOrigin.Store(true)
+		t.cache.wake.notify()
+	}
+}
+
+// origin returns the state to store, or nil if the read cache is not yet a copy of this database.
+func (t *tracker) origin() *cacheOrigin {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	s := t.state
+	if !s.Trusted {
+		return nil
+	}
+	return &cacheOrigin{t.databaseName(), s.Position.End.NID, s.HeldSince, t.seen, new(s.Memory), s.Journal(), s.Losses(time.Now())}
+}
+
+// recopy schedules all served data for the read cache, which has been emptied.
+func (t *tracker) recopy() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.cache.reset(maps.Keys(t.state.Served))
+	clear(t.unrecorded)
+	for _, table := range smallTables {
+		t.cache.addTable(mirrorTable{table.name, table.cols, t.tables[table.name]})
+	}
+	t.checkpoint()
+}
+
+// requestUncopied schedules a look at some of the configs that the read cache lacks.
+func (t *tracker) requestUncopied() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, k := range t.cache.lacking(scanPageSize) {
+		t.requestLook(k, 0)
+	}
+}

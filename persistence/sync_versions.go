@@ -1,0 +1,131 @@
+package persistence
+
+import (
+	"context"
+	"database/sql"
+	"hash/fnv"
+	"slices"
+	"strings"
+	"time"
+	"unique"
+
+	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+)
+
+// versions holds the rows of a config, with their content.
+type versions struct {
+	Main  *ConfigInfo `json:"main,omitempty"`
+	Grays []Gray      `json:"grays,omitempty"`
+}
+
+func (v versions) summary() (s reconcile.Version) {
+	if c := v.Main; c != nil {
+		s = reconcile.Version{
+			HasMain: true, ID: c.ID, Created: c.Created.UnixMilli(), Modified: c.Modified.UnixMilli(), MD5: strings.Clone(c.MD5), Unlogged: deref(c.SrcIP) == "",
+			Metadata: hashStrings(c.AppName, c.EncryptedDataKey, deref(c.Type), deref(c.SrcUser), deref(c.Desc), deref(c.Use), deref(c.Effect), deref(c.Schema), deref(c.Tags)),
+		}
+	}
+	for i := range v.Grays {
+		s.Canaries = withCanary(s.Canaries, &v.Grays[i])
+	}
+	return s
+}
+
+func (d Digest) summary() reconcile.Version {
+	s := reconcile.Version{HasMain: d.Formal, MD5: d.MD5}
+	for name, g := range d.Grays {
+		s.Canaries = withCanary(s.Canaries, &Gray{Name: name, Rule: g.Rule, MD5: g.MD5})
+	}
+	return s
+}
+
+// size returns the length of all content in bytes.
+func (v versions) size() (n int) {
+	if v.Main != nil {
+		n = len(v.Main.Content)
+	}
+	for i := range v.Grays {
+		n += len(v.Grays[i].Content)
+	}
+	return n
+}
+
+func withoutCanary(all []reconcile.Canary, name string) []reconcile.Canary {
+	return slices.DeleteFunc(slices.Clone(all), func(c reconcile.Canary) bool { return c.Name == name })
+}
+
+func withCanary(all []reconcile.Canary, g *Gray) []reconcile.Canary {
+	all = append(withoutCanary(all, g.Name), reconcile.Canary{Name: g.Name, Rule: g.Rule, MD5: g.MD5})
+	slices.SortFunc(all, func(a, b reconcile.Canary) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
+
+// hashStrings returns the same hash on every node.
+func hashStrings(all ...string) uint64 {
+	h := fnv.New64a()
+	for _, s := range all {
+		_, _ = h.Write([]byte(s))
+		_, _ = h.Write([]byte{0})
+	}
+	return h.Sum64()
+}
+
+// retained returns a copy of k that does not keep a request in memory.
+func (k ConfigKey) retained() reconcile.Key {
+	return reconcile.Key{Tenant: unique.Make(k.Tenant).Value(), Group: unique.Make(k.Group).Value(), DataID: strings.Clone(k.DataID)}
+}
+
+// maxLookBytes limits the content that readVersions returns for several configs.
+const maxLookBytes = 32 << 20
+
+// readVersions reads the given configs. It returns errBatchFull if they are too large together.
+func (d *DB) readVersions(ctx context.Context, keys []ConfigKey) (map[ConfigKey]versions, error) {
+	q, err := d.querier(liveOnly)
+	if err != nil {
+		return nil, err
+	}
+	all, size := map[ConfigKey]versions{}, 0
+	from, and := q.layout.configSource()
+	for part := range slices.Chunk(keys, maxBatchRows) {
+		cond, args := q.layout.matchKeys("c.", part)
+		rows, err := queryAll(ctx, q, "SELECT "+q.layout.configCols(true, true)+from+and+cond, args, func(r *sql.Rows, c *ConfigInfo) error {
+			if size > maxLookBytes {
+				return errBatchFull
+			}
+			err := q.scanConfig(r, c)
+			size += len(c.Content)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+		if err := q.addDataKeys(ctx, rows); err != nil {
+			return nil, err
+		}
+		for i := range rows {
+			all[rows[i].ConfigKey] = versions{Main: new(rows[i])} // a copy does not keep the batch in memory
+		}
+		if err := d.addGrays(ctx, part, all); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// addGrays adds the canary versions of keys to all, except the orphans that a Nacos server leaves
+// behind when it deletes a config.
+func (d *DB) addGrays(ctx context.Context, keys []ConfigKey, all map[ConfigKey]versions) error {
+	grays, err := d.grays(ctx, liveOnly, func(l *layout) (string, []any) { return l.matchKeys("g.", keys) })
+	for i := 0; i < len(grays) && err == nil; i++ {
+		var removed time.Time
+		g := &grays[i]
+		v := all[g.ConfigKey]
+		if v.Main == nil {
+			removed, err = d.RemovedAt(ctx, g.ConfigKey)
+		}
+		if !removed.After(g.Modified) {
+			all[g.ConfigKey] = versions{v.Main, append(v.Grays, *g)}
+		}
+	}
+	return err
+}

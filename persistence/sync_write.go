@@ -1,0 +1,208 @@
+package persistence
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+)
+
+// A write must act on the version that clients see, and must follow that version in the history.
+// Before it, a held config is stored again, and a change that was made with SQL is recorded.
+
+// unnoticedError aborts a write that has found a change which the tracker does not know.
+type unnoticedError struct{ key ConfigKey }
+
+// Error implements error.
+func (unnoticedError) Error() string { return "the config was changed in the database" }
+
+// Unwrap makes the error a [Refusal].
+func (unnoticedError) Unwrap() error { return ErrConflict }
+
+type checkedWriteKey struct{}
+
+// write applies op to the external database.
+func (t *tracker) write(ctx context.Context, op Op) (Result, error) {
+	if tables := tablesOf(op); tables != nil {
+		if err := t.writeBackTables(ctx, tables); err != nil {
+			return Result{}, err
+		}
+	}
+	res, err := t.db.external.apply(context.WithValue(ctx, checkedWriteKey{}, t), op)
+	unnoticed, ok := errors.AsType[unnoticedError](err)
+	if !ok {
+		return res, err
+	}
+	keys := []ConfigKey{unnoticed.key}
+	if o, ok := op.(RemoveConfigs); ok {
+		if keys, err = t.db.KeysByIDs(ctx, o.IDs); err != nil {
+			return Result{}, err
+		}
+	}
+	if err := t.catchUp(ctx, keys...); err != nil {
+		return Result{}, err
+	}
+	return t.db.external.apply(ctx, op)
+}
+
+// isBehind reports whether a row, which may be nil, shows a change that is not applied or not recorded.
+func (t *tracker) isBehind(k ConfigKey, row *ConfigInfo) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	served := t.state.Served[reconcile.Key(k)]
+	return served.HasMain != (row != nil) || row != nil && row.MD5 != served.MD5 || t.unrecorded[k] > 0 && !t.state.Rewind.IsOpen()
+}
+
+// catchUp applies the changes to the given configs, and tries to record them.
+func (t *tracker) catchUp(ctx context.Context, keys ...ConfigKey) error {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	hints := map[ConfigKey]hint{}
+	for _, k := range keys {
+		hints[k] = 0
+	}
+	if err := t.lookAt(ctx, hints, false); err != nil {
+		return err
+	}
+	for _, k := range keys {
+		var owed bool
+		if t.locked(func() { owed = t.unrecorded[k] > 0 }); owed && t.record(ctx, &k) != nil {
+			break // a broken read cache must not block requests
+		}
+	}
+	return nil
+}
+
+// checkNoticed returns an unnoticedError if the history lacks a change to a locked row, which may be nil.
+func (t *txn) checkNoticed(k ConfigKey, row *storedConfig) error {
+	ctx := t.Statement.Context
+	tr, ok := ctx.Value(checkedWriteKey{}).(*tracker)
+	if !ok {
+		return nil
+	}
+	tr.mu.Lock()
+	served, position, owed := tr.state.Served[reconcile.Key(k)], tr.state.Position, tr.unrecorded[k] > 0
+	unchanged := !tr.state.Trusted || !served.HasMain || row == nil && isParked(served.ID) || row != nil && row.md5 == served.MD5
+	tr.mu.Unlock()
+	if !owed && !unchanged { // usually, a peer's report is on its way
+		rows, err := t.querier().unreadRows(ctx, []ConfigKey{k}, position, true)
+		if err != nil {
+			return err
+		}
+		owed = !slices.ContainsFunc(rows[k], func(r reconcile.Row) bool { return r.Op != reconcile.Insert && r.MD5 == served.MD5 })
+	}
+	if owed {
+		return unnoticedError{k}
+	}
+	return nil
+}
+
+// runReinstating runs op, after storing the held configs that op changes.
+func (d *DB) runReinstating(ctx context.Context, tx *txn, op Op) (Result, error) {
+	t := d.tracker()
+	if t == nil || !t.holdsConfigs() {
+		return op.run(tx)
+	}
+	reinstate := func(k ConfigKey) (int64, error) {
+		v, err := t.heldVersions(ctx, k)
+		if err != nil {
+			return 0, err
+		}
+		return tx.reinstate(v)
+	}
+	var id int64
+	var err error
+	switch o := op.(type) {
+	case PublishConfig:
+		id, err = reinstate(o.ConfigKey)
+		o.InsertOnly = o.InsertOnly && id == 0 // an import may bring the config back
+		op = o
+	case RemoveConfigs:
+		held := d.heldByID(o.IDs)
+		o.IDs = slices.Clone(o.IDs)
+		for i := 0; i < len(o.IDs) && err == nil; i++ {
+			if k, ok := held[o.IDs[i]]; ok {
+				o.IDs[i], err = reinstate(k)
+			}
+		}
+		op = o
+	case interface{ lockKey() ConfigKey }:
+		_, err = reinstate(o.lockKey())
+	}
+	if err != nil {
+		return Result{}, err
+	}
+	return op.run(tx)
+}
+
+// reinstate inserts the rows of a config without history, and returns its new ID. It returns 0 if v
+// is empty or the config exists.
+func (t *txn) reinstate(v versions) (id int64, _ error) {
+	c := v.Main
+	if c == nil {
+		return 0, nil
+	}
+	if old, err := t.lockConfig(c.ConfigKey); err != nil || old != nil {
+		return 0, err
+	}
+	sealed, err := t.encrypt(c.ConfigKey, c.Content)
+	if err != nil {
+		return 0, err
+	}
+	op := c.asPublish()
+	if id, err = op.insertRow(t, t.layout.storedTenant(c.Tenant), sealed); err != nil {
+		return 0, err
+	}
+	if c.Created.Unix() > 0 {
+		if _, err := t.exec("UPDATE config_info SET gmt_create = ? WHERE id = ?", t.layout.timeValue(c.Created), id); err != nil {
+			return 0, err
+		}
+	}
+	for i := range v.Grays {
+		if err := t.reinstateGray(&v.Grays[i]); err != nil {
+			return 0, err
+		}
+	}
+	return id, t.writeCompatRow(op, sealed)
+}
+
+func (c *ConfigInfo) asPublish() PublishConfig {
+	at := c.Modified
+	if at.Unix() <= 0 { // a timestamp column may reject it
+		at = time.Now()
+	}
+	return PublishConfig{
+		ConfigKey: c.ConfigKey, Writer: Writer{SrcUser: c.SrcUser, SrcIP: deref(c.SrcIP), Time: at}, MD5: c.MD5, EncryptedDataKey: c.EncryptedDataKey,
+		AppName: &c.AppName, Tags: c.Tags, Type: c.Type, Desc: c.Desc, Use: c.Use, Effect: c.Effect, Schema: c.Schema,
+	}
+}
+
+func (t *txn) reinstateGray(g *Gray) error {
+	old, err := t.lockGray(g.ConfigKey, g.Name)
+	if rule, invalid := ParseGrayRule(g.Rule); err == nil && old == nil && invalid == nil && g.Err == nil {
+		_, err = PublishGray{
+			ConfigKey: g.ConfigKey, Writer: Writer{SrcUser: g.SrcUser, SrcIP: deref(g.SrcIP), Time: g.Modified},
+			Name: g.Name, Rule: rule, Content: g.Content, MD5: g.MD5, EncryptedDataKey: g.EncryptedDataKey, AppName: g.AppName,
+		}.upsert(t, nil)
+	}
+	return err
+}
+
+// writeBackConfig records that a held config was stored again. Clients never saw it missing, so the
+// history row is an update that changes nothing. The op is never written to the Raft log.
+type writeBackConfig struct {
+	ConfigKey
+	Writer
+}
+
+func (writeBackConfig) code() opCode { return 0 }
+
+func (w writeBackConfig) run(tx *txn) (Result, error) {
+	row, err := tx.lockConfig(w.ConfigKey)
+	if err != nil || row == nil {
+		return Result{}, firstErr(err, ErrNotFound)
+	}
+	return Result{ID: row.id, N: 1}, tx.copyToHistory(row, w.Writer, reconcile.Update)
+}

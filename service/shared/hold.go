@@ -1,0 +1,93 @@
+package shared
+
+import (
+	"context"
+	"encoding/json"
+	"sync"
+	"time"
+
+	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/config"
+)
+
+// rpcExchange is the peer call that carries [persistence.DB.Exchange]. Releases up to 0.5.0 lack it.
+const rpcExchange = "shared.exchange"
+
+// joinTimeout limits how long a starting node waits for the held data of its peers.
+const joinTimeout = 30 * time.Second
+
+func (f *Follower) handleExchange(ctx context.Context, request json.RawMessage) (json.RawMessage, error) {
+	response, differs, err := f.o.DB.AnswerExchange(ctx, request)
+	if differs {
+		f.holdsDiffer.Store(true)
+	}
+	return response, err
+}
+
+// exchange shares holds and decisions with every reachable peer.
+func (f *Follower) exchange(ctx context.Context, scan bool) {
+	if f.o.Peer == nil {
+		return
+	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for _, addr := range f.o.Peers() {
+		wg.Go(func() {
+			if err := f.o.DB.Exchange(ctx, scan, func(ctx context.Context, request []byte) ([]byte, error) {
+				ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+				defer cancel()
+				return peer.Call[json.RawMessage, json.RawMessage](ctx, f.o.Peer, addr, rpcExchange, request)
+			}); err != nil {
+				f.o.Log.Debug("failed to compare held configs with peer; will retry", "peer", addr, "error", err)
+			}
+		})
+	}
+}
+
+// Join adopts the data that the peers hold. Call it before the node serves clients. It never fails,
+// because Run repeats the exchange.
+func (f *Follower) Join(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
+	defer cancel()
+	f.exchange(ctx, true)
+	return nil
+}
+
+// shareHolds exchanges with the peers until ctx is canceled: promptly after a hold has changed, and
+// otherwise once per scan interval.
+func (f *Follower) shareHolds(ctx context.Context) {
+	tick := time.NewTicker(f.o.Poll)
+	defer tick.Stop()
+	for last, size := time.Now(), 0; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		m, isDue := f.o.DB.Missing(), time.Since(last) >= f.o.Scan
+		if n, differ := len(m.Configs)+len(m.Tables), f.holdsDiffer.Swap(false); n != size || differ || isDue {
+			if f.exchange(ctx, differ && isDue); isDue {
+				last = time.Now()
+			}
+			size = n
+		}
+	}
+}
+
+// Missing looks for changes on every node, and returns what the database has lost.
+func (f *Follower) Missing(ctx context.Context) (persistence.Missing, error) {
+	err := f.o.DB.Sync(persistence.OnPrimary(ctx), persistence.SyncScope{Modified: true, Tables: true})
+	f.exchange(ctx, true)
+	return f.o.DB.Missing(), err
+}
+
+// Resolve carries out a decision for the whole cluster. Call Missing first.
+func (f *Follower) Resolve(ctx context.Context, r persistence.Resolution, by persistence.Writer) error {
+	defer f.exchange(ctx, false)
+	return f.o.DB.Resolve(ctx, r, by)
+}
+
+// LostChanges returns the configs whose last change the database has lost, newest first. A config is
+// listed for a day, until it is changed again, or until the loss is dismissed.
+func (f *Follower) LostChanges() (keys []config.Key) { return f.o.DB.Missing().Lost }
