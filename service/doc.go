@@ -40,7 +40,7 @@
 //	  internal/properties  the .properties scanner
 //	  mask         secret masking
 //	  review       change requests and approvals
-//	  shared       cache updates for servers that share a database
+//	  shared       changes that others make to an external database, and data that it has lost
 //
 //	dns: base naming
 //	  resolve      DNS names for services

@@ -51,7 +51,7 @@ func backupCommands() []*Command {
 func backupsOf(c *Call) client.Backups { return c.Client.Operations().Backups() }
 
 func createBackup(ctx context.Context, c *Call) error {
-	b, err := backupsOf(c).Create(withServerWarnings(ctx, c))
+	b, err := backupsOf(c).Create(ctx)
 	if c.reportSuccess(err, "backup %q created", b.Name) != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func saveBackup(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	return printManifest(c, "Saved", &m)
+	return c.Print(m, func() error { return c.Printf("Saved: %s\n", &m) })
 }
 
 func verifyBackup(ctx context.Context, c *Call) (err error) {
@@ -110,14 +110,7 @@ func verifyBackup(ctx context.Context, c *Call) (err error) {
 	if err != nil {
 		return err
 	}
-	return printManifest(c, "Intact", &m)
-}
-
-func printManifest(c *Call, outcome string, m *backup.Manifest) error {
-	if text := backup.Warning(m.MissingConfigs); text != "" {
-		c.Notef("Warning: %s", text)
-	}
-	return c.Print(m, func() error { return c.Printf("%s: %s\n", outcome, m) })
+	return c.Print(m, func() error { return c.Printf("Intact: %s\n", &m) })
 }
 
 func parseRestorePoint(c *Call) (p client.Past, err error) {
@@ -145,7 +138,7 @@ const notStoredFormat = "%s is not a stored backup; copy the file to the server'
 // viewRestorePoint compares a restore point with the current state. A service name may contain a
 // slash, so p.Name is split into p.Group and p.Name only if nothing matches it literally.
 func viewRestorePoint(ctx context.Context, c *Call, p *client.Past) (all []client.PastEntry, digest string, err error) {
-	all, digest, err = backupsOf(c).View(withServerWarnings(ctx, c), *p)
+	all, digest, err = backupsOf(c).View(ctx, *p)
 	if group, name, splitErr := splitName(c, p.Name); len(all) == 0 && splitErr == nil && name != p.Name {
 		p.Group, p.Name = group, name
 		all, digest, err = backupsOf(c).View(ctx, *p)

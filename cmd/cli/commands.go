@@ -23,6 +23,7 @@ func commands() []*Command {
 		loginPolicyCommands(),
 		namespaceCommands(),
 		backupCommands(),
+		databaseCommands(),
 		migrationCommands(),
 		diagnosisCommands(),
 		alarmCommands(),
@@ -41,7 +42,7 @@ var helpGroups = []struct{ title, words string }{
 	{"Changes", "changes change-request rollout"},
 	{"Access", "login logout whoami profile user token login-policy"},
 	{"Operations", "doctor explain alarm receiver bundle cluster drain recover"},
-	{"Backup and migration", "backup storage migrate replicate"},
+	{"Backup and migration", "backup database storage migrate replicate"},
 	{"Other commands", ""},
 }
 
@@ -64,6 +65,7 @@ var groupSummaries = map[string]string{
 	"cluster":        "Inspect and remove cluster nodes",
 	"completion":     "Generate shell completion scripts",
 	"config":         "Read, publish and watch configs",
+	"database":       "Decide about data that an external database has lost",
 	"dns":            "Manage DNS zones and records",
 	"change-request": "Submit and approve config change requests",
 	"explain":        "Explain why a client does or does not receive an instance or config",

@@ -258,10 +258,9 @@ func exportConfigs(ctx context.Context, c *Call) error {
 		if err != nil {
 			return err
 		}
-		_, _ = c.Client.ExportConfigs(withServerWarnings(ctx, c), c.Namespace, c.Group) // only this endpoint warns of omitted configs
 		return c.reportSuccess(t.write(to), "configs exported to %q", to)
 	}
-	zip, err := c.Client.ExportConfigs(withServerWarnings(ctx, c), c.Namespace, c.Group)
+	zip, err := c.Client.ExportConfigs(ctx, c.Namespace, c.Group)
 	if err != nil {
 		return err
 	}

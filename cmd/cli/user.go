@@ -144,11 +144,6 @@ func warnOfPermissionNames(ctx context.Context, c *Call, permissions ...auth.Per
 	_ = warnOfDisplayNames(ctx, c, ids...) // the command has already logged in
 }
 
-// withServerWarnings returns a context whose requests print the server's warnings.
-func withServerWarnings(ctx context.Context, c *Call) context.Context {
-	return client.WithWarnings(ctx, func(text string) { c.Notef("Warning: %s", text) })
-}
-
 func printWarnings(c *Call, warnings []string) {
 	for _, w := range warnings {
 		c.Notef("Warning: %s", w)

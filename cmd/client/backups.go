@@ -34,9 +34,6 @@ type BackupManifest struct {
 	Node    string           `json:"node"`
 	SHA256  string           `json:"sha256"`
 	Rows    map[string]int64 `json:"rows"` // row count by table
-
-	// MissingConfigs is the number of served configs that the backup lacks.
-	MissingConfigs int `json:"missingConfigs,omitempty"`
 }
 
 // List returns the stored backups, newest first.

@@ -280,7 +280,7 @@ func (c *Client) sendTo(ctx context.Context, node string, r *request, token stri
 	if form {
 		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
-	if strings.HasPrefix(r.path, extPath) || ctx.Value(warningsKey{}) != nil {
+	if strings.HasPrefix(r.path, extPath) {
 		req.Header.Set("X-Console", "1")
 	}
 	if token != "" {
@@ -293,7 +293,6 @@ func (c *Client) sendTo(ctx context.Context, node string, r *request, token stri
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, resp.Body.Close()) }()
-	reportWarnings(ctx, resp.Header)
 	if r.responseHeader != nil {
 		*r.responseHeader = resp.Header
 	}

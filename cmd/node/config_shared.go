@@ -36,16 +36,19 @@ func (p *configPart) watchSharedDatabase(users *auth.Service) {
 	p.env.warmUpHooks = append(p.env.warmUpHooks, p.follower.Join)
 }
 
+func (n *Node) missingDataResolver() *shared.Resolver {
+	return &shared.Resolver{Follower: n.config.follower, Listeners: n.governance.listeners, Writable: func() error { return n.cluster.check(noConfigWrites) }}
+}
+
 // checkLostData reports the configs and changes that the external database no longer has.
 func (lc *localChecker) checkLostData(found *doctor.Findings) {
-	if lc.deps.follower == nil {
-		return
+	m := lc.storage.mainDB.Missing()
+	if !m.Until.IsZero() && !m.Restoring {
+		found.Add("configs_vanished", lc.self, "count", strconv.Itoa(len(m.Configs)), "configs", summarizeConfigs(m.Configs),
+			"tables", strings.Join(m.Tables, " "), "until", m.Until.Format(time.RFC3339))
 	}
-	if held, until := lc.storage.mainDB.Held(); !until.IsZero() {
-		found.Add("configs_vanished", lc.self, "count", strconv.Itoa(len(held)), "configs", summarizeConfigs(held), "until", until.Format(time.RFC3339))
-	}
-	if lost := lc.deps.follower.LostChanges(); len(lost) > 0 {
-		found.Add("changes_lost", lc.self, "count", strconv.Itoa(len(lost)), "configs", summarizeConfigs(lost))
+	if len(m.Lost) > 0 {
+		found.Add("changes_lost", lc.self, "count", strconv.Itoa(len(m.Lost)), "configs", summarizeConfigs(m.Lost))
 	}
 }
 

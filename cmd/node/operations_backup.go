@@ -2,7 +2,6 @@ package node
 
 import (
 	"cmp"
-	"context"
 	"path/filepath"
 	"time"
 
@@ -34,7 +33,6 @@ func (n *Node) buildRecovery() {
 		Interval: (n.env.settings.Backup.Interval + time.Second - 1).Truncate(time.Second), Keep: n.env.settings.Backup.Keep,
 		Schedules: func() bool { return n.cluster.check(notReady) == nil && (local || n.cluster.isLeader()) },
 		Node:      n.cluster.ops.Address(), Version: n.env.version, Log: n.env.log, Identity: n.store.databaseIDs,
-		Held: func(ctx context.Context) int { return n.config.service.CountHeld(ctx, nil) },
 	})
 	n.env.loops, n.env.closers = append(n.env.loops, n.operations.backups.Run), append(n.env.closers, n.operations.backups.Close)
 	registerBackupMetrics(n.env.metrics, n.operations.backups.Schedule)

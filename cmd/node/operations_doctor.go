@@ -27,7 +27,6 @@ import (
 	"github.com/pharos-registry/pharos/service/doctor"
 	"github.com/pharos-registry/pharos/service/drain"
 	"github.com/pharos-registry/pharos/service/explain"
-	"github.com/pharos-registry/pharos/service/shared"
 )
 
 // buildDiagnosis builds the doctor and the services for explanations, drains and support bundles.
@@ -37,7 +36,7 @@ func (n *Node) buildDiagnosis() {
 		env: n.env, storage: n.storage, cluster: n.cluster, auth: n.auth, tls: n.tls, self: self,
 		deps: localCheckDeps{
 			connBudget: n.connBudget, copier: n.copier, backups: n.operations.backups,
-			consistency: n.operations.consistency, alarms: n.alarms.service, follower: n.config.follower,
+			consistency: n.operations.consistency, alarms: n.alarms.service,
 		},
 	}
 	if t := n.env.settings.Cluster.TLS; n.cluster.peer != nil && t.CertFile != "" {
@@ -120,8 +119,6 @@ type localChecker struct {
 }
 
 type localCheckDeps struct {
-	follower *shared.Follower // nil without an external database
-
 	connBudget  *conn.Budget
 	copier      *recoveryCopier // nil without an external database
 	backups     *backup.Service

@@ -7,7 +7,6 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/cli"
 	"github.com/pharos-registry/pharos/cmd/node"
-	"github.com/pharos-registry/pharos/service/backup"
 )
 
 // restore restores a backup into the empty storage of a new server.
@@ -26,9 +25,6 @@ func restore(ctx context.Context, c *cli.Call) (err error) {
 	m, err := r.Run(ctx)
 	if err != nil {
 		return err
-	}
-	if text := backup.Warning(m.MissingConfigs); text != "" {
-		c.Notef("Warning: %s", text)
 	}
 	_, err = fmt.Fprintf(c.Stdout, "Restored: %s\nStart this node first, then any others with empty data directories.\n", m)
 	return err

@@ -1,4 +1,5 @@
-// Package backups implements the HTTP handlers for backups and point-in-time restore.
+// Package backups implements the HTTP handlers for backups, point-in-time restore, and data that an
+// external database has lost.
 package backups
 
 import (
@@ -17,6 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/service/backup"
 	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/namespace"
+	"github.com/pharos-registry/pharos/service/shared"
 	"github.com/pharos-registry/pharos/service/timemachine"
 )
 
@@ -24,6 +26,7 @@ import (
 type Deps struct {
 	Backups     *backup.Service
 	TimeMachine *timemachine.Service
+	Missing     *shared.Resolver
 	Namespaces  *namespace.Service
 	Masker      *mask.Masker
 	Log         *slog.Logger
@@ -54,6 +57,10 @@ func Routes(d Deps) []middleware.Route {
 		// This is a separate path because an older server would ignore an unknown parameter and
 		// restore everything.
 		{Method: post, Path: "/timemachine/restore/chosen", Access: write.OrOwner(), Proposes: true, Action: "restore-namespace", Do: a.restoreSelected},
+		{Method: get, Path: "/database/missing", Access: read, Do: a.getMissing},
+		{Method: post, Path: "/database/write-back", Access: write, Do: a.writeBack},
+		{Method: post, Path: "/database/accept", Access: write, Do: a.acceptDatabase},
+		{Method: post, Path: "/database/dismiss", Access: write, Do: a.dismissLosses},
 	}))
 }
 
@@ -70,9 +77,7 @@ func (h *handlers) list(q *middleware.Request) (any, error) {
 }
 
 func (h *handlers) create(q *middleware.Request) (any, error) {
-	f, err := h.Backups.Create(q.Context())
-	q.Warn(backup.Warning(f.MissingConfigs))
-	return f, err
+	return h.Backups.Create(q.Context())
 }
 
 func (h *handlers) remove(q *middleware.Request) (any, error) {
@@ -102,9 +107,7 @@ func (h *handlers) getRestoreView(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	v, err := h.TimeMachine.View(q.Context(), &query)
-	q.Warn(v.Warning(&query))
-	return v, err
+	return h.TimeMachine.View(q.Context(), &query)
 }
 
 func (h *handlers) getRestoreItem(q *middleware.Request) (any, error) {

@@ -43,9 +43,6 @@ func (a *archiveAPI) downloadArchive(q *middleware.Request, selection config.Exp
 	if err != nil {
 		return nil, err
 	}
-	if middleware.FromConsole(q) { // other callers get no warnings, so skip the database check
-		q.Warn(a.Config.ExportWarning(q.Context(), selection, form.Permit(q, auth.Read)))
-	}
 	return dialect.Download(q, a.Log, "nacos_config_export_"+time.Now().Format("20060102150405")+".zip", func(w io.Writer) error {
 		return x.WriteTo(q.Context(), w, v2, form.Secrets(q, a.Masker).Show)
 	})

@@ -60,24 +60,27 @@ var conditionTable = [...]Condition{
 	},
 	{
 		ID: "configs_vanished", Severity: Bad,
-		Title: Words{"Configs vanished from the database", "配置从数据库中消失"},
+		Title: Words{"Data vanished from the database", "数据从数据库中消失"},
 		Text: Words{
-			"The database is incomplete, so the missing data is served from the local copy until {until}. Missing configs ({count}): {configs}",
-			"数据库不完整，缺失的数据由本地副本继续提供，直到 {until}。缺失的配置（{count} 个）：{configs}",
+			"The database is incomplete, so the missing data is served from the local copy until {until}. Missing {missing}",
+			"数据库不完整，缺失的数据由本地副本继续提供，直到 {until}。缺失的{missing}",
 		},
 		Cure: Words{
-			"If a dump is loading, wait for it. Otherwise, restore the database, or restore each namespace from an earlier backup; `pharos backup restore --from BACKUP -n NAMESPACE --dry-run` previews that step. Without a backup, publish each config again with `pharos config set`.",
-			"如果正在导入备份，请等待导入完成。否则请恢复数据库，或从更早的备份恢复各个命名空间，`pharos backup restore --from BACKUP -n NAMESPACE --dry-run` 可预览该操作。如果没有备份，请用 `pharos config set` 逐个重新发布配置。",
+			"If a dump is loading, wait for it. Otherwise, review the data with `pharos database missing`. To keep it, run `pharos database write-back`. If the deletion was intended, run `pharos database accept`.",
+			"如果正在导入备份，请等待导入完成。否则请用 `pharos database missing` 查看这些数据。要保留数据，请运行 `pharos database write-back`；如果是有意删除，请运行 `pharos database accept`。",
 		},
-		Meaning:   "Configs or accounts vanished from the external database without history. Pharos serves them for `pharos.db.hold-time`.",
+		Meaning:   "Configs, accounts or namespaces vanished from the external database without history. Pharos serves them for `pharos.db.hold-time`, and then moves the configs to the recycle bin.",
 		Threshold: "10 configs, or all configs together with the history.",
 	},
 	{
 		ID: "changes_lost", Severity: Bad,
-		Title:   Words{"Database lost changes", "数据库丢失变更"},
-		Text:    Words{"The database went backward and lost the last change of {count} configs: {configs}", "数据库发生回退，{count} 个配置的最近一次变更已丢失：{configs}"},
-		Cure:    Words{"Repeat the changes, which the node's log lists. If the restore was intended, silence this alarm.", "重新执行这些变更，节点日志中有完整列表。如果这是有意的恢复，请静默此告警。"},
-		Meaning: "A restore or a failover of the external database undid config changes in the last 24 hours, and they have not been repeated.",
+		Title: Words{"Database lost changes", "数据库丢失变更"},
+		Text:  Words{"The database went backward and lost the last change of {count} configs: {configs}", "数据库发生回退，{count} 个配置的最近一次变更已丢失：{configs}"},
+		Cure: Words{
+			"List the configs with `pharos database missing`, and repeat their changes. If the restore was intended, run `pharos database dismiss`.",
+			"用 `pharos database missing` 列出这些配置，并重新执行变更。如果这是有意的恢复，请运行 `pharos database dismiss`。",
+		},
+		Meaning: "A restore or a failover of the external database undid config changes in the last 24 hours, and they have been neither repeated nor dismissed.",
 	},
 	{
 		ID: "change_set_stuck", Severity: Bad, For: time.Minute,

@@ -67,6 +67,9 @@ func (f *Finding) Parameters(language string) map[string]string {
 	if f.Condition == ServiceShrunk {
 		params["threshold"] = localizer(language).threshold(params["atMost"], params["below"])
 	}
+	if f.Condition == "configs_vanished" {
+		params["missing"] = localizer(language).describeMissing(params)
+	}
 	if f.Condition == RolloutStopped {
 		params["stop"], params["reason"] = localizer(language).guardAction(params["stop"]), localizer(language).guardReason(params["reason"])
 	}

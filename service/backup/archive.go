@@ -38,24 +38,12 @@ type Manifest struct {
 	Node    string           `json:"node"`
 	SHA256  string           `json:"sha256"` // checksum of the image
 	Rows    map[string]int64 `json:"rows"`   // row count per table
-
-	// MissingConfigs is the number of served configs that the backup lacks.
-	MissingConfigs int `json:"missingConfigs,omitempty"`
 }
 
 // String returns a human-readable summary.
 func (m *Manifest) String() string {
 	return fmt.Sprintf("%s; configs: %d, namespaces: %d, users: %d, persistent instances: %d", m.Created.Format(time.RFC3339),
 		m.Rows["config_info"], m.Rows["tenant_info"]+1, m.Rows["users"], m.Rows["pharos_instance"])
-}
-
-// Warning returns the warning about a backup that lacks served configs, or "" if it lacks none.
-func Warning(missingConfigs int) string {
-	if missingConfigs <= 0 {
-		return ""
-	}
-	return fmt.Sprintf("this backup is missing %d of the configs that were served when it was created, because they had vanished from the database. "+
-		"Keep an earlier backup to restore them from, and back up again when the database is complete.", missingConfigs)
 }
 
 // writeArchive validates the image at path, adds its row counts and checksum to m, and writes both

@@ -45,7 +45,6 @@ type Options struct {
 	Schedules func() bool   // reports whether this node currently runs the schedule
 
 	Identity func(context.Context) (persistence.Identity, error) // identifies the databases; may be nil
-	Held     func(context.Context) int                           // counts the served configs that Rows lacks; may be nil
 
 	Node, Version string
 	Log           *slog.Logger
@@ -69,9 +68,6 @@ type Service struct {
 
 // New returns a Service. It does not access the store.
 func New(o Options) *Service {
-	if o.Held == nil {
-		o.Held = func(context.Context) int { return 0 }
-	}
 	return &Service{o: o, writeLock: semaphore.NewWeighted(1), cacheLock: semaphore.NewWeighted(1)}
 }
 
@@ -84,32 +80,26 @@ func exposeError(summary string, err error) error {
 	return service.Errorf(service.Unavailable, "%s: %v", summary, err).Keyed("backup")
 }
 
-// writeBackup writes a new backup to w and returns its creation time and its count of missing
-// configs. The backup contains every database write acknowledged before that time.
-func (s *Service) writeBackup(ctx context.Context, w io.Writer) (f File, _ error) {
+// writeBackup writes a new backup to w and returns its creation time. The backup contains every database
+// write acknowledged before that time.
+func (s *Service) writeBackup(ctx context.Context, w io.Writer) (time.Time, error) {
 	if err := s.writeLock.Acquire(ctx, 1); err != nil {
-		return f, err
+		return time.Time{}, err
 	}
 	defer s.writeLock.Release(1)
-	f.Created = time.Now().UTC().Truncate(time.Millisecond)
+	now := time.Now().UTC().Truncate(time.Millisecond)
 	if err := s.o.Current(ctx); err != nil {
-		return f, err
+		return now, err
 	}
 	dir, err := os.MkdirTemp(s.o.Temp, "backup-")
 	if err != nil {
-		return f, err
+		return now, err
 	}
 	path := filepath.Join(dir, imageFile)
-	heldBefore := s.o.Held(ctx) // rows can vanish or come back while the image is written
 	if err = persistence.WriteImage(ctx, path, s.o.Embedded, s.o.Rows); err == nil {
-		f.MissingConfigs = max(heldBefore, s.o.Held(ctx))
-		err = writeArchive(ctx, w, path, Manifest{Format: formatVersion, Created: f.Created, Version: s.o.Version, Node: s.o.Node, MissingConfigs: f.MissingConfigs})
+		err = writeArchive(ctx, w, path, Manifest{Format: formatVersion, Created: now, Version: s.o.Version, Node: s.o.Node})
 	}
-	if err == nil && f.MissingConfigs > 0 {
-		s.o.Log.Warn("backup is missing served configs that vanished from the database; keep an earlier backup, and back up again when the database is complete",
-			"configs", f.MissingConfigs)
-	}
-	return f, errors.Join(err, os.RemoveAll(dir))
+	return now, errors.Join(err, os.RemoveAll(dir))
 }
 
 // Download writes the named backup to w. If name is empty, it writes a new backup without storing
@@ -149,7 +139,7 @@ func (s *Service) create(ctx context.Context, layout, tag string) (f File, _ err
 	}
 	defer removeTemp(temp)
 	h := sha256.New()
-	if f, err = s.writeBackup(ctx, io.MultiWriter(temp, h)); err != nil {
+	if f.Created, err = s.writeBackup(ctx, io.MultiWriter(temp, h)); err != nil {
 		return f, err
 	}
 	if f.Size, err = temp.Seek(0, io.SeekCurrent); err != nil {
@@ -210,15 +200,6 @@ func (s *Service) Verify(ctx context.Context, name string) (m Manifest, err erro
 		return a.CheckKeys(ctx)
 	})
 	return m, err
-}
-
-// MissingConfigs returns the number of served configs that a stored backup lacks.
-func (s *Service) MissingConfigs(ctx context.Context, name string) (n int, err error) {
-	err = s.withArchive(ctx, name, false, func(a *Archive) error {
-		n = a.Manifest.MissingConfigs
-		return nil
-	})
-	return n, err
 }
 
 // CheckKeys returns an error unless all configs in the backup can be decrypted.

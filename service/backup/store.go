@@ -32,9 +32,6 @@ type File struct {
 	Size      int64     `json:"size"`
 	Created   time.Time `json:"created"`
 	Scheduled bool      `json:"scheduled"` // scheduled backups are subject to retention
-
-	// MissingConfigs is the number of served configs that the backup lacks. It is not set in lists.
-	MissingConfigs int `json:"missingConfigs,omitempty"`
 }
 
 // Backup file names are time layouts, formatted with the creation time in UTC.

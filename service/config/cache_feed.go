@@ -114,6 +114,3 @@ func (s *Service) IsHeld(ctx context.Context, k Key) bool {
 	row, _, err := s.db.HeldConfig(ctx, k)
 	return err == nil && row != nil
 }
-
-// CountHeld returns 0.
-func (*Service) CountHeld(context.Context, *Key) int { return 0 }

@@ -55,12 +55,6 @@ func (s *Service) Export(ctx context.Context, e Export, authorize Permit) (*Expo
 	return x, service.Stored(err)
 }
 
-// ExportWarning returns a warning if an export of a namespace, a group or a list of IDs omits served
-// configs, and otherwise "". Of the IDs, only those that authorize allows count.
-func (s *Service) ExportWarning(ctx context.Context, e Export, authorize Permit) string {
-	return ""
-}
-
 // WriteTo writes the archive: one entry with the current main version of each config, followed by
 // the metadata, in the v2 format if v2 is set. shown filters each config's content, and may be nil.
 func (e *Exported) WriteTo(ctx context.Context, w io.Writer, v2 bool, shown Shown) error {

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -49,7 +50,7 @@ func (list *Findings) Add(check, node string, pairs ...string) {
 		}
 		f.Params[pair[0]] = string(value)
 	}
-	f.Text, f.Cure = alarm.Fill(c.Text, f.Params), alarm.Fill(c.Cure, f.Params)
+	f.Text, f.Cure = alarm.Fill(c.Text, f.textParams("en")), alarm.Fill(c.Cure, f.Params)
 	*list = append(*list, f)
 }
 
@@ -110,16 +111,30 @@ func (list *Findings) markAlarm(a *alarm.View, node string) {
 // alarm.Service.Watch.
 func (list *Findings) Watched() (found []alarm.Finding) {
 	for _, f := range *list {
-		if f.Condition != f.Check {
-			continue
+		if f.Condition == f.Check {
+			found = append(found, f.asAlarm())
 		}
-		var pairs []string
-		for name, value := range f.Params {
-			pairs = append(pairs, name, value)
-		}
-		found = append(found, alarm.Found(f.Check, service.Subject{Kind: "node", Name: f.Node}, pairs...))
 	}
 	return found
+}
+
+func (f *Finding) asAlarm() alarm.Finding {
+	var pairs []string
+	for name, value := range f.Params {
+		pairs = append(pairs, name, value)
+	}
+	return alarm.Found(f.Check, service.Subject{Kind: "node", Name: f.Node}, pairs...)
+}
+
+// textParams returns f.Params, and the parameters that the finding's alarm derives from them.
+func (f *Finding) textParams(language string) map[string]string {
+	if f.Condition != f.Check {
+		return f.Params
+	}
+	found := f.asAlarm()
+	params := found.Parameters(language)
+	maps.Copy(params, f.Params)
+	return params
 }
 
 // Translate translates the findings that are alarm conditions into Chinese if language is "zh", and
@@ -128,7 +143,7 @@ func (list *Findings) Translate(language string) {
 	for i := range *list {
 		f := &(*list)[i]
 		if c := alarm.ForCheck(f.Check); language == "zh" && (c.ID == f.Check || c.Silent) {
-			f.Text, f.Cure = alarm.Fill(c.Text.Chinese, f.Params)+"。", alarm.Fill(c.Cure.Chinese, f.Params)
+			f.Text, f.Cure = alarm.Fill(c.Text.Chinese, f.textParams(language))+"。", alarm.Fill(c.Cure.Chinese, f.Params)
 		}
 	}
 }

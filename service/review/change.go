@@ -169,7 +169,7 @@ func applyWrite(ctx context.Context, configs *config.Service, w *config.Write, e
 		if c.Before, err = readVersion(ctx, configs, w.Key, w.Gray); err != nil {
 			return nil, err
 		}
-		if c.Before.exists() && c.Before.MD5 != w.Before && w.Before != config.ExpectAny && !previewsHeldConfig(ctx, configs, w) {
+		if c.Before.exists() && c.Before.MD5 != w.Before && w.Before != config.ExpectAny {
 			return nil, &config.OvertakenError{}
 		}
 		c.After = c.Before
@@ -236,10 +236,4 @@ func (r *changeRecorder) newDraft(actor Actor, note string) (*Draft, []Change) {
 		d.Targets = append(d.Targets, changes[i].Target)
 	}
 	return d, changes
-}
-
-// previewsHeldConfig reports whether w is a dry run of recreating a held config. Such a config is
-// served but has no row, which is not a conflict.
-func previewsHeldConfig(ctx context.Context, configs *config.Service, w *config.Write) bool {
-	return service.DryRunOf(ctx) != nil && w.Before == config.ExpectAbsent && configs.IsHeld(ctx, w.Key)
 }

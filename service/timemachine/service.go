@@ -103,10 +103,6 @@ type Entry struct {
 type View struct {
 	Entries []Entry `json:"entries"`
 	Digest  string  `json:"digest"` // hash of all differences; used by Restore
-
-	// MissingConfigs is the number of served configs that the backup lacks, in all namespaces. For a
-	// point in time, it counts those that the database lacks in the namespace and group.
-	MissingConfigs int `json:"missingConfigs,omitempty"`
 }
 
 // comparison holds the past and present state of the selected items.
@@ -242,7 +238,7 @@ func (c *comparison) view() View {
 			fmt.Fprintln(&differences, k, c.pastState[k].digest, c.presentState[k].digest)
 		}
 	}
-	return View{Entries: entries, Digest: digest(differences.String())}
+	return View{entries, digest(differences.String())}
 }
 
 // View lists the selected items of a namespace and how each has changed.
@@ -251,21 +247,7 @@ func (s *Service) View(ctx context.Context, q *Query) (v View, err error) {
 		v = c.view()
 		return nil
 	})
-	if err == nil && q.Backup != "" {
-		v.MissingConfigs, err = s.o.Backups.MissingConfigs(ctx, q.Backup)
-	} else if err == nil {
-		v.MissingConfigs = s.o.Config.CountHeld(ctx, &config.Key{Tenant: q.Tenant, Group: q.Group})
-	}
 	return v, err
-}
-
-// Warning returns the warning about the served configs that the view of q lacks, or "" if it lacks none.
-func (v *View) Warning(q *Query) string {
-	if q.Backup != "" || v.MissingConfigs == 0 {
-		return backup.Warning(v.MissingConfigs)
-	}
-	return fmt.Sprintf("a point-in-time restore may miss %d of the served configs, because they have vanished from the database without history. "+
-		"Restore them from an earlier backup instead.", v.MissingConfigs)
 }
 
 // Namespace is a namespace in a backup.

@@ -8,8 +8,6 @@ export interface Backup {
   size: number;
   created: string;
   scheduled: boolean;
-  /** The number of served configs that the backup lacks. It is not set in lists. */
-  missingConfigs?: number;
 }
 
 interface Schedule {
@@ -17,14 +15,13 @@ interface Schedule {
   target: string;
   intervalSeconds: number;
   keep: number;
-  last?: Backup;
   error?: string;
 }
 
 export const backupsQuery = { queryKey: ['backups'], queryFn: () => get<{ schedule: Schedule; backups: Backup[] }>(`${root}/backups`) };
 export const createBackup = () => post<Backup>(`${root}/backups`, {});
 export const deleteBackup = (backup: string) => del(`${root}/backups`, { backup });
-export const verifyBackup = (backup: string) => get<{ missingConfigs?: number }>(`${root}/backups/verify`, { backup });
+export const verifyBackup = (backup: string) => get(`${root}/backups/verify`, { backup });
 export const backupAddress = (backup: string) => address(`${root}/backups/file`, { backup });
 
 /** Selects a namespace, or one item in it, as of a backup or a point in time. */
@@ -43,7 +40,7 @@ export const keyOf = (entry: Entry) => [entry.kind, entry.groupName, entry.name,
 
 type Version = { attributes: string; content: string; type: string } | null;
 
-export const viewPast = (past: Past) => get<{ entries: Entry[]; digest: string; missingConfigs?: number }>(`${root}/timemachine`, past);
+export const viewPast = (past: Past) => get<{ entries: Entry[]; digest: string }>(`${root}/timemachine`, past);
 export const getVersions = (past: Past, entry: Entry) =>
   get<{ past: Version; present: Version }>(`${root}/timemachine/item`, { ...past, ...entry, digest: undefined, masked: true });
 export const namespacesIn = (backup: string) => get<{ namespaceId: string; name: string }[]>(`${root}/timemachine/namespaces`, { backup });

@@ -62,11 +62,6 @@ function checked(call: Pick<Call, 'method' | 'path'>, status: number, text: stri
   return answer;
 }
 
-function reportWarning(response: Response, onWarning: Call['onWarning']): void {
-  const warning = onWarning && response.headers.get('Pharos-Warning');
-  if (warning) onWarning(decodeURIComponent(warning));
-}
-
 async function once(call: Call): Promise<unknown> {
   let response: Response;
   try {
@@ -77,7 +72,8 @@ async function once(call: Call): Promise<unknown> {
     throw new Unreachable(call.method, call.path);
   }
   const answer = checked(call, response.status, await response.text());
-  reportWarning(response, call.onWarning);
+  const warning = call.onWarning && response.headers.get('Pharos-Warning');
+  if (warning) call.onWarning?.(decodeURIComponent(warning));
   return answer;
 }
 
@@ -154,18 +150,17 @@ function upload(path: string, body: FormData, query: Params, tell: (step: Step) 
 export const postFile = <T>(path: string, body: FormData, query: Params, tell: (step: Step) => void): Promise<T> =>
   renewing(() => upload(path, body, query, tell)) as Promise<T>;
 
-async function fetchFile(path: string, onWarning: Call['onWarning']): Promise<File> {
+async function fetchFile(path: string): Promise<File> {
   const call = { method: 'GET', path } as const;
   const response = await fetch(path, request(call)).catch(() => Promise.reject(new Unreachable(call.method, path)));
   if (!response.ok) checked(call, response.status, await response.text());
   const name = /filename="?([^";]+)/.exec(response.headers.get('Content-Disposition') ?? '')?.[1];
   const content = await response.blob();
-  reportWarning(response, onWarning);
   return new File([content], name ?? '', { type: content.type });
 }
 
 /** Downloads a file. Unlike a plain link, it detects errors and prompts for a login when needed. */
-export const getFile = (path: string, onWarning?: Call['onWarning']): Promise<File> => renewing(() => fetchFile(path, onWarning));
+export const getFile = (path: string): Promise<File> => renewing(() => fetchFile(path));
 
 export const put = <T>(path: string, form: Params) => data<T>({ method: 'PUT', path, form });
 

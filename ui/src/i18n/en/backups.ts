@@ -19,11 +19,6 @@ export const backups = {
     browse: 'Restore…',
     verify: 'Verify',
     intact: 'Backup verified.',
-    incomplete: (name: string, count: number) =>
-      `Backup ${name} is missing ${count} of the configs that were served when it was created, because they had vanished from the database. Keep an earlier backup to restore them from, and back up again when the database is complete.`,
-    incompleteHistory: (count: number) =>
-      `A point-in-time restore may miss ${count} of the served configs, because they have vanished from the database without history. Restore them from an earlier backup instead.`,
-    incompleteExport: 'This export is missing served configs that have vanished from the database. Export again after an administrator has restored them.',
     download: 'Download',
     needsAdmin: 'Create an administrator to download or delete backups.',
     remove: 'Delete this backup?',

@@ -21,10 +21,6 @@ export const backups: Pick<Dictionary, 'backups' | 'timeMachine'> = {
     browse: '恢复…',
     verify: '校验',
     intact: '备份完好。',
-    incomplete: (name, count) =>
-      `备份 ${name} 缺少 ${count} 个创建时仍在提供的配置，因为它们已从数据库中消失。请保留更早的备份以恢复这些配置，并在数据库恢复完整后重新备份。`,
-    incompleteHistory: (count) => `按时间点恢复可能遗漏 ${count} 个仍在提供的配置，因为它们已从数据库中消失且没有历史记录。请改用更早的备份恢复这些配置。`,
-    incompleteExport: '本次导出缺少部分仍在提供的配置，因为它们已从数据库中消失。请在管理员恢复这些配置后重新导出。',
     download: '下载',
     needsAdmin: '创建管理员后才能下载或删除备份。',
     remove: '删除此备份？',

@@ -6,7 +6,7 @@ import { backupAddress, backupsQuery, createBackup, deleteBackup, verifyBackup, 
 import { useDownload } from '../../app/download';
 import { useAct } from '../../app/mutate';
 import { useServer } from '../../app/server';
-import { texts, useT } from '../../i18n';
+import { useT } from '../../i18n';
 import { bytes, duration, millis } from '../../lib/time';
 import { Button, IconButton } from '../../ui/button';
 import { Confirm } from '../../ui/confirm';
@@ -14,15 +14,8 @@ import { Card, Facts, PageHead } from '../../ui/page';
 import { Blank, Loaded, Strip } from '../../ui/states';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
-import { complain, say } from '../../ui/toast';
 
 const stale = [backupsQuery.queryKey];
-
-/** Warns if a backup lacks served configs. Otherwise it shows the success message, if any. */
-function report(name: string, missingConfigs: number | undefined, success?: string) {
-  if (missingConfigs) complain(new Error(texts().backups.incomplete(name, missingConfigs)));
-  else if (success) say(success);
-}
 
 function BackupTable({ rows }: { rows: Backup[] }) {
   const t = useT();
@@ -30,10 +23,7 @@ function BackupTable({ rows }: { rows: Backup[] }) {
   const locked = useServer().auth.setupNeeded;
   const [doomed, setDoomed] = useState('');
   const download = useDownload();
-  const verify = useAct({ run: verifyBackup, then: (found, name) => report(name, found.missingConfigs, t.backups.intact) });
-  // The browser saves the file by itself, so the page needs a second request to read the manifest.
-  const inspect = useAct({ run: verifyBackup, then: (found, name) => report(name, found.missingConfigs), fail: () => true });
-  const save = (name: string) => download.mutate(backupAddress(name), { onSuccess: () => inspect.mutate(name) });
+  const verify = useAct({ run: verifyBackup, done: t.backups.intact });
   const remove = useAct({ run: deleteBackup, stale, then: () => setDoomed('') });
   const actions = ({ name }: Backup) => (
     <span className="flex flex-wrap items-center justify-end">
@@ -41,7 +31,7 @@ function BackupTable({ rows }: { rows: Backup[] }) {
         {t.backups.browse}
       </Button>
       <IconButton label={t.backups.verify} icon={ShieldCheck} disabled={verify.isPending} onClick={() => verify.mutate(name)} />
-      <IconButton label={t.backups.download} icon={Download} disabled={locked || download.isPending} onClick={() => save(name)} />
+      <IconButton label={t.backups.download} icon={Download} disabled={locked || download.isPending} onClick={() => download.mutate(backupAddress(name))} />
       <IconButton label={t.common.delete} icon={Trash2} disabled={locked} onClick={() => setDoomed(name)} />
     </span>
   );
@@ -79,7 +69,7 @@ function BackupTable({ rows }: { rows: Backup[] }) {
 export function BackupsPage() {
   const t = useT();
   const query = useQuery({ ...backupsQuery, refetchInterval: 30_000 });
-  const create = useAct({ run: createBackup, then: (backup) => report(backup.name, backup.missingConfigs, t.backups.created), stale });
+  const create = useAct({ run: createBackup, done: t.backups.created, stale });
   return (
     <>
       <PageHead
@@ -99,7 +89,6 @@ export function BackupsPage() {
                 <span className="wrap-anywhere">{t.backups.failing(schedule.error)}</span>
               </Strip>
             )}
-            {schedule.last?.missingConfigs && <Strip>{t.backups.incomplete(schedule.last.name, schedule.last.missingConfigs)}</Strip>}
             <Card>
               <Facts
                 items={[

@@ -118,9 +118,6 @@ export function Restore({ past, chosen, onClose }: { past: Past; chosen: Entry[]
           <Strip>{errorText(write.act.error)}</Strip>
         </div>
       )}
-      {plan.data?.missingConfigs && (
-        <Strip>{past.backup ? t.backups.incomplete(past.backup, plan.data.missingConfigs) : t.backups.incompleteHistory(plan.data.missingConfigs)}</Strip>
-      )}
       <Loaded query={plan} rows={2}>
         {() => added > 0 && <Checkbox checked={prune} onChange={setPrune} label={words.prune(added)} />}
       </Loaded>

@@ -131,8 +131,7 @@ function Entries({ past, since, entries }: { past: Past; since: number | undefin
  * types its ID.
  */
 export function TimeMachinePage() {
-  const t = useT();
-  const words = t.timeMachine;
+  const words = useT().timeMachine;
   const nameOf = useNamespaceNames();
   const known = useId();
   const [search, change] = useAddress();
@@ -201,11 +200,6 @@ export function TimeMachinePage() {
           </Field>
         )}
       </div>
-      {query.data?.missingConfigs && (
-        <div className="mb-4">
-          <Strip>{backup ? t.backups.incomplete(backup, query.data.missingConfigs) : t.backups.incompleteHistory(query.data.missingConfigs)}</Strip>
-        </div>
-      )}
       <Card flush>
         {query.error instanceof ApiError && query.error.missing ? (
           <Blank icon={Rewind} title={words.nothing} />

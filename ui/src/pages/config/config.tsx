@@ -2,9 +2,10 @@ import { useQuery } from '@tanstack/react-query';
 import { Link, useNavigate } from '@tanstack/react-router';
 import { Copy, Download, Ellipsis, Eye, EyeOff, GitCompareArrows, Pencil, Trash2 } from 'lucide-react';
 import { useMemo, useState } from 'react';
-import { configKeys, getFull, type ConfigFull } from '../../api/config';
+import { configKeys, exportAddress, getFull, type ConfigFull } from '../../api/config';
 import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
+import { follow } from '../../lib/save';
 import { secretsIn } from '../../lib/secrets';
 import { settings } from '../../lib/settings';
 import { bytes } from '../../lib/time';
@@ -19,7 +20,6 @@ import { Badge, Share } from '../../ui/status';
 import { Time } from '../../ui/time';
 import { CloneDialog } from '../configs/clone';
 import { DeleteConfigs } from '../configs/delete';
-import { exportConfigs } from '../configs/export';
 import { Samples } from '../samples/samples';
 import { UsedBy } from '../why/usedby';
 import { CompareWith } from './comparewith';
@@ -146,7 +146,7 @@ function Actions({ config, onClone, onDelete }: { config: ConfigFull; onClone: (
         <MenuItem icon={Copy} onSelect={onClone}>
           {t.configs.clone}
         </MenuItem>
-        <MenuItem icon={Download} onSelect={() => exportConfigs({ namespaceId: ns, ids: config.id })}>
+        <MenuItem icon={Download} onSelect={() => follow(exportAddress({ namespaceId: ns, ids: config.id }))}>
           {t.configs.export}
         </MenuItem>
         <MenuLine />

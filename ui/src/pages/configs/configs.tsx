@@ -2,11 +2,12 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link, useNavigate } from '@tanstack/react-router';
 import { Download, FilePlus, FileCog, Upload } from 'lucide-react';
 import { useState } from 'react';
-import { configKeys, configList, matching, queryConfigs, type ConfigRow } from '../../api/config';
+import { configKeys, configList, exportAddress, matching, queryConfigs, type ConfigRow } from '../../api/config';
 import { isEverywhere, LookEverywhere } from '../../app/everywhere';
 import { useAddress, usePath } from '../../app/query';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
+import { follow } from '../../lib/save';
 import { Button } from '../../ui/button';
 import { buttonLink } from '../../ui/link';
 import { Listing } from '../../ui/listing';
@@ -15,7 +16,6 @@ import { Blank } from '../../ui/states';
 import { CloneDialog } from './clone';
 import { configColumns } from './columns';
 import { DeleteConfigs } from './delete';
-import { exportConfigs } from './export';
 import { ConfigFilter, filterNames, isFiltered } from './filter';
 import { LabelDialog } from './label';
 import { Preview } from './preview';
@@ -57,7 +57,7 @@ export function ConfigsPage() {
         actions={
           <>
             {!everywhere && (
-              <Button icon={Download} onClick={() => exportConfigs(filtered ? { namespaceId: ns, query: true, ...matching(q) } : { namespaceId: ns })}>
+              <Button icon={Download} onClick={() => follow(exportAddress(filtered ? { namespaceId: ns, query: true, ...matching(q) } : { namespaceId: ns }))}>
                 {filtered ? t.configs.exportFound(query.data?.totalCount ?? 0) : t.configs.exportAll}
               </Button>
             )}

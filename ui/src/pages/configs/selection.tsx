@@ -1,12 +1,12 @@
 import { Copy, Download, Tags, Trash2 } from 'lucide-react';
 import { maxPlanned } from '../../api/bulk';
-import { configList, matching, type ConfigPage, type ConfigRow } from '../../api/config';
+import { configList, exportAddress, matching, type ConfigPage, type ConfigRow } from '../../api/config';
 import { isEverywhere } from '../../app/everywhere';
 import { useKept, type Search } from '../../app/query';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
+import { follow } from '../../lib/save';
 import { Button } from '../../ui/button';
-import { exportConfigs } from './export';
 
 /** The target of a bulk action: the given configs, or all configs that match the list's filter. */
 export type Chosen = { rows: ConfigRow[] } | { all: number; filter: ReturnType<typeof matching> };
@@ -64,10 +64,12 @@ export function SelectionBar({ ns, search, filtered, selection, onClone, onLabel
   // Computed on demand, because the filter depends on the current time.
   const chosen = (): Chosen => (all ? { all: total, filter: matching(configList(ns, search)) } : { rows });
   const save = () =>
-    exportConfigs(
-      all
-        ? { namespaceId: ns, query: true, ...matching(configList(ns, search)) }
-        : { namespaceId: rows[0]?.namespaceId || ns, ids: rows.map((row) => row.id).join(',') },
+    follow(
+      exportAddress(
+        all
+          ? { namespaceId: ns, query: true, ...matching(configList(ns, search)) }
+          : { namespaceId: rows[0]?.namespaceId || ns, ids: rows.map((row) => row.id).join(',') },
+      ),
     );
   const mixed = new Set(rows.map((row) => row.namespaceId)).size > 1 && t.byKey.oneNamespace; // a plan or an archive covers only one namespace
   const many = mixed || ((all ? total : rows.length) > maxPlanned && t.bulk.most(maxPlanned));

@@ -1,0 +1,72 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// Database provides the calls about data that an external database has lost.
+type Database struct{ c *Client }
+
+// Database returns the API for data that an external database has lost.
+func (o Operations) Database() Database { return Database(o) }
+
+// MissingReport describes the data that an external database has lost.
+type MissingReport struct {
+	Held MissingData `json:"held"` // vanished from the database, but still served
+	Lost MissingData `json:"lost"` // the configs whose last change a restore or a failover has undone
+
+	Until     time.Time `json:"until,omitzero"` // when the hold expires
+	Restoring bool      `json:"restoring"`      // the hold looks like a completed restore, and is about to end
+}
+
+// MissingData is the data that a decision applies to.
+type MissingData struct {
+	Configs           []MissingConfig `json:"configs"`           // most listeners first
+	Tables            []string        `json:"tables"`            // the emptied tables of accounts and namespaces
+	MissingNamespaces []string        `json:"missingNamespaces"` // the namespaces of Configs that neither exist nor are held
+	Listeners         int             `json:"listeners"`         // the sum over Configs
+	Incomplete        bool            `json:"incomplete"`        // a node has not reported its listeners
+	Digest            string          `json:"digest"`            // a decision is rejected if the data no longer has this digest
+}
+
+// MissingConfig is a config and the number of clients that listen to it.
+type MissingConfig struct {
+	Namespace string `json:"namespaceId"`
+	Group     string `json:"groupName"`
+	DataID    string `json:"dataId"`
+	Listeners int    `json:"listeners"`
+}
+
+// Missing returns the held data and the lost changes.
+func (d Database) Missing(ctx context.Context) (MissingReport, error) {
+	return Do[MissingReport](ctx, d.c, http.MethodGet, extPath+"/database/missing", nil)
+}
+
+// Accept stops serving the held data with the given digest, and moves its configs to the recycle bin.
+func (d Database) Accept(ctx context.Context, digest string) error {
+	return d.c.write(ctx, http.MethodPost, extPath+"/database/accept", url.Values{"expect": {digest}})
+}
+
+// WriteBack stores the held data with the given digest in the database, in as many requests as
+// needed. After an error, the data that was not written is still held.
+func (d Database) WriteBack(ctx context.Context, digest string) error {
+	type progress struct {
+		Remaining int
+		Digest    string
+	}
+	for {
+		out, err := Do[progress](ctx, d.c, http.MethodPost, extPath+"/database/write-back", url.Values{"expect": {digest}})
+		if err != nil || out.Remaining == 0 {
+			return err
+		}
+		digest = out.Digest
+	}
+}
+
+// Dismiss stops reporting the lost changes with the given digest.
+func (d Database) Dismiss(ctx context.Context, digest string) error {
+	return d.c.write(ctx, http.MethodPost, extPath+"/database/dismiss", url.Values{"expect": {digest}})
+}
