@@ -8,6 +8,8 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -244,7 +246,15 @@ func planTree(ctx context.Context, c *Call) (*applyPlan, error) {
 	if err := checkNamespaceExists(ctx, c, c.Namespace); err != nil {
 		return nil, errors.Join(source.faults.Err(), err)
 	}
+	warnOfHold(ctx, c)
 	return checkedPlan(ctx, c, source, want, keepUnmanaged(source, want))
+}
+
+// warnOfHold warns if the namespace has held configs, because a plan counts them as unchanged.
+func warnOfHold(ctx context.Context, c *Call) {
+	params := url.Values{"namespaceId": {c.Namespace}, "groupName": {c.Group}, "dataId": {""}, "search": {"blur"}, "pageNo": {"1"}, "pageSize": {"1"}}
+	_, warnings, _ := client.DoWithWarnings[any](ctx, c.Client, http.MethodGet, "/v3/console/cs/config/list", params) // the plan reports any failure
+	printWarnings(c, warnings)
 }
 
 // checkedPlan is like newPlan, but its error also lists all invalid files of source.

@@ -82,7 +82,7 @@ func changeLabel(v *client.Version) string {
 // It fails if the published content is no longer in the history.
 func versionText(v *client.Version) (content, md5 string, err error) {
 	switch {
-	case strings.HasSuffix(v.Kind, "remove"):
+	case strings.HasSuffix(v.Kind, "remove") && v.Previous != "":
 		return v.Previous, v.PreviousMD5, nil
 	case v.Content == "":
 		err = Exitf(ExitNotFound, "the content of version %s is no longer in the history", v.Name)

@@ -134,6 +134,10 @@ func (a *configAPI) searchV3(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if middleware.FromConsole(q) { // other callers get no warnings
+		tenant := form.Tenant(q)
+		q.Warn(a.Config.HoldWarning(func(k config.Key) bool { return k.Tenant == tenant && q.Sees(config.Resource(k)) }))
+	}
 	return dialect.PageOf(p.Total, pageNo, size, p.Items, newConfigBasic), nil
 }
 

@@ -108,9 +108,3 @@ func (s *Service) joinFeed(ctx context.Context) error {
 	})
 	return s.db.Sync(ctx, persistence.SyncScope{Keys: slices.AppendSeq(keys, maps.Keys(served))})
 }
-
-// IsHeld reports whether this node serves a config that has vanished from the external database.
-func (s *Service) IsHeld(ctx context.Context, k Key) bool {
-	row, _, err := s.db.HeldConfig(ctx, k)
-	return err == nil && row != nil
-}

@@ -61,9 +61,21 @@ func (s *Service) Locate(ctx context.Context, tenant string, m Made, atMillis in
 }
 
 // Revertible reports whether a history row records enough for Revert. A removed rollout cannot be
-// restored without its target.
+// restored without its target, nor a purged config without its content.
 func Revertible(h *HistoryRow) bool {
+	if checkNotPurged(h) != nil {
+		return false
+	}
 	return h.PublishType != "gray" || strings.TrimSpace(h.Op) != "D" || stateOfRow(h).rule != GrayRule{}
+}
+
+// checkNotPurged returns an error if h records a deletion without the deleted content.
+func checkNotPurged(h *HistoryRow) error {
+	if !h.IsDirect() || strings.TrimSpace(h.Op) != "D" || h.MD5 != Digest("") {
+		return nil
+	}
+	return service.Errorf(service.NotFound, "%s/%s was deleted with SQL together with its history, so its content was not retained; restore it from a backup", h.Group, h.DataID).
+		Keyed("content_purged")
 }
 
 // versionState is the state of a config or of one of its rollouts.
@@ -311,7 +323,11 @@ func (s *Service) historyRowOf(ctx context.Context, k Key, m Made) (_ *HistoryRo
 			return nil, cmp.Or(err, errNotInHistory())
 		}
 	}
-	return s.requireVersion(ctx, k, m.NID)
+	h, err := s.requireVersion(ctx, k, m.NID)
+	if err != nil {
+		return nil, err
+	}
+	return h, checkNotPurged(h)
 }
 
 func errNotInHistory() error {

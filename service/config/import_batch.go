@@ -43,7 +43,7 @@ func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, opt
 			progress(i, len(keys))
 		}
 		if err == nil && p != nil {
-			err = m.recordConflict(k, s.publishMain(m.set.Plan(ctx), *p, m.policy != Overwrite))
+			err = m.plan(ctx, k, p)
 		}
 		if err != nil {
 			return nil, cmp.Or(m.flush(ctx), err)
@@ -55,6 +55,12 @@ func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, opt
 	m.out.Skipped = len(m.out.SkippedData)
 	progress(len(keys), len(keys))
 	return &m.out, nil
+}
+
+// plan adds a config to the pending change set. A held config with the same content is no conflict.
+func (p *batchPublisher) plan(ctx context.Context, k Key, x *Publish) error {
+	s := p.set.s
+	return p.recordConflict(k, s.publishMain(p.set.Plan(ctx), *x, p.policy != Overwrite && !s.isWriteBack(ctx, x)))
 }
 
 // flush applies the pending change set, if any, and adds its results to p.out.

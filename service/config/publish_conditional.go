@@ -222,7 +222,7 @@ func (s *Service) Restore(ctx context.Context, k Key, nid int64, expect string, 
 // replaced.
 func (s *Service) versionOf(ctx context.Context, h *HistoryRow, baseline bool) (*After, error) {
 	if baseline || strings.TrimSpace(h.Op) != "U" {
-		return &After{MD5: h.MD5, Content: h.Content, EncryptedKey: h.EncryptedDataKey, ExtInfo: h.ExtInfo}, nil
+		return &After{MD5: h.MD5, Content: h.Content, EncryptedKey: h.EncryptedDataKey, ExtInfo: h.ExtInfo}, checkNotPurged(h)
 	}
 	after, err := s.ReplacedBy(ctx, h)
 	if err == nil && after == nil {

@@ -70,6 +70,8 @@ type Change struct {
 	// Stable is the main version at the time that a rollout change was submitted, for the preview of
 	// a closed change request. It is stored only if there is room, and a View never includes it.
 	Stable *Version `json:"stable,omitempty"`
+
+	held bool // the config has vanished from the database, so even an identical write has an effect
 }
 
 func stringOrEmpty(s *string) string { return *cmp.Or(s, new("")) }
@@ -172,14 +174,14 @@ func applyWrite(ctx context.Context, configs *config.Service, w *config.Write, e
 		if c.Before.exists() && c.Before.MD5 != w.Before && w.Before != config.ExpectAny {
 			return nil, &config.OvertakenError{}
 		}
-		c.After = c.Before
+		c.After, c.held = c.Before, w.Gray == "" && configs.IsHeld(ctx, w.Key)
 	}
 	c.After = versionAfter(w.Op, c.After)
 	return c, nil
 }
 
 func (c *Change) isNoop() bool {
-	return c.After.Content == c.Before.Content && c.After.Attributes == c.Before.Attributes
+	return !c.held && c.After.Content == c.Before.Content && c.After.Attributes == c.Before.Attributes
 }
 
 func (r *changeRecorder) record(ctx context.Context, w *config.Write) error {

@@ -122,7 +122,7 @@ func mainVersionAction(x *Change) string {
 		return "create"
 	case !x.After.exists():
 		return "delete"
-	case x.Before.Content == x.After.Content:
+	case x.Before.Content == x.After.Content && !x.held:
 		return "metadata"
 	}
 	return "update"
@@ -232,6 +232,9 @@ func (c *configChange) traffic(action string) (all []service.TrafficChange) {
 func (c *configChange) warnings(x *Change) (all []service.Warning) {
 	if x.Gray == "" && x.After.exists() && x.Before.Content != x.After.Content {
 		all = c.exclusionWarnings(x)
+	}
+	if x.held && x.After.exists() {
+		all = append(all, service.Warning{Key: "stores_held_config", Message: "this config has vanished from the database, and this change stores it again"})
 	}
 	if c.clients == nil {
 		return all

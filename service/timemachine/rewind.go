@@ -8,6 +8,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
 )
 
 // rewind undoes the config changes in st that were made after t, and marks a config as unknown if
@@ -22,7 +23,7 @@ func (st state) rewind(ctx context.Context, scope persistence.Scope, t time.Time
 	if err != nil {
 		return err
 	}
-	for k, it := range st { // rows that were imported or edited with SQL have no history
+	for k, it := range st { // rows that were imported or inserted with SQL have no history
 		if c, ok := it.row.(*persistence.ConfigInfo); ok && c.Modified.After(t) {
 			st[k] = item{unknown: true}
 		}
@@ -31,7 +32,7 @@ func (st state) rewind(ctx context.Context, scope persistence.Scope, t time.Time
 		switch h, k := &changes[i], configKey(changes[i].ConfigKey); {
 		case start.Excludes(h): // the row belongs to a deleted namespace, and came from a node whose clock was ahead
 			delete(st, k)
-		case !coverage.isFirstChange(h):
+		case !coverage.isFirstChange(h), !config.Revertible(h):
 			st[k] = item{unknown: true}
 		case operation(h) == "I":
 			delete(st, k)
@@ -107,7 +108,7 @@ func (cov *historyCoverage) isFirstChange(h *persistence.History) bool {
 		return !h.Arrived() && (!anchored || operation(last) == "D")
 	case anchored: // pruning removes the oldest rows first, so none is missing
 		return true
-	case h.ID == 0: // the row was imported without its predecessors
+	case h.ID == 0 && !h.IsDirect(): // the row was imported without its predecessors
 		return false
 	}
 	// The creation row is missing. If it is too recent to have expired, it was pruned, possibly

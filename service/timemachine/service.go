@@ -211,6 +211,8 @@ func (c *comparison) statusOf(k Key) string {
 	switch then, now := c.pastState[k], c.presentState[k]; {
 	case then.unknown:
 		return statusUnknown
+	case then.digest == now.digest && now.held: // a restore stores the config again
+		return statusDeleted
 	case then.digest == now.digest:
 		return statusSame
 	case now.row == nil:

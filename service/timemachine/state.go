@@ -78,6 +78,7 @@ type item struct {
 	digest  string // hash of the attributes and content
 	nid     int64  // ID of the history row that holds the content; 0 if the live row holds it
 	unknown bool   // the history does not reach back far enough
+	held    bool   // the config is served, but has vanished from the database
 }
 
 // state holds the items of a namespace at one point in time.
@@ -173,14 +174,20 @@ func (st state) addNamespace(ctx context.Context, db *persistence.DB, tenant str
 }
 
 func (st state) addConfigs(ctx context.Context, db *persistence.DB, tenant string) error {
+	if err := db.Sync(ctx, persistence.SyncScope{Modified: true}); err != nil { // rows may have just vanished
+		return err
+	}
 	configs, grays, err := persistence.Scope{DB: db, Tenant: tenant}.Configs(ctx)
+	if err != nil {
+		return err
+	}
 	for i := range configs {
 		st[configKey(configs[i].ConfigKey)] = newItem(&configs[i])
 	}
 	for _, g := range grays {
 		st[Key{kindGray, g.Group, g.DataID, g.Name}] = newItem(&g)
 	}
-	return err
+	return st.addHeld(ctx, db, tenant)
 }
 
 func (st state) addServices(ctx context.Context, db *persistence.DB, namespace string) error {
@@ -231,7 +238,7 @@ func itemBefore(ctx context.Context, db *persistence.DB, h *persistence.History)
 		Type: ext["type"], Tags: ext["config_tags"], Desc: ext["c_desc"], Use: ext["c_use"], Effect: ext["effect"], Schema: ext["c_schema"],
 	}
 	if ext == nil { // Nacos before 2.5 records no attributes, so use the current ones
-		now, err := db.LiveConfig(ctx, h.ConfigKey)
+		now, err := db.Config(ctx, h.ConfigKey)
 		if err != nil {
 			return item{}, err
 		}
@@ -255,7 +262,7 @@ func (it item) content(ctx context.Context, db *persistence.DB) (string, error) 
 	}
 	switch r := it.row.(type) {
 	case *persistence.ConfigInfo:
-		c, err := db.LiveConfig(ctx, r.ConfigKey)
+		c, err := db.Config(ctx, r.ConfigKey)
 		if c == nil || c.MD5 != r.MD5 {
 			return "", cmp.Or[error](err, errModified)
 		}

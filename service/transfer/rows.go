@@ -85,7 +85,7 @@ func (r Rows) Get(ctx context.Context, k Key) (Record, error) {
 		}
 		return Record{"namespaceName": t.Name, "namespaceDesc": Text(t.Desc)}, err
 	case Config:
-		c, err := r.DB.LiveConfig(ctx, k.configKey())
+		c, err := r.DB.Config(persistence.WithoutFallback(ctx), k.configKey())
 		if c == nil {
 			return nil, err
 		}
@@ -94,7 +94,7 @@ func (r Rows) Get(ctx context.Context, k Key) (Record, error) {
 			"config_tags": Text(c.Tags), "use": Text(c.Use), "effect": Text(c.Effect), "schema": Text(c.Schema),
 		}, c.Err
 	case Gray:
-		all, err := r.DB.LiveGrays(ctx, k.configKey())
+		all, err := r.DB.GraysOf(persistence.WithoutFallback(ctx), k.configKey())
 		for _, g := range all {
 			if g.Name == k.Part {
 				return Record{"content": g.Content, "encryptedDataKey": g.EncryptedDataKey, "rule": g.Rule}, g.Err

@@ -1,9 +1,6 @@
 package backup
 
 import (
-	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/pharos-registry/pharos/test/database"
@@ -12,50 +9,150 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-func TestOmittedHeldConfigsAreReported(t *testing.T) {
-	t.Parallel()
-	database.EachLong(t, testOmittedHeldConfigs)
+// editedDatabase is a server with the configs G/1 to G/12 and H/a, which are also in the directory t.
+// The file "at" holds a time between their creation and any later change.
+type editedDatabase struct {
+	*manual.Shell
+
+	t  *testing.T
+	db database.Server
 }
 
-func testOmittedHeldConfigs(t *testing.T, db database.Server) {
+func startEditedDatabase(t *testing.T, db database.Server) editedDatabase {
 	t.Helper()
-	nodes := server.StartCluster(t, 3, server.ClusterOptions{Settings: db.Settings(db.Create("nacos"))}).Nodes
-	sh := manual.AfterQuickStart(t, nodes[0])
-	sh.Run(`$ mkdir -p t/{G,H}; echo 1 | tee t/G/{1..12} >t/H/a; pharos config apply t -y &>/dev/null; pharos backup create >earlier
-backup "…" created`)
-	if _, err := db.DB("nacos").ExecContext(t.Context(), "DELETE FROM config_info WHERE group_id = 'G'"); err != nil {
-		t.Fatal(err)
-	}
+	e := editedDatabase{manual.AfterQuickStart(t, server.Start(t, server.Options{Settings: db.Settings(db.Create("nacos"))})), t, db}
+	e.Run(`$ mkdir -p t/{G,H}; echo 1 | tee t/G/{1..12} >t/H/a; pharos config apply t -y &>/dev/null; date -u +%FT%TZ >before`)
+	e.Await(`$ [ $(date -u +%FT%TZ) != $(cat before) ] && date -u +%FT%TZ >at && echo later
+later
+$ [ $(date -u +%FT%TZ) != $(cat at) ] && echo later
+later`)
+	return e
+}
 
-	// The first backup does not wait for the hold to start.
-	sh.Run(`$ pharos backup save b.zip
-Warning: this backup is missing 12 of the configs …
-Saved: …configs: 1,…
-$ { b=$(pharos backup create); pharos backup verify b.zip; for verb in verify show restore 'save c.zip'; do pharos backup $verb --from $b; done; pharos storage restore b.zip --data new; } 2>&1 >/dev/null | grep -c 'backup is missing 12 '
+func (e editedDatabase) exec(statement string) {
+	e.t.Helper()
+	if _, err := e.db.DB("nacos").ExecContext(e.t.Context(), statement); err != nil {
+		e.t.Fatal(err)
+	}
+}
+
+func (e editedDatabase) awaitRows(from string, want int) {
+	e.t.Helper()
+	pool := e.db.DB("nacos")
+	wait.Equal(e.t, "rows of "+from, want, func() (n int) {
+		if err := pool.QueryRowContext(e.t.Context(), "SELECT COUNT(*) FROM "+from).Scan(&n); err != nil {
+			e.t.Fatal(err)
+		}
+		return n
+	})
+}
+
+const (
+	deleteGroupG = "DELETE FROM config_info WHERE group_id = 'G'"
+	recordedSQL  = "his_config_info WHERE src_user = '(SQL)'"
+)
+
+func TestHeldConfigsCanBeSavedAndStoredAgain(t *testing.T) {
+	t.Parallel()
+	database.EachLong(t, testSavingHeldConfigs)
+}
+
+func testSavingHeldConfigs(t *testing.T, db database.Server) {
+	t.Helper()
+	e := startEditedDatabase(t, db)
+	e.exec(deleteGroupG)
+	// The backup does not wait for the hold to start.
+	e.Run(`$ pharos backup save b.zip; pharos storage restore b.zip --data new | grep Restored
+Saved: …configs: 13,…
+Restored: …configs: 13,…
+$ { pharos backup create >name; pharos config export dir; pharos config export g.zip -g G; } 2>/dev/null; diff -r t dir
+$ pharos config apply t -y
+Warning: some configs in this namespace have vanished from the database…"pharos database write-back".
+Plan: 0 to create, 0 to update, 0 to delete, 13 unchanged.
+$ pharos backup restore G/1 --from $(cat name) --dry-run 2>&1 | grep -c 'stores it again'
+1`)
+	for _, command := range []string{"database write-back", "backup restore --from $(cat name)", "backup restore --at $(cat at)", "config import g.zip"} {
+		e.exec(deleteGroupG)
+		e.Run(`$ pharos database missing | grep Configs:
+Configs: 12, listeners: 0
+$ pharos ` + command + ` -y &>out || cat out; pharos database missing
+No data is held.
+No lost changes are reported.`)
+		e.awaitRows("config_info WHERE content LIKE '1_'", 13)
+	}
+}
+
+func TestAcceptedConfigsCanBeRestored(t *testing.T) {
+	t.Parallel()
+	database.EachLong(t, testAcceptingDatabase)
+}
+
+func testAcceptingDatabase(t *testing.T, db database.Server) {
+	t.Helper()
+	e := startEditedDatabase(t, db)
+	e.exec(deleteGroupG)
+	e.Run(`$ pharos database accept --dry-run -o json >preview; echo $?
+Clients will stop receiving the held data. Configs will move to the recycle bin.
+Dry run: nothing was changed.
 7
-$ for to in dir all.zip 'h.zip -g H'; do pharos config export $to; done
-Warning: this export is missing 12 of the served configs…
-configs exported to "dir"
-Warning: this export is missing 12 of the served configs…
-configs exported to "all.zip"
-configs exported to "h.zip"
-$ pharos backup restore --at 0d --dry-run >/dev/null
-Warning: a point-in-time restore may miss 12 of the served configs…
-$ echo 1 | pharos config set G/1 -; pharos backup restore --from $(cat earlier) -n public --dry-run | grep -c " deleted"
-config "1" published
-To apply, run the command without --dry-run.
-11`)
-
-	// A node without a local copy holds nothing, but its scheduled backups warn too.
-	nodes[2].Stop()
-	if err := os.Remove(filepath.Join(nodes[2].Dir, "mysql-copy.db")); err != nil {
-		t.Fatal(err)
-	}
-	nodes[2].Change(func(o *server.Options) { o.Env = append(o.Env, "PHAROS_BACKUP_INTERVAL=2s") })
-	nodes[2].Restart()
-	wait.True(t, "a warning in the log", func() bool { return strings.Contains(nodes[2].Log(), "backup is missing served configs") })
-
-	sh.Run(`$ pharos backup restore --from $(cat earlier) -y >/dev/null; pharos backup save again.zip
+$ pharos doctor | grep -o 'Missing .* public/G/1,'
+Missing configs (12): public/G/1,`)
+	e.exec("DELETE FROM config_info")
+	e.exec("DELETE FROM his_config_info WHERE data_id = '3'")
+	e.Run(`$ pharos api /v3/console/ext/database/accept -f expect=$(grep -oE '[0-9a-f]{32}' preview) 2>&1 | grep -om1 'changed since the preview'
+changed since the preview
+$ pharos database accept -y 2>/dev/null | grep Configs:; pharos config list -o name 2>/dev/null
+Configs: 13, listeners: 0`)
+	e.awaitRows(recordedSQL, 13)
+	e.Run(`$ pharos api /v3/console/ext/recycle | grep -o '(SQL)' | wc -l
+13
+$ pharos config rollback G/1 -y >/dev/null; pharos backup restore --at $(cat at) -y >/dev/null; pharos config apply t -y
+Rolled back to h….
 Restored.
-Saved: …configs: 13,…`)
+Plan: 0 to create, 0 to update, 0 to delete, 13 unchanged.`)
+}
+
+func TestChangesMadeWithSQLCanBeUndone(t *testing.T) {
+	t.Parallel()
+	database.EachLong(t, testUndoingSQL)
+}
+
+func testUndoingSQL(t *testing.T, db database.Server) {
+	t.Helper()
+	e := startEditedDatabase(t, db)
+	const look = "$ pharos database missing >/dev/null; pharos config get G/1 >/dev/null"
+	for round, command := range []string{"changes undo $(pharos changes --by '(SQL)' -o name)", "backup restore --at $(cat at) --prune"} {
+		e.exec("UPDATE config_info SET content = 'edited' WHERE data_id = '1'")
+		e.exec("UPDATE config_info SET group_id = 'moved' WHERE data_id = '2'")
+		e.exec("DELETE FROM config_info WHERE data_id = '3'")
+		e.Run(look)
+		e.awaitRows(recordedSQL, 4*(round+1))
+		e.Run(`$ pharos ` + command + ` -y &>out || cat out; pharos config apply t --prune --dry-run
+Plan: 0 to create, 0 to update, 0 to delete, 13 unchanged.`)
+	}
+
+	// A config that is deleted together with its history leaves no content to publish.
+	e.exec("DELETE FROM his_config_info WHERE data_id = '4'")
+	e.exec("DELETE FROM config_info WHERE data_id = '4'")
+	e.Run(look)
+	e.awaitRows(recordedSQL, 9)
+	e.Run(`$ pharos changes undo $(pharos changes G/4 --by '(SQL)' -o name) -y 2>&1 | tail -1
+…G/4 was deleted with SQL together with its history…
+$ pharos config rollback G/4 -y 2>&1 | tail -1
+…is no longer in the history
+$ pharos backup restore --at $(cat at) -y 2>/dev/null | grep -c unknown
+1
+$ pharos doctor -o json | grep other_writer | wc -l
+0`)
+	e.awaitRows("config_info", 12)
+}
+
+func TestNothingIsMissingFromEmbeddedStorage(t *testing.T) {
+	t.Parallel()
+	manual.AfterQuickStart(t, server.Start(t, server.Options{})).Run(`$ for verb in accept write-back dismiss; do pharos database $verb || echo failed; done
+No data is held.
+No data is held.
+No lost changes are reported.
+$ pharos database accept -n public 2>&1 | grep -c 'applies to all namespaces'
+1`)
 }

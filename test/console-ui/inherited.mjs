@@ -15,7 +15,7 @@ export const password = 'set-in-2019';
 /** Returns a skip reason if MariaDB is not installed. */
 export const missing = () => !existsSync(program) && lacking(`${program} (apt-get install mariadb-server)`);
 
-/** Starts the database. Returns the server settings that use it, and a function that stops it. */
+/** Starts the database. Returns the server settings that use it, and functions that query and stop it. */
 export async function startInherited() {
   const directory = mkdtempSync(path.join(os.tmpdir(), 'pharos-inherited-'));
   const [port] = await freePorts(1);
@@ -36,6 +36,7 @@ export async function startInherited() {
       'db.user.0': 'nacos',
       'db.password.0': 'nacos',
     },
+    sql: (statement) => execFileSync('mariadb', ['--no-defaults', socket, '-N', 'inherited', '-e', statement], { encoding: 'utf8' }).trim(),
     stop: async () => {
       child.ref();
       await new Promise((done) => child.once('exit', done).kill('SIGKILL'));

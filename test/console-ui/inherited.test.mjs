@@ -97,3 +97,30 @@ test('a new config with an existing name is rejected without a merge', { skip },
   await page.locator('.cm-content', { hasText: 'a: 1' }).waitFor();
   await done(page);
 });
+
+test('configs that vanish from the database are written back or accepted from the alarm', { skip }, async () => {
+  const config = (n) => ({ dataId: `held-${n}`, group: 'HELD' });
+  for (let n = 0; n < 10; n++) await on.to.post('v1/cs/configs', { ...config(n), content: 'a' });
+  const page = await open();
+  const press = (name) => page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
+  const rows = "FROM config_info WHERE group_id = 'HELD'";
+  database.sql(`DELETE ${rows}`);
+  await page.goto(at('/alarms?missing=held'));
+  await page.getByText('Configs: 10, listeners: 0').waitFor();
+  await press('Write back');
+  await page.getByText('Data written back.').last().waitFor();
+  assert.equal(database.sql(`SELECT COUNT(*) ${rows}`), '10');
+
+  database.sql(`DELETE ${rows}`);
+  await page.goto(at('/alarms?missing=held'));
+  await press('Accept deletion…');
+  await press('Cancel');
+  await press('Cancel');
+  await page.getByRole('link', { name: 'Review and resolve' }).click();
+  await press('Accept deletion…');
+  await press('Accept deletion');
+  await page.getByText('Deletion accepted.').last().waitFor();
+  await page.goto(at('/ns/public/recycle'));
+  await page.getByRole('row', { name: /held-0.*\(SQL\)/ }).waitFor();
+  await done(page);
+});

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pharos-registry/pharos/test/internal/manual"
 	"github.com/pharos-registry/pharos/test/mariadb"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
@@ -16,7 +17,8 @@ func TestEmptiedDatabaseIsReported(t *testing.T) {
 	db := mariadb.Start(t)
 	set := db.Settings(db.Create("nacos"))
 	set["pharos.db.hold-time"] = "5s"
-	c := clientOf(server.Start(t, server.Options{Settings: set}))
+	s := server.Start(t, server.Options{Settings: set})
+	c := clientOf(s)
 	c.send(t, apiRequest{"POST", "/v1/auth/users/admin", "password=first-Lamp-17"})
 	c.token = c.login(t, "password=first-Lamp-17")
 	status, body := c.publish(t.Context(), "a", "v1")
@@ -35,4 +37,8 @@ func TestEmptiedDatabaseIsReported(t *testing.T) {
 			return strings.Contains(report, `"check":"`+check+`"`) && strings.Contains(report, "public/G/a")
 		})
 	}
+	manual.NewShell(t, s, "PHAROS_USER=nacos", "PHAROS_PASSWORD=first-Lamp-17").Run(`$ pharos database dismiss -y >/dev/null; pharos doctor -o json | grep changes_lost | wc -l
+The changes_lost alarm will end. No config will change.
+The lost changes were dismissed.
+0`)
 }

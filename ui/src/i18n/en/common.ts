@@ -197,6 +197,8 @@ export const common = {
     unconfirmed: 'This namespace is protected. Type its ID to confirm.',
     last_caller: 'You cannot block the only allowed caller, because an empty allowlist allows all callers. Allow a different caller instead.',
     rule_disabled: 'The existing rule is disabled, so this change would have no effect. Enable or delete the rule first.',
+    missing_changed: 'The missing data has changed since the preview. Review it and try again.',
+    content_purged: 'This config was deleted with SQL together with its history, so its content was not retained. Restore it from a backup.',
     note_required: 'This namespace requires a note that explains each change.',
     masked: 'The content still contains ___MASKED___ placeholders for hidden secrets. Replace each one with a value.',
   },

@@ -193,6 +193,8 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' |
     unconfirmed: '命名空间受保护：请先输入其 ID。',
     last_caller: '这是白名单中唯一的调用方，而空名单会放行所有调用。请改为允许其他调用方。',
     rule_disabled: '现有规则已停用，此操作不会生效。请先启用或删除该规则。',
+    missing_changed: '缺失的数据在预览之后发生了变化。请重新查看后再试。',
+    content_purged: '此配置连同历史记录一起被 SQL 删除，内容未被保留。请从备份恢复。',
     note_required: '此命名空间中的变更需要填写原因说明。',
     masked: '文本中仍有 ___MASKED___，那里的值被隐藏了。请填入实际的值。',
   },

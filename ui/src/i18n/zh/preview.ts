@@ -93,6 +93,7 @@ export const preview: Pick<Dictionary, 'preview'> = {
       invalid_syntax: ({ line, problem }) => `客户端可能无法读取此内容。第 ${line} 行：${problem}`,
       rule_problem: ({ problem }) => `客户端可能丢弃或误读这些规则。详情：${problem}`,
       undo_may_be_skipped: ({ reason }) => `此变更可能会被跳过。详情：${reason}`,
+      stores_held_config: () => '此配置已从数据库中消失，本次变更会将其重新写入。',
       undoes_rollback: () => '这会恢复此前已被回滚的内容。如需继续回退，请选择更早的版本。',
       rolled_back_gets_traffic: ({ instances, share }) =>
         `已回滚版本的 ${instances} 个实例将${share !== '0' ? `收到 ${share}% 的流量` : '在恢复健康后收到流量'}。`,

@@ -13,19 +13,22 @@ import { duration } from '../../lib/time';
 import { Advice, ServerText } from '../../ui/advice';
 import { Button, IconButton } from '../../ui/button';
 import { Select } from '../../ui/field';
-import { linkLook } from '../../ui/link';
+import { buttonLink, linkLook } from '../../ui/link';
 import { Listing } from '../../ui/listing';
 import { Card, PageHead } from '../../ui/page';
 import { Blank, Strip } from '../../ui/states';
 import { State } from '../../ui/status';
 import { Time } from '../../ui/time';
 import { useRefresh } from '../sla/parts';
+import { MissingDialog } from './missing';
 import { ReceiverForm, Receivers } from './receivers';
 import { SilenceForm, Silences } from './silences';
 import { levels as severities, Thresholds } from './thresholds';
-import { wayTo } from './way';
+import { missingKinds, wayTo } from './way';
 
 function What({ alarm }: { alarm: Alarm }) {
+  const t = useT();
+  const { admin } = useMe();
   const { to, search = {} } = wayTo(alarm.condition, alarm.subject);
   return (
     <div className="py-1.5 wrap-anywhere">
@@ -41,6 +44,11 @@ function What({ alarm }: { alarm: Alarm }) {
         <div className="text-xs text-fg-2">
           <Advice text={alarm.advice} />
         </div>
+      )}
+      {!alarm.ended && admin && missingKinds[alarm.condition] && (
+        <Link to={to} search={search} className={`${buttonLink()} mt-1.5`}>
+          {t.missingData.review}
+        </Link>
       )}
     </div>
   );
@@ -167,6 +175,9 @@ export function AlarmsPage() {
           )
         }
       />
+      {admin && (search.missing === 'held' || search.missing === 'lost') && (
+        <MissingDialog kind={search.missing} onClose={() => change({ missing: undefined })} />
+      )}
       {warning && (
         <div className="mb-4">
           <Strip tone={failing ? 'bad' : 'info'}>{warning}</Strip>

@@ -27,11 +27,15 @@ const ofServer: Record<string, string> = {
   connections_high: '/cluster/charts',
 };
 
+/** Maps the conditions about missing data to the dialog that resolves them. */
+export const missingKinds: Record<string, string> = { configs_vanished: 'held', changes_lost: 'lost' };
+
 /** Returns the page on which to fix an alarm condition for a subject. */
 export function wayTo(
   condition: string,
   { kind, namespaceId, groupName = '', name }: { kind: string; namespaceId?: string; groupName?: string; name: string },
 ): Way {
+  if (missingKinds[condition]) return { to: '/alarms', search: { missing: missingKinds[condition] } };
   const at = `/ns/${encodeURIComponent(namespaceId || 'public')}`;
   const one = `${encodeURIComponent(groupName)}/${encodeURIComponent(name)}`;
   switch (kind) {
