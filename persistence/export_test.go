@@ -147,3 +147,14 @@ func DisableHashes(ctx context.Context, d *DB, n int) error {
 
 // CacheOf returns the read cache of an external database.
 func CacheOf(d *DB) *DB { return d.external.cache.db }
+
+// WithStalledCache calls fn while the read cache cannot write.
+func WithStalledCache(d *DB, fn func()) {
+	stalled, resume := make(chan struct{}), make(chan struct{})
+	defer close(resume)
+	go func() {
+		_ = d.external.cache.db.file.runExclusive(func() error { close(stalled); <-resume; return nil })
+	}()
+	<-stalled
+	fn()
+}

@@ -20,6 +20,8 @@ const (
 	cacheWriteInterval = 50 * time.Millisecond
 	// cacheReadTimeout limits the wait of a request for the queued writes.
 	cacheReadTimeout = 2 * time.Second
+	// housekeepingInterval is how often the outbox is pruned and the known digests are stored.
+	housekeepingInterval = 5 * time.Minute
 	// maxQueuedBytes limits the queue. Content that does not fit is read from the external database later.
 	maxQueuedBytes = 48 << 20
 	// queuedOverhead is the estimated size of a queued event without its content.
@@ -250,7 +252,7 @@ func (c *readCache) dequeue(n int) {
 // cache was complete.
 func (c *readCache) saveOrigin(ctx context.Context, o *cacheOrigin, isComplete bool) error {
 	filled, err := c.db.MovedAt(ctx)
-	if err == nil && isComplete && (o.Seen.Sub(filled) > time.Minute || c.isStarting.Load()) {
+	if err == nil && isComplete && (o.Seen.Sub(filled) > housekeepingInterval || c.isStarting.Load()) {
 		if _, err = c.db.Apply(ctx, mirrorBatch{markMoved{o.Seen}, pruneOutbox{}}); err == nil && filled.IsZero() {
 			c.src.log.Info("created local copy of external database for use during outages", "file", c.db.file.path)
 		}

@@ -155,26 +155,29 @@ func (d *DB) Exchange(ctx context.Context, scan bool, call func(ctx context.Cont
 			}
 		}
 	}
-	if first.Uptime > 0 && first.Pages > 0 {
-		t.dropOverruled(doubted, first.Uptime)
+	if first.Uptime == 0 || first.Pages == 0 {
+		return nil
 	}
-	return nil
+	return t.dropOverruled(ctx, doubted, first.Uptime)
 }
 
-func (t *tracker) newExchangeRequest(scan bool) (_ *exchangeRequest, doubted map[ConfigKey]bool) {
+func (t *tracker) newExchangeRequest(scan bool) (_ *exchangeRequest, doubted map[ConfigKey]hint) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	doubted = map[ConfigKey]bool{}
+	doubted = map[ConfigKey]hint{}
 	for k, h := range t.state.Held {
 		if h.Doubted {
-			doubted[ConfigKey(k)] = true
+			doubted[ConfigKey(k)] = 0
 		}
 	}
 	return &exchangeRequest{Decisions: t.state.Decisions, Uptime: time.Since(t.started), Scan: scan, Checksum: t.holdChecksum()}, doubted
 }
 
 // dropOverruled stops serving configs that a peer with the given uptime saw being deleted.
-func (t *tracker) dropOverruled(keys map[ConfigKey]bool, uptime time.Duration) {
+func (t *tracker) dropOverruled(ctx context.Context, keys map[ConfigKey]hint, uptime time.Duration) error {
+	if err := t.lookAt(ctx, keys, true); err != nil { // the rows may be back instead
+		return err
+	}
 	for k := range keys {
 		e := &Event{Kind: ConfigChanged, Cause: Reloaded, Key: k}
 		t.replace(e, func() bool {
@@ -185,6 +188,7 @@ func (t *tracker) dropOverruled(keys map[ConfigKey]bool, uptime time.Duration) {
 			return overruled
 		})
 	}
+	return nil
 }
 
 // replace calls update with t.mu held, and emits e if update returns true.

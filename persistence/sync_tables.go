@@ -56,14 +56,23 @@ func (t *tracker) lookAtTables(ctx context.Context, writtenTables []string) erro
 				Written: slices.Contains(writtenTables, table.name), Essential: table.name == usersTable || table.name == rolesTable,
 			})
 		}
-		if slices.ContainsFunc(o.Tables, func(x reconcile.Table) bool { return x.Emptied && !x.Written && !t.isTableHeld(x.Name) }) {
-			if o.History, err = t.readHistoryState(OnPrimary(ctx)); err != nil {
-				return err
-			}
+		if err = t.explainEmptied(OnPrimary(ctx), &o); err == nil {
+			t.applyTables(&o, stored)
 		}
-		t.applyTables(&o, stored)
-		return nil
+		return err
 	})
+}
+
+// explainEmptied finds out whether other data is missing too, if a table has just become empty.
+func (t *tracker) explainEmptied(ctx context.Context, o *reconcile.Observation) error {
+	if !slices.ContainsFunc(o.Tables, func(x reconcile.Table) bool { return x.Emptied && !x.Written && !t.isTableHeld(x.Name) }) {
+		return nil
+	}
+	err := t.syncConfigs(ctx, &SyncScope{Modified: true})
+	if err == nil {
+		o.History, err = t.readHistoryState(ctx)
+	}
+	return err
 }
 
 func (t *tracker) applyTables(o *reconcile.Observation, stored map[string][][]string) {

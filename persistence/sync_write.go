@@ -41,7 +41,7 @@ func (t *tracker) write(ctx context.Context, op Op) (Result, error) {
 			return Result{}, err
 		}
 	}
-	if err := t.catchUp(ctx, keys...); err != nil {
+	if err := t.catchUp(ctx, writeTimeout, keys...); err != nil {
 		return Result{}, err
 	}
 	return t.db.external.apply(ctx, op)
@@ -56,8 +56,8 @@ func (t *tracker) isBehind(k ConfigKey, row *ConfigInfo) bool {
 }
 
 // catchUp applies the changes to the given configs, and tries to record them.
-func (t *tracker) catchUp(ctx context.Context, keys ...ConfigKey) error {
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+func (t *tracker) catchUp(ctx context.Context, timeout time.Duration, keys ...ConfigKey) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	hints := map[ConfigKey]hint{}
 	for _, k := range keys {

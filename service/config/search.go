@@ -69,10 +69,35 @@ func (s *Service) Search(ctx context.Context, q Search, pageNo, size int) (RowPa
 	}
 	q.Content = true
 	p, err := s.db.SearchConfigs(ctx, q, pageNo, min(size, maxPageSize))
+	if err == nil && s.syncIfShort(ctx, q, int(p.Total)) {
+		p, err = s.db.SearchConfigs(ctx, q, pageNo, min(size, maxPageSize))
+	}
 	if errors.Is(err, persistence.ErrSealed) {
 		return p, service.Wrap(service.Unsupported, err, err.Error())
 	}
 	return p, service.Stored(err)
+}
+
+// syncIfShort asks the database to look for changes if a search by name has found fewer configs than
+// are served. It reports whether to search again, because the missing configs may now be held.
+func (s *Service) syncIfShort(ctx context.Context, q Search, found int) bool {
+	if !s.db.Shared() || q.Detail != "" || q.AppName != "" || len(q.Types)+len(q.Tags) > 0 {
+		return false
+	}
+	all, served := s.cache.ByID(&q.Tenant)
+	switch m := newSearchMatcher(q); {
+	case found >= served, q.DataID == "" && q.Group == "":
+	case !q.Blur && q.DataID != "" && q.Group != "":
+		if served = 0; s.Copy(Key{Tenant: q.Tenant, Group: q.Group, DataID: q.DataID}, "") != nil {
+			served = 1
+		}
+	default:
+		served = 0
+		for x := range all {
+			served += m.countMatches(x)
+		}
+	}
+	return found < served && s.db.Sync(ctx, persistence.SyncScope{Modified: true}) == nil
 }
 
 // SearchContent returns one page of the configs that match q, a query that filters by content. Such
@@ -101,6 +126,9 @@ func (s *Service) OfNamespace(ctx context.Context, tenant string) ([]Row, error)
 		return rows, nil
 	}
 	rows, err := s.db.ConfigsOf(ctx, tenant)
+	if err == nil && s.syncIfShort(ctx, Search{Tenant: tenant}, len(rows)) {
+		rows, err = s.db.ConfigsOf(ctx, tenant)
+	}
 	return rows, service.Stored(err)
 }
 

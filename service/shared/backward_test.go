@@ -28,6 +28,7 @@ type site struct {
 	raw     *sql.DB
 	storage []persistence.ExternalOptions
 	nodes   []*node
+	net     *peertest.Network
 }
 
 func newSite(t *testing.T, db database.Server, n int) *site {
@@ -67,9 +68,9 @@ func (s *site) restart(set func(*shared.Options)) {
 		n.stop()
 	}
 	s.nodes = nil
-	net := peertest.NewNetwork()
+	s.net = peertest.NewNetwork()
 	for i := range s.storage {
-		s.nodes = append(s.nodes, startNodeOn(s.t, s.storage[i], net, i, len(s.storage), set))
+		s.nodes = append(s.nodes, startNodeOn(s.t, s.storage[i], s.net, i, len(s.storage), set))
 	}
 }
 
@@ -79,7 +80,7 @@ func (s *site) expect(held, served int) {
 	for _, n := range s.nodes {
 		st.Must(s.t, n.config.Load(s.t.Context()))
 		st.Must(s.t, n.auth.Reload(s.t.Context()))
-		wait.Equal(s.t, "held configs", held, func() int { keys, _ := n.db.Held(); return len(keys) })
+		wait.Equal(s.t, "held configs", held, func() int { return len(n.db.Missing().Configs) })
 		got := 0
 		for i := range manyConfigs {
 			st.Must(s.t, n.config.Refresh(s.t.Context(), numbered(i)))
@@ -111,6 +112,9 @@ func TestDatabaseGoesBackward(t *testing.T) {
 		t.Run("writes to held configs", func(t *testing.T) { newSite(t, db, 3).testWritesToHeldConfigs() })
 		t.Run("lost changes", func(t *testing.T) { newSite(t, db, 1).testLostChanges() })
 		t.Run("deletions", func(t *testing.T) { newSite(t, db, 1).testDeletions() })
+		t.Run("records", func(t *testing.T) { newSite(t, db, 3).testRecords() })
+		t.Run("ways out of a hold", func(t *testing.T) { newSite(t, db, 2).testWaysOut() })
+		t.Run("stale node", func(t *testing.T) { newSite(t, db, 2).testStaleNode() })
 	})
 }
 

@@ -191,6 +191,9 @@ func (s *State) noteUndone(a *Action, now time.Time) {
 	}
 	change.NID = cmp.Or(change.NID, a.lastRow("").NID)
 	reverted := a.Stored.HasMain && (a.Stored.Modified < served.Modified || !served.HasMain && a.Stored.Modified <= change.At)
+	if reverted && s.Rewind.IsOpen() { // a second restore may follow before the first has settled
+		s.Rewind.Noticed, s.progress = now, now
+	}
 	s.undone[a.Key] = Undone{Key: a.Key, Change: change, MD5: a.Stored.MD5, Modified: a.Stored.Modified, Reverted: reverted, Found: now}
 }
 

@@ -2,6 +2,7 @@ package persistence_test
 
 import (
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -29,5 +30,27 @@ func TestPublishesNeedNoReadBack(t *testing.T) {
 			stored := must(db.LiveConfig(ctx, key("a")))(t)
 			wait.Equal(t, "difference in the read cache", "", func() string { return cmp.Diff(stored, must(persistence.CacheOf(db).Config(ctx, key("a")))(t)) })
 		}
+	})
+}
+
+// An SQL edit reaches the watchers while the disk is stalled, and is recorded afterward.
+func TestDeliveryDoesNotWaitForTheDisk(t *testing.T) {
+	t.Parallel()
+	database.EachLong(t, func(t *testing.T, s database.Server) {
+		t.Helper()
+		name := s.Create("nacos")
+		o := optionsFor(s, name, "")
+		o.Mirror = filepath.Join(t.TempDir(), "copy.db")
+		db, ctx := openExternal(t, o), t.Context()
+		mustApply(t, db, publish("a", "old"))
+		var last atomic.Pointer[persistence.Event]
+		db.Watch(last.Store)
+		persistence.WithStalledCache(db, func() {
+			must(s.DB(name).ExecContext(ctx, "UPDATE config_info SET content = 'new'"))(t)
+			if err := db.Sync(ctx, persistence.SyncScope{All: true}); err != nil || last.Load().Main.Content != "new" {
+				t.Errorf("the last event is %+v: %v", last.Load(), err)
+			}
+		})
+		wait.True(t, "the record", func() bool { return must(db.HistoryOf(ctx, key("a"), 1, 1))(t).Items[0].IsDirect() })
 	})
 }

@@ -1,0 +1,182 @@
+package reconcile_test
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	rc "github.com/pharos-registry/pharos/persistence/internal/reconcile"
+)
+
+const configs = 20
+
+var (
+	start   = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	hourAgo = start.Add(-time.Hour).UnixMilli()
+	first   = rc.Mark{NID: 1, At: hourAgo - 1000}
+
+	intact    = rc.History{First: first, Intact: true, Reached: configs}
+	loading   = rc.History{First: first, Intact: true, Reached: configs, Loading: true}
+	truncated = rc.History{Next: 1}
+	cleanedUp = rc.History{First: first, Reached: 5, Next: configs + 1}
+	restored  = rc.History{First: first, Reached: 5, Next: 6}
+	refilled  = rc.History{First: rc.Mark{NID: 1, At: start.UnixMilli()}, Next: 2} // truncated, and then written to
+)
+
+func key(i int) rc.Key { return rc.Key{DataID: strconv.Itoa(i)} }
+
+func version(i int, md5 string) rc.Version {
+	return rc.Version{HasMain: true, ID: int64(i), Created: hourAgo, Modified: hourAgo, MD5: md5}
+}
+
+// node serves the configs 1 to 20, which the history rows with the same numbers have created.
+type node struct {
+	*rc.State
+
+	now time.Time
+}
+
+func newNode() *node {
+	n := &node{rc.New(30 * time.Minute), start}
+	for i := 1; i <= configs; i++ {
+		n.Set(key(i), version(i, "old"))
+		n.Remember(key(i), rc.Mark{NID: int64(i), At: hourAgo})
+	}
+	n.Trusted, n.Floor, n.Position = true, first, rc.After(rc.Mark{NID: configs, At: hourAgo})
+	return n
+}
+
+// observe carries out a step. The configs that the plan asks for are still missing.
+func (n *node) observe(h rc.History, seen ...rc.Config) rc.Plan {
+	p := n.Step(&rc.Observation{Now: n.now, Position: n.Position, Configs: seen, History: &h, Complete: true})
+	for i := range p.Actions {
+		n.Apply(&p.Actions[i], n.now)
+	}
+	for _, k := range p.Recheck {
+		n.observe(h, rc.Config{Key: k})
+	}
+	return p
+}
+
+func (n *node) poll(h rc.History, d time.Duration) {
+	for end := n.now.Add(d); n.now.Before(end); n.now = n.now.Add(time.Second) {
+		n.observe(h)
+	}
+}
+
+// newest returns the last count configs as missing.
+func newest(count int) (all []rc.Config) {
+	for i := range count {
+		all = append(all, rc.Config{Key: key(configs - i)})
+	}
+	return all
+}
+
+func TestVerdicts(t *testing.T) {
+	t.Parallel()
+	row := func(op, md5 string) []rc.Row {
+		return []rc.Row{{Mark: rc.Mark{NID: 21, At: start.UnixMilli()}, Op: op, MD5: md5}}
+	}
+	edited, published := version(1, "new"), version(1, "new")
+	published.Modified = start.UnixMilli()
+	for _, tt := range []struct {
+		name    string
+		seen    []rc.Config
+		want    rc.Verdict
+		records string
+	}{
+		{"unchanged", []rc.Config{{Key: key(1), Stored: version(1, "old")}}, rc.Written, ""},
+		{"reported publish", []rc.Config{{Key: key(1), Stored: edited, Written: true}}, rc.Written, ""},
+		{"publish in the history", []rc.Config{{Key: key(1), Stored: edited, Rows: row("U", "old")}}, rc.Written, ""},
+		{"publish by Nacos over an edit", []rc.Config{{Key: key(1), Stored: published, Rows: row("U", "other")}}, rc.Written, ""},
+		{"deletion in the history", []rc.Config{{Key: key(1), Rows: row("D", "old")}}, rc.Written, ""},
+		{"edit", []rc.Config{{Key: key(1), Stored: edited}}, rc.Edited, "U"},
+		{"edit right after a publish", []rc.Config{{Key: key(1), Stored: edited, Rows: row("U", "older")}}, rc.Edited, "U"},
+		{"insert", []rc.Config{{Key: key(99), Stored: version(99, "new")}}, rc.Edited, ""},
+		{"move", []rc.Config{{Key: key(1)}, {Key: key(99), Stored: edited}}, rc.Moved, "DI"},
+		{"reused ID", []rc.Config{{Key: key(1)}, {Key: key(99), Stored: edited, Rows: row("I", "new")}}, rc.Deleted, "D"},
+		{"deletion of a version that only a peer has read", []rc.Config{{Key: key(1), Written: true, Rows: row("U", "old")}}, rc.Deleted, ""},
+		{"nine deletions", newest(9), rc.Deleted, "D"},
+		{"ten deletions", newest(10), rc.Held, ""},
+	} {
+		a := newNode().observe(intact, tt.seen...).Actions[0]
+		var ops strings.Builder
+		for _, r := range a.Records {
+			ops.WriteString(r.Op)
+		}
+		if a.Verdict != tt.want || ops.String() != tt.records {
+			t.Errorf("%s: verdict %d with records %q, want %d with %q", tt.name, a.Verdict, &ops, tt.want, tt.records)
+		}
+	}
+}
+
+func TestHoldsAndLosses(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		name         string
+		missing      int
+		first, later rc.History
+		after        time.Duration
+		held, lost   int
+	}{
+		{"deletion is held", 12, intact, intact, 29 * time.Minute, 12, 0},
+		{"hold expires", 12, intact, intact, 31 * time.Minute, 0, 0},
+		{"restore settles", 12, restored, restored, 14 * time.Second, 12, 0},
+		{"restore completes", 12, restored, restored, 17 * time.Second, 0, 12},
+		{"history loads last", 12, truncated, restored, 17 * time.Second, 0, 12},
+		{"small restore", 2, restored, restored, time.Second, 0, 2},
+		{"loss expires", 2, restored, restored, 25 * time.Hour, 0, 0},
+		{"cleanup of the newest configs", 3, cleanedUp, cleanedUp, time.Minute, 0, 0},
+		{"deletion and truncated history", 3, truncated, refilled, time.Minute, 0, 0},
+		{"empty history is no restore", 12, truncated, truncated, time.Minute, 12, 0},
+		{"new history is no restore", 12, truncated, refilled, time.Minute, 12, 0},
+		{"loading dump", 1, loading, loading, time.Minute, 1, 0},
+		{"loaded dump", 1, loading, intact, 17 * time.Second, 0, 0},
+	} {
+		n := newNode()
+		n.observe(tt.first, newest(tt.missing)...)
+		n.poll(tt.later, tt.after)
+		if held, lost := len(n.Held), len(n.Losses(n.now)); held != tt.held || lost != tt.lost || len(n.Served) != configs-tt.missing+held {
+			t.Errorf("%s: %d held, %d lost and %d served, want %d held and %d lost", tt.name, held, lost, len(n.Served), tt.held, tt.lost)
+		}
+	}
+}
+
+func TestAcceptanceEndsOnlyEarlierHolds(t *testing.T) {
+	t.Parallel()
+	n := newNode()
+	for _, missing := range []int{10, 20} {
+		n.observe(intact, newest(missing)...)
+		n.poll(intact, time.Minute)
+		held := len(n.Held)
+		n.Merge(rc.Decisions{Accepted: n.now.Add(time.Second)})
+		if n.observe(intact); held != 10 || n.IsHolding() {
+			t.Errorf("%d configs were held, and %d still are", held, len(n.Held))
+		}
+	}
+}
+
+func TestEmptiedTables(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		name       string
+		history    rc.History
+		table      rc.Table
+		now, later bool
+	}{
+		{"by a DBA", intact, rc.Table{Essential: true}, false, false},
+		{"by a node", loading, rc.Table{Written: true}, false, false},
+		{"permissions, by a dump", loading, rc.Table{}, true, false},
+		{"users, by a dump", loading, rc.Table{Essential: true}, true, true},
+	} {
+		n := newNode()
+		tt.table.Emptied = true
+		n.Step(&rc.Observation{Now: start, History: &tt.history, Tables: []rc.Table{tt.table}})
+		now := n.IsHolding()
+		n.Step(&rc.Observation{Now: start.Add(time.Minute), Tables: []rc.Table{tt.table}})
+		if now != tt.now || n.IsHolding() != tt.later {
+			t.Errorf("%s: held = %v, and %v a minute later", tt.name, now, n.IsHolding())
+		}
+	}
+}
