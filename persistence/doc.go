@@ -19,7 +19,7 @@
 // Data is copied between the two kinds of database in four ways:
 //
 //   - The read cache ([MySQLOptions].Mirror) is a local copy of the external database that serves
-//     reads during an outage.
+//     reads during an outage or a hold.
 //   - The recovery copy ([Copy]) replicates embedded-only rows to the external database.
 //   - A backup image ([Image]) holds both databases in one SQLite file.
 //   - A migration ([Move]) copies the shared tables from the embedded to the external database.
@@ -38,7 +38,7 @@
 //     skipped.
 //   - Observers are called after the commit, and only for successful ops. They see all commits to
 //     an embedded database in order. For an external database, they see only this node's writes,
-//     in order for each config.
+//     in order for each config. [DB.Watch] reports the changes of all writers to both kinds.
 //   - An MD5 that is read from an external database is computed from the content, because the md5
 //     column may be stale. An embedded database is corrected once; see [DB.Rehash].
 //   - Pharos creates the Nacos tables in an empty database, but never alters existing ones. Its own
@@ -62,6 +62,8 @@
 // digestMemo.mu and socketTracker.mu are leaf locks. Nodes serialize schema creation and restores with a lock in the
 // database; see withSchemaLock.
 //
+// Other writers' changes are applied under the config's stripe, then tracker.mu, then readCache.mu.
+//
 // # Files
 //
 // Start with op.go, db.go and txn.go, and then read table_config.go for a typical op. The other
@@ -73,6 +75,8 @@
 //	sqlite_*      the embedded database; start with sqlite_writer.go, and see internal/pagesum
 //	log*          the Raft state machine, snapshots, fences and annotations
 //	external*     MySQL and PostgreSQL: connections, failover and layout detection
+//	feed.go       the change feed
+//	sync*         following an external database; start with sync.go, and see internal/reconcile
 //	readcache*    the read cache
 //	replica*      the recovery copy
 //	backup*       backup images

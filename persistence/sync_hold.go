@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,12 +90,14 @@ func (t *tracker) writeBack(ctx context.Context, by Writer) (rejected error) {
 		return err
 	}
 	for _, k := range m.Configs {
-		by.Time = time.Now()
-		_, err := t.db.Apply(ctx, writeBackConfig{k, by})
+		if by.Time = time.Now(); ctx.Err() != nil {
+			return ctx.Err()
+		}
+		_, err := t.db.Apply(context.WithoutCancel(ctx), writeBackConfig{k, by})
 		if _, isRefusal := errors.AsType[Refusal](err); err != nil && !isRefusal {
 			return err
 		} else if err != nil && rejected == nil && t.isHeld(k) {
-			rejected = fmt.Errorf("%s/%s: %w", k.Group, k.DataID, err)
+			rejected = fmt.Errorf("%s/%s/%s: %w", cmp.Or(k.Tenant, "public"), k.Group, k.DataID, err)
 		}
 	}
 	return rejected

@@ -18,8 +18,8 @@
 //
 //   - Every config write is a persistence.Op that passes through Service.gatedWriter, which enforces
 //     approvals and diverts planned and dry-run writes.
-//   - Requests never modify the cached items directly. Service.handleCommit applies committed ops, and
-//     Load and Refresh use compare-and-swap, so that they cannot overwrite a later commit.
+//   - Requests never modify the cached items directly. Service.handleEvent applies the change feed, and
+//     Load uses compare-and-swap, so that it cannot overwrite a later event.
 //   - Items and Copies are immutable, so readers use them without a lock. Content is cached by *Copy,
 //     so it always matches its MD5.
 //   - [Cache.Watch] compares and subscribes under one lock, so a listener misses no change.
@@ -30,8 +30,7 @@
 //
 // Each of the 64 cache shards has a lock, shard.mu, and no code holds two of them. index.mu, Lags.mu
 // and clientCounter.mu may be acquired under a shard lock, and are never nested in each other. None
-// of these locks is held during I/O or a call to Listener.Changed. Refresh blocks the config's
-// database writers (persistence.DB.HoldWriters) before it takes a shard lock. Set.mu guards a set
+// of these locks is held during I/O or a call to Listener.Changed. Set.mu guards a set
 // during planning, and is acquired before any shard lock.
 //
 // # Files
