@@ -96,14 +96,14 @@ groups:
         expr: max by (job, node) (pharos_alarms_firing{condition="configs_vanished"}) > 0
         labels: {severity: critical}
         annotations:
-          summary: 'Configs vanished from the database{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
-          description: "If a dump is loading, wait for it. Otherwise, restore the database, or restore each namespace from an earlier backup; `pharos backup restore --from BACKUP -n NAMESPACE --dry-run` previews that step. Without a backup, publish each config again with `pharos config set`."
+          summary: 'Data vanished from the database{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
+          description: "If a dump is loading, wait for it. Otherwise, review the data with `pharos database missing`. To keep it, run `pharos database write-back`. If the deletion was intended, run `pharos database accept`."
       - alert: PharosChangesLost
         expr: max by (job, node) (pharos_alarms_firing{condition="changes_lost"}) > 0
         labels: {severity: critical}
         annotations:
           summary: 'Database lost changes{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
-          description: "Repeat the changes, which the node's log lists. If the restore was intended, silence this alarm."
+          description: "List the configs with `pharos database missing`, and repeat their changes. If the restore was intended, run `pharos database dismiss`."
       - alert: PharosChangeSetStuck
         expr: max by (job, node) (pharos_alarms_firing{condition="change_set_stuck"}) > 0
         labels: {severity: critical}

@@ -99,7 +99,7 @@ $ pharos doctor | grep -o 'Missing .* public/G/1,'
 Missing configs (12): public/G/1,`)
 	e.exec("DELETE FROM config_info")
 	e.exec("DELETE FROM his_config_info WHERE data_id = '3'")
-	e.Run(`$ pharos api /v3/console/ext/database/accept -f expect=$(grep -oE '[0-9a-f]{32}' preview) 2>&1 | grep -om1 'changed since the preview'
+	e.Run(`$ pharos api /v3/console/ext/database/accept -f expect=$(grep -oE '[0-9a-f]{32}' preview) 2>&1 | grep -o 'changed since the preview' | uniq
 changed since the preview
 $ pharos database accept -y 2>/dev/null | grep Configs:; pharos config list -o name 2>/dev/null
 Configs: 13, listeners: 0`)

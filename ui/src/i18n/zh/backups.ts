@@ -1,6 +1,6 @@
 import type { Dictionary } from '../dictionary';
 
-export const backups: Pick<Dictionary, 'backups' | 'timeMachine'> = {
+export const backups: Pick<Dictionary, 'backups' | 'missingData' | 'timeMachine'> = {
   backups: {
     title: '备份',
     text: '全部持久化数据的副本，无需停机即可生成。',
