@@ -23,7 +23,7 @@ const directUser = "(SQL)"
 
 // IsDirect reports whether the row records a change that was made directly in the database. Such a
 // deletion has no content if the config's history was deleted with it.
-func (h *History) IsDirect() bool { return deref(h.SrcUser) == directUser }
+func (h *History) IsDirect() bool { return deref(h.SrcUser) == directUser && deref(h.SrcIP) == "" }
 
 // outboxEntry is a record, and the version that it preserves. Its JSON is stored like config content.
 type outboxEntry struct {

@@ -112,13 +112,8 @@ func (d *DB) runReinstating(ctx context.Context, tx *txn, op Op) (Result, error)
 		}
 		return tx.reinstate(v)
 	}
-	var id int64
 	var err error
 	switch o := op.(type) {
-	case PublishConfig:
-		id, err = reinstate(o.ConfigKey)
-		o.InsertOnly = o.InsertOnly && id == 0 // an import may bring the config back
-		op = o
 	case RemoveConfigs:
 		held := d.heldByID(o.IDs)
 		o.IDs = slices.Clone(o.IDs)

@@ -60,8 +60,8 @@ func (l *tableLoader) sync(ctx context.Context) error {
 	return nil
 }
 
-// lacksTableOf reports whether a table that had rows in old appears to be empty.
-func (d *snapshot) lacksTableOf(old *snapshot) bool {
+// lacksTable reports whether a table that had rows in old appears to be empty in d.
+func lacksTable(d, old *snapshot) bool {
 	sizes := func(s *snapshot) []int {
 		rules := 0
 		for _, r := range s.roles {
@@ -83,7 +83,7 @@ func (l *tableLoader) reload(ctx context.Context) error {
 	if errors.Is(err, persistence.ErrNoFallback) {
 		return nil
 	}
-	if db, ok := l.store.(*persistence.DB); ok && db.Shared() && err == nil && d.lacksTableOf(l.snapshots.Load()) {
+	if db, ok := l.store.(*persistence.DB); ok && db.Shared() && err == nil && lacksTable(d, l.snapshots.Load()) {
 		if err = l.sync(ctx); err == nil { // if a dump is loading, the table is held from now on
 			d, err = l.read(ctx, l.store)
 		}
