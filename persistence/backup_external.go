@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"gorm.io/gorm"
+
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 )
 
 // aggregatesTable holds the parts of Nacos 1.x aggregated configs.
@@ -31,7 +33,7 @@ func (e *externalDB) writeImage(ctx context.Context, path string, embedded *sqli
 	if c == nil {
 		return e.unavailableError()
 	}
-	free, err := e.acquireSlot(ctx)
+	free, err := e.hosts.Acquire(ctx)
 	if err != nil {
 		return err
 	}
@@ -353,7 +355,7 @@ func (l *layout) checkPostgresRow(cols []string, row []any) error {
 		return nil
 	}
 	for i, v := range row {
-		if s, _ := v.(string); !isValidPostgresText(s) {
+		if s, _ := v.(string); !dbhost.IsValidPostgresText(s) {
 			return fmt.Errorf("column %s of config %q: %w", cols[i], row[name], ErrValue)
 		}
 	}

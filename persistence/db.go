@@ -9,6 +9,7 @@ import (
 
 	"gorm.io/gorm"
 
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
 
@@ -118,8 +119,13 @@ func (d *DB) Apply(ctx context.Context, op Op) (res Result, err error) {
 func (d *DB) logWriteFailure(op Op, err error) {
 	var r Refusal
 	switch {
-	case errors.As(err, &r), errors.Is(err, ErrClosed), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded),
-		d.external != nil && errors.Is(err, ErrUnavailable) && (d.external.primary.Load() == nil || publicReason(err) == ""):
+	case errors.Is(err, dbhost.ErrBusy) && !errors.Is(err, context.Canceled):
+		if n, ok := d.failures.record(); ok {
+			d.log.Warn("database write timed out waiting for a connection", "failed", n, "error", err)
+		}
+		return
+	case errors.As(err, &r), errors.Is(err, errDumpLoading), errors.Is(err, ErrClosed), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded),
+		d.external != nil && errors.Is(err, ErrUnavailable) && (d.external.primary.Load() == nil || dbhost.Reason(err) == ""):
 		return
 	}
 	if n, ok := d.failures.record(); ok {

@@ -13,6 +13,9 @@ type SourceState struct {
 	Master bool   // the host is the primary; during an outage, set for the first host
 	Down   error  // the probe's error, or nil; set for a standby only if there is no primary
 	Addr   string // Host with its port
+
+	// Unwritable is the reason why the primary accepts no writes although it serves reads, or nil.
+	Unwritable error
 }
 
 // Health returns the state of each database host, in configuration order.
@@ -30,10 +33,12 @@ func (d *DB) Health(ctx context.Context) []SourceState {
 			host = addr
 		}
 		st := SourceState{Host: host, Addr: addr, Master: primary != nil && primary.dataSource == s || primary == nil && i == 0}
-		if down := s.probeErr.Load(); down != nil && (primary == nil || !s.isStandby()) {
-			st.Down = *down
+		if isStandby, down := s.Down(); down != nil && (primary == nil || !isStandby) {
+			st.Down = down
 		} else if primary == nil {
 			st.Down = d.external.unavailableError()
+		} else if st.Master {
+			st.Unwritable = firstErr(primary.checkNoDump(), s.Unwritable())
 		}
 		out = append(out, st)
 	}

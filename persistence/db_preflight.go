@@ -4,10 +4,9 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
-	"time"
 
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 )
 
@@ -35,26 +34,8 @@ func PingExternal(ctx context.Context, sources []jdbc.Source) (states []SourceSt
 			return states, fmt.Errorf("db.url.%d: %w", i, err)
 		}
 		for _, t := range targets {
-			states = append(states, SourceState{Host: t.Addr, Down: logIn(ctx, t)})
+			states = append(states, SourceState{Host: t.Addr, Down: dbhost.LogIn(ctx, t)})
 		}
 	}
 	return states, nil
-}
-
-func logIn(ctx context.Context, t *jdbc.Target) error {
-	const timeout = 10 * time.Second
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	if t.Create { // the database need not exist yet
-		t.Create, t.DBName = false, ""
-	}
-	link, err := newConnector(t, t.Addr, slog.New(slog.DiscardHandler))
-	if err != nil {
-		return err
-	}
-	c, err := link.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	return c.Close()
 }

@@ -14,13 +14,12 @@ type dialect struct {
 
 	ddlReplacer *strings.Replacer // translates the DDL of the Pharos tables, which is written for MySQL
 
-	schemaFilter  string // condition that restricts information_schema to this database
-	readOnlyQuery string // query for name-value pairs; the server is read-only if any is on
-	returning     string // INSERT suffix that returns the ID; "" if LastInsertId works
-	insertSelect  string // start of an INSERT that selects one row
-	tagsQuery     string // subquery for the tags of config c, in their original order
-	unixTime      string // the server's time in Unix seconds
-	valueAdvice   string // advice for a value that a table cannot store
+	schemaFilter string // condition that restricts information_schema to this database
+	returning    string // INSERT suffix that returns the ID; "" if LastInsertId works
+	insertSelect string // start of an INSERT that selects one row
+	tagsQuery    string // subquery for the tags of config c, in their original order
+	unixTime     string // the server's time in Unix seconds
+	valueAdvice  string // advice for a value that a table cannot store
 
 	keyedTablesQuery string // query for the tables with a unique key on the name of a config
 
@@ -58,7 +57,6 @@ var (
 			{"MD5(CONVERT(% USING utf8mb4))", md5Hex, true},
 			{"SHA2(CONVERT(% USING utf8mb4), 256)", sha256Hex, false},
 		},
-		readOnlyQuery:    "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only', 'innodb_read_only')", // an Aurora reader sets innodb_read_only
 		insertSelect:     "INSERT INTO",
 		tagsQuery:        "(SELECT GROUP_CONCAT(t.tag_name ORDER BY t.nid) FROM config_tags_relation t WHERE t.id = c.id)",
 		keyedTablesQuery: "SELECT table_name FROM information_schema.statistics WHERE table_schema = DATABASE() AND non_unique = 0 AND column_name = 'data_id'",
@@ -73,9 +71,8 @@ var (
 			{"md5(convert_to(%, 'UTF8'))", md5Hex, true},
 			{"encode(sha256(convert_to(%, 'UTF8')), 'hex')", sha256Hex, false},
 		},
-		readOnlyQuery: "SELECT 'transaction_read_only', current_setting('transaction_read_only')", // on for a standby
-		insertSelect:  "INSERT INTO",
-		tagsQuery:     "(SELECT string_agg(t.tag_name, ',' ORDER BY t.nid) FROM config_tags_relation t WHERE t.id = c.id)",
+		insertSelect: "INSERT INTO",
+		tagsQuery:    "(SELECT string_agg(t.tag_name, ',' ORDER BY t.nid) FROM config_tags_relation t WHERE t.id = c.id)",
 		ddlReplacer: strings.NewReplacer("mediumblob", "bytea", "mediumtext", "text", "username(191)", "username",
 			" ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin", "", " ENGINE=InnoDB DEFAULT CHARSET=utf8 COLLATE=utf8_bin", ""),
 		keyedTablesQuery: "SELECT c.relname FROM pg_index i JOIN pg_class c ON c.oid = i.indrelid WHERE i.indisunique AND i.indnatts >= 3 AND pg_table_is_visible(c.oid)",

@@ -41,8 +41,10 @@
 //     in order for each config.
 //   - An MD5 that is read from an external database is computed from the content, because the md5
 //     column may be stale. An embedded database is corrected once; see [DB.Rehash].
-//   - Pharos creates the Nacos tables in an empty database, but never alters existing ones. Its own
+//   - Pharos creates the Nacos tables in a new database, but never alters or recreates them. Its own
 //     tables start with "pharos_", and an external database gets them on first use.
+//   - Writes to an external database pause while a dump is loading, and the layout is read again
+//     afterward. Only external_restore.go decides whether a dump is loading.
 //
 // # Locks
 //
@@ -59,8 +61,8 @@
 //
 // It holds the first two until the observers have returned. pharosTables.createMu is held while a
 // Pharos table is created, which happens before step 1. pharosTables.mu, readCache.mu,
-// digestMemo.mu and socketTracker.mu are leaf locks. Nodes serialize schema creation and restores with a lock in the
-// database; see withSchemaLock.
+// and digestMemo.mu are leaf locks. dumpWatch.turn is never taken in a transaction. Nodes serialize
+// schema creation and restores with a lock in the database; see withSchemaLock.
 //
 // # Files
 //
@@ -72,7 +74,7 @@
 //	db_*          health, identity, row counts and preflight checks
 //	sqlite_*      the embedded database; start with sqlite_writer.go, and see internal/pagesum
 //	log*          the Raft state machine, snapshots, fences and annotations
-//	external*     MySQL and PostgreSQL: connections, failover and layout detection
+//	external*     MySQL and PostgreSQL: schema, layout and dumps; internal/dbhost has the connections
 //	readcache*    the read cache
 //	replica*      the recovery copy
 //	backup*       backup images

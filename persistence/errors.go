@@ -5,17 +5,22 @@ import (
 	"fmt"
 
 	"github.com/ncruces/go-sqlite3"
+
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 )
 
 // ErrUnavailable means that the database is unreachable or cannot accept writes, and that the
 // caller may retry later. The write did not happen, unless the connection was lost during the
 // commit.
-var ErrUnavailable = errors.New("the database is unavailable")
+var ErrUnavailable = dbhost.ErrUnavailable
 
 // Advice returns a description of a database failure that is safe to show to API clients. It omits
 // host and user names.
 func Advice(err error) string {
-	if reason := publicReason(err); reason != "" {
+	if errors.Is(err, dbhost.ErrBusy) {
+		return "the database is busy: " + dbhost.Reason(err) + "; try again later"
+	}
+	if reason := dbhost.Reason(err); reason != "" {
 		return "the database is unavailable: " + reason
 	}
 	return "the database is not responding; try again later"
@@ -23,22 +28,18 @@ func Advice(err error) string {
 
 // Explanation returns a message for API clients that says why the database rejected a write and
 // what to do, or "" if there is nothing to add to the [Refusal].
-func Explanation(err error) string { return publicReason(err) }
+func Explanation(err error) string { return dbhost.Reason(err) }
 
 // publicError is an error message that is safe to show to API clients.
-type publicError string
+type publicError = dbhost.PublicError
+
+// SizeError is returned for a value that exceeds MySQL's max_allowed_packet.
+type SizeError struct {
+	Limit string // in bytes
+}
 
 // Error implements error.
-func (e publicError) Error() string { return string(e) }
-
-// publicReason returns the client-safe cause of a database failure, or "" if the database is merely
-// not responding.
-func publicReason(err error) string {
-	if r, ok := errors.AsType[publicError](err); ok {
-		return string(r)
-	}
-	return lookUpError(err).reason
-}
+func (e SizeError) Error() string { return dbhost.SizeError(e).Error() }
 
 // ErrDenied is returned if the database user lacks the privilege for a write.
 var ErrDenied = errors.New("the database user lacks the required privilege")
@@ -50,6 +51,33 @@ func (l *layout) translate(err error) error {
 	}
 	return translateSQLite(err)
 }
+
+// translateExternal wraps a MySQL or PostgreSQL driver error in the corresponding error of this
+// package.
+func translateExternal(err error) error {
+	if err == nil || isTranslated(err) {
+		return err
+	}
+	if size, ok := errors.AsType[dbhost.SizeError](err); ok {
+		return SizeError(size)
+	}
+	switch dbhost.ClassOf(err) {
+	case dbhost.Duplicate:
+		return fmt.Errorf("%w: %w", ErrExists, err)
+	case dbhost.BadValue:
+		if reason := dbhost.ValueReason(err); reason != "" {
+			return fmt.Errorf("%w: %w: %w", ErrValue, publicError(reason), err)
+		}
+		return fmt.Errorf("%w: %w", ErrValue, err)
+	case dbhost.Denied:
+		return fmt.Errorf("%w: %w", ErrDenied, err)
+	default:
+		return dbhost.Translate(err)
+	}
+}
+
+// isPermissionDenied reports whether err means that the database user lacks a privilege.
+func isPermissionDenied(err error) bool { return dbhost.ClassOf(err) == dbhost.Denied }
 
 func translateSQLite(err error) error {
 	switch {

@@ -10,8 +10,11 @@ import (
 // Look requests an immediate probe for the primary.
 func Look(db *DB) { db.external.requestProbe() }
 
+// IsLoading exports isLoading.
+func IsLoading(ctx context.Context, db *DB) (bool, error) { return db.external.isLoading(ctx) }
+
 // CloseSockets closes the connections to the first database host, as a failover does.
-func CloseSockets(db *DB) { db.external.sources[0].connector.sockets.closeAll() }
+func CloseSockets(db *DB) { db.external.sources[0].Abort() }
 
 // MirrorHas reports whether the read cache contains the given config, canary version, user and
 // namespace.
@@ -39,9 +42,6 @@ func MirrorHas(db *DB, k ConfigKey, gray, user, tenant string) bool {
 
 // ResealRows is like Reseal, but does not vacuum the file.
 func ResealRows(ctx context.Context, db *DB) (Resealed, error) { return db.resealAll(ctx) }
-
-// SwitchedOn exports isSwitchedOn.
-func SwitchedOn(value string) bool { return isSwitchedOn(value) }
 
 // TenantPlan returns SQLite's query plan for looking up a namespace.
 func TenantPlan(ctx context.Context, db *DB) (plan string, err error) {

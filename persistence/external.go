@@ -11,10 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	gormmysql "gorm.io/driver/mysql"
-	"gorm.io/driver/postgres"
 	"gorm.io/gorm"
 
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
@@ -22,14 +21,9 @@ import (
 const (
 	// probeInterval is how often the hosts are probed while a primary is available, as in Nacos.
 	probeInterval = 10 * time.Second
-	// probeRetryInterval is how often the hosts are probed during an outage.
-	probeRetryInterval = time.Second
-	// writeTimeout limits one write, including the wait for other writers.
-	writeTimeout = 10 * time.Second
-	// maxTxAttempts limits the attempts at a transaction that conflicts with other transactions.
-	maxTxAttempts = 24
-	// maxRetryDelay limits the backoff between two attempts.
-	maxRetryDelay = 200 * time.Millisecond
+
+	probeTimeout = dbhost.ProbeTimeout
+	writeTimeout = dbhost.WriteTimeout
 )
 
 // ExternalOptions configures an external MySQL or PostgreSQL database.
@@ -83,7 +77,7 @@ type Pool struct {
 // current primary.
 type externalDB struct {
 	db            *DB
-	pool          Pool
+	hosts         *dbhost.Group
 	sources       []*dataSource
 	cache         *readCache  // nil if there is no read cache
 	writeLocks    stripedLock // keeps observer notifications in commit order
@@ -98,13 +92,14 @@ type externalDB struct {
 	historyIDs    historyIDs
 	epoch         epochGuard
 
-	primary   atomic.Pointer[primaryHost] // nil while the database is unavailable
-	outageErr atomic.Pointer[error]       // cause of the most recent outage
+	primary atomic.Pointer[primaryHost] // nil while the database is unavailable
+
+	// Only the goroutine that probes uses these fields.
+	lastPrimary *primaryHost // survives an outage
+	started     bool         // the first probe has ended
 
 	wasNacos3     atomic.Bool // the last connection found the layout of Nacos 3
 	createdSchema atomic.Bool // this process created the Nacos tables
-
-	slots chan struct{} // semaphore for connections in use; nil means no limit
 
 	probeNow chan struct{} // requests an immediate probe
 	stop     context.CancelFunc
@@ -114,11 +109,12 @@ type externalDB struct {
 
 // dataSource is one database host from a db.url.N setting.
 type dataSource struct {
-	name      string // "host:port/database"
-	connector *connector
-	db        *gorm.DB
-	loc       *time.Location
-	probeErr  atomic.Pointer[error] // error of the last probe; nil if it succeeded
+	*dbhost.Host
+
+	name    string // "host:port/database"
+	db      *gorm.DB
+	watch   dumpWatch
+	wasUsed bool // the host has been the primary; only probes use it
 
 	layoutSetting string // the URL's pharosLayout parameter
 }
@@ -128,6 +124,10 @@ type primaryHost struct {
 	*dataSource
 
 	layout *layout
+
+	readAt      time.Time    // when the layout was read
+	tables      *dumpVerdict // the state of the tables at that time
+	lacksColumn atomic.Bool  // a statement has named a column that does not exist
 }
 
 // OpenExternal opens a MySQL or PostgreSQL database that has the Nacos schema, or creates the
@@ -140,27 +140,24 @@ func OpenExternal(ctx context.Context, o ExternalOptions) (*DB, error) {
 
 func openExternal(ctx context.Context, o ExternalOptions, rehearsal bool) (*DB, error) {
 	d := &DB{log: Options{Log: o.Log}.logger(), keyring: o.Keys}
-	e := &externalDB{db: d, pool: o.Pool, oneGrayModel: o.OneGrayModel, foreign: o.Foreign, layoutSetting: o.Layout, nacosVersion: o.Nacos, writeLocks: stripedLock{seed: maphash.MakeSeed()}, probeNow: make(chan struct{}, 1)}
+	e := &externalDB{db: d, oneGrayModel: o.OneGrayModel, foreign: o.Foreign, layoutSetting: o.Layout, nacosVersion: o.Nacos, writeLocks: stripedLock{seed: maphash.MakeSeed()}, probeNow: make(chan struct{}, 1)}
 	d.external, e.rehearsal = e, rehearsal
-	if o.Pool.Max > 0 {
-		e.slots = make(chan struct{}, o.Pool.Max)
-	}
-	if err := e.openPools(o.Sources); err != nil {
-		e.closeSources()
+	if err := e.openPools(o); err != nil {
+		e.hosts.Close()
 		return nil, err
 	}
 	if o.Mirror != "" {
 		var err error
 		if e.cache, err = openReadCache(o.Mirror, d); err != nil { //nolint:contextcheck // opening a local file is not cancelable
-			e.closeSources()
+			e.hosts.Close()
 			return nil, err
 		}
 	}
 	run, stop := context.WithCancel(context.WithoutCancel(ctx))
 	e.stop = stop
-	e.done.Go(func() { e.enforceStallLimits(run) })
+	e.done.Go(func() { e.hosts.EnforceStallLimits(run) })
 	err := e.start(ctx, o)
-	if err != nil && (errors.Is(err, errWouldCreate) || e.cache == nil || e.cache.isUnfilled(ctx) || !errors.Is(err, ErrUnavailable) || errors.Is(err, errMisconfigured) && len(e.sources) == 1) {
+	if err != nil && (errors.Is(err, dbhost.ErrWouldCreate) || e.cache == nil || e.cache.isUnfilled(ctx) || !errors.Is(err, ErrUnavailable) || errors.Is(err, dbhost.ErrMisconfigured) && len(e.sources) == 1) {
 		return nil, errors.Join(err, e.close())
 	}
 	if rehearsal {
@@ -178,66 +175,32 @@ func openExternal(ctx context.Context, o ExternalOptions, rehearsal bool) (*DB, 
 }
 
 // openPools creates a connection pool for each host, without connecting.
-func (e *externalDB) openPools(sources []jdbc.Source) error {
-	if len(sources) == 0 {
+func (e *externalDB) openPools(o ExternalOptions) error {
+	e.hosts = dbhost.NewGroup(dbhost.Pool(o.Pool), e.db.log, e.rehearsal)
+	if len(o.Sources) == 0 {
 		return errNoDatabase
 	}
-	for i, s := range sources {
+	for i, s := range o.Sources {
 		targets, err := s.Targets()
 		if err != nil {
 			return fmt.Errorf("db.url.%d: %w", i, err)
 		}
 		for _, t := range targets {
-			if err := e.addHost(t); err != nil {
+			h, err := e.hosts.Add(t, gormConfig())
+			if err != nil {
 				return fmt.Errorf("db.url.%d: %w", i, err)
 			}
+			e.sources = append(e.sources, &dataSource{Host: h, name: h.Name, db: h.DB, layoutSetting: t.Layout, watch: dumpWatch{turn: make(chan struct{}, 1)}})
 		}
 	}
 	return nil
-}
-
-func (e *externalDB) addHost(t *jdbc.Target) error {
-	name := t.Addr + "/" + t.DBName
-	link, err := newConnector(t, name, e.db.log)
-	if err != nil {
-		return err
-	}
-	link.setup.rehearsal = e.rehearsal
-	pool := sql.OpenDB(link)
-	pool.SetMaxOpenConns(e.pool.Max)
-	if e.pool.Idle > 0 {
-		pool.SetMaxIdleConns(max(e.pool.Idle, e.pool.Max))
-	}
-	pool.SetConnMaxIdleTime(e.pool.IdleTime)
-	pool.SetConnMaxLifetime(e.pool.Lifetime)
-	cfg := gormConfig()
-	cfg.DisableAutomaticPing = true
-	kind := gormmysql.New(gormmysql.Config{Conn: pool, SkipInitializeWithVersion: true, DisableWithReturning: true})
-	if t.Postgres != nil {
-		kind = postgres.New(postgres.Config{Conn: pool})
-	}
-	g, err := gorm.Open(kind, cfg)
-	if err != nil {
-		return errors.Join(err, pool.Close())
-	}
-	e.sources = append(e.sources, &dataSource{name: name, connector: link, db: g, loc: t.Loc, layoutSetting: t.Layout})
-	return nil
-}
-
-// closeSources closes the connection pools. Their errors do not matter: a pool may hold idle
-// connections that a failover has already closed, and closing a connection loses no data.
-func (e *externalDB) closeSources() {
-	for _, s := range e.sources {
-		s.connector.sockets.closeStalled(probeTimeout) // closing the pool waits for its statements
-		_ = closeDB(s.db)
-	}
 }
 
 func (e *externalDB) close() error {
 	return e.closed.do(func() error {
 		e.stop()
 		e.done.Wait()
-		e.closeSources()
+		e.hosts.Close()
 		if e.cache != nil {
 			return e.cache.close()
 		}
@@ -246,18 +209,24 @@ func (e *externalDB) close() error {
 }
 
 // unavailableError returns ErrUnavailable, wrapped with the cause of the outage if it is known.
-func (e *externalDB) unavailableError() error {
-	if cause := e.outageErr.Load(); cause != nil && *cause != nil {
-		return fmt.Errorf("%w: %w", ErrUnavailable, *cause)
-	}
-	return ErrUnavailable
-}
+func (e *externalDB) unavailableError() error { return e.hosts.Outage() }
 
-// probeIfUnavailable requests an immediate probe if err suggests that the primary is down.
-func (e *externalDB) probeIfUnavailable(err error) {
-	if errors.Is(err, ErrUnavailable) {
+// diagnose requests a probe if the error of a statement suggests that the primary is down or that its
+// schema has changed. It returns errDumpLoading if that explains the error, and err otherwise.
+func (e *externalDB) diagnose(ctx context.Context, c *primaryHost, err error) error {
+	switch class := dbhost.ClassOf(err); {
+	case errors.Is(err, errDumpLoading):
+	case class == dbhost.NoTable, class == dbhost.NoColumn:
+		if class == dbhost.NoColumn && !c.lacksColumn.Swap(true) {
+			e.requestProbe()
+		}
+		if errors.Is(e.confirmNoDump(ctx, c), errDumpLoading) {
+			return errDumpLoading
+		}
+	case errors.Is(err, ErrUnavailable):
 		e.requestProbe()
 	}
+	return err
 }
 
 // requestProbe makes monitorPrimary probe the hosts immediately. It does not block.
@@ -280,7 +249,7 @@ func (e *externalDB) querier(mode readMode) (querier, error) {
 	}
 	return querier{
 		run: func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
-			free, err := e.acquireSlot(ctx)
+			free, err := e.hosts.Acquire(ctx)
 			if err != nil {
 				return err
 			}
@@ -289,30 +258,10 @@ func (e *externalDB) querier(mode readMode) (querier, error) {
 			if c.layout.lacksTableOf(query, err) {
 				return nil
 			}
-			e.probeIfUnavailable(err)
-			return err
+			return e.diagnose(ctx, c, err)
 		},
 		layout: c.layout, keyring: e.db.keyring,
 	}, nil
-}
-
-// acquireSlot waits for a free connection, for at most Pool.Wait if that is set. On success, the
-// caller must call free afterward.
-func (e *externalDB) acquireSlot(ctx context.Context) (free func(), err error) {
-	if e.slots == nil {
-		return func() {}, nil
-	}
-	if e.pool.Wait > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, e.pool.Wait)
-		defer cancel()
-	}
-	select {
-	case e.slots <- struct{}{}:
-		return func() { <-e.slots }, nil
-	case <-ctx.Done():
-		return nil, fmt.Errorf("%w: %w", ErrUnavailable, publicError(fmt.Sprintf("all %d connections in the pool are in use (db.pool.config.maximumPoolSize)", cap(e.slots))))
-	}
 }
 
 // tableRequirer is an op that writes to a Pharos table, which an external database creates on first
@@ -332,8 +281,11 @@ func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
 			return Result{}, err
 		}
 	}
+	if err := e.admit(ctx, c, op); err != nil {
+		return Result{}, err
+	}
 	defer e.writeLocks.acquire(op)()
-	free, err := e.acquireSlot(ctx)
+	free, err := e.hosts.Acquire(ctx)
 	if err != nil {
 		return Result{}, err
 	}
@@ -342,26 +294,27 @@ func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
 	wasByTime := c.layout.isHistoryByTime()
 	done := e.db.beginAttempt(op)
 	defer func() { done(err) }()
-	run := func(g *gorm.DB) (err error) {
-		tx := &txn{g, c.layout, e.db.keyring}
+	run := func(tx *txn, isRetry bool) (err error) {
 		res, err = e.db.runReinstating(ctx, tx, op)
 		if f := fenceOf(ctx); err == nil && f != nil && f.Check != nil {
 			err = f.Check(ctx)
+		}
+		if err == nil && res.Created && !isRetry {
+			err = e.checkCreation(ctx, c, tx, op)
 		}
 		if err != nil {
 			return err
 		}
 		return e.epoch.check(ctx, tx.querier())
 	}
-	if err = e.transactWithTables(ctx, c, run); errors.Is(err, errNotRehearsed) {
+	if err = e.transactOp(ctx, c, run); errors.Is(err, dbhost.ErrNotRehearsed) {
 		return Result{N: 1}, nil
 	}
-	if c.connector.recycled.Load() || !wasByTime && c.layout.isHistoryByTime() {
+	if c.Reconnected() || !wasByTime && c.layout.isHistoryByTime() {
 		e.requestProbe()
 	}
 	if err != nil {
-		e.probeIfUnavailable(err)
-		return Result{}, err
+		return Result{}, e.diagnose(ctx, c, err)
 	}
 	e.db.notify(op, res)
 	if e.cache != nil {

@@ -41,8 +41,7 @@ func (d *DB) Doubts(ctx context.Context) (Doubts, error) {
 		return Doubts{}, translateExternal(err)
 	}
 	found := Doubts{Zone: d.external.zone.mismatchedOffset(), CaseInsensitive: c.layout.caseInsensitiveTables()}
-	f := &c.connector.fallbacks
-	found.NoIdleTimeout, found.NoSchemaLock, found.NoReadOnly = f.pinsConnections.Load() || f.noIdleTimeout.Load(), f.noSchemaLock.Load(), f.noReadOnly.Load()
+	found.NoIdleTimeout, found.NoSchemaLock, found.NoReadOnly = c.Fallbacks()
 	if found.Unserved, err = (&txn{c.db, c.layout, nil}).querier().unservedConfigs(ctx); err != nil {
 		return Doubts{}, err
 	}

@@ -6,12 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"gorm.io/gorm"
+
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 )
 
 // maxPharosTables is the number of Pharos tables that can exist in an external database.
@@ -37,13 +38,24 @@ func (p *pharosTables) has(table string) bool {
 
 // forgetIfDropped records that the tables may no longer exist, if err says that a table is missing.
 func (p *pharosTables) forgetIfDropped(err error, tables ...string) {
-	if classOf(err) != classNoTable {
+	if dbhost.ClassOf(err) != dbhost.NoTable {
 		return
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, table := range tables {
 		delete(p.tables, table)
+	}
+}
+
+// addFrom records the tables that other nodes have created.
+func (p *pharosTables) addFrom(c catalog) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for table := range c.tables {
+		if strings.HasPrefix(table, "pharos_") {
+			p.tables[table] = true
+		}
 	}
 }
 
@@ -56,7 +68,7 @@ func (p *pharosTables) hasAny() bool {
 
 // refresh discovers tables that other nodes have created. It does nothing once all tables exist, or
 // if p is nil.
-func (p *pharosTables) refresh(ctx context.Context, run func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error) error {
+func (p *pharosTables) refresh(ctx context.Context, run queryFunc) error {
 	if p == nil {
 		return nil
 	}
@@ -163,24 +175,11 @@ func (s *dataSource) withSchemaLock(ctx context.Context, fn func(g *gorm.DB) err
 	if dialectOf(s.db) == postgresDialect {
 		return withPostgresSchemaLock(ctx, s.db, fn)
 	}
-	return s.db.WithContext(ctx).Connection(func(g *gorm.DB) error {
-		const name = "LEFT(CONCAT('pharos schema ', DATABASE()), 64)" // lock names are limited to 64 characters
-		var held sql.NullInt64
-		err := runQuery(ctx, g.Statement.ConnPool, "SELECT GET_LOCK("+name+", "+strconv.Itoa(schemaLockSeconds)+")", nil, func(r *sql.Rows) error { return r.Scan(&held) })
-		if isRejectedByServer(err) {
-			s.connector.fallbacks.noSchemaLock.Store(true)
-			s.connector.log.Warn("database rejects GET_LOCK; continuing without the schema lock", "database", s.name, "error", err)
-			return fn(g)
-		}
-		if err != nil {
-			return err
-		}
-		if held.Int64 != 1 {
-			return errSchemaLocked()
-		}
-		err = fn(g)
-		return errors.Join(err, runQuery(ctx, g.Statement.ConnPool, "SELECT RELEASE_LOCK("+name+")", nil, func(r *sql.Rows) error { return r.Scan(&held) }))
-	})
+	const name = "LEFT(CONCAT('pharos schema ', DATABASE()), 64)" // lock names are limited to 64 characters
+	if err := s.WithNamedLock(ctx, name, schemaLockSeconds, fn); !errors.Is(err, dbhost.ErrLockTimeout) {
+		return err
+	}
+	return errSchemaLocked()
 }
 
 // createSchema creates the tables in an empty database.
@@ -201,9 +200,8 @@ func execSchemaFile(ctx context.Context, g *gorm.DB, name string) error {
 		if strings.TrimSpace(stmt) == "" {
 			continue
 		}
-		const keyTooLong, columnTooLong = 1071, 1709 // ER_TOO_LONG_KEY, ER_INDEX_COLUMN_TOO_LONG
 		_, err := g.Statement.ConnPool.ExecContext(ctx, stmt)
-		if hasErrorNumber(err, keyTooLong) || hasErrorNumber(err, columnTooLong) {
+		if dbhost.IsKeyTooLong(err) {
 			return fmt.Errorf("%w: %w", publicError("the database server limits the length of index keys; set innodb_large_prefix=ON, innodb_file_format=Barracuda and innodb_default_row_format=DYNAMIC"), err)
 		}
 		if err != nil {
@@ -228,8 +226,11 @@ func (e *externalDB) ensurePharosTable(ctx context.Context, c *primaryHost, tabl
 	if o.denied[table] {
 		return ErrUnsupported
 	}
+	if err := e.confirmNoDump(ctx, c); err != nil {
+		return err
+	}
 	err := execSchemaFile(ctx, c.db, "schema/own-"+table+".sql")
-	if classOf(err) == classDuplicate { // another node created it concurrently
+	if dbhost.ClassOf(err) == dbhost.Duplicate { // another node created it concurrently
 		err = nil
 	}
 	switch {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 )
 
 // Pharos compares names byte by byte, but a MySQL table compares them by its collation. Even utf8_bin
@@ -117,7 +119,7 @@ func (t *txn) deleteRows(table string, pairs []string) error {
 // explainDuplicate returns the ErrValue of checkCollision if err is a duplicate key that the
 // collation caused. Otherwise, it returns err.
 func (t *txn) explainDuplicate(err error, table string, pairs []string) error {
-	if t.layout.dialect != mysqlDialect || classOf(err) != classDuplicate {
+	if t.layout.dialect != mysqlDialect || dbhost.ClassOf(err) != dbhost.Duplicate {
 		return err
 	}
 	return firstErr(t.checkCollision(table, pairs), err)

@@ -96,12 +96,13 @@ func (e *externalDB) markTakeover(ctx context.Context) error {
 // data. UsedByEarlierRelease writes nothing, and returns false if no host responds.
 func UsedByEarlierRelease(ctx context.Context, o ExternalOptions) bool {
 	e := &externalDB{db: &DB{log: slog.New(slog.DiscardHandler)}}
-	defer e.closeSources()
-	if err := e.openPools(o.Sources); err != nil {
+	err := e.openPools(o)
+	defer e.hosts.Close()
+	if err != nil {
 		return false
 	}
 	for _, s := range e.sources {
-		s.connector.setup.Create = false
+		s.Target.Create = false
 		// The tables are listed before the marks are read, so that a node that starts concurrently
 		// cannot be mistaken for an earlier release.
 		tables, err := listColumns(ctx, s.db)

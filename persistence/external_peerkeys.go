@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"gorm.io/gorm"
 )
 
 const peerKeysTable = "pharos_peer_keys"
@@ -86,14 +84,9 @@ func (d *DB) ExchangePeerKeys(ctx context.Context, key, address string) (proven 
 	if len(writes) == 0 {
 		return proven, nil
 	}
-	free, err := d.external.acquireSlot(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer free()
-	return proven, c.transact(ctx, func(g *gorm.DB) error {
+	return proven, d.external.transactOwn(ctx, c, func(tx *txn) error {
 		for _, w := range writes {
-			if _, err := (&txn{g, c.layout, nil}).exec(w.query, w.args...); err != nil {
+			if _, err := tx.exec(w.query, w.args...); err != nil {
 				return err
 			}
 		}

@@ -38,7 +38,7 @@ func testFullPool(t *testing.T, s database.Server) {
 		cancel()
 		var err error
 		mustApply(t, db, persistence.BeforeCommit(publish("a", "one"), func() { _, err = db.Config(ctx, key("a")) }))
-		if !errors.Is(err, persistence.ErrUnavailable) || !strings.Contains(persistence.Advice(err), "maximumPoolSize") {
+		if !errors.Is(err, persistence.ErrUnavailable) || !strings.Contains(persistence.Advice(err), "busy: all 1 connections in the pool are in use (db.pool.config.maximumPoolSize)") {
 			t.Errorf("got %v, want ErrUnavailable with the name of the setting", err)
 		}
 	})

@@ -7,6 +7,8 @@ import (
 	"strconv"
 
 	"gorm.io/gorm"
+
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 )
 
 // serialColumns maps each table to its auto-increment column.
@@ -40,7 +42,7 @@ func (e *externalDB) checkPostgres(s querier) error {
 	if e.foreign {
 		return nil
 	}
-	if !s.layout.traits["config_info"].hasKey {
+	if !s.layout.traits["config_info"].hasKey && e.lastPrimary == nil { // a running server outlives a dropped key
 		return publicError("table config_info has no unique key; run CREATE UNIQUE INDEX ON config_info (data_id, group_id, tenant_id)")
 	}
 	for _, c := range s.layout.serials {
@@ -117,7 +119,7 @@ func withPostgresSchemaLock(ctx context.Context, g *gorm.DB, fn func(g *gorm.DB)
 		if _, err := tx.exec("SET LOCAL lock_timeout = '" + strconv.Itoa(schemaLockSeconds) + "s'"); err != nil {
 			return err
 		}
-		if err := tx.advisoryLock(schemaLock); classOf(err) == classConflict {
+		if err := tx.advisoryLock(schemaLock); dbhost.ClassOf(err) == dbhost.Conflict {
 			return errSchemaLocked()
 		} else if err != nil {
 			return err

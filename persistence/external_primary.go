@@ -4,12 +4,10 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-)
 
-// Some proxies send even the reads of a transaction to a replica, unless they start with a hint.
-const (
-	mysqlPrimaryHint    = "/*FORCE_MASTER*/ "    // PolarDB and ApsaraDB RDS
-	postgresPrimaryHint = "/*NO LOAD BALANCE*/ " // Pgpool-II
+	"gorm.io/gorm"
+
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 )
 
 type primaryKey struct{}
@@ -45,23 +43,25 @@ func (c *readCache) fallback() (querier, error) {
 }
 
 // query runs a read on the host, and honors OnPrimary.
-func (h *primaryHost) query(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
-	if ctx.Value(primaryKey{}) == nil || h.connector.setup.rehearsal {
-		return runQuery(ctx, h.db.Statement.ConnPool, query, args, fn)
+func (s *dataSource) query(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
+	if ctx.Value(primaryKey{}) == nil {
+		return runQuery(ctx, s.db.Statement.ConnPool, query, args, fn)
 	}
-	pool, err := h.db.DB()
-	if err != nil {
-		return err
-	}
-	hint := postgresPrimaryHint
-	if h.layout.dialect == mysqlDialect {
-		// With the idle timeout of a write, the next write need not set it again.
-		hint, ctx = mysqlPrimaryHint, context.WithValue(ctx, idleTimeoutKey{}, writeTimeout/2)
-	}
-	tx, err := pool.BeginTx(ctx, nil)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = tx.Rollback() }() // nothing was written
-	return runQuery(ctx, tx, hint+query, args, fn)
+	return s.OnPrimary(ctx, func(conn gorm.ConnPool, hint string) error { return runQuery(ctx, conn, hint+query, args, fn) })
+}
+
+// probeQuery runs a query of a probe, which needs no connection slot.
+func (s *dataSource) probeQuery(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	return translateExternal(dbhost.RetryRead(ctx, func() error { return s.query(ctx, query, args, fn) }))
+}
+
+// hasRow reports whether a query of a probe returns a row.
+func (s *dataSource) hasRow(ctx context.Context, query string) (found bool, _ error) {
+	err := s.probeQuery(ctx, query, nil, func(*sql.Rows) error {
+		found = true
+		return nil
+	})
+	return found, err
 }

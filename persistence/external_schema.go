@@ -6,6 +6,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"gorm.io/gorm"
+
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 )
 
 // nacosTables lists the Nacos tables, and the columns that they have in every version.
@@ -93,12 +97,15 @@ func withoutQuotedCollation(ddl string) string { return strings.ReplaceAll(ddl, 
 // lacksTableOf reports whether a query failed because it reads an account table that the database
 // never had. A table that disappears later, or that db.user cannot read, is not treated as empty.
 func (l *layout) lacksTableOf(query string, err error) bool {
-	return classOf(err) == classNoTable && slices.ContainsFunc(l.absentTables, func(table string) bool { return strings.Contains(query, " FROM "+table) })
+	return dbhost.ClassOf(err) == dbhost.NoTable && slices.ContainsFunc(l.absentTables, func(table string) bool { return strings.Contains(query, " FROM "+table) })
 }
 
 // createAbsentTables creates the account tables that the database lacked at connection time. If the
 // database user is not allowed to, it returns ErrUnsupported with the statements to run.
 func (e *externalDB) createAbsentTables(ctx context.Context, c *primaryHost) error {
+	if err := e.confirmNoDump(ctx, c); err != nil {
+		return err
+	}
 	var denied []string
 	for _, table := range c.layout.absentTables {
 		statement := c.layout.createTableSQL(table)
@@ -106,17 +113,78 @@ func (e *externalDB) createAbsentTables(ctx context.Context, c *primaryHost) err
 		switch {
 		case isPermissionDenied(err):
 			denied = append(denied, statement)
-		case err != nil && classOf(err) != classDuplicate: // another node may create it concurrently
+		case err != nil && dbhost.ClassOf(err) != dbhost.Duplicate: // another node may create it concurrently
 			return translateExternal(err)
 		default:
 			e.db.log.Info("created missing Nacos table", "table", table)
 		}
 	}
 	if len(denied) == 0 && e.rehearsal {
-		return errNotRehearsed // the write cannot be validated without its table
+		return dbhost.ErrNotRehearsed // the write cannot be validated without its table
 	}
 	if len(denied) == 0 {
 		return nil
 	}
 	return fmt.Errorf("%w: %w", ErrUnsupported, publicError("the database lacks a table for accounts, and db.user is not allowed to create it; run: "+strings.Join(denied, "; ")+";"))
+}
+
+// ensureSchema creates the Nacos tables unless they exist. The connection g must come from
+// withSchemaLock.
+func (e *externalDB) ensureSchema(ctx context.Context, g *gorm.DB, s *dataSource) (*layout, error) {
+	if lay, hasTables, err := readLayout(ctx, g, s.Target.Loc); hasTables && err == nil {
+		return lay, nil
+	} else if err != nil && !isSchemaPartial(ctx, g) {
+		if lay, _, again := readLayout(ctx, g, s.Target.Loc); lay != nil && again == nil { // without the lock, another node may just have finished
+			return lay, nil
+		}
+		return nil, err
+	}
+	if err := createSchema(ctx, g); err != nil {
+		return nil, err
+	}
+	if e.rehearsal {
+		return nil, dbhost.ErrWouldCreate
+	}
+	e.createdSchema.Store(true)
+	e.db.log.Info("created Nacos tables in empty database", "database", s.name)
+	lay, hasTables, err := readLayout(ctx, g, s.Target.Loc)
+	if !hasTables {
+		return nil, firstErr(err, publicError("the database user cannot access the Nacos tables; grant it SELECT, INSERT, UPDATE and DELETE on them"))
+	}
+	return lay, err
+}
+
+// openSchema reads the layout of a host, after it has created the Nacos tables in a new database.
+func (e *externalDB) openSchema(ctx context.Context, s *dataSource) (*layout, error) {
+	lay, hasTables, err := readLayout(ctx, s.db, s.Target.Loc)
+	switch {
+	case hasTables && err == nil:
+		if last := e.lastPrimary; last != nil { // an account table that has disappeared is neither empty nor created again
+			lay.absentTables = slices.DeleteFunc(lay.absentTables, func(t string) bool { return !slices.Contains(last.layout.absentTables, t) })
+		}
+		return lay, nil
+	case e.mayCreateSchema(s): // the database is empty, or another node may be creating the tables
+		err = s.withSchemaLock(ctx, func(g *gorm.DB) error {
+			lay, err = e.ensureSchema(ctx, g, s)
+			return err
+		})
+		if err == nil {
+			_, err = e.inspect(ctx, s, 0)
+		}
+		return lay, err
+	case e.foreign:
+		return nil, firstErr(err, publicError("no Nacos tables found; check the database name"))
+	default:
+		return nil, firstErr(err, errTablesMissing)
+	}
+}
+
+// mayCreateSchema reports whether an empty database on s is new, rather than about to be restored.
+// That is assumed at startup, and on a failover to a host that was never in use.
+func (e *externalDB) mayCreateSchema(s *dataSource) bool {
+	if e.lastPrimary == nil {
+		return !e.foreign && !e.started
+	}
+	_, down := e.lastPrimary.Down()
+	return !e.foreign && !s.wasUsed && down != nil
 }

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 )
 
@@ -51,30 +52,29 @@ func (e *externalDB) loadZone(ctx context.Context, o ExternalOptions) error {
 		z.previous = localZone
 	}
 	for _, s := range e.sources {
-		if first := s.connector.setup; !first.Zoned && first.Loc == time.Local { //nolint:gosmopolitan // the URL specifies no zone
-			first.zone = z
-		}
+		s.SetDefaultZone(func(ctx context.Context, query dbhost.StringQuery) (*time.Location, error) {
+			return z.choose(ctx, query, dialectOf(s.db))
+		})
 	}
 	return nil
 }
 
 // choose returns the database's time zone, determining it on the first call. In order of
 // precedence, it uses the zone recorded in the database, the local zone if an earlier version
-// evidently used it, this server's previous zone, the configured zone, and the local zone. c must
-// have the database selected.
-func (z *zoneResolver) choose(ctx context.Context, c *conn, d *dialect) (*time.Location, error) {
+// evidently used it, this server's previous zone, the configured zone, and the local zone.
+func (z *zoneResolver) choose(ctx context.Context, query dbhost.StringQuery, d *dialect) (*time.Location, error) {
 	if loc := z.chosen.Load(); loc != nil {
 		return loc, nil
 	}
-	found, err := c.queryString(ctx, "SELECT "+d.joinWithCommas.apply("LOWER(table_name)")+" FROM information_schema.tables WHERE "+d.schemaFilter+" AND (table_name LIKE 'pharos%' OR table_name = 'his_config_info')")
+	found, err := query(ctx, "SELECT "+d.joinWithCommas.apply("LOWER(table_name)")+" FROM information_schema.tables WHERE "+d.schemaFilter+" AND (table_name LIKE 'pharos%' OR table_name = 'his_config_info')")
 	name, tables := "", strings.Split(found, ",")
 	switch {
 	case slices.Contains(tables, marksTable):
-		name, err = c.queryString(ctx, "SELECT MAX(value) FROM pharos_marks WHERE name = '"+zoneMark+"'")
+		name, err = query(ctx, "SELECT MAX(value) FROM pharos_marks WHERE name = '"+zoneMark+"'")
 	case z.previous == "" && slices.ContainsFunc(onDemandTables, func(t string) bool { return slices.Contains(tables, t) }):
 		name = localZone // an earlier version served it, but its local disk is lost
 	case z.previous == "" && slices.Contains(tables, "his_config_info") && d == mysqlDialect: // earlier versions supported only MySQL
-		name, err = z.inferFromLastWrite(ctx, c)
+		name, err = z.inferFromLastWrite(ctx, query)
 	}
 	if err != nil {
 		return nil, err
@@ -93,14 +93,14 @@ func (z *zoneResolver) choose(ctx context.Context, c *conn, d *dialect) (*time.L
 // inferFromLastWrite returns localZone if the last change was written in the process's time zone,
 // as an earlier version would have done, and "" without such evidence. It compares the last history
 // row with the tables' update_time, which the server retains until it restarts.
-func (z *zoneResolver) inferFromLastWrite(ctx context.Context, c *conn) (string, error) {
+func (z *zoneResolver) inferFromLastWrite(ctx context.Context, query dbhost.StringQuery) (string, error) {
 	const skew = 30 * time.Second
-	last, err := c.queryString(ctx, "SELECT CAST(MAX(gmt_modified) AS CHAR) FROM his_config_info WHERE nid = (SELECT MAX(nid) FROM his_config_info)")
+	last, err := query(ctx, "SELECT CAST(MAX(gmt_modified) AS CHAR) FROM his_config_info WHERE nid = (SELECT MAX(nid) FROM his_config_info)")
 	if err != nil {
 		return "", err
 	}
 	// Check both tables, because a history purge or a canary release changes only one of them.
-	changes, err := c.queryString(ctx, "SELECT GROUP_CONCAT(FLOOR(UNIX_TIMESTAMP(update_time))) FROM information_schema.tables"+
+	changes, err := query(ctx, "SELECT GROUP_CONCAT(FLOOR(UNIX_TIMESTAMP(update_time))) FROM information_schema.tables"+
 		" WHERE table_schema = DATABASE() AND table_name IN ('config_info', 'his_config_info')")
 	fits := func(loc *time.Location) bool {
 		written, invalid := time.ParseInLocation(time.DateTime, last, loc)

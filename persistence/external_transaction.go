@@ -2,62 +2,71 @@ package persistence
 
 import (
 	"context"
-	"database/sql"
-	"math/rand/v2"
-	"time"
+	"errors"
 
 	"gorm.io/gorm"
+
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 )
 
-// transact runs fn in a transaction. It retries after a conflict with another transaction, and a
-// few times after a duplicate key. If the server has become read-only, as a former primary does
-// after a failover, it retries on a new connection.
+// transact runs fn in a transaction, with the retries of [dbhost.Host.Transact]. It commits nothing
+// while a dump is known to be loading.
 func (s *dataSource) transact(ctx context.Context, fn func(*gorm.DB) error) error {
-	var level isolationFallback
-	ctx = withIdleTimeout(ctx)
-	for try := 1; ; try++ {
-		generation := s.connector.generation.Load()
-		err := translateExternal(s.db.WithContext(ctx).Transaction(fn, &sql.TxOptions{Isolation: level.next}))
-		ok := false
-		switch level.classify(err) {
-		case classDuplicate: // a concurrent insert, or a real duplicate that no retry fixes
-			ok = try < maxTxAttempts/3
-		case classConflict:
-			ok = try < maxTxAttempts && backOff(ctx, try)
-		case classReadOnly:
-			ok = s.connector.recycle(generation)
-		default:
+	before := s.watch.verdict()
+	if before.isLoading {
+		return errDumpLoading
+	}
+	if before.precondition != "" {
+		ctx = dbhost.WithPrecondition(ctx, before.precondition)
+	}
+	return translateExternal(s.Transact(ctx, func(g *gorm.DB) error {
+		err := fn(g)
+		if s.watch.verdict().loads != before.loads { // fn may have waited for a lock of the dump
+			return errDumpLoading
 		}
-		if !ok {
+		return err
+	}))
+}
+
+// transactOp runs the transaction of an op, and once more if the tables have changed without a dump.
+// An account table is created in between, and a dropped pharos_marks is no longer read.
+func (e *externalDB) transactOp(ctx context.Context, c *primaryHost, fn func(tx *txn, isRetry bool) error) error {
+	try := func(isRetry bool) error {
+		inCommit := false
+		err := c.transact(ctx, func(g *gorm.DB) error {
+			err := firstErr(fn(&txn{g, c.layout, e.db.keyring}, isRetry), c.checkNoDump())
+			inCommit = err == nil
 			return err
-		}
-	}
-}
-
-// backOff sleeps before the next attempt, with exponential backoff and full jitter. It returns
-// false if ctx is canceled first.
-func backOff(ctx context.Context, try int) bool {
-	limit := min(time.Millisecond<<min(try, 10), maxRetryDelay)
-	timer := time.NewTimer(time.Duration(rand.IntN(int(limit)))) //nolint:gosec // only jitter
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
-// transactWithTables runs fn in a transaction, and once more if it found a table missing. An account
-// table is created in between, and a dropped pharos_marks is no longer read.
-func (e *externalDB) transactWithTables(ctx context.Context, c *primaryHost, fn func(*gorm.DB) error) error {
-	if err := c.transact(ctx, fn); classOf(err) != classNoTable {
+		})
+		c.RecordWrite(err, inCommit)
 		return err
 	}
-	if len(c.layout.absentTables) > 0 {
+	if err := try(false); dbhost.ClassOf(err) != dbhost.NoTable && !errors.Is(err, dbhost.ErrPrecondition) {
+		return err
+	} else if dbhost.ClassOf(err) == dbhost.NoTable && len(c.layout.absentTables) > 0 {
 		if err := e.createAbsentTables(ctx, c); err != nil {
 			return err
 		}
 	}
-	return c.transact(ctx, fn)
+	if err := e.confirmNoDump(ctx, c); err != nil {
+		return err
+	}
+	return try(true)
+}
+
+// transactOwn runs a write to Pharos's own rows, which bypasses the observers and the read cache.
+func (e *externalDB) transactOwn(ctx context.Context, c *primaryHost, fn func(*txn) error) error {
+	free, err := e.hosts.Acquire(ctx)
+	if err != nil {
+		return err
+	}
+	defer free()
+	if err = e.confirmNoDump(ctx, c); err == nil {
+		err = c.transact(ctx, func(g *gorm.DB) error { return fn(&txn{g, c.layout, nil}) })
+	}
+	if errors.Is(err, dbhost.ErrPrecondition) {
+		e.requestProbe()
+		return errDumpLoading
+	}
+	return e.diagnose(ctx, c, err)
 }

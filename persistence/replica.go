@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gorm.io/gorm"
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 )
 
 const (
@@ -91,32 +91,50 @@ func (c *Copy) Keep(ctx context.Context) error {
 	if err != nil && changed {
 		c.changed.Store(true)
 	}
-	if c.isOutage(err) {
+	if c.isOutage(err) || dbhost.ClassOf(err) == dbhost.ReadOnly { // Health reports both
 		c.lastHeader = copyHeader{} // restart the timeout, as no writer can send heartbeats now
 		c.insertAfter = time.Now().Add(copyHeartbeatTimeout)
 		return nil
 	}
-	if errors.Is(err, errCopyModified) || classOf(err) == classNoTable {
+	if errors.Is(err, errCopyModified) || dbhost.ClassOf(err) == dbhost.NoTable {
 		return nil
 	}
 	return err
 }
 
-// isOutage reports whether err means that the database did not respond, rather than rejected a write.
+// isOutage reports whether err means that the database did not respond, is busy or is being restored,
+// rather than rejected a write.
 func (c *Copy) isOutage(err error) bool {
-	return errors.Is(err, ErrUnavailable) && (c.external.external.primary.Load() == nil || publicReason(err) == "")
+	return errors.Is(err, errDumpLoading) || errors.Is(err, dbhost.ErrBusy) ||
+		errors.Is(err, ErrUnavailable) && (c.external.external.primary.Load() == nil || dbhost.Reason(err) == "")
+}
+
+// checkMissingRows returns errCopyModified for a while after the header or the epoch has vanished.
+// Whoever deleted that row may be about to insert it, and would fail on a duplicate.
+func (c *Copy) checkMissingRows(head copyHeader, stored epochRecord) error {
+	switch {
+	case c.cluster == "":
+	case head.owner != "" && stored.raw != "":
+		c.insertAfter = time.Now().Add(copyHeartbeatTimeout)
+	case time.Now().Before(c.insertAfter):
+		return errCopyModified
+	}
+	return nil
 }
 
 // sync checks the embedded database's right to the copy, and then writes the changed rows, or only
 // a heartbeat if the copy is current. changed is true if the embedded database may have changed.
 func (c *Copy) sync(ctx context.Context, changed bool) error {
+	if primary := c.external.external.primary.Load(); primary != nil && primary.checkNoDump() != nil {
+		return errDumpLoading
+	}
 	head, err := c.readHeader(ctx)
 	if err != nil {
 		return err
 	}
 	stored, err := c.readEpoch(ctx)
 	if err == nil {
-		err = c.checkMissingRows(ctx, head, stored)
+		err = c.checkMissingRows(head, stored)
 	}
 	if err != nil {
 		return err
@@ -231,13 +249,7 @@ func (c *Copy) transact(ctx context.Context, fn func(*txn) error) error {
 	if err := c.ensureTables(ctx); err != nil {
 		return err
 	}
-	free, err := e.acquireSlot(ctx)
-	if err != nil {
-		return err
-	}
-	defer free()
-	err = primary.transact(ctx, func(g *gorm.DB) error { return fn(&txn{g, primary.layout, nil}) })
-	e.probeIfUnavailable(err)
+	err := e.transactOwn(ctx, primary, fn)
 	primary.layout.pharosTables.forgetIfDropped(err, copyTable, copyRowsTable)
 	return err
 }

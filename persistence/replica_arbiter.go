@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 )
 
 const (
@@ -109,9 +111,9 @@ func (a *Arbiter) observe(ctx context.Context) (head copyHeader, stored epochRec
 		}
 	}
 	if err == nil {
-		err = a.copy.checkNoDump(ctx, head)
+		err = a.copy.external.external.checkRecoverable(ctx, head)
 	}
-	if classOf(err) == classNoTable {
+	if dbhost.ClassOf(err) == dbhost.NoTable {
 		err = errDumpLoading
 	}
 	return head, stored, err

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 )
 
 const (
@@ -198,7 +200,7 @@ func (c *Copy) peekRows(ctx context.Context, head copyHeader) ([]string, error) 
 	ctx, cancel := context.WithTimeout(OnPrimary(ctx), copySyncTimeout)
 	defer cancel()
 	stored, err := q.copyRows(ctx)
-	if err == nil && len(stored) == 0 || classOf(err) == classNoTable {
+	if err == nil && len(stored) == 0 || dbhost.ClassOf(err) == dbhost.NoTable {
 		return nil, errDumpLoading
 	} else if err != nil {
 		return nil, err

@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 )
 
 // storedConfig holds the columns of an existing config that ops need, which excludes the content.
@@ -100,7 +102,7 @@ func (t *txn) addTags(id int64, tenant string, k ConfigKey, tags *string) error 
 	}
 	_, err := t.exec("INSERT INTO config_tags_relation (id, tag_name, tag_type, data_id, group_id, tenant_id) VALUES (?,?,?,?,?,?)"+
 		strings.Repeat(",(?,?,?,?,?,?)", len(items)-1), args...)
-	if t.layout.dialect == mysqlDialect && classOf(err) == classDuplicate {
+	if t.layout.dialect == mysqlDialect && dbhost.ClassOf(err) == dbhost.Duplicate {
 		return collisionError("config_tags_relation", "two of the tags "+strconv.Quote(*tags))
 	}
 	return err

@@ -162,7 +162,7 @@ func (ids *historyIDs) detect(ctx context.Context, q querier) error {
 // highest ID. It ignores failures, because it runs again after each probe.
 func (e *externalDB) syncHistoryIDs(ctx context.Context) {
 	ids, c := &e.historyIDs, e.primary.Load()
-	if c == nil || c.layout.historyIDs == nil || ids.marked.Load() {
+	if c == nil || c.layout.historyIDs == nil || ids.marked.Load() || c.checkNoDump() != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)

@@ -172,10 +172,18 @@ func (lc *localChecker) checkAlarmConditions(ctx context.Context) (found doctor.
 	return found
 }
 
+// checkDatabase reports the hosts' errors if no host accepts writes.
 func (lc *localChecker) checkDatabase(ctx context.Context, found *doctor.Findings) {
-	for _, s := range lc.storage.mainDB.Health(ctx) {
-		if s.Down != nil {
-			found.Add(alarm.DatabaseDown, lc.self, "host", cmp.Or(s.Addr, databaseFile), "error", s.Down.Error())
+	hosts := lc.storage.mainDB.Health(ctx)
+	for i, s := range hosts {
+		if s.Master && s.Down == nil {
+			hosts = hosts[i : i+1]
+			break
+		}
+	}
+	for _, s := range hosts {
+		if err := cmp.Or(s.Down, s.Unwritable); err != nil {
+			found.Add(alarm.DatabaseDown, lc.self, "host", cmp.Or(s.Addr, databaseFile), "error", err.Error())
 		}
 	}
 }

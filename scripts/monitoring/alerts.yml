@@ -78,8 +78,8 @@ groups:
         expr: max by (job, node) (pharos_alarms_firing{condition="database_down"}) > 0
         labels: {severity: critical}
         annotations:
-          summary: 'Database unreachable{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
-          description: "Start the database, or correct db.url, db.user and db.password. Pharos reconnects automatically."
+          summary: 'Database unavailable{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
+          description: "Start the database, make it writable, or correct db.url, db.user and db.password. Pharos reconnects automatically."
       - alert: PharosServiceDown
         expr: max by (job, node) (pharos_alarms_firing{condition="service_down"}) > 0
         labels: {severity: critical}

@@ -30,13 +30,13 @@ var conditionTable = [...]Condition{
 	},
 	{
 		ID: DatabaseDown, Severity: Bad, For: 30 * time.Second, Outage: true,
-		Title: Words{"Database unreachable", "数据库不可用"},
-		Text:  Words{"The database {host} is unreachable: {error}", "无法访问数据库 {host}：{error}"},
+		Title: Words{"Database unavailable", "数据库不可用"},
+		Text:  Words{"The database {host} accepts no writes: {error}", "数据库 {host} 无法写入：{error}"},
 		Cure: Words{
-			"Start the database, or correct db.url, db.user and db.password. Pharos reconnects automatically.",
-			"启动数据库，或更正 db.url、db.user 和 db.password。Pharos 会自动重连。",
+			"Start the database, make it writable, or correct db.url, db.user and db.password. Pharos reconnects automatically.",
+			"启动数据库、恢复其写入，或更正 db.url、db.user 和 db.password。Pharos 会自动重连。",
 		},
-		Meaning: "A node cannot reach the external database. An unreachable standby counts only while no other host accepts writes.",
+		Meaning: "No host of the external database accepts a node's writes. A stopped standby or a busy connection pool does not count.",
 	},
 	{
 		ID: ServiceDown, Severity: Bad, For: 10 * time.Second, Outage: true,

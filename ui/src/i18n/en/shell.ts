@@ -163,7 +163,7 @@ export const shell = {
     setShare: 'Select a service',
     holds: {
       no_leader: 'The cluster has no leader.',
-      database_down: 'A node cannot reach the external database.',
+      database_down: 'A node cannot write to the external database.',
       service_down: 'A service has no healthy instance that receives traffic.',
       backup_failing: 'The last scheduled backup failed.',
       change_set_stuck: 'A change set was accepted but has not completed.',

@@ -165,7 +165,7 @@ export const shell: Pick<Dictionary, 'nav' | 'login' | 'palette' | 'thresholds' 
     setShare: '选择服务',
     holds: {
       no_leader: '集群没有 Leader。',
-      database_down: '外部数据库对某个节点无响应。',
+      database_down: '某个节点无法写入外部数据库。',
       service_down: '没有健康且在接收流量的实例。',
       backup_failing: '最近一次定时备份失败。',
       change_set_stuck: '变更集已被接受但尚未完成。',

@@ -1,10 +1,11 @@
-package persistence
+package dbhost
 
 import (
 	"context"
 	"database/sql/driver"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -20,14 +21,14 @@ import (
 type idleTimeoutKey struct{}
 
 // withIdleTimeout returns a context whose transactions the database aborts when they stay idle too
-// long. The timeout is half of the time that ctx has left, or half of writeTimeout if that is
+// long. The timeout is half of the time that ctx has left, or half of WriteTimeout if that is
 // longer. If ctx has no deadline, it is returned unchanged.
 func withIdleTimeout(ctx context.Context) context.Context {
 	deadline, ok := ctx.Deadline()
 	if !ok {
 		return ctx
 	}
-	return context.WithValue(ctx, idleTimeoutKey{}, max(time.Until(deadline), writeTimeout)/2)
+	return context.WithValue(ctx, idleTimeoutKey{}, max(time.Until(deadline), WriteTimeout)/2)
 }
 
 // idleTimeoutSeconds returns the timeout that withIdleTimeout set, or 0 if ctx has none.
@@ -116,7 +117,7 @@ func (t *mysqlTx) Rollback() error {
 }
 
 func (t *mysqlTx) restore() {
-	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), WriteTimeout)
 	defer cancel()
 	if _, err := t.conn.ExecContext(ctx, "SET SESSION wait_timeout = @pharos_wait_timeout", nil); err != nil {
 		t.conn.discard()
@@ -131,12 +132,20 @@ func (c *postgresConn) beginWithIdleTimeout(ctx context.Context, seconds int) (d
 	if conn.IsClosed() {
 		return nil, driver.ErrBadConn
 	}
-	begin := fmt.Sprintf("BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = '%ds'", 2*seconds)
+	timeout := fmt.Sprintf("'%ds'", 2*seconds)
+	if cond, ok := ctx.Value(preconditionKey{}).(string); ok { // an invalid value fails the statement
+		timeout = "CASE WHEN " + cond + " THEN " + timeout + " ELSE '" + preconditionFailed + "' END"
+	}
+	begin := "BEGIN ISOLATION LEVEL READ COMMITTED; SELECT set_config('statement_timeout', " + timeout + ", true)"
 	if c.hasIdleTimeout {
-		begin += fmt.Sprintf("; SET LOCAL idle_in_transaction_session_timeout = '%ds'", seconds)
+		begin += fmt.Sprintf(", set_config('idle_in_transaction_session_timeout', '%ds', true)", seconds)
 	}
 	tx, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: begin})
 	if err != nil {
+		_ = conn.Close(ctx) // it may be in an aborted transaction
+		if strings.Contains(err.Error(), preconditionFailed) {
+			err = ErrPrecondition
+		}
 		return nil, err
 	}
 	return &postgresTx{ctx: ctx, tx: tx}, nil

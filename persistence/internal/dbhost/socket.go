@@ -1,4 +1,4 @@
-package persistence
+package dbhost
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 
 // stallTimeout is how long a database may send or accept nothing during a statement, unless its URL
 // sets socketTimeout. It limits lack of progress, not duration, so long backups are unaffected. It
-// must exceed schemaLockSeconds.
+// must exceed the wait of [Host.WithNamedLock].
 const stallTimeout = 30 * time.Second
 
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -122,8 +122,8 @@ func (s rawSocket) SyscallConn() (syscall.RawConn, error) {
 	return raw.SyscallConn()
 }
 
-// enforceStallLimits closes stalled connections to all hosts until ctx is canceled.
-func (e *externalDB) enforceStallLimits(ctx context.Context) {
+// EnforceStallLimits closes stalled connections to all hosts until ctx is canceled.
+func (g *Group) EnforceStallLimits(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
@@ -132,7 +132,7 @@ func (e *externalDB) enforceStallLimits(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		for _, s := range e.sources {
+		for _, s := range g.hosts {
 			if all := &s.connector.sockets; all.stallTimeout > 0 {
 				all.closeStalled(all.stallTimeout)
 			}

@@ -1,4 +1,4 @@
-package persistence
+package dbhost
 
 import (
 	"context"
@@ -19,7 +19,7 @@ import (
 type hostSetup struct {
 	*jdbc.Target
 
-	zone *zoneResolver // nil if the URL specifies a time zone or the local zone is used
+	zone ZoneFunc // nil if the URL specifies a time zone or the local zone is used
 
 	rehearsal bool        // connections execute no writes
 	readOnly  atomic.Bool // the host was read-only at the last probe
@@ -81,7 +81,7 @@ func (h *hostSetup) initialize(ctx context.Context, c *mysql.Config) (err error)
 	}
 	if h.zone != nil {
 		if _, err = m.ExecContext(ctx, "USE "+database, nil); err == nil {
-			h.loc, err = h.zone.choose(ctx, &conn{driverConn: m}, mysqlDialect)
+			h.loc, err = h.zone(ctx, (&conn{driverConn: m}).queryString)
 		}
 		return err
 	}

@@ -1,4 +1,4 @@
-package persistence
+package dbhost
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 const errorPinned = 9006
 
 // fallbacks records the optional features that a host, or its proxy, has rejected. Pharos continues
-// without them, and reports them in Doubts.
+// without them.
 type fallbacks struct {
 	pinsConnections atomic.Bool // session variables break later statements, so none are set
 	noIdleTimeout   atomic.Bool
@@ -31,12 +31,12 @@ func hasErrorNumber(err error, number uint16) bool {
 // isRejectedByServer reports whether a MySQL server has rejected a statement for a lasting reason.
 func isRejectedByServer(err error) bool {
 	_, ok := errors.AsType[*mysql.MySQLError](err)
-	return ok && classOf(err) != classUnavailable && classOf(err) != classConflict
+	return ok && ClassOf(err) != Unavailable && ClassOf(err) != Conflict
 }
 
 // checkPinned handles errorPinned on a connection that has set timeouts: it stops their use and
 // replaces all connections. The statement was not run, so the returned error makes database/sql, or
-// transact, repeat it. Other errors are returned unchanged.
+// Transact, repeat it. Other errors are returned unchanged.
 func (c *conn) checkPinned(err error) error {
 	if !c.hasSetTimeouts || !hasErrorNumber(err, errorPinned) {
 		return err
@@ -69,4 +69,10 @@ func (c *conn) beginMySQL(ctx context.Context, o driver.TxOptions) (driver.Tx, e
 		}
 	}
 	return tx, c.checkPinned(err)
+}
+
+// Fallbacks reports the optional features that the host, or its proxy, has rejected.
+func (h *Host) Fallbacks() (noIdleTimeout, noNamedLock, noReadOnly bool) {
+	f := &h.connector.fallbacks
+	return f.pinsConnections.Load() || f.noIdleTimeout.Load(), f.noSchemaLock.Load(), f.noReadOnly.Load()
 }

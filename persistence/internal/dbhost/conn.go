@@ -1,4 +1,4 @@
-package persistence
+package dbhost
 
 import (
 	"context"
@@ -32,7 +32,7 @@ type connector struct {
 
 	generation  atomic.Int64 // incremented to replace all pooled connections
 	lastRecycle atomic.Int64 // time of the last recycle, in Unix nanoseconds
-	recycled    atomic.Bool  // set by recycle; cleared by monitorPrimary once the host is writable
+	recycled    atomic.Bool  // set by recycle; cleared by Group.Probe once the host is writable
 }
 
 // minRecycleInterval is the minimum time between two replacements of all connections.
@@ -78,18 +78,18 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 func explainMisconfiguration(err error) error {
 	for driverErr, reason := range driverErrors {
 		if errors.Is(err, driverErr) {
-			return fmt.Errorf("%w: %w: %w", ErrUnavailable, errMisconfigured, reason)
+			return fmt.Errorf("%w: %w: %w", ErrUnavailable, ErrMisconfigured, reason)
 		}
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return fmt.Errorf("%w: %w: %w: %w", ErrUnavailable, errMisconfigured, errUntrustedCertificate, err)
+		return fmt.Errorf("%w: %w: %w: %w", ErrUnavailable, ErrMisconfigured, errUntrustedCertificate, err)
 	}
 	return err
 }
 
-// errMisconfigured marks errors that persist until the settings of Pharos or of the database server
+// ErrMisconfigured marks errors that persist until the settings of Pharos or of the database server
 // change.
-var errMisconfigured = errors.New("the db.* settings do not match the database server")
+var ErrMisconfigured = errors.New("the db.* settings do not match the database server")
 
 var errUnsupportedDriver = errors.New("the database driver does not implement a required interface")
 

@@ -1,4 +1,4 @@
-package persistence
+package dbhost
 
 import (
 	"context"
@@ -40,7 +40,7 @@ func (p postgresConnector) Connect(ctx context.Context) (driver.Conn, error) {
 		return nil, errors.Join(err, c.Close())
 	}
 	if p.setup.zone != nil {
-		if c.loc, err = p.setup.zone.choose(ctx, &conn{driverConn: c}, postgresDialect); err != nil {
+		if c.loc, err = p.setup.zone(ctx, (&conn{driverConn: c}).queryString); err != nil {
 			return nil, errors.Join(err, c.Close())
 		}
 	}
@@ -51,7 +51,7 @@ func (p postgresConnector) Connect(ctx context.Context) (driver.Conn, error) {
 // for each address with and without TLS.
 func (p postgresConnector) simplifyError(err error) error {
 	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok {
-		if classOf(pgErr) == classOther { // for example, the database currently allows no connections
+		if ClassOf(pgErr) == Other { // for example, the database currently allows no connections
 			return fmt.Errorf("%w: %w", ErrUnavailable, pgErr)
 		}
 		return pgErr
@@ -60,7 +60,7 @@ func (p postgresConnector) simplifyError(err error) error {
 		return op
 	}
 	if len(p.setup.Postgres.Fallbacks) == 0 && strings.Contains(err.Error(), "server refused TLS") {
-		return fmt.Errorf("%w: %w: %w", ErrUnavailable, errMisconfigured, errNoTLS)
+		return fmt.Errorf("%w: %w: %w", ErrUnavailable, ErrMisconfigured, errNoTLS)
 	}
 	return err
 }
@@ -126,7 +126,7 @@ func (c *postgresConn) ExecContext(ctx context.Context, query string, args []dri
 func (c *postgresConn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
 	if strings.HasPrefix(strings.TrimPrefix(query, postgresPrimaryHint), "SELECT ") {
 		for i := range args {
-			if s, _ := args[i].Value.(string); !isValidPostgresText(s) {
+			if s, _ := args[i].Value.(string); !IsValidPostgresText(s) {
 				args[i].Value = nil
 			}
 		}
@@ -142,8 +142,8 @@ func (c *postgresConn) QueryContext(ctx context.Context, query string, args []dr
 	return &postgresRows{RowsColumnTypeDatabaseTypeName: typedRows, loc: c.loc}, nil
 }
 
-// isValidPostgresText reports whether PostgreSQL can store s.
-func isValidPostgresText(s string) bool { return strings.IndexByte(s, 0) < 0 && utf8.ValidString(s) }
+// IsValidPostgresText reports whether PostgreSQL can store s.
+func IsValidPostgresText(s string) bool { return strings.IndexByte(s, 0) < 0 && utf8.ValidString(s) }
 
 // rewriteForPostgres replaces ? placeholders with $1, $2 and so on, and backquotes with double
 // quotes. Statements must not contain either character in a literal.

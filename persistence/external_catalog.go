@@ -1,0 +1,114 @@
+package persistence
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
+)
+
+// tableState is what the system catalog says about a table.
+type tableState struct {
+	// id is PostgreSQL's OID, or MySQL's creation time in Unix seconds. The latter also changes when
+	// ALTER TABLE or OPTIMIZE TABLE rebuilds the table.
+	id   int64
+	keys int64 // number of unique keys; only for PostgreSQL
+	rows int64 // an estimate; only for MySQL
+}
+
+// catalog is a snapshot of the Nacos and Pharos tables. Reading it needs no privilege, and does not
+// wait for table locks.
+type catalog struct {
+	tables     map[string]tableState
+	at         int64 // MySQL's time, in Unix seconds
+	isPostgres bool
+}
+
+type queryFunc = func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error
+
+func readCatalog(ctx context.Context, d *dialect, run queryFunc) (catalog, error) {
+	names := "'config_info_beta', 'config_info_tag', 'config_info_aggr', '" + strings.Join(slices.Sorted(maps.Keys(nacosTables)), "', '") + "'"
+	c := catalog{tables: map[string]tableState{}, isPostgres: d == postgresDialect}
+	query := "SELECT table_name, COALESCE(FLOOR(UNIX_TIMESTAMP(create_time)), 0), 0, COALESCE(table_rows, 0), UNIX_TIMESTAMP(NOW()) FROM information_schema.tables" +
+		" WHERE table_schema = DATABASE() AND (LOWER(table_name) IN (" + names + ") OR table_name LIKE 'pharos%')"
+	if c.isPostgres {
+		query = "SELECT relname, CAST(c.oid AS bigint), (SELECT COUNT(*) FROM pg_index WHERE indrelid = c.oid AND indisunique AND indisvalid), 0, 0 FROM pg_class c" +
+			" WHERE (relname IN (" + names + ") OR relname LIKE 'pharos%') AND relkind IN ('r', 'p', 'v', 'f') AND pg_table_is_visible(c.oid)"
+	}
+	err := run(ctx, query, nil, func(r *sql.Rows) error {
+		var name string
+		var t tableState
+		err := r.Scan(&name, &t.id, &t.keys, &t.rows, &c.at)
+		c.tables[strings.ToLower(name)] = t
+		return err
+	})
+	return c, err
+}
+
+func (c catalog) has(table string) bool {
+	_, ok := c.tables[table]
+	return ok
+}
+
+// where returns the names of the matching tables in alphabetical order, which is that of a dump.
+func (c catalog) where(match func(name string, t tableState) bool) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.tables)), func(name string) bool { return !match(name, c.tables[name]) })
+}
+
+func (c catalog) hasSameTables(other catalog) bool {
+	return maps.EqualFunc(c.tables, other.tables, func(a, b tableState) bool { return a.id == b.id && a.keys == b.keys })
+}
+
+// ddlCounts are a MySQL server's statement counters. They tell a table that was dropped and created
+// from one that was rebuilt or swapped. They are zero if the server has none.
+type ddlCounts struct{ creates, drops, renames int64 }
+
+func (s *dataSource) readDDLCounts(ctx context.Context) (ddlCounts, error) {
+	if dialectOf(s.db) != mysqlDialect {
+		return ddlCounts{}, nil
+	}
+	all := map[string]int64{}
+	err := s.probeQuery(OnPrimary(ctx), "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_create_table', 'Com_drop_table', 'Com_rename_table')", nil, func(r *sql.Rows) error {
+		var name string
+		var n int64
+		err := r.Scan(&name, &n)
+		all[name] = n
+		return err
+	})
+	if errors.Is(err, ErrUnavailable) {
+		return ddlCounts{}, err
+	}
+	return ddlCounts{all["Com_create_table"], all["Com_drop_table"], all["Com_rename_table"]}, ctx.Err()
+}
+
+func (c ddlCounts) showsReplacementSince(old ddlCounts) bool {
+	return c.creates > old.creates && c.drops-old.drops > c.renames-old.renames
+}
+
+// tableLockTimeout is how long a read may wait before its table counts as locked.
+const tableLockTimeout = 2 * time.Second
+
+// firstLocked returns the first table that cannot be read now, or "".
+func (s *dataSource) firstLocked(ctx context.Context, tables ...string) string {
+	ctx, cancel := context.WithTimeout(ctx, tableLockTimeout)
+	defer cancel()
+	for _, table := range tables {
+		if _, err := s.hasRow(ctx, "SELECT 1 FROM "+table+" WHERE 1 = 0"); errors.Is(err, ErrUnavailable) || dbhost.ClassOf(err) == dbhost.NoTable {
+			return table
+		}
+	}
+	return ""
+}
+
+// isEmpty reports whether a table is not known to have a row.
+func (s *dataSource) isEmpty(ctx context.Context, table string) bool {
+	ctx, cancel := context.WithTimeout(ctx, tableLockTimeout)
+	defer cancel()
+	found, _ := s.hasRow(OnPrimary(ctx), "SELECT 1 FROM "+table+" LIMIT 1")
+	return !found
+}

@@ -1,0 +1,357 @@
+package persistence
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
+)
+
+// This file decides whether a dump is loading, by comparing snapshots of the system catalog.
+//
+// mysqldump drops, creates, locks and fills one table after another, from config_info to users.
+// pg_dump drops all keys and tables, creates and fills the tables, and adds the keys last. A load
+// therefore begins when a Nacos table vanishes, is replaced or loses its keys. It ends when nothing
+// has changed for a time that depends on how unfinished the tables look.
+
+const (
+	settleTime = time.Second      // the tables look complete
+	shortPause = 20 * time.Second // one or two tables look unfinished, which may be deliberate
+	longPause  = time.Minute      // more tables are affected
+	forever    = time.Duration(1<<63 - 1)
+)
+
+var (
+	errDumpLoading = fmt.Errorf("%w: %w", ErrUnavailable,
+		publicError("its tables are incomplete or locked, as while a dump is loading; writes resume when the tables and their keys are complete"))
+	errTablesMissing = fmt.Errorf("%w: %w", ErrUnavailable,
+		publicError("Nacos tables are missing, as while a dump is loading; complete the restore, or restart Pharos to create the tables in an empty database"))
+)
+
+// dumpVerdict is the immutable result of inspecting a host's tables.
+type dumpVerdict struct {
+	catalog // the latest snapshot from outside a load
+
+	isLoading    bool
+	unreadable   error  // why the load prevents reads too, or nil
+	loads, drops int    // how often a load has begun, and an optional table has vanished
+	precondition string // SQL condition that config_info is still the same table; only for PostgreSQL
+}
+
+// dumpWatch follows the tables of one host. Any goroutine may begin a load, and only probes end it.
+type dumpWatch struct {
+	latest atomic.Pointer[dumpVerdict]
+
+	turn        chan struct{} // lets concurrent callers share an inspection; guards the next three fields
+	inspectedAt time.Time
+	counts      ddlCounts // read before the verdict's catalog
+	countedAt   time.Time
+
+	progress     catalog // the snapshot in which the load last advanced; only probes use it
+	progressedAt time.Time
+}
+
+func (w *dumpWatch) verdict() *dumpVerdict {
+	if v := w.latest.Load(); v != nil {
+		return v
+	}
+	return &dumpVerdict{}
+}
+
+// accept makes now the normal state of the tables.
+func (w *dumpWatch) accept(now catalog) *dumpVerdict {
+	old := w.verdict()
+	v := &dumpVerdict{catalog: now, loads: old.loads, drops: old.drops}
+	if len(old.where(func(name string, _ tableState) bool { return !now.has(name) })) > 0 {
+		v.drops++
+	}
+	if now.isPostgres && now.has("config_info") {
+		v.precondition = fmt.Sprintf("CAST(CAST('config_info' AS regclass) AS oid) = %d", now.tables["config_info"].id)
+	}
+	w.latest.Store(v)
+	return v
+}
+
+// isInEveryDump reports whether a table belongs to every Nacos version that has accounts.
+func isInEveryDump(table string) bool { return nacosTables[table] != "" && table != "config_info_gray" }
+
+// beginsLoad reports whether the change from before to now is the work of a dump. replaced is true if
+// MySQL has dropped and created any table in between. Replacing only the history is a way to purge it.
+func beginsLoad(before, now catalog, replaced bool) bool {
+	return len(before.where(func(name string, old tableState) bool {
+		switch t, exists := now.tables[name]; {
+		case !isInEveryDump(name):
+			return false
+		case !exists, t.keys == 0 && old.keys > 0:
+			return true
+		case t.id == old.id, name == "his_config_info":
+			return false
+		default: // an old creation time belongs to another server behind the same name
+			return now.isPostgres || replaced && t.id >= before.at-int64(longPause.Seconds())
+		}
+	})) > 0
+}
+
+// lastTable returns the table that a MySQL dump loads last.
+func (c catalog) lastTable() string {
+	if c.has("users") {
+		return "users"
+	}
+	return "tenant_info"
+}
+
+// isAhead reports whether a MySQL table is newer than the table that a dump loads last.
+func (c catalog) isAhead(table string) bool {
+	return !c.isPostgres && c.tables[table].id > c.tables[c.lastTable()].id
+}
+
+func (c catalog) replacedSince(before catalog) []string {
+	return c.where(func(name string, t tableState) bool { return isInEveryDump(name) && t.id != before.tables[name].id })
+}
+
+func (c catalog) missingSince(before catalog) []string {
+	return before.where(func(name string, _ tableState) bool { return isInEveryDump(name) && !c.has(name) })
+}
+
+// patience returns how long a load may stand still in the state now before it counts as finished.
+func patience(before, now catalog, isEmpty func(table string) bool) time.Duration {
+	const few = 2
+	missing := now.missingSince(before)
+	replaced := slices.DeleteFunc(now.replacedSince(before), func(name string) bool { return name == "his_config_info" })
+	keyless := now.where(func(name string, t tableState) bool { return t.keys < before.tables[name].keys })
+	isMidway := len(replaced) > 0 && now.isAhead("config_info") && !slices.Contains(replaced, now.lastTable())
+	switch {
+	case slices.ContainsFunc(missing, func(name string) bool { return !isAccountTable(name) }),
+		len(replaced) > few && slices.Contains(keyless, "config_info") && now.tables["config_info"].keys == 0: // COPY shows no progress
+		return forever
+	case len(keyless) > few, len(replaced) > few && (isMidway || len(missing) > 0):
+		return longPause
+	case len(keyless) > 0, len(missing) > 0, isMidway:
+		return shortPause
+	case len(replaced) == 0:
+		return settleTime
+	}
+	slices.Reverse(replaced)
+	newest := slices.MaxFunc(replaced, func(a, b string) int { return cmp.Compare(now.tables[a].id, now.tables[b].id) })
+	if before.tables[newest].rows > 0 && isEmpty(newest) {
+		return shortPause
+	}
+	return settleTime
+}
+
+// joinsLoad reports whether the first snapshot of a host shows a load. With nothing to compare, it
+// accepts only signs that inherited tables do not have. Without a read cache to serve, it leaves an
+// incomplete schema to connect, which says how to complete it.
+func (e *externalDB) joinsLoad(ctx context.Context, s *dataSource, now catalog) bool {
+	switch {
+	case !now.has("config_info"):
+		return false
+	case !now.has("tenant_info"):
+		return e.started || e.wasUsedBefore(ctx) && !isSchemaPartial(ctx, s.db)
+	case now.isPostgres:
+		own := now.where(func(name string, _ tableState) bool { return strings.HasPrefix(name, "pharos_") })
+		hasKey := func(name string) bool { return now.tables[name].keys > 0 }
+		return !hasKey("tenant_info") && !slices.ContainsFunc(own, hasKey) && (len(own) > 0 && hasKey("config_info") || !hasKey("config_info") && e.wasUsedBefore(ctx))
+	case !now.isAhead("config_info"):
+		return false
+	}
+	ahead := now.where(func(name string, _ tableState) bool { return isInEveryDump(name) && now.isAhead(name) })
+	isRecent := slices.ContainsFunc(ahead, func(name string) bool { return now.at-now.tables[name].id < int64(shortPause.Seconds()) })
+	return s.firstLocked(ctx, ahead...) != "" || isRecent &&
+		(now.isAhead("config_tags_relation") && now.isAhead("group_capacity") || s.isEmpty(ctx, "config_info") && !s.isEmpty(ctx, "his_config_info"))
+}
+
+// presumedBefore returns the likely state of the tables before a load that this node has joined late.
+func (c catalog) presumedBefore() catalog {
+	before := catalog{tables: map[string]tableState{}}
+	for name := range nacosTables {
+		var t tableState
+		switch {
+		case c.isPostgres && (name == "config_info" || name == "tenant_info"):
+			t.keys = 1
+		case !c.isPostgres && !c.isAhead(name):
+			t = c.tables[name]
+		}
+		before.tables[name] = t
+	}
+	return before
+}
+
+// inspect checks whether a load has begun on s, unless the verdict is younger than maxAge. It usually
+// costs one statement, and none during a load.
+func (e *externalDB) inspect(ctx context.Context, s *dataSource, maxAge time.Duration) (*dumpVerdict, error) {
+	w, oldest := &s.watch, time.Now().Add(-maxAge)
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	select {
+	case w.turn <- struct{}{}:
+		defer func() { <-w.turn }()
+	case <-ctx.Done():
+		return nil, translateExternal(ctx.Err())
+	}
+	old, start := w.verdict(), time.Now()
+	if e.foreign || old.isLoading || w.inspectedAt.After(oldest) {
+		return old, nil
+	}
+	now, replaced, err := s.readChange(ctx, old.catalog)
+	if err != nil && (len(old.tables) > 0 || errors.Is(err, ErrUnavailable) || ctx.Err() != nil) { // otherwise, the product has no such catalog
+		return nil, err
+	}
+	w.inspectedAt = start
+	v := &dumpVerdict{catalog: old.catalog, isLoading: true, loads: old.loads + 1, drops: old.drops}
+	switch {
+	case !old.has("config_info") && e.joinsLoad(ctx, s, now):
+		v.catalog = now.presumedBefore()
+	case !old.has("config_info"), !beginsLoad(old.catalog, now, replaced): // without it, "users" may belong to another application
+		return w.accept(now), nil
+	}
+	w.latest.Store(v)
+	e.db.log.Warn("database tables are being replaced, as while a dump is loading; pausing writes", "database", s.name)
+	e.requestProbe()
+	return v, nil
+}
+
+// readChange reads the catalog, and confirms any difference from old on the primary. See beginsLoad
+// for replaced. The caller has the watch's turn.
+func (s *dataSource) readChange(ctx context.Context, old catalog) (now catalog, replaced bool, err error) {
+	w, d := &s.watch, dialectOf(s.db)
+	if time.Since(w.countedAt) < probeInterval {
+		if now, err = readCatalog(ctx, d, s.probeQuery); err != nil || now.hasSameTables(old) {
+			return now, false, err
+		}
+	}
+	before, err := s.readDDLCounts(ctx)
+	if err == nil {
+		now, err = readCatalog(OnPrimary(ctx), d, s.probeQuery)
+	}
+	if missing := now.missingSince(old); err == nil && len(missing) > 0 && s.firstLocked(ctx, missing...) == "" {
+		now, err = readCatalog(OnPrimary(ctx), d, s.probeQuery) // MariaDB briefly omits a table that it rebuilds
+	}
+	if err == nil && !now.hasSameTables(old) {
+		var after ddlCounts
+		after, err = s.readDDLCounts(ctx)
+		replaced = after.showsReplacementSince(w.counts)
+	}
+	if err == nil {
+		w.counts, w.countedAt = before, time.Now()
+	}
+	return now, replaced, err
+}
+
+// followLoad is inspect for a probe. It also ends a load that has stood still for long enough.
+func (e *externalDB) followLoad(ctx context.Context, s *dataSource) (*dumpVerdict, error) {
+	v, err := e.inspect(ctx, s, 0)
+	if err != nil || !v.isLoading {
+		return v, err
+	}
+	counts, err := s.readDDLCounts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	now, err := readCatalog(OnPrimary(ctx), dialectOf(s.db), s.probeQuery)
+	if err != nil {
+		return nil, err
+	}
+	w, next := &s.watch, *v
+	if len(now.missingSince(v.catalog)) > 0 {
+		next.unreadable = errTablesMissing
+	}
+	locked := s.firstLocked(ctx, now.replacedSince(v.catalog)...)
+	if locked == "config_info" {
+		next.unreadable = errDumpLoading
+	}
+	wait := patience(v.catalog, now, func(table string) bool { return locked != "" || s.isEmpty(ctx, table) })
+	const batch = 1000 // more rows than other writers add; a dump without locks shows no other progress
+	grown := now.where(func(name string, t tableState) bool { return t.rows > w.progress.tables[name].rows+batch })
+	if w.progressedAt.IsZero() || locked != "" || !now.hasSameTables(w.progress) || wait > settleTime && len(grown) > 0 {
+		w.progress, w.progressedAt = now, time.Now()
+	}
+	if time.Since(w.progressedAt) < wait {
+		return &next, nil
+	}
+	e.db.log.Info("database tables have stopped changing; resuming writes", "database", s.name, "complete", wait == settleTime)
+	w.turn <- struct{}{} // during a load, no inspection waits for the database
+	defer func() { <-w.turn }()
+	w.counts, w.progressedAt = counts, time.Time{}
+	return w.accept(now), nil
+}
+
+// checkNoDump returns errDumpLoading if a load is known to have begun since c's layout was read. After
+// the load, a new primaryHost replaces c.
+func (c *primaryHost) checkNoDump() error {
+	if c.watch.verdict().loads != c.tables.loads {
+		return errDumpLoading
+	}
+	return nil
+}
+
+// confirmNoDump is checkNoDump after a new inspection.
+func (e *externalDB) confirmNoDump(ctx context.Context, c *primaryHost) error {
+	_, err := e.inspect(ctx, c.dataSource, 0)
+	return firstErr(c.checkNoDump(), err)
+}
+
+// isLoading inspects the primary, and reports whether a dump is loading. It is true until the layout
+// has been read again, and the restore observers are notified right after that.
+func (e *externalDB) isLoading(ctx context.Context) (bool, error) {
+	c := e.primary.Load()
+	if c == nil {
+		if slices.ContainsFunc(e.sources, func(s *dataSource) bool { return s.watch.verdict().isLoading }) {
+			return true, nil
+		}
+		return false, e.unavailableError()
+	}
+	if err := e.confirmNoDump(OnPrimary(ctx), c); !errors.Is(err, errDumpLoading) {
+		return false, err
+	}
+	return true, nil
+}
+
+// admit rejects an op while a dump is loading. The ops of a publish rely on the last inspection, which
+// is about a second old. PostgreSQL's precondition and checkCreation cover that second.
+func (e *externalDB) admit(ctx context.Context, c *primaryHost, op Op) error {
+	switch op.(type) {
+	case interface{ lockKey() ConfigKey }, EnsureCapacity:
+		return c.checkNoDump()
+	}
+	return e.diagnose(ctx, c, e.confirmNoDump(ctx, c))
+}
+
+// checkCreation guards a publish that has created a config in MySQL. If the read cache has that
+// config, the table may be new, and a dump would then fail on the duplicate.
+func (e *externalDB) checkCreation(ctx context.Context, c *primaryHost, tx *txn, op Op) error {
+	publish, ok := op.(PublishConfig)
+	v := c.watch.verdict()
+	if !ok || e.cache == nil || v.isPostgres || !v.has("config_info") {
+		return nil
+	}
+	if cached, _ := e.cache.db.Config(ctx, publish.ConfigKey); cached == nil { // a publish does not depend on the cache
+		return nil
+	}
+	if now, err := readCatalog(ctx, mysqlDialect, tx.querier().eachRow); err != nil || now.hasSameTables(v.catalog) {
+		return err
+	}
+	return dbhost.ErrPrecondition
+}
+
+// checkRecoverable returns an error unless a cluster may be rebuilt from the copy with the given
+// header. A new node may have missed the beginning of a load, so the tables must also be readable.
+func (e *externalDB) checkRecoverable(ctx context.Context, head copyHeader) error {
+	c := e.primary.Load()
+	if c == nil {
+		return e.unavailableError()
+	}
+	if err := e.confirmNoDump(ctx, c); err != nil {
+		return err
+	}
+	if c.firstLocked(ctx, "config_info", "config_tags_relation", "his_config_info", "tenant_info") != "" || head.databaseID != "" && c.isEmpty(ctx, copyRowsTable) {
+		return errDumpLoading
+	}
+	return nil
+}

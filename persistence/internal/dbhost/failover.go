@@ -1,0 +1,163 @@
+package dbhost
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// UseFunc makes a host that has passed its probe the primary, or confirms it as the primary. If it
+// fails, the next host is tried, unless stay is set.
+type UseFunc func(context.Context, *Host) (stay bool, err error)
+
+// errStandby is the result of probing a host that responds but accepts no writes.
+var errStandby = fmt.Errorf("%w: %w", ErrUnavailable, PublicError(reasonReadOnly))
+
+// outageError holds the error of each host.
+type outageError []error
+
+func (e outageError) Error() string   { return errors.Join(e...).Error() }
+func (e outageError) Unwrap() []error { return e }
+
+// reason ignores the standbys, which are meant to be read-only, unless there is no other host.
+func (e outageError) reason() string {
+	reason := reasonReadOnly
+	for _, err := range e {
+		if errors.Is(err, errStandby) {
+			continue
+		}
+		if reason = Reason(err); reason != "" {
+			break
+		}
+	}
+	return reason
+}
+
+// Outage returns ErrUnavailable, wrapped with the cause of the most recent outage if it is known.
+func (g *Group) Outage() error {
+	if cause := g.outage.Load(); cause != nil {
+		return fmt.Errorf("%w: %w", ErrUnavailable, *cause)
+	}
+	return ErrUnavailable
+}
+
+// Start selects the first primary. It retries if the connection breaks, because a proxy or a busy
+// server that closes a connection should not abort startup.
+func (g *Group) Start(ctx context.Context, use UseFunc) error {
+	const limit = 3
+	err := g.selectPrimary(ctx, use)
+	for i := 1; i < limit && isConnectionBroken(err); i++ {
+		select {
+		case <-time.After(RetryInterval):
+		case <-ctx.Done():
+			return err
+		}
+		err = g.selectPrimary(ctx, use)
+	}
+	return err
+}
+
+// Probe selects the primary again, and returns an error if there is none. changed is true after a
+// recovery or a failover. Calls must not overlap.
+func (g *Group) Probe(ctx context.Context, use UseFunc) (changed bool, _ error) {
+	before := g.primary
+	err := g.selectPrimary(ctx, use)
+	if ctx.Err() != nil {
+		return false, err
+	}
+	after := g.primary
+	g.closeDeadConnections(before, after)
+	switch {
+	case after == nil:
+		return false, err
+	case before == nil:
+		g.log.Info("external database is available again", "database", after.Name)
+	case after != before:
+		g.log.Warn("failed over to another database server", "database", after.Name, "was", before.Name)
+	case !after.connector.setup.readOnly.Load() && after.connector.recycled.Swap(false):
+		g.log.Warn("database server became read-only; reconnected to a writable server", "database", after.Name)
+	default:
+		return false, nil
+	}
+	return true, nil
+}
+
+// selectPrimary makes the first usable host the primary.
+func (g *Group) selectPrimary(ctx context.Context, use UseFunc) error {
+	var errs outageError
+	for _, h := range g.hosts {
+		stay, err := false, g.check(ctx, h)
+		if err == nil {
+			stay, err = use(ctx, h)
+		} else if g.isOnlyBusy(ctx, h, err) {
+			return nil
+		}
+		if err == nil {
+			h.probeErr.Store(nil)
+			g.primary = h
+			return nil
+		}
+		if errs = append(errs, fmt.Errorf("%s: %w", h.Name, err)); stay {
+			h.probeErr.Store(nil)
+			break
+		}
+		h.probeErr.Store(&err)
+	}
+	g.primary = nil
+	g.outage.Store(new(error(errs)))
+	return errs
+}
+
+// errNoFreeConnection is the result of a probe that timed out in the pool's queue.
+var errNoFreeConnection = errors.New("no connection was free for the probe")
+
+// isOnlyBusy reports whether the primary failed its probe only because its pool was exhausted.
+func (g *Group) isOnlyBusy(ctx context.Context, h *Host, err error) bool {
+	return h == g.primary && errors.Is(err, errNoFreeConnection) && h.isNewConnWritable(ctx)
+}
+
+// check returns an error if a host cannot be the primary. A read-only host is accepted if it is the
+// only host.
+func (g *Group) check(ctx context.Context, h *Host) error {
+	limit := g.pool.Test
+	if limit <= 0 || limit > ProbeTimeout {
+		limit = ProbeTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	generation, waits := h.connector.generation.Load(), h.pool.Stats().WaitCount
+	readOnly, err := h.isReadOnly(ctx, h.pool)
+	if errors.Is(err, context.DeadlineExceeded) && h.pool.Stats().WaitCount > waits {
+		err = fmt.Errorf("%w: %w", errNoFreeConnection, err)
+	}
+	if err != nil {
+		return Translate(err)
+	}
+	if readOnly && h.isNewConnWritable(ctx) {
+		h.connector.recycle(generation)
+		readOnly = false
+	}
+	h.connector.setup.readOnly.Store(readOnly)
+	if readOnly && len(g.hosts) > 1 {
+		return errStandby
+	}
+	return nil
+}
+
+// closeDeadConnections discards the connections to each host that failed its probe, other than a
+// standby. After a failover it aborts all statements on the failed host, and otherwise only the
+// stalled ones. before and after are the primary before and after the probe.
+func (g *Group) closeDeadConnections(before, after *Host) {
+	for _, h := range g.hosts {
+		switch isStandby, err := h.Down(); {
+		case err == nil || isStandby:
+		case after != nil && (before == nil || before == h): // a failover
+			h.connector.generation.Add(1)
+			h.Abort()
+		default: // the host may only be overloaded, so work that makes progress continues
+			h.connector.generation.Add(1)
+			h.connector.sockets.closeStalled(ProbeTimeout)
+		}
+	}
+}
