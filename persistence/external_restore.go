@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
+	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 )
 
 // This file decides whether a dump is loading, by comparing snapshots of the system catalog.
@@ -323,15 +324,18 @@ func (e *externalDB) admit(ctx context.Context, c *primaryHost, op Op) error {
 	return e.diagnose(ctx, c, e.confirmNoDump(ctx, c))
 }
 
-// checkCreation guards a publish that has created a config in MySQL. If the read cache has that
+// checkCreation guards a publish that has created a config in MySQL. If this node serves that
 // config, the table may be new, and a dump would then fail on the duplicate.
 func (e *externalDB) checkCreation(ctx context.Context, c *primaryHost, tx *txn, op Op) error {
 	publish, ok := op.(PublishConfig)
 	v := c.watch.verdict()
-	if !ok || e.cache == nil || v.isPostgres || !v.has("config_info") {
+	if !ok || e.tracker == nil || v.isPostgres || !v.has("config_info") {
 		return nil
 	}
-	if cached, _ := e.cache.db.Config(ctx, publish.ConfigKey); cached == nil { // a publish does not depend on the cache
+	e.tracker.mu.Lock()
+	_, isServed := e.tracker.state.Served[reconcile.Key(publish.ConfigKey)]
+	e.tracker.mu.Unlock()
+	if !isServed {
 		return nil
 	}
 	if now, err := readCatalog(ctx, mysqlDialect, tx.querier().eachRow); err != nil || now.hasSameTables(v.catalog) {
