@@ -299,6 +299,9 @@ func translateDBError(err error) error {
 			"on MySQL, run ALTER TABLE permissions MODIFY resource varchar(512) COLLATE utf8mb4_bin NOT NULL")
 	}
 	if errors.Is(err, persistence.ErrValue) {
+		if why := persistence.Explanation(err); why != "" {
+			return service.Wrap(service.BadParam, err, why)
+		}
 		return service.Errorf(service.BadParam, "username, role, resource or action is too long for the database")
 	}
 	return service.Stored(err)
