@@ -238,7 +238,7 @@ func (a *addRecords) needed(tx *txn) (needed []*outboxEntry, _ error) {
 		}
 		for i, k := range keys {
 			e := &rest[i]
-			e.discard = slices.ContainsFunc(rows[k], func(r reconcile.Row) bool { return r.Direct && r.MD5 == md5Hex("") })
+			e.discard = slices.ContainsFunc(rows[k], reconcile.Row.IsPurge)
 			if e.isComplete() && e.Record.IsNeeded(rows[k]) {
 				needed = append(needed, e)
 			}

@@ -58,7 +58,7 @@ func (r *Record) IsNeeded(rows []Row) bool {
 		case r.Op == Insert, row.Op == Insert:
 			return row.Op == r.Op
 		}
-		return row.MD5 == r.MD5 || row.Op == Delete && r.Op == Delete && !r.Keep
+		return row.MD5 == r.MD5 || row.IsPurge() && !r.Keep
 	})
 }
 
@@ -80,4 +80,10 @@ func (r *Record) Resolve(stored Version, hasHistory bool) (op string, withConten
 		return op, false
 	}
 	return "", false
+}
+
+// IsPurge reports whether the row records a deletion without its content.
+func (r Row) IsPurge() bool {
+	const emptyMD5 = "d41d8cd98f00b204e9800998ecf8427e"
+	return r.Direct && r.Op == Delete && r.MD5 == emptyMD5
 }

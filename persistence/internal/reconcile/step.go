@@ -187,19 +187,25 @@ func (c *Config) preserves(canary, md5 string) bool {
 }
 
 // isOutdated reports whether the served version was replaced by one that this node never read.
-func isOutdated(served Version, c *Config) bool { return !served.Own && c.preserves("", served.MD5) }
+// The row of this node's own publish has the served MD5 too, if the content was unchanged.
+func isOutdated(served Version, c *Config) bool {
+	return slices.ContainsFunc(c.Rows, func(r Row) bool {
+		return r.Op != Insert && r.Canary == "" && r.MD5 == served.MD5 && (r.Direct || !served.Own)
+	})
+}
 
 // Apply updates the state for an action.
 func (s *State) Apply(a *Action, now time.Time) {
 	served, stored := s.Served[a.Key], a.Stored
-	_, held := s.Held[a.Key]
+	h, held := s.Held[a.Key]
 	switch a.Verdict {
 	case Undecided:
 	case Wait:
 		s.waiting[a.Key] = true
 	case Held:
+		h.Outdated = h.Outdated || isOutdated(served, a.Config)
+		s.Hold(a.Key, h, now)
 		if delete(s.waiting, a.Key); !held {
-			s.Hold(a.Key, Holding{Outdated: isOutdated(served, a.Config)}, now)
 			s.progress = now
 		}
 	default:
