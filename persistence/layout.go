@@ -108,7 +108,7 @@ func (l *layout) truncateAddress(ip string) string {
 func (l *layout) like(column, text string, wildcards, substring bool) (clause, arg string) {
 	operator, anything, escape := " GLOB ?", "*", escapeGlob
 	if l.external {
-		operator, anything, escape = " LIKE ?", "%", escapeLike
+		operator, anything, escape = " LIKE ? ESCAPE '!'", "%", escapeLike
 	}
 	parts := []string{text}
 	if wildcards {
@@ -125,10 +125,11 @@ func (l *layout) like(column, text string, wildcards, substring bool) (clause, a
 }
 
 // These escape pattern metacharacters. SQLite uses GLOB, because its LIKE is case-insensitive.
+// LIKE names its escape character, because MySQL has none in the mode NO_BACKSLASH_ESCAPES.
 //
 //nolint:gochecknoglobals // constant tables
 var (
-	escapeLike = strings.NewReplacer(`\`, `\\`, "%", `\%`, "_", `\_`)
+	escapeLike = strings.NewReplacer("!", "!!", "%", "!%", "_", "!_")
 	escapeGlob = strings.NewReplacer("*", "[*]", "?", "[?]", "[", "[[]")
 )
 

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
-	"time"
 	"unicode/utf16"
 )
 
@@ -69,69 +68,6 @@ func (t *txn) copyToHistory(old *storedConfig, writer Writer, op string) error {
 		sel, args = sel+", 'formal', '', ?", append(args, withNote(old.extInfo(), writer))
 	}
 	return t.insertHistory(old.id, writer.Time, q+sel+" FROM config_info WHERE id = ?", append(args, old.id)...)
-}
-
-// PurgeHistory deletes history rows that are older than Before, or that are not among the Keep
-// newest rows of their config. Result.N is the number of deleted rows; if it equals Limit, more may
-// remain.
-type PurgeHistory struct {
-	Before time.Time `json:",omitzero"`  // zero disables deletion by age
-	Keep   int       `json:",omitempty"` // rows to retain per config; 0 means no limit
-	Limit  int       // maximum rows to delete; Nacos uses 1000
-}
-
-func (PurgeHistory) code() opCode  { return opPurgeHistory }
-func (PurgeHistory) rejectsEarly() {}
-
-func (h PurgeHistory) run(tx *txn) (Result, error) {
-	var res Result
-	if !h.Before.IsZero() {
-		n, err := tx.exec(tx.layout.purgeHistorySQL("gmt_modified < ?", "gmt_modified, nid"), tx.layout.timeValue(h.Before), h.Limit)
-		if err != nil {
-			return Result{}, err
-		}
-		res.N = n
-	}
-	if h.Keep > 0 && res.N < int64(h.Limit) {
-		n, err := h.trim(tx, h.Limit-int(res.N))
-		if err != nil {
-			return Result{}, err
-		}
-		res.N += n
-	}
-	return res, nil
-}
-
-// trim deletes up to limit rows that are not among the Keep newest of their config.
-func (h PurgeHistory) trim(tx *txn, limit int) (n int64, err error) {
-	keys, err := queryAll(tx.Statement.Context, tx.querier(),
-		"SELECT data_id, group_id, tenant_id FROM his_config_info GROUP BY "+tx.layout.exactGroups("data_id", "group_id", "tenant_id")+
-			" HAVING COUNT(*) > ? ORDER BY data_id, group_id, tenant_id LIMIT ?",
-		[]any{h.Keep, limit}, scanHistoryKey)
-	if err != nil {
-		return 0, err
-	}
-	for _, k := range keys {
-		if n >= int64(limit) {
-			break
-		}
-		of, args := tx.layout.match(keyPairs("", k, k.Tenant)...)
-		var last int64
-		ok, err := tx.queryRow("SELECT nid FROM his_config_info WHERE "+of+" ORDER BY "+tx.layout.newestFirst()+" LIMIT 1 OFFSET ?", append(args, h.Keep), &last)
-		if err != nil || !ok {
-			return n, err
-		}
-		older, position, err := tx.querier().relativeTo(tx.Statement.Context, "<=", last)
-		if err != nil {
-			return n, err
-		}
-		m, err := tx.exec(tx.layout.purgeHistorySQL(of+" AND "+older, tx.layout.oldestFirst()), append(append(args, position...), limit-int(n))...)
-		if err != nil {
-			return n, err
-		}
-		n += m
-	}
-	return n, nil
 }
 
 // extInfo returns the ext_info value for the history row of a new config.

@@ -51,7 +51,7 @@ func (l *layout) newestFirst() string {
 	return strings.ReplaceAll(l.oldestFirst(), ",", " DESC,") + " DESC"
 }
 
-// relativeTo returns the SQL condition for the history rows before ("<"), up to ("<=") or after (">")
+// relativeTo returns the SQL condition for the history rows before ("<", "<=") or after (">", ">=")
 // the row nid. If that row was purged, the row with the next lower ID supplies its time.
 func (q querier) relativeTo(ctx context.Context, relation string, nid int64) (cond string, args []any, err error) {
 	if !q.layout.isHistoryByTime() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"maps"
 	"slices"
 	"time"
 )
@@ -33,27 +34,97 @@ func (sc Scope) Configs(ctx context.Context) ([]ConfigInfo, []Gray, error) {
 // FirstChanges returns each config's first history row after t, ignoring canary versions. Unless
 // that row is an insert, it holds the config's state at t.
 func (sc Scope) FirstChanges(ctx context.Context, t time.Time) ([]History, error) {
-	return sc.changes(ctx, "MIN", ">", t)
-}
-
-// LastChanges returns each config's last history row at or before t, ignoring canary versions.
-func (sc Scope) LastChanges(ctx context.Context, t time.Time) ([]History, error) {
-	return sc.changes(ctx, "MAX", "<=", t)
-}
-
-func (sc Scope) changes(ctx context.Context, pick, relation string, t time.Time) ([]History, error) {
 	s, err := sc.DB.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
-	formal := ""
-	if s.layout.hasHistoryExt {
-		formal = " AND " + isMainVersionRow
+	first, byTime := map[ConfigKey]int64{}, s.layout.isHistoryByTime()
+	err = sc.aggregateAfter(ctx, s, t, s.layout.mainVersionRows(), s.layout.edgeOfGroup("MIN"), func(k ConfigKey, nid int64) {
+		if known, ok := first[k]; !ok || !byTime && nid < known {
+			first[k] = nid
+		}
+	})
+	if err != nil {
+		return nil, err
 	}
-	cond, args := s.layout.match("tenant_id", s.layout.storedTenant(sc.Tenant))
-	return s.historyRows(ctx, false, "JOIN (SELECT "+s.layout.edgeOfGroup(pick)+" AS nid FROM his_config_info"+
-		" WHERE "+cond+" AND gmt_modified "+relation+" ?"+formal+" GROUP BY "+s.layout.exactGroups("data_id", "group_id")+") f ON f.nid = h.nid",
-		append(args, s.layout.timeValue(t))...)
+	return sc.DB.HistoryByIDs(ctx, slices.Sorted(maps.Values(first)))
+}
+
+// LastChanges returns each config's last history row at or before t, ignoring canary versions. It
+// may scan the history, which LastChangesOf avoids.
+func (sc Scope) LastChanges(ctx context.Context, t time.Time) ([]History, error) {
+	keys, err := sc.DB.HistoryKeys(ctx, sc.Tenant)
+	if err != nil {
+		return nil, err
+	}
+	return sc.LastChangesOf(ctx, keys, t)
+}
+
+// LastChangesOf is like LastChanges, for the given configs of the namespace.
+func (sc Scope) LastChangesOf(ctx context.Context, keys []ConfigKey, t time.Time) ([]History, error) {
+	s, err := sc.DB.querier(liveOnly)
+	if err != nil {
+		return nil, err
+	}
+	keys = slices.Clone(keys)
+	for i := range keys {
+		keys[i].Tenant = s.layout.storedTenant(sc.Tenant)
+	}
+	last, err := s.newestOfEach(ctx, keys, s.layout.mainVersionRows().and("gmt_modified <= ?", s.layout.timeValue(t)), 0)
+	if err != nil {
+		return nil, err
+	}
+	return sc.DB.HistoryByIDs(ctx, slices.Sorted(maps.Values(last)))
+}
+
+// aggregateAfter computes an SQL aggregate over each config's history rows that are newer than t and
+// match p. It calls fn with the stored key once for each period that has such rows, oldest first.
+func (sc Scope) aggregateAfter(ctx context.Context, s querier, t time.Time, p predicate, aggregate string, fn func(ConfigKey, int64)) error {
+	k := ConfigKey{Tenant: s.layout.storedTenant(sc.Tenant)}
+	periods, err := s.periodsAfter(ctx, k.Tenant, t)
+	for i := 0; err == nil && i < len(periods); i++ {
+		rows := predicateOf(s.layout.match("tenant_id", k.Tenant)).with(periods[i]).with(p)
+		query := "SELECT data_id, group_id, " + aggregate + " FROM his_config_info" + rows.where() + " GROUP BY " + s.layout.exactGroups("group_id", "data_id")
+		err = s.eachRow(ctx, query, rows.args, func(r *sql.Rows) error {
+			var value int64
+			err := r.Scan(stringScanner{&k.DataID}, stringScanner{&k.Group}, &value)
+			fn(k, value)
+			return err
+		})
+	}
+	return err
+}
+
+// periodsAfter divides the time after t into periods in which one statement can read the history of
+// a stored tenant.
+func (q querier) periodsAfter(ctx context.Context, tenant string, t time.Time) (periods []predicate, _ error) {
+	divide, err := q.needsPeriods(ctx, tenant)
+	for err == nil {
+		rest := predicate{}.and("gmt_modified > ?", q.layout.timeValue(t))
+		var last Change
+		if divide {
+			last, err = q.historyAt(ctx, rest, "gmt_modified", historyWindow)
+		}
+		if last.NID == 0 || last.Modified.Before(t) { // a change to daylight saving time can move a time back
+			return append(periods, rest), err
+		}
+		t = last.Modified.Add(time.Millisecond) // timeValue rounds down
+		periods = append(periods, rest.and("gmt_modified <= ?", q.layout.timeValue(t)))
+	}
+	return nil, err
+}
+
+// needsPeriods reports whether the time index is the best way to the history of a stored tenant.
+func (q querier) needsPeriods(ctx context.Context, tenant string) (bool, error) {
+	if !q.layout.external {
+		return false, nil
+	}
+	indexes, err := q.historyIndexes(ctx)
+	if err != nil || !indexes.has("gmt_modified") || !indexes.has("tenant_id,nid") {
+		return indexes.has("gmt_modified"), err
+	}
+	beyond, err := q.historyAt(ctx, predicate{}.and("tenant_id = ?", tenant), "nid", historyWindow)
+	return beyond.NID != 0, err
 }
 
 // Trimmed returns the configs that may have lost history rows newer than t, given that only
@@ -69,13 +140,23 @@ func (sc Scope) TrimmedBy(ctx context.Context, t time.Time, r Retention) ([]Conf
 	if err != nil || r.Keep == 0 {
 		return nil, err
 	}
-	cond, args := s.layout.match("tenant_id", s.layout.storedTenant(sc.Tenant))
-	return queryAll(ctx, s, "SELECT data_id, group_id FROM his_config_info WHERE "+cond+" AND gmt_modified <= ?"+
-		" GROUP BY "+s.layout.exactGroups("data_id", "group_id")+" HAVING COUNT(*) >= ? AND MIN(gmt_modified) > ?",
-		append(args, s.layout.timeValue(r.end().Add(time.Second)), r.Keep, s.layout.timeValue(t)), func(r *sql.Rows, k *ConfigKey) error {
+	counts, enforced := map[ConfigKey]int64{}, predicate{}.and("gmt_modified <= ?", s.layout.timeValue(r.end().Add(time.Second)))
+	if err := sc.aggregateAfter(ctx, s, t, enforced, "COUNT(*)", func(k ConfigKey, n int64) { counts[k] += n }); err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(counts, func(_ ConfigKey, n int64) bool { return n < int64(r.Keep) })
+	earlier, err := s.newestOfEach(ctx, slices.Collect(maps.Keys(counts)), predicate{}.and("gmt_modified <= ?", s.layout.timeValue(t)), 0)
+	if err != nil {
+		return nil, err
+	}
+	trimmed := []ConfigKey{}
+	for k := range counts {
+		if _, ok := earlier[k]; !ok {
 			k.Tenant = sc.Tenant
-			return r.Scan(stringScanner{&k.DataID}, stringScanner{&k.Group})
-		})
+			trimmed = append(trimmed, k)
+		}
+	}
+	return trimmed, nil
 }
 
 // retentionsName is the key of the store document that lists the retention policies.

@@ -3,6 +3,7 @@ package persistence
 import (
 	"context"
 	"database/sql"
+	"slices"
 	"time"
 )
 
@@ -94,13 +95,37 @@ func (d *DB) History(ctx context.Context, nid int64) (*History, error) {
 }
 
 // HistoryPrevious returns the newest history row of the config with the given ID, or nil. It never
-// returns the row of an insert, which has no config ID.
+// returns the row of an insert, which has no config ID. It scans the history of an external
+// database, which HistoryPreviousOf avoids.
 func (d *DB) HistoryPrevious(ctx context.Context, id int64) (*History, error) {
 	s, err := d.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
 	return firstOrNil(s.historyRows(ctx, true, "WHERE h.nid = (SELECT "+s.layout.edgeOfGroup("MAX")+" FROM his_config_info n WHERE n.id = ?)", id))
+}
+
+// HistoryPreviousOf is like HistoryPrevious. An external database has no index on the ID, so there it
+// searches only the history of dataID and of the config that now has the ID.
+func (d *DB) HistoryPreviousOf(ctx context.Context, dataID string, id int64) (*History, error) {
+	s, err := d.querier(liveOnly)
+	if err != nil || !s.layout.external {
+		return d.HistoryPrevious(ctx, id)
+	}
+	current := dataID
+	if _, err := s.queryRow(ctx, "SELECT data_id FROM config_info WHERE id = ?", []any{id}, stringScanner{&current}); err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Compact([]string{current, dataID}) {
+		row, err := s.historyAt(ctx, predicateOf(s.layout.match("data_id", name)).and("id = ?", id), s.layout.withinConfig(s.layout.newestFirst()), 0)
+		if err != nil {
+			return nil, err
+		}
+		if row.NID != 0 {
+			return d.History(ctx, row.NID)
+		}
+	}
+	return nil, nil
 }
 
 // HistoryNext returns the row after h with the same config and publish type, or nil. For a canary
@@ -126,52 +151,7 @@ func (d *DB) HistoryNext(ctx context.Context, h History) (*History, error) {
 	if err != nil {
 		return nil, err
 	}
-	return firstOrNil(d.history(ctx, true, cond+kind+" AND "+later+" ORDER BY "+s.layout.oldestFirst()+" LIMIT 1", append(args, position...)...))
-}
-
-// HistoryFilter selects history rows. A zero field matches every row.
-type HistoryFilter struct {
-	Tenant   *string // nil matches all namespaces
-	Before   int64   // only rows that precede the row with this NID
-	From, To time.Time
-	Removals bool // only deletions of configs, not of canary versions
-}
-
-// HistoryPage returns up to limit rows that match f, newest first and without content.
-func (d *DB) HistoryPage(ctx context.Context, f HistoryFilter, limit int) ([]History, error) {
-	s, err := d.querier(liveOnly)
-	if err != nil {
-		return nil, err
-	}
-	cond, args := "1 = 1", []any{}
-	add := func(c string, v ...any) { cond, args = cond+" AND "+c, append(args, v...) }
-	if f.Tenant != nil {
-		column := "h.tenant_id"
-		if !s.layout.external && !f.From.IsZero() && !f.To.IsZero() {
-			column = "+" + column // makes SQLite use the time index, which is more selective here
-		}
-		cond, args = s.layout.match(column, s.layout.storedTenant(*f.Tenant))
-	}
-	if f.Before > 0 {
-		earlier, position, err := s.relativeTo(ctx, "<", f.Before)
-		if err != nil {
-			return nil, err
-		}
-		add(earlier, position...)
-	}
-	if !f.From.IsZero() {
-		add("h.gmt_modified >= ?", s.layout.timeValue(f.From))
-	}
-	if !f.To.IsZero() {
-		add("h.gmt_modified <= ?", s.layout.timeValue(f.To))
-	}
-	if f.Removals {
-		add("h.op_type = ?", "D")
-		if s.layout.hasHistoryExt {
-			cond += " AND " + isMainVersionRow
-		}
-	}
-	return d.history(ctx, false, cond+" ORDER BY "+s.layout.newestFirst()+" LIMIT ?", append(args, limit)...)
+	return firstOrNil(d.history(ctx, true, cond+kind+" AND "+later+" ORDER BY "+s.layout.withinConfig(s.layout.oldestFirst())+" LIMIT 1", append(args, position...)...))
 }
 
 // RemovedSince returns up to limit history rows for deletions at or after since whose NID is
@@ -183,7 +163,7 @@ func (d *DB) RemovedSince(ctx context.Context, since time.Time, afterNID int64, 
 	if err != nil {
 		return nil, err
 	}
-	return d.history(ctx, false, "h.op_type = 'D' AND h.gmt_modified >= ? AND h.nid > ? ORDER BY h.nid LIMIT ?", s.layout.timeValue(since), afterNID, limit)
+	return d.history(ctx, false, "h.op_type = 'D' AND h.gmt_modified >= ? AND h.nid > ? ORDER BY "+unindexedNID+" LIMIT ?", s.layout.timeValue(since), afterNID, limit)
 }
 
 // RemovedAt returns when a config was last deleted, or the zero time if the history has no
@@ -199,7 +179,7 @@ func (d *DB) RemovedAt(ctx context.Context, k ConfigKey) (at time.Time, err erro
 		formal = " AND " + isMainVersionRow
 	}
 	cond, args := s.layout.matchKey("", k)
-	_, err = s.queryRow(ctx, "SELECT gmt_modified FROM his_config_info WHERE "+cond+" AND op_type = 'D'"+formal+" ORDER BY "+s.layout.newestFirst()+" LIMIT 1", args, timeScanner{&at})
+	_, err = s.queryRow(ctx, "SELECT gmt_modified FROM his_config_info WHERE "+cond+" AND op_type = 'D'"+formal+" ORDER BY "+s.layout.withinConfig(s.layout.newestFirst())+" LIMIT 1", args, timeScanner{&at})
 	return at, err
 }
 

@@ -28,7 +28,7 @@ func (d *DB) StartHistory(ctx context.Context, tenant string, at time.Time) (His
 	// Earlier rows are excluded by their time. If IDs come from blocks, their NIDs would hide new rows.
 	earliest, _ := start.bounds()
 	cond, args := s.layout.match("tenant_id", s.layout.storedTenant(tenant))
-	_, err = s.queryRow(ctx, "SELECT COALESCE(MAX(nid), 0) FROM his_config_info WHERE "+cond+" AND gmt_modified >= ?", append(args, s.layout.timeValue(earliest)), &start.LastNID)
+	_, err = s.queryRow(ctx, "SELECT COALESCE(MAX("+unindexedNID+"), 0) FROM his_config_info WHERE "+cond+" AND gmt_modified >= ?", append(args, s.layout.timeValue(earliest)), &start.LastNID)
 	return start, err
 }
 
@@ -60,7 +60,7 @@ func (d *DB) HistoryFrom(ctx context.Context, k ConfigKey, start HistoryStart, p
 		from += " AND h.gmt_modified >= ? AND (h.nid > ? OR h.gmt_modified > ?)"
 		args = append(args, s.layout.timeValue(earliest), start.LastNID, s.layout.timeValue(latest))
 	}
-	p, err := queryPage(ctx, s, s.layout.historyCols(false), from, args, " ORDER BY "+s.layout.newestFirst(), pageNo, size, s.scanHistory)
+	p, err := queryPage(ctx, s, s.layout.historyCols(false), from, args, " ORDER BY "+s.layout.withinConfig(s.layout.newestFirst()), pageNo, size, s.scanHistory)
 	if err != nil {
 		return p, err
 	}

@@ -258,7 +258,7 @@ func checkedPlan(ctx context.Context, c *Call, source *treeSource, want fileTree
 		switch {
 		case s.change.Remove:
 			source.checkDeletion(s.Path)
-		case config.CheckKey(config.Key{Group: s.change.Group, DataID: s.change.DataID}) != nil:
+		case s.change.Expect == client.Absent && config.CheckKey(config.Key{Group: s.change.Group, DataID: s.change.DataID}) != nil:
 			source.addError(s.Path, "invalid config name (only letters, digits and the characters _ - . : are allowed); rename the file, or add it to "+stray.IgnoreFile)
 		default:
 			valid = append(valid, s.change)

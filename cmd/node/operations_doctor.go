@@ -46,7 +46,7 @@ func (n *Node) buildDiagnosis() {
 	}
 	checker.registerMetrics()
 	n.alarms.service.Watch(func() []alarm.Finding { return new(checker.checkAlarmConditions(context.Background())).Watched() })
-	d := diagnosis.Deps{Log: n.env.log}
+	d := diagnosis.Deps{Log: n.env.log, Config: n.config.service}
 	d.Doctor = doctor.New(doctor.Options{
 		Self: self, Version: n.env.version, Skip: n.env.settings.Doctor.Skip,
 		Shared: clusterWideSettings(&n.env.settings), Now: time.Now, Local: checker.checkAll,

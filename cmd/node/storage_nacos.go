@@ -69,6 +69,9 @@ func checkInheritedData(ctx context.Context, db *persistence.DB, set *settings.S
 	if db.HistoryByTime() {
 		found.Add("history_ids_unordered", "")
 	}
+	if statements, _ := db.MissingHistoryIndexes(ctx); statements != "" { // database_down reports an error
+		found.Add("history_unindexed", "", "statements", statements)
+	}
 	if d.NoIdleTimeout {
 		found.Add("no_transaction_timeout", self)
 	}

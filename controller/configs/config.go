@@ -72,7 +72,7 @@ func (a *configAPI) readFromParams(q *middleware.Request) (*config.Text, error) 
 // nil if there is none. It waits for a linearizable read if the request asks for one, records the
 // read for dependency tracking, and masks secrets on the console port.
 func (a *configAPI) readForClient(q *middleware.Request, k config.Key, tag string) (*config.Text, error) {
-	if err := config.CheckKey(k); err != nil {
+	if err := a.Config.CheckKey(k); err != nil {
 		return nil, err
 	}
 	if err := config.CheckTag(tag); err != nil {
@@ -175,7 +175,7 @@ func (a *configAPI) remove(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := config.CheckKey(k); err != nil {
+	if err := a.Config.CheckKey(k); err != nil {
 		return nil, err
 	}
 	if rest, stored := strings.CutPrefix(tag, "tag_"); stored {

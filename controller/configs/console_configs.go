@@ -154,7 +154,7 @@ func (a *consoleReadAPI) grayView(ctx context.Context, viewer mask.Viewer, k con
 
 func (a *consoleReadAPI) getConfig(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}

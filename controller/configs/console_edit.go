@@ -59,11 +59,11 @@ func (a *consoleWriteAPI) publishResult(q *middleware.Request, k config.Key, p *
 // publish publishes a config or a canary version of it.
 func (a *consoleWriteAPI) publish(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkNamesV3(q); err != nil && !a.NoParamCheck {
+	if err := a.checkNamesV3(q); err != nil && !a.NoParamCheck {
 		return nil, err
 	}
 	p := config.Publish{Key: k, Content: f.FullText("content"), BetaIPs: f.Text("betaIps"), Tag: f.Text("tag"), BaseMD5: f.Text("baseMd5"), By: form.Signed(q)}
@@ -86,7 +86,7 @@ func (a *consoleWriteAPI) publish(q *middleware.Request) (any, error) {
 // remove deletes a config if it matches the precondition.
 func (a *consoleWriteAPI) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ func (a *consoleWriteAPI) remove(q *middleware.Request) (any, error) {
 // removeGray deletes a canary version, which aborts its rollout.
 func (a *consoleWriteAPI) removeGray(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func (a *consoleWriteAPI) removeGray(q *middleware.Request) (any, error) {
 // promote publishes a canary version to all clients.
 func (a *consoleWriteAPI) promote(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +142,7 @@ func (a *consoleWriteAPI) promote(q *middleware.Request) (any, error) {
 // restore republishes an earlier version.
 func (a *consoleWriteAPI) restore(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -180,7 +180,7 @@ func parseConnections(f *form.Form) []string {
 // repush resends a config's change notification to its listeners on any node.
 func (a *consoleWriteAPI) repush(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}

@@ -86,7 +86,7 @@ const maxListenersPerResponse = 1000
 
 func (a *consoleReadAPI) getConvergence(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -138,7 +138,7 @@ type grayPreview struct {
 // previewGray reports which current listeners a proposed canary version would match.
 func (a *consoleReadAPI) previewGray(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}

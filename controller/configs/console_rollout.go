@@ -12,7 +12,7 @@ import (
 // selected by address.
 func (a *consoleWriteAPI) updateRollout(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +41,7 @@ type rolloutOne struct {
 
 func (a *consoleReadAPI) getRollout(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}

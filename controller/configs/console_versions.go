@@ -12,7 +12,7 @@ import (
 // listVersions returns one page of a config's versions.
 func (a *consoleReadAPI) listVersions(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -30,7 +30,7 @@ func (a *consoleReadAPI) listVersions(q *middleware.Request) (any, error) {
 // getVersion returns one version of a config with its content.
 func (a *consoleReadAPI) getVersion(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/pharos-registry/pharos/controller/configs/longpoll"
 	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/controller/legal"
 	"github.com/pharos-registry/pharos/controller/park"
 	"github.com/pharos-registry/pharos/middleware"
@@ -54,9 +55,9 @@ const safeParams = `
 // Routes returns the Nacos-compatible config routes.
 func Routes(d Deps) []middleware.Route {
 	return middleware.DeclareSafe(safeParams, dialect.NacosRows(slices.Concat(
-		d.prepareRoutes(checkNames, markUnmasked(append(v1Routes(d), v2Routes(d)...))),
-		d.prepareRoutes(checkNamesV3, dialect.V3Rows(middleware.Config, v3ConsoleRoutes(d))),
-		d.prepareRoutes(checkNamesV3, dialect.ProgramRows(middleware.Config, markUnmasked(v3APIRoutes(d)))),
+		d.prepareRoutes(d.checkNames, markUnmasked(append(v1Routes(d), v2Routes(d)...))),
+		d.prepareRoutes(d.checkNamesV3, dialect.V3Rows(middleware.Config, v3ConsoleRoutes(d))),
+		d.prepareRoutes(d.checkNamesV3, dialect.ProgramRows(middleware.Config, markUnmasked(v3APIRoutes(d)))),
 	)))
 }
 
@@ -98,16 +99,24 @@ func withValidation(check func(*middleware.Request) error, h middleware.Handler)
 }
 
 // checkNames validates the namespace, data ID, group and IP parameters against the Nacos limits.
-func checkNames(q *middleware.Request) error {
+// The name of a stored config is always valid.
+func (d Deps) checkNames(q *middleware.Request) error {
+	return cmp.Or(d.checkKeyInGroup(q, q.Params.Get("group")), legal.IP(q.Params.Get("ip")))
+}
+
+func (d Deps) checkKeyInGroup(q *middleware.Request, group string) error {
 	p := &q.Params
 	ns := cmp.Or(p.Get("namespaceId"), p.Get("tenant"), p.Get("namespace"))
-	return cmp.Or(legal.NamespaceID(ns), legal.DataID(p.Get("dataId")), legal.Group(p.Get("group")), legal.IP(p.Get("ip")))
+	if err := legal.ConfigKey(ns, p.Get("dataId"), group); err != nil {
+		return d.Config.UnlessStored(config.Key{Tenant: form.Tenant(q), Group: group, DataID: p.Get("dataId")}, err)
+	}
+	return nil
 }
 
 // checkNamesV3 validates the namespace, data ID, IP, group and groupName parameters against the
 // Nacos limits. The v3 console sends both group parameters.
-func checkNamesV3(q *middleware.Request) error {
-	return cmp.Or(checkNames(q), legal.Group(q.Params.Get("groupName")))
+func (d Deps) checkNamesV3(q *middleware.Request) error {
+	return cmp.Or(d.checkNames(q), d.checkKeyInGroup(q, q.Params.Get("groupName")))
 }
 
 // Access rules for the SDK routes and the management routes.

@@ -18,7 +18,7 @@ func (a *configAPI) getDetail(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := config.CheckKey(k); err != nil {
+	if err := a.Config.CheckKey(k); err != nil {
 		return nil, err
 	}
 	r, err := a.Config.Detail(q.Context(), k)

@@ -58,7 +58,7 @@ type secrets struct {
 // user and the paths, but not the values.
 func (a *consoleWriteAPI) reveal(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}

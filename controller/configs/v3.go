@@ -53,7 +53,7 @@ func newConfigFull(r *config.Row) configFull {
 
 func (a *configAPI) getV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +89,7 @@ func parseTagsV3(f *form.Form) *string {
 
 func (a *configAPI) removeV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}

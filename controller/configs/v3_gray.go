@@ -27,7 +27,7 @@ func (a *configAPI) getGray(q *middleware.Request) (any, error) {
 }
 
 func (a *configAPI) getGrayByName(q *middleware.Request, f *form.Form, name string) (any, error) {
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (a *configAPI) removeGray(q *middleware.Request) (any, error) {
 }
 
 func (a *configAPI) removeGrayByName(q *middleware.Request, f *form.Form, name string) (any, error) {
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}

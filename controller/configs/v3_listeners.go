@@ -15,7 +15,7 @@ type watchingV3 struct {
 
 func (a *listenerAPI) listByConfigV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}

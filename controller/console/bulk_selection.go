@@ -121,7 +121,7 @@ func (h *bulkHandlers) configOperations(q *middleware.Request, f *form.Form, act
 		from := config.Key{Tenant: tenant, Group: c.Group, DataID: c.DataID}
 		to := config.Key{Tenant: target, Group: cmp.Or(c.AsGrp, c.Group), DataID: cmp.Or(c.AsID, c.DataID)}
 		for _, k := range []config.Key{from, to} {
-			if err := config.CheckKey(k); err != nil {
+			if err := h.Config.CheckKey(k); err != nil {
 				return nil, err
 			}
 		}

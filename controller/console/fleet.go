@@ -75,9 +75,9 @@ func (h *fleetHandlers) listLoudest(q *middleware.Request) (any, error) {
 
 func (h *fleetHandlers) listConfigUsers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
-	if err != nil {
-		return nil, err
+	k := f.ConfigKeyV3() // a stored name can contain any character
+	if f.Err != nil {
+		return nil, f.Err
 	}
 	return h.fleet.UsersOf(q.Context(), k, q.Viewer()), nil
 }

@@ -64,7 +64,7 @@ func (h *handlers) explainConfig(q *middleware.Request) (_ any, err error) {
 	f := form.Of(q)
 	query := explain.ConfigQuestion{Client: parseClient(q, &f), MD5: strings.ToLower(limitedParam(&f, "md5")), Tag: limitedParam(&f, "tag"), Labels: parseLabels(&f)}
 	query.Connection, query.Language = limitedParam(&f, "connection"), limitedParam(&f, "language")
-	if query.Key, err = f.CheckedConfigKey(); err != nil {
+	if query.Key, err = f.StoredConfigKey(h.Config); err != nil {
 		return nil, err
 	}
 	return h.Explain.Config(q.Context(), query, q.Viewer())

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/bundle"
+	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/doctor"
 	"github.com/pharos-registry/pharos/service/drain"
 	"github.com/pharos-registry/pharos/service/explain"
@@ -25,6 +26,7 @@ type Deps struct {
 	Drain   *drain.Service
 	Bundle  *bundle.Service
 	Log     *slog.Logger
+	Config  *config.Service // may be nil
 }
 
 type handlers struct {

@@ -105,12 +105,15 @@ func (f *Form) ConfigKeyV3() config.Key {
 
 // CheckedConfigKey returns the config named by a v3 request. The error is Err if that is set, and
 // otherwise the result of validating the key.
-func (f *Form) CheckedConfigKey() (config.Key, error) {
+func (f *Form) CheckedConfigKey() (config.Key, error) { return f.StoredConfigKey(nil) }
+
+// StoredConfigKey is like CheckedConfigKey, but also accepts any name that is stored in configs.
+func (f *Form) StoredConfigKey(configs *config.Service) (config.Key, error) {
 	k := f.ConfigKeyV3()
 	if f.Err != nil {
 		return k, f.Err
 	}
-	return k, config.CheckKey(k)
+	return k, configs.CheckKey(k)
 }
 
 // ConfigFilter returns the filter for the console's config list.

@@ -3,6 +3,7 @@
 package legal
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -91,6 +92,11 @@ func Group(v string) error { return Chars("group", v, maxGroupLen, "_:.-") }
 
 // DataID validates the data ID of a config.
 func DataID(v string) error { return Chars("dataId", v, maxDataIDLen, "_:.-") }
+
+// ConfigKey validates the names of a config, in the same order as Nacos.
+func ConfigKey(namespace, dataID, group string) error {
+	return cmp.Or(NamespaceID(namespace), DataID(dataID), Group(group))
+}
 
 // Cluster validates a cluster name.
 func Cluster(v string) error { return Chars("cluster", v, maxClusterNameLen, "_-") }

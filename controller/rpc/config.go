@@ -41,7 +41,7 @@ func (s *Configs) Types() []Type {
 	}
 	listen := access(middleware.Read)
 	listen.Each = true
-	return []Type{
+	types := []Type{
 		Handle(Type{
 			Name: "ConfigQueryRequest", Answer: "ConfigQueryResponse", Module: middleware.Config, Access: access(middleware.Read),
 			Failed: noConfigResponse{}, inMemory: true,
@@ -57,6 +57,10 @@ func (s *Configs) Types() []Type {
 			Failed: listenResponse(nil), inMemory: true,
 		}, s.handleListen),
 	}
+	for i := range types {
+		types[i].configs = s.config
+	}
+	return types
 }
 
 // configID holds the request fields that identify a config. A nil field was omitted by the client.
@@ -68,18 +72,8 @@ type configID struct {
 	Tenant Text  `json:"tenant"`
 }
 
-func (i *configID) check(*limits) error {
-	return validateConfigKey(string(i.Tenant), derefText(i.DataID), derefText(i.Group))
-}
-
-func validateConfigKey(tenant, dataID, group string) error {
-	if err := legal.NamespaceID(tenant); err != nil {
-		return err
-	}
-	if err := legal.DataID(dataID); err != nil {
-		return err
-	}
-	return legal.Group(group)
+func (i *configID) check(l *limits) error {
+	return l.configs.UnlessStored(i.key(), legal.ConfigKey(string(i.Tenant), derefText(i.DataID), derefText(i.Group)))
 }
 
 func (i *configID) resource() auth.Resource {

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"unique"
 
+	"github.com/pharos-registry/pharos/controller/legal"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 	"github.com/pharos-registry/pharos/middleware"
@@ -50,10 +51,10 @@ func (l *listenContext) resource() auth.Resource {
 	return auth.Resource{Namespace: k.Tenant, Group: k.Group, Name: k.DataID, Kind: middleware.ConfigResource}
 }
 
-func (r *listenRequest) check(*limits) error {
+func (r *listenRequest) check(l *limits) error {
 	for i := range r.Contexts {
 		x := &r.Contexts[i]
-		if err := validateConfigKey(derefText(x.Tenant), string(x.DataID), string(x.Group)); err != nil {
+		if err := l.configs.UnlessStored(x.key(), legal.ConfigKey(derefText(x.Tenant), string(x.DataID), string(x.Group))); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
 )
 
 // Type describes a request type: its name, response type, access rule and handler. Use [Handle] to
@@ -24,6 +25,8 @@ type Type struct {
 	// inMemory marks a handler that normally runs on the goroutine that reads the connection. It
 	// must call Detach on the call's stream before anything slow, unless it waits on its context.
 	inMemory bool
+
+	configs *config.Service // for limits.configs; nil unless the request names a config
 
 	parse          func(body []byte) (Request, error)
 	handler        func(context.Context, *Call, Request) (any, error)
@@ -53,6 +56,8 @@ func (*Head) resource() auth.Resource { return auth.Resource{} }
 // limits holds the configurable limits for Request.check.
 type limits struct {
 	maxMetadata int // maximum metadata length per instance, in characters
+
+	configs *config.Service // its stored names are exempt; may be nil
 }
 
 // Call holds the state of one request while it is handled.

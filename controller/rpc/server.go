@@ -119,6 +119,9 @@ func New(o Options, extraTypes ...Type) (*Server, error) {
 	s.admission = pace.Admission{Clustered: o.Place != nil, Lane: pace.NewLane()}
 	s.decodeSetup, s.decodeAck = newDecoder[setupRequest](), newDecoder[pushAck]()
 	for _, t := range slices.Concat(s.internalTypes(), (&Naming{o.Naming}).Types(), extraTypes) {
+		if t.configs != nil {
+			s.limits.configs = t.configs
+		}
 		if err := t.Check(); err != nil {
 			return nil, err
 		}

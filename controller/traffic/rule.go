@@ -38,9 +38,9 @@ func (h *handlers) list(q *middleware.Request) (any, error) {
 }
 
 func (h *handlers) parseRef(q *middleware.Request, f *form.Form) rules.Ref {
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(h.Config)
 	if err == nil && !h.NoParamCheck {
-		err = cmp.Or(legal.NamespaceID(k.Tenant), legal.DataID(k.DataID), legal.Group(k.Group))
+		err = h.Config.UnlessStored(k, legal.ConfigKey(k.Tenant, k.DataID, k.Group))
 	}
 	f.Keep(err)
 	return rules.Ref{Key: k, Kind: f.Text("kind"), Secrets: form.Secrets(q, h.Masker)}

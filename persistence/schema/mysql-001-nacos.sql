@@ -1,6 +1,7 @@
 -- The tables of Nacos 2.5.1, column by column: what an empty database gets, so
 -- that a Nacos could be started on it. Only what an existing database of Nacos
 -- has is used of one; its tables are never altered. permissions.resource is that of Nacos 3.3.
+-- Nacos lacks the indexes named idx_his_*.
 -- Text is utf8mb4, to take all that the embedded database takes. The longest key has 2,556 of 3,072 bytes.
 CREATE TABLE IF NOT EXISTS config_info (
   id bigint NOT NULL AUTO_INCREMENT,
@@ -90,7 +91,9 @@ CREATE TABLE IF NOT EXISTS his_config_info (
   PRIMARY KEY (nid),
   KEY idx_gmt_create (gmt_create),
   KEY idx_gmt_modified (gmt_modified),
-  KEY idx_did (data_id)
+  KEY idx_did (data_id),
+  KEY idx_his_tenant_id (tenant_id, nid),
+  KEY idx_his_op_type (op_type, nid)
 ) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin /*T![auto_id_cache] AUTO_ID_CACHE=1 */;
 CREATE TABLE IF NOT EXISTS tenant_capacity (
   id bigint unsigned NOT NULL AUTO_INCREMENT,

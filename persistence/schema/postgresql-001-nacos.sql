@@ -1,6 +1,6 @@
 -- The tables that Nacos 3.2 has in PostgreSQL for configs, namespaces and accounts: what an empty
 -- database gets. Unlike there, users has a key, src_ip takes IPv6, and names sort by their bytes
--- whatever the locale of the database is, as in the embedded one.
+-- whatever the locale of the database is, as in the embedded one. Nacos lacks the indexes named idx_his_*.
 CREATE TABLE IF NOT EXISTS config_info (
   id bigserial PRIMARY KEY,
   data_id varchar(255) COLLATE "C" NOT NULL,
@@ -70,6 +70,8 @@ CREATE TABLE IF NOT EXISTS his_config_info (
 );
 CREATE INDEX IF NOT EXISTS idx_did ON his_config_info (data_id);
 CREATE INDEX IF NOT EXISTS idx_gmt_modified ON his_config_info (gmt_modified);
+CREATE INDEX IF NOT EXISTS idx_his_tenant_id ON his_config_info (tenant_id, nid);
+CREATE INDEX IF NOT EXISTS idx_his_op_type ON his_config_info (op_type, nid);
 CREATE TABLE IF NOT EXISTS group_capacity (
   id bigserial PRIMARY KEY,
   group_id varchar(128) COLLATE "C" NOT NULL DEFAULT '',

@@ -193,7 +193,7 @@ func (s *Service) PreviewCopy(ctx context.Context, actor *bulk.Actor, t *Transfe
 // given MD5.
 func (s *Service) Copy(ctx context.Context, actor *bulk.Actor, t *Transfer) (*config.Applied, error) {
 	k := t.Target.key()
-	if err := cmp.Or(config.CheckKey(k), actor.May(config.Resource(k), auth.Write)); err != nil {
+	if err := cmp.Or(s.configs.CheckKey(k), actor.May(config.Resource(k), auth.Write)); err != nil {
 		return nil, err
 	}
 	_, after, err := s.planKeyCopy(ctx, actor, t)

@@ -71,7 +71,7 @@ type Plan struct {
 
 // normalizeAndCheck validates r. It also sorts the chosen versions and their hits, and copies
 // Occurrences to Hits if the query has a Match.
-func (r *Replacement) normalizeAndCheck() error {
+func (r *Replacement) normalizeAndCheck(configs *config.Service) error {
 	if err := cmp.Or(checkQuery(r.Query), checkValue("the new value", r.With)); err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (r *Replacement) normalizeAndCheck() error {
 			c.Hits = c.Occurrences
 		}
 		c.Namespace, c.Hits = service.NamespaceID(c.key().Tenant), slices.Compact(slices.Sorted(slices.Values(c.Hits)))
-		if err := config.CheckKey(c.key()); err != nil {
+		if err := configs.CheckKey(c.key()); err != nil {
 			return err
 		}
 		if hits += len(c.Hits); len(c.Hits) == 0 || c.Hits[0] < 0 || c.Hits[len(c.Hits)-1] >= maxHits {
@@ -119,7 +119,7 @@ func (s *Service) Preview(ctx context.Context, actor *bulk.Actor, r *Replacement
 }
 
 func (s *Service) planReplacement(ctx context.Context, actor *bulk.Actor, r *Replacement) (*Plan, error) {
-	if err := r.normalizeAndCheck(); err != nil {
+	if err := r.normalizeAndCheck(s.configs); err != nil {
 		return nil, err
 	}
 	p, copies, size, totalBytes := &Plan{}, map[string]int{}, map[string]int{}, 0
@@ -144,7 +144,7 @@ func (s *Service) planReplacement(ctx context.Context, actor *bulk.Actor, r *Rep
 // readVersion checks the caller's read permission and returns a config version. It returns nil if the
 // version does not exist or a client encrypted it.
 func (s *Service) readVersion(ctx context.Context, actor *bulk.Actor, c Copy) (*config.Text, error) {
-	if err := cmp.Or(config.CheckKey(c.key()), actor.May(config.Resource(c.key()), auth.Read)); err != nil {
+	if err := cmp.Or(s.configs.CheckKey(c.key()), actor.May(config.Resource(c.key()), auth.Read)); err != nil {
 		return nil, err
 	}
 	t, err := s.configs.Text(ctx, c.key(), c.Gray)

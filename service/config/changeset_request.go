@@ -103,7 +103,7 @@ func (a *Applier) checkRequest(ctx context.Context, c *ChangeSet, authorize Perm
 	seen := map[Key]bool{}
 	for i := range c.Steps {
 		k := c.key(&c.Steps[i])
-		if err := cmp.Or(CheckKey(k), authorize(k), a.s.o.checkGate(ctx, k)); err != nil {
+		if err := cmp.Or(a.s.CheckKey(k), authorize(k), a.s.o.checkGate(ctx, k)); err != nil {
 			return err
 		}
 		if seen[k] {

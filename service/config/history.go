@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -51,6 +52,13 @@ func (s *Service) History(ctx context.Context, k Key, pageNo, size int) (History
 	return p, service.Stored(err)
 }
 
+// RecentHistory is like Timeline, but examines a limited number of rows. partial reports that this
+// limit ended the search, so that older rows may match too.
+func (s *Service) RecentHistory(ctx context.Context, f HistoryFilter, limit int) (_ []HistoryRow, partial bool, _ error) {
+	rows, stop, err := s.db.SearchHistory(ctx, f, min(limit, MaxHistoryPage))
+	return slices.DeleteFunc(rows, func(h HistoryRow) bool { return s.isHidden(ctx, &h) }), stop.NID != 0, service.Stored(err)
+}
+
 // Version returns the history row nid with its content, or nil if the row does not exist or is
 // hidden from the caller. k is the config for which the caller is authorized; a row of another
 // config is denied.
@@ -62,7 +70,7 @@ func (s *Service) Version(ctx context.Context, k Key, nid int64) (*HistoryRow, e
 // row is visible. k is the config for which the caller is authorized; a row of another config is
 // denied.
 func (s *Service) Previous(ctx context.Context, k Key, id int64) (*HistoryRow, error) {
-	return s.historyRowFilter(ctx, k)(s.db.HistoryPrevious(ctx, id))
+	return s.historyRowFilter(ctx, k)(s.db.HistoryPreviousOf(ctx, k.DataID, id))
 }
 
 // historyRowFilter returns a function that checks the result of a history read. It hides rows of a
@@ -127,12 +135,7 @@ func currentVersion(ctx context.Context, s *Service, h *HistoryRow) (*After, err
 	return &After{MD5: c.MD5, Content: c.Content, EncryptedKey: c.EncryptedDataKey}, nil
 }
 
-// History cleanup runs at a fixed interval. It deletes rows in batches, one transaction each, so
-// that other writers can interleave.
-const (
-	historyCleanupInterval  = 10 * time.Minute
-	historyCleanupBatchSize = 1000
-)
+const historyCleanupInterval = 10 * time.Minute
 
 // Run performs background maintenance until ctx is canceled. It handles Reload requests and, on the
 // leader, cleans up the history and legacy data and recounts capacity usage.
@@ -141,9 +144,10 @@ func (s *Service) Run(ctx context.Context) error {
 	defer loops.Wait()
 	merged := s.o.Leads() && s.cleanUpLegacyData(ctx)
 	loops.Go(func() {
+		cleaner := &persistence.HistoryCleaner{DB: s.db, Write: s.o.Write, Keep: s.o.HistoryKeep}
 		_ = s.leaderLoop("config history cleanup", historyCleanupInterval).Run(ctx, func(ctx context.Context) error {
 			merged = merged || s.cleanUpLegacyData(ctx)
-			return s.purgeHistory(ctx)
+			return s.purgeHistory(ctx, cleaner)
 		})
 	})
 	if s.o.CountUsage {
@@ -177,21 +181,13 @@ func (s *Service) cleanUpLegacyData(ctx context.Context) bool {
 	return ctx.Err() == nil
 }
 
-func (s *Service) purgeHistory(ctx context.Context) error {
+func (s *Service) purgeHistory(ctx context.Context, cleaner *persistence.HistoryCleaner) error {
 	if s.o.Pruning != nil {
 		if err := s.o.Pruning(ctx); err != nil {
 			return err
 		}
 	}
-	for ctx.Err() == nil {
-		res, err := s.o.Write(ctx, persistence.PurgeHistory{
-			Before: wallclock.Now(s.o.Retention).AddDate(0, 0, -s.o.RetentionDays), Keep: s.o.HistoryKeep, Limit: historyCleanupBatchSize,
-		})
-		if err != nil || res.N < historyCleanupBatchSize {
-			return err
-		}
-	}
-	return nil
+	return cleaner.Run(ctx, wallclock.Now(s.o.Retention).AddDate(0, 0, -s.o.RetentionDays))
 }
 
 // RestoredType returns the type that k would have if it were deleted and restored, and true, if the

@@ -308,6 +308,8 @@ type ReleasePage struct {
 	Next  string    `json:"next"` // cursor of the next page; empty on the last page
 
 	Store string `json:"store,omitempty"` // the ID of the config database; set only on request
+
+	Reached int64 `json:"-"` // the time of the last history row examined, in Unix ms
 }
 
 // Identity returns the ID of the database that stores configs and their history, or "" if it has no
@@ -326,28 +328,27 @@ const maxScannedRows = 5000
 // limit is reached, a short page can still have a Next cursor.
 func (s *Service) FindReleases(ctx context.Context, f HistoryFilter, limit int, match func(*HistoryRow) bool) (ReleasePage, error) {
 	out := ReleasePage{Items: []Release{}}
-	walked := 0
-	for len(out.Items) < limit && walked < maxScannedRows {
-		rows, err := s.db.HistoryPage(ctx, f, MaxHistoryPage)
+	for walked := 0; len(out.Items) < limit && walked < maxScannedRows; walked += MaxHistoryPage {
+		rows, stop, err := s.db.SearchHistory(ctx, f, MaxHistoryPage)
 		if err != nil {
 			return out, service.Stored(err)
 		}
-		for i := range rows {
+		for i := 0; i < len(rows) && len(out.Items) < limit; i++ {
 			h := &rows[i]
-			f.Before, walked = h.NID, walked+1
+			f.Before, out.Reached = h.NID, h.Modified.UnixMilli()
 			if !s.isHidden(ctx, h) && match(h) {
 				out.Items = append(out.Items, ReleaseOf(h))
 			}
-			if len(out.Items) == limit {
-				break
-			}
 		}
-		if len(rows) < MaxHistoryPage {
-			break
+		if len(rows) == MaxHistoryPage || len(out.Items) == limit {
+			continue
 		}
+		if stop.NID == 0 {
+			return out, nil
+		}
+		f.Before, out.Reached = stop.NID, stop.Modified.UnixMilli()
+		break
 	}
-	if len(out.Items) == limit || walked >= maxScannedRows {
-		out.Next = strconv.FormatInt(f.Before, 10)
-	}
+	out.Next = strconv.FormatInt(f.Before, 10)
 	return out, nil
 }

@@ -168,7 +168,7 @@ func (s *Service) Clone(ctx context.Context, tenant string, chosen []Chosen, pol
 		if err := mayRead(old); err != nil {
 			return nil, err
 		}
-		if err := firstError(CheckKey(keys[i]), mayWrite(keys[i])); err != nil {
+		if err := firstError(s.CheckKey(keys[i]), mayWrite(keys[i])); err != nil {
 			return nil, err
 		}
 	}

@@ -77,7 +77,7 @@ type Publish struct {
 // set, the version is readable on this node and any affected listeners are being notified.
 func (s *Service) Publish(ctx context.Context, p Publish) error {
 	s.countPublish(ctx)
-	if err := p.check(s.o.MaxContent); err != nil {
+	if err := p.check(s); err != nil {
 		return err
 	}
 	if p.Type != nil && !p.ExactType && !knownTypes[*p.Type] {
@@ -104,7 +104,7 @@ func (s *Service) countPublish(ctx context.Context) {
 // PublishGray writes a canary version with a name and a rule of the caller's choice.
 func (s *Service) PublishGray(ctx context.Context, p Publish, name string, rule GrayRule) error {
 	s.countPublish(ctx)
-	if err := cmp.Or(p.check(s.o.MaxContent), checkGray(name, rule)); err != nil {
+	if err := cmp.Or(p.check(s), checkGray(name, rule)); err != nil {
 		return err
 	}
 	return s.publishGray(ctx, p, name, rule)
@@ -114,7 +114,7 @@ func (s *Service) PublishGray(ctx context.Context, p Publish, name string, rule 
 // unchanged. It creates no history row and notifies no listeners. It returns service.NotFound if
 // the config does not exist.
 func (s *Service) Describe(ctx context.Context, k Key, desc, tags *string) error {
-	if err := cmp.Or(CheckKey(k), (&Publish{Desc: desc, Tags: tags}).CheckAbout()); err != nil {
+	if err := cmp.Or(s.CheckKey(k), (&Publish{Desc: desc, Tags: tags}).CheckAbout()); err != nil {
 		return err
 	}
 	_, err := s.o.Write(ctx, persistence.UpdateMetadata{ConfigKey: k, Desc: desc, Tags: tags})
@@ -127,7 +127,7 @@ func (s *Service) Describe(ctx context.Context, k Key, desc, tags *string) error
 // CheckNamed validates only the key and the content of a publish. Some protocols report these
 // errors differently from the other errors of Publish.
 func (s *Service) CheckNamed(k Key, content string) error {
-	return checkKeyAndContent(k, content, s.o.MaxContent)
+	return s.checkKeyAndContent(k, content)
 }
 
 // Digest returns the hex MD5 of s, which clients use to identify a config version.
@@ -226,7 +226,7 @@ func (s *Service) usageQuotas() *persistence.Quotas {
 // for that tag. As in Nacos, tag may also be the stored name of a beta or tag version. Removing a
 // missing config is not an error.
 func (s *Service) Remove(ctx context.Context, k Key, tag string, author Author) error {
-	if err := CheckKey(k); err != nil {
+	if err := s.CheckKey(k); err != nil {
 		return err
 	}
 	if isBlank(tag) {
@@ -250,7 +250,7 @@ func (s *Service) Remove(ctx context.Context, k Key, tag string, author Author) 
 // RemoveExactly removes a config and its canary versions if the main version's MD5 equals md5, and
 // returns service.Stale otherwise. An empty md5 removes the config unconditionally.
 func (s *Service) RemoveExactly(ctx context.Context, k Key, md5 string, author Author) error {
-	if err := CheckKey(k); err != nil {
+	if err := s.CheckKey(k); err != nil {
 		return err
 	}
 	_, err := s.o.Write(ctx, persistence.RemoveConfig{ConfigKey: k, Writer: author.writer(), Count: s.usageQuotas(), CAS: md5, Grays: true})

@@ -102,8 +102,8 @@ func CheckKey(k Key) error {
 }
 
 // checkKeyAndContent validates the key and the content of a publish.
-func checkKeyAndContent(k Key, content string, maxContent int64) error {
-	if err := CheckKey(k); err != nil {
+func (s *Service) checkKeyAndContent(k Key, content string) error {
+	if err := s.CheckKey(k); err != nil {
 		return err
 	}
 	switch {
@@ -112,7 +112,7 @@ func checkKeyAndContent(k Key, content string, maxContent int64) error {
 	case len(k.Group) > maxGroupLength && utf8.RuneCountInString(k.Group) > maxGroupLength:
 		return badParamf("too long group, over %d", maxGroupLength)
 	}
-	return checkContent(content, maxContent)
+	return checkContent(content, s.o.MaxContent)
 }
 
 // CheckTag returns an error if tag is not valid for a canary version. A blank tag is accepted.
@@ -145,8 +145,8 @@ func checkContent(s string, limit int64) error {
 const maxMessageLength = 512
 
 // check validates p. It checks the fields in the same order as Nacos.
-func (p *Publish) check(maxContent int64) error {
-	if err := checkKeyAndContent(p.Key, p.Content, maxContent); err != nil {
+func (p *Publish) check(s *Service) error {
+	if err := s.checkKeyAndContent(p.Key, p.Content); err != nil {
 		return err
 	}
 	if err := CheckTag(p.Tag); err != nil {

@@ -76,6 +76,8 @@ type Service struct {
 	cache    *Cache
 	contents contentCache
 
+	irregular irregularNames
+
 	journal   *Applier // if nil, sets are applied without a journal
 	finishers map[string]Finisher
 	onApplied func(context.Context, *Set)
@@ -112,6 +114,8 @@ func New(o Options) *Service {
 	s.o.Write = s.gatedWriter(o.Write)
 	s.contents = newContentCache(o.DB, cmp.Or(o.Cache, defaultCacheSize))
 	s.cache.onReplace = s.contents.evictReplaced
+	s.irregular.keys = map[Key]bool{}
+	s.cache.OnChange(s.recordName)
 	s.cache.labels.Places = o.Places
 	if o.Places.Observe != nil {
 		o.Places.Observe(s.cache.labels.handleChange)

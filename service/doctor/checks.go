@@ -169,6 +169,11 @@ var checks = [...]Check{
 		"The table config_info has rows that no client can read. They have no data ID or group, or they repeat the name of another row.",
 	},
 	{
+		"history_unindexed", Note, "The config history is large, and its table lacks indexes. The change history of a namespace and the recycle bin therefore need several requests to find older entries.",
+		"Add the indexes, which requires no restart: {statements}",
+		"`his_config_info` has more than 10,000 rows, and lacks [indexes that Pharos creates in a new table](databases.md#large-histories).",
+	},
+	{
 		"names_ignore_case", Note, "The collation of these database tables ignores case: {tables}. Pharos rejects a new config or namespace whose name differs from an existing one only in case or accents.",
 		"If you need such names, run ALTER TABLE … CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_bin on these tables, and restart the nodes.",
 		"The tables of configs or namespaces have a case-insensitive collation, so they cannot store both `app.yaml` and `App.yaml`.",

@@ -31,6 +31,8 @@ type Glance struct {
 	Incidents        []Incident `json:"incidents"`
 	OmittedIncidents int        `json:"omittedIncidents"`
 	Trends           Trends     `json:"trends"`
+
+	MoreChanges bool `json:"moreChanges,omitempty"` // older changes may exist, even if Changes is empty
 }
 
 // Verdict is the overall health level, with one reason for each kind of problem.
@@ -157,14 +159,14 @@ func (m *Monitor) addConfigs(ctx context.Context, viewer auth.Viewer, o *Glance,
 	o.Tiles["configs"] = m.o.Config.Cache().CountsFor(viewer, filter.Tenant)
 	o.Tiles["listeners"] = map[string]int{"clients": e.Listeners, "configs": len(e.listened), "behind": e.Behind}
 	var err error
-	o.Changes, _, err = m.recentChanges(ctx, viewer, filter, maxChanges)
+	o.Changes, o.MoreChanges, err = m.recentChanges(ctx, viewer, filter, maxChanges)
 	return err
 }
 
 // recentChanges returns the latest config changes that the viewer may see, and whether more may exist.
 func (m *Monitor) recentChanges(ctx context.Context, viewer auth.Viewer, f config.HistoryFilter, limit int) (out []Change, more bool, err error) {
 	scanLimit := 5 * limit // the user may lack permission for some rows
-	rows, err := m.o.Config.Timeline(ctx, f, scanLimit)
+	rows, partial, err := m.o.Config.RecentHistory(ctx, f, scanLimit)
 	out = []Change{}
 	for i := range rows {
 		if !viewer.Sees(config.Resource(rows[i].ConfigKey)) {
@@ -176,7 +178,7 @@ func (m *Monitor) recentChanges(ctx context.Context, viewer auth.Viewer, f confi
 		r := config.ReleaseOf(&rows[i])
 		out = append(out, Change{r.At, r.Kind, r.User, r.Address, r.Namespace, r.Group, r.DataID, r.NID})
 	}
-	return out, len(rows) == scanLimit, err
+	return out, partial || len(rows) == scanLimit, err
 }
 
 // finalize sorts the problems, derives the verdict from them, and truncates the list to

@@ -67,6 +67,7 @@ type hitCollector struct {
 	words    []string // Text split into words
 	hits     []Hit
 	typoHits []Hit // hits with a typo; used only if there are no exact hits
+	partial  bool  // older deletions were not searched
 
 	masker *mask.Masker // redacts snippets when the server's own masking is disabled; created lazily
 }
@@ -105,7 +106,7 @@ func (m *Monitor) Search(ctx context.Context, viewer auth.Viewer, q Query, limit
 	if m.searchClients(ctx, f); len(f.hits) == 0 {
 		f.hits = f.typoHits
 	}
-	more = len(f.hits) > limit
+	more = f.partial || len(f.hits) > limit
 	if hits = service.Window(f.hits, 0, limit, compareHits); hits == nil {
 		hits = []Hit{}
 	}

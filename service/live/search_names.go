@@ -124,7 +124,8 @@ func (m *Monitor) searchDeleted(ctx context.Context, f *hitCollector) error {
 	if m.o.Config == nil || !f.includesKind(hitDeleted) {
 		return nil
 	}
-	rows, err := m.o.Config.Timeline(ctx, config.HistoryFilter{Tenant: f.Namespace, Removals: true}, maxDeletionsSearched)
+	rows, partial, err := m.o.Config.RecentHistory(ctx, config.HistoryFilter{Tenant: f.Namespace, Removals: true}, maxDeletionsSearched)
+	f.partial = partial
 	seen := map[config.Key]bool{}
 	for i := range rows {
 		k := rows[i].ConfigKey

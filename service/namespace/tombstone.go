@@ -132,28 +132,28 @@ func (t *Tombstones) evict(ctx context.Context) error {
 func (t *Tombstones) prepareReuse(ctx context.Context, id string, lastDeleted func(id string) time.Time) error {
 	t.o.Auth.Fresh(ctx, 0)
 	grants, _ := t.o.Auth.NamespaceGrants(id)
-	syncErr := t.waitCurrent(ctx)
-	last, err := t.o.Rows.HistoryPage(ctx, persistence.HistoryFilter{Tenant: &id}, 1)
-	switch {
-	case err != nil:
+	// An unused ID needs no sync, so creating it in an external database needs no quorum.
+	if err := t.waitCurrent(ctx); err != nil && (len(grants) > 0 || t.mayHaveHistory(ctx, id)) {
 		return storageError(err)
-	case syncErr != nil && len(grants)+len(last) > 0: // an unused ID needs no sync, so creating it in an external database needs no quorum
-		return storageError(syncErr)
 	}
 	old := t.find(id, lastDeleted(id))
-	if old == nil && (len(last) == 0 || last[0].Tenant == id) { // a case-insensitive database may return the history of another ID
+	if old == nil {
 		return nil
 	}
-	if old != nil {
-		if err := t.revoke(ctx, id, old, grants); err != nil {
-			return err
-		}
+	if err := t.revoke(ctx, id, old, grants); err != nil {
+		return err
 	}
 	start, err := t.o.Rows.StartHistory(ctx, id, time.Now())
 	if err != nil {
 		return storageError(err)
 	}
 	return t.put(ctx, id, &tombstone{Start: start})
+}
+
+// mayHaveHistory reports false only if the config history certainly has no row of a namespace.
+func (t *Tombstones) mayHaveHistory(ctx context.Context, id string) bool {
+	rows, stop, err := t.o.Rows.SearchHistory(ctx, persistence.HistoryFilter{Tenant: &id}, 1)
+	return err != nil || len(rows) > 0 || stop.NID != 0
 }
 
 func (t *Tombstones) waitCurrent(ctx context.Context) error {

@@ -163,7 +163,7 @@ func (s *Service) scanConfigHistory(ctx context.Context, q *Query, before int64,
 	if !q.includesKind(kindConfig) {
 		return scan, nil
 	}
-	f := config.HistoryFilter{Before: before, From: q.From, To: q.To}
+	f := config.HistoryFilter{Before: before, From: q.From, To: q.To, DataID: q.Name}
 	if q.Namespace != "" {
 		f.Tenant = new(config.Namespace(q.Namespace))
 	}
@@ -172,7 +172,7 @@ func (s *Service) scanConfigHistory(ctx context.Context, q *Query, before int64,
 		e := eventOf(new(config.ReleaseOf(h)), strings.TrimSpace(h.Op))
 		e.Undoable = config.Revertible(h)
 		wanted := q.matches(e) && s.canView(viewer, e)
-		if scan.lastTime = e.At; wanted {
+		if wanted {
 			if promotedErr == nil {
 				e.Promoted, promotedErr = s.o.Config.Promoted(ctx, h)
 			}
@@ -180,6 +180,7 @@ func (s *Service) scanConfigHistory(ctx context.Context, q *Query, before int64,
 		}
 		return wanted
 	})
+	scan.lastTime = page.Reached
 	scan.resumeBefore, _ = strconv.ParseInt(cmp.Or(page.Next, "0"), 10, 64)
 	return scan, cmp.Or(err, promotedErr)
 }

@@ -18,7 +18,7 @@ func (st state) rewind(ctx context.Context, scope persistence.Scope, t time.Time
 	if err != nil {
 		return err
 	}
-	coverage, err := loadCoverage(ctx, scope, t, rules, maps.Clone(st))
+	coverage, err := loadCoverage(ctx, scope, t, rules, maps.Clone(st), changes)
 	if err != nil {
 		return err
 	}
@@ -56,11 +56,11 @@ type historyCoverage struct {
 	horizon      time.Time // history rows before this time may have expired
 	presentState state
 	byTime       bool                         // row IDs do not show the order of the changes
-	lastChange   map[Key]*persistence.History // each config's last history row at or before targetTime
+	lastChange   map[Key]*persistence.History // each changed config's last history row at or before targetTime
 	trimmed      []persistence.ConfigKey      // configs whose history a retention rule has trimmed
 }
 
-func loadCoverage(ctx context.Context, scope persistence.Scope, t time.Time, rules []persistence.Retention, now state) (*historyCoverage, error) {
+func loadCoverage(ctx context.Context, scope persistence.Scope, t time.Time, rules []persistence.Retention, now state, changes []persistence.History) (*historyCoverage, error) {
 	if err := checkClock(ctx, scope); err != nil {
 		return nil, err
 	}
@@ -74,7 +74,11 @@ func loadCoverage(ctx context.Context, scope persistence.Scope, t time.Time, rul
 			coverage.horizon = r.Horizon()
 		}
 	}
-	rows, err := scope.LastChanges(ctx, t)
+	changed := make([]persistence.ConfigKey, len(changes))
+	for i := range changes {
+		changed[i] = changes[i].ConfigKey
+	}
+	rows, err := scope.LastChangesOf(ctx, changed, t)
 	for i := range rows {
 		coverage.lastChange[configKey(rows[i].ConfigKey)] = &rows[i]
 	}

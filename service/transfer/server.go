@@ -128,7 +128,7 @@ func (s *Server) checkKey(k Key) error {
 	case k.Namespace == service.NamespaceID(""):
 		return service.Errorf(service.BadParam, "namespace ID public is reserved for the default namespace; on the source server, move that namespace's data to the default namespace first")
 	case k.Kind.IsConfig():
-		return config.CheckKey(k.configKey())
+		return s.Config.CheckKey(k.configKey())
 	case k.Kind == Governing && s.portableTable(k.Part) != nil, k.Kind == Namespace && strings.TrimSpace(k.Namespace) != "", k.Kind == User && k.Name != "",
 		k.Kind == Role && k.Name != "" && k.Part != "", k.Kind == Permission && k.Group != "" && k.Name != "":
 		return nil

@@ -39,7 +39,7 @@ func paramCheckError(msg string) error {
 
 // parseListening parses the Listening-Configs parameter. Clients URL-encode it twice, so s is still
 // encoded once. Text after the last record separator is ignored.
-func parseListening(s string) ([]listenEntry, error) {
+func parseListening(s string, configs *config.Service) ([]listenEntry, error) {
 	if strings.TrimSpace(s) == "" {
 		return nil, invalidListError()
 	}
@@ -47,7 +47,7 @@ func parseListening(s string) ([]listenEntry, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := validateListening(s); err != nil {
+	if err := validateListening(s, configs); err != nil {
 		return nil, err
 	}
 	var out []listenEntry
@@ -92,8 +92,8 @@ func dedupe(entries []listenEntry) []listenEntry {
 	return out
 }
 
-// validateListening validates the names in every record.
-func validateListening(s string) error {
+// validateListening validates the names in every record, unless they are stored in configs.
+func validateListening(s string, configs *config.Service) error {
 	s = strings.TrimRight(s, string(recordSeparator)) // Java's split also drops trailing empty records
 	for s != "" {
 		var line string
@@ -106,13 +106,8 @@ func validateListening(s string) error {
 		dataID, line, _ := strings.Cut(line, string(fieldSeparator))
 		group, line, _ := strings.Cut(line, string(fieldSeparator))
 		_, tenant, _ := strings.Cut(line, string(fieldSeparator))
-		if err := legal.NamespaceID(tenant); err != nil {
-			return err
-		}
-		if err := legal.DataID(dataID); err != nil {
-			return err
-		}
-		if err := legal.Group(group); err != nil {
+		k := config.Key{Tenant: config.Namespace(tenant), Group: group, DataID: dataID}
+		if err := configs.UnlessStored(k, legal.ConfigKey(tenant, dataID, group)); err != nil {
 			return err
 		}
 	}

@@ -36,7 +36,7 @@ func TestParseListening(t *testing.T) {
 		{in: "a/b\x02g\x02m\x01", err: "Param 'dataId' is illegal, illegal characters should not appear in the param."},
 		{in: "a\x02g\x02m\x02n/s\x01", err: "Param 'namespaceId/tenant' is illegal, illegal characters should not appear in the param."},
 	} {
-		got, err := parseListening(c.in)
+		got, err := parseListening(c.in, nil)
 		if msg := errText(err); msg != c.err {
 			t.Errorf("%q: error %q, want %q", c.in, msg, c.err)
 			continue
@@ -59,10 +59,10 @@ func TestParseListeningIsBounded(t *testing.T) {
 	for i := range maxEntries {
 		b.WriteString("d" + strconv.Itoa(i) + "\x02g\x02\x01")
 	}
-	if got, err := parseListening(b.String()); err != nil || len(got) != maxEntries {
+	if got, err := parseListening(b.String(), nil); err != nil || len(got) != maxEntries {
 		t.Fatalf("%d interests, %v", len(got), err)
 	}
-	if _, err := parseListening(b.String() + "more\x02g\x02\x01"); err == nil {
+	if _, err := parseListening(b.String()+"more\x02g\x02\x01", nil); err == nil {
 		t.Fatal("one more than allowed is taken")
 	}
 }
@@ -72,7 +72,7 @@ func FuzzParseListening(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
-		got, err := parseListening(s)
+		got, err := parseListening(s, nil)
 		if err != nil {
 			return
 		}

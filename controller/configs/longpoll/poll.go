@@ -47,7 +47,7 @@ var unchangedResponse = &middleware.Raw{ContentType: middleware.JSONUTF8}
 // client does not want to wait. Otherwise it waits for a change or the timeout. In fixed polling
 // mode, a client that wants to wait gets no response until the timeout, even after a change.
 func (h *handler) listen(q *middleware.Request) (any, error) {
-	entries, err := parseListening(q.Params.Get("Listening-Configs"))
+	entries, err := parseListening(q.Params.Get("Listening-Configs"), h.Config)
 	if err != nil {
 		return nil, err
 	}

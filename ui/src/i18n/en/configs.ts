@@ -136,6 +136,7 @@ export const configs = {
     restoreTo: (listeners: number) => (listeners ? `Restore for ${s(listeners, 'client', 'clients')}` : 'Restore'),
     restored: (time: string) => `Restored the version from ${time}.`,
     older: 'Show older',
+    unsearched: 'Older history has not been searched yet.',
   },
   recycle: {
     text: 'Deleted configs can be restored until their history expires.',

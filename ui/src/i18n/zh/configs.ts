@@ -154,6 +154,7 @@ export const configs: Pick<Dictionary, Part> = {
     restoreTo: (listeners) => (listeners ? `恢复并通知 ${listeners} 个客户端` : '恢复'),
     restored: (time) => `${time} 的版本已重新成为当前版本。`,
     older: '显示更早的',
+    unsearched: '尚未搜索更早的历史。',
   },
   recycle: {
     text: '已删除的配置，保留至历史清理为止。',

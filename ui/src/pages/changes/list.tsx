@@ -17,6 +17,7 @@ import { Blank, Loaded, RowSkeleton, Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
 import { Details } from './details';
+import { ShowOlder } from './older';
 import { hasEvent, isConfig, isOfNamespace, isSet, rowsOf, undoable, type Row } from './rows';
 import { summary } from './sentence';
 import { SilentNodes } from './silent';
@@ -199,13 +200,7 @@ export function ChangeRows({ changes: { query, rows: all }, everywhere, compact 
                 ))}
               </ol>
             )}
-            {!limit && query.hasNextPage && (
-              <div className="flex justify-center border-t border-line p-3">
-                <Button busy={query.isFetchingNextPage} onClick={() => void query.fetchNextPage()}>
-                  {t.history.older}
-                </Button>
-              </div>
-            )}
+            {!limit && <ShowOlder query={query} />}
           </>
         )}
       </Loaded>

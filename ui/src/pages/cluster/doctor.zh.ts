@@ -66,6 +66,10 @@ export const checks: Record<string, [string, string]> = {
     'config_info 表中的这些行缺少 Data ID 或分组，或与其他行同名，因此不会提供给客户端：id {ids}。',
     '将每一行与当前生效的配置比较，发布仍然需要的内容，然后按 id 删除该行。',
   ],
+  history_unindexed: [
+    '配置历史的数据量较大，而历史表缺少索引。因此，命名空间的变更历史和回收站需要多次请求才能找到较早的记录。',
+    '请添加以下索引，无需重启：{statements}',
+  ],
   names_ignore_case: [
     '这些数据库表的排序规则不区分大小写：{tables}。如果新配置或命名空间的名称与已有名称仅大小写或重音不同，Pharos 会拒绝创建。',
     '如需使用这类名称，请对这些表执行 ALTER TABLE … CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_bin，然后重启各节点。',

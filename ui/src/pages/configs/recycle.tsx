@@ -17,6 +17,7 @@ import { Card, PageHead } from '../../ui/page';
 import { Blank, Loaded, NoMatch, RowSkeleton, Strip } from '../../ui/states';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
+import { ShowOlder } from '../changes/older';
 import { PreviewDialog } from '../preview/preview';
 
 function BringBack({ ns, version, onClose }: { ns: string; version: Version; onClose: () => void }) {
@@ -104,6 +105,7 @@ export function RecyclePage() {
         <Loaded query={query} shape={<RowSkeleton />}>
           {(data) => {
             const rows = data.pages.flatMap((page) => page.items ?? []);
+            if (!rows.length && query.hasNextPage) return <ShowOlder query={query} />;
             if (!rows.length)
               return search.q ? <NoMatch onClear={() => change({ q: undefined })} /> : <Blank icon={Trash2} title={t.recycle.none} text={t.recycle.noneText} />;
             return (
@@ -154,13 +156,7 @@ export function RecyclePage() {
                     },
                   ]}
                 />
-                {query.hasNextPage && (
-                  <div className="flex justify-center border-t border-line p-3">
-                    <Button busy={query.isFetchingNextPage} onClick={() => void query.fetchNextPage()}>
-                      {t.history.older}
-                    </Button>
-                  </div>
-                )}
+                <ShowOlder query={query} />
               </>
             );
           }}
