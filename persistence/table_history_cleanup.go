@@ -15,17 +15,17 @@ type PurgeHistory struct {
 	Keep   int       `json:",omitempty"` // rows to retain per config; 0 means no limit
 	Limit  int       // maximum rows to delete; Nacos uses 1000
 
-	// through selects a config's rows up to this row instead. It is not marshaled, and is set only for
+	// rows selects the rows to delete instead. It is not marshaled, and is set only for
 	// an external database, whose ops are not replicated.
-	through *Change
+	rows *predicate
 }
 
 func (PurgeHistory) code() opCode  { return opPurgeHistory }
 func (PurgeHistory) rejectsEarly() {}
 
 func (h PurgeHistory) run(tx *txn) (Result, error) {
-	if h.through != nil {
-		n, err := tx.deleteHistoryThrough(h.through, h.Limit)
+	if h.rows != nil {
+		n, err := tx.exec("DELETE FROM his_config_info"+h.rows.where(), h.rows.args...)
 		return Result{N: n}, err
 	}
 	var res Result
@@ -65,24 +65,17 @@ func (h PurgeHistory) trim(tx *txn, limit int) (n int64, err error) {
 		if err != nil || !ok {
 			return n, err
 		}
-		m, err := tx.deleteHistoryThrough(&Change{ConfigKey: k, NID: last}, limit-int(n))
+		older, position, err := tx.querier().relativeTo(tx.Statement.Context, "<=", last)
+		if err != nil {
+			return n, err
+		}
+		m, err := tx.exec(tx.layout.purgeHistorySQL(of+" AND "+older, tx.layout.oldestFirst()), append(append(args, position...), limit-int(n))...)
 		if err != nil {
 			return n, err
 		}
 		n += m
 	}
 	return n, nil
-}
-
-// deleteHistoryThrough deletes up to limit history rows of a config, from its oldest row through
-// last. last.Tenant is the stored tenant_id.
-func (t *txn) deleteHistoryThrough(last *Change, limit int) (int64, error) {
-	of, args := t.layout.match(keyPairs("", last.ConfigKey, last.Tenant)...)
-	older, position, err := t.querier().relativeTo(t.Statement.Context, "<=", last.NID)
-	if err != nil {
-		return 0, err
-	}
-	return t.exec(t.layout.purgeHistorySQL(of+" AND "+older, t.layout.oldestFirst()), append(append(args, position...), limit)...)
 }
 
 // HistoryCleaner deletes expired history rows. It is not safe for concurrent use.
@@ -166,10 +159,40 @@ func (c *HistoryCleaner) trim(ctx context.Context, q querier, keys []ConfigKey) 
 			return err
 		}
 		for k, nid := range excess {
-			if err := c.purge(ctx, PurgeHistory{through: &Change{ConfigKey: k, NID: nid}}); err != nil {
+			if err := c.deleteThrough(ctx, q, k, nid); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// deleteThrough deletes the history of a stored key from its oldest row through the row last. It
+// finds the rows outside the transactions, which block other writers.
+func (c *HistoryCleaner) deleteThrough(ctx context.Context, q querier, k ConfigKey, last int64) error {
+	older, position, err := q.relativeTo(ctx, "<=", last)
+	if err != nil {
+		return err
+	}
+	ofConfig := predicateOf(q.layout.match(keyPairs("", k, k.Tenant)...))
+	excess := ofConfig.and(q.layout.withinConfig(older), position...)
+	query := "SELECT nid FROM his_config_info" + excess.where() + " ORDER BY " + q.layout.withinConfig(q.layout.oldestFirst()) + " LIMIT ?"
+	for {
+		nids, err := queryAll(ctx, q, query, append(slices.Clip(excess.args), historyWindow), scanID)
+		if err != nil {
+			return err
+		}
+		var deleted int64
+		for part := range slices.Chunk(nids, maxBatchRows) {
+			in, args := idPlaceholders(part)
+			res, err := c.Write(ctx, PurgeHistory{rows: new(ofConfig.and("nid IN "+in, args...))})
+			if err != nil {
+				return err
+			}
+			deleted += res.N
+		}
+		if len(nids) < historyWindow || deleted == 0 {
+			return nil
+		}
+	}
 }

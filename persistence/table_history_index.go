@@ -22,13 +22,13 @@ const historyKeysPerQuery = 10
 // rows match.
 const unindexedNID = "nid + 0"
 
-// withinConfig adapts the result of oldestFirst or newestFirst to a query for one data ID. Only
+// withinConfig adapts an order or a condition on the NID to a query for one data ID. Only
 // PostgreSQL needs this, because its index on data_id is not ordered by NID.
-func (l *layout) withinConfig(order string) string {
+func (l *layout) withinConfig(clause string) string {
 	if l.dialect == postgresDialect {
-		return strings.Replace(order, "nid", unindexedNID, 1)
+		return strings.Replace(clause, "nid", unindexedNID, 1)
 	}
-	return order
+	return clause
 }
 
 // predicate is an SQL condition with its arguments. The zero value matches every row.

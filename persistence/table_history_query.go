@@ -151,7 +151,7 @@ func (d *DB) HistoryNext(ctx context.Context, h History) (*History, error) {
 	if err != nil {
 		return nil, err
 	}
-	return firstOrNil(d.history(ctx, true, cond+kind+" AND "+later+" ORDER BY "+s.layout.withinConfig(s.layout.oldestFirst())+" LIMIT 1", append(args, position...)...))
+	return firstOrNil(d.history(ctx, true, cond+kind+" AND "+s.layout.withinConfig(later)+" ORDER BY "+s.layout.withinConfig(s.layout.oldestFirst())+" LIMIT 1", append(args, position...)...))
 }
 
 // RemovedSince returns up to limit history rows for deletions at or after since whose NID is

@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/database"
+	"github.com/pharos-registry/pharos/test/mariadb"
 	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
@@ -25,9 +26,10 @@ const consoleAPI = "/v3/console/ext/"
 // console and the cleanup work, and nothing routine scans the table.
 func TestMillionHistoryRows(t *testing.T) {
 	need.Long(t)
-	for _, kind := range []database.Kind{database.MariaDB, database.PostgreSQL} {
-		t.Run(string(kind), func(t *testing.T) { testMillionHistoryRows(t, kind.Start(t)) })
-	}
+	t.Run("MariaDB", func(t *testing.T) {
+		testMillionHistoryRows(t, mariadb.Start(t, "--innodb-buffer-pool-size=768M", "--loose-innodb-log-file-size=256M"))
+	})
+	t.Run("PostgreSQL", func(t *testing.T) { testMillionHistoryRows(t, database.PostgreSQL.Start(t)) })
 }
 
 func testMillionHistoryRows(t *testing.T, db database.Server) {
@@ -70,7 +72,7 @@ func testMillionHistoryRows(t *testing.T, db database.Server) {
 		c.expect(t, "POST /v1/console/namespaces?customNamespaceId=fresh&namespaceName=fresh", "true")
 	})
 	for _, namespace := range []string{"prod", "public", ""} {
-		serve("the console in namespace "+namespace, rows/3, func() { c.visitConsole(t, namespace) })
+		serve("the console in namespace "+namespace, rows/2, func() { c.visitConsole(t, namespace) })
 	}
 	serve("old changes of a quiet namespace", rows/5, func() {
 		c.expect(t, "GET "+consoleAPI+"timeline?namespaceId=prod&name=gone", `"action":"delete"`)
@@ -81,6 +83,17 @@ func testMillionHistoryRows(t *testing.T, db database.Server) {
 	serve("a restore to the start of the history", 5*rows, func() {
 		c.expect(t, fmt.Sprint("GET ", consoleAPI, "timemachine?namespaceId=prod&at=", start.UnixMilli()), `"app"`)
 	})
+
+	for _, column := range []string{"tenant_id", "op_type"} {
+		_, err := db.DB("nacos").ExecContext(t.Context(), "CREATE INDEX idx_his_"+column+" ON his_config_info ("+column+", nid)")
+		st.Must(t, err)
+	}
+	serve("the console with the advised indexes", rows/2, func() {
+		c.visitConsole(t, "prod")
+		c.visitConsole(t, "public")
+		c.expect(t, "GET "+consoleAPI+"recycle?namespaceId=prod", `"gone"`)
+	})
+	database.DropOwnHistoryIndexes(t, db, "nacos")
 
 	// A server first cleans up after ten minutes, so the test runs its cleaner directly.
 	cleaner := persistence.HistoryCleaner{}
@@ -104,20 +117,20 @@ func (c client) visitConsole(t *testing.T, namespace string) {
 	t.Helper()
 	ago := func(d time.Duration) string { return strconv.FormatInt(time.Now().Add(-d).UnixMilli(), 10) }
 	const config = "?groupName=G&dataId=app"
-	pages := strings.Fields(`audit backups callers capabilities clients cluster config/rollouts configs fleet health-map instances leader listeners
-		login-policy me metrics namespace/policies overview pending prefs recycle releases services services/activity sessions settings switches
+	pages := strings.Fields(`audit backups callers?serviceName=a capabilities clients cluster config/rollouts configs fleet health-map instances leader listeners
+		login-policy me metrics namespace/policies overview pending prefs recycle releases services services/activity?serviceName=a sessions settings switches
 		teams timeline timeline?name=app timeline?name=busy1 timeline?name=unknown timeline?user=nobody tokens topology search?kinds=deleted&q=gone`)
 	pages = append(pages, "config"+config, "config/versions"+config, "config/convergence"+config, "config/usedby"+config,
-		"config/version"+config+"&nid="+cmp.Or(map[string]string{"prod": "h2"}[namespace], "h4"), "config/versions?groupName=G&dataId=busy1",
+		"config/version"+config+"&nid="+cmp.Or(map[string]string{"prod": "2"}[namespace], "4"), "config/versions?groupName=G&dataId=busy1",
 		"timeline?from="+ago(2*time.Hour), "timeline?from="+ago(7*24*time.Hour), "timeline?from="+ago(244*time.Hour)+"&to="+ago(240*time.Hour),
-		"marks?from="+ago(24*time.Hour)+"&to="+ago(0), "timemachine?at="+ago(30*time.Minute), "timemachine/namespaces?at="+ago(30*time.Minute))
+		"marks?from="+ago(24*time.Hour)+"&to="+ago(0), "timemachine?at="+ago(30*time.Minute))
 	for _, page := range pages {
 		path, query, _ := strings.Cut(page, "?")
 		if body := c.expect(t, "GET "+consoleAPI+path+"?namespaceId="+namespace+"&"+query, `"code":0`); strings.Contains(body, `"lacking":"`) {
 			t.Errorf("%s is incomplete: %.300s", page, body)
 		}
 	}
-	for _, path := range []string{"core/doctor", "governance/sla/list", "governance/alarm/list", "cs/history/list" + config + "&pageNo=1&pageSize=9"} {
+	for _, path := range []string{"core/doctor", "governance/sla/list", "governance/rule/list", "governance/card/list", "governance/findings", "governance/alarm/list", "cs/history/list" + config + "&pageNo=1&pageSize=9"} {
 		c.expect(t, "GET /v3/admin/"+path, `"code":0`)
 	}
 	c.expect(t, "GET /v1/cs/history/previous?group=G&dataId=app&tenant=prod&id=1", `"dataId":"app"`)

@@ -48,7 +48,7 @@ func TestStoredNames(t *testing.T) {
 		for _, path := range []string{"/v1/cs/configs", "/v2/cs/config", "/v3/client/cs/config", "/v3/admin/cs/config", "/v3/console/cs/config", consoleAPI + "config"} {
 			c.expect(t, "GET "+path+query, "stored")
 		}
-		c.expect(t, "GET /v1/cs/configs"+query+"&exportV2=true", name)
+		c.expect(t, "GET /v1/cs/configs"+query+"&exportV2=true&ids=", name)
 		c.expect(t, "GET /v1/cs/configs?search=blur&pageNo=1&pageSize=9&group=&config_detail=stored&dataId="+url.QueryEscape(strings.TrimSuffix(name, "yml")+"*"), `"totalCount":1`)
 		call("ConfigQueryRequest", key, "stored")
 		file := filepath.Join(dir, group, name)
