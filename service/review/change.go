@@ -70,6 +70,8 @@ type Change struct {
 	// Stable is the main version at the time that a rollout change was submitted, for the preview of
 	// a closed change request. It is stored only if there is room, and a View never includes it.
 	Stable *Version `json:"stable,omitempty"`
+
+	held bool // the config has vanished from the database, so even an identical write has an effect
 }
 
 func stringOrEmpty(s *string) string { return *cmp.Or(s, new("")) }
@@ -169,17 +171,17 @@ func applyWrite(ctx context.Context, configs *config.Service, w *config.Write, e
 		if c.Before, err = readVersion(ctx, configs, w.Key, w.Gray); err != nil {
 			return nil, err
 		}
-		if c.Before.exists() && c.Before.MD5 != w.Before && w.Before != config.ExpectAny && !previewsHeldConfig(ctx, configs, w) {
+		if c.Before.exists() && c.Before.MD5 != w.Before && w.Before != config.ExpectAny {
 			return nil, &config.OvertakenError{}
 		}
-		c.After = c.Before
+		c.After, c.held = c.Before, w.Gray == "" && configs.IsHeld(ctx, w.Key)
 	}
 	c.After = versionAfter(w.Op, c.After)
 	return c, nil
 }
 
 func (c *Change) isNoop() bool {
-	return c.After.Content == c.Before.Content && c.After.Attributes == c.Before.Attributes
+	return !c.held && c.After.Content == c.Before.Content && c.After.Attributes == c.Before.Attributes
 }
 
 func (r *changeRecorder) record(ctx context.Context, w *config.Write) error {
@@ -236,10 +238,4 @@ func (r *changeRecorder) newDraft(actor Actor, note string) (*Draft, []Change) {
 		d.Targets = append(d.Targets, changes[i].Target)
 	}
 	return d, changes
-}
-
-// previewsHeldConfig reports whether w is a dry run of recreating a held config. Such a config is
-// served but has no row, which is not a conflict.
-func previewsHeldConfig(ctx context.Context, configs *config.Service, w *config.Write) bool {
-	return service.DryRunOf(ctx) != nil && w.Before == config.ExpectAbsent && configs.IsHeld(ctx, w.Key)
 }
