@@ -60,14 +60,20 @@ func (c *deployment) countStatements(ctx context.Context, work func() error) (in
 	if c.database == nil || c.database.client == nil {
 		return 0, work()
 	}
+	n, err := c.countStatus(ctx, "Questions", work)
+	return n - 1, err // the second read counts itself
+}
+
+// countStatus runs work, and returns the increase of a MariaDB status variable.
+func (c *deployment) countStatus(ctx context.Context, variable string, work func() error) (int, error) {
 	read := func(into *int) error {
 		ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 		defer cancel()
-		return c.database.client.QueryRowContext(ctx, "SHOW GLOBAL STATUS LIKE 'Questions'").Scan(new(string), into)
+		return c.database.client.QueryRowContext(ctx, "SHOW GLOBAL STATUS LIKE '"+variable+"'").Scan(new(string), into)
 	}
 	var before, after int
 	err := errors.Join(read(&before), work(), read(&after))
-	return after - before - 1, err // the second read counts itself
+	return after - before, err
 }
 
 // startOnMariaDB starts a three-node deployment of the given kind on its own MariaDB server.

@@ -63,6 +63,7 @@ func benchmarks() []benchmark {
 		{"auth", "the requests of ops with authorization enforced, compared with r-nacos and an empty Gin server", (*bench).auth},
 		{"push", "time until a change reaches 1,000 gRPC subscribers, compared with r-nacos, Nacos and the last release", (*bench).push},
 		{"databases", "publishing on MySQL, compared with the last release and with PostgreSQL", (*bench).databases},
+		{"sync", "three nodes on MariaDB with 100,000 configs: idle reads, SQL edits and publishes, compared with the last release", (*bench).databaseSync},
 		{"grpc", "10,000 gRPC connections: idle memory and CPU, notification delay, and time to reconnect", func(b *bench, ctx context.Context) error { return b.connections(ctx, true) }},
 		{"polls", "like grpc, with long polls", func(b *bench, ctx context.Context) error { return b.connections(ctx, false) }},
 		{"notifications", "runs longpoll, listeners, udp and notice", notifications().run},
@@ -148,7 +149,7 @@ func (b *bench) flags() *flag.FlagSet {
 	f.IntVar(&b.rounds, "rounds", 3, "number of rounds; the median is reported")
 	f.IntVar(&b.n, "n", 0, "workload size, such as the number of clients; 0 uses each benchmark's default")
 	f.DurationVar(&b.wait, "wait", 20*time.Second, "time limit for a change to reach all clients")
-	f.DurationVar(&b.hold, "hold", 10*time.Minute, "length of the idle period in the grpc, polls and million benchmarks")
+	f.DurationVar(&b.hold, "hold", 10*time.Minute, "length of the idle period in the grpc, polls, million and sync benchmarks")
 	f.Usage = func() { usage(f) }
 	return f
 }

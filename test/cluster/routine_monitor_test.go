@@ -154,6 +154,21 @@ func (s *site) watchSymptoms(ctx context.Context, m *monitor, r routine) {
 	}
 }
 
+// awaitSymptom waits until an alarm fires. Unless mustFire is set, a doctor warning also counts.
+func (s *site) awaitSymptom(id string, mustFire bool) {
+	operator := &monitor{l: s.l, token: s.l.token}
+	s.l.waitUntil(id+" is reported", func() string {
+		found, err := operator.examine(s.t.Context(), s.nodes[0])
+		for x := range found {
+			if x.id == id && (x.isAlarm || !mustFire) {
+				return ""
+			}
+		}
+		sleep(doctorInterval)
+		return fmt.Sprint(found, err)
+	})
+}
+
 // symptom is a firing alarm, or a warning or error of the doctor.
 type symptom struct {
 	isAlarm     bool

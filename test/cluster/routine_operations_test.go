@@ -3,18 +3,8 @@
 package cluster
 
 import (
-	"context"
-	"os/exec"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
-
-	"github.com/pharos-registry/pharos/test/database"
-	"github.com/pharos-registry/pharos/test/mariadb"
-	"github.com/pharos-registry/pharos/test/need"
-	"github.com/pharos-registry/pharos/test/postgres"
-	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // staggerDelay is longer than the heartbeat timeout of an instance.
@@ -39,6 +29,14 @@ func replaceTogether(count int) func(*site) {
 	return func(s *site) { s.replace(s.l.rand.Perm(siteSize)[:count]...) }
 }
 
+// replaceCrashed replaces a node that had no chance to hand over its work.
+func (s *site) replaceCrashed() {
+	ordinal := s.l.rand.IntN(siteSize)
+	s.l.kill(s.nodes[ordinal])
+	sleep(faultDuration)
+	s.replace(ordinal)
+}
+
 // replace stops nodes, and starts successors with empty disks.
 func (s *site) replace(ordinals ...int) {
 	var nodes []*node
@@ -47,7 +45,9 @@ func (s *site) replace(ordinals ...int) {
 	}
 	s.stop(nodes...)
 	for i, ordinal := range ordinals {
-		s.w.detachClients(nodes[i])
+		if s.w != nil {
+			s.w.detachClients(nodes[i])
+		}
 		nodes[i] = s.create(ordinal)
 	}
 	s.start(nodes...)
@@ -93,52 +93,4 @@ func (s *site) restartWithoutDatabase() {
 		})
 	}
 	s.db.Restart()
-}
-
-// execute runs SQL statements as a DBA, each in its own transaction.
-func (s *site) execute(statements ...string) {
-	db := s.db.DB(databaseName)
-	defer func() { _ = db.Close() }()
-	for _, statement := range statements {
-		s.l.logf("SQL: %s", statement)
-		_, err := db.ExecContext(s.t.Context(), statement)
-		noError(s.t, err)
-	}
-}
-
-func (s *site) purgeHistory() {
-	s.execute("DELETE FROM his_config_info")
-	sleep(faultDuration)
-	s.execute("TRUNCATE TABLE his_config_info")
-}
-
-func (s *site) rebuildTables() {
-	if s.database == database.PostgreSQL {
-		s.execute("VACUUM FULL")
-		return
-	}
-	for _, table := range cells(s.t, s.db.DB(databaseName), "SHOW TABLES") {
-		s.execute("ALTER TABLE " + table + " ENGINE=InnoDB")
-	}
-}
-
-// dump returns a dump made by the database's own tool, with its default locking.
-func (s *site) dump() string {
-	var args []string
-	user, password := s.settings["db.user.0"], s.settings["db.password.0"]
-	switch db := s.db.(type) {
-	case *mariadb.Server:
-		args = []string{"mariadb-dump", "--no-defaults", "--skip-ssl", "--port", strconv.Itoa(db.Port), "--user", user}
-	case *postgres.Server:
-		args = []string{"pg_dump", "--clean", "--if-exists", "--port", strconv.Itoa(db.Port), "--username", user}
-	}
-	ctx, cancel := context.WithTimeout(s.t.Context(), wait.Limit)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, need.Program(s.t, args[0]), append(args[1:], "--host", "127.0.0.1", databaseName)...)
-	cmd.Env, cmd.Stderr = append(cmd.Environ(), "MYSQL_PWD="+password, "PGPASSWORD="+password), s.t.Output()
-	out, err := cmd.Output()
-	if err != nil || !strings.Contains(string(out), probeConfig) {
-		s.t.Fatalf("%s did not dump the configs: %v", args[0], err)
-	}
-	return string(out)
 }

@@ -26,6 +26,8 @@ type deployment struct {
 	pods        bool // as in the Nacos chart: DNS discovery, pod host names, and a new address for each new pod
 	secretless  bool
 	lastRelease bool // the first nodes run the last release, and their replacements run this build
+	standby     bool // the database URL has a second host, which replicates the first
+	oldTables   bool // the tables come from a Nacos release before 2.5
 }
 
 func (d deployment) fromLastRelease() deployment {
@@ -44,6 +46,12 @@ func (d deployment) String() string {
 	if d.lastRelease {
 		name += " from the last release"
 	}
+	if d.standby {
+		name += " with a standby"
+	}
+	if d.oldTables {
+		name += " with old tables"
+	}
 	return name
 }
 
@@ -59,8 +67,9 @@ type site struct {
 
 	t        *testing.T
 	l        *harness
-	w        *workload
+	w        *workload       // nil if the site has no clients
 	db       database.Server // nil with embedded storage
+	replica  database.Server // nil without a standby
 	hosts    *hostsFile      // the pods' DNS records
 	dir      string
 	port     int
@@ -70,10 +79,10 @@ type site struct {
 	probes   sync.WaitGroup
 }
 
-// newSite starts a cluster and its clients.
-func newSite(t *testing.T, d deployment) *site {
+// newIdleSite starts a cluster without clients.
+func newIdleSite(t *testing.T, d deployment, seed uint64) *site {
 	t.Helper()
-	seed, binary := randomSeed(t), ""
+	binary := ""
 	s := &site{deployment: d, t: t, l: newEmptyHarness(t, seed), dir: t.TempDir(), port: server.FreePort(t), addrs: map[int]string{}, nodes: map[int]*node{}}
 	s.l.balanced, s.l.pollPause = true, probeInterval
 	t.Cleanup(s.probes.Wait)
@@ -88,7 +97,14 @@ func newSite(t *testing.T, d deployment) *site {
 	s.start(s.l.all()...)
 	s.awaitMembers()
 	s.l.login(t.Context())
+	return s
+}
 
+// newSite starts a cluster and its clients.
+func newSite(t *testing.T, d deployment) *site {
+	t.Helper()
+	seed := randomSeed(t)
+	s := newIdleSite(t, d, seed)
 	s.w = newWorkload(s.l, seed, workloadOptions{services: 2, stable: 2, moving: 1, writers: 2, rivals: 1, pace: 500 * time.Millisecond, rivalPace: 5, extended: true})
 	rollouts := &scenario{workload: s.w}
 	rollouts.startProviders()
@@ -119,8 +135,7 @@ func (s *site) configure() {
 		s.settings["nacos.member.list"] = strings.Join(members, ",")
 	}
 	if s.database != "" {
-		s.db = s.database.Start(s.t)
-		maps.Copy(s.settings, s.db.Settings(s.db.Create(databaseName)))
+		maps.Copy(s.settings, s.startDatabase())
 	}
 }
 
@@ -189,11 +204,13 @@ func (s *site) start(nodes ...*node) {
 	})
 }
 
-// stop shuts nodes down together.
+// stop shuts the running nodes down together.
 func (s *site) stop(nodes ...*node) {
 	var wg sync.WaitGroup
 	for _, n := range nodes {
-		wg.Go(func() { s.l.stop(n) })
+		if n.pid.Load() != 0 {
+			wg.Go(func() { s.l.stop(n) })
+		}
 	}
 	wg.Wait()
 }

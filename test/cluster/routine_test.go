@@ -72,6 +72,7 @@ func routines() []routine {
 			interruption: interruption{publishing: electionLimit}, warnings: oneDown,
 		},
 		{name: "one node replaced", run: replaceTogether(1), on: []deployment{mariaDBPods}, warnings: oneDown},
+		{name: "crashed node replaced", run: (*site).replaceCrashed, on: []deployment{mariaDBPods, postgreSQL}, warnings: oneDown},
 		{
 			name: "two nodes replaced", run: replaceTogether(2), on: []deployment{postgreSQL, mariaDBPods, secretlessPods}, inCI: true,
 			interruption: downtime(recoveryLimit), warnings: majorityDown,
@@ -90,10 +91,50 @@ func routines() []routine {
 			interruption: downtime(recoveryLimit),
 			alarms:       []string{"database_down"}, warnings: slices.Concat(majorityDown, []string{"database_down", "node_key_unpublished"}),
 		},
+	}
+}
 
+func databaseRoutines() []routine {
+	down, vanished, restored := []string{"database_down"}, []string{"configs_vanished"}, []string{"configs_vanished", "changes_lost", "database_down"}
+	noWrites := interruption{publishing: recoveryLimit}
+	return []routine{
 		{name: "history purge", run: (*site).purgeHistory, on: bothDatabases},
 		{name: "table rebuild", run: (*site).rebuildTables, on: bothDatabases},
 		{name: "dump", run: func(s *site) { s.dump() }, on: bothDatabases, inCI: true},
+		{name: "long transaction", run: (*site).editInLongTransaction, on: bothDatabases},
+		{name: "table lock", run: (*site).lockTable, on: bothDatabases, warnings: down},
+		{name: "table swap", run: (*site).swapTable, on: bothDatabases, interruption: noWrites, warnings: down},
+
+		{name: "connection limit", run: (*site).exhaustConnections, on: bothDatabases, interruption: noWrites, warnings: down},
+		{name: "changed password", run: (*site).changePassword, on: bothDatabases, interruption: noWrites, warnings: down},
+		{
+			name: "switchover", run: (*site).switchOver, interruption: noWrites, warnings: down,
+			on: []deployment{{database: database.MariaDB, standby: true}, {database: database.PostgreSQL, standby: true}},
+		},
+		{
+			name: "read-only database", run: (*site).leaveReadOnly, on: bothDatabases,
+			interruption: interruption{publishing: wait.Limit}, alarms: down, warnings: down,
+		},
+		{
+			name: "forgotten read lock", run: (*site).leaveReadLock, on: bothDatabases,
+			interruption: interruption{publishing: wait.Limit}, alarms: down, warnings: down,
+		},
+
+		{name: "bulk edit and move", run: (*site).editInBulk, on: bothDatabases},
+		{name: "cleanup with history", run: (*site).purgeConfigs, on: bothDatabases},
+		{name: "history purge while a node is down", run: (*site).purgeHistoryBehindNode, on: bothDatabases, warnings: oneDown},
+		{name: "deletion written back", run: (*site).deleteByAccident, on: bothDatabases, alarms: vanished, warnings: vanished},
+		{name: "deletion accepted", run: (*site).retireNamespace, on: bothDatabases, alarms: vanished, warnings: slices.Concat(oneDown, vanished)},
+
+		{name: "slow restore", run: restoreWith((*site).loadSlowly), on: bothDatabases, interruption: noWrites, alarms: restored, warnings: restored},
+		{
+			name: "restore into a new database", run: restoreWith((*site).loadIntoNewDatabase), interruption: noWrites, alarms: restored, warnings: restored,
+			on: []deployment{{database: database.MariaDB, oldTables: true}, {database: database.PostgreSQL, oldTables: true}},
+		},
+		{
+			name: "offline restore", run: restoreWith((*site).loadOffline), on: bothDatabases,
+			interruption: downtime(recoveryLimit), alarms: restored, warnings: slices.Concat(majorityDown, restored),
+		},
 	}
 }
 
@@ -105,7 +146,7 @@ func TestRoutine(t *testing.T) {
 	// The rows mostly wait, so several of them share this test's one -parallel slot.
 	slots := make(chan struct{}, 3)
 	var wg sync.WaitGroup
-	for _, r := range routines() {
+	for _, r := range slices.Concat(routines(), databaseRoutines()) {
 		for i, d := range r.on {
 			slots <- struct{}{}
 			wg.Go(func() {

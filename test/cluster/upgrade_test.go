@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 )
 
@@ -20,6 +21,53 @@ func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, release := range server.Releases() {
 		t.Run(release, func(t *testing.T) { upgrade(t, release, server.Release(t, release)) })
+	}
+}
+
+// TestUpgradeOnDatabase checks that a mix of this build and the last release converges after
+// publishes, SQL changes and a hold, with one upgraded node and then with two.
+func TestUpgradeOnDatabase(t *testing.T) {
+	t.Parallel()
+	for _, d := range bothDatabases {
+		t.Run(d.String(), func(t *testing.T) {
+			if d == postgreSQL {
+				need.Long(t)
+			}
+			s := newIdleSite(t, d.fromLastRelease(), 1)
+			m := s.newModel("MIXED")
+			upgradeNode := func(n *node) {
+				s.l.stopOldRelease(n)
+				n.Change(func(o *server.Options) { o.Binary = "" })
+				s.start(n)
+				s.awaitMembers()
+			}
+			for i, endHold := range []func(*node){m.writeBack, m.accept} {
+				upgradeNode(s.nodes[i])
+				for _, n := range s.l.running() {
+					names := m.create(4)
+					m.publish(n, version{name: names[0]})
+					m.publish(n, version{name: names[0], beta: true})
+					m.remove(n, version{name: names[1]})
+					m.awaitClients()
+					m.editRows(true, version{name: names[0]})
+					m.deleteRows(names[2])
+					m.moveRows(names[3])
+					m.rescan(n)
+					m.verify()
+				}
+				m.deleteRows(m.create(manyConfigs)...)
+				m.rescan(s.l.running()...)
+				s.awaitSymptom("configs_vanished", false)
+				m.awaitClients() // the lists of 0.5.0 omit held configs
+				endHold(s.nodes[i])
+				m.verify()
+			}
+			upgradeNode(s.nodes[2])
+			m.verify()
+			m.verifyBackups(s.l.running()...)
+			operator := &monitor{l: s.l, token: s.l.token}
+			s.l.waitUntil("every alarm and warning has cleared", func() string { return operator.findSymptom(t.Context()) })
+		})
 	}
 }
 

@@ -107,6 +107,7 @@ func installCommand(program string) string {
 		"bwrap": "bubblewrap", "dig": "bind9-dnsutils", "dnsmasq": "dnsmasq-base", "getent": "libc-bin", "ip": "iproute2",
 		"java": "default-jdk-headless", "mariadb-install-db": "mariadb-server", "mariadbd": "mariadb-server", "mvn": "maven",
 		"named-compilezone": "bind9-utils", "nginx": "nginx-light libnginx-mod-stream",
+		"mariadb": "mariadb-client", "mariadb-dump": "mariadb-client", "pg_dump": "postgresql-client", "psql": "postgresql-client",
 		"nft": "nftables", "node": "nodejs", "promtool": "prometheus", "slapadd": "slapd", "unshare": "util-linux",
 	}[program]
 	if !differs {

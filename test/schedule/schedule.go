@@ -17,6 +17,15 @@ import (
 // first seed.
 func Each(t *testing.T, few int, run func(t *testing.T, seed uint64)) {
 	t.Helper()
+	for _, seed := range Seeds(few) {
+		if !t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { run(t, seed) }) {
+			t.Fatalf("run it again with PHAROS_SEED=%d PHAROS_SCHEDULES=1", seed)
+		}
+	}
+}
+
+// Seeds returns the seeds that Each would run, for a test that distributes them itself.
+func Seeds(few int) []uint64 {
 	few, seed := max(few/seedDivisor, 1), uint64(1)
 	if need.Quick() {
 		few = 1
@@ -27,10 +36,9 @@ func Each(t *testing.T, few int, run func(t *testing.T, seed uint64)) {
 	if s, err := strconv.ParseUint(os.Getenv("PHAROS_SEED"), 10, 64); err == nil {
 		seed = s
 	}
-	for range few {
-		if !t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { run(t, seed) }) {
-			t.Fatalf("run it again with PHAROS_SEED=%d PHAROS_SCHEDULES=1", seed)
-		}
-		seed++
+	var seeds []uint64
+	for i := range few {
+		seeds = append(seeds, seed+uint64(i))
 	}
+	return seeds
 }

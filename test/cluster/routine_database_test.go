@@ -1,0 +1,134 @@
+//go:build linux
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/test/database"
+	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/need"
+	"github.com/pharos-registry/pharos/test/postgres"
+	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
+)
+
+// mariaDBAccount is the nodes' account. Unlike the DBA's, it is subject to read_only and to limits.
+const mariaDBAccount = "app@'127.0.0.1'"
+
+// dialect returns the argument that applies to the site's database.
+func (s *site) dialect(forMariaDB, forPostgreSQL string) string {
+	if s.database == database.PostgreSQL {
+		return forPostgreSQL
+	}
+	return forMariaDB
+}
+
+// startDatabase starts the database servers, and returns the nodes' settings for them.
+func (s *site) startDatabase() map[string]string {
+	switch {
+	case !s.standby:
+		s.db = s.database.Start(s.t)
+	case s.database == database.PostgreSQL:
+		primary := postgres.Start(s.t, "wal_keep_size=64MB")
+		s.db, s.replica = primary, primary.Standby()
+		primary.RequireStandby()
+	default:
+		s.db, s.replica = mariadb.Start(s.t, "--server-id=1", "--log-bin=binlog"), mariadb.Start(s.t, "--server-id=2", "--read-only")
+		s.administer(s.db, "RESET MASTER")
+		s.administer(s.replica, "CHANGE MASTER TO MASTER_HOST = '127.0.0.1', MASTER_USER = 'nacos', MASTER_PASSWORD = 'nacos', MASTER_SSL = 0, MASTER_PORT = "+portOf(s.db), "START SLAVE")
+	}
+	settings := s.db.Settings(s.db.Create(databaseName))
+	if s.database == database.MariaDB {
+		s.db.Grant(databaseName, "app")
+		s.administer(s.db, "GRANT ALL ON "+databaseName+".* TO "+mariaDBAccount)
+		settings["db.user.0"], settings["db.password.0"] = "app", "app"
+	}
+	if s.oldTables {
+		s.db.Load(databaseName, filepath.Join(server.Root(), "persistence/testdata", s.dialect("mysql/nacos-2.0.3.sql", "postgresql/plugin-2.2.sql")))
+		s.execute("DELETE FROM users", "DELETE FROM roles")
+	}
+	if s.standby {
+		return settingsFor(settings, []string{"127.0.0.1:" + portOf(s.db), "127.0.0.1:" + portOf(s.replica)})
+	}
+	return settings
+}
+
+func portOf(db database.Server) (port string) {
+	switch db := db.(type) {
+	case *mariadb.Server:
+		port = strconv.Itoa(db.Port)
+	case *postgres.Server:
+		port = strconv.Itoa(db.Port)
+	}
+	return port
+}
+
+// administer runs statements about a whole database server, as its superuser.
+func (s *site) administer(db database.Server, statements ...string) {
+	s.l.logf("SQL: %s", strings.Join(statements, "; "))
+	if pg, ok := db.(*postgres.Server); ok {
+		pg.Admin(statements...)
+		return
+	}
+	_, err := db.DB("").ExecContext(s.t.Context(), strings.Join(statements, "; "))
+	noError(s.t, err)
+}
+
+// execute runs SQL statements as a DBA, each in its own transaction.
+func (s *site) execute(statements ...string) {
+	run, end := s.openSession()
+	defer end()
+	run(statements...)
+}
+
+// openSession connects as a DBA. Ending the session releases its locks.
+func (s *site) openSession() (run func(statements ...string), end func()) {
+	db := s.db.DB(databaseName)
+	conn, err := db.Conn(s.t.Context())
+	noError(s.t, err)
+	run = func(statements ...string) {
+		ctx, cancel := context.WithTimeout(s.t.Context(), wait.Limit)
+		defer cancel()
+		for _, statement := range statements {
+			s.l.logf("SQL: %s", statement)
+			_, err := conn.ExecContext(ctx, statement)
+			noError(s.t, err)
+		}
+	}
+	return run, func() { _, _ = conn.Close(), db.Close() }
+}
+
+// dump returns a dump made by the database's own tool, with its default locking.
+func (s *site) dump() string {
+	out := s.runTool(s.dialect("mariadb-dump --no-defaults --skip-ssl", "pg_dump --clean --if-exists"), "")
+	if !strings.Contains(out, "his_config_info") {
+		s.t.Fatalf("the dump is incomplete: %.500s", out)
+	}
+	return out
+}
+
+// load loads a dump with the database's own client. Any error, such as a duplicate key, fails the test.
+func (s *site) load(dump string) {
+	s.runTool(s.dialect("mariadb --no-defaults --skip-ssl", "psql --no-psqlrc --set ON_ERROR_STOP=1"), dump)
+}
+
+func (s *site) runTool(command, input string) string {
+	ctx, cancel := context.WithTimeout(s.t.Context(), wait.Limit)
+	defer cancel()
+	args := strings.Fields(fmt.Sprintf("%s --host 127.0.0.1 --port %s %s %s %s", command, portOf(s.db), s.dialect("--user", "--username"), s.settings["db.user.0"], databaseName))
+	cmd, password := exec.CommandContext(ctx, need.Program(s.t, args[0]), args[1:]...), s.settings["db.password.0"]
+	cmd.Env, cmd.Stdin, cmd.Stderr = append(cmd.Environ(), "MYSQL_PWD="+password, "PGPASSWORD="+password), strings.NewReader(input), s.t.Output()
+	s.l.logf("run %s", args[0])
+	out, err := cmd.Output()
+	if err != nil {
+		s.t.Fatalf("%s failed: %v", args[0], err)
+	}
+	s.l.logf("%s has finished", args[0])
+	return string(out)
+}
