@@ -45,7 +45,7 @@ func (n *Node) buildDiagnosis() {
 	}
 	checker.registerMetrics()
 	n.alarms.service.Watch(func() []alarm.Finding { return new(checker.checkAlarmConditions(context.Background())).Watched() })
-	d := diagnosis.Deps{Log: n.env.log}
+	d := diagnosis.Deps{Log: n.env.log, Config: n.config.service}
 	d.Doctor = doctor.New(doctor.Options{
 		Self: self, Version: n.env.version, Skip: n.env.settings.Doctor.Skip,
 		Shared: clusterWideSettings(&n.env.settings), Now: time.Now, Local: checker.checkAll,
@@ -169,10 +169,18 @@ func (lc *localChecker) checkAlarmConditions(ctx context.Context) (found doctor.
 	return found
 }
 
+// checkDatabase reports the hosts' errors if no host accepts writes.
 func (lc *localChecker) checkDatabase(ctx context.Context, found *doctor.Findings) {
-	for _, s := range lc.storage.mainDB.Health(ctx) {
-		if s.Down != nil {
-			found.Add(alarm.DatabaseDown, lc.self, "host", cmp.Or(s.Addr, databaseFile), "error", s.Down.Error())
+	hosts := lc.storage.mainDB.Health(ctx)
+	for i, s := range hosts {
+		if s.Master && s.Down == nil {
+			hosts = hosts[i : i+1]
+			break
+		}
+	}
+	for _, s := range hosts {
+		if err := cmp.Or(s.Down, s.Unwritable); err != nil {
+			found.Add(alarm.DatabaseDown, lc.self, "host", cmp.Or(s.Addr, databaseFile), "error", err.Error())
 		}
 	}
 }
