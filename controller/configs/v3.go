@@ -53,7 +53,7 @@ func newConfigFull(r *config.Row) configFull {
 
 func (a *configAPI) getV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +89,7 @@ func parseTagsV3(f *form.Form) *string {
 
 func (a *configAPI) removeV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
+	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -133,6 +133,10 @@ func (a *configAPI) searchV3(q *middleware.Request) (any, error) {
 	p, err := a.Config.Search(q.Context(), s, pageNo, size)
 	if err != nil {
 		return nil, err
+	}
+	if middleware.FromConsole(q) { // other callers get no warnings
+		tenant := form.Tenant(q)
+		q.Warn(a.Config.HoldWarning(func(k config.Key) bool { return k.Tenant == tenant && q.Sees(config.Resource(k)) }))
 	}
 	return dialect.PageOf(p.Total, pageNo, size, p.Items, newConfigBasic), nil
 }
