@@ -23,7 +23,7 @@ const directUser = "(SQL)"
 
 // IsDirect reports whether the row records a change that was made directly in the database. Such a
 // deletion has no content if the config's history was deleted with it.
-func (h *History) IsDirect() bool { return deref(h.SrcUser) == directUser }
+func (h *History) IsDirect() bool { return deref(h.SrcUser) == directUser && deref(h.SrcIP) == "" }
 
 // outboxEntry is a record, and the version that it preserves. Its JSON is stored like config content.
 type outboxEntry struct {
@@ -238,7 +238,7 @@ func (a *addRecords) needed(tx *txn) (needed []*outboxEntry, _ error) {
 		}
 		for i, k := range keys {
 			e := &rest[i]
-			e.discard = slices.ContainsFunc(rows[k], func(r reconcile.Row) bool { return r.Direct && r.MD5 == md5Hex("") })
+			e.discard = slices.ContainsFunc(rows[k], reconcile.Row.IsPurge)
 			if e.isComplete() && e.Record.IsNeeded(rows[k]) {
 				needed = append(needed, e)
 			}
