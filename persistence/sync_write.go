@@ -75,28 +75,42 @@ func (t *tracker) catchUp(ctx context.Context, timeout time.Duration, keys ...Co
 	return nil
 }
 
-// checkNoticed returns an unnoticedError if the history lacks a change to a locked row, which may be nil.
-func (t *txn) checkNoticed(k ConfigKey, row *storedConfig) error {
+// checkNoticed returns an unnoticedError if the history lacks a change to a locked version, which has
+// the given MD5. The MD5 is "" if the version does not exist.
+func (t *txn) checkNoticed(k ConfigKey, canary, md5 string) error {
 	ctx := t.Statement.Context
 	tr, ok := ctx.Value(checkedWriteKey{}).(*tracker)
-	if !ok {
+	if !ok || !t.layout.external {
 		return nil
 	}
 	tr.mu.Lock()
-	served, position, owed := tr.state.Served[reconcile.Key(k)], tr.state.Position, tr.unrecorded[k] > 0
-	unchanged := !tr.state.Trusted || !served.HasMain || row == nil && isParked(served.ID) || row != nil && row.md5 == served.MD5
+	v, position, owed := tr.state.Served[reconcile.Key(k)], tr.state.Position, tr.unrecorded[k] > 0
+	served := v.MD5Of(canary)
+	unchanged := !tr.state.Trusted || served == "" || served == md5 || md5 == "" && isParked(v.ID)
 	tr.mu.Unlock()
 	if !owed && !unchanged { // usually, a peer's report is on its way
 		rows, err := t.querier().unreadRows(ctx, []ConfigKey{k}, position, true)
 		if err != nil {
 			return err
 		}
-		owed = !slices.ContainsFunc(rows[k], func(r reconcile.Row) bool { return r.Op != reconcile.Insert && r.MD5 == served.MD5 })
+		owed = !slices.ContainsFunc(rows[k], func(r reconcile.Row) bool { return r.Op != reconcile.Insert && r.Canary == canary && r.MD5 == served })
 	}
 	if owed {
 		return unnoticedError{k}
 	}
 	return nil
+}
+
+// checkCanariesNoticed is checkNoticed for the served canary versions that are not among the stored names.
+func (t *txn) checkCanariesNoticed(k ConfigKey, stored []string) (err error) {
+	if tr, ok := t.Statement.Context.Value(checkedWriteKey{}).(*tracker); ok {
+		for _, c := range tr.served(k).Canaries {
+			if err == nil && !slices.Contains(stored, c.Name) {
+				err = t.checkNoticed(k, c.Name, "")
+			}
+		}
+	}
+	return err
 }
 
 // runReinstating runs op, after storing the held configs that op changes.

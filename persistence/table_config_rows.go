@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"time"
@@ -39,7 +40,7 @@ func (l *layout) dataKeyColumn(c string) string {
 func (t *txn) lockConfig(k ConfigKey) (*storedConfig, error) {
 	c, err := t.lockConfigRow(k)
 	if err == nil && t.layout.external {
-		err = t.checkNoticed(k, c)
+		err = t.checkNoticed(k, "", cmp.Or(c, &storedConfig{}).md5)
 	}
 	return c, err
 }

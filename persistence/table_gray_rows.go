@@ -70,6 +70,14 @@ func (l *layout) scanGray(r *sql.Rows, g *Gray) error {
 // lockGray returns a canary version without decrypting it, or nil if it does not exist. In an
 // external database with config_info_gray, it locks the row until the transaction ends.
 func (t *txn) lockGray(k ConfigKey, name string) (*Gray, error) {
+	g, err := t.lockGrayRow(k, name)
+	if err == nil {
+		err = t.checkNoticed(k, name, cmp.Or(g, &Gray{}).MD5)
+	}
+	return g, err
+}
+
+func (t *txn) lockGrayRow(k ConfigKey, name string) (*Gray, error) {
 	from := t.layout.graySource()
 	where, args := t.layout.matchKey("g.", k, "g.gray_name", name)
 	if t.layout.hasGray && t.layout.external { // avoid a gap lock on a missing row, as in lockConfig
@@ -94,6 +102,9 @@ func (t *txn) lockGray(k ConfigKey, name string) (*Gray, error) {
 func (t *txn) removeGrays(k ConfigKey, writer Writer) error {
 	cond, args := k.grayCondition(t.layout)
 	names, err := queryAll(t.Statement.Context, t.querier(), "SELECT g.gray_name FROM "+t.layout.graySource()+" WHERE "+cond, args, scanString)
+	if err == nil {
+		err = t.checkCanariesNoticed(k, names)
+	}
 	for _, name := range names {
 		if _, err := (RemoveGray{ConfigKey: k, Writer: writer, Name: name}).run(t); err != nil {
 			return err

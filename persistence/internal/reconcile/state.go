@@ -34,6 +34,17 @@ type Canary struct{ Name, Rule, MD5 string }
 // Exists reports whether there is a main or a canary version.
 func (v Version) Exists() bool { return v.HasMain || len(v.Canaries) > 0 }
 
+// MD5Of returns the MD5 of the named canary version, of the main version if the name is empty, or "".
+func (v Version) MD5Of(canary string) string {
+	if canary == "" {
+		return v.MD5
+	}
+	if i := slices.IndexFunc(v.Canaries, func(c Canary) bool { return c.Name == canary }); i >= 0 {
+		return v.Canaries[i].MD5
+	}
+	return ""
+}
+
 // SameContent reports whether every client receives the same content from v and other.
 func (v Version) SameContent(other Version) bool {
 	return v.HasMain == other.HasMain && v.MD5 == other.MD5 && slices.Equal(v.Canaries, other.Canaries)
