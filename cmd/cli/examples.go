@@ -163,11 +163,11 @@ var examples = map[string]string{
 	"receiver test":   "pharos receiver test ops",
 	"receiver delete": "pharos receiver delete ops",
 
-	"database":            "pharos database missing\npharos database write-back",
+	"database":            "pharos database missing\npharos database write-back --dry-run",
 	"database missing":    "pharos database missing",
-	"database write-back": "pharos database write-back --dry-run\npharos database write-back --yes",
-	"database accept":     "pharos database accept --dry-run\npharos database accept",
-	"database dismiss":    "pharos database dismiss",
+	"database write-back": "pharos database write-back --dry-run",
+	"database accept":     "pharos database accept --dry-run",
+	"database dismiss":    "pharos database dismiss --dry-run",
 
 	"api": "pharos api /v3/admin/core/state\npharos api -X GET /v3/admin/cs/config -f dataId=app.yaml -f groupName=DEFAULT_GROUP\n" +
 		"pharos api /v3/admin/cs/config -f dataId=app.yaml -f groupName=DEFAULT_GROUP -F content=@app.yaml",

@@ -1,8 +1,6 @@
 package configs
 
 import (
-	"slices"
-
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
@@ -75,17 +73,10 @@ func (a *consoleReadAPI) listReleases(q *middleware.Request) (any, error) {
 // config appears at most once in a page.
 func (a *consoleReadAPI) listDeleted(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	filter := config.HistoryFilter{Tenant: f.TenantFilter(), Before: f.Cursor(), Removals: true}
+	filter := config.HistoryFilter{Tenant: f.TenantFilter(), Before: f.Cursor()}
 	search, limit := f.Search("q"), f.Limit(maxReleases)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	var seen []config.Key
-	return a.Config.FindReleases(form.HistoryContext(q), filter, limit, func(h *config.HistoryRow) bool {
-		if !search.Match(h.DataID) && !search.Match(h.Group) || a.Config.MD5(h.ConfigKey, "") != "" || slices.Contains(seen, h.ConfigKey) {
-			return false
-		}
-		seen = append(seen, h.ConfigKey)
-		return q.Sees(config.Resource(h.ConfigKey))
-	})
+	return a.Config.FindDeleted(form.HistoryContext(q), filter, limit, search, q.Sees)
 }

@@ -66,8 +66,8 @@ var conditionTable = [...]Condition{
 			"数据库不完整，缺失的数据由本地副本继续提供，直到 {until}。缺失的{missing}",
 		},
 		Cure: Words{
-			"If a dump is loading, wait for it. Otherwise, review the data with `pharos database missing`. To keep it, run `pharos database write-back`. If the deletion was intended, run `pharos database accept`.",
-			"如果正在导入备份，请等待导入完成。否则请用 `pharos database missing` 查看这些数据。要保留数据，请运行 `pharos database write-back`；如果是有意删除，请运行 `pharos database accept`。",
+			"If a dump is loading, wait for it. Otherwise, write the data back; preview that with `pharos database write-back --dry-run`. If the deletion was intended, accept it; preview that with `pharos database accept --dry-run`.",
+			"如果正在导入备份，请等待导入完成。否则请将数据写回，预览命令为 `pharos database write-back --dry-run`。如果是有意删除，请接受删除，预览命令为 `pharos database accept --dry-run`。",
 		},
 		Meaning:   "Configs, accounts or namespaces vanished from the external database without history. Pharos serves them for `pharos.db.hold-time`, and then moves the configs to the recycle bin.",
 		Threshold: "10 configs, or all configs together with the history.",
@@ -77,8 +77,8 @@ var conditionTable = [...]Condition{
 		Title: Words{"Database lost changes", "数据库丢失变更"},
 		Text:  Words{"The database went backward and lost the last change of {count} configs: {configs}", "数据库发生回退，{count} 个配置的最近一次变更已丢失：{configs}"},
 		Cure: Words{
-			"List the configs with `pharos database missing`, and repeat their changes. If the restore was intended, run `pharos database dismiss`.",
-			"用 `pharos database missing` 列出这些配置，并重新执行变更。如果这是有意的恢复，请运行 `pharos database dismiss`。",
+			"List the configs with `pharos database missing`, and repeat their changes. If the restore was intended, dismiss this alarm; preview that with `pharos database dismiss --dry-run`.",
+			"用 `pharos database missing` 列出这些配置，并重新执行变更。如果这是有意的恢复，请忽略此告警，预览命令为 `pharos database dismiss --dry-run`。",
 		},
 		Meaning: "A restore or a failover of the external database undid config changes in the last 24 hours, and they have been neither repeated nor dismissed.",
 	},

@@ -25,5 +25,5 @@ func (s *Service) HoldWarning(matches func(Key) bool) string {
 		return ""
 	}
 	return "some configs in this namespace have vanished from the database, and clients will lose them by " + m.Until.UTC().Format(time.RFC3339) +
-		`. To keep them, an administrator must run "pharos database write-back".`
+		`. To keep them, an administrator must write them back; see "pharos database write-back --dry-run".`
 }

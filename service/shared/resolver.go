@@ -186,7 +186,7 @@ func (r *Resolver) resolve(ctx context.Context, decision persistence.Resolution,
 	if decision != persistence.WriteBack { // the nodes complete it in the background
 		return Resolved{Done: s.size()}, nil
 	}
-	return r.writeBackProgress(ctx, s, m.Until)
+	return r.writeBackProgress(s, m.Until)
 }
 
 // explainFailure names a config that is still held, because the database's error names none.
@@ -201,12 +201,10 @@ func (r *Resolver) explainFailure(err error) error {
 }
 
 // writeBackProgress returns how much of s has been written back, in a hold that expires at until.
-func (r *Resolver) writeBackProgress(ctx context.Context, s selection, until time.Time) (Resolved, error) {
-	m, err := r.missing(ctx)
+func (r *Resolver) writeBackProgress(s selection, until time.Time) (Resolved, error) {
+	m := r.Follower.o.DB.Missing()
 	rest := selection{intersect(s.configs, m.Configs), intersect(s.tables, m.Tables)}
 	switch {
-	case err != nil:
-		return Resolved{}, err
 	case time.Now().After(until):
 		return Resolved{}, service.Errorf(service.Conflict, "the hold expired during the write-back; restore any remaining configs from the recycle bin")
 	case rest.size() == s.size():

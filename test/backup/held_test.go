@@ -67,7 +67,7 @@ Saved: …configs: 13,…
 Restored: …configs: 13,…
 $ { pharos backup create >name; pharos config export dir; pharos config export g.zip -g G; } 2>/dev/null; diff -r t dir
 $ pharos config apply t -y
-Warning: some configs in this namespace have vanished from the database…"pharos database write-back".
+Warning: some configs in this namespace have vanished from the database…"pharos database write-back --dry-run".
 Plan: 0 to create, 0 to update, 0 to delete, 13 unchanged.
 $ pharos backup restore G/1 --from $(cat name) --dry-run 2>&1 | grep -c 'stores it again'
 1`)
