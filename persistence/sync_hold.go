@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 )
 
@@ -84,12 +86,21 @@ func (d *DB) Resolve(ctx context.Context, r Resolution, by Writer) error {
 }
 
 // writeBack continues after a config that the database rejects, and returns the first such error.
-func (t *tracker) writeBack(ctx context.Context, by Writer) (rejected error) {
+func (t *tracker) writeBack(ctx context.Context, by Writer) error {
 	m := t.db.Missing()
 	if err := t.writeBackTables(ctx, m.Tables); err != nil {
 		return err
 	}
-	for _, k := range m.Configs {
+	const writers = 8 // a large hold must be written before it expires
+	var g errgroup.Group
+	for keys := range slices.Chunk(m.Configs, max(len(m.Configs)/writers+1, maxBatchRows)) {
+		g.Go(func() error { return t.writeBackConfigs(ctx, keys, by) })
+	}
+	return g.Wait()
+}
+
+func (t *tracker) writeBackConfigs(ctx context.Context, keys []ConfigKey, by Writer) (rejected error) {
+	for _, k := range keys {
 		if by.Time = time.Now(); ctx.Err() != nil {
 			return ctx.Err()
 		}

@@ -66,11 +66,14 @@ func (f *Follower) shareHolds(ctx context.Context) {
 		case <-tick.C:
 		}
 		m, isDue := f.o.DB.Missing(), time.Since(last) >= f.o.Scan
-		if n, differ := len(m.Configs)+len(m.Tables), f.holdsDiffer.Swap(false); n != size || differ || isDue {
+		previous := size
+		if size = len(m.Configs) + len(m.Tables); 0 < size && size < previous {
+			continue // peers lag behind a shrinking hold, so every exchange would list all of it
+		}
+		if differ := f.holdsDiffer.Swap(false); size != previous || differ || isDue {
 			if f.exchange(ctx, differ && isDue); isDue {
 				last = time.Now()
 			}
-			size = n
 		}
 	}
 }
