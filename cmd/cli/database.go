@@ -53,7 +53,7 @@ func printHeld(c *Call, r *client.MissingReport) error {
 		return c.Printf("No data is held.\n")
 	}
 	if r.Restoring {
-		c.Notef("The database appears to have been restored, so the hold is about to end by itself.")
+		c.Notef("The hold is already ending, so Pharos is about to follow the database.")
 	}
 	return printMissingData(c, "Vanished from the database, and served until "+r.Until.Format(time.RFC3339), &r.Held)
 }

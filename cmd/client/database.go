@@ -19,7 +19,7 @@ type MissingReport struct {
 	Lost MissingData `json:"lost"` // the configs whose last change a restore or a failover has undone
 
 	Until     time.Time `json:"until,omitzero"` // when the hold expires
-	Restoring bool      `json:"restoring"`      // the hold looks like a completed restore, and is about to end
+	Restoring bool      `json:"restoring"`      // the hold is about to end, as after a completed restore
 }
 
 // MissingData is the data that a decision applies to.

@@ -97,13 +97,13 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'Data vanished from the database{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
-          description: "If a dump is loading, wait for it. Otherwise, review the data with `pharos database missing`. To keep it, run `pharos database write-back`. If the deletion was intended, run `pharos database accept`."
+          description: "If a dump is loading, wait for it. Otherwise, write the data back; preview that with `pharos database write-back --dry-run`. If the deletion was intended, accept it; preview that with `pharos database accept --dry-run`."
       - alert: PharosChangesLost
         expr: max by (job, node) (pharos_alarms_firing{condition="changes_lost"}) > 0
         labels: {severity: critical}
         annotations:
           summary: 'Database lost changes{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
-          description: "List the configs with `pharos database missing`, and repeat their changes. If the restore was intended, run `pharos database dismiss`."
+          description: "List the configs with `pharos database missing`, and repeat their changes. If the restore was intended, dismiss this alarm; preview that with `pharos database dismiss --dry-run`."
       - alert: PharosChangeSetStuck
         expr: max by (job, node) (pharos_alarms_firing{condition="change_set_stuck"}) > 0
         labels: {severity: critical}

@@ -30,7 +30,7 @@ export const backups = {
       `Clients receive this data from the local copy until ${until}. To keep it, write it back; clients see no change. If the deletion was intended, accept it. If a dump is loading, wait for it.`,
     lostText: 'A restore or a failover undid the last change of these configs. Repeat the changes, or dismiss the alarm. Dismissing changes no config.',
     none: 'Nothing is left to resolve.',
-    restoring: 'The database appears to have been restored, so Pharos is about to follow it.',
+    restoring: 'Pharos is already about to follow the database, and will stop serving this data.',
     configs: 'Affected configs',
     listeners: 'Listeners',
     totals: (configs: number, listeners: number) => `Configs: ${configs}, listeners: ${listeners}`,
