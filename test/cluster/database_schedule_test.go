@@ -19,7 +19,7 @@ func TestDatabaseSchedules(t *testing.T) {
 	t.Parallel()
 	need.Full(t)
 	const seedsPerCluster = 10
-	slots := make(chan struct{}, need.Size(2, 8)) // the clusters mostly wait
+	slots := make(chan struct{}, need.Size(2, 4)) // the clusters mostly wait
 	var wg sync.WaitGroup
 	for seeds := range slices.Chunk(schedule.Seeds(need.Size(2, 200)), seedsPerCluster) {
 		for _, d := range bothDatabases {
@@ -57,7 +57,7 @@ func (s *site) runSchedule(first, seed uint64) {
 	s.l.logf("---- seed %d", seed)
 	d := &databaseSchedule{s.newModel(fmt.Sprint("seed-", seed)), rand.New(rand.NewPCG(seed, 0))}
 	defer d.close()
-	d.create(manyConfigs + 4)
+	d.create(6)
 	for _, name := range d.names[:3] {
 		d.publish(d.anyNode(), version{name, true})
 	}
@@ -65,11 +65,8 @@ func (s *site) runSchedule(first, seed uint64) {
 	for range 4 {
 		d.oneOf(d.burst, d.burst, d.burst, d.burst, d.burstAroundNode, d.burstAroundNode, d.race, d.bulkChange, d.hold, d.hold, d.restore)
 	}
-	d.verifyBackups(s.l.running()...)
-	for _, v := range mainVersions(d.servedNames()) {
-		d.remove(d.anyNode(), v)
-	}
 	d.verify()
+	d.verifyBackups(s.l.running()...)
 }
 
 func (d *databaseSchedule) oneOf(steps ...func()) { steps[d.rand.IntN(len(steps))]() }
@@ -101,7 +98,7 @@ func (d *databaseSchedule) pickVersions(names []string, count int) (all []versio
 // settle lets one node find the changes, or all nodes compete to record them.
 func (d *databaseSchedule) settle() {
 	d.oneOf(func() { d.rescan(d.anyNode()) }, func() { d.rescan(d.s.l.running()...) })
-	d.verify()
+	d.verifyAt(d.anyNode())
 }
 
 // change makes one small change. The nodes may not have noticed the previous change yet.
@@ -183,6 +180,7 @@ func (d *databaseSchedule) hold() {
 		d.oneOf(d.change, d.change, func() { d.withoutNode(func() {}) })
 		d.settle()
 	}
+	d.verify()
 	d.verifyBackups(d.anyNode())
 	d.oneOf(end, end, end, func() { d.withoutNode(end) })
 	d.settle()

@@ -311,12 +311,7 @@ func (m *model) revertTo(d modelDump) {
 	clear(m.held)
 }
 
-// servedNames returns the configs that clients receive, oldest first.
-func (m *model) servedNames() []string {
-	return slices.DeleteFunc(slices.Clone(m.names), func(name string) bool { return m.served[version{name: name}] == "" })
-}
-
-// storedNames is like servedNames, without the held configs.
+// storedNames returns the configs in the database, oldest first.
 func (m *model) storedNames() []string {
-	return slices.DeleteFunc(m.servedNames(), func(name string) bool { return m.held[name] })
+	return slices.DeleteFunc(slices.Clone(m.names), func(name string) bool { return m.served[version{name: name}] == "" || m.held[name] })
 }

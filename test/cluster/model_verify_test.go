@@ -51,9 +51,9 @@ func (m *model) await(what string, problem func() string) {
 	}
 }
 
-func (m *model) awaitNodes(what string, problem func(*node) string) {
+func (m *model) awaitNodes(nodes []*node, what string, problem func(*node) string) {
 	m.s.t.Helper()
-	for _, n := range m.s.l.running() {
+	for _, n := range nodes {
 		m.await(fmt.Sprintf("%s of node %d match the model", what, n.number), func() string { return problem(n) })
 	}
 }
@@ -61,9 +61,17 @@ func (m *model) awaitNodes(what string, problem func(*node) string) {
 // verify waits until clients, lists, exports and the database match the model.
 func (m *model) verify() {
 	m.s.t.Helper()
+	m.verifyAt(m.s.l.running()...)
+}
+
+// verifyAt is like verify, but checks only the listeners of the other nodes. Listeners come first,
+// because a read can make a node notice a change.
+func (m *model) verifyAt(nodes ...*node) {
+	m.s.t.Helper()
 	m.awaitClients()
-	m.awaitNodes("the lists", m.findListMismatch)
-	m.awaitNodes("the exports", m.findExportMismatch)
+	m.awaitNodes(nodes, "the reads", m.findReadMismatch)
+	m.awaitNodes(nodes, "the lists", m.findListMismatch)
+	m.awaitNodes(nodes, "the exports", m.findExportMismatch)
 	m.await("the history is complete", m.findHistoryMismatch)
 	stored := m.mainContents()
 	maps.DeleteFunc(stored, func(v version, _ string) bool { return m.held[v.name] })
@@ -73,11 +81,10 @@ func (m *model) verify() {
 	m.s.l.logf("the cluster matches the model")
 }
 
-// awaitClients checks the listeners first, because a read can make a node notice a change.
+// awaitClients waits until every node offers the expected content, which then counts as delivered.
 func (m *model) awaitClients() {
 	m.s.t.Helper()
-	m.awaitListeners(m.names...)
-	m.awaitNodes("the reads", m.findReadMismatch)
+	m.awaitListeners()
 	clear(m.unseen)
 	for v, content := range m.served {
 		m.delivered[revision{v.name, content}] = true
@@ -93,15 +100,15 @@ func (m *model) clientOf(n *node, beta bool) *node {
 }
 
 // awaitListeners waits until no node reports a change to listeners that have the expected content.
-func (m *model) awaitListeners(names ...string) {
+func (m *model) awaitListeners() {
 	m.s.t.Helper()
 	for _, beta := range []bool{false, true} {
 		var listening strings.Builder
-		for _, name := range names {
+		for _, name := range m.names {
 			content := cmp.Or(m.served[version{name, beta}], m.served[version{name: name}])
 			listening.WriteString(name + "\x02" + group + "\x02" + md5Of(content) + "\x02" + m.namespace + "\x01")
 		}
-		m.awaitNodes("the listeners", func(n *node) string {
+		m.awaitNodes(m.s.l.running(), "the listeners", func(n *node) string {
 			r := m.clientOf(n, beta).callPatiently(m.s.t.Context(), http.MethodPost, "/v1/cs/configs/listener", values("Listening-Configs", listening.String()),
 				"Long-Pulling-Timeout", "30000", "Long-Pulling-Timeout-No-Hangup", "true")
 			if !r.ok() || strings.TrimSpace(r.body) != "" {
