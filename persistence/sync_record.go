@@ -255,7 +255,7 @@ func (t *txn) currentStates(entries []*outboxEntry) (stored map[ConfigKey]reconc
 	for i, e := range entries {
 		if keys[i] = ConfigKey(e.Record.Key); e.Record.MayBePurged && !e.Record.Keep {
 			cond, args := t.layout.matchKey("", keys[i])
-			if hasHistory[keys[i]], err = t.queryRow("SELECT 1 FROM his_config_info WHERE "+cond+" LIMIT 1", args, new(int)); err != nil {
+			if hasHistory[keys[i]], err = t.queryRow("SELECT 1 FROM his_config_info WHERE "+cond+" ORDER BY "+t.layout.withinConfig("nid")+" LIMIT 1", args, new(int)); err != nil {
 				return nil, nil, err
 			}
 		}

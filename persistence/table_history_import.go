@@ -39,7 +39,7 @@ func (ImportHistory) code() opCode { return opImportHistory }
 func (h ImportHistory) run(tx *txn) (Result, error) {
 	var nid int64
 	cond, args := tx.layout.matchKey("", h.ConfigKey)
-	found, err := tx.queryRow("SELECT nid FROM his_config_info WHERE "+cond+" LIMIT 1", args, &nid)
+	found, err := tx.queryRow("SELECT nid FROM his_config_info WHERE "+cond+" ORDER BY "+tx.layout.withinConfig("nid")+" LIMIT 1", args, &nid)
 	if err != nil || found {
 		return Result{}, firstErr(err, ErrExists)
 	}

@@ -101,22 +101,13 @@ func withValidation(check func(*middleware.Request) error, h middleware.Handler)
 // checkNames validates the namespace, data ID, group and IP parameters against the Nacos limits.
 // The name of a stored config is always valid.
 func (d Deps) checkNames(q *middleware.Request) error {
-	return cmp.Or(d.checkKeyInGroup(q, q.Params.Get("group")), legal.IP(q.Params.Get("ip")))
-}
-
-func (d Deps) checkKeyInGroup(q *middleware.Request, group string) error {
-	p := &q.Params
-	ns := cmp.Or(p.Get("namespaceId"), p.Get("tenant"), p.Get("namespace"))
-	if err := legal.ConfigKey(ns, p.Get("dataId"), group); err != nil {
-		return d.Config.UnlessStored(config.Key{Tenant: form.Tenant(q), Group: group, DataID: p.Get("dataId")}, err)
-	}
-	return nil
+	return cmp.Or(form.CheckConfigNames(q, d.Config, q.Params.Get("group")), legal.IP(q.Params.Get("ip")))
 }
 
 // checkNamesV3 validates the namespace, data ID, IP, group and groupName parameters against the
 // Nacos limits. The v3 console sends both group parameters.
 func (d Deps) checkNamesV3(q *middleware.Request) error {
-	return cmp.Or(d.checkNames(q), d.checkKeyInGroup(q, q.Params.Get("groupName")))
+	return cmp.Or(d.checkNames(q), form.CheckConfigNames(q, d.Config, q.Params.Get("groupName")))
 }
 
 // Access rules for the SDK routes and the management routes.

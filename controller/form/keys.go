@@ -1,9 +1,11 @@
 package form
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
+	"github.com/pharos-registry/pharos/controller/legal"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/catalog"
@@ -114,6 +116,17 @@ func (f *Form) StoredConfigKey(configs *config.Service) (config.Key, error) {
 		return k, f.Err
 	}
 	return k, configs.CheckKey(k)
+}
+
+// CheckConfigNames validates group and the request's namespace and data ID against the Nacos limits,
+// unless they name something that is stored in configs.
+func CheckConfigNames(q *middleware.Request, configs *config.Service, group string) error {
+	p := &q.Params
+	ns := cmp.Or(p.Get("namespaceId"), p.Get("tenant"), p.Get("namespace"))
+	if err := legal.ConfigKey(ns, p.Get("dataId"), group); err != nil {
+		return configs.UnlessStored(config.Key{Tenant: Tenant(q), Group: group, DataID: p.Get("dataId")}, err)
+	}
+	return nil
 }
 
 // ConfigFilter returns the filter for the console's config list.

@@ -60,7 +60,8 @@ func testMillionHistoryRows(t *testing.T, db database.Server) {
 		}
 	}
 	serve := func(what string, limit int, work func()) {
-		measure(what, limit, func() {
+		const startup = 200_000 // two followers of the history may each search its end for ID blocks
+		measure(what, startup+limit, func() {
 			c.s.Restart()
 			work()
 			c.s.Stop()
