@@ -1,6 +1,8 @@
 package cluster_test
 
 import (
+	"bytes"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -55,6 +57,27 @@ func TestRetiredAddressExpiresUnlessListed(t *testing.T) {
 			if err != nil || strings.Contains(string(saved), addr(unlisted)) != retained || stateLine(n.View()) != "UP UP" {
 				t.Errorf("want retained = %t; states %s, roster %s, error %v", retained, stateLine(n.View()), saved, err)
 			}
+		}
+	})
+}
+
+func TestSavedAddressOfMovedNodeIsNotDuplicate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, file := newTestCluster(t), filepath.Join(t.TempDir(), "members.json")
+		n := c.start(0, "id0", cluster.Options{Roster: file})
+		old := c.start(1, "moved", cluster.Options{Join: addrs(0)})
+		c.waitForStates(n, "UP UP", 5*time.Second)
+		n.stop()
+		old.stop()
+		c.net.Part(host(0), host(1)) // the new address responds before the saved one is down
+		c.start(2, "moved", cluster.Options{})
+		var logs bytes.Buffer
+		c.log = slog.New(slog.NewTextHandler(&logs, &slog.HandlerOptions{Level: slog.LevelError}))
+		n = c.start(0, "id0", cluster.Options{Roster: file, Source: cluster.Static(addrs(0, 2))})
+		faketime.Pass(15 * time.Second)
+		n.stop()
+		if m, _ := n.View().ByID("moved"); m.Addr != addr(2) || logs.Len() > 0 {
+			t.Errorf("the node is at %q, want %s and no errors: %s", m.Addr, addr(2), &logs)
 		}
 	})
 }

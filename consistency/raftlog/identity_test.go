@@ -3,7 +3,9 @@ package raftlog_test
 import (
 	"context"
 	"crypto/rand"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -173,6 +175,44 @@ func TestReplacementByName(t *testing.T) {
 			})
 		})
 	}
+}
+
+// fixedDNS resolves every name to the hosts of these member addresses.
+type fixedDNS []string
+
+// LookupHost implements cluster.Resolver.
+func (d fixedDNS) LookupHost(context.Context, string) (ips []string, _ error) {
+	for _, a := range d {
+		ips = append(ips, strings.TrimSuffix(a, ":8848"))
+	}
+	return ips, nil
+}
+
+func TestFormerAddressOfPodIsRetired(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestCluster(t, 2, nil)
+		c.tune = func(_ int, _ *raftlog.Options, m *cluster.Options) {
+			m.Source = cluster.DNS{Host: "pods", Port: 8848, Resolver: fixedDNS(c.addrs())}
+			m.Roster = filepath.Join(c.dir, m.ID+".json")
+		}
+		c.startAndSettle()
+		pod := c.newNode(2, "moved") // joins before the others find it in DNS, so they save its address
+		c.nodes = append(c.nodes, pod)
+		pod.start()
+		c.expectVoters(c.nodes...)
+		c.close()
+		pod.i = 3
+		for _, n := range c.nodes {
+			c.net.Part(host(n.i), host(2)) // the new address responds before the former one is down
+		}
+		c.startAll()
+		c.expectVoters(c.nodes...)
+		for _, n := range c.nodes {
+			if got := n.members.View().Members; len(got) != len(c.nodes) {
+				t.Errorf("%s has the members %v, want %v", n.id, got, c.addrs())
+			}
+		}
+	})
 }
 
 // Node 2 is added to one cluster while it is empty, and first receives the log of another.
