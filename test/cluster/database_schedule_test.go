@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/schedule"
@@ -39,11 +40,16 @@ func TestDatabaseSchedules(t *testing.T) {
 	wg.Wait()
 }
 
+// restoreTime is how long after a load a deletion may count as part of the restore, and start no
+// lasting hold. It is the documented 15 seconds plus a margin, because no API reports their end.
+const restoreTime = 25 * time.Second
+
 // databaseSchedule makes random changes to a model. Its choices depend only on the seed.
 type databaseSchedule struct {
 	*model
 
-	rand *rand.Rand
+	rand   *rand.Rand
+	loaded bool // a dump was loaded since the last call of settle
 }
 
 func (s *site) runSchedule(first, seed uint64) {
@@ -55,7 +61,7 @@ func (s *site) runSchedule(first, seed uint64) {
 		s.t.Logf("seed %d passed", seed)
 	}()
 	s.l.logf("---- seed %d", seed)
-	d := &databaseSchedule{s.newModel(fmt.Sprint("seed-", seed)), rand.New(rand.NewPCG(seed, 0))}
+	d := &databaseSchedule{model: s.newModel(fmt.Sprint("seed-", seed)), rand: rand.New(rand.NewPCG(seed, 0))}
 	defer d.close()
 	d.create(6)
 	for _, name := range d.names[:3] {
@@ -99,6 +105,9 @@ func (d *databaseSchedule) pickVersions(names []string, count int) (all []versio
 func (d *databaseSchedule) settle() {
 	d.oneOf(func() { d.rescan(d.anyNode()) }, func() { d.rescan(d.s.l.running()...) })
 	d.verifyAt(d.anyNode())
+	if d.loaded {
+		d.s.restored, d.loaded = time.Now(), false
+	}
 }
 
 // change makes one small change. The nodes may not have noticed the previous change yet.
@@ -174,6 +183,7 @@ func (d *databaseSchedule) hold() {
 		before := d.takeDump()
 		end = func() { d.load(before) }
 	}
+	sleep(time.Until(d.s.restored.Add(restoreTime)))
 	d.deleteRows(names...)
 	d.settle()
 	for range d.rand.IntN(4) {
@@ -199,4 +209,5 @@ func (d *databaseSchedule) restore() {
 func (d *databaseSchedule) load(before modelDump) {
 	d.s.load(before.dump)
 	d.revertTo(before)
+	d.loaded = true
 }

@@ -266,19 +266,23 @@ func (m *model) writeBack(n *node) {
 func (s *site) resolve(n *node, decision string) {
 	s.l.logf("%s at node %d", decision, n.number)
 	const endpoint = "/v3/console/ext/database/"
-	var preview struct {
-		Data struct{ Held, Lost struct{ Digest string } }
-	}
-	noError(s.t, json.Unmarshal([]byte(s.l.must(n, http.MethodGet, endpoint+"missing", nil)), &preview))
-	digest := preview.Data.Held.Digest
-	if decision == "dismiss" {
-		digest = preview.Data.Lost.Digest
-	}
-	var progress struct{ Data struct{ Remaining int } }
-	response := s.l.must(n, http.MethodPost, endpoint+decision, values("expect", digest))
-	if json.Unmarshal([]byte(response), &progress) == nil && progress.Data.Remaining > 0 { // a slow write-back takes several requests
-		s.resolve(n, decision)
-	}
+	s.l.waitUntil("the decision is carried out", func() string {
+		var preview struct {
+			Data struct{ Held, Lost struct{ Digest string } }
+		}
+		noError(s.t, json.Unmarshal([]byte(s.l.must(n, http.MethodGet, endpoint+"missing", nil)), &preview))
+		digest := preview.Data.Held.Digest
+		if decision == "dismiss" {
+			digest = preview.Data.Lost.Digest
+		}
+		// A concurrent publish can outdate the preview, and a slow write-back takes several requests.
+		var progress struct{ Data struct{ Remaining int } }
+		r := n.callPatiently(s.t.Context(), http.MethodPost, endpoint+decision, values("expect", digest), s.l.console()...)
+		if !r.ok() || json.Unmarshal([]byte(r.body), &progress) == nil && progress.Data.Remaining > 0 {
+			return r.String()
+		}
+		return ""
+	})
 }
 
 // rescan makes nodes compare their configs with the database in the background.

@@ -76,6 +76,7 @@ type site struct {
 	settings map[string]string
 	addrs    map[int]string // by ordinal
 	nodes    map[int]*node  // by ordinal
+	restored time.Time      // when the nodes last caught up with a dump
 	probes   sync.WaitGroup
 }
 
