@@ -21,7 +21,31 @@ func (unnoticedError) Error() string { return "the config was changed in the dat
 // Unwrap makes the error a [Refusal].
 func (unnoticedError) Unwrap() error { return ErrConflict }
 
-type checkedWriteKey struct{}
+type trackedWriteKey struct{}
+
+// trackedWrite connects the transaction of an op with the tracker.
+type trackedWrite struct {
+	tracker   *tracker
+	isChecked bool    // the op fails if it finds an unnoticed change
+	rows      []int64 // the IDs of the history rows that the op has added
+}
+
+func (w *trackedWrite) apply(ctx context.Context, op Op) (Result, error) {
+	t := w.tracker
+	res, err := t.db.external.apply(context.WithValue(ctx, trackedWriteKey{}, w), op)
+	if err == nil && len(w.rows) > 0 {
+		t.locked(func() { t.state.Wrote(w.rows) })
+	}
+	return res, err
+}
+
+// checker returns the tracker to compare locked rows with, or nil.
+func (t *txn) checker() *tracker {
+	if w, ok := t.Statement.Context.Value(trackedWriteKey{}).(*trackedWrite); ok && w.isChecked && t.layout.external {
+		return w.tracker
+	}
+	return nil
+}
 
 // write applies op to the external database.
 func (t *tracker) write(ctx context.Context, op Op) (Result, error) {
@@ -30,7 +54,7 @@ func (t *tracker) write(ctx context.Context, op Op) (Result, error) {
 			return Result{}, err
 		}
 	}
-	res, err := t.db.external.apply(context.WithValue(ctx, checkedWriteKey{}, t), op)
+	res, err := (&trackedWrite{tracker: t, isChecked: true}).apply(ctx, op)
 	unnoticed, ok := errors.AsType[unnoticedError](err)
 	if !ok {
 		return res, err
@@ -44,7 +68,7 @@ func (t *tracker) write(ctx context.Context, op Op) (Result, error) {
 	if err := t.catchUp(ctx, writeTimeout, keys...); err != nil {
 		return Result{}, err
 	}
-	return t.db.external.apply(ctx, op)
+	return (&trackedWrite{tracker: t}).apply(ctx, op)
 }
 
 // isBehind reports whether a row, which may be nil, shows a change that is not applied or not recorded.
@@ -78,9 +102,8 @@ func (t *tracker) catchUp(ctx context.Context, timeout time.Duration, keys ...Co
 // checkNoticed returns an unnoticedError if the history lacks a change to a locked version, which has
 // the given MD5. The MD5 is "" if the version does not exist.
 func (t *txn) checkNoticed(k ConfigKey, canary, md5 string) error {
-	ctx := t.Statement.Context
-	tr, ok := ctx.Value(checkedWriteKey{}).(*tracker)
-	if !ok || !t.layout.external {
+	ctx, tr := t.Statement.Context, t.checker()
+	if tr == nil {
 		return nil
 	}
 	tr.mu.Lock()
@@ -93,7 +116,7 @@ func (t *txn) checkNoticed(k ConfigKey, canary, md5 string) error {
 		if err != nil {
 			return err
 		}
-		owed = !slices.ContainsFunc(rows[k], func(r reconcile.Row) bool { return r.Op != reconcile.Insert && r.Canary == canary && r.MD5 == served })
+		tr.locked(func() { owed = !tr.state.Preserves(rows[k], canary, served) })
 	}
 	if owed {
 		return unnoticedError{k}
@@ -103,7 +126,7 @@ func (t *txn) checkNoticed(k ConfigKey, canary, md5 string) error {
 
 // checkCanariesNoticed is checkNoticed for the served canary versions that are not among the stored names.
 func (t *txn) checkCanariesNoticed(k ConfigKey, stored []string) (err error) {
-	if tr, ok := t.Statement.Context.Value(checkedWriteKey{}).(*tracker); ok {
+	if tr := t.checker(); tr != nil {
 		for _, c := range tr.served(k).Canaries {
 			if err == nil && !slices.Contains(stored, c.Name) {
 				err = t.checkNoticed(k, c.Name, "")

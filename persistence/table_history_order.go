@@ -75,6 +75,12 @@ func (l *layout) edgeOfGroup(pick string) string {
 // checks the ID that it gets.
 func (t *txn) insertHistory(configID int64, at time.Time, query string, args ...any) error {
 	ids := t.layout.historyIDs
+	w, isTracked := t.Statement.Context.Value(trackedWriteKey{}).(*trackedWrite)
+	if isTracked && t.layout.dialect == postgresDialect {
+		w.rows = append(w.rows, 0)
+		_, err := t.queryRow(query+" RETURNING nid", args, &w.rows[len(w.rows)-1])
+		return err
+	}
 	if ids == nil {
 		_, err := t.exec(query, args...)
 		return err
@@ -82,6 +88,9 @@ func (t *txn) insertHistory(configID int64, at time.Time, query string, args ...
 	highest := ids.highest.Load()
 	at = t.layout.truncateTime(at)
 	nid, err := t.insertForNID(configID, at, query, args)
+	if isTracked {
+		w.rows = append(w.rows, nid)
+	}
 	switch {
 	case err != nil || nid == 0:
 		return err

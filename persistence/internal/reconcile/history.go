@@ -62,6 +62,7 @@ func (s *State) observeHistory(o *Observation) (began bool) {
 	})
 	if began = s.Trusted && (!r.IsOpen() || r.Undone) && (!h.Intact || unread); began {
 		*r = Rewind{Noticed: o.Now, From: s.Anchor(), Unread: unread}
+		clear(s.ownRows) // their IDs may be reused
 	}
 	if began || h.Loading || r.IsOpen() && !r.Undone && r.Reached != h.Reached {
 		s.progress = o.Now
@@ -131,6 +132,17 @@ func (s *State) Remember(k Key, m Mark) {
 	}
 }
 
+// Wrote notes the IDs of the history rows that this node has committed.
+func (s *State) Wrote(rows []int64) {
+	const limit = 50_000 // reached only if the history is not being read
+	if len(s.ownRows) > limit {
+		clear(s.ownRows)
+	}
+	for _, nid := range rows {
+		s.ownRows[nid] = true
+	}
+}
+
 // Entry is an entry of the journal.
 type Entry struct {
 	Mark
@@ -168,6 +180,8 @@ func (s *State) Advance(to Position, rows, unread []Entry) {
 	for _, e := range rows {
 		s.Remember(e.Key, e.Mark)
 	}
+	// A look in progress may still have the old position.
+	maps.DeleteFunc(s.ownRows, func(nid int64, _ bool) bool { return nid <= s.Position.End.NID })
 	s.Position = to
 }
 

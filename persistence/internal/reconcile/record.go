@@ -36,10 +36,10 @@ func (s *State) records(o *Observation, c *Config) (all []Record) {
 	}
 	// If unread history was purged, a newer row may come from a server after all.
 	unknown := !o.History.Intact && o.History.First.At > o.Position.End.At && c.Stored.Modified > served.Modified
-	if !isMainExplained(served, c, o.Now) && (held || !isOutdated(served, c) && !unknown) {
+	if !s.isMainExplained(served, c, o.Now) && (held || !s.Preserves(c.Rows, "", served.MD5) && !unknown) {
 		add("", served.MD5, c.Stored.HasMain)
 	}
-	for _, g := range unexplainedCanaries(served, c) {
+	for _, g := range s.unexplainedCanaries(served, c) {
 		add(g.Name, g.MD5, slices.ContainsFunc(c.Stored.Canaries, func(x Canary) bool { return x.Name == g.Name }))
 	}
 	return all

@@ -145,10 +145,10 @@ func (s *State) IsExplained(c *Config, now time.Time) bool {
 	case c.Stored.HasMain && (held || !served.HasMain) && len(c.Rows) == 0:
 		return false
 	}
-	return isMainExplained(served, c, now) && len(unexplainedCanaries(served, c)) == 0
+	return s.isMainExplained(served, c, now) && len(s.unexplainedCanaries(served, c)) == 0
 }
 
-func isMainExplained(served Version, c *Config, now time.Time) bool {
+func (s *State) isMainExplained(served Version, c *Config, now time.Time) bool {
 	last := c.lastRow("")
 	switch {
 	case !served.HasMain, c.Stored.HasMain && served.MD5 == c.Stored.MD5:
@@ -157,17 +157,18 @@ func isMainExplained(served Version, c *Config, now time.Time) bool {
 		return last.Op == Delete && (last.Direct || last.ConfigID == served.ID || last.At >= served.Modified || served.Modified > now.UnixMilli())
 	}
 	// If a server wrote the stored row last, a record of the served version would be out of order.
-	wroteStored := last.At > served.Modified && !last.Direct && max(last.At-c.Stored.Modified, c.Stored.Modified-last.At) <= time.Second.Milliseconds()
-	return wroteStored || c.preserves("", served.MD5)
+	wroteStored := last.At > served.Modified && !last.Direct && !s.ownRows[last.NID] &&
+		max(last.At-c.Stored.Modified, c.Stored.Modified-last.At) <= time.Second.Milliseconds()
+	return wroteStored || s.Preserves(c.Rows, "", served.MD5)
 }
 
 // unexplainedCanaries returns the served canary versions that were edited or deleted with SQL.
-func unexplainedCanaries(served Version, c *Config) []Canary {
+func (s *State) unexplainedCanaries(served Version, c *Config) []Canary {
 	if c.Written && !served.HasMain || c.lastRow("").Op == Delete {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(served.Canaries), func(g Canary) bool {
-		return slices.Contains(c.Stored.Canaries, g) || c.preserves(g.Name, g.MD5)
+		return slices.Contains(c.Stored.Canaries, g) || s.Preserves(c.Rows, g.Name, g.MD5)
 	})
 }
 
@@ -181,17 +182,19 @@ func (c *Config) lastRow(canary string) Row {
 	return Row{}
 }
 
-// preserves reports whether an unread row has replaced the given content.
-func (c *Config) preserves(canary, md5 string) bool {
-	return slices.ContainsFunc(c.Rows, func(r Row) bool { return r.Op != Insert && r.Canary == canary && r.MD5 == md5 })
-}
-
-// isOutdated reports whether the served version was replaced by one that this node never read.
-// The row of this node's own publish has the served MD5 too, if the content was unchanged.
-func isOutdated(served Version, c *Config) bool {
-	return slices.ContainsFunc(c.Rows, func(r Row) bool {
-		return r.Op != Insert && r.Canary == "" && r.MD5 == served.MD5 && (r.Direct || !served.Own)
-	})
+// Preserves reports whether one of a config's unread rows has replaced the served content of a
+// version. A row up to this node's last write has not, even if the content was the same back then.
+func (s *State) Preserves(rows []Row, canary, md5 string) bool {
+	for _, r := range slices.Backward(rows) {
+		switch {
+		case r.Canary != canary:
+		case s.ownRows[r.NID]:
+			return false
+		case r.Op != Insert && r.MD5 == md5:
+			return true
+		}
+	}
+	return false
 }
 
 // Apply updates the state for an action.
@@ -203,7 +206,7 @@ func (s *State) Apply(a *Action, now time.Time) {
 	case Wait:
 		s.waiting[a.Key] = true
 	case Held:
-		h.Outdated = h.Outdated || isOutdated(served, a.Config)
+		h.Outdated = h.Outdated || s.Preserves(a.Rows, "", served.MD5)
 		s.Hold(a.Key, h, now)
 		if delete(s.waiting, a.Key); !held {
 			s.progress = now

@@ -79,6 +79,8 @@ func TestVerdicts(t *testing.T) {
 		return []rc.Row{{Mark: rc.Mark{NID: 21, At: start.UnixMilli()}, Op: op, MD5: md5}}
 	}
 	edited, published := version(1, "new"), version(1, "new")
+	own := row("U", "old")
+	own[0].NID++
 	published.Modified = start.UnixMilli()
 	for _, tt := range []struct {
 		name    string
@@ -93,6 +95,7 @@ func TestVerdicts(t *testing.T) {
 		{"deletion in the history", []rc.Config{{Key: key(1), Rows: row("D", "old")}}, rc.Written, ""},
 		{"edit", []rc.Config{{Key: key(1), Stored: edited}}, rc.Edited, "U"},
 		{"edit right after a publish", []rc.Config{{Key: key(1), Stored: edited, Rows: row("U", "older")}}, rc.Edited, "U"},
+		{"edit right after this node republished the content", []rc.Config{{Key: key(1), Stored: published, Rows: own}}, rc.Edited, "U"},
 		{"insert", []rc.Config{{Key: key(99), Stored: version(99, "new")}}, rc.Edited, ""},
 		{"move", []rc.Config{{Key: key(1)}, {Key: key(99), Stored: edited}}, rc.Moved, "DI"},
 		{"reused ID", []rc.Config{{Key: key(1)}, {Key: key(99), Stored: edited, Rows: row("I", "new")}}, rc.Deleted, "D"},
@@ -100,7 +103,9 @@ func TestVerdicts(t *testing.T) {
 		{"nine deletions", newest(9), rc.Deleted, "D"},
 		{"ten deletions", newest(10), rc.Held, ""},
 	} {
-		a := newNode().observe(intact, tt.seen...).Actions[0]
+		n := newNode()
+		n.Wrote([]int64{own[0].NID})
+		a := n.observe(intact, tt.seen...).Actions[0]
 		var ops strings.Builder
 		for _, r := range a.Records {
 			ops.WriteString(r.Op)
