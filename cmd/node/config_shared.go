@@ -42,6 +42,9 @@ func (n *Node) missingDataResolver() *shared.Resolver {
 
 // checkLostData reports the configs and changes that the external database no longer has.
 func (lc *localChecker) checkLostData(found *doctor.Findings) {
+	if lc.cluster.starting.Load() != nil && !lc.cluster.startedLeaderless.Load() {
+		return // the peers may yet explain what this node missed
+	}
 	m := lc.storage.mainDB.Missing()
 	if !m.Until.IsZero() && !m.Restoring {
 		found.Add("configs_vanished", lc.self, "count", strconv.Itoa(len(m.Configs)), "configs", summarizeConfigs(m.Configs),

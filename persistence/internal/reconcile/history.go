@@ -64,7 +64,7 @@ func (s *State) observeHistory(o *Observation) (began bool) {
 		*r = Rewind{Noticed: o.Now, From: s.Anchor(), Unread: unread}
 		clear(s.ownRows) // their IDs may be reused
 	}
-	if began || h.Loading || r.IsOpen() && !r.Undone && r.Reached != h.Reached {
+	if began || h.Loading || r.IsOpen() && !r.Undone && (r.Reached != h.Reached || s.progress.IsZero()) { // a new process has seen no stillness
 		s.progress = o.Now
 	}
 	if !r.IsOpen() {
