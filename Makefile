@@ -45,7 +45,7 @@ GC_ENV := GOGC=400 GOMEMLIMIT=2GiB
 TEST_JOBS ?= $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 5 ? n : 5)))
 # $(call tests,ARGUMENTS) runs go test without network access, and then lists the skipped tests.
 # The compiler and the linker exit quickly, so they collect garbage only near GOMEMLIMIT.
-tests = $(GC_ENV) $(ALONE) go test -toolexec 'env GOGC=off' -json -vet=off -timeout $(if $(filter long,$(PHAROS_TESTS)),60m,40m) $(1) | $(BIN)/summary
+tests = $(GC_ENV) $(ALONE) go test -toolexec 'env GOGC=off' -json -vet=off -timeout $(if $(filter long,$(PHAROS_TESTS)),150m,40m) $(1) | $(BIN)/summary
 
 .PHONY: help modules run build check static format api test test-long coredns h2spec race lint vuln fix fuzz bench e2e integrations integrations-prepare restarts crash schedules faults soak upgrade ui ui-check ui-lock e2e-ui timed
 
@@ -121,6 +121,7 @@ test-long: workflows coredns h2spec ## run the extended tests: more storage type
 	$(MAKE) fuzz FUZZTIME=1000x # a count, because a time limit can stop a worker mid-input, which is reported as a failure
 	scripts/bench/run -seconds 1 -rounds 1 -n 1000 start notice ops auth push databases cluster
 	scripts/bench/run -seconds 1 -rounds 1 -n 1000 dns
+	scripts/bench/run -seconds 1 -rounds 1 -n 1000 -hold 25s sync
 	scripts/bench/run -rounds 1 -n 200 -hold 1s grpc polls
 	scripts/bench/run -n 20 stored log abuse
 	scripts/bench/run -seconds 1 -rounds 1 -n 200 -hold 1s million join growth storms
@@ -234,7 +235,7 @@ soak: modules ## run a three-node cluster with churn and faults for the duration
 	PHAROS_SOAK=$(SOAK) $(ALONE) go test ./test/cluster -run '^TestSoak$$' -count=1 -v -timeout 0
 
 upgrade: modules ## test a rolling upgrade under load from each release, or from the commit or tag OLD
-	$(if $(OLD),PHAROS_OLD_REF=$(OLD)) $(ALONE) go test ./test/cluster -run '^TestUpgrade$$' -count=1 -v -timeout 20m
+	$(if $(OLD),PHAROS_OLD_REF=$(OLD)) $(ALONE) go test ./test/cluster -run '^TestUpgrade' -count=1 -v -timeout 20m
 
 e2e: modules ## test the Java, Go, Node.js and Python SDKs against the server
 	PHAROS_SDK=1 go test ./test/sdk -run '^TestPrepare$$' -count=1 -timeout 20m

@@ -24,7 +24,7 @@ import (
 const (
 	settleTime = time.Second      // the tables look complete
 	shortPause = 20 * time.Second // one or two tables look unfinished, which may be deliberate
-	longPause  = time.Minute      // more tables are affected
+	longPause  = time.Minute      // more tables are affected, or a new table awaits its rows
 	forever    = time.Duration(1<<63 - 1)
 )
 
@@ -127,20 +127,21 @@ func patience(before, now catalog, isEmpty func(table string) bool) time.Duratio
 	replaced := slices.DeleteFunc(now.replacedSince(before), func(name string) bool { return name == "his_config_info" })
 	keyless := now.where(func(name string, t tableState) bool { return t.keys < before.tables[name].keys })
 	isMidway := len(replaced) > 0 && now.isAhead("config_info") && !slices.Contains(replaced, now.lastTable())
+	ahead := now.where(func(name string, _ tableState) bool { return isInEveryDump(name) && now.isAhead(name) }) // also from before an earlier pause
+	isUnfilled := func() bool {                                                                                  // a write could collide with the rows that are still to come
+		if slices.Reverse(replaced); len(replaced) == 0 {
+			return false
+		}
+		newest := slices.MaxFunc(replaced, func(a, b string) int { return cmp.Compare(now.tables[a].id, now.tables[b].id) })
+		return before.tables[newest].rows > 0 && isEmpty(newest)
+	}
 	switch {
 	case slices.ContainsFunc(missing, func(name string) bool { return !isAccountTable(name) }),
 		len(replaced) > few && slices.Contains(keyless, "config_info") && now.tables["config_info"].keys == 0: // COPY shows no progress
 		return forever
-	case len(keyless) > few, len(replaced) > few && (isMidway || len(missing) > 0):
+	case len(keyless) > few, len(replaced) > few && len(missing) > 0, isMidway && len(ahead) > few, isUnfilled():
 		return longPause
 	case len(keyless) > 0, len(missing) > 0, isMidway:
-		return shortPause
-	case len(replaced) == 0:
-		return settleTime
-	}
-	slices.Reverse(replaced)
-	newest := slices.MaxFunc(replaced, func(a, b string) int { return cmp.Compare(now.tables[a].id, now.tables[b].id) })
-	if before.tables[newest].rows > 0 && isEmpty(newest) {
 		return shortPause
 	}
 	return settleTime

@@ -21,7 +21,7 @@ func TestDumpJudgment(t *testing.T) {
 		{name: "account table dropped", missing: "permissions", want: shortPause},
 		{name: "after the first table", dropped: true, created: "config_info", want: shortPause},
 		{name: "before the permissions", dropped: true, created: all[:strings.Index(all, "roles")], empty: "permissions", want: longPause},
-		{name: "before the users", dropped: true, created: all, empty: "users", want: shortPause},
+		{name: "before the users", dropped: true, created: all, empty: "users", want: longPause},
 		{name: "complete without permissions", dropped: true, created: all, empty: "permissions", want: settleTime},
 		{name: "one key dropped", postgres: true, keyless: "users", want: shortPause},
 		{name: "all keys dropped", postgres: true, keyless: all, want: longPause},

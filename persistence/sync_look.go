@@ -226,7 +226,10 @@ func (t *tracker) observe(ctx context.Context, l *look, keys []ConfigKey) (err e
 
 func (l *look) addConfigs(keys []ConfigKey) {
 	for _, k := range keys {
-		l.Configs = append(l.Configs, reconcile.Config{Key: k.retained(), Stored: l.stored[k].summary(), Written: l.hints[k]&written != 0})
+		v := l.stored[k]
+		l.Configs = append(l.Configs, reconcile.Config{
+			Key: k.retained(), Stored: v.summary(), Written: l.hints[k]&written != 0, Unreadable: v.Main != nil && v.Main.Err != nil,
+		})
 	}
 }
 

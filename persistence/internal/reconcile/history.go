@@ -61,7 +61,7 @@ func (s *State) observeHistory(o *Observation) (began bool) {
 		return ok && m.NID == 0 && len(c.Rows) == 0 && !s.IsExplained(&c, o.Now)
 	})
 	if began = s.Trusted && (!r.IsOpen() || r.Undone) && (!h.Intact || unread); began {
-		*r = Rewind{Noticed: o.Now, From: s.Anchor(), Unread: unread}
+		*r = Rewind{Noticed: o.Now, From: s.Anchor()}
 		clear(s.ownRows) // their IDs may be reused
 	}
 	if began || h.Loading || r.IsOpen() && !r.Undone && (r.Reached != h.Reached || s.progress.IsZero()) { // a new process has seen no stillness
@@ -71,6 +71,7 @@ func (s *State) observeHistory(o *Observation) (began bool) {
 		s.followFloor(h.First, o.Now)
 		return false
 	}
+	r.Unread = r.Unread || unread
 	r.Reached, r.Undone = h.Reached, h.Intact && !r.Unread
 	r.HasOldRows = h.First.NID != 0 && (h.First.At < r.From.At || h.First == s.Floor)
 	r.Confirmed = r.Confirmed || !h.Loading && s.isRestore(h)
@@ -174,7 +175,7 @@ func (s *State) Unread() (entries []Entry) {
 func (s *State) Advance(to Position, rows, unread []Entry) {
 	for _, e := range unread {
 		if s.journal[e.Key] == e.Mark {
-			s.journal[e.Key] = Mark{NID: to.End.NID + 1, At: e.At} // until a row shows the real ID
+			s.journal[e.Key] = Mark{NID: max(to.End.NID, s.Anchor().NID) + 1, At: e.At} // until a row shows the real ID
 		}
 	}
 	for _, e := range rows {

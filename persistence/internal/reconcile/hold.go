@@ -18,7 +18,7 @@ func (s *State) IsHolding() bool { return !s.HeldSince.IsZero() }
 
 // CanHold reports whether data may be added to a hold that began at since.
 func (s *State) CanHold(since, now time.Time) bool {
-	return s.Trusted && !s.releasing && now.Sub(since) < s.HoldTime && since.After(s.Accepted)
+	return s.Trusted && !s.releasing && now.Sub(since) < s.HoldTime && since.After(s.cutoff())
 }
 
 // Hold adds a served config to the hold, which began at since or earlier.
@@ -37,8 +37,8 @@ func (s *State) HoldTable(name string, since time.Time) {
 
 // Backdate makes the hold begin no later than since, so that it ends on all nodes together.
 func (s *State) Backdate(since time.Time) {
-	if !since.After(s.Accepted) { // the clock of the accepting node is ahead
-		since = s.Accepted.Add(time.Millisecond)
+	if !since.After(s.cutoff()) { // the clock of the deciding node is ahead
+		since = s.cutoff().Add(time.Millisecond)
 	}
 	if !s.IsHolding() || since.Before(s.HeldSince) {
 		s.HeldSince = since
@@ -100,7 +100,10 @@ func (s *State) review(o *Observation, p *Plan) {
 	if s.IsHolding() && !s.releasing {
 		expired := o.Now.Sub(s.HeldSince) >= s.HoldTime
 		completed := s.IsRestoring() || s.refilled && len(s.Held) < holdThreshold && len(s.HeldTables) == 0
-		s.releasing = expired || still && completed || !s.HeldSince.After(s.Accepted)
+		if expired || still && completed {
+			s.Merge(Decisions{Ended: s.HeldSince})
+		}
+		s.releasing = !s.HeldSince.After(s.cutoff())
 		s.Rewind.Confirmed = s.Rewind.Confirmed || expired && s.Rewind.IsOpen()
 	}
 	if s.releasing {

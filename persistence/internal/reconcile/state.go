@@ -82,9 +82,10 @@ type Memory struct {
 	Rewind     Rewind    `json:"rewind,omitzero"`
 }
 
-// Decisions holds the times of the operators' latest decisions. They apply to the whole cluster.
+// Decisions holds the times of the latest decisions that apply to the whole cluster.
 type Decisions struct {
 	Accepted  time.Time `json:"accepted,omitzero"`  // ends each hold that began earlier
+	Ended     time.Time `json:"ended,omitzero"`     // when the last hold began that has ended by itself
 	Dismissed time.Time `json:"dismissed,omitzero"` // hides each loss that happened earlier
 }
 
@@ -93,10 +94,21 @@ func (d *Decisions) Merge(other Decisions) (changed bool) {
 	if other.Accepted.After(d.Accepted) {
 		d.Accepted, changed = other.Accepted, true
 	}
+	if other.Ended.After(d.Ended) {
+		d.Ended, changed = other.Ended, true
+	}
 	if other.Dismissed.After(d.Dismissed) {
 		d.Dismissed, changed = other.Dismissed, true
 	}
 	return changed
+}
+
+// cutoff returns the time up to which a hold must have begun to be over.
+func (d *Decisions) cutoff() time.Time {
+	if d.Ended.After(d.Accepted) {
+		return d.Ended
+	}
+	return d.Accepted
 }
 
 // State is what a node serves, and what it knows about the database's past.

@@ -17,10 +17,11 @@ type Observation struct {
 
 // Config is a config as the database stores it.
 type Config struct {
-	Key     Key
-	Stored  Version
-	Written bool  // a node has reported that it wrote the config
-	Rows    []Row // the unread history, oldest first; not needed if the config is explained without it
+	Key        Key
+	Stored     Version
+	Written    bool  // a node has reported that it wrote the config
+	Unreadable bool  // the content cannot be decrypted, as after a rename
+	Rows       []Row // the unread history, oldest first; not needed if the config is explained without it
 }
 
 // Row is a history row. Like in Nacos, an update or a deletion has the MD5 of the previous content.
@@ -88,7 +89,7 @@ func (s *State) Step(o *Observation) (p Plan) {
 	p.CompareAll = s.observeHistory(o)
 	origins := map[origin]Key{}
 	for _, c := range o.Configs {
-		if c.Stored.HasMain && !slices.ContainsFunc(c.Rows, func(r Row) bool { return r.Op == Insert && !r.Direct }) {
+		if c.Stored.HasMain && !c.Unreadable && !slices.ContainsFunc(c.Rows, func(r Row) bool { return r.Op == Insert && !r.Direct }) {
 			origins[origin{c.Stored.ID, c.Stored.Created}] = c.Key
 		}
 	}

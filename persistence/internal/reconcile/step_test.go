@@ -98,6 +98,7 @@ func TestVerdicts(t *testing.T) {
 		{"edit right after this node republished the content", []rc.Config{{Key: key(1), Stored: published, Rows: own}}, rc.Edited, "U"},
 		{"insert", []rc.Config{{Key: key(99), Stored: version(99, "new")}}, rc.Edited, ""},
 		{"move", []rc.Config{{Key: key(1)}, {Key: key(99), Stored: edited}}, rc.Moved, "DI"},
+		{"move of encrypted content", []rc.Config{{Key: key(1)}, {Key: key(99), Stored: edited, Unreadable: true}}, rc.Deleted, "D"},
 		{"reused ID", []rc.Config{{Key: key(1)}, {Key: key(99), Stored: edited, Rows: row("I", "new")}}, rc.Deleted, "D"},
 		{"deletion of a version that only a peer has read", []rc.Config{{Key: key(1), Written: true, Rows: row("U", "old")}}, rc.Deleted, ""},
 		{"nine deletions", newest(9), rc.Deleted, "D"},
@@ -183,5 +184,31 @@ func TestEmptiedTables(t *testing.T) {
 		if now != tt.now || n.IsHolding() != tt.later {
 			t.Errorf("%s: held = %v, and %v a minute later", tt.name, now, n.IsHolding())
 		}
+	}
+}
+
+func TestHoldEndsOnAllNodesTogether(t *testing.T) {
+	t.Parallel()
+	a, b := newNode(), newNode()
+	a.observe(restored, newest(12)...)
+	b.observe(restored, newest(12)...)
+	a.poll(restored, time.Minute)
+	b.Merge(a.Decisions)
+	if b.poll(restored, 2*time.Second); b.IsHolding() || len(b.Losses(b.now)) != 12 {
+		t.Errorf("%d held and %d lost", len(b.Held), len(b.Losses(b.now)))
+	}
+}
+
+// A dump empties the history before the node has read the row of its own write.
+func TestUnreadWriteIsLost(t *testing.T) {
+	t.Parallel()
+	n, empty, loaded := newNode(), rc.History{Loading: true}, intact
+	n.Remember(key(configs), rc.Mark{At: start.UnixMilli()})
+	n.observe(empty)
+	n.observe(empty, newest(1)...)
+	n.Advance(rc.After(rc.Mark{}), nil, n.Unread())
+	loaded.Next = configs + 1
+	if n.poll(loaded, time.Minute); len(n.Losses(n.now)) != 1 {
+		t.Errorf("losses: %v", n.Losses(n.now))
 	}
 }
