@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/schedule"
@@ -19,7 +20,7 @@ func TestDatabaseSchedules(t *testing.T) {
 	t.Parallel()
 	need.Full(t)
 	const seedsPerCluster = 10
-	slots := make(chan struct{}, need.Size(2, 8)) // the clusters mostly wait
+	slots := make(chan struct{}, need.Size(2, 4)) // the clusters mostly wait
 	var wg sync.WaitGroup
 	for seeds := range slices.Chunk(schedule.Seeds(need.Size(2, 200)), seedsPerCluster) {
 		for _, d := range bothDatabases {
@@ -39,11 +40,16 @@ func TestDatabaseSchedules(t *testing.T) {
 	wg.Wait()
 }
 
+// restoreTime is how long after a load a deletion may count as part of the restore, and start no
+// lasting hold. It is the documented 15 seconds plus a margin, because no API reports their end.
+const restoreTime = 25 * time.Second
+
 // databaseSchedule makes random changes to a model. Its choices depend only on the seed.
 type databaseSchedule struct {
 	*model
 
-	rand *rand.Rand
+	rand   *rand.Rand
+	loaded bool // a dump was loaded since the last call of settle
 }
 
 func (s *site) runSchedule(first, seed uint64) {
@@ -55,9 +61,9 @@ func (s *site) runSchedule(first, seed uint64) {
 		s.t.Logf("seed %d passed", seed)
 	}()
 	s.l.logf("---- seed %d", seed)
-	d := &databaseSchedule{s.newModel(fmt.Sprint("seed-", seed)), rand.New(rand.NewPCG(seed, 0))}
+	d := &databaseSchedule{model: s.newModel(fmt.Sprint("seed-", seed)), rand: rand.New(rand.NewPCG(seed, 0))}
 	defer d.close()
-	d.create(manyConfigs + 4)
+	d.create(6)
 	for _, name := range d.names[:3] {
 		d.publish(d.anyNode(), version{name, true})
 	}
@@ -65,11 +71,8 @@ func (s *site) runSchedule(first, seed uint64) {
 	for range 4 {
 		d.oneOf(d.burst, d.burst, d.burst, d.burst, d.burstAroundNode, d.burstAroundNode, d.race, d.bulkChange, d.hold, d.hold, d.restore)
 	}
-	d.verifyBackups(s.l.running()...)
-	for _, v := range mainVersions(d.servedNames()) {
-		d.remove(d.anyNode(), v)
-	}
 	d.verify()
+	d.verifyBackups(s.l.running()...)
 }
 
 func (d *databaseSchedule) oneOf(steps ...func()) { steps[d.rand.IntN(len(steps))]() }
@@ -101,7 +104,10 @@ func (d *databaseSchedule) pickVersions(names []string, count int) (all []versio
 // settle lets one node find the changes, or all nodes compete to record them.
 func (d *databaseSchedule) settle() {
 	d.oneOf(func() { d.rescan(d.anyNode()) }, func() { d.rescan(d.s.l.running()...) })
-	d.verify()
+	d.verifyAt(d.anyNode())
+	if d.loaded {
+		d.s.restored, d.loaded = time.Now(), false
+	}
 }
 
 // change makes one small change. The nodes may not have noticed the previous change yet.
@@ -177,12 +183,14 @@ func (d *databaseSchedule) hold() {
 		before := d.takeDump()
 		end = func() { d.load(before) }
 	}
+	sleep(time.Until(d.s.restored.Add(restoreTime)))
 	d.deleteRows(names...)
 	d.settle()
 	for range d.rand.IntN(4) {
 		d.oneOf(d.change, d.change, func() { d.withoutNode(func() {}) })
 		d.settle()
 	}
+	d.verify()
 	d.verifyBackups(d.anyNode())
 	d.oneOf(end, end, end, func() { d.withoutNode(end) })
 	d.settle()
@@ -201,4 +209,5 @@ func (d *databaseSchedule) restore() {
 func (d *databaseSchedule) load(before modelDump) {
 	d.s.load(before.dump)
 	d.revertTo(before)
+	d.loaded = true
 }

@@ -82,9 +82,10 @@ type Memory struct {
 	Rewind     Rewind    `json:"rewind,omitzero"`
 }
 
-// Decisions holds the times of the operators' latest decisions. They apply to the whole cluster.
+// Decisions holds the times of the latest decisions that apply to the whole cluster.
 type Decisions struct {
 	Accepted  time.Time `json:"accepted,omitzero"`  // ends each hold that began earlier
+	Ended     time.Time `json:"ended,omitzero"`     // when the last hold began that has ended by itself
 	Dismissed time.Time `json:"dismissed,omitzero"` // hides each loss that happened earlier
 }
 
@@ -93,10 +94,21 @@ func (d *Decisions) Merge(other Decisions) (changed bool) {
 	if other.Accepted.After(d.Accepted) {
 		d.Accepted, changed = other.Accepted, true
 	}
+	if other.Ended.After(d.Ended) {
+		d.Ended, changed = other.Ended, true
+	}
 	if other.Dismissed.After(d.Dismissed) {
 		d.Dismissed, changed = other.Dismissed, true
 	}
 	return changed
+}
+
+// cutoff returns the time up to which a hold must have begun to be over.
+func (d *Decisions) cutoff() time.Time {
+	if d.Ended.After(d.Accepted) {
+		return d.Ended
+	}
+	return d.Accepted
 }
 
 // State is what a node serves, and what it knows about the database's past.
@@ -111,6 +123,7 @@ type State struct {
 
 	waiting      map[Key]bool   // configs with the verdict Wait
 	journal      map[Key]Mark   // the last change of recently changed configs; NID 0 until it is read
+	ownRows      map[int64]bool // the IDs of the unread history rows that this node has added
 	undone       map[Key]Undone // the changes in the journal that something other than a server reverted
 	progress     time.Time      // when a restore last showed progress
 	reconnected  time.Time      // when the database last came back or failed over
@@ -129,7 +142,7 @@ type Holding struct {
 func New(holdTime time.Duration) *State {
 	return &State{
 		HoldTime: holdTime, Served: map[Key]Version{}, Held: map[Key]Holding{},
-		waiting: map[Key]bool{}, journal: map[Key]Mark{}, undone: map[Key]Undone{},
+		waiting: map[Key]bool{}, journal: map[Key]Mark{}, undone: map[Key]Undone{}, ownRows: map[int64]bool{},
 	}
 }
 

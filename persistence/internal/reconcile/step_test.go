@@ -79,6 +79,8 @@ func TestVerdicts(t *testing.T) {
 		return []rc.Row{{Mark: rc.Mark{NID: 21, At: start.UnixMilli()}, Op: op, MD5: md5}}
 	}
 	edited, published := version(1, "new"), version(1, "new")
+	own := row("U", "old")
+	own[0].NID++
 	published.Modified = start.UnixMilli()
 	for _, tt := range []struct {
 		name    string
@@ -93,14 +95,18 @@ func TestVerdicts(t *testing.T) {
 		{"deletion in the history", []rc.Config{{Key: key(1), Rows: row("D", "old")}}, rc.Written, ""},
 		{"edit", []rc.Config{{Key: key(1), Stored: edited}}, rc.Edited, "U"},
 		{"edit right after a publish", []rc.Config{{Key: key(1), Stored: edited, Rows: row("U", "older")}}, rc.Edited, "U"},
+		{"edit right after this node republished the content", []rc.Config{{Key: key(1), Stored: published, Rows: own}}, rc.Edited, "U"},
 		{"insert", []rc.Config{{Key: key(99), Stored: version(99, "new")}}, rc.Edited, ""},
 		{"move", []rc.Config{{Key: key(1)}, {Key: key(99), Stored: edited}}, rc.Moved, "DI"},
+		{"move of encrypted content", []rc.Config{{Key: key(1)}, {Key: key(99), Stored: edited, Unreadable: true}}, rc.Deleted, "D"},
 		{"reused ID", []rc.Config{{Key: key(1)}, {Key: key(99), Stored: edited, Rows: row("I", "new")}}, rc.Deleted, "D"},
 		{"deletion of a version that only a peer has read", []rc.Config{{Key: key(1), Written: true, Rows: row("U", "old")}}, rc.Deleted, ""},
 		{"nine deletions", newest(9), rc.Deleted, "D"},
 		{"ten deletions", newest(10), rc.Held, ""},
 	} {
-		a := newNode().observe(intact, tt.seen...).Actions[0]
+		n := newNode()
+		n.Wrote([]int64{own[0].NID})
+		a := n.observe(intact, tt.seen...).Actions[0]
 		var ops strings.Builder
 		for _, r := range a.Records {
 			ops.WriteString(r.Op)
@@ -178,5 +184,31 @@ func TestEmptiedTables(t *testing.T) {
 		if now != tt.now || n.IsHolding() != tt.later {
 			t.Errorf("%s: held = %v, and %v a minute later", tt.name, now, n.IsHolding())
 		}
+	}
+}
+
+func TestHoldEndsOnAllNodesTogether(t *testing.T) {
+	t.Parallel()
+	a, b := newNode(), newNode()
+	a.observe(restored, newest(12)...)
+	b.observe(restored, newest(12)...)
+	a.poll(restored, time.Minute)
+	b.Merge(a.Decisions)
+	if b.poll(restored, 2*time.Second); b.IsHolding() || len(b.Losses(b.now)) != 12 {
+		t.Errorf("%d held and %d lost", len(b.Held), len(b.Losses(b.now)))
+	}
+}
+
+// A dump empties the history before the node has read the row of its own write.
+func TestUnreadWriteIsLost(t *testing.T) {
+	t.Parallel()
+	n, empty, loaded := newNode(), rc.History{Loading: true}, intact
+	n.Remember(key(configs), rc.Mark{At: start.UnixMilli()})
+	n.observe(empty)
+	n.observe(empty, newest(1)...)
+	n.Advance(rc.After(rc.Mark{}), nil, n.Unread())
+	loaded.Next = configs + 1
+	if n.poll(loaded, time.Minute); len(n.Losses(n.now)) != 1 {
+		t.Errorf("losses: %v", n.Losses(n.now))
 	}
 }
