@@ -273,7 +273,10 @@ func (e *externalDB) followLoad(ctx context.Context, s *dataSource) (*dumpVerdic
 	}
 	wait := patience(v.catalog, now, func(table string) bool { return locked != "" || s.isEmpty(ctx, table) })
 	const batch = 1000 // more rows than other writers add; a dump without locks shows no other progress
-	grown := now.where(func(name string, t tableState) bool { return t.rows > w.progress.tables[name].rows+batch })
+	grown := now.where(func(name string, t tableState) bool {
+		isRefilling := name != "his_config_info" && t.id != v.tables[name].id && t.rows < v.tables[name].rows
+		return t.rows > w.progress.tables[name].rows+batch || isRefilling && t.rows > w.progress.tables[name].rows
+	})
 	if w.progressedAt.IsZero() || locked != "" || !now.hasSameTables(w.progress) || wait > settleTime && len(grown) > 0 {
 		w.progress, w.progressedAt = now, time.Now()
 	}

@@ -12,8 +12,8 @@ import (
 )
 
 // A version that SQL has replaced moves to an outbox in the read cache, and from there to the history
-// of the external database. It stays in the outbox for reconcile.RestoreWindow, because a dump may yet
-// replace that history. Earlier releases ignore the table.
+// of the external database. If a dump made the change, the version stays in the outbox until that dump
+// has replaced the history, or for reconcile.RestoreWindow. Earlier releases ignore the table.
 const createOutbox = `CREATE TABLE IF NOT EXISTS pharos_outbox (
 	seq INTEGER PRIMARY KEY, data_id TEXT NOT NULL, group_id TEXT NOT NULL, tenant_id TEXT NOT NULL,
 	sent INTEGER NOT NULL DEFAULT 0, restored INTEGER NOT NULL DEFAULT 0, body TEXT NOT NULL)`
@@ -74,11 +74,13 @@ func (markSent) code() opCode { return 0 }
 
 func (m markSent) run(tx *txn) (_ Result, err error) {
 	for i := 0; i < len(m) && err == nil; i++ {
-		if m[i].discard {
-			k := m[i].Record.Key
+		switch k := m[i].Record.Key; {
+		case m[i].discard:
 			_, err = tx.exec("DELETE FROM pharos_outbox WHERE seq <= ? AND data_id = ? AND group_id = ? AND tenant_id = ?", m[i].seq, k.DataID, k.Group, k.Tenant)
-		} else {
+		case m[i].Record.FromDump:
 			_, err = tx.exec("UPDATE pharos_outbox SET sent = ? WHERE seq = ?", time.Now().UnixMilli(), m[i].seq)
+		default: // a DBA may purge the history row, and it must not come back
+			_, err = tx.exec("DELETE FROM pharos_outbox WHERE seq = ?", m[i].seq)
 		}
 	}
 	return Result{}, err
@@ -121,7 +123,7 @@ func (c *readCache) readOutbox(ctx context.Context, only *ConfigKey) ([]outboxEn
 		err := r.Scan(&e.seq, &k.DataID, &k.Group, &k.Tenant, &restored, &body)
 		body, _ = q.decrypt(ConfigKey(*k), body)
 		_ = json.Unmarshal([]byte(body), e)
-		size, e.Record.Keep = size+len(body), e.Record.Keep || restored
+		size, e.Record.Keep, e.Record.FromDump = size+len(body), e.Record.Keep || restored, e.Record.FromDump && !restored
 		return err
 	})
 	if errors.Is(err, errBatchFull) {
@@ -239,7 +241,7 @@ func (a *addRecords) needed(tx *txn) (needed []*outboxEntry, _ error) {
 		for i, k := range keys {
 			e := &rest[i]
 			e.discard = slices.ContainsFunc(rows[k], reconcile.Row.IsPurge)
-			if e.isComplete() && e.Record.IsNeeded(rows[k]) {
+			if e.isComplete() && !slices.ContainsFunc(needed, e.isSameInsert) && e.Record.IsNeeded(rows[k]) {
 				needed = append(needed, e)
 			}
 		}
@@ -266,6 +268,11 @@ func (t *txn) currentStates(entries []*outboxEntry) (stored map[ConfigKey]reconc
 		stored[rows[i].ConfigKey] = versions{Main: &rows[i]}.summary()
 	}
 	return stored, hasHistory, err
+}
+
+// isSameInsert reports whether both entries record one creation, as when a restore undoes a move.
+func (e *outboxEntry) isSameInsert(other *outboxEntry) bool {
+	return e.Record.Op == reconcile.Insert && other.Record.Op == reconcile.Insert && e.Record.Key == other.Record.Key
 }
 
 // isComplete reports whether the read cache had the content that the record is about.

@@ -114,6 +114,7 @@ func TestDatabaseGoesBackward(t *testing.T) {
 		t.Run("deletions", func(t *testing.T) { newSite(t, db, 1).testDeletions() })
 		t.Run("records", func(t *testing.T) { newSite(t, db, 3).testRecords() })
 		t.Run("ways out of a hold", func(t *testing.T) { newSite(t, db, 2).testWaysOut() })
+		t.Run("restore after a purge", func(t *testing.T) { newSite(t, db, 1).testRestoreAfterPurge() })
 		t.Run("stale node", func(t *testing.T) { newSite(t, db, 2).testStaleNode() })
 	})
 }

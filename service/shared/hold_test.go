@@ -128,3 +128,18 @@ func TestWatchSeesOtherNodes(t *testing.T) {
 		}
 	})
 }
+
+// A restore records the changes that it undoes, but does not bring back a record that was purged.
+func (s *site) testRestoreAfterPurge() {
+	s.exec("UPDATE config_info SET content = 'redacted' WHERE data_id = 'c0'")
+	s.awaitHistory(numbered(0), "I:old U*old")
+	st.Must(s.t, s.nodes[0].config.Remove(s.t.Context(), numbered(1), "", config.Author{}))
+	s.nodes[0].publish(numbered(2), "new")
+	s.nodes[0].stop()
+	execSQL(s.t, s.raw, "DELETE FROM his_config_info WHERE data_id = 'c0' OR gmt_modified > '2020-01-02'; "+
+		"DELETE FROM config_info WHERE data_id <> 'c0'; INSERT INTO config_info SELECT * FROM dump_config_info WHERE data_id <> 'c0'")
+	s.start(0)
+	s.awaitHistory(numbered(2), "I:old U*new")
+	s.awaitHistory(numbered(1), "I:old I*old")
+	s.awaitHistory(numbered(0), "")
+}

@@ -17,6 +17,7 @@ type Record struct {
 	Earlier     []Mark    `json:"earlier,omitempty"`     // the unread rows that precede the change
 	MayBePurged bool      `json:"mayBePurged,omitempty"` // the config had history rows
 	Keep        bool      `json:"keep,omitempty"`        // the change belongs to a hold or a restore
+	FromDump    bool      `json:"fromDump,omitempty"`    // a dump made the change, and may yet replace the history
 }
 
 // records returns a record for each served version of c that no history row preserves.
@@ -24,6 +25,7 @@ func (s *State) records(o *Observation, c *Config) (all []Record) {
 	served := s.Served[c.Key]
 	_, held := s.Held[c.Key]
 	base := Record{Key: c.Key, Found: o.Now, Position: o.Position, MayBePurged: s.hadHistory(c.Key), Keep: held || o.History.Loading}
+	base.FromDump = o.History.Loading || held && s.refilled
 	for _, r := range c.Rows {
 		base.Earlier = append(base.Earlier, r.Mark)
 	}
@@ -38,6 +40,11 @@ func (s *State) records(o *Observation, c *Config) (all []Record) {
 	unknown := !o.History.Intact && o.History.First.At > o.Position.End.At && c.Stored.Modified > served.Modified
 	if !s.isMainExplained(served, c, o.Now) && (held || !s.Preserves(c.Rows, "", served.MD5) && !unknown) {
 		add("", served.MD5, c.Stored.HasMain)
+	}
+	if _, recent := s.journal[c.Key]; recent && !served.HasMain && c.Stored.HasMain && (o.History.Loading || s.Rewind.IsOpen()) {
+		r := base // a restore has undone a deletion
+		r.Op, r.MayBePurged = Insert, false
+		all = append(all, r)
 	}
 	for _, g := range s.unexplainedCanaries(served, c) {
 		add(g.Name, g.MD5, slices.ContainsFunc(c.Stored.Canaries, func(x Canary) bool { return x.Name == g.Name }))
