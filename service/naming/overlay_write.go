@@ -266,8 +266,8 @@ func (s *Service) applyOverlays(k Key, rows []persistence.Overlay) {
 		}
 		key := overlayKey{strings.Clone(row.IP), row.Port, strings.Clone(row.Cluster)}
 		o := &Overlay{Weight: row.Weight, Enabled: row.Enabled, Metadata: meta}
-		if old := e.overlay(key); old != nil {
-			o.expiredAt, o.deregistered = old.expiredAt, old.deregistered
+		if old := e.overlay(key); old != nil && old.expiredAt != 0 { // a restore writes the override just before its instance
+			o.expiredAt, o.deregistered = lease.Now(), old.deregistered
 		}
 		if e.overlays == nil {
 			e.overlays = map[overlayKey]*Overlay{}
