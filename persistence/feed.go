@@ -15,6 +15,8 @@ type Event struct {
 	Main   *ConfigInfo
 	Grays  []Gray
 	Tables []string // for AccountsChanged and NamespacesChanged
+
+	HistoryID int64 // see [Result]
 }
 
 // EventKind says which fields of an [Event] are set, and what they replace.
@@ -84,6 +86,7 @@ func (f *feed) emitTables(names []string, cause Cause) {
 func (d *DB) emitCommit(op Op, res *Result) {
 	emit := func(e *Event) {
 		if t := d.tracker(); t != nil {
+			e.HistoryID = res.HistoryID
 			t.commit(e, res.Time)
 		}
 		d.feed.emit(e)

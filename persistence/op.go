@@ -36,7 +36,8 @@ type Result struct {
 	Type    *string `json:"-"`
 	Desc    *string `json:"-"`
 
-	Row *ConfigInfo `json:"-"` // the row that PublishConfig wrote to an external database
+	Row       *ConfigInfo `json:"-"` // the row that PublishConfig wrote to an external database
+	HistoryID int64       `json:"-"` // the last history row that the op added to an external database, if known
 }
 
 // normalizeTags returns a request's tags as a query would return them after they are stored.

@@ -16,7 +16,7 @@ import (
 type SyncScope struct {
 	// Keys lists configs to read. Each yields an event, even if it is unchanged.
 	Keys []ConfigKey
-	// Written lists the configs that peers have written. The value is zero unless the writes changed
+	// Written lists the configs that peers have written. The ID is zero unless the writes changed
 	// only the main version.
 	Written map[ConfigKey]PublishedRow
 	// Reported means that a peer asked for the sync, so that no event has the cause Found.
@@ -32,8 +32,9 @@ type SyncScope struct {
 
 // PublishedRow identifies the row that a publish has written.
 type PublishedRow struct {
-	ID  int64  `json:"id,omitempty"`
-	MD5 string `json:"md5,omitempty"`
+	ID        int64  `json:"id,omitempty"`
+	MD5       string `json:"md5,omitempty"`
+	HistoryID int64  `json:"nid,omitempty"` // without an MD5, the write has not changed the content
 }
 
 // HistoryTail is the result of reading the new history rows.
@@ -186,8 +187,15 @@ func (t *tracker) syncConfigs(ctx context.Context, s *SyncScope) error {
 	if err == nil {
 		err = t.lookAt(ctx, keys, s.Reported)
 	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	if err == nil && stamps != nil {
-		t.locked(func() { t.stamps = *stamps })
+		t.stamps = *stamps
+	}
+	for k, w := range s.Written {
+		if w.MD5 == "" || w.MD5 == t.state.Served[reconcile.Key(k)].MD5 {
+			t.state.Wrote(w.HistoryID)
+		}
 	}
 	return err
 }

@@ -91,6 +91,7 @@ func (t *tracker) commit(e *Event, at time.Time) {
 		t.requestLook(ConfigKey(k), 0)
 	}
 	t.state.Set(k, v)
+	t.state.Wrote(e.HistoryID)
 	t.store(e, nil)
 }
 

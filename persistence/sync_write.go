@@ -26,17 +26,12 @@ type trackedWriteKey struct{}
 // trackedWrite connects the transaction of an op with the tracker.
 type trackedWrite struct {
 	tracker   *tracker
-	isChecked bool    // the op fails if it finds an unnoticed change
-	rows      []int64 // the IDs of the history rows that the op has added
+	isChecked bool  // the op fails if it finds an unnoticed change
+	historyID int64 // of the last history row that the op has added
 }
 
 func (w *trackedWrite) apply(ctx context.Context, op Op) (Result, error) {
-	t := w.tracker
-	res, err := t.db.external.apply(context.WithValue(ctx, trackedWriteKey{}, w), op)
-	if err == nil && len(w.rows) > 0 {
-		t.locked(func() { t.state.Wrote(w.rows) })
-	}
-	return res, err
+	return w.tracker.db.external.apply(context.WithValue(ctx, trackedWriteKey{}, w), op)
 }
 
 // checker returns the tracker to compare locked rows with, or nil.
@@ -137,7 +132,10 @@ func (t *txn) checkCanariesNoticed(k ConfigKey, stored []string) (err error) {
 }
 
 // runReinstating runs op, after storing the held configs that op changes.
-func (d *DB) runReinstating(ctx context.Context, tx *txn, op Op) (Result, error) {
+func (d *DB) runReinstating(ctx context.Context, tx *txn, op Op) (res Result, _ error) {
+	if w, ok := ctx.Value(trackedWriteKey{}).(*trackedWrite); ok {
+		defer func() { res.HistoryID = w.historyID }()
+	}
 	t := d.tracker()
 	if t == nil || !t.holdsConfigs() {
 		return op.run(tx)

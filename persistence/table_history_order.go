@@ -77,8 +77,7 @@ func (t *txn) insertHistory(configID int64, at time.Time, query string, args ...
 	ids := t.layout.historyIDs
 	w, isTracked := t.Statement.Context.Value(trackedWriteKey{}).(*trackedWrite)
 	if isTracked && t.layout.dialect == postgresDialect {
-		w.rows = append(w.rows, 0)
-		_, err := t.queryRow(query+" RETURNING nid", args, &w.rows[len(w.rows)-1])
+		_, err := t.queryRow(query+" RETURNING nid", args, &w.historyID)
 		return err
 	}
 	if ids == nil {
@@ -89,7 +88,7 @@ func (t *txn) insertHistory(configID int64, at time.Time, query string, args ...
 	at = t.layout.truncateTime(at)
 	nid, err := t.insertForNID(configID, at, query, args)
 	if isTracked {
-		w.rows = append(w.rows, nid)
+		w.historyID = nid
 	}
 	switch {
 	case err != nil || nid == 0:

@@ -268,6 +268,7 @@ func (s *Service) applyOverlays(k Key, rows []persistence.Overlay) {
 		o := &Overlay{Weight: row.Weight, Enabled: row.Enabled, Metadata: meta}
 		if old := e.overlay(key); old != nil && old.expiredAt != 0 { // a restore writes the override just before its instance
 			o.expiredAt, o.deregistered = lease.Now(), old.deregistered
+			s.wheel.scheduleCleanup(k, o.expiredAt+overlayGraceWindow.Milliseconds())
 		}
 		if e.overlays == nil {
 			e.overlays = map[overlayKey]*Overlay{}

@@ -21,7 +21,7 @@ type changeReport struct {
 	Users   bool         `json:"users,omitempty"` // users, roles, permissions or token revocations changed
 	All     bool         `json:"all,omitempty"`   // there were too many changes to list
 
-	// Writes has an element for each of Configs. It is zero unless all changes were publishes of the
+	// Writes has an element for each of Configs. Its ID is zero unless all changes were publishes of the
 	// main version.
 	Writes []persistence.PublishedRow `json:"writes,omitempty"`
 
@@ -76,9 +76,12 @@ func (b *changeBuffer) add(c *changeReport) {
 		b.keys, b.writes = map[config.Key]bool{}, map[config.Key]persistence.PublishedRow{}
 	}
 	for i, k := range c.Configs {
-		if earlier, ok := b.writes[k]; !ok || earlier.ID != 0 {
-			b.writes[k] = c.write(i)
+		w := c.write(i)
+		if earlier, ok := b.writes[k]; ok && (earlier.ID == 0 || w.ID == 0) {
+			w = cmp.Or(w, earlier)
+			w.ID = 0
 		}
+		b.writes[k] = w
 	}
 	for _, k := range c.Found {
 		if !b.keys[k] {

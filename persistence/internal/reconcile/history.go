@@ -62,7 +62,7 @@ func (s *State) observeHistory(o *Observation) (began bool) {
 	})
 	if began = s.Trusted && (!r.IsOpen() || r.Undone) && (!h.Intact || unread); began {
 		*r = Rewind{Noticed: o.Now, From: s.Anchor()}
-		clear(s.ownRows) // their IDs may be reused
+		clear(s.appliedRows) // their IDs may be reused
 	}
 	if began || h.Loading || r.IsOpen() && !r.Undone && (r.Reached != h.Reached || s.progress.IsZero()) { // a new process has seen no stillness
 		s.progress = o.Now
@@ -133,14 +133,14 @@ func (s *State) Remember(k Key, m Mark) {
 	}
 }
 
-// Wrote notes the IDs of the history rows that this node has committed.
-func (s *State) Wrote(rows []int64) {
+// Wrote notes the ID of a history row whose write the served state includes. It ignores 0.
+func (s *State) Wrote(nid int64) {
 	const limit = 50_000 // reached only if the history is not being read
-	if len(s.ownRows) > limit {
-		clear(s.ownRows)
+	if len(s.appliedRows) > limit {
+		clear(s.appliedRows)
 	}
-	for _, nid := range rows {
-		s.ownRows[nid] = true
+	if nid != 0 {
+		s.appliedRows[nid] = true
 	}
 }
 
@@ -182,7 +182,7 @@ func (s *State) Advance(to Position, rows, unread []Entry) {
 		s.Remember(e.Key, e.Mark)
 	}
 	// A look in progress may still have the old position.
-	maps.DeleteFunc(s.ownRows, func(nid int64, _ bool) bool { return nid <= s.Position.End.NID })
+	maps.DeleteFunc(s.appliedRows, func(nid int64, _ bool) bool { return nid <= s.Position.End.NID })
 	s.Position = to
 }
 

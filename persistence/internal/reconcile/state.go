@@ -123,7 +123,7 @@ type State struct {
 
 	waiting      map[Key]bool   // configs with the verdict Wait
 	journal      map[Key]Mark   // the last change of recently changed configs; NID 0 until it is read
-	ownRows      map[int64]bool // the IDs of the unread history rows that this node has added
+	appliedRows  map[int64]bool // the IDs of the unread history rows whose writes are applied
 	undone       map[Key]Undone // the changes in the journal that something other than a server reverted
 	progress     time.Time      // when a restore last showed progress
 	reconnected  time.Time      // when the database last came back or failed over
@@ -142,7 +142,7 @@ type Holding struct {
 func New(holdTime time.Duration) *State {
 	return &State{
 		HoldTime: holdTime, Served: map[Key]Version{}, Held: map[Key]Holding{},
-		waiting: map[Key]bool{}, journal: map[Key]Mark{}, undone: map[Key]Undone{}, ownRows: map[int64]bool{},
+		waiting: map[Key]bool{}, journal: map[Key]Mark{}, undone: map[Key]Undone{}, appliedRows: map[int64]bool{},
 	}
 }
 

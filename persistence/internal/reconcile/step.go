@@ -158,7 +158,7 @@ func (s *State) isMainExplained(served Version, c *Config, now time.Time) bool {
 		return last.Op == Delete && (last.Direct || last.ConfigID == served.ID || last.At >= served.Modified || served.Modified > now.UnixMilli())
 	}
 	// If a server wrote the stored row last, a record of the served version would be out of order.
-	wroteStored := last.At > served.Modified && !last.Direct && !s.ownRows[last.NID] &&
+	wroteStored := last.At > served.Modified && !last.Direct && !s.appliedRows[last.NID] &&
 		max(last.At-c.Stored.Modified, c.Stored.Modified-last.At) <= time.Second.Milliseconds()
 	return wroteStored || s.Preserves(c.Rows, "", served.MD5)
 }
@@ -184,12 +184,12 @@ func (c *Config) lastRow(canary string) Row {
 }
 
 // Preserves reports whether one of a config's unread rows has replaced the served content of a
-// version. A row up to this node's last write has not, even if the content was the same back then.
+// version. A row up to the last applied write has not, even if the content was the same back then.
 func (s *State) Preserves(rows []Row, canary, md5 string) bool {
 	for _, r := range slices.Backward(rows) {
 		switch {
 		case r.Canary != canary:
-		case s.ownRows[r.NID]:
+		case s.appliedRows[r.NID]:
 			return false
 		case r.Op != Insert && r.MD5 == md5:
 			return true

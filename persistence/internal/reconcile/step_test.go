@@ -105,7 +105,7 @@ func TestVerdicts(t *testing.T) {
 		{"ten deletions", newest(10), rc.Held, ""},
 	} {
 		n := newNode()
-		n.Wrote([]int64{own[0].NID})
+		n.Wrote(own[0].NID)
 		a := n.observe(intact, tt.seen...).Actions[0]
 		var ops strings.Builder
 		for _, r := range a.Records {
