@@ -97,7 +97,7 @@ func TestGoldenOps(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		if d := cmp.Diff(op, got); d != "" {
+		if d := cmp.Diff(op, got, cmp.AllowUnexported(persistence.PurgeHistory{})); d != "" {
 			t.Errorf("%s: %s", name, d)
 		}
 		if !bytes.Equal(golden[:2], b[:2]) {
