@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -112,6 +113,8 @@ type tracker struct {
 	looks      map[*look]struct{} // the looks in progress
 	filled     bool               // the state has been compared with the whole database
 	stamps     stampState
+	events     uint64                // counts the changes of the served configs
+	touched    map[IDRange]uint64    // the count at the last change in each range; see touch
 	tables     map[string][][]string // the served rows of the small tables
 	requested  request
 	unrecorded map[ConfigKey]int // the number of records that are owed for each config
@@ -131,7 +134,7 @@ func newTracker(d *DB, cache *readCache, holdTime time.Duration) *tracker {
 	t := &tracker{
 		db: d, cache: cache, started: time.Now(), state: reconcile.New(holdTime),
 		wakeSync: make(signal, 1), wakeRecorder: make(signal, 1), tablesTurn: make(turn, 1), recordTurn: make(turn, 1),
-		looks: map[*look]struct{}{}, tables: map[string][][]string{}, unrecorded: map[ConfigKey]int{},
+		looks: map[*look]struct{}{}, tables: map[string][][]string{}, unrecorded: map[ConfigKey]int{}, touched: map[IDRange]uint64{},
 	}
 	d.ObserveRestore(func() {
 		t.locked(func() { t.state.Reconnected(time.Now()) })
@@ -191,6 +194,7 @@ func (t *tracker) syncConfigs(ctx context.Context, s *SyncScope) error {
 	defer t.mu.Unlock()
 	if err == nil && stamps != nil {
 		t.stamps = *stamps
+		maps.DeleteFunc(t.touched, func(_ IDRange, at uint64) bool { return at <= stamps.events })
 	}
 	for k, w := range s.Written {
 		if w.MD5 == "" || w.MD5 == t.state.Served[reconcile.Key(k)].MD5 {

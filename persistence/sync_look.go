@@ -52,6 +52,7 @@ func (t *tracker) served(k ConfigKey) reconcile.Version {
 
 // store queues a change of the served state for the read cache. t.mu must be held.
 func (t *tracker) store(e *Event, records []reconcile.Record) {
+	t.touch(e)
 	for l := range t.looks {
 		l.overtaken[e.Key] = true
 	}
@@ -83,6 +84,7 @@ func (t *tracker) commit(e *Event, at time.Time) {
 	case GrayRemoved:
 		v.Canaries = withoutCanary(v.Canaries, e.Grays[0].Name)
 	default:
+		v.ID = cmp.Or(e.Main.ID, v.ID)
 	}
 	if e.Kind == MainChanged || e.Kind == ConfigChanged {
 		t.state.Remember(k, reconcile.Mark{At: at.UnixMilli()})
@@ -100,7 +102,10 @@ func (t *tracker) commit(e *Event, at time.Time) {
 func (t *tracker) lookAtPublished(ctx context.Context, writes map[ConfigKey]PublishedRow, rest map[ConfigKey]hint) error {
 	var ids []int64
 	for k, w := range writes {
-		if rest[k] |= written; w.ID != 0 {
+		if rest[k] |= 0; w != (PublishedRow{}) || t.db.HistoryLacksAttributes() { // otherwise, the history is better evidence
+			rest[k] |= written
+		}
+		if w.ID != 0 {
 			ids = append(ids, w.ID)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"hash/maphash"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -33,10 +34,23 @@ type stampState struct {
 	// changed lists the ranges that differed from the previous state. They are compared once more,
 	// because a second edit within the same second does not change the time.
 	changed []IDRange
+	events  uint64 // tracker.events before the stamps were read
+}
+
+// touch makes the next scan compare the rows of an event. If they are inserted and deleted between two
+// scans, the stamps do not change. t.mu must be held.
+func (t *tracker) touch(e *Event) {
+	if t.events++; t.filled && len(e.Grays) > 0 {
+		t.touched[IDRange{Grays: true}] = t.events
+	}
+	if t.filled && e.Main != nil && !isParked(e.Main.ID) {
+		first := e.Main.ID - e.Main.ID%stampRangeSize
+		t.touched[IDRange{First: first, Last: first + stampRangeSize - 1}] = t.events
+	}
 }
 
 func (s *stampState) next(stamps map[IDRange]Stamp) *stampState {
-	next := &stampState{stamps: stamps}
+	next := &stampState{stamps: stamps, events: s.events}
 	for r, stamp := range stamps {
 		if stamp.Sum != s.stamps[r].Sum && (s.stamps != nil || time.Since(stamp.Latest) < maxClockSkew) {
 			next.changed = append(next.changed, r)
@@ -72,7 +86,10 @@ func (t *tracker) scan(ctx context.Context, s *SyncScope, keys map[ConfigKey]hin
 	}
 	var last stampState
 	var isEmpty bool
-	t.locked(func() { last, isEmpty = t.stamps, len(t.state.Served) == 0 })
+	t.locked(func() {
+		last, isEmpty = t.stamps, len(t.state.Served) == 0
+		last.changed, last.events = slices.AppendSeq(slices.Clip(last.changed), maps.Keys(t.touched)), t.events
+	})
 	stamps, err := t.db.Stamps(ctx)
 	if err != nil {
 		return nil, err

@@ -118,7 +118,7 @@ func (s *State) Step(o *Observation) (p Plan) {
 func (s *State) classify(o *Observation, c *Config, origins map[origin]Key) Action {
 	served := s.Served[c.Key]
 	target, moved := origins[origin{served.ID, served.Created}]
-	switch missing := served.HasMain && !c.Stored.HasMain; {
+	switch missing := !c.Stored.HasMain && !s.isMainExplained(served, c, o.Now); {
 	case s.IsExplained(c, o.Now):
 		return Action{c, Written, nil}
 	case o.History == nil:
@@ -165,7 +165,7 @@ func (s *State) isMainExplained(served Version, c *Config, now time.Time) bool {
 
 // unexplainedCanaries returns the served canary versions that were edited or deleted with SQL.
 func (s *State) unexplainedCanaries(served Version, c *Config) []Canary {
-	if c.Written && !served.HasMain || c.lastRow("").Op == Delete {
+	if last := c.lastRow(""); c.Written && !served.HasMain || last.Op == Delete && !last.Direct || last.IsPurge() {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(served.Canaries), func(g Canary) bool {
