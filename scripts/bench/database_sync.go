@@ -88,7 +88,7 @@ func (b *bench) startOnFilledDatabase(ctx context.Context, p serverKind) (*deplo
 		SELECT seq, CONCAT('stored-', seq), 'DEFAULT_GROUP', '', '%s', MD5('%[1]s'), NOW() - INTERVAL seq MINUTE FROM seq_1_to_%d`, kilobyte(), b.size(syncConfigs))
 	return withDatabase(ctx, p, func(db *database) (*deployment, error) {
 		progress("filling the database and starting %v", p)
-		if err := errors.Join(db.exec(ctx, string(schema)), db.exec(ctx, rows)); err != nil {
+		if err := errors.Join(db.exec(ctx, string(schema)), db.exec(ctx, "DELETE FROM config_info"), db.exec(ctx, rows)); err != nil {
 			return nil, err
 		}
 		return b.withArgs(db.args).startClustered(ctx, p)
