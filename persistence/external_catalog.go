@@ -55,7 +55,7 @@ func (c catalog) has(table string) bool {
 	return ok
 }
 
-// where returns the names of the matching tables in alphabetical order, which is that of a dump.
+// where returns the names of the matching tables in alphabetical order, as a dump loads them.
 func (c catalog) where(match func(name string, t tableState) bool) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.tables)), func(name string) bool { return !match(name, c.tables[name]) })
 }

@@ -101,7 +101,7 @@ const (
 // lets package reconcile decide, and emits the result to the watchers and the read cache.
 type tracker struct {
 	db      *DB
-	cache   *readCache // nil if there is none; nothing is then held or recorded
+	cache   *readCache // nil without a read cache; nothing is then held or recorded
 	started time.Time
 	active  atomic.Bool // Sync has been called; tools that only read and write never call it
 

@@ -123,7 +123,7 @@ func (m *model) findReadMismatch(n *node) string {
 	got := map[version]string{}
 	for _, name := range m.names {
 		for _, v := range bothVersions(name) {
-			if v.beta && m.served[v] == "" { // the listeners have shown that there is none
+			if v.beta && m.served[v] == "" { // the listeners have shown that no beta version exists
 				continue
 			}
 			if r := m.clientOf(n, v.beta).callPatiently(m.s.t.Context(), http.MethodGet, "/v1/cs/configs", m.form(name)); r.ok() {

@@ -58,7 +58,7 @@ func (g *Group) Start(ctx context.Context, use UseFunc) error {
 	return err
 }
 
-// Probe selects the primary again, and returns an error if there is none. changed is true after a
+// Probe selects the primary again, and returns an error if no host is usable. changed is true after a
 // recovery or a failover. Calls must not overlap.
 func (g *Group) Probe(ctx context.Context, use UseFunc) (changed bool, _ error) {
 	before := g.primary
