@@ -79,7 +79,7 @@ func (t *transport) handleSetup(stream *h2grpc.Stream, p *Payload) bool {
 		s.o.Log.Debug("failed to decode connection setup request", "address", t.remote, "error", err)
 		return true
 	}
-	if s.isTooEarly(r.Labels["module"]) || s.checkStarted() != nil || s.stopping.Load() {
+	if s.isTooEarly(r.Labels["module"]) || s.checkStarted() != nil || s.stopping() {
 		return false
 	}
 	c := t.client()

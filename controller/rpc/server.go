@@ -103,7 +103,7 @@ type Server struct {
 	decodeAck   func([]byte, *pushAck) error
 
 	admission   pace.Admission // only the accepting goroutine calls its methods
-	stopping    atomic.Bool
+	stopping    func() bool    // reports whether the shutdown has begun; set by Serve
 	cleanups    sync.WaitGroup // goroutines that clean up closed connections
 	notifyPacer push.Pacer     // starts the goroutines that send config change notifications, a few at a time
 	onClosed    []func(*Conn)
@@ -156,11 +156,15 @@ func (s *Server) OnClosed(fn func(*Conn)) { s.onClosed = append(s.onClosed, fn) 
 // that they reconnect, and closes the connections that remain after Options.Leave. If accepting fails,
 // Serve closes all connections immediately and returns the error.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
+	// Other loops, such as the push hub, close connections as soon as ctx is canceled. Those clients
+	// must not count as lost, even if this goroutine has not woken up yet.
+	var ended atomic.Bool
+	s.stopping = func() bool { return ctx.Err() != nil || ended.Load() }
 	failed := make(chan error, 1)
 	paced := &listener{Listener: l, server: s}
 	go func() { failed <- s.grpc.Serve(paced) }() // exits when l is closed
 	err := s.monitor(ctx, failed)
-	s.stopping.Store(true)
+	ended.Store(true)
 	if e := l.Close(); err == nil && e != nil && !errors.Is(e, net.ErrClosed) {
 		err = e
 	}
@@ -253,7 +257,7 @@ func (s *Server) unregister(c *Conn) {
 		c.markClosed()
 		c.detachHub()
 		switch {
-		case s.stopping.Load():
+		case s.stopping():
 			s.o.Naming.Disconnect(c.ID, true)
 		case s.isDraining(), c.wasJustReset():
 			s.o.Naming.Moving(c.ID)
