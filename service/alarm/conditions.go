@@ -75,7 +75,7 @@ var conditionTable = [...]Condition{
 	{
 		ID: "changes_lost", Severity: Bad,
 		Title: Words{"Database lost changes", "数据库丢失变更"},
-		Text:  Words{"The database went backward and lost the last change of {count} configs: {configs}", "数据库发生回退，{count} 个配置的最近一次变更已丢失：{configs}"},
+		Text:  Words{"The database went backward and lost the last change of these configs ({count}): {configs}", "数据库发生回退，{count} 个配置的最近一次变更已丢失：{configs}"},
 		Cure: Words{
 			"List the configs with `pharos database missing`, and repeat their changes. If the restore was intended, dismiss this alarm; preview that with `pharos database dismiss --dry-run`.",
 			"用 `pharos database missing` 列出这些配置，并重新执行变更。如果这是有意的恢复，请忽略此告警，预览命令为 `pharos database dismiss --dry-run`。",
@@ -237,7 +237,7 @@ var conditionTable = [...]Condition{
 	{
 		ID: "data_differs", Severity: Warn, For: time.Minute,
 		Title: Words{"Inconsistent data", "节点数据不一致"},
-		Text:  Words{"{count} configs or services have been inconsistent between nodes for over 30 seconds", "{count} 个配置或服务与其他节点不一致已超过 30 秒"},
+		Text:  Words{"Configs or services ({count}) have been inconsistent between nodes for over 30 seconds", "{count} 个配置或服务与其他节点不一致已超过 30 秒"},
 		Cure: Words{
 			"Compare the nodes under Cluster › Nodes in the console, then restart the node whose data differs from the others.",
 			"在控制台的“集群 › 节点”中对比各节点，然后重启数据与其余节点不一致的节点。",
