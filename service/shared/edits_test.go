@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/config"
+	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/shared"
 	"github.com/pharos-registry/pharos/test/database"
 	"github.com/pharos-registry/pharos/test/mariadb"
@@ -99,5 +100,47 @@ func TestIdleNodesTransferNoContent(t *testing.T) {
 		before := s.BytesSent()
 		wait.True(t, "queries", func() bool { return s.BytesSent()-before > size/16 })
 		return s.BytesSent()-before < size
+	})
+}
+
+// A history row that no node has polled yet does not count as the record of a later, similar change.
+func TestRepeatedChangesAreRecordedBetweenPolls(t *testing.T) {
+	database.Each(t, func(t *testing.T, db database.Server) {
+		t.Helper()
+		nodes, _, raw := startNodes(t, db, 2, func(*shared.Options) {})
+		type step struct{ action, history string }
+		const rename = "UPDATE config_info SET data_id = '%' WHERE data_id = '%-source'"
+		const remove = "DELETE FROM config_info WHERE data_id = '%'"
+		edit := func(content string) string {
+			return "UPDATE config_info SET content = '" + content + "' WHERE data_id = '%'"
+		}
+		insert := func(name, content string) string {
+			return "INSERT INTO config_info (data_id, group_id, tenant_id, content) VALUES ('" + name + "', 'G', '', '" + content + "')"
+		}
+		for name, steps := range map[string][]step{
+			"moved-twice":  {{insert("%-source", "a"), ""}, {rename, "I*a"}, {"remove", "D:a"}, {insert("%-source", "b"), ""}, {rename, "I*b"}},
+			"name-reused":  {{"publish", "I:a"}, {"remove", "D:a"}, {insert("%-source", "b"), ""}, {rename, "I*b"}},
+			"edited-back":  {{"publish", "I:a"}, {edit("b"), "U*a"}, {edit("a"), "U*b"}, {edit("c"), "U*a"}},
+			"deleted-anew": {{"publish", "I:a"}, {remove, "D*a"}, {insert("%", "b"), ""}, {remove, "D*b"}},
+		} {
+			t.Run(name, func(t *testing.T) {
+				s := &site{t: t, nodes: nodes, raw: raw}
+				k, history := config.Key{Group: "G", DataID: name}, ""
+				for _, step := range steps {
+					switch step.action {
+					case "publish":
+						s.nodes[0].publish(k, "a")
+						awaitEverywhere(t, s.nodes, k, "", "a")
+					case "remove":
+						st.Must(t, s.nodes[0].config.Remove(t.Context(), k, "", config.Author{}))
+						awaitEverywhere(t, s.nodes, k, "", "")
+					default:
+						s.exec(strings.ReplaceAll(step.action, "%", name))
+					}
+					history = strings.TrimSpace(history + " " + step.history)
+					s.awaitHistory(k, history)
+				}
+			})
+		}
 	})
 }

@@ -56,6 +56,9 @@ func (s *State) records(o *Observation, c *Config) (all []Record) {
 // later write by a server also ends the need, because r would then be out of order.
 func (r *Record) IsNeeded(rows []Row) bool {
 	const margin = 2 * time.Second // history times are whole seconds, from several clocks
+	if r.Op == Insert {
+		rows = sinceDeletion(rows)
+	}
 	return !slices.ContainsFunc(rows, func(row Row) bool {
 		switch {
 		case row.Canary != r.Canary, slices.Contains(r.Earlier, row.Mark):

@@ -89,7 +89,7 @@ func (s *State) Step(o *Observation) (p Plan) {
 	p.CompareAll = s.observeHistory(o)
 	origins := map[origin]Key{}
 	for _, c := range o.Configs {
-		if c.Stored.HasMain && !c.Unreadable && !slices.ContainsFunc(c.Rows, func(r Row) bool { return r.Op == Insert && !r.Direct }) {
+		if c.Stored.HasMain && !c.Unreadable && !slices.ContainsFunc(sinceDeletion(c.Rows), func(r Row) bool { return r.Op == Insert && !r.Direct }) {
 			origins[origin{c.Stored.ID, c.Stored.Created}] = c.Key
 		}
 	}
@@ -139,12 +139,14 @@ func (s *State) classify(o *Observation, c *Config, origins map[origin]Key) Acti
 
 // IsExplained reports whether servers account for every difference between c and the served config.
 func (s *State) IsExplained(c *Config, now time.Time) bool {
-	served := s.Served[c.Key]
+	served, last := s.Served[c.Key], c.lastRow("")
 	switch _, held := s.Held[c.Key]; {
 	case !s.Trusted, c.Written && c.Stored.HasMain:
 		return true
 	case c.Stored.HasMain && (held || !served.HasMain) && len(c.Rows) == 0:
 		return false
+	case c.Stored.HasMain && !served.HasMain && last.Op == Delete && (last.Direct || s.appliedRows[last.NID]):
+		return false // the rows belong to an earlier config with the same name
 	}
 	return s.isMainExplained(served, c, now) && len(s.unexplainedCanaries(served, c)) == 0
 }
@@ -154,8 +156,10 @@ func (s *State) isMainExplained(served Version, c *Config, now time.Time) bool {
 	switch {
 	case !served.HasMain, c.Stored.HasMain && served.MD5 == c.Stored.MD5:
 		return true
+	case !c.Stored.HasMain && last.Direct:
+		return last.Op == Delete && !s.appliedRows[last.NID]
 	case !c.Stored.HasMain: // a row that is dated in the future does not show which came first
-		return last.Op == Delete && (last.Direct || last.ConfigID == served.ID || last.At >= served.Modified || served.Modified > now.UnixMilli())
+		return last.Op == Delete && (last.ConfigID == served.ID || last.At >= served.Modified || served.Modified > now.UnixMilli())
 	}
 	// If a server wrote the stored row last, a record of the served version would be out of order.
 	wroteStored := last.At > served.Modified && !last.Direct && !s.appliedRows[last.NID] &&
@@ -181,6 +185,26 @@ func (c *Config) lastRow(canary string) Row {
 		}
 	}
 	return Row{}
+}
+
+// sinceDeletion returns the rows that follow the last deletion of the main version. The other rows
+// belong to an earlier config with the same name.
+func sinceDeletion(rows []Row) []Row {
+	for i, r := range slices.Backward(rows) {
+		if r.Op == Delete && r.Canary == "" {
+			return rows[i+1:]
+		}
+	}
+	return rows
+}
+
+// supersede marks the records that precede an edit as applied, so that they explain no later change.
+func (s *State) supersede(rows []Row) {
+	for _, r := range rows {
+		if r.Direct && !s.Rewind.IsOpen() { // after a rewind, the ID may be reused
+			s.Wrote(r.NID)
+		}
+	}
 }
 
 // Preserves reports whether one of a config's unread rows has replaced the served content of a
@@ -215,6 +239,7 @@ func (s *State) Apply(a *Action, now time.Time) {
 	default:
 		if a.Verdict != Written {
 			s.noteUndone(a, now)
+			s.supersede(a.Rows)
 		}
 		if a.Verdict == Edited && held {
 			s.progress, s.refilled = now, s.refilled || served.Created == stored.Created
