@@ -62,6 +62,8 @@ func (s *State) observeHistory(o *Observation) (began bool) {
 	})
 	if began = s.Trusted && (!r.IsOpen() || r.Undone) && (!h.Intact || unread); began {
 		*r = Rewind{Noticed: o.Now, From: s.Anchor()}
+	}
+	if began || h.Loading {
 		clear(s.appliedRows) // their IDs may be reused
 	}
 	if began || h.Loading || r.IsOpen() && !r.Undone && (r.Reached != h.Reached || s.progress.IsZero()) { // a new process has seen no stillness

@@ -159,7 +159,10 @@ func (s *State) Set(k Key, v Version) {
 }
 
 // Reconnected notes an outage or a failover, after which missing history is evidence of a loss.
-func (s *State) Reconnected(now time.Time) { s.reconnected = now }
+func (s *State) Reconnected(now time.Time) {
+	s.reconnected = now
+	clear(s.appliedRows) // their IDs may be reused
+}
 
 // IsSettled reports whether no decision depends on the passing of time. Until then, Step needs a
 // regular observation of the history.

@@ -156,8 +156,8 @@ func (s *State) isMainExplained(served Version, c *Config, now time.Time) bool {
 	switch {
 	case !served.HasMain, c.Stored.HasMain && served.MD5 == c.Stored.MD5:
 		return true
-	case !c.Stored.HasMain && last.Direct:
-		return last.Op == Delete && !s.appliedRows[last.NID]
+	case !c.Stored.HasMain && last.Direct: // a restore may have removed the rows of a later config with this name
+		return last.Op == Delete && !s.appliedRows[last.NID] && (last.IsPurge() || s.Preserves(c.Rows, "", served.MD5))
 	case !c.Stored.HasMain: // a row that is dated in the future does not show which came first
 		return last.Op == Delete && (last.ConfigID == served.ID || last.At >= served.Modified || served.Modified > now.UnixMilli())
 	}

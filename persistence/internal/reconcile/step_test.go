@@ -73,6 +73,21 @@ func newest(count int) (all []rc.Config) {
 	return all
 }
 
+// recorded returns the unread history after a peer has recorded a change that was made with SQL.
+func recorded(op, md5 string) []rc.Row {
+	return []rc.Row{{Mark: rc.Mark{NID: configs + 1, At: start.UnixMilli()}, Op: op, MD5: md5, Direct: true}}
+}
+
+func TestRecordWithAReusedIDIsNotRepeated(t *testing.T) {
+	t.Parallel()
+	n := newNode()
+	n.Wrote(configs + 1) // the dump lacks this row
+	a := n.observe(loading, rc.Config{Key: key(1), Stored: version(1, "dumped"), Rows: recorded("U", "old")}).Actions[0]
+	if len(a.Records) > 0 {
+		t.Errorf("records = %v, want none", a.Records)
+	}
+}
+
 func TestVerdicts(t *testing.T) {
 	t.Parallel()
 	row := func(op, md5 string) []rc.Row {
@@ -101,6 +116,8 @@ func TestVerdicts(t *testing.T) {
 		{"move of encrypted content", []rc.Config{{Key: key(1)}, {Key: key(99), Stored: edited, Unreadable: true}}, rc.Deleted, "D"},
 		{"reused ID", []rc.Config{{Key: key(1)}, {Key: key(99), Stored: edited, Rows: row("I", "new")}}, rc.Deleted, "D"},
 		{"deletion of a version that only a peer has read", []rc.Config{{Key: key(1), Written: true, Rows: row("U", "old")}}, rc.Deleted, ""},
+		{"deletion that a peer has recorded", []rc.Config{{Key: key(1), Rows: recorded("D", "old")}}, rc.Written, ""},
+		{"deletion after that of an earlier config", []rc.Config{{Key: key(1), Rows: recorded("D", "older")}}, rc.Deleted, "D"},
 		{"nine deletions", newest(9), rc.Deleted, "D"},
 		{"ten deletions", newest(10), rc.Held, ""},
 	} {
