@@ -147,6 +147,16 @@ func patience(before, now catalog, isEmpty func(table string) bool) time.Duratio
 	return settleTime
 }
 
+// gainsRows reports whether a load that began in the state before has added rows between last and now.
+// A dump without locks shows no other progress.
+func gainsRows(before, last, now catalog) bool {
+	const batch = 1000 // more rows than other writers add
+	return len(now.where(func(name string, t tableState) bool {
+		isRefilling := name != "his_config_info" && t.id != before.tables[name].id && t.rows < before.tables[name].rows
+		return t.rows > last.tables[name].rows+batch || isRefilling && t.rows > last.tables[name].rows
+	})) > 0
+}
+
 // joinsLoad reports whether the first snapshot of a host shows a load. With nothing to compare, it
 // accepts only signs that inherited tables do not have. Without a read cache to serve, it leaves an
 // incomplete schema to connect, which says how to complete it.
@@ -272,12 +282,7 @@ func (e *externalDB) followLoad(ctx context.Context, s *dataSource) (*dumpVerdic
 		next.unreadable = errDumpLoading
 	}
 	wait := patience(v.catalog, now, func(table string) bool { return locked != "" || s.isEmpty(ctx, table) })
-	const batch = 1000 // more rows than other writers add; a dump without locks shows no other progress
-	grown := now.where(func(name string, t tableState) bool {
-		isRefilling := name != "his_config_info" && t.id != v.tables[name].id && t.rows < v.tables[name].rows
-		return t.rows > w.progress.tables[name].rows+batch || isRefilling && t.rows > w.progress.tables[name].rows
-	})
-	if w.progressedAt.IsZero() || locked != "" || !now.hasSameTables(w.progress) || wait > settleTime && len(grown) > 0 {
+	if w.progressedAt.IsZero() || locked != "" || !now.hasSameTables(w.progress) || wait > settleTime && gainsRows(v.catalog, w.progress, now) {
 		w.progress, w.progressedAt = now, time.Now()
 	}
 	if time.Since(w.progressedAt) < wait {
