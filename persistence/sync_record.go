@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
@@ -210,15 +212,41 @@ func (a *addRecords) run(tx *txn) (res Result, _ error) {
 	if err != nil || len(needed) == 0 {
 		return res, err
 	}
-	stored, hasHistory, err := tx.currentStates(needed)
-	for i := 0; i < len(needed) && err == nil; i++ {
-		e, k := needed[i], ConfigKey(needed[i].Record.Key)
+	res.Keys, err = tx.insertRecords(needed)
+	return res, err
+}
+
+// insertRecords adds the history rows for entries in order, and returns their configs.
+func (t *txn) insertRecords(entries []*outboxEntry) (keys []ConfigKey, _ error) {
+	stored, hasHistory, err := t.currentStates(entries)
+	by := Writer{SrcUser: new(directUser), Time: time.Now()}
+	var rows []historyRow
+	for i := 0; i < len(entries) && err == nil; i++ {
+		e, k := entries[i], ConfigKey(entries[i].Record.Key)
 		op, withContent := e.Record.Resolve(stored[k], hasHistory[k])
-		if e.discard = !withContent; op != "" {
-			res.Keys, err = append(res.Keys, k), e.insert(tx, op)
+		if e.discard = !withContent; op == "" {
+			continue
+		}
+		if keys = append(keys, k); op != reconcile.Insert {
+			var row historyRow
+			row, err = e.toHistoryRow(t, by, op)
+			rows = append(rows, row)
+		} else if err = t.addHistoryRows(rows); err == nil {
+			rows, err = nil, t.recordCreation(k, by)
 		}
 	}
-	return res, err
+	if err != nil {
+		return nil, err
+	}
+	return keys, t.addHistoryRows(rows)
+}
+
+func (t *txn) recordCreation(k ConfigKey, by Writer) error {
+	stored, err := t.lockConfig(k)
+	if err != nil || stored == nil {
+		return err
+	}
+	return t.copyToHistory(stored, by, reconcile.Insert)
 }
 
 // needed returns the entries that the history lacks.
@@ -252,15 +280,16 @@ func (a *addRecords) needed(tx *txn) (needed []*outboxEntry, _ error) {
 
 // currentStates reads what reconcile.Record.Resolve needs.
 func (t *txn) currentStates(entries []*outboxEntry) (stored map[ConfigKey]reconcile.Version, hasHistory map[ConfigKey]bool, err error) {
-	stored, hasHistory = map[ConfigKey]reconcile.Version{}, map[ConfigKey]bool{}
+	stored = map[ConfigKey]reconcile.Version{}
 	keys := make([]ConfigKey, len(entries))
+	var mayBePurged []ConfigKey
 	for i, e := range entries {
 		if keys[i] = ConfigKey(e.Record.Key); e.Record.MayBePurged && !e.Record.Keep {
-			cond, args := t.layout.matchKey("", keys[i])
-			if hasHistory[keys[i]], err = t.queryRow("SELECT 1 FROM his_config_info WHERE "+cond+" ORDER BY "+t.layout.withinConfig("nid")+" LIMIT 1", args, new(int)); err != nil {
-				return nil, nil, err
-			}
+			mayBePurged = append(mayBePurged, keys[i])
 		}
+	}
+	if hasHistory, err = t.haveHistory(mayBePurged); err != nil {
+		return nil, nil, err
 	}
 	cond, args := t.layout.matchKeys("c.", keys)
 	rows, err := t.querier().configs(t.Statement.Context, false, false, cond, args, "")
@@ -268,6 +297,26 @@ func (t *txn) currentStates(entries []*outboxEntry) (stored map[ConfigKey]reconc
 		stored[rows[i].ConfigKey] = versions{Main: &rows[i]}.summary()
 	}
 	return stored, hasHistory, err
+}
+
+// haveHistory reports which configs have a history. It reads at most one row for each.
+func (t *txn) haveHistory(keys []ConfigKey) (map[ConfigKey]bool, error) {
+	found := map[ConfigKey]bool{}
+	if len(keys) == 0 {
+		return found, nil
+	}
+	var args []any
+	queries := make([]string, len(keys))
+	for i, k := range keys {
+		cond, more := t.layout.matchKey("", k)
+		queries[i] = "(SELECT " + strconv.Itoa(i) + " FROM his_config_info WHERE " + cond + " ORDER BY " + t.layout.withinConfig("nid") + " LIMIT 1)"
+		args = append(args, more...)
+	}
+	indexes, err := queryAll(t.Statement.Context, t.querier(), strings.Join(queries, " UNION ALL "), args, scanID)
+	for _, i := range indexes {
+		found[keys[i]] = true
+	}
+	return found, err
 }
 
 // isSameInsert reports whether both entries record one creation, as when a restore undoes a move.
@@ -281,18 +330,13 @@ func (e *outboxEntry) isComplete() bool {
 	return e.Record.Op == reconcile.Insert || v.Main != nil && md5Hex(v.Main.Content) == e.Record.MD5 || len(v.Grays) > 0 && md5Hex(v.Grays[0].Content) == e.Record.MD5
 }
 
-func (e *outboxEntry) insert(tx *txn, op string) (err error) {
-	k, by := ConfigKey(e.Record.Key), Writer{SrcUser: new(directUser), Time: time.Now()}
+// toHistoryRow returns the row that records an update or a deletion.
+func (e *outboxEntry) toHistoryRow(tx *txn, by Writer, op string) (_ historyRow, err error) {
+	k := ConfigKey(e.Record.Key)
 	row := historyRow{key: k, md5: md5Hex(""), writer: by, op: op}
 	switch c := e.Versions.Main; {
-	case op == reconcile.Insert:
-		stored, err := tx.lockConfig(k)
-		if err != nil || stored == nil {
-			return err
-		}
-		return tx.copyToHistory(stored, by, op)
 	case e.discard:
-		return tx.addHistory(row)
+		return row, nil
 	case c != nil:
 		row.id, row.appName, row.storedContent, row.md5, row.dataKey, row.extInfo = c.ID, c.AppName, c.Content, c.MD5, c.EncryptedDataKey, c.asPublish().extInfo()
 	default:
@@ -301,8 +345,6 @@ func (e *outboxEntry) insert(tx *txn, op string) (err error) {
 	if isParked(row.id) {
 		row.id = 0
 	}
-	if row.storedContent, err = tx.encrypt(k, row.storedContent); err != nil {
-		return err
-	}
-	return tx.addHistory(row)
+	row.storedContent, err = tx.encrypt(k, row.storedContent)
+	return row, err
 }

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
@@ -19,6 +20,8 @@ import (
 const (
 	// scanPageSize is the number of rows per query of a scan.
 	scanPageSize = 1000
+	// maxScanSpan limits the span of the ID ranges that share a query, which may also read the gaps.
+	maxScanSpan = 5 * scanPageSize
 	// maxClockSkew is how far a writer's clock may lag for its write to count as recent at startup.
 	maxClockSkew = time.Minute
 )
@@ -165,11 +168,16 @@ func containsID(merged []IDRange, id int64) bool {
 	return i < len(merged) && merged[i].First <= id
 }
 
-// eachSummary calls fn for each main version in the given ranges, without its content.
+// eachSummary calls fn for each main version in the given ascending ranges, without its content.
 func (d *DB) eachSummary(ctx context.Context, ranges []IDRange, namesOnly bool, fn func(*ConfigInfo)) error {
-	for _, r := range ranges {
+	for len(ranges) > 0 {
+		n := 1
+		for n < len(ranges) && ranges[n].Last < ranges[0].First+maxScanSpan {
+			n++
+		}
+		r := IDRange{First: ranges[0].First, Last: ranges[n-1].Last}
 		for more := true; more; {
-			rows, err := d.summaryPage(ctx, r, namesOnly)
+			rows, err := d.summaryPage(ctx, r, ranges[:n], namesOnly)
 			if err != nil {
 				return err
 			}
@@ -179,16 +187,23 @@ func (d *DB) eachSummary(ctx context.Context, ranges []IDRange, namesOnly bool, 
 			}
 			more = len(rows) == scanPageSize
 		}
+		ranges = ranges[n:]
 	}
 	return nil
 }
 
-func (d *DB) summaryPage(ctx context.Context, r IDRange, namesOnly bool) ([]ConfigInfo, error) {
+// summaryPage returns the first rows of r, except those in the gaps between parts.
+func (d *DB) summaryPage(ctx context.Context, r IDRange, parts []IDRange, namesOnly bool) ([]ConfigInfo, error) {
 	q, err := d.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
-	cond, args := q.layout.between("c.id")+" ORDER BY c.id LIMIT ?", []any{r.First, r.Last, scanPageSize}
+	within, args := q.layout.between("c.id"), []any{r.First, r.Last}
+	for i := 1; i < len(parts); i++ {
+		args = append(args, parts[i-1].Last+1, parts[i].First-1)
+	}
+	cond := within + strings.Repeat(" AND NOT ("+within+")", len(parts)-1) + " ORDER BY c.id LIMIT ?"
+	args = append(args, scanPageSize)
 	if from, and := q.layout.configSource(); namesOnly {
 		return queryAll(ctx, q, "SELECT "+q.layout.configColsWith("''", "''", false)+from+and+cond, args, q.scanRawConfig)
 	}

@@ -28,13 +28,54 @@ func (t *txn) addHistory(h historyRow) error {
 	if h.grayName != "" && !t.layout.hasHistoryExt {
 		return nil // without publish_type, the row would look like a change to the main version
 	}
+	query, values, args := t.historyInsert(&h)
+	return t.insertHistory(h.id, h.writer.Time, query+values, args...)
+}
+
+// addHistoryRows is addHistory for several rows, with as few statements as the database allows.
+func (t *txn) addHistoryRows(rows []historyRow) (err error) {
+	for len(rows) > 0 && err == nil {
+		n := t.layout.historyBatchSize(rows)
+		if n < 2 {
+			rows, err = rows[1:], t.addHistory(rows[0])
+			continue
+		}
+		query, values, args := t.historyInsert(&rows[0])
+		for i := 1; i < n; i++ {
+			_, _, more := t.historyInsert(&rows[i])
+			args = append(args, more...)
+		}
+		err = t.insertHistory(rows[0].id, rows[0].writer.Time, query+values+strings.Repeat(","+values, n-1), args...)
+		rows = rows[n:]
+	}
+	return err
+}
+
+// historyBatchSize returns how many of the first rows can share an INSERT.
+func (l *layout) historyBatchSize(rows []historyRow) int {
+	const maxStatementBytes = 256 << 10 // well below any max_allowed_packet
+	size := 0
+	for i := range rows {
+		h := &rows[i]
+		size += len(h.storedContent) + len(deref(h.extInfo))
+		// In a history that is ordered by time, placeLast needs the ID of each row.
+		if i == maxBatchRows || size > maxStatementBytes || l.isHistoryByTime() || h.grayName != "" && !l.hasHistoryExt {
+			return i
+		}
+	}
+	return len(rows)
+}
+
+// historyInsert returns an INSERT up to VALUES, and the placeholders and arguments for h. It sets
+// h.id to the value that is stored.
+func (t *txn) historyInsert(h *historyRow) (query, values string, args []any) {
 	if !t.layout.hasHistoryExt && h.op == "I" && hasArrivalNote(withNote(h.extInfo, h.writer)) {
 		h.id = importedRowID
 	}
 	q := "INSERT INTO his_config_info (id, data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified, op_type"
 	at := t.layout.timeValue(t.layout.truncateTime(h.writer.Time))
-	args := append(make([]any, 0, 16), h.id, h.key.DataID, h.key.Group, t.layout.storedTenant(h.key.Tenant), h.appName, h.storedContent, h.md5, t.layout.truncateAddress(h.writer.SrcIP), h.writer.SrcUser, at, at, h.op)
-	marks := ") VALUES (?,?,?,?,?,?,?,?,?,?,?,?"
+	args = append(make([]any, 0, 16), h.id, h.key.DataID, h.key.Group, t.layout.storedTenant(h.key.Tenant), h.appName, h.storedContent, h.md5, t.layout.truncateAddress(h.writer.SrcIP), h.writer.SrcUser, at, at, h.op)
+	marks := "(?,?,?,?,?,?,?,?,?,?,?,?"
 	if t.layout.hasHistoryDataKey {
 		q, marks, args = q+", encrypted_data_key", marks+",?", append(args, h.dataKey)
 	}
@@ -45,7 +86,7 @@ func (t *txn) addHistory(h historyRow) error {
 		}
 		q, marks, args = q+", publish_type, gray_name, ext_info", marks+",?,?,?", append(args, kind, h.grayName, withNote(h.extInfo, h.writer))
 	}
-	return t.insertHistory(h.id, h.writer.Time, q+marks+")", args...)
+	return q + ") VALUES ", marks + ")", args
 }
 
 // copyToHistory inserts a history row with the config's state before the op. The content is copied

@@ -2,10 +2,12 @@ package shared_test
 
 import (
 	"database/sql"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/config"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/shared"
@@ -141,6 +143,39 @@ func TestRepeatedChangesAreRecordedBetweenPolls(t *testing.T) {
 					s.awaitHistory(k, history)
 				}
 			})
+		}
+	})
+}
+
+// One scan finds edits all over the table. Each is recorded once, unless its history was purged.
+func TestBulkEdit(t *testing.T) {
+	database.Each(t, func(t *testing.T, db database.Server) {
+		t.Helper()
+		s := &site{t: t}
+		s.nodes, _, s.raw = startNodes(t, db, 1, func(*shared.Options) {})
+		n := s.nodes[0]
+		const purged = 2
+		ids := []int{127, 256, 383, 512, 4000, 9000, 9300}
+		for i, id := range ids {
+			n.publish(numbered(i), fmt.Sprint("old", i))
+			execSQL(t, s.raw, fmt.Sprintf("UPDATE config_info SET id = %d WHERE data_id = 'c%d'", id, i))
+		}
+		st.Must(t, n.config.Load(t.Context()))
+		st.Must(t, n.db.Sync(t.Context(), persistence.SyncScope{History: &persistence.HistoryTail{}})) // otherwise, the purge looks like a lost write
+		execSQL(t, s.raw, fmt.Sprintf("DELETE FROM his_config_info WHERE data_id = 'c%d'", purged))
+		execSQL(t, s.raw, "UPDATE config_info SET content = 'new', gmt_modified = '2037-01-01 00:00:00'")
+		st.Must(t, n.db.Sync(t.Context(), persistence.SyncScope{Modified: true}))
+		for i := range ids {
+			st.Equal(t, "served MD5", n.db.Served()[numbered(i)], config.Digest("new"))
+		}
+		wait.Equal(t, "records", len(ids)-1, func() (count int) { // a read would record its config alone
+			st.Must(t, s.raw.QueryRowContext(t.Context(), "SELECT COUNT(*) FROM his_config_info WHERE src_user = '(SQL)'").Scan(&count))
+			return count
+		})
+		for i := range ids {
+			if i != purged {
+				s.awaitHistory(numbered(i), fmt.Sprintf("I:old%d U*old%[1]d", i))
+			}
 		}
 	})
 }
