@@ -93,8 +93,9 @@ func (q querier) advanceSequences(ctx context.Context) error {
 // Keys of PostgreSQL advisory locks. The locks are transaction-scoped, so they also work through a
 // connection pooler.
 const (
-	schemaLock = 0x7068_6172_6f73_0001
-	usersLock  = 0x7068_6172_6f73_0002
+	schemaLock  = 0x7068_6172_6f73_0001
+	usersLock   = 0x7068_6172_6f73_0002
+	recordsLock = 0x7068_6172_6f73_0003
 )
 
 func (t *txn) advisoryLock(key int64) error {

@@ -200,12 +200,7 @@ type addRecords struct {
 func (*addRecords) code() opCode { return 0 }
 
 func (a *addRecords) run(tx *txn) (res Result, _ error) {
-	// All nodes lock the same row, so that each sees the records of the others.
-	lock := "SELECT 1 FROM his_config_info ORDER BY nid LIMIT 1 FOR UPDATE"
-	if tx.layout.hasPharosTable(marksTable) {
-		lock = "SELECT 1 FROM pharos_marks ORDER BY name LIMIT 1 FOR UPDATE"
-	}
-	if _, err := tx.queryRow(lock, nil, new(int)); err != nil {
+	if err := tx.lockRecords(); err != nil {
 		return res, err
 	}
 	needed, err := a.needed(tx)
@@ -214,6 +209,19 @@ func (a *addRecords) run(tx *txn) (res Result, _ error) {
 	}
 	res.Keys, err = tx.insertRecords(needed)
 	return res, err
+}
+
+// lockRecords takes the same lock on all nodes, so that each sees the records of the others.
+func (t *txn) lockRecords() error {
+	if t.layout.dialect == postgresDialect { // it has no gap locks, so an empty table would lock nothing
+		return t.advisoryLock(recordsLock)
+	}
+	lock := "SELECT 1 FROM his_config_info ORDER BY nid LIMIT 1 FOR UPDATE"
+	if t.layout.hasPharosTable(marksTable) {
+		lock = "SELECT 1 FROM pharos_marks ORDER BY name LIMIT 1 FOR UPDATE"
+	}
+	_, err := t.queryRow(lock, nil, new(int))
+	return err
 }
 
 // insertRecords adds the history rows for entries in order, and returns their configs.

@@ -179,3 +179,17 @@ func TestBulkEdit(t *testing.T) {
 		}
 	})
 }
+
+// Nodes that find a change at the same time record it once, even if there is no history row to lock.
+func TestFirstRecordIsAddedOnce(t *testing.T) {
+	database.Each(t, func(t *testing.T, db database.Server) {
+		t.Helper()
+		s := &site{t: t}
+		s.nodes, _, s.raw = startNodes(t, db, 3, func(*shared.Options) {})
+		for i := range 5 {
+			s.exec(fmt.Sprintf("DELETE FROM his_config_info; INSERT INTO config_info (data_id, group_id, tenant_id, content) VALUES ('c%d', 'G', '', 'old')", i))
+			s.exec("UPDATE config_info SET content = 'new'")
+			s.awaitHistory(numbered(i), "U*old")
+		}
+	})
+}
