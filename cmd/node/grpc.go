@@ -63,6 +63,7 @@ func (p *rpcPart) open(t *tlsPart, mcp *catalog.MCP) error {
 		Observer: p.env.observer, Queries: p.deps.queries, Intentions: p.deps.intentions, Unsupported: &p.env.unsupported,
 		Self: p.cluster.self, Ready: func() error { return p.cluster.checkModule(middleware.Config) }, Drained: &p.cluster.drained,
 		Evacuating: &p.cluster.evacuating, Off: disabledModule(p.env.settings.Server),
+		Gzip:         set.Gzip,
 		MaxMessage:   int(set.MaxMessage),
 		MaxMetadata:  p.env.settings.Naming.MaxMetadataLength,
 		NoParamCheck: !p.env.settings.Naming.ParamCheck,

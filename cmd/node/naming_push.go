@@ -25,6 +25,7 @@ func (p *namingPart) openPush() {
 		Subscribers: p.appendSubscribers,
 		Followed:    func(t push.Topic) bool { return p.service.Followed(naming.Key(t)) },
 		Render:      p.renderPush,
+		List:        p.renderList,
 		Empty:       func(body []byte) bool { return bytes.Contains(body, []byte(`"hosts":[]`)) }, // cannot match inside a JSON string, where quotes are escaped
 		Peer:        server.Peer,
 		Enabled:     func() bool { return p.service.Switches().Push },
@@ -74,16 +75,20 @@ func (p *namingPart) appendSubscribers(t push.Topic, into []push.Subscriber) []p
 	return into
 }
 
-// renderPush returns the payload of a push to a subscriber of t.
-func (p *namingPart) renderPush(t push.Topic, s push.Subscriber, f push.Form) (kind string, body []byte) {
-	switch k := naming.Key(t); {
-	case s.Hidden:
-		body = p.service.EmptyPush(k, s.Clusters, f == push.Stream, s.Unsaid)
-	case f == push.Stream:
-		body = p.service.StreamData(k, s.Clusters, s.Consumer, s.Unsaid)
-	default:
-		body = p.service.PushData(k, s.Clusters, s.Consumer)
+// renderList returns the push for a gRPC subscriber, or nil if it may not see the instances.
+func (p *namingPart) renderList(t push.Topic, s push.Subscriber) *push.Content {
+	if s.Hidden {
+		return nil
 	}
+	return rpc.NotifyList(p.service.Info(naming.List{Key: naming.Key(t), Clusters: s.Clusters, Consumer: s.Consumer}, s.Unsaid), p.service.ListTime())
+}
+
+// renderPush returns the payload of the pushes that renderList does not cover.
+func (p *namingPart) renderPush(t push.Topic, s push.Subscriber, f push.Form) (kind string, body []byte) {
+	if !s.Hidden {
+		return "", p.service.PushData(naming.Key(t), s.Clusters, s.Consumer)
+	}
+	body = p.service.EmptyPush(naming.Key(t), s.Clusters, f == push.Stream, s.Unsaid)
 	if f == push.Stream {
 		return rpc.Notify(body)
 	}
@@ -101,4 +106,9 @@ func (p *namingPart) registerPushMetrics() {
 	counter("pharos_pushes_acknowledged_total", "Total pushes that subscribers acknowledged.", func(c push.Counts) float64 { return float64(c.Acked) })
 	counter("pharos_push_acknowledge_seconds_total", "Total time between sending pushes and receiving their acknowledgments.",
 		func(c push.Counts) float64 { return c.Cost.Seconds() })
+	counter("pharos_push_bytes_total", "Total bytes pushed to subscribers, after compression and including retries.",
+		func(push.Counts) float64 { return float64(p.pushStats.Bytes()) })
+	p.env.metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "pharos_push_lagging_subscribers", Help: "Number of gRPC connections with a push that has been unacknowledged for longer than the push timeout.",
+	}, func() float64 { return float64(len(p.hub.Lagging())) }))
 }

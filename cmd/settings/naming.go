@@ -54,8 +54,8 @@ func (n *Naming) keys() []settingDef {
 		{
 			name: "nacos.naming.push.pushTaskDelay", doc: "After Pharos pushes a service change to subscribers, it batches further changes for this many milliseconds. The first change is pushed immediately, whereas Nacos delays it by 500 milliseconds.", value: millis(&n.PushTaskDelay, 0, time.Minute),
 		},
-		{name: "nacos.naming.push.pushTaskTimeout", doc: "Timeout for a subscriber to acknowledge a push, in milliseconds.", value: millis(&n.PushTimeout, 10*time.Millisecond, time.Minute)},
-		{name: "nacos.naming.push.pushTaskRetryDelay", doc: "Delay before a failed push to a subscriber is retried, in milliseconds.", value: millis(&n.PushRetryDelay, time.Millisecond, time.Minute)},
+		{name: "nacos.naming.push.pushTaskTimeout", doc: "Timeout for a subscriber to acknowledge a push, in milliseconds. It is extended for large pushes, and while the subscriber acknowledges earlier ones.", value: millis(&n.PushTimeout, 10*time.Millisecond, time.Minute)},
+		{name: "nacos.naming.push.pushTaskRetryDelay", doc: "Delay before a failed push to a subscriber is first retried, in milliseconds. Further retries back off.", value: millis(&n.PushRetryDelay, time.Millisecond, time.Minute)},
 		{name: "nacos.naming.clean.empty-service.interval", doc: "Interval between scans for empty services to remove, in milliseconds.", value: millis(&n.CleanEmptyInterval, 100*time.Millisecond, day)},
 		{name: "nacos.naming.clean.empty-service.expired-time", doc: "How long a service can have no instances before it is removed, in milliseconds.", value: millis(&n.CleanEmptyAfter, 0, 365*day)},
 		{name: "nacos.naming.clean.expired-metadata.interval", doc: "Interval between checks for expired metadata of removed instances and services that could not be deleted immediately, in milliseconds.", value: millis(&n.CleanMetaInterval, 100*time.Millisecond, day)},

@@ -96,10 +96,12 @@ type GRPC struct {
 	KeepAliveTime    time.Duration // nacos.remote.server.grpc.sdk.keep-alive-time: idle time before the server pings
 	KeepAliveTimeout time.Duration // nacos.remote.server.grpc.sdk.keep-alive-timeout: wait for the ping response
 	PermitKeepAlive  time.Duration // nacos.remote.server.grpc.sdk.permit-keep-alive-time: minimum client ping interval
+	Gzip             bool          // pharos.grpc.gzip
 }
 
 func defaultGRPC() GRPC {
 	return GRPC{
+		Gzip:             true,
 		MaxMessage:       10 << 20,
 		KeepAliveTime:    2 * time.Hour,
 		KeepAliveTimeout: 20 * time.Second,
@@ -118,5 +120,6 @@ func (g *GRPC) keys() []settingDef {
 		{name: prefix + "keep-alive-time", doc: "How long a gRPC connection can be idle before the server sends a keepalive ping, in milliseconds.", value: millis(&g.KeepAliveTime, time.Second, 24*time.Hour)},
 		{name: prefix + "keep-alive-timeout", doc: "Timeout for a gRPC client to respond to a keepalive ping, in milliseconds.", value: millis(&g.KeepAliveTimeout, 100*time.Millisecond, time.Hour)},
 		{name: prefix + "permit-keep-alive-time", doc: "Minimum allowed interval between keepalive pings from a gRPC client, in milliseconds.", value: millis(&g.PermitKeepAlive, 0, time.Hour)},
+		{name: "pharos.grpc.gzip", doc: "Compress instance lists of 4 KiB or more for gRPC clients that announce gzip.", value: boolean(&g.Gzip)},
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"unique"
 
 	"github.com/pharos-registry/pharos/controller/legal"
-	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
@@ -223,7 +222,7 @@ func (s *Configs) Listening() int {
 // configClients tracks the connections that listen to configs.
 type configClients struct {
 	listenerCount atomic.Int64 // listeners across all connections
-	rounds        pace.Rounds[configName]
+	notifiers     notifiers
 
 	mu     sync.Mutex // guards byConn
 	byConn map[*Conn]*configClient
@@ -237,7 +236,7 @@ func (cs *configClients) getOrCreate(c *Conn, cache *config.Cache) *configClient
 	f := cs.byConn[c]
 	if f == nil && !c.isClosed() { // if c closes after this check, Closed removes the entry
 		client := config.Client{Address: c.Remote, IP: c.ClientIP, App: c.App, Agent: c.Version, Labels: c.viewer.Labels, Transport: "grpc"}
-		f = &configClient{conn: c, cache: cache, totalListeners: &cs.listenerCount, rounds: &cs.rounds, client: client, listeners: map[configName]*configListener{}}
+		f = &configClient{conn: c, cache: cache, totalListeners: &cs.listenerCount, notifiers: &cs.notifiers, client: client, listeners: map[configName]*configListener{}}
 		cs.byConn[c] = f
 	}
 	return f

@@ -3,6 +3,7 @@ package rpc
 import (
 	"cmp"
 	"errors"
+	"hash/fnv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -12,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/push"
 )
 
 // Timeouts and retry limits for config change notifications. The timing matches Nacos.
@@ -22,14 +24,30 @@ const (
 	maxAckedNotifications = 3               // notifications per change, including the first, for a client that acknowledges but does not fetch
 )
 
+// notifier paces the notifications of a part of the configs.
+type notifier struct {
+	pace.Rounds[configName]
+
+	senders push.Pacer
+}
+
+// notifiers lets different configs be notified without a common lock.
+type notifiers [32]notifier
+
+func (l *configListener) notifier() *notifier {
+	all, h := l.owner.notifiers, fnv.New32a()
+	_, _ = h.Write([]byte(l.name.Value().dataID))
+	return &all[h.Sum32()%uint32(len(all))]
+}
+
 // configClient holds the config listeners of one connection, and sends their notifications.
 //
-// The lock order is rounds.mu, then mu, then the locks of config.Cache.
+// The lock order is that of pace.Rounds, then mu, then the locks of config.Cache.
 type configClient struct {
 	conn           *Conn
 	cache          *config.Cache
 	totalListeners *atomic.Int64
-	rounds         *pace.Rounds[configName]
+	notifiers      *notifiers
 	client         config.Client
 
 	listenerCount atomic.Int32 // len(listeners), readable without mu
@@ -75,6 +93,7 @@ type configListener struct {
 	denied         bool                  // user lost read permission, so notifications are suspended
 	removed        bool
 	queued         bool
+	inFlight       bool   // a notification awaits its acknowledgment
 	reported       bool   // a listen response has reported a change since the last call to Turn
 	turnGeneration uint32 // incremented by each call to Turn, to detect outdated retries
 	attempts       int    // notifications sent for the latest change
@@ -83,7 +102,7 @@ type configListener struct {
 }
 
 // Changed implements config.Listener.
-func (l *configListener) Changed(*config.Key) { l.owner.rounds.Add(l.name, &l.seat) }
+func (l *configListener) Changed(*config.Key) { l.notifier().Add(l.name, &l.seat) }
 
 // Viewer implements config.Listener.
 func (l *configListener) Viewer() config.Viewer { return l.owner.conn.viewer }
@@ -171,7 +190,7 @@ func (c *configClient) deferReport(x *listenContext) bool {
 		w.reported = true
 	}
 	c.mu.Unlock()
-	if !alreadyReported || !c.rounds.Waits(&w.seat) {
+	if !alreadyReported || !w.notifier().Waits(&w.seat) {
 		return false
 	}
 	w.deferred.Store(true)
@@ -223,7 +242,7 @@ func (c *configClient) close() {
 }
 
 // Turn implements pace.Listener. It resets the retry state and queues a notification, unless the
-// listener is removed, suspended or already queued.
+// listener is removed, suspended or already queued. If one is in flight, the turn is repeated after it.
 func (l *configListener) Turn(done func()) bool {
 	client := l.owner
 	client.mu.Lock()
@@ -233,7 +252,7 @@ func (l *configListener) Turn(done func()) bool {
 	if l.retryTimer != nil {
 		l.retryTimer.Stop()
 	}
-	if l.removed || l.queued || l.denied {
+	if l.removed || l.queued || l.denied || l.inFlight {
 		return false
 	}
 	l.done = done
@@ -250,7 +269,7 @@ func (c *configClient) enqueue(w *configListener) {
 	}
 	if !c.sending {
 		c.sending = true
-		c.conn.server.notifyPacer.Go(c.sendQueued) // exits when the queue is empty
+		w.notifier().senders.Go(c.sendQueued) // exits when the queue is empty
 	}
 }
 
@@ -266,47 +285,62 @@ func (c *configClient) sendQueued() {
 		}
 		w := c.queue[0]
 		c.queue = c.queue[1:]
-		w.queued = false
+		w.queued, w.inFlight = false, true
 		w.attempts++
 		generation, done := w.turnGeneration, w.done
 		w.done = nil
 		c.mu.Unlock()
 		c.conn.notifications.Add(1)
-		c.conn.Push("ConfigChangeNotifyRequest", changeNotification(w.name.Value()), notifyTimeout, func(err error) {
-			if done != nil {
-				done()
-			}
+		var once sync.Once
+		c.conn.link.Request(c.conn.server.o.Hub.Content("ConfigChangeNotifyRequest", changeNotification(w.name.Value())), notifyTimeout, func(err error) {
+			once.Do(func() { c.endFlight(w, generation, done) })
 			c.handleNotifyResult(w, generation, err)
 		})
 	}
 }
 
+// endFlight lets w have its next notification. done may be nil.
+func (c *configClient) endFlight(w *configListener, generation uint32, done func()) {
+	c.mu.Lock()
+	w.inFlight = false
+	missedTurn := w.turnGeneration != generation
+	if c.mu.Unlock(); missedTurn {
+		w.Changed(nil)
+	}
+	if done != nil {
+		done()
+	}
+}
+
 // handleNotifyResult retries an unacknowledged notification with backoff, and closes the connection
-// after the last attempt.
+// after the last attempt. A late acknowledgment cancels the retry.
 //
 // The Go SDK (2.3.5) acknowledges but drops a notification that arrives during its own listen
 // request, and then stays stale for five minutes. A Go client, or any listener with deferred set,
 // is therefore notified again until it reports the current MD5, up to maxAckedNotifications times
 // in all.
 func (c *configClient) handleNotifyResult(w *configListener, generation uint32, err error) {
-	if err == nil && !strings.HasPrefix(c.conn.Version, "Nacos-Go-Client") && !w.deferred.Load() || errors.Is(err, errClosed) {
-		return
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if w.removed || w.turnGeneration != generation || errors.Is(err, push.ErrClosed) {
+		return
+	}
+	if w.retryTimer != nil {
+		w.retryTimer.Stop()
+	}
 	switch {
-	case w.removed || w.turnGeneration != generation: // removed, or superseded by a newer change
+	case err == nil && !strings.HasPrefix(c.conn.Version, "Nacos-Go-Client") && !w.deferred.Load():
 	case err == nil && w.attempts >= maxAckedNotifications:
 	case w.attempts >= maxNotifyAttempts:
 		go c.conn.Close() // Close calls back into c, which is locked
 	default:
 		w.retryTimer = time.AfterFunc(time.Duration(w.attempts)*notifyBackoffDelay, func() {
-			if c.rounds.Waits(&w.seat) { // the listener is already queued for another notification
+			if w.notifier().Waits(&w.seat) { // the listener is already queued for another notification
 				return
 			}
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			if !w.removed && !w.denied && w.turnGeneration == generation && (err != nil || c.cache.Get(w.waiter.Key()).MD5(c.conn.viewer) != *w.clientMD5.Load()) {
+			if !w.removed && !w.denied && !w.inFlight && w.turnGeneration == generation && (err != nil || c.cache.Get(w.waiter.Key()).MD5(c.conn.viewer) != *w.clientMD5.Load()) {
 				c.enqueue(w)
 			}
 		})
@@ -315,8 +349,4 @@ func (c *configClient) handleNotifyResult(w *configListener, generation uint32, 
 
 // isClosed reports whether the connection has closed. It becomes true before the OnClosed callbacks
 // run.
-func (c *Conn) isClosed() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.closed
-}
+func (c *Conn) isClosed() bool { return c.closed.Load() }

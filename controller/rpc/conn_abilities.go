@@ -1,7 +1,6 @@
 package rpc
 
 import (
-	"bytes"
 	"strconv"
 	"strings"
 
@@ -36,30 +35,4 @@ func (s *Server) abilityTable(c *Conn) string {
 		abilities = append(abilities, `"agent":false,"agentCardV1":false`)
 	}
 	return "{" + strings.Join(abilities, ",") + "}"
-}
-
-// The name of a field near the end of an instance list, as Nacos 2.x and 3.x spell it.
-const allIPsV2, allIPsV3 = `"allIPs":`, `"allIps":`
-
-// adaptResponse joins the parts of a response that ends with an instance list. For a 3.x client it
-// renames the allIPs field.
-func (c *Conn) adaptResponse(head, list []byte) rawParts {
-	if c.v3 {
-		if i := bytes.LastIndex(list, []byte(allIPsV2)); i >= 0 {
-			return rawParts{head, list[:i], []byte(allIPsV3), list[i+len(allIPsV2):]}
-		}
-	}
-	return rawParts{head, list}
-}
-
-// adaptPush returns the encoded push b in the parts to send to c. For a 3.x client, it renames the
-// allIPs field of a service notification. It does not modify or copy b, which all subscribers
-// share.
-func (c *Conn) adaptPush(kind string, b []byte) [][]byte {
-	if c.v3 && kind == typeNotify {
-		if i := bytes.LastIndex(b, []byte(allIPsV2)); i >= 0 {
-			return [][]byte{b[:i], []byte(allIPsV3), b[i+len(allIPsV2):]}
-		}
-	}
-	return [][]byte{b}
 }

@@ -3,9 +3,7 @@ package rpc
 import (
 	"context"
 
-	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/service/push"
 )
 
 // internalTypes returns the request types that SDKs use to open and check a connection.
@@ -34,9 +32,4 @@ func handleServerCheck(t *transport) (any, error) {
 		ID        string `json:"connectionId"`
 		Negotiate bool   `json:"supportAbilityNegotiation"`
 	}{t.id, true}, nil
-}
-
-// encodeContent encodes a push. It is the encoder passed to push.Content.Wire.
-func (s *Server) encodeContent(c *push.Content) []byte {
-	return wire.EncodePush(c.Type, s.o.Self, c.Seq, c.Body)
 }

@@ -48,9 +48,7 @@ func (s *Server) snapshot() []*Conn {
 // checkConn expires c's overdue pushes and probes the client if it is idle. It disconnects a client
 // that does not respond, or whose named token or user no longer exists.
 func (s *Server) checkConn(c *Conn, now time.Time) {
-	for _, p := range c.popExpired(now) {
-		p.Done(errNoAck)
-	}
+	c.link.Expire(now)
 	if c.tokens.Revoked(s.o.Guard.Holds) || c.users.Revoked(s.o.Guard.UserExists) {
 		s.o.Log.Info("disconnecting client whose token or user no longer exists", "connection", c.ID)
 		s.disconnect(c)

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"errors"
+	"strconv"
 	"strings"
 	"time"
 
@@ -15,12 +16,7 @@ const (
 	typeSetupAck = "SetupAckRequest"
 )
 
-var (
-	errRejected   = errors.New("the client rejected the message")
-	errSuperseded = errors.New("superseded by a newer message")
-
-	errTooManyValues = errors.New("the message has too many JSON values")
-)
+var errTooManyValues = errors.New("the message has too many JSON values")
 
 // Limits on the labels stored per connection: their number, and the bytes in each key and value.
 // The excess is dropped.
@@ -157,9 +153,7 @@ func (c *Conn) handleAck(p *Payload) {
 	if err := c.server.decodeAck(p.Body, &a); err != nil || a.RequestID == "" {
 		return
 	}
-	var err error
-	if a.ResultCode != nil && *a.ResultCode != codeOK {
-		err = errRejected
+	if seq, err := strconv.ParseInt(string(a.RequestID), 10, 64); err == nil {
+		c.link.Ack(seq, a.ResultCode == nil || *a.ResultCode == codeOK)
 	}
-	c.completePush(string(a.RequestID), err)
 }

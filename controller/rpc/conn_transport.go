@@ -37,7 +37,7 @@ const (
 func (s *Server) transportConfig() h2grpc.Config {
 	config := h2grpc.Config{
 		UnaryMethod: "/Request/request", StreamMethod: "/BiRequestStream/requestBiStream", NewHandler: s.newTransport,
-		MaxStreams: maxStreams, MaxMessage: s.o.MaxMessage, Memory: cmp.Or(s.o.Memory, conn.NewMemory(0, 0)),
+		Gzip: s.o.Gzip, MaxStreams: maxStreams, MaxMessage: s.o.MaxMessage, Memory: cmp.Or(s.o.Memory, conn.NewMemory(0, 0)),
 		HandshakeTimeout: handshakeTimeout, WriteTimeout: writeTimeout, RequestTimeout: cmp.Or(s.o.RequestTimeout, time.Minute),
 		KeepAliveTime:    max(cmp.Or(s.o.KeepAliveTime, 2*time.Hour), time.Second),
 		KeepAliveTimeout: cmp.Or(s.o.KeepAliveTimeout, 20*time.Second),

@@ -24,7 +24,7 @@
 //     and [ThrownError].
 //   - [New] rejects a Type that does not declare its access rule. If the rule sets Each, the
 //     handler checks permissions itself.
-//   - A push is registered as pending before it is written, and its callback runs exactly once.
+//   - Every push passes through the Conn's push.Link, which handles acknowledgments and timeouts.
 //   - A Conn is marked closed before the [Server.OnClosed] callbacks run. Code that adds
 //     per-connection state checks Conn.isClosed, so that the state cannot outlive the cleanup.
 //
@@ -32,8 +32,7 @@
 //
 //   - transport.mu guards the transport's Conn. Registration acquires Server.mu, which guards the
 //     connection map, while holding it.
-//   - Conn.mu guards the pending pushes. Push callbacks run without it.
-//   - configClients.mu guards the map of listening connections, and is acquired before Conn.mu.
+//   - configClients.mu guards the map of listening connections.
 //   - For config notifications, the order is the mutex of pace.Rounds, then configClient.mu, then
 //     the locks of config.Cache.
 //

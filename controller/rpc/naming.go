@@ -155,15 +155,15 @@ func convertDisconnected(c *Call, err error) error {
 // empty, the list is empty.
 func (n *Naming) handleServiceQuery(_ context.Context, c *Call, r *queryRequest) (any, error) {
 	if r.Service == nil || r.Group == nil || *r.Service == "" || *r.Group == "" {
-		return c.Conn.adaptResponse(nil, n.emptyServiceInfo(&r.serviceName, string(r.Cluster))), nil
+		return c.Conn.adaptList(n.emptyServiceInfo(&r.serviceName, string(r.Cluster))), nil
 	}
 	if err := cmp.Or(c.checkIntentions(r.key()), n.naming.Known(r.key())); err != nil {
 		return nil, err
 	}
 	c.Conn.server.o.Queries.Service(r.key(), c.Conn.ClientIP, c.app())
-	return c.Conn.adaptResponse(n.serviceInfo(n.naming.Info(naming.List{
+	return c.listResponse(n.naming.Info(naming.List{
 		Key: r.key(), Clusters: string(r.Cluster), HealthyOnly: bool(r.HealthyOnly), Consumer: c.Conn.ClientIP,
-	}, false))), nil
+	}, false)), nil
 }
 
 // emptyServiceInfo returns a response without instances. It omits the names that the request
@@ -180,24 +180,6 @@ func (n *Naming) emptyServiceInfo(r *serviceName, clusters string) Raw {
 	b = append(b, `,"cacheMillis":10000,"hosts":[],"lastRefTime":`...)
 	b = strconv.AppendInt(b, n.naming.ListTime().UnixMilli(), 10)
 	return append(b, `,"checksum":"","allIPs":false,"reachProtectionThreshold":false,"valid":true}`...)
-}
-
-// serviceInfo returns a response with an instance list in two parts: a head with the current time,
-// and the body of result, which all callers share.
-func (n *Naming) serviceInfo(result *naming.Answer) (head, list []byte) {
-	const name = `,"serviceInfo":`
-	head = append(make([]byte, 0, len(name)+len(`{"lastRefTime":1732100000123,`)), name...)
-	return naming.AppendHead(head, n.naming.ListTime()), result.Body
-}
-
-const typeNotify = "NotifySubscriberRequest"
-
-// Notify returns the type and fields of the push that notifies a subscriber of a service change.
-// Pass them to [Conn.Push].
-func Notify(info []byte) (kind string, fields []byte) {
-	const head, tail = `,"serviceInfo":`, `,"module":"naming"`
-	b := make([]byte, 0, len(head)+len(info)+len(tail))
-	return typeNotify, append(append(append(b, head...), info...), tail...)
 }
 
 // serviceListResponse holds one page of service names and the total count.
@@ -269,8 +251,8 @@ func (n *Naming) handleSubscribe(_ context.Context, c *Call, r *subscribeRequest
 		return nil, err
 	}
 	if !bool(r.Subscribe) && c.Conn.server.o.Intentions.Hides(k, c.caller()) {
-		return Done{Message: "success", Fields: c.Conn.adaptResponse(nil, n.emptyServiceInfo(&r.serviceName, clusters))}, nil
+		return Done{Message: "success", Fields: c.Conn.adaptList(n.emptyServiceInfo(&r.serviceName, clusters))}, nil
 	}
 	info := n.naming.Info(naming.List{Key: k, Clusters: clusters, Consumer: c.Conn.ClientIP}, clustersOmitted)
-	return Done{Message: "success", Fields: c.Conn.adaptResponse(n.serviceInfo(info))}, nil
+	return Done{Message: "success", Fields: c.listResponse(info)}, nil
 }

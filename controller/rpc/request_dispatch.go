@@ -70,7 +70,7 @@ func (s *Server) handleRequest(ctx context.Context, c *Call) (out [][]byte) {
 			s.o.Log.Debug("gRPC request failed", "type", t.Name, "error", err)
 		}
 	}
-	return t.encodeResponse(v, err)
+	return compress(c.stream, c.list, t.encodeResponse(v, err))
 }
 
 // dispatch runs the connection checks, decodes the request and calls its handler. The checks follow

@@ -11,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/naming"
 )
 
 // Type describes a request type: its name, response type, access rule and handler. Use [Handle] to
@@ -72,6 +73,7 @@ type Call struct {
 
 	transport *transport
 	stream    *h2grpc.Stream
+	list      *naming.Answer // the instance list in the response, if any
 	payload   *Payload
 	request   Request
 	rate      rateCheck

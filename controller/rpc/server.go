@@ -53,7 +53,7 @@ type Options struct {
 
 	Naming *naming.Service
 	Hub    *push.Hub
-	Stats  *push.Stats
+	Stats  *push.Stats // has no effect; the hub counts the pushes
 
 	Guard    *middleware.Guard
 	Limiter  *fleet.Limiter // limits each client's request rate; may be nil
@@ -79,6 +79,7 @@ type Options struct {
 
 	MaxMessage       int           // limit on a received message, in bytes
 	MaxMetadata      int           // limit on one instance's metadata, in characters
+	Gzip             bool          // compresses large instance lists for the clients that accept it
 	NoParamCheck     bool          // disables the validation of names and lengths
 	AckTimeout       time.Duration // how long a client has to acknowledge a push
 	KeepAliveTime    time.Duration // idle time before the server sends a ping
@@ -102,11 +103,10 @@ type Server struct {
 	decodeSetup func([]byte, *setupRequest) error
 	decodeAck   func([]byte, *pushAck) error
 
-	admission   pace.Admission // only the accepting goroutine calls its methods
-	stopping    func() bool    // reports whether the shutdown has begun; set by Serve
-	cleanups    sync.WaitGroup // goroutines that clean up closed connections
-	notifyPacer push.Pacer     // starts the goroutines that send config change notifications, a few at a time
-	onClosed    []func(*Conn)
+	admission pace.Admission // only the accepting goroutine calls its methods
+	stopping  func() bool    // reports whether the shutdown has begun; set by Serve
+	cleanups  sync.WaitGroup // goroutines that clean up closed connections
+	onClosed  []func(*Conn)
 
 	mu    sync.Mutex // guards conns
 	conns map[string]*Conn
@@ -225,10 +225,10 @@ func (s *Server) register(c *Conn) bool {
 	if t.closed || t.conn != nil {
 		return false
 	}
+	c.link = s.o.Hub.Connect(c.ID, c, s.o.AckTimeout, c.prepare)
 	s.mu.Lock()
 	s.conns[c.ID] = c
 	s.mu.Unlock()
-	c.detachHub = s.o.Hub.Attach(c.ID, c)
 	if c.Module() == moduleNaming || c.Module() == moduleAI {
 		s.o.Naming.ConnectSDK(c.ID, c.ClientIP, c.Version)
 	}
@@ -254,8 +254,8 @@ func (s *Server) unregister(c *Conn) {
 		delete(s.conns, c.ID)
 		open := len(s.conns)
 		s.mu.Unlock()
-		c.markClosed()
-		c.detachHub()
+		c.closed.Store(true)
+		c.link.Close()
 		switch {
 		case s.stopping():
 			s.o.Naming.Disconnect(c.ID, true)

@@ -229,7 +229,8 @@ func (s *Server) write(packet []byte, addr netip.AddrPort) error {
 	if c == nil {
 		return errNotServing
 	}
-	_, err := c.WriteToUDPAddrPort(packet, addr)
+	n, err := c.WriteToUDPAddrPort(packet, addr)
+	s.stats.Wrote(max(n, 0))
 	return err
 }
 

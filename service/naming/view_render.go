@@ -3,6 +3,7 @@ package naming
 import (
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -14,6 +15,15 @@ type Answer struct {
 	Hosts       []byte   // the JSON array of instances; a subslice of Body
 	Length      []string // the Content-Length header for the head plus Body
 	cacheMillis int64
+
+	encodeOnce sync.Once
+	encoded    any
+}
+
+// EncodedHosts returns a protocol's encoding of Hosts. It calls encode only once and caches the result.
+func (a *Answer) EncodedHosts(encode func(hosts []byte) any) any {
+	a.encodeOnce.Do(func() { a.encoded = encode(a.Hosts) })
+	return a.encoded
 }
 
 // headLen is the number of bytes that AppendHead adds. A Unix time in milliseconds has 13 digits

@@ -23,7 +23,7 @@ type ackKey struct{ id, clusters string }
 // that state. Receipts pushes t again if t is not being tracked yet, or if version is higher than
 // the tracked version.
 func (h *Hub) Receipts(t Topic, version int64) (has func(id, clusters string) bool) {
-	h.mu.Lock()
+	shard := h.lock(t)
 	r := h.ackSetOf(t)
 	fresh := r == nil || r.version < version
 	if fresh {
@@ -32,7 +32,7 @@ func (h *Hub) Receipts(t Topic, version int64) (has func(id, clusters string) bo
 		h.ackSets.Store(t, r)
 	}
 	r.expiry.Reset(ackTrackingTTL)
-	h.mu.Unlock()
+	shard.mu.Unlock()
 	if fresh {
 		h.Changed(t)
 	}
@@ -45,8 +45,7 @@ func (h *Hub) Receipts(t Topic, version int64) (has func(id, clusters string) bo
 // ResetReceipts discards the acknowledgments of t, so that the next call to Receipts pushes t again.
 // It is for a change that has no version.
 func (h *Hub) ResetReceipts(t Topic) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.lock(t).mu.Unlock()
 	h.ackSets.Delete(t)
 }
 
@@ -57,9 +56,20 @@ func (h *Hub) ackSetOf(t Topic) *ackSet {
 }
 
 // Acked records that subscriber id has acknowledged m.
-func (m Message) Acked(id string) {
-	m.Change.Arrived()
-	if n, ok := m.Key.(topicKey); ok && m.acks != nil {
-		m.acks.acked.Store(ackKey{id, n.clusters}, nil)
+func (m Message) Acked(id string) { m.receipt().record(id) }
+
+// receipt is the part of a Message that its acknowledgment needs.
+type receipt struct {
+	key    any
+	change *Change
+	acks   *ackSet
+}
+
+func (m Message) receipt() receipt { return receipt{m.Key, m.Change, m.acks} }
+
+func (r receipt) record(id string) {
+	r.change.Arrived()
+	if k, ok := r.key.(topicKey); ok && r.acks != nil {
+		r.acks.acked.Store(ackKey{id, k.clusters}, nil)
 	}
 }

@@ -2,9 +2,11 @@ package push
 
 import (
 	"context"
+	"hash/maphash"
 	"log/slog"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -28,7 +30,7 @@ type Options struct {
 	// Window is the minimum time for which a topic's changes are batched after a push. The first
 	// change after an idle period is pushed immediately.
 	Window time.Duration
-	// Retry is the delay before a failed push is retried. The retry carries the latest state.
+	// Retry is the delay before a failed push is first retried. The retry carries the latest state.
 	Retry time.Duration
 	// Subscribers appends the subscribers of t to the given slice and returns the result.
 	Subscribers func(t Topic, into []Subscriber) []Subscriber
@@ -38,6 +40,9 @@ type Options struct {
 	// Render returns the payload type and body, in format f, for all subscribers that have the same
 	// options as s. s.ID is not set. The body must not be modified afterward.
 	Render func(t Topic, s Subscriber, f Form) (kind string, body []byte)
+	// List replaces Render and Empty for the Stream format, unless it returns nil. It lets a push share
+	// its body with responses. The hub sets the result's Seq and Change.
+	List func(t Topic, s Subscriber) *Content
 	// Empty reports whether a body lists no instances. Such pushes are counted separately.
 	Empty func(body []byte) bool
 	// Peer returns a connection for a subscriber ID that has no attached connection, or nil if it
@@ -58,42 +63,42 @@ type Options struct {
 // Hub pushes changes to subscribers. Changed, Subscribed, Tell and Attach never block on a
 // subscriber.
 //
-// Lock order: mu, then outbox.mu.
+// Lock order: topicShard.mu, then readyMu. No lock is taken for each push except that of its outbox
+// and of its worker's Pacer.
 type Hub struct {
 	o       Options
 	seq     sequence
 	wake    chan struct{}
-	senders Pacer // starts the goroutines that drain the outboxes, a few at a time
+	senders Pacer // starts the goroutines that drain the outboxes after Tell
+	stopped atomic.Bool
+	seed    maphash.Seed
+	shards  [topicShards]topicShard
 
-	mu          sync.Mutex // guards the following fields
-	topics      map[Topic]*topicState
-	readyTopics []Topic // topics that await a worker, without duplicates
-	stopped     bool
+	readyMu     sync.Mutex // guards readyTopics
+	readyTopics []Topic    // topics that await a worker, without duplicates
 
-	ackSets sync.Map // Topic to *ackSet; entries are replaced with mu held
-
-	connsMu sync.RWMutex // guards conns
-	conns   map[string]*outbox
+	ackSets    sync.Map // Topic to *ackSet; entries are replaced with the topic's shard locked
+	conns      sync.Map // subscriber ID to *outbox
+	largeLists sync.Map // Topic to its size in bytes
 }
 
 // New returns a Hub. It pushes no changes until Run is called.
 func New(o Options) *Hub {
-	return &Hub{
-		o:      o,
-		wake:   make(chan struct{}, 1),
-		topics: map[Topic]*topicState{},
-		conns:  map[string]*outbox{},
-	}
+	return &Hub{o: o, wake: make(chan struct{}, 1), seed: maphash.MakeSeed()}
 }
 
 // Run pushes changes until ctx is canceled, and then closes every connection.
 func (h *Hub) Run(ctx context.Context) error {
 	var workers sync.WaitGroup
-	for range max(2, runtime.GOMAXPROCS(0)) {
-		workers.Go(func() { h.runWorker(ctx) })
+	fanOuts := make([]fanOut, max(2, runtime.GOMAXPROCS(0)))
+	for i := range fanOuts {
+		workers.Go(func() { h.runWorker(ctx, &fanOuts[i]) })
 	}
 	workers.Wait()
 	h.shutdown()
+	for i := range fanOuts {
+		fanOuts[i].senders.Wait()
+	}
 	h.senders.Wait()
 	return nil
 }
@@ -103,27 +108,34 @@ func (h *Hub) Run(ctx context.Context) error {
 // closes c.
 func (h *Hub) Attach(id string, c Conn) (detach func()) {
 	l := &outbox{hub: h, id: id, conn: c}
-	h.connsMu.Lock()
-	old := h.conns[id]
-	ended := h.conns == nil
-	if !ended {
-		h.conns[id] = l
-	}
-	h.connsMu.Unlock()
-	if old != nil {
+	h.attach(l)
+	return func() { h.detach(l) }
+}
+
+func (h *Hub) attach(l *outbox) {
+	previous, _ := h.conns.Swap(l.id, l)
+	if old, ok := previous.(*outbox); ok {
 		old.close()
 	}
-	if ended {
-		l.close()
+	if h.stopped.Load() {
+		h.detach(l)
 	}
-	return func() { h.detach(id, l) }
+}
+
+// outboxes yields the attached connections.
+func (h *Hub) outboxes(yield func(*outbox) bool) {
+	h.conns.Range(func(_, v any) bool {
+		l, _ := v.(*outbox)
+		return yield(l)
+	})
 }
 
 // Connections returns the number of attached connections.
-func (h *Hub) Connections() int {
-	h.connsMu.RLock()
-	defer h.connsMu.RUnlock()
-	return len(h.conns)
+func (h *Hub) Connections() (n int) {
+	for range h.outboxes {
+		n++
+	}
+	return n
 }
 
 // Backlog counts pending pushes.
@@ -135,9 +147,7 @@ type Backlog struct {
 
 // Backlog returns the current counts of pending pushes.
 func (h *Hub) Backlog() (b Backlog) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, t := range h.topics {
+	h.eachTopic(func(t *topicState) {
 		if t.dirty {
 			b.Dirty++
 		}
@@ -145,7 +155,7 @@ func (h *Hub) Backlog() (b Backlog) {
 			b.Topics++
 		}
 		b.Late += len(t.delayedSubscribers)
-	}
+	})
 	return b
 }
 
@@ -162,31 +172,27 @@ func (h *Hub) Tell(id string, m Message) bool {
 	if l == nil {
 		return false
 	}
-	return h.enqueueOrDetach(l, m)
+	return h.enqueueOrDetach(l, m, &h.senders)
 }
 
 // enqueueOrDetach queues m on l. If l is full or closed, it detaches the connection and returns
 // false.
-func (h *Hub) enqueueOrDetach(l *outbox, m Message) bool {
-	if l.enqueue(m) {
+func (h *Hub) enqueueOrDetach(l *outbox, m Message, senders *Pacer) bool {
+	if l.enqueue(m, senders) {
 		return true
 	}
-	h.detach(l.id, l)
+	h.detach(l)
 	return false
 }
 
 func (h *Hub) outboxOf(id string) *outbox {
-	h.connsMu.RLock()
-	defer h.connsMu.RUnlock()
-	return h.conns[id]
+	v, _ := h.conns.Load(id)
+	l, _ := v.(*outbox)
+	return l
 }
 
-func (h *Hub) detach(id string, l *outbox) {
-	h.connsMu.Lock()
-	if h.conns[id] == l {
-		delete(h.conns, id)
-	}
-	h.connsMu.Unlock()
+func (h *Hub) detach(l *outbox) {
+	h.conns.CompareAndDelete(l.id, l)
 	l.close()
 }
 
@@ -211,20 +217,9 @@ func (h *Hub) Again(id string, m Message) {
 }
 
 func (h *Hub) shutdown() {
-	h.mu.Lock()
-	h.stopped = true
-	for _, t := range h.topics {
-		t.stop()
-	}
-	clear(h.topics)
-	h.readyTopics = nil
-	h.mu.Unlock()
-
-	h.connsMu.Lock()
-	all := h.conns
-	h.conns = nil
-	h.connsMu.Unlock()
-	for _, l := range all {
-		l.close()
+	h.stopped.Store(true)
+	h.eachTopic((*topicState).stop)
+	for l := range h.outboxes {
+		h.detach(l)
 	}
 }

@@ -1,6 +1,6 @@
 // Package push notifies subscribers of service changes. A [Hub] batches changes per topic, renders
 // each payload once, and queues it per connection. A slow subscriber can neither delay writers nor
-// use unbounded memory.
+// use unbounded memory. A [Link] paces the pushes of a connection by its acknowledgments.
 package push
 
 import (
@@ -39,6 +39,8 @@ type Content struct {
 	Type string
 	// Body is the payload, usually JSON.
 	Body []byte
+	// Source is what a connection needs to complete a Body from Options.List. It is otherwise nil.
+	Source any
 	// Seq is a sequence number that increases within this process. Subscribers echo it to
 	// acknowledge the message. It fits in 53 bits, the integer range of JavaScript.
 	Seq int64

@@ -1,8 +1,6 @@
 package push
 
-import (
-	"sync"
-)
+import "sync"
 
 // maxQueuedMessages limits the queued messages per connection. Messages are merged by key, so a
 // client that reaches the limit has stopped reading. Its connection is closed, and the client
@@ -15,6 +13,7 @@ type outbox struct {
 	hub  *Hub
 	id   string
 	conn Conn
+	link *Link // nil if the client acknowledges nothing
 
 	mu            sync.Mutex // guards the following fields
 	first         Message    // head of the queue; usually the only message, which avoids the map
@@ -26,48 +25,59 @@ type outbox struct {
 
 // enqueue queues m, replacing any queued message with the same key. It returns false if the
 // connection is closed or its queue is full.
-func (o *outbox) enqueue(m Message) bool {
+func (o *outbox) enqueue(m Message, senders *Pacer) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.closed {
+	switch {
+	case o.closed, len(o.queuedKeys) >= maxQueuedMessages && o.queuedContent[m.Key] == nil:
 		return false
+	case o.link != nil && len(o.link.pending) >= 2*maxQueuedMessages:
+		return false
+	case o.link != nil && o.link.holdBack(m):
+	case o.add(m):
+		senders.Go(o.drain)
 	}
-	if !o.draining {
+	return true
+}
+
+// add queues m, and reports whether the caller must start drain. o.mu must be held.
+func (o *outbox) add(m Message) (wasIdle bool) {
+	if wasIdle = !o.draining; wasIdle || o.first.Content != nil && o.first.Key == m.Key {
 		o.first, o.draining = m, true
-		o.hub.senders.Go(o.drain)
-		return true
-	}
-	if o.first.Content != nil && o.first.Key == m.Key {
-		o.first = m
-		return true
+		return wasIdle
 	}
 	if _, ok := o.queuedContent[m.Key]; !ok {
-		if len(o.queuedKeys) >= maxQueuedMessages {
-			return false
-		}
 		o.queuedKeys = append(o.queuedKeys, m.Key)
 	}
 	if o.queuedContent == nil {
 		o.queuedContent = map[any]*Content{}
 	}
 	o.queuedContent[m.Key] = m.Content
-	return true
+	return false
 }
 
 // drain sends messages until the queue is empty.
 func (o *outbox) drain() {
 	for {
+		var d *delivery
+		o.mu.Lock()
 		m, ok := o.next()
-		if !ok {
-			return
+		if ok && o.link != nil {
+			d = o.link.track(m)
 		}
-		o.hub.send(o.id, o.conn, m)
+		switch o.mu.Unlock(); {
+		case !ok:
+			return
+		case d != nil:
+			o.link.write(d, m.Content)
+		default:
+			o.hub.send(o.id, o.conn, m)
+		}
 	}
 }
 
+// next removes the first message from the queue. o.mu must be held.
 func (o *outbox) next() (Message, bool) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
 	if m := o.first; m.Content != nil && !o.closed {
 		o.first = Message{}
 		return m, true

@@ -2,14 +2,17 @@ package push
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 // Stats counts pushes to SDKs. It is safe for concurrent use.
 type Stats struct {
+	total, empty, failed, acked, bytes atomic.Int64
+	cost, maxCost, maxCostSinceReset   atomic.Int64 // in nanoseconds
+
 	mu             sync.Mutex // guards the following fields
-	sinceReset     Counts     // counts since the last reset
-	total          Counts
+	atReset        Counts
 	recentFailures [recentMinutes]minuteFailures // ring buffer with one slot per minute
 }
 
@@ -49,16 +52,21 @@ func (c Counts) MaxCostMillis() float64 {
 
 // Sent counts a sent message. empty is true if it lists no instances.
 func (s *Stats) Sent(empty bool) {
-	c := Counts{Total: 1}
+	s.total.Add(1)
 	if empty {
-		c.Empty = 1
+		s.empty.Add(1)
 	}
-	s.add(c)
 }
+
+// Wrote counts the bytes of a message or its retransmission, after compression.
+func (s *Stats) Wrote(size int) { s.bytes.Add(int64(size)) }
+
+// Bytes returns the bytes that were written since startup.
+func (s *Stats) Bytes() int64 { return s.bytes.Load() }
 
 // Failed counts a message that was not delivered.
 func (s *Stats) Failed() {
-	s.add(Counts{Failed: 1})
+	s.failed.Add(1)
 	minute := time.Now().Unix() / 60
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -84,19 +92,15 @@ func (s *Stats) FailedLately() (n int64) {
 
 // Acked counts an acknowledged message with its latency.
 func (s *Stats) Acked(cost time.Duration) {
-	s.add(Counts{Acked: 1, Cost: cost, MaxCost: cost})
+	s.acked.Add(1)
+	s.cost.Add(int64(cost))
+	raise(&s.maxCost, int64(cost))
+	raise(&s.maxCostSinceReset, int64(cost))
 }
 
-func (s *Stats) add(d Counts) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, c := range []*Counts{&s.sinceReset, &s.total} {
-		c.Total += d.Total
-		c.Empty += d.Empty
-		c.Failed += d.Failed
-		c.Acked += d.Acked
-		c.Cost += d.Cost
-		c.MaxCost = max(c.MaxCost, d.MaxCost)
+func raise(maximum *atomic.Int64, n int64) {
+	for old := maximum.Load(); n > old && !maximum.CompareAndSwap(old, n); {
+		old = maximum.Load()
 	}
 }
 
@@ -104,17 +108,15 @@ func (s *Stats) add(d Counts) {
 func (s *Stats) Read(reset bool) Counts {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := s.sinceReset
+	now, then, longest := s.Ever(), s.atReset, s.maxCostSinceReset.Load()
 	if reset {
-		s.sinceReset = Counts{}
+		s.atReset, longest = now, s.maxCostSinceReset.Swap(0)
 	}
-	return c
+	return Counts{now.Total - then.Total, now.Empty - then.Empty, now.Failed - then.Failed, now.Acked - then.Acked, now.Cost - then.Cost, time.Duration(longest)}
 }
 
 // Ever returns the counts since startup. A reset does not affect them, because metric counters must
 // not decrease.
 func (s *Stats) Ever() Counts {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.total
+	return Counts{s.total.Load(), s.empty.Load(), s.failed.Load(), s.acked.Load(), time.Duration(s.cost.Load()), time.Duration(s.maxCost.Load())}
 }

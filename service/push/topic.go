@@ -2,8 +2,41 @@ package push
 
 import (
 	"context"
+	"hash/maphash"
+	"sync"
 	"time"
 )
+
+const topicShards = 64
+
+// topicShard holds a part of the topics, so that subscriptions to different topics rarely share a lock.
+type topicShard struct {
+	mu     sync.Mutex // guards topics and their states
+	topics map[Topic]*topicState
+}
+
+func (h *Hub) shardOf(t Topic) *topicShard {
+	return &h.shards[maphash.String(h.seed, t.Service)%topicShards]
+}
+
+// lock locks and returns the shard of t.
+func (h *Hub) lock(t Topic) *topicShard {
+	shard := h.shardOf(t)
+	shard.mu.Lock()
+	return shard
+}
+
+// eachTopic calls fn for each topic that has a state, with its shard locked.
+func (h *Hub) eachTopic(fn func(*topicState)) {
+	for i := range h.shards {
+		shard := &h.shards[i]
+		shard.mu.Lock()
+		for _, s := range shard.topics {
+			fn(s)
+		}
+		shard.mu.Unlock()
+	}
+}
 
 // topicState is the state of a topic with a pending or recent push. Idle topics have no state.
 type topicState struct {
@@ -33,8 +66,7 @@ func (h *Hub) Changed(t Topic) {
 	if h.o.Followed != nil && !h.o.Followed(t) {
 		return
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.lock(t).mu.Unlock()
 	if s := h.ensureTopic(t); s != nil {
 		if !s.dirty {
 			s.nextChange = &Change{t, time.Now(), h.o.Notified}
@@ -53,8 +85,7 @@ func (h *Hub) Subscribed(t Topic, id string) { h.schedulePush(t, id, Greeting) }
 // already waiting for a delayed push, delay is ignored and both pushes are sent when the existing
 // timer fires.
 func (h *Hub) schedulePush(t Topic, id string, delay time.Duration) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.lock(t).mu.Unlock()
 	s := h.ensureTopic(t)
 	if s == nil {
 		return
@@ -69,9 +100,8 @@ func (h *Hub) schedulePush(t Topic, id string, delay time.Duration) {
 }
 
 func (h *Hub) markDue(t Topic, s *topicState) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.topics[t] != s {
+	defer h.lock(t).mu.Unlock()
+	if h.shardOf(t).topics[t] != s {
 		return // the state was dropped meanwhile
 	}
 	s.delayTimer, s.due = nil, len(s.delayedSubscribers) > 0
@@ -79,30 +109,36 @@ func (h *Hub) markDue(t Topic, s *topicState) {
 }
 
 // ensureTopic returns the state of t, creating it if necessary. It returns nil after the hub has
-// stopped. h.mu must be held.
+// stopped. The shard of t must be locked.
 func (h *Hub) ensureTopic(t Topic) *topicState {
-	if h.stopped {
+	if h.stopped.Load() {
 		return nil
 	}
-	s := h.topics[t]
+	shard := h.shardOf(t)
+	if shard.topics == nil {
+		shard.topics = map[Topic]*topicState{}
+	}
+	s := shard.topics[t]
 	if s == nil {
 		s = &topicState{}
-		h.topics[t] = s
+		shard.topics[t] = s
 	}
 	return s
 }
 
 // enqueueIfDue queues t for a worker if a push is due and t is neither queued nor busy. It drops
-// the state of an idle topic. h.mu must be held.
+// the state of an idle topic. The shard of t must be locked.
 func (h *Hub) enqueueIfDue(t Topic, s *topicState) {
 	switch {
-	case h.stopped || s.queued || s.busy:
+	case h.stopped.Load() || s.queued || s.busy:
 	case s.dirty || s.due:
 		s.queued = true
+		h.readyMu.Lock()
 		h.readyTopics = append(h.readyTopics, t)
+		h.readyMu.Unlock()
 		h.wakeWorker()
 	case s.delayTimer == nil:
-		delete(h.topics, t)
+		delete(h.shardOf(t).topics, t)
 	}
 }
 
@@ -114,8 +150,7 @@ func (h *Hub) wakeWorker() {
 }
 
 // runWorker fans out ready topics until ctx is canceled.
-func (h *Hub) runWorker(ctx context.Context) {
-	var f fanOut
+func (h *Hub) runWorker(ctx context.Context, f *fanOut) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -146,9 +181,9 @@ func (h *Hub) runWorker(ctx context.Context) {
 // disabled.
 func (h *Hub) takeReady() (t Topic, s *topicState, recipients map[string]struct{}, ok bool) {
 	on := h.o.Enabled == nil || h.o.Enabled()
-	h.mu.Lock()
-	defer h.mu.Unlock()
+	h.readyMu.Lock()
 	if len(h.readyTopics) == 0 {
+		h.readyMu.Unlock()
 		return t, nil, nil, false
 	}
 	t = h.readyTopics[0]
@@ -157,7 +192,9 @@ func (h *Hub) takeReady() (t Topic, s *topicState, recipients map[string]struct{
 	} else {
 		h.readyTopics = nil
 	}
-	s = h.topics[t]
+	h.readyMu.Unlock()
+	defer h.lock(t).mu.Unlock()
+	s = h.shardOf(t).topics[t]
 	s.queued, s.busy = false, true
 	if !on {
 		return t, s, map[string]struct{}{}, true
@@ -193,8 +230,7 @@ func (h *Hub) batchWindow(load, took time.Duration) time.Duration {
 // openWindow keeps t busy for the batching window, and then queues it again if a push is due.
 func (h *Hub) openWindow(t Topic, s *topicState, window time.Duration) {
 	closeWindow := func() {
-		h.mu.Lock()
-		defer h.mu.Unlock()
+		defer h.lock(t).mu.Unlock()
 		s.busy = false
 		h.enqueueIfDue(t, s)
 	}
@@ -202,15 +238,15 @@ func (h *Hub) openWindow(t Topic, s *topicState, window time.Duration) {
 		closeWindow()
 		return
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if !h.stopped {
+	defer h.lock(t).mu.Unlock()
+	if !h.stopped.Load() {
 		s.windowTimer = time.AfterFunc(window, closeWindow)
 	}
 }
 
 // fanOut holds a worker's reusable buffers.
 type fanOut struct {
+	senders  Pacer // starts the goroutines that drain the outboxes, a few at a time
 	change   *Change
 	subs     []Subscriber
 	messages map[audience]Message
@@ -250,7 +286,7 @@ func (f *fanOut) run(h *Hub, t Topic, recipients map[string]struct{}) (load time
 		}
 		if l := h.outboxOf(s.ID); l != nil {
 			m := f.message(h, t, audience{s.Clusters, s.Consumer, s.Unsaid, s.Hidden, Stream})
-			h.enqueueOrDetach(l, m)
+			h.enqueueOrDetach(l, m, &f.senders)
 			load += m.load()
 		} else if c := h.peerConn(s.ID); c != nil {
 			m := f.message(h, t, audience{s.Clusters, s.Consumer, false, s.Hidden, Datagram})
@@ -258,6 +294,7 @@ func (f *fanOut) run(h *Hub, t Topic, recipients map[string]struct{}) (load time
 			load += m.load()
 		}
 	}
+	h.noteSizes(t, f.messages, recipients == nil || len(recipients) >= len(f.subs))
 	clear(f.messages)
 	clear(f.subs) // release the strings
 	return load
@@ -270,14 +307,22 @@ func (c *Content) load() time.Duration { return perPushDelay + time.Duration(len
 func (f *fanOut) message(h *Hub, t Topic, v audience) Message {
 	m, ok := f.messages[v]
 	if !ok {
-		kind, body := h.o.Render(t, Subscriber{Clusters: v.clusters, Consumer: v.consumer, Unsaid: v.omitClusters, Hidden: v.hidden}, v.form)
-		m = Message{Key: topicKey{t, v.clusters}, Content: h.Content(kind, body)}
-		m.acks = f.acks
-		m.Empty = h.o.Empty != nil && h.o.Empty(body)
-		m.Change = f.change
+		m = Message{Key: topicKey{t, v.clusters}, Content: h.render(t, v)}
+		m.Seq, m.acks, m.Change = h.seq.next(), f.acks, f.change
 		f.messages[v] = m
 	}
 	return m
+}
+
+func (h *Hub) render(t Topic, v audience) *Content {
+	s := Subscriber{Clusters: v.clusters, Consumer: v.consumer, Unsaid: v.omitClusters, Hidden: v.hidden}
+	if h.o.List != nil && v.form == Stream {
+		if c := h.o.List(t, s); c != nil {
+			return c
+		}
+	}
+	kind, body := h.o.Render(t, s, v.form)
+	return &Content{Type: kind, Body: body, Empty: h.o.Empty != nil && h.o.Empty(body)}
 }
 
 func (h *Hub) peerConn(id string) Conn {

@@ -16,6 +16,7 @@ import (
 // connection.
 const (
 	okHeaders      = "\x88" + "\x0f\x10\x10application/grpc" // :status: 200, content-type
+	gzipHeaders    = okHeaders + "\x00\x0dgrpc-encoding\x04gzip"
 	okTrailers     = "\x00\x0bgrpc-status\x010"
 	tableSizeZero  = "\x20"
 	maxStatusBytes = 512 // keeps the trailers within one frame
@@ -92,7 +93,9 @@ func (f *frameBuffer) writeHeaderBlock(id uint32, flags http2.Flags, block strin
 // writeHeaders writes the response headers that precede data.
 func (s *Stream) writeHeaders() {
 	block := okHeaders
-	if s.kind == plainHTTP {
+	if s.sendsGzip {
+		block = gzipHeaders
+	} else if s.kind == plainHTTP {
 		block = encodeFields(":status", strconv.Itoa(s.status.httpStatus), "content-type", "text/plain; charset=utf-8")
 	}
 	s.conn.out.writeHeaderBlock(s.id, 0, block)

@@ -17,6 +17,7 @@ type requestHeaders struct {
 	method, scheme, path           string
 	contentType, encoding, timeout string
 	userAgent                      string
+	acceptsGzip                    bool
 	contentLength                  int64 // -1 if absent
 
 	metadata []hpack.HeaderField // the fields that neither HTTP/2 nor gRPC defines
@@ -53,7 +54,9 @@ func (h *requestHeaders) parse(fields []hpack.HeaderField) bool {
 			}
 		case ":status", ":protocol", "connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade":
 			return false
-		case ":authority", "grpc-accept-encoding":
+		case "grpc-accept-encoding":
+			h.acceptsGzip = h.acceptsGzip || listsGzip(f.Value)
+		case ":authority":
 		default:
 			h.metadata = append(h.metadata, f)
 			h.size += int(f.Size())
@@ -61,6 +64,15 @@ func (h *requestHeaders) parse(fields []hpack.HeaderField) bool {
 	}
 	h.size += len(h.userAgent)
 	return h.method != "" && h.scheme != "" && h.path != ""
+}
+
+func listsGzip(encodings string) bool {
+	for name := range strings.SplitSeq(encodings, ",") {
+		if strings.TrimSpace(name) == "gzip" {
+			return true
+		}
+	}
+	return false
 }
 
 func (h *requestHeaders) isGRPC() bool {
@@ -168,6 +180,8 @@ func (s *Stream) configure(h *requestHeaders) *status {
 	s.charge(h.size)
 	c.abuse.earn(overheadPerCall)
 	s.userAgent, s.metadata = h.userAgent, h.metadata
+	s.acceptsGzip = h.acceptsGzip && c.config.Gzip
+	s.sendsGzip = s.acceptsGzip && s.kind == bidirectional // the headers precede all pushes
 	return nil
 }
 

@@ -35,7 +35,7 @@ type Handler interface {
 	Closed(reason string)
 }
 
-// Config configures a Server. All fields except Handshake and MinPingInterval are required.
+// Config configures a Server. All fields except Handshake, Gzip and MinPingInterval are required.
 type Config struct {
 	UnaryMethod  string // the path of the unary method, such as /Service/method
 	StreamMethod string // the path of the bidirectional streaming method
@@ -45,8 +45,9 @@ type Config struct {
 	// Handshake negotiates transport security, and returns the connection that carries HTTP/2.
 	Handshake func(net.Conn) (net.Conn, error)
 
-	MaxStreams int // concurrent streams per connection
-	MaxMessage int // bytes in a received message, both before and after decompression
+	Gzip       bool // lets the handler compress messages; see Stream.AcceptsGzip
+	MaxStreams int  // concurrent streams per connection
+	MaxMessage int  // bytes in a received message, both before and after decompression
 
 	Memory *conn.Memory // the budget that all connections share
 

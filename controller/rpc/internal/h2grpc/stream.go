@@ -33,7 +33,8 @@ type Stream struct {
 	conn          *Conn
 	id            uint32
 	kind          kind
-	gzip          bool // messages may be compressed
+	gzip          bool // received messages may be compressed
+	acceptsGzip   bool
 	contentLength int64
 	deadline      time.Time
 	userAgent     string
@@ -44,6 +45,7 @@ type Stream struct {
 	running      bool // ServeUnary has not returned yet
 	requestEnded bool // the client has ended its side of the stream
 	headersSent  bool
+	sendsGzip    bool
 	prefix       [prefixSize]byte
 	prefixLen    int
 	partial      []byte  // the part of the current message that has been received
@@ -80,6 +82,10 @@ func (s *Stream) UserAgent() string { return s.userAgent }
 
 // Metadata returns the request headers that neither HTTP/2 nor gRPC defines.
 func (s *Stream) Metadata() []hpack.HeaderField { return s.metadata }
+
+// AcceptsGzip reports whether the handler may send messages in the gzip format. The stream recognizes
+// them by their first byte, which cannot start a protobuf message.
+func (s *Stream) AcceptsGzip() bool { return s.acceptsGzip }
 
 // Detach lets the connection continue with other calls while this call's handler is running. It
 // does nothing if the call is already detached or its handler has returned.
@@ -213,7 +219,11 @@ func totalLen(parts [][]byte) (n int) {
 }
 
 func (s *Stream) enqueueMessage(parts [][]byte) {
+	const gzipMagic = 0x1f
 	prefix := make([]byte, prefixSize)
+	if s.acceptsGzip && len(parts) > 0 && len(parts[0]) > 0 && parts[0][0] == gzipMagic {
+		prefix[0], s.sendsGzip = 1, true
+	}
 	binary.BigEndian.PutUint32(prefix[1:], uint32(totalLen(parts))) //nolint:gosec // messages are far smaller than 4 GiB
 	if s.queue == nil {
 		s.queue = make([][]byte, 0, 1+len(parts))

@@ -24,15 +24,14 @@ func AppendString(b []byte, s string) []byte {
 	return append(append(append(b, '"'), s...), '"')
 }
 
-// EncodePush encodes a push payload. seq becomes the requestId that the acknowledgment echoes.
-func EncodePush(kind, self string, seq int64, fields []byte) []byte {
-	body := make([]byte, 0, len(fields)+64)
-	body = append(body, `{"headers":{},"requestId":"`...)
-	body = strconv.AppendInt(body, seq, 10)
-	body = append(body, '"')
-	body = append(append(body, fields...), '}')
-	p := message.Payload{Type: kind, ClientIP: self, Body: body}
-	return p.Append(make([]byte, 0, len(body)+128))
+// typicalEnvelopeSize is a buffer size, in bytes, that fits most payloads without their large parts.
+const typicalEnvelopeSize = 448
+
+// EncodePush encodes a push payload. seq becomes the requestId that the acknowledgment echoes. Large
+// parts are not copied.
+func EncodePush(kind, self string, seq int64, parts [][]byte) [][]byte {
+	head := strconv.AppendInt(append(make([]byte, 0, 64), `{"headers":{},"requestId":"`...), seq, 10)
+	return encodePayload(&message.Payload{Type: kind, ClientIP: self}, append(head, '"'), parts, "}")
 }
 
 // EncodeResponse encodes a response payload: the common result fields, followed by parts. Large parts
@@ -48,13 +47,17 @@ func EncodeResponse(kind string, result, code int, msg string, parts [][]byte) [
 	if result == http.StatusOK {
 		tail = `,"success":true}`
 	}
+	return encodePayload(&message.Payload{Type: kind}, head, parts, tail)
+}
+
+func encodePayload(p *message.Payload, head []byte, parts [][]byte, tail string) [][]byte {
 	size := len(head) + len(tail)
 	for _, piece := range parts {
 		size += len(piece)
 	}
 	const maxCopied = 256 // bytes; parts up to this size are cheaper to copy
 	var out [][]byte
-	b := (&message.Payload{Type: kind}).AppendHead(make([]byte, 0, min(size+len(kind)+16, maxCopied)), size)
+	b := p.AppendHead(make([]byte, 0, min(size+len(p.Type)+len(p.ClientIP)+16, typicalEnvelopeSize)), size)
 	b = append(b, head...)
 	for _, piece := range parts {
 		if len(piece) <= maxCopied {

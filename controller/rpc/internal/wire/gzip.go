@@ -1,0 +1,86 @@
+package wire
+
+import (
+	"bytes"
+	"encoding/binary"
+	"hash/crc32"
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/klauspost/compress/flate"
+)
+
+// Deflated is a compressed text that many messages share. Its DEFLATE blocks (RFC 1951) refer to no
+// other data and end at a byte boundary, so each message can put its own blocks around them.
+type Deflated struct {
+	text, blocks []byte
+	checksum     uint32
+	shift        uint32 // advances a CRC over the length of text
+}
+
+// compressors are pooled because each needs about a megabyte.
+var compressors = sync.Pool{New: func() any { //nolint:gochecknoglobals // a buffer pool
+	w, _ := flate.NewWriter(nil, flate.DefaultCompression) // the level is valid
+	return w
+}}
+
+// Deflate compresses a nonempty text, which must not be modified afterward.
+func Deflate(text []byte) *Deflated {
+	var out bytes.Buffer
+	w, _ := compressors.Get().(*flate.Writer)
+	defer compressors.Put(w)
+	w.Reset(&out)
+	_, _ = w.Write(text) // writes to a bytes.Buffer cannot fail
+	_ = w.Flush()
+	return &Deflated{text, bytes.Clone(out.Bytes()), crc32.ChecksumIEEE(text), shiftFactor(len(text))}
+}
+
+// Gzip returns the concatenation of parts as a single gzip member (RFC 1952), because SDKs may not read
+// a second one. Only the part that is the slice passed to Deflate is compressed.
+func (d *Deflated) Gzip(parts [][]byte) [][]byte {
+	const (
+		header     = "\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\xff"
+		finalBlock = "\x01\x00\x00\xff\xff" // stored and empty
+	)
+	out, b := make([][]byte, 0, 3), append(make([]byte, 0, typicalEnvelopeSize), header...)
+	var checksum, size uint32
+	for _, part := range parts {
+		size += uint32(len(part)) //nolint:gosec // gzip stores the size modulo 4 GiB
+		if len(part) == len(d.text) && &part[0] == &d.text[0] {
+			out, b, checksum = append(out, b, d.blocks), b[len(b):], multiply(checksum, d.shift)^d.checksum
+			continue
+		}
+		checksum = crc32.Update(checksum, crc32.IEEETable, part)
+		for stored := range slices.Chunk(part, math.MaxUint16) {
+			n := uint16(len(stored)) //nolint:gosec // limited by Chunk
+			b = binary.LittleEndian.AppendUint16(binary.LittleEndian.AppendUint16(append(b, 0), n), ^n)
+			b = append(b, stored...)
+		}
+	}
+	return append(out, binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(append(b, finalBlock...), checksum), size))
+}
+
+// A CRC is a polynomial over GF(2) whose highest bit is the constant term. The CRC of two texts is that
+// of the first, times x to the number of bits in the second, plus that of the second.
+
+// shiftFactor returns x to the power of 8*size.
+func shiftFactor(size int) uint32 {
+	const one = uint32(1 << 31)
+	factor := one
+	for square := one >> 8; size > 0; size, square = size>>1, multiply(square, square) {
+		if size&1 != 0 {
+			factor = multiply(factor, square)
+		}
+	}
+	return factor
+}
+
+// multiply returns a times b, modulo the CRC-32 polynomial.
+func multiply(a, b uint32) (product uint32) {
+	for ; a != 0; a <<= 1 {
+		product ^= b * (a >> 31)
+		b = b>>1 ^ crc32.IEEE*(b&1)
+	}
+	return product
+}

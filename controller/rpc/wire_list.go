@@ -1,0 +1,92 @@
+package rpc
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
+	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/push"
+)
+
+// All responses and pushes of an instance list share its hosts, both as text and compressed.
+
+const (
+	typeNotify = "NotifySubscriberRequest"
+	// The fields that surround the list in a push.
+	listField, namingModuleField = `,"serviceInfo":`, `,"module":"naming"`
+	// minCompressedList is the size of the hosts, in bytes, from which a list is compressed.
+	minCompressedList = 4 << 10
+)
+
+// datedList is an instance list with its lastRefTime.
+type datedList struct {
+	*naming.Answer
+
+	at time.Time
+}
+
+// Notify returns the type and fields of the push that notifies a subscriber of a service change.
+// Pass them to [Conn.Push].
+func Notify(info []byte) (kind string, fields []byte) {
+	return typeNotify, slices.Concat([]byte(listField), info, []byte(namingModuleField))
+}
+
+// NotifyList is like Notify, for a result of [naming.Service.Info], which it does not copy. It
+// implements push.Options.List.
+func NotifyList(list *naming.Answer, now time.Time) *push.Content {
+	// Some clients accept only lists with a newer timestamp, and may have fetched the old list in this
+	// same millisecond.
+	source := datedList{list, now.Add(time.Millisecond)}
+	return &push.Content{Type: typeNotify, Body: list.Body, Source: source, Empty: len(list.Hosts) == len("[]")}
+}
+
+// listResponse returns the fields of a response with an instance list.
+func (c *Call) listResponse(list *naming.Answer) rawParts {
+	c.list = list
+	return c.Conn.listFields(datedList{list, c.Conn.server.o.Naming.ListTime()})
+}
+
+// listFields returns the serviceInfo field. The hosts are a part of their own.
+func (c *Conn) listFields(l datedList) rawParts {
+	start := cap(l.Body) - cap(l.Hosts)
+	head := naming.AppendHead(append(make([]byte, 0, 48), listField...), l.at)
+	return rawParts{head, l.Body[:start], l.Hosts, c.adaptList(l.Body[start+len(l.Hosts):])}
+}
+
+// adaptList returns the end of an instance list as the client's version of Nacos spells it.
+func (c *Conn) adaptList(end []byte) Raw {
+	const v2, v3 = `"allIPs":`, `"allIps":`
+	if c.v3 {
+		if i := bytes.LastIndex(end, []byte(v2)); i >= 0 {
+			end = bytes.Clone(end)
+			copy(end[i:], v3)
+		}
+	}
+	return end
+}
+
+// encodePush returns the message that carries m on the connection's stream.
+func (c *Conn) encodePush(m *push.Content) [][]byte {
+	fields := rawParts{m.Body}
+	list, isShared := m.Source.(datedList)
+	if isShared {
+		fields = append(c.listFields(list), []byte(namingModuleField))
+	} else if m.Type == typeNotify {
+		fields[0] = c.adaptList(m.Body)
+	}
+	return compress(c.stream, list.Answer, wire.EncodePush(m.Type, c.server.o.Self, m.Seq, fields))
+}
+
+// compress compresses a payload if it has a large list and the client accepts gzip. list may be nil.
+func compress(s *h2grpc.Stream, list *naming.Answer, payload [][]byte) [][]byte {
+	if list == nil || len(list.Hosts) < minCompressedList || !s.AcceptsGzip() {
+		return payload
+	}
+	if hosts, ok := list.EncodedHosts(func(text []byte) any { return wire.Deflate(text) }).(*wire.Deflated); ok {
+		return hosts.Gzip(payload)
+	}
+	return payload
+}
