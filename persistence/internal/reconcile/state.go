@@ -117,6 +117,7 @@ type State struct {
 
 	HoldTime time.Duration // the limit of a hold; 0 disables holds
 	Trusted  bool          // Served is a recent state of this database, so differences are changes
+	Saved    time.Time     // when the previous process last saved its journal; zero after Interrupted
 
 	Served map[Key]Version
 	Held   map[Key]Holding // the served configs that the database lacks

@@ -88,6 +88,19 @@ func TestRecordWithAReusedIDIsNotRepeated(t *testing.T) {
 	}
 }
 
+func TestConfigPublishedJustBeforeACrashIsNotTakenAsPurged(t *testing.T) {
+	t.Parallel()
+	for age, wantPurge := range map[time.Duration]bool{-2 * time.Second: false, time.Minute: true} {
+		n, v := newNode(), version(99, "new")
+		n.Saved, v.Modified = start, start.Add(-age).UnixMilli()
+		n.Set(key(99), v)
+		record := n.observe(intact, rc.Config{Key: key(99)}).Actions[0].Records[0]
+		if _, withContent := record.Resolve(rc.Version{}, false); withContent == wantPurge {
+			t.Errorf("published %v before the journal was saved: content kept = %t", age, withContent)
+		}
+	}
+}
+
 func TestVerdicts(t *testing.T) {
 	t.Parallel()
 	row := func(op, md5 string) []rc.Row {
