@@ -49,6 +49,7 @@ type Conn struct {
 	// Only the reader uses these fields.
 	input   *input // nil while the connection is idle
 	decoder *hpack.Decoder
+	headers lastHeaders
 
 	mu        sync.Mutex   // guards the following fields, and those of each Stream
 	writable  sync.Cond    // signaled when a stream's queue shrinks, or a stream or call ends

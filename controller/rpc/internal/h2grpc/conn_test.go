@@ -170,3 +170,18 @@ func TestCloseSendsQueuedOutput(t *testing.T) {
 		}
 	})
 }
+
+func TestRepeatedHeaderBlockFollowsTheTable(t *testing.T) {
+	c := newRawClient(t, startTCP(t).dial)
+	const post, indexed = "\x83\x86", "\xbf\xbe" // :method and :scheme; the two newest table entries
+	for _, tt := range []struct{ path, want string }{{unaryMethod, "status 0"}, {"/other", "status 12"}, {unaryMethod, "status 0"}} {
+		entries := "\x44" + string(rune(len(tt.path))) + tt.path + "\x5f\x10application/grpc"
+		for _, block := range []string{entries, indexed, indexed} {
+			must(t, c.WriteHeaders(http2.HeadersFrameParam{StreamID: c.nextID(), BlockFragment: []byte(post + block), EndHeaders: true, EndStream: tt.path != unaryMethod}))
+			if tt.path == unaryMethod {
+				must(t, c.WriteData(c.lastID, true, framed(produce(1))))
+			}
+			c.expect(t, tt.want)
+		}
+	}
+}

@@ -134,7 +134,7 @@ func (c *Conn) readFrame() (ready *Stream, err error) {
 	if err != nil {
 		return nil, err
 	}
-	frame, err := c.input.framer.ReadFrameForHeader(header)
+	frame, err := c.headers.readPayload(c.input, header)
 
 	c.mu.Lock()
 	c.lastRead = time.Now()
