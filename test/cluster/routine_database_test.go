@@ -101,6 +101,9 @@ func (s *site) openSession() (run func(statements ...string), end func()) {
 			noError(s.t, err)
 		}
 	}
+	if s.database == database.PostgreSQL { // at the test server's stricter level, a concurrent publish aborts a statement
+		run("SET default_transaction_isolation = 'read committed'")
+	}
 	return run, func() { _, _ = conn.Close(), db.Close() }
 }
 
