@@ -18,8 +18,6 @@ type deployment struct {
 	jvm      *jvm      // nil unless the server is Nacos
 	stop     func()
 
-	singleEntry bool // all HTTP load goes to the first node
-
 	sdks   []*sdk    // kept open so that their instances stay registered
 	seeded time.Time // when the test data was last loaded
 }
@@ -33,13 +31,12 @@ const (
 	kindRelease
 	kindBaseline
 	kindNacos
-	kindPostgres   // Pharos on PostgreSQL, compared with Pharos on MySQL
-	kindStandalone // one node, compared with a cluster
+	kindPostgres // Pharos on PostgreSQL, compared with Pharos on MySQL
 	numKinds
 )
 
 func (p serverKind) String() string {
-	return [numKinds]string{"Pharos", "r-nacos", "the last release", "empty Gin", "Nacos", "Pharos on PostgreSQL", "one node"}[p]
+	return [numKinds]string{"Pharos", "r-nacos", "the last release", "empty Gin", "Nacos", "Pharos on PostgreSQL"}[p]
 }
 
 // deploymentError is a failure of one deployment.

@@ -5,31 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
+	"os"
+	"path/filepath"
 	"strings"
+	"time"
 )
 
 // goalRelease is the commit of the release that the improvement goals refer to.
-const goalRelease = "0250c2ae"
-
-// Improvement goals, as fractions of the results of goalRelease.
-const (
-	mysqlPublishGoal  = 0.5
-	reconnectTimeGoal = 0.6
-	bystanderGoal     = 0.25
-	joinTimeGoal      = 0.5
-	joinLatencyGoal   = 0.1
-)
+const goalRelease = "3fe7b132"
 
 // regressionGoal limits a cost relative to the last release. It allows for the difference between
 // two runs of the same binary.
 const regressionGoal = 1.15
-
-// Goals that do not depend on a release.
-const (
-	statementsGoal      = 8 // SQL statements per publish, from all nodes
-	clusterRegisterGoal = 3 // CPU time of a registration on three nodes, relative to one node
-)
 
 // goalTable is the report of the goals benchmark.
 type goalTable struct {
@@ -38,149 +25,109 @@ type goalTable struct {
 	releaseVersion string // output of the release's version command
 }
 
-// goals measures the goals for clusters and load spikes. The -ops flag selects a subset.
+// goals compares Pharos with the last release. The -n flag replaces the million instances and configs,
+// and scales the Dubbo fleet in proportion.
 func (b *bench) goals(ctx context.Context) error {
-	g := goalTable{b, versionOf(ctx, b.release)}
-	parts, err := selectParts(b.only, []goalPart{
-		{"publish", g.mysqlPublish},
-		{"register", g.clusterRegister},
-		{"raft", g.embeddedPublish},
-		{"reconnect", g.reconnectTime},
-		{"break", g.outageLatency},
-		{"end", g.removalLatency},
-		{"join", g.joinTime},
-		{"latency", g.readLatency},
+	own := *b
+	own.base = ""
+	g := goalTable{&own, versionOf(ctx, b.release)}
+	b.printf("\nRequests: %s", b.describeMethod())
+	b.table("measurement", "Pharos", "release", "÷ release (goal)")
+	return b.runParts(ctx, []part{
+		{"dubbo", g.dubboRows},
+		{"join", g.joinRows},
+		{"configs", g.configRows},
+		{"requests", g.requestRows},
+		{"register", g.registrationRow},
 	})
-	if err != nil {
-		return err
-	}
-	b.printf("\n%s Goals are in parentheses.", b.describeMethod())
-	b.table("measurement", "Pharos", "release", "r-nacos", "÷ release", "÷ r-nacos")
-	var errs []error
-	for _, part := range parts {
-		if ctx.Err() != nil {
-			break
-		}
-		progress("goals: %s", part.name)
-		if err := part.run(ctx); err != nil {
-			progress("%s: %v", part.name, err)
-			b.row(part.name, "**failed**", "", "", "", "")
-			errs = append(errs, fmt.Errorf("%s: %w", part.name, err))
-		}
-	}
-	return errors.Join(errs...)
 }
 
-// goalPart measures one or more rows of a goalTable.
-type goalPart struct {
-	name string
-	run  func(context.Context) error
+// goalRow is a measurement and its goal, which is a fraction of the result of goalRelease.
+type goalRow struct {
+	title string
+	goal  float64
 }
 
-// selectParts returns the parts in a comma-separated list, or all parts if the list is empty.
-func selectParts(list string, all []goalPart) (selected []goalPart, _ error) {
-	if list == "" {
-		return all, nil
+// goalValues holds the results of one row. A version that was not measured is absent.
+type goalValues map[serverKind]float64
+
+func (v goalValues) of(p serverKind) float64 {
+	if x, ok := v[p]; ok {
+		return x
 	}
-	for name := range strings.SplitSeq(list, ",") {
-		i := slices.IndexFunc(all, func(p goalPart) bool { return p.name == name })
-		if i < 0 {
-			return nil, fmt.Errorf("unknown part %q in -ops; run with -h to list the parts", name)
+	return math.NaN()
+}
+
+// add prints one row.
+func (g goalTable) add(title string, values goalValues, goal float64) {
+	if !strings.Contains(g.releaseVersion, goalRelease) {
+		goal = regressionGoal // a later release already has the improvement
+	}
+	own, release, verdict := values.of(kindPharos), values.of(kindRelease), ""
+	if !math.IsNaN(own / release) {
+		verdict = atMost(own/release, goal)
+	}
+	g.row(title, own, release, verdict)
+}
+
+// measureRows calls measure for Pharos and then for the release, even if the first call fails. measure
+// records its results in the order of the rows. Each row is printed as soon as it is complete.
+func (g goalTable) measureRows(rows []goalRow, measure func(b *bench, record func(...float64)) error) (failures error) {
+	values := make([]goalValues, len(rows))
+	for i := range values {
+		values[i] = goalValues{}
+	}
+	kinds, next := g.versions(), 0
+	for _, p := range kinds {
+		next = 0
+		record := func(results ...float64) {
+			for _, x := range results {
+				if values[next][p] = x; p == kinds[len(kinds)-1] {
+					g.add(rows[next].title, values[next], rows[next].goal)
+				} else {
+					progress("%s: %s: %s", p, rows[next].title, formatNumber(x))
+				}
+				next++
+			}
 		}
-		selected = append(selected, all[i])
-	}
-	return selected, nil
-}
-
-// limits holds the goals of one row: for Pharos's value, and for its ratios to the other servers.
-// Zero means no goal.
-type limits struct{ value, release, rnacos float64 }
-
-// add prints the row of one metric.
-func (g goalTable) add(title string, r *results, q metric, goal limits) {
-	if goal.release != 0 && !strings.Contains(g.releaseVersion, goalRelease) {
-		goal.release = regressionGoal // a later release already has the improvement
-	}
-	cell := func(x, limit float64) string {
-		if limit == 0 || math.IsNaN(x) {
-			return formatNumber(x)
-		}
-		return atMost(x, limit)
-	}
-	own, release, rnacos := r.median(kindPharos, q), r.median(kindRelease, q), r.median(kindRnacos, q)
-	g.row(title, cell(own, goal.value), release, rnacos, cell(own/release, goal.release), cell(own/rnacos, goal.rnacos))
-}
-
-// eachVersion calls measure for Pharos and then for the release, even if the first call fails.
-func (b *bench) eachVersion(measure func(*bench, serverKind) error) error {
-	var errs []error
-	for _, p := range b.versions() {
-		if err := measure(b.version(p), p); err != nil {
-			errs = append(errs, deploymentError{p, err})
+		if err := measure(g.version(p), record); err != nil {
+			progress("%s failed: %v", p, err)
+			failures = errors.Join(failures, deploymentError{p, err})
 		}
 	}
-	return errors.Join(errs...)
+	for ; next < len(rows); next++ {
+		g.add(rows[next].title, values[next], rows[next].goal)
+	}
+	return failures
 }
 
-// reconnectTime measures the reconnections of the grpc benchmark.
-func (g goalTable) reconnectTime(ctx context.Context) error {
-	faults := fleetFaults()
-	rows := make([]results, len(faults))
-	err := g.eachVersion(func(b *bench, p serverKind) error {
-		s, err := b.startFleet(ctx, true)
+// records returns the number of instances or configs in a large server.
+func (g goalTable) records() int { return g.size(1_000_000) }
+
+func (g goalTable) dubboRows(ctx context.Context) error {
+	s := g.fullDubboScenario(g.records()/1000, 1)
+	return g.measureRows([]goalRow{
+		{"Sent for a deployment among " + thousands(s.processes) + " Dubbo processes, MB", 0.1},
+		{"Sent when the fleet subscribes, MB", 0.2},
+		{"CPU for the deployment, s", 0.5},
+		{"CPU to register the fleet, s", 0.5},
+		{"Memory at rest, MB", 0.6},
+	}, func(b *bench, record func(...float64)) error {
+		r, err := b.runDubbo(ctx, kindPharos, s) // b selects the version
 		if err != nil {
 			return err
 		}
-		defer s.close()
-		for i, fault := range faults {
-			took, err := s.reconnect(ctx, fault)
-			if err != nil {
-				return err
-			}
-			rows[i][p].add(elapsed, took.Seconds())
-		}
-		return nil
+		record(r.deploy.sentMB, r.subscribe.sentMB, r.deploy.cpu, r.register.cpu, r.restMB)
+		return r.check()
 	})
-	for i, fault := range faults {
-		g.add(thousands(g.fleetSize())+" clients reconnect, "+fault.title+", s", &rows[i], elapsed, limits{release: reconnectTimeGoal})
-	}
-	return err
 }
 
-func (g goalTable) outageLatency(ctx context.Context) error {
-	return g.bystanderLatency(ctx, "a network outage", stormKind{"break", (*storm).networkBreak}, 1)
-}
-
-// removalLatency repeats its storm, which is too short for a reliable p99.
-func (g goalTable) removalLatency(ctx context.Context) error {
-	return g.bystanderLatency(ctx, "a mass removal", stormKind{"end", (*storm).massDisconnect}, g.rounds)
-}
-
-// bystanderLatency measures a storm of the storms benchmark, without the recovery after it.
-func (g goalTable) bystanderLatency(ctx context.Context, title string, kind stormKind, rounds int) (err error) {
-	var r results
-	for round := 0; round < rounds && err == nil; round++ {
-		err = g.eachVersion(func(b *bench, p serverKind) error {
-			return b.withStorm(ctx, kind, func(ctx context.Context, s *storm, plan *stormPlan) error {
-				plan.skipRecovery = true
-				result, err := s.observe(ctx, plan)
-				if err == nil {
-					r[p].add(latency, quantile(result.calls, 0.99))
-					r[p].add(elapsed, result.settled.Seconds())
-				}
-				return err
-			})
-		})
-	}
-	g.add("Another client's p99 in "+title+", ms", &r, latency, limits{release: bystanderGoal})
-	g.add("… time until all clients have the final state, s", &r, elapsed, limits{})
-	return err
-}
-
-// joinTime measures the join of the join benchmark, without the costs before and after it.
-func (g goalTable) joinTime(ctx context.Context) error {
-	var r results
-	err := g.eachVersion(func(b *bench, p serverKind) error {
+func (g goalTable) joinRows(ctx context.Context) error {
+	return g.measureRows([]goalRow{
+		{"A node joins " + thousands(g.records()) + " instances, s", 0.3},
+		{"p99 of registrations meanwhile, ms", 0.3},
+		{"Idle CPU of each of the three nodes, millicores", 0.3},
+	}, func(b *bench, record func(...float64)) error {
 		c := b.newJoinCluster()
 		defer c.close()
 		if err := c.start(ctx); err != nil {
@@ -189,15 +136,120 @@ func (g goalTable) joinTime(ctx context.Context) error {
 		if err := c.populate(ctx); err != nil {
 			return err
 		}
-		(&deployment{nodes: c.nodes}).awaitIdle(ctx, fullIdle)
-		result, err := c.addThird(ctx)
+		progress("join: filling the nodes used %.1f s of CPU", cpuOf(c.nodes).Seconds())
+		(&deployment{nodes: c.nodes[:1]}).awaitIdle(ctx, fullIdle)
+		r, err := c.addThird(ctx)
+		if r != nil {
+			record(r.ready.Seconds(), quantile(r.registrations, 0.99))
+		}
+		if err != nil {
+			return err
+		}
+		cores, err := c.medianIdleCores(ctx)
 		if err == nil {
-			r[p].add(elapsed, result.ready.Seconds())
-			r[p].add(latency, quantile(result.registrations, 0.99))
+			record(1000 * cores)
 		}
 		return err
 	})
-	g.add("A node joins "+thousands(g.size(joinInstances))+" instances, s", &r, elapsed, limits{release: joinTimeGoal})
-	g.add("… p99 of registrations meanwhile, ms", &r, latency, limits{release: joinLatencyGoal})
-	return err
+}
+
+// medianIdleCores returns the average load of an idle node. It is the median of three periods, because
+// the first may include the last work of a join.
+func (g *joinCluster) medianIdleCores(ctx context.Context) (float64, error) {
+	cores := make([]float64, 3)
+	for i := range cores {
+		cpu, took, err := g.measureIdle(ctx, g.restPeriod()/time.Duration(len(cores)))
+		if err != nil {
+			return 0, err
+		}
+		for _, used := range cpu {
+			cores[i] += used / took / float64(len(cpu))
+		}
+	}
+	progress("join: idle cores per node: %.4f", cores)
+	if g.cpuProfiles != "" && !g.isRelease {
+		defer g.startProfiles(ctx, "idle", 2*profileSeconds, hostsOf(g.nodes)...)()
+		pause(ctx, time.Second) // let the first profiles start
+	}
+	return quantile(cores, 0.5), nil
+}
+
+// configRows starts each version on its own copy of a database that the older version created.
+func (g goalTable) configRows(ctx context.Context) error {
+	n, kinds, filled := g.records(), g.versions(), new(growthServer)
+	defer filled.close()
+	if err := filled.start(ctx, g.version(kinds[len(kinds)-1]), ""); err != nil {
+		return err
+	}
+	if err := errors.Join(filled.createAdmin(ctx), growConfigs(ctx, filled, n)); err != nil {
+		return err
+	}
+	return g.measureRows([]goalRow{
+		{"Startup memory with " + thousands(n) + " configs, MB", 0.5},
+		{"Startup time, s", 0.5},
+		{"Name search in these configs, CPU ms", 0.1},
+	}, func(b *bench, record func(...float64)) error {
+		s := &growthServer{size: n}
+		defer s.close()
+		if err := s.start(ctx, b, filled.dir); err != nil {
+			return err
+		}
+		if err := s.logIn(ctx); err != nil {
+			return err
+		}
+		record(s.rss(), s.ready.Seconds())
+		progress("configs: the startup used %.1f s of CPU, and at most %.0f MB", s.cpu().Seconds(), s.peak())
+		(&deployment{nodes: []*target{s.target}}).awaitIdle(ctx, max(shortIdle, s.ready/4))
+		var d axisResult
+		search := s.searchProbe(fmt.Sprintf("c%d.yaml", n-1))
+		if err := s.measure(ctx, &d, 0, []probe{search}, max(b.rounds, 3)); err != nil {
+			return err
+		}
+		record(d.curves[0].cost[0] / 1000)
+		if b.cpuProfiles == "" || b.isRelease {
+			return nil
+		}
+		return errors.Join(os.MkdirAll(b.cpuProfiles, 0o700), s.profile(ctx, search, filepath.Join(b.cpuProfiles, "search-node1.pprof")))
+	})
+}
+
+// requestRows measures the CPU time of each request of the ops benchmark.
+func (g goalTable) requestRows(ctx context.Context) error {
+	b := *g.bench
+	b.only, b.n = "", g.n/100 // ops has a hundredth of the instances
+	groups, failures := b.groups()
+	for _, group := range groups {
+		failures = errors.Join(failures, compare(ctx, b.versions(), b.standalone, func(l deploymentSet) error {
+			return b.measureOperations(ctx, l, group, false, func(op *operation, r *results) {
+				values := goalValues{kindPharos: r.median(kindPharos, serverCPU), kindRelease: r.median(kindRelease, serverCPU)}
+				g.add(op.title+", CPU µs", values, requestGoal(op))
+			})
+		}))
+	}
+	return failures
+}
+
+func requestGoal(op *operation) float64 {
+	switch op.kind {
+	case "": // HTTP
+		return 0.85
+	case "HealthCheckRequest", "InstanceRequest":
+		return 0.9
+	default:
+		return 1
+	}
+}
+
+// registrationRow measures the gRPC registrations of the million benchmark.
+func (g goalTable) registrationRow(ctx context.Context) error {
+	each := servicesPerProvider(g.records())
+	row := goalRow{"New gRPC registration at " + thousands(each*providerCount) + " instances, CPU µs", 0.7}
+	return g.measureRows([]goalRow{row}, func(b *bench, record func(...float64)) error {
+		return b.withProviders(ctx, each, func(t *target, atTenth, atFull float64) error {
+			t.kill() // do not wait for the server to remove the instances
+			record(atFull)
+			progress("register: %.2f times the %.1f µs at a tenth of the size", atFull/atTenth, atTenth)
+			return nil
+		})
+	})
 }

@@ -6,23 +6,26 @@ import (
 )
 
 func TestGoalRows(t *testing.T) {
-	var r results
-	r[kindPharos].add(totalCPU, 6)
-	r[kindRelease].add(totalCPU, 8)
-	for version, want := range map[string]string{
-		"pharos " + goalRelease: "| row | 6 (≤ 7) | 8 | – | **0.75 (missed: ≤ 0.5)** | – |\n",
-		"pharos 1.0.0":          "| row | 6 (≤ 7) | 8 | – | 0.75 (≤ 1.15) | – |\n",
+	both := goalValues{kindPharos: 6, kindRelease: 8}
+	for name, c := range map[string]struct {
+		release string
+		values  goalValues
+		want    string
+	}{
+		"the release of the goals": {goalRelease, both, "| row | 6 | 8 | **0.75 (missed: ≤ 0.5)** |\n"},
+		"a later release":          {"1.0.0", both, "| row | 6 | 8 | 0.75 (≤ 1.15) |\n"},
+		"Pharos was not measured":  {goalRelease, goalValues{kindRelease: 8}, "| row | – | 8 | – |\n"},
 	} {
 		var out strings.Builder
-		goalTable{&bench{out: &out}, version}.add("row", &r, totalCPU, limits{value: 7, release: 0.5, rnacos: 1})
-		if out.String() != want {
-			t.Errorf("%s: got %q, want %q", version, out.String(), want)
+		goalTable{&bench{out: &out}, "pharos " + c.release}.add("row", c.values, 0.5)
+		if out.String() != c.want {
+			t.Errorf("%s: got %q, want %q", name, out.String(), c.want)
 		}
 	}
 }
 
 func TestSelectParts(t *testing.T) {
-	all := []goalPart{{name: "publish"}, {name: "join"}}
+	all := []part{{name: "publish"}, {name: "join"}}
 	if got, err := selectParts("join", all); err != nil || len(got) != 1 || got[0].name != "join" {
 		t.Errorf("got %v and %v, want only join", got, err)
 	}

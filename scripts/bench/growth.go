@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"time"
@@ -90,19 +91,12 @@ func (b *bench) grow(ctx context.Context) error {
 
 // measureAxis measures one server at each size of an axis, restarting it at each size.
 func (b *bench) measureAxis(ctx context.Context, a axis) (d axisResult, err error) {
-	s := &growthServer{}
-	if s.dir, err = os.MkdirTemp("", "pharos-bench-"); err != nil {
-		return d, fmt.Errorf("data directory: %w", err)
-	}
-	defer func() { _ = os.RemoveAll(s.dir) }()
-	if s.target, err = b.withArgs(longTTLArgs).openOn(ctx, s.dir); err != nil {
+	s := new(growthServer)
+	defer s.close()
+	if err := s.start(ctx, b, ""); err != nil {
 		return d, err
 	}
-	defer func() { s.kill() }()
-	if err := callOnce(ctx, s.host, post(s.host, "/v1/auth/users/admin", growthAdmin())); err != nil {
-		return d, fmt.Errorf("the first administrator: %w", err)
-	}
-	if err := s.logIn(ctx); err != nil {
+	if err := s.createAdmin(ctx); err != nil {
 		return d, err
 	}
 	d = axisResult{name: a.name, sizes: [growthSteps]int{a.maxSize / 100, a.maxSize / 10, a.maxSize}}
@@ -122,6 +116,35 @@ func (b *bench) measureAxis(ctx context.Context, a axis) (d axisResult, err erro
 	}
 	d.curves = append(d.curves, memory, start)
 	return d, s.profileMisses(ctx, b.profileDir, a.key, &d, a.probes(s))
+}
+
+// start starts the server on a copy of another server's directory, or without data if from is empty.
+func (s *growthServer) start(ctx context.Context, b *bench, from string) (err error) {
+	if s.dir, err = os.MkdirTemp("", "pharos-bench-"); err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
+	if from != "" {
+		// Without sync, the server's first fsync would wait for the copy.
+		if out, err := exec.CommandContext(ctx, "sh", "-c", `cp -Rp "$1/data" "$2" && sync`, "sh", from, s.dir).CombinedOutput(); err != nil {
+			return fmt.Errorf("copy the data directory: %w: %s", err, out)
+		}
+	}
+	s.target, err = b.withArgs(longTTLArgs).openOn(ctx, s.dir)
+	return err
+}
+
+func (s *growthServer) close() {
+	if s.target != nil {
+		s.kill()
+	}
+	_ = os.RemoveAll(s.dir)
+}
+
+func (s *growthServer) createAdmin(ctx context.Context) error {
+	if err := callOnce(ctx, s.host, post(s.host, "/v1/auth/users/admin", growthAdmin())); err != nil {
+		return fmt.Errorf("create the administrator: %w", err)
+	}
+	return s.logIn(ctx)
 }
 
 func growthAdmin() url.Values {

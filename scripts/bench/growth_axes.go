@@ -45,10 +45,14 @@ func (s *growthServer) firstPageProbe(name, path, params, has string) probe {
 
 func totalOf(n int) string { return fmt.Sprintf(`"totalCount":%d,`, n) }
 
+func (s *growthServer) searchProbe(sought string) probe {
+	return s.firstPageProbe("search", "/v3/console/ext/search", "q="+sought, `"name":"`+sought)
+}
+
 // globalProbes returns the probes that read server-wide data.
 func (s *growthServer) globalProbes(sought string, total int) []probe {
 	return []probe{
-		s.firstPageProbe("search", "/v3/console/ext/search", "q="+sought, `"name":"`+sought),
+		s.searchProbe(sought),
 		s.firstPageProbe("Overview", "/v3/console/ext/overview", "namespaceId=public", `"verdict"`),
 		s.firstPageProbe("Overview of all namespaces", "/v3/console/ext/overview", "", fmt.Sprintf(`"total":%d`, total)),
 		s.firstPageProbe("scrape of the metrics", "/actuator/prometheus", "", "pharos_configs"),

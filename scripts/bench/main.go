@@ -72,8 +72,9 @@ func benchmarks() []benchmark {
 		{"growth", "CPU, memory and startup time with N, 10 N and 100 N instances, configs and namespaces", (*bench).grow},
 		{"cluster", "three nodes: cost of registrations and publishes, replication delay, and leader failover", (*bench).cluster},
 		{"production", "three nodes on MariaDB with authentication enforced: mixed 1.x and gRPC requests, compared with Nacos and the last release", (*bench).production},
-		{"goals", "goals for clusters and load spikes, compared with the last release and r-nacos; parts: publish, register, raft, reconnect, break, end, join, latency", (*bench).goals},
-		{"storms", "three nodes: a network outage, a rolling restart, frequent publishes, and 100,000 instances that disappear together", (*bench).storms},
+		{"dubbo", "a Dubbo fleet starts and redeploys an application, compared with r-nacos and the last release; parts: free, link, slow, and on three nodes free3, link3, slow3", (*bench).dubbo},
+		{"goals", "the performance goals, as ratios to the last release; parts: dubbo, join, configs, requests, register", (*bench).goals},
+		{"storms", "three nodes: a network outage, frequent publishes, and 100,000 instances that disappear together", (*bench).storms},
 		{"dns", "dnsperf on 10,000 services with 10 instances each, compared with CoreDNS", (*bench).dns},
 		{"footprint", "runs start, restart, parked, beats and log", footprint().run},
 		{"stored", "peak memory while up to a gigabyte of configs is published, read, exported and imported", (*bench).storageMemory},
@@ -138,18 +139,18 @@ func (b *bench) flags() *flag.FlagSet {
 		"the p99 latency of publishes, and all cluster measurements except the publish")
 	f.StringVar(&b.report, "report", "", "also save the results to this Markdown `file`, and the charts to its directory")
 	f.StringVar(&b.profileDir, "profiles", "", "save a CPU profile to this `directory` for each operation that misses its goal in the growth benchmark")
-	f.StringVar(&b.cpuProfiles, "cpuprofiles", "", "save CPU profiles of each node to this `directory`, for request loads, reconnections, storms and joins")
+	f.StringVar(&b.cpuProfiles, "cpuprofiles", "", "save CPU profiles of each node to this `directory`, for request loads, reconnections, Dubbo fleets, storms and joins")
 	f.StringVar(&b.coredns, "coredns", ".bin/coredns", "path of the CoreDNS `binary`, for the dns benchmark")
 	f.StringVar(&b.base, "base", "", "measure the running server at `http://host:port` instead of starting one")
 	f.IntVar(&b.pid, "pid", 0, "process `ID` of the -base server")
 	f.StringVar(&b.args, "args", "", "additional server `arguments`, separated by spaces")
-	f.StringVar(&b.only, "ops", "", "run only these comma-separated `parts` of ops, auth, goals, growth and storms, such as list, grpc-list, http, configs or break")
+	f.StringVar(&b.only, "ops", "", "run only these comma-separated `parts` of ops, auth, dubbo, goals, growth and storms, such as list, grpc-list, http, configs or break")
 	f.IntVar(&b.conns, "conns", 64, "number of load generator connections")
 	f.IntVar(&b.seconds, "seconds", 5, "length of one round of load")
 	f.IntVar(&b.rounds, "rounds", 3, "number of rounds; the median is reported")
 	f.IntVar(&b.n, "n", 0, "workload size, such as the number of clients; 0 uses each benchmark's default")
 	f.DurationVar(&b.wait, "wait", 20*time.Second, "time limit for a change to reach all clients")
-	f.DurationVar(&b.hold, "hold", 10*time.Minute, "length of the idle period in the grpc, polls, million and sync benchmarks")
+	f.DurationVar(&b.hold, "hold", 10*time.Minute, "length of the idle period in the grpc, polls, million and sync benchmarks; dubbo and goals use at most 30s")
 	f.Usage = func() { usage(f) }
 	return f
 }

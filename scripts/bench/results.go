@@ -14,7 +14,6 @@ const (
 	databaseCPU               // µs per request
 	totalCPU                  // µs per request, of the servers and the database
 	statements                // SQL statements per request
-	elapsed                   // seconds
 	residentMB
 	latency // milliseconds
 	startupMS

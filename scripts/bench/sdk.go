@@ -8,9 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -22,18 +22,31 @@ import (
 // sdk is a gRPC connection that imitates the Java SDK 2.5. It writes HTTP/2 frames directly,
 // because 10,000 grpc-go clients would use more resources than the server under test.
 type sdk struct {
+	sdkOptions
+
 	conn      net.Conn
-	ip        string
 	token     string // access token; empty to send none
 	frames    *http2.Framer
-	pushed    func(*rpc.Payload)
-	responses chan []byte // for the single call in flight; closed when the connection ends
+	responses chan []byte   // for the single call in flight; closed when the connection ends
+	awaited   atomic.Uint32 // stream of that call
+	closed    atomic.Bool
+	gotGzip   atomic.Bool // the server has compressed a message
 
 	mu      sync.Mutex // guards the following fields and frame writes
 	out     bytes.Buffer
 	block   bytes.Buffer
 	headers *hpack.Encoder
 	next    uint32 // next stream ID
+}
+
+// sdkOptions describes a client. Its functions may be nil. They run on the goroutine that reads the
+// connection.
+type sdkOptions struct {
+	ip, app    string
+	noGzip     bool               // do not announce gzip
+	readBuffer int                // bytes
+	pushed     func(*rpc.Payload) // receives each push before it is acknowledged; must not retain the body
+	received   func(size int)     // precedes the processing of each frame
 }
 
 const (
@@ -47,9 +60,10 @@ const (
 	// prefixLen is the length of the compression flag and size that precede a gRPC message.
 	prefixLen = 5
 
+	requestPath  = "/Request/request"
 	internalBody = `{"headers":{},"module":"internal"}`
 	setupBody    = `{"headers":{},"clientVersion":"Nacos-Java-Client:v2.5.1","tenant":"","abilityTable":{},` +
-		`"labels":{"source":"sdk","module":"naming","AppName":"bench"},"module":"internal"}`
+		`"labels":{"source":"sdk","module":"naming","AppName":%q},"module":"internal"}`
 )
 
 var errRejected = errors.New("request rejected")
@@ -57,12 +71,17 @@ var errRejected = errors.New("request rejected")
 // connect opens a connection and its push stream. Every push is acknowledged, and passed to pushed
 // if that is not nil.
 func connect(ctx context.Context, host, ip string, pushed func(*rpc.Payload)) (*sdk, error) {
+	return connectWith(ctx, host, sdkOptions{ip: ip, app: "bench", readBuffer: 4 << 10, pushed: pushed})
+}
+
+// connectWith is like connect, with all options.
+func connectWith(ctx context.Context, host string, o sdkOptions) (*sdk, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", host)
 	if err != nil {
 		return nil, fmt.Errorf("connect: %w", err)
 	}
-	s := &sdk{conn: conn, ip: ip, pushed: pushed, responses: make(chan []byte, 1), next: 1}
-	s.frames, s.headers = http2.NewFramer(&s.out, bufio.NewReader(conn)), hpack.NewEncoder(&s.block)
+	s := &sdk{sdkOptions: o, conn: conn, responses: make(chan []byte, 1), next: 1}
+	s.frames, s.headers = http2.NewFramer(&s.out, bufio.NewReaderSize(conn, o.readBuffer)), hpack.NewEncoder(&s.block)
 	s.frames.SetReuseFrames()
 	s.write(func() {
 		const initial = 1<<16 - 1 // default HTTP/2 connection window
@@ -81,7 +100,10 @@ func connect(ctx context.Context, host, ip string, pushed func(*rpc.Payload)) (*
 	return s, nil
 }
 
-func (s *sdk) close() { _ = s.conn.Close() }
+func (s *sdk) close() {
+	s.closed.Store(true)
+	_ = s.conn.Close()
+}
 
 // setUp performs the Nacos connection handshake.
 func (s *sdk) setUp(ctx context.Context) error {
@@ -90,7 +112,7 @@ func (s *sdk) setUp(ctx context.Context) error {
 		return err
 	}
 	s.write(func() {
-		s.writeData(s.openStream("/BiRequestStream/requestBiStream"), s.encode("ConnectionSetupRequest", setupBody))
+		s.writeData(s.openStream("/BiRequestStream/requestBiStream"), s.encode("ConnectionSetupRequest", fmt.Sprintf(setupBody, s.app)))
 	})
 	if bytes.Contains(checked, []byte(`"supportAbilityNegotiation":true`)) {
 		if _, ok := <-s.responses; !ok {
@@ -129,9 +151,11 @@ func (s *sdk) openStream(path string) uint32 {
 		{"content-type", "application/grpc"},
 		{"te", "trailers"},
 		{"user-agent", "grpc-java-netty/1.64.2"},
-		{"grpc-accept-encoding", "gzip"},
 	} {
 		_ = s.headers.WriteField(hpack.HeaderField{Name: h[0], Value: h[1]})
+	}
+	if !s.noGzip {
+		_ = s.headers.WriteField(hpack.HeaderField{Name: "grpc-accept-encoding", Value: "gzip"})
 	}
 	_ = s.frames.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: s.block.Bytes(), EndHeaders: true})
 	return id
@@ -162,14 +186,14 @@ func (s *sdk) encode(kind, body string) []byte {
 		return encodePayload(p)
 	case strings.HasPrefix(kind, "Config"):
 		p.Headers = map[string]string{
-			"Client-AppName": "bench", "Client-RequestTS": "1700000000000", "Client-RequestToken": "0123456789abcdef0123456789abcdef",
+			"Client-AppName": s.app, "Client-RequestTS": "1700000000000", "Client-RequestToken": "0123456789abcdef0123456789abcdef",
 			"exConfigInfo": "true", "charset": "UTF-8",
 		}
 		if kind == "ConfigQueryRequest" {
 			p.Headers["notify"] = "false"
 		}
 	default:
-		p.Headers = map[string]string{"app": "bench"}
+		p.Headers = map[string]string{"app": s.app}
 	}
 	if s.token != "" {
 		p.Headers["accessToken"] = s.token
@@ -188,7 +212,10 @@ func (s *sdk) call(kind, body string) ([]byte, error) {
 
 // callEncoded is like call, for a request that is already encoded.
 func (s *sdk) callEncoded(packed []byte) ([]byte, error) {
-	s.write(func() { s.writeData(s.openStream("/Request/request"), packed) })
+	s.write(func() {
+		s.awaited.Store(s.next)
+		s.writeData(s.openStream(requestPath), packed)
+	})
 	response := <-s.responses
 	if !bytes.Contains(response, []byte(`"resultCode":200`)) {
 		return nil, fmt.Errorf("%w: %s", errRejected, response)
@@ -196,100 +223,7 @@ func (s *sdk) callEncoded(packed []byte) ([]byte, error) {
 	return response, nil
 }
 
-// inflow is the receive state of a stream or of the whole connection.
-type inflow struct {
-	stream    uint32
-	used      uint32 // bytes of the window consumed
-	rest      []byte // incomplete message
-	responded bool
-}
-
-func (s *sdk) readLoop() {
-	defer close(s.responses)
-	defer s.close()
-	all, pushes, call := inflow{}, inflow{stream: pushStream}, inflow{}
-	response := func(body []byte) {
-		if !call.responded {
-			call.responded = true
-			s.responses <- body
-		}
-	}
-	for {
-		f, err := s.frames.ReadFrame()
-		if err != nil {
-			return
-		}
-		head := f.Header()
-		if head.StreamID > call.stream && head.StreamID != pushStream {
-			call = inflow{stream: head.StreamID}
-		}
-		data, isData := f.(*http2.DataFrame)
-		switch {
-		case isData && head.StreamID == pushStream:
-			s.refill(head.Length, &all, &pushes)
-			pushes.rest = parseMessages(append(pushes.rest, data.Data()...), s.handlePush)
-		case isData:
-			s.refill(head.Length, &all, &call)
-			call.rest = parseMessages(append(call.rest, data.Data()...), func(p *rpc.Payload) { response(p.Body) })
-		case head.StreamID == 0:
-			s.ackControlFrame(f)
-		case head.StreamID == call.stream && (head.Type == http2.FrameRSTStream || head.Flags.Has(http2.FlagHeadersEndStream)):
-			response([]byte("the call ended without a message"))
-		}
-	}
-}
-
-// ackControlFrame acknowledges the server's SETTINGS and PING frames.
-func (s *sdk) ackControlFrame(f http2.Frame) {
-	switch f := f.(type) {
-	case *http2.SettingsFrame:
-		if !f.IsAck() {
-			s.write(func() { _ = s.frames.WriteSettingsAck() })
-		}
-	case *http2.PingFrame:
-		s.write(func() { _ = s.frames.WritePing(true, f.Data) })
-	}
-}
-
-// refill accounts for n received bytes, and sends a window update for each window that is half
-// consumed.
-func (s *sdk) refill(n uint32, flows ...*inflow) {
-	for _, f := range flows {
-		if f.used += n; f.used >= windowSize/2 {
-			s.write(func() { _ = s.frames.WriteWindowUpdate(f.stream, f.used) })
-			f.used = 0
-		}
-	}
-}
-
-// parseMessages calls fn for each complete message in b, and returns the remaining bytes.
-func parseMessages(b []byte, fn func(*rpc.Payload)) []byte {
-	for len(b) >= prefixLen {
-		end := prefixLen + int(binary.BigEndian.Uint32(b[1:]))
-		if len(b) < end {
-			return slices.Grow(b, end-len(b)) // avoid copying a long message for each frame
-		}
-		p, _ := rpc.ParsePayload(b[prefixLen:end]) // an empty payload counts as rejected or lost
-		fn(&p)
-		b = b[end:]
-	}
-	return slices.Clone(b)
-}
-
-// handlePush delivers and acknowledges a server push.
-func (s *sdk) handlePush(p *rpc.Payload) {
-	if p.Type == "SetupAckRequest" {
-		s.responses <- nil
-		return
-	}
-	if s.pushed != nil {
-		s.pushed(p)
-	}
-	_, id, _ := bytes.Cut(p.Body, []byte(`"requestId":"`))
-	id, _, _ = bytes.Cut(id, []byte(`"`))
-	ack := &rpc.Payload{
-		Type: strings.TrimSuffix(p.Type, "Request") + "Response",
-		Body: fmt.Appendf(nil, `{"resultCode":200,"errorCode":0,"requestId":"%s","success":true}`, id),
-	}
-	s.write(func() { s.writeMessage(pushStream, ack) })
+// sendHealthCheck sends a health check whose response is ignored, so a call may be in flight.
+func (s *sdk) sendHealthCheck() {
+	s.write(func() { s.writeData(s.openStream(requestPath), s.encode("HealthCheckRequest", internalBody)) })
 }

@@ -50,32 +50,6 @@ func (s *storm) networkBreak(ctx context.Context) (*stormPlan, error) {
 	}, s.await(ctx, all, func(g *stormClient) bool { return g.hasCounts(0, instancesPerService, 0) })
 }
 
-// rollingRestart replaces the instances of one service at a steady rate, at most 5% at a time.
-func (s *storm) rollingRestart(ctx context.Context) (*stormPlan, error) {
-	n := max(s.size(10000)/5, 20)
-	providers := s.newClients(n, func(g *stormClient) { g.registrations = []string{batchRegisterBody("large", g.index, 1, markOld)} })
-	// A node may learn of deregistrations well before their replacements, so the lower bound is
-	// generous.
-	watchers := s.newClients(n/4, func(g *stormClient) { g.lists = []subscription{{name: "large", minInstances: n / 2}} })
-	if err := errors.Join(s.connectAll(ctx, providers), s.connectAll(ctx, watchers)); err != nil {
-		return nil, err
-	}
-	return &stormPlan{
-		title: fmt.Sprintf("%s instances restart in %.0f s, %s subscribers", thousands(n), s.duration(2).Seconds(), thousands(len(watchers))), watchers: watchers,
-		changes: 2 * n,
-		run: func(ctx context.Context) error {
-			start := time.Now()
-			return forEachClient(providers, n/20, func(g *stormClient) error {
-				pause(ctx, s.duration(2*float64(g.index)/float64(n))-time.Since(start))
-				g.disconnect()
-				g.registrations[0] = batchRegisterBody("large", n+g.index, 1, markNew)
-				return g.join(ctx)
-			})
-		},
-		converged: func(g *stormClient) bool { return g.hasCounts(0, 0, n) },
-	}, s.await(ctx, watchers, func(g *stormClient) bool { return g.hasCounts(0, n, 0) })
-}
-
 // changingConfig publishes a config ten times per second, rotating through the nodes.
 func (s *storm) changingConfig(ctx context.Context) (*stormPlan, error) {
 	const apart = 100 * time.Millisecond

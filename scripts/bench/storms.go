@@ -40,8 +40,6 @@ type stormPlan struct {
 	converged func(*stormClient) bool         // reports whether a watcher has the final state
 	after     func(ctx context.Context) error // optional; runs after all watchers have converged
 	alarms    int64                           // expected number of firing, and of resolved, notifications
-
-	skipRecovery bool // end as soon as all watchers have converged
 }
 
 // stormKind is a scenario, with its name for the -ops flag.
@@ -58,12 +56,12 @@ type stormResult struct {
 	calls               []float64
 }
 
-// storms runs four burst-load scenarios on three nodes. The -ops flag selects a subset.
+// storms runs three burst-load scenarios on three nodes. The -ops flag selects a subset.
 func (b *bench) storms(ctx context.Context) error {
 	b.table("storm", "changes, pushes for a client", "pushes ÷ changes", "all have the last state after, s", "lists that lacked instances; that were empty",
 		"MB of all nodes: before, peak, after", "after ÷ before", "messages to a receiver: firing, resolved", "bystander: p99 ms", "slowest ms")
 	var errs []error
-	for _, kind := range []stormKind{{"break", (*storm).networkBreak}, {"rolling", (*storm).rollingRestart}, {"config", (*storm).changingConfig}, {"end", (*storm).massDisconnect}} {
+	for _, kind := range []stormKind{{"break", (*storm).networkBreak}, {"config", (*storm).changingConfig}, {"end", (*storm).massDisconnect}} {
 		if b.only != "" && !slices.Contains(strings.Split(b.only, ","), kind.name) {
 			continue
 		}
@@ -171,7 +169,7 @@ func (s *storm) observe(ctx context.Context, p *stormPlan) (r stormResult, err e
 	var failed error
 	r.calls, failed = end() // calls during recovery would dilute the slow ones
 	stopProfiles()
-	if err = errors.Join(err, failed); err == nil && !p.skipRecovery {
+	if err = errors.Join(err, failed); err == nil {
 		err = s.awaitRecovery(ctx, p, &r)
 	}
 	stop()

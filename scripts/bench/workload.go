@@ -47,9 +47,6 @@ func (b *bench) newWorkload(ctx context.Context, c *deployment, op *operation, n
 	wants := make(map[*operation][]byte)
 	for k := range t.conns {
 		l := &connLoad{host: c.nodes[k%len(c.nodes)].host}
-		if c.singleEntry {
-			l.host = c.nodes[0].host
-		}
 		t.conns[k] = l
 		op.requestsOf(k, len(t.conns), n, func(op *operation, i int) {
 			if wants[op] == nil {
