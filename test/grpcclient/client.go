@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/pharos-registry/pharos/controller/rpc/message"
 	"github.com/pharos-registry/pharos/test/wait"
@@ -33,6 +34,8 @@ type Options struct {
 	TLS     *tls.Config   // nil for plaintext
 	IP      string        // the address that the client reports for itself
 	Timeout time.Duration // for each request and for the setup; defaults to wait.Limit
+
+	AcceptEncoding string // the header grpc-accept-encoding; the client can decode only gzip
 }
 
 // Setup describes the client to the server.
@@ -55,6 +58,7 @@ func New(address string, o Options) (*Client, error) {
 		creds = credentials.NewTLS(o.TLS)
 	}
 	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(creds), grpc.WithNoProxy(),
+		grpc.WithDecompressor(grpc.NewGZIPDecompressor()), //nolint:staticcheck // its replacement makes every client in the process announce gzip
 		grpc.WithContextDialer(o.Dial), grpc.WithDefaultCallOptions(grpc.ForceCodec(codec{})))
 	if err != nil {
 		return nil, err
@@ -85,8 +89,15 @@ func (c *Client) Close() error { return c.conn.Close() }
 func (c *Client) Call(ctx context.Context, kind, body string, headers map[string]string) (response message.Payload, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.o.Timeout)
 	defer cancel()
-	err = c.conn.Invoke(ctx, "/Request/request", &message.Payload{Type: kind, ClientIP: c.o.IP, Headers: headers, Body: []byte(body)}, &response)
+	err = c.conn.Invoke(c.withEncoding(ctx), "/Request/request", &message.Payload{Type: kind, ClientIP: c.o.IP, Headers: headers, Body: []byte(body)}, &response)
 	return response, err
+}
+
+func (c *Client) withEncoding(ctx context.Context) context.Context {
+	if c.o.AcceptEncoding == "" {
+		return ctx
+	}
+	return metadata.AppendToOutgoingContext(ctx, "grpc-accept-encoding", c.o.AcceptEncoding)
 }
 
 // Check sends the ServerCheckRequest with which an SDK tests a server before the setup.
@@ -102,7 +113,7 @@ func (c *Client) Check(ctx context.Context) error {
 // connection. It closes the client on a timeout.
 func (c *Client) SetUp(ctx context.Context, setup Setup) (*Stream, error) {
 	defer time.AfterFunc(c.o.Timeout, func() { _ = c.Close() }).Stop()
-	stream, err := c.conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream")
+	stream, err := c.conn.NewStream(c.withEncoding(ctx), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream")
 	if err != nil {
 		return nil, fmt.Errorf("open the stream: %w", err)
 	}

@@ -1,5 +1,5 @@
-// Package push_test checks the UDP pushes that the pharos binary sends to subscribers. The notice
-// benchmark in scripts/bench measures push latency.
+// Package push_test checks the UDP and gRPC pushes that the pharos binary sends to subscribers. The
+// notice benchmark in scripts/bench measures push latency.
 package push_test
 
 import (
