@@ -198,6 +198,12 @@ func (d *driver) applyState(ctx context.Context) error {
 			errs = append(errs, d.deployment.deregister(ctx, peer{service{group, name}, port}))
 		}
 	}
+	return errors.Join(append(errs, d.publishConfigs(ctx, config))...)
+}
+
+// publishConfigs writes a value to every config that the product listens to.
+func (d *driver) publishConfigs(ctx context.Context, config string) error {
+	var errs []error
 	for _, line := range d.lines("listening") {
 		group, id, template := splitLine(line)
 		content := strings.NewReplacer(`\n`, "\n", "%d", config).Replace(cmp.Or(template, "%d"))

@@ -3,6 +3,7 @@ package integrations
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -38,11 +39,9 @@ func checkDubboAcrossRestarts(t *testing.T, restarts int, nodes ...*server.Serve
 		registry += "?backup=" + nodes[1].Addr() + "," + nodes[2].Addr()
 	}
 	start := func(ready string, args ...string) *server.Program {
-		target, home := filepath.Join(server.Root(), "test/integrations/dubbo/target"), t.TempDir()
-		p := server.Spawn(t, home, "java", append([]string{
-			"-Xmx256m", "-XX:TieredStopAtLevel=1", "-Duser.home=" + home, "-cp", target + "/classes:" + target + "/lib/*", "check.Main", registry,
-		}, args...)...)
-		wait.Equal(t, "Dubbo has started", true, func() bool { return strings.Contains(p.Output(), ready) })
+		target := filepath.Join(server.Root(), "test/integrations/dubbo/target")
+		p := spawnDubbo(t, target, append([]string{"check.Main", registry}, args...)...)
+		awaitDubbo(t, p, ready)
 		return p
 	}
 	live, dying := strconv.Itoa(server.FreePort(t)), strconv.Itoa(server.FreePort(t))
@@ -79,6 +78,32 @@ func checkDubboAcrossRestarts(t *testing.T, restarts int, nodes ...*server.Serve
 		if !strings.HasPrefix(c, "@list") || !strings.Contains(c, live) {
 			t.Fatalf("call %d: %s", i, c)
 		}
+	}
+}
+
+// spawnDubbo runs Java with the classes that Maven has built in target.
+func spawnDubbo(t *testing.T, target string, args ...string) *server.Program {
+	t.Helper()
+	home := t.TempDir()
+	return server.Spawn(t, home, "java", append([]string{
+		"-Xmx256m", "-XX:TieredStopAtLevel=1", "-Duser.home=" + home, "-cp", target + "/classes:" + target + "/lib/*",
+		"-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+		// The first call of a JVM on a busy machine can exceed the SDK's timeouts of 3 s.
+		"-Dnacos.remote.client.grpc.timeout=100000", "-Dnacos.remote.client.grpc.server.check.timeout=100000",
+	}, args...)...)
+}
+
+// awaitDubbo waits until a program prints ready.
+func awaitDubbo(t *testing.T, p *server.Program, ready string) {
+	t.Helper()
+	started := func() error {
+		if !strings.Contains(p.Output(), ready) {
+			return fmt.Errorf("the Dubbo program has not printed %s", ready)
+		}
+		return nil
+	}
+	if wait.Poll(t.Context(), started) != nil { // the startup is CPU-bound, so it gets a second time limit
+		wait.Eventually(t, started)
 	}
 }
 

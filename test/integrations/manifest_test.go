@@ -80,7 +80,7 @@ func selectedProducts(t *testing.T) []*product {
 	if which == "" {
 		need.Target(t, "integrations")
 	}
-	all := append(slices.Concat(loadProducts(t), examples(), appTests()), parserProduct())
+	all := append(slices.Concat(loadProducts(t), examples(), appTests()), parserProduct(), dubboFleetProduct())
 	switch which {
 	case "all":
 		return all
@@ -122,7 +122,7 @@ func TestManifests(t *testing.T) {
 // requireToolchains fails the test with a list of the missing tools that the products need.
 func requireToolchains(t *testing.T, products []*product) {
 	t.Helper()
-	byDir := map[string][]string{"java": {"java", "mvn"}, "prometheus": {"prometheus"}, "python": {"venv"}, "rust": {"cargo"}}
+	byDir := map[string][]string{"dubbo": {"java", "mvn"}, "java": {"java", "mvn"}, "prometheus": {"prometheus"}, "python": {"venv"}, "rust": {"cargo"}}
 	var tools []string
 	for _, p := range products {
 		top, _, _ := strings.Cut(p.dir, "/")

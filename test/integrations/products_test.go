@@ -28,7 +28,10 @@ type result struct {
 
 // TestProducts runs the scenario for the selected products on one node and on three.
 func TestProducts(t *testing.T) {
-	all, seed := slices.DeleteFunc(selectedProducts(t), func(p *product) bool { return p.isExample() || p.ID == parserProduct().ID }), rand.Uint64()
+	all := slices.DeleteFunc(selectedProducts(t), func(p *product) bool {
+		return p.isExample() || p.ID == parserProduct().ID || p.ID == dubboFleetProduct().ID
+	})
+	seed := rand.Uint64()
 	if given := os.Getenv("PHAROS_SEED"); given != "" {
 		var err error
 		if seed, err = strconv.ParseUint(given, 10, 64); err != nil {
@@ -127,16 +130,20 @@ func newDrivers(t *testing.T, s *deployment, all []*product, random *rand.Rand) 
 	for _, p := range all {
 		port = findFreePortBlock(t, port+portBlock)
 		work := filepath.Join(server.Root(), ".bin", "integrations", "run", fmt.Sprintf("%s.%d", p.ID, len(s.nodes)))
-		user := application
-		if p.Admin {
-			user = administrator
-		}
-		drivers = append(drivers, &driver{product: p, deployment: s, work: work, output: driverOutput{}, env: []string{
-			"NACOS_ADDR=" + s.addresses(p, random), "NACOS_USERNAME=" + user, "NACOS_PASSWORD=" + password,
-			"NAME=" + p.ID, "PORT=" + strconv.Itoa(port), "WORK=" + work, "HOME=" + work,
-		}})
+		drivers = append(drivers, newDriver(s, p, s.addresses(p, random), port, work))
 	}
 	return drivers
+}
+
+func newDriver(s *deployment, p *product, addresses string, port int, work string) *driver {
+	user := application
+	if p.Admin {
+		user = administrator
+	}
+	return &driver{product: p, deployment: s, work: work, output: driverOutput{}, env: []string{
+		"NACOS_ADDR=" + addresses, "NACOS_USERNAME=" + user, "NACOS_PASSWORD=" + password,
+		"NAME=" + p.ID, "PORT=" + strconv.Itoa(port), "WORK=" + work, "HOME=" + work,
+	}}
 }
 
 // runSteps runs steps in order. It records the first failure in d.err and kills the driver.

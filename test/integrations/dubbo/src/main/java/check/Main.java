@@ -11,7 +11,7 @@ import org.apache.dubbo.rpc.cluster.ClusterInvoker;
 
 /**
  * Runs a provider (arguments: REGISTRY PORT) or a consumer (argument: REGISTRY). The consumer calls the service every
- * 50 ms, and prints the ports of its known providers.
+ * 50 ms, and prints the sorted addresses of its known providers.
  */
 public final class Main {
   public static void main(String[] args) throws InterruptedException {
@@ -37,7 +37,7 @@ public final class Main {
       try {
         greeter.greet();
         System.out.println("@list " + ((ClusterInvoker<?>) reference.getInvoker()).getDirectory().getAllInvokers().stream()
-            .map(i -> String.valueOf(i.getUrl().getPort())).collect(Collectors.joining(" ")));
+            .map(i -> i.getUrl().getAddress()).sorted().collect(Collectors.joining(" ")));
       } catch (RuntimeException e) {
         System.out.println("@failed " + e);
       }
