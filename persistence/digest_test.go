@@ -28,7 +28,12 @@ func checkDigests(t *testing.T, db *persistence.DB, content string) {
 	t.Helper()
 	ctx, k := t.Context(), key("a")
 	summary, history := must(db.Digests(ctx, []persistence.ConfigKey{k}))(t)[k], must(db.HistoryOf(ctx, k, 1, 1))(t).Items[0]
+	var scanned string
+	if err := db.ScanConfigs(ctx, func(c *persistence.ConfigInfo) error { scanned = c.MD5; return nil }); err != nil {
+		t.Fatal(err)
+	}
 	for query, got := range map[string]string{
+		"ScanConfigs":    scanned,
 		"Config":         must(db.Config(ctx, k))(t).MD5,
 		"ConfigSizes":    must(db.ConfigSizes(ctx, 0, 9))(t)[0].MD5,
 		"ConfigsBetween": must(db.ConfigsBetween(ctx, 0, 1000, 9))(t)[0].MD5,

@@ -160,6 +160,8 @@ func (d *DB) ConfigPage(ctx context.Context, afterID int64, limit int, withConte
 
 // ConfigSizes returns up to limit configs whose ID is greater than afterID, in ID order. Each has
 // its Size set, but no content or tags.
+//
+// Deprecated: use [DB.ScanConfigs].
 func (d *DB) ConfigSizes(ctx context.Context, afterID int64, limit int) ([]ConfigInfo, error) {
 	s, err := d.querier(withHeld)
 	if err != nil {

@@ -142,8 +142,18 @@ type stringScanner struct{ s *string }
 
 // Scan implements sql.Scanner.
 func (s stringScanner) Scan(v any) error {
-	var n sql.NullString
-	err := n.Scan(v)
-	*s.s = n.String
-	return err
+	switch v := v.(type) {
+	case nil:
+		*s.s = ""
+	case string:
+		*s.s = v
+	case []byte:
+		*s.s = string(v)
+	default:
+		var n sql.NullString // allocates
+		err := n.Scan(v)
+		*s.s = n.String
+		return err
+	}
+	return nil
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+
+	"github.com/pharos-registry/pharos/service/internal/hashset"
 )
 
 // numShards is the number of cache shards, a power of two. A write blocks only the readers of its
@@ -31,10 +33,11 @@ type Cache struct {
 func (c *Cache) OnChange(fn func(Key)) { c.onChange = append(c.onChange, fn) }
 
 type shard struct {
+	seed    maphash.Seed   // the seed of the Cache
 	clients *clientCounter // shared by all shards
 
 	mu           sync.RWMutex // guards the following fields and all fields of the entries
-	entries      map[Key]*entry
+	entries      hashset.Set[entry]
 	withCanaries map[*entry]struct{}          // entries with canary versions
 	watched      []*entry                     // entries with waiters
 	onDigest     func(k Key, was, now uint64) // set by FollowDigests; may be nil
@@ -57,21 +60,28 @@ func NewCache() *Cache {
 	c.labels.rescanRequested = make(chan struct{}, 1)
 	all := &clientCounter{waiters: map[any]int{}}
 	for i := range c.shards {
-		c.shards[i].clients = all
-		c.shards[i].entries, c.shards[i].withCanaries = map[Key]*entry{}, map[*entry]struct{}{}
+		s := &c.shards[i]
+		s.seed, s.clients, s.withCanaries = c.seed, all, map[*entry]struct{}{}
 	}
 	return c
 }
 
-func (c *Cache) shard(k Key) *shard {
-	return &c.shards[maphash.Comparable(c.seed, k)%numShards]
+// shard returns the shard and the hash of k.
+func (c *Cache) shard(k Key) (s *shard, hash uint64) {
+	hash = maphash.Comparable(c.seed, k)
+	return &c.shards[hash%numShards], hash
+}
+
+// find returns the entry of k, or nil. The caller holds the shard lock.
+func (s *shard) find(hash uint64, k Key) *entry {
+	return s.entries.Find(hash, func(e *entry) bool { return e.key == k })
 }
 
 // Get returns the cached state of a config, or nil if the config does not exist.
 func (c *Cache) Get(k Key) *Item {
-	s := c.shard(k)
+	s, hash := c.shard(k)
 	s.mu.RLock()
-	e := s.entries[k]
+	e := s.find(hash, k)
 	var it *Item
 	if e != nil {
 		it = e.item
@@ -98,7 +108,7 @@ func (c *Cache) forEach(fn func(*entry)) {
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.RLock()
-		for _, e := range s.entries {
+		for e := range s.entries.All {
 			if e.item != nil {
 				fn(e)
 			}
@@ -124,9 +134,9 @@ func (c *Cache) forEachGrayed(fn func(*entry)) {
 // returns true. It collects the listeners under the same lock as the replacement, so a listener
 // that subscribes concurrently either sees the new item or is notified.
 func (c *Cache) update(k Key, change func(*Item) (*Item, bool)) {
-	s := c.shard(k)
+	s, hash := c.shard(k)
 	s.mu.Lock()
-	e := s.entries[k]
+	e := s.find(hash, k)
 	var old *Item
 	if e != nil {
 		old = e.item
@@ -184,7 +194,7 @@ func (c *Cache) updateIndexes(e *entry, old *Item) {
 func (s *shard) addEntry(k Key) *entry {
 	k = Key{Tenant: intern(k.Tenant), Group: intern(k.Group), DataID: strings.Clone(k.DataID)}
 	e := &entry{key: k, shard: s}
-	s.entries[k] = e
+	s.entries.Add(maphash.Comparable(s.seed, k), e)
 	return e
 }
 
@@ -192,7 +202,7 @@ func (s *shard) addEntry(k Key) *entry {
 // lock.
 func (e *entry) removeIfUnused() {
 	if e.item == nil && e.firstWaiter == nil {
-		delete(e.shard.entries, e.key)
+		e.shard.entries.Remove(maphash.Comparable(e.shard.seed, e.key), e)
 	}
 }
 

@@ -43,8 +43,8 @@ func (c *Cache) FollowDigests(changed func(k Key, old, now uint64)) {
 		s := &c.shards[i]
 		s.mu.Lock()
 		s.onDigest = changed
-		for k, e := range s.entries {
-			changed(k, 0, e.item.digest())
+		for e := range s.entries.All {
+			changed(e.key, 0, e.item.digest())
 		}
 		s.mu.Unlock()
 	}

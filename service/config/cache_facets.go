@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"strings"
 
@@ -36,7 +37,7 @@ type facetCount struct {
 // facets counts the configs that have each facet. It is guarded by index.mu.
 type facets struct {
 	counts map[facet]int
-	ranks  tree[facetCount] // built on first use, to speed up startup
+	ranks  tree[facetCount] // built on first use, like the totals in counts, to speed up startup
 }
 
 // replace updates the counts after a config changed.
@@ -56,7 +57,9 @@ func (f *facets) adjustCounts(x Found, delta int) {
 	}
 	add := func(c Column, value string) {
 		f.add(facet{x.Key.Tenant, value, c, false}, delta)
-		f.add(facet{"", value, c, true}, delta)
+		if f.ranks != nil {
+			f.add(facet{"", value, c, true}, delta)
+		}
 	}
 	about := x.About()
 	add(ColumnGroup, x.Key.Group)
@@ -87,6 +90,9 @@ func (f *facets) add(k facet, delta int) {
 // ranked returns the facets sorted by namespace, column and descending count.
 func (f *facets) ranked() tree[facetCount] {
 	if f.ranks == nil {
+		for k, n := range maps.Clone(f.counts) {
+			f.counts[facet{"", k.value, k.column, true}] += n
+		}
 		f.ranks = btree.NewG(btreeDegree, func(a, b facetCount) bool {
 			if a.allTenants != b.allTenants {
 				return a.allTenants

@@ -38,33 +38,31 @@ type tree[T any] interface {
 }
 
 func newIndex() *index {
-	// During a reload, two configs may briefly have the same ID, so the name breaks ties.
-	ids := func(a, b Found) int { return cmp.Compare(a.About().ID, b.About().ID) }
 	return &index{
-		byID: newTree(byTenant, ids, byName), byName: newTree(byTenant, byName), byNameAcrossTenants: newTree(byName, byTenant),
+		byID: btree.NewG(btreeDegree, lessByID), byName: btree.NewG(btreeDegree, lessByName), byNameAcrossTenants: btree.NewG(btreeDegree, lessAcrossTenants),
 		tenants: map[string]Counts{}, facets: facets{counts: map[facet]int{}},
 	}
 }
 
-// newTree returns an empty tree sorted by the given comparisons, in order of precedence.
-func newTree(comparisons ...func(a, b Found) int) tree[Found] {
-	return btree.NewG(btreeDegree, func(a, b Found) bool {
-		for _, compare := range comparisons {
-			if c := compare(a, b); c != 0 {
-				return c < 0
-			}
-		}
-		return false
-	})
+func lessByID(a, b Found) bool {
+	if x, y := a.About().ID, b.About().ID; x != y && a.Key.Tenant == b.Key.Tenant {
+		return x < y
+	}
+	return lessByName(a, b) // during a reload, two configs may briefly have the same ID
 }
 
-func byTenant(a, b Found) int { return strings.Compare(a.Key.Tenant, b.Key.Tenant) }
-
-func byName(a, b Found) int {
-	if c := strings.Compare(a.Key.DataID, b.Key.DataID); c != 0 {
-		return c
+func lessByName(a, b Found) bool {
+	if a.Key.Tenant != b.Key.Tenant {
+		return a.Key.Tenant < b.Key.Tenant
 	}
-	return strings.Compare(a.Key.Group, b.Key.Group)
+	return lessAcrossTenants(a, b)
+}
+
+func lessAcrossTenants(a, b Found) bool {
+	if c := strings.Compare(a.Key.DataID, b.Key.DataID); c != 0 {
+		return c < 0
+	}
+	return cmp.Or(strings.Compare(a.Key.Group, b.Key.Group), strings.Compare(a.Key.Tenant, b.Key.Tenant)) < 0
 }
 
 // isListed reports whether the item appears in lists, which requires a main version with metadata.

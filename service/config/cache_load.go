@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// loadPageSize is the number of rows read per query in a full scan.
+// loadPageSize is the number of canary versions read per query in a full scan.
 const loadPageSize = 1000
 
 // loadState tracks the full loads of the cache.
@@ -46,9 +46,12 @@ func (s *Service) Load(ctx context.Context) error {
 	if s.db.Shared() && s.loads.done.Load() {
 		return cmp.Or(s.db.Sync(ctx, persistence.SyncScope{All: true}), s.joinFeed(ctx))
 	}
+	// before holds the expected items of the configs that may still change during this load, and seen
+	// holds those of their versions that are in the database. Neither grows with a config that has
+	// only a main version.
 	before := s.cache.snapshot()
-	seen := make(map[versionRef]bool, len(before))
-	if err := s.loadMainVersions(ctx, before, seen); err != nil {
+	seen := map[versionRef]bool{}
+	if err := s.db.ScanConfigs(ctx, func(r *Row) error { return s.loadMainVersion(ctx, r, before, seen) }); err != nil {
 		return fmt.Errorf("load configs: %w", err)
 	}
 	if err := s.loadGrays(ctx, before, seen); err != nil {
@@ -78,6 +81,9 @@ func (s *Service) storeLoaded(k Key, old, now *Item) {
 // withoutUnseen returns the item without the versions that Load did not find in the database, or
 // nil if no version remains.
 func withoutUnseen(k Key, it *Item, seen map[versionRef]bool) *Item {
+	if it == nil {
+		return nil
+	}
 	grays := it.grays
 	if it.Formal != nil && !seen[versionRef{key: k}] {
 		if len(grays) == 0 {
@@ -93,38 +99,29 @@ func withoutUnseen(k Key, it *Item, seen map[versionRef]bool) *Item {
 	return it
 }
 
-// loadMainVersions caches the metadata of all main versions. It adds them to seen, and updates
-// before, which holds the items that the cache is expected to have.
-func (s *Service) loadMainVersions(ctx context.Context, before map[Key]*Item, seen map[versionRef]bool) error {
-	for after := int64(0); ; {
-		rows, err := s.db.ConfigSizes(ctx, after, loadPageSize)
-		if err != nil || len(rows) == 0 {
-			return err
-		}
-		tags, err := s.db.TagsBetween(ctx, rows[0].ID, rows[len(rows)-1].ID)
-		if err != nil {
-			return err
-		}
-		for i := range rows {
-			after = rows[i].ID
-			k := rows[i].ConfigKey
-			seen[versionRef{key: k}] = true
-			c, err := s.copyFromSummary(ctx, &rows[i], tags[after])
-			if err != nil {
-				return err
-			}
-			if c == nil {
-				continue
-			}
-			if old := before[k]; old == nil || old.Formal == nil || old.Formal.MD5 != c.MD5 || !old.Formal.sameRow(c) {
-				before[k] = old.withMainVersion(c)
-				s.storeLoaded(k, old, before[k])
-			}
-		}
-		if len(rows) < loadPageSize {
-			return nil
+// loadMainVersion caches the metadata of a main version.
+func (s *Service) loadMainVersion(ctx context.Context, r *Row, before map[Key]*Item, seen map[versionRef]bool) error {
+	c, err := s.copyFromSummary(ctx, r, deref(r.Tags))
+	if err != nil {
+		return err
+	}
+	k := r.ConfigKey
+	it, expected := before[k]
+	if !expected {
+		if cached := s.cache.Get(k); cached.isListed() && cached.Formal.About.ID < r.ID {
+			it = cached // the config was deleted and created again during the scan
 		}
 	}
+	if old := it; c != nil && (!old.isListed() || old.Formal.MD5 != c.MD5 || !old.Formal.sameRow(c)) {
+		it = old.withMainVersion(c)
+		s.storeLoaded(k, old, it)
+	}
+	if it != nil && len(it.grays) > 0 {
+		before[k], seen[versionRef{key: k}] = it, true
+	} else {
+		delete(before, k)
+	}
+	return nil
 }
 
 // copyFromSummary builds a Copy from a row that was read without content. It reads the content only
@@ -149,6 +146,9 @@ func (s *Service) loadGrays(ctx context.Context, before map[Key]*Item, seen map[
 		if err != nil {
 			return err
 		}
+		if s.expectItems(rows, before, seen) {
+			continue // the rows must be newer than the expected items, or they could undo a write
+		}
 		for i := range rows {
 			after = rows[i].ID
 			if err := s.loadGray(ctx, &rows[i], before, seen); err != nil {
@@ -159,6 +159,18 @@ func (s *Service) loadGrays(ctx context.Context, before map[Key]*Item, seen map[
 			return nil
 		}
 	}
+}
+
+// expectItems adds the cached items of the rows' configs to before, and reports whether any was
+// missing.
+func (s *Service) expectItems(rows []persistence.Gray, before map[Key]*Item, seen map[versionRef]bool) (added bool) {
+	for i := range rows {
+		k := rows[i].ConfigKey
+		if _, ok := before[k]; !ok {
+			before[k], seen[versionRef{key: k}], added = s.cache.Get(k), true, true
+		}
+	}
+	return added
 }
 
 func (s *Service) loadGray(ctx context.Context, r *persistence.Gray, before map[Key]*Item, seen map[versionRef]bool) error {

@@ -5,7 +5,9 @@ import (
 	"database/sql"
 	"fmt"
 	"path/filepath"
+	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/pharos-registry/pharos/persistence"
@@ -53,6 +55,62 @@ func TestLoad(t *testing.T) {
 			}
 		}
 	}
+}
+
+// seedRows inserts the configs d1 to dN, whose metadata varies, and returns a connection for further
+// edits.
+func seedRows(t *testing.T, path string, n int) *sql.DB {
+	t.Helper()
+	raw, err := sql.Open("sqlite3", "file:"+path+"?_pragma=busy_timeout(60000)")
+	st.Must(t, err)
+	t.Cleanup(func() { st.Must(t, raw.Close()) })
+	_, err = raw.ExecContext(t.Context(), fmt.Sprintf(`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < %d)
+		INSERT INTO config_info (data_id, group_id, tenant_id, md5, content, gmt_create, gmt_modified, type, c_desc)
+		SELECT 'd' || i, 'g', 't' || (i %% 2), '%s', 'x', 1, 1, iif(i %% 3, 'yaml', NULL), i / 2 FROM n;
+		INSERT INTO config_tags_relation (id, tag_name, data_id, group_id) SELECT id, data_id, data_id, 'g' FROM config_info WHERE id %% 7 = 0`, n, config.Digest("x")))
+	st.Must(t, err)
+	return raw
+}
+
+func TestLoadMetadataOfSeveralPages(t *testing.T) {
+	const n = 3000 // ends exactly with a page
+	path := filepath.Join(t.TempDir(), "pharos.db")
+	db := openAt(t, path)
+	seedRows(t, path, n)
+	s := newServiceOn(t, db)
+	st.Equal(t, "configs", len(s.Configs(nil)), n)
+	for _, x := range s.Configs(nil) {
+		id := x.About().ID
+		want := config.About{ID: id, Desc: strconv.FormatInt(id/2, 10), Typed: id%3 != 0}
+		if id%7 == 0 {
+			want.Tags = x.Key.DataID
+		}
+		st.Equal(t, x.Key.DataID, *x.About(), want)
+	}
+	for want := n; want < n+2; want++ {
+		got := 0
+		s.Cache().Frequent(nil, config.ColumnGroup, func(_ string, configs int) bool { got += configs; return true })
+		st.Equal(t, "configs in the groups of all namespaces", got, want)
+		publish(t, s, config.Publish{Key: app, Content: "x"})
+	}
+}
+
+func TestChangesDuringLoad(t *testing.T) {
+	first, second := config.Key{Tenant: "t1", Group: "g", DataID: "d1"}, config.Key{Tenant: "t0", Group: "g", DataID: "d2"}
+	path := filepath.Join(t.TempDir(), "pharos.db")
+	s := newServiceOn(t, openAt(t, path))
+	raw := seedRows(t, path, 2001) // the last page is read after the changes
+	var changed atomic.Bool
+	s.Cache().OnChange(func(config.Key) {
+		if changed.CompareAndSwap(false, true) {
+			publish(t, s, config.Publish{Key: second, Content: "new"})
+			_, err := raw.ExecContext(t.Context(), "UPDATE config_info SET id = 5000 WHERE id = 1")
+			st.Must(t, err)
+		}
+	})
+	st.Must(t, s.Load(t.Context()))
+	st.Equal(t, "ID of a config that was created again", s.Copy(first, "").About.ID, 5000)
+	st.Equal(t, "MD5 of a config that was published after its row was read", s.MD5(second, ""), config.Digest("new"))
 }
 
 // openTwice returns two handles of one database file. Neither observes the commits of the other.

@@ -47,10 +47,10 @@ func (c *Cache) Watching() map[Key]int {
 
 // WatchingOf returns the number of listeners of k on this node.
 func (c *Cache) WatchingOf(k Key) int {
-	s := c.shard(k)
+	s, hash := c.shard(k)
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if e := s.entries[k]; e != nil {
+	if e := s.find(hash, k); e != nil {
 		return e.countWaiters()
 	}
 	return 0

@@ -210,10 +210,10 @@ func (c *Cache) syncActiveGroups() map[*labelGroup]bool {
 // notifyRelabeled notifies the listeners of k whose content changed with the label groups. former
 // holds the previous addresses of the changed groups.
 func (c *Cache) notifyRelabeled(k Key, former map[*labelGroup]*addressSet) {
-	s := c.shard(k)
+	s, hash := c.shard(k)
 	s.mu.Lock()
 	var woken []Listener
-	e := s.entries[k]
+	e := s.find(hash, k)
 	if e != nil {
 		if old := e.item.withAddresses(former); old != e.item {
 			woken = c.listenersToNotify(e, old)

@@ -42,10 +42,10 @@ type Waiter struct {
 // version that l should receive, Watch returns true instead of subscribing. The comparison and the
 // subscription are atomic, so no change is missed.
 func (c *Cache) Watch(w *Waiter, k Key, md5 string, l Listener) (changed bool) {
-	s := c.shard(k)
+	s, hash := c.shard(k)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e := s.entries[k]
+	e := s.find(hash, k)
 	if e != nil && e.item.MD5(l.Viewer()) != md5 || e == nil && md5 != "" {
 		return true
 	}
@@ -56,10 +56,10 @@ func (c *Cache) Watch(w *Waiter, k Key, md5 string, l Listener) (changed bool) {
 // WatchAny subscribes l to k through w, until w is canceled, regardless of which version the client
 // has.
 func (c *Cache) WatchAny(w *Waiter, k Key, l Listener) {
-	s := c.shard(k)
+	s, hash := c.shard(k)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c.subscribe(s, s.entries[k], w, k, l)
+	c.subscribe(s, s.find(hash, k), w, k, l)
 }
 
 func (c *Cache) subscribe(s *shard, e *entry, w *Waiter, k Key, l Listener) {
@@ -138,10 +138,10 @@ func (e *entry) markNotified(affected func(Listener) bool) (all, first []Listene
 // FollowersOf returns the Followers that listen to k on this node. The caller can notify them again
 // by calling Changed.
 func (c *Cache) FollowersOf(k Key) []Follower {
-	s := c.shard(k)
+	s, hash := c.shard(k)
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	e := s.entries[k]
+	e := s.find(hash, k)
 	if e == nil {
 		return nil
 	}
@@ -167,10 +167,10 @@ type Watched struct {
 // WatchersOf returns the listeners to k on this node, except long polls that were notified and are
 // about to return.
 func (c *Cache) WatchersOf(k Key) []Watched {
-	s := c.shard(k)
+	s, hash := c.shard(k)
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	e := s.entries[k]
+	e := s.find(hash, k)
 	if e == nil {
 		return nil
 	}

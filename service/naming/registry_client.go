@@ -11,6 +11,7 @@ import (
 	"unique"
 
 	"github.com/pharos-registry/pharos/consistency/distro"
+	"github.com/pharos-registry/pharos/service/internal/hashset"
 )
 
 // client is a publisher or subscriber. It is either an HTTP client, whose ID is ip:port#ephemeral,
@@ -126,7 +127,7 @@ const minIndexedRegs = 16
 // slotIndex is a hash index of a client's registrations. It makes lookup and removal O(1), but
 // removal reorders client.regs; see oldestFirst.
 type slotIndex struct {
-	table[registration]
+	hashset.Set[registration]
 
 	seed      maphash.Seed
 	added     uint32
@@ -137,7 +138,7 @@ type slotIndex struct {
 func (s *slotIndex) insert(reg *registration, i int) {
 	s.added++
 	reg.index, reg.serial = int32(i), s.added //nolint:gosec // memory runs out before i overflows
-	s.add(maphash.Comparable(s.seed, reg.slotKey()), reg)
+	s.Add(maphash.Comparable(s.seed, reg.slotKey()), reg)
 }
 
 // oldestFirst sorts c.regs into insertion order and returns it. c.mu must be held.
@@ -158,7 +159,7 @@ func (c *client) registration(k Key) *registration { return c.registrationAt(slo
 // registrationAt returns the client's registration at p, or nil. c.mu must be held.
 func (c *client) registrationAt(p slotKey) *registration {
 	if c.regIndex != nil {
-		return c.regIndex.find(maphash.Comparable(c.regIndex.seed, p), func(reg *registration) bool { return reg.slotKey() == p })
+		return c.regIndex.Find(maphash.Comparable(c.regIndex.seed, p), func(reg *registration) bool { return reg.slotKey() == p })
 	}
 	for _, reg := range c.regs {
 		if reg.slot == p.slot && reg.entry.key == p.Key {
@@ -190,7 +191,7 @@ func (c *client) removeRegistration(reg *registration) {
 	if c.regIndex == nil {
 		i = slices.Index(c.regs, reg)
 	} else { // swap with the last element to avoid shifting
-		c.regIndex.remove(maphash.Comparable(c.regIndex.seed, reg.slotKey()), reg)
+		c.regIndex.Remove(maphash.Comparable(c.regIndex.seed, reg.slotKey()), reg)
 		last := c.regs[i]
 		c.regs[reg.index], last.index = last, reg.index
 		c.regIndex.unordered = true
