@@ -54,7 +54,7 @@ func targetOf(i *naming.Instance) target {
 		Targets: []string{net.JoinHostPort(i.IP, strconv.Itoa(int(i.Port)))},
 		Labels:  map[string]string{"__meta_clusterName": i.Cluster},
 	}
-	for _, p := range i.Metadata.Pairs() {
+	for p := range i.Metadata.All {
 		t.Labels[labelName(p.Name)] = p.Value
 	}
 	return t

@@ -44,7 +44,7 @@ func tombstoneNote(rev uint64) []byte { return binary.AppendUvarint([]byte{noteT
 
 // encodeLiveNote returns the note for c's instances of k, or nil if there are no instances.
 func (r *Registry) encodeLiveNote(buf []byte, c *client, k Key) (b []byte) {
-	var scratch [2 * typicalRecordSize]byte
+	var scratch [typicalNoteSize]byte
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i := 0; ; i++ {

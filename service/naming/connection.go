@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"unique"
 
 	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/service"
@@ -148,8 +149,10 @@ func (s *Service) Follow(id string, sub Subscriber) error {
 	added := false
 	if b := s.findSubscription(c, sub.Key, ""); b != nil {
 		s.updateCaller(b, sub.By)
+		o := b.options.Value()
+		o.clusters, o.omitClusters = sub.Clusters, sub.Unsaid
 		b.entry.mu.Lock()
-		b.clusters, b.omitClusters = strings.Clone(sub.Clusters), sub.Unsaid
+		b.options = unique.Make(o)
 		b.entry.mu.Unlock()
 	} else if added = s.subscribe(c, &sub); !added {
 		err = service.Errorf(service.TooMany, "a client is limited to %d service subscriptions", maxSubscriptions)

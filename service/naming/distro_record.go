@@ -79,10 +79,14 @@ func (reg *registration) appendRecord(b []byte) []byte {
 	b = appendText(b, i.Cluster)
 	b = binary.BigEndian.AppendUint64(b, math.Float64bits(i.Weight))
 	b = appendText(b, i.storedID())
-	if i.Metadata != nil && i.Metadata.raw != "" { // send the original string, so that the receiver can intern it
+	switch {
+	case i.Metadata.Len() == 0:
+		return appendText(b, "")
+	case i.Metadata.raw != "": // send the original string, so that the receiver can intern it
 		return appendText(b, i.Metadata.raw)
 	}
-	return appendText(b, i.Metadata.jsonText())
+	text := i.Metadata.AppendJSON(make([]byte, 0, typicalHostSize))
+	return append(binary.AppendUvarint(b, uint64(len(text))), text...)
 }
 
 func appendText(b []byte, s string) []byte {
@@ -125,7 +129,7 @@ func (p *recordParser) parse(b []byte) (i Instance, err error) {
 	case i.idKind == idSnowflake:
 		i.id = new(id)
 	}
-	if p.last == nil || p.last.raw != string(raw) {
+	if p.last == nil || len(raw) == 0 || p.last.raw != string(raw) {
 		p.last, err = p.interner.parse(string(raw))
 	}
 	i.Metadata = p.last

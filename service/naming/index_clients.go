@@ -75,6 +75,9 @@ func (c *client) appendNamespaces(all []string) []string {
 		if namespace := reg.entry.key.Namespace; len(all) == 0 || all[len(all)-1] != namespace {
 			all = append(all, namespace)
 		}
+		if !c.mixedRegs { // a provider can have thousands of registrations
+			break
+		}
 	}
 	for _, b := range c.subs {
 		if namespace := b.entry.key.Namespace; len(all) == 0 || all[len(all)-1] != namespace {

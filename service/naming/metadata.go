@@ -1,22 +1,24 @@
 package naming
 
 import (
-	"hash/maphash"
-	"maps"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"unicode/utf16"
-	"weak"
 )
 
 // Metadata is an immutable list of key-value pairs, sorted by name. A nil *Metadata is empty.
-// Instances that were registered with the same metadata string share one value.
+// Instances share equal values, and the equal entries of large values.
 type Metadata struct {
-	pairs []Pair
-	raw   string // the string it was parsed from, if any
+	entries []*metadataEntry
+	raw     string // the string it was parsed from, if that is limited to maxSmallMetadata
+}
+
+// metadataEntry is an immutable pair that many Metadata values can share.
+type metadataEntry struct {
+	Pair
+
+	plain bool // the name and value are known to be strings that need no escaping in JSON
 }
 
 // Pair is one entry of a Metadata.
@@ -39,7 +41,7 @@ func (m *Metadata) Len() int {
 	if m == nil {
 		return 0
 	}
-	return len(m.pairs)
+	return len(m.entries)
 }
 
 // Get returns the value for name, and whether it is present and not null.
@@ -47,37 +49,61 @@ func (m *Metadata) Get(name string) (string, bool) {
 	if m == nil {
 		return "", false
 	}
-	for i := range m.pairs {
-		if m.pairs[i].Name == name {
-			return m.pairs[i].Value, !m.pairs[i].Null
+	for _, e := range m.entries {
+		if e.Name == name {
+			return e.Value, !e.Null
 		}
 	}
 	return "", false
 }
 
-// Pairs returns the entries, sorted by name. Callers must not change them.
+// Pairs returns a copy of the entries, sorted by name.
 func (m *Metadata) Pairs() []Pair {
-	if m == nil {
+	if m.Len() == 0 {
 		return nil
 	}
-	return m.pairs
+	pairs := make([]Pair, len(m.entries))
+	for i, e := range m.entries {
+		pairs[i] = e.Pair
+	}
+	return pairs
 }
 
-// NewMetadata builds a Metadata from pairs, which it reorders. If a name repeats, the last value
-// wins.
+// All yields the entries, sorted by name. Unlike Pairs, it does not allocate.
+func (m *Metadata) All(yield func(Pair) bool) {
+	for i := range m.Len() {
+		if !yield(m.entries[i].Pair) {
+			return
+		}
+	}
+}
+
+// NewMetadata builds a Metadata from pairs. If a name repeats, the last value wins.
 func NewMetadata(pairs []Pair) *Metadata {
-	if len(pairs) == 0 {
+	values, entries := make([]metadataEntry, len(pairs)), make([]*metadataEntry, len(pairs))
+	for i, p := range pairs {
+		values[i].Pair, entries[i] = p, &values[i]
+	}
+	return metadataFromEntries(entries)
+}
+
+// metadataFromEntries builds a Metadata from entries, which it reorders and retains. If a name
+// repeats, the last value wins.
+func metadataFromEntries(entries []*metadataEntry) *Metadata {
+	if len(entries) == 0 {
 		return nil
 	}
-	slices.SortStableFunc(pairs, func(a, b Pair) int { return strings.Compare(a.Name, b.Name) })
-	out := pairs[:0]
-	for i, p := range pairs {
-		if i+1 < len(pairs) && pairs[i+1].Name == p.Name {
-			continue
+	slices.SortStableFunc(entries, func(a, b *metadataEntry) int { return strings.Compare(a.Name, b.Name) })
+	out := entries[:0]
+	for i, e := range entries {
+		if i+1 == len(entries) || entries[i+1].Name != e.Name {
+			out = append(out, e)
 		}
-		out = append(out, p)
 	}
-	return &Metadata{pairs: slices.Clip(out)}
+	if len(out) < len(entries) { // the limit on metadata does not count repeated names
+		out = slices.Clone(out)
+	}
+	return &Metadata{entries: out}
 }
 
 // MetadataOf returns the Metadata of a map.
@@ -92,7 +118,7 @@ func MetadataOf(kv map[string]string) *Metadata {
 // Map returns the non-null entries as a map.
 func (m *Metadata) Map() map[string]string {
 	out := make(map[string]string, m.Len())
-	for _, p := range m.Pairs() {
+	for p := range m.All {
 		if !p.Null {
 			out[p.Name] = p.Value
 		}
@@ -102,7 +128,8 @@ func (m *Metadata) Map() map[string]string {
 
 // Equal reports whether m and o have the same entries.
 func (m *Metadata) Equal(o *Metadata) bool {
-	return m == o || slices.Equal(m.Pairs(), o.Pairs())
+	return m == o || m.Len() == o.Len() &&
+		(m.Len() == 0 || slices.EqualFunc(m.entries, o.entries, func(a, b *metadataEntry) bool { return a == b || a.Pair == b.Pair }))
 }
 
 // with returns m with the entries of top added or replaced.
@@ -113,7 +140,7 @@ func (m *Metadata) with(top *Metadata) *Metadata {
 	case m.Len() == 0:
 		return top
 	}
-	return NewMetadata(slices.Concat(m.pairs, top.pairs))
+	return metadataFromEntries(slices.Concat(m.entries, top.entries))
 }
 
 // without returns m without the names that occur in removed.
@@ -121,8 +148,8 @@ func (m *Metadata) without(removed *Metadata) *Metadata {
 	if m.Len() == 0 || removed.Len() == 0 {
 		return m
 	}
-	return NewMetadata(slices.DeleteFunc(slices.Clone(m.pairs), func(p Pair) bool {
-		return slices.ContainsFunc(removed.pairs, func(other Pair) bool { return other.Name == p.Name })
+	return metadataFromEntries(slices.DeleteFunc(slices.Clone(m.entries), func(p *metadataEntry) bool {
+		return slices.ContainsFunc(removed.entries, func(other *metadataEntry) bool { return other.Name == p.Name })
 	}))
 }
 
@@ -132,13 +159,13 @@ func (m *Metadata) withOverlay(top *Metadata) *Metadata {
 	if !slices.ContainsFunc(top.Pairs(), null) {
 		return m.with(top)
 	}
-	set := slices.DeleteFunc(slices.Clone(top.pairs), null)
+	set := slices.DeleteFunc(top.Pairs(), null)
 	return m.without(top).with(NewMetadata(set))
 }
 
 // diffFrom returns the entries of m that differ from the client's reported metadata.
 func (m *Metadata) diffFrom(reported *Metadata) *Metadata {
-	return NewMetadata(slices.DeleteFunc(slices.Clone(m.Pairs()), func(p Pair) bool {
+	return NewMetadata(slices.DeleteFunc(m.Pairs(), func(p Pair) bool {
 		v, present := reported.Get(p.Name)
 		return present == !p.Null && v == p.Value
 	}))
@@ -160,9 +187,15 @@ func (m *Metadata) nullsFor(removed, overlay *Metadata) *Metadata {
 // AppendJSON appends m as a JSON object.
 func (m *Metadata) AppendJSON(b []byte) []byte {
 	b = append(b, '{')
-	for i, p := range m.Pairs() {
+	for i := range m.Len() {
 		if i > 0 {
 			b = append(b, ',')
+		}
+		p := m.entries[i]
+		if p.plain {
+			b = append(append(append(b, '"'), p.Name...), `":"`...)
+			b = append(append(b, p.Value...), '"')
+			continue
 		}
 		b = appendString(b, p.Name)
 		b = append(b, ':')
@@ -212,76 +245,6 @@ func isDigits(s string) bool {
 	return s != ""
 }
 
-// interner shares one Metadata per distinct input string. Thousands of instances of the same
-// framework send identical metadata.
-type interner struct {
-	seed   maphash.Seed
-	shards [numShards]internShard
-}
-
-type internShard struct {
-	mu      sync.Mutex // guards the following fields
-	m       map[string]weak.Pointer[Metadata]
-	dropped int // deletions since m was last rebuilt
-}
-
-func newInterner() *interner {
-	in := &interner{seed: maphash.MakeSeed()}
-	for i := range in.shards {
-		in.shards[i].m = map[string]weak.Pointer[Metadata]{}
-	}
-	return in
-}
-
-// parse parses a metadata parameter, which is a JSON object of scalars or k=v,k2=v2. It returns a
-// shared value that is safe to retain, or nil for blank input.
-func (in *interner) parse(raw string) (*Metadata, error) {
-	if strings.TrimSpace(raw) == "" {
-		return nil, nil //nolint:nilnil // nil is the empty Metadata
-	}
-	s := &in.shards[maphash.String(in.seed, raw)%numShards]
-	s.mu.Lock()
-	m := s.m[raw].Value()
-	s.mu.Unlock()
-	if m != nil {
-		return m, nil
-	}
-	raw = strings.Clone(raw)
-	m, err := ParseMetadata(raw)
-	if err != nil || m == nil {
-		return nil, err
-	}
-	if m.isPadded(raw) {
-		return m.clone(), nil
-	}
-	m.raw = raw
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.m[raw] = weak.Make(m)
-	runtime.AddCleanup(m, s.forget, raw)
-	return m, nil
-}
-
-// isPadded reports whether most of raw, from which m was parsed, is white space or repeated names.
-// The limit on metadata counts neither, so raw must not be retained.
-func (m *Metadata) isPadded(raw string) bool {
-	const slack, perPair, perByte = 256, 16, 6 // a JSON escape has six bytes
-	size := slack
-	for _, p := range m.pairs {
-		size += perPair + perByte*(len(p.Name)+len(p.Value))
-	}
-	return len(raw) > size
-}
-
-// clone returns a copy of m's entries that shares no memory with m.
-func (m *Metadata) clone() *Metadata {
-	pairs := make([]Pair, len(m.pairs))
-	for i, p := range m.pairs {
-		pairs[i] = Pair{strings.Clone(p.Name), strings.Clone(p.Value), p.Null}
-	}
-	return &Metadata{pairs: pairs}
-}
-
 // MetadataLength parses a metadata parameter and returns the total length of its names and values
 // in UTF-16 code units, as Java counts them.
 func (s *Service) MetadataLength(raw string) (int, error) {
@@ -290,7 +253,7 @@ func (s *Service) MetadataLength(raw string) (int, error) {
 		return 0, err
 	}
 	n := 0
-	for _, p := range m.Pairs() {
+	for p := range m.All {
 		n += utf16Length(p.Name) + utf16Length(p.Value)
 	}
 	return n, nil
@@ -306,17 +269,4 @@ func utf16Length(s string) int {
 		n += utf16.RuneLen(r)
 	}
 	return n
-}
-
-// forget deletes the entry for raw after its Metadata was garbage collected.
-func (s *internShard) forget(raw string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.m[raw].Value() != nil {
-		return
-	}
-	delete(s.m, raw)
-	if s.dropped++; s.dropped > 3*len(s.m)+minSlots { // Go maps never shrink
-		s.m, s.dropped = maps.Collect(maps.All(s.m)), 0
-	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/pharos-registry/pharos/service"
 )
@@ -26,9 +27,21 @@ func ParseMetadata(raw string) (*Metadata, error) {
 	if strings.TrimSpace(raw) == "" {
 		return nil, nil //nolint:nilnil // nil is the empty Metadata
 	}
+	pairs, err := parsePairs(make([]Pair, 0, typicalPairs), raw)
+	return NewMetadata(pairs), err
+}
+
+// typicalPairs is a number of entries that most metadata does not exceed.
+const typicalPairs = 32
+
+// parsePairs parses a metadata parameter that is not blank. It uses the empty slice buf if it can.
+func parsePairs(buf []Pair, raw string) ([]Pair, error) {
+	if pairs, ok := scanStringPairs(buf, raw); ok {
+		return pairs, nil
+	}
 	pairs, err := parseJSONPairs(raw)
 	if err == nil {
-		return NewMetadata(pairs), nil
+		return pairs, nil
 	}
 	for _, piece := range splitLikeJava(raw, ",") {
 		kv := splitLikeJava(piece, "=")
@@ -37,7 +50,64 @@ func ParseMetadata(raw string) (*Metadata, error) {
 		}
 		pairs = append(pairs, Pair{Name: kv[0], Value: kv[1]})
 	}
-	return NewMetadata(pairs), nil
+	return pairs, nil
+}
+
+// scanStringPairs is the fast path for a JSON object of strings, which is what SDKs send. It appends
+// the members to pairs. ok is false for other input.
+func scanStringPairs(pairs []Pair, raw string) (_ []Pair, ok bool) {
+	s := pairScanner{raw}
+	for more := s.accept('{'); more && len(pairs) < maxSharedPairs; more = s.accept(',') {
+		var p Pair
+		if p.Name, ok = s.scanString(); !ok || !s.accept(':') {
+			break
+		}
+		if p.Value, ok = s.scanString(); !ok {
+			break
+		}
+		if pairs = append(pairs, p); s.accept('}') {
+			return pairs, s.rest == "" && utf8.ValidString(raw)
+		}
+	}
+	return nil, false
+}
+
+// pairScanner is the tokenizer of scanStringPairs.
+type pairScanner struct{ rest string }
+
+// accept skips spaces, and then consumes the next byte if it is c.
+func (s *pairScanner) accept(c byte) bool {
+	for s.rest != "" && s.rest[0] == ' ' {
+		s.rest = s.rest[1:]
+	}
+	if s.rest == "" || s.rest[0] != c {
+		return false
+	}
+	s.rest = s.rest[1:]
+	return true
+}
+
+// scanString consumes a JSON string and returns its value.
+func (s *pairScanner) scanString() (string, bool) {
+	if !s.accept('"') {
+		return "", false
+	}
+	escaped := false
+	for i, text := 0, s.rest; i < len(text) && text[i] >= ' '; i++ {
+		switch text[i] {
+		case '\\':
+			escaped = true
+			i++
+		case '"':
+			if s.rest = text[i+1:]; !escaped {
+				return text[:i], true
+			}
+			var value string
+			err := json.Unmarshal([]byte(`"`+text[:i+1]), &value)
+			return value, err == nil
+		}
+	}
+	return "", false
 }
 
 // splitLikeJava splits s at sep and drops trailing empty parts, as Java's String.split does. A list

@@ -45,6 +45,8 @@ type client struct {
 	slowSDK      bool  // every grace period is longer by slowSDKAllowance
 	graceSeconds uint8 // the grace period of an orphan, which starts at lastActive
 
+	mixedRegs bool // regs may belong to more than one namespace
+
 	checkDue uint32 // second of the next check, or 0; guarded by timerWheel.mu
 
 	indexed summaryHandle // the index's summary of this client; guarded by index.mu
@@ -172,6 +174,7 @@ func (reg *registration) slotKey() slotKey { return slotKey{reg.entry.key, reg.s
 
 // add appends reg to the client's registrations. c.mu must be held.
 func (c *client) add(reg *registration) {
+	c.mixedRegs = len(c.regs) > 0 && (c.mixedRegs || c.regs[0].entry.key.Namespace != reg.entry.key.Namespace)
 	c.regs = compactRegs(append(c.regs, reg), &c.inlineReg)
 	switch {
 	case c.regIndex != nil:

@@ -123,7 +123,11 @@ func (c *client) publishedInstances(k Key) (all []*Instance) {
 // recordBatchChanges journals the differences between two batches of a connection. Moving to
 // another slot is not a change.
 func (r *Registry) recordBatchChanges(k Key, before, after []*Instance, user string) {
-	k = k.clone()
+	if e := r.entry(k); e != nil {
+		k = e.key
+	} else {
+		k = k.clone()
+	}
 	gone := make(map[overlayKey]*Instance, len(before))
 	for _, in := range before {
 		gone[overlayKeyOf(in)] = in

@@ -25,7 +25,7 @@ func withoutOrigin(set *Metadata) *Metadata {
 	if !slices.ContainsFunc(set.Pairs(), mark) {
 		return set
 	}
-	return NewMetadata(slices.DeleteFunc(slices.Clone(set.Pairs()), mark))
+	return NewMetadata(slices.DeleteFunc(set.Pairs(), mark))
 }
 
 // mirrorTTL returns how long c's mirrors survive after their replicator stops renewing them. c.mu

@@ -3,7 +3,6 @@ package naming
 import (
 	"net/netip"
 	"slices"
-	"strings"
 	"unique"
 
 	"github.com/pharos-registry/pharos/consistency/lease"
@@ -36,20 +35,26 @@ type subscription struct {
 	client *client
 	entry  *entry
 
-	clusters, app, agent string // writes to clusters need client.mu and entry.mu
-	omitClusters         bool
-	denied               bool // the user lacks permission; writes need client.mu and entry.mu
+	// Writes to the following fields need client.mu and entry.mu.
+	options unique.Handle[subscriptionOptions]
+	denied  bool // the user lacks permission
+}
 
-	caller unique.Handle[Caller] // writes need client.mu and entry.mu
+// subscriptionOptions is interned, because it is normally equal for all subscriptions of a client.
+type subscriptionOptions struct {
+	clusters, app, agent string
+	omitClusters         bool
+	caller               Caller
 }
 
 // updateCaller records the latest caller of b and rechecks its permission, because a client may log
 // in after subscribing. client.mu must be held.
 func (s *Service) updateCaller(b *subscription, caller Caller) {
-	if b.denied || b.caller.Value() != caller {
+	if o := b.options.Value(); b.denied || o.caller != caller {
+		o.caller = caller
 		b.entry.mu.Lock()
 		defer b.entry.mu.Unlock()
-		b.caller, b.denied = unique.Make(caller), s.isDenied(b.entry.key, caller)
+		b.options, b.denied = unique.Make(o), s.isDenied(b.entry.key, caller)
 	}
 }
 
@@ -77,7 +82,7 @@ func (s *Service) reauthorize(c *client) (resumed []Subscriber) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, b := range slices.Backward(slices.Clone(c.subs)) { // unsubscribe modifies c.subs
-		switch denied := s.isDenied(b.entry.key, b.caller.Value()); {
+		switch denied := s.isDenied(b.entry.key, b.options.Value().caller); {
 		case denied && !c.open:
 			s.unsubscribe(c, b)
 		case denied != b.denied:
@@ -93,9 +98,10 @@ func (s *Service) reauthorize(c *client) (resumed []Subscriber) {
 }
 
 func (s *subscription) subscriber() Subscriber {
+	o := s.options.Value()
 	return Subscriber{
 		ClientID: s.client.id, Key: s.entry.key, IP: s.client.ip, Port: s.client.port,
-		Clusters: s.clusters, App: s.app, Agent: s.agent, Unsaid: s.omitClusters,
+		Clusters: o.clusters, App: o.app, Agent: o.agent, Unsaid: o.omitClusters,
 	}
 }
 
@@ -142,8 +148,8 @@ func (s *Service) subscribe(c *client, sub *Subscriber) bool {
 	e := s.lockEntry(sub.Key)
 	defer e.mu.Unlock()
 	b := &subscription{
-		client: c, entry: e, caller: unique.Make(sub.By), denied: s.isDenied(sub.Key, sub.By),
-		clusters: strings.Clone(sub.Clusters), app: strings.Clone(sub.App), agent: strings.Clone(sub.Agent), omitClusters: sub.Unsaid,
+		client: c, entry: e, denied: s.isDenied(sub.Key, sub.By),
+		options: unique.Make(subscriptionOptions{sub.Clusters, sub.App, sub.Agent, sub.Unsaid, sub.By}), // copies the strings
 	}
 	c.subs = append(c.subs, b)
 	e.subs = append(e.subs, b)
@@ -166,7 +172,7 @@ func (s *Service) findSubscription(c *client, k Key, clusters string) *subscript
 		subs = e.subs
 	}
 	for _, b := range subs {
-		if b.client == c && b.entry == e && (c.connected || b.clusters == clusters) {
+		if b.client == c && b.entry == e && (c.connected || b.options.Value().clusters == clusters) {
 			return b
 		}
 	}

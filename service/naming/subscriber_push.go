@@ -38,7 +38,8 @@ func (r *Registry) Followers(k Key, fn func(Follower)) {
 		if personal {
 			consumer = b.client.ip
 		}
-		fn(Follower{b.client.id, b.clusters, b.omitClusters, consumer, b.caller.Value(), b.denied})
+		o := b.options.Value()
+		fn(Follower{b.client.id, o.clusters, o.omitClusters, consumer, o.caller, b.denied})
 	}
 }
 

@@ -29,7 +29,7 @@ func (r *Registry) EachSubscription(fn func(to *Key, own []*Key, ip, app string)
 			if !c.connected {
 				lastClient[b.entry] = c
 			}
-			fn(&b.entry.key, own, c.ip, b.app)
+			fn(&b.entry.key, own, c.ip, b.options.Value().app)
 		}
 	}
 }
@@ -57,7 +57,7 @@ func (r *Registry) EachSubscriber(k Key, fn func(s Subscriber, own []Key)) {
 	clients, all := make([]*client, len(e.subs)), make([]Subscriber, len(e.subs))
 	for i, b := range e.subs {
 		clients[i], all[i] = b.client, b.subscriber()
-		all[i].By = b.caller.Value()
+		all[i].By = b.options.Value().caller
 	}
 	e.mu.Unlock()
 	for i, c := range clients {

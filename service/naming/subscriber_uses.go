@@ -34,7 +34,7 @@ func (s *Service) Uses(isVisible func(Key) bool, byAddress bool) map[Use]int {
 		for _, b := range e.subs {
 			if !seen[b.client] { // a client may subscribe with several cluster lists
 				seen[b.client] = true
-				subs = append(subs, pair{b.client, e.key, b.app})
+				subs = append(subs, pair{b.client, e.key, b.options.Value().app})
 			}
 		}
 	})

@@ -166,6 +166,9 @@ func (v *View) appendSelectedHosts(b []byte, s selection) []byte {
 	return b
 }
 
+// typicalHostSize is a buffer size, in bytes, that fits the JSON of most instances.
+const typicalHostSize = 1536
+
 // estimateHostsSize estimates the size in bytes of the JSON of all instances. v.mu must be held.
 func (v *View) estimateHostsSize() int {
 	const one = 512
@@ -174,7 +177,14 @@ func (v *View) estimateHostsSize() int {
 		defer v.prev.mu.Unlock()
 		return (len(v.prev.hosts)/len(v.prev.Instances)+1)*len(v.Instances) + one
 	}
-	return one * len(v.Instances)
+	if len(v.Instances) <= 2 { // sampling would double the work
+		return one * len(v.Instances)
+	}
+	const variation = 8 // addresses and IDs differ in length
+	// Use the smaller of two samples, because a cached list retains its unused capacity.
+	buf := make([]byte, 0, typicalHostSize)
+	first, last := v.Instances[0], v.Instances[len(v.Instances)-1]
+	return (min(len(first.appendJSON(buf, v.Grouped, true)), len(last.appendJSON(buf, v.Grouped, true)), 2*typicalHostSize) + variation) * len(v.Instances)
 }
 
 // appendHosts appends the JSON of all instances and records their end offsets. It copies the JSON

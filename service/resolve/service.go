@@ -220,7 +220,7 @@ func (r *Resolver) answerSRV(q *Question, p *pool, t *target) (a Answer) {
 // portOf returns the port in the metadata key NAME_port, such as the gRPC_port that Spring's gRPC
 // starter sets. It defaults to the instance's port.
 func (e *endpoint) portOf(name string) uint16 {
-	for _, m := range e.Metadata.Pairs() {
+	for m := range e.Metadata.All {
 		if key, ok := strings.CutSuffix(m.Name, "_port"); ok && name != "" && lowerASCII(key) == name {
 			if port, err := strconv.ParseUint(m.Value, 10, 16); err == nil {
 				return uint16(port)
@@ -244,7 +244,7 @@ func (r *Resolver) txtRecords(q *Question, p *pool) (records []dns.RR) {
 			}
 		}
 		add("instance", net.JoinHostPort(strings.Trim(e.IP, "[]"), strconv.Itoa(int(e.Port))))
-		for _, m := range e.Metadata.Pairs() {
+		for m := range e.Metadata.All {
 			if all || slices.Contains(r.o.TXT, m.Name) {
 				add(m.Name, m.Value)
 			}

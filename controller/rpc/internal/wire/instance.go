@@ -14,16 +14,16 @@ import (
 // Instance is the wire form of a service instance. SetDefaults supplies the values of omitted
 // fields.
 type Instance struct {
-	ID        message.Text            `json:"instanceId"`
-	IP        message.Text            `json:"ip"`
-	Port      message.Int             `json:"port"`
-	Weight    message.Float           `json:"weight"`
-	Healthy   message.Bool            `json:"healthy"`
-	Enabled   message.Bool            `json:"enabled"`
-	Ephemeral message.Bool            `json:"ephemeral"`
-	Cluster   *message.Text           `json:"clusterName"`
-	Service   message.Text            `json:"serviceName"`
-	Metadata  map[string]message.Text `json:"metadata"`
+	ID        message.Text  `json:"instanceId"`
+	IP        message.Text  `json:"ip"`
+	Port      message.Int   `json:"port"`
+	Weight    message.Float `json:"weight"`
+	Healthy   message.Bool  `json:"healthy"`
+	Enabled   message.Bool  `json:"enabled"`
+	Ephemeral message.Bool  `json:"ephemeral"`
+	Cluster   *message.Text `json:"clusterName"`
+	Service   message.Text  `json:"serviceName"`
+	Metadata  metadata      `json:"metadata"`
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -49,11 +49,7 @@ func (i *Instance) Validate(maxMetadata int) error {
 	if i.Port < 0 || i.Port > 65535 {
 		return legal.ErrPort
 	}
-	n := 0
-	for k, v := range i.Metadata {
-		n += legal.Length(k) + legal.Length(string(v))
-	}
-	if n > maxMetadata {
+	if i.Metadata.exceeds(maxMetadata) {
 		return legal.Illegal("Metadata", legal.TooLong(maxMetadata))
 	}
 	return nil
@@ -62,17 +58,11 @@ func (i *Instance) Validate(maxMetadata int) error {
 // Registration converts i to a registration for service k, made by user. It ignores i.Ephemeral and
 // leaves the result's Ephemeral field false.
 func (i *Instance) Registration(k naming.Key, user string) naming.Registration {
-	r := naming.Registration{
+	return naming.Registration{
 		Key: k, IP: string(i.IP), Port: uint16(min(max(i.Port, 0), 65535)), Cluster: i.clusterName(),
 		Weight: float64(i.Weight), Healthy: bool(i.Healthy), Enabled: bool(i.Enabled),
-		ShowID: true, ID: i.customID(k), AnyWeight: true, By: user,
+		ShowID: true, ID: i.customID(k), AnyWeight: true, By: user, Metadata: i.Metadata.encode(),
 	}
-	if len(i.Metadata) > 0 {
-		if b, err := json.Marshal(i.Metadata); err == nil { // a map of strings always encodes
-			r.Metadata = string(b)
-		}
-	}
-	return r
 }
 
 // customID returns the instanceId if it differs from the standard form, and "" otherwise. It
@@ -83,9 +73,8 @@ func (i *Instance) customID(k naming.Key) string {
 	if i.ID != "" {
 		return string(i.ID)
 	}
-	_, generated := i.Metadata["preserved.instance.id.generator"]
 	nonstandard := i.Cluster == nil || *i.Cluster == "" || i.Service != "" && string(i.Service) != k.Grouped()
-	if generated || !nonstandard {
+	if !nonstandard || i.Metadata.has("preserved.instance.id.generator") {
 		return ""
 	}
 	cluster, groupedName := "null", k.Grouped()
