@@ -165,3 +165,19 @@ func toRaftState(r raftlog.Stats) *nodes.Raft {
 	}
 	return s
 }
+
+// AfterLoad calls fn once this node has loaded the ephemeral instances. A standalone server already
+// has them, and calls fn immediately. Call AfterLoad before Run.
+func (n *Node) AfterLoad(fn func()) {
+	if n.naming == nil || n.naming.syncer == nil {
+		fn()
+		return
+	}
+	n.env.loops = append(n.env.loops, func(ctx context.Context) error {
+		if n.naming.syncer.WaitReady(ctx) {
+			fn()
+		}
+		<-ctx.Done()
+		return nil
+	})
+}

@@ -63,7 +63,7 @@ func TestProfiles(t *testing.T) {
 		t.Error("a trace that was given up is answered as a whole one")
 	}
 
-	for kind, unit := range map[string]string{"cpu": "nanoseconds", "heap": "inuse_space", "goroutine": "goroutine"} {
+	for kind, unit := range map[string]string{"cpu": "nanoseconds", "heap": "inuse_space", "goroutine": "goroutine", "mutex": "contentions"} {
 		z, err := gzip.NewReader(g.call(http.MethodGet, path+"seconds=1&kind="+kind, nil).Body)
 		if err != nil {
 			t.Fatal(kind, err)

@@ -25,7 +25,7 @@ const (
 
 // tuneMemory releases startup memory if the heap is small, keeps GOGC adapted to the heap size,
 // and, until ctx is canceled, releases memory after each allocation burst. It does not block. Call
-// it once the server is built. It does nothing if GOGC or GOMEMLIMIT is set.
+// it once the instances are loaded. It does nothing if GOGC or GOMEMLIMIT is set.
 func tuneMemory(ctx context.Context, environment []string) {
 	isOverride := func(v string) bool { return strings.HasPrefix(v, "GOGC=") || strings.HasPrefix(v, "GOMEMLIMIT=") }
 	if slices.ContainsFunc(environment, isOverride) {

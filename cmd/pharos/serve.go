@@ -42,7 +42,7 @@ func serve(ctx context.Context, c *cli.Call) (err error) {
 		if err != nil {
 			return err
 		}
-		tune()
+		n.AfterLoad(tune) // a low GOGC would slow the load, whose allocations are mostly live
 		if err := errors.Join(n.Run(ctx), n.Close()); !errors.Is(err, node.ErrRepair) || ctx.Err() != nil {
 			return err
 		}

@@ -31,6 +31,7 @@ func (s *Syncer) runAntiEntropy(ctx context.Context) {
 		}
 		s.tombstones.sweep(now)
 		s.rotateRecent()
+		s.expirePasses()
 		s.expireUnreachable()
 		s.verifyAll()
 	}
@@ -132,7 +133,7 @@ func (s *Syncer) call(ctx context.Context, l *link, kind string, body []byte) ([
 // whole buckets, because the peer concludes that this node lacks any unlisted record.
 func (s *Syncer) repairBuckets(ctx context.Context, l *link, v *cluster.View, roundStart uint64, mismatched *bucketSet) {
 	var buckets bucketSet
-	step, remaining := s.bucketsPerMessage(), mismatched.count()
+	step, remaining := s.bucketsPerMessage(true), mismatched.count()
 	for b := range mismatched.all() {
 		buckets.add(b)
 		if remaining--; buckets.count() < step && remaining > 0 {
@@ -147,9 +148,14 @@ func (s *Syncer) repairBuckets(ctx context.Context, l *link, v *cluster.View, ro
 
 const maxBucketsPerMessage = 64
 
-// bucketsPerMessage returns the number of buckets that hold about recordsPerMessage records.
-func (s *Syncer) bucketsPerMessage() int {
-	return min(max(recordsPerMessage*numBuckets/(s.records.size()+s.tombstones.len()+1), 1), maxBucketsPerMessage)
+// bucketsPerMessage returns the number of buckets that hold about recordsPerMessage items. It counts
+// the tombstones and, if withLive is set, the live records.
+func (s *Syncer) bucketsPerMessage(withLive bool) int {
+	count := s.tombstones.len() + 1
+	if withLive {
+		count += s.records.size()
+	}
+	return min(max(recordsPerMessage*numBuckets/count, 1), maxBucketsPerMessage)
 }
 
 // exchangeVersions sends the versions of this node's records in the given buckets, and executes the

@@ -14,7 +14,8 @@
 //     Matching buckets renew the peer's replicas. For the other buckets, the nodes compare record
 //     versions and repair both sides.
 //   - Initial load. A starting node copies all records and tombstones from a peer before it
-//     reports that it is ready.
+//     reports that it is ready. The records arrive as a snapshot in the Store's format; see
+//     [Snapshots]. Versions up to 0.5.0 exchange them as a dump, in bucket order.
 //
 // # Invariants
 //
@@ -25,8 +26,9 @@
 //   - A message that carries a tombstone also carries the sender's current record of the same
 //     subject, and its receiver stores records first. Messages can therefore arrive in any order.
 //   - Once a node is ready, it accepts no live record that is bound to itself from another node.
-//   - A node starts no anti-entropy round and serves no dump before it is ready.
+//   - A node starts no anti-entropy round and serves no dump or snapshot before it is ready.
 //   - A comparison uses one membership view throughout, so that ownership cannot change midway.
+//   - A change of ownership does not change when a record was last confirmed.
 //
 // # Locks
 //
@@ -38,5 +40,5 @@
 //
 // Start with store.go for versions and the Store contract, then owner.go, syncer.go and merge.go.
 // Push is in link.go, anti-entropy in antientropy.go and handlers.go, and the initial load in
-// initial_load.go.
+// initial_load.go and snapshot.go.
 package distro

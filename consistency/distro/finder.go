@@ -34,10 +34,21 @@ func ownerKeyOf(e Entry) ownerKey {
 
 func homeKey(addr string) ownerKey { return -ownerKey(fnv(addr)>>2) - 1 }
 
-// ownerFilter selects records by their owner key.
-type ownerFilter func(ownerKey) bool
+// reduce returns the lowest key that has the same owner as k among ringSize live members.
+func (k ownerKey) reduce(ringSize uint32) ownerKey {
+	if k < 0 {
+		return k
+	}
+	return ownerKey(uint32(k-1)%max(ringSize, 1)) + 1 //nolint:gosec // a 31-bit hash
+}
 
-func anyOwner(ownerKey) bool { return true }
+// ownerFilter selects records by their owner key.
+type ownerFilter struct {
+	match    func(ownerKey) bool
+	ringSize uint32 // the live member count that match assumes; 0 if it treats all tags alike
+}
+
+func anyOwner() ownerFilter { return ownerFilter{match: func(ownerKey) bool { return true }} }
 
 // ownedBy selects the records that the member at addr owns in v: those bound to it, and the unbound
 // records whose tag hashes to it. For tags, the result must agree with the function Owner.
@@ -46,13 +57,13 @@ func ownedBy(v *cluster.View, addr string) ownerFilter {
 	if len(alive) == 0 {
 		alive = []string{v.Self}
 	}
-	home, place, n := homeKey(addr), slices.Index(alive, addr), uint32(len(alive)) //nolint:gosec // a member count
-	return func(h ownerKey) bool {
-		if h < 0 {
-			return h == home
-		}
-		return int(uint32(h-1)%n) == place //nolint:gosec // a 31-bit hash
-	}
+	return ownedAmong(alive, addr)
+}
+
+// ownedAmong is like ownedBy, for a sorted, nonempty list of live members.
+func ownedAmong(alive []string, addr string) ownerFilter {
+	home, place, n := homeKey(addr), ownerKey(slices.Index(alive, addr)+1), uint32(len(alive)) //nolint:gosec // a member count
+	return ownerFilter{func(h ownerKey) bool { return h == home || h.reduce(n) == place }, n}
 }
 
 // unreachable selects the records whose home node has left the cluster, has shut down, or is down
@@ -64,7 +75,7 @@ func (s *Syncer) unreachable(v *cluster.View) ownerFilter {
 			retained = append(retained, homeKey(m.Addr))
 		}
 	}
-	return func(h ownerKey) bool { return h < 0 && !slices.Contains(retained, h) }
+	return ownerFilter{match: func(h ownerKey) bool { return h < 0 && !slices.Contains(retained, h) }}
 }
 
 // storeScanner is the recordFinder for a Store without an Index. Each call scans all records.
@@ -72,10 +83,10 @@ type storeScanner struct{ store Store }
 
 func (storeScanner) size() int { return 0 }
 
-func (s storeScanner) checksums(match ownerFilter) *checksums {
+func (s storeScanner) checksums(of ownerFilter) *checksums {
 	out := new(checksums)
 	s.store.Each(func(e Entry) bool {
-		if match(ownerKeyOf(e)) {
+		if of.match(ownerKeyOf(e)) {
 			out.add(e.ID, e.Rev)
 		}
 		return true
@@ -83,8 +94,8 @@ func (s storeScanner) checksums(match ownerFilter) *checksums {
 	return out
 }
 
-func (s storeScanner) confirm(match ownerFilter, in *bucketSet, at time.Time) {
-	s.store.Renew(func(e Entry) bool { return match(ownerKeyOf(e)) && in.has(bucketOf(e.ID)) }, at)
+func (s storeScanner) confirm(of ownerFilter, in *bucketSet, at time.Time) {
+	s.store.Renew(func(e Entry) bool { return of.match(ownerKeyOf(e)) && in.has(bucketOf(e.ID)) }, at)
 }
 
 func (s storeScanner) eachRecord(bucket int, fn func(Record)) { encodeByID(s, s.store, bucket, fn) }
@@ -92,7 +103,7 @@ func (s storeScanner) eachRecord(bucket int, fn func(Record)) { encodeByID(s, s.
 // encodeByID implements eachRecord by looking up each record in the Store.
 func encodeByID(f recordFinder, store Store, bucket int, fn func(Record)) {
 	var ids []string
-	f.each(anyOwner, bucketRange(bucket, bucket+1), func(e Entry) bool {
+	f.each(anyOwner(), bucketRange(bucket, bucket+1), func(e Entry) bool {
 		ids = append(ids, e.ID)
 		return false
 	})
@@ -103,10 +114,10 @@ func encodeByID(f recordFinder, store Store, bucket int, fn func(Record)) {
 	}
 }
 
-func (s storeScanner) each(match ownerFilter, in *bucketSet, fn func(Entry) (confirmed bool)) {
+func (s storeScanner) each(of ownerFilter, in *bucketSet, fn func(Entry) (confirmed bool)) {
 	confirmed := map[string]bool{}
 	s.store.Each(func(e Entry) bool {
-		if match(ownerKeyOf(e)) && in.has(bucketOf(e.ID)) && fn(e) {
+		if of.match(ownerKeyOf(e)) && in.has(bucketOf(e.ID)) && fn(e) {
 			confirmed[e.ID] = true
 		}
 		return true

@@ -93,7 +93,7 @@ func (s *Syncer) handleList(ctx context.Context, b []byte) ([]byte, error) {
 // renewed recently.
 func (s *Syncer) planRepair(v *cluster.View, owner string, roundStart uint64, buckets *bucketSet, ownerRecords map[string]recordHeader) (plan repairPlan) {
 	now, remote := time.Now(), ownedBy(v, owner)
-	s.records.each(anyOwner, buckets, func(e Entry) (confirmed bool) {
+	s.records.each(anyOwner(), buckets, func(e Entry) (confirmed bool) {
 		m, ok := ownerRecords[e.ID]
 		delete(ownerRecords, e.ID)
 		switch {
@@ -101,7 +101,7 @@ func (s *Syncer) planRepair(v *cluster.View, owner string, roundStart uint64, bu
 			return true
 		case ok && m.Later(e.Version):
 			plan.needed = append(plan.needed, e.ID)
-		case ok, e.Rev < roundStart && remote(ownerKeyOf(e)) && (e.Home == owner || now.Sub(e.lastRenewed()) < offerWindow+s.opt.Hold):
+		case ok, e.Rev < roundStart && remote.match(ownerKeyOf(e)) && (e.Home == owner || now.Sub(e.lastRenewed()) < offerWindow+s.opt.Hold):
 			plan.offers = append(plan.offers, recordHeader{id: e.ID, home: e.Home, Version: e.Version})
 		}
 		return false

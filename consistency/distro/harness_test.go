@@ -28,6 +28,8 @@ type testCluster struct {
 	cred  peer.Credentials
 	size  int
 	nodes []*node
+
+	withSnapshots []int // the nodes that support snapshots from their next start
 }
 
 // node simulates a server process. It loses its state when it stops.
@@ -102,6 +104,9 @@ func (c *testCluster) start(i int) *node {
 		c.tb.Fatal(err)
 	}
 	n.syncer.SetSubjects(n.store)
+	if slices.Contains(c.withSnapshots, i) {
+		n.syncer.SetSnapshots(emptySnapshots{})
+	}
 	n.ring = distro.NewRing(m)
 	peer.Handle(p, rpcWrite, func(_ context.Context, w write) (bool, error) { return n.applyLocally(w), nil })
 	if _, err := p.Listen(c.tb.Context()); err != nil {

@@ -1,40 +1,22 @@
 package distro
 
 import (
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/lease"
 )
 
-// Index groups a Store's records by bucket and caches the values that digests need. A digest then
-// reads 32 bytes per record from arrays, and an operation on a few buckets visits only their
-// records. Without an Index, each operation scans the whole Store. T is the Store's handle for a
-// record.
+// Index groups a Store's records by bucket, and maintains a running checksum and a confirmation
+// time for each owner in a bucket. A digest then visits no records, and an operation on a few
+// buckets visits only their records. Without an Index, each operation scans the whole Store. T is
+// the Store's handle for a record.
 type Index[T any] struct {
 	describe func(T) (Entry, bool)
 	encode   func(T, []byte) (Record, bool) // may be nil
 	store    Store
 	count    atomic.Int64
 	buckets  [numBuckets]indexBucket[T]
-}
-
-// indexBucket holds the records of one bucket. Cells are allocated in blocks and never move, so a
-// Listing can point to its cell.
-type indexBucket[T any] struct {
-	mu     sync.Mutex // guards the fields below and the cells; a leaf lock
-	blocks []*[cellsPerBlock]cell[T]
-	free   []*cell[T]
-}
-
-const cellsPerBlock = 16
-
-type cell[T any] struct {
-	record       T
-	owner        ownerKey     // 0 if the cell is free
-	checksumTerm uint64       // the record's contribution to the bucket checksum
-	confirmedAt  atomic.Int64 // last confirmation in Unix ms; 0 means never
 }
 
 // Listing is a record's position in an Index. The Store embeds it in the record, and must serialize
@@ -45,7 +27,11 @@ type Listing[T any] struct{ cell atomic.Pointer[cell[T]] }
 // An Index does not call Store.Renew, so the Store must include this time in the record's Version.
 func (l *Listing[T]) Seen() int64 {
 	if c := l.cell.Load(); c != nil {
-		return c.confirmedAt.Load()
+		if g := c.group.Load(); g != nil {
+			g.mu.Lock()
+			defer g.mu.Unlock()
+			return c.lastConfirmed()
+		}
 	}
 	return 0
 }
@@ -74,25 +60,11 @@ func (i *Index[T]) Put(l *Listing[T], record T, e Entry) {
 	c := l.cell.Load()
 	if c == nil {
 		c = p.allocCell()
-		c.confirmedAt.Store(0)
 		l.cell.Store(c)
 		i.count.Add(1)
 	}
-	c.record, c.owner, c.checksumTerm = record, owner, term
-}
-
-// allocCell returns a free cell. The caller must hold p.mu.
-func (p *indexBucket[T]) allocCell() *cell[T] {
-	if len(p.free) == 0 {
-		block := new([cellsPerBlock]cell[T])
-		p.blocks = append(p.blocks, block)
-		for i := range block {
-			p.free = append(p.free, &block[i])
-		}
-	}
-	c := p.free[len(p.free)-1]
-	p.free = p.free[:len(p.free)-1]
-	return c
+	c.record = record
+	p.assign(c, owner, term)
 }
 
 // Drop removes the record with the given ID. It does nothing if the record is not indexed.
@@ -106,39 +78,27 @@ func (i *Index[T]) Drop(l *Listing[T], id string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var none T
-	c.record, c.owner = none, 0
+	c.record = none
+	p.replaceGroup(c, nil)
 	if p.free = append(p.free, c); len(p.free) == cellsPerBlock*len(p.blocks) {
 		p.blocks, p.free = nil, nil
 	}
 }
 
-// eachCell calls fn, with p.mu held, for each used cell whose owner key matches.
-func (p *indexBucket[T]) eachCell(match ownerFilter, fn func(*cell[T])) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, block := range p.blocks {
-		for i := range block {
-			if c := &block[i]; c.owner != 0 && match(c.owner) {
-				fn(c)
-			}
-		}
-	}
-}
-
 func (i *Index[T]) size() int { return int(i.count.Load()) }
 
-func (i *Index[T]) checksums(match ownerFilter) *checksums {
+func (i *Index[T]) checksums(of ownerFilter) *checksums {
 	out := new(checksums)
 	for b := range i.buckets {
-		i.buckets[b].eachCell(match, func(c *cell[T]) { out[b] += c.checksumTerm })
+		i.buckets[b].eachGroup(of, func(g *ownerGroup) { out[b] += g.checksum })
 	}
 	return out
 }
 
-func (i *Index[T]) confirm(match ownerFilter, in *bucketSet, at time.Time) {
+func (i *Index[T]) confirm(of ownerFilter, in *bucketSet, at time.Time) {
 	ms := lease.At(at)
 	for b := range in.all() {
-		i.buckets[b].eachCell(match, func(c *cell[T]) { c.confirmedAt.Store(ms) })
+		i.buckets[b].eachGroup(of, func(g *ownerGroup) { g.confirmedAt, g.confirmations = max(g.confirmedAt, ms), g.confirmations+1 })
 	}
 }
 
@@ -148,7 +108,7 @@ func (i *Index[T]) eachRecord(bucket int, fn func(Record)) {
 		return
 	}
 	var handles []T
-	i.buckets[bucket].eachCell(anyOwner, func(c *cell[T]) { handles = append(handles, c.record) })
+	i.buckets[bucket].eachCell(anyOwner(), func(c *cell[T]) { handles = append(handles, c.record) })
 	var buf []byte
 	for _, h := range handles {
 		if rec, ok := i.encode(h, buf[:0]); ok {
@@ -158,7 +118,7 @@ func (i *Index[T]) eachRecord(bucket int, fn func(Record)) {
 	}
 }
 
-func (i *Index[T]) each(match ownerFilter, in *bucketSet, fn func(Entry) (confirmed bool)) {
+func (i *Index[T]) each(of ownerFilter, in *bucketSet, fn func(Entry) (confirmed bool)) {
 	type found struct {
 		cell   *cell[T]
 		record T
@@ -166,12 +126,14 @@ func (i *Index[T]) each(match ownerFilter, in *bucketSet, fn func(Entry) (confir
 	var matches []found
 	for b := range in.all() {
 		matches = matches[:0]
-		i.buckets[b].eachCell(match, func(c *cell[T]) { matches = append(matches, found{c, c.record}) })
+		i.buckets[b].eachCell(of, func(c *cell[T]) { matches = append(matches, found{c, c.record}) })
 		for _, f := range matches {
 			// The cell may have been reused by now. Its new record has just arrived, so confirming
 			// that record is harmless.
 			if e, ok := i.describe(f.record); ok && fn(e) {
-				f.cell.confirmedAt.Store(lease.Now())
+				i.buckets[b].mu.Lock()
+				f.cell.confirmedAt = lease.Now()
+				i.buckets[b].mu.Unlock()
 			}
 		}
 	}

@@ -4,8 +4,13 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/pharos-registry/pharos/consistency/lease"
+	"github.com/pharos-registry/pharos/test/schedule"
 )
 
 // indexedStore is a Store with an Index. It holds only entries, without data.
@@ -63,41 +68,81 @@ func (s *indexedStore) Renew(match func(Entry) bool, at time.Time) {
 	}
 }
 
-// After random changes, an Index returns the same results as a full scan.
+// Through random writes, confirmations and membership changes, an Index has the same checksums,
+// records and confirmation times as a full scan.
 func TestIndexMatchesFullScan(t *testing.T) {
-	r, s := rand.New(rand.NewPCG(1, 2)), newIndexedStore()
-	for round := range int64(20) {
-		for range 5000 {
-			id := fmt.Sprintf("10.0.0.1:%d", r.IntN(40_000))
-			if r.IntN(3) == 0 {
+	var ids []string // of three buckets, so that the records share groups
+	for i := 0; len(ids) < 120; i++ {
+		if id := fmt.Sprintf("10.0.0.1:%d", i); bucketOf(id) < 3 {
+			ids = append(ids, id)
+		}
+	}
+	schedule.Each(t, 5, func(t *testing.T, seed uint64) { //nolint:thelper // the body of a test
+		synctest.Test(t, func(t *testing.T) { compareWithScan(t, rand.New(rand.NewPCG(seed, 2)), ids) })
+	})
+}
+
+func compareWithScan(t *testing.T, r *rand.Rand, ids []string) {
+	t.Helper()
+	s, members := newIndexedStore(), []string{"a", "b", "c", "d", "e"}
+	alive := members
+	for step := range 500 {
+		time.Sleep(time.Duration(r.IntN(2)) * time.Millisecond) // events can share a timestamp
+		for range r.IntN(8) {
+			if id := ids[r.IntN(len(ids))]; r.IntN(3) == 0 {
 				s.drop(id)
 			} else {
-				s.put(Entry{ID: id, Tag: id, Home: []string{"", "", "a", "b"}[r.IntN(4)], Version: Version{Rev: r.Uint64()}})
+				s.put(Entry{ID: id, Tag: id, Home: []string{"", "", "", "a", "e"}[r.IntN(5)], Version: Version{Rev: r.Uint64()}})
 			}
 		}
-		match := func(h ownerKey) bool { return h == homeKey("a") || h > 0 && int64(h)%3 == round%3 }
-		in, at := bucketRange(r.IntN(numBuckets/2), numBuckets-r.IntN(numBuckets/2)), time.UnixMilli(1+round)
-		found := [2]map[string]uint64{{}, {}}
+		if r.IntN(8) == 0 {
+			alive = slices.DeleteFunc(slices.Clone(members), func(m string) bool { return m != "c" && r.IntN(2) == 0 })
+		}
+		owner, in, matched := members[r.IntN(len(members))], bucketRange(r.IntN(2), 2+r.IntN(2)), r.IntN(2) == 0
+		of, found := ownedAmong(alive, owner), [2]map[string]uint64{{}, {}}
 		for i, l := range []recordFinder{s.index, storeScanner{s}} {
-			l.confirm(match, in, at)
-			l.each(match, in, func(e Entry) bool { found[i][e.ID] = e.Rev; return false })
-		}
-		if !maps.Equal(found[0], found[1]) || *s.index.checksums(match) != *(storeScanner{s}).checksums(match) || s.index.size() != len(s.all) {
-			t.Fatalf("round %d: they differ; %d and %d were found", round, len(found[0]), len(found[1]))
-		}
-		for id, x := range s.all {
-			if got := x.listing.Seen(); got != max(x.Seen.UnixMilli(), 0) {
-				t.Fatalf("round %d: %s was confirmed at %d, not %v", round, id, got, x.Seen)
+			if matched {
+				l.confirm(of, in, time.Now())
 			}
+			l.each(of, in, func(e Entry) bool { found[i][e.ID] = e.Rev; return e.Rev%5 == 0 })
+		}
+		var want checksums
+		for id, x := range s.all {
+			if x.Home == owner || x.Home == "" && pickOwner(alive, "", x.Tag) == owner {
+				want.add(id, x.Rev)
+			}
+			if got := x.listing.Seen(); got != lease.At(x.Seen) {
+				t.Fatalf("step %d: %s was confirmed at %d, want %d", step, id, got, lease.At(x.Seen))
+			}
+		}
+		if !maps.Equal(found[0], found[1]) || *s.index.checksums(of) != want || s.index.size() != len(s.all) {
+			t.Fatalf("step %d: the index differs from the scan; they found %d and %d records", step, len(found[0]), len(found[1]))
 		}
 	}
 	for id := range s.all {
 		s.drop(id)
 	}
 	for b := range s.index.buckets {
-		if s.index.buckets[b].blocks != nil {
+		if s.index.buckets[b].blocks != nil || len(s.index.buckets[b].groups) > 0 {
 			t.Fatalf("the empty bucket %d keeps its memory", b)
 		}
+	}
+}
+
+// The work of an anti-entropy round without differences does not depend on the record count.
+func TestIdleRoundReadsOnlyGroups(t *testing.T) {
+	s, visits := newIndexedStore(), 0
+	for i := range 20_000 {
+		id := fmt.Sprintf("10.0.0.1:%d", i)
+		s.put(Entry{ID: id, Tag: id})
+	}
+	const owners, operations = 3, 3
+	none, all := ownerFilter{func(ownerKey) bool { visits++; return false }, owners}, bucketRange(0, numBuckets)
+	s.index.checksums(none)
+	s.index.confirm(none, all, time.Now())
+	s.index.each(none, all, func(Entry) bool { return false })
+	if limit := operations * owners * numBuckets; visits > limit {
+		t.Errorf("%d visits, want at most %d", visits, limit)
 	}
 }
 
@@ -110,9 +155,9 @@ func TestIndexReadsOnlyRequestedBuckets(t *testing.T) {
 			want++
 		}
 	}
-	s.index.checksums(anyOwner)
-	s.index.confirm(anyOwner, bucketRange(0, numBuckets), time.Now())
-	s.index.each(anyOwner, bucketRange(7, 8), func(Entry) bool { return false })
+	s.index.checksums(anyOwner())
+	s.index.confirm(anyOwner(), bucketRange(0, numBuckets), time.Now())
+	s.index.each(anyOwner(), bucketRange(7, 8), func(Entry) bool { return false })
 	if s.described != want || want == 0 {
 		t.Errorf("%d records were visited, not %d", s.described, want)
 	}

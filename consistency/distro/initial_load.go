@@ -88,41 +88,85 @@ func (s *Syncer) loadFromAnyPeer(ctx context.Context) (peers, unresponsive int, 
 	return peers, unresponsive, 0, false
 }
 
-// loadFromPeer loads all records and tombstones from m, a range of buckets at a time, and returns
-// how many it received. m encodes the next range while this node merges the previous one.
-func (s *Syncer) loadFromPeer(ctx context.Context, m cluster.Member) (n int, err error) {
+// Scopes of a dump. Versions up to 0.5.0 send no scope, and always dump everything.
+const (
+	dumpAll      = 0
+	dumpRemovals = 1 // only tombstones and recent changes
+)
+
+// loadFromPeer loads all records and tombstones from m, and returns how many it received. The
+// tombstones follow the snapshot, so that they cover the records that were replaced meanwhile. If m
+// cannot supply a snapshot, the dump includes the live records.
+func (s *Syncer) loadFromPeer(ctx context.Context, m cluster.Member) (int, error) {
 	defer s.loading.Store(false)
+	if s.snapshots == nil {
+		return s.loadDump(ctx, m, dumpAll)
+	}
+	live, err := s.loadSnapshot(ctx, m)
+	switch {
+	case errors.Is(err, peer.ErrNoHandler), peer.CodeOf(err) == codeUnknownPass:
+		return s.loadDump(ctx, m, dumpAll)
+	case err != nil:
+		return live, err
+	}
+	removed, err := s.loadDump(ctx, m, dumpRemovals)
+	return live + removed, err
+}
+
+// loadDump loads a dump from m, a range of buckets at a time, and returns its record count.
+func (s *Syncer) loadDump(ctx context.Context, m cluster.Member, scope uint64) (int, error) {
+	var recs, spare []Record
+	var from uint64
+	return s.mergePages(m, func() ([]Record, bool, error) {
+		r, err := s.fetchPage(ctx, m, rpcDump, from, scope)
+		if err != nil {
+			return nil, false, err
+		}
+		next := r.uvarint()
+		if recs, spare = r.records(spare), recs; r.err != nil || next <= from {
+			return nil, false, fmt.Errorf("%s: %w", m.Addr, errMalformedMessage)
+		}
+		from = next
+		return recs, next < numBuckets, nil
+	})
+}
+
+// mergePages merges the pages that fetch returns, and returns their record count. It fetches the
+// next page while it merges the previous one, so fetch must alternate between two buffers.
+func (s *Syncer) mergePages(m cluster.Member, fetch func() (recs []Record, more bool, err error)) (n int, _ error) {
 	var merging sync.WaitGroup
 	defer merging.Wait()
-	var recs, spare []Record
-	for next := uint64(0); next < numBuckets; recs, spare = spare, recs {
-		if recs, next, err = s.fetchDump(ctx, m, next, recs); err != nil {
+	for {
+		recs, more, err := fetch()
+		if err != nil {
 			return n, err
 		}
 		s.loading.Store(!s.Ready())
-		n += len(recs)
-		batch := recs
 		merging.Wait()
-		merging.Go(func() { s.mergeRecords(m.Addr, batch) })
+		merging.Go(func() { s.mergeRecords(m.Addr, recs) })
+		if n += len(recs); !more {
+			return n, nil
+		}
 	}
-	return n, nil
 }
 
-// fetchDump reads the range of buckets that starts at from into buf, and returns the next bucket.
-func (s *Syncer) fetchDump(ctx context.Context, m cluster.Member, from uint64, buf []Record) (recs []Record, next uint64, err error) {
+// fetchPage requests a page of a dump or a snapshot.
+func (s *Syncer) fetchPage(ctx context.Context, m cluster.Member, kind string, args ...uint64) (*messageReader, error) {
 	ctx, cancel := context.WithTimeout(ctx, dumpTimeout)
 	defer cancel()
-	w := newWriter(16)
-	w.uvarint(from)
-	b, err := s.opt.Peer.Call(ctx, m.PeerAddr(), rpcDump, w.b)
-	if err != nil {
-		return nil, 0, err
+	w := newWriter(32)
+	for _, arg := range args {
+		w.uvarint(arg)
 	}
-	r := newReader(b)
-	if next, recs = r.uvarint(), r.records(buf); r.err != nil || next <= from {
-		return nil, 0, fmt.Errorf("%s: %w", m.Addr, errMalformedMessage)
-	}
-	return recs, next, nil
+	b, err := s.opt.Peer.Call(ctx, m.PeerAddr(), kind, w.b)
+	return newReader(b), err
+}
+
+// pageResponse returns a message with the next position to request, and a copy of page.
+func pageResponse(next uint64, page []byte) []byte {
+	w := newWriter(len(page) + 16)
+	w.uvarint(next)
+	return append(w.b, page...)
 }
 
 // fetchCompleteFor returns how long m has had a complete copy of the records. It returns
@@ -172,36 +216,36 @@ func (s *Syncer) handleDump(_ context.Context, b []byte) ([]byte, error) {
 	}
 	r := newReader(b)
 	from := r.uvarint()
+	withLive := !r.more() || r.uvarint() != dumpRemovals
 	if r.err != nil || from >= numBuckets {
 		return nil, badRequestError(errMalformedMessage)
 	}
 	s.noteDump()
 	next := int(from)
-	to := min(next+s.bucketsPerMessage(), numBuckets)
+	to := min(next+s.bucketsPerMessage(withLive), numBuckets)
 	removed := s.tombstones.idsInBuckets(next, to)
 	recs, _ := s.dumpBuffers.Get().(*messageWriter)
 	defer s.dumpBuffers.Put(recs)
 	recs.b = recs.b[:0]
 	for ; next < to && len(recs.b) < maxDumpBytes; next++ {
-		s.dumpBucket(recs, next, removed[next])
+		s.dumpBucket(recs, next, removed[next], withLive)
 	}
 	if next == numBuckets {
 		s.appendRecent(recs)
 	}
-	w := newWriter(len(recs.b) + 16)
-	w.uvarint(uint64(next))
-	w.b = append(w.b, recs.b...)
-	return w.b, nil
+	return pageResponse(uint64(next), recs.b), nil
 }
 
-// dumpBucket writes the records of a bucket, and the state of its removed IDs.
-func (s *Syncer) dumpBucket(w *messageWriter, bucket int, removed []string) {
+// dumpBucket writes the records of a bucket if withLive is set, and the state of its removed IDs.
+func (s *Syncer) dumpBucket(w *messageWriter, bucket int, removed []string, withLive bool) {
 	slices.Sort(removed)
-	s.records.eachRecord(bucket, func(rec Record) {
-		if _, both := slices.BinarySearch(removed, rec.ID); !both { // An ID can have both a record and a tombstone.
-			s.writeRecord(w, rec)
-		}
-	})
+	if withLive {
+		s.records.eachRecord(bucket, func(rec Record) {
+			if _, both := slices.BinarySearch(removed, rec.ID); !both { // An ID can have both a record and a tombstone.
+				s.writeRecord(w, rec)
+			}
+		})
+	}
 	for _, id := range slices.Compact(removed) {
 		if rec, ok := s.resolveState(id); ok {
 			s.writeRecord(w, rec)

@@ -17,13 +17,14 @@ import (
 
 // Names of the peer RPCs, each described as request -> response.
 const (
-	rpcSync        = "distro.sync"   // records -> records that are newer on the receiver
-	rpcDigest      = "distro.digest" // bucket checksums -> buckets that differ
-	rpcList        = "distro.list"   // record versions in those buckets -> repairPlan
-	rpcFetch       = "distro.fetch"  // IDs -> records
-	rpcDump        = "distro.dump"   // first bucket -> next bucket and records
-	rpcFlush       = "distro.flush"  // returns once the caller has all pending changes
-	rpcCompleteFor = "distro.known"  // returns the age in ms of the receiver's complete copy
+	rpcSync        = "distro.sync"     // records -> records that are newer on the receiver
+	rpcDigest      = "distro.digest"   // bucket checksums -> buckets that differ
+	rpcList        = "distro.list"     // record versions in those buckets -> repairPlan
+	rpcFetch       = "distro.fetch"    // IDs -> records
+	rpcDump        = "distro.dump"     // first bucket and scope -> next bucket and records
+	rpcSnapshot    = "distro.snapshot" // pass ID and page number -> next page number and page
+	rpcFlush       = "distro.flush"    // returns once the caller has all pending changes
+	rpcCompleteFor = "distro.known"    // returns the age in ms of the receiver's complete copy
 )
 
 // Default options and replication limits.
@@ -75,7 +76,8 @@ type Options struct {
 type Syncer struct {
 	opt           Options
 	records       recordFinder
-	subjects      Subjects // may be nil
+	subjects      Subjects  // may be nil
+	snapshots     Snapshots // may be nil
 	deferred      deferredRemovals
 	clock         Clock
 	tombstones    tombstoneSet
@@ -88,8 +90,9 @@ type Syncer struct {
 	counters      counters
 	dumpBuffers   sync.Pool // of *messageWriter
 
-	mu    sync.Mutex // guards the following fields
-	links map[string]*link
+	mu     sync.Mutex              // guards the following fields
+	passes map[string]snapshotPass // by member address
+	links  map[string]*link
 	// allLinked reports whether every other member has a link. While it is false, changes are also
 	// recorded in recent, and a new link starts by sending them. A restarted member needs those
 	// changes, because it loads the records and serves clients before this node notices it.
@@ -127,6 +130,7 @@ func New(o Options) (*Syncer, error) {
 	o.Lost = orDefault(o.Lost, DefaultLost)
 	s := &Syncer{opt: o, records: storeScanner{o.Store}, startedAt: time.Now(), readyCh: make(chan struct{}), links: map[string]*link{}, tombstones: tombstoneSet{byID: map[string]*tombstone{}}}
 	s.clock.node = fnv(o.Peer.Self().ID) & (1<<nodeBits - 1)
+	s.passes = map[string]snapshotPass{}
 	s.dumpBuffers.New = func() any { return new(messageWriter) }
 	s.registerHandlers()
 	return s, nil

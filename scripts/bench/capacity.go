@@ -12,9 +12,8 @@ const (
 	// changeRate is the number of changes per second sent to one node while their cost is measured.
 	changeRate = 2000
 
-	// The resources assumed for capacity estimates: half of a node with 4 cores and 8 GB.
-	usableCores = 2
-	usableBytes = 4 << 30
+	// growingInstances limits the instances of a cluster that grows to nine nodes on one machine.
+	growingInstances = 100_000
 )
 
 // nodeCosts holds the CPU costs of the nodes in one cluster.
@@ -98,32 +97,59 @@ func (g *joinCluster) measureCPU(work func() error) (cpu []float64, took float64
 	return cpu, time.Since(start).Seconds(), err
 }
 
-// reportCosts prints the costs measured with n instances, and extrapolates them to larger clusters.
-func (b *bench) reportCosts(c *replicaCosts, n int) {
+// reportCosts prints the costs measured before and after a join.
+func (b *bench) reportCosts(c *replicaCosts) {
 	b.table("what a node pays", "of 2 nodes", "of 3 nodes")
 	b.row("memory (RSS) for an instance, own or replica, bytes", "", c.bytes)
 	b.row("CPU to load a replica, µs", "", c.load)
 	b.row("CPU at rest, cores", c.two.idle, c.three.idle)
 	b.row("CPU for a change at its owner, with the request, µs", c.two.owner, c.three.owner)
 	b.row("CPU for a change at each other node, µs", c.two.peer, c.three.peer)
-
-	b.printf("\nComputed from these costs, not measured: nodes of 4 cores and 8 GB that use half of each. Every further node " +
-		"adds to the others' costs what the third has added. Heartbeats and queries are not counted.")
-	b.table("nodes", "instances", "cores at rest with that many", "changes a second")
-	instances := usableBytes / c.bytes
-	for _, nodes := range []float64{3, 5, 9} {
-		grown := func(two, three float64) float64 { return three + (nodes-3)*max(three-two, 0) }
-		rest := grown(c.two.idle, c.three.idle) * instances / float64(n)
-		change := (grown(c.two.owner, c.three.owner) + (nodes-1)*c.three.peer) / nodes
-		b.row(int(nodes), twoDigits(instances), rest, twoDigits(max(usableCores-rest, 0)*1e6/change))
-	}
 }
 
-// twoDigits truncates an estimate to two significant digits.
-func twoDigits(x float64) float64 {
-	unit := 1.0
-	for x/unit >= 100 && unit < 1e12 {
-		unit *= 10
+// nodeCounts measures the costs of one cluster as it grows to 3, 5 and 9 nodes.
+func (b *bench) nodeCounts(ctx context.Context) error {
+	g := b.newJoinCluster()
+	defer g.close()
+	g.instances = min(g.instances, growingInstances)
+	if err := g.start(ctx); err != nil {
+		return err
 	}
-	return float64(int(x/unit)) * unit
+	if err := g.populate(ctx); err != nil {
+		return err
+	}
+	b.table("nodes with "+thousands(g.instances)+" instances", "idle cores per node", "CPU per change on its owner, µs", "on each other node, µs", "memory per node, MB")
+	for _, count := range []int{3, 5, 9} {
+		if err := g.growTo(ctx, count); err != nil {
+			return err
+		}
+		c, err := g.measureCosts(ctx)
+		if err != nil {
+			return err
+		}
+		var memory float64
+		for _, t := range g.nodes {
+			memory += t.rss()
+		}
+		b.row(count, c.idle, c.owner, c.peer, memory/float64(count))
+	}
+	return nil
+}
+
+// growTo adds nodes one at a time. Their ports ascend, because ownedBy assumes address order.
+func (g *joinCluster) growTo(ctx context.Context, count int) error {
+	for i := len(g.nodes); i < count; i++ {
+		port, err := freePortFrom(g.ports[i-1] + 10)
+		if err != nil {
+			return err
+		}
+		g.ports = append(g.ports[:i], port)
+		t, err := g.launchNode(ctx, i, "--join", g.nodes[0].host)
+		if err != nil {
+			return err
+		}
+		g.nodes = append(g.nodes, t)
+	}
+	pause(ctx, time.Duration(g.seconds)*time.Second) // exclude the ownership rebalancing
+	return g.awaitAll(ctx)
 }

@@ -78,7 +78,7 @@ func (b *bench) join(ctx context.Context) (err error) {
 	for _, t := range g.nodes {
 		c.bytes = max(c.bytes, (t.rss()-empty)*(1<<20)/float64(g.instances), 1)
 	}
-	b.reportCosts(&c, g.instances)
+	b.reportCosts(&c)
 	return nil
 }
 

@@ -57,13 +57,13 @@ func (r *Registry) encodeLiveNote(buf []byte, c *client, k Key) (b []byte) {
 			if r.replicas != nil && home == r.replicas.self { // this node's address may change on restart
 				home = ""
 			}
-			b = appendText(append(buf, noteLive), home)
+			b = appendLiveHeader(buf, home)
 		}
-		b = binary.AppendUvarint(b, reg.rev)
-		rec := reg.appendRecord(scratch[:0])
-		b = append(binary.AppendUvarint(b, uint64(len(rec))), rec...)
+		b = noteRecord{reg.rev, reg.appendRecord(scratch[:0])}.appendTo(b)
 	}
 }
+
+func appendLiveHeader(b []byte, home string) []byte { return appendText(append(b, noteLive), home) }
 
 // note is a decoded checkpoint entry.
 type note struct {
@@ -76,6 +76,15 @@ type note struct {
 type noteRecord struct {
 	rev  uint64
 	data []byte
+}
+
+func (x noteRecord) appendTo(b []byte) []byte {
+	return append(binary.AppendUvarint(binary.AppendUvarint(b, x.rev), uint64(len(x.data))), x.data...)
+}
+
+// record returns instance i of a live note as the Distro record with the given ID.
+func (n *note) record(i int, id string) distro.Record {
+	return distro.Record{ID: id, Home: n.home, Data: n.recs[i].data, Version: distro.Version{Rev: n.recs[i].rev}}
 }
 
 // read decodes b into n, which then shares memory with b.
@@ -113,12 +122,11 @@ func recordsFromNote(id string, b []byte, self string) (out []distro.Record) {
 		now := time.Now()
 		return []distro.Record{{ID: id, Gone: true, Version: distro.Version{Rev: n.rev, Heard: now, Seen: now}}}
 	}
-	home := n.home
-	if home == "" && newClient(client).connected {
-		home = self
+	if n.home == "" && newClient(client).connected {
+		n.home = self
 	}
-	for i, x := range n.recs {
-		out = append(out, distro.Record{ID: recordID(client, slotKey{p.Key, i}), Home: home, Data: x.data, Version: distro.Version{Rev: x.rev}})
+	for i := range n.recs {
+		out = append(out, n.record(i, recordID(client, slotKey{p.Key, i})))
 	}
 	return out
 }

@@ -40,20 +40,25 @@ type replication struct {
 	index *distro.Index[*registration]
 	beats *workQueue[*registration] // registrations with a heartbeat to forward to the owner
 
+	ownerChanges *workQueue[bool] // for each change of the live members, whether their count grew
+
 	unreachable     atomic.Pointer[[]string] // addresses of the unreachable members
 	lastPartitioned atomic.Int64             // the last time that a partition from a member silent for more than minPartition was suspected
 	lastIncomplete  atomic.Int64             // the last time that a partition from a member silent for less than maxIncompleteWindow was suspected
 	lastIsolated    atomic.Int64             // the last time that a partition from all members was suspected
 }
 
-// Replicate enables replication of ephemeral instances. Call it once, before Run and before any
-// registration.
+// Replicate enables replication of ephemeral instances. Call it once, before s and o.Members run
+// and before any registration.
 func (s *Service) Replicate(o Spread) {
 	s.replicas = &replication{Spread: o, self: o.Members.Self(), log: s.o.Log, beats: newWorkQueue[*registration]()}
 	s.replicas.index = distro.NewIndex(o.Syncer, s.lookupDistroEntry)
 	s.replicas.index.SetEncoder(s.lookupRecord)
+	s.replicas.ownerChanges = newWorkQueue[bool]()
+	o.Members.OnChange(s.replicas.queueOwnerChange)
 	s.revisions = o.Syncer.Clock()
 	o.Syncer.SetSubjects(subjects{s})
+	o.Syncer.SetSnapshots(snapshots{s.Registry})
 	if o.Ready == nil {
 		s.replicas.Ready = o.Syncer.Ready
 	}

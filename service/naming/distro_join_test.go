@@ -46,3 +46,25 @@ func TestOnlyReceivedHeartbeatsAreHandedOver(t *testing.T) {
 		}
 	})
 }
+
+// A node does not check its replicas periodically, but expires them on time after a takeover.
+func TestChecksResumeAfterTakeover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newTestCluster(t, 2)
+		ip := l.ownedBy(1)
+		stop := l.startHeartbeats(func() int { return 1 }, "x", ip)
+		faketime.Pass(4 * time.Minute)
+		stop()
+		if got := naming.PendingChecks(l.nodes[0].s); got != 0 {
+			t.Errorf("the replica has %d pending checks, want none", got)
+		}
+		l.nodes[1].members.SetState(members.Starting)
+		faketime.Pass(14 * time.Second)
+		if got := naming.PendingChecks(l.nodes[0].s); got != 2 {
+			t.Errorf("the new owner has %d pending checks, want 2", got)
+		}
+		l.waitForList("x", ip, 0)
+		l.waitForList("x", ip+"!", 5*time.Second)
+		l.waitForList("x", "", 17*time.Second)
+	})
+}

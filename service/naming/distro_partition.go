@@ -81,10 +81,9 @@ func isUnreachable(m *cluster.Member) bool {
 
 // watchMembers maintains the list of unreachable members until ctx is canceled. When a member
 // becomes unreachable, it removes that member's instances that were already registered again
-// elsewhere. When a member returns, it forwards the heartbeats that this node handled in its place.
+// elsewhere.
 func (s *Service) watchMembers(ctx context.Context) {
 	var before []string
-	alive := 0
 	for {
 		v := s.replicas.Members.View()
 		var now []string
@@ -97,10 +96,7 @@ func (s *Service) watchMembers(ctx context.Context) {
 		if slices.ContainsFunc(now, func(addr string) bool { return !slices.Contains(before, addr) }) {
 			s.eachEntry(func(e *entry) { s.removeSuperseded(e.key) })
 		}
-		if len(v.Alive()) > alive {
-			s.eachEphemeral(s.replicas.queueRecentBeat)
-		}
-		before, alive = now, len(v.Alive())
+		before = now
 		select {
 		case <-ctx.Done():
 			return

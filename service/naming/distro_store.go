@@ -88,7 +88,7 @@ const typicalRecordSize = 160
 // observers. It returns the IDs of the records for which the local version wins.
 func (r *Registry) Merge(from string, recs []distro.Record) (later []string) {
 	now, parser := lease.Now(), recordParser{interner: r.interner}
-	var batches map[publicationKey]bool // notify once per batch, not once per record
+	changes := mergeNotifier{r: r}
 	for i := range recs {
 		rec := &recs[i]
 		name, p, ok := splitRecordID(rec.ID)
@@ -102,22 +102,52 @@ func (r *Registry) Merge(from string, recs []distro.Record) (later []string) {
 		} else {
 			changed, localWins = r.mergeRecord(name, p, rec, &parser, now)
 		}
-		switch {
-		case localWins:
+		if localWins {
 			later = append(later, rec.ID)
-		case !changed:
-		case p.slot == 0:
-			r.notify(name, p.Key)
-		case batches == nil:
-			batches = map[publicationKey]bool{{name, p.Key}: true}
-		default:
-			batches[publicationKey{name, p.Key}] = true
+		} else if changed {
+			changes.add(name, p)
 		}
 	}
-	for b := range batches {
-		r.notify(b.client, b.key)
-	}
+	changes.flush()
 	return later
+}
+
+// mergeNotifier combines the notifications of one Merge. It notifies once per batch instead of once
+// per record. During the initial load, it notifies once for consecutive records of a service: only
+// the checkpoint needs every client's ID, and it is rewritten after the load.
+type mergeNotifier struct {
+	r       *Registry
+	batches map[publicationKey]bool
+	loaded  publicationKey // the last change of the initial load
+}
+
+func (n *mergeNotifier) add(client string, p slotKey) {
+	switch change := (publicationKey{client, p.Key}); {
+	case n.r.replicas != nil && !n.r.replicas.Syncer.Ready():
+		if n.loaded.key != p.Key {
+			n.notifyLoaded()
+		}
+		n.loaded = change
+	case p.slot == 0:
+		n.r.notify(client, p.Key)
+	case n.batches == nil:
+		n.batches = map[publicationKey]bool{change: true}
+	default:
+		n.batches[change] = true
+	}
+}
+
+func (n *mergeNotifier) notifyLoaded() {
+	if n.loaded != (publicationKey{}) {
+		n.r.notify(n.loaded.client, n.loaded.key)
+	}
+}
+
+func (n *mergeNotifier) flush() {
+	n.notifyLoaded()
+	for b := range n.batches {
+		n.r.notify(b.client, b.key)
+	}
 }
 
 // mergeTombstone applies the removal in rec. localWins is true if the local instance is kept.

@@ -58,5 +58,5 @@
 //   - index_*: totals and sort orders.
 //   - durable_*, overlay_*, switches_*: the data that the database stores.
 //   - distro_*: replication and partitions.
-//   - checkpoint_*: the checkpoint file.
+//   - checkpoint_*: the checkpoint file, and the snapshot that a starting node loads.
 package naming

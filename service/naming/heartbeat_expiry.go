@@ -37,6 +37,7 @@ func (s *Service) Run(ctx context.Context) error {
 	if s.replicas != nil {
 		wg.Go(func() { s.runForwarding(ctx) })
 		wg.Go(func() { s.watchMembers(ctx) })
+		wg.Go(func() { s.watchOwners(ctx) })
 	}
 	wg.Go(func() { s.runCleanup(ctx) })
 	wg.Go(func() { s.index.run(ctx) })
@@ -130,8 +131,8 @@ func (s *Service) checkExpiry(reg *registration, second int64, now time.Time) {
 }
 
 // expireIfOverdue marks reg unhealthy or removes it if its heartbeat is overdue, and reports
-// whether it did. If another node owns reg, or reg is exempt or not overdue, it only schedules the
-// next check. client.mu must be held, which serializes the check with heartbeats.
+// whether it did. If reg is exempt or not overdue, it only schedules the next check. client.mu must
+// be held, which serializes the check with heartbeats.
 func (s *Service) expireIfOverdue(reg *registration, now time.Time) (changed bool) {
 	c, e := reg.client, reg.entry
 	ms := lease.At(now)
@@ -140,8 +141,7 @@ func (s *Service) expireIfOverdue(reg *registration, now time.Time) (changed boo
 	e.mu.Lock()
 	exempt, timeout, deletion := s.isExpiryDisabled(reg), reg.heartbeatTimeout(), reg.deleteTimeout()
 	switch {
-	case !owned: // Only the owner expires an instance. Check again later, in case this node becomes the owner.
-		s.wheel.scheduleFrom(reg, ms)
+	case !owned: // Only the owner expires an instance. watchOwners resumes the checks after a takeover.
 	case exempt:
 		s.wheel.scheduleAt(reg, ms+exemptCheckMillis)
 	case elapsed > deletion && s.o.Expire:
@@ -224,7 +224,9 @@ func (s *Service) checkIdleClient(c *client, now time.Time) []Key {
 		if idle > limit {
 			s.unsubscribeAll(c)
 		}
-		s.wheel.scheduleClient(c, lease.At(now)+limit.Milliseconds())
+		if len(c.subs) > 0 {
+			s.wheel.scheduleClient(c, lease.At(now)+limit.Milliseconds())
+		}
 		return nil
 	}
 	if idle <= limit {

@@ -17,32 +17,43 @@ import (
 // Maximum recording durations. A busy server produces megabytes of trace data per second, which is
 // buffered in memory if the reader is slow.
 const (
-	maxCPUSeconds   = 120
-	maxTraceSeconds = 10
+	maxProfileSeconds = 120
+	maxTraceSeconds   = 10
 )
 
-var errBusy = service.Errorf(service.TooMany, "a CPU profile or trace is already being recorded; try again when it finishes")
+// mutexSampleRate is the number of lock contentions per sample. Sampling is off between recordings.
+const mutexSampleRate = 5
+
+var errBusy = service.Errorf(service.TooMany, "a CPU profile, mutex profile or trace is already being recorded; try again when it finishes")
 
 // Recorder records profiles. The zero value is ready to use.
 type Recorder struct {
-	recording sync.Mutex // held during a CPU profile or trace; only acquired with TryLock
+	recording sync.Mutex // held during a recording; only acquired with TryLock
 }
 
-// Write writes a profile to w. The kinds cpu and trace record for the given number of seconds; heap
-// and goroutine are snapshots.
+// Write writes a profile to w. The kinds cpu, mutex and trace record for the given number of
+// seconds; heap and goroutine are snapshots. The runtime cannot reset the mutex profile, so it
+// includes earlier recordings.
 func (r *Recorder) Write(ctx context.Context, w io.Writer, kind string, seconds int) error {
 	switch kind {
 	case "cpu":
-		return r.record(ctx, seconds, maxCPUSeconds, func() error { return pprof.StartCPUProfile(w) }, pprof.StopCPUProfile)
+		return r.record(ctx, seconds, maxProfileSeconds, func() error { return pprof.StartCPUProfile(w) }, pprof.StopCPUProfile)
 	case "trace":
 		return r.record(ctx, seconds, maxTraceSeconds, func() error { return trace.Start(w) }, trace.Stop)
+	case "mutex":
+		var previous int
+		start := func() error { previous = runtime.SetMutexProfileFraction(mutexSampleRate); return nil }
+		if err := r.record(ctx, seconds, maxProfileSeconds, start, func() { runtime.SetMutexProfileFraction(previous) }); err != nil {
+			return err
+		}
+		return pprof.Lookup(kind).WriteTo(w, 0)
 	case "heap":
 		runtime.GC() // the heap profile reflects the last collection
 		fallthrough
 	case "goroutine":
 		return pprof.Lookup(kind).WriteTo(w, 0)
 	default:
-		return service.Errorf(service.BadParam, "kind must be cpu, heap, goroutine or trace")
+		return service.Errorf(service.BadParam, "kind must be cpu, heap, goroutine, mutex or trace")
 	}
 }
 
