@@ -13,7 +13,7 @@ import (
 // Metrics counts and times the requests to each route, under the metric names that Nacos dashboards
 // use.
 type Metrics struct {
-	latency *prometheus.HistogramVec
+	latency *routeHistograms
 
 	requests, failed, totalNanos atomic.Uint64 // totals across all routes
 }
@@ -26,11 +26,7 @@ func (m *Metrics) Totals() (requests, failed, nano uint64) {
 
 // NewMetrics registers the request metrics.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
-	m := &Metrics{latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name:    "http_server_requests_seconds",
-		Help:    "HTTP request duration in seconds, by method, endpoint and status.",
-		Buckets: []float64{.0001, .0005, .001, .005, .01, .05, .1, .5, 1, 5, 30},
-	}, []string{"method", "uri", "status"})}
+	m := &Metrics{latency: newRouteHistograms()}
 	reg.MustRegister(m.latency)
 	return m
 }
@@ -39,10 +35,12 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 // function caches the histogram for each status.
 func (m *Metrics) Observer(method, uri string) func(status int, since time.Time) {
 	var byStatus sync.Map // map[int]prometheus.Observer
-	successLatency := m.latency.WithLabelValues(method, uri, "200")
+	successLatency := m.latency.addRoute(method, uri)
 	return func(status int, since time.Time) {
-		o := successLatency
-		if status != 200 {
+		var o prometheus.Observer
+		if status == http.StatusOK {
+			o = successLatency()
+		} else {
 			v, found := byStatus.Load(status)
 			if !found {
 				v, _ = byStatus.LoadOrStore(status, m.latency.WithLabelValues(method, uri, strconv.Itoa(status)))

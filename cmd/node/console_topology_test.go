@@ -1,12 +1,15 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/pharos-registry/pharos/service/naming"
 )
 
 type topologyResponse struct {
@@ -131,5 +134,46 @@ func TestTopologyIsBounded(t *testing.T) {
 	}
 	if members != 181 || subscribers != 180 {
 		t.Errorf("%d things and %d subscribers are drawn", members, subscribers)
+	}
+}
+
+// Twenty applications each register 8 services, and subscribe to the same 100 others.
+func TestTopologyCountsEveryDependent(t *testing.T) {
+	t.Parallel()
+	g := newNode(t, nil)
+	registry := g.naming.service
+	for ns, x := range map[string]struct {
+		prefix  string
+		callers int
+	}{"plain": {"", 160}, "dubbo": {"providers:", 20}} {
+		key := func(name ...any) naming.Key {
+			return naming.Key{Namespace: ns, Group: "G", Service: fmt.Sprint(name...)}
+		}
+		for i := range 20 {
+			app := fmt.Sprint(ns, i)
+			registry.Connect(app, app)
+			var err error
+			for j := range 8 {
+				k, metadata := key(x.prefix, app, ".", j), "application="+app
+				err = errors.Join(err, registry.Publish(app, k, []naming.Registration{{Key: k, IP: app, Port: 80, Cluster: "DEFAULT", Weight: 1, Ephemeral: true, Metadata: metadata}}))
+			}
+			for j := range 100 {
+				err = errors.Join(err, registry.Follow(app, naming.Subscriber{Key: key("s", j)}))
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, days := range []string{"", "7"} {
+			var seen topologyResponse
+			g.callConsole(t, http.MethodGet, "/topology", form("namespaceId", ns, "focus", "service:G@@s7", "days", days), &seen)
+			callers := 0
+			for _, e := range seen.Edges {
+				callers += e.Subscribers
+			}
+			if callers != x.callers || seen.Impact == nil || seen.Impact.Services != 160 || seen.Impact.Subscribers != 0 {
+				t.Errorf("%s, days=%s: %d callers, impact %+v", ns, days, callers, seen.Impact)
+			}
+		}
 	}
 }

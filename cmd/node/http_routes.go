@@ -4,8 +4,6 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/prometheus/client_golang/prometheus/promhttp"
-
 	"github.com/pharos-registry/pharos/controller"
 	"github.com/pharos-registry/pharos/controller/accounts"
 	"github.com/pharos-registry/pharos/controller/backups"
@@ -153,7 +151,7 @@ func (n *Node) governanceRoutes() [][]middleware.Route {
 func (n *Node) operationsRoutes() [][]middleware.Route {
 	var metrics http.Handler
 	if n.env.settings.Metrics.Enabled {
-		metrics = promhttp.HandlerFor(n.env.metrics, promhttp.HandlerOpts{})
+		metrics = middleware.MetricsHandler(n.env.metrics)
 	}
 	return [][]middleware.Route{
 		system.Routes(system.Deps{

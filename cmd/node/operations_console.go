@@ -23,7 +23,7 @@ func (n *Node) buildConsole() {
 	o := live.Options{
 		Nodes: n.operations.nodes, Peers: n.cluster.allNodes, Config: n.operations.enabled.config,
 		Naming: n.operations.enabled.naming, Auth: n.auth.service, Namespaces: n.operations.namespaces,
-		Pushes: n.naming.pushStats, Masker: n.masker, Alarms: n.alarms.service,
+		Pushes: n.naming.pushStats, Hub: n.naming.hub, Masker: n.masker, Alarms: n.alarms.service,
 		Enforced: n.env.settings.Auth.Client() == settings.AuthEnforce, Requests: n.requests.Totals,
 		Drafts: n.governance.changeRequests, Listeners: n.governance.listeners, SLA: n.governance.sla, Fleet: n.operations.fleet,
 		PublicSecrets: n.env.settings.Auth.PublicSecrets, Dev: n.env.dev != nil,

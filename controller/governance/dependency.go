@@ -45,7 +45,7 @@ func (h *handlers) getDependencies(q *middleware.Request) (any, error) {
 	}{
 		r.Coverage,
 		truncateRows(r.Where(func(e *usage.Edge) bool { return e.To == p })),
-		truncateRows(r.Where(func(e *usage.Edge) bool { return e.From == p })),
+		truncateRows(r.Uses(p.Key())),
 		truncateRows(r.Impact(p)),
 	}, nil
 }

@@ -57,8 +57,8 @@ func Routes(d Deps) []middleware.Route {
 	const get, put, del = http.MethodGet, http.MethodPut, http.MethodDelete
 	const base = "/v3/admin/governance"
 	a := &handlers{d, callers.New(d.Naming, d.Usage, d.Gate, d.Peers)}
-	peers.Handle(d.Peers, querySubscriptions, func(q subscriptionsQuery) peers.Rows[subscriptionCount] {
-		return a.localSubscriptions(&q.Topology, d.Auth.Viewer(q.User))
+	peers.Handle(d.Peers, querySubscriptions, func(q subscriptionsQuery) subscriptionsResponse {
+		return a.subscriptionsForPeer(&q, d.Auth.Viewer(q.User))
 	})
 	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)
 	each := middleware.ManageEach(middleware.Read, middleware.NamingResource)

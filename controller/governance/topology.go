@@ -32,19 +32,6 @@ const (
 	byGroup       = "group"
 )
 
-// topologyFilter selects the subscriptions that each cluster node contributes to the dependency
-// graph.
-type topologyFilter struct {
-	Namespace string `json:"namespace,omitempty"`
-	ByAddress bool   `json:"byAddress,omitempty"`
-}
-
-// subscriptionsQuery requests a peer's current subscriptions.
-type subscriptionsQuery struct {
-	User     *string        `json:"user,omitempty"` // the user whose permissions apply; nil means unrestricted
-	Topology topologyFilter `json:"topology"`
-}
-
 // topologyNode is a node in the console's dependency graph.
 type topologyNode struct {
 	ID          string `json:"id"`
@@ -90,28 +77,6 @@ type impact struct {
 	Subscribers int `json:"subscribers"`
 }
 
-// subscriptionCount is a subscription and the number of times it occurs.
-type subscriptionCount struct {
-	naming.Use
-
-	Count int `json:"count"`
-}
-
-// localSubscriptions returns the subscriptions on this node that the viewer may see.
-func (h *handlers) localSubscriptions(f *topologyFilter, who auth.Viewer) (out peers.Rows[subscriptionCount]) {
-	uses := h.Naming.Uses(func(k naming.Key) bool {
-		return k.Namespace == f.Namespace && who.Sees(k.Resource())
-	}, f.ByAddress)
-	out.Total = len(uses)
-	for u, n := range uses {
-		if len(out.Rows) == peers.MaxRows {
-			break
-		}
-		out.Rows = append(out.Rows, subscriptionCount{u, n})
-	}
-	return out
-}
-
 // getTopology returns the dependency graph of a namespace, or the part around the focus node. If an
 // ungrouped graph without a focus would be too large, services without edges are only counted.
 func (h *handlers) getTopology(q *middleware.Request) (any, error) {
@@ -127,7 +92,7 @@ func (h *handlers) getTopology(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	filter.ByAddress = groupBy == byClient
+	filter.ByAddress, filter.Focus = groupBy == byClient, focus
 	who := q.Viewer()
 	var view topologyView
 	g, err := h.buildGraph(q, &f, filter, &view)
@@ -142,6 +107,9 @@ func (h *handlers) getTopology(q *middleware.Request) (any, error) {
 			g.Put(n)
 		}
 	}
+	if focus != "" {
+		h.addDubboProviders(g, filter.Namespace, who)
+	}
 	if groupBy == byGroup {
 		g = g.Grouped()
 	}
@@ -155,7 +123,7 @@ func (h *handlers) getTopology(q *middleware.Request) (any, error) {
 		g = g.Around(at, depth)
 	}
 	g = g.Bounded(maxGraphNodes, at)
-	h.fillView(&view, g, filter.Namespace)
+	h.fillView(&view, g, filter.Namespace, at)
 	h.markDenied(q, &view, filter.Namespace, groupBy)
 	return view, nil
 }
@@ -165,10 +133,7 @@ func (h *handlers) getTopology(q *middleware.Request) (any, error) {
 // because the recorded dependencies do not include every address.
 func (h *handlers) buildGraph(q *middleware.Request, f *form.Form, filter topologyFilter, view *topologyView) (*live.Graph, error) {
 	if who := q.Viewer(); f.Optional("days", "") == "" || filter.ByAddress {
-		all := h.localSubscriptions(&filter, who)
-		view.Answered = peers.Ask(q.Context(), h.Peers, querySubscriptions, subscriptionsQuery{who.User, filter}, all.Add)
-		view.Truncated = all.Total > len(all.Rows)
-		return newSubscriptionGraph(all.Rows), nil
+		return h.subscriptionGraph(q.Context(), filter, who, view), nil
 	}
 	r, err := h.usageReport(q, f)
 	if err != nil {
@@ -203,21 +168,13 @@ func callerNode(p usage.Party, ns string) live.GraphNode {
 	}
 }
 
-// newSubscriptionGraph builds a graph from current subscriptions.
-func newSubscriptionGraph(uses []subscriptionCount) *live.Graph {
-	g := live.NewGraph()
-	for i := range uses {
-		u := &uses[i]
-		from := live.GraphNode{Kind: live.ClientNode, Name: u.IP}
-		switch {
-		case u.Service != naming.Key{}:
-			from = serviceNode(u.Service)
-		case u.App != "":
-			from = live.GraphNode{Kind: live.ApplicationNode, Name: u.App}
+// addDubboProviders links the Dubbo interfaces in g to their applications.
+func (h *handlers) addDubboProviders(g *live.Graph, ns string, who auth.Viewer) {
+	for owner, interfaces := range usage.DubboInterfaces(h.Naming, ns, who) {
+		for _, p := range interfaces {
+			g.Provide(callerNode(owner, ns), serviceNode(p.Key()))
 		}
-		g.Add(from, serviceNode(u.To), u.Count, u.Inferred)
 	}
-	return g
 }
 
 func serviceNode(k naming.Key) live.GraphNode {
@@ -267,8 +224,8 @@ const (
 	healthUnknown = "unknown" // the node is not a service
 )
 
-// fillView adds the nodes and edges of g to view.
-func (h *handlers) fillView(view *topologyView, g *live.Graph, ns string) {
+// fillView adds the nodes and edges of g to view. The edges of the focus node are truncated last.
+func (h *handlers) fillView(view *topologyView, g *live.Graph, ns string, focus live.GraphNode) {
 	view.Nodes, view.Edges = []topologyNode{}, []topologyEdge{}
 	for _, n := range g.Nodes() {
 		t := topologyNode{ID: n.ID(), Kind: n.Kind, Group: n.Group, Name: n.Name, Health: healthUnknown, Subscribers: g.Subscribers(n), Self: g.Self(n), Members: g.Members(n)}
@@ -288,11 +245,12 @@ func (h *handlers) fillView(view *topologyView, g *live.Graph, ns string) {
 		}
 		view.Nodes = append(view.Nodes, t)
 	}
-	for _, e := range g.Edges() {
-		if len(view.Edges) == maxEdges {
-			view.Truncated = true
-			break
-		}
+	edges := g.Edges()
+	if len(edges) > maxEdges {
+		slices.SortStableFunc(edges, func(a, b live.GraphEdge) int { return focusRank(focus, a.From, a.To) - focusRank(focus, b.From, b.To) })
+		edges, view.Truncated = edges[:maxEdges], true
+	}
+	for _, e := range edges {
 		view.Edges = append(view.Edges, topologyEdge{e.From.ID(), e.To.ID(), e.Subscribers, e.Inferred, e.Queries, e.LastSeen, ""})
 	}
 }

@@ -36,6 +36,8 @@ const (
 	PublicSecret       = "public_secret"
 	AccessDenied       = "access_denied"
 	ConfigMissing      = "config_missing"
+	SubscribersLagging = "subscribers_lagging"
+	LargeInstanceList  = "large_instance_list"
 
 	noHealthyInstance = "no_healthy_instance"
 	outOfTraffic      = "out_of_traffic"
@@ -79,7 +81,7 @@ type Condition struct {
 
 // Table returns the conditions that can fire, the most urgent first.
 func Table() []Condition {
-	n := slices.IndexFunc(conditionTable[:], func(c Condition) bool { return c.Silent })
+	n := slices.IndexFunc(conditionTable, func(c Condition) bool { return c.Silent })
 	return conditionTable[:n:n]
 }
 

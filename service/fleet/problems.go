@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"cmp"
-	"slices"
 	"sync"
 	"time"
 
@@ -97,7 +96,8 @@ func listenerID(l *listeners.Line) string {
 	return cmp.Or(l.Address, l.IP)
 }
 
-// missingConfigCache holds the listeners of missing configs, because finding them requires a scan of all listeners.
+// missingConfigCache holds the listeners of missing configs, because Spring Cloud clients listen to many
+// optional configs, which must all be examined.
 type missingConfigCache struct {
 	mu      sync.Mutex // guards the following fields
 	lines   []listeners.Line
@@ -109,9 +109,7 @@ func (c *missingConfigCache) get(source *listeners.Service) []listeners.Line {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if now := time.Now(); !now.Before(c.expires) {
-		all := source.AllHere(func(config.Key) bool { return true })
-		all = slices.DeleteFunc(all, func(l listeners.Line) bool { return listenerState(&l) != listeners.Missing })
-		c.lines, c.expires = append([]listeners.Line(nil), all...), now.Add(missingConfigTTL) // copy, so that the unfiltered slice can be freed
+		c.lines, c.expires = source.MissingHere(), now.Add(missingConfigTTL)
 	}
 	return c.lines
 }

@@ -143,7 +143,10 @@ func (s *Service) newLine(k config.Key, c *config.Client) Line {
 }
 
 // Here returns this node's listeners of a config, outdated ones first.
-func (s *Service) Here(k config.Key) []Line {
+func (s *Service) Here(k config.Key) []Line { return s.linesOf(k, nil) }
+
+// linesOf is like Here, but returns only the listeners whose client passes the filter.
+func (s *Service) linesOf(k config.Key, filter clientFilter) []Line {
 	cache := s.configs.Cache()
 	it := cache.Get(k)
 	// Read the waiting clients before the outdated ones. A client that resumes listening in between
@@ -153,14 +156,16 @@ func (s *Service) Here(k config.Key) []Line {
 	listed := map[string]bool{} // keyed by connection address
 	for _, l := range s.configs.Lags().Of(k) {
 		listed[l.Client.Address] = true
-		out = append(out, s.outdatedLine(&l))
+		if filter.accepts(&l.Client) {
+			out = append(out, s.outdatedLine(&l))
+		}
 	}
 	for _, w := range waiting {
 		c := w.Client
 		if c == nil {
 			c = &config.Client{IP: w.Viewer.IP, Tag: w.Viewer.Tag}
 		}
-		if listed[c.Address] && c.Address != "" {
+		if !filter.accepts(c) || listed[c.Address] && c.Address != "" {
 			continue
 		}
 		if c.Transport != "" { // a connection may listen under both names of the public namespace
@@ -224,6 +229,10 @@ type Filter struct {
 	IP        string  `json:"ip,omitempty"`
 	State     string  `json:"state,omitempty"`
 	Text      string  `json:"text,omitempty"`
+
+	// PerClient selects one listener for each namespace, IP address and application, and matches Text
+	// only with the client. Line.Optional is then not set. Releases up to 0.5.0 ignore it.
+	PerClient bool `json:"perClient,omitempty"`
 }
 
 // listRequest requests a node's listeners that match a filter. Rows limits their number.
@@ -241,28 +250,9 @@ func (s *Service) List(ctx context.Context, f Filter, viewer auth.Viewer, maxRow
 	return all, nodes
 }
 
-func (s *Service) listLocal(f *Filter, viewer auth.Viewer, maxRows int) (out peers.Rows[Line]) {
-	ip, text := service.SearchFor(f.IP), service.SearchFor(f.Text)
-	within := func(k config.Key) bool { return f.Namespace == nil || k.Tenant == *f.Namespace }
-	out.Rows = slices.DeleteFunc(s.AllHere(func(k config.Key) bool { return (within(k) || f.State == Trouble) && viewer.Sees(config.Resource(k)) }), func(l Line) bool {
-		matches := f.State == "" || f.State == l.State
-		if f.State == Trouble {
-			matches = l.Troubled() && (within(l.Key()) || s.Wants(&l, *f.Namespace, viewer))
-		}
-		return !matches || !ip.MatchAddress(l.IP, l.IP) || !slices.ContainsFunc([]string{l.DataID, l.Group, l.App, l.Address, l.IP}, text.Match)
-	})
-	out.Total = len(out.Rows)
-	out.Rows = service.Window(out.Rows, 0, maxRows, Compare)
-	return out
-}
-
 // AllHere returns this node's unsorted listeners of the configs for which match is true.
 func (s *Service) AllHere(match func(config.Key) bool) (out []Line) {
-	keys := s.configs.Cache().Watching()
-	for k := range s.configs.Lags().Count() {
-		keys[k]++ // include configs whose only listeners are outdated
-	}
-	for k := range keys {
+	for k := range s.listenedKeys() {
 		if match(k) {
 			out = append(out, s.Here(k)...)
 		}

@@ -38,6 +38,10 @@ type activity struct {
 	Problems fleet.Problems `json:"problems,omitzero"`
 	Trends   Trends         `json:"trends,omitzero"`
 
+	// Releases up to 0.5.0 do not return the following fields.
+	Lagging    []laggingSubscriber `json:"lagging,omitempty"`
+	LargeLists []largeList         `json:"largeLists,omitempty"`
+
 	// Scoped is false for releases up to 0.4.0, whose counts ignore the request's user and namespace.
 	Scoped bool `json:"scoped,omitempty"`
 }
@@ -54,6 +58,7 @@ func (m *Monitor) localActivity(namespace string, viewer auth.Viewer) (n activit
 	}
 	if m.o.Naming != nil {
 		n.Pushes, n.Failing = m.o.Pushes.Ever(), m.o.Pushes.FailedLately()
+		m.addPushProblems(&n, namespace, viewer)
 		if coversAll(namespace, viewer) {
 			c := m.o.Naming.Counts()
 			n.Clients, n.Subscribers = c.Owned, c.Subscribers
@@ -144,6 +149,7 @@ func (a *clusterActivity) add(n *activity) {
 	a.Problems.Denied = append(a.Problems.Denied, n.Problems.Denied...)
 	a.Problems.Outdated = append(a.Problems.Outdated, n.Problems.Outdated...)
 	a.Problems.Missing = append(a.Problems.Missing, n.Problems.Missing...)
+	a.Lagging, a.LargeLists = append(a.Lagging, n.Lagging...), append(a.LargeLists, n.LargeLists...)
 	a.Subscribers += n.Subscribers
 	a.Clients += n.Clients
 	a.Listeners += n.Listeners

@@ -65,13 +65,16 @@ func mergeByConfig(all []fleet.ConfigProblem) map[service.Subject]fleet.ConfigPr
 func deniedNames(all []fleet.DeniedClient) (names []string, since int64) {
 	set := map[string]bool{}
 	for _, c := range all {
-		name := c.IP
-		if c.App != "" {
-			name = c.App + " (" + c.IP + ")"
-		}
-		set[name], since = true, min(cmp.Or(since, c.Since), c.Since)
+		set[clientName(c.IP, c.App)], since = true, min(cmp.Or(since, c.Since), c.Since)
 	}
 	return slices.Sorted(maps.Keys(set)), since
+}
+
+func clientName(ip, app string) string {
+	if app == "" || app == "unknown" || app == "-" { // placeholders that unnamed clients send
+		return ip
+	}
+	return app + " (" + ip + ")"
 }
 
 func distinct(all []string) []string { return slices.Compact(slices.Sorted(slices.Values(all))) }

@@ -44,6 +44,8 @@ type Graph struct {
 	out, in           map[GraphNode]map[GraphNode]*GraphEdge // edges indexed by source and by target
 	mergedCounts      map[GraphNode]int                      // number of original nodes that each node represents
 	selfSubscriptions map[GraphNode]int                      // number of self-subscriptions of each node
+
+	provided, providers map[GraphNode][]GraphNode // the links of Provide, indexed by application and by service
 }
 
 // NewGraph returns an empty graph.
@@ -51,6 +53,7 @@ func NewGraph() *Graph {
 	return &Graph{
 		out: map[GraphNode]map[GraphNode]*GraphEdge{}, in: map[GraphNode]map[GraphNode]*GraphEdge{},
 		mergedCounts: map[GraphNode]int{}, selfSubscriptions: map[GraphNode]int{},
+		provided: map[GraphNode][]GraphNode{}, providers: map[GraphNode][]GraphNode{},
 	}
 }
 
@@ -85,6 +88,14 @@ func (g *Graph) Merge(more GraphEdge) {
 	e.Inferred = e.Inferred && more.Inferred
 	e.Queries += more.Queries
 	e.LastSeen = max(e.LastSeen, more.LastSeen)
+}
+
+// Provide records that an application provides a service, which therefore shares the application's
+// dependencies. The link is not an edge. It is ignored unless the graph contains both nodes.
+func (g *Graph) Provide(app, service GraphNode) {
+	if g.Has(app) && g.Has(service) {
+		g.provided[app], g.providers[service] = append(g.provided[app], service), append(g.providers[service], app)
+	}
 }
 
 func setEdge(m map[GraphNode]map[GraphNode]*GraphEdge, a, b GraphNode, e *GraphEdge) {
@@ -134,17 +145,26 @@ func (g *Graph) Edges() []GraphEdge {
 }
 
 // reachable returns n and the nodes within depth edges of it in the adjacency map m. A depth of 0
-// means no limit.
-func reachable(m map[GraphNode]map[GraphNode]*GraphEdge, n GraphNode, depth int) map[GraphNode]bool {
+// means no limit. Following one of the links does not count as a step.
+func reachable(m map[GraphNode]map[GraphNode]*GraphEdge, links map[GraphNode][]GraphNode, n GraphNode, depth int) map[GraphNode]bool {
 	seen, frontier := map[GraphNode]bool{n: true}, []GraphNode{n}
+	visit := func(list []GraphNode, x GraphNode) []GraphNode {
+		if seen[x] {
+			return list
+		}
+		seen[x] = true
+		return append(list, x)
+	}
 	for step := 0; len(frontier) > 0 && (depth == 0 || step < depth); step++ {
+		for _, x := range frontier {
+			for _, y := range links[x] {
+				frontier = visit(frontier, y)
+			}
+		}
 		var next []GraphNode
 		for _, x := range frontier {
 			for y := range m[x] {
-				if !seen[y] {
-					seen[y] = true
-					next = append(next, y)
-				}
+				next = visit(next, y)
 			}
 		}
 		frontier = next
@@ -153,18 +173,18 @@ func reachable(m map[GraphNode]map[GraphNode]*GraphEdge, n GraphNode, depth int)
 }
 
 // Dependents returns the nodes that depend on n directly or indirectly, and are therefore affected
-// if n fails.
+// if n fails. An application that provides services is represented by these services.
 func (g *Graph) Dependents(n GraphNode) []GraphNode {
-	all := reachable(g.in, n, 0)
-	delete(all, n)
+	all := reachable(g.in, g.provided, n, 0)
+	maps.DeleteFunc(all, func(x GraphNode, _ bool) bool { return x == n || x.Kind == ApplicationNode && len(g.provided[x]) > 0 })
 	return slices.Collect(maps.Keys(all))
 }
 
 // Around returns the subgraph of n and its callers and dependencies within depth edges of n. A
 // depth of 0 means no limit.
 func (g *Graph) Around(n GraphNode, depth int) *Graph {
-	kept := reachable(g.in, n, depth)
-	maps.Copy(kept, reachable(g.out, n, depth))
+	kept := reachable(g.in, g.provided, n, depth)
+	maps.Copy(kept, reachable(g.out, g.providers, n, depth))
 	return g.mapNodes(func(x GraphNode) (GraphNode, bool) { return x, kept[x] })
 }
 
@@ -201,12 +221,19 @@ func (g *Graph) Bounded(limit int, focus GraphNode) *Graph {
 
 // Grouped returns a graph in which the services of each group are merged into one node.
 func (g *Graph) Grouped() *Graph {
-	return g.mapNodes(func(n GraphNode) (GraphNode, bool) {
+	groupOf := func(n GraphNode) GraphNode {
 		if n.Kind == ServiceNode {
-			n = GraphNode{Kind: GroupNode, Name: n.Group}
+			return GraphNode{Kind: GroupNode, Name: n.Group}
 		}
-		return n, true
-	})
+		return n
+	}
+	out := g.mapNodes(func(n GraphNode) (GraphNode, bool) { return groupOf(n), true })
+	for app, services := range g.provided {
+		for _, s := range services {
+			out.Provide(groupOf(app), groupOf(s))
+		}
+	}
+	return out
 }
 
 // mapNodes returns a copy of g in which each node is replaced by the result of mapNode. If mapNode

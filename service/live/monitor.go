@@ -2,6 +2,7 @@ package live
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/pharos-registry/pharos/service/alarm"
@@ -33,6 +34,7 @@ type Options struct {
 	Listeners  *listeners.Service // if nil, clients are not searched
 	Fleet      *fleet.Service     // if nil, client problems are not reported
 	Pushes     *push.Stats
+	Hub        *push.Hub         // if nil, push problems are not reported
 	Masker     *mask.Masker      // nil if secret masking is disabled
 	Leader     func() Leadership // nil if the server does not use Raft
 	Enforced   bool              // clients must authenticate
@@ -52,6 +54,9 @@ type Monitor struct {
 	o       Options
 	series  *Series
 	leaders Leaders
+
+	configNames nameIndex
+	deletions   atomic.Pointer[deletionList]
 }
 
 // New returns a node's Monitor. It registers a peer RPC handler, so call it before the node starts
@@ -64,7 +69,18 @@ func New(o Options) *Monitor {
 	if o.Alarms != nil {
 		o.Alarms.OnChange(func() { s.Events.Changed(Topic{Kind: topicAlarms}) })
 	}
+	if o.Config != nil {
+		o.Config.Cache().OnChange(s.noteConfigChange)
+	}
 	return s
+}
+
+// noteConfigChange updates the data that searches share.
+func (m *Monitor) noteConfigChange(k config.Key) {
+	m.configNames.noteChange(k)
+	if m.deletions.Load() != nil && m.o.Config.MD5(k, "") == "" {
+		m.deletions.Store(nil)
+	}
 }
 
 // Run samples this node's metrics and publishes change events until ctx is canceled.
@@ -93,6 +109,7 @@ type counterSnapshot struct {
 	at                           time.Time
 	requests, failed, totalNanos uint64
 	pushes                       push.Counts
+	pushedBytes                  float64
 }
 
 // sample returns this node's current metrics and updates previous. It must not be called concurrently.
@@ -102,7 +119,7 @@ func (m *Monitor) sample(previous *counterSnapshot, now time.Time) map[string]fl
 		"cpu": load.CPU, "load": load.Average, "memory": float64(load.Memory), "goroutines": float64(load.Goroutines), "connections": float64(load.Connections),
 	}
 	requests, failed, nano := m.o.Requests()
-	pushes := m.o.Pushes.Ever()
+	pushes, pushedBytes := m.o.Pushes.Ever(), float64(m.o.Pushes.Bytes())
 	if span := now.Sub(previous.at).Seconds(); !previous.at.IsZero() && span > 0 {
 		n := requests - previous.requests
 		v["http.rate"], v["http.errors"] = float64(n)/span, float64(failed-previous.failed)/span
@@ -110,11 +127,13 @@ func (m *Monitor) sample(previous *counterSnapshot, now time.Time) map[string]fl
 			v["http.millis"] = float64(nano-previous.totalNanos) / float64(n) / 1e6
 		}
 		v["push.rate"], v["push.failures"] = float64(pushes.Total-previous.pushes.Total)/span, float64(pushes.Failed-previous.pushes.Failed)/span
+		v["push.bytes"] = (pushedBytes - previous.pushedBytes) / span
 		if acked := pushes.Acked - previous.pushes.Acked; acked > 0 {
 			v["push.millis"] = float64((pushes.Cost - previous.pushes.Cost).Microseconds()) / float64(acked) / 1e3
 		}
 	}
 	previous.at, previous.requests, previous.failed, previous.totalNanos, previous.pushes = now, requests, failed, nano, pushes
+	previous.pushedBytes = pushedBytes
 	if m.o.Naming != nil {
 		n := m.o.Naming.Counts()
 		v["services"], v["instances"], v["subscribers"], v["clients"] = float64(n.Services), float64(n.Instances), float64(n.Subscribers), float64(n.Clients)
@@ -132,7 +151,7 @@ func (m *Monitor) sample(previous *counterSnapshot, now time.Time) map[string]fl
 func seriesUnits() map[string]string {
 	return map[string]string{
 		"http.rate": "1/s", "http.errors": "1/s", "http.millis": "ms", "push.rate": "1/s", "push.failures": "1/s", "push.millis": "ms",
-		"cpu": "share", "memory": "bytes",
+		"cpu": "share", "memory": "bytes", "push.bytes": "bytes/s",
 	}
 }
 

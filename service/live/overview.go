@@ -108,7 +108,7 @@ func (m *Monitor) GlanceIn(ctx context.Context, viewer auth.Viewer, ns, language
 	wg.Go(func() { affected = m.countSubscribers(ctx, current, firing) })
 	e := m.collectActivity(ctx, ns, viewer)
 	wg.Wait()
-	o.Problems = m.mergeProblems(ctx, language, append(current, clientFindings(&e.Problems, affected)...), firing)
+	o.Problems = m.mergeProblems(ctx, language, slices.Concat(current, clientFindings(&e.Problems, affected), pushFindings(&e.activity, affected)), firing)
 	o.Problems = problemsWithin(o.Problems, viewer.Namespaces())
 	o.Asked, o.Trends = e.nodes, m.clusterTrends(in, e)
 	o.Incidents, o.OmittedIncidents = groupIncidents(o.Problems, affected)

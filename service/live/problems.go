@@ -160,8 +160,10 @@ func problemID(c *alarm.View) string {
 		return "setup"
 	case alarm.AuthOpen:
 		return "auth"
-	case alarm.AccessDenied, alarm.ConfigMissing, alarm.PublicSecret:
+	case alarm.AccessDenied, alarm.ConfigMissing, alarm.PublicSecret, alarm.SubscribersLagging:
 		return c.Condition
+	case alarm.LargeInstanceList:
+		return subjectID(&c.Subject) + "/" + c.Condition
 	case alarm.UnknownNamespace:
 		return "unknown-namespace/" + url.PathEscape(c.Subject.Name)
 	}

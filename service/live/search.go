@@ -67,6 +67,8 @@ type hitCollector struct {
 	words    []string // Text split into words
 	hits     []Hit
 	typoHits []Hit // hits with a typo; used only if there are no exact hits
+	limit    int   // number of hits to retain
+	worst    *Hit  // worst retained exact hit; nil until the hits are first truncated
 	partial  bool  // older deletions were not searched
 
 	masker *mask.Masker // redacts snippets when the server's own masking is disabled; created lazily
@@ -89,11 +91,12 @@ func compareHits(a, b Hit) int {
 // exist.
 func (m *Monitor) Search(ctx context.Context, viewer auth.Viewer, q Query, limit int) (hits []Hit, more bool, err error) {
 	f := &hitCollector{Query: q, viewer: viewer, words: strings.Fields(q.Text)}
+	f.limit = min(max(limit, 0), maxHits) + 1 // one extra hit shows that more exist
 	if err := m.searchNamespacesAndUsers(ctx, f); err != nil {
 		return nil, false, err
 	}
 	if m.o.Naming != nil {
-		m.searchNaming(f, limit)
+		m.searchNaming(f)
 	}
 	if m.o.Config != nil {
 		if err := m.searchConfigs(ctx, f); err != nil {
@@ -135,34 +138,25 @@ func (m *Monitor) searchNamespacesAndUsers(ctx context.Context, f *hitCollector)
 
 // searchConfigs searches config names and, if the query requests it, config content.
 func (m *Monitor) searchConfigs(ctx context.Context, f *hitCollector) error {
-	if !f.includesKind(hitConfig) && !f.includesKind(hitContent) {
+	if f.includesKind(hitConfig) {
+		m.configNames.search(m.o.Config.Cache(), f)
+	}
+	if !f.includesKind(hitContent) {
 		return nil
 	}
-	var seen []config.Found
-	all, _ := m.o.Config.Cache().ByID(f.Namespace)
-	for x := range all {
-		if f.searchConfigName(x) {
-			seen = append(seen, x)
-		}
-	}
+	seen := m.o.Config.Cache().Seen(f.viewer, f.Namespace, func(config.Found) bool { return true })
 	return m.o.Config.SearchCopies(ctx, seen, func(x config.Found, gray string, content []byte) { m.searchContent(f, x, gray, content) })
 }
 
-// searchConfigName matches a config's names against the query. It reports whether the config's
-// content should also be searched.
-func (c *hitCollector) searchConfigName(x config.Found) bool {
-	k, about := x.Key, x.About()
-	m, named := matchQuality{}, c.includesKind(hitConfig)
-	if named {
-		m, named = c.match(service.NamespaceID(k.Tenant), k.DataID, k.Group, about.AppName, about.Desc)
+// searchConfigName records a hit if the config exists, is visible, and its current names match.
+func (c *hitCollector) searchConfigName(cache *config.Cache, k *config.Key) {
+	x := config.Found{Key: k, Item: cache.Get(*k)}
+	if x.Item == nil || x.Item.Formal == nil || x.About() == nil {
+		return
 	}
-	if !named && !c.includesKind(hitContent) || !c.viewer.Sees(config.Resource(*k)) {
-		return false
-	}
-	if named {
+	if m, ok := c.match(service.NamespaceID(k.Tenant), k.DataID, k.Group, x.About().AppName, x.About().Desc); ok && c.viewer.Sees(config.Resource(*k)) {
 		c.addHit(configHit(x), m)
 	}
-	return c.includesKind(hitContent)
 }
 
 func configHit(x config.Found) Hit {

@@ -8,7 +8,6 @@ import (
 	"unicode"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/listeners"
 )
 
@@ -17,9 +16,8 @@ const (
 	// A search word may contain a typo if it has at least minTypoLength bytes and matches at the
 	// start of a word in the name, or at least minInfixTypoLength bytes and matches anywhere.
 	// Shorter words would match almost every name.
-	minTypoLength        = 4
-	minInfixTypoLength   = 6
-	maxDeletionsSearched = 500 // number of recent deletions that are searched
+	minTypoLength      = 4
+	minInfixTypoLength = 6
 )
 
 // Hit ranks, best first. A hit outside the preferred namespace has otherNamespacePenalty added to
@@ -74,15 +72,19 @@ func indexIn(names []string, word string) int {
 // than minInfixTypoLength matches only at the start of a word in name. A word without letters never
 // matches, because a similar number is a different number.
 func containsWithTypo(name, word string) bool {
-	if len(word) < minTypoLength || !strings.ContainsFunc(word, func(r rune) bool { return 'a' <= r && r <= 'z' }) {
+	if !allowsTypo(word) {
 		return false
 	}
-	for i := range len(name) {
+	for i := range len(name) - len(word) + 2 { // a match is at most one byte shorter than word
 		if (i == 0 || len(word) >= minInfixTypoLength || !unicode.IsLetter(rune(name[i-1]))) && hasPrefixWithTypo(name[i:], word) {
 			return true
 		}
 	}
 	return false
+}
+
+func allowsTypo(word string) bool {
+	return len(word) >= minTypoLength && strings.ContainsFunc(word, func(r rune) bool { return 'a' <= r && r <= 'z' })
 }
 
 func hasPrefixWithTypo(name, word string) bool {
@@ -98,16 +100,34 @@ func hasPrefixWithTypo(name, word string) bool {
 
 // addHit records a hit. The caller must have checked that the user may see it.
 func (c *hitCollector) addHit(h Hit, m matchQuality) {
-	if h.rank, h.Near = m.rank, m.hasTypo; c.Prefer != "" && h.Namespace != c.Prefer {
-		h.rank += otherNamespacePenalty
-	}
+	h.rank, h.Near = c.rankIn(h.Namespace, m.rank), m.hasTypo
 	list := &c.hits
 	if m.hasTypo {
 		list = &c.typoHits
 	}
-	if *list = append(*list, h); len(*list) == 2*maxHits {
-		*list = service.Window(*list, 0, maxHits, compareHits)
+	if *list = append(*list, h); len(*list) == 2*c.limit {
+		*list = service.Window(*list, 0, c.limit, compareHits)
+		if !m.hasTypo {
+			c.worst = new(c.hits[c.limit-1])
+		}
 	}
+}
+
+// rankIn returns the final rank of a match in the namespace ns.
+func (c *hitCollector) rankIn(ns string, rank int) int {
+	if c.Prefer != "" && ns != c.Prefer {
+		return rank + otherNamespacePenalty
+	}
+	return rank
+}
+
+// isOutranked reports whether a hit would be worse than all retained hits.
+func (c *hitCollector) isOutranked(ns, name string, rank int) bool {
+	if c.worst == nil {
+		return false
+	}
+	order := cmp.Or(c.rankIn(ns, rank)-c.worst.rank, len(name)-len(c.worst.Name))
+	return order > 0 || order == 0 && name > c.worst.Name
 }
 
 // addIfMatches records a hit if its names match the query. The caller must have checked that the
@@ -118,25 +138,6 @@ func (c *hitCollector) addIfMatches(h Hit, names ...string) {
 	}
 }
 
-// searchDeleted searches recently deleted configs that have not been recreated, if the query
-// includes that kind of hit.
-func (m *Monitor) searchDeleted(ctx context.Context, f *hitCollector) error {
-	if m.o.Config == nil || !f.includesKind(hitDeleted) {
-		return nil
-	}
-	rows, partial, err := m.o.Config.RecentHistory(ctx, config.HistoryFilter{Tenant: f.Namespace, Removals: true}, maxDeletionsSearched)
-	f.partial = partial
-	seen := map[config.Key]bool{}
-	for i := range rows {
-		k := rows[i].ConfigKey
-		if !seen[k] && m.o.Config.MD5(k, "") == "" && f.viewer.Sees(config.Resource(k)) {
-			f.addIfMatches(Hit{Kind: hitDeleted, Namespace: service.NamespaceID(k.Tenant), Group: k.Group, Name: k.DataID}, k.DataID, k.Group)
-		}
-		seen[k] = true
-	}
-	return err
-}
-
 // searchClients searches the addresses and application names of config listeners on all nodes, if
 // the query includes that kind of hit.
 func (m *Monitor) searchClients(ctx context.Context, f *hitCollector) {
@@ -144,7 +145,7 @@ func (m *Monitor) searchClients(ctx context.Context, f *hitCollector) {
 		return
 	}
 	longest := slices.MaxFunc(f.words, func(a, b string) int { return cmp.Compare(len(a), len(b)) })
-	lines, _ := m.o.Listeners.List(ctx, listeners.Filter{Namespace: f.Namespace, Text: longest}, f.viewer, maxHits)
+	lines, _ := m.o.Listeners.List(ctx, listeners.Filter{Namespace: f.Namespace, Text: longest, PerClient: true}, f.viewer, maxHits)
 	seen := map[Hit]bool{}
 	for i := range lines.Rows {
 		l := &lines.Rows[i]

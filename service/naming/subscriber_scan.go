@@ -1,26 +1,27 @@
 package naming
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
 
 // EachSubscription calls fn once per local client and subscribed service, without holding a lock or
-// allocating per call. own lists the services that the client publishes; it is empty if there are
-// more than maxOwnServices. fn must not modify the keys or retain the slice.
+// allocating per call. own lists the published services that identify the client, and may be
+// empty. fn must not modify the keys or retain the slice.
 func (r *Registry) EachSubscription(fn func(to *Key, own []*Key, ip, app string)) {
 	var own []*Key
 	var subs []*subscription
 	lastClient := map[*entry]*client{} // the UDP client that was last reported for each service
 	for _, c := range snapshotSet(&r.index, r.index.interactive) {
 		c.mu.Lock()
-		own, subs = own[:0], append(subs[:0], c.subs...)
-		for i := 0; len(subs) > 0 && i < len(c.regs) && len(own) <= maxOwnServices; i++ {
-			if k := &c.regs[i].entry.key; !slices.Contains(own, k) {
-				own = append(own, k)
-			}
-		}
+		subs = append(subs[:0], c.subs...)
 		c.mu.Unlock()
-		if len(own) > maxOwnServices {
-			own = own[:0]
+		if len(subs) == 0 {
+			continue
 		}
+		var app string
+		own, app = c.identity(own, nil)
 		for _, b := range subs {
 			// A UDP client has one subscription per cluster list, so skip duplicates.
 			if lastClient[b.entry] == c {
@@ -29,7 +30,7 @@ func (r *Registry) EachSubscription(fn func(to *Key, own []*Key, ip, app string)
 			if !c.connected {
 				lastClient[b.entry] = c
 			}
-			fn(&b.entry.key, own, c.ip, b.app)
+			fn(&b.entry.key, own, c.ip, cmp.Or(app, b.app))
 		}
 	}
 }
@@ -47,7 +48,8 @@ func (r *Registry) EachAddress(fn func(ip string, k *Key)) {
 }
 
 // EachSubscriber calls fn with each subscription to k, without holding a lock. own lists the
-// services that the subscribing client publishes; it is nil if there are more than maxOwnServices.
+// published services that identify the client, and may be nil. For a Dubbo provider, s.App is its
+// Dubbo application.
 func (r *Registry) EachSubscriber(k Key, fn func(s Subscriber, own []Key)) {
 	e := r.entry(k)
 	if e == nil {
@@ -61,20 +63,68 @@ func (r *Registry) EachSubscriber(k Key, fn func(s Subscriber, own []Key)) {
 	}
 	e.mu.Unlock()
 	for i, c := range clients {
-		fn(all[i], c.ownServices())
+		keys, app := c.identity(nil, nil)
+		var own []Key
+		for _, k := range keys {
+			own = append(own, *k)
+		}
+		all[i].App = cmp.Or(app, all[i].App)
+		fn(all[i], own)
 	}
 }
 
-// ownServices returns the services that c publishes, or nil if there are more than maxOwnServices.
-func (c *client) ownServices() (own []Key) {
+// identity returns the published services that identify c as a caller, in the memory of buffer. It
+// returns none if there are more than maxOwnServices. Among several services, Dubbo interfaces are
+// replaced by their application, because each would repeat all dependencies of that application.
+// isVisible selects the services to consider; nil means all.
+func (c *client) identity(buffer []*Key, isVisible func(Key) bool) (own []*Key, dubboApp string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	own = buffer[:0]
+	several := slices.ContainsFunc(c.regs, func(reg *registration) bool { return reg.entry != c.regs[0].entry })
 	for _, reg := range c.regs {
-		if !slices.Contains(own, reg.entry.key) {
-			if own = append(own, reg.entry.key); len(own) > maxOwnServices {
-				return nil
-			}
+		k := &reg.entry.key
+		if slices.Contains(own, k) || isVisible != nil && !isVisible(*k) {
+			continue
+		}
+		if app := dubboApplication(k, reg.reported); several && app != "" {
+			dubboApp = min(cmp.Or(dubboApp, app), app)
+		} else if own = append(own, k); len(own) > maxOwnServices {
+			return own[:0], dubboApp
 		}
 	}
-	return own
+	return own, dubboApp
+}
+
+// maxDubboAppBytes limits the length of an application name in metadata.
+const maxDubboAppBytes = 128
+
+// dubboApplication returns the application of an instance of k, or "" if k is not a Dubbo interface.
+func dubboApplication(k *Key, in *Instance) string {
+	if strings.HasPrefix(k.Service, "providers:") || strings.HasPrefix(k.Service, "consumers:") {
+		if app, _ := in.Metadata.Get("application"); len(app) <= maxDubboAppBytes {
+			return app
+		}
+	}
+	return ""
+}
+
+// DubboApplications returns the applications that provide k, or nil if k is not a Dubbo interface.
+func (r *Registry) DubboApplications(k Key) (apps []string) {
+	if !strings.HasPrefix(k.Service, "providers:") {
+		return nil
+	}
+	e := r.entry(k)
+	if e == nil {
+		return nil
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, reg := range e.regs {
+		if app := dubboApplication(&k, reg.reported); app != "" {
+			apps = append(apps, app)
+		}
+	}
+	slices.Sort(apps)
+	return slices.Compact(apps)
 }

@@ -1,5 +1,7 @@
 package naming
 
+import "cmp"
+
 // Use is a dependency of a subscriber on the service To. The subscriber is identified by a service
 // that it publishes, or else by its application name, or else by its IP.
 type Use struct {
@@ -20,7 +22,7 @@ const maxOwnServices = 8
 func (s *Service) Uses(isVisible func(Key) bool, byAddress bool) map[Use]int {
 	type pair struct {
 		c   *client
-		to  Key
+		to  *Key
 		app string
 	}
 	var subs []pair
@@ -34,53 +36,51 @@ func (s *Service) Uses(isVisible func(Key) bool, byAddress bool) map[Use]int {
 		for _, b := range e.subs {
 			if !seen[b.client] { // a client may subscribe with several cluster lists
 				seen[b.client] = true
-				subs = append(subs, pair{b.client, e.key, b.app})
+				subs = append(subs, pair{b.client, &e.key, b.app})
 			}
 		}
 	})
-	out := make(map[Use]int, len(subs))
+	type identity struct {
+		own []*Key
+		app string
+	}
+	out, identities := map[Use]int{}, map[*client]identity{}
 	var soleService map[string]Key // built lazily
 	for _, p := range subs {
 		if byAddress {
-			out[Use{To: p.to, IP: p.c.ip}]++
+			out[Use{To: *p.to, IP: p.c.ip}]++
 			continue
 		}
-		own := p.c.visibleServices(isVisible)
-		for _, k := range own {
-			out[Use{To: p.to, Service: k}]++
+		id, known := identities[p.c]
+		if !known {
+			id.own, id.app = p.c.identity(nil, isVisible)
+			identities[p.c] = id
 		}
-		if len(own) > 0 {
+		for _, k := range id.own {
+			out[Use{To: *p.to, Service: *k}]++
+		}
+		if len(id.own) > 0 {
 			continue
 		}
 		if soleService == nil {
 			soleService = s.soleServiceByIP(isVisible)
 		}
-		switch k := soleService[p.c.ip]; {
-		case k != Key{}:
-			out[Use{To: p.to, Service: k, Inferred: true}]++
-		case p.app != "" && p.app != "unknown" && p.app != "-": // placeholders that unnamed clients send
-			out[Use{To: p.to, App: p.app}]++
-		default:
-			out[Use{To: p.to, IP: p.c.ip}]++
-		}
+		out[useWithoutService(*p.to, soleService[p.c.ip], cmp.Or(id.app, p.app), p.c.ip)]++
 	}
 	return out
 }
 
-// visibleServices returns the services that c publishes and for which isVisible is true, or nil if
-// there are more than maxOwnServices.
-func (c *client) visibleServices(isVisible func(Key) bool) (all []Key) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, reg := range c.regs {
-		if reg.slot > 0 || !isVisible(reg.entry.key) { // count a batch once
-			continue
-		}
-		if all = append(all, reg.entry.key); len(all) > maxOwnServices {
-			return nil
-		}
+// useWithoutService returns the Use of a subscriber that no published service identifies. sole is the
+// only service at its IP, or the zero Key.
+func useWithoutService(to, sole Key, app, ip string) Use {
+	switch {
+	case sole != Key{}:
+		return Use{To: to, Service: sole, Inferred: true}
+	case app != "" && app != "unknown" && app != "-": // placeholders that unnamed clients send
+		return Use{To: to, App: app}
+	default:
+		return Use{To: to, IP: ip}
 	}
-	return all
 }
 
 // soleServiceByIP maps each IP to the only service published there. It maps to the zero Key if

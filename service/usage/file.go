@@ -25,14 +25,25 @@ func (s *Seen) encode(b []byte) []byte {
 
 func decodeSeen(b []byte) (_ Seen, ok bool) {
 	var f [4]int64
-	for i := range f {
+	_, ok = readVarints(b, f[:])
+	return seenOf(f), ok
+}
+
+// seenOf converts the numbers that encode writes.
+func seenOf(f [4]int64) Seen {
+	return Seen{First: f[0], Last: f[1], Queries: f[2], Inferred: f[3]&1 != 0}
+}
+
+// readVarints fills into from the start of b.
+func readVarints(b []byte, into []int64) (rest []byte, ok bool) {
+	for i := range into {
 		n, size := binary.Varint(b)
 		if size <= 0 {
-			return Seen{}, false
+			return nil, false
 		}
-		f[i], b = n, b[size:]
+		into[i], b = n, b[size:]
 	}
-	return Seen{First: f[0], Last: f[1], Queries: f[2], Inferred: f[3]&1 != 0}, true
+	return b, true
 }
 
 func (t *table) load(path string) error {
@@ -41,9 +52,11 @@ func (t *table) load(path string) error {
 		switch s, ok := decodeSeen(value); {
 		case !ok:
 		case strings.HasPrefix(key, readKeyPrefix):
-			upsertEdge(t.reads, []byte(key), s, readFields)
+			upsertEdge(t.reads, MaxEdges, []byte(key), s, readFields)
+		case strings.HasSuffix(key, othersKey):
+			upsertEdge(t.others, MaxEdges, []byte(key), s, keyFields)
 		case key != headerKey:
-			upsertEdge(t.mapFor(key), []byte(key), s, keyFields)
+			t.upsertNamed([]byte(key), s)
 		case !file.Torn: // a truncated file lacks edges, so its recorded start time is ignored
 			t.recordingSince, t.lastLoss = s.First, s.Last
 		}

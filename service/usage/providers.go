@@ -84,7 +84,7 @@ func (s *Service) localTargets(providers []Providers) [][]Party {
 	byCaller, targets := map[Party][]int{}, make([]map[Party]bool, len(providers))
 	for i, p := range providers {
 		targets[i] = map[Party]bool{}
-		callers := []Party{OfService(p.Service), {Kind: KindApplication, Name: p.Service.Service}}
+		callers := append(dubboOwners(s.o.Naming, p.Service), OfService(p.Service), Party{Kind: KindApplication, Name: p.Service.Service})
 		for _, ip := range p.Addresses {
 			callers = append(callers, Party{Kind: KindClient, Name: ip})
 		}

@@ -23,7 +23,7 @@ func (t *table) addRead(target, ip, app []byte, s Seen) {
 	if bytes.HasPrefix(target, []byte(configQueryPrefix)) {
 		t.keyBuffer = append(append(t.keyBuffer[:0], readKeyPrefix...), target...)
 		t.keyBuffer = append(append(append(append(t.keyBuffer, ip...), '\n'), app...), '\n')
-		upsertEdge(t.reads, t.keyBuffer, s, readFields)
+		upsertEdge(t.reads, MaxEdges, t.keyBuffer, s, readFields)
 	}
 }
 

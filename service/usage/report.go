@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
@@ -41,19 +43,23 @@ type Report struct {
 
 	namespace string
 	viewer    auth.Viewer
+	naming    *naming.Service // may be nil
 }
 
 // Report returns the usage in a namespace during the given number of past days.
 func (s *Service) Report(ctx context.Context, namespace string, days int, viewer auth.Viewer) *Report {
-	r := &Report{Edges: []Edge{}, namespace: namespace, viewer: viewer}
+	r := &Report{Edges: []Edge{}, namespace: namespace, viewer: viewer, naming: s.o.Naming}
 	merged := map[[2]Party]*Edge{}
 	merge := func(a edgesResponse) {
 		r.Since, r.Lossy = max(r.Since, a.Since), r.Lossy || a.Lost
 		for _, n := range a.Edges {
 			r.merge(merged, n)
 		}
+		for n := range a.Packed.all {
+			r.merge(merged, n)
+		}
 	}
-	q := edgesRequest{namespace, days}
+	q := edgesRequest{namespace, days, true}
 	merge(s.localEdges(q))
 	r.Answered = peers.Ask(ctx, s.o.Peers, rpcUsage, q, merge)
 	for _, e := range merged {
@@ -138,12 +144,19 @@ type Affected struct {
 // Impact returns the parties that would be affected if p became unavailable, nearest first.
 func (r *Report) Impact(p Party) []Affected {
 	callers, seen, all := r.callersByTarget(), map[Party]bool{p: true}, []Affected{{p, 0}}
+	interfaces := DubboInterfaces(r.naming, r.namespace, r.viewer)
+	add := func(c Party, distance int) {
+		if !seen[c] {
+			seen[c], all = true, append(all, Affected{c, distance})
+		}
+	}
 	for i := 0; i < len(all); i++ {
 		for _, c := range callers[all[i].Party] {
-			if !seen[c] {
-				seen[c] = true
-				all = append(all, Affected{c, all[i].Distance + 1})
+			add(c, all[i].Distance+1)
+			for _, provided := range interfaces[c] {
+				add(provided, all[i].Distance+1)
 			}
+			delete(interfaces, c)
 		}
 	}
 	return all[1:]
@@ -152,7 +165,7 @@ func (r *Report) Impact(p Party) []Affected {
 // Cycles returns the sets of mutually dependent services. These are the graph's strongly connected
 // components, found with Tarjan's algorithm.
 func (r *Report) Cycles() [][]Party {
-	callers, cycles := r.callersByTarget(), [][]Party{}
+	callers, cycles := r.dependentsByParty(), [][]Party{}
 	position := map[Party]int{} // 1-based stack position; larger than any position once the component is complete
 	var stack []Party
 	var visit func(Party) int
@@ -172,9 +185,9 @@ func (r *Report) Cycles() [][]Party {
 		}
 		members := stack[at-1:]
 		for _, m := range members {
-			position[m] = len(r.Edges) + 2
+			position[m] = math.MaxInt
 		}
-		if len(members) > 1 {
+		if members = slices.DeleteFunc(members, func(m Party) bool { return m.Kind != KindService }); len(members) > 1 {
 			cycles = append(cycles, slices.SortedFunc(slices.Values(members), Party.compare))
 		}
 		stack = stack[:at-1]

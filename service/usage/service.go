@@ -61,7 +61,7 @@ func New(o Options) *Service {
 	if err := s.table.load(o.File); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		o.Log.Warn("failed to load recorded dependencies; recording starts from scratch", "file", o.File, "error", err)
 	}
-	peers.Handle(o.Peers, rpcUsage, s.localEdges)
+	peers.Handle(o.Peers, rpcUsage, s.edgesForPeer)
 	peers.Handle(o.Peers, rpcAddresses, s.localAddresses)
 	peers.Handle(o.Peers, rpcTargets, s.localTargets)
 	return s
@@ -168,12 +168,14 @@ func (s *Service) sample(now time.Time) {
 type edgesRequest struct {
 	Namespace string `json:"namespace"`
 	Days      int    `json:"days"`
+	Packed    bool   `json:"packed,omitempty"` // requests packedEdges; releases up to 0.5.0 ignore it
 }
 
 type edgesResponse struct {
-	Edges []edgeRecord `json:"edges"`
-	Since int64        `json:"since"`
-	Lost  bool         `json:"lost"` // the node dropped some usage during the period
+	Edges  []edgeRecord `json:"edges"`
+	Packed packedEdges  `json:"packed,omitzero"`
+	Since  int64        `json:"since"`
+	Lost   bool         `json:"lost"` // the node dropped some usage during the period
 }
 
 // refresh takes a new sample, unless the last one is large and recent. The caller must hold s.mu.

@@ -5,13 +5,16 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 )
 
 const (
-	// MaxEdges limits a node's edges with named callers. Up to MaxEdges additional edges can record
-	// that a target is used by "others", so that a full table does not make the target look unused.
+	// maxNamedEdges and maxNamedBytes limit a node's edges with named callers, and the total size of
+	// their keys. They suffice for 1,000 applications with 100 subscriptions each.
+	maxNamedEdges = 100_000
+	maxNamedBytes = MaxEdges * 2 * maxTargetLength
+	// MaxEdges limits the additional edges that record that a target is used by "others", so that a
+	// full table does not make the target look unused. It also limits the recorded config reads.
 	MaxEdges = 20_000
 	// MaxDays is how long an edge is kept after it was last seen.
 	MaxDays = 90
@@ -38,6 +41,7 @@ type table struct {
 	reads          map[string]*Seen // config reads per address and application
 	recordingSince int64            // Unix ms when recording began
 	lastLoss       int64            // Unix ms of the latest use that was dropped
+	namedBytes     int              // total size of the keys in named
 	keyBuffer      []byte
 }
 
@@ -45,14 +49,29 @@ type table struct {
 // cannot be stored, the use is attributed to "others".
 func (t *table) add(target, caller []byte, s Seen) {
 	t.keyBuffer = append(append(t.keyBuffer[:0], target...), caller...)
-	if !upsertEdge(t.named, t.keyBuffer, s, keyFields) {
+	if !t.upsertNamed(t.keyBuffer, s) {
 		t.addOthers(target, s)
 	}
 }
 
+// namedLimit returns the number of named edges at which the table is full.
+func (t *table) namedLimit() int {
+	if t.namedBytes >= maxNamedBytes {
+		return len(t.named)
+	}
+	return maxNamedEdges
+}
+
+func (t *table) upsertNamed(key []byte, s Seen) bool {
+	before := len(t.named)
+	ok := upsertEdge(t.named, t.namedLimit(), key, s, keyFields)
+	t.namedBytes += (len(t.named) - before) * len(key)
+	return ok
+}
+
 func (t *table) addOthers(target []byte, s Seen) {
 	t.keyBuffer, s.Inferred = append(append(t.keyBuffer[:0], target...), othersKey...), false
-	if !upsertEdge(t.others, t.keyBuffer, s, keyFields) && len(t.others) >= MaxEdges {
+	if !upsertEdge(t.others, MaxEdges, t.keyBuffer, s, keyFields) && len(t.others) >= MaxEdges {
 		t.lastLoss = max(t.lastLoss, s.Last)
 	}
 }
@@ -60,12 +79,12 @@ func (t *table) addOthers(target []byte, s Seen) {
 // upsertEdge merges s into the edge with the given key, creating the edge if necessary. It reports
 // false if the edge is new and cannot be created, because edges is full, the key is too long, or a
 // name in the key contains a line break.
-func upsertEdge(edges map[string]*Seen, key []byte, s Seen, fields int) bool {
+func upsertEdge(edges map[string]*Seen, limit int, key []byte, s Seen, fields int) bool {
 	if known := edges[string(key)]; known != nil {
 		known.add(s)
 		return true
 	}
-	if len(edges) >= MaxEdges || len(key) > 2*maxTargetLength || bytes.Count(key, []byte{'\n'}) != fields {
+	if len(edges) >= limit || len(key) > 2*maxTargetLength || bytes.Count(key, []byte{'\n'}) != fields {
 		return false
 	}
 	edges[string(key)] = new(s)
@@ -82,12 +101,13 @@ func (t *table) all(yield func(string, *Seen) bool) {
 	}
 }
 
-// mapFor returns the map that holds edges with the given key.
-func (t *table) mapFor(key string) map[string]*Seen {
-	if strings.HasSuffix(key, othersKey) {
-		return t.others
+// remove deletes an edge.
+func (t *table) remove(key string) {
+	if t.named[key] != nil {
+		t.namedBytes -= len(key)
 	}
-	return t.named
+	delete(t.named, key)
+	delete(t.others, key)
 }
 
 // trim removes expired entries, and evicts idle ones from maps that are full.
@@ -95,28 +115,28 @@ func (t *table) trim(now, retentionTime time.Time) {
 	expiryCutoff, idleCutoff := retentionTime.Add(-MaxDays*day).UnixMilli(), now.Add(-time.Hour).UnixMilli()
 	for key, s := range t.all {
 		if s.Last < expiryCutoff {
-			delete(t.mapFor(key), key)
+			t.remove(key)
 		}
 	}
 	maps.DeleteFunc(t.reads, func(_ string, s *Seen) bool { return s.Last < expiryCutoff })
-	for _, key := range evictable(t.reads, idleCutoff) {
+	for _, key := range evictable(t.reads, MaxEdges, idleCutoff) {
 		delete(t.reads, key)
 	}
-	for _, key := range evictable(t.others, idleCutoff) {
+	for _, key := range evictable(t.others, MaxEdges, idleCutoff) {
 		t.lastLoss = max(t.lastLoss, t.others[key].Last)
 		delete(t.others, key)
 	}
-	for _, key := range evictable(t.named, idleCutoff) {
+	for _, key := range evictable(t.named, t.namedLimit(), idleCutoff) {
 		via, _, to := parseKey(key)
 		t.addOthers(appendTarget(nil, via, to), *t.named[key])
-		delete(t.named, key)
+		t.remove(key)
 	}
 }
 
 // evictable returns up to a tenth of the keys of a full map, oldest first. Only keys last seen
 // before idleCutoff, in Unix ms, qualify.
-func evictable(edges map[string]*Seen, idleCutoff int64) (keys []string) {
-	if len(edges) < MaxEdges {
+func evictable(edges map[string]*Seen, limit int, idleCutoff int64) (keys []string) {
+	if len(edges) < limit {
 		return nil
 	}
 	for key, s := range edges {
@@ -125,5 +145,5 @@ func evictable(edges map[string]*Seen, idleCutoff int64) (keys []string) {
 		}
 	}
 	slices.SortFunc(keys, func(a, b string) int { return cmp.Compare(edges[a].Last, edges[b].Last) })
-	return keys[:min(len(keys), MaxEdges/10)]
+	return keys[:min(len(keys), limit/10)]
 }

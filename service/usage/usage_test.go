@@ -134,7 +134,7 @@ func TestExpiry(t *testing.T) {
 func TestFullTable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, st.New(t, 1).Nodes[0])
-		for i := range usage.MaxEdges {
+		for i := range 100_000 {
 			if n.queries.Service(st.Service("dev", "busy"), "", strconv.Itoa(i)); (i+1)%5000 == 0 {
 				n.report()
 			}
@@ -146,7 +146,7 @@ func TestFullTable(t *testing.T) {
 		n.queries.Service(key("rare"), "", "second")
 		st.Equal(t, "after idle edges made room", formatEdges(n.report().Edges), "others:>rare 0/1, application:second>rare 0/1")
 		st.Equal(t, "lossy", n.report().Lossy, false)
-		st.Equal(t, "evicted", formatEdges(n.usage.Report(t.Context(), "dev", 1, auth.Viewer{}).Edges[:1]), "others:>busy 0/2000")
+		st.Equal(t, "evicted", formatEdges(n.usage.Report(t.Context(), "dev", 1, auth.Viewer{}).Edges[:1]), "others:>busy 0/10000")
 		for i := range usage.MaxEdges { // overflow the stripes without draining them
 			n.queries.Service(st.Service("dev", "busy"), "", strconv.Itoa(i))
 		}

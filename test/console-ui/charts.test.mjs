@@ -90,7 +90,7 @@ test('a config publish is marked at its time in every chart, and appears in the 
   assert.ok(when >= before - 1000 && when <= after + 1000, `${when} is not between ${before} and ${after}`);
   await page.waitForFunction(() => document.querySelectorAll('[data-mark=release]').length === document.querySelectorAll('.u-over').length);
   const found = await marked(page, 'release');
-  assert.equal(found.length, 8);
+  assert.equal(found.length, 9);
   for (const [[moment, share]] of found) {
     assert.equal(moment, when);
     assert.ok(Math.abs(share - (when - before + 60_000) / 120_000) < 0.02, `at ${share}`);

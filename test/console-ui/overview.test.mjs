@@ -76,6 +76,7 @@ test('the search handles synonyms, typos and deleted configs, and hides secrets'
   await page.keyboard.press('Control+k');
   for (const [typed, name] of [['dingtlak', /^Receivers/], ['审批', /^Change requests/], ['beta', /^Configs.*“Rollout” tab, then choose “Start a rollout”/], ['克隆', /^Configs\s*Select configs, then choose “Clone”/], ['db order', /^order-db\.yaml\s*prod/], ['fruad', /^fraud/], ['hunter', /password: [•*]{6}/], ['coupons', /deleted, can be restored/]]) {
     await page.getByRole('combobox').last().fill(typed);
+    if (typed === 'hunter') await page.getByRole('option', { name: 'Search config content' }).click();
     await page.getByRole('option', { name, selected: true }).waitFor();
     assert.doesNotMatch(await page.getByRole('listbox').textContent(), /hunter/);
   }

@@ -385,7 +385,12 @@ test('the command palette finds content in other namespaces, but only content th
   await page.getByRole('heading', { level: 1, name: 'Services' }).waitFor();
   await page.keyboard.press('Control+k');
   const answered = page.waitForResponse((one) => /ext\/search\?/.test(one.url()) && /needle-in/.test(one.url()) && /kinds=content/.test(one.url()));
+  const requested = [];
+  page.on('request', (one) => requested.push(one.url()));
   await page.getByRole('combobox').fill('needle-in');
+  await page.getByRole('option', { name: 'Search config content', selected: true }).waitFor();
+  assert.doesNotMatch(requested.join(), /kinds=content/, 'typing searches only names');
+  await page.keyboard.press('Enter');
   const found = (await (await answered).json()).data.items.map((one) => one.name);
   assert.deepEqual(found, ['shown.yaml']);
   const option = page.getByRole('option', { name: /shown\.yaml/ });

@@ -42,6 +42,7 @@ interface Option {
   hint?: string | undefined;
   icon: LucideIcon;
   run: () => void;
+  keepsOpen?: boolean;
 }
 
 const icons: Record<Found['kind'], LucideIcon> = {
@@ -80,6 +81,7 @@ function place(found: Found): [to: string, search?: Search] {
 // The server truncates a long line around the match, which may remove the key that identifies a secret.
 const maxSnippet = 100;
 const maxQuery = 100; // bytes
+const fitsQuery = (text: string) => new TextEncoder().encode(text).length <= maxQuery;
 
 function snippetOf({ snippet, line }: Found, named: (line: number) => string): string {
   if (!snippet || !settings.get().secrets) return snippet;
@@ -89,7 +91,7 @@ function snippetOf({ snippet, line }: Found, named: (line: number) => string): s
 // Matches queries such as "restrict callers of orders", "limit who calls orders" and "谁能调用 orders".
 const whoCalls = /(?:\bwho (?:may |can )?calls? |\bcallers of |谁.{0,2}调用)\s*([^\s?？]+)/i;
 
-/** The command palette. It searches pages, resources in all namespaces, and config content. */
+/** The command palette. It searches pages and resources in all namespaces, and config content on request. */
 export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClose: () => void }) {
   const t = useT();
   const nameOf = useNamespaceNames();
@@ -99,6 +101,7 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
   const navigate = useNavigate();
   const [typed, setTyped] = useState('');
   const [asked, setAsked] = useState('');
+  const [contentQuery, setContentQuery] = useState('');
   const [at, setAt] = useState(0);
   const list = useRef<HTMLDivElement>(null);
   useEffect(() => {
@@ -107,19 +110,20 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
   }, [typed]);
   const called = whoCalls.exec(asked)?.[1];
   const useFound = (text: string, kinds: string, wanted: boolean) => {
-    const enabled = wanted && new TextEncoder().encode(text).length <= maxQuery;
-    const { data, isFetching } = useQuery({
+    const enabled = wanted && fitsQuery(text);
+    const { data, isFetching, isError, refetch } = useQuery({
       queryKey: ['search', text, kinds, ns],
       queryFn: ({ signal }) => search(text, kinds, ns, signal),
       enabled,
+      refetchOnWindowFocus: false,
       ...(!kinds && { placeholderData: keepPreviousData }),
     });
-    return { items: (enabled && data?.items) || [], isFetching };
+    return { items: (enabled && data?.items) || [], isFetching, isError, refetch, enabled };
   };
   // The slow searches use separate requests, so that they do not delay the name matches.
   const names = useFound(called ?? asked, '', asked !== '');
   const others = useFound(asked, 'deleted,client', asked.length > 2 && has.modules.config);
-  const contents = useFound(asked, 'content', asked.length > 2 && Boolean(has.features.contentSearch));
+  const contents = useFound(contentQuery, 'content', contentQuery !== '');
 
   const wanted = typed.trim();
   const go =
@@ -189,7 +193,18 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
     handed.set(wanted);
     go('/keys')();
   };
-  const waits = wanted !== asked || names.isFetching || others.isFetching || contents.isFetching;
+  const waits = wanted !== asked || names.isFetching || others.isFetching;
+  // A content search reads every config, so typing never starts one.
+  const contentStatus = contents.isFetching ? t.common.loading : contents.isError ? t.palette.contentFailed : t.palette.noContent;
+  const searchContent: Option = {
+    key: 'content',
+    section: t.palette.contents,
+    title: contents.enabled ? contentStatus : t.palette.searchContent,
+    icon: FileText,
+    run: () => (contents.enabled ? void contents.refetch({ cancelRefetch: false }) : setContentQuery(wanted)),
+    keepsOpen: true,
+  };
+  const offersContent = has.features.contentSearch && has.modules.config && wanted.length > 2 && fitsQuery(wanted) && !waits && !contents.items.length;
   const deeper =
     wanted.length > 2 && !waits && sidebar.some((entry) => entry.views.some((one) => one.id === 'keys'))
       ? [{ key: 'value', section: t.palette.contents, title: t.palette.findValue, sub: t.palette.secretsToo, icon: Replace, run: findValue }]
@@ -198,13 +213,14 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
     ...limits,
     ...(meansPage ? [...pages, ...acts, ...found] : [...found, ...pages, ...acts]),
     ...things(t.palette.contents, contents.items),
+    ...(offersContent ? [searchContent] : []),
     ...deeper,
   ];
   const active = Math.min(at, entries.length - 1);
 
   const choose = (entry?: Option) => {
     if (!entry) return;
-    onClose();
+    if (!entry.keepsOpen) onClose();
     entry.run();
   };
   const onKeyDown = (event: React.KeyboardEvent) => {
@@ -232,6 +248,7 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
         onKeyDown={onKeyDown}
         onChange={(text) => {
           setTyped(text);
+          setContentQuery('');
           setAt(0);
         }}
       />
@@ -249,6 +266,7 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
               role="option"
               aria-selected={i === active}
               onClick={() => choose(entries[i])}
+              onMouseDown={(event) => event.preventDefault()}
               onMouseMove={() => i !== at && setAt(i)}
               className={cx('flex min-h-9 cursor-pointer items-center gap-2.5 rounded-md px-2 py-1', i === active && 'bg-selected')}
             >

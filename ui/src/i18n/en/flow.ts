@@ -113,5 +113,6 @@ export const flow = {
     nobody: 'No subscribers',
     alone: (count: number) => `${s(count, 'unused service is', 'unused services are')} not shown.`,
     truncated: 'The graph is too large to show in full. Focus on one service.',
+    truncatedAround: 'The graph is too large to show in full. Direct callers and dependencies are shown first.',
   },
 };

@@ -101,5 +101,6 @@ export const flow: Pick<Dictionary, 'bulk' | 'activity' | 'topology'> = {
     nobody: '没有订阅者',
     alone: (count) => `未显示 ${count} 个无人使用的服务。`,
     truncated: '内容过多，无法全部显示：请查看单个服务。',
+    truncatedAround: '内容过多，无法全部显示：已优先显示直接调用方和依赖。',
   },
 };

@@ -21,6 +21,7 @@ const group = [
   ['requests', ['http.rate', 'http.errors'], '/s'],
   ['latency', ['http.millis', 'push.millis'], 'ms'],
   ['pushes', ['push.rate', 'push.failures'], '/s'],
+  ['pushTraffic', ['push.bytes'], 'bytes'],
   ['instances', ['instances', 'instances.unhealthy'], 'count'],
   ['clients', ['clients', 'subscribers', 'listeners', 'connections'], 'count'],
   ['load', ['cpu'], 'ratio'],
@@ -111,7 +112,7 @@ function Charts({ range, zoom, onZoom }: { range: Range; zoom: Window | undefine
   });
   const marks = useMemo(() => marksOf(marked.data), [marked.data]);
   const { modules } = useServer();
-  const absent: string[] = modules.naming ? [] : ['pushes', 'instances'];
+  const absent: string[] = modules.naming ? [] : ['pushes', 'pushTraffic', 'instances'];
   const names = t.overview.series as Record<string, string>;
   const pointed = (ends?: [number, number]) => onZoom(ends && between(...ends, Date.now()));
   return (
@@ -121,7 +122,7 @@ function Charts({ range, zoom, onZoom }: { range: Range; zoom: Window | undefine
         return (
           <div className="flex flex-col gap-3">
             <Zoom zoom={zoom} span={spans[range]} onZoom={onZoom} />
-            <div className="grid gap-3 md:grid-cols-2 xl:grid-cols-4">
+            <div className="grid gap-3 md:grid-cols-2 xl:grid-cols-3">
               {group.map(([key, series, unit]) => {
                 const lines = series.map((name) => ({ name: names[name] ?? name, values: data.series[name] ?? data.t.map(() => null) }));
                 return (

@@ -53,7 +53,7 @@ function incidentsFor({ incidents }: Overview, me: Me, t: Dictionary): Incident[
 function destinationOf({ target, problems: [{ kind }] }: Incident, t: Dictionary, me: Me): (Way & { label?: string }) | false {
   if (kind === 'setup_needed') return { to: '/settings', search: { setup: '1' }, label: t.login.makeAdmin };
   if (kind === 'auth_open' || kind === 'console_open' || kind === 'public_secret') return { to: '/cluster/doctor', label: t.states.remedy };
-  if (kind === 'access_denied' || kind === 'token_rejected' || kind === 'config_missing') return { to: '/ns/public/clients', search: { in: 'all' } };
+  if (['access_denied', 'token_rejected', 'config_missing', 'subscribers_lagging'].includes(kind)) return { to: '/ns/public/clients', search: { in: 'all' } };
   if (kind === 'unknown_namespace')
     return mayGlobal(me, 'namespaces', 'w') && { to: '/namespaces', search: { create: target?.name }, label: t.overview.createIt };
   const way = wayTo(kind, target ?? { kind: 'node', name: '' });

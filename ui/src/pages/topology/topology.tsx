@@ -83,7 +83,7 @@ function Body({ data }: { data: Topology }) {
     <div className="flex flex-col gap-4">
       {graph && <Partial nodes={data.answered} />}
       {graph && <Shortcuts data={data} onFocus={focusOn} />}
-      {graph && data.truncated && <Strip tone="info">{t.topology.truncated}</Strip>}
+      {graph && data.truncated && <Strip tone="info">{focused ? t.topology.truncatedAround : t.topology.truncated}</Strip>}
       {graph && focused && <Focus ns={ns} node={focused} impact={data.impact} onClear={() => change({ focus: undefined, depth: undefined }, true)} />}
       {!graph && <Findings />}
       {graph &&

@@ -1,0 +1,69 @@
+package usage
+
+import (
+	"encoding/binary"
+	"math"
+	"strings"
+)
+
+// packedEdges is the form in which a full table fits into one peer response. It spells out each target
+// and each caller only once.
+type packedEdges struct {
+	Parts []string `json:"parts"` // the target and caller parts of the keys
+	Rows  []byte   `json:"rows"`  // packedFields varints for each edge
+}
+
+const (
+	packedFields = 7
+	targetFields = 5 // the leading fields of an edge key that precede the caller
+)
+
+// edgesForPeer returns this node's edges in the form and number that the peer accepts.
+func (s *Service) edgesForPeer(q edgesRequest) edgesResponse {
+	a := s.localEdges(q)
+	if q.Packed {
+		a.Packed, a.Edges = pack(a.Edges), nil
+	} else if len(a.Edges) > 2*MaxEdges {
+		a.Edges, a.Lost = a.Edges[:2*MaxEdges], true
+	}
+	return a
+}
+
+func pack(edges []edgeRecord) (p packedEdges) {
+	indexes := map[string]int64{}
+	indexOf := func(part string) int64 {
+		i, known := indexes[part]
+		if !known {
+			i = int64(len(p.Parts))
+			indexes[part], p.Parts = i, append(p.Parts, part)
+		}
+		return i
+	}
+	for _, e := range edges {
+		at := 0
+		for range targetFields {
+			at += strings.IndexByte(e.Key[at:], '\n') + 1
+		}
+		for _, n := range [...]int64{indexOf(e.Key[:at]), indexOf(e.Key[at:]), int64(e.Clients)} {
+			p.Rows = binary.AppendVarint(p.Rows, n)
+		}
+		p.Rows = e.encode(p.Rows)
+	}
+	return p
+}
+
+// all yields the edges, up to the first malformed row.
+func (p *packedEdges) all(yield func(edgeRecord) bool) {
+	for b := p.Rows; len(b) > 0; {
+		var f [packedFields]int64
+		var ok bool
+		if b, ok = readVarints(b, f[:]); !ok || min(f[0], f[1]) < 0 || max(f[0], f[1]) >= int64(len(p.Parts)) {
+			return
+		}
+		s := seenOf([4]int64(f[3:]))
+		s.Clients = int32(f[2] & math.MaxInt32)
+		if !yield(edgeRecord{s, p.Parts[f[0]] + p.Parts[f[1]]}) {
+			return
+		}
+	}
+}
