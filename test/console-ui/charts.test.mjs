@@ -24,7 +24,7 @@ test('dragging over one chart zooms all charts; the zoom is stored in the URL, s
   const page = await on.open();
   await page.goto(at('/cluster/charts'));
   const charts = page.locator('.u-over');
-  await charts.nth(7).waitFor();
+  await charts.nth(8).waitFor();
   await settled(page);
   const box = await charts.nth(1).boundingBox();
   const y = box.y + box.height / 2;
