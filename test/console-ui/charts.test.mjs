@@ -24,7 +24,7 @@ test('dragging over one chart zooms all charts; the zoom is stored in the URL, s
   const page = await on.open();
   await page.goto(at('/cluster/charts'));
   const charts = page.locator('.u-over');
-  await charts.nth(7).waitFor();
+  await charts.nth(8).waitFor();
   await settled(page);
   const box = await charts.nth(1).boundingBox();
   const y = box.y + box.height / 2;
@@ -90,7 +90,7 @@ test('a config publish is marked at its time in every chart, and appears in the 
   assert.ok(when >= before - 1000 && when <= after + 1000, `${when} is not between ${before} and ${after}`);
   await page.waitForFunction(() => document.querySelectorAll('[data-mark=release]').length === document.querySelectorAll('.u-over').length);
   const found = await marked(page, 'release');
-  assert.equal(found.length, 8);
+  assert.equal(found.length, 9);
   for (const [[moment, share]] of found) {
     assert.equal(moment, when);
     assert.ok(Math.abs(share - (when - before + 60_000) / 120_000) < 0.02, `at ${share}`);
