@@ -169,7 +169,7 @@ func toRaftState(r raftlog.Stats) *nodes.Raft {
 // AfterLoad calls fn once this node has loaded the ephemeral instances. A standalone server already
 // has them, and calls fn immediately. Call AfterLoad before Run.
 func (n *Node) AfterLoad(fn func()) {
-	if n.naming == nil || n.naming.syncer == nil {
+	if n.naming.syncer == nil {
 		fn()
 		return
 	}

@@ -68,8 +68,9 @@ func newConsistencyCheck(e *env, c *clusterPart, deps consistencyDeps) *agreemen
 						return d == 0 || yield(k.Namespace+"@@"+k.Group+"@@"+k.Service, d)
 					})
 				},
-				Off:    func() bool { return !checker.deps.naming.Switches().Distro },
-				Repair: checker.newNamingRepair(),
+				Off:     func() bool { return !checker.deps.naming.Switches().Distro },
+				Changed: checker.deps.naming.DigestsChanged,
+				Repair:  checker.newNamingRepair(),
 			},
 		},
 	})

@@ -30,8 +30,8 @@ const (
 	// again, as an error.
 	escalationRounds = 12
 
-	// A comparison reads every key. While the nodes agree, the delay between comparisons grows by
-	// one interval per keysPerInterval keys, up to maxIntervals intervals, so that an idle large
+	// A comparison can read every key. While the nodes agree, the delay between comparisons grows by
+	// one interval per keysPerInterval keys, up to maxIntervals intervals, so that a large
 	// node spends no more time on the check than a small one.
 	keysPerInterval = 20_000
 	maxIntervals    = 12
@@ -50,6 +50,9 @@ type Source struct {
 	// Kept is an optional set of incrementally maintained checksums of the keys that Each yields.
 	// If it is set, Each is called only after a checksum mismatch.
 	Kept *Kept
+	// Changed optionally reports whether a digest may have changed since its previous call. While it
+	// returns false, the checksums of the last scan are reused.
+	Changed func() bool
 	// Off optionally reports whether the check is suspended because nodes are currently allowed to
 	// differ.
 	Off func() bool

@@ -68,3 +68,19 @@ func TestChecksResumeAfterTakeover(t *testing.T) {
 		l.waitForList("x", "", 17*time.Second)
 	})
 }
+
+// The replica comparison scans the services only after a change, and heartbeats are not changes.
+func TestDigestsChanged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newTestCluster(t, 2)
+		for _, op := range []string{"put", "beat", "del"} {
+			l.send(0, op, "x", "1.1.1.1")
+			faketime.Pass(6 * time.Second)
+			for i, n := range l.nodes {
+				if got := n.s.DigestsChanged(); got != (op != "beat") {
+					t.Errorf("node %d after %s: got %v", i, op, got)
+				}
+			}
+		}
+	})
+}

@@ -76,6 +76,9 @@ func (r *Registry) ObserveNames(fn func(Key)) {
 
 // markStale queues e for reindexing. e.mu must be held unless e is new.
 func (e *entry) markStale() {
+	if changed := &e.feed.digestsChanged; !changed.Load() { // avoid contention between writers
+		changed.Store(true)
+	}
 	if !e.stale {
 		e.stale = true
 		e.feed.r.index.staleEntries.add(e)

@@ -1,11 +1,16 @@
 package naming
 
-import "sync"
+import (
+	"sync"
+	"sync/atomic"
+)
 
 // Feed collects the services whose instances have changed, for a single polling reader. Unlike an
 // observer, it costs a write only a flag test, and its reader does not build Views.
 type Feed struct {
 	r *Registry
+
+	digestsChanged atomic.Bool // see Registry.DigestsChanged
 
 	mu      sync.Mutex // guards the following fields; acquired after entry.mu
 	open    bool

@@ -45,3 +45,7 @@ func (r *Registry) Digests(yield func(Key, uint64) bool) {
 		}
 	})
 }
+
+// DigestsChanged reports whether any digest may have changed since the previous call. It supports
+// a single caller.
+func (r *Registry) DigestsChanged() bool { return r.feed.digestsChanged.Swap(false) }

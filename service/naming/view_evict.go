@@ -48,7 +48,9 @@ func (e *entry) evictView() {
 	if e.lastView == nil {
 		return
 	}
-	if !e.viewUsage.checkUsed() {
+	// In a cluster, the replica comparison needs every digest again after any change.
+	isCompared := e.feed.r.replicas != nil && e.lastView.digest.Load() != 0 && len(e.regs) > 0
+	if !e.viewUsage.checkUsed() && !isCompared {
 		e.lastView = nil
 		e.view.Store(nil)
 		return
