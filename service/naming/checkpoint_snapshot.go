@@ -2,6 +2,7 @@ package naming
 
 import (
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/distro"
@@ -49,16 +50,15 @@ func (w *snapshotEncoder) nextRegistration() *registration {
 	for w.nextReg == len(w.regs) {
 		switch {
 		case len(w.entries) > 0:
-			if e := w.entries[0]; e != nil {
-				e.mu.Lock()
-				w.regs, w.nextReg = append(w.regs[:0], e.regs...), 0
-				e.mu.Unlock()
-			}
+			e := w.entries[0]
+			e.mu.Lock()
+			w.regs, w.nextReg = append(w.regs[:0], e.regs...), 0
+			e.mu.Unlock()
 			w.entries = w.entries[1:]
 		case w.nextShard < numShards:
 			s := &w.r.entries[w.nextShard]
 			s.RLock()
-			w.entries = append(w.entries, s.items...)
+			w.entries = slices.AppendSeq(w.entries, s.All)
 			s.RUnlock()
 			w.nextShard++
 		default:
