@@ -125,7 +125,8 @@ test-long: workflows coredns h2spec ## run the extended tests: more storage type
 	scripts/bench/run -rounds 1 -n 200 -hold 1s grpc polls
 	scripts/bench/run -n 20 stored log abuse
 	scripts/bench/run -seconds 1 -rounds 1 -n 200 -hold 1s million join growth storms
-	scripts/bench/run -release= -seconds 1 -rounds 1 -n 200 production goals
+	scripts/bench/run -release= -seconds 1 -rounds 1 -n 200 -hold 1s production goals
+	scripts/bench/run -release= -n 100 -hold 1s -ops link,slow3 dubbo
 	$(MAKE) e2e
 	$(MAKE) integrations PRODUCTS=ci
 	$(MAKE) integrations PRODUCTS=parsers,java-ai,mcp-wrapper,mcp-router
