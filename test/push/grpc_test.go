@@ -270,3 +270,16 @@ func TestConfigNotificationWaitsForAcknowledgment(t *testing.T) {
 	slow.ackUntil("billing")
 	expectAtMost(4) // the last change may have overlapped the second notification
 }
+
+// An unacknowledged list is pushed again, and the subscription continues afterward.
+func TestUnacknowledgedListIsRetried(t *testing.T) {
+	t.Parallel()
+	srv := server.Start(t, server.Options{Settings: map[string]string{"nacos.naming.push.pushTaskTimeout": "100"}})
+	c := connect(t, srv, grpcclient.Setup{Module: "naming"}, "")
+	setLabel(t, srv, "orders", "version-0")
+	c.subscribe("orders")
+	c.next("version-0")
+	c.stream.Ack(c.next("version-0"))
+	setLabel(t, srv, "orders", "version-1")
+	c.ackUntil("version-1")
+}
