@@ -17,12 +17,12 @@ const btreeDegree = 32
 
 // index maintains the sort orders and counts of all configs incrementally, so that a page or a
 // total needs no full scan. Readers iterate over a copy-on-write clone of a tree, so a scan holds
-// no lock.
+// no lock. The trees share one immutable Found per config, because their nodes are often half empty.
 type index struct {
-	mu                  sync.Mutex  // guards the following fields; acquired after shard.mu
-	byID                tree[Found] // by namespace, then by ID
-	byName              tree[Found] // by namespace, then by name
-	byNameAcrossTenants tree[Found] // by name, then by namespace
+	mu                  sync.Mutex   // guards the following fields; acquired after shard.mu
+	byID                tree[*Found] // by namespace, then by ID
+	byName              tree[*Found] // by namespace, then by name
+	byNameAcrossTenants tree[*Found] // by name, then by namespace
 	tenants             map[string]Counts
 	totals              Counts
 	configCount         int // all configs, including those with only canary versions
@@ -44,21 +44,21 @@ func newIndex() *index {
 	}
 }
 
-func lessByID(a, b Found) bool {
+func lessByID(a, b *Found) bool {
 	if x, y := a.About().ID, b.About().ID; x != y && a.Key.Tenant == b.Key.Tenant {
 		return x < y
 	}
 	return lessByName(a, b) // during a reload, two configs may briefly have the same ID
 }
 
-func lessByName(a, b Found) bool {
+func lessByName(a, b *Found) bool {
 	if a.Key.Tenant != b.Key.Tenant {
 		return a.Key.Tenant < b.Key.Tenant
 	}
 	return lessAcrossTenants(a, b)
 }
 
-func lessAcrossTenants(a, b Found) bool {
+func lessAcrossTenants(a, b *Found) bool {
 	if c := strings.Compare(a.Key.DataID, b.Key.DataID); c != 0 {
 		return c < 0
 	}
@@ -70,16 +70,17 @@ func (it *Item) isListed() bool { return it != nil && it.Formal != nil && it.For
 
 // replace updates the index after the item of k changed. The caller holds the shard lock.
 func (x *index) replace(k *Key, oldItem, now *Item) {
-	old, next := Found{k, oldItem}, Found{k, now}
+	old, next := Found{k, oldItem}, &Found{k, now}
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.adjustCounts(k.Tenant, oldItem, -1)
 	x.adjustCounts(k.Tenant, now, 1)
-	x.facets.replace(old, next)
+	x.facets.replace(old, *next)
 	if oldItem.isListed() && (!now.isListed() || old.About().ID != next.About().ID) {
-		x.byID.Delete(old)
-		x.byName.Delete(old)
-		x.byNameAcrossTenants.Delete(old)
+		removed := new(old)
+		x.byID.Delete(removed)
+		x.byName.Delete(removed)
+		x.byNameAcrossTenants.Delete(removed)
 	}
 	if now.isListed() {
 		x.byID.ReplaceOrInsert(next)
@@ -114,27 +115,28 @@ func (x *index) countsOf(tenant *string) Counts {
 
 // scan returns an iterator over a snapshot of a tree, and the number of configs that it yields. A
 // non-nil tenant limits the scan to that namespace, and down reverses the order.
-func (x *index) scan(source tree[Found], tenant *string, down bool) (all iter.Seq[Found], total int) {
+func (x *index) scan(source tree[*Found], tenant *string, down bool) (all iter.Seq[Found], total int) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	t := source.(*btree.BTreeG[Found]).Clone() // declaring Clone in tree would expose the generic type
+	t := source.(*btree.BTreeG[*Found]).Clone() // declaring Clone in tree would expose the generic type
 	return func(yield func(Found) bool) {
+		visit := func(f *Found) bool { return (tenant == nil || f.Key.Tenant == *tenant) && yield(*f) }
 		switch {
 		case tenant == nil && down:
-			t.Descend(yield)
+			t.Descend(visit)
 		case tenant == nil:
-			t.Ascend(yield)
+			t.Ascend(visit)
 		case down:
-			t.DescendLessOrEqual(lowerBound(*tenant+"\x00"), func(f Found) bool { return f.Key.Tenant == *tenant && yield(f) })
+			t.DescendLessOrEqual(lowerBound(*tenant+"\x00"), visit)
 		default:
-			t.AscendGreaterOrEqual(lowerBound(*tenant), func(f Found) bool { return f.Key.Tenant == *tenant && yield(f) })
+			t.AscendGreaterOrEqual(lowerBound(*tenant), visit)
 		}
 	}, x.countsOf(tenant).Total
 }
 
 // lowerBound returns a pivot that sorts before all configs of a namespace.
-func lowerBound(tenant string) Found {
-	return Found{&Key{Tenant: tenant}, &Item{Formal: &Copy{About: &About{ID: math.MinInt64}}}}
+func lowerBound(tenant string) *Found {
+	return &Found{&Key{Tenant: tenant}, &Item{Formal: &Copy{About: &About{ID: math.MinInt64}}}}
 }
 
 // ByID returns the configs of a namespace, sorted by namespace and ID, and their count. A nil
