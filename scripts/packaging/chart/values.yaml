@@ -133,6 +133,8 @@ networkPolicy:
   # Traffic to other Pharos pods and to DNS is always allowed.
   egress: [{}]
 
+# The memory request covers about 2,000 Dubbo processes with 20 instances and 100 subscriptions each.
+# The limit is twice the idle memory for 5,000. For more, see "Sizing" in docs/production.md.
 resources:
   requests: {cpu: 100m, memory: 256Mi}
   limits: {memory: 1Gi}
