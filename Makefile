@@ -124,12 +124,12 @@ test-long: workflows coredns h2spec ## run the extended tests: more storage type
 	scripts/bench/run -seconds 1 -rounds 1 -n 1000 -hold 25s sync
 	scripts/bench/run -rounds 1 -n 200 -hold 1s grpc polls
 	scripts/bench/run -n 20 stored log abuse
-	scripts/bench/run -seconds 1 -rounds 1 -n 200 -hold 1s million join growth storms
+	scripts/bench/run -seconds 1 -rounds 1 -n 200 -hold 1s million join nodes growth storms
 	scripts/bench/run -release= -seconds 1 -rounds 1 -n 200 -hold 1s production goals
 	scripts/bench/run -release= -n 100 -hold 1s -ops link,slow3 dubbo
 	$(MAKE) e2e
 	$(MAKE) integrations PRODUCTS=ci
-	$(MAKE) integrations PRODUCTS=parsers,java-ai,mcp-wrapper,mcp-router
+	$(MAKE) integrations PRODUCTS=dubbo-fleet,parsers,java-ai,mcp-wrapper,mcp-router
 	$(MAKE) integrations-prepare PRODUCTS=rules-sentinel
 	$(MAKE) e2e-ui FILES=2
 	$(MAKE) sso sso-dex login-policy
@@ -243,7 +243,7 @@ e2e: modules ## test the Java, Go, Node.js and Python SDKs against the server
 	PHAROS_SDK=1 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/sdk -count=1 -v -timeout 20m
 
 integrations: integrations-prepare ## test PRODUCTS (all, ci or a list of IDs) through failures of one and three nodes; "all" regenerates the compatibility page
-	PHAROS_PRODUCTS=$(PRODUCTS) ALONE_INTERFACE=eth0 $(ALONE) go test ./test/integrations -run '^Test(Products|Examples|JavaOverTLS|DrainUnderSpringCloudLoad|Parsers)$$' -count=1 $(if $(CI),,-v) -timeout 40m
+	PHAROS_PRODUCTS=$(PRODUCTS) ALONE_INTERFACE=eth0 $(ALONE) go test ./test/integrations -run '^Test(Products|Examples|JavaOverTLS|DrainUnderSpringCloudLoad|Parsers|LargeLists|DubboFleet)$$' -count=1 $(if $(CI),,-v) -timeout 40m
 
 integrations-prepare: modules ui/node_modules/.stamp ## download and build PRODUCTS without testing them
 	PHAROS_PRODUCTS=$(PRODUCTS) go test ./test/integrations -run '^TestPrepare$$' -count=1 -v -timeout 60m

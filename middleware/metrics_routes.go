@@ -71,7 +71,7 @@ func (h *routeHistograms) Collect(out chan<- prometheus.Metric) {
 func MetricsHandler(g prometheus.Gatherer) http.Handler {
 	otherFormats := promhttp.HandlerFor(g, promhttp.HandlerOpts{})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		format := expfmt.Negotiate(r.Header)
+		format := expfmt.NegotiateAccept(r.Header, expfmt.DefaultAcceptedFormats()...)
 		if format.FormatType() != expfmt.TypeTextPlain {
 			otherFormats.ServeHTTP(w, r)
 			return
@@ -83,7 +83,7 @@ func MetricsHandler(g prometheus.Gatherer) http.Handler {
 		}
 		w.Header().Set("Content-Type", string(format))
 		if !slices.ContainsFunc(strings.Split(r.Header.Get("Accept-Encoding"), ","), func(e string) bool { return strings.TrimSpace(e) == "gzip" }) {
-			_, _ = w.Write(text) // writes fail only if the scraper has disconnected
+			_, _ = w.Write(text) //nolint:gosec // plain text; writes fail only if the scraper has disconnected
 			return
 		}
 		w.Header().Set("Content-Encoding", "gzip")

@@ -42,8 +42,17 @@ func (d *DB) appendConfigPage(ctx context.Context, page []ConfigInfo, afterID in
 	columns := "c.id, c.data_id, c.group_id, c.tenant_id, c.app_name, c.type, c.src_user, c.c_desc, c.gmt_modified, " +
 		q.layout.digestColumn("c") + ", " + q.layout.dataKeyColumn("c") + ", " + q.sizeExpression("c.content")
 	into := []any{
-		&c.ID, &c.DataID, stringScanner{&c.Group}, stringScanner{&c.Tenant}, stringScanner{&c.AppName}, repeatScanner{&c.Type}, repeatScanner{&c.SrcUser},
-		repeatScanner{&c.Desc}, timeScanner{&c.Modified}, stringScanner{&c.MD5}, stringScanner{&c.EncryptedDataKey}, stringScanner{&size},
+		&c.ID, &c.DataID,
+		stringScanner{&c.Group},
+		stringScanner{&c.Tenant},
+		stringScanner{&c.AppName},
+		repeatScanner{&c.Type},
+		repeatScanner{&c.SrcUser},
+		repeatScanner{&c.Desc},
+		timeScanner{&c.Modified},
+		stringScanner{&c.MD5},
+		stringScanner{&c.EncryptedDataKey},
+		stringScanner{&size},
 	}
 	from, and := q.layout.configSource()
 	err = q.eachRow(ctx, "SELECT "+columns+from+and+"c.id > ? ORDER BY c.id LIMIT ?", []any{afterID, configPageSize}, func(r *sql.Rows) error {

@@ -29,7 +29,7 @@ func TestShutdownKeepsInstancesIfThePushHubStopsFirst(t *testing.T) {
 	closed, done := make(chan struct{}), make(chan error, 1)
 	tn.rpc.server.OnClosed(func(*rpc.Conn) { close(closed) })
 	ctx, stop := context.WithCancel(t.Context())
-	go func() { done <- tn.rpc.server.Serve(lateContext{ctx, closed}, l) }()
+	go func() { done <- tn.rpc.server.Serve(lateContext{ctx, closed}, l) }() //nolint:contextcheck // lateContext wraps ctx
 	dialRPC(t, l.Addr().String(), "naming").call("InstanceRequest",
 		`{"namespace":"public","groupName":"G","serviceName":"s","type":"registerInstance","instance":{"ip":"192.0.2.1","port":80}}`, "")
 

@@ -7,9 +7,6 @@ import (
 	"github.com/pharos-registry/pharos/service/internal/hashset"
 )
 
-// minSlots keeps a small map from being rebuilt on every change.
-const minSlots = 8
-
 const numShards = 64
 
 type shard[T any] struct {

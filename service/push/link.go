@@ -16,7 +16,8 @@ const (
 	// time that the unacknowledged bytes need at this rate, up to maxTransferTime.
 	slowestLink     = 4 << 10
 	maxTransferTime = time.Minute
-	// maxRetryDelay limits the delay before a retry, which doubles with each failure.
+	// The first steadyRetries keep the fixed interval of Nacos. It then doubles, up to maxRetryDelay.
+	steadyRetries = 3
 	maxRetryDelay = 2 * time.Minute
 	// lateAckWindow is how long after a timeout an acknowledgment still counts.
 	lateAckWindow = maxRetryDelay + time.Minute
@@ -208,8 +209,8 @@ func (l *Link) Expire(now time.Time) {
 		if d.skipped.IsZero() && !d.rejected {
 			ahead += d.size.Load()
 		}
-		if d.failed.IsZero() && !now.Before(l.deadline(d, ahead)) {
-			l.fail(d, now)
+		if deadline := l.deadline(d, ahead); d.failed.IsZero() && !now.Before(deadline) {
+			l.fail(d, deadline)
 			failed = append(failed, d)
 		} else if k, ok := d.key.(topicKey); ok && l.isRetryDue(d, now) {
 			d.retried, retries = true, append(retries, k.topic)
@@ -258,11 +259,11 @@ func (l *Link) isRetryDue(d *delivery, now time.Time) bool {
 	if d.rejected {
 		waited = 0
 	}
-	return now.Sub(d.failed) >= min((waited+l.out.hub.o.Retry)<<min(d.failures-1, maxDoublings)-waited, maxRetryDelay)
+	return now.Sub(d.failed) >= min((waited+l.out.hub.o.Retry)<<min(max(d.failures-steadyRetries, 0), maxDoublings)-waited, maxRetryDelay)
 }
 
-func (l *Link) fail(d *delivery, now time.Time) {
-	d.failed = now
+func (l *Link) fail(d *delivery, at time.Time) {
+	d.failed = at
 	d.failures++
 	l.sendNext(d)
 }

@@ -72,12 +72,12 @@ func TestFlowControl(t *testing.T) {
 		{"a large list gets time to arrive", "a 25s +0 9m", 100 << 10, "a1@0", [3]int64{1, 1, 0}},
 		{"that time has an end", "a 70s", 9 << 20, "a1@0 a1@66", [3]int64{1, 0, 1}},
 		{"a skipped push is repeated", "a b 1s +1 9s +2 9m", 100 << 10, "a1@0 b1@0 a1@7", [3]int64{2, 2, 1}},
-		{"retries back off", "a 6m", 100, "a1@0 a1@6 a1@18 a1@42 a1@90 a1@186 a1@311", [3]int64{1, 0, 7}},
-		{"a late acknowledgment cancels the retry", "a 15s +0 +1 9m", 100, "a1@0 a1@6", [3]int64{1, 2, 2}},
-		{"an old acknowledgment does not cover a change", "a 1s a 5s +0 20s", 100, "a1@0 a2@5 a2@18", [3]int64{2, 1, 3}},
-		{"a change does not wait for the backoff", "a 30s a", 100, "a1@0 a1@6 a1@18 a2@30", [3]int64{2, 0, 3}},
-		{"rejections back off", "a -0 1s -1 2s -2 4s +3 9m", 100, "a1@0 a1@1 a1@3 a1@7", [3]int64{1, 1, 3}},
-		{"success resets the backoff", "a 20s +2 a 6s", 100, "a1@0 a1@6 a1@18 a2@20 a2@26", [3]int64{2, 1, 3}},
+		{"retries back off", "a 6m", 100, "a1@0 a1@6 a1@12 a1@18 a1@30 a1@54 a1@102 a1@198 a1@323", [3]int64{1, 0, 9}},
+		{"a late acknowledgment cancels the retry", "a 11s +0 +1 9m", 100, "a1@0 a1@6", [3]int64{1, 2, 2}},
+		{"an old acknowledgment does not cover a change", "a 1s a 5s +0 9s", 100, "a1@0 a2@5 a2@12", [3]int64{2, 1, 2}},
+		{"a change does not wait for the backoff", "a 25s a", 100, "a1@0 a1@6 a1@12 a1@18 a2@25", [3]int64{2, 0, 4}},
+		{"rejections back off", "a -0 1s -1 1s -2 1s -3 2s -4 4s +5 9m", 100, "a1@0 a1@1 a1@2 a1@3 a1@5 a1@9", [3]int64{1, 1, 5}},
+		{"success resets the backoff", "a 20s +3 a 6s", 100, "a1@0 a1@6 a1@12 a1@18 a2@20 a2@26", [3]int64{2, 1, 4}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			withHub(t, 0, func(w *fakeRegistry, h *push.Hub) {

@@ -86,8 +86,8 @@ func suites() []suite {
 		{name: "mcp-postgresql", longOnly: true, files: []string{"mcp"}, settings: v3, database: database.PostgreSQL},
 		{name: "cluster-mcp", longOnly: true, files: []string{"mcp"}, settings: v3, nodes: 3},
 		{name: "v3-console", settings: v3, console: "v3-console"},
-		{name: "grpc-core", talk: "core", shards: 3, skip: []string{"g16 "}},             // the choice of connections to close is arbitrary
-		{name: "grpc-naming", talk: "naming", shards: 3, skip: []string{"n10 ", "n11 "}}, // batching depends on timing, and retries back off; see test/push
+		{name: "grpc-core", talk: "core", shards: 3, skip: []string{"g16 "}},     // the choice of connections to close is arbitrary
+		{name: "grpc-naming", talk: "naming", shards: 3, skip: []string{"n10 "}}, // the batching of changes depends on timing
 		{name: "grpc-config", talk: "config", shards: 3},
 		{name: "grpc-v3", talk: "v3", sdk: "3.0.3", settings: v3, shards: 3},
 		{name: "grpc-mcp", talk: "mcp", settings: v3, shards: 2},

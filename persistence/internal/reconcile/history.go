@@ -210,7 +210,7 @@ func (s *State) noteUndone(a *Action, now time.Time) {
 	if !recent || served.MD5 == a.Stored.MD5 || accepted || len(s.undone) >= 2*maxJournalEntries {
 		return
 	}
-	change.NID = cmp.Or(change.NID, a.lastRow("").NID)
+	change.NID = cmp.Or(change.NID, a.lastRow().NID)
 	reverted := a.Stored.HasMain && (a.Stored.Modified < served.Modified || !served.HasMain && a.Stored.Modified <= change.At)
 	if reverted && s.Rewind.IsOpen() { // a second restore may follow before the first has settled
 		s.Rewind.Noticed, s.progress = now, now

@@ -139,7 +139,7 @@ func (s *State) classify(o *Observation, c *Config, origins map[origin]Key) Acti
 
 // IsExplained reports whether servers account for every difference between c and the served config.
 func (s *State) IsExplained(c *Config, now time.Time) bool {
-	served, last := s.Served[c.Key], c.lastRow("")
+	served, last := s.Served[c.Key], c.lastRow()
 	switch _, held := s.Held[c.Key]; {
 	case !s.Trusted, c.Written && c.Stored.HasMain:
 		return true
@@ -152,7 +152,7 @@ func (s *State) IsExplained(c *Config, now time.Time) bool {
 }
 
 func (s *State) isMainExplained(served Version, c *Config, now time.Time) bool {
-	last := c.lastRow("")
+	last := c.lastRow()
 	switch {
 	case !served.HasMain, c.Stored.HasMain && served.MD5 == c.Stored.MD5:
 		return true
@@ -169,7 +169,7 @@ func (s *State) isMainExplained(served Version, c *Config, now time.Time) bool {
 
 // unexplainedCanaries returns the served canary versions that were edited or deleted with SQL.
 func (s *State) unexplainedCanaries(served Version, c *Config) []Canary {
-	if last := c.lastRow(""); c.Written && !served.HasMain || last.Op == Delete && !last.Direct || last.IsPurge() {
+	if last := c.lastRow(); c.Written && !served.HasMain || last.Op == Delete && !last.Direct || last.IsPurge() {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(served.Canaries), func(g Canary) bool {
@@ -177,10 +177,10 @@ func (s *State) unexplainedCanaries(served Version, c *Config) []Canary {
 	})
 }
 
-// lastRow returns the newest unread row of a version, or the zero Row.
-func (c *Config) lastRow(canary string) Row {
+// lastRow returns the newest unread row of the main version, or the zero Row.
+func (c *Config) lastRow() Row {
 	for _, r := range slices.Backward(c.Rows) {
-		if r.Canary == canary {
+		if r.Canary == "" {
 			return r
 		}
 	}
