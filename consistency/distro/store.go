@@ -103,8 +103,8 @@ type Store interface {
 	// Merge applies records from another node, which need not be their owner. A record replaces the
 	// local record if [Version.Later] finds it newer, and a tombstone removes the local record if
 	// [Version.Ends] reports true. A stored record retains its Heard time. Its Seen time is set to
-	// the current time, even if the revisions are equal. Merge returns the IDs for which it
-	// retained a local record that differs.
+	// the current time, even if the revisions are equal, unless its home is unreachable. Merge
+	// returns the IDs for which it retained a local record that differs.
 	Merge(from string, recs []Record) (later []string)
 	// Renew sets the Seen time of all matching records, which their owner has confirmed.
 	Renew(match func(Entry) bool, at time.Time)

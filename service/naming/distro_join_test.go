@@ -84,3 +84,27 @@ func TestDigestsChanged(t *testing.T) {
 		}
 	})
 }
+
+func TestRepairsDoNotRenewTheInstancesOfAStoppedNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newTestCluster(t, 3)
+		home := l.nodes[0]
+		home.s.Connect("conn", "2.2.2.1")
+		if err := home.s.Publish("conn", keyOf("s"), []naming.Registration{*reg("s", "2.2.2.1", 80)}); err != nil {
+			t.Fatal(err)
+		}
+		l.waitForList("s", home.list("s"), time.Second)
+		home.members.Leave(t.Context())
+		home.stop()
+		for i := range 3 {
+			faketime.Pass(4 * time.Second)
+			if _, err := l.nodes[1+i%2].syncer.Pull(t.Context(), addr(2-i%2)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		faketime.Pass(9 * time.Second) // the grace period and one check have now passed
+		if got := l.nodes[1].list("s") + l.nodes[2].list("s"); got != "" {
+			t.Errorf("still listed: %s", got)
+		}
+	})
+}

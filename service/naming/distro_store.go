@@ -1,6 +1,7 @@
 package naming
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -100,7 +101,7 @@ func (r *Registry) Merge(from string, recs []distro.Record) (later []string) {
 		if rec.Gone {
 			changed, localWins = r.mergeTombstone(name, p, rec, now)
 		} else {
-			changed, localWins = r.mergeRecord(name, p, rec, &parser, now)
+			changed, localWins = r.mergeRecord(name, p, rec, &parser, now, r.confirmationTime(from, rec, now))
 		}
 		if localWins {
 			later = append(later, rec.ID)
@@ -173,14 +174,23 @@ func (r *Registry) mergeTombstone(name string, p slotKey, rec *distro.Record, no
 	return remove, reg != nil && !remove
 }
 
+// confirmationTime returns when rec counts as confirmed. While a connection's node is unreachable, its
+// replicas must not renew each other, or each repair would extend the lease.
+func (r *Registry) confirmationTime(from string, rec *distro.Record, now int64) int64 {
+	if from != rec.Home && slices.Contains(r.unreachableMembers(), rec.Home) && r.replicas.Syncer.Ready() {
+		return min(lease.At(rec.Seen), now)
+	}
+	return now
+}
+
 // mergeRecord stores rec if it is newer than the local record. If the revisions are equal, it only
 // updates the heartbeat and confirmation times. localWins is true if the local revision is newer.
-func (r *Registry) mergeRecord(name string, p slotKey, rec *distro.Record, parser *recordParser, now int64) (changed, localWins bool) {
+func (r *Registry) mergeRecord(name string, p slotKey, rec *distro.Record, parser *recordParser, now, confirmed int64) (changed, localWins bool) {
 	c := r.lockClient([]byte(name))
 	if reg := c.registrationAt(p); reg != nil && !rec.Later(reg.version()) {
 		if localWins = rec.Rev != reg.rev; !localWins {
 			reg.lastBeat.Store(max(reg.lastBeat.Load(), lease.At(rec.Heard)))
-			r.markConfirmed(reg, now)
+			r.markConfirmed(reg, confirmed)
 		}
 		r.releaseClient(c)
 		return false, localWins
@@ -197,7 +207,7 @@ func (r *Registry) mergeRecord(name string, p slotKey, rec *distro.Record, parse
 		r.index.markStale(c)
 		r.markOrphaned(c, 0)
 	}
-	changed = r.storeReplica(c, p, &in, rec, now)
+	changed = r.storeReplica(c, p, &in, rec, now, confirmed)
 	r.wheel.scheduleClient(c, now+replicaCheckDelay.Milliseconds())
 	r.releaseClient(c)
 	return changed, false
@@ -209,7 +219,7 @@ const replicaCheckDelay = 3 * time.Minute
 
 // storeReplica stores rec as c's instance at p and reports whether the visible list changed. c.mu
 // must be held.
-func (r *Registry) storeReplica(c *client, p slotKey, in *Instance, rec *distro.Record, now int64) (changed bool) {
+func (r *Registry) storeReplica(c *client, p slotKey, in *Instance, rec *distro.Record, now, confirmed int64) (changed bool) {
 	ip := in.IP
 	if ip == c.ip { // share the string
 		ip = c.ip
@@ -220,7 +230,7 @@ func (r *Registry) storeReplica(c *client, p slotKey, in *Instance, rec *distro.
 		reg.rev = rec.Rev
 		r.indexRecordAs(reg, rec.ID)
 		reg.lastBeat.Store(max(reg.lastBeat.Load(), heard))
-		r.markConfirmed(reg, now)
+		r.markConfirmed(reg, confirmed)
 		if changed = !reg.reported.equal(in); changed {
 			reg.entry.mu.Lock()
 			r.replaceInstance(reg, in.cloneWithIP(ip), now)
@@ -232,7 +242,7 @@ func (r *Registry) storeReplica(c *client, p slotKey, in *Instance, rec *distro.
 	defer e.mu.Unlock()
 	reg := &registration{client: c, slot: p.slot, reported: in.cloneWithIP(ip), rev: rec.Rev, rank: rec.Rev}
 	reg.lastBeat.Store(heard)
-	reg.lastConfirmed.Store(now)
+	reg.lastConfirmed.Store(confirmed)
 	r.addRegistration(reg, e, now)
 	r.indexRecordAs(reg, rec.ID)
 	return true
@@ -241,9 +251,9 @@ func (r *Registry) storeReplica(c *client, p slotKey, in *Instance, rec *distro.
 // markConfirmed records that a peer has sent reg. It does nothing if this node owns reg's HTTP
 // client, because the owner relies only on heartbeats; otherwise a restarted owner would reset the
 // timeout whenever a peer sent a slightly later time. client.mu must be held.
-func (r *Registry) markConfirmed(reg *registration, now int64) {
+func (r *Registry) markConfirmed(reg *registration, at int64) {
 	if _, owned := r.ownedSince(reg.client); !owned || reg.client.connected {
-		reg.lastConfirmed.Store(now)
+		reg.lastConfirmed.Store(max(reg.lastConfirmed.Load(), at))
 	}
 }
 
