@@ -20,6 +20,7 @@
 //	  tracing      request tracing
 //	  internal/instanceplan  the instance writes of a dry run
 //	  internal/blocking    notice to the transport that a request is about to wait
+//	  internal/hashset     a compact hash set for millions of items
 //	  internal/historytail new rows of the config history
 //	  internal/tables      the interface through which services hold their record tables
 //	  internal/wallclock   stored times that a wrong clock may have produced

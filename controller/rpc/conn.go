@@ -34,6 +34,7 @@ type Conn struct {
 
 	lastActive     atomic.Int64 // lease timestamp of the last client activity
 	resetAt        atomic.Int64 // time of the last reconnect request, in Unix ms; 0 if none
+	streamLostAt   atomic.Int64 // lease timestamp of the first push that found the stream closed; 0 if none
 	probing        atomic.Bool  // a liveness probe is awaiting its response
 	reportedActive int64        // lastActive as last reported to the registry; used only by checkConn
 
@@ -83,5 +84,11 @@ func (c *Conn) prepare(m *push.Content) (size int, write func() error) {
 	for _, part := range parts {
 		size += len(part)
 	}
-	return size, func() error { return c.stream.Send(parts...) }
+	return size, func() error {
+		err := c.stream.Send(parts...)
+		if err != nil {
+			c.streamLostAt.CompareAndSwap(0, lease.Now())
+		}
+		return err
+	}
 }

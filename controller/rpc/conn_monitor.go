@@ -46,11 +46,19 @@ func (s *Server) snapshot() []*Conn {
 }
 
 // checkConn expires c's overdue pushes and probes the client if it is idle. It disconnects a client
-// that does not respond, or whose named token or user no longer exists.
+// that does not respond or accepts no pushes, or whose named token or user no longer exists.
 func (s *Server) checkConn(c *Conn, now time.Time) {
 	c.link.Expire(now)
 	if c.tokens.Revoked(s.o.Guard.Holds) || c.users.Revoked(s.o.Guard.UserExists) {
 		s.o.Log.Info("disconnecting client whose token or user no longer exists", "connection", c.ID)
+		s.disconnect(c)
+		return
+	}
+	// The Java SDK cancels its stream after an oversized list, but stays connected while its health
+	// checks succeed. Its instances remain while it reconnects, as after a reconnect request.
+	if lost := c.streamLostAt.Load(); lost != 0 && c.lastActive.Load() > lost+resetTimeout.Milliseconds() {
+		s.o.Log.Warn("disconnecting client that has closed its push stream; a list may exceed its size limit", "connection", c.ID)
+		c.resetAt.Store(lease.Now())
 		s.disconnect(c)
 		return
 	}

@@ -19,7 +19,7 @@
 // # Invariants
 //
 //   - A transport has at most one Conn. The Conn lives as long as the transport, even if its stream
-//     ends.
+//     ends. A push that then fails closes the transport.
 //   - A failed request still has gRPC status OK. The error is in the payload: see [RefusalError]
 //     and [ThrownError].
 //   - [New] rejects a Type that does not declare its access rule. If the rule sets Each, the

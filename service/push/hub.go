@@ -79,7 +79,7 @@ type Hub struct {
 
 	ackSets    sync.Map // Topic to *ackSet; entries are replaced with the topic's shard locked
 	conns      sync.Map // subscriber ID to *outbox
-	largeLists sync.Map // Topic to its size in bytes
+	largeLists sync.Map // Topic to largeList
 }
 
 // New returns a Hub. It pushes no changes until Run is called.

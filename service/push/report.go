@@ -6,6 +6,15 @@ import "time"
 // 10 MiB by default, whether or not it is compressed.
 const largeListBytes = 8 << 20
 
+// largeListMemory is how long a large list without subscribers is reported. They may be reconnecting
+// because of its size.
+const largeListMemory = time.Minute
+
+type largeList struct {
+	size   int
+	pushed time.Time
+}
+
 // Lagging returns the connections that have owed the acknowledgment of a list for longer than their
 // timeout, with that time.
 func (h *Hub) Lagging() map[string]time.Duration {
@@ -21,13 +30,14 @@ func (h *Hub) Lagging() map[string]time.Duration {
 	return all
 }
 
-// LargeLists returns the subscribed topics whose last push was near the size limit of an SDK or above
+// LargeLists returns the topics whose last push was near the size limit of an SDK or above
 // it, with that size in bytes.
 func (h *Hub) LargeLists() map[Topic]int {
 	all := map[Topic]int{}
-	for key, size := range h.largeLists.Range {
-		if t, _ := key.(Topic); h.o.Followed == nil || h.o.Followed(t) {
-			all[t], _ = size.(int)
+	for key, v := range h.largeLists.Range {
+		list, _ := v.(largeList)
+		if t, _ := key.(Topic); time.Since(list.pushed) < largeListMemory || h.o.Followed == nil || h.o.Followed(t) {
+			all[t] = list.size
 		} else {
 			h.largeLists.Delete(key)
 		}
@@ -44,7 +54,7 @@ func (h *Hub) noteSizes(t Topic, messages map[audience]Message, complete bool) {
 		}
 	}
 	if size >= largeListBytes {
-		h.largeLists.Store(t, size)
+		h.largeLists.Store(t, largeList{size, time.Now()})
 	} else if complete {
 		h.largeLists.Delete(t)
 	}

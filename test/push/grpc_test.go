@@ -1,6 +1,7 @@
 package push_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -282,4 +283,31 @@ func TestUnacknowledgedListIsRetried(t *testing.T) {
 	c.stream.Ack(c.next("version-0"))
 	setLabel(t, srv, "orders", "version-1")
 	c.ackUntil("version-1")
+}
+
+func TestClientWithoutPushStreamMustReconnect(t *testing.T) {
+	t.Parallel()
+	srv := server.Start(t, server.Options{})
+	observer := connect(t, srv, grpcclient.Setup{Module: "naming"}, "")
+	conn, err := grpcclient.New(observer.tap.GRPCAddr(), grpcclient.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close() })
+	ctx, cancelStream := context.WithCancel(t.Context())
+	defer cancelStream()
+	if _, err := conn.SetUp(ctx, grpcclient.Setup{Module: "naming"}); err != nil {
+		t.Fatal(err)
+	}
+	c := &grpcClient{t: t, conn: conn}
+	c.call("InstanceRequest", `{"namespace":"public","groupName":"DEFAULT_GROUP","serviceName":"web","type":"registerInstance","instance":{"ip":"127.0.0.9","port":80}}`)
+	cancelStream()
+	c.subscribe("orders")
+	wait.Equal(t, "the connection is unregistered", true, func() bool {
+		p, _ := conn.Call(t.Context(), "HealthCheckRequest", "{}", nil)
+		return strings.Contains(string(p.Body), "unregistered")
+	})
+	if list := observer.query("web").Body; !strings.Contains(string(list), "127.0.0.9") {
+		t.Errorf("the client's instance is gone before it could reconnect: %s", list)
+	}
 }
