@@ -216,6 +216,7 @@ test('a publish during a rollout reports the clients that it misses, and promoti
   await page.getByRole('row', { name: /overtaken\.txt.*Rollout in public: beta.*rollouts only/ }).waitFor();
   await page.keyboard.press('ControlOrMeta+k');
   await page.getByRole('dialog').getByRole('combobox').fill('canary-line');
+  await page.getByRole('option', { name: 'Search config content' }).click();
   await page.getByRole('option', { name: /› rollout/ }).click();
   await page.waitForURL(/overtaken\.txt\?tab=gray/);
 
