@@ -61,6 +61,7 @@ type publicationKey struct {
 func (s *Service) Remember(path string, hasRunBefore bool) *Memory {
 	m := &Memory{s: s, path: path, hasRunBefore: hasRunBefore, wake: make(chan struct{}, 1), file: notes.New(path), dirty: map[publicationKey]struct{}{}}
 	s.Observe(m.handleChange)
+	s.checkpoint = m
 	return m
 }
 
@@ -80,7 +81,12 @@ func (m *Memory) handleChange(client string, keys []Key) {
 	for _, k := range keys {
 		m.s.removeSuperseded(k)
 	}
-	if !m.tracking.Load() {
+	m.markDirty(client, keys...)
+}
+
+// markDirty queues a client's publications for the next write. m may be nil.
+func (m *Memory) markDirty(client string, keys ...Key) {
+	if m == nil || !m.tracking.Load() {
 		return
 	}
 	m.mu.Lock()

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -167,6 +168,30 @@ func TestMissingCheckpointDelaysEmptyLists(t *testing.T) {
 			faketime.Pass(10 * time.Second)
 			mustSucceed(t, s.Known(keyOf("lamps")))
 			assertEqual(t, []bool{s.Known(keyOf("empty")) == nil, notified.Load()}, []bool{trusted, trusted})
+		}
+	})
+}
+
+// A reconnect that changes no list causes no push, but the checkpoint must still follow it.
+func TestCheckpointFollowsAnUnchangedReconnect(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "instances")
+		for run, tt := range []struct{ restored, published []string }{
+			{[]string{}, []string{"10.0.0.1"}},
+			{[]string{"10.0.0.1"}, []string{"10.0.0.1"}},
+			{[]string{"10.0.0.1"}, []string{"10.0.0.1", "10.0.0.2"}}, // the second replaces the first
+			{[]string{"10.0.0.2"}, nil},
+		} {
+			s, m, _ := recallCheckpoint(t, path)
+			assertEqual(t, ips(hosts(t, s, "lamps")), tt.restored)
+			stop, id := runInBackground(t, m.Run), "conn"+strconv.Itoa(run)
+			synctest.Wait()
+			s.Connect(id, "10.0.0.1")
+			for _, ip := range tt.published {
+				mustSucceed(t, s.Publish(id, keyOf("lamps"), []naming.Registration{*reg("lamps", ip, 80)}))
+			}
+			stop()
+			mustSucceed(t, m.Close())
 		}
 	})
 }

@@ -102,6 +102,10 @@ func (s *Service) replacePublished(id string, k Key, all []Registration) (deregi
 	}
 	replaced := s.replaceBatch(c, k)
 	if len(before) == 0 && c.hasOnlyRestored(replaced) { // pushes would multiply the work of a reconnect storm
+		s.checkpoint.markDirty(id, k)
+		for _, reg := range replaced { // otherwise a restart would restore the old connection's instances
+			s.checkpoint.markDirty(reg.client.id, k)
+		}
 		return false, err
 	}
 	s.notifyRemoved(k, replaced)

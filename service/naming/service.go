@@ -70,6 +70,8 @@ type Service struct {
 	locks          [numShards]sync.Mutex // striped by service; serialize durable read-modify-writes
 	ids            snowflakeGenerator
 	cleanupQueue   *workQueue[Key] // services whose overlays or settings may have expired
+
+	checkpoint *Memory // nil until Remember is called
 }
 
 // New creates a Service and loads the durable data from the database. Run starts its background
