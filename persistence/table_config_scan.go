@@ -78,7 +78,7 @@ func (d *DB) appendConfigPage(ctx context.Context, page []ConfigInfo, afterID in
 	return page, q.completeConfigs(ctx, page, false)
 }
 
-// repeatScanner scans a nullable string. If the value equals that of the previous row, both rows
+// repeatScanner scans a nullable string. If the previous row has the same value, both rows
 // share a pointer.
 type repeatScanner struct{ p **string }
 

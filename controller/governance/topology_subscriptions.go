@@ -69,7 +69,7 @@ func compareNodes(a, b live.GraphNode) int {
 }
 
 // localSubscriptions returns up to limit subscriptions on this node that the viewer may see. It prefers
-// those of the focus node. The others are needed too, because a chain of dependencies can pass through
+// the focus node's subscriptions. The others are needed too, because a dependency chain can pass through
 // clients of several cluster nodes. A graph of addresses has no such chains.
 func (h *handlers) localSubscriptions(f *topologyFilter, who auth.Viewer, limit int) (out peers.Rows[subscriptionCount]) {
 	focus := parseNodeID(f.Focus)

@@ -42,7 +42,7 @@ func (l *configListener) notifier() *notifier {
 
 // configClient holds the config listeners of one connection, and sends their notifications.
 //
-// The lock order is that of pace.Rounds, then mu, then the locks of config.Cache.
+// The lock order is the pace.Rounds mutex, then mu, then the locks of config.Cache.
 type configClient struct {
 	conn           *Conn
 	cache          *config.Cache

@@ -47,7 +47,7 @@ func (s *Service) Load(ctx context.Context) error {
 		return cmp.Or(s.db.Sync(ctx, persistence.SyncScope{All: true}), s.joinFeed(ctx))
 	}
 	// before holds the expected items of the configs that may still change during this load, and seen
-	// holds those of their versions that are in the database. Neither grows with a config that has
+	// records which of their versions the database has. Neither map grows for a config that has
 	// only a main version.
 	before := s.cache.snapshot()
 	seen := map[versionRef]bool{}

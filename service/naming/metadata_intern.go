@@ -124,7 +124,7 @@ func (c *weakCache[T]) get(hash uint64) *T {
 	return nil
 }
 
-// put stores value in place of the least recently used value of its set.
+// put stores value, and evicts the least recently used value in the same set.
 func (c *weakCache[T]) put(hash uint64, value *T) {
 	s, slot := &c[hash%numShards], weakSlot[T]{hash, weak.Make(value)}
 	s.mu.Lock()

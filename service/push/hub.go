@@ -63,8 +63,8 @@ type Options struct {
 // Hub pushes changes to subscribers. Changed, Subscribed, Tell and Attach never block on a
 // subscriber.
 //
-// Lock order: topicShard.mu, then readyMu. No lock is taken for each push except that of its outbox
-// and of its worker's Pacer.
+// Lock order: topicShard.mu, then readyMu. An individual push locks only its outbox
+// and its worker's Pacer.
 type Hub struct {
 	o       Options
 	seq     sequence

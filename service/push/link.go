@@ -39,7 +39,7 @@ type Link struct {
 	timeout time.Duration
 	prepare func(*Content) (size int, write func() error)
 
-	// out.mu guards the following fields, and those of each delivery.
+	// out.mu guards the following fields and every delivery.
 	pending []*delivery       // in the order of sending
 	latest  map[any]*delivery // the last push of each subscription that is behind
 	lastAck time.Time
@@ -185,7 +185,7 @@ func (l *Link) complete(seq int64, err error) {
 	}
 }
 
-// report passes a result to the sender of a request, or counts that of a push.
+// report calls a request's callback, or updates the statistics for a push.
 func (l *Link) report(d *delivery, err error, now time.Time) {
 	switch stats := l.out.hub.o.Stats; {
 	case d.done != nil:

@@ -130,7 +130,7 @@ func TestVerdicts(t *testing.T) {
 		{"reused ID", []rc.Config{{Key: key(1)}, {Key: key(99), Stored: edited, Rows: row("I", "new")}}, rc.Deleted, "D"},
 		{"deletion of a version that only a peer has read", []rc.Config{{Key: key(1), Written: true, Rows: row("U", "old")}}, rc.Deleted, ""},
 		{"deletion that a peer has recorded", []rc.Config{{Key: key(1), Rows: recorded("D", "old")}}, rc.Written, ""},
-		{"deletion after that of an earlier config", []rc.Config{{Key: key(1), Rows: recorded("D", "older")}}, rc.Deleted, "D"},
+		{"second deletion of a reused name", []rc.Config{{Key: key(1), Rows: recorded("D", "older")}}, rc.Deleted, "D"},
 		{"nine deletions", newest(9), rc.Deleted, "D"},
 		{"ten deletions", newest(10), rc.Held, ""},
 	} {

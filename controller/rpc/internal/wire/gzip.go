@@ -61,8 +61,8 @@ func (d *Deflated) Gzip(parts [][]byte) [][]byte {
 	return append(out, binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(append(b, finalBlock...), checksum), size))
 }
 
-// A CRC is a polynomial over GF(2) whose highest bit is the constant term. The CRC of two texts is that
-// of the first, times x to the number of bits in the second, plus that of the second.
+// A CRC is a polynomial over GF(2) whose highest bit is the constant term. For text a followed by text b:
+// crc(ab) = crc(a) * x^(8*len(b)) + crc(b).
 
 // shiftFactor returns x to the power of 8*size.
 func shiftFactor(size int) uint32 {
