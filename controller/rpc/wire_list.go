@@ -3,6 +3,7 @@ package rpc
 import (
 	"bytes"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
@@ -28,6 +29,16 @@ type datedList struct {
 	at time.Time
 }
 
+// listPush is the source of a push of an instance list. Its recipients share the request ID, so it is
+// encoded once for each kind of client.
+type listPush struct {
+	datedList
+	mu      sync.Mutex // guards encoded
+	encoded map[pushEncoding][][]byte
+}
+
+type pushEncoding struct{ v3, gzip bool }
+
 // Notify returns the type and fields of the push that notifies a subscriber of a service change.
 // Pass them to [Conn.Push].
 func Notify(info []byte) (kind string, fields []byte) {
@@ -39,7 +50,7 @@ func Notify(info []byte) (kind string, fields []byte) {
 func NotifyList(list *naming.Answer, now time.Time) *push.Content {
 	// Some clients accept only lists with a newer timestamp, and may have fetched the old list in this
 	// same millisecond.
-	source := datedList{list, now.Add(time.Millisecond)}
+	source := &listPush{datedList: datedList{list, now.Add(time.Millisecond)}, encoded: map[pushEncoding][][]byte{}}
 	return &push.Content{Type: typeNotify, Body: list.Body, Source: source, Empty: len(list.Hosts) == len("[]")}
 }
 
@@ -68,16 +79,24 @@ func (c *Conn) adaptList(end []byte) Raw {
 	return end
 }
 
-// encodePush returns the message that carries m on the connection's stream.
+// encodePush returns the message that carries m on the connection's stream. The caller must not modify it.
 func (c *Conn) encodePush(m *push.Content) [][]byte {
-	fields := rawParts{m.Body}
-	list, isShared := m.Source.(datedList)
-	if isShared {
-		fields = append(c.listFields(list), []byte(namingModuleField))
-	} else if m.Type == typeNotify {
-		fields[0] = c.adaptList(m.Body)
+	list, isShared := m.Source.(*listPush)
+	if !isShared {
+		body := m.Body
+		if m.Type == typeNotify {
+			body = c.adaptList(body)
+		}
+		return wire.EncodePush(m.Type, c.server.o.Self, m.Seq, rawParts{body})
 	}
-	return compress(c.stream, list.Answer, wire.EncodePush(m.Type, c.server.o.Self, m.Seq, fields))
+	list.mu.Lock()
+	defer list.mu.Unlock()
+	encoding := pushEncoding{c.v3, c.stream.AcceptsGzip()}
+	if list.encoded[encoding] == nil {
+		fields := append(c.listFields(list.datedList), []byte(namingModuleField))
+		list.encoded[encoding] = compress(c.stream, list.Answer, wire.EncodePush(m.Type, c.server.o.Self, m.Seq, fields))
+	}
+	return list.encoded[encoding]
 }
 
 // compress compresses a payload if it has a large list and the client accepts gzip. list may be nil.
