@@ -18,7 +18,8 @@ const smallHeapBytes = 64 << 20
 // proportional to the live heap. A small heap can afford a high GOGC, but on a large heap that
 // would waste memory.
 const (
-	maxGarbageBytes = 16 << 20
+	minGarbageBytes = 16 << 20
+	maxGarbageBytes = 48 << 20
 	maxGCPercent    = 400
 	minGCPercent    = 35
 )
@@ -66,7 +67,7 @@ func gcPercent(live uint64) int {
 	if live == 0 {
 		return maxGCPercent
 	}
-	return int(max(min(maxGarbageBytes*100/live, maxGCPercent), minGCPercent))
+	return int(max(min(min(max(live, minGarbageBytes), maxGarbageBytes)*100/live, maxGCPercent), minGCPercent))
 }
 
 const (
@@ -75,7 +76,7 @@ const (
 	// forcedGCInterval is the period of the runtime's forced collections.
 	forcedGCInterval = 2 * time.Minute
 	// minReleaseBytes is the heap size below which releasing memory is not worthwhile.
-	minReleaseBytes = 3 * maxGarbageBytes
+	minReleaseBytes = 3 * minGarbageBytes
 )
 
 // releaseAfterBursts returns memory to the operating system as soon as an allocation burst ends.
@@ -107,7 +108,7 @@ type burstDetector struct{ atLastCheck, atLastBurstEnd uint64 }
 // the next collection would be a forced one. burstEnded returns false while less than
 // minReleaseBytes is retained.
 func (d *burstDetector) burstEnded(allocated, live, retained uint64) bool {
-	garbageBudget := max(maxGarbageBytes, live*minGCPercent/100)
+	garbageBudget := max(minGarbageBytes, live*minGCPercent/100)
 	quiet := (allocated-d.atLastCheck)*uint64(forcedGCInterval/burstCheckInterval) < garbageBudget
 	d.atLastCheck = allocated
 	if !quiet || allocated-d.atLastBurstEnd < garbageBudget || retained < minReleaseBytes {

@@ -20,7 +20,8 @@ func TestGCPercent(t *testing.T) {
 		{4 * mega, 400}, // largest heap with the maximum GOGC
 		{8 * mega, 200},
 		{16 * mega, 100}, // Go's default
-		{40 * mega, 40},
+		{48 * mega, 100},
+		{120 * mega, 40},
 		{1 << 40, 35},
 	} {
 		if got := gcPercent(tt.live); got != tt.want {
@@ -44,7 +45,7 @@ func TestGCPercentFollowsHeapSize(t *testing.T) {
 	before := debug.SetGCPercent(100)
 	defer debug.SetGCPercent(before)
 	tuneMemory(t.Context(), nil)
-	ballast := make([]byte, 96<<20)
+	ballast := make([]byte, 192<<20)
 	wait.True(t, "the percentage follows a large heap", func() bool { // cleanups run asynchronously
 		runtime.GC()
 		percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
