@@ -57,7 +57,7 @@
 //	  card         catalog entries
 //	  usage        dependencies between services
 //	  rules        traffic rules for Sentinel, Dubbo and gateways
-//	  rollout      service rollouts, rollout plans and address drains
+//	  rollout      service rollouts, rollout guards, rollout plans and address drains
 //	  intention    policies that allow or deny the callers of a service
 //	  callers      the callers of a service, including denied ones
 //	  sla          availability, objectives and service status

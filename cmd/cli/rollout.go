@@ -22,7 +22,7 @@ type rolloutHandler func(ctx context.Context, c *Call, name string) error
 
 func rolloutCommands() []*Command {
 	force := func(f *flag.FlagSet) {
-		f.Bool("force", false, "services only: start before matching instances exist, continue after a rollback or guard action, or end even if the serving instances become disabled")
+		f.Bool("force", false, "continue after a guard action or a rollback; for a service, also start before matching instances exist, or end even if the serving instances become disabled")
 	}
 	dryRun := func(f *flag.FlagSet) { f.Bool("dry-run", false, "preview this step without applying it") }
 	safe := func(f *flag.FlagSet) {
@@ -35,7 +35,9 @@ func rolloutCommands() []*Command {
 		f.Float64("share", 0, "`percentage` of a service's calls or a config's clients that get the new version")
 		f.Uint("clients", 0, "configs only: `number` of current listeners that get the new version")
 		f.String("to", "", "`list` that selects the canary instances (version=2,cluster=east,IP:PORT) or config clients (label:K=V,zone:Z,net:CIDR,IP)")
-		f.String("guard", "", "services only: `action` if the service becomes unhealthy: back (roll back), hold (pause) or none")
+		f.String("guard", "", "`action` if the new version fails and the current one does not: back (roll back), hold (pause) or none")
+		f.String("health-path", "", "HTTP `path` that the guard polls on each instance, such as /actuator/health")
+		f.Uint("health-port", 0, "`port` of the health path, if it is not the instance's port")
 	})
 	content := func(f *flag.FlagSet) { f.Bool("content", false, "configs only: print the content of the rollout") }
 	const one = "KIND/NAME"
@@ -67,7 +69,7 @@ func dispatchByKind(service, config rolloutHandler) func(context.Context, *Call)
 			return service(ctx, c, name)
 		}
 		if name, ok := strings.CutPrefix(c.Args[0], configPrefix); ok && name != "" {
-			if err := rejectFlags(c, "services", "over", "guard", "force"); err != nil {
+			if err := rejectFlags(c, "services", "over"); err != nil {
 				return err
 			}
 			return config(ctx, c, name)
@@ -145,7 +147,7 @@ func findRollouts(ctx context.Context, c *Call) ([]listedRollout, error) {
 		rows = append(rows, listedRollout{servicePrefix + x.Service, x.Group, x.Split.Instances, x.State, formatFloat(x.Split.Share) + "% of calls"})
 	}
 	for _, x := range configs {
-		rows = append(rows, listedRollout{configPrefix + x.DataID, x.Group, strings.Join(x.To, ","), "steady", fmt.Sprintf("%d of %d listeners", x.Have, x.Total)})
+		rows = append(rows, listedRollout{configPrefix + x.DataID, x.Group, strings.Join(x.To, ","), cmp.Or(x.State, "steady"), fmt.Sprintf("%d of %d listeners", x.Have, x.Total)})
 	}
 	return checkEmptyList(ctx, c, slices.DeleteFunc(rows, func(r listedRollout) bool { return c.Group != "" && r.Group != c.Group }), nil)
 }

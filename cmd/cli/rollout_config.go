@@ -23,12 +23,12 @@ func readRollout(ctx context.Context, c *Call, name string) (base *client.Config
 	if base, err = c.Client.Config(ctx, k); err == nil {
 		x, err = c.Client.Rollouts().Config(ctx, k)
 	}
-	return base, x, err
+	return base, x, cmp.Or(err, checkConfigGuard(c, &x))
 }
 
 func runningRollout(ctx context.Context, c *Call, name string) (client.ConfigRollout, error) {
 	x, err := c.Client.Rollouts().Config(ctx, configKey(c, name))
-	if err == nil && x.Name == "" {
+	if err = cmp.Or(err, checkConfigGuard(c, &x)); err == nil && x.Name == "" {
 		err = noRolloutError(c)
 	}
 	return x, err
@@ -83,7 +83,7 @@ func printConfigRollout(c *Call, x client.ConfigRollout) error {
 	if x.Partial {
 		c.Notef(partialNote)
 	}
-	return printReport(c, x, []string{line}, x.Clients, "CLIENT\tAPP\tGETS\tHAS", func(l client.RolloutListener) []any {
+	return printReport(c, x, append([]string{line}, describeConfigGuard(&x)...), x.Clients, "CLIENT\tAPP\tGETS\tHAS", func(l client.RolloutListener) []any {
 		return []any{l.IP, cmp.Or(l.App, "-"), cmp.Or(l.Gets, "main"), cmp.Or(l.Has, "main")}
 	})
 }
@@ -140,7 +140,7 @@ func canaryTargets(c *Call, current []string) ([]string, error) {
 		}
 		more = append(more, fmt.Sprint(countTerm, n))
 	}
-	if more = slices.DeleteFunc(mapSlice(more, strings.TrimSpace), func(item string) bool { return item == "" }); len(more) == 0 {
+	if more = slices.DeleteFunc(mapSlice(more, strings.TrimSpace), func(item string) bool { return item == "" }); len(more) == 0 && (len(current) == 0 || !changesGuard(c)) {
 		return nil, Usagef("select the canary clients with --clients 1, --share 10 or --to label:K=V,zone:Z,net:CIDR,IP")
 	}
 	to := slices.Clone(current)
@@ -176,7 +176,7 @@ func startConfigRollout(ctx context.Context, c *Call, name string) error {
 		return err
 	}
 	return runConfigRolloutStep(ctx, c, name, to, func(opts client.Consent) error {
-		return c.Client.Rollouts().StartConfig(ctx, base, text, to, opts)
+		return guardedRollouts(c).StartConfig(ctx, base, text, to, opts)
 	})
 }
 
@@ -209,7 +209,7 @@ func replaceRolloutContent(ctx context.Context, c *Call, name string) error {
 	if err := validateRolloutContent(ctx, c, base, text); err != nil {
 		return err
 	}
-	return runConfigRolloutStep(ctx, c, name, to, func(opts client.Consent) error { return c.Client.Rollouts().UpdateConfig(ctx, now, text, to, opts) })
+	return runConfigRolloutStep(ctx, c, name, to, func(opts client.Consent) error { return guardedRollouts(c).UpdateConfig(ctx, now, text, to, opts) })
 }
 
 func updateConfigRollout(ctx context.Context, c *Call, name string) error {
@@ -218,10 +218,13 @@ func updateConfigRollout(ctx context.Context, c *Call, name string) error {
 	}
 	now, err := runningRollout(ctx, c, name)
 	to, usageErr := canaryTargets(c, now.To)
+	if changesGuard(c) && err != nil {
+		return err
+	}
 	if err = cmp.Or(usageErr, err); err != nil {
 		return err
 	}
-	return runConfigRolloutStep(ctx, c, name, to, func(opts client.Consent) error { return c.Client.Rollouts().WidenConfig(ctx, now, to, opts) })
+	return runConfigRolloutStep(ctx, c, name, to, func(opts client.Consent) error { return guardedRollouts(c).WidenConfig(ctx, now, to, opts) })
 }
 
 func promoteConfigRollout(ctx context.Context, c *Call, name string) error {

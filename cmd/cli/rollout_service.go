@@ -38,8 +38,7 @@ func printServiceRollout(c *Call, name string, x client.ServiceRollout, p *servi
 		if s.Rise.Target > 0 {
 			state += " to " + formatFloat(s.Rise.Target) + "%"
 		}
-		guard := cmp.Or(map[string]string{"back": "roll back", "hold": "pause"}[s.Guard], s.Guard, "none")
-		lines[0] = fmt.Sprintf("%s: %s%% to %s (%s, guard: %s)", c.Args[0], formatFloat(s.Share), s.Instances, state, guard)
+		lines[0] = fmt.Sprintf("%s: %s%% to %s (%s, guard: %s)", c.Args[0], formatFloat(s.Share), s.Instances, state, guardName(s.Guard))
 	}
 	if s.Stopped.Reason != "" {
 		lines = append(lines, "Stopped by the guard: "+s.Stopped.Reason)
@@ -121,6 +120,7 @@ func setShare(ctx context.Context, c *Call, name string, current client.ServiceR
 	k, change := rolloutServiceKey(c, name), client.SplitChange{
 		Instances: flagOrZero[string](c, "to"), Guard: flagOrZero[string](c, "guard"), Share: share,
 		Seconds: int(math.Ceil(Flag[time.Duration](c, "over").Seconds())), Force: Flag[bool](c, "force"), Revision: current.Revision,
+		Health: healthCheckFlags(c),
 	}
 	write := func(opts client.Consent) error { return c.Client.Rollouts().SetService(ctx, k, change, opts) }
 	if Flag[bool](c, "dry-run") {

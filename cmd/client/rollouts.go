@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -59,6 +60,7 @@ type SplitChange struct {
 	Seconds          int   // ramp-up duration in seconds
 	Force            bool  // accept an Instances selector that matches nothing yet
 	Revision         int64 // expected current revision
+	Health           HealthCheck
 }
 
 func (c SplitChange) addTo(params url.Values) url.Values {
@@ -71,12 +73,55 @@ func (c SplitChange) addTo(params url.Values) url.Values {
 	params.Set("seconds", strconv.Itoa(c.Seconds))
 	params.Set("force", strconv.FormatBool(c.Force))
 	params.Set("revision", strconv.FormatInt(c.Revision, 10))
+	return c.Health.addTo(params)
+}
+
+// HealthCheck is the HTTP path that a guard polls. Nil fields leave the current values unchanged.
+type HealthCheck struct {
+	Path *string
+	Port *uint // 0 means the port of each instance
+}
+
+func (h HealthCheck) addTo(params url.Values) url.Values {
+	if h.Path != nil {
+		params.Set("healthPath", *h.Path)
+	}
+	if h.Port != nil {
+		params.Set("healthPort", fmt.Sprint(*h.Port))
+	}
 	return params
+}
+
+// configStatus is the state of a config's rollout, and the health of the config's clients.
+type configStatus struct {
+	// State is none, steady, failing, held (paused) or back (rolled back). It is empty before Pharos 0.6.0.
+	State string `json:"state,omitempty"`
+	Guard struct {
+		Action     string `json:"action"`
+		HealthPath string `json:"healthPath,omitempty"`
+		HealthPort int    `json:"healthPort,omitempty"`
+		Stopped    struct {
+			Addresses string `json:"addresses"` // of the canaries that failed
+			At        int64  `json:"at"`
+		} `json:"stopped,omitzero"`
+	} `json:"guard,omitzero"`
+	Health struct {
+		Instances []struct {
+			IP        string `json:"ip"`
+			Port      int    `json:"port,omitempty"`
+			Service   string `json:"serviceName,omitempty"`
+			Canary    bool   `json:"canary"`
+			State     string `json:"state"` // healthy, failed, starting, stopped or unguarded
+			Reason    string `json:"reason,omitempty"`
+			PathError string `json:"pathError,omitempty"`
+		} `json:"instances"`
+	} `json:"health,omitzero"`
 }
 
 // ConfigRollout is a canary release of new config content to some of the config's listeners.
 type ConfigRollout struct {
 	ConfigKey
+	configStatus
 
 	Name    string            `json:"name"`      // "" if the config has no rollout
 	To      []string          `json:"addresses"` // targets: client addresses and match terms
@@ -99,6 +144,8 @@ type RolloutListener struct {
 
 // listenerReport is the config listener data collected from all nodes.
 type listenerReport struct {
+	configStatus
+
 	Rollouts         []ConfigRollout
 	Clients, Matched []RolloutListener
 	Count, Total     int
@@ -115,10 +162,20 @@ func (r listenerReport) betaRollouts() []ConfigRollout {
 }
 
 // Rollouts provides the service and config rollout calls.
-type Rollouts struct{ c *Client }
+type Rollouts struct {
+	c      *Client
+	guard  string
+	health HealthCheck
+}
 
 // Rollouts returns the rollout API.
-func (c *Client) Rollouts() Rollouts { return Rollouts{c} }
+func (c *Client) Rollouts() Rollouts { return Rollouts{c: c} }
+
+// WithGuard returns a copy of r that also sets the guard when it starts or changes a config rollout.
+// action is none, hold or back, or empty to leave it unchanged. Servers before Pharos 0.6.0 ignore it.
+func (r Rollouts) WithGuard(action string, health HealthCheck) Rollouts {
+	return Rollouts{r.c, action, health}
+}
 
 // Services lists a namespace's service rollouts, omitting instances and callers.
 func (r Rollouts) Services(ctx context.Context, namespace string) ([]ServiceRollout, error) {
@@ -175,29 +232,32 @@ func (r Rollouts) Configs(ctx context.Context, namespace string) (list []ConfigR
 func (r Rollouts) Config(ctx context.Context, k ConfigKey) (ConfigRollout, error) {
 	g, err := Do[listenerReport](ctx, r.c, http.MethodGet, extPath+"/config/rollout", k.params())
 	x := append(g.betaRollouts(), ConfigRollout{ConfigKey: k, To: []string{}, Total: len(g.Clients)})[0]
-	x.Clients, x.Partial = g.Clients, g.isPartial()
+	x.Clients, x.Partial, x.configStatus = g.Clients, g.isPartial(), g.configStatus
 	return x, err
 }
 
 // PreviewConfig previews a rollout to the given targets. The result lists only the matching
 // clients.
 func (r Rollouts) PreviewConfig(ctx context.Context, k ConfigKey, to []string) (ConfigRollout, error) {
-	params := targetParams(k, to)
+	params := r.targetParams(k, to)
 	params.Set("kind", "ip")
 	g, err := Do[listenerReport](ctx, r.c, http.MethodPost, extPath+"/config/gray/preview", params)
 	return ConfigRollout{ConfigKey: k, Name: betaName, To: to, Total: g.Total, Chosen: g.Count, Clients: g.Matched, Partial: g.isPartial()}, err
 }
 
-func targetParams(k ConfigKey, to []string) url.Values {
+func (r Rollouts) targetParams(k ConfigKey, to []string) url.Values {
 	params := k.params()
 	params.Set("betaIps", strings.Join(to, ","))
-	return params
+	if r.guard != "" {
+		params.Set("guard", r.guard)
+	}
+	return r.health.addTo(params)
 }
 
 // StartConfig starts a rollout of content to the given targets. The config must still have the MD5
 // of base, and must have no rollout.
 func (r Rollouts) StartConfig(ctx context.Context, base *Config, content string, to []string, consent Consent) error {
-	params := consent.addTo(targetParams(base.ConfigKey, to))
+	params := consent.addTo(r.targetParams(base.ConfigKey, to))
 	params.Set("content", content)
 	params.Set("expect", Absent)
 	params.Set("baseMd5", base.MD5)
@@ -207,7 +267,7 @@ func (r Rollouts) StartConfig(ctx context.Context, base *Config, content string,
 // UpdateConfig replaces a rollout's content and targets, provided that its content has not changed
 // since it was read.
 func (r Rollouts) UpdateConfig(ctx context.Context, rollout ConfigRollout, content string, to []string, consent Consent) error {
-	params := consent.addTo(targetParams(rollout.ConfigKey, to))
+	params := consent.addTo(r.targetParams(rollout.ConfigKey, to))
 	params.Set("content", content)
 	params.Set("expect", rollout.MD5)
 	return r.c.write(ctx, http.MethodPost, extPath+"/config/publish", params)
@@ -216,7 +276,7 @@ func (r Rollouts) UpdateConfig(ctx context.Context, rollout ConfigRollout, conte
 // WidenConfig replaces a rollout's targets, provided that the rollout has not changed since it was
 // read.
 func (r Rollouts) WidenConfig(ctx context.Context, rollout ConfigRollout, to []string, consent Consent) error {
-	params := consent.addTo(targetParams(rollout.ConfigKey, to))
+	params := consent.addTo(r.targetParams(rollout.ConfigKey, to))
 	params.Set("expectGray", rollout.MD5)
 	params.Set("expectBetaIps", strings.Join(rollout.To, ","))
 	return r.c.write(ctx, http.MethodPost, extPath+"/config/gray/widen", params)

@@ -63,6 +63,7 @@ type alarmHistory struct {
 // workflowChecks detects the problems of rollouts, change requests and change sets.
 type workflowChecks struct {
 	rollouts       *rollout.Service
+	configGuards   *rollout.Configs
 	changeRequests *review.Service
 	journal        *config.Applier
 }
@@ -154,11 +155,14 @@ func (w workflowChecks) findRolloutProblems() (all []alarm.Finding) {
 		subject := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
 		all = append(all, alarm.Found(alarm.RolloutWithholds, subject, "serving", strconv.Itoa(serving), "total", strconv.Itoa(serving+idle)))
 	})
-	for k, x := range w.rollouts.StoppedByGuard {
-		subject := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
+	stopped := func(subject service.Subject, x rollout.Stop, instances string) {
 		all = append(all, alarm.Found(alarm.RolloutStopped, subject,
-			"instances", x.Instances, "stop", x.Stopped.Act, "reason", x.Stopped.Reason, "percent", strconv.FormatFloat(x.Stopped.From, 'f', -1, 64)))
+			"instances", instances, "stop", x.Act, "reason", x.Reason, "percent", strconv.FormatFloat(x.From, 'f', -1, 64)))
 	}
+	for k, x := range w.rollouts.StoppedByGuard {
+		stopped(service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}, *x.Stopped, x.Instances)
+	}
+	w.configGuards.Stopped(stopped)
 	return all
 }
 

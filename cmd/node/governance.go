@@ -8,6 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -41,6 +42,7 @@ type governancePart struct {
 	changeRequests *review.Service
 	catalog        *card.Service
 	rollouts       *rollout.Service
+	configGuards   *rollout.Configs
 	rules          *rules.Service
 	intentions     *intention.Service
 	sla            *sla.Service
@@ -57,7 +59,13 @@ type governanceDeps struct {
 	approvalGate  *review.Gate
 	auth          *auth.Service
 	queries       *usage.Queries
+	guardSources
+}
+
+// guardSources gives rollout guards access to the parts that are built after them.
+type guardSources struct {
 	serviceAlarms func() []rollout.Alarm
+	connected     func() map[string]bool
 }
 
 func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart, deps *governanceDeps) (p *governancePart, err error) {
@@ -78,9 +86,6 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 	p.usage = usage.New(o)
 	p.listeners = listeners.NewWithNamer(p.deps.config, p.cluster.allNodes, p.deps.auth, p.usage.Namer)
 	p.deps.config.CheckContent(p.rules.CheckBlocking)
-	if err = p.openChangeRequests(ctx); err != nil {
-		return nil, err
-	}
 	p.catalog, err = card.New(ctx, card.Options{
 		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB),
 		Current: p.store.readBarrier(p.store.embeddedDB), Records: &p.store.records, Naming: p.deps.naming,
@@ -92,10 +97,13 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 	if err = p.openTrafficControl(ctx); err != nil {
 		return nil, err
 	}
+	if err = p.openChangeRequests(ctx); err != nil {
+		return nil, err
+	}
 	if err = p.openSLA(ctx); err != nil {
 		return nil, err
 	}
-	if p.env.loops = append(p.env.loops, p.changeRequests.Run, p.usage.Run, p.catalog.Run); p.env.settings.Server.HasNaming() {
+	if p.env.loops = append(p.env.loops, p.changeRequests.Run, p.configGuards.Run, p.usage.Run, p.catalog.Run); p.env.settings.Server.HasNaming() {
 		p.env.loops = append(p.env.loops, p.rollouts.Run, p.sla.Run)
 	}
 	return p, nil
@@ -106,11 +114,12 @@ func (p *governancePart) openChangeRequests(ctx context.Context) (err error) {
 		Retention: p.env.retention,
 		Store:     p.store.recordStore(), Gate: p.deps.approvalGate, Configs: p.deps.config, Listeners: p.listeners, InstanceEffects: p.deps.naming.CompleteEffects,
 		Keys: p.store.keys, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, ContentWarnings: p.rules.Warnings,
+		RolloutWarnings: p.configGuards.Warnings,
 	})
 	return err
 }
 
-// openTrafficControl builds the intention service and the service rollouts.
+// openTrafficControl builds the intention service and the rollouts.
 func (p *governancePart) openTrafficControl(ctx context.Context) (err error) {
 	var clientRules *rules.Service
 	if p.env.settings.Server.HasConfig() {
@@ -122,7 +131,13 @@ func (p *governancePart) openTrafficControl(ctx context.Context) (err error) {
 	p.rollouts, err = rollout.New(ctx, rollout.Options{
 		Retention: p.env.retention,
 		Store:     servicedoc.Store(store), Naming: p.deps.naming, Hub: p.deps.hub, Peers: p.cluster.allNodes,
-		Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, Alarms: p.deps.serviceAlarms,
+		Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, Alarms: p.deps.serviceAlarms, Probe: p.env.inputs.probes[health.HTTP],
+	})
+	if err != nil {
+		return err
+	}
+	p.configGuards, err = rollout.NewConfigs(ctx, p.rollouts, rollout.ConfigOptions{
+		Store: p.store.recordStore(), Configs: p.deps.config, Listeners: p.listeners, Usage: p.usage, Auth: p.deps.auth, Connected: p.deps.connected,
 	})
 	return err
 }

@@ -145,3 +145,12 @@ func (p *rpcPart) openLocks() rpc.Locks {
 	p.env.loops = append(p.env.loops, s.Run)
 	return rpc.Locks{Service: s}
 }
+
+// clientAddresses returns the addresses that the connected clients report for themselves.
+func (p *rpcPart) clientAddresses() map[string]bool {
+	all := map[string]bool{}
+	for _, c := range p.server.Connections() {
+		all[c.ClientIP] = true
+	}
+	return all
+}

@@ -124,7 +124,7 @@ func (n *Node) configRoutes() [][]middleware.Route {
 		Previews: n.governance.changeRequests, Log: n.env.log, NoParamCheck: !n.env.settings.Naming.ParamCheck,
 	}
 	keys := console.KeyRoutes(bykey.New(n.config.service, n.governance.usage, n.masker, n.config.checkDirectWrite), n.operations.namespaces, n.masker)
-	return [][]middleware.Route{configs.Routes(d), configs.ApplyRoutes(d, n.config.journal), configs.ConsoleRoutes(d), keys}
+	return [][]middleware.Route{configs.Routes(d), configs.ApplyRoutes(d, n.config.journal), configs.GuardedConsoleRoutes(d, n.governance.configGuards), keys}
 }
 
 func (n *Node) governanceRoutes() [][]middleware.Route {

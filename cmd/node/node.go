@@ -185,8 +185,10 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 		naming: n.naming.service, hub: n.naming.hub, intentionGate: n.naming.intentions,
 		timings: &n.naming.timings, namingBarrier: n.naming.readBarrier(),
 		config: n.config.service, approvalGate: n.config.approvalGate, auth: n.auth.service, queries: n.queries,
-		// Rollouts and alarms depend on each other, so the alarms are resolved at call time.
-		serviceAlarms: func() []rollout.Alarm { return n.alarms.serviceAlarms() },
+		guardSources: guardSources{
+			serviceAlarms: func() []rollout.Alarm { return n.alarms.serviceAlarms() },
+			connected:     func() map[string]bool { return n.rpc.clientAddresses() },
+		},
 	}); err != nil {
 		return err
 	}
@@ -195,7 +197,7 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 		auth: n.auth.service, naming: n.naming.service, config: n.config.service,
 		catalog: n.governance.catalog, sla: n.governance.sla,
 		workflows: workflowChecks{
-			rollouts: n.governance.rollouts, changeRequests: n.governance.changeRequests, journal: n.config.journal,
+			rollouts: n.governance.rollouts, configGuards: n.governance.configGuards, changeRequests: n.governance.changeRequests, journal: n.config.journal,
 		},
 		nodeState: n.naming.nodeState, certificates: n.tls.certificateSource(),
 		namespaces: n.operations.namespaces,

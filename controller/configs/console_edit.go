@@ -1,7 +1,7 @@
 package configs
 
 import (
-	"cmp"
+	"context"
 	"errors"
 	"net/http"
 	"slices"
@@ -12,11 +12,16 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/rollout"
 )
 
 // consoleWriteAPI handles the Pharos console's config writes. Most use optimistic concurrency: the
 // request names the version that it is based on.
-type consoleWriteAPI struct{ Deps }
+type consoleWriteAPI struct {
+	Deps
+
+	guards *rollout.Configs // may be nil
+}
 
 // parseExpect returns the write's precondition from the "expect" parameter: the MD5 that the config
 // must have, "absent" if it must not exist, or "any".
@@ -69,18 +74,8 @@ func (a *consoleWriteAPI) publish(q *middleware.Request) (any, error) {
 	p := config.Publish{Key: k, Content: f.FullText("content"), BetaIPs: f.Text("betaIps"), Tag: f.Text("tag"), BaseMD5: f.Text("baseMd5"), By: form.Signed(q)}
 	p.AppName, p.Desc, p.Type, p.Tags = f.TextOrNil("appName"), f.TextOrNil("desc"), f.TextOrNil("type"), f.TextOrNil("tags")
 	expect := parseExpect(&f)
-	if f.Err != nil {
-		return nil, f.Err
-	}
-	if err := cmp.Or(rejectMasked(p.Content), a.checkWritePolicy(q, k.Tenant)); err != nil {
-		return nil, err
-	}
-	if p.BetaIPs, err = a.Listeners.ResolveTarget(q.Context(), k, p.BetaIPs); err != nil {
-		return nil, err
-	}
-	q.Before = a.Config.MD5(k, config.GrayName(p.Tag, p.BetaIPs))
-	out, err := a.Config.PublishExpecting(q.Context(), p, expect)
-	return a.publishResult(q, k, out, err)
+	f.Keep(rejectMasked(p.Content))
+	return a.publishGuarded(q, &f, k, p.Tag, &p.BetaIPs, func(ctx context.Context) (*config.Published, error) { return a.Config.PublishExpecting(ctx, p, expect) })
 }
 
 // remove deletes a config if it matches the precondition.

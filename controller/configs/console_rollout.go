@@ -1,11 +1,15 @@
 package configs
 
 import (
+	"cmp"
+	"context"
+
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/rollout"
 )
 
 // updateRollout changes which clients receive a config's beta version, the canary version that is
@@ -17,36 +21,41 @@ func (a *consoleWriteAPI) updateRollout(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	w := config.Widening{Key: k, To: f.FullText("betaIps"), From: q.Params.Get("expectBetaIps"), MD5: f.Text("expectGray"), By: form.Signed(q)}
-	if f.Err != nil {
-		return nil, f.Err
-	}
-	if err := a.checkWritePolicy(q, k.Tenant); err != nil {
+	return a.publishGuarded(q, &f, k, "", &w.To, func(ctx context.Context) (*config.Published, error) { return a.Config.Widen(ctx, w) })
+}
+
+// publishGuarded checks a request, resolves the rollout's target in place, and calls publish with the
+// requested guard.
+func (a *consoleWriteAPI) publishGuarded(q *middleware.Request, f *form.Form, k config.Key, tag string, target *string, publish rollout.Publisher) (_ any, err error) {
+	guard := form.Guard(f)
+	if err := cmp.Or(f.Err, a.checkWritePolicy(q, k.Tenant)); err != nil {
 		return nil, err
 	}
-	if w.To, err = a.Listeners.ResolveTarget(q.Context(), k, w.To); err != nil {
+	if *target, err = a.Listeners.ResolveTarget(q.Context(), k, *target); err != nil {
 		return nil, err
 	}
-	q.Before = a.Config.MD5(k, config.GrayName("", w.To))
-	out, err := a.Config.Widen(q.Context(), w)
+	q.Before = a.Config.MD5(k, config.GrayName(tag, *target))
+	out, err := a.guards.Publish(q.Context(), k, *target, guard, q.Viewer(), publish)
 	return a.publishResult(q, k, out, err)
 }
 
 // rolloutOne lists the active rollouts of one config and the version that each client holds.
 type rolloutOne struct {
-	Rollouts  []listeners.Rollout `json:"rollouts"`
-	Clients   []listeners.Holding `json:"clients"`
-	Truncated bool                `json:"truncated"`
-	Nodes     []peers.Answer      `json:"nodes"`
+	rolloutList
+	*rollout.ConfigStatus
+
+	Clients []listeners.Holding `json:"clients"`
 }
 
-func (a *consoleReadAPI) getRollout(q *middleware.Request) (any, error) {
+func (a *consoleWriteAPI) getRollout(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.StoredConfigKey(a.Config)
 	if err != nil {
 		return nil, err
 	}
 	running, all, nodes := a.Listeners.Rollout(q.Context(), k, q.Viewer())
-	return rolloutOne{running, all[:min(len(all), maxListenersPerResponse)], len(all) > maxListenersPerResponse, nodes}, nil
+	list := rolloutList{running, len(all) > maxListenersPerResponse, nodes}
+	return rolloutOne{list, a.guards.Status(q.Context(), k, q.Viewer()), all[:min(len(all), maxListenersPerResponse)]}, nil
 }
 
 // rolloutList lists the active rollouts of several configs.
@@ -56,7 +65,7 @@ type rolloutList struct {
 	Nodes     []peers.Answer      `json:"nodes"`
 }
 
-func (a *consoleReadAPI) listRollouts(q *middleware.Request) (any, error) {
+func (a *consoleWriteAPI) listRollouts(q *middleware.Request) (any, error) {
 	const maxConfigs = 200
 	f := form.Of(q)
 	tenant := f.TenantFilter()
@@ -64,5 +73,6 @@ func (a *consoleReadAPI) listRollouts(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	all, configs, nodes := a.Listeners.Rollouts(q.Context(), tenant, q.Viewer(), maxConfigs)
+	a.guards.SetStates(q.Context(), all)
 	return rolloutList{all, configs > maxConfigs, nodes}, nil
 }

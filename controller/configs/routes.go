@@ -26,6 +26,7 @@ import (
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/review"
+	"github.com/pharos-registry/pharos/service/rollout"
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
@@ -48,7 +49,7 @@ type Deps struct {
 const safeParams = `
 	all appName baseMd5 beta betaIps changeMessage changedAfter clone configTags config_tags connections delType desc effect
 	expect expectBetaIps expectGray export exportV2 facets from grayMatchRuleExp grayName grayPriority grayRuleExp grayType
-	grayVersion id ids import ip kind labels left line Listening-Configs logLevel logName maxAggrCount maxAggrSize maxSize
+	grayVersion guard healthPort id ids import ip kind labels left line Listening-Configs logLevel logName maxAggrCount maxAggrSize maxSize
 	md5 name nid path policy query quota right schema search show skipCheck state tag tags targetNamespaceId to type types
 	use user withStore`
 
@@ -275,9 +276,12 @@ func v3APIRoutes(d Deps) []middleware.Route {
 }
 
 // ConsoleRoutes returns the config routes of the Pharos console.
-func ConsoleRoutes(d Deps) []middleware.Route {
+func ConsoleRoutes(d Deps) []middleware.Route { return GuardedConsoleRoutes(d, nil) }
+
+// GuardedConsoleRoutes is like ConsoleRoutes, and also supports the guards of rollouts.
+func GuardedConsoleRoutes(d Deps, guards *rollout.Configs) []middleware.Route {
 	const get, post, del = http.MethodGet, http.MethodPost, http.MethodDelete
-	b, e, ar := &consoleReadAPI{d}, &consoleWriteAPI{d}, &archiveAPI{d}
+	b, e, ar := &consoleReadAPI{d}, &consoleWriteAPI{d, guards}, &archiveAPI{d}
 	reveal := middleware.Manage(middleware.Read, middleware.RevealResource)
 	rows := []middleware.Route{
 		{Method: get, Path: "/configs", Access: readEach.Open(), Do: b.listConfigs},
@@ -288,8 +292,8 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 		{Method: post, Path: "/config/restore", Access: write.Open(), Proposes: true, Action: "restore", Do: e.restore},
 		{Method: post, Path: "/config/gray/promote", Access: write.Open(), Proposes: true, Action: "promote", Do: e.promote},
 		{Method: post, Path: "/config/gray/widen", Access: write.Open(), Proposes: true, Action: "rollout-update", Do: e.updateRollout},
-		{Method: get, Path: "/config/rollout", Access: read.Open(), Do: b.getRollout},
-		{Method: get, Path: "/config/rollouts", Access: readEach.Open(), Do: b.listRollouts},
+		{Method: get, Path: "/config/rollout", Access: read.Open(), Do: e.getRollout},
+		{Method: get, Path: "/config/rollouts", Access: readEach.Open(), Do: e.listRollouts},
 		{Method: del, Path: "/config/gray", Access: write.Open(), Proposes: true, Action: "rollout-abort", Do: e.removeGray},
 		{Method: get, Path: "/config/versions", Access: read.Open(), Do: b.listVersions},
 		{Method: get, Path: "/config/version", Access: read.Open(), Do: b.getVersion},

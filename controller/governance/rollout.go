@@ -8,8 +8,9 @@ import (
 )
 
 func parseSplit(f *form.Form) rollout.SplitRequest {
+	guard := form.Guard(f)
 	r := rollout.SplitRequest{
-		Instances: f.TextOrNil("instances"), Others: f.TextOrNil("others"), Guard: f.TextOrNil("guard"),
+		Instances: f.TextOrNil("instances"), Others: f.TextOrNil("others"), Guard: guard.Action, HealthPath: guard.HealthPath, HealthPort: guard.HealthPort,
 		Seconds: f.Integer("seconds", 0), Force: f.Flag("force", false),
 	}
 	if f.Optional("share", "") != "" {

@@ -33,8 +33,7 @@ type datedList struct {
 // encoded once for each kind of client.
 type listPush struct {
 	datedList
-	mu      sync.Mutex // guards encoded
-	encoded map[pushEncoding][][]byte
+	encoded sync.Map // from pushEncoding to [][]byte
 }
 
 type pushEncoding struct{ v3, gzip bool }
@@ -50,7 +49,7 @@ func Notify(info []byte) (kind string, fields []byte) {
 func NotifyList(list *naming.Answer, now time.Time) *push.Content {
 	// Some clients accept only lists with a newer timestamp, and may have fetched the old list in this
 	// same millisecond.
-	source := &listPush{datedList: datedList{list, now.Add(time.Millisecond)}, encoded: map[pushEncoding][][]byte{}}
+	source := &listPush{datedList: datedList{list, now.Add(time.Millisecond)}}
 	return &push.Content{Type: typeNotify, Body: list.Body, Source: source, Empty: len(list.Hosts) == len("[]")}
 }
 
@@ -89,14 +88,13 @@ func (c *Conn) encodePush(m *push.Content) [][]byte {
 		}
 		return wire.EncodePush(m.Type, c.server.o.Self, m.Seq, rawParts{body})
 	}
-	list.mu.Lock()
-	defer list.mu.Unlock()
 	encoding := pushEncoding{c.v3, c.stream.AcceptsGzip()}
-	if list.encoded[encoding] == nil {
+	parts, ok := list.encoded.Load(encoding)
+	if !ok {
 		fields := append(c.listFields(list.datedList), []byte(namingModuleField))
-		list.encoded[encoding] = compress(c.stream, list.Answer, wire.EncodePush(m.Type, c.server.o.Self, m.Seq, fields))
+		parts, _ = list.encoded.LoadOrStore(encoding, compress(c.stream, list.Answer, wire.EncodePush(m.Type, c.server.o.Self, m.Seq, fields)))
 	}
-	return list.encoded[encoding]
+	return parts.([][]byte)
 }
 
 // compress compresses a payload if it has a large list and the client accepts gzip. list may be nil.

@@ -168,14 +168,14 @@ var conditionTable = append([]Condition{
 		ID: RolloutStopped, Severity: Warn,
 		Title: Words{"Rollout stopped automatically", "灰度发布被自动停止"},
 		Text: Words{
-			"The guard {stop} the rollout of {instances} in {name} at {percent}% of traffic, because {reason}",
-			"自动保护在 {percent}% 流量时{stop}了 {name} 中 {instances} 的灰度发布，原因：{reason}",
+			"The guard {stop} the rollout of {name} to {instances} at {percent}%, because {reason}",
+			"自动保护在 {percent}% 时{stop}了 {name} 面向 {instances} 的灰度发布，原因：{reason}",
 		},
 		Cure: Words{
-			"Repair the new version and set its percentage again, or stop its instances and end the rollout. Use the service's Traffic tab in the console, or `pharos rollout`.",
-			"修复新版本后重新设置流量比例，或停止其实例并结束灰度发布。可在控制台该服务的“流量”标签页中操作，也可以使用 `pharos rollout`。",
+			"Repair the new version and roll it out again, in the console or with `pharos rollout`. To abandon a version of a service, stop its instances and end the rollout.",
+			"修复新版本后，在控制台或用 `pharos rollout` 重新灰度发布。如要放弃服务的新版本，请停止其实例并结束灰度发布。",
 		},
-		Meaning: "The guard of a service rollout has paused it or rolled it back. The notification gives the reason and the percentage that the new version had. The alarm ends without a notification when a user sets a percentage, rolls back a paused rollout, or ends the rollout.",
+		Meaning: "The guard of a rollout has paused it or rolled it back. The notification gives the reason and the percentage that the new version had. The alarm ends without a notification when a user sets a percentage, rolls back a paused rollout, or ends the rollout. After the rollback of a config, it ends by itself in a minute.",
 	},
 	{
 		ID: RolloutWithholds, Severity: Warn, For: 5 * time.Minute,

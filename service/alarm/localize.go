@@ -119,6 +119,8 @@ func (c *Cause) link(console string) string {
 		return in + "/drafts/" + url.PathEscape(s.Name)
 	case c.Condition == ServiceShrunk:
 		return in + "/services/" + url.PathEscape(s.Group) + "/" + url.PathEscape(s.Name)
+	case c.Condition == RolloutStopped && s.Kind == subjectConfig:
+		return in + "/configs/" + url.PathEscape(s.Group) + "/" + url.PathEscape(s.Name)
 	case c.Condition == RolloutStopped:
 		return in + "/services/" + url.PathEscape(s.Group) + "/" + url.PathEscape(s.Name) + "?tab=traffic"
 	default:

@@ -178,3 +178,16 @@ func (r *Registry) Happenings(k Key) (all []Happening, since time.Time) {
 	slices.SortStableFunc(all, func(x, y Happening) int { return int(x.At - y.At) })
 	return all, since
 }
+
+// EachHappening calls fn for this node's instance events of all services, except those from KeptBy, in
+// no particular order. fn must not call the registry or retain the event.
+func (r *Registry) EachHappening(fn func(*Happening)) {
+	for i := range r.journal.rings {
+		ring := &r.journal.rings[i]
+		ring.Lock()
+		for j := range ring.events {
+			fn(&ring.events[j])
+		}
+		ring.Unlock()
+	}
+}

@@ -49,10 +49,12 @@ func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace st
 		return nil, err
 	}
 	p := s.buildPreview(actor, action, namespace, all, run.Secrets())
+	s.addRolloutWarnings(ctx, p, all)
+	others := mergeGuardEffects(p, run.Effects())
 	if action == "restore" && len(all) == 1 && len(p.Effects) > 0 {
 		p.Effects[0].Warnings = append(p.Effects[0].Warnings, s.rollbackWarnings(ctx, all[0])...)
 	}
-	if p.Effects = append(p.Effects, s.withInstanceEffects(actor.Viewer, run.Effects(), instances)...); len(p.Effects) > 0 {
+	if p.Effects = append(p.Effects, s.withInstanceEffects(actor.Viewer, others, instances)...); len(p.Effects) > 0 {
 		p.Namespace = cmp.Or(p.Effects[0].Namespace, namespace)
 	}
 	return p, nil
@@ -73,7 +75,11 @@ func (s *Service) previewOf(ctx context.Context, actor Actor, d *Draft, changes 
 	if err := load(ctx, all); err != nil {
 		return nil, err
 	}
-	return s.buildPreview(actor, "approve", d.Namespace, all, nil), nil
+	p := s.buildPreview(actor, "approve", d.Namespace, all, nil)
+	if d.State == Open {
+		s.addRolloutWarnings(ctx, p, all)
+	}
+	return p, nil
 }
 
 // versionID identifies the main version of a config, or one of its canary versions.

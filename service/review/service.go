@@ -48,6 +48,8 @@ type Options struct {
 	Listeners *listeners.Service
 	// ContentWarnings returns the warnings about new content that a preview shows. It may be nil.
 	ContentWarnings func(k config.Key, content string) []service.Warning
+	// RolloutWarnings returns the warnings about sending a rollout to more clients. It may be nil.
+	RolloutWarnings func(ctx context.Context, k config.Key, name string) []service.Warning
 
 	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
 }

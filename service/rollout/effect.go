@@ -147,7 +147,14 @@ func (s *Service) splitEffect(ctx context.Context, k naming.Key, old, next *Spli
 		{Name: "share", Before: before.targetText(), After: updated.targetText()},
 		{Name: "seconds", Before: before.remainingText(), After: updated.remainingText()},
 		{Name: "guard", Before: before.Guard, After: updated.Guard},
+		{Name: "healthPath", Before: before.guard().endpoint(), After: updated.guard().endpoint()},
 	})
+	if updated.hasCanary() && updated.targetShare() > 0 && e.Action != actionPause {
+		ms := s.observeSplit(ctx, c.after, updated, nil, lastDecisionTime(s.splits.Read(k.Record())), true)
+		if ms.describePath(&e, updated.guard()); e.Action != actionStart {
+			e.Warnings = append(e.Warnings, nonNilWarnings(ms.failureWarning())...)
+		}
+	}
 	return e
 }
 

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -41,66 +43,102 @@ func (x *Split) isGuarded() bool {
 // milliseconds. The guard ignores alarms that fired before this time, because the user could
 // already see them and the rollout may be meant to fix them.
 func lastDecisionTime(d doctable.Record[Split]) int64 {
-	if d.Value.Stepped == d.Revision {
+	if d.Value != nil && d.Value.Stepped == d.Revision {
 		return d.Value.Decided
 	}
 	return d.Modified
 }
 
-// isCanaryUnhealthy reports whether the canary has no serving instance, or more unhealthy instances
-// than healthy ones. Disabled and zero-weight instances do not count.
-func (x *Split) isCanaryUnhealthy(v *naming.View) bool {
-	selected, healthy, unhealthy := selectorMatcher(x.Instances), 0, 0
+func (x *Split) guard() guardSettings { return guardSettings{x.Guard, x.HealthPath, x.HealthPort} }
+
+// observeSplit returns the members of a service rollout, given those of the previous observation. v is
+// the service under the rollout, and decidedAt is the result of lastDecisionTime.
+func (s *Service) observeSplit(ctx context.Context, v *naming.View, x *Split, ms members, decidedAt int64, probeAll bool) members {
+	exits := s.queryExits(ctx, exitQuery{Service: v.Key, Since: decidedAt})
+	selected, isFirst, index := selectorMatcher(x.Instances), len(ms) == 0, map[place]int{}
+	for i := range ms {
+		index[ms[i].place] = i
+	}
 	for _, in := range v.Instances {
-		switch {
-		case !in.Enabled || in.Weight <= 0 || !selected(in):
-		case in.Healthy:
-			healthy++
-		default:
-			unhealthy++
+		m := member{place: place{v.Key, in.IP, in.Port}, Canary: selected(in)}
+		if i, known := index[m.place]; known {
+			ms[i].Canary = m.Canary
+			continue
+		}
+		if !isFirst {
+			m.Joined = time.Now().UnixMilli()
+		}
+		index[m.place], ms = len(ms), append(ms, m)
+	}
+	if len(ms) > 0 && !slices.ContainsFunc(ms, func(m member) bool { return m.Canary }) {
+		ms = append(ms, absentCanary(v.Key, x, exits, index))
+	}
+	s.probe(ctx, ms, x.guard(), auth.Viewer{}, probeAll) // the rollout itself requires write permission on the service
+	if ms.update(func(naming.Key) *naming.View { return v }, exits, decidedAt); isFirst {
+		ms.excusePath()
+	}
+	return ms.pruned()
+}
+
+// absentCanary stands for a canary that this node has not seen. It is assumed to be the unknown
+// instance that left last.
+func absentCanary(k naming.Key, x *Split, exits map[place][]exit, known map[place]int) member {
+	last := exit{place: place{Service: k, IP: x.Instances}, At: time.Now().UnixMilli()}
+	for at, all := range exits {
+		if _, ok := known[at]; !ok && (last.Port == 0 || all[len(all)-1].At > last.At) {
+			last = all[len(all)-1]
 		}
 	}
-	return healthy == 0 || unhealthy > healthy
+	return member{place: last.place, Canary: true, departure: departure{Left: last.At}}
+}
+
+// splitWatch holds what the leader has observed of a service rollout since a user last changed it.
+type splitWatch struct {
+	members    members
+	failure    streak
+	decided    int64 // see lastDecisionTime
+	lastShared int64 // when the canary and the others last failed together, in Unix milliseconds
+	lastSlow   time.Time
 }
 
 // splitMonitor holds the state that the leader carries from one pass over the splits to the next.
 type splitMonitor struct {
 	*Service
-
-	unhealthySince map[naming.Key]time.Time
-	lastCheck      time.Time
+	watches   map[naming.Key]*splitWatch
+	lastCheck time.Time
 }
 
 // checkSplits advances the gradual increases that are due, and stops each guarded rollout whose
-// canary stays unhealthy or whose service has a new alarm. It changes nothing while the registry
+// canary keeps failing or whose service has a new alarm. It changes nothing while the registry
 // may lack instances.
 func (m *splitMonitor) checkSplits(ctx context.Context) error {
-	before := m.unhealthySince
+	before := m.watches
 	if time.Since(m.lastCheck) > unhealthyWindow { // another node has been the leader in the meantime
 		before = nil
 	}
-	m.unhealthySince, m.lastCheck = map[naming.Key]time.Time{}, time.Now()
+	m.watches = map[naming.Key]*splitWatch{}
+	defer func() { m.lastCheck = time.Now() }()
 	alarms := sync.OnceValue(m.o.Alarms)
 	var g errgroup.Group
 	g.SetLimit(maxWorkers)
 	for key, d := range m.splits.Records {
-		k, x := naming.KeyOf(key), d.Value
-		if x.Rise == nil && !x.isGuarded() || m.o.Naming.Incomplete() {
+		k := naming.KeyOf(key)
+		if d.Value.Rise == nil && !d.Value.isGuarded() || m.o.Naming.Incomplete() {
 			continue
 		}
-		if x.isCanaryUnhealthy(m.o.Naming.View(k)) {
-			if m.unhealthySince[k] = before[k]; before[k].IsZero() {
-				m.unhealthySince[k] = time.Now()
-			}
+		w := before[k]
+		if w == nil || w.decided != lastDecisionTime(d) {
+			w = &splitWatch{decided: lastDecisionTime(d)}
 		}
-		if next, act := m.nextSplit(k, d, alarms); next != nil {
-			g.Go(func() error {
+		m.watches[k] = w
+		g.Go(func() (err error) {
+			if next, act := m.nextSplit(ctx, k, d, w, alarms); next != nil {
 				ctx, cancel := context.WithTimeout(audit.With(ctx, act), stepTimeout)
 				defer cancel()
-				_, err := m.splits.Put(ctx, key, d.Revision, act.User, next)
-				return err
-			})
-		}
+				_, err = m.splits.Put(ctx, key, d.Revision, act.User, next)
+			}
+			return err
+		})
 	}
 	if err := g.Wait(); !errors.Is(err, persistence.ErrConflict) {
 		return err
@@ -108,22 +146,43 @@ func (m *splitMonitor) checkSplits(ctx context.Context) error {
 	return nil
 }
 
+// isSlowPass reports whether slowPassInterval has passed since last, and then sets last.
+func isSlowPass(last *time.Time) bool {
+	if time.Since(*last) < slowPassInterval {
+		return false
+	}
+	*last = time.Now()
+	return true
+}
+
+// stopReason returns why the guard must act, or "". It ignores the alarms of a shared outage.
+func (w *splitWatch) stopReason(k naming.Key, now *sides, alarms []Alarm) string {
+	if now.isSharedOutage() || now.canary.Healthy+now.others.Healthy == 0 {
+		w.lastShared = time.Now().UnixMilli()
+	}
+	for _, a := range alarms {
+		if a.Key == k && a.Condition != "service_down" && a.Fired > w.lastShared && (a.Fired > w.decided || wallclock.IsFuture(w.decided)) {
+			return a.Condition
+		}
+	}
+	if w.failure.observe(w.members.blamesCanary()) {
+		return HeldUnhealthy
+	}
+	return ""
+}
+
 // nextSplit returns the value to store for a split now, and the job to attribute the write to. It
 // returns nil if no change is due.
-func (m *splitMonitor) nextSplit(k naming.Key, d doctable.Record[Split], alarms func() []Alarm) (*Split, *audit.Act) {
-	x, since := d.Value, lastDecisionTime(d)
-	unhealthySince, unhealthy := m.unhealthySince[k]
+func (m *splitMonitor) nextSplit(ctx context.Context, k naming.Key, d doctable.Record[Split], w *splitWatch, alarms func() []Alarm) (*Split, *audit.Act) {
+	x, since := d.Value, w.decided
+	w.members = m.observeSplit(ctx, m.o.Naming.View(k), x, w.members, since, isSlowPass(&w.lastSlow))
+	now := cmp.Or(w.members.byService()[k], new(sides))
 	if x.isGuarded() {
-		reason := ""
-		if i := slices.IndexFunc(alarms(), func(a Alarm) bool { return a.Key == k && (a.Fired > since || wallclock.IsFuture(since)) }); i >= 0 {
-			reason = alarms()[i].Condition
-		} else if unhealthy && min(time.Since(unhealthySince), wallclock.Age(since)) >= unhealthyWindow {
-			reason = HeldUnhealthy
-		}
-		if reason != "" {
+		if reason := w.stopReason(k, now, alarms()); reason != "" {
 			return x.withStop(x.Guard, reason), &audit.Act{Job: "split guard", Note: reason, ID: fmt.Sprint("split guard ", k, since), Protective: true}
 		}
 	}
+	unhealthy := now.canary.isFailing() || now.canary.Healthy+now.canary.Unguarded == 0
 	// A gradual increase pauses while the canary is unhealthy. Otherwise the canary would, on
 	// recovering, get a percentage that it has never handled.
 	if x.Rise == nil || unhealthy || (wallclock.Age(d.Modified)+splitCheckInterval/2).Seconds() < x.Rise.Every {

@@ -12,6 +12,8 @@
 // An address drain ([Service.DrainAddress]) takes a process that is about to stop out of all its
 // services. It waits for acknowledgments as a plan does, but it runs within one request and marks
 // the registrations themselves, because an override would outlast the process.
+//
+// [Configs] applies the guard of a Split to config rollouts.
 package rollout
 
 import (

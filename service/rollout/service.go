@@ -10,6 +10,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -33,6 +34,7 @@ type Options struct {
 	Leads   func() bool            // reports whether this node is the leader
 	Elected func() <-chan struct{} // signals that leadership may have changed
 	Alarms  func() []Alarm         // returns the firing alarms, for rollout guards; may be nil
+	Probe   health.Probe           // requests the health path of a guard; may be nil
 
 	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
 }
@@ -60,6 +62,7 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	peers.Handle(o.Peers, rpcCallers, s.localCallers)
 	peers.Handle(o.Peers, rpcDelivery, s.localDelivery)
 	peers.Handle(o.Peers, rpcDrain, s.localDrain)
+	peers.Handle(o.Peers, rpcExits, s.localExits)
 	peers.Handle(o.Peers, rpcGaps, s.localOutages)
 	s.splits, err = doctable.Open(ctx, doctable.Store(o.Store), doctable.Kind{
 		Name: "split", Plural: "service rollouts", Of: doctable.OfService, Limit: 2000, Total: 20_000, History: 2 * maxSteps, Portable: true, EndsWithService: true,

@@ -36,6 +36,10 @@ type Split struct {
 	Enables   string  `json:"enables,omitempty"` // selector of the instances that plans have enabled, so that they stay enabled when they re-register
 	Plan      int64   `json:"plan,omitempty"`    // the ID of the swap that created the split, or 0
 
+	// HealthPath is an HTTP path that the guard polls on each instance, on HealthPort if that is not 0.
+	HealthPath string `json:"healthPath,omitempty"`
+	HealthPort int    `json:"healthPort,omitempty"`
+
 	// Baseline identifies the versions that the canary competed with, such as "version=1". When the
 	// rollout is finished, an instance of any other version is a later release and gets traffic. If
 	// Baseline is empty, as in the splits that 0.3.0 stored, no instance counts as a later release.
@@ -69,12 +73,10 @@ func (x *Split) validate() error {
 		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as version=2, cluster=east or 10.0.0.7:80", maxSelectorBytes)
 	case !validShare(x.Share), r != nil && !validShare(r.Target):
 		return service.Errorf(service.BadParam, "share must be 0 or a percentage between %v and 100", minShare)
-	case !slices.Contains([]string{"", stopPause, stopRollBack}, x.Guard):
-		return service.Errorf(service.BadParam, "guard must be none, hold or back")
 	case r != nil && (r.Target <= x.Share || r.Step < minShare || r.Every < 1 || r.Every > maxSeconds):
 		return service.Errorf(service.BadParam, "a gradual increase requires a target above the current percentage, steps of at least %v percent, and 1 to %d seconds between steps", minShare, maxSeconds)
 	}
-	return nil
+	return x.guard().validate()
 }
 
 func (x *Split) hasCanary() bool { return x != nil && x.Instances != "" }
@@ -117,16 +119,18 @@ type SplitRequest struct {
 	Share                    *float64
 	Seconds                  int  // the duration of the increase, in seconds; 0 applies it immediately
 	Force                    bool // accept a selector that matches no instance yet
+
+	HealthPath *string
+	HealthPort *int
 }
 
 // applyTo returns the split that results from applying the request to the old split, which may be
 // nil. If incomplete is true, v may lack instances.
 func (r *SplitRequest) applyTo(old *Split, v *naming.View, incomplete bool) (*Split, error) {
 	old = cmp.Or(old, &Split{})
-	next := Split{Instances: old.Instances, Others: old.Others, Out: old.Out, Share: old.Share, Guard: *cmp.Or(r.Guard, &old.Guard), Enables: old.Enables, Baseline: old.Baseline}
-	if next.Guard == "none" {
-		next.Guard = ""
-	}
+	next := Split{Instances: old.Instances, Others: old.Others, Out: old.Out, Share: old.Share, Enables: old.Enables, Baseline: old.Baseline}
+	g := GuardRequest{r.Guard, r.HealthPath, r.HealthPort}.applyTo(old.guard())
+	next.Guard, next.HealthPath, next.HealthPort = g.Action, g.HealthPath, g.HealthPort
 	if err := r.setSelectors(&next, v, old.laterReleaseSelector(v)); err != nil {
 		return nil, err
 	}
@@ -235,6 +239,11 @@ func (s *Service) changeSplit(ctx context.Context, ref SplitRef, edit func(old d
 
 // SetSplit starts or changes a split, and returns its revision.
 func (s *Service) SetSplit(ctx context.Context, ref SplitRef, r SplitRequest) (int64, error) {
+	if r.HealthPath != nil && *r.HealthPath != "" {
+		if err := s.checkPeers(ctx); err != nil {
+			return 0, err
+		}
+	}
 	return s.changeSplit(ctx, ref, func(old doctable.Record[Split]) (*Split, error) {
 		for _, p := range s.List(ref.Key) {
 			if p.Kind == Swap && p.isRunning() {

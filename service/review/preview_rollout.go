@@ -1,0 +1,42 @@
+package review
+
+import (
+	"context"
+	"slices"
+
+	"github.com/pharos-registry/pharos/service"
+)
+
+// addRolloutWarnings warns if a change sends the content of a failed rollout to more clients, whether by
+// a promotion, a new target or an ordinary publish.
+func (s *Service) addRolloutWarnings(ctx context.Context, p *service.Preview, all []*configChange) {
+	if s.o.RolloutWarnings == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, listenersTimeout)
+	defer cancel()
+	for _, c := range all {
+		for _, g := range c.itemBefore.Grays() {
+			spreads := slices.ContainsFunc(c.changes, func(x *Change) bool { return x.After.digest() == g.MD5 })
+			i := slices.IndexFunc(p.Effects, func(e service.Effect) bool {
+				return e.Name == c.key.DataID && e.Group == c.key.Group && e.Namespace == service.NamespaceID(c.key.Tenant)
+			})
+			if spreads && i >= 0 && ctx.Err() == nil {
+				p.Effects[i].Warnings = append(s.o.RolloutWarnings(ctx, c.key, g.Name), p.Effects[i].Warnings...)
+			}
+		}
+	}
+}
+
+// mergeGuardEffects adds each effect that describes the guard of a rollout to the rollout's own effect.
+// It returns the other effects.
+func mergeGuardEffects(p *service.Preview, effects []service.Effect) []service.Effect {
+	return slices.DeleteFunc(effects, func(guard service.Effect) bool {
+		i := slices.IndexFunc(p.Effects, func(e service.Effect) bool { return e.Subject == guard.Subject && e.Part == guard.Part })
+		if i >= 0 {
+			e := &p.Effects[i]
+			e.Attributes, e.Warnings = append(e.Attributes, guard.Attributes...), append(e.Warnings, guard.Warnings...)
+		}
+		return i >= 0
+	})
+}

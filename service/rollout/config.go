@@ -1,0 +1,233 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/internal/tables"
+	"github.com/pharos-registry/pharos/service/listeners"
+	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/usage"
+)
+
+const configGuardKind = "config guard"
+
+// ConfigOptions configures [Configs].
+type ConfigOptions struct {
+	Store     doctable.Store
+	Configs   *config.Service
+	Listeners *listeners.Service
+	Usage     *usage.Service
+	Auth      *auth.Service
+	Connected func() map[string]bool // returns the addresses of this node's gRPC clients
+}
+
+// Configs guards config rollouts, and reports the health of their clients. The rollouts themselves are
+// stored with the configs. A guard is a record, which includes the leader's observations.
+type Configs struct {
+	s      *Service
+	o      ConfigOptions
+	guards tables.Table[configGuard]
+}
+
+// configGuard is the guard of a config's beta rollout.
+type configGuard struct {
+	guardSettings
+
+	Author  *string `json:"author"`        // who set the health path; nil if login is disabled
+	ID      string  `json:"id"`            // identifies the last guardChange
+	MD5     string  `json:"md5,omitempty"` // of the rollout; empty until the leader has seen it
+	Since   int64   `json:"since"`         // when the guard was set or the content changed
+	Members members `json:"members,omitempty"`
+
+	Stopped   *configStop `json:"stopped,omitempty"`
+	Withdrawn bool        `json:"withdrawn,omitempty"` // the guard has removed the rollout
+}
+
+type configStop struct {
+	Stop
+
+	At        int64  `json:"at"`
+	Addresses string `json:"addresses"` // of the canaries that failed
+}
+
+// guardChange sets a guard before its rollout is published. A change request stores it until the approval.
+type guardChange struct {
+	ID       string        `json:"id"`
+	Config   config.Key    `json:"config"`
+	Target   string        `json:"target"`
+	Settings guardSettings `json:"settings"`
+	Author   *string       `json:"author"`
+}
+
+func guardKey(k config.Key) doctable.Key {
+	return doctable.Key{Namespace: service.NamespaceID(k.Tenant), Name: url.PathEscape(k.Group) + "/" + k.DataID}
+}
+
+func guardedConfig(k doctable.Key) config.Key {
+	group, name, _ := strings.Cut(k.Name, "/")
+	group, _ = url.PathUnescape(group) // guardKey escaped it
+	return config.Key{Tenant: config.Namespace(k.Namespace), Group: group, DataID: name}
+}
+
+func configSubject(k config.Key) service.Subject {
+	return service.Subject{Kind: "config", Namespace: service.NamespaceID(k.Tenant), Group: k.Group, Name: k.DataID}
+}
+
+// NewConfigs loads the guards. Call it before the node serves requests, and then call [Configs.Run].
+func NewConfigs(ctx context.Context, s *Service, o ConfigOptions) (c *Configs, err error) {
+	c = &Configs{s: s, o: o}
+	peers.Handle(s.o.Peers, rpcReaders, c.localReaders)
+	o.Configs.Finish(configGuardKind, config.Finisher{Before: func(ctx context.Context, data []byte, _ *config.Applied) error {
+		var x guardChange
+		if err := json.Unmarshal(data, &x); err != nil {
+			return err
+		}
+		return c.arm(ctx, &x)
+	}})
+	c.guards, err = doctable.Open(ctx, o.Store, doctable.Kind{
+		Name: configGuardKind, Plural: "guarded config rollouts", Of: doctable.OfNamespace, Limit: 200, Total: 1000,
+	}, doctable.Hooks[configGuard]{})
+	return c, err
+}
+
+// activeGuard returns the guard of a running rollout, or nil.
+func (c *Configs) activeGuard(k config.Key) *configGuard {
+	if g := c.guards.Read(guardKey(k)).Value; g != nil && !g.Withdrawn && c.o.Configs.Copy(k, persistence.BetaName) != nil {
+		return g
+	}
+	return nil
+}
+
+// Publisher writes a config.
+type Publisher func(context.Context) (*config.Published, error)
+
+// Publish calls publish, which starts or changes the rollout of k to target, and applies r to its guard.
+// The guard is in place before any client receives the content. target is empty if publish does not
+// write the beta rollout. A nil Configs accepts no guard.
+func (c *Configs) Publish(ctx context.Context, k config.Key, target string, r GuardRequest, author auth.Viewer, publish Publisher) (*config.Published, error) {
+	if c == nil || strings.TrimSpace(target) == "" {
+		if r.applyTo(guardSettings{}) != (guardSettings{}) {
+			return nil, service.Errorf(service.BadParam, "a guard requires a rollout; select its clients with betaIps")
+		}
+		return publish(ctx)
+	}
+	previous, active := c.guards.Read(guardKey(k)).Value, cmp.Or(c.activeGuard(k), &configGuard{})
+	x := &guardChange{ID: rand.Text(), Config: k, Target: target, Settings: r.applyTo(active.guardSettings), Author: author.User}
+	if previous == nil && x.Settings == (guardSettings{}) {
+		return publish(ctx)
+	}
+	if r.HealthPath == nil && r.HealthPort == nil {
+		x.Author = active.Author
+	}
+	if err := cmp.Or(x.Settings.validate(), c.s.checkPeers(ctx)); err != nil {
+		return nil, err
+	}
+	if config.IsDryRun(ctx) {
+		return c.propose(ctx, x, active.guardSettings, publish)
+	}
+	// A request that will be rejected, for example for lack of approval, must not touch the guard.
+	if _, err := publish(c.o.Configs.NewSet(configGuardKind, k.Tenant, config.Author{}).Plan(ctx)); err != nil {
+		return nil, err
+	}
+	if err := c.arm(ctx, x); err != nil {
+		return nil, err
+	}
+	out, err := publish(ctx)
+	if err != nil && !config.Transient(err) {
+		err = errors.Join(err, c.store(ctx, k, previous))
+	}
+	return out, err
+}
+
+// propose adds x to a preview or to a change request.
+func (c *Configs) propose(ctx context.Context, x *guardChange, before guardSettings, publish Publisher) (*config.Published, error) {
+	out, err := publish(ctx)
+	if err != nil {
+		return nil, err
+	}
+	_, o, err := c.prepare(ctx, x)
+	if err != nil {
+		return nil, err
+	}
+	e := service.Effect{Subject: configSubject(x.Config), Action: actionUpdateRollout, Part: persistence.BetaName}
+	e.Attributes = changedAttributes([]service.AttributeChange{
+		{Name: "guard", Before: before.Action, After: x.Settings.Action},
+		{Name: "healthPath", Before: before.endpoint(), After: x.Settings.endpoint()},
+	})
+	if o != nil {
+		e.Warnings = nonNilWarnings(o.unguardedWarning())
+		o.members.describePath(&e, x.Settings)
+	}
+	if dry := service.DryRunOf(ctx); dry != nil && len(e.Attributes)+len(e.Warnings) > 0 {
+		dry.Add(e)
+	}
+	set := c.o.Configs.NewSet(configGuardKind, x.Config.Tenant, config.Author{})
+	action := map[string]string{"": "none", stopPause: "pause", stopRollBack: "roll back"}[x.Settings.Action]
+	if err = set.Add(configGuardKind, x, strings.TrimSuffix("guard of "+x.Config.DataID+": "+action+", "+x.Settings.endpoint(), ", ")); err == nil {
+		_, err = set.Apply(ctx)
+	}
+	return out, err
+}
+
+// prepare returns the guard that x sets, with the current members of the rollout. Both results are nil
+// if x removes the guard.
+func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *observation, error) {
+	if x.Settings.Action == "" {
+		return nil, nil, nil
+	}
+	if c.o.Configs.Copy(x.Config, "") == nil {
+		return nil, nil, service.Errorf(service.BadParam, "a guard needs a version to return to; publish the config first")
+	}
+	o, active, author := c.current(ctx, x.Config, persistence.BetaName), c.activeGuard(x.Config), c.o.Auth.Viewer(x.Author)
+	suspects := map[place]bool{} // the rollout may already be the cause of their faults
+	for i := range o.members {
+		m := &o.members[i]
+		suspects[m.place] = m.Canary && (active == nil || active.Stopped == nil)
+		m.PathError, m.Unchecked = "", false
+	}
+	trial := c.o.Configs.Trial(x.Config, "", x.Target)
+	o.selects = func(v config.Viewer) bool { _, sees := trial(v); return sees }
+	o.members = slices.DeleteFunc(o.members, func(m member) bool { return m.Left != 0 && !suspects[m.place] })
+	o.since, o.unmatched = time.Now().UnixMilli(), nil
+	o.run(ctx)
+	if x.Settings.HealthPath != "" && slices.ContainsFunc(o.members, func(m member) bool { return m.Canary && !author.Allows(m.Service.Resource(), auth.Write) }) {
+		return nil, nil, service.Errorf(service.Forbidden, "a health path requires write permission on the services of the selected clients; request it, or omit the path")
+	}
+	c.s.probe(ctx, o.members, x.Settings, author, true)
+	o.update()
+	o.members.excusePath()
+	o.members.excuse(func(m *member) bool { return !suspects[m.place] })
+	return &configGuard{guardSettings: x.Settings, Author: x.Author, ID: x.ID, Since: o.since, Members: o.members}, o, nil
+}
+
+// arm applies x. It is idempotent.
+func (c *Configs) arm(ctx context.Context, x *guardChange) error {
+	if g := c.guards.Read(guardKey(x.Config)).Value; g != nil && g.ID == x.ID {
+		return nil
+	}
+	g, _, err := c.prepare(ctx, x)
+	if err != nil {
+		return err
+	}
+	return c.store(ctx, x.Config, g)
+}
+
+// store replaces a guard. The change history shows only the write to the rollout.
+func (c *Configs) store(ctx context.Context, k config.Key, g *configGuard) error {
+	_, err := c.guards.Change(audit.With(ctx, nil), doctable.Ref{Key: guardKey(k)}, func(doctable.Record[configGuard]) (*configGuard, error) { return g, nil })
+	return err
+}

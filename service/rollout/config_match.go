@@ -1,0 +1,153 @@
+package rollout
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// SDKs use separate connections for configs and for naming, so only the address links a listener to its
+// instance.
+
+// candidate is an instance at the address of a config client.
+type candidate struct {
+	place
+
+	app string // the application name in a Dubbo instance's metadata
+}
+
+// match adds the instances of new clients to the members.
+func (o *observation) match() {
+	var fresh []*client
+	for _, c := range o.clients {
+		if !o.updateKnown(c) {
+			fresh = append(fresh, c)
+		}
+	}
+	candidates := o.candidatesOf(fresh)
+	for _, c := range fresh {
+		places := c.choose(o.key, candidates[c.IP])
+		if len(places) == 0 && !slices.ContainsFunc(o.members, func(m member) bool { return m.IP == c.IP && m.App == c.App }) {
+			o.unmatched = append(o.unmatched, c)
+		}
+		for _, at := range places {
+			o.add(c, at)
+		}
+	}
+}
+
+// updateKnown updates the members of a client, and reports whether they account for all its listeners.
+func (o *observation) updateKnown(c *client) bool {
+	registered := 0
+	for i := range o.members {
+		m := &o.members[i]
+		if m.IP != c.IP || m.App != c.App {
+			continue
+		}
+		if m.Left == 0 {
+			registered++
+		}
+		if c.listeners > 0 || c.canary && m.Left == 0 { // the labels of a former listener are unknown
+			m.Canary = c.canary
+		}
+	}
+	return registered >= max(1, c.listeners)
+}
+
+func (o *observation) add(c *client, at place) {
+	sameSide, hasCanary := 0, c.canary
+	for i := range o.members {
+		m := &o.members[i]
+		if m.IP == at.IP && m.Port == at.Port {
+			return
+		}
+		if hasCanary = hasCanary || m.Canary && m.Service == at.Service; m.Canary == c.canary {
+			sameSide++
+		}
+	}
+	// Half of the room is reserved for the instances that canaries are compared with.
+	if sameSide >= maxSideMembers || !hasCanary && sameSide >= maxSideMembers/2 {
+		o.truncated = true
+		return
+	}
+	m := member{place: at, Canary: c.canary, App: c.App, Polls: c.polls}
+	if now := time.Now().UnixMilli(); o.tracking && now-c.LastRead < startupLimit {
+		m.Joined = now
+	}
+	o.members = append(o.members, m)
+}
+
+// candidatesOf returns the current and former instances at the address of each client.
+func (o *observation) candidatesOf(clients []*client) map[string][]candidate {
+	all, services := map[string][]candidate{}, map[naming.Key]bool{}
+	for _, c := range clients {
+		all[c.IP] = []candidate{}
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	for i := range o.members {
+		services[o.members[i].Service] = true
+	}
+	if !o.quick {
+		o.s.o.Naming.EachAddress(func(ip string, k *naming.Key) {
+			if all[ip] != nil {
+				services[*k] = true
+			}
+		})
+	}
+	for k := range services {
+		for _, in := range o.s.o.Naming.View(k).Instances {
+			if all[in.IP] != nil {
+				app, _ := in.Metadata.Get("application")
+				all[in.IP] = append(all[in.IP], candidate{place{k, in.IP, in.Port}, app})
+			}
+		}
+	}
+	for at, exits := range o.exits { // an instance that left earlier may have been pruned
+		if all[at.IP] != nil && (!o.tracking || time.Now().UnixMilli()-exits[len(exits)-1].At < deploymentWindow/2) {
+			all[at.IP] = append(all[at.IP], candidate{place: at})
+		}
+	}
+	return all
+}
+
+// choose returns the instances that belong to the client, one for each port. It prefers instances that
+// have the name of the application or of the config. Otherwise, it accepts the instances in the config's
+// namespace, unless they outnumber the listeners.
+func (c *client) choose(k config.Key, all []candidate) []place {
+	slices.SortFunc(all, func(a, b candidate) int {
+		return cmp.Or(cmp.Compare(a.Port, b.Port), cmp.Compare(a.Service.Service, b.Service.Service), cmp.Compare(a.Service.Group, b.Service.Group))
+	})
+	filter := func(match func(candidate) bool) (places []place) {
+		for _, x := range all {
+			if match(x) && (len(places) == 0 || places[len(places)-1].Port != x.Port) {
+				places = append(places, x.place)
+			}
+		}
+		return places
+	}
+	isLocal := func(x candidate) bool { return x.Service.Namespace == service.NamespaceID(k.Tenant) }
+	anywhere, names := !slices.ContainsFunc(all, isLocal), []string{c.App}
+	// Spring names an application's own configs NAME, NAME.yml and NAME-PROFILE.yml.
+	for name := k.DataID; name != ""; name = name[:max(0, strings.LastIndexAny(name, ".-"))] {
+		names = append(names, name)
+	}
+	for _, name := range names {
+		named := filter(func(x candidate) bool {
+			return name != "" && (x.Service.Service == name || x.app == name) && (anywhere || isLocal(x))
+		})
+		if len(named) > 0 {
+			return named
+		}
+	}
+	if local := filter(isLocal); len(local) <= max(1, c.listeners) {
+		return local
+	}
+	return nil
+}

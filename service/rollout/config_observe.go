@@ -1,0 +1,164 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/listeners"
+	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/usage"
+)
+
+const (
+	rpcReaders = "rollout.readers"
+	// maxSideMembers limits the observed canaries of a config rollout, and also its other instances.
+	maxSideMembers = 200
+	maxReaders     = 2000 // per node and request
+)
+
+// client is an application at one address that listens to a config, or has recently read it.
+type client struct {
+	IP        string `json:"ip"`
+	App       string `json:"app"`
+	LastRead  int64  `json:"lastRead"`
+	Connected bool   `json:"connected"` // the address has a gRPC connection
+
+	listeners     int
+	canary, polls bool
+}
+
+type readerQuery struct {
+	Config config.Key `json:"config"`
+	Since  int64      `json:"since"`
+}
+
+func (c *Configs) localReaders(q readerQuery) (all []client) {
+	reads, _ := c.o.Usage.ReadsHere(time.UnixMilli(q.Since), func(r *usage.Read) bool { return r.Key == q.Config })
+	if len(reads) == 0 {
+		return nil
+	}
+	slices.SortFunc(reads, func(a, b usage.Read) int { return cmp.Compare(b.Last, a.Last) })
+	connected := c.o.Connected()
+	for _, r := range reads[:min(len(reads), maxReaders)] {
+		all = append(all, client{IP: r.IP, App: r.App, LastRead: r.Last, Connected: connected[r.IP]})
+	}
+	return all
+}
+
+// observation is one look at the clients of a config and at their instances.
+type observation struct {
+	*Configs
+
+	key      config.Key
+	selects  func(config.Viewer) bool // reports whether a client gets the new version
+	since    int64                    // earlier reads and departures are ignored
+	changed  int64                    // when the canaries received the content
+	tracking bool                     // members comes from an earlier observation
+	quick    bool                     // search only the services of the known members
+
+	members   members
+	clients   []*client // canaries first
+	unmatched []*client
+	exits     map[place][]exit
+	truncated bool
+}
+
+// selector returns a function that reports whether a client is served the named rollout, or any rollout
+// if name is empty.
+func (c *Configs) selector(k config.Key, name string) func(config.Viewer) bool {
+	it := c.o.Configs.Cache().Get(k)
+	return func(v config.Viewer) bool {
+		served := it.View(v)
+		return served != nil && served.Gray != "" && served.Gray == cmp.Or(name, served.Gray)
+	}
+}
+
+// run finds the members and updates their states.
+func (o *observation) run(ctx context.Context) *observation {
+	o.members = slices.Clone(o.members)
+	o.findClients(ctx)
+	ips := map[string]bool{}
+	for _, c := range o.clients {
+		ips[c.IP] = true
+	}
+	for i := range o.members {
+		ips[o.members[i].IP] = true
+	}
+	if len(ips) > 0 {
+		o.exits = o.s.queryExits(ctx, exitQuery{IPs: ips, Since: o.since})
+		o.match()
+		o.update()
+	}
+	return o
+}
+
+func (o *observation) findClients(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
+	defer cancel()
+	var lines []listeners.Line
+	var listing sync.WaitGroup
+	listing.Go(func() { lines, _ = o.o.Listeners.ConnectedOf(ctx, o.key) })
+	q := readerQuery{o.key, o.since}
+	readers := o.localReaders(q)
+	peers.Ask(ctx, o.s.o.Peers, rpcReaders, q, func(more []client) { readers = append(readers, more...) })
+	listing.Wait()
+
+	all := map[[2]string]*client{}
+	find := func(ip, app string) *client {
+		if all[[2]string{ip, app}] == nil {
+			all[[2]string{ip, app}] = &client{IP: ip, App: app}
+		}
+		return all[[2]string{ip, app}]
+	}
+	for i := range lines {
+		c := find(lines[i].IP, lines[i].App)
+		c.listeners++
+		c.Connected, c.polls, c.canary = true, lines[i].Polls(), c.canary || o.selects(lines[i].Viewer())
+	}
+	for _, r := range readers {
+		c := find(r.IP, r.App)
+		if c.LastRead, c.Connected = max(c.LastRead, r.LastRead), c.Connected || r.Connected; c.listeners == 0 {
+			c.canary = o.selects(config.Viewer{IP: c.IP})
+		}
+	}
+	rank := map[bool]int{false: 1}
+	o.clients = slices.SortedFunc(maps.Values(all), func(a, b *client) int {
+		return cmp.Or(rank[a.canary]-rank[b.canary], service.CompareAddresses(a.IP, b.IP), cmp.Compare(a.App, b.App))
+	})
+}
+
+func (o *observation) update() {
+	o.members.update(o.s.o.Naming.View, o.exits, o.changed)
+	for i := range o.members {
+		if m := &o.members[i]; m.Left != 0 && !m.Replaced {
+			o.followRestart(m)
+		}
+	}
+}
+
+// followRestart observes the replacement of a member that has left. An application that cannot start
+// with a config never registers; it only reads the config, and then closes its connection.
+func (o *observation) followRestart(m *member) {
+	latest, byLabel := &client{}, m.Canary && !o.selects(config.Viewer{IP: m.IP})
+	for _, c := range o.clients {
+		if c.App == m.App && c.LastRead > latest.LastRead &&
+			(c.IP == m.IP || (c.canary == m.Canary || byLabel && c.listeners == 0) && slices.Contains(o.unmatched, c)) {
+			latest = c
+		}
+	}
+	if m.LastRead = cmp.Or(m.LastRead, max(latest.LastRead, m.Left)); latest.LastRead <= m.LastRead {
+		return
+	}
+	m.Restarted = cmp.Or(m.Restarted, latest.LastRead)
+	if !latest.Connected && !m.Polls || time.Now().UnixMilli()-m.Restarted > startupLimit {
+		m.Fault = faultStartup
+	} else if m.Fault == faultLost {
+		m.Fault = ""
+	}
+}

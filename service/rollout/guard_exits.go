@@ -1,0 +1,75 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/peers"
+)
+
+const (
+	rpcExits = "rollout.exits"
+	maxExits = 5000 // per node and request
+	// observeTimeout keeps an unresponsive node from delaying a guard.
+	observeTimeout = time.Second
+)
+
+// exit is the removal of an instance. Only the node that removed the instance knows the reason.
+type exit struct {
+	place
+
+	At       int64 `json:"at"`
+	Graceful bool  `json:"graceful"`
+}
+
+// exitQuery selects the exits of one service, or of the given addresses.
+type exitQuery struct {
+	Service naming.Key      `json:"service"`
+	IPs     map[string]bool `json:"ips"`
+	Since   int64           `json:"since"`
+}
+
+func (s *Service) localExits(q exitQuery) (all []exit) {
+	s.o.Naming.EachHappening(func(h *naming.Happening) {
+		graceful := h.Kind == naming.Deregistered
+		if h.At >= q.Since && (graceful || h.Kind == naming.Disconnected || h.Kind == naming.Expired) &&
+			(h.Key == q.Service || q.IPs[h.IP]) && len(all) < maxExits {
+			all = append(all, exit{place{h.Key, h.IP, h.Port}, h.At, graceful})
+		}
+	})
+	return all
+}
+
+// queryExits returns the exits of each instance, oldest first.
+func (s *Service) queryExits(ctx context.Context, q exitQuery) map[place][]exit {
+	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
+	defer cancel()
+	all, byPlace := s.localExits(q), map[place][]exit{}
+	peers.Ask(ctx, s.o.Peers, rpcExits, q, func(more []exit) { all = append(all, more...) })
+	slices.SortStableFunc(all, func(a, b exit) int { return cmp.Compare(a.At, b.At) })
+	const sameExit = 500 // milliseconds; several nodes can remove the instances of a failed node
+	for _, x := range all {
+		if earlier := byPlace[x.place]; len(earlier) == 0 || x.Graceful || x.At-earlier[len(earlier)-1].At > sameExit {
+			byPlace[x.place] = append(earlier, x)
+		}
+	}
+	return byPlace
+}
+
+// checkPeers returns an error if a node runs a release that would ignore config guards and health paths.
+func (s *Service) checkPeers(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
+	defer cancel()
+	for _, a := range peers.Each[exitQuery, []exit](ctx, s.o.Peers, rpcExits, exitQuery{}) {
+		if errors.Is(a.Err, peer.ErrNoHandler) {
+			return service.Errorf(service.BadParam, "node %s runs a release that would ignore this guard; upgrade that node first", a.Address)
+		}
+	}
+	return nil
+}

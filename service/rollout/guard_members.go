@@ -1,0 +1,295 @@
+package rollout
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// A guard compares the canary instances of a rollout with the other instances of the same service.
+// This file holds that comparison, which is the same for config rollouts and service rollouts.
+
+const (
+	// deploymentWindow is how close together arrivals and departures belong to one deployment, in
+	// milliseconds. The following periods are in milliseconds too.
+	deploymentWindow = 60_000
+	// A canary that is lost within reactionTime of receiving a change has failed, even if it is replaced.
+	reactionTime = 3000
+	// startupLimit is how long an application may take from reading its config until it registers.
+	startupLimit = 300_000
+	// An instance that was lost crashLoopCount times within crashLoopWindow has failed, even while it is up.
+	crashLoopWindow, crashLoopCount = 120_000, 3
+)
+
+// The reasons why an instance has failed.
+const (
+	faultUnhealthy = "unhealthy"
+	faultPath      = "health_path"
+	faultLost      = "lost" // it disappeared without deregistering
+	faultCrashLoop = "crash_loop"
+	faultStartup   = "startup" // its replacement read the config, and did not register
+)
+
+// The health states of an instance in a rollout.
+const (
+	healthGood      = "healthy"
+	healthFailed    = "failed"
+	healthStarting  = "starting"
+	healthStopped   = "stopped" // it deregistered, was replaced, or is disabled
+	healthUnguarded = "unguarded"
+)
+
+// place identifies an instance.
+type place struct {
+	Service naming.Key `json:"service"`
+	IP      string     `json:"ip"`
+	Port    uint16     `json:"port"`
+}
+
+// member is an instance that a guard observes. Times are in Unix milliseconds.
+type member struct {
+	place
+
+	Canary bool   `json:"canary,omitempty"`
+	App    string `json:"app,omitempty"`   // the application name of its config listener
+	Polls  bool   `json:"polls,omitempty"` // its config listener has no gRPC connection
+
+	Fault   string `json:"fault,omitempty"`
+	Excused string `json:"excused,omitempty"` // a fault that predates the rollout
+	Idle    bool   `json:"idle,omitempty"`    // it is disabled, or has the weight 0
+
+	PathError string `json:"pathError,omitempty"`
+	Unchecked bool   `json:"unchecked,omitempty"` // the health path was not requested; PathError says why
+
+	Joined    int64 `json:"joined,omitempty"` // when it appeared, if that was during the rollout
+	departure `json:"departure,omitzero"`
+}
+
+// departure describes a member that is no longer registered.
+type departure struct {
+	Left      int64 `json:"left"`
+	Graceful  bool  `json:"graceful,omitempty"`
+	Replaced  bool  `json:"replaced,omitempty"`  // an instance at another address took its place
+	LastRead  int64 `json:"lastRead,omitempty"`  // a later config read comes from its replacement
+	Restarted int64 `json:"restarted,omitempty"` // when its replacement first read the config
+}
+
+func (m *member) state() string {
+	switch {
+	case m.Fault != "" && m.Fault == m.Excused:
+		return healthUnguarded
+	case m.Fault != "":
+		return healthFailed
+	case m.Restarted != 0:
+		return healthStarting
+	case m.Left != 0 || m.Idle:
+		return healthStopped
+	}
+	return healthGood
+}
+
+// setRegistered updates a member from its instance. exits lists its earlier departures.
+func (m *member) setRegistered(in *naming.Instance, exits []exit, now int64) {
+	losses := 0
+	for _, x := range exits {
+		if !x.Graceful && now-x.At < crashLoopWindow {
+			losses++
+		}
+	}
+	m.departure, m.Idle, m.Fault = departure{}, !in.Enabled || in.Weight <= 0, ""
+	switch {
+	case m.Idle:
+	case !in.Healthy:
+		m.Fault = faultUnhealthy
+	case losses >= crashLoopCount:
+		m.Fault = faultCrashLoop
+	case m.PathError != "" && !m.Unchecked:
+		m.Fault = faultPath
+	default:
+		m.Excused = ""
+	}
+}
+
+// setGone updates a member that is not registered. exits lists its departures, oldest first.
+func (m *member) setGone(exits []exit, now int64) {
+	if n := len(exits); n > 0 && exits[n-1].At >= m.Left-deploymentWindow {
+		m.Left, m.Graceful = cmp.Or(m.Left, exits[n-1].At), exits[n-1].Graceful
+	}
+	m.Left = cmp.Or(m.Left, now)
+	switch {
+	case m.Restarted != 0:
+	case m.Graceful || m.Replaced || m.Idle:
+		m.Fault = ""
+	default:
+		m.Fault = faultLost
+	}
+}
+
+// members lists the instances of a rollout.
+type members []member
+
+// update sets the state of each member from the registry and from the recent departures. The
+// canaries received their change at the time changedAt.
+func (ms members) update(view func(naming.Key) *naming.View, exits map[place][]exit, changedAt int64) {
+	now, registered, seen := time.Now().UnixMilli(), map[place]*naming.Instance{}, map[naming.Key]bool{}
+	for i := range ms {
+		m := &ms[i]
+		if !seen[m.Service] {
+			seen[m.Service] = true
+			for _, in := range view(m.Service).Instances {
+				registered[place{m.Service, in.IP, in.Port}] = in
+			}
+		}
+		if in := registered[m.place]; in != nil {
+			m.setRegistered(in, exits[m.place], now)
+		} else {
+			m.setGone(exits[m.place], now)
+		}
+	}
+	for i := range ms {
+		m := &ms[i]
+		if crashed := m.Canary && m.Fault != "" && m.Left < changedAt+reactionTime; m.Left != 0 && !m.Replaced && !crashed && ms.replaces(m) {
+			m.Replaced, m.Restarted, m.Fault = true, 0, ""
+		}
+	}
+}
+
+// replaces reports whether enough instances have joined to replace gone and those that left just
+// before it.
+func (ms members) replaces(gone *member) bool {
+	balance, from := 0, gone.Left-deploymentWindow
+	for i := range ms {
+		switch m := &ms[i]; {
+		case m.Service != gone.Service:
+		case m.Left == 0 && m.Joined >= from:
+			balance++
+		case m.Left >= from && m.Left <= gone.Left:
+			balance--
+		}
+	}
+	return balance >= 0
+}
+
+// excuse exempts the current faults of the members for which match is true.
+func (ms members) excuse(match func(*member) bool) {
+	for i := range ms {
+		if m := &ms[i]; m.Fault != "" && match(m) {
+			m.Excused = m.Fault
+		}
+	}
+}
+
+// excusePath exempts the health path where the canary cannot be the reason why it fails: on the
+// other instances, and on all instances if it works nowhere.
+func (ms members) excusePath() {
+	works := slices.ContainsFunc(ms, func(m member) bool { return m.state() == healthGood })
+	ms.excuse(func(m *member) bool { return m.Fault == faultPath && (!m.Canary || !works) })
+}
+
+// pruned drops the members that left some time ago. It retains them while no canary of their service
+// is healthy, because they then explain why.
+func (ms members) pruned() members {
+	sides, before := ms.byService(), time.Now().UnixMilli()-deploymentWindow
+	return slices.DeleteFunc(ms, func(m member) bool {
+		canary := sides[m.Service].canary
+		return m.Left != 0 && m.Left < before && !canary.isFailing() && (!m.Canary || canary.Healthy > 0)
+	})
+}
+
+// tally counts one side of a rollout by health state.
+type tally struct {
+	Healthy   int `json:"healthy"`
+	Failed    int `json:"failed"`
+	Pending   int `json:"pending"` // starting or stopped
+	Unguarded int `json:"unguarded"`
+
+	gone int
+}
+
+func (t *tally) add(state string) {
+	switch state {
+	case healthGood:
+		t.Healthy++
+	case healthFailed:
+		t.Failed++
+	case healthUnguarded:
+		t.Unguarded++
+	default:
+		t.Pending++
+	}
+}
+
+func (t *tally) isFailing() bool { return t.Failed > t.Healthy }
+
+type sides struct{ canary, others tally }
+
+// isSharedOutage reports whether the other instances fail together with the canaries.
+func (s *sides) isSharedOutage() bool {
+	o := s.others
+	return s.canary.isFailing() && (o.Failed > 0 && o.Failed >= o.Healthy || o.Healthy == 0 && o.gone > 0)
+}
+
+func (ms members) byService() map[naming.Key]*sides {
+	all := map[naming.Key]*sides{}
+	for i := range ms {
+		m := &ms[i]
+		if all[m.Service] == nil {
+			all[m.Service] = new(sides)
+		}
+		side := &all[m.Service].others
+		if m.Canary {
+			side = &all[m.Service].canary
+		}
+		if side.add(m.state()); m.Left != 0 {
+			side.gone++
+		}
+	}
+	return all
+}
+
+// blamesCanary reports whether the canaries of a service fail while its other instances do not.
+func (ms members) blamesCanary() bool {
+	for _, s := range ms.byService() {
+		if s.canary.isFailing() && !s.isSharedOutage() {
+			return true
+		}
+	}
+	return false
+}
+
+func (ms members) failedCanaries() (addresses []string) {
+	for i := range ms {
+		if m := &ms[i]; m.Canary && m.state() == healthFailed {
+			addresses = append(addresses, m.IP)
+		}
+	}
+	return addresses
+}
+
+func (ms members) failureWarning() *service.Warning {
+	failed := ms.failedCanaries()
+	if len(failed) == 0 {
+		return nil
+	}
+	return &service.Warning{
+		Key: "canary_failing", Params: map[string]string{"count": strconv.Itoa(len(failed)), "addresses": formatNames(failed)},
+		Message: "the new version has failed on " + formatNames(failed) + "; roll it back, unless the failure has another cause",
+	}
+}
+
+// streak measures how long a guard has observed a failure without interruption.
+type streak struct{ since time.Time }
+
+// observe records an observation, and reports whether the guard must act.
+func (s *streak) observe(failing bool) bool {
+	if !failing {
+		s.since = time.Time{}
+	} else if s.since.IsZero() {
+		s.since = time.Now()
+	}
+	return failing && time.Since(s.since) >= unhealthyWindow
+}

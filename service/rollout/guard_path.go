@@ -1,0 +1,146 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/health"
+)
+
+const (
+	maxHealthPathBytes = 256
+	maxProbes          = 64 // concurrent requests of one rollout
+	// slowPassInterval is how often a guard requests the health path of the other instances while its
+	// canaries pass, and searches the whole registry for the instances of new listeners.
+	slowPassInterval = 10 * time.Second
+)
+
+// GuardRequest is a change to the guard of a rollout. Nil fields are left unchanged.
+type GuardRequest struct {
+	Action     *string // none, hold or back
+	HealthPath *string
+	HealthPort *int
+}
+
+// guardSettings is what a user chooses for a guard.
+type guardSettings struct {
+	Action     string `json:"action"`
+	HealthPath string `json:"healthPath,omitempty"`
+	HealthPort int    `json:"healthPort,omitempty"` // 0 means the port of each instance
+}
+
+func (r GuardRequest) applyTo(g guardSettings) guardSettings {
+	if g.Action = *cmp.Or(r.Action, &g.Action); g.Action == "none" || g.Action == "" {
+		g = guardSettings{}
+	}
+	if g.HealthPath = *cmp.Or(r.HealthPath, &g.HealthPath); g.HealthPath == "" {
+		g.HealthPort = 0
+	}
+	g.HealthPort = *cmp.Or(r.HealthPort, &g.HealthPort)
+	return g
+}
+
+func (g guardSettings) validate() error {
+	_, err := url.ParseRequestURI(g.HealthPath)
+	switch {
+	case !slices.Contains([]string{"", stopPause, stopRollBack}, g.Action):
+		return service.Errorf(service.BadParam, "guard must be none, hold or back")
+	case g.HealthPort < 0 || g.HealthPort > math.MaxUint16:
+		return service.Errorf(service.BadParam, "the health port must be between 1 and %d", math.MaxUint16)
+	case g.HealthPath == "" && g.HealthPort == 0:
+	case err != nil || g.HealthPath[0] != '/' || len(g.HealthPath) > maxHealthPathBytes || strings.ContainsAny(g.HealthPath, " #"):
+		return service.Errorf(service.BadParam, "the health path must be a URL path of at most %d bytes, such as /actuator/health", maxHealthPathBytes)
+	case g.Action == "":
+		return service.Errorf(service.BadParam, "a health path requires a guard; set the guard to back or hold")
+	}
+	return nil
+}
+
+// endpoint returns the health path, preceded by the port if there is one.
+func (g guardSettings) endpoint() string {
+	if g.HealthPort == 0 {
+		return g.HealthPath
+	}
+	return ":" + strconv.Itoa(g.HealthPort) + g.HealthPath
+}
+
+// probe requests the health path of the registered canaries. It includes the other instances if
+// everyone is set or a canary fails. Like a health check, the request requires that author may write
+// the service. The results take effect with the next update.
+func (s *Service) probe(ctx context.Context, ms members, g guardSettings, author auth.Viewer, everyone bool) {
+	if g.HealthPath == "" || s.o.Probe == nil {
+		return
+	}
+	everyone = everyone || len(ms.failedCanaries()) > 0
+	var requests errgroup.Group
+	requests.SetLimit(maxProbes)
+	for i := range ms {
+		switch m := &ms[i]; {
+		case m.Left != 0, !m.Canary && !everyone:
+		case !author.Allows(m.Service.Resource(), auth.Write):
+			m.Unchecked, m.PathError = true, "the author of the guard lacks write permission on the service"
+		default:
+			requests.Go(func() error {
+				address := health.Address(m.IP, cmp.Or(g.HealthPort, int(m.Port)))
+				err := s.o.Probe(ctx, &health.Target{Type: health.HTTP, Address: address, Path: g.HealthPath}).Err
+				m.Unchecked, m.PathError = egress.Refused(err) != nil, describeProbeError(err)
+				return nil
+			})
+		}
+	}
+	_ = requests.Wait() // the functions return no errors
+}
+
+// describeProbeError omits the parts of an error that vary between attempts or quote the response.
+func describeProbeError(err error) string {
+	requestErr, failed := errors.AsType[*url.Error](err)
+	switch {
+	case err == nil:
+		return ""
+	case egress.Refused(err) != nil:
+		return egress.Refused(err).Error()
+	case !failed:
+		return err.Error()
+	case requestErr.Timeout():
+		return "timed out"
+	case health.Unreachable(err).Verdict == health.Hard:
+		return "connection refused"
+	}
+	return "no HTTP response"
+}
+
+// describePath adds to a preview whether the health path responds now.
+func (ms members) describePath(e *service.Effect, g guardSettings) {
+	if g.HealthPath == "" {
+		return
+	}
+	var failed []string
+	total, cause := 0, ""
+	for i := range ms {
+		if m := &ms[i]; m.Left == 0 {
+			if total++; m.PathError != "" {
+				failed, cause = append(failed, m.IP), m.PathError
+			}
+		}
+	}
+	e.Attributes = append(e.Attributes, service.AttributeChange{Name: "healthPathResponds", After: fmt.Sprintf("%d/%d", total-len(failed), total)})
+	if len(failed) > 0 {
+		e.Warnings = append(e.Warnings, service.Warning{
+			Key: "health_path_failing", Params: map[string]string{"path": g.endpoint(), "addresses": formatNames(failed), "error": cause},
+			Message: fmt.Sprintf("the health path %s already fails on %s (%s); check the path and the port", g.endpoint(), formatNames(failed), cause),
+		})
+	}
+}

@@ -1,0 +1,284 @@
+package rollout_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/health"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/rollout"
+	"github.com/pharos-registry/pharos/service/servicedoc"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/service/usage"
+)
+
+func ordersConfig() config.Key { return st.Config("", "orders.yaml") }
+
+// shop is one node with applications that register and listen to a config as SDKs do.
+type shop struct {
+	*st.Node
+
+	t        *testing.T
+	cluster  *st.Cluster
+	services *rollout.Service
+	configs  *rollout.Configs
+	queries  *usage.Queries
+	waiters  map[string]*config.Waiter
+	resign   func()
+
+	mu        sync.Mutex // guards the following fields
+	connected map[string]bool
+	down      map[string]bool // the addresses whose health path fails
+}
+
+type listener string
+
+func (listener) Changed(*config.Key)     {}
+func (l listener) Viewer() config.Viewer { return config.Viewer{IP: string(l)} }
+
+func newShop(t *testing.T) *shop {
+	t.Helper()
+	c, log := st.New(t, 1), slog.New(slog.DiscardHandler)
+	s := &shop{
+		Node: c.Nodes[0], t: t, cluster: c, queries: usage.NewQueries(), resign: func() {},
+		waiters: map[string]*config.Waiter{}, connected: map[string]bool{}, down: map[string]bool{},
+	}
+	store := doctable.Store{DB: c.DB, Write: c.DB.Apply, Log: log}
+	var err error
+	s.services, err = rollout.New(t.Context(), rollout.Options{
+		Store: servicedoc.Store(store), Naming: s.Naming, Peers: s.Peers, Leads: func() bool { return true }, Probe: s.probe,
+	})
+	st.Must(t, err)
+	s.configs, err = rollout.NewConfigs(t.Context(), s.services, rollout.ConfigOptions{
+		Store: store, Configs: s.Config, Listeners: s.Listeners, Auth: c.Auth,
+		Usage: usage.New(usage.Options{Queries: s.queries, Peers: s.Peers, Naming: s.Naming, Log: log}),
+		Connected: func() map[string]bool {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			return maps.Clone(s.connected)
+		},
+	})
+	st.Must(t, err)
+	c.Start()
+	s.Publish(ordersConfig(), "pool: 20")
+	s.play("elect, start a b c, wait 5s", nil)
+	return s
+}
+
+func (s *shop) probe(_ context.Context, t *health.Target) health.Result {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if host, ok := strings.CutSuffix(t.Address, ":81"); !ok || t.Path != "/health" || s.down[host] {
+		return health.Result{Verdict: health.Soft, Err: errors.New("returned status 503")}
+	}
+	return health.Result{Verdict: health.Pass}
+}
+
+func (l listener) Client() *config.Client {
+	return &config.Client{Address: string(l) + ":1000", IP: string(l), Transport: "grpc"}
+}
+
+func (s *shop) set(flags map[string]bool, host string, on bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	flags[host] = on
+}
+
+func (s *shop) act(verb, host string) {
+	in := naming.Registration{Key: orders(), IP: host, Port: 80, Cluster: naming.DefaultCluster, Weight: 1, Healthy: verb != "sicken", Enabled: true, Ephemeral: true}
+	switch verb {
+	case "read":
+		s.set(s.connected, host, true)
+		s.queries.Config(ordersConfig(), host, "")
+	case "listen":
+		s.act("read", host)
+		s.waiters[host] = new(config.Waiter)
+		s.Config.Cache().WatchAny(s.waiters[host], ordersConfig(), listener(host))
+	case "start":
+		s.act("listen", host)
+		s.Naming.Connect(host, host)
+		s.act("heal", host)
+	case "heal", "sicken":
+		st.Must(s.t, s.Naming.Publish(host, orders(), []naming.Registration{in}))
+	case "stop":
+		st.Must(s.t, s.Naming.Withdraw(s.t.Context(), host, &in))
+		s.act("kill", host)
+	case "kill":
+		s.waiters[host].Cancel()
+		s.set(s.connected, host, false)
+		s.Naming.Disconnect(host, false)
+	case "break", "repair":
+		s.set(s.down, host, verb == "break")
+	default:
+		s.t.Fatalf("unknown step %q", verb)
+	}
+}
+
+// play performs comma-separated steps. The step "roll" calls roll, and "elect" restarts the leader's work.
+func (s *shop) play(script string, roll func()) {
+	for step := range strings.SplitSeq(script, ", ") {
+		switch verb, rest, _ := strings.Cut(step, " "); verb {
+		case "roll":
+			roll()
+		case "elect":
+			s.resign()
+			a, b := st.Go(s.t, s.services.Run), st.Go(s.t, s.configs.Run)
+			s.resign = func() { a(); b() }
+		case "wait":
+			d, err := time.ParseDuration(rest)
+			st.Must(s.t, err)
+			<-time.After(d)
+		default:
+			for host := range strings.FieldsSeq(rest) {
+				s.act(verb, host)
+			}
+		}
+		synctest.Wait()
+	}
+}
+
+func guard(action string) rollout.GuardRequest {
+	return rollout.GuardRequest{Action: &action, HealthPath: new("/health"), HealthPort: new(81)}
+}
+
+func (s *shop) rollConfig(host string, r rollout.GuardRequest, author auth.Viewer) error {
+	_, err := s.configs.Publish(s.t.Context(), ordersConfig(), host, r, author, func(ctx context.Context) (*config.Published, error) {
+		return s.Config.PublishExpecting(ctx, config.Publish{Key: ordersConfig(), Content: "pool: 0", BetaIPs: host}, config.ExpectAny)
+	})
+	for host, w := range s.waiters { // the applications fetch the config, and listen again
+		w.Cancel()
+		s.Config.Lags().Caught(*listener(host).Client(), ordersConfig())
+		s.act("listen", host)
+	}
+	return err
+}
+
+func (s *shop) state() string {
+	return s.configs.Status(s.t.Context(), ordersConfig(), auth.Viewer{}).State
+}
+
+// The instance a is the canary.
+func TestGuardActsOnlyIfTheCanaryIsToBlame(t *testing.T) {
+	for _, tt := range []struct {
+		name, script     string
+		acts, configOnly bool
+	}{
+		{name: "healthy", script: "roll, wait 2m"},
+		{name: "immediate crash", script: "roll, kill a", acts: true},
+		{name: "later crash", script: "roll, wait 3m, kill a", acts: true},
+		{name: "unhealthy", script: "roll, sicken a", acts: true},
+		{name: "health path", script: "roll, break a", acts: true},
+		{name: "brief failure", script: "roll, break a, wait 7s, repair a"},
+		{name: "crash loop", script: "roll, wait 2s, kill a, start a, wait 4s, kill a, start a, wait 4s, kill a, start a", acts: true},
+		{name: "new leader", script: "roll, kill a, wait 5s, elect", acts: true},
+		{name: "another instance fails", script: "roll, kill b, sicken c"},
+		{name: "shared crash", script: "roll, wait 5s, kill a b c, wait 15m, start b c, wait 5s, start a"},
+		{name: "shared health failure", script: "roll, wait 5s, break a b c, wait 3m"},
+		{name: "only the others recover", script: "roll, wait 5s, break a b c, wait 1m, repair b c", acts: true},
+		{name: "graceful stop", script: "roll, wait 5s, stop a, wait 5m, elect"},
+		{name: "rolling restart", script: "roll, wait 5s, stop a, wait 40s, start a, stop b, wait 40s, start b"},
+		{name: "new addresses", script: "roll, wait 5s, start d, wait 2s, kill a, wait 40s, start e, kill b, wait 3m"},
+		{name: "unhealthy replacement", script: "roll, wait 5s, stop a, wait 2m, start a, break a", acts: true},
+		{name: "wrong path", script: "break a b c, roll"},
+		{name: "crash with a wrong path", script: "break a b c, roll, wait 2s, kill a", acts: true},
+		{name: "earlier failure", script: "sicken a, roll", configOnly: true},
+		{name: "earlier failure of the others", script: "sicken b c, roll, kill a", acts: true, configOnly: true},
+		{name: "slow restart", script: "roll, wait 5s, kill a, wait 3s, read a, wait 2m, start a", configOnly: true},
+		{name: "replacement exits", script: "roll, wait 5s, stop a, wait 5s, read a, wait 5s, kill a", acts: true, configOnly: true},
+		{name: "replacement hangs", script: "roll, wait 5s, stop a, wait 5s, read a, wait 302s", acts: true, configOnly: true},
+	} {
+		script := tt.script + ", wait 14s"
+		t.Run("config/"+tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newShop(t)
+				s.play(script, func() { st.Must(t, s.rollConfig("a", guard("back"), auth.Viewer{})) })
+				st.Equal(t, "rolled back", s.state() == "back", tt.acts)
+				st.Equal(t, "rollout removed", s.Config.MD5(ordersConfig(), "beta") == "", tt.acts)
+			})
+		})
+		if tt.configOnly {
+			continue
+		}
+		t.Run("service/"+tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s, g := newShop(t), guard("back")
+				s.play(script, func() {
+					_, err := s.services.SetSplit(t.Context(), ref(), rollout.SplitRequest{
+						Instances: new("a:80"), Share: new(10.0), Guard: g.Action, HealthPath: g.HealthPath, HealthPort: g.HealthPort,
+					})
+					st.Must(t, err)
+				})
+				st.Equal(t, "rolled back", s.services.Traffic(t.Context(), orders()).State == "back", tt.acts)
+			})
+		})
+	}
+}
+
+func TestSecondRolloutInheritsNoGuardAndWarnsOfItsFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		alarms := func() (n int) {
+			s.configs.Stopped(func(service.Subject, rollout.Stop, string) { n++ })
+			return n
+		}
+		s.play("roll, kill a, wait 14s", func() { st.Must(t, s.rollConfig("a", guard("back"), auth.Viewer{})) })
+		st.Equal(t, "alarms", alarms(), 1)
+		s.play("start a, wait 1m", nil)
+		st.Equal(t, "later alarms", alarms(), 0)
+
+		s.play("roll, kill a, wait 1h", func() { st.Must(t, s.rollConfig("a", rollout.GuardRequest{}, auth.Viewer{})) })
+		st.Equal(t, "state", s.state(), "failing")
+		st.Equal(t, "warnings", st.Join(s.configs.Warnings(t.Context(), ordersConfig(), "beta"), func(w service.Warning) string { return w.Key }), "canary_failing")
+	})
+}
+
+func TestChangingARolloutKeepsItsGuardAndItsFailures(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		s.play("roll, break a, wait 5s", func() { st.Must(t, s.rollConfig("a", guard("hold"), auth.Viewer{})) })
+		again := func() { st.Must(t, s.rollConfig("a", rollout.GuardRequest{}, auth.Viewer{})) }
+		s.play("roll, wait 14s", again)
+		st.Equal(t, "state", s.state(), "held")
+		s.play("roll, wait 1m", again)
+		st.Equal(t, "state after an operator has continued", s.state(), "steady")
+	})
+}
+
+func TestListenerWithoutAnInstanceIsUnguarded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		s.play("listen nat, roll", func() { st.Must(t, s.rollConfig("nat", guard("back"), auth.Viewer{})) })
+		h := s.configs.Status(t.Context(), ordersConfig(), auth.Viewer{}).Health
+		st.Equal(t, "unguarded canaries and healthy others", []int{h.Canary.Unguarded, h.Others.Healthy}, []int{1, 3})
+	})
+}
+
+func TestInvalidGuardsStartNoRollout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		for what, r := range map[string]rollout.GuardRequest{
+			"an unknown action":     {Action: new("x")},
+			"a path without action": {HealthPath: new("/health")},
+			"a URL":                 {Action: new("back"), HealthPath: new("http://127.0.0.1/health")},
+			"a port without a path": {Action: new("back"), HealthPort: new(81)},
+			"a large port":          {Action: new("back"), HealthPath: new("/"), HealthPort: new(1 << 16)},
+		} {
+			st.Refused(t, what, s.rollConfig("a", r, auth.Viewer{}), service.BadParam)
+		}
+		configsOnly := s.cluster.User("rw", "public:*:config/*")
+		st.Refused(t, "a path on another team's service", s.rollConfig("a", guard("back"), configsOnly), service.Forbidden)
+		status := s.configs.Status(t.Context(), ordersConfig(), configsOnly)
+		st.Equal(t, "state and service", []string{status.State, status.Health.Instances[0].Service}, []string{"none", ""})
+	})
+}
