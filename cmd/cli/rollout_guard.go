@@ -65,7 +65,7 @@ func describeHealth(x *client.ConfigRollout, title string, canary bool) []string
 	const maxDetails = 10
 	reasons := map[string]string{
 		"lost": "disappeared without deregistering", "crash_loop": "keeps crashing", "startup": "read the config, but did not start",
-		"health_path": "health path", "no_instance": "matches no registered instance",
+		"health_path": "health path", "no_instance": "cannot be matched to an instance",
 	}
 	counts := map[string]int{}
 	var parts, details []string

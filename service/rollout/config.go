@@ -193,11 +193,14 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 		return nil, nil, service.Errorf(service.BadParam, "a guard needs a version to return to; publish the config first")
 	}
 	o, active, author := c.current(ctx, x.Config, persistence.BetaName), c.activeGuard(x.Config), c.o.Auth.Viewer(x.Author)
+	newPath := active == nil || active.endpoint() != x.Settings.endpoint()
 	suspects := map[place]bool{} // the rollout may already be the cause of their faults
 	for i := range o.members {
 		m := &o.members[i]
 		suspects[m.place] = m.Canary && (active == nil || active.Stopped == nil)
-		m.PathError, m.Unchecked = "", false
+		if newPath {
+			m.PathError, m.Unchecked, m.WarmUp = "", false, 0
+		}
 	}
 	trial := c.o.Configs.Trial(x.Config, "", x.Target)
 	o.selects = func(v config.Viewer) bool { _, sees := trial(v); return sees }
@@ -208,8 +211,12 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 		return nil, nil, service.Errorf(service.Forbidden, "a health path requires write permission on the services of the selected clients; request it, or omit the path")
 	}
 	c.s.probe(ctx, o.members, x.Settings, author, true)
-	o.update()
-	o.members.excusePath()
+	if slices.ContainsFunc(o.members, func(m member) bool { return m.PathError == pathTimedOut }) {
+		c.s.probe(ctx, o.members, x.Settings, author, true) // Spring initializes its servlet on the first request
+	}
+	if o.update(); newPath {
+		o.members.excusePath()
+	}
 	o.members.excuse(func(m *member) bool { return !suspects[m.place] })
 	return &configGuard{guardSettings: x.Settings, Author: x.Author, ID: x.ID, Since: o.since, Members: o.members}, o, nil
 }

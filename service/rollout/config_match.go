@@ -25,7 +25,10 @@ type candidate struct {
 func (o *observation) match() {
 	var fresh []*client
 	for _, c := range o.clients {
-		if !o.updateKnown(c) {
+		if c.canary && c.unselected { // nothing tells which of the instances at this address are canaries
+			o.members = slices.DeleteFunc(o.members, func(m member) bool { return m.IP == c.IP && m.App == c.App })
+			o.unmatched = append(o.unmatched, c)
+		} else if !o.updateKnown(c) {
 			fresh = append(fresh, c)
 		}
 	}
@@ -52,6 +55,9 @@ func (o *observation) updateKnown(c *client) bool {
 		if m.Left == 0 {
 			registered++
 		}
+		if c.listeners > 0 {
+			m.Polls = c.polls
+		}
 		if c.listeners > 0 || c.canary && m.Left == 0 { // the labels of a former listener are unknown
 			m.Canary = c.canary
 		}
@@ -75,9 +81,9 @@ func (o *observation) add(c *client, at place) {
 		o.truncated = true
 		return
 	}
-	m := member{place: at, Canary: c.canary, App: c.App, Polls: c.polls}
+	m := member{place: at, Canary: c.canary, App: c.App, Polls: c.polls || !c.Connected}
 	if now := time.Now().UnixMilli(); o.tracking && now-c.LastRead < startupLimit {
-		m.Joined = now
+		m.Joined, m.WarmUp = now, now
 	}
 	o.members = append(o.members, m)
 }

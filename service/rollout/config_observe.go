@@ -31,6 +31,7 @@ type client struct {
 
 	listeners     int
 	canary, polls bool
+	unselected    bool // one of its listeners gets the current version
 }
 
 type readerQuery struct {
@@ -63,7 +64,7 @@ type observation struct {
 	quick    bool                     // search only the services of the known members
 
 	members   members
-	clients   []*client // canaries first
+	clients   []*client // canaries first; at one address, listeners come before clients that only read
 	unmatched []*client
 	exits     map[place][]exit
 	truncated bool
@@ -119,7 +120,9 @@ func (o *observation) findClients(ctx context.Context) {
 	for i := range lines {
 		c := find(lines[i].IP, lines[i].App)
 		c.listeners++
-		c.Connected, c.polls, c.canary = true, lines[i].Polls(), c.canary || o.selects(lines[i].Viewer())
+		selected := o.selects(lines[i].Viewer())
+		c.Connected, c.polls = true, lines[i].Polls()
+		c.canary, c.unselected = c.canary || selected, c.unselected || !selected
 	}
 	for _, r := range readers {
 		c := find(r.IP, r.App)
@@ -129,7 +132,7 @@ func (o *observation) findClients(ctx context.Context) {
 	}
 	rank := map[bool]int{false: 1}
 	o.clients = slices.SortedFunc(maps.Values(all), func(a, b *client) int {
-		return cmp.Or(rank[a.canary]-rank[b.canary], service.CompareAddresses(a.IP, b.IP), cmp.Compare(a.App, b.App))
+		return cmp.Or(rank[a.canary]-rank[b.canary], service.CompareAddresses(a.IP, b.IP), b.listeners-a.listeners, cmp.Compare(a.App, b.App))
 	})
 }
 

@@ -192,6 +192,6 @@ func (o *observation) unguardedWarning() *service.Warning {
 	}
 	return &service.Warning{
 		Key: "rollout_unguarded", Params: map[string]string{"count": strconv.Itoa(len(addresses)), "addresses": formatNames(addresses)},
-		Message: "the clients at " + formatNames(addresses) + " are unguarded, because they match no registered instance; select other clients, or watch them yourself",
+		Message: "the clients at " + formatNames(addresses) + " are unguarded, because they cannot be matched to registered instances; select other clients, or watch them yourself",
 	}
 }

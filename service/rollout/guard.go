@@ -67,6 +67,7 @@ func (s *Service) observeSplit(ctx context.Context, v *naming.View, x *Split, ms
 		}
 		if !isFirst {
 			m.Joined = time.Now().UnixMilli()
+			m.WarmUp = m.Joined
 		}
 		index[m.place], ms = len(ms), append(ms, m)
 	}

@@ -21,6 +21,8 @@ const (
 	reactionTime = 3000
 	// startupLimit is how long an application may take from reading its config until it registers.
 	startupLimit = 300_000
+	// warmUpLimit is how long a redeployed instance may take from registering until its health path passes.
+	warmUpLimit = 60_000
 	// An instance that was lost crashLoopCount times within crashLoopWindow has failed, even while it is up.
 	crashLoopWindow, crashLoopCount = 120_000, 3
 )
@@ -64,6 +66,7 @@ type member struct {
 
 	PathError string `json:"pathError,omitempty"`
 	Unchecked bool   `json:"unchecked,omitempty"` // the health path was not requested; PathError says why
+	WarmUp    int64  `json:"warmUp,omitempty"`    // when it was redeployed, if its health path has not passed since
 
 	Joined    int64 `json:"joined,omitempty"` // when it appeared, if that was during the rollout
 	departure `json:"departure,omitzero"`
@@ -88,9 +91,13 @@ func (m *member) state() string {
 		return healthStarting
 	case m.Left != 0 || m.Idle:
 		return healthStopped
+	case m.failsPath(): // without a fault, so it is warming up
+		return healthStarting
 	}
 	return healthGood
 }
+
+func (m *member) failsPath() bool { return m.PathError != "" && !m.Unchecked }
 
 // setRegistered updates a member from its instance. exits lists its earlier departures.
 func (m *member) setRegistered(in *naming.Instance, exits []exit, now int64) {
@@ -100,6 +107,9 @@ func (m *member) setRegistered(in *naming.Instance, exits []exit, now int64) {
 			losses++
 		}
 	}
+	if m.Graceful {
+		m.WarmUp = cmp.Or(m.WarmUp, now) // repeated restarts do not extend the limit
+	}
 	m.departure, m.Idle, m.Fault = departure{}, !in.Enabled || in.Weight <= 0, ""
 	switch {
 	case m.Idle:
@@ -107,10 +117,10 @@ func (m *member) setRegistered(in *naming.Instance, exits []exit, now int64) {
 		m.Fault = faultUnhealthy
 	case losses >= crashLoopCount:
 		m.Fault = faultCrashLoop
-	case m.PathError != "" && !m.Unchecked:
-		m.Fault = faultPath
-	default:
+	case !m.failsPath():
 		m.Excused = ""
+	case now-m.WarmUp > warmUpLimit:
+		m.Fault = faultPath
 	}
 }
 
@@ -244,7 +254,7 @@ func (ms members) byService() map[naming.Key]*sides {
 		if m.Canary {
 			side = &all[m.Service].canary
 		}
-		if side.add(m.state()); m.Left != 0 {
+		if side.add(m.state()); m.Left != 0 || m.state() == healthStarting {
 			side.gone++
 		}
 	}

@@ -26,6 +26,8 @@ const (
 	// slowPassInterval is how often a guard requests the health path of the other instances while its
 	// canaries pass, and searches the whole registry for the instances of new listeners.
 	slowPassInterval = 10 * time.Second
+
+	pathTimedOut = "timed out"
 )
 
 // GuardRequest is a change to the guard of a rollout. Nil fields are left unchanged.
@@ -92,16 +94,39 @@ func (s *Service) probe(ctx context.Context, ms members, g guardSettings, author
 		case m.Left != 0, !m.Canary && !everyone:
 		case !author.Allows(m.Service.Resource(), auth.Write):
 			m.Unchecked, m.PathError = true, "the author of the guard lacks write permission on the service"
+		case g.HealthPort != 0 && ms.isPortAmbiguous(m):
+			m.Unchecked, m.PathError = true, "the health port may belong to another instance on this host"
 		default:
 			requests.Go(func() error {
 				address := health.Address(m.IP, cmp.Or(g.HealthPort, int(m.Port)))
-				err := s.o.Probe(ctx, &health.Target{Type: health.HTTP, Address: address, Path: g.HealthPath}).Err
-				m.Unchecked, m.PathError = egress.Refused(err) != nil, describeProbeError(err)
+				m.setPathResult(s.o.Probe(ctx, &health.Target{Type: health.HTTP, Address: address, Path: g.HealthPath}))
 				return nil
 			})
 		}
 	}
 	_ = requests.Wait() // the functions return no errors
+}
+
+// isPortAmbiguous reports whether a fixed port on m's host may reach the other version, or an instance
+// that has stopped.
+func (ms members) isPortAmbiguous(m *member) bool {
+	for i := range ms {
+		if x := &ms[i]; x.IP == m.IP && !x.Replaced && (x.Canary != m.Canary || x.Graceful) {
+			return true
+		}
+	}
+	return false
+}
+
+func (m *member) setPathResult(r health.Result) {
+	_, noResponse := errors.AsType[*url.Error](r.Err)
+	switch {
+	case r.Err == nil:
+		m.WarmUp = 0
+	case m.PathError == pathTimedOut && m.Excused == faultPath && r.Verdict == health.Soft && !noResponse:
+		m.Excused = "" // a slow response before the rollout does not excuse a 503 after it
+	}
+	m.Unchecked, m.PathError = egress.Refused(r.Err) != nil, describeProbeError(r.Err)
 }
 
 // describeProbeError omits the parts of an error that vary between attempts or quote the response.
@@ -115,7 +140,7 @@ func describeProbeError(err error) string {
 	case !failed:
 		return err.Error()
 	case requestErr.Timeout():
-		return "timed out"
+		return pathTimedOut
 	case health.Unreachable(err).Verdict == health.Hard:
 		return "connection refused"
 	}

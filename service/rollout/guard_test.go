@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"net/url"
 	"strings"
 	"sync"
 	"testing"
@@ -40,6 +41,7 @@ type shop struct {
 	mu        sync.Mutex // guards the following fields
 	connected map[string]bool
 	down      map[string]bool // the addresses whose health path fails
+	slow      map[string]bool // the addresses whose health path times out
 }
 
 type listener string
@@ -52,7 +54,7 @@ func newShop(t *testing.T) *shop {
 	c, log := st.New(t, 1), slog.New(slog.DiscardHandler)
 	s := &shop{
 		Node: c.Nodes[0], t: t, cluster: c, queries: usage.NewQueries(), resign: func() {},
-		waiters: map[string]*config.Waiter{}, connected: map[string]bool{}, down: map[string]bool{},
+		waiters: map[string]*config.Waiter{}, connected: map[string]bool{}, down: map[string]bool{}, slow: map[string]bool{},
 	}
 	store := doctable.Store{DB: c.DB, Write: c.DB.Apply, Log: log}
 	var err error
@@ -79,7 +81,11 @@ func newShop(t *testing.T) *shop {
 func (s *shop) probe(_ context.Context, t *health.Target) health.Result {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if host, ok := strings.CutSuffix(t.Address, ":81"); !ok || t.Path != "/health" || s.down[host] {
+	host, ok := strings.CutSuffix(t.Address, ":81")
+	if s.slow[host] {
+		return health.Unreachable(&url.Error{Err: context.DeadlineExceeded})
+	}
+	if !ok || t.Path != "/health" || s.down[host] {
 		return health.Result{Verdict: health.Soft, Err: errors.New("returned status 503")}
 	}
 	return health.Result{Verdict: health.Pass}
@@ -118,6 +124,8 @@ func (s *shop) act(verb, host string) {
 		s.waiters[host].Cancel()
 		s.set(s.connected, host, false)
 		s.Naming.Disconnect(host, false)
+	case "stall", "resume":
+		s.set(s.slow, host, verb == "stall")
 	case "break", "repair":
 		s.set(s.down, host, verb == "break")
 	default:
@@ -189,7 +197,12 @@ func TestGuardActsOnlyIfTheCanaryIsToBlame(t *testing.T) {
 		{name: "graceful stop", script: "roll, wait 5s, stop a, wait 5m, elect"},
 		{name: "rolling restart", script: "roll, wait 5s, stop a, wait 40s, start a, stop b, wait 40s, start b"},
 		{name: "new addresses", script: "roll, wait 5s, start d, wait 2s, kill a, wait 40s, start e, kill b, wait 3m"},
-		{name: "unhealthy replacement", script: "roll, wait 5s, stop a, wait 2m, start a, break a", acts: true},
+		{name: "unhealthy replacement", script: "roll, wait 5s, stop a, wait 2m, start a, break a, wait 1m", acts: true},
+		{name: "slow warm-up", script: "roll, wait 5s, stop a, wait 5s, break a, start a, wait 45s, repair a"},
+		{name: "failure after the warm-up", script: "roll, wait 5s, stop a, wait 5s, start a, wait 3s, break a", acts: true},
+		{name: "restarts without a warm-up", script: "roll, wait 5s, stop a, wait 5s, break a, start a, wait 30s, stop a, wait 5s, start a, wait 30s", acts: true},
+		{name: "slow first response", script: "stall a b c, roll, wait 2s, break a, resume a b c", acts: true},
+		{name: "earlier path failure and a second step", script: "break a, roll, wait 5s, roll", configOnly: true},
 		{name: "wrong path", script: "break a b c, roll"},
 		{name: "crash with a wrong path", script: "break a b c, roll, wait 2s, kill a", acts: true},
 		{name: "earlier failure", script: "sicken a, roll", configOnly: true},
