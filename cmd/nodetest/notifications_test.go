@@ -214,10 +214,10 @@ func TestChangeNotificationContent(t *testing.T) {
 
 		sendAs(t, m, admin, "PUT /v3/admin/governance/split?serviceName=pay&instances=version=2&share=10&guard=back")
 		expect("nacos started a rollout of service pay (10% of traffic)" + inPublic)
-		sendAs(t, m, admin, "DELETE /v1/ns/instance?serviceName=pay&port=80&ephemeral=false&ip=127.0.0.8")
+		sendAs(t, m, admin, instance+"8&metadata=version=2&healthy=false")
 		time.Sleep(45 * time.Second)
 		st.Equal(t, "alarms without a subscription", st.Join(hooks.take("pager"), func(n notification) string { return n.Alarms[0].Summary }),
-			"The guard rolled back the rollout of version=2 in public/pay at 10% of traffic, because the new version's instances were unhealthy or gone")
+			"The guard rolled back the rollout of public/pay to version=2 at 10%, because the new version's instances were unhealthy or gone")
 		sendAs(t, m, admin, "DELETE /v3/admin/governance/split?serviceName=pay")
 		l.Eventually(15*time.Second, func() bool { return !isFiring(t, m, admin, alarm.RolloutStopped) })
 		st.Equal(t, "notifications for another namespace", len(hooks.take("prod")), 0)

@@ -54,12 +54,15 @@ type deployment struct {
 
 // startDeployment starts n nodes with authentication, and creates an administrator and an
 // application user.
-func startDeployment(t *testing.T, n int) *deployment {
+func startDeployment(t *testing.T, n int, extraSettings ...map[string]string) *deployment {
 	t.Helper()
 	s, settings := &deployment{heartbeatEnabled: map[peer]bool{}}, map[string]string{
 		"nacos.core.auth.enabled":          "true",
 		"nacos.prometheus.metrics.enabled": "true",
 		"nacos.inetutils.ip-address":       "127.0.0.1",
+	}
+	for _, extra := range extraSettings {
+		maps.Copy(settings, extra)
 	}
 	if n == 1 {
 		s.nodes = []*server.Server{server.Start(t, server.Options{Settings: settings})}
@@ -155,6 +158,7 @@ func (s *deployment) call(ctx context.Context, node *server.Server, method, path
 	if err != nil {
 		return nil, err
 	}
+	req.Header.Set("X-Console", "1")
 	if s.token != "" {
 		req.Header.Set("Authorization", "Bearer "+s.token)
 	}

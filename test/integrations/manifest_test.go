@@ -80,7 +80,7 @@ func selectedProducts(t *testing.T) []*product {
 	if which == "" {
 		need.Target(t, "integrations")
 	}
-	all := append(slices.Concat(loadProducts(t), examples(), appTests()), parserProduct(), dubboFleetProduct())
+	all := append(slices.Concat(loadProducts(t), examples(), appTests()), parserProduct(), dubboFleetProduct(), springGuardProduct())
 	switch which {
 	case "all":
 		return all

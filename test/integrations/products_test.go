@@ -29,7 +29,7 @@ type result struct {
 // TestProducts runs the scenario for the selected products on one node and on three.
 func TestProducts(t *testing.T) {
 	all := slices.DeleteFunc(selectedProducts(t), func(p *product) bool {
-		return p.isExample() || p.ID == parserProduct().ID || p.ID == dubboFleetProduct().ID
+		return p.isExample() || p.ID == parserProduct().ID || p.ID == dubboFleetProduct().ID || p.ID == springGuardProduct().ID
 	})
 	seed := rand.Uint64()
 	if given := os.Getenv("PHAROS_SEED"); given != "" {

@@ -15,3 +15,11 @@ func TestRolloutCommands(t *testing.T) {
 	must(t, err)
 	newWorkspace(t, server.Start(t, server.Options{})).runTranscript(string(transcript))
 }
+
+func TestRolloutGuardCommands(t *testing.T) {
+	t.Parallel()
+	need.Program(t, "curl")
+	transcript, err := os.ReadFile("testdata/guards.txt")
+	must(t, err)
+	newWorkspace(t, server.Start(t, server.Options{})).runTranscript(string(transcript))
+}

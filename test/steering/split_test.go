@@ -69,7 +69,7 @@ func TestSplitOnThreeNodes(t *testing.T) {
 	a.await("GET", "/v1/ns/instance/list?serviceName=orders", `"hosts":\[\{"instanceId":"10.0.1.1[^\]]*\]`)
 
 	b.awaitOK("PUT", split+"&share=50&guard=back")
-	b.awaitOK("DELETE", "/v1/ns/instance?serviceName=orders&port=80&ip=10.0.2.1")
+	b.awaitOK("POST", "/v1/ns/instance?serviceName=orders&port=80&ip=10.0.2.1&healthy=false&metadata=preserved.ip.delete.timeout=3600000,version=2")
 	a.await("GET", split, `"stopped":\{"act":"back","from":50,"reason":"unhealthy"\}`)
 	last.await("GET", "/v3/console/ext/timeline?namespaceId=public", `"job":"split guard"`)
 }

@@ -13,6 +13,7 @@
     <module>poms/maintainer.xml</module>
     <module>poms/mcp.xml</module>
     <module>poms/spring.xml</module>
+    <module>poms/actuator.xml</module>
     <module>poms/dubbo.xml</module>
     <module>poms/sentinel.xml</module>
     <module>poms/seata.xml</module>
