@@ -49,7 +49,7 @@ async function work(admin) {
   const propose = async (...change) => dev.post('v3/admin/cs/config/propose', await edited(dev, ...change));
   await propose('gateway.yaml', '2000', '200');
   await lead.post('v3/admin/cs/draft/approve', { draftId: (await data(admin.get('v3/console/ext/pending'))).approvals[0].draftId });
-  await dev.put('v1/ns/instance', { ...shop, serviceName: 'stock', ip: '127.0.12.12', port: 8080, weight: 2 });
+  await dev.put('v1/ns/instance', { ...shop, serviceName: 'stock', ip: '127.0.12.1', port: 8080, weight: 2 });
   await lead.put(`${governance}/split`, { ...shop, serviceName: 'orders', instances: 'version=2.0', share: 10, guard: 'back' });
   await propose('payments.yaml', 'retries: 2', 'retries: 3');
 }

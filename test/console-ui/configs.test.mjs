@@ -229,7 +229,7 @@ test('a publish during a rollout reports the clients that it misses, and promoti
   await dialog.getByText('Affects 0 of 1 client').waitFor();
   await dialog.getByRole('button', { name: 'Publish', exact: true }).click();
   await page.getByRole('tab', { name: /Rollout/ }).click();
-  await page.getByText('Apply the same change to the rollout content, or roll back').waitFor();
+  await page.getByText('Apply the same change to the new version, or roll back').waitFor();
   await page.getByRole('button', { name: 'Promote' }).click();
   await dialog.getByText('would revert that change').waitFor();
   assert.ok(await dialog.getByRole('button', { name: 'Promote' }).isDisabled());

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { long } from './need.mjs';
 import { api } from './seed.mjs';
 import { root, startDemo } from './server.mjs';
 import { done, stage, write } from './stage.mjs';
@@ -44,7 +45,7 @@ async function expectHealthy(page) {
   await serving('1.9', '1.9', '1.9', '2.0');
 }
 
-test('a bad value is found on Overview, undone, and retried on a canary that is rolled back automatically', { skip: on.skip }, async () => {
+test('a bad value is found on Overview, undone, and retried as a rollout that is rolled back automatically', { skip: on.skip }, async () => {
   const { tiles } = JSON.parse(await on.to.get('v3/console/ext/overview')).data;
   assert.match(quickStart, new RegExp(`${tiles.services.total} services and ${tiles.instances.healthy} instances`));
   const page = await on.open();
@@ -55,6 +56,7 @@ test('a bad value is found on Overview, undone, and retried on a canary that is 
 
   await reviewBadValue(page);
   await confirm(page, 'Publish to 4 clients');
+  await page.getByText('4 instances that use this config have failed.').waitFor();
   await open(page, 'Overview');
   const incident = page.getByRole('listitem').filter({ hasText: /Service down.*Possible cause: .*orders\.yaml/ });
   await incident.getByText('4 callers affected').waitFor(); // the subscribers in gateway and cart
@@ -62,24 +64,15 @@ test('a bad value is found on Overview, undone, and retried on a canary that is 
   await confirm(page, 'Undo');
   await expectHealthy(page);
 
-  await open(page, 'Services');
-  await select(page, 'link', 'orders');
-  await select(page, 'tab', 'Traffic');
-  await select(page, 'button', 'Start a rollout');
-  await confirm(page, 'Start');
   await reviewBadValue(page);
-  await select(dialog, 'radio', 'Some clients first');
+  await select(dialog, 'radio', 'As a rollout');
   await dialog.getByText('Affects 1 of 4 clients').waitFor();
   await confirm(page, 'Publish to these clients');
-  await open(page, 'Traffic');
-  await page.getByText('The guard rolled back from 10% because the new version was unhealthy').waitFor();
-  await serving('1.9', '1.9', '1.9');
-
-  await select(page, 'button', 'Roll back');
-  await confirm(page, 'Roll back');
-  await select(page, 'button', 'End');
-  await select(dialog, 'checkbox', 'Send traffic to the rolled-back version anyway');
-  await confirm(page, 'End');
-  await expectHealthy(page);
+  await page.getByText(/The guard rolled back the rollout because the new version failed on 127\.0\.1\.\d\. /).waitFor();
+  await page.getByRole('group', { name: 'Current version' }).getByText('Healthy 4').waitFor();
+  await serving('1.9', '1.9', '1.9', '2.0');
+  await open(page, 'Overview');
+  await page.getByRole('link', { name: /^The guard rolled back a rollout of orders\.yaml/ }).first().waitFor();
+  if (long) await expectHealthy(page); // the alarm lasts a minute
   await done(page);
 });

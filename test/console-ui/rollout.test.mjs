@@ -1,24 +1,27 @@
 // Tests config rollouts: starting a canary, increasing its percentage, and promoting it.
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { Agent, request } from 'node:http';
+import { once } from 'node:events';
+import { Agent, createServer, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { accessibility, settled } from './browser.mjs';
+import { long } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, logIn, password, stage, write } from './stage.mjs';
 
 const [old, fresh] = ['pool: 20\npassword: hunter2\nhost: db\n', 'pool: 50\npassword: hunter2\nhost: db\n'];
 
-// Starts a 1.x HTTP client with its own connection.
-async function follow(server, accessToken, ip) {
+// Starts a 1.x HTTP client with its own connection. It stores its content in received, by address.
+async function follow(server, accessToken, ip, dataId = 'orders.yaml', received = new Map()) {
   const headers = { 'X-Forwarded-For': ip, accessToken, 'Long-Pulling-Timeout': '120000', 'Client-AppName': 'orders' };
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
   const ask = (method, path, query) =>
     new Promise((resolve, reject) => request(`${server.local}v1/cs/${path}?${new URLSearchParams(query)}`, { method, headers, agent }, (answer) => resolve(text(answer))).on('error', reject).end());
   for (;;) { // until the server stops
-    const md5 = createHash('md5').update(await ask('GET', 'configs', { dataId: 'orders.yaml', group: 'DEFAULT_GROUP' })).digest('hex');
-    await ask('POST', 'configs/listener', { 'Listening-Configs': `orders.yaml\x02DEFAULT_GROUP\x02${md5}\x01` });
+    received.set(ip, await ask('GET', 'configs', { dataId, group: 'DEFAULT_GROUP' }));
+    const md5 = createHash('md5').update(received.get(ip)).digest('hex');
+    await ask('POST', 'configs/listener', { 'Listening-Configs': `${dataId}\x02DEFAULT_GROUP\x02${md5}\x01` });
   }
 }
 
@@ -30,7 +33,7 @@ const on = stage({
     const to = api(server.local, accessToken);
     await to.publish('orders.yaml', old, { type: 'yaml' });
     for (let i = 1; i <= 30; i++) follow(server, accessToken, `10.9.0.${i}`).catch(() => undefined);
-    return to;
+    return { ...to, accessToken };
   },
 });
 const { skip, at } = on;
@@ -48,19 +51,23 @@ test('a percentage rollout is started from the review, increased, submitted for 
   const page = await on.open({ allow: [/^401 GET .*ext\/me$/], viewport: { width: 1280, height: 800 } });
   const dialog = page.getByRole('dialog');
   const reached = async () => Number(/\d+/.exec(await dialog.getByText(/^Affects \d+ of 30 clients/).innerText()));
-  const shows = (count) => page.getByRole('group', { name: 'Client versions' }).getByText(new RegExp(`^New content .* ${count} listeners?$`)).waitFor();
+  const shows = (count) => page.getByRole('group', { name: 'Client versions' }).getByText(new RegExp(`^New version .* ${count} listeners?$`)).waitFor();
   await page.goto(at(`${path}/edit`));
   await logIn(page);
   await page.locator('.cm-secret').waitFor();
   await write(page, fresh);
   await press(page, 'Review and publish');
   await dialog.getByText('Affects 30 of 30 clients').waitFor();
-  await dialog.getByRole('radio', { name: 'Some clients first' }).check();
+  await page.keyboard.press('Tab');
+  assert.equal(await page.locator(':focus').innerText(), 'Publish to 30 clients');
+  await dialog.getByRole('radio', { name: 'As a rollout' }).check();
   await dialog.getByText('Start rollout').waitFor();
   const first = await reached();
+  await dialog.getByText('are unguarded, because they match no registered instance').waitFor();
   await inspect(page);
   await press(dialog, 'Publish to these clients');
   await shows(first);
+  await page.getByRole('group', { name: 'New version', exact: true }).getByText(`Unguarded ${first}`).waitFor();
   await inspect(page);
 
   await press(page, 'Adjust');
@@ -72,7 +79,7 @@ test('a percentage rollout is started from the review, increased, submitted for 
   await press(dialog, 'Publish to these clients');
   await shows(half);
   await page.getByRole('tab', { name: 'Content' }).click();
-  await page.getByText(`50% of clients receive different content. It currently reaches ${half} of 30 listeners.`).waitFor();
+  await page.getByText(`50% of clients receive the new version. It currently reaches ${half} of 30 listeners.`).waitFor();
   await inspect(page);
   await page.getByRole('link', { name: 'View rollout' }).click();
 
@@ -100,6 +107,68 @@ test('a percentage rollout is started from the review, increased, submitted for 
   await done(page);
 });
 
+test('a health path reveals a failure of the new version, which the lists and Promote then show', { skip }, async (t) => {
+  const received = new Map();
+  const management = createServer(({ url, socket }, response) => response.writeHead(url !== '/health' ? 404 : received.get(socket.localAddress) === fresh ? 503 : 200).end());
+  await once(management.listen(0, '0.0.0.0'), 'listening');
+  t.after(() => management.close().closeAllConnections());
+  const port = String(management.address().port);
+  await on.to.publish('cart.yaml', old, { type: 'yaml' });
+  for (const version of ['2', '3', '4']) {
+    const metadata = JSON.stringify({ version, 'preserved.heart.beat.timeout': '900000', 'preserved.ip.delete.timeout': '900000' });
+    await on.to.register('cart', `127.0.0.${version}`, port, { metadata });
+    follow(on.server, on.to.accessToken, `127.0.0.${version}`, 'cart.yaml', received).catch(() => undefined);
+  }
+  const page = await on.open({ allow: [/^401 GET .*ext\/me$/] });
+  const dialog = page.getByRole('dialog');
+  const shows = (name, health) => page.getByRole('group', { name, exact: true }).getByText(health).waitFor();
+  await page.goto(at('/ns/public/configs/DEFAULT_GROUP/cart.yaml?tab=listeners'));
+  await logIn(page);
+  await shows('Current version', 'Healthy 3');
+  await page.getByRole('link', { name: 'Edit', exact: true }).click();
+  await page.locator('.cm-secret').waitFor();
+  await write(page, fresh);
+  await press(page, 'Review and publish');
+  await dialog.getByRole('radio', { name: 'As a rollout' }).check();
+  await dialog.getByLabel('If the new version fails').selectOption('Pause automatically');
+  await dialog.getByLabel('Health path').fill('typo');
+  await dialog.getByRole('alert').getByText('Enter a path such as').waitFor();
+  await dialog.getByLabel('Health path').fill('/typo');
+  await dialog.getByText('The health path /typo already fails').waitFor();
+  await dialog.getByLabel('Health path').fill('/health');
+  await dialog.getByLabel('Port', { exact: true }).fill(port);
+  await dialog.getByText('3/3', { exact: true }).waitFor();
+  await press(dialog, 'Publish to these clients');
+  await shows('New version', /Health path fails .*503/);
+  await shows('Current version', 'Healthy 2');
+  await page.getByText(`the guard pauses the rollout. It polls /health on port ${port}.`).waitFor();
+  if (long) await page.getByText('The guard paused the rollout because').waitFor();
+  await inspect(page);
+
+  await page.goto(at('/ns/public/traffic'));
+  await page.getByText(/^(New version failing|Paused by the guard)$/).waitFor();
+  await press(page, 'Promote');
+  await dialog.getByText(/^The new version has failed on 127\.0\.0\.\d\./).waitFor();
+  await press(dialog, 'Cancel');
+  await press(page, 'Adjust'); // changes only the guard
+  await dialog.getByLabel('If the new version fails').selectOption('Do nothing');
+  await press(dialog, 'Publish to these clients');
+  await page.getByRole('link', { name: 'cart.yaml' }).click();
+  await page.getByText('This rollout has no guard').waitFor();
+  await press(page, 'Roll back');
+  await press(dialog, 'Roll back');
+  await page.getByText('No active rollouts').waitFor();
+
+  await page.goto(at('/ns/public/services/DEFAULT_GROUP/cart?tab=traffic')); // a service rollout has the same guard
+  await page.getByRole('group', { name: 'Traffic distribution' }).waitFor();
+  await press(page, 'Start a rollout');
+  await dialog.getByLabel('Health path').fill('/health');
+  await dialog.getByText('3/3', { exact: true }).waitFor();
+  await press(dialog, 'Start');
+  await page.getByText('the guard rolls back the rollout. It polls /health.').waitFor();
+  await done(page);
+});
+
 test('a canary for one client is approved by its diff from the main version, and is aborted without approval', { skip }, async () => {
   await on.to.publish('orders.yaml', old, { type: 'yaml' });
   await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public' });
@@ -111,7 +180,7 @@ test('a canary for one client is approved by its diff from the main version, and
   await page.locator('.cm-secret').waitFor();
   await write(page, 'pool: 40\npassword: hunter3\nhost: db2\n');
   await press(page, 'Review and publish');
-  await dialog.getByRole('radio', { name: 'Some clients first' }).check();
+  await dialog.getByRole('radio', { name: 'As a rollout' }).check();
   await dialog.getByRole('checkbox', { name: 'Number' }).check();
   await dialog.getByLabel('Number of clients').fill('31');
   await dialog.locator('input[aria-invalid] + [role=alert]').getByText('Enter a number no greater than 30.').waitFor();

@@ -124,7 +124,7 @@ test('the rollout preview lists the canary clients, and the rollout reaches them
     await page.getByRole('tab', { name: /Rollout/ }).click();
     await page.getByRole('button', { name: 'Start a rollout' }).first().click();
     const dialog = page.getByRole('dialog');
-    await dialog.getByRole('checkbox', { name: 'Percentage' }).uncheck();
+    await dialog.getByLabel('Number of clients').waitFor(); // the default for few listeners
     await dialog.getByRole('checkbox', { name: 'Specific clients' }).check();
     await dialog.getByLabel('Client addresses').fill('10.9.0.2, 10.9.0.3');
     const reached = dialog.getByRole('region', { name: 'Matching clients' });

@@ -56,12 +56,8 @@ func shop() []*application {
 
 // instanceIP returns the address that an instance reports for itself. The fleet never binds or dials
 // these addresses, so it also runs on macOS, where only 127.0.0.1 exists.
-//
-// Config rollouts select clients by a fixed hash of the address. The host numbers are chosen so that
-// the console's default of 10% of orders.yaml selects exactly the instance with the new version.
 func instanceIP(appIndex, instanceIndex int) string {
-	const firstHost = 12
-	return fmt.Sprintf("127.0.%d.%d", appIndex+1, firstHost+instanceIndex)
+	return fmt.Sprintf("127.0.%d.%d", appIndex+1, instanceIndex+1)
 }
 
 // checkPool returns an error if an application could not open its connection pool with this config.

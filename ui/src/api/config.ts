@@ -231,6 +231,9 @@ interface Publication {
   appName?: string | undefined;
   tags?: string | undefined;
   betaIps?: string | undefined;
+  guard?: string;
+  healthPath?: string;
+  healthPort?: number;
   /** The MD5 of the stable version that the rollout's content is based on. */
   baseMd5?: string | undefined;
   tag?: string | undefined;

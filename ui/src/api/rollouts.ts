@@ -1,10 +1,41 @@
 import { configKeys, type ConfigName, type Listener } from './config';
-import { get } from './http';
+import { get, type Params } from './http';
 import type { Write } from './preview';
 import type { Answering } from './types';
 
 const root = 'v3/console/ext/config';
 const named = (c: ConfigName) => ({ namespaceId: c.ns, groupName: c.group, dataId: c.dataId });
+
+export const guardActions = ['back', 'hold', 'none'] as const;
+
+/** The guard of a config rollout or a service rollout. Without an action, there is no guard. */
+export interface Guard {
+  action?: 'hold' | 'back' | undefined;
+  healthPath?: string;
+  healthPort?: number;
+}
+
+/** The instance of a config client. Its service is absent if there is none, or if the user cannot see it. */
+export interface InstanceHealth {
+  ip: string;
+  app: string;
+  canary: boolean;
+  state: 'healthy' | 'failed' | 'starting' | 'stopped' | 'unguarded';
+  reason?: string;
+  namespaceId?: string;
+  groupName?: string;
+  serviceName?: string;
+  pathError?: string;
+}
+
+type Tally = Record<'healthy' | 'failed' | 'pending' | 'unguarded', number>;
+
+export interface Health {
+  canary: Tally;
+  others: Tally;
+  instances: InstanceHealth[];
+  truncated?: boolean;
+}
 
 /** A running config rollout. The rollout named beta targets addresses and terms, and its target can be changed. */
 export interface Rollout {
@@ -22,6 +53,8 @@ export interface Rollout {
   total: number;
   chosen: number;
   have: number;
+  /** Set only in the list of all rollouts. */
+  state?: 'steady' | 'failing' | 'held';
 }
 
 /** A listener, with the rollout that it is served (gets) and the one that it holds (has). Empty means the stable version. */
@@ -36,11 +69,22 @@ interface Rollouts {
   nodes: Answering[];
 }
 
+/** A node that runs Pharos 0.5 omits the state and the health. */
+export interface RolloutStatus extends Rollouts {
+  clients: Holding[];
+  state?: 'none' | 'steady' | 'failing' | 'held' | 'back';
+  guard?: Guard & { stopped?: { at: number; addresses: string } };
+  health?: Health;
+}
+
+/** How often a page polls a config's status, in milliseconds. No event reports a fetch by a listener, or its health. */
+export const statusInterval = 3000;
+
 export const configOf = (rollout: Rollout): ConfigName => ({ ns: rollout.namespaceId, group: rollout.groupName, dataId: rollout.dataId });
 
 export const rolloutQuery = (c: ConfigName) => ({
   queryKey: [...configKeys.one(c), 'rollout'],
-  queryFn: () => get<Rollouts & { clients: Holding[] }>(`${root}/rollout`, named(c)),
+  queryFn: () => get<RolloutStatus>(`${root}/rollout`, named(c)),
 });
 
 // The key is under 'overview', so that any config change invalidates it.
@@ -52,8 +96,8 @@ export const rolloutsQuery = (ns: string) => ({
 /** Returns the query keys that a rollout action invalidates. */
 export const staleAfter = (c: ConfigName) => [configKeys.one(c), ['configs', c.ns], ['releases', c.ns], ['overview']];
 
-export const widen = (rollout: Rollout, betaIps: string): Write => ({
+export const widen = (rollout: Rollout, betaIps: string, guard: Params): Write => ({
   method: 'POST',
   path: `${root}/gray/widen`,
-  params: { ...named(configOf(rollout)), betaIps, expectBetaIps: rollout.addresses?.join(','), expectGray: rollout.md5 },
+  params: { ...named(configOf(rollout)), ...guard, betaIps, expectBetaIps: rollout.addresses?.join(','), expectGray: rollout.md5 },
 });

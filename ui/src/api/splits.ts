@@ -1,10 +1,9 @@
 import type { CardRef } from './cards';
 import { get, type Params } from './http';
 import type { Warning, Write } from './preview';
+import type { Guard } from './rollouts';
 import type { Plan } from './steering';
 import { everywhere, type Page } from './types';
-
-export const guards = ['back', 'hold', 'none'] as const;
 
 export interface Split {
   instances?: string;
@@ -12,10 +11,14 @@ export interface Split {
   share: number;
   rise?: { target: number };
   guard?: 'hold' | 'back';
+  healthPath?: string;
+  healthPort?: number;
   stopped?: { act: 'hold' | 'back'; from: number; reason?: string };
   enables?: string;
   plan?: number;
 }
+
+export const guardOf = (split: Split | null): Guard => ({ ...split, action: split?.guard });
 
 export interface Side {
   name: string;

@@ -187,7 +187,7 @@ export const common = {
     review_decided: 'This change request has already been approved or closed.',
     review_outdated: 'Nothing was published because a config changed after this change request was submitted. Submit a new change request.',
     gray_outdated:
-      'The config has changed since this rollout started, and promoting the rollout would revert that change. Apply the same change to the rollout content, or roll back and start a new rollout.',
+      'The config has changed since this rollout started, and promoting the rollout would revert that change. Apply the same change to the new version, or roll back and start a new rollout.',
     undo_conflict: 'A later change modified the same lines. Include that change in the undo, or edit the config.',
     changed_since: 'This item was changed again later. Include the later change in the undo, or edit the item directly.',
     not_undoable: 'This change cannot be undone from the change history.',

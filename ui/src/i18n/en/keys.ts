@@ -25,7 +25,7 @@ export const byKey = {
     masked: (count: number) =>
       `${s(count, 'config contains', 'configs contain')} secrets that you do not have permission to view. Those secrets were not searched.`,
     unread: (count: number) => `${s(count, 'config is', 'configs are')} encrypted and could not be searched.`,
-    main: 'Main version',
+    main: 'Current version',
     gray: (name: string) => (name === 'beta' ? 'Rollout' : `Rollout ${name}`),
     hidden: 'hidden secret',
     allIn: (count: number) => `Select all (${count})`,

@@ -80,8 +80,10 @@ export const preview = {
       others: 'Other instances',
       share: 'Target percentage',
       seconds: 'Duration (s)',
-      guard: 'On failure',
-      plan: 'Plan',
+      guard: 'Guard',
+      healthPath: 'Health path',
+      healthPathResponds: 'Instances that pass now',
+      plan: 'Operation',
       grace: 'Grace period (s)',
     } as Record<string, string>,
     warnings: {
@@ -89,6 +91,11 @@ export const preview = {
         const name = rollout === 'beta' ? 'the active rollout' : `rollout ${rollout}`;
         return `${Number(count) ? `${s(Number(count), 'client', 'clients')} in ${name} (${addresses})` : `Clients in ${name}`} will not receive this change. Apply the same change to the rollout before you promote it, or roll it back.`;
       },
+      canary_failing: ({ addresses }) => `The new version has failed on ${addresses}. Roll it back, unless the failure has another cause.`,
+      canary_absent: () => 'No running client has the new version, so nothing shows that it works. Check whether its clients have failed.',
+      rollout_unguarded: ({ addresses }) =>
+        `The clients at ${addresses} are unguarded, because they match no registered instance. Select other clients, or watch them yourself.`,
+      health_path_failing: ({ path, addresses, error }) => `The health path ${path} already fails on ${addresses} (${error}). Check the path and the port.`,
       rollout_no_clients: ({ total }) => `The rollout reaches none of the current listeners (${total}). Select clients by number or by address instead.`,
       listeners_lose_config: ({ count }) => `${s(Number(count), 'client', 'clients')} will lose this config.`,
       attributes_not_restorable: ({ type, tags }) =>

@@ -1,11 +1,11 @@
 export const splits = {
   splits: {
     title: 'Rollouts',
-    text: 'Canary releases that send a new service version or config to some callers first.',
+    text: 'A rollout sends a new version of a service or a config to some clients first.',
     running: 'Active',
     resting: 'Finished but still in effect',
     none: 'No active rollouts',
-    noneText: 'Open a service to send a percentage of its traffic to a new version, or publish a config change to some clients first.',
+    noneText: 'Open a service to send a percentage of its traffic to a new version, or publish a config change as a rollout.',
     toServices: 'Select a service',
     toConfigs: 'Select a config',
     versions: 'Versions',
@@ -20,7 +20,7 @@ export const splits = {
     startText: 'The percentage stays the same as instances start, stop and restart. Selected instances that registered as disabled will be enabled.',
     strategy: 'Strategy',
     strategies: {
-      canary: 'Canary: send a percentage of traffic',
+      canary: 'Percentage: send part of the traffic',
       ramp: 'Ramp up: increase the weight gradually',
       swap: 'Blue-green: switch all traffic, drain the rest',
     },
@@ -30,12 +30,6 @@ export const splits = {
     pace: 'Shift traffic',
     atOnce: 'Immediately',
     over: (minutes: number) => `Over ${minutes} minutes`,
-    guard: 'If an alarm fires or the new version fails',
-    guards: { back: 'Roll back automatically', hold: 'Pause automatically', none: 'Do nothing' },
-    guarded: {
-      back: 'The rollout rolls back automatically if an alarm fires for this service or the new version becomes unhealthy.',
-      hold: 'The rollout pauses automatically if an alarm fires for this service or the new version becomes unhealthy.',
-    },
     states: {
       rising: (share: number, target: number) => `At ${share}%, increasing to ${target}%`,
       steady: (share: number, _: number) => `At ${share}%`,
@@ -49,7 +43,7 @@ export const splits = {
     },
     swapped: 'The blue-green switch disabled the old instances, so they do not take over if the new version fails. Roll back to enable them.',
     swapBack: (name: string) => `This undoes the blue-green switch. All instances, including those of ${name}, return to their earlier weights.`,
-    enables: (names: string) => `A traffic plan keeps ${names} enabled, even after a restart.`,
+    enables: (names: string) => `An earlier ramp-up or switch keeps ${names} enabled, even after a restart.`,
     forceEnd: 'Send traffic to the rolled-back version anyway',
     acts: { widen: 'Adjust', hold: 'Pause', all: 'Promote', back: 'Roll back', end: 'End' },
     titles: {
@@ -93,7 +87,7 @@ export const splits = {
     callersText:
       'Load balancing runs in the caller, so Pharos cannot verify that weights are used. Nacos SDKs and DNS use weights. Spring Cloud requires spring.cloud.loadbalancer.nacos.enabled=true. All callers follow 0% and 100%.',
     rampServes:
-      'Some of these instances already receive traffic. Ramping up first lowers their weight, and Undo restores the current weight. To set a version’s percentage of traffic, use the canary strategy instead.',
+      'Some of these instances already receive traffic. Ramping up first lowers their weight, and Undo restores the current weight. To set a version’s percentage of traffic, use the Percentage strategy instead.',
     rampFrom: (was: number, to: number) => `weight ${was} now; ramps from 0 to ${to}`,
   },
 };

@@ -1,6 +1,6 @@
 export const steering = {
   plans: {
-    title: 'Traffic plans',
+    title: 'Drains and ramp-ups',
     kinds: { ramp: 'Ramp up', drain: 'Drain', swap: 'Blue-green switch', zone: 'Drain other zones' },
     texts: {
       ramp: 'Enables the instances and increases their weight gradually.',
@@ -35,22 +35,22 @@ export const steering = {
       undone: 'Undone',
     },
     held: {
-      unhealthy: 'Paused: an instance that should receive traffic is unhealthy or missing. Fix the instance or undo the plan.',
-      last: 'Paused: no other instance is serving in the service or in a subscribed cluster. Add an instance or undo the plan.',
+      unhealthy: 'Paused: an instance that should receive traffic is unhealthy or missing. Fix the instance or undo the operation.',
+      last: 'Paused: no other instance is serving in the service or in a subscribed cluster. Add an instance or undo the operation.',
     },
     acknowledged: (count: number, all: number) => `Subscribers acknowledged: ${count} of ${all}`,
     pending: (addresses: string) => `No acknowledgment from ${addresses}`,
     silent: 'Some nodes have not reported their subscribers.',
     undo: 'Undo',
-    undoTitle: (id: number) => `Undo plan #${id}`,
-    undoText: 'The instances immediately return to their previous weight and state. Instances that were changed outside this plan are skipped.',
+    undoTitle: (id: number) => `Undo operation #${id}`,
+    undoText: 'The instances immediately return to their previous weight and state. Instances that were changed outside this operation are skipped.',
     noneText: 'Drains, ramp-ups and blue-green switches appear here. They run on the server and can be undone.',
     refusals: {
       plan_empty: 'There are no enabled instances to drain.',
       split_needed: 'The serving instances are enabled only by this rollout. Register them as enabled first.',
       split_stands: 'A rollout controls this service’s traffic. Promote the rollout instead, or end it first.',
-      plan_running: 'Another traffic plan is changing one of these instances. Wait for that plan to finish, or undo it.',
-      plan_superseded: 'A later traffic plan changed these instances. Undo that plan first.',
+      plan_running: 'Another operation is changing one of these instances. Wait for that operation to finish, or undo it.',
+      plan_superseded: 'A later operation changed these instances. Undo that operation first.',
       plan_unsafe: 'No healthy instances would be left to receive traffic.',
     },
   },

@@ -102,9 +102,9 @@ export const why = {
       missingAdvice: 'None of the configs that you can read has a similar name. Publish the config, or correct the name in the application’s settings.',
       optional: 'This is usually harmless. Spring Cloud requests several variants of a config name, and this client receives one of the others.',
       onlyGray: 'This config exists only as a rollout, and the rollout does not target this client.',
-      gray: 'This client is in a rollout and receives the rollout content.',
-      grayAdvice: 'The client will not receive changes to the main version until the rollout is promoted or rolled back.',
-      outside: 'This client has the main version because the rollout does not target it.',
+      gray: 'This client is in a rollout and receives the new version.',
+      grayAdvice: 'The client will not receive changes to the current version until the rollout is promoted or rolled back.',
+      outside: 'This client has the current version because the rollout does not target it.',
       outsideAdvice: 'The client will receive the new content when you add it to the rollout or promote the rollout.',
       current: 'This client has the latest version.',
       currentAdvice:

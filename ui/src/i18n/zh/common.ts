@@ -184,7 +184,7 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' |
     review_empty: '没有任何变化，无需审批。',
     review_decided: '该变更申请已被处理。',
     review_outdated: '配置在提交后已被修改，未发布任何内容：请重新提交。',
-    gray_outdated: '此灰度发布开始后，正式版本已被修改，全量会撤销那些修改。请在灰度内容中做同样的修改，或回滚灰度并重新开始。',
+    gray_outdated: '此灰度发布开始后，当前版本已被修改，全量会撤销那些修改。请在新版本中做同样的修改，或回滚灰度并重新开始。',
     undo_conflict: '此后的变更修改了相同的行。请一并撤销该变更，或直接编辑配置。',
     changed_since: '该对象此后又被修改过。请一并撤销此后的变更，或直接修改该对象。',
     not_undoable: '此变更无法在变更历史中撤销。',

@@ -22,7 +22,7 @@ export const byKey: Pick<Dictionary, 'byKey'> = {
     truncated: '查找已提前结束，可能还有更多结果。请缩小范围，或替换这些后再次查找。',
     masked: (count) => `${count} 个配置含有您无权查看的敏感值，这些敏感值未被查找。`,
     unread: (count) => `${count} 个配置已加密，无法查找。`,
-    main: '正式版本',
+    main: '当前版本',
     gray: (name) => (name === 'beta' ? '灰度发布' : `灰度发布 ${name}`),
     hidden: '已隐藏的敏感值',
     allIn: (count) => `全选（${count}）`,

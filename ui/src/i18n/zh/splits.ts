@@ -28,9 +28,6 @@ export const splits: Pick<Dictionary, 'splits'> = {
     pace: '放量节奏',
     atOnce: '立即生效',
     over: (minutes) => `${minutes} 分钟内逐步放量`,
-    guard: '告警触发或新版本故障时',
-    guards: { back: '自动回滚', hold: '自动暂停', none: '不处理' },
-    guarded: { back: '该服务触发告警或新版本不健康时，会自动回滚。', hold: '该服务触发告警或新版本不健康时，会自动暂停。' },
     states: {
       rising: (share, target) => `当前 ${share}%，正在升至 ${target}%`,
       steady: (share) => `当前 ${share}%`,
@@ -44,7 +41,7 @@ export const splits: Pick<Dictionary, 'splits'> = {
     },
     swapped: '蓝绿切换已将旧实例下线，新版本故障时它们不会接管流量。回滚可重新启用它们。',
     swapBack: (name) => `将撤销蓝绿切换。所有实例（包括 ${name} 的实例）都会恢复为切换前的权重。`,
-    enables: (names) => `流量计划使 ${names} 保持启用，重启后也是如此。`,
+    enables: (names) => `之前的预热或切换使 ${names} 保持启用，重启后也是如此。`,
     forceEnd: '仍然向已回滚的版本发送流量',
     acts: { widen: '调整', hold: '暂停', all: '全量发布', back: '回滚', end: '结束' },
     titles: {

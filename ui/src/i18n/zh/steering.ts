@@ -2,7 +2,7 @@ import type { Dictionary } from '../dictionary';
 
 export const steering: Pick<Dictionary, 'plans' | 'intentions'> = {
   plans: {
-    title: '流量计划',
+    title: '摘流与预热',
     kinds: { ramp: '预热上线', drain: '摘流下线', swap: '蓝绿切换', zone: '摘除其他可用区' },
     texts: {
       ramp: '启用实例，并逐步提高其权重。',
@@ -26,22 +26,22 @@ export const steering: Pick<Dictionary, 'plans' | 'intentions'> = {
     more: (count) => `另有 ${count} 个`,
     states: { shifting: '正在调整权重', confirming: '等待订阅者确认', settling: '宽限期', done: '已完成', undoing: '正在撤销', undone: '已撤销' },
     held: {
-      unhealthy: '已暂停：将要接收流量的实例不健康或已消失。请修复实例或撤销计划。',
-      last: '已暂停：服务或被订阅的集群中没有其他可用实例。请添加实例或撤销计划。',
+      unhealthy: '已暂停：将要接收流量的实例不健康或已消失。请修复实例或撤销操作。',
+      last: '已暂停：服务或被订阅的集群中没有其他可用实例。请添加实例或撤销操作。',
     },
     acknowledged: (count, all) => `已确认的订阅者：${count}/${all}`,
     pending: (addresses) => `未收到确认：${addresses}`,
     silent: '部分节点尚未报告其订阅者的情况。',
     undo: '撤销',
-    undoTitle: (id) => `撤销计划 #${id}`,
+    undoTitle: (id) => `撤销操作 #${id}`,
     undoText: '相关实例将立即恢复原来的权重和状态；此后被他人修改过的实例除外。',
     noneText: '摘流、预热和蓝绿切换会显示在这里。它们在服务端执行，可以撤销。',
     refusals: {
       plan_empty: '无需操作：没有需要摘流的在线实例。',
       split_needed: '可用实例全靠灰度发布才处于启用状态。请先将它们以启用状态注册。',
       split_stands: '该服务的流量由灰度发布决定。请改用“全量发布”，或先结束灰度。',
-      plan_running: '另一个计划正在调整其中的实例。请等它完成或将其撤销。',
-      plan_superseded: '之后的计划修改过这些实例，请先撤销该计划。',
+      plan_running: '另一个操作正在调整其中的实例。请等它完成或将其撤销。',
+      plan_superseded: '之后的操作修改过这些实例，请先撤销该操作。',
       plan_unsafe: '没有剩余实例，或剩余实例不健康。',
     },
   },

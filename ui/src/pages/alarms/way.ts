@@ -42,7 +42,7 @@ export function wayTo(
     case 'service':
       return { to: `${at}/services/${one}`, search: { tab: tabs[condition] } };
     case 'config':
-      return { to: `${at}/configs/${one}`, search: { tab: 'listeners' } };
+      return { to: `${at}/configs/${one}`, search: { tab: condition === 'rollout_stopped' ? 'gray' : 'listeners' } };
     case 'draft':
       return { to: `${at}/drafts/${encodeURIComponent(name)}` };
     case 'access_denied':

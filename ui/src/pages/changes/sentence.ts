@@ -182,10 +182,12 @@ function deed(event: ChangeEvent, words: Words): string {
   return kind === 'server' ? words.did.call(event.call ?? event.job ?? '') : words.did.callFor(event.call ?? '', name);
 }
 
+// The config history stores no job. It has only the guard's note, without the user or the address of a request.
+const isByGuard = ({ job, user, address, note }: ChangeEvent) =>
+  job === 'split guard' || job === 'config guard' || (!user && !address && note?.startsWith('Rolled back by the guard'));
+
 const whoOf = (event: ChangeEvent, words: Words) =>
-  (event.job === 'split guard' && words.split.guard) ||
-  event.user ||
-  (event.address ? words.somebodyAt(event.address) : event.job ? words.server : words.somebody);
+  (isByGuard(event) && words.split.guard) || event.user || (event.address ? words.somebodyAt(event.address) : event.job ? words.server : words.somebody);
 
 /** Describes an event in one sentence. */
 export const sentence = (event: ChangeEvent, words: Words) => words.sentence(whoOf(event, words), deed(event, words));

@@ -11,6 +11,7 @@ import { useDebounced } from '../../lib/debounce';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
 import { Area, Field, Input } from '../../ui/field';
+import { useGuard } from '../traffic/guard';
 import { Partial } from './listenerstab';
 
 export const byAddress = new Intl.Collator('en', { numeric: true }).compare;
@@ -166,26 +167,34 @@ export function Matches({ at, kind, value }: { at: ConfigName; kind: 'beta' | 't
   );
 }
 
+// With fewer listeners, a percentage often selects none of them, or far too many.
+const minListenersForShare = 20;
+
 /**
- * The form for a rollout's target. Without an initial value, the target is 10% of the clients, or one
- * client if 10% would select none of the current listeners.
+ * The form for a rollout's target and guard. A running rollout has an initial target. A new rollout targets 10% of
+ * the clients, or one client if there are few listeners or 10% would select none.
  */
 export function useTarget(at: ConfigName, initial: Audience | undefined, enabled = true) {
   const t = useT();
   const [chosen, choose] = useState(initial);
   const probe = useQuery({ ...matchesQuery(at, 'beta', listOf(firstAudience)), enabled: enabled && !chosen, staleTime: 'static' });
-  const audience = chosen ?? (probe.data?.total && !probe.data.count ? { count: '1' } : firstAudience);
+  const audience = chosen ?? (probe.data?.total && (probe.data.total < minListenersForShare || !probe.data.count) ? { count: '1' } : firstAudience);
   const incomplete = (!chosen && probe.isPending && t.preview.loading) || audienceProblem(t, audience);
   const list = enabled && !incomplete ? listOf(audience) : '';
   const { error } = useMatches(at, 'beta', list);
+  const status = useQuery({ ...rolloutQuery(at), enabled });
+  const guard = useGuard('config', initial !== undefined, status.data?.guard);
   return {
     list,
+    guard,
+    paused: status.data?.state === 'held',
     /** The reason why the target cannot be submitted. */
-    problem: incomplete || (error !== '' && t.rollouts.invalid),
+    problem: incomplete || (error !== '' && t.rollouts.invalid) || guard.problem,
     fields: (
       <>
         <AudienceFields at={at} value={audience} error={error} onChange={choose} />
         <Matches at={at} kind="beta" value={list} />
+        {guard.fields}
       </>
     ),
   };

@@ -1,9 +1,9 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import { Contrast, Eye, Pencil } from 'lucide-react';
+import { Contrast, Eye, Pencil, Undo2 } from 'lucide-react';
 import { useState } from 'react';
 import { maskToken, publish, revealWhole, type ConfigFull, type ConfigName, type Gray } from '../../api/config';
-import { rolloutQuery, staleAfter, type Holding, type Rollout } from '../../api/rollouts';
+import { rolloutQuery, staleAfter, statusInterval, type Guard, type Holding, type Rollout, type RolloutStatus } from '../../api/rollouts';
 import { useAct } from '../../app/mutate';
 import { usePending } from '../../app/pending';
 import { usePreviewedWrite } from '../../app/preview';
@@ -22,7 +22,9 @@ import { State } from '../../ui/status';
 import { Table, type Column } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { PreviewPane } from '../preview/preview';
+import { GuardSummary } from '../traffic/guard';
 import { audienceText, byAddress, Matches, useTarget } from './audience';
+import { HealthCard, healthColumn } from './health';
 import { Partial } from './listenerstab';
 import { Outdated, RolloutActs, RolloutDiff, RolloutShares } from './rolloutacts';
 import { useMayReveal } from './secrets';
@@ -56,7 +58,7 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
     content,
     expect: existing?.md5 ?? 'absent',
     baseMd5: config.md5 ?? undefined,
-    ...(kind === 'beta' ? { betaIps: target.list } : { tag: tag.trim() }),
+    ...(kind === 'beta' ? { betaIps: target.list, ...target.guard.params } : { tag: tag.trim() }),
   });
   const {
     preview,
@@ -140,7 +142,7 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
   );
 }
 
-function RolloutCard({ config, rollout, onEdit }: { config: ConfigFull; rollout: Rollout; onEdit: (gray: Gray) => void }) {
+function RolloutCard({ config, rollout, guard, onEdit }: { config: ConfigFull; rollout: Rollout; guard: Guard | undefined; onEdit: (gray: Gray) => void }) {
   const t = useT();
   const gray = config.gray.find((one) => one.name === rollout.name);
   if (!gray) return null;
@@ -149,6 +151,7 @@ function RolloutCard({ config, rollout, onEdit }: { config: ConfigFull; rollout:
       <div className="flex flex-col gap-3">
         <Outdated gray={gray} />
         <RolloutShares rollout={rollout} alone={config.gray.length === 1} />
+        <GuardSummary kind="config" guard={gray.kind === 'beta' ? guard : undefined} />
         <div className="flex flex-wrap items-center justify-between gap-2">
           <p className="text-xs text-fg-2">
             {t.configs.changed} <Time at={gray.modified} /> · {t.rollouts.stands}
@@ -165,7 +168,7 @@ function RolloutCard({ config, rollout, onEdit }: { config: ConfigFull; rollout:
   );
 }
 
-function Holders({ clients, rollouts, truncated }: { clients: Holding[]; rollouts: Rollout[]; truncated: boolean }) {
+function Holders({ clients, rollouts, truncated, health }: RolloutStatus) {
   const t = useT();
   const [text, setText] = useState('');
   const words = (name: string) => {
@@ -177,7 +180,7 @@ function Holders({ clients, rollouts, truncated }: { clients: Holding[]; rollout
     {
       key: 'has',
       title: t.rollouts.has,
-      width: '40%',
+      width: '30%',
       narrow: '55%',
       cell: (row) =>
         row.state === 'behind' ? (
@@ -186,6 +189,7 @@ function Holders({ clients, rollouts, truncated }: { clients: Holding[]; rollout
           <State level={row.gets ? 'gray' : 'ok'}>{words(row.gets)}</State>
         ),
     },
+    healthColumn(t, health),
     { key: 'app', title: t.configs.app, wide: true, width: '16%', cell: (row) => row.app || '–' },
     { key: 'agent', title: 'SDK', wide: true, width: '24%', cell: (row) => <span className="wrap-anywhere">{row.agent || '–'}</span> },
   ];
@@ -227,8 +231,7 @@ export function GrayTab({ config }: { config: ConfigFull }) {
   const t = useT();
   const [writing, setWriting] = useState<{ from?: Gray }>();
   const running = config.gray.length > 0;
-  // Poll, because no event reports that a listener has fetched the content.
-  const query = useQuery({ ...rolloutQuery(nameOf(config)), enabled: running, refetchInterval: 3000 });
+  const query = useQuery(rolloutQuery(nameOf(config))); // RolloutStrip polls it
   const start = (
     <Button writes look={running ? 'plain' : 'primary'} icon={Contrast} why={!config.may.includes('w') && t.configs.mayNot} onClick={() => setWriting({})}>
       {running ? t.rollouts.another : t.gray.start}
@@ -237,15 +240,17 @@ export function GrayTab({ config }: { config: ConfigFull }) {
   return (
     <div className="flex flex-col gap-4">
       <Waiting at={nameOf(config)} />
+      {!running && query.data?.state === 'back' && <HealthCard health={query.data.health} rollouts={0} />}
       {running ? (
         <Loaded query={query}>
-          {({ rollouts, clients, truncated, nodes }) => (
+          {(status) => (
             <>
-              <Partial nodes={nodes} />
-              {rollouts.map((rollout) => (
-                <RolloutCard key={rollout.name} config={config} rollout={rollout} onEdit={(from) => setWriting({ from })} />
+              <Partial nodes={status.nodes} />
+              <HealthCard health={status.health} rollouts={status.rollouts.length} />
+              {status.rollouts.map((rollout) => (
+                <RolloutCard key={rollout.name} config={config} rollout={rollout} guard={status.guard} onEdit={(from) => setWriting({ from })} />
               ))}
-              {clients.length > 0 && <Holders clients={clients} rollouts={rollouts} truncated={truncated} />}
+              {status.clients.length > 0 && <Holders {...status} />}
               <div>{start}</div>
             </>
           )}
@@ -262,27 +267,40 @@ export function GrayTab({ config }: { config: ConfigFull }) {
   );
 }
 
-/** Notes that some clients do not receive the stable version. It appears on every tab, so that the layout does not shift. */
+/** Reports a running rollout, or its rollback by the guard. It appears on every tab, so that the layout does not shift. */
 export function RolloutStrip({ config }: { config: ConfigFull }) {
   const t = useT();
   const [search] = useAddress();
   const at = nameOf(config);
-  const rollouts = useQuery({ ...rolloutQuery(at), enabled: config.gray.length > 0 }).data?.rollouts ?? [];
-  if (!config.gray.length) return null;
+  const running = config.gray.length > 0;
+  const { data } = useQuery({ ...rolloutQuery(at), refetchInterval: (running || search.tab === 'gray') && statusInterval });
+  const [rollouts, stopped] = [data?.rollouts ?? [], data?.guard?.stopped];
+  const linkTo = (tab: string, text: string) => (
+    <span className="flex min-h-8">
+      {search.tab !== tab && (
+        <Link to="/ns/$ns/configs/$group/$name" params={{ ns: at.ns, group: at.group, name: at.dataId }} search={{ tab }} className={buttonLink()}>
+          {text}
+        </Link>
+      )}
+    </span>
+  );
+  if (data?.state === 'back' && stopped) {
+    return (
+      <div className="mb-3">
+        <Strip tone="info" icon={Undo2} action={linkTo('history', t.guard.showChange)}>
+          <Time at={stopped.at} /> · {t.guard.rolledBack(stopped.addresses)}
+        </Strip>
+      </div>
+    );
+  }
+  if (!running) return null;
+  const failure = data?.state === 'held' && stopped ? t.guard.paused(stopped.addresses) : data?.state === 'failing' && t.guard.failing;
   const [reached, total] = [rollouts.reduce((sum, one) => sum + one.chosen, 0), rollouts[0]?.total];
   const outdated = config.gray.some((gray) => gray.outdated);
-  const link = (
-    <Link to="/ns/$ns/configs/$group/$name" params={{ ns: at.ns, group: at.group, name: at.dataId }} search={{ tab: 'gray' }} className={buttonLink()}>
-      {t.rollouts.show}
-    </Link>
-  );
   return (
     <div className="mb-3">
-      <Strip
-        tone={outdated || (total && !reached) ? 'warn' : 'info'}
-        icon={Contrast}
-        action={<span className="flex min-h-8">{search.tab !== 'gray' && link}</span>}
-      >
+      <Strip tone={failure ? 'bad' : outdated || (total && !reached) ? 'warn' : 'info'} icon={Contrast} action={linkTo('gray', t.rollouts.show)}>
+        {failure && <strong className="block font-semibold">{failure}</strong>}
         {t.rollouts.runs(config.gray.map((gray) => audienceText(t, gray)).join(t.rollouts.or))}{' '}
         {total !== undefined && (total ? t.rollouts.reaches(reached, total) : t.rollouts.noListeners)} {outdated && t.rollouts.lacks}
       </Strip>

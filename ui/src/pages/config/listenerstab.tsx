@@ -2,6 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { BellRing, Radio } from 'lucide-react';
 import { configKeys, getConvergence, repush, type ConfigFull, type Convergence, type Listener } from '../../api/config';
+import { rolloutQuery, statusInterval } from '../../api/rollouts';
 import type { Answering } from '../../api/types';
 import { useAct } from '../../app/mutate';
 import { useAddress, usePath } from '../../app/query';
@@ -10,7 +11,7 @@ import type { Dictionary } from '../../i18n/dictionary';
 import { Button, IconButton } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
 import { cx } from '../../ui/cx';
-import { linkLook } from '../../ui/link';
+import { buttonLink, linkLook } from '../../ui/link';
 import { Card } from '../../ui/page';
 import { Blank, Loaded, Strip } from '../../ui/states';
 import { State } from '../../ui/status';
@@ -19,6 +20,7 @@ import { Time } from '../../ui/time';
 import { ClientLink, ConfigCell, levels, pathOf } from '../why/parts';
 import { Readers, useUsers } from '../why/usedby';
 import { ListenerState } from '../why/why';
+import { HealthCard, healthColumn } from './health';
 
 /** Returns the listener table's columns. over adds a config column, for lists that span several configs. */
 export function listenerColumns(t: Dictionary, over = false): Column<Listener>[] {
@@ -40,7 +42,7 @@ export function listenerColumns(t: Dictionary, over = false): Column<Listener>[]
     },
     ...(over ? [config] : []),
     { key: 'state', title: t.common.state, width: '13rem', narrow: '42%', cell: (row) => <ListenerState row={row} /> },
-    { key: 'since', title: t.listeners.since, wide: true, width: '8rem', cell: (row) => <Time at={row.since} /> },
+    { key: 'since', title: t.listeners.since, wide: true, wider: !over, width: '8rem', cell: (row) => <Time at={row.since} /> },
     {
       key: 'agent',
       title: 'SDK',
@@ -101,25 +103,23 @@ export function Partial({ nodes }: { nodes: Answering[] | null | undefined }) {
   return <Strip>{t.states.partial(silent.map((node) => node.address).join(', '))}</Strip>;
 }
 
-function Bar({ counts }: { counts: Convergence['counts'] }) {
+// Shows how many clients have the content. That is no success while instances fail, so the bar is then not green.
+function Bar({ counts, failing }: { counts: Convergence['counts']; failing: boolean }) {
   const t = useT();
   const parts = [
-    ['current', counts.current, 'bg-ok'],
+    ['current', counts.current, failing ? 'bg-fg-3' : 'bg-ok'],
     ['gray', counts.gray, 'bg-canary'],
     ['behind', counts.behind, 'bg-warn'],
   ] as const;
   return (
     <div className="flex flex-col gap-2">
-      <div className="flex items-baseline gap-2">
-        <span className="text-2xl font-semibold tabular-nums">{Math.floor(((counts.current + counts.gray) / counts.total) * 100)}%</span>
-        <span className="text-sm text-fg-2">{t.listeners.summary(counts.current + counts.gray, counts.total)}</span>
-      </div>
+      <p className="text-sm font-semibold">{t.listeners.summary(counts.current + counts.gray, counts.total)}</p>
       <div aria-hidden className="flex h-2.5 gap-0.5 overflow-hidden rounded-full bg-sunken">
         {parts.map(([key, count, tint]) => count > 0 && <span key={key} className={cx(tint, 'min-w-1')} style={{ flexGrow: count }} />)}
       </div>
       <div className="flex flex-wrap gap-x-5 gap-y-1 text-sm">
         {parts.map(([key, count]) => (
-          <State key={key} level={levels[key]}>
+          <State key={key} level={failing && key === 'current' ? 'unknown' : levels[key]}>
             {t.why.states[key]} <b className="font-semibold tabular-nums">{count}</b>
           </State>
         ))}
@@ -135,6 +135,8 @@ export function ListenersTab({ config }: { config: ConfigFull }) {
   const at = { ns, group, dataId: name };
   const [search, change] = useAddress();
   const query = useQuery({ queryKey: configKeys.convergence(at), queryFn: () => getConvergence(at), refetchInterval: 5000 });
+  const health = useQuery({ ...rolloutQuery(at), refetchInterval: statusInterval }).data?.health;
+  const failed = health?.others.failed ?? 0; // RolloutStrip reports the failures of a new version
   const tell = useAct({
     run: (addresses: string[]) => repush(at, addresses),
     done: (result, addresses) => t.listeners.pushed(result.told, addresses.length),
@@ -144,7 +146,7 @@ export function ListenersTab({ config }: { config: ConfigFull }) {
   const readers = users?.items.filter((user) => !user.listens) ?? [];
   const why = !config.may.includes('w') && t.configs.mayNot;
   const columns: Column<Listener>[] = [
-    ...listenerColumns(t),
+    ...listenerColumns(t).toSpliced(1, 0, healthColumn(t, health)),
     { key: 'version', title: t.listeners.has, wide: true, width: '8.5rem', cell: (row) => <Held row={row} /> },
     {
       key: 'acts',
@@ -169,11 +171,26 @@ export function ListenersTab({ config }: { config: ConfigFull }) {
         return (
           <div className="flex flex-col gap-4">
             <Partial nodes={data.nodes} />
-            {data.counts.total > 0 && (
-              <Card>
-                <Bar counts={data.counts} />
-              </Card>
+            {failed > 0 && (
+              <Strip
+                tone="bad"
+                action={
+                  <Link to="/changes" search={{ ns, name }} className={buttonLink()}>
+                    {t.guard.showChange}
+                  </Link>
+                }
+              >
+                <strong className="font-semibold">{t.guard.failed(failed)}</strong>
+              </Strip>
             )}
+            <div className="grid gap-4 empty:hidden lg:auto-cols-fr lg:grid-flow-col">
+              <HealthCard health={health} rollouts={config.gray.length} />
+              {data.counts.total > 0 && (
+                <Card>
+                  <Bar counts={data.counts} failing={failed > 0} />
+                </Card>
+              )}
+            </div>
             {users && users.misses.length > 0 && <Misses rows={users.misses} />}
             {data.counts.total === 0 ? (
               <Card>

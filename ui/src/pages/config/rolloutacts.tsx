@@ -85,8 +85,8 @@ function WidenDialog(props: Props) {
   const at = configOf(rollout);
   const now = audienceOf(rollout.addresses ?? []);
   const target = useTarget(at, wider(now));
-  const why = target.problem || (target.list === listOf(now) && t.rollouts.same);
-  const write = usePreviewedWrite(at.ns, why ? undefined : widen(rollout, target.list), {
+  const why = target.problem || (target.list === listOf(now) && !target.guard.changed && !target.paused && t.rollouts.same);
+  const write = usePreviewedWrite(at.ns, why ? undefined : widen(rollout, target.list, target.guard.params), {
     ...writeOptions(props, t.rollouts.widened),
     consent: { offer: true },
   });

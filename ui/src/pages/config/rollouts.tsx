@@ -7,6 +7,7 @@ import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
 import { linkLook } from '../../ui/link';
+import { State } from '../../ui/status';
 import { Time } from '../../ui/time';
 import { audienceText } from './audience';
 import { RolloutActs, RolloutShares } from './rolloutacts';
@@ -37,6 +38,11 @@ export function ConfigRollouts({ ns }: { ns: string }) {
               >
                 {one.dataId}
               </Link>
+              {(one.state === 'failing' || one.state === 'held') && (
+                <State level={one.state === 'held' ? 'warn' : 'bad'} className="ml-3">
+                  {t.guard.rolloutStates[one.state]}
+                </State>
+              )}
               <div className="text-xs text-fg-2">
                 {!ns && `${nameOf(one.namespaceId)} · `}
                 {t.rollouts.goesTo(audienceText(t, one))} · <Time at={one.modified} />

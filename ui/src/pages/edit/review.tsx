@@ -13,6 +13,7 @@ import { Dialog } from '../../ui/dialog';
 import { buttonLink } from '../../ui/link';
 import { useTarget } from '../config/audience';
 import { PreviewPane } from '../preview/preview';
+import { spreadsFailure } from '../preview/words';
 import { mergeFields } from './fields';
 import type { Base, Written } from './types';
 import { Merge } from './merge';
@@ -79,7 +80,7 @@ export function Review({ name, base, latest, written, problems, masks, fresh, on
   // The server retains a field that is omitted, so another user's change to that field survives.
   const changed = (field: keyof Written) => (base.exists && written[field] === base[field] ? undefined : written[field]);
   const write = some
-    ? publish(name, { content: written.content, betaIps: target.list, expect: beta?.md5 ?? 'absent', baseMd5: base.md5 })
+    ? publish(name, { content: written.content, betaIps: target.list, ...target.guard.params, expect: beta?.md5 ?? 'absent', baseMd5: base.md5 })
     : publish(name, {
         content: written.content,
         type: mergeFields(base, written, latest).type,
@@ -156,8 +157,18 @@ export function Review({ name, base, latest, written, problems, masks, fresh, on
       description={where}
       footer={
         <>
-          <Button onClick={onClose}>{t.edit.goOn}</Button>
-          <Button writes look="primary" icon={Send} busy={act.isPending} why={unfit || why} onClick={() => act.mutate()}>
+          {/* Publish is one Tab away. It does not get the focus itself, because a repeated Enter would skip the review. */}
+          <Button autoFocus onClick={onClose}>
+            {t.edit.goOn}
+          </Button>
+          <Button
+            writes
+            look={spreadsFailure(preview.data) ? 'danger' : 'primary'}
+            icon={Send}
+            busy={act.isPending}
+            why={unfit || why}
+            onClick={() => act.mutate()}
+          >
             {consent.submit ?? (some ? t.gray.publish : t.edit.publishTo(effects.reduce((sum, effect) => sum + (effect.clients?.affected ?? 0), 0)))}
           </Button>
         </>
@@ -169,9 +180,9 @@ export function Review({ name, base, latest, written, problems, masks, fresh, on
         </div>
         <div className="flex flex-col gap-4 text-sm lg:overflow-y-auto lg:p-1">
           {base.exists && <Scope some={some} onChange={setSome} />}
-          <ul className="flex flex-col gap-2">
+          <ul className="flex flex-col gap-2 empty:hidden">
             {warnings > 0 && <Check level="warn">{t.edit.warnings(warnings)}</Check>}
-            <Check level="ok">{base.exists ? t.edit.baseCurrent : t.edit.isNew}</Check>
+            {!some && <Check level="ok">{base.exists ? t.edit.baseCurrent : t.edit.isNew}</Check>}
             {some && beta && <Check level="warn">{t.rollouts.replaces}</Check>}
             {some && metadataDiffers(base, written) && <Check level="warn">{t.rollouts.contentOnly}</Check>}
           </ul>

@@ -11,13 +11,13 @@ import { Bar, Swatch } from '../../ui/shares';
 import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Values } from './values';
-import { actionName, attributeName, attributeValue, deletes, versionName, warningText } from './words';
+import { actionName, attributeName, attributeValue, deletes, isFailure, versionName, warningText } from './words';
 
 export function Warnings({ warnings = [] }: { warnings: Warning[] | undefined }) {
   const t = useT();
   return warnings.map((warning, i) => (
-    <Strip key={i} icon={TriangleAlert}>
-      {warningText(t, warning)}
+    <Strip key={i} icon={TriangleAlert} tone={isFailure(warning) ? 'bad' : 'warn'}>
+      <span className={cx(isFailure(warning) && 'font-semibold')}>{warningText(t, warning)}</span>
     </Strip>
   ));
 }
@@ -62,7 +62,7 @@ function Attributes({ effect }: { effect: Effect }) {
             <dd>
               {before && <del className="text-bad">{before}</del>}
               {before && after && <span aria-hidden> → </span>}
-              {after && <ins className="text-ok no-underline">{after}</ins>}
+              {after && <ins className={cx('no-underline', one.name !== 'healthPathResponds' && 'text-ok')}>{after}</ins>}
             </dd>
           </div>
         );

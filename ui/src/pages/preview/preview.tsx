@@ -12,6 +12,7 @@ import { FormDialog } from '../../ui/dialog';
 import { Skeleton, Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { EffectView } from './effect';
+import { spreadsFailure } from './words';
 
 const maxExpanded = 3; // effects; each diff creates two editors
 const pageSize = 50;
@@ -122,7 +123,16 @@ interface DialogProps extends Omit<ComponentProps<typeof FormDialog>, 'open' | '
 /** Confirms a write after showing its preview. */
 export function PreviewDialog({ write: { preview, consent, act, why: blocked }, submit, why, after, children, ...rest }: DialogProps) {
   return (
-    <FormDialog open size="large" {...rest} submit={consent.submit ?? submit} why={why || blocked} busy={act.isPending} onSubmit={() => act.mutate()}>
+    <FormDialog
+      open
+      size="large"
+      {...rest}
+      danger={rest.danger || spreadsFailure(preview.data)}
+      submit={consent.submit ?? submit}
+      why={why || blocked}
+      busy={act.isPending}
+      onSubmit={() => act.mutate()}
+    >
       {children}
       <PreviewPane preview={preview} />
       {after}

@@ -1,4 +1,4 @@
-import type { AttributeChange, Effect, Warning } from '../../api/preview';
+import type { AttributeChange, Effect, Preview, Warning } from '../../api/preview';
 import type { Dictionary } from '../../i18n/dictionary';
 import { number } from '../../lib/time';
 import { audienceText } from '../config/audience';
@@ -8,8 +8,13 @@ const lookUp = <T>(table: Record<string, T>, key: string) => (Object.hasOwn(tabl
 /** A warning in the user's language, or the server's message if its key is unknown. */
 export function warningText(t: Dictionary, { key, message, params = {} }: Warning): string {
   const rounded = params.share ? { ...params, share: number(Number(params.share), 1) } : params; // as in the traffic bars
-  return lookUp(t.preview.warnings, key)?.(rounded) ?? message;
+  return lookUp(t.preview.warnings, key)?.(params.error ? { ...rounded, error: t.guard.pathError(params.error) } : rounded) ?? message;
 }
+
+export const isFailure = (warning: Warning) => warning.key === 'canary_failing';
+
+/** Reports whether a write would send a version that has failed to more clients. */
+export const spreadsFailure = (previews: Preview[] = []) => previews.some(({ effects }) => effects.some((effect) => effect.warnings?.some(isFailure)));
 
 export const kindName = (t: Dictionary, kind: string) => lookUp(t.preview.kinds, kind) ?? kind;
 
@@ -34,7 +39,7 @@ export function attributeValue(t: Dictionary, effect: Effect, name: string, valu
     case 'share':
       return `${value}%`;
     case 'guard':
-      return lookUp(t.splits.guards, value) ?? value;
+      return lookUp(t.guard.actions, value) ?? value;
     case 'plan':
       return lookUp(t.plans.kinds, value) ?? value;
     default:

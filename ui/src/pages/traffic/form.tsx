@@ -1,11 +1,12 @@
 import { useState } from 'react';
-import { guards, saveSplit, type Traffic } from '../../api/splits';
+import { guardOf, saveSplit, type Traffic } from '../../api/splits';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Field, Input, Select } from '../../ui/field';
 import { PreviewDialog } from '../preview/preview';
 import { InstanceChoice, usePlanForm } from '../steering/planform';
 import { Refusal } from '../steering/write';
+import { useGuard } from './guard';
 import { Ignoring, refOf, useSplitWrite } from './parts';
 
 const usual = [1, 10, 25, 50, 75];
@@ -30,35 +31,39 @@ function useCanaryForm(traffic: Traffic, instances: string, widen: boolean, onCl
   const [revision] = useState(traffic.state === 'rising' ? undefined : traffic.revision); // each automatic increase creates a new revision
   const [share, setShare] = useState(String(widen ? (usual.find((one) => one >= 10 && one > traffic.split!.share) ?? 100) : 10));
   const [seconds, setSeconds] = useState('0');
-  const [guard, setGuard] = useState<string>(widen ? (traffic.split?.guard ?? 'none') : 'back');
-  const write = useSplitWrite(ref, instances && share ? saveSplit({ ...ref, instances, share, seconds, guard, revision }) : undefined, onClose);
+  const guard = useGuard('service', widen, guardOf(traffic.split));
+  const write = useSplitWrite(
+    ref,
+    instances && share && !guard.problem ? saveSplit({ ...ref, instances, share, seconds, ...guard.params, revision }) : undefined,
+    onClose,
+  );
   const fields = (
     <>
-      <Field label={t.splits.share}>
-        {(props) => (
-          <div className="flex flex-wrap gap-2">
-            <Input
-              {...props}
-              className="w-20"
-              autoFocus={widen}
-              required
-              type="number"
-              min={0}
-              max={100}
-              step={0.1}
-              value={share}
-              onChange={(event) => setShare(event.target.value)}
-            />
-            {usual.slice(0, 4).map((one) => (
-              <Button key={one} type="button" onClick={() => setShare(String(one))}>
-                {one}%
-              </Button>
-            ))}
-          </div>
-        )}
-      </Field>
-      <div className="grid gap-3 sm:grid-cols-2">
-        <Field label={t.splits.pace}>
+      <div className="flex flex-wrap gap-3">
+        <Field label={t.splits.share}>
+          {(props) => (
+            <div className="flex flex-wrap gap-2">
+              <Input
+                {...props}
+                className="w-20"
+                autoFocus={widen}
+                required
+                type="number"
+                min={0}
+                max={100}
+                step={0.1}
+                value={share}
+                onChange={(event) => setShare(event.target.value)}
+              />
+              {usual.slice(0, 4).map((one) => (
+                <Button key={one} type="button" onClick={() => setShare(String(one))}>
+                  {one}%
+                </Button>
+              ))}
+            </div>
+          )}
+        </Field>
+        <Field label={t.splits.pace} className="flex-[1_1_10rem]">
           {(props) => (
             <Select {...props} value={seconds} onChange={(event) => setSeconds(event.target.value)}>
               {minutes.map((one) => (
@@ -69,22 +74,12 @@ function useCanaryForm(traffic: Traffic, instances: string, widen: boolean, onCl
             </Select>
           )}
         </Field>
-        <Field label={t.splits.guard}>
-          {(props) => (
-            <Select {...props} value={guard} onChange={(event) => setGuard(event.target.value)}>
-              {guards.map((one) => (
-                <option key={one} value={one}>
-                  {t.splits.guards[one]}
-                </option>
-              ))}
-            </Select>
-          )}
-        </Field>
       </div>
+      {guard.fields}
       <Ignoring traffic={traffic} />
     </>
   );
-  return { write, fields, after: <Refusal error={write.act.error} /> };
+  return { write: { ...write, why: guard.problem || write.why }, fields, after: <Refusal error={write.act.error} /> };
 }
 
 /** Changes the percentage of a running rollout. */

@@ -1,6 +1,6 @@
 import { Split } from 'lucide-react';
 import { useState } from 'react';
-import type { Traffic } from '../../api/splits';
+import { guardOf, type Traffic } from '../../api/splits';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Card } from '../../ui/page';
@@ -9,6 +9,7 @@ import { Time } from '../../ui/time';
 import { PlanLine } from '../steering/plans';
 import { SplitActs } from './acts';
 import { StartRollout } from './form';
+import { GuardSummary } from './guard';
 import { Ignoring, SplitNotes, SplitState, TrafficShares, useTraffic } from './parts';
 
 const runs = (traffic: Traffic) => ['rising', 'steady', 'held'].includes(traffic.state);
@@ -34,7 +35,7 @@ function Body({ traffic, why, plans }: { traffic: Traffic; why: string | false; 
       {count > 0 ? <TrafficShares traffic={traffic} /> : <p className="text-fg-2">{t.splits.noInstances}</p>}
       <SplitNotes traffic={traffic} />
       {runs(traffic) && <Ignoring traffic={traffic} />}
-      {runs(traffic) && split?.guard && !split.stopped?.reason && <p className="text-fg-2">{t.splits.guarded[split.guard]}</p>}
+      {runs(traffic) && !split?.stopped?.reason && <GuardSummary kind="service" guard={guardOf(split)} />}
       {(state === 'all' || state === 'back') && (
         <p className="text-fg-2">{state === 'all' && traffic.split?.plan ? t.splits.swapped : t.splits.stands[state]}</p>
       )}
