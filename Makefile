@@ -129,7 +129,7 @@ test-long: workflows coredns h2spec ## run the extended tests: more storage type
 	scripts/bench/run -release= -n 100 -hold 1s -ops link,slow3 dubbo
 	$(MAKE) e2e
 	$(MAKE) integrations PRODUCTS=ci
-	$(MAKE) integrations PRODUCTS=dubbo-fleet,parsers,java-ai,mcp-wrapper,mcp-router
+	$(MAKE) integrations PRODUCTS=dubbo-fleet,spring-guard,parsers,java-ai,mcp-wrapper,mcp-router
 	$(MAKE) integrations-prepare PRODUCTS=rules-sentinel
 	$(MAKE) e2e-ui FILES=2
 	$(MAKE) sso sso-dex login-policy
@@ -243,7 +243,7 @@ e2e: modules ## test the Java, Go, Node.js and Python SDKs against the server
 	PHAROS_SDK=1 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/sdk -count=1 -v -timeout 20m
 
 integrations: integrations-prepare ## test PRODUCTS (all, ci or a list of IDs) through failures of one and three nodes; "all" regenerates the compatibility page
-	PHAROS_PRODUCTS=$(PRODUCTS) ALONE_INTERFACE=eth0 $(ALONE) go test ./test/integrations -run '^Test(Products|Examples|JavaOverTLS|DrainUnderSpringCloudLoad|Parsers|LargeLists|DubboFleet)$$' -count=1 $(if $(CI),,-v) -timeout 40m
+	PHAROS_PRODUCTS=$(PRODUCTS) ALONE_INTERFACE=eth0 $(ALONE) go test ./test/integrations -run '^Test(Products|Examples|JavaOverTLS|DrainUnderSpringCloudLoad|Parsers|LargeLists|DubboFleet|SpringGuard)$$' -count=1 $(if $(CI),,-v) -timeout 40m
 
 integrations-prepare: modules ui/node_modules/.stamp ## download and build PRODUCTS without testing them
 	PHAROS_PRODUCTS=$(PRODUCTS) go test ./test/integrations -run '^TestPrepare$$' -count=1 -v -timeout 60m
@@ -283,7 +283,7 @@ pictures: build ui/node_modules/.stamp ## regenerate the console screenshots in 
 
 timed: ## measure console latency and how quickly SDKs receive changes and apply rules; run this on an idle machine
 	TIMED=1 $(MAKE) e2e
-	TIMED=1 $(MAKE) integrations PRODUCTS=rules-sentinel,rules-dubbo,rules-gateway
+	TIMED=1 $(MAKE) integrations PRODUCTS=rules-sentinel,rules-dubbo,rules-gateway,spring-guard
 	TIMED=1 $(MAKE) e2e-ui PAGES="--test-name-pattern=^speed: $$(grep -l "'speed:" test/console-ui/*.test.mjs | xargs)"
 
 ui-lock: ## update the console's lock file after a change to ui/package.json

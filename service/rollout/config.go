@@ -137,7 +137,7 @@ func (c *Configs) Publish(ctx context.Context, k config.Key, target string, r Gu
 		return nil, err
 	}
 	if config.IsDryRun(ctx) {
-		return c.propose(ctx, x, active.guardSettings, publish)
+		return c.propose(ctx, x, active, publish)
 	}
 	// A request that will be rejected, for example for lack of approval, must not touch the guard.
 	if _, err := publish(c.o.Configs.NewSet(configGuardKind, k.Tenant, config.Author{}).Plan(ctx)); err != nil {
@@ -154,7 +154,7 @@ func (c *Configs) Publish(ctx context.Context, k config.Key, target string, r Gu
 }
 
 // propose adds x to a preview or to a change request.
-func (c *Configs) propose(ctx context.Context, x *guardChange, before guardSettings, publish Publisher) (*config.Published, error) {
+func (c *Configs) propose(ctx context.Context, x *guardChange, before *configGuard, publish Publisher) (*config.Published, error) {
 	out, err := publish(ctx)
 	if err != nil {
 		return nil, err
@@ -168,6 +168,9 @@ func (c *Configs) propose(ctx context.Context, x *guardChange, before guardSetti
 		{Name: "guard", Before: before.Action, After: x.Settings.Action},
 		{Name: "healthPath", Before: before.endpoint(), After: x.Settings.endpoint()},
 	})
+	if before.Stopped != nil && len(e.Attributes) == 0 { // continuing re-arms the guard
+		e.Attributes = []service.AttributeChange{{Name: "guard", After: x.Settings.Action}}
+	}
 	if o != nil {
 		e.Warnings = nonNilWarnings(o.unguardedWarning())
 		o.members.describePath(&e, x.Settings)
@@ -198,6 +201,7 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 	for i := range o.members {
 		m := &o.members[i]
 		suspects[m.place] = m.Canary && (active == nil || active.Stopped == nil)
+		m.Accepted = m.Accepted || m.Canary && !suspects[m.place] && m.state() == healthFailed
 		if newPath {
 			m.PathError, m.Unchecked, m.WarmUp = "", false, 0
 		}

@@ -68,7 +68,7 @@ func (s *Service) checkPeers(ctx context.Context) error {
 	defer cancel()
 	for _, a := range peers.Each[exitQuery, []exit](ctx, s.o.Peers, rpcExits, exitQuery{}) {
 		if errors.Is(a.Err, peer.ErrNoHandler) {
-			return service.Errorf(service.BadParam, "node %s runs a release that would ignore this guard; upgrade that node first", a.Address)
+			return service.Errorf(service.BadParam, "node %s runs a release that would ignore this guard; upgrade that node first, or set no guard", a.Address)
 		}
 	}
 	return nil

@@ -60,9 +60,10 @@ type member struct {
 	App    string `json:"app,omitempty"`   // the application name of its config listener
 	Polls  bool   `json:"polls,omitempty"` // its config listener has no gRPC connection
 
-	Fault   string `json:"fault,omitempty"`
-	Excused string `json:"excused,omitempty"` // a fault that predates the rollout
-	Idle    bool   `json:"idle,omitempty"`    // it is disabled, or has the weight 0
+	Fault    string `json:"fault,omitempty"`
+	Excused  string `json:"excused,omitempty"`  // a fault that predates the rollout
+	Accepted bool   `json:"accepted,omitempty"` // the fault is excused only because a user continued the rollout
+	Idle     bool   `json:"idle,omitempty"`     // it is disabled, or has the weight 0
 
 	PathError string `json:"pathError,omitempty"`
 	Unchecked bool   `json:"unchecked,omitempty"` // the health path was not requested; PathError says why
@@ -118,7 +119,7 @@ func (m *member) setRegistered(in *naming.Instance, exits []exit, now int64) {
 	case losses >= crashLoopCount:
 		m.Fault = faultCrashLoop
 	case !m.failsPath():
-		m.Excused = ""
+		m.Excused, m.Accepted = "", false
 	case now-m.WarmUp > warmUpLimit:
 		m.Fault = faultPath
 	}
@@ -273,7 +274,7 @@ func (ms members) blamesCanary() bool {
 
 func (ms members) failedCanaries() (addresses []string) {
 	for i := range ms {
-		if m := &ms[i]; m.Canary && m.state() == healthFailed {
+		if m := &ms[i]; m.Canary && (m.state() == healthFailed || m.Accepted && m.Fault != "") {
 			addresses = append(addresses, m.IP)
 		}
 	}

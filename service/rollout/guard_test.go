@@ -264,7 +264,7 @@ func TestChangingARolloutKeepsItsGuardAndItsFailures(t *testing.T) {
 		s.play("roll, wait 14s", again)
 		st.Equal(t, "state", s.state(), "held")
 		s.play("roll, wait 1m", again)
-		st.Equal(t, "state after an operator has continued", s.state(), "steady")
+		st.Equal(t, "state after an operator has continued", s.state(), "failing")
 	})
 }
 
