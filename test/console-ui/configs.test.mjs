@@ -133,6 +133,7 @@ for (const live of [true, false]) {
     await merge.waitFor();
     assert.equal(await merge.getByRole('radiogroup', { name: /^Conflict/ }).count(), 1);
     await merge.getByRole('radio', { name: /^Yours/ }).click();
+    for (const [name, hasText] of [['Their changes', 'b: theirs'], ['Your changes', 'a: mine']]) await merge.getByRole('group', { name }).locator('.cm-changedLine', { hasText }).waitFor();
     await merge.getByRole('button', { name: 'Use merged content' }).click();
     await review.getByRole('button', { name: /^Publish/ }).click();
     await page.getByText('Config published.').waitFor();

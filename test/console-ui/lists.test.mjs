@@ -46,8 +46,8 @@ test('all matching configs are selected across pages, exported, changed in one b
   await form.getByLabel('Tags (comma-separated)').fill('three');
   await form.getByRole('checkbox', { name: 'Replace application' }).click();
   await form.getByRole('button', { name: 'Preview' }).click();
-  await form.getByRole('row', { name: /item-01\.yaml.*Type: yaml → properties; Application: shop → –; Tags: \+three/ }).waitFor();
-  assert.equal(await form.getByRole('row').count(), 41); // includes the header row
+  await form.getByRole('listitem').filter({ hasText: /item-01\.yaml.*yaml → properties.*shop.*three/ }).waitFor();
+  assert.equal(await form.getByRole('listitem').count(), 40);
   assert.deepEqual(await accessibilityInThemes(page), []);
   await form.getByRole('button', { name: 'Apply', exact: true }).click();
   await form.getByText('40 applied.').waitFor();
@@ -194,13 +194,13 @@ test('an expired preview is reported, regenerated and then applied', { skip }, a
   await page.getByRole('checkbox', { name: 'Select all rows' }).click();
   await toolbar(page).getByRole('button', { name: 'Delete' }).click();
   const dialog = plan(page, 'Delete 2 configs?');
-  await dialog.getByRole('row', { name: /old-2.*Delete/ }).waitFor();
+  await dialog.getByRole('listitem').filter({ hasText: /Delete.*old-2/ }).waitFor();
   await page.clock.fastForward('10:01');
   await dialog.getByRole('alert').getByText('This preview has expired').waitFor();
   assert.equal(await dialog.getByRole('button', { name: 'Delete', exact: true }).getAttribute('aria-disabled'), 'true');
   await to.publish('old-1', 'another text', { tenant: 'staging', type: 'text' });
   await dialog.getByRole('button', { name: 'Refresh preview' }).click();
-  await dialog.getByRole('row', { name: /old-1.*Changed since you loaded it/ }).waitFor();
+  await dialog.getByRole('listitem').filter({ hasText: /old-1.*Changed since you loaded it/ }).waitFor();
   await dialog.getByRole('alert').waitFor({ state: 'detached' });
   await dialog.getByRole('button', { name: 'Delete', exact: true }).click();
   await dialog.getByText('2 applied.').waitFor();

@@ -103,8 +103,8 @@ test('two namespaces are compared, and missing configs are copied', { skip }, as
   await page.getByRole('button', { name: 'Copy to Staging' }).click();
   const plan = page.getByRole('dialog', { name: 'Copy 2 configs to Staging?' });
   await plan.getByText('1 config will be overwritten').waitFor();
-  await plan.getByRole('row', { name: /order\.yaml.*Overwrite/ }).waitFor();
-  await plan.getByRole('row', { name: /payment\.json.*Create/ }).waitFor();
+  await plan.getByRole('listitem').filter({ hasText: /Update.*order\.yaml/ }).waitFor();
+  await plan.getByRole('listitem').filter({ hasText: /Create.*payment\.json/ }).waitFor();
   await plan.getByRole('button', { name: 'Copy to Staging' }).click();
   await page.getByText('2 configs written').waitFor();
   await plan.getByText('2 applied.').waitFor();

@@ -170,16 +170,14 @@ test('Overview is accessible with 0, 25 and 5,000 services, in both languages an
     }
   }
 
-  // The large map is a single link, which starts at the worst service and follows the arrow keys.
+  // The large map starts with the worst service, and limits the number of links.
   const page = await open();
   const map = page.locator('section', { has: page.getByRole('heading', { name: 'Service health' }) });
   await map.getByText('Up 4,999').waitFor();
-  const cell = map.getByRole('link', { name: /^service-/ });
-  assert.match(await cell.textContent(), /^service-7 .*0 of 1 instance serving/);
-  await cell.press('ArrowDown');
-  const [name] = (await cell.filter({ hasText: '1 of 1 instance serving' }).textContent()).split(' ');
-  await cell.press('Enter');
-  await page.getByRole('heading', { level: 1, name }).waitFor();
+  const links = map.getByRole('link', { name: /^service-/ });
+  assert.equal(await links.count(), 59);
+  await links.first().press('Enter');
+  await page.getByRole('heading', { level: 1, name: 'service-7', exact: true }).waitFor();
   await done(page);
 });
 

@@ -114,6 +114,7 @@ test('a large topology renders a readable subset of services, and can be dragged
   await page.getByText('50 unused services are not shown.').waitFor();
   const drawing = page.getByTestId('topology');
   const moved = () => drawing.locator('> g').getAttribute('transform');
+  await page.getByRole('button', { name: 'Fit to view' }).click();
   const before = await moved();
   const box = await drawing.boundingBox();
   await page.mouse.move(box.x + 5, box.y + 5);

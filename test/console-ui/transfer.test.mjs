@@ -102,11 +102,10 @@ test('a clone previews the configs to create, and skips existing configs', { ski
     await page.getByRole('toolbar').getByRole('button', { name: 'Clone' }).click();
     await dialog.getByLabel('Target namespace').selectOption('prod');
     await dialog.getByRole('button', { name: 'Preview' }).click();
-    await dialog.getByRole('table').waitFor();
   };
   await page.getByRole('checkbox', { name: 'Select all rows' }).click();
   await plan();
-  await dialog.getByRole('row', { name: /c-0000\.yaml.*Create/ }).waitFor();
+  await dialog.getByRole('listitem').filter({ hasText: /Create.*c-0000\.yaml/ }).waitFor();
   await confirmed(page, dialog, 'Clone', 100);
   await page.getByText('100 configs written.').waitFor();
   assert.equal(await on.to.get('v1/cs/configs', { dataId: 'c-0042.yaml', group: 'DEFAULT_GROUP', tenant: 'prod' }), 'n: 42\n');
@@ -125,8 +124,8 @@ test('a bulk deletion requires typing the count, shows its progress, and can be 
   await page.getByRole('checkbox', { name: 'Select all rows' }).click();
   await page.getByRole('toolbar').getByRole('button', { name: 'Delete' }).click();
   const dialog = page.getByRole('dialog', { name: 'Delete 50 configs?' });
-  await dialog.getByRole('row', { name: /c-0000\.yaml.*Delete/ }).waitFor();
-  assert.equal(await dialog.getByRole('row').count(), 51); // includes the header row
+  await dialog.getByRole('listitem').filter({ hasText: /Delete.*c-0000\.yaml/ }).waitFor();
+  assert.equal(await dialog.getByRole('listitem').count(), 50);
   assert.equal(await dialog.getByRole('button', { name: 'Delete', exact: true }).getAttribute('aria-disabled'), 'true');
   await dialog.getByLabel('Type 50 to confirm').fill('50');
   await on.to.publish('c-0007.yaml', 'n: changed\n', { tenant: 'full', type: 'yaml' }); // a concurrent write after the preview
@@ -138,7 +137,7 @@ test('a bulk deletion requires typing the count, shows its progress, and can be 
   assert.equal(await on.to.get('v1/cs/configs', { dataId: 'c-0007.yaml', group: 'DEFAULT_GROUP', tenant: 'full' }), 'n: changed\n');
   await dialog.getByRole('button', { name: 'Undo 49' }).click();
   const back = page.getByRole('dialog', { name: 'Undo these changes?' });
-  await back.getByRole('row', { name: /c-0000\.yaml.*Create/ }).waitFor();
+  await back.getByRole('listitem').filter({ hasText: /Create.*c-0000\.yaml/ }).waitFor();
   await back.getByRole('button', { name: 'Undo', exact: true }).click();
   await page.getByText('49 changes undone.').waitFor();
   await page.getByText('of 1,500').waitFor();

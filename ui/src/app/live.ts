@@ -59,7 +59,7 @@ function greeted({ uiBuild, epoch, seq }: Extract<Message, { kind: 'hello' }>, c
 // A stream ends when the cookie that opened it reaches the idle timeout, even if activity has since renewed the cookie.
 async function resume(): Promise<void> {
   await requireSession().catch(() => undefined);
-  send?.('restart');
+  reconnect();
 }
 
 function onMessage(message: Message, client: QueryClient): void {
@@ -103,6 +103,11 @@ function inPage(receive: (message: Message) => void): Send {
 }
 
 let send: Send | undefined;
+
+/** Reopens the stream of all tabs with the current session cookie. */
+export function reconnect(): void {
+  send?.('restart');
+}
 
 /** Stops live updates, before the session ends. */
 export function goSilent(): void {

@@ -62,7 +62,7 @@ function place(found: Found): [to: string, search?: Search] {
   switch (found.kind) {
     case 'config':
     case 'content':
-      return [`${ns}/configs/${group}/${name}`, { tab: found.grayName && 'gray' }];
+      return [`${ns}/configs/${group}/${name}`, found.grayName ? { tab: 'gray' } : { line: found.line ? String(found.line) : undefined }];
     case 'service':
       return [`${ns}/services/${group}/${name}`];
     case 'instance':

@@ -3,6 +3,7 @@ import { changePassword } from '../api/session';
 import { useT } from '../i18n';
 import { FormDialog } from '../ui/dialog';
 import { Field, Password } from '../ui/field';
+import { reconnect } from './live';
 import { useAct } from './mutate';
 import { useServer } from './server';
 
@@ -32,7 +33,8 @@ function PasswordForm({ onClose }: { onClose: () => void }) {
   const [old, setOld] = useState('');
   const [next, setNext] = useState('');
   const [again, setAgain] = useState('');
-  const save = useAct({ run: () => changePassword(old, next), done: t.login.passwordChanged, then: onClose });
+  // A password change replaces the session that opened the live update stream.
+  const save = useAct({ run: () => changePassword(old, next).then(reconnect), done: t.login.passwordChanged, then: onClose });
   const why = !old ? t.login.currentMissing : weak(next) || (next !== again && t.login.differ);
   return (
     <FormDialog

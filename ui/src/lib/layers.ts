@@ -1,10 +1,12 @@
-/** A layered layout of a directed graph, in columns from left to right. */
+/** The positions of a directed graph's nodes and edges. */
 export interface Layout {
   width: number;
   height: number;
   at: Map<string, { x: number; y: number }>;
   /** The points of each edge's line, from source to target. */
   lines: { x: number; y: number }[][];
+  /** True if the lines are straight instead of curved. */
+  straight?: boolean;
 }
 
 interface Sizes {
@@ -188,6 +190,28 @@ export function layOut(ids: readonly string[], arcs: readonly Arc[], size: Sizes
     at: new Map([...places].map(([id, place]) => [id, { x: x(place), y: place.y + offset }])),
     lines,
   };
+}
+
+/** Lays out a graph around an ellipse, with the edges inside. It suits dense graphs, which would need a column for each node. */
+export function ring(ids: readonly string[], arcs: readonly Arc[], size: Sizes, width: number): Layout {
+  const rows = Math.ceil(ids.length / 2);
+  const height = rows * (size.height + size.down) - size.down;
+  const at: Layout['at'] = new Map();
+  ids.forEach((id, i) => {
+    const row = i % rows;
+    const reach = (width / 2 - size.width) * Math.sqrt(1 - ((2 * row + 1) / rows - 1) ** 2);
+    at.set(id, { x: width / 2 + (i < rows ? -reach - size.width : reach), y: row * (size.height + size.down) });
+  });
+  // Edges are spread along the inner side of a node. shift separates the two directions between a pair.
+  const port = (id: string, other: string, shift: number) => {
+    const { x, y } = at.get(id)!;
+    return { x: x < width / 2 ? x + size.width : x, y: y + (size.height / 2) * (1 + (0.8 * (at.get(other)!.y - y)) / height) + shift };
+  };
+  const lines = arcs.map(({ from, to }) => {
+    const shift = from < to ? 2 : -2;
+    return [port(from, to, shift), port(to, from, shift)];
+  });
+  return { width, height, at, lines, straight: true };
 }
 
 /** Places isolated nodes in rows below the graph. The rows are as wide as the graph, or at least `columns` nodes wide. */

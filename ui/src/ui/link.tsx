@@ -11,6 +11,7 @@ export function ConfigLink({
   group,
   dataId,
   tab,
+  match,
   className,
   children,
 }: {
@@ -18,6 +19,8 @@ export function ConfigLink({
   group: string;
   dataId: string;
   tab?: string;
+  /** Opens the content at a line number, or at the first occurrence of a text. */
+  match?: { line?: string | undefined; find?: string | undefined };
   className?: string;
   children?: ReactNode;
 }) {
@@ -25,7 +28,7 @@ export function ConfigLink({
     <Link
       to="/ns/$ns/configs/$group/$name"
       params={{ ns, group, name: dataId }}
-      search={tab ? { tab } : {}}
+      search={tab ? { tab } : { ...match }}
       className={cx(linkLook, 'wrap-anywhere', className)}
     >
       {children ?? dataId}

@@ -39,7 +39,7 @@ export const admin = {
     map: {
       title: 'Service health',
       all: 'View as list',
-      keys: 'Use the arrow keys to select a service, and Enter to open it. The least healthy services come first.',
+      moreNamespaces: (count: number) => `Show more namespaces (${n.format(count)})`,
       truncated: (shown: number, total: number) => `Showing the ${n.format(shown)} least healthy of ${n.format(total)} services.`,
     },
     onboarding: {

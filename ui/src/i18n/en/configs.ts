@@ -206,6 +206,7 @@ export const configs = {
   },
   editor: {
     leave: 'Press Escape, then Tab, to leave the editor.',
+    search: 'Search this config',
     diffView: 'Diff layout',
     previousChange: 'Previous change',
     nextChange: 'Next change',
@@ -277,6 +278,9 @@ export const configs = {
     acceptFirst: 'Check the conflicting keys first',
     take: 'Use merged content',
     result: 'merged',
+    base: 'when you started',
+    theirChanges: 'Their changes',
+    myChanges: 'Your changes',
   },
   transfer: {
     title: (ns: string) => `Import into ${ns}`,

@@ -80,7 +80,8 @@ export const flow = {
     metadata: 'metadata',
   },
   topology: {
-    text: 'Dependencies between services, based on subscriptions, lookups and DNS queries. Callers appear to the left of the services they use.',
+    text: 'Arrows point from callers to the services that they subscribe to, look up or resolve with DNS.',
+    hint: 'Drag to see more. Select a service to focus on it.',
     find: 'Find in graph',
     groupBy: 'Grouping',
     by: { application: 'By application', client: 'By address', group: 'By service group' },

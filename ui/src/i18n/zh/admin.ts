@@ -41,7 +41,7 @@ export const admin: Pick<
     map: {
       title: '服务健康状况',
       all: '查看列表',
-      keys: '用方向键选择服务，按回车键打开。状况最差的服务排在最前。',
+      moreNamespaces: (count) => `显示更多命名空间（${count}）`,
       truncated: (shown, total) => `共 ${total} 个服务，仅显示状况最差的 ${shown} 个。`,
     },
     onboarding: {

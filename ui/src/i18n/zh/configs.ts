@@ -220,6 +220,7 @@ export const configs: Pick<Dictionary, Part> = {
   },
   editor: {
     leave: '按 Esc 再按 Tab 离开编辑器。',
+    search: '在此配置中查找',
     diffView: '比较视图',
     previousChange: '上一处改动',
     nextChange: '下一处改动',
@@ -276,7 +277,7 @@ export const configs: Pick<Dictionary, Part> = {
   },
   merge: {
     title: '其他人先发布了',
-    text: '在您开始之后有人发布了新的内容。下面是两者的合并。',
+    text: '在您开始之后有人发布了新的内容。请核对双方的修改。',
     gone: '在您开始之后该配置已被删除。发布将重新创建它。',
     clean: '两处修改位置不同，已自动合并。',
     conflicts: (count) => `有 ${count} 处双方都修改了。请逐一选择。`,
@@ -291,6 +292,9 @@ export const configs: Pick<Dictionary, Part> = {
     acceptFirst: '请先核对冲突的键',
     take: '使用此文本继续',
     result: '合并结果',
+    base: '开始编辑时',
+    theirChanges: '对方的修改',
+    myChanges: '您的修改',
   },
   transfer: {
     title: (ns) => `导入到 ${ns}`,

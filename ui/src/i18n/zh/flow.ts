@@ -72,7 +72,8 @@ export const flow: Pick<Dictionary, 'bulk' | 'activity' | 'topology'> = {
     metadata: '元数据',
   },
   topology: {
-    text: '谁在使用哪个服务：订阅、查询或通过 DNS 解析的一方位于该服务的左侧。',
+    text: '箭头从调用方指向它订阅、查询或通过 DNS 解析的服务。',
+    hint: '拖动可查看更多，点击服务可聚焦。',
     find: '在图中查找',
     groupBy: '合并方式',
     by: { application: '按应用', client: '按地址', group: '按服务分组' },

@@ -5,7 +5,7 @@ import { applyPlan, makePlan, planWrite, readPlan, undoPlan, type Ask, type Item
 import { ApiError } from '../../api/errors';
 import { useConsent } from '../../app/consent';
 import { useAct } from '../../app/mutate';
-import { usePreviews } from '../../app/preview';
+import { usePreviews, type Previews } from '../../app/preview';
 import { NamespaceName } from '../../app/namespace';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
@@ -17,6 +17,7 @@ import { Badge, type Level } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { complain } from '../../ui/toast';
 import { isTemporary, PreviewPane } from '../preview/preview';
+import { listOnce } from './listed';
 import { effectOf, lossesOf, nameOf, placeOf, remarkOf } from './words';
 
 const levels: Record<Item['outcome'], Level> = { waiting: 'unknown', done: 'ok', skipped: 'unknown', conflict: 'warn', denied: 'bad', failed: 'bad' };
@@ -124,6 +125,23 @@ function Items({ plan, label }: { plan: Plan; label: string }) {
   );
 }
 
+/** The preview of a plan that changes configs, followed by the configs that the preview omits, such as skipped ones. */
+function ConfigItems({ plan, label, preview }: { plan: Plan; label: string; preview: Previews }) {
+  const t = useT();
+  const { data, omitted } = listOnce(t, plan.items, preview.error ? undefined : preview.data);
+  const names = { ...t.bulk.effects, none: t.bulk.outcomes.skipped };
+  const totals = (['create', 'update', 'delete', 'none'] as const).filter((effect) => plan.effects[effect]);
+  return (
+    <>
+      {plan.action === 'config.clone' && (
+        <p className="text-sm font-medium">{totals.map((effect) => `${names[effect]} ${plan.effects[effect]}`).join(' · ')}</p>
+      )}
+      <PreviewPane preview={{ ...preview, data }} />
+      {omitted.length > 0 && (data || !preview.loading) && <Items plan={{ ...plan, items: omitted }} label={label} />}
+    </>
+  );
+}
+
 const still = (item: Item) => item.outcome === 'conflict' || item.outcome === 'failed';
 // Reports whether the namespace policy applies to an item. It covers config changes and all deletions.
 const asks = ({ target, effect }: Item) => effect !== 'none' && (target.kind === 'config' || effect === 'delete');
@@ -191,8 +209,6 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
     ((preview.loading || isTemporary(preview.error) || Boolean(preview.acceptance)) && preview.why) || // a rejected item does not block the items that can be applied
     (needs !== '' && typed !== needs && t.confirm.typeFirst(needs)) ||
     consent.why;
-  const pane = plan?.state === 'planned' && ofConfigs && <PreviewPane preview={preview} />;
-  const warns = preview.data?.[0]?.effects.some((effect) => effect.warnings?.length); // warnings go above the list
   const rest = applied && again ? plan.items.filter(still) : [];
   return (
     <Dialog
@@ -286,15 +302,13 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
                   )}
                 </Strip>
               )}
-              {warns && pane}
-              <Items plan={one} label={title} />
+              {one.state === 'planned' && ofConfigs ? <ConfigItems plan={one} label={title} preview={preview} /> : <Items plan={one} label={title} />}
               {!applied && consent.fields}
               {needs && !applied && (
                 <Field label={t.confirm.type(needs)}>
                   {(props) => <Input {...props} value={typed} onChange={(event) => setTyped(event.target.value)} className="max-w-60" />}
                 </Field>
               )}
-              {!warns && pane}
             </>
           )}
         </Loaded>

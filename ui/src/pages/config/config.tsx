@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link, useNavigate } from '@tanstack/react-router';
-import { Copy, Download, Ellipsis, Eye, EyeOff, GitCompareArrows, Pencil, Trash2 } from 'lucide-react';
-import { useMemo, useState } from 'react';
+import { Copy, Download, Ellipsis, Eye, EyeOff, GitCompareArrows, Pencil, Search, Trash2 } from 'lucide-react';
+import { useMemo, useRef, useState } from 'react';
 import { configKeys, exportAddress, getFull, type ConfigFull } from '../../api/config';
 import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
@@ -10,6 +10,7 @@ import { secretsIn } from '../../lib/secrets';
 import { settings } from '../../lib/settings';
 import { bytes } from '../../lib/time';
 import { Button, IconButton } from '../../ui/button';
+import type { EditorHandle } from '../../ui/code/editor';
 import { CodeEditor } from '../../ui/code/lazy';
 import { CopyButton } from '../../ui/copybutton';
 import { buttonLink, linkLook } from '../../ui/link';
@@ -26,6 +27,7 @@ import { CompareWith } from './comparewith';
 import { GrayTab, RolloutStrip } from './gray';
 import { HistoryTab } from './history';
 import { ListenersTab } from './listenerstab';
+import { matchedLine } from './match';
 import { SecretsStrip } from './secrets';
 
 export function Crumbs({ ns, group }: { ns: string; group: string }) {
@@ -64,6 +66,9 @@ interface CardsProps {
 function ContentCards({ config, secret, hidden, onHide }: CardsProps) {
   const t = useT();
   const type = config.type || 'text';
+  const editor = useRef<EditorHandle>(null);
+  const [search] = useAddress();
+  const foundLine = useMemo(() => matchedLine(config.content, search), [config.content, search]);
   return (
     <div className="grid gap-4 xl:grid-cols-[minmax(0,1fr)_20rem]">
       <Card flush className="h-fit overflow-hidden">
@@ -72,6 +77,7 @@ function ContentCards({ config, secret, hidden, onHide }: CardsProps) {
             {type} · {bytes(config.size)}
           </span>
           <span className="flex items-center">
+            <IconButton label={t.editor.search} icon={Search} onClick={() => editor.current?.openSearch()} />
             {secret && <IconButton label={hidden ? t.config.secretsShow : t.config.secretsHide} icon={hidden ? Eye : EyeOff} onClick={() => onHide(!hidden)} />}
             <CopyButton text={config.content} label={t.config.copyContent} />
           </span>
@@ -79,6 +85,8 @@ function ContentCards({ config, secret, hidden, onHide }: CardsProps) {
         <div className="flex h-[calc(100dvh-16rem)] min-h-72">
           <div className="min-w-0 flex-1">
             <CodeEditor
+              ref={editor}
+              foundLine={foundLine}
               readOnly
               value={config.content}
               type={type}

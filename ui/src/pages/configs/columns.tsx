@@ -38,7 +38,7 @@ function RowMenu({ row, t, onClone, onDelete }: { row: ConfigRow; t: Dictionary 
   );
 }
 
-export function configColumns(t: Dictionary, everywhere: boolean, acts: Acts): Column<ConfigRow>[] {
+export function configColumns(t: Dictionary, everywhere: boolean, find: string | undefined, acts: Acts): Column<ConfigRow>[] {
   return [
     {
       key: 'dataId',
@@ -46,7 +46,7 @@ export function configColumns(t: Dictionary, everywhere: boolean, acts: Acts): C
       sortable: true,
       cell: (row) => (
         <div className="min-w-40 py-0.5">
-          <ConfigLink ns={row.namespaceId || 'public'} group={row.groupName} dataId={row.dataId} className="font-medium" />
+          <ConfigLink ns={row.namespaceId || 'public'} group={row.groupName} dataId={row.dataId} match={{ find }} className="font-medium" />
           {everywhere && (
             <div className="text-xs wrap-anywhere text-fg-3">
               <NamespaceName id={row.namespaceId} />

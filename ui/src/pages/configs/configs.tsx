@@ -72,7 +72,7 @@ export function ConfigsPage() {
           label={t.configs.title}
           query={query}
           needs="config"
-          columns={configColumns(t, everywhere, { onClone: (rows) => setCloning({ rows }), onDelete: (rows) => setDeleting({ rows }) })}
+          columns={configColumns(t, everywhere, search.content, { onClone: (rows) => setCloning({ rows }), onDelete: (rows) => setDeleting({ rows }) })}
           rowKey={(row: ConfigRow) => row.id}
           nameOf={(row) => row.dataId}
           detail={(row) => <Preview ns={row.namespaceId || ns} row={row} />}
@@ -82,7 +82,13 @@ export function ConfigsPage() {
           onSort={({ by, down }) => change({ sort: by, order: down ? 'desc' : undefined, page: undefined })}
           selected={selection.selected}
           onSelect={selection.select}
-          onOpen={(row) => void navigate({ to: '/ns/$ns/configs/$group/$name', params: { ns: row.namespaceId || ns, group: row.groupName, name: row.dataId } })}
+          onOpen={(row) =>
+            void navigate({
+              to: '/ns/$ns/configs/$group/$name',
+              params: { ns: row.namespaceId || ns, group: row.groupName, name: row.dataId },
+              search: { find: search.content },
+            })
+          }
           empty={
             <Blank icon={FileCog} title={t.configs.none} text={t.configs.noneText}>
               {writes && newLink}

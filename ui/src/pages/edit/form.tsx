@@ -1,5 +1,5 @@
 import { useBlocker, useNavigate } from '@tanstack/react-router';
-import { AlignLeft, Eye, EyeOff, LockKeyhole, Maximize2, Minimize2, Send, WrapText } from 'lucide-react';
+import { AlignLeft, Eye, EyeOff, LockKeyhole, Maximize2, Minimize2, Search, Send, WrapText } from 'lucide-react';
 import { useEffect, useMemo, useRef, useState } from 'react';
 import { maskToken, type ConfigName } from '../../api/config';
 import { checkRewrite } from '../../api/keys';
@@ -210,6 +210,7 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
         )}
       >
         <div className="flex flex-wrap items-center gap-x-1 border-b border-line px-2 py-0.5">
+          <IconButton label={t.editor.search} icon={Search} onClick={() => editor.current?.openSearch()} />
           <IconButton label={t.edit.format} icon={AlignLeft} onClick={() => void tidy().catch(complain)} />
           <IconButton
             label={t.edit.wrap}

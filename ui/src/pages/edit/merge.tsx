@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { Eye, EyeOff } from 'lucide-react';
-import { useMemo, useState } from 'react';
+import { useMemo, useState, type ComponentProps } from 'react';
 import { checkRewrite } from '../../api/keys';
 import { withoutSecrets } from '../../app/finding';
 import { useT } from '../../i18n';
@@ -79,6 +79,15 @@ function ConflictBox({
   );
 }
 
+function Changes({ title, ...diff }: { title: string } & ComponentProps<typeof CodeDiff>) {
+  return (
+    <div role="group" aria-label={title} className="flex min-h-52 flex-1 flex-col gap-1.5">
+      <h3 className="text-sm font-semibold">{title}</h3>
+      <CodeDiff {...diff} className="flex-1" />
+    </div>
+  );
+}
+
 /** Merges a concurrent publish. Independent changes merge automatically, and the user resolves the conflicts. */
 export function Merge({ dataId, base, theirs, mine, type, masks, onClose, onMerged }: Props) {
   const t = useT();
@@ -139,15 +148,36 @@ export function Merge({ dataId, base, theirs, mine, type, masks, onClose, onMerg
       ))}
       {keys.length > 0 && <Strip tone={mustAccept ? 'bad' : 'info'}>{t.merge.values(keys.join(', '))}</Strip>}
       {mustAccept && <Checkbox checked={accepted} onChange={setAccepted} label={t.merge.accept} />}
-      {merged !== undefined && (
-        <CodeDiff
+      {theirs.exists && (
+        <Changes
+          title={t.merge.theirChanges}
+          masks={masks}
+          before={base.content}
+          after={theirs.content}
+          type={type}
+          beforeTitle={t.merge.base}
+          afterTitle={t.edit.publishedNow}
+        />
+      )}
+      {merged === undefined ? (
+        <Changes
+          title={t.merge.myChanges}
+          masks={masks}
+          before={base.content}
+          after={mine}
+          type={type}
+          beforeTitle={t.merge.base}
+          afterTitle={t.edit.unpublished}
+        />
+      ) : (
+        <Changes
+          title={t.merge.myChanges}
           masks={masks}
           before={theirs.content}
           after={merged}
           type={type}
           beforeTitle={theirs.exists ? t.edit.publishedNow : t.history.nothing}
           afterTitle={t.merge.result}
-          className="min-h-80 flex-1"
         />
       )}
     </Dialog>

@@ -117,10 +117,11 @@ export function Matches({ items, ...choice }: { items: Match[] } & Choice) {
         <ul className="divide-y divide-line">
           {grouped(matches, configOf).map(([name, copies]) => {
             const { groupName, dataId, usedBy } = copies[0]!;
+            const line = copies.find((copy) => !copy.grayName)?.hits[0]?.line;
             return (
               <li key={name} className="gutter grid gap-x-6 gap-y-2 py-2.5 md:grid-cols-[minmax(0,1fr)_minmax(0,2fr)_minmax(0,1fr)]">
                 <div className="text-sm">
-                  <ConfigLink ns={ns} group={groupName} dataId={dataId} className="font-medium" />
+                  <ConfigLink ns={ns} group={groupName} dataId={dataId} match={{ line: line?.toString() }} className="font-medium" />
                   <span className="block text-xs text-fg-3 wrap-anywhere">{groupName}</span>
                 </div>
                 <ul className="flex flex-col gap-2">

@@ -1,30 +1,35 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import { useId, useLayoutEffect, useMemo, useRef, useState, type KeyboardEvent, type PointerEvent } from 'react';
+import { useState } from 'react';
 import { getHealthMap, overviewKeys, type HealthLevel, type ServiceHealth } from '../../api/overview';
 import { useNamespaceNames } from '../../app/namespace';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import type { NameOf } from '../../lib/namespaces';
 import { number } from '../../lib/time';
+import { Button } from '../../ui/button';
 import { cx } from '../../ui/cx';
 import { linkLook } from '../../ui/link';
 import { Card } from '../../ui/page';
 import { Loaded, RowSkeleton } from '../../ui/states';
 import { State } from '../../ui/status';
+import { grouped } from '../keys/parts';
 import { stateWord } from '../services/health';
 
-/** With more services than this, the map shows cells instead of named tiles. */
+/** With more services than this, the map is grouped by namespace. */
 const maxTiles = 60;
+/** The minimum number of services that a namespace shows, and the number that Show more adds. */
+const [minNamed, servicesPerPage] = [9, 200];
+const namespacesPerPage = 12;
 /** With more services than this, the map is polled instead of being reloaded after every change. */
 const maxLive = 500;
 
 const levels = ['bad', 'warn', 'ok', 'idle'] as const;
 const styles = {
-  bad: { icon: 'bad', tile: 'border-bad bg-bad-soft', cell: 'fill-bad' },
-  warn: { icon: 'warn', tile: 'border-warn-fill bg-warn-soft', cell: 'fill-warn' },
-  ok: { icon: 'ok', tile: 'border-transparent bg-ok-soft hover:border-ok', cell: 'fill-ok opacity-45' },
-  idle: { icon: 'unknown', tile: 'border-line hover:border-line-strong', cell: 'fill-fg-3 opacity-30' },
+  bad: { icon: 'bad', tile: 'border-bad bg-bad-soft' },
+  warn: { icon: 'warn', tile: 'border-warn-fill bg-warn-soft' },
+  ok: { icon: 'ok', tile: 'border-transparent bg-ok-soft hover:border-ok' },
+  idle: { icon: 'unknown', tile: 'border-line hover:border-line-strong' },
 } as const;
 
 /** Loads the health of the services in the namespaces only, or in all if it is empty. count is the number of registered services, or undefined without service discovery. */
@@ -76,89 +81,81 @@ function Tiles({ services }: { services: ServiceHealth[] }) {
   );
 }
 
-function useWidth() {
-  const ref = useRef<HTMLDivElement>(null);
-  const [width, setWidth] = useState(0);
-  useLayoutEffect(() => {
-    const element = ref.current;
-    if (!element) return;
-    setWidth(element.clientWidth);
-    const observer = new ResizeObserver(() => setWidth(element.clientWidth));
-    observer.observe(element);
-    return () => observer.disconnect();
-  }, []);
-  return [ref, width] as const;
+function Counts({ services }: { services: ServiceHealth[] }) {
+  const t = useT();
+  const counts = countLevels(services);
+  return levels
+    .filter((level) => counts[level] > 0)
+    .map((level) => (
+      <State key={level} level={styles[level].icon}>
+        {stateWord(t, level)} <b className="font-semibold text-fg tabular-nums">{number(counts[level])}</b>
+      </State>
+    ));
 }
 
-/**
- * Draws one SVG path per level, whatever the number of services. A single link follows
- * the pointer and the arrow keys, so the map is one tab stop.
- */
-function Cells({ services }: { services: ServiceHealth[] }) {
+/** One namespace's services. It shows more than limit if they are failing. */
+function NamespaceRow({ ns, services, limit }: { ns: string; services: ServiceHealth[]; limit: number }) {
   const t = useT();
   const nameOf = useNamespaceNames();
-  const hint = useId();
-  const [ref, width] = useWidth();
-  const [selected, setSelected] = useState(0);
-  // Cells are sized for a map that is about 240 pixels high.
-  const columns = Math.max(1, Math.floor(width / Math.min(28, Math.max(4, Math.sqrt((width * 240) / services.length)))));
-  const rows = Math.ceil(services.length / columns);
-  const pitch = width / columns;
-  const paths = useMemo(() => {
-    const byLevel = { bad: '', warn: '', ok: '', idle: '' };
-    for (const [i, { level }] of services.entries()) byLevel[level] += `M${i % columns} ${Math.floor(i / columns)}h.82v.82h-.82z`;
-    return byLevel;
-  }, [services, columns]);
-  const index = Math.min(selected, services.length - 1);
-  const service = services[index];
-  const [left, top] = [(index % columns) * pitch, Math.floor(index / columns) * pitch];
-  const select = (i: number) => i >= 0 && i < services.length && setSelected(i);
-  const onPointer = ({ clientX, clientY, currentTarget }: PointerEvent) => {
-    const box = currentTarget.getBoundingClientRect();
-    select(Math.floor((clientY - box.top) / pitch) * columns + Math.floor((clientX - box.left) / pitch));
-  };
-  const onKeyDown = (event: KeyboardEvent) => {
-    const step = { ArrowLeft: -1, ArrowRight: 1, ArrowUp: -columns, ArrowDown: columns, Home: -index, End: services.length - 1 - index }[event.key];
-    if (step === undefined || event.altKey || event.metaKey) return;
-    event.preventDefault();
-    select(index + step);
-  };
+  const [added, setAdded] = useState(0);
+  const { bad, warn } = countLevels(services);
+  const count = Math.max(limit, Math.min(bad + warn, maxTiles)) + added;
   return (
-    <div ref={ref} className="group relative" style={{ height: rows * pitch }} onPointerMove={onPointer} onPointerDown={onPointer}>
-      <svg aria-hidden viewBox={`0 0 ${columns} ${rows}`} className="size-full">
-        {levels.map((level) => (
-          <path key={level} d={paths[level]} className={styles[level].cell} />
+    <div role="group" aria-label={nameOf(ns)} className="grid gap-x-3 gap-y-1 border-line not-first:border-t not-first:pt-2 md:grid-cols-[9rem_minmax(0,1fr)]">
+      <div className="min-w-0">
+        <Link to="/ns/$ns/services" params={{ ns }} className={`${linkLook} text-sm leading-6 font-semibold wrap-anywhere`}>
+          {nameOf(ns)}
+        </Link>
+        <div className="flex flex-wrap gap-x-3 text-xs text-fg-2">
+          <Counts services={services} />
+        </div>
+      </div>
+      <ul className="grid grid-cols-[repeat(auto-fill,minmax(9.5rem,1fr))] content-start gap-1 text-xs xl:grid-cols-5">
+        {services.slice(0, count).map((one) => (
+          <li key={keyOf(one)}>
+            <Link
+              {...linkTo(one)}
+              title={describe(t, one, nameOf)}
+              className={cx('flex h-6 items-center justify-between gap-1.5 rounded border px-1.5', styles[one.level].tile)}
+            >
+              <span className="truncate">{one.name}</span>
+              {one.level !== 'ok' && (
+                <State level={styles[one.level].icon} className="shrink-0 tabular-nums">
+                  {number(one.serving)}/{number(one.total)}
+                </State>
+              )}
+            </Link>
+          </li>
         ))}
-      </svg>
-      {service && (
-        <>
-          <Link
-            {...linkTo(service)}
-            preload={false}
-            aria-describedby={hint}
-            onKeyDown={onKeyDown}
-            className="absolute outline-fg group-hover:outline-2"
-            style={{ left, top, width: pitch, height: pitch }}
-          >
-            <span aria-live="polite" className="sr-only">
-              {describe(t, service, nameOf)}
-            </span>
-          </Link>
-          <div
-            aria-hidden
-            className="pointer-events-none absolute z-10 hidden w-max max-w-full rounded-md bg-fg px-2 py-1 text-xs wrap-anywhere text-bg shadow-pop group-focus-within:block group-hover:block"
-            style={{ left, top: top - 6, translate: `${(-100 * left) / (width || 1)}% -100%` }}
-          >
-            <p>
-              <b>{service.name}</b> {nameOf(service.namespaceId)} › {service.groupName}
-            </p>
-            <p>{detailsOf(t, service)}</p>
-          </div>
-        </>
+        {services.length > count && (
+          <li>
+            <button type="button" onClick={() => setAdded(added + servicesPerPage)} className={`${linkLook} h-6 px-1.5`}>
+              {t.changes.showMore(services.length - count)}
+            </button>
+          </li>
+        )}
+      </ul>
+    </div>
+  );
+}
+
+/** Groups services, which must be sorted worst first. Namespaces with failing services come first, and then the largest. */
+function Namespaces({ services }: { services: ServiceHealth[] }) {
+  const t = useT();
+  const [count, setCount] = useState(namespacesPerPage);
+  const rank = ([worst]: ServiceHealth[]) => levels.indexOf(worst!.level);
+  const groups = grouped(services, (one) => one.namespaceId).sort(([, a], [, b]) => rank(a) - rank(b) || b.length - a.length);
+  const limit = Math.max(minNamed, Math.floor(maxTiles / groups.length) - 1); // Show more takes one position
+  return (
+    <div className="flex flex-col gap-2">
+      {groups.slice(0, count).map(([ns, members]) => (
+        <NamespaceRow key={ns} ns={ns} services={members} limit={limit} />
+      ))}
+      {groups.length > count && (
+        <Button className="self-start" onClick={() => setCount(count + namespacesPerPage)}>
+          {t.overview.map.moreNamespaces(groups.length - count)}
+        </Button>
       )}
-      <span id={hint} hidden>
-        {t.overview.map.keys}
-      </span>
     </div>
   );
 }
@@ -170,16 +167,9 @@ export function HealthMap({ ns, only, count }: { ns: string; only: string[]; cou
   const query = useHealthMap(count, only);
   // The map can list a service that is down and no longer registered.
   if (!(query.data?.total ?? count)) return null;
-  const counts = countLevels(query.data?.services ?? []);
   const legend = query.data && (
     <div className="flex flex-wrap items-center gap-x-4 gap-y-1 text-xs text-fg-2">
-      {levels
-        .filter((level) => counts[level] > 0)
-        .map((level) => (
-          <State key={level} level={styles[level].icon}>
-            {stateWord(t, level)} <b className="font-semibold text-fg tabular-nums">{number(counts[level])}</b>
-          </State>
-        ))}
+      <Counts services={query.data.services} />
       <Link to="/ns/$ns/services" params={{ ns }} search={only.length === 1 ? {} : { in: 'all' }} className={`${linkLook} text-sm`}>
         {texts.all}
       </Link>
@@ -190,7 +180,7 @@ export function HealthMap({ ns, only, count }: { ns: string; only: string[]; cou
       <Loaded query={query} shape={<RowSkeleton rows={3} />}>
         {({ services, total }) => (
           <>
-            {services.length > maxTiles ? <Cells services={services} /> : <Tiles services={services} />}
+            {services.length > maxTiles ? <Namespaces services={services} /> : <Tiles services={services} />}
             {total > services.length && <p className="mt-2 text-xs text-fg-2">{texts.truncated(services.length, total)}</p>}
           </>
         )}

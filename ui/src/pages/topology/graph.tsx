@@ -2,17 +2,20 @@ import { Maximize, Minus, Plus } from 'lucide-react';
 import { useEffect, useMemo, useRef, useState, type PointerEvent } from 'react';
 import type { Topology, TopologyEdge, TopologyNode } from '../../api/topology';
 import { useT } from '../../i18n';
-import { below, curve, layOut, type Layout } from '../../lib/layers';
+import { below, curve, layOut, ring, type Layout } from '../../lib/layers';
 import { relative } from '../../lib/time';
 import { IconButton } from '../../ui/button';
 import { cx } from '../../ui/cx';
 import { isEnding } from '../catalog/parts';
-import { crowded } from './shortcuts';
+import { busiest, crowded } from './shortcuts';
 import { facts, levelOf, nameOf } from './words';
 
-const size = { width: 184, height: 44, across: 96, down: 14 };
+const size = { width: 184, height: 44, across: 72, down: 14 };
 const margin = 24;
 const legible = 0.8; // the minimum scale at which labels are readable
+const openingScale = 0.9; // for a graph that does not fit at a legible scale
+const screenColumns = 5; // the number of nodes that fit side by side on a laptop
+const maxRing = 24; // nodes
 const textWidth = size.width - 42; // a node's width without its status shape and padding
 const maxLetters = 40; // bounds the search for a text that fits
 
@@ -111,21 +114,37 @@ function Barrier({ edge, line }: { edge: TopologyEdge; line: Layout['lines'][num
   );
 }
 
+function layOutLinked(ids: string[], edges: TopologyEdge[]): Layout {
+  const layout = layOut(ids, edges, size);
+  const dense = edges.length >= 2 * ids.length && layout.width > screenColumns * (size.width + size.across);
+  return dense && ids.length <= maxRing ? ring(ids, edges, size, screenColumns * (size.width + size.down) - size.down) : layout;
+}
+
+function pathOf({ lines, straight }: Layout, edge: number): string {
+  const points = lines[edge] ?? [];
+  return straight ? `M${points.map(({ x, y }) => `${x} ${y}`).join(' L')}` : curve(points);
+}
+
+// Returns the offset along one axis that centers a point, without moving past either end of the graph.
+function centerOn(point: number, extent: number, room: number): number {
+  const spare = room - extent * openingScale;
+  return spare >= 0 ? spare / 2 : Math.max(spare - margin, Math.min(margin, room / 2 - point * openingScale));
+}
+
 function layoutOf(data: Topology): Layout {
   const linked = new Set(data.edges.flatMap((edge) => [edge.from, edge.to]));
   const ids = data.nodes.map((node) => node.id);
   const layout = linked.size
-    ? layOut(
+    ? layOutLinked(
         ids.filter((id) => linked.has(id)),
         data.edges,
-        size,
       )
     : { width: 0, height: 0, at: new Map(), lines: [] };
   return below(
     layout,
     ids.filter((id) => !linked.has(id)),
     size,
-    5,
+    screenColumns,
   );
 }
 
@@ -136,7 +155,7 @@ interface View {
 }
 
 // Pans and zooms by updating one element directly, bypassing React, so that large graphs stay responsive.
-function useView(layout: Layout, focus: string | undefined) {
+function useView(layout: Layout, focus: string | undefined, fallback: string | undefined) {
   const svg = useRef<SVGSVGElement>(null);
   const group = useRef<SVGGElement>(null);
   const view = useRef<View>({ x: 0, y: 0, k: 1 });
@@ -167,16 +186,17 @@ function useView(layout: Layout, focus: string | undefined) {
     element.addEventListener('wheel', turn, { passive: false });
     return () => element.removeEventListener('wheel', turn);
   }, []);
-  // On a phone, the whole graph would be too small to read, so start at a readable scale.
+  // If the whole graph would be too small to read, start with the part around the focus, or else around fallback.
   const begin = () => {
     fit();
-    const { clientWidth: room, clientHeight: tall } = svg.current!;
-    if (view.current.k >= legible || room >= 600) return;
-    const at = focus === undefined ? undefined : layout.at.get(focus);
+    if (view.current.k >= legible) return;
+    const { clientWidth, clientHeight } = svg.current!;
+    const { x, y } = layout.at.get(focus ?? fallback ?? '') ?? { x: 0, y: 0 };
+    const nearTop = (y + size.height) * openingScale + 2 * margin <= clientHeight;
     show({
-      k: legible,
-      x: at ? room / 2 - (at.x + size.width / 2) * legible : margin,
-      y: tall / 2 - (at ? at.y + size.height / 2 : layout.height / 2) * legible,
+      k: openingScale,
+      x: centerOn(x + size.width / 2, layout.width, clientWidth),
+      y: centerOn(nearTop ? 0 : y + size.height / 2, layout.height, clientHeight),
     });
   };
   const { width, height } = layout;
@@ -203,7 +223,7 @@ function useView(layout: Layout, focus: string | undefined) {
   };
 }
 
-/** Draws the dependency graph, with callers on the left. NodeList presents the same information as a list. */
+/** Draws the dependency graph. NodeList presents the same information as a list. */
 export function Graph({
   data,
   focus,
@@ -219,9 +239,13 @@ export function Graph({
   const shape = JSON.stringify([data.nodes.map((node) => node.id), data.edges.map((edge) => [edge.from, edge.to])]);
   // biome-ignore lint/correctness/useExhaustiveDependencies: the layout depends only on the nodes and edges, which shape identifies.
   const layout = useMemo(() => layoutOf(data), [shape]);
-  const view = useView(layout, focus);
+  const match = data.nodes.every(fits) ? undefined : data.nodes.find(fits);
+  const view = useView(layout, match?.id ?? focus, busiest(data)[0]?.id ?? data.edges[0]?.to);
   const [hover, setHover] = useState<string>();
   const near = new Set(hover ? [hover, ...data.edges.filter((edge) => edge.from === hover || edge.to === hover).flatMap((edge) => [edge.from, edge.to])] : []);
+  // The edges of a ring cross, so they are thin, and the focused node's edges stand out.
+  const traced = hover ?? (layout.straight ? focus : undefined);
+  const maxStroke = layout.straight ? 1.25 : 6;
   const state = new Map(data.nodes.map((node) => [node.id, node.health]));
   const label = t.topology.drawing(data.nodes.length, data.edges.length);
   return (
@@ -235,7 +259,7 @@ export function Graph({
         onPointerMove={view.move}
         className={cx(
           'block min-h-96 w-full cursor-grab touch-none select-none active:cursor-grabbing',
-          focus || data.nodes.length > crowded ? 'h-[calc(100dvh-25rem)]' : 'h-[calc(100dvh-19rem)]',
+          focus || data.nodes.length > crowded ? 'h-[calc(100dvh-22rem)]' : 'h-[calc(100dvh-19rem)]',
         )}
       >
         <defs>
@@ -257,17 +281,17 @@ export function Graph({
         </defs>
         <g ref={view.group}>
           {data.edges.map((edge, i) => {
-            const on = hover === edge.from || hover === edge.to;
+            const on = traced === edge.from || traced === edge.to;
             const down = edge.denied === 'enforce' || state.get(edge.to) === 'bad' || state.get(edge.to) === 'empty';
             return (
               <path
                 key={`${edge.from} ${edge.to}`}
                 data-edge={`${edge.from} ${edge.to}`}
-                d={curve(layout.lines[i] ?? [])}
-                strokeWidth={Math.min(1.25 + Math.log2(edge.subscribers || 1), 6)}
+                d={pathOf(layout, i)}
+                strokeWidth={Math.min(1.25 + Math.log2(edge.subscribers || 1), maxStroke)}
                 strokeDasharray={down ? '7 4' : edge.inferred ? '2 4' : undefined}
                 markerEnd={`url(#end-${on ? 'on' : down ? 'down' : 'plain'})`}
-                className={cx('fill-none transition-opacity', on ? 'stroke-accent' : down ? 'stroke-bad' : 'stroke-line-strong', hover && !on && 'opacity-20')}
+                className={cx('fill-none transition-opacity', on ? 'stroke-accent' : down ? 'stroke-bad' : 'stroke-line-strong', traced && !on && 'opacity-20')}
               >
                 <title>
                   {[
@@ -299,7 +323,8 @@ export function Graph({
           })}
         </g>
       </svg>
-      <div className="absolute right-3 bottom-3 flex flex-col rounded-lg border border-line bg-surface">
+      <p className="border-t border-line px-3 py-1 text-xs text-fg-2">{t.topology.hint}</p>
+      <div className="absolute top-3 right-3 flex flex-col rounded-lg border border-line bg-surface">
         <IconButton label={t.topology.closer} icon={Plus} onClick={() => view.zoom(1.3)} />
         <IconButton label={t.topology.further} icon={Minus} onClick={() => view.zoom(1 / 1.3)} />
         <IconButton label={t.topology.fit} icon={Maximize} onClick={view.fit} />

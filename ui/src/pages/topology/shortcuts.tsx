@@ -9,13 +9,14 @@ import { Button } from '../../ui/button';
 const offered = 6;
 export const crowded = 40; // above this node count, labels are unreadable in the full graph
 
-function busiest(data: Topology) {
+/** Returns the services with the most callers, in descending order. */
+export function busiest(data: Topology) {
   const callers = new Map<string, number>();
   for (const edge of data.edges) callers.set(edge.to, (callers.get(edge.to) ?? 0) + 1);
   return data.nodes
     .filter((node) => node.kind === 'service' && callers.has(node.id))
     .sort((a, b) => callers.get(b.id)! - callers.get(a.id)!)
-    .slice(0, offered);
+    .slice(0, 4);
 }
 
 /** Entry points into a large graph: the services that match the search, drawn or not, or else the most used services. */

@@ -2,7 +2,7 @@ import { defaultKeymap, history, historyKeymap, indentWithTab } from '@codemirro
 import { bracketMatching, foldGutter, foldKeymap, indentOnInput, indentUnit } from '@codemirror/language';
 import { lintGutter, linter, nextDiagnostic, openLintPanel } from '@codemirror/lint';
 import { unifiedMergeView } from '@codemirror/merge';
-import { highlightSelectionMatches, search, searchKeymap } from '@codemirror/search';
+import { highlightSelectionMatches, openSearchPanel, searchKeymap } from '@codemirror/search';
 import { Compartment, EditorState, Prec, type Extension } from '@codemirror/state';
 import { drawSelection, EditorView, highlightActiveLine, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view';
 import { useEffect, useImperativeHandle, useRef, type Ref } from 'react';
@@ -13,6 +13,7 @@ import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
 import { check, lintLimit } from '../../lib/lint/check';
 import type { Problem } from '../../lib/lint/found';
+import { finding, highlightLine, lineStart } from './find';
 import { highlighting, languageOf } from './languages';
 import { look, quietChanges } from './look';
 import { phrases } from './phrases';
@@ -20,6 +21,7 @@ import { hideSecrets } from './secrets';
 
 export interface EditorHandle {
   focus(): void;
+  openSearch(): void;
   goTo(line: number, column: number): void;
   replace(text: string): void;
 }
@@ -39,6 +41,8 @@ interface Props {
   original?: string | undefined;
   /** The label of the placeholder that hides secrets. If omitted, secrets are shown. */
   hidden?: string | undefined;
+  /** A line to scroll to and highlight, counted from 1. */
+  foundLine?: number | undefined;
   ref?: Ref<EditorHandle>;
 }
 
@@ -80,7 +84,7 @@ function position(state: EditorState): [number, number] {
 }
 
 /** The config editor. Pressing Escape and then Tab moves the focus out of it. */
-export default function Editor({ value, type, label, readOnly, autoFocus, onChange, onProblems, onCursor, onSubmit, original, hidden, ref }: Props) {
+export default function Editor({ value, type, label, readOnly, autoFocus, onChange, onProblems, onCursor, onSubmit, original, hidden, foundLine, ref }: Props) {
   const t = useT();
   const host = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView>(undefined);
@@ -93,6 +97,7 @@ export default function Editor({ value, type, label, readOnly, autoFocus, onChan
     wrap: new Compartment(),
     compare: new Compartment(),
     secrets: new Compartment(),
+    found: new Compartment(),
   });
   const told = useRef<string[]>([]); // texts passed to onChange that have not yet returned as the value prop
   const given = useRef(value);
@@ -128,7 +133,8 @@ export default function Editor({ value, type, label, readOnly, autoFocus, onChan
           indentUnit.of('  '),
           bracketMatching(),
           highlightSelectionMatches(),
-          search({ top: true }),
+          finding,
+          parts.current.found.of([]),
           readOnly ? [EditorState.readOnly.of(true)] : highlightActiveLine(),
           EditorState.allowMultipleSelections.of(true),
           keymap.of([
@@ -205,7 +211,16 @@ export default function Editor({ value, type, label, readOnly, autoFocus, onChan
 
   useEffect(() => view.current!.dispatch({ effects: parts.current.secrets.reconfigure(hidden ? hideSecrets(hidden) : []) }), [hidden]);
 
+  useEffect(() => {
+    const editor = view.current!;
+    editor.dispatch({ effects: parts.current.found.reconfigure(foundLine ? highlightLine(foundLine) : []) });
+    if (!foundLine) return;
+    const anchor = lineStart(editor.state, foundLine);
+    editor.dispatch({ selection: { anchor }, effects: EditorView.scrollIntoView(anchor, { y: 'center' }) });
+  }, [foundLine]);
+
   useImperativeHandle(ref, () => ({
+    openSearch: () => void openSearchPanel(view.current!),
     focus: () => view.current?.focus(),
     goTo: (line, column) => {
       const editor = view.current!;

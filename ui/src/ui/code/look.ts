@@ -23,7 +23,7 @@ const theme = (size: number) =>
     '.cm-gutters': { backgroundColor: 'var(--sunken)', color: 'var(--fg-3)', border: 'none' },
     '.cm-activeLine, .cm-activeLineGutter': { backgroundColor: 'color-mix(in srgb, var(--hover) 60%, transparent)' },
     '&.cm-focused > .cm-scroller > .cm-selectionLayer .cm-selectionBackground, .cm-selectionBackground': { background: 'var(--selected) !important' },
-    '.cm-searchMatch': { backgroundColor: 'var(--warn-soft)', outline: '1px solid var(--warn)' },
+    '.cm-searchMatch, .cm-foundLine': { backgroundColor: 'var(--warn-soft)', outline: '1px solid var(--warn)' },
     '.cm-matchingBracket': { backgroundColor: 'var(--accent-soft) !important', outline: '1px solid var(--accent-text)' },
     '.cm-panels': { backgroundColor: 'var(--raised)', color: 'var(--fg)', borderColor: 'var(--line)' },
     '.cm-panel.cm-search': { padding: '8px', fontSize: '13px' },
