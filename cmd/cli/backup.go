@@ -19,16 +19,19 @@ import (
 // createClient recognizes these commands by this text.
 const stallUsage = "abort a request that makes no progress for this long"
 
+func longTimeoutFlag(f *flag.FlagSet) {
+	timeout := f.Lookup("timeout")
+	timeout.DefValue, timeout.Usage = backup.Timeout.String(), stallUsage
+	_ = timeout.Value.Set(timeout.DefValue)
+}
+
+func atFlag(f *flag.FlagSet) {
+	f.String("at", "", "earlier `time`, which needs no backup: 2006-01-02T15:04:05Z, '2006-01-02 15:04' (local time), or an age such as 90m or 2d")
+}
+
 func backupCommands() []*Command {
-	longTimeoutFlag := func(f *flag.FlagSet) {
-		timeout := f.Lookup("timeout")
-		timeout.DefValue, timeout.Usage = backup.Timeout.String(), stallUsage
-		_ = timeout.Value.Set(timeout.DefValue)
-	}
 	from := combineFlags(longTimeoutFlag, func(f *flag.FlagSet) { f.String("from", "", "`name` of a backup stored on the server") })
-	past := combineFlags(from, func(f *flag.FlagSet) {
-		f.String("at", "", "point in `time` in the config history: 2006-01-02T15:04:05Z, '2006-01-02 15:04' (local time), or an age such as 90m or 2d")
-	})
+	past := combineFlags(from, atFlag)
 	return []*Command{
 		{Name: "backup save", Args: "FILE", Summary: "Download a new or stored backup to a file", Flags: from, Run: saveBackup},
 		{Name: "backup create", Summary: "Create a backup and store it on the server", Flags: longTimeoutFlag, Run: createBackup},
@@ -39,7 +42,7 @@ func backupCommands() []*Command {
 		}},
 		{Name: "backup show", Args: "[NAME]", Summary: "Show a namespace or config as it was in a backup or at an earlier time", Flags: past, Run: showRestorePoint},
 		{
-			Name: "backup restore", Args: "[NAME]", Summary: "Restore a namespace, config or service from a backup or to an earlier time", Run: restoreBackup,
+			Name: "backup restore", Args: "[NAME]", Summary: "Restore a namespace, config or service from a backup", Run: restoreBackup,
 			Flags: combineFlags(past, yesFlag, changeRequestFlags, func(f *flag.FlagSet) {
 				f.Bool("prune", false, "also delete items that were created after the restore point")
 				f.Bool("dry-run", false, "print the changes without restoring; exit code 7 if there are changes")
@@ -114,7 +117,7 @@ func verifyBackup(ctx context.Context, c *Call) (err error) {
 }
 
 func parseRestorePoint(c *Call) (p client.Past, err error) {
-	p = client.Past{Namespace: c.Namespace, Backup: Flag[string](c, "from"), Group: c.Group, Name: c.Arg(0)}
+	p = client.Past{Namespace: c.Namespace, Backup: flagOrZero[string](c, "from"), Group: c.Group, Name: c.Arg(0)}
 	if p.Name != "" {
 		p.Group = cmp.Or(p.Group, defaultGroup)
 	}
@@ -149,7 +152,7 @@ func viewRestorePoint(ctx context.Context, c *Call, p *client.Past) (all []clien
 // withFileHint replaces a non-nil err with an explanation if --from names a local file that is not
 // a stored backup. Otherwise it returns err.
 func withFileHint(ctx context.Context, c *Call, err error) error {
-	name := Flag[string](c, "from")
+	name := flagOrZero[string](c, "from")
 	if _, statErr := os.Stat(name); err == nil || statErr != nil {
 		return err
 	}

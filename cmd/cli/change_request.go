@@ -39,11 +39,11 @@ func draftCommands() []*Command {
 	}
 }
 
-// changeRequestFlags declares --confirm, --note and --draft, for commands that write with a single
+// changeRequestFlags declares --confirm, --note and --propose, for commands that write with a single
 // request.
 func changeRequestFlags(f *flag.FlagSet) {
 	consentFlags(f)
-	f.Bool("draft", false, "submit a change request instead of applying the change")
+	f.Bool("propose", false, "submit a change request instead of applying the change")
 }
 
 // reportChangeRequest prints the change request if err is a *client.DraftedError, which it treats

@@ -25,7 +25,7 @@ const (
 func changeCommands() []*Command {
 	return []*Command{
 		{
-			Name: "changes", Args: "[NAME]", Summary: "Show the change history of a namespace, config or service", Run: listChanges,
+			Name: "changes", Args: "[NAME]", Summary: "List and undo the changes to a namespace, config or service", Run: listChanges,
 			Flags: combineFlags(allNamespacesFlag, limitFlag, func(f *flag.FlagSet) {
 				f.String("since", "", "show only changes after this `time`: '2006-01-02 15:04', or an age such as 2h or 2d")
 				f.String("kind", "", "show only these comma-separated `kinds`, such as config,instance,zone")
@@ -150,7 +150,7 @@ func undoChanges(ctx context.Context, c *Call) (err error) {
 // confirmUndo prints the warnings of an undo. On a terminal, it shows the preview and prompts if
 // the undo would delete configs.
 func confirmUndo(ctx context.Context, c *Call, write writeFunc) error {
-	if _, terminal := stdinTerminal(c); !terminal || c.isOn("yes") || c.isOn("draft") {
+	if _, terminal := stdinTerminal(c); !terminal || c.isOn("yes") || c.isOn("propose") {
 		return printWriteWarnings(ctx, c, write)
 	}
 	p, err := fetchPreview(c, write)
@@ -261,7 +261,7 @@ func describeSubject(e *client.Event) string {
 	case "split":
 		return "the rollout of " + name
 	case "plans":
-		return "the traffic plans of " + name
+		return "the drains and ramp-ups of " + name
 	case "draft":
 		return "the change request " + name
 	case "reviewed namespace":

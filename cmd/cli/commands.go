@@ -73,7 +73,7 @@ var groupSummaries = map[string]string{
 	"login-policy":   "Manage password rules, lockout and console login restrictions",
 	"namespace":      "Manage namespaces",
 	"profile":        "Manage saved server addresses and logins",
-	"rollout":        "Manage canary rollouts of configs and services",
+	"rollout":        "Roll out a new version of a config or service gradually",
 	"rule":           "Manage Sentinel, Dubbo and gateway traffic rules",
 	"service":        "Manage services",
 	"storage":        "Restore data, migrate data or reset a password while the server is stopped",
@@ -93,11 +93,12 @@ var shorthands = map[string]string{
 //
 //nolint:gochecknoglobals // read-only table
 var aliases = map[string][]string{
-	"change-request":  {"cr", "draft"},
-	"rollout promote": {"all"},
-	"rollout pause":   {"hold"},
-	"rollout undo":    {"back"},
-	"rollout set":     {"widen"},
+	"change-request":   {"cr", "draft"},
+	"rollout promote":  {"all"},
+	"rollout pause":    {"hold"},
+	"rollout rollback": {"undo", "back"},
+	"config restore":   {"rollback"},
+	"rollout set":      {"widen"},
 }
 
 // synonyms lists the names that other tools use for a command, for "did you mean" suggestions.
@@ -111,8 +112,8 @@ var synonyms = map[string][]string{
 	"delete":    {"rm", "del", "remove"},
 	"namespace": {"ns"},
 	"service":   {"svc"},
-	"undo":      {"rollback", "abort", "revert"},
-	"rollback":  {"undo", "revert"},
+	"rollback":  {"abort", "revert"},
+	"restore":   {"undo", "revert"},
 	"logout":    {"logoff"},
 	"alarm":     {"alert", "alerts"},
 }

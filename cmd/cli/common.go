@@ -53,7 +53,7 @@ func (cmd *Command) runWithChecks(ctx context.Context, c *Call) error {
 // isDestructive reports whether a command can delete or overwrite data, revoke access, or stop
 // traffic.
 func (cmd *Command) isDestructive() bool {
-	return slices.Contains(strings.Fields("delete set import password revoke logout reject withdraw lift undo promote pause end "+
+	return slices.Contains(strings.Fields("delete set import password revoke logout reject withdraw lift undo rollback promote pause end "+
 		"disable weight drain silence unsilence mirror migrate replicate api"), cmd.verb())
 }
 
@@ -69,7 +69,7 @@ func AcceptYes(f *flag.FlagSet) {
 // runs.
 func needsNamespaceCheck(command string) bool {
 	switch command {
-	case "config list", "service list", "rule list", "rollout list", "service export", "rule export", "config history", "config rollback":
+	case "config list", "service list", "rule list", "rollout list", "service export", "rule export", "config history", "config restore":
 		return false // these commands check the namespace only if their result is empty
 	case "config set", "config apply", "config mirror":
 		return false // these commands do their own checks
@@ -89,7 +89,7 @@ func needsNamespaceCheck(command string) bool {
 func extractGroup(c *Call, command string) error {
 	prefix := ""
 	switch command {
-	case "config list", "config get", "config set", "config edit", "config diff", "config compare", "config watch", "config history", "config rollback",
+	case "config list", "config get", "config set", "config edit", "config diff", "config compare", "config watch", "config history", "config restore",
 		"rule get", "rule set", "rule edit", "rule diff", "rule delete", "rule watch", "change-request submit", "explain config", "backup show":
 	default:
 		if prefix = configPrefix; !isRolloutCommand(command) {

@@ -130,6 +130,7 @@ func TestMessagesMentionExistingCommands(t *testing.T) {
 	for _, cmd := range commands() {
 		cmd.newCall(Process{}).flags.VisitAll(func(f *flag.Flag) { v.flags[cmd.Name] = append(v.flags[cmd.Name], f.Name) })
 	}
+	v.flags["rollout undo"] = v.flags["rollout rollback"] // the server suggests this alias, which older clients also accept
 	command := regexp.MustCompile("(?:^|[ \"`(])pharos ([a-z][a-z-]*)(?: ([a-z][a-z-]*))?(?: --([a-z-]+))?")
 	option := regexp.MustCompile("[ `(]--([a-z][a-z-]*)")
 	others := regexp.MustCompile(`^pharos (is|serves|console session|token key)|--data-urlencode|--no-paginate|\b(git|curl|complete|compadd|commandline) `) // not messages, or about other programs

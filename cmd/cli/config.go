@@ -34,7 +34,7 @@ func configCommands() []*Command {
 			Name: "config history", Args: "NAME [VERSION]", Summary: "List the versions of a config, or print one version", Run: showHistory,
 			Flags: combineFlags(limitFlag, func(f *flag.FlagSet) { f.Bool("diff", false, "show the diff of each version") }),
 		},
-		{Name: "config rollback", Args: "NAME [VERSION]", Summary: "Roll back a config to the previous version, or to VERSION", Run: rollBack, Flags: combineFlags(yesFlag, changeRequestFlags, dryRunFlag)},
+		{Name: "config restore", Args: "[NAME] [VERSION]", Summary: "Restore a config to its previous version or to VERSION, or configs to an earlier time", Run: restoreConfigs, Flags: restoreFlags},
 		watchCommand("config", n.getCommand(), list),
 		{Name: "config export", Args: "DIR|FILE.zip", Summary: "Export configs to a new directory or a ZIP archive", Run: exportConfigs},
 		{Name: "config import", Args: "FILE.zip", Summary: "Import configs from a ZIP archive", Run: importConfigs, Flags: combineFlags(changeRequestFlags, dryRunFlag, func(f *flag.FlagSet) {
@@ -229,7 +229,7 @@ func deleteConfigs(ctx context.Context, c *Call) error {
 	return reportPreview(c, p)
 }
 
-// removeConfigs deletes configs one by one through the Nacos API. With --draft, --note or
+// removeConfigs deletes configs one by one through the Nacos API. With --propose, --note or
 // --confirm, which that API does not accept, it calls write instead.
 func removeConfigs(ctx context.Context, c *Call, changes []client.Change, write writeFunc) error {
 	if err := printWriteWarnings(ctx, c, write); err != nil {

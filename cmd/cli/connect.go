@@ -143,6 +143,9 @@ func serverURL(server, savedURL string, secure bool) string {
 
 // createClient sets c.Client, c.Server and c.Namespace from a profile. It sends no request.
 func createClient(c *Call, p profile, password string) (err error) {
+	if c.flagGiven("at") && !c.flagGiven("timeout") { // restoring a time can take as long as restoring a backup
+		longTimeoutFlag(c.flags)
+	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxIdleConnsPerHost = maxConcurrentRequests
 	if p.CA != "" {

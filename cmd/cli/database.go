@@ -21,7 +21,7 @@ func databaseCommands() []*Command {
 		}.run},
 		{Name: "database accept", Summary: "End a hold by accepting that the held data was deleted", Flags: flags, Run: databaseDecision{
 			apply: client.Database.Accept, deletes: true,
-			effect:   "Clients will stop receiving the held data. Configs will move to the recycle bin.",
+			effect:   "Clients will stop receiving the held data. Configs will be deleted, and can be restored.",
 			question: "Delete the held data", done: "The database was accepted.",
 		}.run},
 		{Name: "database dismiss", Summary: "Stop reporting the changes that a restore or a failover has undone", Flags: flags, Run: databaseDecision{

@@ -168,8 +168,8 @@ func withCommandHint(ctx context.Context, c *Call, err error) error {
 	switch name, _ := overrideFlag(e); {
 	case name != "" && !has(name):
 		return hintedError{err}
-	case needsApproval(e) && has("draft"):
-		return hintedError{fmt.Errorf("%w (add --draft)", err)}
+	case needsApproval(e) && has("propose"):
+		return hintedError{fmt.Errorf("%w (add --propose)", err)}
 	case e.Status == http.StatusBadRequest && isUnknownPreset(ctx, c):
 		return fmt.Errorf(`preset %q not found; run "pharos rule presets" to list them`, Flag[string](c, "preset"))
 	case isNoEndpoint(e) && c.Client != nil:

@@ -142,13 +142,13 @@ func rollbackTarget(ctx context.Context, c *Call, all []client.Version, md5 stri
 	})
 	if i < 0 {
 		suggestRolloutUndo(ctx, c)
-		return client.Version{}, Exitf(ExitNotFound, "%s has no earlier version to roll back to", c.Args[0])
+		return client.Version{}, Exitf(ExitNotFound, "%s has no earlier version to restore", c.Args[0])
 	}
 	return historyOf(c).Version(ctx, all[i].TimelineEntry)
 }
 
-// suggestRolloutUndo mentions "rollout undo" if the config has a rollout. It is called when a
-// rollback finds nothing to do.
+// suggestRolloutUndo mentions "rollout rollback" if the config has a rollout. It is called when a
+// restore finds nothing to do.
 func suggestRolloutUndo(ctx context.Context, c *Call) {
 	k := configKey(c, c.Args[0])
 	if x, _ := c.Client.Rollouts().Config(ctx, k); x.Name != "" { // best effort; only used for the note
@@ -156,7 +156,28 @@ func suggestRolloutUndo(ctx context.Context, c *Call) {
 	}
 }
 
-func rollBack(ctx context.Context, c *Call) error {
+func restoreFlags(f *flag.FlagSet) {
+	combineFlags(yesFlag, changeRequestFlags, atFlag)(f)
+	f.Bool("prune", false, "with --at, also delete configs that were created since then")
+	f.Bool("dry-run", false, "preview the restore without applying it; with --at, exit code 7 if there are changes")
+}
+
+// restoreConfigs restores one version of a config or, with --at, the state at an earlier time.
+func restoreConfigs(ctx context.Context, c *Call) error {
+	switch byTime := c.flagGiven("at"); {
+	case byTime && (len(c.Args) > 1 || Flag[string](c, "at") == ""):
+		return Usagef("--at requires a time, and cannot be combined with VERSION")
+	case byTime:
+		return restoreBackup(ctx, c)
+	case len(c.Args) == 0:
+		return Usagef("missing argument NAME; to restore all configs of the namespace, add --at TIME")
+	case c.isOn("prune"):
+		return Usagef("--prune requires --at")
+	}
+	return restoreVersion(ctx, c)
+}
+
+func restoreVersion(ctx context.Context, c *Call) error {
 	current, err := c.Client.Config(ctx, configKey(c, c.Args[0])) // read first, so that a concurrent change causes a conflict
 	if errors.Is(err, client.ErrNotFound) {
 		current = &client.Config{MD5: client.Absent}
@@ -195,8 +216,8 @@ func rollBack(ctx context.Context, c *Call) error {
 	if err := printBeforePrompt(c, p, unifiedDiff(pathOf(v.ConfigKey), current.Content, content)); err != nil {
 		return err
 	}
-	if err := promptToConfirm(ctx, c, "Roll back to "+v.Name+" in namespace "+cmp.Or(c.Namespace, publicNamespace)+" on "+c.Server+"?"); err != nil {
+	if err := promptToConfirm(ctx, c, "Restore version "+v.Name+" in namespace "+cmp.Or(c.Namespace, publicNamespace)+" on "+c.Server+"?"); err != nil {
 		return err
 	}
-	return c.reportSuccess(write(writeOptions(c)), "Rolled back to %s.", v.Name)
+	return c.reportSuccess(write(writeOptions(c)), "Restored version %s.", v.Name)
 }

@@ -152,12 +152,11 @@ func promptToConfirm(ctx context.Context, c *Call, question string) error {
 
 func consentFlags(f *flag.FlagSet) {
 	f.String("confirm", "", "confirm a write to a protected namespace by repeating its `id`")
-	f.String("note", "", "`text` to record in the change history")
+	f.String("note", "", "`text` to record with the change")
 }
 
 func writeOptions(c *Call) client.Consent {
-	draft := c.flagGiven("draft") && Flag[bool](c, "draft")
-	return client.Consent{Confirm: flagOrZero[string](c, "confirm"), Note: flagOrZero[string](c, "note"), Draft: draft, Unchecked: skipsValidation(c)}
+	return client.Consent{Confirm: flagOrZero[string](c, "confirm"), Note: flagOrZero[string](c, "note"), Draft: c.isOn("propose"), Unchecked: skipsValidation(c)}
 }
 
 func skipCheckFlag(f *flag.FlagSet) {

@@ -139,5 +139,8 @@ func (b *binding) lookup(name string) *pflag.Flag {
 	if len(name) == 1 {
 		return b.Flags().ShorthandLookup(name)
 	}
+	if name == "draft" { // the former name
+		name = "propose"
+	}
 	return b.Flags().Lookup(name)
 }

@@ -34,16 +34,17 @@ func TestSpellingsOf66254ba(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	renamed := strings.NewReplacer("draft", "change-request", "rollout all", "rollout promote", "rollout hold", "rollout pause", "rollout back", "rollout undo", "rollout widen", "rollout set")
+	renamed := strings.NewReplacer("draft", "change-request", "rollout all", "rollout promote", "rollout hold", "rollout pause", "rollout back", "rollout rollback", "config rollback", "config restore", "rollout widen", "rollout set")
 	const shared = "server=-x user=-x profile=-x ca=-x timeout=1m0s namespace=-x group=-x o=json "
 	for line := range strings.Lines(string(table)) {
 		columns := strings.Split(line, "|")
 		name, args := strings.Fields(columns[0]), strings.Fields(columns[1])
 		flags := strings.Fields(shared + columns[2])
-		slices.SortFunc(flags, func(a, b string) int {
+		parsed := strings.Fields(strings.ReplaceAll(shared+columns[2], "draft=", "propose="))
+		slices.SortFunc(parsed, func(a, b string) int {
 			return strings.Compare(a[:strings.IndexByte(a, '=')], b[:strings.IndexByte(b, '=')])
 		})
-		want := fmt.Sprintf("%s %q %s", renamed.Replace(strings.Join(name, " ")), args, strings.Join(flags, " "))
+		want := fmt.Sprintf("%s %q %s", renamed.Replace(strings.Join(name, " ")), args, strings.Join(parsed, " "))
 		for _, dashes := range []string{"-", "--"} {
 			var joined, apart []string
 			for _, f := range flags {
@@ -95,6 +96,10 @@ func TestSpellings(t *testing.T) {
 		"config set a":                       "2 missing argument FILE (usage: pharos config set NAME FILE)",
 		"config delete":                      "2 missing argument NAME (",
 		"draft submit -f a":                  "2 missing argument NAME (usage: pharos change-request submit NAME [FILE])",
+		"rollout undo config/a --draft":      `rollout rollback ["config/a"] propose=true`,
+		"config rollback a -draft=false":     `config restore ["a"] propose=false`,
+		"config delete a --note --draft":     `config delete ["a"] note=--draft`,
+		"config get a --draft":               "2 unknown flag: --draft",
 		"cr get a":                           `change-request get ["a"]`,
 		"-n all rollout all service/all":     `rollout promote ["service/all"] namespace=all`,
 		"config get draft":                   `config get ["draft"]`,
@@ -124,7 +129,7 @@ func TestSuggestionsNeverHaveTheOppositeEffect(t *testing.T) {
 		"rollout unpause": "", "rollout resume": "", "rollout demote": "", "rollout stop": "", "rollout add": "", "rollout stat": "",
 		"cr unapprove": "", "cr unrequire": "", "user ungrant": "", "log": "", "config apply d --noprune": "", "config apply d --no-dry-run": "",
 
-		"rollout rollback": `"undo"?`, "rollout abort": `"undo"?`, "rollout udno": `"undo"?`, "rollout bak": `"undo"?`, "logoff": `"logout"?`,
+		"config undo": `"restore"?`, "rollout abort": `"rollback"?`, "rollout udno": `"rollback"?`, "rollout bak": `"rollback"?`, "logoff": `"logout"?`,
 		"config del": `"delete"?`, "config hist": `"history"?`, "configs": `"config"?`, "drafts": `"change-request"?`, "alerts": `"alarm"?`,
 	} {
 		got := describeParse(strings.Fields(line)...)

@@ -49,20 +49,38 @@ func subjectName(s service.Subject) string {
 	return strings.TrimPrefix(s.Group+"/"+cmp.Or(s.Name, s.Namespace), "/")
 }
 
-// effectTitle returns a line such as "update shop/app.yaml" or "start rollout beta of shop/app.yaml".
+// effectTitle returns a line such as "update shop/app.yaml" or "start rollout of shop/app.yaml".
 func effectTitle(e *service.Effect) string {
 	name := subjectName(e.Subject)
 	verb, isRollout := strings.CutPrefix(e.Action, "rollout-")
+	if verb == "abort" {
+		verb = "roll back"
+	}
 	if e.Kind != configKind {
 		name = e.Kind + " " + name
 	}
 	switch {
+	case e.Kind == configKind && e.Part == defaultRollout:
+		return verb + " rollout of " + name
 	case isRollout, e.Kind == configKind && e.Part != "":
 		return strings.TrimSpace(verb+" rollout "+e.Part) + " of " + name
 	case e.Action == "metadata":
 		return "update metadata of " + name
 	}
 	return strings.TrimSpace(verb + " " + name + " " + e.Part)
+}
+
+// versionName names the destination of a traffic change. The API calls a config's versions "stable" and "beta".
+func versionName(kind string, t service.TrafficChange) string {
+	switch {
+	case kind == configKind && !t.Canary:
+		return "the current version"
+	case kind == configKind && t.Name == defaultRollout:
+		return "the new version"
+	case t.Canary:
+		return "the new version (" + t.Name + ")"
+	}
+	return t.Name
 }
 
 // effectSummary returns the lines that precede the diff of an effect.
@@ -77,10 +95,7 @@ func effectSummary(e *service.Effect) []string {
 	}
 	percent := func(x float64) string { return formatFloat(math.Round(x*100)/100) + "%" }
 	for _, t := range e.Traffic {
-		if t.Canary {
-			t.Name += " (canary)"
-		}
-		lines = append(lines, fmt.Sprintf("Traffic to %s: %s -> %s", t.Name, percent(t.Before), percent(t.After)))
+		lines = append(lines, fmt.Sprintf("Traffic to %s: %s -> %s", versionName(e.Kind, t), percent(t.Before), percent(t.After)))
 	}
 	for _, a := range e.Attributes {
 		lines = append(lines, fmt.Sprintf("%s: %q -> %q", a.Name, a.Before, a.After))
@@ -165,8 +180,8 @@ func warningHint(c *Call, s service.Subject, w service.Warning) string {
 	switch {
 	case w.Key == "rollout_excluded" && w.Params["rollout"] == defaultRollout:
 		return undoRolloutHint(c, s)
-	case w.Key == "undoes_rollback" && c.command.verb() == "rollback":
-		return fmt.Sprintf(`To go further back, find a version with "pharos config history %s", and pass it to "pharos config rollback".`, commandTarget(c, s))
+	case w.Key == "undoes_rollback" && c.command.Name == "config restore":
+		return fmt.Sprintf(`To go further back, find a version with "pharos config history %s", and pass it to "pharos config restore".`, commandTarget(c, s))
 	case w.Key == "rolled_back_gets_traffic" && c.command.verb() == "end":
 		return "To reject this step while rolled-back instances would get traffic, add --safe."
 	}
@@ -174,5 +189,5 @@ func warningHint(c *Call, s service.Subject, w service.Warning) string {
 }
 
 func undoRolloutHint(c *Call, s service.Subject) string {
-	return fmt.Sprintf(`To preview returning the rollout's clients to the main version, run "pharos rollout undo %s%s --dry-run".`, configPrefix, commandTarget(c, s))
+	return fmt.Sprintf(`To preview returning the rollout's clients to the current version, run "pharos rollout rollback %s%s --dry-run".`, configPrefix, commandTarget(c, s))
 }

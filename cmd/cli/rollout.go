@@ -34,21 +34,21 @@ func rolloutCommands() []*Command {
 	targetFlags := combineFlags(stepFlags, func(f *flag.FlagSet) {
 		f.Float64("share", 0, "`percentage` of a service's calls or a config's clients that get the new version")
 		f.Uint("clients", 0, "configs only: `number` of current listeners that get the new version")
-		f.String("to", "", "`list` that selects the canary instances (version=2,cluster=east,IP:PORT) or config clients (label:K=V,zone:Z,net:CIDR,IP)")
+		f.String("to", "", "`list` that selects the instances (version=2,cluster=east,IP:PORT) or config clients (label:K=V,zone:Z,net:CIDR,IP) of the new version")
 		f.String("guard", "", "`action` if the new version fails and the current one does not: back (roll back), hold (pause) or none")
 		f.String("health-path", "", "HTTP `path` that the guard polls on each instance, such as /actuator/health")
 		f.Uint("health-port", 0, "`port` of the health path, if it is not the instance's port")
 	})
-	content := func(f *flag.FlagSet) { f.Bool("content", false, "configs only: print the content of the rollout") }
+	content := func(f *flag.FlagSet) { f.Bool("content", false, "configs only: print the content of the new version") }
 	const one = "KIND/NAME"
 	return []*Command{
 		{Name: "rollout list", Summary: "List service and config rollouts", Flags: allNamespacesFlag, Run: listRollouts},
 		{Name: "rollout status", Args: one, Summary: "Show the rollout status of service/NAME or config/NAME", Flags: content, Run: dispatchByKind(showServiceRolloutStatus, showConfigRolloutStatus)},
-		{Name: "rollout start", Args: one + " [FILE]", Summary: "Start a canary rollout of service instances or of new config content", Flags: combineFlags(targetFlags, skipCheckFlag), Run: dispatchByKind(startServiceRollout, startConfigRollout)},
-		{Name: "rollout set", Args: one + " [FILE]", Summary: "Set the canary percentage, add clients to a config rollout, or replace its content", Flags: combineFlags(targetFlags, skipCheckFlag), Run: dispatchByKind(updateServiceRollout, updateConfigRollout)},
+		{Name: "rollout start", Args: one + " [FILE]", Summary: "Send a new version of a service or config to some clients", Flags: combineFlags(targetFlags, skipCheckFlag), Run: dispatchByKind(startServiceRollout, startConfigRollout)},
+		{Name: "rollout set", Args: one + " [FILE]", Summary: "Change a rollout's percentage, clients, guard or content", Flags: combineFlags(targetFlags, skipCheckFlag), Run: dispatchByKind(updateServiceRollout, updateConfigRollout)},
 		{Name: "rollout pause", Args: one, Summary: "Pause a service rollout at its current percentage", Flags: combineFlags(consentFlags, dryRun), Run: dispatchByKind(stopServiceRollout("hold"), rejectConfigRollout)},
 		{Name: "rollout promote", Args: one, Summary: "Send the new version to all clients", Flags: stepFlags, Run: dispatchByKind(promoteServiceRollout, promoteConfigRollout)},
-		{Name: "rollout undo", Args: one, Summary: "Roll back all clients to the old version", Flags: combineFlags(changeRequestFlags, dryRun), Run: dispatchByKind(stopServiceRollout("back"), rollBackConfigRollout)},
+		{Name: "rollout rollback", Args: one, Summary: "Roll back all clients to the current version", Flags: combineFlags(changeRequestFlags, dryRun), Run: dispatchByKind(stopServiceRollout("back"), rollBackConfigRollout)},
 		{Name: "rollout end", Args: one, Summary: "Remove a service rollout, so that all instances use their own weights again", Flags: combineFlags(consentFlags, force, safe, dryRun), Run: dispatchByKind(stopServiceRollout("end"), rejectConfigRollout)},
 	}
 }
@@ -63,7 +63,7 @@ func stateName(state string) string {
 func dispatchByKind(service, config rolloutHandler) func(context.Context, *Call) error {
 	return func(ctx context.Context, c *Call) error {
 		if name, ok := strings.CutPrefix(c.Args[0], servicePrefix); ok && name != "" {
-			if err := rejectFlags(c, "configs", "draft", "skip-check", "clients", "content"); err != nil {
+			if err := rejectFlags(c, "configs", "propose", "skip-check", "clients", "content"); err != nil {
 				return err
 			}
 			return service(ctx, c, name)
@@ -86,7 +86,7 @@ func rejectFlags(c *Call, owners string, names ...string) error {
 }
 
 func rejectConfigRollout(context.Context, *Call, string) error {
-	return Usagef("this command applies only to services; a config rollout does not advance until you run \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout undo\"")
+	return Usagef("this command applies only to services; a config rollout does not advance until you run \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout rollback\"")
 }
 
 // flagOrZero returns a flag's value if it was given, and the zero value otherwise. The command need
@@ -104,7 +104,7 @@ func noRolloutError(c *Call) error {
 
 // reportRolloutChange prints the one-line confirmation of a rollout change.
 func reportRolloutChange(c *Call) {
-	outcomes := map[string]string{"start": "started", "set": "updated", "pause": "paused", "promote": "promoted", "undo": "rolled back", "end": "ended"}
+	outcomes := map[string]string{"start": "started", "set": "updated", "pause": "paused", "promote": "promoted", "rollback": "rolled back", "end": "ended"}
 	c.Notef("rollout %q %s", c.Args[0], outcomes[c.command.verb()])
 }
 

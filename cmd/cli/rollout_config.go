@@ -141,7 +141,7 @@ func canaryTargets(c *Call, current []string) ([]string, error) {
 		more = append(more, fmt.Sprint(countTerm, n))
 	}
 	if more = slices.DeleteFunc(mapSlice(more, strings.TrimSpace), func(item string) bool { return item == "" }); len(more) == 0 && (len(current) == 0 || !changesGuard(c)) {
-		return nil, Usagef("select the canary clients with --clients 1, --share 10 or --to label:K=V,zone:Z,net:CIDR,IP")
+		return nil, Usagef("select the clients of the new version with --clients 1, --share 10 or --to label:K=V,zone:Z,net:CIDR,IP")
 	}
 	to := slices.Clone(current)
 	for _, item := range more {
@@ -170,7 +170,7 @@ func startConfigRollout(ctx context.Context, c *Call, name string) error {
 	case err != nil:
 		return err
 	case now.Name != "":
-		return Exitf(ExitConflict, "%s already has a rollout; use \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout undo\"", c.Args[0])
+		return Exitf(ExitConflict, "%s already has a rollout; use \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout rollback\"", c.Args[0])
 	}
 	if err := validateRolloutContent(ctx, c, base, text); err != nil {
 		return err

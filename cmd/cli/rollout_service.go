@@ -79,7 +79,7 @@ func startServiceRollout(ctx context.Context, c *Call, name string) error {
 	}
 	// Rerunning a script must not send traffic back to the old version.
 	if current.State != "none" && current.State != "back" && (current.State != "all" || current.Split.Instances == to) {
-		return Exitf(ExitConflict, "%s already sends %s%% of calls to %s; use \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout undo\"", c.Args[0], formatFloat(current.Split.Share), current.Split.Instances)
+		return Exitf(ExitConflict, "%s already sends %s%% of calls to %s; use \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout rollback\"", c.Args[0], formatFloat(current.Split.Share), current.Split.Instances)
 	}
 	return setShare(ctx, c, name, current, Flag[float64](c, "share"))
 }

@@ -17,7 +17,7 @@ func ruleCommands() []*Command {
 		f.String("kind", "", "rule `kind`, if it cannot be inferred from the name")
 	}}
 	presets, many := n, n
-	many.writeFlags = consentFlags // no --draft: an import sends one request per rule
+	many.writeFlags = consentFlags // no --propose: an import sends one request per rule
 	presets.flags = combineFlags(n.flags, func(f *flag.FlagSet) {
 		f.String("preset", "", "build the rule from the preset with this `name`; FILE contains the preset's inputs")
 	})

@@ -69,7 +69,7 @@ var conditionTable = append([]Condition{
 			"If a dump is loading, wait for it. Otherwise, write the data back; preview that with `pharos database write-back --dry-run`. If the deletion was intended, accept it; preview that with `pharos database accept --dry-run`.",
 			"如果正在导入备份，请等待导入完成。否则请将数据写回，预览命令为 `pharos database write-back --dry-run`。如果是有意删除，请接受删除，预览命令为 `pharos database accept --dry-run`。",
 		},
-		Meaning:   "Configs, accounts or namespaces vanished from the external database without history. Pharos serves them for `pharos.db.hold-time`, and then moves the configs to the recycle bin.",
+		Meaning:   "Configs, accounts or namespaces vanished from the external database without history. Pharos serves them for `pharos.db.hold-time`, and then deletes the configs, which can still be restored.",
 		Threshold: "10 configs, or all configs together with the history.",
 	},
 	{

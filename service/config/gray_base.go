@@ -150,7 +150,7 @@ func (s *Service) checkPromotion(ctx context.Context, g *GrayRow, expect string)
 	}
 	b, err := s.computeBase(ctx, g, formal)
 	if err == nil && b.Outdated {
-		err = service.Errorf(service.Conflict, "the main version has changed since rollout %s started, and promoting the rollout would overwrite that change; "+
+		err = service.Errorf(service.Conflict, "the current version has changed since rollout %s started, and promoting the rollout would overwrite that change; "+
 			"apply the same change to the rollout, or roll it back and start a new rollout", g.Name).Keyed("gray_outdated", "name", g.Name)
 	}
 	return now, err

@@ -169,7 +169,7 @@ var checks = [...]Check{
 		"The table config_info has rows that no client can read. They have no data ID or group, or they repeat the name of another row.",
 	},
 	{
-		"history_unindexed", Note, "The config history is large, and its table lacks indexes. The change history of a namespace and the recycle bin therefore need several requests to find older entries.",
+		"history_unindexed", Note, "The config history is large, and its table lacks indexes. The lists of a namespace's changes and deleted configs therefore need several requests to find older entries.",
 		"Add the indexes, which requires no restart: {statements}",
 		"`his_config_info` has more than 10,000 rows, and lacks [indexes that Pharos creates in a new table](databases.md#large-histories).",
 	},

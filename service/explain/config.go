@@ -63,10 +63,13 @@ func (s *Service) Config(ctx context.Context, q ConfigQuestion, viewer auth.View
 }
 
 func (b *builder) versionName(c *config.Copy) string {
-	if c.Gray == "" {
-		return b.sprintf("main version")
+	switch c.Gray {
+	case "":
+		return b.sprintf("current version")
+	case "beta":
+		return b.sprintf("new version")
 	}
-	return b.sprintf("canary version %s", c.Gray)
+	return b.sprintf("new version %s", c.Gray)
 }
 
 // addVersionSteps adds a step for each version of a config, stating whether the client gets that
@@ -84,7 +87,7 @@ func (b *builder) addVersionSteps(it *config.Item, v config.Viewer, tag string, 
 			b.add(outcomeYes, "match", b.versionName(c.Copy), "is a rollout to %s; the client has %s", b.describeTarget(c.Rule), b.describeClient(v))
 		}
 	}
-	main := b.sprintf("main version")
+	main := b.sprintf("current version")
 	switch {
 	case it == nil || it.Formal == nil:
 		b.add(outcomeNo, "missing", main, "does not exist")

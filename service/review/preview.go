@@ -337,6 +337,6 @@ func (s *Service) rollbackWarnings(ctx context.Context, c *configChange) []servi
 	}
 	return []service.Warning{{
 		Key:     "undoes_rollback",
-		Message: "the last change was a rollback, and this restores the content that it removed; to go further back, choose an earlier version",
+		Message: "the last change was a restore, and this brings back the content that it removed; to go further back, choose an earlier version",
 	}}
 }

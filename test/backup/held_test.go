@@ -92,7 +92,7 @@ func testAcceptingDatabase(t *testing.T, db database.Server) {
 	e := startEditedDatabase(t, db)
 	e.exec(deleteGroupG)
 	e.Run(`$ pharos database accept --dry-run -o json >preview; echo $?
-Clients will stop receiving the held data. Configs will move to the recycle bin.
+Clients will stop receiving the held data. Configs will be deleted, and can be restored.
 Dry run: nothing was changed.
 7
 $ pharos doctor | grep -o 'Missing .* public/G/1,'
@@ -107,7 +107,7 @@ Configs: 13, listeners: 0`)
 	e.Run(`$ pharos api /v3/console/ext/recycle | grep -o '(SQL)' | wc -l
 13
 $ pharos config rollback G/1 -y >/dev/null; pharos backup restore --at $(cat at) -y >/dev/null; pharos config apply t -y
-Rolled back to h….
+Restored version h….
 Restored.
 Plan: 0 to create, 0 to update, 0 to delete, 13 unchanged.`)
 }
