@@ -333,7 +333,9 @@ test('a user without permissions sees a notice on each page and no write control
   await logIn(page, 'guest');
   await page.getByRole('heading', { level: 1, name: 'Services' }).waitFor();
   assert.equal(await page.getByRole('button', { name: 'New service' }).first().getAttribute('aria-disabled'), 'true');
-  assert.equal(await page.getByRole('link', { name: 'Audit log' }).count(), 0);
+  await page.goto(at('/changes'));
+  await page.getByRole('button', { name: 'Deleted configs' }).waitFor();
+  assert.equal(await page.getByRole('button', { name: 'Audit log' }).count(), 0);
   for (const path of ['/audit', '/server', '/ns/public/configs/DEFAULT_GROUP/order.yaml']) {
     await page.goto(at(path));
     await page.getByText('Access denied').first().waitFor();

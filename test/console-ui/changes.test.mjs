@@ -195,3 +195,46 @@ test('an undo keeps later changes to other lines, shows a conflict, and says whe
   await page.getByText('nacos deleted the config new.yaml', { exact: true }).waitFor();
   await done(page);
 });
+
+test('one namespace selector keeps the open config, and scopes lists, Overview and the filters of Changes', { skip }, async () => {
+  for (const ns of ['public', 'other']) {
+    for (const dataId of ['both.yaml', `gone-${ns}`]) await on.to.post('v1/cs/configs', { ...config(dataId, ns), content: `in: ${ns}` });
+    await on.to.delete('v1/cs/configs', config(`gone-${ns}`, ns));
+  }
+  await on.to.put('v3/console/ext/namespace/policy', { namespaceId: 'other', color: 'red' });
+  const page = await enter('nacos', '/ns/public/configs/G/both.yaml?tab=history');
+  const main = page.getByRole('main');
+  const go = (name) => page.getByRole('navigation', { name: 'Main navigation' }).getByRole('link', { name }).click();
+  const select = async (...texts) => {
+    await page.getByRole('button', { name: 'switch namespace' }).click();
+    for (const text of texts) {
+      await page.getByLabel('Find a namespace').fill(text);
+      await page.keyboard.press('Enter');
+    }
+    await page.getByRole('dialog').waitFor({ state: 'detached' });
+  };
+  await select('p', 'oth'); // "p" has two matches, so Enter does nothing
+  await page.waitForURL(/ns\/other\/configs\/G\/both\.yaml\?tab=history$/);
+  await main.getByText('in: other').first().waitFor();
+
+  await go('Overview');
+  await main.getByText(/deleted.*gone-other/).waitFor();
+  await page.locator('[data-band=red]').waitFor();
+  assert.equal(await main.getByText('gone-public').count(), 0);
+  await go('Changes');
+  await press(page, 'Deleted configs');
+  await main.getByRole('row', { name: /gone-other/ }).waitFor();
+  assert.equal(await main.getByText('gone-public').count(), 0);
+  await select('all');
+  await main.getByRole('row', { name: /gone-public/ }).waitFor();
+  await page.locator('[data-band]').waitFor({ state: 'detached' });
+  await inspect(page);
+  await press(page, 'Audit log');
+  await main.getByRole('row', { name: /gone-public/ }).first().waitFor();
+
+  await visit(page, at('/ns/other/configs?q=both'));
+  await select('all');
+  await page.waitForURL(/configs\?q=both&in=all$/);
+  await main.getByRole('row', { name: /both\.yaml/ }).nth(1).waitFor();
+  await done(page);
+});

@@ -169,7 +169,7 @@ test('unsaved text is offered for recovery after a browser restart, and only in 
   const context = await on.browser.newContext({ locale: 'en-GB', storageState: profile });
   const again = await openPage(on.browser, { context });
   await again.goto(edit('closed.yaml'));
-  await again.getByText(/You have unpublished changes from/).waitFor();
+  await again.getByText(/You have unpublished edits from/).waitFor();
   await again.locator('.cm-content').getByText('a: 1').waitFor();
   await again.getByRole('button', { name: 'Resume editing' }).click();
   await again.locator('.cm-content').getByText('a: not yet published').waitFor();
@@ -181,7 +181,7 @@ test('unsaved text is offered for recovery after a browser restart, and only in 
   const other = await on.open();
   await other.goto(edit('closed.yaml'));
   await other.locator('.cm-content').getByText('not yet published').waitFor();
-  assert.equal(await other.getByText(/You have unpublished changes from/).count(), 0);
+  assert.equal(await other.getByText(/You have unpublished edits from/).count(), 0);
   await done(other);
 });
 
@@ -222,6 +222,6 @@ test('after a publish, the editor does not block navigation, even before it has 
     navigation.addEventListener('currententrychange', leave, { once: true });
   });
   await page.getByRole('dialog').getByRole('button', { name: 'Publish' }).click();
-  assert.equal(await page.getByRole('tab', { selected: true }).innerText(), 'History');
+  assert.equal(await page.getByRole('tab', { selected: true }).innerText(), 'Changes');
   await done(page);
 });

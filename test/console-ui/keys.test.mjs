@@ -132,7 +132,7 @@ const keys = {
   h: async (page) => {
     await visit(page, at(order));
     await press(page, 'h');
-    await page.getByRole('tab', { name: 'History', selected: true }).waitFor();
+    await page.getByRole('tab', { name: 'Changes', selected: true }).waitFor();
   },
   l: async (page) => {
     await visit(page, at(order));
@@ -185,7 +185,7 @@ const keys = {
     await page.getByRole('button', { name: 'Collapse navigation', exact: true }).waitFor();
   },
 };
-const going = { o: 'Overview', c: 'Configs', s: 'Services', i: 'Instances', t: 'Topology', n: 'Nodes', m: 'Namespaces', a: 'Audit log' };
+const going = { o: 'Overview', c: 'Configs', s: 'Services', i: 'Instances', t: 'Topology', n: 'Nodes', m: 'Namespaces' };
 for (const [letter, name] of Object.entries(going)) {
   keys[`g ${letter}`] = async (page) => {
     await visit(page, at('/settings'));
@@ -194,7 +194,7 @@ for (const [letter, name] of Object.entries(going)) {
   };
 }
 
-for (const [letter, address] of [['u', /#\/access\/users$/], ['r', /#\/changes\?ns=public&kinds=config$/], ['l', /#\/ns\/public\/clients\?view=listeners$/]]) {
+for (const [letter, address] of [['a', /#\/changes\?show=audit$/], ['u', /#\/access\/users$/], ['r', /#\/changes\?ns=public&kinds=config$/], ['l', /#\/ns\/public\/clients\?view=listeners$/]]) {
   keys[`g ${letter}`] = async (page) => {
     await visit(page, at('/settings'));
     await press(page, `g ${letter}`);

@@ -51,7 +51,7 @@ test('the ten navigation entries are highlighted on their pages, a healthy fleet
   assert.equal(await page.getByText('without authentication').count(), 1);
   await page.getByRole('link', { name: 'Set up authentication' }).click();
   await page.getByRole('heading', { level: 1, name: 'Doctor' }).waitFor();
-  for (const [path, entry, view] of [['/cluster/doctor', 'Alarms', 'Doctor'], ['/ns/prod/recycle', 'Configs', 'Recycle bin'], ['/ns/prod/configs/DEFAULT_GROUP/order-db.yaml', 'Configs'], ['/access/roles', 'Access'], ['/alarms?tab=silences', 'Alarms', 'Silences']]) {
+  for (const [path, entry, view] of [['/cluster/doctor', 'Alarms', 'Doctor'], ['/ns/prod/recycle', 'Changes', 'Changes'], ['/ns/prod/configs/DEFAULT_GROUP/order-db.yaml', 'Configs'], ['/access/roles', 'Access'], ['/alarms?tab=silences', 'Alarms', 'Silences']]) {
     await visit(page, at(path));
     assert.deepEqual(await sidebar(page).locator('[aria-current]').allTextContents(), [entry]);
     assert.deepEqual(await views(page).locator('[aria-current]').allTextContents(), view ? [view] : []);
@@ -81,7 +81,7 @@ test('the search handles synonyms, typos and deleted configs, and hides secrets'
     assert.doesNotMatch(await page.getByRole('listbox').textContent(), /hunter/);
   }
   await page.keyboard.press('Enter');
-  await page.waitForURL(/#\/ns\/dev\/recycle\?q=coupons\.yaml$/);
+  await page.waitForURL(/#\/changes\?ns=dev&show=deleted&q=coupons\.yaml$/);
   await done(page);
 });
 
@@ -238,8 +238,9 @@ test('Overview remembers its namespaces, pages show display names, and the searc
   const page = await enter('nacos');
   const sandbox = page.locator('main a[href*="/sandbox"]').first();
   await sandbox.waitFor();
-  await page.getByRole('button', { name: 'Namespace filter' }).click();
-  for (const name of ['Production', 'public']) await page.getByRole('checkbox', { name }).click();
+  await page.getByRole('button', { name: 'switch namespace' }).click();
+  for (const name of ['Production', 'public']) await page.getByRole('button', { name: `Pin ${name} to the top` }).click();
+  await page.getByRole('button', { name: 'Pinned namespaces' }).click();
   await sandbox.waitFor({ state: 'detached' });
   assert.deepEqual(await accessibility(page), []);
   await page.reload();

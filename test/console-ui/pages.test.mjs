@@ -138,7 +138,7 @@ test('a page shows a loading state, and a failed load shows the error and a retr
 test('every empty list shows an empty state without errors', { skip }, async () => {
   await on.to.post('v1/console/namespaces', { customNamespaceId: 'bare', namespaceName: 'Bare' });
   const page = await on.open();
-  for (const [path, words] of [['configs', 'No configs in this namespace yet'], ['recycle', 'The recycle bin is empty'], ['services', 'No services in this namespace yet'], ['instances', 'No instances'], ['clients', 'No clients'], ['topology', 'No services in this namespace yet']]) {
+  for (const [path, words] of [['configs', 'No configs in this namespace yet'], ['recycle', 'No deleted configs'], ['services', 'No services in this namespace yet'], ['instances', 'No instances'], ['clients', 'No clients'], ['topology', 'No services in this namespace yet']]) {
     await page.goto(at(`/ns/bare/${path}`));
     await page.getByText(words, { exact: true }).waitFor();
     await settled(page);

@@ -229,13 +229,13 @@ test('bookmarks of the Nacos console and of earlier releases open the right page
   // Consecutive rows have different headings, so the previous page cannot satisfy a row.
   for (const [bookmark, title] of [
     ['serviceManagement?namespace=prod', 'Services'],
-    ['historyRollback', 'Change history'],
+    ['historyRollback', 'Changes'],
     ['listeningToQuery', 'Clients'],
     ['clusterManagement', 'Nodes'],
     ['userManagement', 'Users'],
     ['namespace', 'Namespaces'],
     ['ns/public/sla', 'Services'],
-    ['ns/public/releases?in=all', 'Change history'],
+    ['ns/public/releases?in=all', 'Changes'],
     ['ns/public/catalog', 'Services'],
     ['ns/public/listeners', 'Clients'],
     ['overview?range=1h', 'Charts'],

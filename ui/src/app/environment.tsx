@@ -2,8 +2,9 @@ import { Lock } from 'lucide-react';
 import type { Policy } from '../api/policy';
 import { useT } from '../i18n';
 import { cx } from '../ui/cx';
-import { useNamespace, useNamespaceName } from './namespace';
+import { useNamespaceName } from './namespace';
 import { usePolicy } from './policy';
+import { useScope } from './scope';
 
 const tints = {
   red: 'bg-(--env-red)',
@@ -34,13 +35,15 @@ export function EnvironmentBadge({ policy, name, className }: { policy: Policy; 
 
 /** The badge of the current namespace. */
 export function Environment() {
-  const ns = useNamespace();
+  const { ns, shown } = useScope();
+  const policy = usePolicy(ns);
   const name = useNamespaceName(ns);
-  return <EnvironmentBadge policy={usePolicy(ns)} name={name} className="shrink-0 max-sm:max-w-16" />;
+  return shown === 'one' && <EnvironmentBadge policy={policy} name={name} className="shrink-0 max-sm:max-w-16" />;
 }
 
 /** A line under the header in the current namespace's color. */
 export function EnvironmentBand() {
-  const { color } = usePolicy(useNamespace());
-  return color ? <div aria-hidden data-band={color} className={cx('absolute inset-x-0 top-full h-[3px]', tints[color])} /> : null;
+  const { ns, shown } = useScope();
+  const { color } = usePolicy(ns);
+  return color && shown === 'one' ? <div aria-hidden data-band={color} className={cx('absolute inset-x-0 top-full h-[3px]', tints[color])} /> : null;
 }

@@ -1,6 +1,5 @@
 import { useT } from '../i18n';
 import { Button } from '../ui/button';
-import { Checkbox } from '../ui/choice';
 import { useNamespaces } from './namespace';
 import { useAddress, type Search } from './query';
 
@@ -9,16 +8,6 @@ export const isEverywhere = (search: Search) => search.in === 'all';
 
 /** Returns the namespace parameter for a list. The server treats '' as all namespaces. */
 export const within = (ns: string, search: Search) => (isEverywhere(search) ? '' : ns);
-
-/** Toggles a list between the current namespace and all namespaces. */
-export function Everywhere() {
-  const t = useT();
-  const [search, change] = useAddress();
-  const { data = [] } = useNamespaces();
-  const on = isEverywhere(search);
-  if (data.length < 2 && !on) return null;
-  return <Checkbox checked={on} onChange={(next) => change({ in: next ? 'all' : undefined, page: undefined })} label={t.nav.everywhere} className="h-8" />;
-}
 
 /** Offers to search all namespaces when a list is empty. Administrators start in public, which may be the wrong namespace. */
 export function LookEverywhere() {

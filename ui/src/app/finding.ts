@@ -24,7 +24,7 @@ export const synonyms: Record<PlaceId, string> = {
   samples: 'connect sdk samples examples code java spring go python curl 接入 示例',
   dns: 'dns zones records domain cname 域名 解析',
   changes: 'changes history timeline what changed activity undo revert rollback roll back 变更 变更历史 时间线 撤销 回滚 回退',
-  approvals: 'approvals approve drafts review change request 审批 审核 变更申请 变更单 草稿',
+  approvals: 'approvals approve propose drafts review change request 审批 审核 变更申请 变更单 草稿',
   timemachine: 'point-in-time point in time pitr recovery machine restore namespace rollback roll back undo 按时间点恢复 时光机 时间机器 恢复 回滚',
   audit: 'audit log logins requests 审计 日志',
   history: 'history of config releases versions rollback roll back 配置历史 历史 版本 发布记录 回滚',

@@ -38,6 +38,7 @@ function moved(path: string, search: URLSearchParams): string | undefined {
     return `${where}?${search}`.replace(/\?$/, '');
   };
   if (path === 'overview') return search.has('range') || search.has('from') ? to('/cluster/charts') : undefined;
+  if (path === 'audit') return to('/changes', { show: 'audit' });
   if (rest) return page === 'catalog' ? to(`/ns/${ns}/services${rest}`) : undefined;
   switch (page) {
     case 'sla':
@@ -46,6 +47,11 @@ function moved(path: string, search: URLSearchParams): string | undefined {
       return to(`/ns/${ns}/services`, { view: 'owners' });
     case 'listeners':
       return to(`/ns/${ns}/clients`, { view: 'listeners' });
+    case 'recycle': {
+      const everywhere = search.get('in') === 'all';
+      search.delete('in');
+      return to('/changes', { ...(!everywhere && { ns }), show: 'deleted' });
+    }
     case 'releases': {
       const everywhere = search.get('in') === 'all';
       const [name, user] = [search.get('q'), search.get('by')];

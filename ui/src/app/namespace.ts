@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { useParams } from '@tanstack/react-router';
+import { useLocation, useParams } from '@tanstack/react-router';
 import { useEffect } from 'react';
 import { listNamespaces, namespacesKey } from '../api/core';
 import type { Namespace } from '../api/types';
@@ -11,7 +11,8 @@ const last = createStore(recall('ns', 'public'));
 
 /** Returns the namespace in the URL or, on server-wide pages, the most recently used namespace. */
 export function useNamespace(): string {
-  const { ns } = useParams({ strict: false }) as { ns?: string };
+  const inQuery = useLocation({ select: ({ pathname, search }) => (pathname === '/changes' && (search as { ns?: string }).ns) || undefined });
+  const { ns = inQuery } = useParams({ strict: false }) as { ns?: string };
   const remembered = useStore(last);
   useEffect(() => {
     if (ns && ns !== last.get()) chooseNamespace(ns);

@@ -43,12 +43,26 @@ function counts(t: Dictionary, pending: Pending | undefined): Record<'firing' | 
   };
 }
 
-/** Returns the sidebar entries, omitting features that the server lacks and pages that the user cannot access. */
-export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string, pending?: Pending): Entry[] {
+/** Returns the filters of the Changes page that the user can access. */
+export function changeFilters(me: Me, has: Capabilities) {
+  const seen = seenIn(me);
+  return {
+    all: me.admin || seen.length > 0,
+    deleted: has.modules.config && (me.admin || seen.some((ns) => may(me, ns, 'config', 'r'))),
+    audit: Boolean(has.features.audit) && mayGlobal(me, 'audit', 'r'),
+  };
+}
+
+/**
+ * Returns the sidebar entries, omitting features that the server lacks and pages that the user cannot access.
+ * selected is the namespace that Changes opens with, or undefined for all namespaces.
+ */
+export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string, selected: string | undefined, pending?: Pending): Entry[] {
   const at = `/ns/${encodeURIComponent(ns)}`;
   const config = has.modules.config && may(me, ns, 'config', 'r');
   const naming = has.modules.naming && may(me, ns, 'naming', 'r');
   const reads = (area: Parameters<typeof mayGlobal>[1]) => mayGlobal(me, area, 'r');
+  const filters = changeFilters(me, has);
   const { firing, waiting } = counts(t, pending);
   // The badge counts change requests in all namespaces, so its link must show all of them.
   const waits: Search = !config || pending?.approvals.some((one) => one.namespaceId !== ns) ? { in: 'all' } : {};
@@ -69,12 +83,7 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string,
     entry(
       t.nav.configs,
       FileCog,
-      [
-        place(config, 'configs', `${at}/configs`, { letter: 'c' }),
-        place(config, 'keys', '/keys'),
-        place(config, 'compare', '/compare'),
-        place(config, 'recycle', `${at}/recycle`),
-      ],
+      [place(config, 'configs', `${at}/configs`, { letter: 'c' }), place(config, 'keys', '/keys'), place(config, 'compare', '/compare')],
       [place(has.modules.config && may(me, ns, 'config', 'w'), 'import', `${at}/import`)],
     ),
     entry(t.nav.traffic, Split, [
@@ -93,12 +102,15 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string,
       t.nav.changes,
       History,
       [
-        place(me.admin || seenIn(me).length > 0, 'changes', '/changes'),
+        place(filters.all || filters.audit, 'changes', '/changes', { search: filters.all ? { ns: selected } : { show: 'audit' } }),
         place(config || Boolean(waiting), 'approvals', `${at}/drafts`, { search: waits, count: waiting }),
         place(ownsSome(me), 'timemachine', '/timemachine'),
-        place(Boolean(has.features.audit) && reads('audit'), 'audit', '/audit', { letter: 'a' }),
       ],
-      [place(config, 'history', '/changes', { search: { ns, kinds: 'config' }, letter: 'r' })],
+      [
+        place(config, 'history', '/changes', { search: { ns, kinds: 'config' }, letter: 'r' }),
+        place(filters.deleted, 'recycle', '/changes', { search: { ns: selected, show: 'deleted' } }),
+        place(filters.audit, 'audit', '/changes', { search: { show: 'audit' }, letter: 'a' }),
+      ],
     ),
     entry(t.nav.alarms, Bell, [
       place(true, 'alarms', '/alarms', { count: firing }),

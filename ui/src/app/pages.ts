@@ -23,7 +23,6 @@ export const pages = [
   page('/ns/$ns/callers', () => import('../pages/steering/callers'), 'CallersPage'),
   page('/ns/$ns/drafts', () => import('../pages/drafts/drafts'), 'DraftsPage'),
   page('/ns/$ns/drafts/$name', () => import('../pages/drafts/draft'), 'DraftPage'),
-  page('/ns/$ns/recycle', () => import('../pages/configs/recycle'), 'RecyclePage'),
   page('/ns/$ns/services', () => import('../pages/services/services'), 'ServicesPage'),
   page('/ns/$ns/services/$group/$name', () => import('../pages/services/service'), 'ServicePage'),
   page('/ns/$ns/instances', () => import('../pages/services/instances'), 'InstancesPage'),
@@ -44,7 +43,6 @@ export const pages = [
   page('/backups', () => import('../pages/backups/backups'), 'BackupsPage'),
   page('/teams', () => import('../pages/teams/teams'), 'TeamsPage'),
   page('/access/$name', () => import('../pages/access/access'), 'AccessPage'),
-  page('/audit', () => import('../pages/access/audit'), 'AuditPage'),
   page('/server', () => import('../pages/settings/serversettings'), 'ServerSettingsPage'),
   page('/settings', () => import('../pages/settings/settings'), 'SettingsPage'),
 ] as const;

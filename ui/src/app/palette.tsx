@@ -68,7 +68,7 @@ function place(found: Found): [to: string, search?: Search] {
     case 'instance':
       return [`${ns}/services/${group}/${name}`, { tab: 'instances' }];
     case 'deleted':
-      return [`${ns}/recycle`, { q: found.name }];
+      return ['/changes', { ns: found.namespaceId, show: 'deleted', q: found.name }];
     case 'client':
       return [`${ns}/clients`, { view: 'listeners', q: found.detail }];
     case 'namespace':

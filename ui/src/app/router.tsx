@@ -30,6 +30,7 @@ const page = <P extends Path>(path: P) => {
     getParentRoute: () => root,
     path,
     component: lazyRouteComponent(load as never, name as never),
+    remountDeps: ({ params }) => (params as { ns?: string }).ns, // no selection or revealed secret carries over to another namespace
     loader: ({ params, location }) => ahead(path, params as Record<string, string>, location.search as Search),
   });
 };
@@ -50,7 +51,6 @@ const tree = root.addChildren([
   page('/ns/$ns/callers'),
   page('/ns/$ns/drafts'),
   page('/ns/$ns/drafts/$name'),
-  page('/ns/$ns/recycle'),
   page('/ns/$ns/services'),
   page('/ns/$ns/services/$group/$name'),
   page('/ns/$ns/instances'),
@@ -71,7 +71,6 @@ const tree = root.addChildren([
   page('/backups'),
   page('/teams'),
   page('/access/$name'),
-  page('/audit'),
   page('/server'),
   page('/settings'),
 ]);

@@ -3,6 +3,7 @@ import { Menu as Bars, PanelLeftClose, PanelLeftOpen, X } from 'lucide-react';
 import { useEffect, useState, type ReactNode } from 'react';
 import { useT } from '../i18n';
 import { recall, remember } from '../lib/persist';
+import { useStore } from '../lib/store';
 import { IconButton } from '../ui/button';
 import { cx } from '../ui/cx';
 import { forgetErrors } from '../ui/toast';
@@ -11,6 +12,7 @@ import { Keys } from './keys';
 import { locate, navigation } from './nav';
 import { useNamespace } from './namespace';
 import { usePending } from './pending';
+import { extent } from './scope';
 import { useMe, useServer } from './server';
 import { Entries, Views } from './sidebar';
 import { Strips } from './strips';
@@ -44,7 +46,7 @@ export function Shell() {
   const [drawer, setDrawer] = useState(false);
   const { pathname } = useLocation();
   const { at, busy } = useRouterState({ select: (state) => ({ at: state.resolvedLocation?.href, busy: state.isLoading }), structuralSharing: true });
-  const entries = navigation(t, me, has, ns, usePending());
+  const entries = navigation(t, me, has, ns, useStore(extent) === 'one' ? ns : undefined, usePending());
   const [path = pathname, query] = at?.split('?') ?? [];
   const { entry, view } = locate(entries, path, new URLSearchParams(query).get('tab'));
   useEffect(() => {

@@ -46,6 +46,7 @@ export function Entries({ entries, current, narrow, onGo }: { entries: Entry[]; 
           <li key={entry.text}>
             <Link
               to={entry.views[0]!.to}
+              search={entry.views[0]!.search ?? {}}
               title={narrow ? entry.text : undefined}
               onClick={onGo}
               aria-current={entry === current || undefined}

@@ -2,7 +2,7 @@ const s = (count: number, one: string, many: string) => `${count} ${count === 1 
 
 export const changes = {
   changes: {
-    title: 'Change history',
+    show: 'Show',
     text: 'See who changed what and which alarms fired at the time, and undo changes.',
     list: 'Changes',
     none: 'No changes yet',
@@ -91,7 +91,6 @@ export const changes = {
       openRequest: 'Open change request',
     },
     auditText: 'Write requests by users and background jobs, console logins and denied requests. SDK registrations and heartbeats are not logged.',
-    auditLink: 'View the change history',
 
     sentence: (who: string, deed: string) => `${who} ${deed}`,
     somebody: 'An unknown user',

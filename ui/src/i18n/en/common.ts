@@ -190,7 +190,7 @@ export const common = {
       'The config has changed since this rollout started, and promoting the rollout would revert that change. Apply the same change to the rollout content, or roll back and start a new rollout.',
     undo_conflict: 'A later change modified the same lines. Include that change in the undo, or edit the config.',
     changed_since: 'This item was changed again later. Include the later change in the undo, or edit the item directly.',
-    not_undoable: 'This change cannot be undone from the change history.',
+    not_undoable: 'This change cannot be undone automatically.',
     resubmit_conflict: 'A config now conflicts with this change request. Reopen the dialog and resolve the conflict.',
     rolled_back_gets_traffic:
       'Ending the rollout would send traffic to the rolled-back version. Stop its instances first, or confirm that they may receive traffic.',

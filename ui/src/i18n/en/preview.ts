@@ -97,7 +97,7 @@ export const preview = {
       rule_problem: ({ problem }) => `Clients may drop or misread these rules. Details: ${problem}`,
       undo_may_be_skipped: ({ reason }) => `This change may be skipped. Details: ${reason}`,
       stores_held_config: () => 'This config has vanished from the database. This change stores it again.',
-      undoes_rollback: () => 'This restores content that an earlier rollback removed. To go further back, choose an earlier version.',
+      undoes_rollback: () => 'This brings back content that an earlier restore removed. To go further back, choose an earlier version.',
       rolled_back_gets_traffic: ({ instances, share }) =>
         `${s(Number(instances), 'instance', 'instances')} of the rolled-back version would get ${share !== '0' ? `${share}% of the traffic` : 'traffic after recovering'}.`,
       cluster_affinity: ({ clusters }) =>

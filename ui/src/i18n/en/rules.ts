@@ -24,7 +24,7 @@ export const rules = {
     advanced: 'More options',
     kept: 'Other fields (preserved):',
     raw: 'Raw text',
-    history: 'History and rollback',
+    history: 'Changes',
     whoHasIt: 'Listeners',
     gray: 'Rollout',
     publish: 'Publish',
@@ -36,7 +36,7 @@ export const rules = {
     mendFirst: 'The resulting rules are invalid. Check your input, or fix the existing rules in the editor.',
     unreadable: 'This config can only be edited as raw text:',
     deleteTitle: (name: string) => `Delete ${name}?`,
-    deleteText: 'The config and all of its rules will be moved to the recycle bin.',
+    deleteText: 'The config and all of its rules will be deleted. You can restore them under Changes.',
     reads: {
       Sentinel: 'The application needs a Sentinel data source with this data ID and group.',
       Dubbo: 'Dubbo loads this rule by name if it uses this namespace as its config center.',

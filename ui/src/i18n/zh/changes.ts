@@ -2,7 +2,7 @@ import type { Dictionary } from '../dictionary';
 
 export const changes: Pick<Dictionary, 'changes'> = {
   changes: {
-    title: '变更历史',
+    show: '显示',
     text: '谁改了什么、当时出了什么问题，以及如何撤销。',
     list: '变更',
     none: '还没有任何变更',
@@ -90,7 +90,6 @@ export const changes: Pick<Dictionary, 'changes'> = {
       openRequest: '打开变更申请',
     },
     auditText: '原始调用记录：人员与任务的写入、控制台登录以及被拒绝的尝试。不含 SDK 的注册与心跳。',
-    auditLink: '查看可撤销的变更历史',
 
     sentence: (who, deed) => `${who} ${deed}`,
     somebody: '有人',

@@ -187,7 +187,7 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' |
     gray_outdated: '此灰度发布开始后，正式版本已被修改，全量会撤销那些修改。请在灰度内容中做同样的修改，或回滚灰度并重新开始。',
     undo_conflict: '此后的变更修改了相同的行。请一并撤销该变更，或直接编辑配置。',
     changed_since: '该对象此后又被修改过。请一并撤销此后的变更，或直接修改该对象。',
-    not_undoable: '此变更无法在变更历史中撤销。',
+    not_undoable: '此变更无法自动撤销。',
     resubmit_conflict: '有配置与此变更申请产生了新的冲突。请重新打开对话框并解决冲突。',
     rolled_back_gets_traffic: '结束灰度会使已回滚的版本收到流量。请先下线其实例，或确认允许它们接收流量。',
     unconfirmed: '命名空间受保护：请先输入其 ID。',

@@ -94,7 +94,7 @@ export const preview: Pick<Dictionary, 'preview'> = {
       rule_problem: ({ problem }) => `客户端可能丢弃或误读这些规则。详情：${problem}`,
       undo_may_be_skipped: ({ reason }) => `此变更可能会被跳过。详情：${reason}`,
       stores_held_config: () => '此配置已从数据库中消失，本次变更会将其重新写入。',
-      undoes_rollback: () => '这会恢复此前已被回滚的内容。如需继续回退，请选择更早的版本。',
+      undoes_rollback: () => '这会带回上一次恢复所替换的内容。如需继续回退，请选择更早的版本。',
       rolled_back_gets_traffic: ({ instances, share }) =>
         `已回滚版本的 ${instances} 个实例将${share !== '0' ? `收到 ${share}% 的流量` : '在恢复健康后收到流量'}。`,
       cluster_affinity: ({ clusters }) => `对于只调用本集群实例的调用方（${clusters}），该比例不成立。请在每个集群中同时运行两个版本。`,

@@ -26,7 +26,7 @@ export const rules: Pick<Dictionary, 'rules'> = {
     advanced: '更多选项',
     kept: '原样保留：',
     raw: '原始文本',
-    history: '历史与回滚',
+    history: '变更',
     whoHasIt: '监听者',
     gray: '灰度发布',
     publish: '发布',
@@ -38,7 +38,7 @@ export const rules: Pick<Dictionary, 'rules'> = {
     mendFirst: '生成的规则存在问题。请检查输入，或在编辑器中修正已有规则。',
     unreadable: '此配置只能以原始文本编辑：',
     deleteTitle: (name) => `删除 ${name}？`,
-    deleteText: '该配置及其全部规则将移入回收站。',
+    deleteText: '该配置及其全部规则将被删除，可在“变更”页面恢复。',
     reads: {
       Sentinel: '应用需要配置使用此 Data ID 和分组的 Sentinel 数据源。',
       Dubbo: '以此命名空间为配置中心时，Dubbo 会按名称自动读取该规则。',

@@ -1,12 +1,16 @@
 import { useId } from 'react';
-import { useNamespaces } from '../../app/namespace';
+import { changeFilters } from '../../app/nav';
 import { useAddress, useTyped } from '../../app/query';
+import { useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
 import { duration, localTime } from '../../lib/time';
 import { Checkbox } from '../../ui/choice';
+import { cx } from '../../ui/cx';
 import { Input, SearchInput, Select } from '../../ui/field';
 import { Card, PageHead } from '../../ui/page';
 import { NoMatch } from '../../ui/states';
+import { AuditLog } from './audit';
+import { DeletedConfigs } from './deleted';
 import { HealthStrip, spans } from './health';
 import { ChangeRows, useChanges } from './list';
 
@@ -23,7 +27,7 @@ const families = {
   logins: 'login',
 } as const;
 
-const filters = ['ns', 'group', 'kinds', 'name', 'user', 'range', 'from', 'to'];
+const filters = ['group', 'kinds', 'name', 'user', 'range', 'from', 'to'];
 
 const momentOf = (text: string | undefined) => (/^\d{1,13}$/.test(text ?? '') ? Number(text) : undefined);
 
@@ -34,16 +38,14 @@ function Moment({ name, label }: { name: 'from' | 'to'; label: string }) {
   return <Input aria-label={label} type="datetime-local" step={1} value={text} onChange={(event) => setText(event.target.value)} className="w-auto" />;
 }
 
-/** The change history page, with concurrent alarms and undo. */
-export function ChangesPage() {
-  const t = useT();
-  const words = t.changes;
+// Lists changes of all kinds, with concurrent alarms and undo.
+function AllChanges() {
+  const words = useT().changes;
   const id = useId();
   const [search, change] = useAddress();
   const { ns, kinds, range = '' } = search;
   const [name, setName] = useTyped(search.name ?? '', (value) => change({ name: value.trim(), group: undefined }));
   const [user, setUser] = useTyped(search.user ?? '', (value) => change({ user: value.trim() }));
-  const namespaces = (useNamespaces().data ?? []).map((one) => [one.namespace || 'public', one.namespaceShowName] as const);
   const [from, to] = [momentOf(search.from), momentOf(search.to)];
   const between = Boolean(from || to) || range === 'between';
   const span = !between && Object.hasOwn(spans, range) ? spans[range] : undefined;
@@ -66,17 +68,7 @@ export function ChangesPage() {
   const clear = () => change(Object.fromEntries(filters.map((key) => [key, undefined])));
   return (
     <>
-      <PageHead title={words.title} text={words.text} />
       <div className="mb-3 flex flex-wrap items-center gap-2">
-        <Select aria-label={t.common.namespace} value={ns ?? ''} onChange={(event) => change({ ns: event.target.value })} className="max-w-44">
-          <option value="">{t.nav.everywhere}</option>
-          {ns && !namespaces.some(([one]) => one === ns) && <option>{ns}</option>}
-          {namespaces.map(([one, title]) => (
-            <option key={one} value={one}>
-              {title || one}
-            </option>
-          ))}
-        </Select>
         <Select aria-label={words.kind} value={kinds ?? ''} onChange={(event) => change({ kinds: event.target.value })} className="max-w-44">
           <option value="">{words.allKinds}</option>
           {kinds && !Object.values<string>(families).includes(kinds) && <option>{kinds}</option>}
@@ -117,6 +109,48 @@ export function ChangesPage() {
       <Card flush>
         <ChangeRows changes={changes} everywhere={!ns} empty={filters.some((key) => search[key]) ? <NoMatch onClear={clear} /> : undefined} />
       </Card>
+    </>
+  );
+}
+
+/** The Changes page. Its first filter selects all changes, deleted configs or the audit log. */
+export function ChangesPage() {
+  const t = useT();
+  const [search, change] = useAddress();
+  const allowed = changeFilters(useMe(), useServer());
+  const lists = [
+    { show: undefined, offered: allowed.all, title: t.overview.allChanges, text: t.changes.text, List: AllChanges },
+    { show: 'deleted', offered: allowed.deleted, title: t.nav.places.recycle, text: t.recycle.text, List: DeletedConfigs },
+    { show: 'audit', offered: allowed.audit, title: t.nav.places.audit, text: t.changes.auditText, List: AuditLog },
+  ] as const;
+  const current = lists.find(({ show }) => show === search.show) ?? lists[0];
+  return (
+    <>
+      <PageHead
+        title={t.nav.changes}
+        text={current.text}
+        badges={
+          <div role="group" aria-label={t.changes.show} className="flex flex-wrap gap-2">
+            {lists
+              .filter(({ offered }) => offered)
+              .map(({ show, title }) => (
+                <button
+                  key={title}
+                  type="button"
+                  aria-pressed={show === current.show}
+                  onClick={() => change({ show }, true)}
+                  className={cx(
+                    'h-7 rounded-full border px-3 text-sm',
+                    show === current.show ? 'border-accent bg-accent-soft text-accent-text' : 'border-line bg-surface text-fg-2 hover:bg-hover',
+                  )}
+                >
+                  {title}
+                </button>
+              ))}
+          </div>
+        }
+      />
+      <current.List key={search.ns} />
     </>
   );
 }

@@ -81,7 +81,7 @@ function linkTo(event: ChangeEvent, text: string): ReactNode {
     );
   if (isConfig(event) && event.action === 'delete' && !part)
     return (
-      <Link to="/ns/$ns/recycle" params={{ ns }} search={{ q: name }} className={className}>
+      <Link to="/changes" search={{ ns, show: 'deleted', q: name }} className={className}>
         {text}
       </Link>
     );

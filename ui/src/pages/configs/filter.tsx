@@ -1,7 +1,6 @@
 import { SlidersHorizontal } from 'lucide-react';
 import { Popover } from 'radix-ui';
 import { agoes, type Facet, type FacetName } from '../../api/config';
-import { Everywhere } from '../../app/everywhere';
 import { useServer } from '../../app/server';
 import { useAddress, useTyped, type Search } from '../../app/query';
 import { useT } from '../../i18n';
@@ -128,7 +127,6 @@ export function ConfigFilter({ facets }: { facets: Facets }) {
             </Popover.Content>
           </Popover.Portal>
         </Popover.Root>
-        <Everywhere />
         <Views names={filterNames} filtered={isFiltered(search)} />
       </div>
       <Chips chips={chips} onRemove={(key) => set(key)('')} onClear={clear} />

@@ -3,7 +3,7 @@ import { Link } from '@tanstack/react-router';
 import { GitPullRequest, ShieldCheck } from 'lucide-react';
 import { useState } from 'react';
 import { draftKeys, listDrafts } from '../../api/drafts';
-import { Everywhere, within } from '../../app/everywhere';
+import { within } from '../../app/everywhere';
 import { useNamespaceNames } from '../../app/namespace';
 import { useReviewPolicy } from '../../app/policy';
 import { useAddress, usePath } from '../../app/query';
@@ -48,7 +48,6 @@ export function DraftsPage() {
       />
       <Card flush>
         <div className="gutter flex flex-wrap items-center gap-x-5 border-b border-line py-2">
-          <Everywhere />
           <Checkbox checked={closed} onChange={(on) => change({ closed: on ? '1' : undefined })} label={t.drafts.closedToo} className="h-8" />
         </div>
         <Loaded query={query} shape={<RowSkeleton />}>

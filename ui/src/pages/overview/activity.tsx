@@ -16,25 +16,29 @@ import { ServiceRollouts } from '../traffic/running';
 const maxApprovals = 3;
 const maxChanges = 10;
 
-function Approvals({ ns }: { ns: string }) {
+/** The namespace to show, or undefined for all. */
+type Only = { only: string | undefined };
+
+function Approvals({ ns, only }: { ns: string } & Only) {
   const t = useT();
   const nameOf = useNamespaceNames();
   const { approvals = [], waiting = 0 } = usePending() ?? {};
-  if (!waiting) return null;
+  const listed = approvals.filter((one) => !only || one.namespaceId === only).slice(0, maxApprovals);
+  if (!listed.length) return null;
   return (
     <Card
       flush
       title={t.overview.waits}
       actions={
-        waiting > maxApprovals && (
+        waiting > listed.length && (
           <Link to="/ns/$ns/drafts" params={{ ns }} search={{ in: 'all' }} className={`${linkLook} text-sm`}>
-            {t.overview.more(waiting - maxApprovals)}
+            {t.overview.more(waiting - listed.length)}
           </Link>
         )
       }
     >
       <ul>
-        {approvals.slice(0, maxApprovals).map((draft) => {
+        {listed.map((draft) => {
           const names = [...new Set(draft.configs?.map((one) => one.dataId))].join(', ');
           return (
             <li key={draft.draftId} className="flex items-center gap-3 gutter border-t border-line py-2 text-sm">
@@ -55,31 +59,31 @@ function Approvals({ ns }: { ns: string }) {
   );
 }
 
-function Rollouts() {
+function Rollouts({ only = '' }: Only) {
   const t = useT();
   const { modules } = useServer();
   return (
     <Card flush title={t.overview.runs} className="not-has-[li]:hidden">
       <ul className="*:border-t *:border-line">
-        {modules.naming && <ServiceRollouts ns="" />}
-        {modules.config && <ConfigRollouts ns="" />}
+        {modules.naming && <ServiceRollouts ns={only} />}
+        {modules.config && <ConfigRollouts ns={only} />}
       </ul>
     </Card>
   );
 }
 
 /** A read-only list. Each row opens its entry in the change history, which has the diff and Undo. */
-function RecentChanges() {
+function RecentChanges({ only }: Only) {
   const t = useT();
   const nameOf = useNamespaceNames();
-  const { query, rows } = useChanges({ without: 'login', limit: 100 });
+  const { query, rows } = useChanges({ namespaceId: only, without: 'login', limit: 100 });
   return (
     <Card
       flush
       className="overflow-hidden xl:flex-1 peer-has-[li]:[&_li:nth-child(n+7)]:hidden"
       title={t.overview.changes}
       actions={
-        <Link to="/changes" className={`${linkLook} text-sm`}>
+        <Link to="/changes" search={{ ns: only }} className={`${linkLook} text-sm`}>
           {t.overview.allChanges}
         </Link>
       }
@@ -90,7 +94,7 @@ function RecentChanges() {
             <ol>
               {rows.slice(0, maxChanges).map((row) => (
                 <li key={row.head.id} className="relative flex items-baseline gap-3 gutter border-t border-line py-2 text-sm hover:bg-hover">
-                  <Link to="/changes" search={{ open: row.head.id }} className="min-w-0 flex-1 wrap-anywhere after:absolute after:inset-0">
+                  <Link to="/changes" search={{ ns: only, open: row.head.id }} className="min-w-0 flex-1 wrap-anywhere after:absolute after:inset-0">
                     {summary(row, { ...t.changes, nameOf })} {row.head.subject.namespaceId && <Badge>{nameOf(row.head.subject.namespaceId)}</Badge>}
                   </Link>
                   <span className="relative text-xs text-fg-2">
@@ -109,14 +113,14 @@ function RecentChanges() {
 }
 
 /** Approvals and rollouts beside the recent changes, which take the full width and show more rows if there are none. */
-export function Activity({ ns }: { ns: string }) {
+export function Activity({ ns, only }: { ns: string } & Only) {
   return (
     <div className="flex flex-col gap-3 xl:flex-row">
       <div className="peer flex min-w-0 flex-col gap-3 not-has-[li]:hidden xl:flex-1">
-        <Approvals ns={ns} />
-        <Rollouts />
+        <Approvals ns={ns} only={only} />
+        <Rollouts only={only} />
       </div>
-      <RecentChanges />
+      <RecentChanges only={only} />
     </div>
   );
 }

@@ -1,14 +1,13 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
-import { useId, useState } from 'react';
+import { useState } from 'react';
 import { getOverview, overviewKeys, type Overview } from '../../api/overview';
-import { useNamespace, useNamespaceOptions } from '../../app/namespace';
+import { useNamespace } from '../../app/namespace';
+import { useSelectedNamespaces } from '../../app/scope';
 import { may, mayGlobal, seenIn, useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
-import { recall, remember } from '../../lib/persist';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
 import { PageHead } from '../../ui/page';
-import { Picker } from '../../ui/picker';
 import { CardSkeleton, Loaded, Strip } from '../../ui/states';
 import { Time } from '../../ui/time';
 import { Partial } from '../config/listenerstab';
@@ -38,24 +37,17 @@ function Dashboard({ data, only }: { data: Overview; only: string[] }) {
       <Partial nodes={data.nodes} />
       {onboarding && <Onboarding ns={ns} connected={connected} onClose={() => setOnboarding(false)} />}
       {seesServices && services && <HealthMap ns={ns} only={only} count={services.total} />}
-      {hasAccess && only.length > 0 && <p className="-mb-1 text-xs text-fg-2">{t.overview.activityScope}</p>}
-      {hasAccess && <Activity ns={ns} />}
+      {hasAccess && only.length > 1 && <p className="-mb-1 text-xs text-fg-2">{t.overview.activityScope}</p>}
+      {hasAccess && <Activity ns={ns} only={only.length === 1 ? ns : undefined} />}
     </div>
   );
 }
 
-/** The dashboard for the selected namespaces, or for all that the user can see. The browser remembers each user's selection. */
+/** The dashboard for the namespaces that are selected in the header. */
 export function OverviewPage() {
   const t = useT();
   const { language } = useStore(settings);
-  const filterId = useId();
-  const options = useNamespaceOptions();
-  const storageKey = `overview.namespaces.${useMe().username}`;
-  const [only, setOnly] = useState(() => recall<string[]>(storageKey, []));
-  const select = (ids: string[]) => {
-    setOnly(ids);
-    remember(storageKey, ids);
-  };
+  const only = useSelectedNamespaces();
   const query = useQuery({
     queryKey: [...overviewKeys.overview(''), language, only],
     queryFn: () => getOverview('', language, only),
@@ -69,18 +61,7 @@ export function OverviewPage() {
   );
   return (
     <>
-      <PageHead
-        title={t.nav.overview}
-        actions={
-          <>
-            {updated}
-            <label htmlFor={filterId} className="sr-only">
-              {t.overview.filter}
-            </label>
-            <Picker id={filterId} placeholder={t.overview.scope} options={options} value={only} onChange={select} className="max-w-80" />
-          </>
-        }
-      />
+      <PageHead title={t.nav.overview} actions={updated} />
       <Loaded query={query} shape={<CardSkeleton />}>
         {(data) => <Dashboard data={data} only={only} />}
       </Loaded>

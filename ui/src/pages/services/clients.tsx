@@ -3,7 +3,7 @@ import { Link } from '@tanstack/react-router';
 import { Cable, Shuffle } from 'lucide-react';
 import { useState } from 'react';
 import { clientQuery, fleetQuery, type Client, type ClientFull, type Connection, type Use } from '../../api/fleet';
-import { Everywhere, LookEverywhere, within } from '../../app/everywhere';
+import { LookEverywhere, within } from '../../app/everywhere';
 import { NamespaceName } from '../../app/namespace';
 import { useAddress, usePaging, usePath, useTyped } from '../../app/query';
 import { may, mayGlobal, useMe, useServer } from '../../app/server';
@@ -70,7 +70,6 @@ function Clients() {
       <Card flush>
         <div className="flex flex-wrap items-center gap-2 gutter border-b border-line py-3">
           <SearchInput data-filter label={t.why.findClient} value={q} onChange={setQ} className="w-full sm:w-80" />
-          <Everywhere />
         </div>
         <Listing
           label={t.nav.clients}

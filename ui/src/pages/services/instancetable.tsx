@@ -3,7 +3,7 @@ import { Link } from '@tanstack/react-router';
 import { Eye, Pencil, Workflow } from 'lucide-react';
 import { useState } from 'react';
 import { batchWrite, namingKeys, queryInstances, type InstanceRow } from '../../api/naming';
-import { Everywhere, isEverywhere } from '../../app/everywhere';
+import { isEverywhere } from '../../app/everywhere';
 import { NamespaceName } from '../../app/namespace';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { useT } from '../../i18n';
@@ -236,7 +236,6 @@ export function InstanceTable({ ns, of, clusters = [] }: Props) {
           <option value="true">{t.common.on}</option>
           <option value="false">{t.common.off}</option>
         </Select>
-        {!of && <Everywhere />}
       </div>
       <Listing
         label={t.nav.instances}

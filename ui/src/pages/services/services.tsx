@@ -3,7 +3,7 @@ import { useNavigate } from '@tanstack/react-router';
 import { Boxes, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { deleteService, namingKeys, queryServices, type ServicePage, type ServiceRow } from '../../api/naming';
-import { Everywhere, isEverywhere, LookEverywhere, within } from '../../app/everywhere';
+import { isEverywhere, LookEverywhere, within } from '../../app/everywhere';
 import { useAct } from '../../app/mutate';
 import { useAddress, usePaging, usePath, useTyped } from '../../app/query';
 import { may, useMe } from '../../app/server';
@@ -160,8 +160,9 @@ export function ServicesPage() {
     stale: [['services', ns]],
     then: () => setDeleting(undefined),
   });
+  const cannotCreate = everywhere ? t.nav.selectFirst : !may(me, ns, 'naming', 'w') && t.configs.mayNot;
   const create = (
-    <Button writes data-key="n" look="primary" icon={Plus} why={!may(me, ns, 'naming', 'w') && t.configs.mayNot} onClick={() => setCreating(true)}>
+    <Button writes data-key="n" look="primary" icon={Plus} why={cannotCreate} onClick={() => setCreating(true)}>
       {t.services.create}
     </Button>
   );
@@ -176,7 +177,7 @@ export function ServicesPage() {
               !everywhere &&
               ['csv', 'json'].map((format) => <ExportButton key={format} what="card" format={format} asked={{ namespaceId: ns, q: search.q, ...ofCards }} />)}
             {owners && (
-              <Button writes icon={Plus} why={!may(me, ns, 'naming', 'w') && t.configs.mayNot} onClick={() => setPlanning(true)}>
+              <Button writes icon={Plus} why={cannotCreate} onClick={() => setPlanning(true)}>
                 {t.cards.plan}
               </Button>
             )}
@@ -202,7 +203,6 @@ export function ServicesPage() {
           {owners && <Choice name="lifecycle" label={t.cards.fields.lifecycle} any={t.cards.anyLifecycle} options={t.cards.lifecycles} />}
           {owners && <Choice name="criticality" label={t.cards.fields.criticality} any={t.cards.anyCriticality} options={t.cards.criticalities} />}
           {owners && <Choice name="unowned" label={t.cards.fields.owner} any={t.cards.anyOwner} options={{ true: t.cards.unowned }} />}
-          <Everywhere />
           <Views view={view} />
         </div>
         <Listing

@@ -1,7 +1,7 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { CircleCheck, Radio } from 'lucide-react';
 import { configKeys, listListeners } from '../../api/config';
-import { Everywhere, within } from '../../app/everywhere';
+import { within } from '../../app/everywhere';
 import { useAddress, usePaging, usePath, useTyped } from '../../app/query';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
@@ -44,7 +44,6 @@ export function Listeners() {
               </option>
             ))}
           </Select>
-          <Everywhere />
         </div>
         <Listing
           label={t.why.listeners}

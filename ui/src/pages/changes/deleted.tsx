@@ -3,21 +3,20 @@ import { Link, useNavigate } from '@tanstack/react-router';
 import { Trash2 } from 'lucide-react';
 import { useEffect, useState } from 'react';
 import { configKeys, currentIn, getVersion, listRecycle, restore, type Version } from '../../api/config';
-import { Everywhere, within } from '../../app/everywhere';
 import { useNamespaceNames } from '../../app/namespace';
 import { usePreviewedWrite } from '../../app/preview';
-import { useAddress, usePath, useTyped } from '../../app/query';
+import { useAddress, useTyped } from '../../app/query';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { Button } from '../../ui/button';
 import { CodeView } from '../../ui/code/lazy';
 import { SearchInput } from '../../ui/field';
-import { Card, PageHead } from '../../ui/page';
+import { Card } from '../../ui/page';
 import { Blank, Loaded, NoMatch, RowSkeleton, Strip } from '../../ui/states';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
-import { ShowOlder } from '../changes/older';
+import { ShowOlder } from './older';
 import { PreviewDialog } from '../preview/preview';
 
 function BringBack({ ns, version, onClose }: { ns: string; version: Version; onClose: () => void }) {
@@ -79,14 +78,13 @@ function BringBack({ ns, version, onClose }: { ns: string; version: Version; onC
   );
 }
 
-/** The recycle bin. Deleted configs appear until their history is purged. */
-export function RecyclePage() {
+/** Lists deleted configs, which can be restored until their history is purged. */
+export function DeletedConfigs() {
   const t = useT();
   const nameOf = useNamespaceNames();
-  const { ns } = usePath();
   const [search, change] = useAddress();
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined }));
-  const of = within(ns, search);
+  const of = search.ns ?? '';
   const [chosen, setChosen] = useState<Version>();
   const query = useInfiniteQuery({
     queryKey: configKeys.recycle(of, search.q ?? ''),
@@ -96,11 +94,9 @@ export function RecyclePage() {
   });
   return (
     <>
-      <PageHead title={t.nav.recycle} text={t.recycle.text} />
       <Card flush>
         <div className="gutter flex flex-wrap gap-x-4 gap-y-2 border-b border-line py-3">
           <SearchInput data-filter label={t.configs.find} value={q} onChange={setQ} className="w-full sm:w-80" />
-          <Everywhere />
         </div>
         <Loaded query={query} shape={<RowSkeleton />}>
           {(data) => {
@@ -111,7 +107,7 @@ export function RecyclePage() {
             return (
               <>
                 <Table
-                  label={t.nav.recycle}
+                  label={t.nav.places.recycle}
                   rows={rows}
                   rowKey={(row) => row.nid}
                   columns={[
@@ -162,7 +158,7 @@ export function RecyclePage() {
           }}
         </Loaded>
       </Card>
-      {chosen && <BringBack ns={chosen.namespaceId || ns} version={chosen} onClose={() => setChosen(undefined)} />}
+      {chosen && <BringBack ns={chosen.namespaceId || of || 'public'} version={chosen} onClose={() => setChosen(undefined)} />}
     </>
   );
 }

@@ -1,5 +1,4 @@
 import { useInfiniteQuery } from '@tanstack/react-query';
-import { Link } from '@tanstack/react-router';
 import { Download, ScrollText } from 'lucide-react';
 import { useState } from 'react';
 import { address } from '../../api/http';
@@ -13,13 +12,12 @@ import { absolute, millis } from '../../lib/time';
 import { Button } from '../../ui/button';
 import { Dialog } from '../../ui/dialog';
 import { SearchInput, Select } from '../../ui/field';
-import { linkLook } from '../../ui/link';
-import { Card, Facts, PageHead } from '../../ui/page';
+import { Card, Facts } from '../../ui/page';
 import { Blank, Loaded, NoMatch, RowSkeleton } from '../../ui/states';
 import { State, type Level } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { complain } from '../../ui/toast';
-import { SilentNodes } from '../changes/silent';
+import { SilentNodes } from './silent';
 
 /** A path that wraps after its slashes. */
 const BreakablePath = ({ path }: { path: string }) => path.split(/(?<=.\/)/).flatMap((part, i) => [part, <wbr key={i} />]);
@@ -79,7 +77,7 @@ async function saveCSV(search: Record<string, string | undefined>) {
 }
 
 /** The audit log: the raw requests, including denied ones. */
-export function AuditPage() {
+export function AuditLog() {
   const t = useT();
   const nameOf = useNamespaceNames();
   const [search, change] = useAddress();
@@ -94,22 +92,6 @@ export function AuditPage() {
   });
   return (
     <>
-      <PageHead
-        title={t.nav.audit}
-        text={
-          <>
-            {t.changes.auditText}{' '}
-            <Link to="/changes" className={`${linkLook} underline`}>
-              {t.changes.auditLink}
-            </Link>
-          </>
-        }
-        actions={
-          <Button icon={Download} onClick={() => void saveCSV(search).catch(complain)}>
-            CSV
-          </Button>
-        }
-      />
       <Card flush>
         <div className="flex flex-wrap gap-2 gutter border-b border-line py-3">
           <SearchInput data-filter label={t.audit.find} value={q} onChange={setQ} className="w-full sm:w-64" />
@@ -127,6 +109,9 @@ export function AuditPage() {
               </option>
             ))}
           </Select>
+          <Button icon={Download} className="ml-auto" onClick={() => void saveCSV(search).catch(complain)}>
+            CSV
+          </Button>
         </div>
         <SilentNodes pages={query.data?.pages ?? []} />
         <Loaded query={query} shape={<RowSkeleton />}>
@@ -141,7 +126,7 @@ export function AuditPage() {
             return (
               <>
                 <Table
-                  label={t.nav.audit}
+                  label={t.nav.places.audit}
                   rows={rows}
                   rowKey={({ i }) => String(i)}
                   onOpen={({ row }) => setOpened(row)}
