@@ -54,7 +54,7 @@ func (cmd *Command) verb() string { return cmd.Name[strings.LastIndexByte(cmd.Na
 
 // isList reports whether the command prints a list and so supports -o name.
 func (cmd *Command) isList() bool {
-	return slices.Contains([]string{"list", "changes", "presets", "policies", "silences"}, cmd.verb())
+	return slices.Contains([]string{"list", "listeners", "search", "changes", "presets", "policies", "silences"}, cmd.verb())
 }
 
 // accepts reports whether Args allows n arguments.

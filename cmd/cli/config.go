@@ -20,6 +20,8 @@ func configCommands() []*Command {
 	list := &Command{Name: "config list", Args: "[NAME]", Summary: "List configs, optionally filtered by name (* is a wildcard)", Flags: allNamespacesFlag, Run: listConfigs}
 	return []*Command{
 		list, n.getCommand(),
+		{Name: "config search", Args: "TEXT", Summary: "List the configs whose content contains TEXT", Flags: allNamespacesFlag, Run: searchConfigs},
+		{Name: "config listeners", Args: "NAME", Summary: "List the clients that listen to a config", Run: listConfigListeners},
 		{Name: "config set", Args: "NAME FILE", Summary: "Publish a file as a config", Run: setConfig, Flags: func(f *flag.FlagSet) {
 			f.String("type", "", "config `type`: "+configTypes+" (default: the current type, or the extension of NAME for a new config)")
 			f.String("md5", "", "publish only if the current content has this MD5 `digest`")
@@ -88,7 +90,43 @@ func findConfigs(ctx context.Context, c *Call) ([]client.Config, error) {
 }
 
 func listConfigs(ctx context.Context, c *Call) error {
-	return printList(ctx, c, findConfigs, "NAME\tGROUP\tTYPE\tMD5", func(x client.Config) []any { return []any{x.DataID, x.Group, x.Type, x.MD5} })
+	return printConfigs(ctx, c, findConfigs)
+}
+
+func searchConfigs(ctx context.Context, c *Call) error {
+	if c.Args[0] == "" {
+		return Usagef("TEXT must not be empty")
+	}
+	group := service.NewPattern(cmp.Or(c.Group, "*"))
+	return printConfigs(ctx, c, func(ctx context.Context, c *Call) ([]client.Config, error) {
+		rows, err := c.Client.SearchConfigs(ctx, c.Namespace, c.Args[0])
+		return checkEmptyList(ctx, c, slices.DeleteFunc(rows, func(x client.Config) bool { return !group.Match(x.Group) }), err)
+	})
+}
+
+func listConfigListeners(ctx context.Context, c *Call) error {
+	k := configKey(c, c.Args[0])
+	x, err := c.Client.Rollouts().Config(ctx, k)
+	if err == nil && len(x.Clients) == 0 { // otherwise a typo would look like an unused config
+		_, err = c.Client.Config(ctx, k)
+	}
+	if err != nil {
+		return err
+	}
+	if x.Partial {
+		c.Notef(partialNote)
+	}
+	return Table(c, x.Clients, "CLIENT\tAPP\tVERSION", func(l client.RolloutListener) []any {
+		version := "current"
+		if l.Gets != "" {
+			version = "new"
+		}
+		return []any{l.IP, cmp.Or(l.App, "-"), version}
+	})
+}
+
+func printConfigs(ctx context.Context, c *Call, find func(context.Context, *Call) ([]client.Config, error)) error {
+	return printList(ctx, c, find, "NAME\tGROUP\tTYPE\tMD5", func(x client.Config) []any { return []any{x.DataID, x.Group, x.Type, x.MD5} })
 }
 
 func openConfig(ctx context.Context, c *Call) (*document, error) {

@@ -18,6 +18,9 @@ var examples = map[string]string{
 	"completion fish":       "pharos completion fish | source  # in ~/.config/fish/config.fish",
 	"completion powershell": "pharos completion powershell | Out-String | Invoke-Expression  # in $PROFILE",
 
+	"config search":    "pharos config search db.example.com -A",
+	"config listeners": "pharos config listeners app.yaml -n dev",
+
 	"config":          "pharos config list -n dev\npharos config set app.yaml ./app.yaml --dry-run\npharos config get app.yaml",
 	"config list":     "pharos config list -n dev\npharos config list orders -o name  # names that contain orders\npharos config list 'orders*' -o json  # with json or yaml, the whole name must match, and content and modifyTime are empty",
 	"config get":      "pharos config get app.yaml -n dev -g shop",

@@ -52,6 +52,12 @@ func (c *Client) Configs(ctx context.Context, names ConfigKey) ([]Config, error)
 	return listAll[Config](ctx, c, configPath+"/list", params)
 }
 
+// SearchConfigs lists the configs in a namespace whose content contains text. It does not search the
+// secrets that are masked for the user.
+func (c *Client) SearchConfigs(ctx context.Context, namespace, text string) ([]Config, error) {
+	return listAll[Config](ctx, c, extPath+"/configs", url.Values{"namespaceId": {namespace}, "content": {text}, "sort": {"dataId"}})
+}
+
 // PublishConfig creates or updates a config. A non-empty md5 must match the current content; "0"
 // requires that the config does not exist. Empty Type, App, Desc and Tags fields leave the stored
 // values unchanged.
