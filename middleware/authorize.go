@@ -167,7 +167,7 @@ func (g *Guard) checkRequest(q *Request) error {
 // checkPermission returns nil if user may perform the Access's action on r. It reports an allowed
 // write on a Discovery route to the auth service.
 func (g *Guard) checkPermission(user string, a *Access, r auth.Resource) error {
-	err := g.opts.Auth.Authorize(user, a.narrow(r), authAction(a.Action))
+	err := g.opts.Auth.Authorize(user, a.narrow(r), a.required(authAction(a.Action)))
 	if err == nil && a.Discovery && a.Action == Write {
 		g.opts.Auth.Registers(user, r)
 	}
@@ -241,14 +241,17 @@ func (q *Request) Sees(r auth.Resource) bool { return q.Allows(r, auth.Read) }
 // Allows reports whether the caller may perform action on r, without counting or logging a denial.
 // It is always true unless authorization is enforced for this request.
 func (q *Request) Allows(r auth.Resource, action auth.Action) bool {
-	return q.guard == nil || q.mode == Observe || q.guard.opts.Auth.Authorize(q.User, q.access.narrow(r), action) == nil
+	return q.guard == nil || q.mode == Observe || q.guard.opts.Auth.Authorize(q.User, q.access.narrow(r), q.access.required(action)) == nil
 }
 
-// Rights returns the caller's permission on r, as shown in the console: auth.ReadWrite or
-// auth.ReadOnly. It assumes that the caller may read r.
+// Rights returns the caller's permission on r, as shown in the console: auth.ReadWrite,
+// auth.ReadPropose or auth.ReadOnly. It assumes that the caller may read r.
 func (q *Request) Rights(r auth.Resource) string {
-	if q.Allows(r, auth.Write) {
+	switch {
+	case q.Allows(r, auth.Write):
 		return auth.ReadWrite
+	case q.Allows(r, auth.Propose):
+		return auth.ReadPropose
 	}
 	return auth.ReadOnly
 }

@@ -38,7 +38,7 @@ func (q *Request) checkPermission(r auth.Resource, action auth.Action, requested
 		return nil
 	}
 	r = q.access.narrow(r)
-	err := q.guard.opts.Auth.Authorize(q.User, r, action)
+	err := q.guard.opts.Auth.Authorize(q.User, r, q.access.required(action))
 	if err == nil {
 		if q.access.Class == Client && q.guard.mayHaveDenied(q.HTTP().RemoteAddr) {
 			q.guard.denials.Clear(q.newAttempt(r, action))
@@ -65,7 +65,7 @@ func (g *Guard) describeRouteDenial(q *Request, err error) error {
 	action := authAction(q.access.Action)
 	_ = eachResource(q, q.access, func(r auth.Resource) error { // stops at the first denied resource
 		r = q.access.narrow(r)
-		denied := g.opts.Auth.Authorize(q.User, r, action)
+		denied := g.opts.Auth.Authorize(q.User, r, q.access.required(action))
 		if denied != nil {
 			page.Denial = g.opts.Auth.DescribeDenial(q.User, r, action, true)
 		}

@@ -18,6 +18,14 @@ func (a *Access) narrow(r auth.Resource) auth.Resource {
 	return r
 }
 
+// required returns the action for which permission is actually required.
+func (a *Access) required(action auth.Action) auth.Action {
+	if a.proposal && action == auth.Write {
+		return auth.Propose
+	}
+	return action
+}
+
 // eachResource calls fn for every resource that the request's parameters could name, and stops at
 // the first error. Parameters are ambiguous if one is repeated or two aliases disagree. The handler
 // may use any interpretation, so all of them must be authorized.

@@ -71,6 +71,9 @@ type Access struct {
 	// Discovery marks an SDK route that registers or looks up instances. An auth.Discovery
 	// permission is then accepted instead of one for NamingResource.
 	Discovery bool
+	// proposal marks a route that only previews a write or submits it as a change request. Its checks
+	// for write permission then accept auth.Propose.
+	proposal bool
 	// Early is the policy during initial setup: it selects who may call a Management route until an
 	// administrator exists.
 	Early Callers
@@ -106,6 +109,12 @@ func ManageEach(action Action, resource string) Access {
 // or change anything that the Nacos 2 routes cannot change.
 func (a Access) Open() Access {
 	a.Early = Anybody
+	return a
+}
+
+// OrProposer returns a copy of the Access that also admits users who may only propose the write.
+func (a Access) OrProposer() Access {
+	a.proposal = true
 	return a
 }
 

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -251,7 +253,39 @@ func setApprovalPolicy(ctx context.Context, c *Call) error {
 		Namespace: c.Args[0], Approvers: strings.Split(Flag[string](c, "approvers"), ","), Exempt: strings.Split(Flag[string](c, "exempt"), ","),
 	})
 	printWarnings(c, warnings)
+	if err == nil {
+		defer noteParticipants(ctx, c)
+	}
 	return c.reportSuccess(err, "namespace %q now requires approval", c.Args[0])
+}
+
+// noteParticipants prints who can submit and approve under the policy that the command has saved.
+func noteParticipants(ctx context.Context, c *Call) {
+	type people struct {
+		Names  []string
+		Hidden int
+	}
+	type participants struct {
+		Submitters, Approvers people
+		Warning               *client.Warning
+	}
+	params := url.Values{"namespaceId": {cmp.Or(c.Args[0], publicNamespace)}, "approvers": {Flag[string](c, "approvers")}}
+	all, err := client.Do[participants](ctx, c.Client, http.MethodGet, "/v3/console/ext/teams/approval", params)
+	if err != nil { // servers before 0.6.0 lack the endpoint
+		return
+	}
+	list := func(p people) string {
+		const maxListed = 20
+		names := p.Names[:min(len(p.Names), maxListed)]
+		if more := len(p.Names) - len(names) + p.Hidden; more > 0 {
+			names = append(names, pluralize(int64(more), "unlisted user"))
+		}
+		return cmp.Or(Printable(strings.Join(names, ", ")), "nobody")
+	}
+	c.Notef("Can submit: %s. Can approve: %s.", list(all.Submitters), list(all.Approvers))
+	if all.Warning != nil {
+		c.Notef("Warning: %s", all.Warning.Message)
+	}
 }
 
 func listApprovalPolicies(ctx context.Context, c *Call) error {

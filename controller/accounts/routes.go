@@ -59,7 +59,7 @@ func selfAccess(do middleware.Action, resource string) middleware.Access {
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = `
 	action admin cluster duration error error_description format from id join key leave name namespaces newNamespaces others outcome resource rights
-	role scope search tell to type untell user
+	role scope search tell to type untell user approvers levels
 	applications expirySeconds idleSeconds lockoutSeconds maxFailures minClasses minLength newAdmin people ssoOnly`
 
 // Routes returns the Nacos-compatible account routes.

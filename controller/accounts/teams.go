@@ -10,6 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/notify"
+	"github.com/pharos-registry/pharos/service/review"
 	"github.com/pharos-registry/pharos/service/team"
 )
 
@@ -21,12 +22,26 @@ func TeamRoutes(s *team.Service) []middleware.Route {
 	a := &teamHandlers{s}
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
 		{Method: http.MethodGet, Path: "/teams", Access: readPermissionsOrOwner.Open(), Do: a.list},
+		{Method: http.MethodGet, Path: "/teams/approval", Access: readPermissionsOrOwner.Open(), Do: a.participants},
 		{Method: http.MethodPut, Path: "/team", Access: writePermissionsOrOwner, Do: a.save},
 		{Method: http.MethodDelete, Path: "/team", Access: writePermissionsOrOwner, Do: a.remove},
 	}))
 }
 
 func (h *teamHandlers) list(q *middleware.Request) (any, error) { return h.List(q.Viewer()), nil }
+
+func (h *teamHandlers) participants(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	policy := &review.Policy{Namespace: f.Required("namespaceId"), Approvers: form.SplitList(f.Text("approvers"))}
+	var levels map[string]string
+	if text := f.Text("levels"); text != "" && json.Unmarshal([]byte(text), &levels) != nil {
+		f.Fail(service.BadParam, "levels must be a JSON object that maps team names to r, rp, rw or an empty string")
+	}
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return h.Participants(q.Context(), q.Viewer(), policy, levels)
+}
 
 // save creates or updates a team. It accepts separate form fields instead of one JSON body, so that
 // the audit log can record everything except the secrets.

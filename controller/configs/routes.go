@@ -300,7 +300,7 @@ func GuardedConsoleRoutes(d Deps, guards *rollout.Configs) []middleware.Route {
 		{Method: get, Path: "/releases", Access: readEach.Open(), Do: b.listReleases},
 		{Method: get, Path: "/recycle", Access: readEach.Open(), Do: b.listDeleted},
 		{Method: get, Path: "/config/export", Access: readEach.Open(), Session: middleware.Alone, Do: ar.exportFiltered},
-		{Method: post, Path: "/config/import/preview", Access: writeEach.Open(), Unrecorded: true, Do: e.previewImport},
+		{Method: post, Path: "/config/import/preview", Access: writeEach.Open().OrProposer(), Unrecorded: true, Do: e.previewImport},
 		{Method: post, Path: "/config/import", Access: writeEach.Open(), Do: e.importFile},
 		{Method: get, Path: "/compare", Access: readEach.Open(), Do: b.compare},
 

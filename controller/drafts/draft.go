@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
@@ -89,21 +88,12 @@ func (h *handlers) setPolicy(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	err = h.Gate.Require(q.Context(), h.actor(q), review.Policy{
-		Namespace: service.NamespaceID(space.ID), Approvers: splitList(f.Text("approvers")), Exempt: splitList(f.Text("exempt")),
+		Namespace: service.NamespaceID(space.ID), Approvers: form.SplitList(f.Text("approvers")), Exempt: form.SplitList(f.Text("exempt")),
 	})
 	if err == nil {
 		q.Warn(h.Doctor.ReferenceWarning(q.Context(), "approval policy", service.NamespaceID(space.ID), q.Viewer()))
 	}
 	return true, err
-}
-
-func splitList(list string) (items []string) {
-	for item := range strings.SplitSeq(list, ",") {
-		if item = strings.TrimSpace(item); item != "" {
-			items = append(items, item)
-		}
-	}
-	return items
 }
 
 func (h *handlers) removePolicy(q *middleware.Request) (any, error) {

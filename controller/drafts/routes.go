@@ -51,6 +51,7 @@ func Routes(d Deps, routeTables [][]middleware.Route) []middleware.Route {
 	for _, table := range routeTables {
 		for _, r := range table {
 			if r.Proposes {
+				r.Access = r.Access.OrProposer() // for both variants; r is a copy of the direct route
 				rows = append(rows, a.proposeRoute(r))
 			}
 			if r.Action != "" {

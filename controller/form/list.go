@@ -85,3 +85,13 @@ func In[T any](o Order, compare func(a, b T) int) func(a, b T) int {
 	}
 	return func(a, b T) int { return compare(b, a) }
 }
+
+// SplitList returns the trimmed, nonempty items of a comma-separated list.
+func SplitList(list string) (items []string) {
+	for item := range strings.SplitSeq(list, ",") {
+		if item = strings.TrimSpace(item); item != "" {
+			items = append(items, item)
+		}
+	}
+	return items
+}

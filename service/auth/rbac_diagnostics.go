@@ -83,21 +83,23 @@ func kindNeverMatchReason(namespace, group, pattern, action string) string {
 		if group != "*" || name != "*" || action != ReadWrite {
 			return "to grant ownership of a namespace, use the resource NAMESPACE:*:owner/* and the action rw"
 		}
-	case Config, Naming, Discovery, Reveal, Lock, AI:
+	case Config, Naming, Discovery, Reveal, proposeKind, Lock, AI:
 		switch {
 		case name == "":
 			return "the name is missing; use " + kind + "/* for all names"
-		case (kind == Config || kind == Reveal) && strings.ContainsAny(name, regexpSyntax):
+		case (kind == Config || kind == Reveal || kind == proposeKind) && strings.ContainsAny(name, regexpSyntax):
 			return reasonRegexp
 		case kind == Reveal && !strings.ContainsRune(action, rune(Read)):
 			return "the kind reveal requires the action r"
+		case kind == proposeKind && action != ReadOnly:
+			return "the kind propose requires the action r"
 		case kind == Lock && !service.NewPattern(canonicalNamespace(namespace)).Match(""):
 			return "locks exist only in the public namespace"
 		}
 	default: // a wildcard can stand for these kinds only
 		prefix, _, wildcard := strings.Cut(pattern, "*")
 		if !wildcard || !slices.ContainsFunc([]string{Config, Naming, Lock, AI}, func(k string) bool { return strings.HasPrefix(k, prefix) }) {
-			return fmt.Sprintf("unknown kind %.40q; use config, naming, discovery, reveal, lock, ai, owner or *", kind)
+			return fmt.Sprintf("unknown kind %.40q; use config, naming, discovery, propose, reveal, lock, ai, owner or *", kind)
 		}
 	}
 	return ""
@@ -158,6 +160,9 @@ func (s *Service) DescribeDenial(user string, r Resource, action Action, request
 		d.Message += " The token's scope does not include it."
 	default:
 		d.Message += " The token's creator does not have it."
+	}
+	if action == Write && u.decide(r, Propose).Allowed {
+		d.Message += " You can submit a change request instead (--propose on the command line)."
 	}
 	return d
 }

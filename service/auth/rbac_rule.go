@@ -15,6 +15,14 @@ const (
 	Write Action = 'w'
 )
 
+// Propose is the action of previewing a write or submitting it as a change request. Write permission
+// grants it on any resource, and the kind "propose" grants it on configs. It is never stored.
+const Propose Action = 'p'
+
+// proposeKind grants Read and Propose on configs, as in "prod:*:propose/*". Its stored action must be
+// "r", so a server that does not know this kind cannot mistake it for a write permission.
+const proposeKind = "propose"
+
 // Resource is the object of an authorization check. It is either an item in a namespace, such as a
 // config or a service, or a fixed resource of the management APIs.
 type Resource struct {
@@ -83,6 +91,7 @@ type rule struct {
 	hasParts               bool
 	grantsReveal           bool // grants the kind Reveal
 	grantsDiscovery        bool // explicitly names the kind Discovery
+	grantsPropose          bool // a read rule for configs that also grants Propose
 	grantsOwnership        bool // grants namespace ownership
 	namespace, group, name service.Pattern
 	kind                   string // fast path: set if the name pattern is "kind/*"
@@ -99,6 +108,9 @@ func newRule(role, resource, action string) rule {
 	if r.grantsOwnership = group == "*" && name == Owner+"/*" && action == ReadWrite; r.grantsOwnership {
 		name = "*"
 	}
+	if configs, found := strings.CutPrefix(name, proposeKind+"/"); found && action == ReadOnly {
+		name, r.grantsPropose = Config+"/"+configs, true
+	}
 	if r.hasParts = ok && ok2; r.hasParts {
 		r.namespace, r.group, r.name = service.NewPattern(canonicalNamespace(ns)), service.NewPattern(group), service.NewPattern(name)
 		if kind, rest, _ := strings.Cut(name, "/"); rest == "*" && !strings.Contains(kind, "*") {
@@ -113,6 +125,12 @@ func newRule(role, resource, action string) rule {
 
 // allows reports whether the rule grants action on r.
 func (p *rule) allows(r Resource, action Action) bool {
+	if r.Kind == proposeKind { // a token's scope is being compared with its creator's permissions
+		r.Kind, action = Config, Propose
+	}
+	if action == Propose {
+		return p.allows(r, Write) || p.grantsPropose && p.allows(r, Read)
+	}
 	if strings.IndexByte(p.action, byte(action)) < 0 || r.Kind == Reveal && !p.grantsReveal || r.Kind == Owner && !p.grantsOwnership {
 		return false
 	}

@@ -4,7 +4,7 @@ import "strings"
 
 // Reach is an access summary: the permissions of one user in one namespace.
 type Reach struct {
-	Config string // the actions allowed on all configs: "", "r", "w" or "rw"
+	Config string // the actions allowed on all configs: "", "r", "rp", "w" or "rw"
 	Naming string // the actions allowed on all services
 	Part   bool   // partial access: the user has permissions on only some groups or names
 	Reads  bool   // one of those partial permissions allows reading
@@ -31,7 +31,7 @@ func (s *Service) Reach(user, namespace string) Reach {
 	return r
 }
 
-// Actions returns the actions that the user may perform on r: "", "r", "w" or "rw".
+// Actions returns the actions that the user may perform on r: "", "r", "rp", "w" or "rw".
 func (s *Service) Actions(user string, r Resource) string {
 	return s.snapshots.Load().account(user).actions(r)
 }
@@ -41,6 +41,8 @@ func (a *account) actions(r Resource) string {
 	switch {
 	case read && write:
 		return "rw"
+	case read && a.decide(r, Propose).Allowed:
+		return ReadPropose
 	case read:
 		return "r"
 	case write:

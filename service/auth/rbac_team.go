@@ -3,6 +3,7 @@ package auth
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -86,4 +87,42 @@ func (v Viewer) NamesOnlyTeam(name string) bool {
 	}
 	_, isTeam := v.auth.snapshots.Load().roles[name]
 	return isTeam && !v.auth.mayHaveRoles(name)
+}
+
+// Grantee is a user or a group, with the actions that it may perform on a resource.
+type Grantee struct {
+	Name    string
+	Group   bool
+	Actions string // see [Service.Actions]
+}
+
+// Grantees returns the users and groups that have a permission on r, sorted by name. The permissions
+// in assumed, by role, replace the stored permissions of those roles.
+func (s *Service) Grantees(r Resource, assumed map[string][]Grant) (all []Grantee) {
+	d := s.snapshots.Load()
+	roles := maps.Clone(d.roles)
+	for role, grants := range assumed {
+		roles[role] = nil
+		for _, g := range grants {
+			roles[role] = append(roles[role], newRule(role, g.Resource, g.Action))
+		}
+	}
+	names := slices.AppendSeq(s.Users("", false), maps.Keys(d.users))
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		u := d.account(name)
+		if u == nil || !s.mayHaveRoles(name) {
+			continue
+		}
+		trial := account{admin: u.admin}
+		for _, source := range u.roleSources() {
+			for _, role := range source.roles {
+				trial.rules = append(trial.rules, roles[role])
+			}
+		}
+		if actions := trial.actions(r); actions != "" {
+			all = append(all, Grantee{name, !u.stored && strings.HasPrefix(name, groupPrefix), actions})
+		}
+	}
+	return all
 }

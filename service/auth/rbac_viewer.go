@@ -24,15 +24,19 @@ func (v Viewer) Allows(r Resource, action Action) bool {
 
 // Access levels, as the console displays them.
 const (
-	ReadWrite = "rw"
-	ReadOnly  = "r"
+	ReadWrite   = "rw"
+	ReadPropose = "rp" // changes must be submitted as change requests
+	ReadOnly    = "r"
 )
 
-// Rights returns the user's access level, ReadWrite or ReadOnly. The caller must already know that
-// the user can read r.
+// Rights returns the user's access level, ReadWrite, ReadPropose or ReadOnly. The caller must already
+// know that the user can read r.
 func (v Viewer) Rights(r Resource) string {
-	if v.Allows(r, Write) {
+	switch {
+	case v.Allows(r, Write):
 		return ReadWrite
+	case v.Allows(r, Propose):
+		return ReadPropose
 	}
 	return ReadOnly
 }

@@ -113,7 +113,7 @@ func (a *Acts) Plan(ctx context.Context, actor *Actor, action, undoneID string, 
 		p.listenerCounts, _ = a.listeners.CountConnected(ctx, configsOf(acts)) // an unreachable node must not block the plan
 	}
 	check := func(r auth.Resource, do auth.Action) error {
-		if actor.Viewer.Allows(r, do) {
+		if actor.Viewer.Allows(r, do) || do == auth.Write && actor.Viewer.Allows(r, auth.Propose) { // a plan can become a change request
 			return nil
 		}
 		return errNotAllowed()

@@ -89,7 +89,7 @@ func isMaskedFor(actor *bulk.Actor, k config.Key) bool {
 // lockReason returns the reason why the caller cannot change a config with this content, or "".
 func (s *Service) lockReason(actor *bulk.Actor, k config.Key, content string) string {
 	switch {
-	case !actor.Viewer.Allows(config.Resource(k), auth.Write):
+	case !actor.Viewer.Allows(config.Resource(k), auth.Propose):
 		return lockedPermission
 	case isMaskedFor(actor, k) && len(s.masker.Spans(content)) > 0:
 		return lockedSecrets

@@ -156,7 +156,8 @@ func (s *Service) readVersion(ctx context.Context, actor *bulk.Actor, c Copy) (*
 
 func (s *Service) planChange(ctx context.Context, actor *bulk.Actor, r *Replacement, chosen Chosen) (*Change, error) {
 	k := chosen.key()
-	c := &Change{Copy: chosen.Copy, Lines: []Line{}, Outdates: []string{}, Review: s.checkApproval(k) != nil}
+	c := &Change{Copy: chosen.Copy, Lines: []Line{}, Outdates: []string{}}
+	c.Review = s.checkApproval(k) != nil || actor.Viewer.Rights(config.Resource(k)) == auth.ReadPropose
 	t, err := s.readVersion(ctx, actor, c.Copy)
 	if err != nil {
 		return nil, err

@@ -26,6 +26,18 @@ func (a Actor) isApprover(entries []string) bool {
 	})
 }
 
+// ApproverFilter validates a policy that has not been saved yet. It returns a function that reports
+// whether the policy lets a user or group with write permission approve.
+func (p *Policy) ApproverFilter(users *auth.Service) (func(name string) bool, error) {
+	if err := p.validate(); err != nil {
+		return nil, err
+	}
+	entries := Actor{Viewer: users.Viewer(nil)}.qualifyTeams(p.Approvers)
+	return func(name string) bool {
+		return len(entries) == 0 || Actor{Viewer: users.Viewer(&name)}.isApprover(entries)
+	}, nil
+}
+
 // UnmatchedApprovers returns the approvers that name no user, or a team without members. Groups and
 // external users count as matches, because they may be unknown until their first login.
 func (p *Policy) UnmatchedApprovers(users *auth.Service) []string {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/internal/instanceplan"
 	"github.com/pharos-registry/pharos/service/listeners"
@@ -260,7 +261,8 @@ func rolloutNameOf(c *config.Copy) string {
 func (s *Service) buildPreview(actor Actor, action, namespace string, all []*configChange, secrets []string) *service.Preview {
 	p := &service.Preview{Action: action, Namespace: namespace, Effects: []service.Effect{}}
 	for _, c := range all {
-		p.RequiresApproval = p.RequiresApproval || s.o.Gate.Admit(c.key) != nil && !c.onlyAborts()
+		onlyProposes := actor.Viewer.Rights(config.Resource(c.key)) == auth.ReadPropose
+		p.RequiresApproval = p.RequiresApproval || onlyProposes || s.o.Gate.Admit(c.key) != nil && !c.onlyAborts()
 		for _, e := range c.effects(action) {
 			s.describeContent(actor, c, &e, secrets)
 			p.Effects = append(p.Effects, e)

@@ -14,7 +14,7 @@ import (
 // the content of each config.
 func (s *Service) PreviewImport(ctx context.Context, actor Actor, tenant string, file config.Source, validate func(content string) error) (*service.Preview, error) {
 	checkWritable := func(k config.Key) error {
-		if !actor.Viewer.Allows(config.Resource(k), auth.Write) {
+		if !actor.Viewer.Allows(config.Resource(k), auth.Propose) {
 			return service.Errorf(service.Forbidden, "no permission to write %s/%s", k.Group, k.DataID)
 		}
 		return nil

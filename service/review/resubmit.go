@@ -47,8 +47,8 @@ func (a Actor) checkResubmit(d *Draft, body draftBody) error {
 		return service.Errorf(service.Conflict, "only a rejected, outdated, withdrawn or failed change request can be resubmitted (state: %s)", d.State)
 	case len(body.Extras) > 0:
 		return service.Errorf(service.BadParam, "this change request cannot be resubmitted because it changes more than configs; repeat the original operation instead")
-	case !a.hasPermission(d, auth.Write):
-		return service.Errorf(service.Forbidden, "resubmitting a change request requires write permission on all of its configs")
+	case !a.hasPermission(d, auth.Propose):
+		return service.Errorf(service.Forbidden, "resubmitting a change request requires write permission on all of its configs, or permission to propose changes to them")
 	}
 	return a.requireLogin()
 }

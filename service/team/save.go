@@ -118,8 +118,8 @@ func (c *Change) validate() error {
 func (c *Change) validatePermissions() error {
 	levels, ids := []string{accessNone, accessRead, accessReadWrite}, make([]string, len(c.Rights))
 	for i, r := range c.Rights {
-		if !slices.Contains(levels, r.Config) || !slices.Contains(levels, r.Naming) {
-			return service.Errorf(service.BadParam, "config and naming must be r, rw or empty")
+		if !slices.Contains(levels, r.Config) && r.Config != accessPropose || !slices.Contains(levels, r.Naming) {
+			return service.Errorf(service.BadParam, "config and naming must be r, rw or empty; config can also be rp")
 		}
 		if !isLiteralID(r.Namespace) || len(r.Namespace) > maxIDLength {
 			return service.Errorf(service.BadParam, "namespaceId must be a single namespace ID; to use a wildcard pattern, grant a permission directly instead")

@@ -18,6 +18,7 @@ import (
 const (
 	accessNone      = ""
 	accessRead      = "r"
+	accessPropose   = auth.ReadPropose // configs only
 	accessReadWrite = "rw"
 )
 
@@ -25,8 +26,8 @@ const (
 const ownerResource = "*:" + auth.Owner + "/*"
 
 // Rights holds a team's permissions in one namespace. Config and Naming are "", "r" or "rw", and
-// apply to all configs and all services, respectively. Owner is set if the members own the
-// namespace.
+// apply to all configs and all services, respectively. Config can also be "rp", which allows reading
+// and proposing changes. Owner is set if the members own the namespace.
 type Rights struct {
 	Namespace string `json:"namespaceId"`
 	Config    string `json:"config"`
@@ -113,7 +114,7 @@ func (r Rights) union(o Rights) Rights {
 }
 
 // parseGrant converts g to Rights. It reports false unless g applies to exactly one namespace and
-// grants its ownership, or "r" or "rw" access to all of its configs, all of its services, or both.
+// grants its ownership, or an access level for all of its configs, all of its services, or both.
 func parseGrant(g auth.Grant) (Rights, bool) {
 	id, resource, _ := strings.Cut(g.Resource, ":")
 	r := Rights{Namespace: cmp.Or(id, service.PublicNamespace)}
@@ -124,6 +125,9 @@ func parseGrant(g auth.Grant) (Rights, bool) {
 		r.Config = g.Action
 	case "*:naming/*":
 		r.Naming = g.Action
+	case "*:propose/*":
+		r.Config = accessPropose
+		return r, isLiteralID(r.Namespace) && g.Action == accessRead
 	case ownerResource:
 		r.Owner = g.Action == accessReadWrite
 		return r, isLiteralID(r.Namespace) && r.Owner
@@ -151,6 +155,10 @@ func (r Rights) grants(role string) (all []auth.Grant) {
 	}
 	if r.Owner {
 		add(auth.Owner+"/*", accessReadWrite)
+	}
+	if r.Config == accessPropose {
+		add("propose/*", accessRead)
+		r.Config = accessRead // for servers that do not know the kind propose
 	}
 	if r.Config == r.Naming {
 		add("*", r.Config)

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { accessibility, settled } from './browser.mjs';
 import { slow } from './need.mjs';
 import { api } from './seed.mjs';
-import { done, logIn, password, stage } from './stage.mjs';
+import { done, logIn, password, stage, write } from './stage.mjs';
 
 const as = async (server, username) => api(server.local, JSON.parse(await api(server.local).post('v1/auth/users/login', { username, password })).accessToken);
 
@@ -89,6 +89,53 @@ test('a team of two is granted permissions in one dialog, and its receiver is no
   await bob.getByRole('button', { name: 'Approve' }).waitFor();
   await done(bob);
   await done(page);
+});
+
+test('one dialog lets developers propose and the lead approve, and warns until someone can approve', { skip }, async () => {
+  await on.to.post('v1/console/namespaces', { customNamespaceId: 'live', namespaceName: 'live' });
+  await on.to.publish('app.yaml', 'port: 80\n', { tenant: 'live' });
+  for (const [username, role] of [['dan', 'developers'], ['lea', 'leads']]) {
+    await on.to.post('v1/auth/users', { username, password });
+    await on.to.post('v1/auth/roles', { username, role });
+  }
+  await on.to.post('v1/auth/permissions', { role: 'developers', resource: 'live:*:*', action: 'r' });
+  const page = await on.open({ allow });
+  const dialog = page.getByRole('dialog');
+  await page.goto(at('/ns/live/drafts'));
+  await logIn(page);
+  await page.getByRole('button', { name: 'Approval policy' }).click();
+  await dialog.getByText('Require approval for changes').click();
+  await dialog.getByText('Nobody can approve, because the only approver is also the only submitter').waitFor();
+  await dialog.getByLabel('Access for developers').selectOption('Propose');
+  await dialog.getByText('Can submit: dan and nacos').waitFor();
+  await dialog.getByLabel('Approvers').click();
+  await page.getByRole('checkbox', { name: 'lea', exact: true }).click();
+  await page.keyboard.press('Escape');
+  await dialog.getByText('Nobody can approve changes to the whole namespace').waitFor();
+  await dialog.getByLabel('Add a team').selectOption('leads');
+  await dialog.getByLabel('Access for leads').selectOption('Read and write');
+  await dialog.getByText('Can approve: lea', { exact: true }).waitFor();
+  await inspect(page);
+  await dialog.getByRole('button', { name: 'Save' }).click();
+  await dialog.waitFor({ state: 'detached' });
+  await page.goto(at('/teams'));
+  await page.getByText('dan can read and propose changes to configs and read services in live.').waitFor();
+  await page.getByRole('button', { name: 'Edit team developers' }).click();
+  assert.equal(await dialog.getByLabel('Configs in live').inputValue(), 'rp');
+  await done(page);
+
+  const dan = await on.open({ allow });
+  await dan.goto(at('/ns/live/configs/DEFAULT_GROUP/app.yaml'));
+  await logIn(dan, 'dan');
+  await dan.getByRole('main').getByText('Edit', { exact: true }).click();
+  await dan.locator('.cm-content[contenteditable=true]').waitFor();
+  await write(dan, 'port: 81\n');
+  await dan.getByRole('button', { name: /^Review/ }).click();
+  await dan.getByRole('dialog').getByRole('button', { name: 'Submit for approval' }).click();
+  await dan.getByRole('button', { name: 'Withdraw' }).waitFor();
+  await (await as(on.server, 'lea')).post('v3/admin/cs/draft/approve', { draftId: /drafts\/(\w+)/.exec(dan.url())[1] });
+  await dan.getByText('Published', { exact: true }).waitFor();
+  await done(dan);
 });
 
 test('editing a team preserves a permission that the form cannot represent, in Chinese on a phone', { skip: skip || slow }, async () => {

@@ -261,7 +261,7 @@ func testClusterOnADatabase(t *testing.T, db database.Server) {
 func connectGRPC(c caller) func(kind, body string) string {
 	conn, _ := grpcclient.Connect(c.t, fmt.Sprint("127.0.0.1:", c.s.Port+1000), grpcclient.Options{}, grpcclient.Setup{Module: "config"})
 	return func(kind, body string) string {
-		response, err := conn.Call(c.t.Context(), kind, body, nil)
+		response, err := conn.Call(c.t.Context(), kind, body, map[string]string{"accessToken": c.token})
 		must(c.t, err)
 		return string(response.Body)
 	}

@@ -26,7 +26,7 @@ export interface Capabilities {
   limits: { maxContent: number; maxImport: number; maxPage: number; maxTokenLifetime?: number };
 }
 
-type Right = '' | 'r' | 'w' | 'rw';
+type Right = '' | 'r' | 'rp' | 'w' | 'rw';
 export type Area = 'users' | 'roles' | 'permissions' | 'namespaces' | 'cluster' | 'audit' | 'switches' | 'settings';
 
 export interface Me {

@@ -1,7 +1,8 @@
 import { accessKeys } from './access';
 import { del, get, put, type Params } from './http';
 
-export type Level = '' | 'r' | 'rw';
+/** 'rp' applies only to configs. It allows reading and proposing changes. */
+export type Level = '' | 'r' | 'rp' | 'rw';
 
 /** A team's permissions on all configs and all services of a namespace. */
 export interface Rights {
@@ -45,7 +46,25 @@ export const teamsQuery = { queryKey: [...accessKeys.all, 'teams'], queryFn: () 
 
 export const userNamesQuery = { queryKey: [...accessKeys.all, 'names'], queryFn: () => get<string[]>('v3/auth/user/search', { username: '' }) };
 
-export const saveTeam = (name: string, change: TeamChange, receiver: Params) =>
+export const saveTeam = (name: string, change: Partial<TeamChange>, receiver: Params = {}) =>
   put<boolean>(`${root}/team`, { name, ...Object.fromEntries(Object.entries(change).map(([key, value]) => [key, JSON.stringify(value)])), ...receiver });
 
 export const deleteTeam = (name: string) => del<boolean>(`${root}/team`, { name });
+
+export interface People {
+  names: string[];
+  /** The number of further names, which the user may not see. */
+  hidden: number;
+}
+
+interface Participants {
+  submitters: People;
+  approvers: People;
+  warning?: { key: string; message: string };
+}
+
+/** Evaluates an unsaved approval policy. levels holds unsaved config access, by team. */
+export const participantsQuery = (namespaceId: string, approvers: string[], levels: Record<string, Level>) => ({
+  queryKey: [...accessKeys.all, 'approval', namespaceId, approvers, levels],
+  queryFn: () => get<Participants>(`${root}/teams/approval`, { namespaceId, approvers: approvers.join(','), levels: JSON.stringify(levels) }),
+});

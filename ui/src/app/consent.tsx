@@ -6,6 +6,7 @@ import { Checkbox } from '../ui/choice';
 import { Field, Input } from '../ui/field';
 import { useNamespaceNames } from './namespace';
 import { usePolicy, useReviewPolicy } from './policy';
+import { onlyProposes, useMe } from './server';
 
 const longest = 500; // the server's limit for a change note, in characters
 
@@ -42,20 +43,22 @@ export function useConsent(ns: string | undefined, { notes = true, offer = false
   const [note, setNote] = useState('');
   const review = useReviewPolicy(drafts ? ns : undefined);
   const [direct, setDirect] = useState(false);
+  const proposer = onlyProposes(useMe(), policy.namespaceId);
   if (ns === undefined) return { said: {}, why: false, fields: null };
   const id = policy.namespaceId;
   const confirmed = typed === id || typed === nameOf(id);
   const wanted = notes && policy.noteRequired;
-  const shown = wanted || (notes && offer) || approval || Boolean(review);
-  const propose = approval || (review && !direct) || undefined;
+  const required = approval || (drafts && proposer);
+  const shown = wanted || (notes && offer) || required || Boolean(review);
+  const propose = required || (review && !direct) || undefined;
   return {
     said: { confirm: policy.protected && confirmed ? id : undefined, note: (shown && note.trim()) || undefined, propose },
     submit: propose && t.drafts.submit,
     why: (policy.protected && !confirmed && t.policy.typeFirst(nameOf(id))) || (wanted && !note.trim() && t.policy.noteFirst),
     fields: (policy.protected || shown) && (
       <div className="flex flex-col gap-3">
-        {(approval || review) && <p className="text-sm text-fg-2">{t.drafts.required}</p>}
-        {review?.exempt && <Checkbox checked={direct} onChange={setDirect} label={t.drafts.direct} />}
+        {(required || review) && <p className="text-sm text-fg-2">{proposer ? t.drafts.proposer : t.drafts.required}</p>}
+        {review?.exempt && !proposer && <Checkbox checked={direct} onChange={setDirect} label={t.drafts.direct} />}
         {shown && (
           <Field label={wanted ? t.policy.note : t.policy.noteOffered}>
             {(props) => <Input {...props} required={wanted} maxLength={longest} value={note} onChange={(event) => setNote(event.target.value)} />}

@@ -14,12 +14,15 @@ export const serverVersion = () => server.get()?.version ?? '';
 
 export type Kind = 'config' | 'naming';
 
+/** Reports whether the user can change the namespace's configs only through change requests. */
+export const onlyProposes = (me: Me, ns: string) => me.namespaces[ns]?.config === 'rp';
+
 /**
  * Reports whether the user may perform the action somewhere in the namespace. With partial permissions, it lets the
- * user try, because only the server can decide.
+ * user try, because only the server can decide. Proposing a change counts as writing.
  */
 export function may(me: Me, ns: string, kind: Kind, action: 'r' | 'w'): boolean {
-  if (me.admin) return true;
+  if (me.admin || (kind === 'config' && onlyProposes(me, ns))) return true;
   const rights = me.namespaces[ns];
   return Boolean(rights && (rights[kind].includes(action) || (rights.part && (action === 'w' || rights.reads))));
 }

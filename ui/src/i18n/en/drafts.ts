@@ -5,6 +5,7 @@ export const drafts = {
     changeOf: (name: string, others: number) => `Change to ${name}${others > 0 ? ` and ${others} more` : ''}`,
     everywhere: 'Change requests in all namespaces that you have access to.',
     required: 'Config changes in this namespace require approval by a second user.',
+    proposer: 'Your config changes in this namespace require approval.',
     notRequired: 'This namespace does not require approval for changes.',
     policy: 'Approval policy',
     policyText: 'Applies to all writes, including those from SDKs, scripts and administrators.',

@@ -7,6 +7,7 @@ export const drafts: Pick<Dictionary, 'drafts'> = {
     changeOf: (name, others) => (others > 0 ? `变更 ${name} 等 ${others + 1} 个配置` : `变更 ${name}`),
     everywhere: '您有权查看的所有命名空间中的变更申请。',
     required: '此命名空间的配置变更需要另一人批准。',
+    proposer: '您在此命名空间中的配置变更需要批准。',
     notRequired: '此命名空间不要求审批。',
     policy: '审批策略',
     policyText: '对所有写入方式生效，包括 SDK、脚本和管理员。',

@@ -137,7 +137,7 @@ function ContentCards({ config, secret, hidden, onHide }: CardsProps) {
 function Actions({ config, onClone, onDelete }: { config: ConfigFull; onClone: () => void; onDelete: () => void }) {
   const t = useT();
   const { ns, group, name } = usePath();
-  const writes = config.may.includes('w');
+  const writes = config.may !== 'r';
   const [comparing, setComparing] = useState(false);
   return (
     <>

@@ -154,7 +154,7 @@ function RolloutCard({ config, rollout, onEdit }: { config: ConfigFull; rollout:
             {t.configs.changed} <Time at={gray.modified} /> · {t.rollouts.stands}
           </p>
           {gray.kind !== 'labels' && (
-            <Button writes icon={Pencil} why={!config.may.includes('w') && t.configs.mayNot} onClick={() => onEdit(gray)}>
+            <Button writes icon={Pencil} why={config.may === 'r' && t.configs.mayNot} onClick={() => onEdit(gray)}>
               {t.rollouts.edit}
             </Button>
           )}
@@ -230,7 +230,7 @@ export function GrayTab({ config }: { config: ConfigFull }) {
   // Poll, because no event reports that a listener has fetched the content.
   const query = useQuery({ ...rolloutQuery(nameOf(config)), enabled: running, refetchInterval: 3000 });
   const start = (
-    <Button writes look={running ? 'plain' : 'primary'} icon={Contrast} why={!config.may.includes('w') && t.configs.mayNot} onClick={() => setWriting({})}>
+    <Button writes look={running ? 'plain' : 'primary'} icon={Contrast} why={config.may === 'r' && t.configs.mayNot} onClick={() => setWriting({})}>
       {running ? t.rollouts.another : t.gray.start}
     </Button>
   );

@@ -99,7 +99,7 @@ function Compare({ config, nid, onRestore, onUndo }: { config: ConfigFull; nid: 
   const { before, after } = against === 'current' ? { before: version.content ?? '', after: config.content } : receivedContent(version);
   const restorable = version.content !== null && version.kind !== 'remove' && version.kind !== 'gray_remove';
   const undoable = version.kind !== 'baseline'; // a baseline is not a recorded change
-  const mayNot = !config.may.includes('w') && t.configs.mayNot;
+  const mayNot = config.may === 'r' && t.configs.mayNot;
   const why = mayNot || (version.current && t.history.isCurrent);
   return (
     <div className="flex min-w-0 flex-col gap-3">

@@ -146,7 +146,7 @@ export function RolloutActs({ rollout }: { rollout: Rollout }) {
   // A dialog captures the rollout when it opens, and its write is conditional on that state.
   const [open, setOpen] = useState<{ Shown: typeof WidenDialog; seen: Rollout }>();
   const show = (Shown: typeof WidenDialog) => () => setOpen({ Shown, seen: rollout });
-  const why = !rollout.may.includes('w') && t.configs.mayNot;
+  const why = rollout.may === 'r' && t.configs.mayNot;
   return (
     <div className="flex flex-wrap gap-2">
       {rollout.addresses && (

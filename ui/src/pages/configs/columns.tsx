@@ -19,7 +19,7 @@ interface Acts {
 function RowMenu({ row, t, onClone, onDelete }: { row: ConfigRow; t: Dictionary } & Acts) {
   const navigate = useNavigate();
   const params = { ns: row.namespaceId || 'public', group: row.groupName, name: row.dataId };
-  const why = !row.may.includes('w') && t.configs.needs(`${params.ns}:${row.groupName}:config/${row.dataId}`);
+  const why = row.may === 'r' && t.configs.needs(`${params.ns}:${row.groupName}:config/${row.dataId}`);
   const open = (tab: string) => void navigate({ to: '/ns/$ns/configs/$group/$name', params, search: { tab } });
   return (
     <Menu trigger={<IconButton label={t.configs.actionsOf(row.dataId)} icon={Ellipsis} />}>

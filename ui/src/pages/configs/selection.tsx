@@ -73,7 +73,7 @@ export function SelectionBar({ ns, search, filtered, selection, onClone, onLabel
     );
   const mixed = new Set(rows.map((row) => row.namespaceId)).size > 1 && t.byKey.oneNamespace; // a plan or an archive covers only one namespace
   const many = mixed || ((all ? total : rows.length) > maxPlanned && t.bulk.most(maxPlanned));
-  const writes = all ? may(me, ns, 'config', 'w') : rows.every((row) => row.may.includes('w'));
+  const writes = all ? may(me, ns, 'config', 'w') : rows.every((row) => row.may !== 'r');
   const why = (!writes && t.configs.mayNot) || many;
   const count = all ? t.table.allSelected(total) : t.table.selected(rows.length);
   return (

@@ -1,10 +1,10 @@
 import { useQuery } from '@tanstack/react-query';
-import { Link } from '@tanstack/react-router';
 import { useState } from 'react';
+import { accessKeys } from '../../api/access';
 import { draftKeys, liftReview, requireReview } from '../../api/drafts';
 import { colors, listPolicies, policiesKey, setPolicy, type Color, type Policy } from '../../api/policy';
 import { receiversQuery } from '../../api/reliability';
-import { isOutside, teamsQuery, userNamesQuery, type Team } from '../../api/teams';
+import { isOutside, saveTeam, teamsQuery, userNamesQuery, type Team } from '../../api/teams';
 import type { Namespace } from '../../api/types';
 import { EnvironmentBadge } from '../../app/environment';
 import { useAct } from '../../app/mutate';
@@ -15,12 +15,12 @@ import { useT } from '../../i18n';
 import { Checkbox } from '../../ui/choice';
 import { FormDialog } from '../../ui/dialog';
 import { Field, Input, Select } from '../../ui/field';
-import { linkLook } from '../../ui/link';
 import { optionsOf, Picker } from '../../ui/picker';
 import { Badge } from '../../ui/status';
 import { Refusal } from '../dns/write';
 import { Part } from '../teams/parts';
-import { listed, Sentences } from '../teams/sentences';
+import { listed } from '../teams/sentences';
+import { Participants, rightsIn, TeamAccess, type Levels } from './approval';
 
 /** Shows a namespace's policy as badges in a table row. */
 export function PolicyBadges({ one }: { one: Namespace }) {
@@ -37,31 +37,11 @@ export function PolicyBadges({ one }: { one: Namespace }) {
   );
 }
 
-/** Shows each team's permissions in one namespace. */
-function Holders({ ns, teams }: { ns: string; teams: Team[] }) {
-  const words = useT().teams;
-  const here = teams.map((team) => ({ ...team, other: [], rights: team.rights.filter((one) => one.namespaceId === ns) })).filter((team) => team.rights.length);
-  const reaches = (resource: string) => /^[^:]*\*/.test(resource) || (resource.split(':')[0] || 'public') === ns;
-  const partly = teams.filter((team) => team.other.some((one) => reaches(one.resource))).map((team) => team.name);
-  return (
-    <Part title={words.who}>
-      {here.map((team) => (
-        <Sentences key={team.name} team={team} />
-      ))}
-      {!here.length && <p>{words.onlyAdmins}</p>}
-      {partly.length > 0 && <p className="text-fg-2 wrap-anywhere">{words.patterns(listed(partly))}</p>}
-      <Link to="/teams" search={here.length ? { q: ns } : {}} className={`${linkLook} self-start py-0.5`}>
-        {words.toTeams}
-      </Link>
-    </Part>
-  );
-}
-
 /** Shows who is notified of a pending change request in a namespace. */
-function Told({ ns, teams }: { ns: string; teams: Team[] }) {
+function Told({ ns, teams, levels }: { ns: string; teams: Team[]; levels: Levels }) {
   const words = useT().teams;
   const { data } = useQuery(receiversQuery);
-  const writers = teams.filter((team) => team.rights.some((one) => one.namespaceId === ns && one.config === 'rw')).map((team) => team.name);
+  const writers = teams.filter((team) => rightsIn(team, ns, levels).config === 'rw').map((team) => team.name);
   const passes = (filter: string[] | undefined, values: string[]) => !filter || filter.some((one) => values.includes(one));
   const told = data
     ?.filter((one) => passes(one.conditions, ['draft_waiting']) && passes(one.namespaces, [ns]) && passes(one.teams, writers))
@@ -69,7 +49,7 @@ function Told({ ns, teams }: { ns: string; teams: Team[] }) {
   return told && <p className="text-fg-2 wrap-anywhere">{told.length ? words.approvalsTo(listed(told)) : words.approvalsUntold}</p>;
 }
 
-/** Edits a namespace's protection and approval policies together, and shows who has permissions in it. */
+/** Edits a namespace's approval policy, team access and protection together. */
 export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void }) {
   const t = useT();
   const name = useNamespaceName(ns);
@@ -81,7 +61,10 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
   // State holds only the edits. The two policies load independently, and an unedited policy is not written.
   const [edits, setEdits] = useState<Partial<Policy>>();
   const [reviewEdits, setReviewEdits] = useState<{ required?: boolean; approvers?: string[]; exempt?: string }>();
+  const [levels, setLevels] = useState<Levels>(new Map());
   const policy = { ...usePolicy(ns), ...edits };
+  const id = policy.namespaceId;
+  const hasProposers = teams?.some((team) => rightsIn(team, id, levels).config === 'rp');
   const { required, approvers, exempt } = {
     required: Boolean(review),
     approvers: review?.approvers ?? [],
@@ -93,8 +76,12 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
   const run = async () => {
     if (reviewEdits) await (required ? requireReview(ns, approvers.join(','), exempt) : review && liftReview(ns));
     if (edits) await setPolicy(policy);
+    // Reload the teams, because a save also writes their access to services, which may have changed.
+    for (const team of levels.size ? await teamsQuery.queryFn() : []) {
+      if (levels.has(team.name)) await saveTeam(team.name, { rights: [rightsIn(team, id, levels)] });
+    }
   };
-  const act = useAct({ run, done: t.common.saved, stale: [policiesKey, draftKeys.all], then: onClose, fail: () => true });
+  const act = useAct({ run, done: t.common.saved, stale: [policiesKey, draftKeys.all, accessKeys.all], then: onClose, fail: () => true });
   const isTeam = (entry: string) => teams?.some((team) => entry === team.name || entry === `team:${team.name}`);
   const strangers = approvers.filter((one) => users && !users.includes(one) && !isOutside(one) && !isTeam(one));
   const candidates = optionsOf(teams && [...teams.map((team) => `team:${team.name}`), ...(users ?? teams.flatMap((team) => team.members))]);
@@ -111,16 +98,6 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
       onSubmit={() => act.mutate()}
     >
       <div className="grid items-start gap-x-8 gap-y-5 md:grid-cols-2">
-        <Part title={t.teams.protection} hint={t.policy.text}>
-          <div className="flex flex-col gap-1">
-            <Checkbox checked={policy.protected} onChange={(on) => edit({ protected: on })} label={t.policy.protect} />
-            <p className="pl-6 text-xs text-fg-3">{t.policy.protectText(name)}</p>
-          </div>
-          <div className="flex flex-col gap-1">
-            <Checkbox checked={policy.noteRequired} onChange={(on) => edit({ noteRequired: on })} label={t.policy.noteRequired} />
-            <p className="pl-6 text-xs text-fg-3">{t.policy.noteText}</p>
-          </div>
-        </Part>
         <Part title={t.teams.approval} hint={t.drafts.policyText}>
           <Checkbox checked={required} onChange={(on) => editReview({ required: on })} label={t.drafts.require} />
           {required && (
@@ -140,9 +117,21 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
               <Field label={t.drafts.exempt} hint={t.drafts.exemptHint}>
                 {(props) => <Input {...props} value={exempt} onChange={(event) => editReview({ exempt: event.target.value })} />}
               </Field>
-              {teams && admin && <Told ns={ns} teams={teams} />}
+              {teams && admin && <Told ns={id} teams={teams} levels={levels} />}
             </>
           )}
+        </Part>
+        {teams && <TeamAccess ns={id} teams={teams} levels={levels} onChange={setLevels} />}
+        {(required || hasProposers) && <Participants ns={id} approvers={required ? approvers : []} levels={levels} />}
+        <Part title={t.teams.protection} hint={t.policy.text}>
+          <div className="flex flex-col gap-1">
+            <Checkbox checked={policy.protected} onChange={(on) => edit({ protected: on })} label={t.policy.protect} />
+            <p className="pl-6 text-xs text-fg-3">{t.policy.protectText(name)}</p>
+          </div>
+          <div className="flex flex-col gap-1">
+            <Checkbox checked={policy.noteRequired} onChange={(on) => edit({ noteRequired: on })} label={t.policy.noteRequired} />
+            <p className="pl-6 text-xs text-fg-3">{t.policy.noteText}</p>
+          </div>
         </Part>
         <Part title={t.teams.look}>
           <Field label={t.policy.color}>
@@ -164,7 +153,6 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
             <EnvironmentBadge policy={policy} name={name} />
           </div>
         </Part>
-        {teams && <Holders ns={ns} teams={teams} />}
       </div>
       <Refusal error={act.error} />
     </FormDialog>

@@ -79,7 +79,7 @@ function Editor({ at, kind, rule }: { at: RuleRef; kind: RuleKind; rule: Rule })
   const { md5, value } = edit ?? { md5: rule.md5, value: startOf(kind, rule) };
   const problems = review.problems ?? rule.problems;
   const exists = rule.md5 !== absent;
-  const refused = !rule.may?.includes('w') && t.configs.mayNot;
+  const refused = (rule.may ?? 'r') === 'r' && t.configs.mayNot;
   const outdated = md5 !== rule.md5 && t.errors.conflict;
   const link = (text: string, tab = '') => (
     <ConfigLink ns={at.namespaceId} group={at.groupName} dataId={at.dataId} tab={tab} className="py-1">

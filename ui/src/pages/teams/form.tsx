@@ -18,7 +18,7 @@ import { Field, Input, Password, Select } from '../../ui/field';
 import { Badge } from '../../ui/status';
 import { useDraft } from '../alarms/draft';
 import { Refusal } from '../dns/write';
-import { Adder, Part } from './parts';
+import { Adder, LevelOptions, Part } from './parts';
 import { listed, Sentences } from './sentences';
 
 const blank: Team = { name: '', admin: false, members: [], rights: [], other: [], receivers: [], mayStaff: true };
@@ -53,11 +53,7 @@ function RightsRow({ rights, title, isNew, onChange }: { rights: Rights; title: 
           value={rights.owner ? 'rw' : rights[kind]}
           onChange={(event) => onChange({ ...rights, [kind]: event.target.value as Level })}
         >
-          {(['', 'r', 'rw'] as const).map((one) => (
-            <option key={one} value={one}>
-              {words.levels[one || 'none']}
-            </option>
-          ))}
+          <LevelOptions kind={kind} />
         </Select>
       )}
     </Field>

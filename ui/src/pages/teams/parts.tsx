@@ -15,6 +15,18 @@ export function Part({ title, hint, children }: { title: string; hint?: string; 
   );
 }
 
+/** The options of a select for a team's access level. */
+export function LevelOptions({ kind }: { kind: 'config' | 'naming' }) {
+  const { levels } = useT().teams;
+  return (['', 'r', 'rp', 'rw'] as const)
+    .filter((one) => one !== 'rp' || kind === 'config')
+    .map((one) => (
+      <option key={one} value={one}>
+        {levels[one || 'none']}
+      </option>
+    ));
+}
+
 interface AdderProps {
   label: string;
   hint: string;

@@ -7,7 +7,7 @@ import { explainConfig, explainService, type ClientConfig, type Explanation, typ
 import { batch, namingKeys, queryInstances } from '../../api/naming';
 import { useAct } from '../../app/mutate';
 import { useNamespaceNames, useNamespaces } from '../../app/namespace';
-import { may, useMe } from '../../app/server';
+import { may, onlyProposes, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
@@ -125,7 +125,13 @@ export function ConfigAnswer({ row }: { row: ClientConfig }) {
     <>
       <Verdict title={title!} advice={advice}>
         {row.state === 'behind' && (
-          <Button look="primary" icon={BellRing} busy={push.isPending} why={!may(me, at.ns, 'config', 'w') && t.configs.mayNot} onClick={() => push.mutate()}>
+          <Button
+            look="primary"
+            icon={BellRing}
+            busy={push.isPending}
+            why={(!may(me, at.ns, 'config', 'w') || onlyProposes(me, at.ns)) && t.configs.mayNot}
+            onClick={() => push.mutate()}
+          >
             {t.why.push}
           </Button>
         )}
