@@ -34,6 +34,9 @@ var examples = map[string]string{
 	"config history": "pharos config history app.yaml\npharos config history app.yaml --diff --limit 3",
 	"config restore": "pharos config restore app.yaml --note 'The new limit was too low' --dry-run\npharos config restore app.yaml 12 --dry-run\npharos config restore -n prod --at 90m --dry-run  # all configs",
 
+	"config search":    "pharos config search db.example.com -A",
+	"config listeners": "pharos config listeners app.yaml -n dev",
+
 	"changes":      "pharos changes -n prod --since 2h\npharos changes app.yaml --by ann",
 	"changes undo": "pharos changes undo config-12 -n prod --dry-run",
 

@@ -157,7 +157,7 @@ function RolloutCard({ config, rollout, guard, onEdit }: { config: ConfigFull; r
             {t.configs.changed} <Time at={gray.modified} /> · {t.rollouts.stands}
           </p>
           {gray.kind !== 'labels' && (
-            <Button writes icon={Pencil} why={!config.may.includes('w') && t.configs.mayNot} onClick={() => onEdit(gray)}>
+            <Button writes icon={Pencil} why={config.may === 'r' && t.configs.mayNot} onClick={() => onEdit(gray)}>
               {t.rollouts.edit}
             </Button>
           )}
@@ -233,7 +233,7 @@ export function GrayTab({ config }: { config: ConfigFull }) {
   const running = config.gray.length > 0;
   const query = useQuery(rolloutQuery(nameOf(config))); // RolloutStrip polls it
   const start = (
-    <Button writes look={running ? 'plain' : 'primary'} icon={Contrast} why={!config.may.includes('w') && t.configs.mayNot} onClick={() => setWriting({})}>
+    <Button writes look={running ? 'plain' : 'primary'} icon={Contrast} why={config.may === 'r' && t.configs.mayNot} onClick={() => setWriting({})}>
       {running ? t.rollouts.another : t.gray.start}
     </Button>
   );
