@@ -66,6 +66,8 @@ type Extra struct {
 	Kind string
 	Data json.RawMessage
 	Says []string // a human-readable description of the change, for a reviewer
+	// Repeatable means that Data depends on no earlier state, so its author can submit it again.
+	Repeatable bool `json:",omitempty"`
 }
 
 // Finisher is the handler for one kind of Extra. It runs on the node that completes the set: Before
@@ -105,7 +107,7 @@ func (s *Service) Propose(ctx context.Context, onWrite func(context.Context, *Wr
 // Add appends an Extra with the JSON encoding of data.
 func (s *Set) Add(kind string, data any, descriptions ...string) error {
 	b, err := json.Marshal(data)
-	s.Extras = append(s.Extras, Extra{kind, b, descriptions})
+	s.Extras = append(s.Extras, Extra{Kind: kind, Data: b, Says: descriptions})
 	return err
 }
 

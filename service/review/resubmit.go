@@ -45,7 +45,7 @@ func (a Actor) checkResubmit(d *Draft, body draftBody) error {
 	switch {
 	case !d.State.Closed() || d.State == Applied:
 		return service.Errorf(service.Conflict, "only a rejected, outdated, withdrawn or failed change request can be resubmitted (state: %s)", d.State)
-	case len(body.Extras) > 0:
+	case slices.ContainsFunc(body.Extras, func(x config.Extra) bool { return !x.Repeatable || a.name() != d.Author }):
 		return service.Errorf(service.BadParam, "this change request cannot be resubmitted because it changes more than configs; repeat the original operation instead")
 	case !a.hasPermission(d, auth.Propose):
 		return service.Errorf(service.Forbidden, "resubmitting a change request requires write permission on all of its configs, or permission to propose changes to them")
@@ -154,6 +154,11 @@ func (s *Service) Resubmit(ctx context.Context, actor Actor, r Resubmission) (*D
 	if err := r.Consent(config.Namespace(d.Namespace)); err != nil {
 		return nil, err
 	}
+	body, err := s.contents.read(ctx, r.ID)
+	if err != nil {
+		return nil, err
+	}
+	extras := &config.Set{Extras: body.Extras}
 	return s.Propose(ctx, actor, cmp.Or(r.Note, d.Note), func(ctx context.Context) error {
 		for i := range changes {
 			c := &changes[i]
@@ -164,7 +169,8 @@ func (s *Service) Resubmit(ctx context.Context, actor Actor, r Resubmission) (*D
 				return err
 			}
 		}
-		return nil
+		_, err := extras.Apply(ctx)
+		return err
 	})
 }
 

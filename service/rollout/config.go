@@ -181,6 +181,7 @@ func (c *Configs) propose(ctx context.Context, x *guardChange, before *configGua
 	set := c.o.Configs.NewSet(configGuardKind, x.Config.Tenant, config.Author{})
 	action := map[string]string{"": "none", stopPause: "pause", stopRollBack: "roll back"}[x.Settings.Action]
 	if err = set.Add(configGuardKind, x, strings.TrimSuffix("guard of "+x.Config.DataID+": "+action+", "+x.Settings.endpoint(), ", ")); err == nil {
+		set.Extras[0].Repeatable = true
 		_, err = set.Apply(ctx)
 	}
 	return out, err

@@ -45,7 +45,7 @@ test('why an instance is unhealthy is known as the server says it', () => {
         .map((name) => read(`../../${folder}/${name}`)),
     )
     .join('');
-  const system = ['connection refused', 'connection reset by peer', 'no route to host', 'network is unreachable', 'exit status %d'];
+  const system = ['connection reset by peer', 'no route to host', 'network is unreachable', 'exit status %d'];
   expect(Object.keys(causes).filter((said) => !server.includes(said.replace(/^is /, '')))).toEqual(system);
   expect(inChinese('no heartbeat for 21 s')).toBe('已有 21 秒没有心跳');
   expect(inChinese('not checked: 10.0.1.1 is not in a network that is allowed for outbound connections (pharos.outbound.allow)')).toBe(
