@@ -75,7 +75,13 @@ func listAlarms(ctx context.Context, c *Call) error {
 func printCauses(c *Call, alarms []alarm.View) {
 	var firsts []*alarm.View
 	names := map[string][]string{}
-	keyOf := func(x *alarm.PossibleCause) string { return x.ID + " " + x.UndoCommand } // an import can have one undo per service
+	keyOf := func(x *alarm.PossibleCause) string {
+		parts := []string{x.ID, x.UndoCommand} // an import can have one undo per service
+		for i := range x.Others {
+			parts = append(parts, x.Others[i].ID, x.Others[i].UndoCommand)
+		}
+		return strings.Join(parts, " ")
+	}
 	for i := range alarms {
 		a := &alarms[i]
 		if x := a.PossibleCause; x != nil && a.State == alarm.Firing && !slices.Contains(names[keyOf(x)], a.Subject.Name) {
@@ -87,16 +93,27 @@ func printCauses(c *Call, alarms []alarm.View) {
 	for _, a := range firsts {
 		x := a.PossibleCause
 		c.Notef("Possible cause for %s: %s at %s", strings.Join(names[keyOf(x)], ", "), x.Summary, localTime(x.At))
-		switch {
-		case x.Undone:
-			c.Notef("  This change was undone.")
-		case strings.Contains(x.UndoCommand, " drain --undo "): // ending a drain loses no data
-			c.Notef("  To undo it: %s%s", x.UndoCommand, serverFlags(c))
-		case x.UndoCommand != "":
-			command := strings.TrimSuffix(x.UndoCommand, " --dry-run") // Pharos 0.5.0 does not send the flag
-			c.Notef("  Fix: %s", a.Advice)
-			c.Notef("  If the change is the cause, preview its undo: %s%s --dry-run", command, serverFlags(c))
+		printUndo(c, x, a.Advice)
+		for i := range x.Others {
+			c.Notef("Also possible: %s at %s", x.Others[i].Summary, localTime(x.Others[i].At))
+			printUndo(c, &x.Others[i], "")
 		}
+	}
+}
+
+// printUndo prints how to undo a possible cause. The advice, if any, precedes an undo that may lose data.
+func printUndo(c *Call, x *alarm.PossibleCause, advice string) {
+	switch {
+	case x.Undone:
+		c.Notef("  This change was undone.")
+	case strings.Contains(x.UndoCommand, " drain --undo "): // ending a drain loses no data
+		c.Notef("  To undo it: %s%s", x.UndoCommand, serverFlags(c))
+	case x.UndoCommand != "":
+		if advice != "" {
+			c.Notef("  Fix: %s", advice)
+		}
+		command := strings.TrimSuffix(x.UndoCommand, " --dry-run") // Pharos 0.5.0 does not send the flag
+		c.Notef("  If the change is the cause, preview its undo: %s%s --dry-run", command, serverFlags(c))
 	}
 }
 

@@ -321,7 +321,8 @@ func (s *changeSchedule) checkFailedUndo(r request, now storedState, status int,
 	var conflict bool
 	switch e.Subject.Kind {
 	case "config":
-		conflict = change.overlaps(now, [2]string{e.Subject.Name, e.Subject.Part})
+		conflict = change.overlaps(now, [2]string{e.Subject.Name, e.Subject.Part}) ||
+			e.Promoted && !maps.Equal(now, change.after) // the undo reverts the preceding publish
 	case "change set":
 		conflict = slices.ContainsFunc(e.Configs, func(m config.Made) bool { return change.overlaps(now, [2]string{m.DataID, m.Gray}) })
 	default:

@@ -60,9 +60,7 @@ func (c composer) complete(v *View) View {
 	out := *v
 	out.Link, out.NamespaceName, out.PossibleCause = v.link(c.console), c.names[v.Subject.Namespace], nil
 	if v.PossibleCause != nil && !c.omitNotes {
-		cause := *v.PossibleCause
-		cause.Link, cause.UndoLink = c.link(cause.Link), c.link(cause.UndoLink)
-		out.PossibleCause = &cause
+		out.PossibleCause = v.PossibleCause.edited(func(x *PossibleCause) { x.Link, x.UndoLink = c.link(x.Link), c.link(x.UndoLink) })
 	}
 	return out
 }
@@ -104,6 +102,20 @@ func (c composer) causeLines(of *View, earlier []View) (text, undo string) {
 	return text + linkLine(c.choose("Diff: ", "差异："), cause.Link), linkLine(label, cause.UndoLink)
 }
 
+// otherCauseLines describes the other candidates of an alarm's possible cause.
+func (c composer) otherCauseLines(of *View) string {
+	if of.PossibleCause == nil {
+		return ""
+	}
+	var text strings.Builder
+	for i := range of.PossibleCause.Others {
+		x := &of.PossibleCause.Others[i]
+		fmt.Fprintf(&text, c.choose("Also possible: %s at %s\n", "也可能是：%s（%s）\n"), x.Summary, formatTime(x.At, c.zone))
+		text.WriteString(linkLine(c.choose("Diff: ", "差异："), x.Link))
+	}
+	return text.String()
+}
+
 // sharesAdvice reports whether one line of advice covers two alarms. Services that are down share
 // the advice of the first one, whose command serves as the example.
 func sharesAdvice(a, b *View) bool {
@@ -141,6 +153,9 @@ func (c composer) alarmMessage(due []View) notify.Message {
 		if cause, undo := c.causeLines(&views[i], views[:i]); len(cause)+len(undo) <= room {
 			text.WriteString(cause)
 			next += undo
+			if others := c.otherCauseLines(&views[i]); len(cause)+len(undo)+len(others) <= room/(len(due)-i) { // leave room for the remaining alarms
+				text.WriteString(others)
+			}
 		}
 		advice = next
 	}

@@ -22,6 +22,19 @@ type PossibleCause struct {
 
 	UndoCommand string `json:"undoCommand,omitempty"` // the command line that previews the undo or ends a drain, if any
 	Undone      bool   `json:"undone,omitempty"`      // the change has been taken back, so no undo is offered
+
+	Others []PossibleCause `json:"others,omitempty"` // up to two earlier candidates, newest first; they have no Others
+}
+
+// edited returns a copy of c in which edit has been applied to every candidate.
+func (c *PossibleCause) edited(edit func(*PossibleCause)) *PossibleCause {
+	out := *c
+	out.Others = slices.Clone(c.Others)
+	edit(&out)
+	for i := range out.Others {
+		edit(&out.Others[i])
+	}
+	return &out
 }
 
 // CauseFinder returns a new PossibleCause, or nil, for each problem. A problem whose Since is 0 has
@@ -47,10 +60,13 @@ func (s *Service) findCauses(ctx context.Context, problems []Finding, l localize
 		return causes
 	}
 	for i, c := range s.o.Causes(ctx, selected, viewer, r) {
-		if causes[indexes[i]] = c; c != nil {
+		if c == nil {
+			continue
+		}
+		causes[indexes[i]] = c.edited(func(c *PossibleCause) {
 			c.Note, c.Subjects = "", c.Subjects[:min(len(c.Subjects), maxChangeSubjects)]
 			c.Summary = l.changeSummary(&c.Change, c.verb(), "")
-		}
+		})
 	}
 	return causes
 }

@@ -3,6 +3,9 @@ package config
 import (
 	"context"
 	"strings"
+
+	"github.com/pharos-registry/pharos/service/internal/merge"
+	"github.com/pharos-registry/pharos/service/keypaths"
 )
 
 // ChangedNothing reports whether the history row nid is an update that left the content and all
@@ -21,4 +24,45 @@ func (s *Service) ChangedNothing(ctx context.Context, nid int64) bool {
 		return before.content == after.content && before.app == after.app && before.rule == after.rule
 	}
 	return before.equal(after)
+}
+
+// ChangedNoValue reports whether every client reads the same effective values before and after the
+// history row nid, as when a publish edits only comments or the description. It returns false if that
+// cannot be determined.
+func (s *Service) ChangedNoValue(ctx context.Context, nid int64) bool {
+	h, err := s.db.History(ctx, nid)
+	if err != nil || h == nil || h.Err != nil {
+		return false
+	}
+	t, row, op := versionRef{h.ConfigKey, ReleaseOf(h).Gray}, stateOfRow(h), strings.TrimSpace(h.Op)
+	kind := deref(row.configType)
+	if c := s.Copy(t.key, ""); kind == "" && c != nil {
+		kind = c.Type
+	}
+	matchesRow := func(c merge.Content) bool { return sameValues(kind, h.DataID, row.content, c) }
+	if op == "U" {
+		after, err := s.stateAfter(ctx, h, t)
+		if err != nil || after == nil || !matchesRow(after.content) {
+			return false
+		}
+		if row.rule == after.rule { // some clients select their parser by the type
+			return row.configType == nil || after.configType == nil || keypaths.Format(kind, h.DataID) == keypaths.Format(*after.configType, h.DataID)
+		}
+	}
+	if t.gray == "" {
+		return op == "I" && matchesRow(merge.Content{})
+	}
+	stable, err := s.mainVersionAt(ctx, h) // clients moved between the rollout and the main version
+	return err == nil && stable != nil && matchesRow(merge.Content{Text: stable.Content, DataKey: stable.EncryptedKey})
+}
+
+// sameValues reports whether two contents have the same effective values and equally many syntax
+// errors. A duplicate YAML key can change no value, and still stop an application.
+func sameValues(kind, name string, a, b merge.Content) bool {
+	if a == b || merge.Encrypted(name, a, b) {
+		return a == b
+	}
+	format := keypaths.Format(kind, name)
+	changes := keypaths.ChangedValues(format, a.Text, b.Text, func(string) [][2]int { return nil })
+	return changes != nil && changes.Total == 0 && len(keypaths.Check(format, name, a.Text)) == len(keypaths.Check(format, name, b.Text))
 }

@@ -23,6 +23,7 @@ type leaf struct {
 	path   string
 	label  string // the path, without any names that are part of a secret
 	secret bool
+	exempt bool // the value is not secret, although it is inside a secret object
 }
 
 // setting is the unit that a later document overrides: one leaf, or all leaves of a list.
@@ -42,6 +43,8 @@ type readOptions struct {
 	keepAliases bool     // an alias is a value, and a merge key is an ordinary key
 	relaxed     bool     // the spellings of a key that Spring accepts are one key
 	secrets     [][2]int // sorted, disjoint byte ranges
+
+	shows func(path, key, value string) (showName, showValue bool) // see [Secrets]
 }
 
 // walker collects the leaves of a tree.
@@ -70,7 +73,7 @@ func (w *walker) walk(at leaf, depth int) bool {
 		return false
 	}
 	if len(n.members) == 0 {
-		at.secret = at.secret || w.overlapsSecret(n.from, n.to)
+		at.secret = !at.exempt && (at.secret || w.overlapsSecret(n.from, n.to))
 		if n.style == styleAlias && !w.keepAliases {
 			at.node = n.anchor
 			return w.walk(at, depth+1)
@@ -89,14 +92,23 @@ func (w *walker) walk(at leaf, depth int) bool {
 }
 
 func (w *walker) child(parent leaf, n *node, index int) leaf {
-	switch {
-	case n.parent != nil && n.parent.style == styleList:
+	if n.parent != nil && n.parent.style == styleList {
 		suffix := "[" + strconv.Itoa(index) + "]"
-		return leaf{n, parent.path + suffix, parent.label + suffix, parent.secret}
-	case w.overlapsSecret(n.start, n.start+len(n.name)):
-		return leaf{n, joinPath(parent.path, n.key), joinPath(parent.label, hiddenName), true}
+		return leaf{node: n, path: parent.path + suffix, label: parent.label + suffix, secret: parent.secret}
 	}
-	return leaf{n, joinPath(parent.path, n.key), joinPath(parent.label, n.key), parent.secret}
+	l := leaf{node: n, path: joinPath(parent.path, n.key), label: joinPath(parent.label, n.key), secret: parent.secret}
+	if !w.overlapsSecret(n.start, n.start+len(n.name)) {
+		return l
+	}
+	var showName, showValue bool
+	if w.shows != nil && n.style != styleProperty { // properties have no objects, so this key is a line of a secret
+		showName, showValue = w.shows(l.path, n.key, n.value)
+	}
+	if !showName {
+		l.label = joinPath(parent.label, hiddenName)
+	}
+	l.secret, l.exempt = true, showValue && n.isScalar() && !n.pinned // a secret may be an alias of a pinned value
+	return l
 }
 
 // entries returns the members of an object that take effect. The last of duplicate keys wins, and

@@ -21,11 +21,26 @@ const (
 // The findSecrets function returns the sorted, disjoint byte ranges of a text that the result must
 // not quote.
 func ChangedValues(format, before, after string, findSecrets func(text string) [][2]int) *service.ValueChanges {
+	return Secrets{Spans: findSecrets}.ChangedValues(format, before, after)
+}
+
+// Secrets selects the parts of a text that a comparison must not quote.
+type Secrets struct {
+	// Spans returns the sorted, disjoint byte ranges of the secrets in a text.
+	Spans func(text string) [][2]int
+	// Shows reports whether the name and the value of a key may be quoted, although the key is inside
+	// a secret object. If Shows is nil, neither may.
+	Shows func(path, key, value string) (showName, showValue bool)
+}
+
+// ChangedValues is like the function [ChangedValues], but can name keys inside secret objects.
+func (s Secrets) ChangedValues(format, before, after string) *service.ValueChanges {
 	oldTree, newTree := parseTree(format, before), parseTree(format, after)
 	if oldTree == nil || newTree == nil {
 		return nil
 	}
-	old, updated := oldTree.settings(readOptions{secrets: findSecrets(before)}), newTree.settings(readOptions{secrets: findSecrets(after)})
+	old := oldTree.settings(readOptions{secrets: s.Spans(before), shows: s.Shows})
+	updated := newTree.settings(readOptions{secrets: s.Spans(after), shows: s.Shows})
 	if old == nil || updated == nil {
 		return nil
 	}
@@ -35,12 +50,11 @@ func ChangedValues(format, before, after string, findSecrets func(text string) [
 		if a.equal(b) {
 			continue
 		}
-		a, b = alignItems(k.path, a, b)
-		for _, path := range changedLeaves(a, b) {
+		leafDiffer(func(before, after leaf) {
 			if out.Total++; out.Total <= maxListed {
-				out.Keys = append(out.Keys, describeChange(k.profile, a.leaves[path], b.leaves[path]))
+				out.Keys = append(out.Keys, describeChange(k.profile, before, after))
 			}
-		}
+		}).compare(a.leaves, b.leaves, 0)
 	}
 	return out
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/keypaths"
 	"github.com/pharos-registry/pharos/service/mask"
 )
@@ -15,7 +17,10 @@ const (
 )
 
 func changedValues(format, before, after string) string {
-	values := keypaths.ChangedValues(format, before, after, mask.Viewer{}.Spans)
+	return formatValues(mask.Viewer{}.ChangedValues(config.Key{}, format, before, after))
+}
+
+func formatValues(values *service.ValueChanges) string {
 	if values == nil {
 		return unreadable
 	}
@@ -50,6 +55,15 @@ func TestChangedValues(t *testing.T) {
 		{"list override", "yaml", "a: [1, 2]\n", "a: [1, 2]\n" + inTest + "a: [1]", "test remove a[1] 2>"},
 		{"inserted route", "yaml", "r: [{id: a, to: 1}]", "r: [{id: b}, {id: a, to: 1}]", "add r[0].id >b"},
 		{"reordered routes", "yaml", "r: [{id: a}, {id: b}]", "r: [{id: b}, {id: a}]", `update r[*].id "a", "b">"b", "a"`},
+		{"inserted item", "yaml", "a: [p, q, r]", "a: [o, p, q, r]", "add a[0] >o"},
+		{"removed and edited items", "json", `["p","q","r"]`, `["q","s"]`, "remove [0] p>; update [2] r>s"},
+		{"moved item", "yaml", "a: [p, q, r]", "a: [r, p, q]", "add a[0] >r; remove a[2] r>"},
+		{"repeated item", "yaml", "a: [p, q]", "a: [p, q, p]", "add a[2] >p"},
+		{"inserted object", "yaml", "a: [{h: p, w: 1}]", "a: [{h: o}, {w: 1, h: p}]", "add a[0].h >o"},
+		{"list in a route", "yaml", "r: [{id: a, f: [p, q]}]", "r: [{id: a, f: [o, p, q]}]", "add r[0].f[0] >o"},
+		{"renumbered items", "properties", "a[0]=p\na[1]=q", "a[0]=o\na[1]=p\na[2]=q", "add a[0] >o"},
+		{"gap in a list", "properties", "a[0]=p\na[1]=q", "a[0]=p\na[2]=q", "remove a[1] q>; add a[2] >q"},
+		{"inserted secret", "yaml", "tokens: [p, q]", "tokens: [o, p, q]", "add tokens[0] >"},
 		{"Spring Boot 2.3", "yaml", "spring: {profiles: [x, z]}\na: 1", "spring.profiles: x\na: 1", "z remove a 1>"},
 		{"properties documents", "properties", "a=1\n", "a=1\n#---\nspring.config.activate.on-profile=test\na=2", "test update a 1>2"},
 		{"resources", "yaml", "{apiVersion: v1, kind: A}\n---\n{apiVersion: v1, kind: B}", "{apiVersion: v1, kind: C}\n---\n{apiVersion: v1, kind: B}", "update kind A>C"},
@@ -69,6 +83,33 @@ func TestChangedValues(t *testing.T) {
 				t.Errorf("%s with %q: got %q, want %q", c.name, ending, got, c.want)
 			}
 		}
+	}
+}
+
+func TestChangedValuesWithSecretNames(t *testing.T) {
+	t.Parallel()
+	masker, err := mask.New(append(mask.DefaultKeys(), "contract"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ format, text, unmasked, masked string }{
+		{"yaml", "max-tokens: 30", "max-tokens 30>60", "max-tokens 30>60"},
+		{"properties", "token.expireTime=30", "token.expireTime 30>60", "token.expireTime 30>60"},
+		{"yaml", "token:\n  secret: x\n  expireTime: 30", "token.expireTime 30>60", "token.expireTime 30>60"},
+		{"json", `{"token":{"secret":"x","ttl":30}}`, "token.ttl 30>60", "token.ttl 30>60"},
+		{"yaml", "token:\n  secret: 30", "token.secret >", "token.secret >"},
+		{"yaml", "credentials:\n  pin: 30", "credentials.pin >", "credentials.… >"},
+		{"yaml", "tokens:\n  f81d4fae: 30", "tokens.… >", "tokens.… >"},
+		{"yaml", "token:\n  ttl: &x 30\n  secret: *x", "token.secret >; update token.ttl >", "token.secret >; update token.ttl >"},
+		{"yaml", "contract-days: 30", "contract-days 30>60", "contract-days >"},
+	} {
+		check := func(v mask.Viewer, want string) {
+			if got := formatValues(v.ChangedValues(config.Key{}, c.format, c.text, strings.ReplaceAll(c.text, "30", "60"))); got != "update "+want {
+				t.Errorf("%q with masking %v: got %q, want an update of %q", c.text, v.Masks(), got, want)
+			}
+		}
+		check(mask.Viewer{}, c.unmasked)
+		check(masker.Viewer(nil, true), c.masked)
 	}
 }
 

@@ -71,7 +71,6 @@ type hitCollector struct {
 	worst    *Hit  // worst retained exact hit; nil until the hits are first truncated
 	partial  bool  // older deletions were not searched
 
-	masker *mask.Masker // redacts snippets when the server's own masking is disabled; created lazily
 }
 
 // addIfContains records a hit if one of its names contains the whole query text.
@@ -170,7 +169,7 @@ func (m *Monitor) searchContent(f *hitCollector, x config.Found, gray string, co
 	}
 	snippet := text
 	if ok && m.o.Masker == nil {
-		snippet = f.redactSnippet(string(content), line, text)
+		snippet = redactSnippet(string(content), line, text)
 	}
 	if ok {
 		h := configHit(x)
@@ -185,10 +184,7 @@ func (m *Monitor) searchContent(f *hitCollector, x config.Found, gray string, co
 // redactSnippet returns the snippet for a line, cut off where a secret begins. When masking is
 // disabled, users can search for a secret, but a search for the secret's key must not display the
 // secret.
-func (c *hitCollector) redactSnippet(content string, line int, snippet string) string {
-	if c.masker == nil {
-		c.masker, _ = mask.New(mask.DefaultKeys()) // the default keys are valid
-	}
+func redactSnippet(content string, line int, snippet string) string {
 	from, text := 0, ""
 	for l := range strings.Lines(content) {
 		from, text = from+len(text), l
@@ -196,7 +192,7 @@ func (c *hitCollector) redactSnippet(content string, line int, snippet string) s
 			break
 		}
 	}
-	for _, s := range c.masker.Spans(content) {
+	for _, s := range (mask.Viewer{}).Spans(content) {
 		if s[0] < from+len(text) && from < s[1] {
 			before := []rune(strings.TrimLeft(content[from:max(from, s[0])], " \t"))
 			return string(before[max(0, len(before)-maxSnippetLength+len(mask.Token)):]) + mask.Token

@@ -142,7 +142,7 @@ func (s *jsonScanner) handleScalar(t string, from int) {
 	if top != nil {
 		defer func() { top.expectsValue = false }()
 	}
-	hidden = s.isFlagValue(t) || hidden
+	hidden = s.isFlagValue(t) || hidden && !s.masker.isOption(path, raw)
 	if !hidden && s.masker.mayHaveSecrets(t) {
 		passwords, rest := s.masker.findInConnections(t, true)
 		if hidden = s.masker.containsSecrets(rest); !hidden {

@@ -28,9 +28,7 @@ const (
 )
 
 // DefaultKeys returns the default keywords. A value is secret if its key name contains one.
-func DefaultKeys() []string {
-	return []string{"password", "passwd", "pwd", "passphrase", "secret", "token", "credential", "apiKey", "accessKey", "privateKey"}
-}
+func DefaultKeys() []string { return slices.Clone(rules.Keywords) }
 
 // ErrKeys is returned for a keyword list that is empty, too long or has an invalid keyword.
 var ErrKeys = errors.New("expected 1 to 64 keywords, each consisting of 3 to 64 letters and digits")
@@ -47,6 +45,8 @@ type Masker struct {
 	section     *regexp.Regexp // a section header with a secret name
 	startTag    *regexp.Regexp // any start tag
 	namingTag   *regexp.Regexp // a tag with a secret name as an attribute value
+
+	addedKeyword *regexp.Regexp // any keyword that is not a default; nil if there is none
 }
 
 // New returns a Masker for the given keywords.
@@ -54,7 +54,7 @@ func New(keys []string) (*Masker, error) {
 	if len(keys) == 0 || len(keys) > MaxKeys {
 		return nil, ErrKeys
 	}
-	words := make([]string, 0, len(keys))
+	var words, added []string
 	for _, k := range keys {
 		letters := []string{}
 		for _, r := range k {
@@ -70,6 +70,13 @@ func New(keys []string) (*Masker, error) {
 			return nil, ErrKeys
 		}
 		words = append(words, strings.Join(letters, `[-_. ]?`))
+		if !slices.ContainsFunc(rules.Keywords, func(known string) bool { return strings.EqualFold(known, strings.Join(letters, "")) }) {
+			added = append(added, words[len(words)-1])
+		}
+	}
+	var addedKeyword *regexp.Regexp
+	if len(added) > 0 {
+		addedKeyword = regexp.MustCompile(`(?i)` + strings.Join(added, "|"))
 	}
 	word := `(?i:` + strings.Join(words, "|") + `)`
 	const rest = `[\pL\pN_.$@/*\[\]-]*` // the rest of a name after the keyword
@@ -82,6 +89,8 @@ func New(keys []string) (*Masker, error) {
 		section:     regexp.MustCompile(`^[ \t]*\[+[^\[\]\n,]*` + word + `[^\[\]\n,]*\]+[ \t]*(?:[#;].*)?$`),
 		startTag:    regexp.MustCompile(`<([\pL_][\pL\pN_.:-]*)(?:\s[^<>]*)?>`),
 		namingTag:   regexp.MustCompile(`<([\pL_][\pL\pN_.:-]*)(\s[^<>]*["'][^"'<>]*` + word + `[^"'<>]*["'][^<>]*)>`),
+
+		addedKeyword: addedKeyword,
 	}, nil
 }
 
@@ -131,7 +140,7 @@ func (m *Masker) findSecrets(text string) []span {
 	if !ok {
 		passwords, rest := m.findInConnections(text, false)
 		spans = append(m.findInLines(rest), m.findInMarkup(rest)...)
-		spans = append(spans, m.findInYAML(text, spans)...)
+		spans = m.withoutOptions(text, append(spans, m.findInYAML(text, spans)...))
 		passwords = slices.Concat(passwords, m.findInArguments(text), findHTTPCredentials(text))
 		spans = append(spans, withPaths(text, passwords)...)
 		spans = append(spans, m.findInProperties(text)...)

@@ -30,17 +30,6 @@ var (
 	forwarding = regexp.MustCompile(`^(?:(?:proxy|fastcgi|uwsgi|scgi|grpc|memcached)_pass|ProxyPass)$`)
 )
 
-var (
-	// notPasswords are the words that form an ordinary term with "pass", as in bypass.
-	notPasswords = regexp.MustCompile(`^(?:by|com|encom|sur|over|under|tres|low|high|band|first|second|single|multi|one|two)$`)
-	// cryptoWords make a key secret if they occur in its name or in the name of its parent.
-	cryptoWords = regexp.MustCompile(`^(?:aes|des|sm|rsa|hmac|jwt|cipher|crypt|crypto|encrypt|encryption|encryptor|decrypt|decryption|encode|sign|signing|signature)$`)
-	// secretKinds make a key secret if they directly precede "key", as in master-key.
-	secretKinds = regexp.MustCompile(`^(?:account|auth|enc|license|master|mch|partner|pri|priv|shared)$`)
-	// publicKinds directly precede "key" in the name of a key that is never secret.
-	publicKinds = regexp.MustCompile(`^(?:public|pub|header|routing|cache|redis)$`)
-)
-
 // isSecret reports whether the key with the given name has a secret value. The parentPath is the
 // path of the enclosing key, and may be empty.
 func (m *Masker) isSecret(parentPath, name string) bool {
@@ -51,7 +40,7 @@ func (m *Masker) isSecret(parentPath, name string) bool {
 func (m *Masker) hasSecretSuffix(parent, name string) bool {
 	name = strings.TrimRight(name, "0123456789_.[]-")
 	if stem, ok := cutSuffixFold(name, "pass"); ok {
-		return !notPasswords.MatchString(lastWord(stem))
+		return !rules.NotPasswords.MatchString(lastWord(stem))
 	}
 	if _, ok := cutSuffixFold(name, "key"); !ok {
 		return false
@@ -60,13 +49,13 @@ func (m *Masker) hasSecretSuffix(parent, name string) bool {
 	path = path[strings.LastIndexByte(path[:strings.LastIndexByte(path, '.')], '.')+1:] // the last two segments
 	stem := path[:len(path)-len("key")]
 	kind := lastWord(stem)
-	if publicKinds.MatchString(kind) {
+	if rules.PublicKinds.MatchString(kind) {
 		return false
 	}
-	return secretKinds.MatchString(kind) ||
+	return rules.SecretKinds.MatchString(kind) ||
 		m.keyword.MatchString(kind+"key") || // apiKey, also if "key" is nested under "api"
 		strings.HasSuffix(strings.ToLower(stem), "apiv3") ||
-		slices.ContainsFunc(splitWords(stem), cryptoWords.MatchString)
+		slices.ContainsFunc(splitWords(stem), rules.CryptoWords.MatchString)
 }
 
 func cutSuffixFold(s, suffix string) (before string, found bool) {

@@ -1,6 +1,10 @@
 package mask
 
 import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
 	"strings"
 	"testing"
 )
@@ -24,17 +28,30 @@ func TestKeyNames(t *testing.T) {
 			checkMarked(t, m, strings.NewReplacer("PARENT", parent, "NAME", name, "VALUE", value).Replace(format))
 		}
 	}
-	for path := range strings.FieldsSeq(`mail.pass app.minio_pass app.DB_PASS app.dbPass app.pass2 ssl.storepass proxy.pass
-		security.encodeKey api-encrypt.request-key api-encrypt.response-key encrypt.key jwt.key app.signing-key app.AES_KEY app.aeskey
-		sm4.key wx.mchKey wx.apiV3Key app.master-key api.key`) {
-		check(path, "«hunter2»")
+	var names struct{ Secret, Ordinary, Options []string } // the console's tests read the same file
+	data, err := os.ReadFile("testdata/names.json")
+	if err = errors.Join(err, json.Unmarshal(data, &names)); err != nil {
+		t.Fatal(err)
 	}
-	for path := range strings.FieldsSeq(`cache.bypass cache.byPass ftp.passive ui.compass gateway.pass-through exam.passRate app.passport
-		rabbit.routing-key cache.key redis.key-prefix table.primaryKey idempotent.request-key rsa.public-key jwt.header-key design.key
-		zoo.monkey api-encrypt.algorithm`) {
-		check(path, "visible")
+	for _, entry := range names.Secret {
+		path, value, _ := strings.Cut(entry, "=")
+		check(path, "«"+value+"»")
+	}
+	for _, entry := range names.Ordinary {
+		path, value, _ := strings.Cut(entry, "=")
+		check(path, value)
+	}
+	for _, entry := range names.Options {
+		path, value, _ := strings.Cut(entry, "=")
+		for _, format := range []string{"%s=%s\r\n", "a:\n  %s: %s # why\n", `{%q:%q}`, "<%s>%s</%[1]s>"} {
+			checkMarked(t, m, fmt.Sprintf(format, path, value))
+		}
 	}
 	for _, input := range []string{
+		"timeout: redis://:«123456»@cache\n",
+		`{"timeout":"redis://:«123456»@cache"}`,
+		"token-ttl: «30 # password: old»\n",
+		"token-ttl: «30 # why\n  hunter2»\n",
 		"requirepass «hunter2»\nport 6379\n",
 		"location / {\n  proxy_pass http://backend;\n}\n",
 		"<property name='db.password'\n  value='«hunter2»'/>\n<property name='host' value='db'/>",

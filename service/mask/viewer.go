@@ -6,8 +6,10 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/keypaths"
 )
 
 // Viewer shows configs to one user. It masks their secrets unless the user has permission to reveal
@@ -83,11 +85,28 @@ var defaultMasker = sync.OnceValue(func() *Masker {
 
 // Spans returns the byte ranges of the secrets in content, regardless of the user's permissions. If
 // masking is disabled, it uses the default keywords.
-func (v Viewer) Spans(content string) [][2]int {
+func (v Viewer) Spans(content string) [][2]int { return v.maskerOrDefault().Spans(content) }
+
+func (v Viewer) maskerOrDefault() *Masker {
 	if v.masker == nil {
-		return defaultMasker().Spans(content)
+		return defaultMasker()
 	}
-	return v.masker.Spans(content)
+	return v.masker
+}
+
+// ChangedValues compares two contents of a config as [keypaths.ChangedValues] does, and omits secret
+// values for every user. The keys of a secret object can be secrets too, as in a map of tokens. If
+// the object is masked for this user, the result therefore names only options and keywords.
+func (v Viewer) ChangedValues(k config.Key, format, before, after string) *service.ValueChanges {
+	m, masked := v.maskerOrDefault(), v.Hides(k)
+	shows := func(path, key, value string) (showName, showValue bool) {
+		if !wordName.MatchString(key) {
+			return false, false
+		}
+		option := m.isOption(path, value)
+		return !masked || option || m.keyword.FindString(key) == key, option
+	}
+	return keypaths.Secrets{Spans: m.Spans, Shows: shows}.ChangedValues(format, before, after)
 }
 
 // Finds reports whether content contains the search text in a part that the user may see. A search

@@ -34,7 +34,7 @@ func (s *Service) describeContent(actor Actor, c *configChange, e *service.Effec
 		e.Warnings = append(e.Warnings, s.syntaxWarnings(c.key, e.Type, after, quotable)...)
 		format := keypaths.Format(e.Type, c.key.DataID)
 		if e.Before != nil && before != after && format == cmp.Or(keypaths.Format(oldType, c.key.DataID), format) {
-			e.Values = keypaths.ChangedValues(format, before, after, actor.Secrets.Spans)
+			e.Values = actor.Secrets.ChangedValues(c.key, format, before, after)
 			concealValues(e.Values, secrets)
 		}
 	}

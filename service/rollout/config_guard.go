@@ -6,6 +6,7 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -23,6 +24,8 @@ const (
 	publishGrace = time.Minute
 	// withdrawalAlarmTime is how long the alarm of a rollback lasts. Nothing is left to repair.
 	withdrawalAlarmTime = time.Minute
+	// withdrawalNote starts the note of a rollback. It identifies stored rows, so it must not change.
+	withdrawalNote = "Rolled back by the guard: the new version failed on "
 )
 
 // configWatch holds what the leader remembers of a guard without storing it.
@@ -117,7 +120,7 @@ func (c *Configs) observe(ctx context.Context, k config.Key, g *configGuard, w *
 
 // withdraw removes the rollout, unless its content has been replaced. This needs no approval.
 func (c *Configs) withdraw(ctx context.Context, k config.Key, g *configGuard) (*configGuard, error) {
-	note := "Rolled back by the guard: the new version failed on " + g.Stopped.Addresses
+	note := withdrawalNote + g.Stopped.Addresses
 	ctx = audit.With(ctx, &audit.Act{Job: configGuardKind, Note: note, ID: g.ID, Protective: true})
 	err := c.o.Configs.RemoveGray(ctx, k, persistence.BetaName, g.MD5, config.Author{Note: note})
 	if service.Is(err, service.Stale) {
@@ -126,6 +129,15 @@ func (c *Configs) withdraw(ctx context.Context, k config.Key, g *configGuard) (*
 	}
 	g.Withdrawn, g.Members = true, nil
 	return g, err
+}
+
+// GuardJob returns the name of the guard's job if a guard made the release, or else "". The config
+// history records no jobs, but every request has a user or an address.
+func GuardJob(r *config.Release) string {
+	if r.Gray != "" && r.User == "" && r.Address == "" && strings.HasPrefix(r.Note, withdrawalNote) {
+		return configGuardKind
+	}
+	return ""
 }
 
 // Stopped calls report for each rollout that its guard has paused, or has just rolled back. addresses

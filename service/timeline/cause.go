@@ -17,6 +17,7 @@ import (
 const (
 	causeTimeout    = 3 * time.Second
 	maxCachedCauses = 2000
+	maxOtherCauses  = 2
 	// A search result is reused for freshCauseTTL while events and usage data may still arrive, and
 	// for settledCauseTTL once the problem is that old.
 	freshCauseTTL   = 3 * time.Second
@@ -36,6 +37,7 @@ type suspect struct {
 	op       *operation
 	event    *Event // the event of op that is related to the problem
 	relation string
+	remedy   bool // the event restored capacity or took back a change
 }
 
 type cachedSuspects struct {
@@ -73,16 +75,40 @@ func (f *causeFinder) find(ctx context.Context, problems []alarm.Finding, viewer
 	hidden := func(e *Event) bool { return !f.s.canView(viewer, e) || r != nil && !f.s.isInScope(r, e) }
 	causes := make([]*alarm.PossibleCause, len(problems))
 	undone := map[string]bool{} // by event ID; not cached, so that an undo shows immediately
+	isUndone := func(x suspect) bool {
+		if _, known := undone[x.event.ID]; !known {
+			undone[x.event.ID] = f.s.isUndone(ctx, x)
+		}
+		return undone[x.event.ID]
+	}
 	for i, o := range onsets {
-		if at := slices.IndexFunc(suspects[o], func(x suspect) bool { return !hidden(x.event) }); at >= 0 {
-			x := suspects[o][at]
-			if _, known := undone[x.event.ID]; !known {
-				undone[x.event.ID] = f.s.isUndone(ctx, x)
-			}
-			causes[i] = f.describe(x, suspects[o], undone[x.event.ID], hidden)
+		visible := slices.DeleteFunc(slices.Clone(suspects[o]), func(x suspect) bool { return hidden(x.event) })
+		if len(visible) == 0 {
+			continue
+		}
+		causes[i] = f.describe(visible[0], suspects[o], isUndone(visible[0]), hidden)
+		for _, x := range f.alternatives(visible, isUndone) {
+			causes[i].Others = append(causes[i].Others, *f.describe(x, suspects[o], false, hidden))
 		}
 	}
 	return causes
+}
+
+// alternatives returns the suspects to list after the first: the newest other operations that are
+// still in effect.
+func (f *causeFinder) alternatives(suspects []suspect, isUndone func(suspect) bool) (others []suspect) {
+	listed, superseded := map[*operation]bool{suspects[0].op: true}, map[Subject]bool{}
+	for _, x := range suspects {
+		subject := x.event.Subject
+		ended := subject.Kind == kindConfig && subject.Part != "" && f.s.o.Config.MD5(subject.configKey(), subject.Part) == ""
+		if len(others) < maxOtherCauses && !listed[x.op] && !superseded[subject] && !ended && !x.remedy && !isUndone(x) {
+			others, listed[x.op] = append(others, x), true
+		}
+		if x.remedy || subject.Kind != kindConfig { // only the changes to a config can be undone separately
+			superseded[subject] = true
+		}
+	}
+	return others
 }
 
 func (f *causeFinder) cached(onsets []onset) (found map[onset][]suspect, missing []onset) {

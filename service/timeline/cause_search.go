@@ -5,7 +5,9 @@ import (
 	"context"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
@@ -18,8 +20,17 @@ import (
 const (
 	causeWindow  = 30 * 60 * 1000 // how long before a problem a change can be its cause, in milliseconds
 	maxCauseRows = 2000           // limit on the config history rows of one period
-	maxSuspects  = 10             // per problem; a reader gets the newest suspect that is visible
+	maxSuspects  = 10             // per problem; a reader gets the newest suspects that are visible
 )
+
+// recentChange is a change that a search considers. Its functions read the storage or other nodes at
+// most once, however many problems the change is related to.
+type recentChange struct {
+	suspect
+
+	isRemedy func() bool
+	affects  func(subject service.Subject, addresses []string) bool
+}
 
 // search returns the suspects of each onset. If the config history cannot be read, it considers
 // only the other changes.
@@ -37,7 +48,7 @@ func (f *causeFinder) search(ctx context.Context, onsets []onset) map[onset][]su
 			providers = f.providersOf(ctx, onsets)
 		}
 		for _, o := range group {
-			found[o] = f.s.suspectsOf(ctx, o, new(providers[o.subject]), changes)
+			found[o] = f.s.suspectsOf(o, new(providers[o.subject]), changes)
 		}
 	}
 	return found
@@ -58,9 +69,9 @@ func (f *causeFinder) providersOf(ctx context.Context, onsets []onset) map[servi
 }
 
 // suspectsOf selects the changes that precede an onset and are related to its subject.
-func (s *Service) suspectsOf(ctx context.Context, o onset, p *usage.Providers, changes []suspect) (related []suspect) {
+func (s *Service) suspectsOf(o onset, p *usage.Providers, changes []recentChange) (related []suspect) {
 	since, createdBeforeStart := o.time(), map[Subject]bool{}
-	for i, x := range changes {
+	for _, x := range changes {
 		target := affectedBy(x.event)
 		switch {
 		case x.event.At >= since+timeRounding || x.event.At < since-causeWindow: // the start of an outage is rounded down
@@ -80,14 +91,37 @@ func (s *Service) suspectsOf(ctx context.Context, o onset, p *usage.Providers, c
 			continue
 		}
 		mayFollowOnset := x.event.At >= since-timeRounding // outages are sampled once per second
-		if mayFollowOnset && s.isRemedy(ctx, x, changes[i+1:]) || s.changedNothing(ctx, x.event) {
+		if mayFollowOnset && x.isRemedy() || !x.affects(o.subject, p.Addresses) {
 			continue
 		}
-		if related = append(related, x); len(related) == maxSuspects {
+		if related = append(related, suspect{x.op, x.event, x.relation, x.isRemedy()}); len(related) == maxSuspects {
 			break
 		}
 	}
 	return related
+}
+
+// effectTest returns a function that reports whether e can have affected a related config, or a
+// related service with instances at the given addresses.
+func (s *Service) effectTest(ctx context.Context, e *Event) func(service.Subject, []string) bool {
+	if e.Subject.Kind == kindIntentions { // they restrict the callers of a service, not its instances
+		denied := sync.OnceValue(func() func(string, []string) bool {
+			return s.o.Intentions.NewlyDenied(ctx, e.Subject.serviceKey(), e.Before, e.After)
+		})
+		return func(x service.Subject, addresses []string) bool {
+			return x != affectedBy(e) && denied()(x.Name, addresses)
+		}
+	}
+	changedNoValue := sync.OnceValue(func() bool {
+		nid, err := strconv.ParseInt(e.Release, 10, 64)
+		return err == nil && s.o.Config.ChangedNoValue(ctx, nid)
+	})
+	return func(x service.Subject, _ []string) bool {
+		if x.Kind == kindConfig { // even a new comment makes clients outdated
+			return !s.changedNothing(ctx, e)
+		}
+		return !changedNoValue()
+	}
 }
 
 // isCreation reports whether e created a config, a service or an instance, so that its undo is a
@@ -135,8 +169,8 @@ func (s *Service) targetsOtherAddresses(e *Event, addresses []string) bool {
 
 // changesBetween returns the events of a period that can affect clients, with their operations,
 // newest first.
-func (s *Service) changesBetween(ctx context.Context, from, to int64) (all []suspect) {
-	events := s.log.find(func(e *Event) bool { return e.At >= from && e.At <= to && e.Action != actionCall && !e.Protective })
+func (s *Service) changesBetween(ctx context.Context, from, to int64) (changes []recentChange) {
+	events := s.log.find(func(e *Event) bool { return e.At >= from && e.At <= to && e.Action != actionCall })
 	slices.SortFunc(events, func(a, b *Event) int { return newestFirst(b, a) })
 	for i, e := range events {
 		if e.TimedStep { // a step sends no change notification, but it can cause a problem
@@ -157,11 +191,16 @@ func (s *Service) changesBetween(ctx context.Context, from, to int64) (all []sus
 		s.o.Log.Debug("failed to search the config history for possible causes", "error", err)
 	}
 	slices.Reverse(rows)
-	for _, op := range slices.Backward(s.operationsOf(ctx, events, rows, func(e *Event) bool { return affectedBy(e).Kind != "" })) {
+	var all []suspect
+	for _, op := range slices.Backward(s.operationsOf(ctx, events, rows, func(e *Event) bool { return !e.Protective && affectedBy(e).Kind != "" })) {
 		for _, e := range op.events {
 			all = append(all, suspect{op: op, event: e})
 		}
 	}
 	slices.SortStableFunc(all, func(a, b suspect) int { return cmp.Compare(b.event.At, a.event.At) })
-	return all
+	for i, x := range all {
+		isRemedy := sync.OnceValue(func() bool { return s.isRemedy(ctx, x, all[i+1:]) })
+		changes = append(changes, recentChange{x, isRemedy, s.effectTest(ctx, x.event)})
+	}
+	return changes
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/rollout"
 )
 
 // Query selects events. A field with its zero value does not restrict the result.
@@ -194,8 +195,9 @@ func eventOf(r *config.Release, operation string) *Event {
 	}
 	e := &Event{
 		ID: configPrefix + r.NID, At: r.At, Subject: newSubject(kindConfig, r.Namespace, r.Group, r.DataID, r.Gray),
-		User: r.User, Address: r.Address, Note: r.Note, Release: r.NID, Approver: r.Approver,
+		User: r.User, Address: r.Address, Note: r.Note, Release: r.NID, Approver: r.Approver, Job: rollout.GuardJob(r),
 	}
+	e.Protective = e.Job != ""
 	if operation != "I" {
 		e.Before = encode(&version{r.Previous})
 	}

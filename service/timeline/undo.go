@@ -80,10 +80,10 @@ func (s *Service) selectEvents(ctx context.Context, u *Undoing) (configs, others
 		if !ok || parseErr != nil {
 			continue
 		}
-		switch r, m, err := s.o.Config.MadeBy(ctx, nid); {
+		switch r, made, err := s.changesOfRow(ctx, nid); {
 		case err == nil:
 			id = fmt.Sprintf("%020d", nid) // the padded row ID orders changes made in the same second
-			found = append(found, &Event{ID: id, At: r.At, Release: r.NID, Subject: newSubject(kindChangeSet, r.Namespace, "", "", ""), Configs: []config.Made{m}, Undoable: true})
+			found = append(found, &Event{ID: id, At: r.At, Release: r.NID, Subject: newSubject(kindChangeSet, r.Namespace, "", "", ""), Configs: made, Undoable: true})
 		case !service.Is(err, service.NotFound):
 			return nil, nil, err
 		}

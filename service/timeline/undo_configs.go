@@ -36,7 +36,7 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 		return nil, err
 	}
 	set := s.o.Config.NewSet(undoSetName, config.Namespace(events[0].Subject.Namespace), u.By)
-	for _, c := range changes {
+	for _, c := range withoutPromotedRollouts(changes) {
 		err := s.o.Config.Revert(set.Plan(ctx), c.subject.configKey().Tenant, c.made, u.By)
 		if conflict, ok := errors.AsType[*merge.ConflictError](err); ok {
 			return nil, s.conflictError(c.subject, conflict)

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import names from '../../../service/mask/testdata/names.json';
 import { secretsIn } from './secrets';
 
 const found = (text: string) => secretsIn(text).map(({ from, to }) => text.slice(from, to));
@@ -9,10 +10,18 @@ test.each([
   ['{\n  "apiKey": "abc",\n  "port": 1\n}', ['"abc"']],
   ['<db><password>x y</password><user>u</user></db>', ['x y']],
   ['jwt_token : t1\naccess-key-id: k2', ['t1', 'k2']],
-  ['secrets:\n  a: 1', []],
+  ['secrets:\n  a: 1\nb: 2', ['1']],
+  ['token:\n  secret: x\n  expireTime: 30 # minutes', ['x']],
+  ['token-ttl: 30 # password: old', ['30 # password: old']],
   ['password: # later', []],
   ['tokens: [a, b]', []],
   ['passwordless-login: true', ['true']],
 ])('the secrets of %j', (text, secrets) => {
   expect(found(text)).toEqual(secrets);
+});
+
+test.each(Object.values(names).flat())('the console agrees with the server on %s', (entry) => {
+  const [path, value] = entry.split('=');
+  for (const text of [entry, `${path.replace('.', ':\n  ')}: ${value}`, `<${path}>${value}</${path}>`])
+    expect(found(text)).toEqual(names.secret.includes(entry) ? [value] : []);
 });

@@ -1,14 +1,50 @@
-const word = '(?:passw(?:or)?d|passphrase|secret|token|api[-_.]?key|access[-_.]?key|private[-_.]?key|credential)s?';
+import rules from '../../../service/mask/rules.json';
 
-// Matches "key: value" and "key=value" in line-based formats. inTag matches <key>value</key>.
-const inLine = new RegExp(`^[ \\t]*(?:-[ \\t]+)?["']?[\\w.-]*${word}[\\w.-]*["']?[ \\t]*[:=][ \\t]*(?<value>[^\\s{\\[|>&#][^\\n]*?),?[ \\t]*$`, 'gimd');
-const inTag = new RegExp(`<(?<tag>[\\w.-]*${word}[\\w.-]*)>(?<value>[^<\\n]+)</\\k<tag>>`, 'gid');
+// The server's rules define which keys are secret. This file applies them to text that the user is viewing or typing.
+const keyword = new RegExp(rules.keywords.map((word) => [...word].join('[-_. ]?')).join('|'), 'i');
+const matches = (rule: Exclude<keyof typeof rules, 'keywords'>, text: string) => new RegExp(rules[rule]).test(text);
 
-/** Returns the ranges of the values whose keys look like secrets. */
+const wordsOf = (name: string): string[] =>
+  name
+    .replace(/(\p{Ll})(\p{Lu})/gu, '$1 $2')
+    .toLowerCase()
+    .match(/\p{L}+/gu) ?? [];
+
+function isSecretName(path: string): boolean {
+  if (keyword.test(path)) return true;
+  const [, stem, suffix] = /^(.*)(pass|key)[\d_.[\]-]*$/i.exec(path) ?? [];
+  if (!suffix) return false;
+  const isPass = suffix.toLowerCase() === 'pass';
+  const words = wordsOf(stem.split('.').slice(-2).join('.'));
+  const kind = words.at(-1) ?? '';
+  if (isPass) return !matches('notPasswords', kind);
+  return !matches('publicKinds', kind) && (matches('secretKinds', kind) || /apiv3$/i.test(stem) || words.some((word) => matches('cryptoWords', word)));
+}
+
+function isOption(path: string, text: string): boolean {
+  const value = text.split(' #')[0].trim();
+  return matches('optionValues', value) && !isSecretName(text) && /\p{L}$/u.test(path) && matches('optionNames', wordsOf(path).join(' '));
+}
+
+// Matches "key: value" and "key=value" in line-based formats, and a key whose value is nested. inTag matches <key>value</key>.
+const inLine = /^(?<indent>[ \t]*(?:-[ \t]+)?)["']?(?<key>[\w.[\]-]+)["']?[ \t]*[:=][ \t]*(?:(?<value>[^\s{[|>&#][^\n]*?),?[ \t]*$)?/dgm;
+const inTag = /<(?<key>[\w.-]+)>(?<value>[^<\n]+)<\/\k<key>>/dg;
+
+/** Returns the ranges of the values whose keys are secret. */
 export function secretsIn(text: string): { from: number; to: number }[] {
-  return [inLine, inTag]
-    .flatMap((pattern) => [...text.matchAll(pattern)])
-    .map((match) => match.indices!.groups!.value!)
-    .map(([from, to]) => ({ from, to }))
-    .sort((a, b) => a.from - b.from);
+  const found: { from: number; to: number }[] = [];
+  const check = (path: string, match: RegExpExecArray) => {
+    const [from, to] = match.indices!.groups!.value;
+    if (isSecretName(path) && !isOption(path, match.groups!.value)) found.push({ from, to });
+  };
+  const parents: { column: number; path: string }[] = [];
+  for (const match of text.matchAll(inLine)) {
+    const { indent, key, value } = match.groups!;
+    while (parents.length && parents.at(-1)!.column >= indent.length) parents.pop();
+    const path = parents.length ? `${parents.at(-1)!.path}.${key}` : key;
+    if (value) check(path, match);
+    else parents.push({ column: indent.length, path });
+  }
+  for (const match of text.matchAll(inTag)) check(match.groups!.key, match);
+  return found.sort((a, b) => a.from - b.from);
 }

@@ -183,7 +183,7 @@ function deed(event: ChangeEvent, words: Words): string {
 }
 
 const whoOf = (event: ChangeEvent, words: Words) =>
-  (event.job === 'split guard' && words.split.guard) ||
+  ((event.job === 'split guard' || event.job === 'config guard') && words.split.guard) ||
   event.user ||
   (event.address ? words.somebodyAt(event.address) : event.job ? words.server : words.somebody);
 

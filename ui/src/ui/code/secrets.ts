@@ -1,4 +1,4 @@
-import { RangeSetBuilder, type Extension } from '@codemirror/state';
+import { RangeSetBuilder, type Extension, type Text } from '@codemirror/state';
 import { Decoration, type EditorView, ViewPlugin, WidgetType, type DecorationSet, type ViewUpdate } from '@codemirror/view';
 import { secretsIn } from '../../lib/secrets';
 
@@ -20,14 +20,23 @@ class Hidden extends WidgetType {
   }
 }
 
+// Returns the start of the top-level key that encloses a position, because a parent key can make a value secret.
+function blockStart(doc: Text, position: number): number {
+  const maxLines = 1000;
+  let line = doc.lineAt(position);
+  for (let i = 0; i < maxLines && line.number > 1 && !/^[^\s#-]/.test(line.text); i++) line = doc.line(line.number - 1);
+  return line.from;
+}
+
 function hide(view: EditorView, widget: Hidden): DecorationSet {
   const builder = new RangeSetBuilder<Decoration>();
   // In an editable view, the line with the cursor is unmasked, so that the user can see the input. The initial
   // position is excluded, because opening the editor must not show a secret on the first line.
   const typed = !view.state.readOnly && view.hasFocus && view.state.selection.main.head > 0 ? view.state.doc.lineAt(view.state.selection.main.head) : undefined;
   for (const { from, to } of view.visibleRanges) {
-    const start = view.state.doc.lineAt(from).from;
+    const start = blockStart(view.state.doc, from);
     for (const secret of secretsIn(view.state.sliceDoc(start, view.state.doc.lineAt(to).to))) {
+      if (start + secret.to < from) continue;
       if (!typed || start + secret.from < typed.from || start + secret.from > typed.to)
         builder.add(start + secret.from, start + secret.to, Decoration.replace({ widget }));
     }

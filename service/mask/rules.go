@@ -1,0 +1,54 @@
+package mask
+
+import (
+	_ "embed"
+	"encoding/json"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// rulesJSON defines which keys are secret. The console imports the same file, so its patterns must
+// also be valid in JavaScript.
+//
+//go:embed rules.json
+var rulesJSON []byte
+
+// nameRules is the content of rules.json. Names are matched as lowercase words, separated by spaces.
+type nameRules struct {
+	Keywords     []string
+	NotPasswords *regexp.Regexp // words that form an ordinary term with "pass", as in bypass
+	CryptoWords  *regexp.Regexp // words that make a key secret if they occur in its name or its parent's name
+	SecretKinds  *regexp.Regexp // words that make a key secret if they directly precede "key", as in master-key
+	PublicKinds  *regexp.Regexp // words that directly precede "key" in a name that is never secret
+	OptionNames  *regexp.Regexp // the last words of an option's name
+	OptionValues *regexp.Regexp // the value of an option
+}
+
+var rules = func() (r nameRules) { //nolint:gochecknoglobals // read-only table
+	if err := json.Unmarshal(rulesJSON, &r); err != nil {
+		panic(err)
+	}
+	return r
+}()
+
+// wordName matches a key that consists of words, unlike most generated tokens.
+var wordName = regexp.MustCompile(`^\pL{1,32}(?:\d?[-_.]\pL{1,32}){0,7}$`)
+
+// isOption reports whether a key with a secret name holds only a limit, duration or switch, such as
+// token.expireTime=30. Both the name and the value must indicate this. A keyword that the
+// administrator added has no such exception.
+func (m *Masker) isOption(path, value string) bool {
+	return rules.OptionValues.MatchString(value) &&
+		wordName.MatchString(path[strings.LastIndexByte(path, '.')+1:]) &&
+		rules.OptionNames.MatchString(strings.Join(splitWords(path), " ")) &&
+		(m.addedKeyword == nil || !m.addedKeyword.MatchString(path))
+}
+
+// withoutOptions drops the spans that cover only the value of an option and a harmless comment.
+func (m *Masker) withoutOptions(text string, spans []span) []span {
+	return slices.DeleteFunc(spans, func(s span) bool {
+		value, comment, _ := strings.Cut(text[s.from:s.to], " #")
+		return m.isOption(s.path, strings.TrimSpace(value)) && !strings.ContainsAny(strings.TrimSpace(comment), "\r\n") && !m.mayHaveSecrets(comment)
+	})
+}
