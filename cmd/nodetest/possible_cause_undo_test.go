@@ -42,7 +42,11 @@ func TestProtectiveActionIsNoCause(t *testing.T) {
 			registerHTTP(t, m, "", "web", leavingIP, stayingIP)
 			sendAs(t, m, "", start)
 			faketime.Pass(5 * time.Second)
-			sendAs(t, m, "", "DELETE /v1/ns/instance"+stayingInstance)
+			failure := "DELETE /v1/ns/instance" + stayingInstance
+			if start != startDrainPlan { // a guard ignores a graceful deregistration
+				failure = "POST /v1/ns/instance" + stayingInstance + "&healthy=false" + longLived
+			}
+			sendAs(t, m, "", failure)
 			faketime.Pass(45 * time.Second)
 			sendAs(t, m, "", "DELETE /v1/ns/instance"+leavingInstance)
 			faketime.Pass(5 * time.Second)
