@@ -167,6 +167,12 @@ func TestConfigGuardUnderApproval(t *testing.T) {
 		expectPhrases(t, l.send(propose(guardedCanary+",127.0.0.3"), guardedStatus), "127.0.0.3", `"guard":{"action":"back"}`)
 		crash()
 		l.awaitStatus(15*time.Second, `"state":"back"`)
+
+		rejected := propose(guardedCanary + "&guard=hold")
+		l.send(strings.Replace(rejected, "approve", "reject", 1) + "&note=later")
+		var again struct{ Data struct{ DraftID string } }
+		st.Must(t, json.Unmarshal([]byte(sendAs(t, l.node, developer, strings.Replace(rejected, "approve", "resubmit", 1))), &again))
+		expectPhrases(t, l.send("POST /v3/admin/cs/draft/approve?draftId="+again.Data.DraftID, guardedStatus), `"guard":{"action":"hold"}`)
 	})
 }
 
