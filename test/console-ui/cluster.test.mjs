@@ -63,10 +63,10 @@ test('while a node is down, the listener list omits its clients and warns that i
       await page.goto(`${nodes[0].local}#${path}`);
       await silent.waitFor();
     }
-    const incident = page.getByRole('list', { name: 'Incidents' }).getByRole('listitem').filter({ hasText: name(nodes[2]) });
+    const incident = page.getByRole('list', { name: 'Alarms' }).getByRole('listitem').filter({ hasText: name(nodes[2]) });
     await page.getByRole('link', { name: /^Nodes 2\/3/ }).waitFor();
     await incident.getByText('no fault tolerance: 2 of 3 voting nodes are reachable').waitFor();
-    assert.equal(await page.getByText('Critical').count(), 0);
+    assert.equal(await page.getByText(/^(Error|Failing)$/).count(), 0);
     await bring(2);
     await silent.waitFor({ state: 'detached' });
     await page.getByRole('link', { name: /^Nodes 3\/3/ }).waitFor();

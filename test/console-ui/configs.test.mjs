@@ -241,7 +241,7 @@ test('Overview reports a namespace that was never created, and links to its crea
   await on.to.publish('stray.txt', 'x', { tenant: 'stray' });
   const page = await on.open();
   await page.goto(at('/overview'));
-  const problem = page.getByRole('list', { name: 'Incidents' }).getByRole('listitem').filter({ hasText: 'stray' });
+  const problem = page.getByRole('list', { name: 'Alarms' }).getByRole('listitem').filter({ hasText: 'stray' });
   await problem.getByRole('link', { name: 'Create namespace' }).click();
   await page.getByRole('dialog').getByRole('button', { name: 'Create', exact: true }).click();
   await page.getByRole('link', { name: 'stray', exact: true }).click();

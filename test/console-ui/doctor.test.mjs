@@ -8,7 +8,7 @@ import { api } from './seed.mjs';
 import { done, password, stage } from './stage.mjs';
 
 const on = stage({
-  settings: { 'nacos.core.auth.enabled': 'true', 'pharos.auth.admin.password': password, 'pharos.doctor.skip': 'disk_low,network_disk,open_files,settings_ignored,single_node,no_backups,no_receiver,admin_password_held' },
+  settings: { 'nacos.core.auth.enabled': 'true', 'pharos.auth.admin.password': password, 'pharos.doctor.skip': 'disk_low,network_disk,open_files,settings_ignored,admin_password_held' },
   fill: async (server) => api(server.local, JSON.parse(await api(server.local).post('v1/auth/users/login', { username: 'nacos', password })).accessToken),
 });
 const { skip, at } = on;
@@ -29,7 +29,10 @@ test('a finding disappears after the fix, and the support bundle can be download
   assert.deepEqual(await accessibility(page), []);
   await push('true');
   await page.getByRole('button', { name: 'Run again' }).click();
-  await page.getByText('No findings').waitFor();
+  await page.getByText('Nothing needs action').waitFor();
+  assert.equal(await page.getByText('No backups are scheduled').count(), 0);
+  await page.getByRole('button', { name: '3 optional notes' }).click();
+  await page.getByText('No backups are scheduled').waitFor();
   const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Support bundle' }).click()]);
   assert.match(readFileSync(await download.path(), 'latin1'), /^PK.*doctor\.json/s);
   await done(page);

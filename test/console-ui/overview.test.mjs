@@ -39,7 +39,7 @@ async function enter(name, options) {
 }
 
 const sidebar = (page) => page.getByRole('navigation', { name: 'Main navigation' });
-const incidents = (page) => page.getByRole('list', { name: 'Incidents' }).getByRole('listitem');
+const incidents = (page) => page.getByRole('list', { name: 'Alarms' }).getByRole('listitem');
 const views = (page) => page.getByRole('navigation', { name: 'Section' });
 
 test('the ten navigation entries are highlighted on their pages, a healthy fleet is green, and old URLs redirect', { skip }, async () => {
@@ -136,23 +136,25 @@ async function emptyServer(context, settings = {}) {
   return { to, register, subscribe, open };
 }
 
-test('with eight problems the worst is the first row at 1280×800, and critical incidents are never collapsed', { skip }, async (context) => {
+test('with eight alarms the worst is the first row at 1280×800, and errors are never collapsed', { skip }, async (context) => {
   const { register, subscribe, open } = await emptyServer(context);
   for (const name of ['a', 'b', 'c', 'd', 'e', 'f']) for (const port of [80, 81, 82]) await register(`degraded-${name}`, port, port !== 82);
   // The worst service is the last by name: it is down, and it has a caller.
   for (const name of ['unused', 'warehouse']) await register(name, 80, false);
   await subscribe('warehouse');
   const page = await open();
-  await page.getByRole('status').filter({ hasText: '8 incidents, 2 critical' }).waitFor();
-  await incidents(page).first().filter({ hasText: /^Critical\s*warehouse.*1 caller affected/ }).waitFor();
+  await page.getByRole('status').filter({ hasText: '8 alarms, including 2 errors' }).waitFor();
+  await incidents(page).first().filter({ hasText: /^Error\s*warehouse.*1 caller affected/ }).waitFor();
   const last = await incidents(page).nth(7).boundingBox();
   assert.ok(last.y + last.height <= 800, `the eighth row ends at ${last.y + last.height} px`);
 
   for (let i = 0; i < 8; i++) await register(`down-${i}`, 80, false);
-  await page.getByRole('status').filter({ hasText: '16 incidents, 10 critical' }).waitFor();
-  assert.equal(await incidents(page).filter({ hasText: /^Critical/ }).count(), 10);
+  await page.getByRole('status').filter({ hasText: '16 alarms, including 10 errors' }).waitFor();
+  assert.equal(await incidents(page).filter({ hasText: /^Error/ }).count(), 10);
   await page.getByRole('button', { name: 'Show 6 more' }).click();
   await incidents(page).nth(15).waitFor();
+  await sidebar(page).getByRole('link', { name: /^Alarms/ }).click();
+  await page.getByRole('list', { name: 'Without notification' }).getByRole('link', { name: 'Open degraded-a' }).waitFor();
   await done(page);
 });
 

@@ -23,9 +23,9 @@ test('an unhealthy instance and a killed client appear in tiles, problems and ch
 
   await patient.take('sick patient:7102');
   await tile(/^Instances 2\s*1 unhealthy/).waitFor();
-  const problem = page.getByRole('list', { name: 'Incidents' }).getByRole('listitem').filter({ hasText: /^Critical\s*patient/ });
+  const problem = page.getByRole('list', { name: 'Alarms' }).getByRole('listitem').filter({ hasText: /^Error\s*patient/ });
   await problem.getByRole('link', { name: 'patient' }).waitFor();
-  await page.getByRole('status').filter({ hasText: 'Critical' }).waitFor();
+  await page.getByRole('status').filter({ hasText: 'Failing' }).waitFor();
   victim.signal('SIGKILL'); // closing the connection deregisters its instances
   await tile(/^Instances 1\s*1 unhealthy/).waitFor();
 

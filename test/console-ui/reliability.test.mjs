@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import http from 'node:http';
 import { test } from 'node:test';
-import { accessibility, settled } from './browser.mjs';
+import { accessibility, settled, visit } from './browser.mjs';
 import { api } from './seed.mjs';
 import { done, stage } from './stage.mjs';
 import { eventually } from './wait.mjs';
@@ -86,13 +86,16 @@ test('a receiver is added, edited and tested, an alarm is silenced, and the chan
   assert.deepEqual([...paths], ['/send?access_token=abc&sign&timestamp']);
 
   await page.locator('nav:has(+ main)').getByRole('link', { name: /^Alarms/ }).click();
-  await page.getByRole('row', { name: /Firing.*orders has no serving instance.*Start or enable.*ann/ }).waitFor();
+  const row = page.getByRole('list', { name: 'Alarms' }).getByRole('listitem').filter({ hasText: /^Error.*Possible cause:.*orders has no serving instance.*ann/ });
+  assert.doesNotMatch(await row.innerText(), /pharos /);
+  await row.getByRole('button', { name: 'How to fix' }).click();
+  await row.getByText('Start or enable').waitFor();
   await settled(page);
   assert.deepEqual(await accessibility(page), []);
   await click('Silence this alarm');
   await dialog.getByLabel('Reason').fill(markup);
   await click('Save');
-  await page.getByRole('row', { name: /Silenced.*orders/ }).waitFor();
+  await row.getByText('Silenced').waitFor();
   await page.getByRole('link', { name: 'Silences' }).click();
   await page.getByText(markup).waitFor();
   await click('End now');
@@ -122,5 +125,15 @@ test('five alarms leave room for the changes on a laptop screen', { skip }, asyn
   const { y } = await page.getByRole('list', { name: 'Changes' }).boundingBox();
   assert.ok(y < 768 - 180, `the changes start at ${y}`);
   await page.unrouteAll({ behavior: 'wait' });
+  await done(page);
+});
+
+test('an alarm has the same row on Overview, Alarms, its service page and the doctor', { skip }, async () => {
+  const page = await on.open();
+  for (const path of ['/alarms', '/overview', '/ns/public/services/DEFAULT_GROUP/orders', '/cluster/doctor']) {
+    await visit(page, at(path));
+    const row = page.getByRole('list', { name: 'Alarms' }).getByRole('listitem').filter({ hasText: /^Error\s*orders\s*Service down.*Possible cause:.*no serving instance/ });
+    await row.getByRole('link', { name: 'Open orders' }).waitFor();
+  }
   await done(page);
 });

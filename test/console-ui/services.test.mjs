@@ -82,7 +82,7 @@ test('offline instances in another namespace appear on Overview, one click away'
     await on.to.put('v1/ns/instance', { serviceName: 'auth', ip: '10.6.0.1', port: 80, namespaceId: 'prod', enabled: false });
     const page = await on.open();
     await page.goto(at('/overview'));
-    await page.getByRole('list', { name: 'Incidents' }).getByRole('listitem').filter({ hasText: /^Critical\s*auth\s*Service down/ }).waitFor();
+    await page.getByRole('list', { name: 'Alarms' }).getByRole('listitem').filter({ hasText: /^Error\s*auth\s*Service down/ }).waitFor();
     await page.getByRole('link', { name: /^Services \d+/ }).click(); // the link and its count cover all namespaces
     await page.getByRole('combobox', { name: 'State' }).selectOption('offline');
     const row = page.getByRole('row', { name: /auth/ });

@@ -325,6 +325,6 @@ test('13: grant permissions to a team of two in one dialog', { skip }, async () 
 test('9: DingTalk is notified that five of ten instances are serving, and Overview shows the incident', { skip }, async () => {
   assert.match(await eventually('a message about stock', () => messages.find((one) => one.includes('stock'))), /5 of .*10/);
   const [page] = await begin();
-  await page.getByRole('list', { name: 'Incidents' }).getByRole('link', { name: 'Open stock' }).waitFor();
+  await page.getByRole('list', { name: 'Alarms' }).getByRole('link', { name: 'Open stock' }).waitFor();
   await done(page);
 });

@@ -62,6 +62,8 @@ export interface PossibleCause {
   undoLink?: string;
   undoCommand?: string;
   undone?: boolean;
+  /** Up to two more candidates. */
+  others?: PossibleCause[];
 }
 
 export interface Timeline {

@@ -6,6 +6,8 @@ export interface Finding {
   node?: string;
   /** Set if a firing alarm reports the same problem. */
   alarm?: string;
+  /** Set for a note that needs no action. */
+  optional?: boolean;
   text: string;
   cure: string;
   params: Record<string, string>;

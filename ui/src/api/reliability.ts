@@ -54,6 +54,7 @@ export interface Alarm {
   condition: Condition;
   severity: 'error' | 'warning' | 'note';
   subject: { kind: 'service' | 'config' | 'node' | 'receiver' | 'draft'; namespaceId?: string; groupName?: string; name: string };
+  title: string;
   summary: string;
   advice: string;
   owner?: string;

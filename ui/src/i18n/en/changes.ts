@@ -7,6 +7,8 @@ export const changes = {
     list: 'Changes',
     none: 'No changes yet',
     possibleCause: 'Possible cause:',
+    otherCause: 'Or:',
+    copyUndo: 'Copy undo command',
     causeUndone: 'This change was undone.',
     viewDiff: 'View diff',
     older: 'Older changes',

@@ -8,7 +8,6 @@ export const summary = {
     views: { state: 'State', owners: 'Owners', sla: 'SLA' },
     unregistered: 'Not registered',
     unregisteredText: 'This service is not currently registered in this namespace.',
-    firing: 'Firing alarms',
     owner: 'Catalog entry',
     noOwner: 'No owner',
     report: 'Full report',

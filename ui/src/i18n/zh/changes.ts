@@ -7,6 +7,8 @@ export const changes: Pick<Dictionary, 'changes'> = {
     list: '变更',
     none: '还没有任何变更',
     possibleCause: '可能的原因：',
+    otherCause: '也可能是：',
+    copyUndo: '复制撤销命令',
     causeUndone: '该变更已撤销。',
     viewDiff: '查看差异',
     older: '更早的变更',

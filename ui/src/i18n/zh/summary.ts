@@ -7,7 +7,6 @@ export const summary: Pick<Dictionary, 'summary' | 'callers'> = {
     views: { state: '状态', owners: '负责人', sla: 'SLA' },
     unregistered: '未注册',
     unregisteredText: '这里目前没有注册这个名称的服务。',
-    firing: '触发中的告警',
     owner: '服务目录条目',
     noOwner: '尚未指定',
     report: '完整报告',

@@ -1,70 +1,29 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
-import { Link } from '@tanstack/react-router';
 import { Bell, BellOff, Plus } from 'lucide-react';
 import { useState } from 'react';
-import { alarmsKey, listAlarms, receiversQuery, type Alarm } from '../../api/reliability';
-import { NamespaceName } from '../../app/namespace';
+import { getOverview } from '../../api/overview';
+import { alarmsKey, listAlarms, receiversQuery } from '../../api/reliability';
 import { useAddress, usePaging } from '../../app/query';
-import { owns, ownsSome, useMe } from '../../app/server';
+import { ownsSome, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
-import { duration } from '../../lib/time';
-import { Advice, ServerText } from '../../ui/advice';
-import { Button, IconButton } from '../../ui/button';
+import { Button } from '../../ui/button';
 import { Select } from '../../ui/field';
-import { buttonLink, linkLook } from '../../ui/link';
-import { Listing } from '../../ui/listing';
 import { Card, PageHead } from '../../ui/page';
-import { Blank, Strip } from '../../ui/states';
-import { State } from '../../ui/status';
-import { Time } from '../../ui/time';
+import { Pager } from '../../ui/pager';
+import { Blank, Loaded, RowSkeleton, Strip } from '../../ui/states';
 import { useRefresh } from '../sla/parts';
+import { currentEntries, type Entry } from './entries';
+import { AlarmList } from './list';
 import { MissingDialog } from './missing';
 import { ReceiverForm, Receivers } from './receivers';
 import { SilenceForm, Silences } from './silences';
-import { levels as severities, Thresholds } from './thresholds';
-import { missingKinds, wayTo } from './way';
-
-function What({ alarm }: { alarm: Alarm }) {
-  const t = useT();
-  const { admin } = useMe();
-  const { to, search = {} } = wayTo(alarm.condition, alarm.subject);
-  return (
-    <div className="py-1.5 wrap-anywhere">
-      <Link to={to} search={search} className={`${linkLook} font-medium`}>
-        <ServerText text={alarm.summary} />
-      </Link>
-      {alarm.subject.namespaceId && (
-        <span className="ml-2 text-xs text-fg-3">
-          <NamespaceName id={alarm.subject.namespaceId} />
-        </span>
-      )}
-      {!alarm.ended && (
-        <div className="text-xs text-fg-2">
-          <Advice text={alarm.advice} />
-        </div>
-      )}
-      {!alarm.ended && admin && missingKinds[alarm.condition] && (
-        <Link to={to} search={search} className={`${buttonLink()} mt-1.5`}>
-          {t.missingData.review}
-        </Link>
-      )}
-    </div>
-  );
-}
-
-function AlarmState({ alarm }: { alarm: Alarm }) {
-  const state = alarm.silenced ? 'silenced' : alarm.state;
-  const levels = { firing: severities[alarm.severity], silenced: 'unknown', resolved: 'ok', dropped: 'unknown' } as const;
-  return <State level={levels[state]}>{useT().alarms.states[state]}</State>;
-}
+import { Thresholds } from './thresholds';
 
 function Alarms({ ended }: { ended: boolean }) {
   const t = useT();
-  const me = useMe();
-  const { page, size } = usePaging();
-  const [silencing, setSilencing] = useState<Alarm>();
+  const { page, size, go } = usePaging();
   const asked = { ended, language: useStore(settings).language, pageNo: page, pageSize: size };
   const query = useQuery({
     queryKey: [...alarmsKey, asked],
@@ -74,51 +33,38 @@ function Alarms({ ended }: { ended: boolean }) {
   });
   return (
     <Card flush>
-      <Listing
-        label={t.alarms.title}
-        query={query}
-        rowKey={(alarm) => alarm.id}
-        columns={[
-          { key: 'state', title: t.common.state, width: '7rem', narrow: '5.75rem', cell: (alarm) => <AlarmState alarm={alarm} /> },
-          { key: 'what', title: t.alarms.what, cell: (alarm) => <What alarm={alarm} /> },
-          {
-            key: 'owner',
-            title: t.cards.fields.owner,
-            width: '13%',
-            wide: true,
-            cell: (alarm) => <span className="wrap-anywhere">{[alarm.owner, alarm.team].filter(Boolean).join(' · ') || '–'}</span>,
-          },
-          { key: 'since', title: t.alarms.since, width: '7rem', wide: true, cell: (alarm) => <Time at={alarm.since} /> },
-          {
-            key: 'notified',
-            title: t.alarms.notified,
-            width: '7.5rem',
-            wide: true,
-            cell: (alarm) => (alarm.notified ? duration((alarm.notified - alarm.since) / 1000) : '–'),
-          },
-          ended
-            ? {
-                key: 'lasted',
-                title: t.alarms.lasted,
-                width: '8rem',
-                narrow: '5rem',
-                align: 'end',
-                cell: (alarm) => duration((alarm.ended! - alarm.since) / 1000),
-              }
-            : {
-                key: 'act',
-                title: t.common.actions,
-                quiet: true,
-                width: '3.5rem',
-                align: 'end',
-                cell: (alarm) =>
-                  owns(me, alarm.subject.namespaceId) && <IconButton icon={BellOff} label={t.alarms.silenceThis} onClick={() => setSilencing(alarm)} />,
-              },
-        ]}
-        empty={<Blank icon={Bell} title={ended ? t.alarms.noneEnded : t.alarms.none} text={t.alarms.noneText} />}
-      />
-      {silencing && <SilenceForm alarm={silencing} onClose={() => setSilencing(undefined)} />}
+      <Loaded query={query} shape={<RowSkeleton />}>
+        {({ pageItems, totalCount }) =>
+          totalCount ? (
+            <>
+              <AlarmList entries={pageItems} className="overflow-hidden rounded-t-xl" />
+              <Pager page={page} size={size} total={totalCount} onChange={go} />
+            </>
+          ) : (
+            <Blank icon={Bell} title={ended ? t.alarms.noneEnded : t.alarms.none} text={t.alarms.noneText} />
+          )
+        }
+      </Loaded>
     </Card>
+  );
+}
+
+/** The alarms of Overview that have not fired. */
+function Unfired() {
+  const t = useT();
+  const me = useMe();
+  const { language } = useStore(settings);
+  const { data } = useQuery({ queryKey: [...alarmsKey, 'unfired', language], queryFn: () => getOverview('', language), refetchInterval: useRefresh() });
+  const entries = (data ? currentEntries(data, me, t) : [])
+    .flatMap(({ related = [], ...worst }): Entry[] => [{ ...worst, id: `worst ${worst.id}` }, ...related])
+    .filter((one) => !one.state);
+  if (!entries.length) return null;
+  return (
+    <section className="mt-5">
+      <h2 className="text-sm font-semibold">{t.alarms.unfired}</h2>
+      <p className="mb-2 text-xs text-fg-2">{t.alarms.unfiredText}</p>
+      <AlarmList entries={entries} label={t.alarms.unfired} />
+    </section>
   );
 }
 
@@ -190,6 +136,7 @@ export function AlarmsPage() {
             <option value="ended">{t.alarms.ended}</option>
           </Select>
           <Alarms key={tab} ended={tab === 'ended'} />
+          {tab === 'firing' && <Unfired />}
         </>
       )}
       {tab === 'thresholds' && <Thresholds />}

@@ -4,6 +4,7 @@ import type { PossibleCause } from '../../api/changes';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { ServerText } from '../../ui/advice';
+import { CopyButton } from '../../ui/copybutton';
 import { linkLook } from '../../ui/link';
 import { Time } from '../../ui/time';
 
@@ -13,11 +14,11 @@ export function routeOf(link: string) {
   return { to, search: Object.fromEntries(new URLSearchParams(query)) };
 }
 
-/** The recent change that may have caused a problem, with links to its diff and to the preview of its undo. */
-export function CauseLine({ cause }: { cause: PossibleCause }) {
+/** The recent change that may have caused an alarm, and the other candidates. A past alarm offers no undo. */
+export function CauseLine({ cause, past }: { cause: PossibleCause; past?: boolean }) {
   const words = useT().changes;
   const ofConfig = cause.relation === 'config' || cause.relation === 'listened';
-  const writable = may(useMe(), cause.namespaceId || 'public', ofConfig ? 'config' : 'naming', 'w');
+  const writable = may(useMe(), cause.namespaceId || 'public', ofConfig ? 'config' : 'naming', 'w') && !past;
   const action = `${linkLook} inline-flex min-h-6 items-center gap-1 font-medium`;
   return (
     <span className="flex flex-wrap items-center gap-x-3">
@@ -28,13 +29,22 @@ export function CauseLine({ cause }: { cause: PossibleCause }) {
         {words.viewDiff}
       </Link>
       {cause.undone && <span className="font-medium">{words.causeUndone}</span>}
-      {!cause.undoLink && cause.undoCommand && writable && <code className="min-w-0 select-all wrap-anywhere">{cause.undoCommand}</code>}
+      {!cause.undoLink && cause.undoCommand && writable && <CopyButton wide text={cause.undoCommand} label={words.copyUndo} />}
       {cause.undoLink && writable && (
         <Link {...routeOf(cause.undoLink)} aria-label={words.undo.of(cause.summary)} className={action}>
           <Undo2 size={13} aria-hidden />
           {words.undo.one}
         </Link>
       )}
+      {cause.others?.map((other) => (
+        <span key={other.id} className="min-w-0 basis-full text-xs wrap-anywhere text-fg-2">
+          {words.otherCause}{' '}
+          <Link {...routeOf(other.link)} className={`${linkLook} inline-flex min-h-6 items-center underline`}>
+            <ServerText text={other.summary} />
+          </Link>{' '}
+          · <Time at={other.at} /> {other.undone && words.causeUndone}
+        </span>
+      ))}
     </span>
   );
 }

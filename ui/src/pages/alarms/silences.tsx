@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { BellOff } from 'lucide-react';
-import { addSilence, alarmsKey, endSilence, silencesQuery, type Alarm } from '../../api/reliability';
+import { addSilence, alarmsKey, endSilence, silencesQuery } from '../../api/reliability';
 import { useAct } from '../../app/mutate';
 import { useNamespaceNames } from '../../app/namespace';
 import { NamespaceSelect, ServiceInput } from '../../app/references';
@@ -18,10 +18,11 @@ import { Refusal } from '../dns/write';
 import { useRefresh } from '../sla/parts';
 import { useConditions } from './conditions';
 import { useDraft } from './draft';
+import type { Entry } from './entries';
 
 const minutes = [30, 120, 480, 1440, 10_080, 43_200];
 
-export function SilenceForm({ alarm, onClose }: { alarm?: Alarm; onClose: () => void }) {
+export function SilenceForm({ alarm, onClose }: { alarm?: Entry; onClose: () => void }) {
   const t = useT();
   const nameOf = useNamespaceNames();
   const titles = useConditions();

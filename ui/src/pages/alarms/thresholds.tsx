@@ -9,10 +9,8 @@ import { duration } from '../../lib/time';
 import { linkLook } from '../../ui/link';
 import { Card } from '../../ui/page';
 import { Loaded } from '../../ui/states';
-import { State } from '../../ui/status';
 import { Table } from '../../ui/table';
-
-export const levels = { error: 'bad', warning: 'warn', note: 'info' } as const;
+import { SeverityBadge } from './severity';
 
 /** Shows the threshold of each alarm condition and the delay before it fires. */
 export function Thresholds() {
@@ -55,7 +53,7 @@ export function Thresholds() {
                 title: t.thresholds.severity,
                 width: '8rem',
                 wide: true,
-                cell: (row) => <State level={levels[row.severity]}>{t.doctor.severities[row.severity]}</State>,
+                cell: (row) => <SeverityBadge severity={row.severity} />,
               },
               {
                 key: 'after',

@@ -9,6 +9,8 @@ const tabs: Record<string, string> = {
   plan_held: 'traffic',
   rollout_stopped: 'traffic',
   rollout_withholds: 'traffic',
+  service_down: 'instances',
+  service_shrunk: 'instances',
   no_healthy_instance: 'instances',
   out_of_traffic: 'instances',
   unhealthy_instances: 'instances',

@@ -13,8 +13,8 @@ import { ServerText } from '../../ui/advice';
 import { cx } from '../../ui/cx';
 import { linkLook } from '../../ui/link';
 import { Card } from '../../ui/page';
-import { Badge } from '../../ui/status';
 import { routeOf } from '../alarms/possiblecause';
+import { SeverityBadge } from '../alarms/severity';
 import { day, groupByTime, minute, ticksOf, type Tick } from './axis';
 import { anchorOf } from './list';
 import { hasEvent, type Row } from './rows';
@@ -103,7 +103,6 @@ function ChangeMarkers({ axis, rows }: { axis: Axis; rows: Row[] }) {
 }
 
 function AlarmRow({ axis, alarm, rows }: { axis: Axis; alarm: Alarm; rows: Row[] }) {
-  const t = useT();
   const words = useWords();
   const navigate = useNavigate();
   const cause = alarm.possibleCause;
@@ -114,7 +113,7 @@ function AlarmRow({ axis, alarm, rows }: { axis: Axis; alarm: Alarm; rows: Row[]
     <li>
       <div className="flex flex-wrap items-center justify-between gap-x-6 pb-0.5">
         <p className="min-w-0 py-0.5">
-          <Badge level={level}>{t.doctor.severities[alarm.severity]}</Badge>
+          <SeverityBadge severity={alarm.severity} />
           <span className="mx-2 whitespace-nowrap text-fg-2 tabular-nums">{timeText(alarm.since)}</span>
           <ServerText text={alarm.summary} />
           {alarm.ended ? <span className="text-fg-2"> {words.health.ended(duration((alarm.ended - alarm.since) / 1000))}</span> : null}

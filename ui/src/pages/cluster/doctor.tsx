@@ -1,50 +1,73 @@
 import { useQuery } from '@tanstack/react-query';
-import { Link } from '@tanstack/react-router';
-import { Bell, CircleCheck, Download, RefreshCw } from 'lucide-react';
+import { CircleCheck, Download, RefreshCw } from 'lucide-react';
+import { useState } from 'react';
 import { bundleAddress, examine, type Finding } from '../../api/doctor';
+import { alarmsKey, listAlarms } from '../../api/reliability';
 import { useDownload } from '../../app/download';
 import { mayGlobal, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
-import { Advice } from '../../ui/advice';
 import { Button } from '../../ui/button';
 import { linkLook } from '../../ui/link';
 import { Card, PageHead } from '../../ui/page';
-import { Blank, Failure, Loaded, Strip } from '../../ui/states';
-import { Badge, State } from '../../ui/status';
+import { Blank, Failure, Loaded } from '../../ui/states';
 import { Time } from '../../ui/time';
+import type { Entry } from '../alarms/entries';
+import { AlarmList } from '../alarms/list';
+import { severityStyles } from '../alarms/severity';
 import { checks } from './doctor.zh';
 
-const levels = { error: 'bad', warning: 'warn', note: 'info' } as const;
+/** Converts findings into alarms. Nodes with the same finding share one alarm. */
+function entriesOf(findings: Finding[], language: string): Entry[] {
+  const merged = new Map<string, Entry>();
+  for (const { check, severity, node, text, cure, params } of findings) {
+    const translated = language === 'zh' ? checks[check] : undefined;
+    const [title = text, advice = cure] = translated?.map((one) => one.replace(/\{(\w+)\}/g, (_, name: string) => params[name] ?? '')) ?? [];
+    const id = [severity, text, cure].join('\n');
+    const summary = [merged.get(id)?.summary ?? check, node].filter(Boolean).join(' · ');
+    merged.set(id, { id, check, condition: check, severity, subject: { kind: 'node', name: '' }, title, summary, advice });
+  }
+  return [...merged.values()];
+}
 
-function FindingCard({ finding }: { finding: Finding }) {
+function Report({ findings, at }: { findings: Finding[]; at: number }) {
   const t = useT();
-  const translated = useStore(settings).language === 'zh' ? checks[finding.check] : undefined;
-  const [text = finding.text, cure = finding.cure] = translated?.map((one) => one.replace(/\{(\w+)\}/g, (_, name: string) => finding.params[name] ?? '')) ?? [];
+  const { language } = useStore(settings);
+  const [showAll, setShowAll] = useState(false);
+  // The alarm list knows the subject and the possible cause, so its rows replace the findings that repeat them.
+  const repeated = findings.filter((one) => one.alarm && !one.node);
+  const { data } = useQuery({
+    queryKey: [...alarmsKey, 'doctor', language, at],
+    queryFn: () => listAlarms({ language, pageNo: 1, pageSize: 100 }),
+    enabled: repeated.length > 0,
+  });
+  const firing = (data?.pageItems ?? []).filter((alarm) => repeated.some((one) => one.alarm === alarm.condition));
+  const own = findings.filter((one) => !one.optional && !firing.some((alarm) => alarm.condition === one.alarm));
+  const urgent = Object.keys(severityStyles).flatMap((severity) => [...entriesOf(own, language), ...firing].filter((one) => one.severity === severity));
+  const optional = entriesOf(
+    findings.filter((one) => one.optional),
+    language,
+  );
   return (
-    <Card
-      title={
-        <span className="flex flex-wrap items-center gap-x-3">
-          <State level={levels[finding.severity]}>{t.doctor.severities[finding.severity]}</State>
-          {finding.node && <span className="font-mono text-xs wrap-anywhere">{finding.node}</span>}
-        </span>
-      }
-      actions={
-        <Badge>
-          <code className="font-mono">{finding.check}</code>
-        </Badge>
-      }
-    >
-      <p className="text-sm wrap-anywhere">{text}</p>
-      <p className="mt-1.5 text-sm wrap-anywhere text-fg-2">
-        <span className="mr-2 font-medium text-fg">{t.doctor.cure}</span> <Advice text={cure} />
-      </p>
-    </Card>
+    <>
+      {!urgent.length && (
+        <Card>
+          <Blank icon={CircleCheck} title={t.doctor.sound} />
+        </Card>
+      )}
+      <AlarmList entries={urgent} />
+      {optional.length > 0 && (
+        <button type="button" aria-expanded={showAll} onClick={() => setShowAll(!showAll)} className={`${linkLook} min-h-6 self-start text-sm`}>
+          {t.doctor.optional(optional.length)}
+        </button>
+      )}
+      {showAll && <AlarmList entries={optional} label={t.doctor.optional(optional.length)} />}
+    </>
   );
 }
 
-/** Shows the doctor's findings and suggested fixes. */
+/** Runs the doctor, and shows what needs action. */
 export function DoctorPage() {
   const t = useT();
   const me = useMe();
@@ -76,24 +99,7 @@ export function DoctorPage() {
             <Failure error={query.error} onRetry={again} />
           ) : (
             <div className="flex flex-col gap-3">
-              {!data.findings.length && (
-                <Card>
-                  <Blank icon={CircleCheck} title={t.doctor.sound} />
-                </Card>
-              )}
-              {data.findings.some((one) => one.alarm) && (
-                <Strip icon={Bell} tone={data.findings.some((one) => one.alarm && one.severity === 'error') ? 'bad' : 'warn'}>
-                  {t.doctor.alarmsFiring}{' '}
-                  <Link to="/alarms" className={`${linkLook} underline`}>
-                    {t.doctor.viewAlarms}
-                  </Link>
-                </Strip>
-              )}
-              {data.findings
-                .filter((one) => !one.alarm)
-                .map((one) => (
-                  <FindingCard key={`${one.node} ${one.text}`} finding={one} />
-                ))}
+              <Report findings={data.findings} at={data.at} />
               <p className="text-xs wrap-anywhere text-fg-3">
                 {t.doctor.examined(data.examined.join(', '))} · <Time at={data.at} />
                 {data.skipped.length > 0 && <span className="block">{t.doctor.skipped(data.skipped.join(', '))}</span>}

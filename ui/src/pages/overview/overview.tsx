@@ -13,9 +13,9 @@ import { CardSkeleton, Loaded, Strip } from '../../ui/states';
 import { Time } from '../../ui/time';
 import { Partial } from '../config/listenerstab';
 import { Activity } from './activity';
+import { TopAlarms } from './alarms';
 import { Figures } from './figures';
 import { HealthMap } from './healthmap';
-import { Incidents } from './incidents';
 import { Onboarding } from './onboarding';
 
 function Dashboard({ data, only }: { data: Overview; only: string[] }) {
@@ -34,7 +34,7 @@ function Dashboard({ data, only }: { data: Overview; only: string[] }) {
     <div className="flex flex-col gap-3">
       {!hasAccess && <Strip tone="info">{t.overview.noAccess}</Strip>}
       {(hasAccess || mayGlobal(me, 'cluster', 'r')) && <Figures data={data} ns={ns} only={only} />}
-      <Incidents data={data} filtered={only.length > 0} />
+      <TopAlarms data={data} filtered={only.length > 0} />
       <Partial nodes={data.nodes} />
       {onboarding && <Onboarding ns={ns} connected={connected} onClose={() => setOnboarding(false)} />}
       {seesServices && services && <HealthMap ns={ns} only={only} count={services.total} />}

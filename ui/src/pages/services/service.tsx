@@ -28,7 +28,7 @@ import { Fold, tabOf } from './fold';
 import { isOffline, Protected, ProtectedStrip, StateOf } from './health';
 import { InstanceTable } from './instancetable';
 import { useMcpTab } from './mcp';
-import { Problems } from './problems';
+import { ServiceAlarms } from './alarms';
 import { ServiceForm } from './serviceform';
 import { SummaryTab } from './summary';
 
@@ -159,7 +159,7 @@ function Body({ service, row }: { service: ServiceDetail | undefined; row: Servi
           <Strip tone="info">{t.summary.unregisteredText}</Strip>
         </div>
       )}
-      <Problems />
+      <ServiceAlarms />
       <LifecycleStrips />
       <Tabs
         label={name}

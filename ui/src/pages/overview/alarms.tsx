@@ -1,0 +1,60 @@
+import { Link } from '@tanstack/react-router';
+import { CircleCheck } from 'lucide-react';
+import { useMemo, useState } from 'react';
+import type { Overview } from '../../api/overview';
+import { useMe } from '../../app/server';
+import { useT } from '../../i18n';
+import { cx } from '../../ui/cx';
+import { linkLook } from '../../ui/link';
+import { currentEntries, type Entry } from '../alarms/entries';
+import { AlarmList } from '../alarms/list';
+import { severityStyles } from '../alarms/severity';
+
+// Warnings and notes beyond this limit are collapsed. Errors are always shown.
+const maxRows = 8;
+
+const healthy = { Icon: CircleCheck, level: 'ok', text: 'text-ok' } as const;
+
+/** The overall status, and the most urgent alarms. */
+export function TopAlarms({ data, filtered }: { data: Overview; filtered: boolean }) {
+  const t = useT();
+  const texts = t.overview;
+  const me = useMe();
+  const [showAll, setShowAll] = useState(false);
+  const entries = useMemo(() => currentEntries(data, me, t), [data, me, t]);
+  const shown = entries.filter((one, i) => showAll || one.severity === 'error' || i < maxRows);
+  const collapsed = entries.length - shown.length;
+  const omitted = data.omittedIncidents ?? 0;
+  const count = (severity: Entry['severity']) => entries.filter((one) => one.severity === severity).length;
+  const worst = (['error', 'warning'] as const).find(count);
+  const silenced = entries.some((one) => one.silenced);
+  const allWell = filtered ? texts.allWellSelected : me.admin ? texts.allWell : texts.allWellSeen;
+  const { Icon, level, text } = worst ? severityStyles[worst] : healthy;
+  return (
+    <section className="overflow-hidden rounded-xl border border-line bg-surface">
+      <h2 className="gutter py-2.5">
+        <span role="status" className="flex flex-wrap items-center gap-x-3 text-sm text-fg-2">
+          <span className={cx('flex items-center gap-2 text-base font-semibold', text)}>
+            <Icon size={18} aria-hidden />
+            {texts.levels[level]}
+          </span>
+          {level === 'ok' ? !silenced && allWell : texts.alarmCount(entries.length + omitted, count('error'))}
+        </span>
+      </h2>
+      <AlarmList entries={shown} className="border-t border-line" />
+      {collapsed + omitted > 0 && (
+        <div className="gutter border-t border-line py-2 text-sm">
+          {collapsed ? (
+            <button type="button" className={linkLook} onClick={() => setShowAll(true)}>
+              {texts.moreAlarms(collapsed + omitted)}
+            </button>
+          ) : (
+            <Link to="/alarms" className={linkLook}>
+              {texts.moreAlarms(omitted)}
+            </Link>
+          )}
+        </div>
+      )}
+    </section>
+  );
+}
