@@ -140,8 +140,10 @@ func TestInterruptedChangeRequestReportsMissingKey(t *testing.T) {
 
 		set.Config.EncryptionOldKeys = []string{base64.StdEncoding.EncodeToString(oldKey)}
 		f = openShopNode(t, set)
-		f.run(f.config.journal.Run, f.governance.changeRequests.Run)
-		time.Sleep(time.Minute)
+		f.run(f.config.journal.Run, f.governance.changeRequests.Run, f.alarms.service.Run)
+		time.Sleep(3 * time.Minute)
+		_, firing := f.sendAs("ann", request{line: "GET /v3/admin/governance/alarm/list"})
+		st.Equal(t, "still stuck: "+firing, strings.Contains(firing, "change_set_stuck"), false)
 		st.Equal(t, "the interrupted draft", p.changed(f), [2]bool{true, true})
 		st.Equal(t, "the later draft", f.config.service.MD5(st.Config("shop", "c"), ""), config.Digest("new"))
 		f.stop()

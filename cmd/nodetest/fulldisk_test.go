@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
+	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/test/faketime"
 	"github.com/pharos-registry/pharos/test/need"
 )
@@ -109,5 +110,18 @@ func TestFullDisksFailTheProbeOnlyBesideAHealthyNode(t *testing.T) {
 			return status == http.StatusOK
 		})
 		waitForText(l, l.Nodes[0], 20*time.Second, probePath, true, "moving its clients")
+	})
+}
+
+func TestLowDiskAlarmClears(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDrill(t, 1)
+		mountSmallDisk(t, d.m)
+		d.tune = func(s *settings.Settings) { s.Doctor.MinFree = 1 << 20 }
+		d.run("disk_low", func(d *drill) {
+			free := fillDisk(t, d.m)
+			d.advises("Enlarge the volume")
+			free()
+		})
 	})
 }

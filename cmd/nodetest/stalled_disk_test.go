@@ -159,3 +159,16 @@ func TestSlowDisksCauseNoRepeatedElections(t *testing.T) {
 		})
 	}
 }
+
+func TestStalledDiskAlarmClears(t *testing.T) {
+	withDisks(t, "follower", func(s *simulation, leader int) {
+		good, bad := s.lab.Nodes[leader], (leader+1)%3
+		func() {
+			defer s.disks[bad].slow("", forever)()
+			publish(s.t, good, "during", "the stall", "accessToken", s.admin)
+			awaitAlarm(s.t, good, s.admin, "disk_stalled", true)
+		}()
+		awaitAlarm(s.t, good, s.admin, "disk_stalled", false)
+		expectConfig(s.t, s.lab.Nodes[bad], "during", "the stall", "accessToken", s.admin)
+	})
+}

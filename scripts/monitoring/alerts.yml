@@ -157,7 +157,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Rollout stopped automatically{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
-          description: "Repair the new version and set its percentage again, or stop its instances and end the rollout. Use the service's Traffic tab in the console, or `pharos rollout`."
+          description: "Repair the new version and roll it out again, in the console or with `pharos rollout`. To abandon a version of a service, stop its instances and end the rollout."
       - alert: PharosRolloutWithholds
         expr: max by (job, node) (pharos_alarms_firing{condition="rollout_withholds"}) > 0
         labels: {severity: warning}
@@ -193,7 +193,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Inconsistent data{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
-          description: "Compare the nodes under Cluster › Nodes in the console, then restart the node whose data differs from the others."
+          description: "Compare the nodes under Cluster › Nodes in the console, then restart the node whose data differs from the others. If that node still differs and at least two others agree, stop it, move its data directory aside, and start it again to copy their data."
       - alert: PharosStorageDamaged
         expr: max by (job, node) (pharos_alarms_firing{condition="storage_damaged"}) > 0
         labels: {severity: critical}

@@ -239,8 +239,8 @@ var conditionTable = append([]Condition{
 		Title: Words{"Inconsistent data", "节点数据不一致"},
 		Text:  Words{"Configs or services ({count}) have been inconsistent between nodes for over 30 seconds", "{count} 个配置或服务与其他节点不一致已超过 30 秒"},
 		Cure: Words{
-			"Compare the nodes under Cluster › Nodes in the console, then restart the node whose data differs from the others.",
-			"在控制台的“集群 › 节点”中对比各节点，然后重启数据与其余节点不一致的节点。",
+			"Compare the nodes under Cluster › Nodes in the console, then restart the node whose data differs from the others. If that node still differs and at least two others agree, stop it, move its data directory aside, and start it again to copy their data.",
+			"在控制台的“集群 › 节点”中对比各节点，然后重启数据与其余节点不一致的节点。如果该节点仍不一致，且至少另有两个节点彼此一致，请停止它，移走其数据目录后再启动，它会从其余节点复制数据。",
 		},
 		Meaning:   "Configs or services differ between nodes, and automatic repair has not corrected them.",
 		Threshold: "A difference that is more than 30 seconds old.",

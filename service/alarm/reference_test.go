@@ -27,6 +27,9 @@ as retired or planned raise no availability alarms.
 The console, the [doctor](doctor.md) and the [Prometheus rules](../../scripts/monitoring/alerts.yml) report the same alarms. In the API and in
 metrics, the name of an alarm is its ` + "`condition`" + `. The Prometheus rules label the severities error, warning and note as critical, warning and info.
 
+The console also shows alarms that have not fired yet, and some that never fire, such as a single unhealthy instance or an unknown namespace.
+The Alarms page lists them under **Without notification**. They reach no receiver or metric.
+
 | Alarm | Title | Severity | Fires |
 |---|---|---|---|
 `

@@ -60,7 +60,12 @@ func TestClockSkewIsAttributedToTheOutlier(t *testing.T) {
 				st.Equal(t, "alarm at "+s.o.Self, len(source()) == 1, s == all[1])
 			}
 		}
+		source, run := all[1].WatchClock()
+		st.RunFor(t, 2*clockCheckInterval, run)
+		st.Equal(t, "alarms before the clock is corrected", len(source()), 1)
 		ahead.Store(0)
+		st.RunFor(t, 2*clockCheckInterval, run)
+		st.Equal(t, "alarms after the clock is corrected", len(source()), 0)
 		delay.Store(int64(2500 * time.Millisecond))
 		st.Equal(t, "a slow node", describeFindings(all[0].Examine(t.Context(), auth.Viewer{}).Findings), "")
 	})
