@@ -24,7 +24,9 @@ func diagnosisCommands() []*Command {
 		f.String("as", "", "`user` that the client logs in as")
 	}
 	return []*Command{
-		{Name: "doctor", Summary: "Diagnose cluster problems and suggest fixes", Run: runDoctor},
+		{Name: "doctor", Summary: "Diagnose cluster problems and suggest fixes", Run: runDoctor, Flags: func(f *flag.FlagSet) {
+			f.Bool("all", false, "also show the optional notes, which need no action (JSON always has them)")
+		}},
 		{
 			Name: "explain instance", Args: "SERVICE [IP:PORT]", Summary: "Explain why a client does or does not receive an instance", Run: explainInstance,
 			Flags: func(f *flag.FlagSet) {
@@ -74,7 +76,7 @@ func runDoctor(ctx context.Context, c *Call) error {
 		return ctx.Err()
 	}
 	return cmp.Or(c.Print(r, func() error {
-		err := PrintFindings(c.Stdout, r.Findings)
+		err := printDiagnosis(c, r.Findings)
 		if len(r.Examined) > 0 {
 			err = errors.Join(err, c.Printf("Examined: %s\n", Printable(strings.Join(r.Examined, ", "))))
 		}
@@ -85,10 +87,40 @@ func runDoctor(ctx context.Context, c *Call) error {
 	}), Verdict(r.Findings))
 }
 
-// PrintFindings prints diagnostic findings in human-readable form.
+// printDiagnosis prints the findings that need action. Without --all, it only names the others.
+func printDiagnosis(c *Call, all doctor.Findings) error {
+	var shown doctor.Findings
+	var optional []string
+	for _, f := range all {
+		if !f.Optional || Flag[bool](c, "all") {
+			shown = append(shown, f)
+		} else if !slices.Contains(optional, f.Check) {
+			optional = append(optional, f.Check)
+		}
+	}
+	if err := PrintFindings(c.Stdout, shown); err != nil || len(optional) == 0 {
+		return err
+	}
+	return c.Printf("Optional (see --all): %s\n", Printable(strings.Join(optional, ", ")))
+}
+
+// mergeNodes merges the findings that differ only in their node. Node then lists all these nodes.
+func mergeNodes(all doctor.Findings) (merged doctor.Findings) {
+	for _, f := range all {
+		i := slices.IndexFunc(merged, func(m doctor.Finding) bool { return m.Severity == f.Severity && m.Text == f.Text && m.Cure == f.Cure })
+		if i < 0 {
+			merged = append(merged, f)
+		} else {
+			merged[i].Node = strings.TrimSpace(merged[i].Node + " " + f.Node)
+		}
+	}
+	return merged
+}
+
+// PrintFindings prints diagnostic findings in human-readable form, once for all nodes that share them.
 func PrintFindings(w io.Writer, all doctor.Findings) error {
 	var b strings.Builder
-	for _, f := range all {
+	for _, f := range mergeNodes(all) {
 		head := strings.TrimSpace(strings.ToUpper(f.Severity) + " " + f.Check + " " + f.Node)
 		fmt.Fprintf(&b, "%s\n  %s\n  Fix: %s\n", Printable(head), Printable(f.Text), Printable(f.Cure))
 	}

@@ -26,6 +26,7 @@ type Fault struct {
 
 	Condition string `json:"condition,omitempty"` // alarm type that the finding reports or explains
 	Alarm     string `json:"alarm,omitempty"`     // type of a firing alarm that reports the same problem
+	Optional  bool   `json:"optional,omitempty"`  // a note that needs no action
 }
 
 // Operations provides the troubleshooting and maintenance calls.

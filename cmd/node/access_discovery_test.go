@@ -78,6 +78,7 @@ func TestDiscoveryOverGRPC(t *testing.T) {
 func TestDoctorReportsOverprivilegedApplications(t *testing.T) {
 	t.Parallel()
 	g := newNodeWithGrants(t, map[string]string{"narrow": ":G:discovery/*", "wide": ":G:naming/*", "operator": ":G:naming/*"})
+	st.Must(t, g.auth.service.AddPermission(t.Context(), "narrow", ":G:naming/*", "r")) // like the token of the Kubernetes sync
 	for caller, path := range map[string]string{"narrow": "/v1/ns/instance", "wide": "/v1/ns/instance", "operator": "/v3/admin/ns/instance"} {
 		if got := g.callAs(caller, http.MethodPost, path, instanceParams("s")); got.Code != http.StatusOK {
 			t.Fatalf("%s: %+v", caller, got)

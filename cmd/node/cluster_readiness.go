@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/stall"
@@ -164,11 +166,21 @@ func (p *clusterPart) awaitVoter(ctx context.Context) {
 }
 
 // catchUp waits until this node has applied every write committed before the call, and reports
-// whether it succeeded.
-func (p *clusterPart) catchUp(ctx context.Context) bool {
+// whether it succeeded. since is the time of the first attempt.
+func (p *clusterPart) catchUp(ctx context.Context, since time.Time) bool {
+	const usualWait = 30 * time.Second // nodes that start together wait for each other
 	err := p.raft.Read(ctx)
 	if err != nil && ctx.Err() == nil {
-		p.env.log.Warn("waiting for a reachable Raft leader", "error", cmp.Or(errorIf(p.recovery.foreign.Load(), errForeignData), p.withRejoinAdvice(p.withUnreachablePeers(err))))
+		level := warnIf(time.Since(since) > usualWait || p.recovery.foreign.Load() || p.rejoining.Load())
+		p.env.log.Log(ctx, level, "waiting for a reachable Raft leader", "error", cmp.Or(errorIf(p.recovery.foreign.Load(), errForeignData), p.withRejoinAdvice(p.withUnreachablePeers(err))))
 	}
 	return err == nil
+}
+
+// warnIf returns the log level of an event that is a warning only if it needs action.
+func warnIf(needsAction bool) slog.Level {
+	if needsAction {
+		return slog.LevelWarn
+	}
+	return slog.LevelInfo
 }

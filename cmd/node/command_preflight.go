@@ -53,8 +53,8 @@ func Rehearse(ctx context.Context, l *settings.Loaded, o RehearsalOptions) Rehea
 			p.findings.Add("settings_invalid", "", "error", problem.err.Error())
 		}
 	}
-	if len(l.Ignored) > 0 {
-		p.findings.Add("settings_ignored", "", "keys", strings.Join(l.Ignored, ", "))
+	if suspect, _ := l.SplitIgnored(); len(suspect) > 0 {
+		p.findings.Add("settings_ignored", "", "keys", strings.Join(suspect, ", "))
 	}
 	if checkNacosSettings(l) == nil {
 		addNacosSettingFindings(l, "", &p.findings)

@@ -223,13 +223,26 @@ func (lc *localChecker) checkAll(ctx context.Context) doctor.Findings {
 	for _, r := range failingReceivers(lc.deps.alarms) {
 		found.Add(alarm.ReceiverFailing, "", "name", r.Name, "error", r.Last.Error)
 	}
-	if lc.env.loaded != nil && len(lc.env.loaded.Ignored) > 0 {
-		found.Add("settings_ignored", lc.self, "keys", strings.Join(lc.env.loaded.Ignored, ", "))
-	}
+	lc.checkIgnoredSettings(&found)
 	if lc.env.log.Enabled(ctx, slog.LevelDebug) {
 		found.Add("debug_log", lc.self)
 	}
 	return found
+}
+
+// checkIgnoredSettings reports the stock keys of Nacos separately, so that they cannot hide a mistake.
+func (lc *localChecker) checkIgnoredSettings(found *doctor.Findings) {
+	if lc.env.loaded == nil {
+		return
+	}
+	suspect, stock := lc.env.loaded.SplitIgnored()
+	if len(suspect) > 0 {
+		found.Add("settings_ignored", lc.self, "keys", strings.Join(suspect, ", "))
+	}
+	if len(stock) > 0 {
+		found.Add("settings_ignored", lc.self, "keys", strings.Join(stock, ", "))
+		(*found)[len(*found)-1].Optional = true
+	}
 }
 
 // checkAuditLog reports the audit log files in which an earlier release recorded passwords.

@@ -146,7 +146,7 @@ func (p *clusterPart) stop(stack *loopStack) error {
 // of ephemeral instances, and then marks it as ready. In between, it waits to become a voter,
 // applies any pending password reset, and bootstraps the first administrator.
 func (n *Node) becomeReady(ctx context.Context) error {
-	for !n.cluster.catchUp(ctx) {
+	for since := time.Now(); !n.cluster.catchUp(ctx, since); {
 		n.cluster.startedLeaderless.Store(true)
 		elected := n.cluster.leaderChanged()
 		n.cluster.checkMissingPods(ctx)

@@ -32,7 +32,7 @@ func (p *storagePart) warnOfNacosDifferences(ctx context.Context) {
 	var found doctor.Findings
 	p.checkNacosDifferences(ctx, "", &found)
 	for _, f := range found.Sorted(nil) {
-		p.env.log.Warn("this server differs from the Nacos server that it replaces", "check", f.Check, "finding", f.Text, "cure", f.Cure)
+		p.env.log.Log(ctx, warnIf(!f.Optional), "this server differs from the Nacos server that it replaces", "check", f.Check, "finding", f.Text, "cure", f.Cure)
 	}
 	dir := p.env.settings.Data.Dir
 	if !p.dbExisted && hasNacosNamingFiles(dir) {

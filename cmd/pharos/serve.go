@@ -29,8 +29,12 @@ func serve(ctx context.Context, c *cli.Call) (err error) {
 		return cmp.Or(node.Rehearse(ctx, l, node.RehearsalOptions{}).Err, err)
 	}
 	defer func() { err = errors.Join(err, log.Close()) }()
-	if len(l.Ignored) > 0 {
-		log.Warn("ignoring unsupported settings", "file", l.File, "keys", l.Ignored)
+	suspect, stock := l.SplitIgnored()
+	if len(stock) > 0 {
+		log.Info("ignoring settings that only Nacos needs", "file", l.File, "keys", stock)
+	}
+	if len(suspect) > 0 {
+		log.Warn("ignoring unsupported settings", "file", l.File, "keys", suspect)
 	}
 	o := node.Options{Log: log.Logger, Level: log.Level, Version: currentVersion(), Loaded: l, CheckPorts: true}
 	if l.Settings.Log.Format != settings.LogJSON && term.IsTerminal(int(os.Stderr.Fd())) {

@@ -18,7 +18,7 @@ func defaultDoctor() Doctor { return Doctor{MinFree: 512 << 20} }
 func (d *Doctor) keys() []settingDef {
 	return []settingDef{
 		{name: "pharos.doctor.min-free-disk", doc: "The doctor warns when the disk of the data directory has less free space than this.", value: size(&d.MinFree, 0, 1<<50)},
-		{name: "pharos.doctor.skip", doc: "IDs of doctor checks whose findings are not reported, such as `auth_open`.", value: doctorCheckList(&d.Skip)},
+		{name: "pharos.doctor.skip", doc: "IDs of doctor checks to leave out of the report, such as `auth_open`.", value: doctorCheckList(&d.Skip)},
 	}
 }
 

@@ -154,9 +154,9 @@ func (f *propertiesFile) lookupSpelling(spelling string, k settingDef) (property
 	}
 }
 
-// unknownKeys returns the unrecognized keys with their line numbers. The properties of Tomcat and
-// Spring are returned separately.
-func (f *propertiesFile) unknownKeys(keys []settingDef, rules rules) (unknown, java []string) {
+// unknownKeys returns the unrecognized keys with their line numbers. The keys of the stock Nacos
+// files are returned separately.
+func (f *propertiesFile) unknownKeys(keys []settingDef, rules rules) (unknown, stock []string) {
 	for _, p := range f.props {
 		base, _, _ := strings.Cut(p.key, "[")
 		_, direct := findKey(p.key, keys)
@@ -170,13 +170,13 @@ func (f *propertiesFile) unknownKeys(keys []settingDef, rules rules) (unknown, j
 		}
 		switch name := oneLine(p.key) + " (" + where + ")"; {
 		case direct, indexed, isLoaderProperty(p.key) && rules != releasedRules:
-		case isJavaProperty(p.key):
-			java = append(java, name)
+		case isStockProperty(p.key, p.value):
+			stock = append(stock, name)
 		default:
 			unknown = append(unknown, name)
 		}
 	}
-	return unknown, java
+	return unknown, stock
 }
 
 // findClusterConf returns the path of the first cluster.conf that lists a member, or "". A

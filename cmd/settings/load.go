@@ -40,6 +40,7 @@ type Loaded struct {
 	// the ID of a doctor check to the setting that enables the plugin.
 	Plugins map[string]string
 
+	stock    []string // the entries of Ignored that need no action
 	sections []section
 	sources  map[string]string // by key name; absent for default values
 }
@@ -140,14 +141,32 @@ func (l *Loaded) relevantErrors(keys []settingDef, invalid map[string]error) (er
 
 // listIgnored sets l.Ignored. Possible typing errors come first, because the doctor shortens the list.
 func (l *Loaded) listIgnored(r *sourceReader) {
-	unknown, java := r.file.unknownKeys(r.keys, r.rules)
+	unknown, stock := r.file.unknownKeys(r.keys, r.rules)
+	l.stock = slices.Clone(stock)
 	l.Ignored = slices.Concat(unknown, r.env.unknownVariables(r.keys))
 	for _, k := range r.keys {
 		if source, isSet := l.sources[k.name]; isSet && k.inert {
-			l.Ignored = append(l.Ignored, k.name+" ("+source+"; has no effect)")
+			text := k.name + " (" + source + "; has no effect)"
+			l.Ignored = append(l.Ignored, text)
+			if isStockProperty(k.name, k.value.String()) {
+				l.stock = append(l.stock, text)
+			}
 		}
 	}
-	l.Ignored = slices.Concat(l.Ignored, findMisnamedFiles(r.dirs, r.file, l.Settings.Cluster.ConfFile), java)
+	l.Ignored = slices.Concat(l.Ignored, findMisnamedFiles(r.dirs, r.file, l.Settings.Cluster.ConfFile), stock)
+}
+
+// SplitIgnored divides l.Ignored into the entries that may be mistakes, and the keys of the stock
+// Nacos settings files, which need no action.
+func (l *Loaded) SplitIgnored() (suspect, stock []string) {
+	for _, text := range l.Ignored {
+		if slices.Contains(l.stock, text) {
+			stock = append(stock, text)
+		} else {
+			suspect = append(suspect, text)
+		}
+	}
+	return suspect, stock
 }
 
 // applyClusterConf finds the cluster.conf file and sets Cluster.ConfFile. As in Nacos, the file

@@ -40,6 +40,21 @@ func newNamesOf(k settingDef) (names []string) {
 	return names
 }
 
+// isStockProperty reports whether an ignored property comes with the settings files of Nacos, and
+// changes nothing that an operator relies on. [nacosChecker.checkPlugins] reports enabled plugins.
+func isStockProperty(key, value string) bool {
+	name := normalizeName(key)
+	if hasAnyPrefix(name, "nacos.core.auth.enable.useragentauthwhite", "nacos.config.derby.ops.enabled", "nacos.ai.mcp.registry.enabled") {
+		on, isSwitch := parseBool(value)
+		return isSwitch && !on
+	}
+	return isJavaProperty(key) || hasAnyPrefix(name,
+		"nacos.cmdb.", "nacos.istio.", "nacos.k8s.sync.", "nacos.plugin.control.", "nacos.plugin.datasource.log.", "nacos.config.push.",
+		"nacos.naming.distro.", "nacos.naming.data.warmup", "nacos.naming.emptyservice.", "nacos.core.protocol.distro.",
+		"nacos.console.remote.server.contextpath", "nacos.ai.mcp.registry.port",
+		"nacos.security.ignore.urls", "nacos.core.auth.caching.enabled", "nacos.core.auth.plugin.nacos.token.cache.enable")
+}
+
 // isJavaProperty reports whether a property configures Tomcat, Spring or a JDBC driver. The stock
 // settings files have many of them, and they cannot be misspelled Pharos settings.
 func isJavaProperty(key string) bool {

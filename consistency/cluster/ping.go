@@ -161,7 +161,12 @@ func (m *Membership) handlePingFailure(addr string, err error) {
 	if x != nil && same {
 		x.Fails++ // The state is unchanged, so no new view is needed.
 	}
+	const usualFails = 15 // pings that a member may miss while the nodes start one after another
+	overdue := x != nil && same && x.Refresh.IsZero() && x.Fails == m.opt.FailLimit+usualFails
 	m.mu.Unlock()
+	if overdue {
+		m.opt.Logger.Warn("node is unreachable", "addr", addr, "state", Down.String(), "error", err)
+	}
 	if same {
 		return
 	}
@@ -181,7 +186,9 @@ func (m *Membership) handlePingFailure(addr string, err error) {
 			x.State = Suspicious
 			pingAgain = !errors.Is(err, context.DeadlineExceeded)
 		}
-		if x.State != before {
+		if x.State != before && x.Refresh.IsZero() {
+			m.opt.Logger.Info("node is not reachable yet", "addr", addr, "error", err)
+		} else if x.State != before {
 			m.opt.Logger.Warn("node is unreachable", "addr", addr, "state", x.State.String(), "fails", x.Fails, "error", err)
 		}
 	})

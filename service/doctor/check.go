@@ -46,3 +46,12 @@ func conditionOf(check string) string {
 func newCheck(id string, c *alarm.Condition) Check {
 	return Check{id, c.Severity, c.Text.English + ".", c.Cure.English, c.Meaning}
 }
+
+// isOptional reports whether a check's notes describe a setup that works, and so need no action.
+// A note about security is never optional.
+func isOptional(check string) bool {
+	return slices.Contains([]string{
+		"single_node", "no_backups", "backups_beside_data", "no_receiver", "even_voters", "cluster_closed",
+		"old_clients", "names_ignore_case", "no_schema_lock", "no_read_only_transactions",
+	}, check)
+}

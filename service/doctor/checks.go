@@ -91,7 +91,7 @@ var checks = [...]Check{
 	},
 	{
 		"no_quorum", Bad, "The cluster has no leader, so it rejects durable writes. {up} of {all} voting nodes are reachable and have their Raft log.",
-		"Resolve the other findings, and start any stopped nodes with their data directories. On an external database, a cluster that has lost its disks rebuilds itself once all nodes are running and the replaced nodes have stopped. " +
+		"Resolve the other alarms, and start any stopped nodes with their data directories. On an external database, a cluster that has lost its disks rebuilds itself once all nodes are running and the replaced nodes have stopped. " +
 			"Otherwise, only if half or more of the nodes have permanently lost their data, stop the remaining nodes and run `pharos recover`.",
 		"No node can confirm with a quorum that its data is current.",
 	},
@@ -246,7 +246,7 @@ var checks = [...]Check{
 	},
 	{
 		"not_ready", Bad, "This node is not ready: {error}.",
-		"Resolve this cause and the other findings. If the node is still not ready, check its log.",
+		"Resolve this cause and the other alarms. If the node is still not ready, check its log.",
 		"A node fails its readiness probe.",
 	},
 	{
@@ -257,7 +257,7 @@ var checks = [...]Check{
 	{
 		"settings_ignored", Note, "These settings have no effect: {keys}.",
 		"Settings that only Nacos uses can stay or be removed. Correct any misspelled name. `pharos settings` shows the settings in effect.",
-		"A setting is unknown or has no effect in Pharos.",
+		"A setting is unknown or has no effect in Pharos. The keys of the stock Nacos settings files get a separate, optional note.",
 	},
 	{
 		"debug_log", Note, "Debug logging is enabled.",
@@ -285,7 +285,7 @@ var checks = [...]Check{
 	{
 		"applications_govern", Note, "These accounts register instances, but can also call the service admin API, which bypasses intentions: {users}.",
 		"Use `pharos user grant` to give application accounts permissions on discovery/NAME, then revoke naming/NAME, * or the administrator role. Wait until no older server uses these accounts, because older servers do not recognize discovery/NAME.",
-		"An account has registered an instance since the node started, and also has permission to manage that service.",
+		"An account has registered an instance since the node started, and also has write permission to manage that service.",
 	},
 	{
 		"admin_password_held", Note, "These applications recently logged in with an administrator's password: {programs}.",

@@ -30,6 +30,7 @@ type Finding struct {
 
 	Condition string `json:"condition,omitempty"` // the alarm condition that this finding reports or explains
 	Alarm     string `json:"alarm,omitempty"`     // the condition of the firing alarm that this finding duplicates
+	Optional  bool   `json:"optional,omitempty"`  // a note that needs no action, and is shown only on request
 }
 
 // Findings is a list of findings.
@@ -55,8 +56,12 @@ func (list *Findings) Add(check, node string, pairs ...string) {
 }
 
 // Sorted returns the distinct findings, most urgent first, without the checks listed in skip.
+// It also marks the optional notes, because older nodes do not.
 func (list *Findings) Sorted(skip []string) Findings {
 	out := slices.DeleteFunc(append(Findings{}, *list...), func(f Finding) bool { return slices.Contains(skip, f.Check) })
+	for i := range out {
+		out[i].Optional = out[i].Optional || isOptional(out[i].Check)
+	}
 	order := map[string]int{}
 	for i, c := range Checks() {
 		order[c.ID] = i

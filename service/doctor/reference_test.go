@@ -22,7 +22,7 @@ const referenceIntro = `# Doctor checks
 <!-- Generated from service/doctor/checks.go by: go test ./service/doctor -run TestReference -update -->
 
 'pharos doctor' checks the connection to the server, every node, and the links between the nodes. It also works without a quorum.
-The console shows the server's findings under **Alarms › Doctor**. If a server does not start, run 'pharos preflight' on its machine,
+The console shows the server's report under **Alarms › Doctor**. If a server does not start, run 'pharos preflight' on its machine,
 with the same user, flags and environment.
 
 | Severity | Meaning | Exit code |
@@ -31,8 +31,11 @@ with the same user, flags and environment.
 | warning | Something is at risk. | 7 |
 | note | The situation may be intended. | 0 |
 
-To suppress a finding that you accept, add its check to the setting 'pharos.doctor.skip' on the servers.
-Words in capitals, such as PORT, stand for values that the actual finding fills in.
+An optional note describes a setup that works. By default, the report only names its check; 'pharos doctor --all' shows the text. Notes about
+security are never optional. Nodes with the same result share one entry. With '-o json', 'findings' has every result of every node.
+
+To suppress a check, add it to the setting 'pharos.doctor.skip' on the servers.
+Words in capitals, such as PORT, stand for values that the report fills in.
 `
 
 // sections maps the first check of each section to its heading and introduction.
@@ -42,7 +45,7 @@ var sections = map[string]string{
 	"member_name":      "Cluster\n\nNodes probe each other's HTTP and gRPC ports only at addresses that 'pharos.outbound.allow' permits.",
 	"data_unwritable":  "Node and storage",
 	"no_admin":         "Access, switches and clients",
-	"single_node":      "Production readiness\n\nA development server does not need these, so they are notes.",
+	"single_node":      "Production readiness\n\nA development server does not need these, so they are optional notes.",
 
 	"history_ids_unordered": "Databases and proxies\n\nThese checks report the [fallbacks](databases.md#fallbacks) that a node uses.",
 }
@@ -51,7 +54,7 @@ const alarmSection = `Alarms
 
 The report includes the firing [alarms](alarms.md) that you have permission to read, up to 20 for each check. A silenced alarm about a service or
 a config is reported as a note. The doctor reports a node's own problems, such as 'disk_low', immediately, without waiting for the alarm to fire.
-With '-o json', the field 'condition' names the alarm that a finding belongs to. For example, 'no_quorum' is a cause of the alarm 'no_leader'.`
+With '-o json', the field 'condition' names the alarm that an entry belongs to. For example, 'no_quorum' is a cause of the alarm 'no_leader'.`
 
 var (
 	placeholder = regexp.MustCompile(`\{\w+\}`)
@@ -61,7 +64,7 @@ var (
 
 func referenceRow(c *Check) string {
 	fix := alarm.Fill(c.Cure, map[string]string{
-		"serviceArgs": "NAME -n NAMESPACE -g GROUP", "cure": "follow the instructions in the finding", "other": "SCHEME", "former": "NACOS_ZONE", "zone": "CURRENT_ZONE",
+		"serviceArgs": "NAME -n NAMESPACE -g GROUP", "cure": "follow the instructions in the report", "other": "SCHEME", "former": "NACOS_ZONE", "zone": "CURRENT_ZONE",
 	})
 	fix = literal.ReplaceAllStringFunc(placeholder.ReplaceAllStringFunc(fix, func(name string) string {
 		return strings.ToUpper(strings.Trim(name, "{}"))
@@ -70,7 +73,11 @@ func referenceRow(c *Check) string {
 	if slices.Contains(alarm.Conditions(), c.ID) {
 		id = "[" + id + "](alarms.md#" + c.ID + ")"
 	}
-	return fmt.Sprintf("| %s | %s | %s | %s |\n", id, c.Severity, c.description, fix)
+	severity := c.Severity
+	if isOptional(c.ID) {
+		severity += " (optional)"
+	}
+	return fmt.Sprintf("| %s | %s | %s | %s |\n", id, severity, c.description, fix)
 }
 
 func reference() string {

@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/cli"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/doctor"
 	st "github.com/pharos-registry/pharos/service/servicetest"
@@ -197,6 +198,40 @@ func TestRiskySettings(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{Env: []string{"PHAROS_LOG_LEVL=info", "GOMEMLIMIT=4MiB"}, Settings: baseSettings(settingMap{"pharos.log.level": "debug", "nacos.functionMode": "naming"})})
 	awaitFindings(t, s.URL(""), "memory_high settings_ignored debug_log", "GOMEMLIMIT")
+	s.Change(func(o *server.Options) { o.Env = []string{"GOMEMLIMIT=4GiB"} })
+	s.Restart()
+	awaitFindings(t, s.URL(""), "debug_log", "pharos.log.level")
+}
+
+func TestReportShowsOnlyWhatNeedsAction(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	st.Must(t, os.Mkdir(filepath.Join(dir, "conf"), 0o700))
+	writeFile(t, filepath.Join(dir, "conf", "application.properties"), `server.tomcat.basedir=file:.
+nacos.istio.mcp.server.enabled=false
+nacos.naming.data.warmup=true
+nacos.core.auth.enabeld=true
+nacos.core.auth.enable.userAgentAuthWhite=true
+`)
+	s := server.Start(t, server.Options{Dir: dir})
+	for flag, complete := range map[string]bool{"--all=false": false, "--all": true, "--output=json": true} {
+		_, out := server.Run(t, nil, "doctor", "--server", s.URL(""), flag)
+		checkContains(t, out, "auth.enabeld", "userAgentAuthWhite", "without authentication", "no_backups")
+		for _, text := range []string{"tomcat", "istio", "warmup", "No backups are scheduled"} {
+			st.Equal(t, flag+" shows "+text, strings.Contains(out, text), complete)
+		}
+	}
+}
+
+func TestEqualFindingsArePrintedOnce(t *testing.T) {
+	var found doctor.Findings
+	found.Add("open_files", "a:1", "limit", "100")
+	found.Add("open_files", "b:1", "limit", "200")
+	found.Add("open_files", "c:1", "limit", "100")
+	var out strings.Builder
+	st.Must(t, cli.PrintFindings(&out, found))
+	checkContains(t, out.String(), "WARNING open_files a:1 c:1\n", "WARNING open_files b:1\n")
+	st.Equal(t, "entries", strings.Count(out.String(), "Fix:"), 2)
 }
 
 func TestOldClient(t *testing.T) {

@@ -63,7 +63,7 @@ export interface PossibleCause {
   undoCommand?: string;
   undone?: boolean;
   /** Up to two more candidates. */
-  others?: PossibleCause[];
+  others?: Omit<PossibleCause, 'others'>[];
 }
 
 export interface Timeline {
