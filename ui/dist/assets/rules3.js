@@ -1,0 +1,1 @@
+export{t as RulesPage,n as ServiceRules}from"./rules2.js";

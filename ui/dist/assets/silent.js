@@ -1,1 +1,0 @@
-import{To as e,Ua as t}from"./app.js";import{t as n}from"./vendor-react.js";var r=n();function i({pages:n}){let i=e().changes,a=[...new Set(n.flatMap(e=>e.nodes??[]).filter(e=>!e.ok).map(e=>e.address))];return a.length>0&&(0,r.jsx)(`div`,{className:`gutter py-2`,children:(0,r.jsx)(t,{children:i.silent(a.join(`, `))})})}export{i as t};
