@@ -39,6 +39,8 @@ func checkConfigGuard(c *Call, x *client.ConfigRollout) error {
 	switch verb := c.command.verb(); {
 	case x.State == "" && changesGuard(c):
 		return errors.New("the server cannot guard config rollouts, so nothing was written; upgrade it to Pharos 0.6.0 or later")
+	case verb == "promote" && x.State == "failing" && x.Guard.Action != "" && !c.isOn("force") && !c.isOn("dry-run"):
+		return Exitf(ExitConflict, "the new version of %s is failing; see \"pharos rollout status\", or add --force to promote it anyway", c.Args[0])
 	case verb != "set" && verb != "promote", x.Guard.Stopped.At == 0:
 	case x.State != "held":
 		return Exitf(ExitConflict, "the guard rolled back %s, because the new version failed on %s; fix it, then run \"pharos rollout start\"", c.Args[0], x.Guard.Stopped.Addresses)

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -87,7 +86,7 @@ func (h HealthCheck) addTo(params url.Values) url.Values {
 		params.Set("healthPath", *h.Path)
 	}
 	if h.Port != nil {
-		params.Set("healthPort", fmt.Sprint(*h.Port))
+		params.Set("healthPort", strconv.FormatUint(uint64(*h.Port), 10))
 	}
 	return params
 }

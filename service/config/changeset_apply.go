@@ -85,7 +85,7 @@ func (s *Set) withAuthor(ctx context.Context) context.Context {
 // concurrently. e is nil if the set is not journaled.
 func (s *Set) execute(ctx context.Context, e *journalEntry) (*Applied, error) {
 	out := &Applied{Skipped: []string{}}
-	if err := s.runBeforeHooks(ctx, out); err != nil {
+	if err := s.runBeforeHooks(context.WithValue(ctx, approverKey{}, s.By.Approver), out); err != nil {
 		return nil, err
 	}
 	if err := s.writeAll(Approved(ctx), e); err != nil { // each write passed the approval gate during planning
@@ -105,6 +105,14 @@ func (s *Set) execute(ctx context.Context, e *journalEntry) (*Applied, error) {
 		s.s.onApplied(ctx, s)
 	}
 	return out, nil
+}
+
+type approverKey struct{}
+
+// ApproverOf returns who approved the set that calls Finisher.Before with ctx, or "".
+func ApproverOf(ctx context.Context) string {
+	name, _ := ctx.Value(approverKey{}).(string)
+	return name
 }
 
 // runBeforeHooks runs Finisher.Before for each extra. It fails if an extra has no Finisher.

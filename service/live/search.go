@@ -70,7 +70,6 @@ type hitCollector struct {
 	limit    int   // number of hits to retain
 	worst    *Hit  // worst retained exact hit; nil until the hits are first truncated
 	partial  bool  // older deletions were not searched
-
 }
 
 // addIfContains records a hit if one of its names contains the whole query text.

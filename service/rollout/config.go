@@ -173,14 +173,17 @@ func (c *Configs) propose(ctx context.Context, x *guardChange, before *configGua
 	}
 	if o != nil {
 		e.Warnings = nonNilWarnings(o.unguardedWarning())
-		o.members.describePath(&e, x.Settings)
+		if c.mayProbe(x, o.members) {
+			o.members.describePath(&e, x.Settings)
+		} else {
+			e.Warnings = append(e.Warnings, service.Warning{Key: "health_path_needs_approver", Message: "the health path was not tried: " + pathPermission})
+		}
 	}
 	if dry := service.DryRunOf(ctx); dry != nil && len(e.Attributes)+len(e.Warnings) > 0 {
 		dry.Add(e)
 	}
 	set := c.o.Configs.NewSet(configGuardKind, x.Config.Tenant, config.Author{})
-	action := map[string]string{"": "none", stopPause: "pause", stopRollBack: "roll back"}[x.Settings.Action]
-	if err = set.Add(configGuardKind, x, strings.TrimSuffix("guard of "+x.Config.DataID+": "+action+", "+x.Settings.endpoint(), ", ")); err == nil {
+	if err = set.Add(configGuardKind, x, x.Settings.describe()); err == nil {
 		set.Extras[0].Repeatable = true
 		_, err = set.Apply(ctx)
 	}
@@ -196,7 +199,7 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 	if c.o.Configs.Copy(x.Config, "") == nil {
 		return nil, nil, service.Errorf(service.BadParam, "a guard needs a version to return to; publish the config first")
 	}
-	o, active, author := c.current(ctx, x.Config, persistence.BetaName), c.activeGuard(x.Config), c.o.Auth.Viewer(x.Author)
+	o, active := c.current(ctx, x.Config, persistence.BetaName), c.activeGuard(x.Config)
 	newPath := active == nil || active.endpoint() != x.Settings.endpoint()
 	suspects := map[place]bool{} // the rollout may already be the cause of their faults
 	for i := range o.members {
@@ -212,9 +215,10 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 	o.members = slices.DeleteFunc(o.members, func(m member) bool { return m.Left != 0 && !suspects[m.place] })
 	o.since, o.unmatched = time.Now().UnixMilli(), nil
 	o.run(ctx)
-	if x.Settings.HealthPath != "" && slices.ContainsFunc(o.members, func(m member) bool { return m.Canary && !author.Allows(m.Service.Resource(), auth.Write) }) {
-		return nil, nil, service.Errorf(service.Forbidden, "a health path requires write permission on the services of the selected clients; request it, or omit the path")
+	if approver := config.ApproverOf(ctx); approver != "" && !c.mayProbe(x, o.members) {
+		x.Author = &approver
 	}
+	author := c.o.Auth.Viewer(x.Author)
 	c.s.probe(ctx, o.members, x.Settings, author, true)
 	if slices.ContainsFunc(o.members, func(m member) bool { return m.PathError == pathTimedOut }) {
 		c.s.probe(ctx, o.members, x.Settings, author, true) // Spring initializes its servlet on the first request
@@ -235,7 +239,18 @@ func (c *Configs) arm(ctx context.Context, x *guardChange) error {
 	if err != nil {
 		return err
 	}
+	if g != nil && !c.mayProbe(x, g.Members) {
+		return service.Errorf(service.Forbidden, "cannot set the health path: %s", pathPermission)
+	}
 	return c.store(ctx, x.Config, g)
+}
+
+const pathPermission = "it requires write permission on the services of the selected clients, or approval by a user who has that permission"
+
+// mayProbe reports whether the author of x may have its health path requested from the canaries.
+func (c *Configs) mayProbe(x *guardChange, ms members) bool {
+	author := c.o.Auth.Viewer(x.Author)
+	return x.Settings.HealthPath == "" || !slices.ContainsFunc(ms, func(m member) bool { return m.Canary && !author.Allows(m.Service.Resource(), auth.Write) })
 }
 
 // store replaces a guard. The change history shows only the write to the rollout.

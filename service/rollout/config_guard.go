@@ -115,6 +115,8 @@ func (c *Configs) observe(ctx context.Context, k config.Key, g *configGuard, w *
 		others := slices.DeleteFunc(slices.Clone(g.Members), func(m member) bool { return m.Canary })
 		share := math.Round(fullShare * float64(len(g.Members)-len(others)) / float64(len(g.Members)))
 		g.Stopped = &configStop{Stop{g.Action, share, HeldUnhealthy}, time.Now().UnixMilli(), formatNames(g.Members.failedCanaries())}
+		c.o.Store.Log.Warn("guard is stopping a config rollout", "namespace", service.NamespaceID(k.Tenant), "group", k.Group, "config", k.DataID,
+			"action", g.Action, "failed", g.Stopped.Addresses)
 	}
 }
 

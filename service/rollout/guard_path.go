@@ -71,6 +71,15 @@ func (g guardSettings) validate() error {
 	return nil
 }
 
+// describe returns the guard's description for an approver. The console parses it.
+func (g guardSettings) describe() string {
+	text := "If the new version fails: " + map[string]string{"": "do nothing", stopPause: "pause", stopRollBack: "roll back"}[g.Action]
+	if g.HealthPath != "" {
+		text += " (health path " + g.endpoint() + ")"
+	}
+	return text
+}
+
 // endpoint returns the health path, preceded by the port if there is one.
 func (g guardSettings) endpoint() string {
 	if g.HealthPort == 0 {

@@ -277,6 +277,31 @@ func TestListenerWithoutAnInstanceIsUnguarded(t *testing.T) {
 	})
 }
 
+func TestApproverAuthorizesTheHealthPath(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		developer, lead := s.cluster.User("rw", "public:*:config/*"), s.cluster.User("rw", "public:*:*")
+		publish := func(ctx context.Context) (*config.Published, error) {
+			return s.Config.PublishExpecting(ctx, config.Publish{Key: ordersConfig(), Content: "pool: 0", BetaIPs: "a"}, config.ExpectAny)
+		}
+		dry, proposal := s.Config.Propose(t.Context(), func(context.Context, *config.Write) error { return nil })
+		_, err := s.configs.Publish(dry, ordersConfig(), "a", guard("back"), developer, publish)
+		st.Must(t, err)
+		approve := func(by auth.Viewer) error {
+			set := s.Config.NewSet("draft", "", config.Author{Approver: *by.User})
+			set.Extras = proposal.Extras
+			_, err := publish(set.Plan(t.Context()))
+			st.Must(t, err)
+			_, err = set.Apply(t.Context())
+			return err
+		}
+		st.Refused(t, "an approver without the permission", approve(developer), service.Forbidden)
+		st.Must(t, approve(lead))
+		s.play("break a, wait 14s", nil)
+		st.Equal(t, "state", s.state(), "back")
+	})
+}
+
 func TestInvalidGuardsStartNoRollout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShop(t)
