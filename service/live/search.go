@@ -70,6 +70,8 @@ type hitCollector struct {
 	limit    int   // number of hits to retain
 	worst    *Hit  // worst retained exact hit; nil until the hits are first truncated
 	partial  bool  // older deletions were not searched
+
+	namespaceWords map[string][]string // the lowercase words of each display name, by namespace ID
 }
 
 // addIfContains records a hit if one of its names contains the whole query text.
@@ -114,16 +116,21 @@ func (m *Monitor) Search(ctx context.Context, viewer auth.Viewer, q Query, limit
 	return hits, more, nil
 }
 
-// searchNamespacesAndUsers searches namespace names and IDs, and user names.
+// searchNamespacesAndUsers searches namespace names and IDs, and user names. It also records the
+// namespace names for the searches that follow, which fall back to IDs if the names cannot be read.
 func (m *Monitor) searchNamespacesAndUsers(ctx context.Context, f *hitCollector) error {
-	if f.includesKind(hitNamespace) {
+	if wanted := f.includesKind(hitNamespace); wanted || len(f.words) > 1 {
 		all, err := m.o.Namespaces.KnownNames(ctx, f.viewer.Knows)
-		if err != nil {
+		if err != nil && wanted {
 			return err
 		}
+		f.namespaceWords = make(map[string][]string, len(all))
 		for _, n := range all {
 			id := service.NamespaceID(n.ID)
-			f.addIfMatches(Hit{Kind: hitNamespace, Namespace: id, Name: n.Name, Detail: id}, n.Name, id)
+			f.namespaceWords[id] = strings.Fields(strings.ToLower(n.Name))
+			if wanted {
+				f.addIfMatches(Hit{Kind: hitNamespace, Namespace: id, Name: n.Name, Detail: id}, n.Name, id)
+			}
 		}
 	}
 	if f.includesKind(hitUser) && f.viewer.Sees(auth.Resource{Fixed: "console/users"}) {

@@ -159,9 +159,9 @@ func (s *configSearch) requiredWords(b *nameBlock) (words []string, longest stri
 	if len(s.words) == 1 {
 		return s.words, s.words[0]
 	}
-	ns := strings.ToLower(service.NamespaceID(b.tenant))
+	ns := service.NamespaceID(b.tenant)
 	for _, word := range s.words {
-		if strings.HasPrefix(ns, word) {
+		if s.matchesNamespace(ns, word) {
 			continue
 		}
 		if words = append(words, word); len(word) > len(longest) {

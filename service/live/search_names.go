@@ -34,7 +34,7 @@ type matchQuality struct {
 	hasTypo bool // matches only with a typo
 }
 
-// match reports whether every search word occurs in one of the names or is a prefix of the
+// match reports whether every search word occurs in one of the names or identifies the
 // namespace ns. At least one word must match a name. Until the search has found an exact hit, a
 // word may also match names[0] with a typo.
 func (c *hitCollector) match(ns string, names ...string) (m matchQuality, ok bool) {
@@ -45,7 +45,7 @@ func (c *hitCollector) match(ns string, names ...string) (m matchQuality, ok boo
 			m.rank, ok = rankPrefix, true
 		case at > 0:
 			ok = true
-		case strings.HasPrefix(strings.ToLower(ns), word):
+		case c.matchesNamespace(ns, word):
 		case len(c.hits) == 0 && containsWithTypo(strings.ToLower(names[0]), word):
 			m.hasTypo, ok = true, true
 		default:
@@ -53,6 +53,12 @@ func (c *hitCollector) match(ns string, names ...string) (m matchQuality, ok boo
 		}
 	}
 	return m, ok
+}
+
+// matchesNamespace reports whether word is a prefix of the ID ns, or of a word in its display name.
+func (c *hitCollector) matchesNamespace(ns, word string) bool {
+	startsWithWord := func(name string) bool { return strings.HasPrefix(name, word) }
+	return startsWithWord(strings.ToLower(ns)) || len(c.words) > 1 && slices.ContainsFunc(c.namespaceWords[ns], startsWithWord)
 }
 
 // indexIn returns the lowest index of word in any of the names, ignoring their case, or -1 if none

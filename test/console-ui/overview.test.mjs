@@ -158,6 +158,19 @@ test('with eight alarms the worst is the first row at 1280×800, and errors are 
   await done(page);
 });
 
+test('a degraded service without an alarm and a pending approval are both reported above a large health map', { skip }, async (context) => {
+  const { to, register, open } = await emptyServer(context);
+  await Promise.all(Array.from({ length: 61 }, (_, i) => register(`shop-${i}`, 80)));
+  await register('shop-0', 81);
+  await to.register('shop-0', '127.0.0.11', 82, { metadata: lasting.metadata, enabled: false });
+  await to.put('v3/admin/cs/draft/policy', { namespaceId: 'public' });
+  await to.post('v3/admin/cs/config/propose', { groupName: 'G', dataId: 'a.txt', content: 'a' });
+  const page = await open({ viewport: { width: 1366, height: 768 } });
+  await page.getByRole('status').filter({ hasText: /Needs attention\s*1 service is degraded/ }).waitFor();
+  assert.ok((await page.getByRole('link', { name: 'Review', exact: true }).boundingBox()).y < 500);
+  await done(page);
+});
+
 test('Overview is accessible with 0, 25 and 5,000 services, in both languages and at 390 px', { skip: skip || slow }, async (context) => {
   const { register, open } = await emptyServer(context);
   let registered = 0;
@@ -227,6 +240,11 @@ test('a bad publish is undone with two clicks from Overview, and the service pag
   await page.getByRole('dialog').waitFor({ state: 'detached' });
   assert.equal(await on.to.get('v1/cs/configs', config), 'pool: 10\n');
   assert.doesNotMatch(page.url(), /undo=/);
+  const changes = page.getByRole('list', { name: 'Changes' }).getByRole('listitem');
+  await changes.getByText('undo', { exact: true }).waitFor();
+  const undone = changes.filter({ has: page.getByText('Undone', { exact: true }) });
+  await undone.waitFor();
+  assert.equal(await undone.getByRole('button', { name: /^Undo/ }).count(), 0);
   await page.goto(at('/overview'));
   await row.getByText('This change was undone.').waitFor();
   assert.equal(await row.getByRole('link', { name: /^Undo/ }).count(), 0);
@@ -264,7 +282,9 @@ test('Overview remembers its namespaces, pages show display names, and the searc
 
   await page.keyboard.press('Control+k');
   const input = page.getByRole('dialog').getByRole('combobox');
-  await input.fill('billing.yaml');
+  await input.fill('order-db.yaml dev');
+  await page.getByRole('option', { name: /^order-db\.yaml\s*dev/, selected: true }).waitFor();
+  await input.fill('billing.yaml prod'); // the display name, not the ID
   await page.getByRole('option', { name: /^billing\.yaml\s*Production/, selected: true }).waitFor();
   for (const key of [{ key: 'Enter', isComposing: true }, { key: 'Enter', keyCode: 229 }, { key: 'Escape', isComposing: true }]) await input.dispatchEvent('keydown', key);
   await input.press('Enter');

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { accessibility, settled } from './browser.mjs';
+import { accessibility, settled, visit } from './browser.mjs';
 import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, logIn, password, stage, write } from './stage.mjs';
@@ -109,10 +109,13 @@ test('one dialog lets developers propose and the lead approve, and warns until s
   await dialog.getByLabel('Access for developers').selectOption('Propose');
   await dialog.getByText('Can submit: dan and nacos').waitFor();
   await dialog.getByLabel('Approvers').click();
-  await page.getByRole('checkbox', { name: 'lea', exact: true }).click();
+  await page.getByRole('checkbox', { name: 'team:leads', exact: true }).click();
   await page.keyboard.press('Escape');
+  await dialog.getByText('Can approve: lea', { exact: true }).waitFor();
+  await dialog.getByLabel('Access for leads').selectOption('Read');
   await dialog.getByText('Nobody can approve changes to the whole namespace').waitFor();
-  await dialog.getByLabel('Add a team').selectOption('leads');
+  await dialog.getByLabel('Add a team').selectOption('pay');
+  await dialog.getByText(/^Can submit: ann, bob, dan/).waitFor();
   await dialog.getByLabel('Access for leads').selectOption('Read and write');
   await dialog.getByText('Can approve: lea', { exact: true }).waitFor();
   await inspect(page);
@@ -120,6 +123,7 @@ test('one dialog lets developers propose and the lead approve, and warns until s
   await dialog.waitFor({ state: 'detached' });
   await page.goto(at('/teams'));
   await page.getByText('dan can read and propose changes to configs and read services in live.').waitFor();
+  await page.getByText('lea can read and write configs and services in live.').waitFor();
   await page.getByRole('button', { name: 'Edit team developers' }).click();
   assert.equal(await dialog.getByLabel('Configs in live').inputValue(), 'rp');
   await done(page);
@@ -136,6 +140,52 @@ test('one dialog lets developers propose and the lead approve, and warns until s
   await (await as(on.server, 'lea')).post('v3/admin/cs/draft/approve', { draftId: /drafts\/(\w+)/.exec(dan.url())[1] });
   await dan.getByText('Published', { exact: true }).waitFor();
   await done(dan);
+});
+
+test('users without a team become developers and approvers in one dialog, and the approver sees a proposed guard', { skip }, async () => {
+  const uuid = '7f3c9a52-1b6e-4d08-9c41-e5a2d7b0f613';
+  for (const id of [uuid, 'uat']) await on.to.post('v1/console/namespaces', { customNamespaceId: id, namespaceName: id });
+  for (const username of ['amy', 'lead']) await on.to.post('v1/auth/users', { username, password });
+  await on.to.publish('app.yaml', 'port: 80', { tenant: uuid });
+  await on.to.put('v3/console/ext/team', { name: 'uat/developers', join: '["bob"]', rights: '[{"namespaceId":"uat","config":"rw","naming":"rw"}]' });
+  const page = await on.open({ allow, viewport: { width: 1366, height: 768 } });
+  const dialog = page.getByRole('dialog');
+  await page.goto(at('/teams'));
+  await logIn(page);
+  await page.getByRole('button', { name: 'New team' }).waitFor();
+  for (const [ns, button, toggled, summary, want] of [
+    [uuid, 'Set up approval', { Developers: ['amy'], Approvers: ['lead'] }, 'amy, lead and nacosCan approve: lead', ['approvers lead rw rw', 'developers amy rp r']],
+    // A team that has the name but other permissions is left alone.
+    ['uat', 'Set up approval', { Developers: ['amy'], Approvers: ['lead'] }, 'Can approve: lead', ['approvers lead rw rw', 'developers bob rw rw', 'developers-2 amy rp r']],
+    ['uat', 'Approval policy', { Developers: ['amy'], Approvers: ['lead', 'amy'] }, 'amy, bob and nacosCan approve: amy', ['approvers amy rw rw', 'developers bob rw rw']],
+  ]) {
+    await visit(page, at(`/ns/${ns}/drafts`));
+    await page.getByRole('button', { name: button }).click();
+    for (const [label, names] of Object.entries(toggled)) {
+      await dialog.getByLabel(label, { exact: true }).click();
+      for (const name of names) await page.getByRole('checkbox', { name, exact: true }).click();
+      await page.keyboard.press('Escape');
+    }
+    await dialog.getByRole('status').filter({ hasText: summary }).waitFor();
+    await dialog.getByRole('button', { name: 'Save' }).click();
+    await dialog.waitFor({ state: 'detached' });
+    await page.getByText('require approval by a second user').waitFor();
+    const teams = JSON.parse(await on.to.get('v3/console/ext/teams')).data.filter(({ name }) => name.startsWith(`${ns}/`));
+    assert.deepEqual(teams.map(({ name, members, rights: [one] }) => `${name.split('/')[1]} ${members} ${one.config} ${one.naming}`), want);
+  }
+  await done(page);
+
+  const rollout = { namespaceId: uuid, groupName: 'DEFAULT_GROUP', dataId: 'app.yaml', content: 'port: 81', expect: 'any', betaIps: '127.0.0.11', guard: 'back', healthPath: '/health', healthPort: 8081 };
+  const { draftId } = JSON.parse(await (await as(on.server, 'amy')).post('v3/console/ext/config/publish/propose', rollout)).data;
+  const lead = await on.open({ settings: { language: 'zh' } });
+  await lead.request.post(`${on.server.outside}v3/console/ext/session`, { headers: { 'X-Console': '1' }, form: { username: 'lead', password }, failOnStatusCode: true });
+  await lead.goto(at(`/ns/${uuid}/drafts/${draftId}`));
+  await lead.getByText('自动保护会回滚灰度发布。 健康检查路径：/health（端口 8081）').waitFor();
+  assert.equal(await lead.getByText('If the new version').count(), 0);
+  await lead.getByRole('button', { name: '批准并发布' }).click();
+  await lead.getByRole('dialog').filter({ hasText: '灰度范围之外的客户端继续使用当前版本' }).getByRole('button', { name: '批准并发布' }).click();
+  await lead.getByText('已发布', { exact: true }).waitFor();
+  await done(lead);
 });
 
 test('editing a team preserves a permission that the form cannot represent, in Chinese on a phone', { skip: skip || slow }, async () => {

@@ -57,7 +57,7 @@ export interface People {
   hidden: number;
 }
 
-interface Participants {
+export interface Participation {
   submitters: People;
   approvers: People;
   warning?: { key: string; message: string };
@@ -66,5 +66,5 @@ interface Participants {
 /** Evaluates an unsaved approval policy. levels holds unsaved config access, by team. */
 export const participantsQuery = (namespaceId: string, approvers: string[], levels: Record<string, Level>) => ({
   queryKey: [...accessKeys.all, 'approval', namespaceId, approvers, levels],
-  queryFn: () => get<Participants>(`${root}/teams/approval`, { namespaceId, approvers: approvers.join(','), levels: JSON.stringify(levels) }),
+  queryFn: () => get<Participation>(`${root}/teams/approval`, { namespaceId, approvers: approvers.join(','), levels: JSON.stringify(levels) }),
 });

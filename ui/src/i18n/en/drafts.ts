@@ -10,8 +10,13 @@ export const drafts = {
     policy: 'Approval policy',
     policyText: 'Applies to all writes, including those from SDKs, scripts and administrators.',
     require: 'Require approval for changes',
+    setUp: 'Set up approval',
+    developers: 'Developers',
+    developersHint: 'They can propose config changes and read services.',
+    chooseUsers: 'Select users',
     approvers: 'Approvers',
-    approversHint: 'Users, groups (GROUP_name) or teams (team:name).',
+    approversHint:
+      'The users, groups (GROUP_name) or teams that you add get write permission on this namespace’s configs, and on its services so that they can approve a guard’s health path.',
     anyWriter: 'Anyone with write permission',
     exempt: 'Configs exempt from approval',
     exemptHint:
@@ -37,6 +42,7 @@ export const drafts = {
     },
     verdicts: { approve: 'Approve and publish', reject: 'Reject', withdraw: 'Withdraw' },
     approveText: (n: number, ns: string) => `Clients in ${ns} will receive ${n === 1 ? 'this change' : `these ${n} changes`} immediately.`,
+    approveRollout: (ns: string) => `This change applies to a rollout in ${ns}. Clients outside the rollout keep the current version.`,
     closeText: 'Nothing will be published. The change request can be edited and resubmitted later.',
     secretsDiffer: 'This change also modifies masked secrets. The diff does not show their values.',
     also: 'In addition to changing configs, this change request will:',

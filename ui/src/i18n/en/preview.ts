@@ -95,6 +95,8 @@ export const preview = {
       canary_absent: () => 'No running client has the new version, so nothing shows that it works. Check whether its clients have failed.',
       rollout_unguarded: ({ addresses }) =>
         `The clients at ${addresses} are unguarded, because they match no registered instance. Select other clients, or watch them yourself.`,
+      health_path_needs_approver: () =>
+        'The health path was not tested because you lack write permission on the services of the selected clients. It requires approval by a user who has that permission.',
       health_path_failing: ({ path, addresses, error }) => `The health path ${path} already fails on ${addresses} (${error}). Check the path and the port.`,
       rollout_no_clients: ({ total }) => `The rollout reaches none of the current listeners (${total}). Select clients by number or by address instead.`,
       listeners_lose_config: ({ count }) => `${s(Number(count), 'client', 'clients')} will lose this config.`,

@@ -92,6 +92,7 @@ export const preview: Pick<Dictionary, 'preview'> = {
       canary_failing: ({ addresses }) => `新版本已在 ${addresses} 上出现故障。除非故障另有原因，否则请回滚。`,
       canary_absent: () => '没有运行中的客户端持有新版本，无法确认它能正常工作。请检查灰度范围内的客户端是否已经故障。',
       rollout_unguarded: ({ addresses }) => `位于 ${addresses} 的客户端没有对应的注册实例，因此不受自动保护。请选择其他客户端，或自行观察。`,
+      health_path_needs_approver: () => '您没有所选客户端所属服务的写权限，因此未测试健康检查路径。该路径需要由拥有此权限的用户批准。',
       health_path_failing: ({ path, addresses, error }) => `健康检查路径 ${path} 目前在 ${addresses} 上无法通过（${error}）。请检查路径和端口。`,
       rollout_no_clients: ({ total }) => `当前 ${total} 个监听者都不在灰度范围内。请改为按数量或按地址选择客户端。`,
       listeners_lose_config: ({ count }) => `${count} 个客户端将失去此配置。`,

@@ -112,7 +112,7 @@ function AlarmRow({ axis, alarm, rows }: { axis: Axis; alarm: Alarm; rows: Row[]
   return (
     <li>
       <div className="flex flex-wrap items-center justify-between gap-x-6 pb-0.5">
-        <p className="min-w-0 py-0.5">
+        <p className="min-w-0">
           <SeverityBadge severity={alarm.severity} />
           <span className="mx-2 whitespace-nowrap text-fg-2 tabular-nums">{timeText(alarm.since)}</span>
           <ServerText text={alarm.summary} />
@@ -208,7 +208,7 @@ export function HealthStrip({ rows, ns, ...asked }: Props) {
     .sort((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error') || b.since - a.since);
   const alarmCount = alarms.length ? words.health.alarms(alarms.length) : query.data ? words.health.quiet : query.error ? words.health.unknown : '…';
   return (
-    <Card className="mb-4">
+    <Card className="mb-3">
       <div ref={ref} role="group" aria-label={words.health.title} className="flex flex-col gap-2">
         <p className="text-xs font-medium text-fg-2">
           {words.health.changes(changes.length)} · {alarmCount}

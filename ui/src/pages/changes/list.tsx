@@ -48,24 +48,26 @@ const dayOf = (at: number) =>
 
 export const anchorOf = (row: Row) => `change-${row.head.id}`;
 
+const isUndo = ({ note, call }: ChangeEvent) => note === 'undo' || call?.endsWith('/timeline/undo');
+
 interface LineProps {
   row: Row;
   compact: boolean;
   everywhere: boolean;
+  undone: boolean;
   box: ReactNode;
   onUndo: (() => void) | undefined;
 }
 
-function Line({ row, compact, everywhere, box, onUndo }: LineProps) {
+function Line({ row, compact, everywhere, undone, box, onUndo }: LineProps) {
   const t = useT();
   const words = useWords();
   const [search] = useAddress();
   const [toggled, setOpen] = useState<boolean>();
   // The link in a change notification names the event to expand.
   const open = toggled ?? hasEvent(row, search.open);
-  const { at, subject, note, approver, call } = row.head;
+  const { at, subject, note, approver } = row.head;
   const text = summary(row, words);
-  const undid = note === 'undo' || call?.endsWith('/timeline/undo');
   const aside = [note !== 'undo' && note, approver && t.history.approvedBy(approver)].filter(Boolean).join(' · ');
   return (
     <li className="gutter border-b border-line py-1.5 last:border-b-0 focus-within:bg-hover">
@@ -91,11 +93,12 @@ function Line({ row, compact, everywhere, box, onUndo }: LineProps) {
                 <NamespaceName id={subject.namespaceId} />
               </Badge>
             )}{' '}
-            {undid && <Badge level="info">{words.wasUndo}</Badge>}
+            {isUndo(row.head) && <Badge level="info">{words.wasUndo}</Badge>}
             {aside && <span className="block text-xs text-fg-2">{aside}</span>}
             <span className={cx('block text-xs text-fg-3', !compact && 'sm:hidden')}>{compact ? <Time at={at} /> : clock(at)}</span>
           </span>
         </button>
+        {undone && <span className="px-2 text-sm leading-7 text-fg-2">{words.undo.undone}</span>}
         {onUndo && (
           <Button writes look="ghost" icon={Undo2} className="h-7 px-2!" aria-label={words.undo.of(text)} onClick={onUndo}>
             {words.undo.one}
@@ -123,6 +126,8 @@ export function ChangeRows({ changes: { query, rows: all }, everywhere, compact 
   const me = useMe();
   const [ticked, setTicked] = useState<ReadonlySet<string>>(new Set());
   const [undoing, setUndoing] = useState<Row[]>();
+  const [undone, setUndone] = useState<string[]>([]); // event IDs
+  const isUndone = (row: Row) => undoable(row).length > 0 && undoable(row).every((event) => undone.includes(event.id));
   const rows = all.slice(0, limit);
   // For subjects outside a namespace, only the server can decide whether the user may undo a change.
   const writable = (event: ChangeEvent) => {
@@ -130,7 +135,7 @@ export function ChangeRows({ changes: { query, rows: all }, everywhere, compact 
     if (isOfNamespace(event)) return kind === 'protection' ? owns(me, namespaceId) : mayGlobal(me, 'namespaces', 'w');
     return !namespaceId || may(me, namespaceId, isConfig(event) || isSet(event) || kind === 'description' ? 'config' : 'naming', 'w');
   };
-  const open = new Set(rows.filter((row) => undoable(row).length > 0 && undoable(row).every(writable)));
+  const open = new Set(rows.filter((row) => undoable(row).length > 0 && undoable(row).every(writable) && !isUndone(row)));
   // The Undo link of an incident or a notification opens the dialog once. The user still confirms the undo.
   const [search, change] = useAddress();
   const linked = search.undo ? [...open].find((row) => hasEvent(row, search.open)) : undefined;
@@ -140,6 +145,13 @@ export function ChangeRows({ changes: { query, rows: all }, everywhere, compact 
     setUndoing([linked]);
     change({ undo: undefined });
   }, [linked?.head.id]);
+  const onUndone = (events: ChangeEvent[]) => {
+    setTicked(new Set());
+    // Undoing an undo puts earlier changes back into effect.
+    setUndone([...(events.some(isUndo) ? [] : undone), ...events.map((event) => event.id)]);
+    // A link to a change selects the seconds around it, which would hide the undo.
+    if (search.open && search.to) change({ from: undefined, to: undefined, name: undefined, open: undefined });
+  };
   const chosen = [...open].filter((row) => ticked.has(row.head.id));
   const tick = (id: string, on: boolean) => setTicked(new Set(on ? [...ticked, id] : [...ticked].filter((one) => one !== id)));
   const days = compact ? [] : rows.map((row) => dayOf(row.head.at));
@@ -184,6 +196,7 @@ export function ChangeRows({ changes: { query, rows: all }, everywhere, compact 
                       row={row}
                       compact={compact}
                       everywhere={everywhere}
+                      undone={isUndone(row)}
                       box={
                         open.has(row) && (
                           <Checkbox
@@ -204,7 +217,7 @@ export function ChangeRows({ changes: { query, rows: all }, everywhere, compact 
           </>
         )}
       </Loaded>
-      {undoing && <UndoDialog rows={undoing} onClose={() => setUndoing(undefined)} onDone={() => setTicked(new Set())} />}
+      {undoing && <UndoDialog rows={undoing} onClose={() => setUndoing(undefined)} onDone={onUndone} />}
     </>
   );
 }

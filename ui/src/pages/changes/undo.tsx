@@ -194,7 +194,7 @@ function Conflict({ error: { params }, config }: { error: ApiError; config: Chan
 }
 
 /** Previews an undo, performs it, and shows the outcome of each part. */
-export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: () => void; onDone?: () => void }) {
+export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: () => void; onDone?: (undone: ChangeEvent[]) => void }) {
   const t = useT();
   const words = t.changes.undo;
   const later = useLater(rows);
@@ -222,8 +222,9 @@ export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: ()
     },
     then: (all) => {
       void client.invalidateQueries(); // an undo can touch any page
-      if (all.some((one) => !one.failure)) onDone?.();
-      if (all.some((one) => one.failure || one.draft || one.skipped?.length)) return setOutcomes(all);
+      const complete = all.filter((one) => !one.failure && !one.draft && !one.skipped?.length);
+      if (all.some((one) => !one.failure)) onDone?.(complete.flatMap((one) => one.events));
+      if (complete.length < all.length) return setOutcomes(all);
       say(words.done(all.flatMap((one) => one.events).length));
       onClose();
     },

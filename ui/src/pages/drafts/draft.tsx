@@ -3,6 +3,7 @@ import { Link } from '@tanstack/react-router';
 import { Check, Pencil, Undo2, X } from 'lucide-react';
 import { useState } from 'react';
 import { decide, draftKeys, getDraft, type DraftView, type Verdict } from '../../api/drafts';
+import type { Guard } from '../../api/rollouts';
 import { client } from '../../app/client';
 import { useAct } from '../../app/mutate';
 import { useNamespaceNames } from '../../app/namespace';
@@ -17,14 +18,34 @@ import { Card, Facts, PageHead } from '../../ui/page';
 import { Loaded, Strip } from '../../ui/states';
 import { Time } from '../../ui/time';
 import { PreviewView } from '../preview/preview';
+import { GuardSummary } from '../traffic/guard';
 import { DraftState, useTitle } from './parts';
 import { ResubmitDialog } from './resubmit';
+
+// The format of guardSettings.describe in service/rollout.
+const guardLine = /^If the new version fails: (do nothing|pause|roll back)(?: \(health path (?::(\d+))?(\/.*)\))?$/;
+
+/** Separates the guard of a proposed rollout from the other things that a change request does. */
+function extrasOf({ also = [] }: DraftView): { guard?: Guard; others: string[] } {
+  const [line, action, port, healthPath] = also.map((one) => guardLine.exec(one)).find(Boolean) ?? [];
+  if (!line) return { others: also };
+  const guard: Guard = {};
+  if (action !== 'do nothing') guard.action = action === 'pause' ? 'hold' : 'back';
+  if (healthPath) guard.healthPath = healthPath;
+  if (port) guard.healthPort = Number(port);
+  return { guard, others: also.filter((one) => one !== line) };
+}
 
 function Decision({ draft, verdict, onClose }: { draft: DraftView; verdict: Verdict; onClose: () => void }) {
   const t = useT();
   const nameOf = useNamespaceNames();
   const [note, setNote] = useState('');
   const ns = draft.namespaceId;
+  const { guard, others } = extrasOf(draft);
+  const isRollout = !others.length && draft.configs.every((one) => one.grayName);
+  // A promotion writes two versions of one config.
+  const count = new Set(draft.configs.map((one) => `${one.groupName} ${one.dataId}`)).size + others.length;
+  const outcome = isRollout ? t.drafts.approveRollout(nameOf(ns)) : t.drafts.approveText(count, nameOf(ns));
   const syntax = useSyntaxGate(verdict === 'approve' && Boolean(draft.preview && hasInvalidSyntax(draft.preview)));
   const act = useAct({
     run: () => decide(draft.draftId, verdict, note).finally(() => client.invalidateQueries({ queryKey: draftKeys.all })),
@@ -39,12 +60,13 @@ function Decision({ draft, verdict, onClose }: { draft: DraftView; verdict: Verd
       open
       onClose={onClose}
       title={t.drafts.verdicts[verdict]}
-      description={verdict === 'approve' ? t.drafts.approveText(draft.configs.length + (draft.also?.length ?? 0), nameOf(ns)) : t.drafts.closeText}
+      description={verdict === 'approve' ? outcome : t.drafts.closeText}
       submit={t.drafts.verdicts[verdict]}
       why={syntax.why}
       busy={act.isPending}
       onSubmit={() => act.mutate()}
     >
+      {verdict === 'approve' && guard && <GuardSummary kind="config" guard={guard} />}
       <Field label={t.drafts.comment}>{(props) => <Input {...props} maxLength={500} value={note} onChange={(event) => setNote(event.target.value)} />}</Field>
       {syntax.field}
     </FormDialog>
@@ -57,6 +79,7 @@ function Review({ draft }: { draft: DraftView }) {
   const [resubmitting, setResubmitting] = useState(false);
   const titleOf = useTitle();
   const open = draft.state === 'open';
+  const { guard, others } = extrasOf(draft);
   const refused = draft.refusal ? t.errorKeys[draft.refusal] : false;
   const stale = draft.stale ? t.drafts.stale(draft.stale.join(', ')) : false;
   return (
@@ -97,11 +120,11 @@ function Review({ draft }: { draft: DraftView }) {
       <div className="flex flex-col gap-4 wrap-anywhere">
         {open && refused && <Strip tone="info">{refused}</Strip>}
         {stale && <Strip>{stale}</Strip>}
-        {draft.also && (
+        {others.length > 0 && (
           <Strip>
             {t.drafts.also}
             <ul className="list-inside list-disc wrap-anywhere">
-              {draft.also.map((one) => (
+              {others.map((one) => (
                 <li key={one}>{one}</li>
               ))}
             </ul>
@@ -127,6 +150,11 @@ function Review({ draft }: { draft: DraftView }) {
             ]}
           />
         </Card>
+        {guard && (
+          <Card title={t.guard.title}>
+            <GuardSummary kind="config" guard={guard} />
+          </Card>
+        )}
         {draft.preview ? <PreviewView preview={draft.preview} request={open ? 'open' : 'closed'} /> : <Strip tone="bad">{t.drafts.noPreview}</Strip>}
       </div>
       {resubmitting && <ResubmitDialog draft={draft} onClose={() => setResubmitting(false)} />}

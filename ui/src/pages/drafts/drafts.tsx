@@ -26,7 +26,7 @@ export function DraftsPage() {
   const me = useMe();
   const { ns } = usePath();
   const [search, change] = useAddress();
-  const [editing, setEditing] = useState(false);
+  const [editing, setEditing] = useState<'edit' | 'setUp'>();
   const policy = useReviewPolicy(ns);
   const closed = Boolean(search.closed);
   const of = within(ns, search);
@@ -40,7 +40,7 @@ export function DraftsPage() {
         actions={
           owns(me, ns) &&
           policy !== undefined && (
-            <Button writes icon={ShieldCheck} onClick={() => setEditing(true)}>
+            <Button writes icon={ShieldCheck} onClick={() => setEditing('edit')}>
               {t.drafts.policy}
             </Button>
           )
@@ -83,12 +83,18 @@ export function DraftsPage() {
                 ]}
               />
             ) : (
-              <Blank icon={GitPullRequest} title={t.drafts.none} text={t.drafts.noneText} />
+              <Blank icon={GitPullRequest} title={t.drafts.none} text={t.drafts.noneText}>
+                {of && owns(me, ns) && policy === null && (
+                  <Button writes look="primary" onClick={() => setEditing('setUp')}>
+                    {t.drafts.setUp}
+                  </Button>
+                )}
+              </Blank>
             )
           }
         </Loaded>
       </Card>
-      {editing && <PolicyForm ns={ns} onClose={() => setEditing(false)} />}
+      {editing && <PolicyForm ns={ns} setUp={editing === 'setUp'} onClose={() => setEditing(undefined)} />}
     </>
   );
 }

@@ -1,6 +1,6 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import { participantsQuery, type Level, type People, type Rights, type Team } from '../../api/teams';
+import { participantsQuery, type Level, type Participation, type People, type Rights, type Team } from '../../api/teams';
 import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
 import { Select } from '../../ui/field';
@@ -8,6 +8,7 @@ import { linkLook } from '../../ui/link';
 import { Strip } from '../../ui/states';
 import { LevelOptions, Part } from '../teams/parts';
 import { listed } from '../teams/sentences';
+import type { Staffing } from './staffing';
 
 /** Unsaved config access in one namespace, by team name. */
 export type Levels = Map<string, Level>;
@@ -19,13 +20,12 @@ export function rightsIn(team: Team, ns: string, levels: Levels): Rights {
 }
 
 /** Edits each team's access to the configs of one namespace. */
-export function TeamAccess({ ns, teams, levels, onChange }: { ns: string; teams: Team[]; levels: Levels; onChange: (next: Levels) => void }) {
+export function TeamAccess({ ns, teams, levels, onChange }: { ns: string; teams: Team[]; levels: Levels; onChange: (team: string, level: Level) => void }) {
   const words = useT().teams;
   const here = teams.filter((team) => !team.admin && (levels.has(team.name) || team.rights.some((one) => one.namespaceId === ns)));
   const others = teams.filter((team) => !team.admin && !here.includes(team));
   const reaches = (resource: string) => /^[^:]*\*/.test(resource) || (resource.split(':')[0] || 'public') === ns;
   const partly = teams.filter((team) => team.other.some((one) => reaches(one.resource))).map((team) => team.name);
-  const set = (team: string, level: Level) => onChange(new Map(levels).set(team, level));
   return (
     <Part title={words.who} hint={words.whoHint}>
       {here.map((team) => (
@@ -37,7 +37,7 @@ export function TeamAccess({ ns, teams, levels, onChange }: { ns: string; teams:
             aria-label={words.rightsOf(team.name)}
             disabled={rightsIn(team, ns, levels).owner}
             value={rightsIn(team, ns, levels).config}
-            onChange={(event) => set(team.name, event.target.value as Level)}
+            onChange={(event) => onChange(team.name, event.target.value as Level)}
           >
             <LevelOptions kind="config" />
           </Select>
@@ -45,7 +45,7 @@ export function TeamAccess({ ns, teams, levels, onChange }: { ns: string; teams:
       ))}
       {!here.length && <p>{words.onlyAdmins}</p>}
       {others.length > 0 && (
-        <Select aria-label={words.addTeam} value="" onChange={(event) => set(event.target.value, 'rp')}>
+        <Select aria-label={words.addTeam} value="" onChange={(event) => onChange(event.target.value, 'rp')}>
           <option value="">{words.addTeam}</option>
           {others.map(({ name }) => (
             <option key={name} value={name}>
@@ -55,17 +55,41 @@ export function TeamAccess({ ns, teams, levels, onChange }: { ns: string; teams:
         </Select>
       )}
       {partly.length > 0 && <p className="text-fg-2 wrap-anywhere">{words.patterns(listed(partly))}</p>}
-      <Link to="/teams" search={here.length ? { q: ns } : {}} className={`${linkLook} self-start py-0.5`}>
+      <Link to="/teams" target="_blank" search={here.length ? { q: ns } : {}} className={`${linkLook} self-start py-0.5`}>
         {words.toTeams}
       </Link>
     </Part>
   );
 }
 
+/** Adds the members of unsaved teams to an evaluation that left those teams out, and updates its warning. */
+function withMembers(found: Participation, staffing: Staffing[], approvers: string[], levels: Levels): Participation {
+  if (!staffing.length) return found;
+  const teamsAt = (level: Level) => staffing.filter((one) => (levels.get(one.name) ?? one.rights.config) === level);
+  const add = ({ names, hidden }: People, more: string[]) => ({ names: [...new Set([...names, ...more])].sort(), hidden });
+  const isListed = (team: string, user: string) => !approvers.length || approvers.includes(user) || approvers.includes(`team:${team}`);
+  const all = {
+    submitters: add(
+      found.submitters,
+      [...teamsAt('rp'), ...teamsAt('rw')].flatMap((one) => one.members),
+    ),
+    approvers: add(
+      found.approvers,
+      teamsAt('rw').flatMap((one) => one.members.filter((user) => isListed(one.name, user))),
+    ),
+  };
+  const count = ({ names, hidden }: People) => names.length + hidden;
+  if (count(all.approvers) > 1 || all.approvers.names[0]?.startsWith('GROUP_')) return all;
+  const key = !count(all.approvers) ? 'no_approver' : count(all.submitters) === 1 ? 'only_author' : 'one_approver';
+  return { ...all, warning: { key, message: '' } };
+}
+
 /** Shows who can submit and approve change requests after the dialog is saved. */
-export function Participants({ ns, approvers, levels }: { ns: string; approvers: string[]; levels: Levels }) {
+export function Participants({ ns, approvers, levels, staffing }: { ns: string; approvers: string[]; levels: Levels; staffing: Staffing[] }) {
   const words = useT().teams;
-  const { data, error } = useQuery({ ...participantsQuery(ns, approvers, Object.fromEntries(levels)), placeholderData: keepPreviousData });
+  const assumed = Object.fromEntries<Level>([...levels, ...staffing.map(({ name }) => [name, ''] as const)]);
+  const { data: found, error } = useQuery({ ...participantsQuery(ns, approvers, assumed), placeholderData: keepPreviousData });
+  const data = found && withMembers(found, staffing, approvers, levels);
   const list = ({ names, hidden }: People) => listed([...(hidden ? [words.otherUsers(hidden)] : []), ...names]) || words.nobody;
   const warnings: Record<string, string> = words.approvalWarnings;
   return (
@@ -75,6 +99,11 @@ export function Participants({ ns, approvers, levels }: { ns: string; approvers:
         <div className="rounded-lg bg-sunken px-3 py-2">
           <p>{words.canSubmit(list(data.submitters))}</p>
           <p>{words.canApprove(list(data.approvers))}</p>
+          {staffing.map(({ name, join, leave }) => (
+            <p key={name} className="text-xs text-fg-2">
+              {join.length > 0 && words.joins(listed(join), name)} {leave.length > 0 && words.leaves(listed(leave), name)}
+            </p>
+          ))}
         </div>
       )}
       {data?.warning && <Strip tone={data.warning.key === 'one_approver' ? 'info' : 'warn'}>{warnings[data.warning.key] ?? data.warning.message}</Strip>}

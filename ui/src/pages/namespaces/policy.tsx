@@ -21,6 +21,7 @@ import { Refusal } from '../dns/write';
 import { Part } from '../teams/parts';
 import { listed } from '../teams/sentences';
 import { Participants, rightsIn, TeamAccess, type Levels } from './approval';
+import { access, canApprove, isChanged, planStaffing, saveStaffing, withPicks, type Picks } from './staffing';
 
 /** Shows a namespace's policy as badges in a table row. */
 export function PolicyBadges({ one }: { one: Namespace }) {
@@ -49,8 +50,8 @@ function Told({ ns, teams, levels }: { ns: string; teams: Team[]; levels: Levels
   return told && <p className="text-fg-2 wrap-anywhere">{told.length ? words.approvalsTo(listed(told)) : words.approvalsUntold}</p>;
 }
 
-/** Edits a namespace's approval policy, team access and protection together. */
-export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void }) {
+/** Edits a namespace's approval policy, team access and protection together. setUp starts with approval turned on. */
+export function PolicyForm({ ns, setUp, onClose }: { ns: string; setUp?: boolean; onClose: () => void }) {
   const t = useT();
   const name = useNamespaceName(ns);
   const { admin } = useMe();
@@ -60,11 +61,14 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
   const review = useReviewPolicy(ns);
   // State holds only the edits. The two policies load independently, and an unedited policy is not written.
   const [edits, setEdits] = useState<Partial<Policy>>();
-  const [reviewEdits, setReviewEdits] = useState<{ required?: boolean; approvers?: string[]; exempt?: string }>();
-  const [levels, setLevels] = useState<Levels>(new Map());
+  const [reviewEdits, setReviewEdits] = useState<{ required?: boolean; approvers?: string[]; exempt?: string } | undefined>(
+    setUp ? { required: true } : undefined,
+  );
+  const [levelEdits, setLevelEdits] = useState<Levels>(new Map());
+  const [developerPicks, setDeveloperPicks] = useState<Picks>(new Map());
+  const [approverPicks, setApproverPicks] = useState<Picks>(new Map());
   const policy = { ...usePolicy(ns), ...edits };
   const id = policy.namespaceId;
-  const hasProposers = teams?.some((team) => rightsIn(team, id, levels).config === 'rp');
   const { required, approvers, exempt } = {
     required: Boolean(review),
     approvers: review?.approvers ?? [],
@@ -73,19 +77,37 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
   };
   const edit = (part: Partial<Policy>) => setEdits({ ...edits, ...part });
   const editReview = (part: typeof reviewEdits) => setReviewEdits({ ...reviewEdits, ...part });
+  const isUnknown = (user: string) => users && !users.includes(user) && !isOutside(user);
+  const isTeam = (entry: string) => teams?.some((team) => (entry === team.name && !users?.includes(entry)) || entry === `team:${team.name}`);
+  // There are no teams until an administrator exists, and none can be created.
+  const canGrant = Boolean(teams?.length);
+  const needsAccess = (entry: string) =>
+    canGrant && !isTeam(entry) && !isUnknown(entry) && !teams?.some((team) => canApprove(team, id) && team.members.includes(entry));
+  const plan = (all: Team[]) =>
+    [
+      planStaffing(all, id, 'developers', developerPicks),
+      planStaffing(all, id, 'approvers', new Map([...approverPicks].filter(([entry, on]) => required && (!on || needsAccess(entry))))),
+    ] as const;
+  const [developers, leads] = plan(teams ?? []);
+  const staffing = [developers, leads].filter(isChanged);
+  const approverTeams = teams?.filter((team) => required && approverPicks.get(`team:${team.name}`) && !canApprove(team, id)).map((team) => team.name) ?? [];
+  const levels: Levels = new Map([...approverTeams.map((team) => [team, access.approvers.config] as const), ...levelEdits]);
+  const hasProposers = developers.members.length > 0 || teams?.some((team) => rightsIn(team, id, levels).config === 'rp');
   const run = async () => {
     if (reviewEdits) await (required ? requireReview(ns, approvers.join(','), exempt) : review && liftReview(ns));
     if (edits) await setPolicy(policy);
+    for (const one of staffing.length ? plan(await teamsQuery.queryFn()).filter(isChanged) : []) await saveStaffing(one);
     // Reload the teams, because a save also writes their access to services, which may have changed.
     for (const team of levels.size ? await teamsQuery.queryFn() : []) {
-      if (levels.has(team.name)) await saveTeam(team.name, { rights: [rightsIn(team, id, levels)] });
+      const approves = approverTeams.includes(team.name) && levels.get(team.name) === 'rw';
+      if (levels.has(team.name)) await saveTeam(team.name, { rights: [{ ...rightsIn(team, id, levels), ...(approves && access.approvers) }] });
     }
   };
   const act = useAct({ run, done: t.common.saved, stale: [policiesKey, draftKeys.all, accessKeys.all], then: onClose, fail: () => true });
-  const isTeam = (entry: string) => teams?.some((team) => entry === team.name || entry === `team:${team.name}`);
-  const strangers = approvers.filter((one) => users && !users.includes(one) && !isOutside(one) && !isTeam(one));
-  const candidates = optionsOf(teams && [...teams.map((team) => `team:${team.name}`), ...(users ?? teams.flatMap((team) => team.members))]);
-  const unknown = strangers.length > 0 && t.teams.strangers(listed(strangers));
+  const people = teams && (users ?? teams.flatMap((team) => team.members));
+  const candidates = optionsOf(teams && [...teams.filter((team) => team.name !== leads.name).map((team) => `team:${team.name}`), ...(people ?? [])]);
+  const unknown = (names: string[]) => names.length > 0 && t.teams.strangers(listed(names));
+  const unknownDevelopers = unknown(developers.join.filter(isUnknown));
   return (
     <FormDialog
       open
@@ -93,16 +115,30 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
       onClose={onClose}
       title={t.policy.title(name)}
       submit={t.common.save}
-      why={(!known || review === undefined) && t.common.loading}
+      why={!known || review === undefined ? t.common.loading : unknownDevelopers}
       busy={act.isPending}
       onSubmit={() => act.mutate()}
     >
       <div className="grid items-start gap-x-8 gap-y-5 md:grid-cols-2">
         <Part title={t.teams.approval} hint={t.drafts.policyText}>
           <Checkbox checked={required} onChange={(on) => editReview({ required: on })} label={t.drafts.require} />
+          {canGrant && (required || hasProposers) && (
+            <Field label={t.drafts.developers} hint={t.drafts.developersHint} error={unknownDevelopers}>
+              {(props) => (
+                <Picker
+                  {...props}
+                  custom
+                  options={optionsOf(people)}
+                  placeholder={t.drafts.chooseUsers}
+                  value={developers.members}
+                  onChange={(next) => setDeveloperPicks(withPicks(developerPicks, developers.members, next))}
+                />
+              )}
+            </Field>
+          )}
           {required && (
             <>
-              <Field label={t.drafts.approvers} hint={unknown || t.drafts.approversHint}>
+              <Field label={t.drafts.approvers} hint={unknown(approvers.filter((one) => isUnknown(one) && !isTeam(one))) || t.drafts.approversHint}>
                 {(props) => (
                   <Picker
                     {...props}
@@ -110,7 +146,10 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
                     options={candidates}
                     placeholder={t.drafts.anyWriter}
                     value={approvers}
-                    onChange={(next) => editReview({ approvers: next })}
+                    onChange={(next) => {
+                      editReview({ approvers: next });
+                      setApproverPicks(withPicks(approverPicks, approvers, next));
+                    }}
                   />
                 )}
               </Field>
@@ -121,15 +160,15 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
             </>
           )}
         </Part>
-        {teams && <TeamAccess ns={id} teams={teams} levels={levels} onChange={setLevels} />}
-        {(required || hasProposers) && <Participants ns={id} approvers={required ? approvers : []} levels={levels} />}
+        {teams && <TeamAccess ns={id} teams={teams} levels={levels} onChange={(team, level) => setLevelEdits(new Map(levelEdits).set(team, level))} />}
+        {(required || hasProposers) && <Participants ns={id} approvers={required ? approvers : []} levels={levels} staffing={staffing} />}
         <Part title={t.teams.protection} hint={t.policy.text}>
           <div className="flex flex-col gap-1">
             <Checkbox checked={policy.protected} onChange={(on) => edit({ protected: on })} label={t.policy.protect} />
             <p className="pl-6 text-xs text-fg-3">{t.policy.protectText(name)}</p>
           </div>
           <div className="flex flex-col gap-1">
-            <Checkbox checked={policy.noteRequired} onChange={(on) => edit({ noteRequired: on })} label={t.policy.noteRequired} />
+            <Checkbox checked={policy.noteRequired} onChange={(on) => edit({ noteRequired: on })} label={t.policy.requireNote} />
             <p className="pl-6 text-xs text-fg-3">{t.policy.noteText}</p>
           </div>
         </Part>

@@ -19,11 +19,12 @@ const maxChanges = 10;
 /** The namespace to show, or undefined for all. */
 type Only = { only: string | undefined };
 
-function Approvals({ ns, only }: { ns: string } & Only) {
+/** The change requests that have waited longest. */
+export function Approvals({ ns, only }: { ns: string; only: string[] }) {
   const t = useT();
   const nameOf = useNamespaceNames();
   const { approvals = [], waiting = 0 } = usePending() ?? {};
-  const listed = approvals.filter((one) => !only || one.namespaceId === only).slice(0, maxApprovals);
+  const listed = approvals.filter((one) => !only.length || only.includes(one.namespaceId)).slice(0, maxApprovals);
   if (!listed.length) return null;
   return (
     <Card
@@ -112,12 +113,11 @@ function RecentChanges({ only }: Only) {
   );
 }
 
-/** Approvals and rollouts beside the recent changes, which take the full width and show more rows if there are none. */
-export function Activity({ ns, only }: { ns: string } & Only) {
+/** Rollouts beside the recent changes, which take the full width and show more rows if there are none. */
+export function Activity({ only }: Only) {
   return (
     <div className="flex flex-col gap-3 xl:flex-row">
       <div className="peer flex min-w-0 flex-col gap-3 not-has-[li]:hidden xl:flex-1">
-        <Approvals ns={ns} only={only} />
         <Rollouts only={only} />
       </div>
       <RecentChanges only={only} />

@@ -9,6 +9,7 @@ import { linkLook } from '../../ui/link';
 import { currentEntries, type Entry } from '../alarms/entries';
 import { AlarmList } from '../alarms/list';
 import { severityStyles } from '../alarms/severity';
+import { countLevels, useHealthMap } from './healthmap';
 
 // Warnings and notes beyond this limit are collapsed. Errors are always shown.
 const maxRows = 8;
@@ -16,7 +17,7 @@ const maxRows = 8;
 const healthy = { Icon: CircleCheck, level: 'ok', text: 'text-ok' } as const;
 
 /** The overall status, and the most urgent alarms. */
-export function TopAlarms({ data, filtered }: { data: Overview; filtered: boolean }) {
+export function TopAlarms({ data, only }: { data: Overview; only: string[] }) {
   const t = useT();
   const texts = t.overview;
   const me = useMe();
@@ -28,8 +29,12 @@ export function TopAlarms({ data, filtered }: { data: Overview; filtered: boolea
   const count = (severity: Entry['severity']) => entries.filter((one) => one.severity === severity).length;
   const worst = (['error', 'warning'] as const).find(count);
   const silenced = entries.some((one) => one.silenced);
-  const allWell = filtered ? texts.allWellSelected : me.admin ? texts.allWell : texts.allWellSeen;
-  const { Icon, level, text } = worst ? severityStyles[worst] : healthy;
+  const allWell = only.length ? texts.allWellSelected : me.admin ? texts.allWell : texts.allWellSeen;
+  // A service can be degraded without an alarm, for example while an instance is offline.
+  const { bad, warn } = countLevels(useHealthMap(data.tiles.services?.total, only).data?.services ?? []);
+  const impaired = bad + warn;
+  const withoutAlarms = impaired ? texts.impaired(impaired) : !silenced && allWell;
+  const { Icon, level, text } = worst || impaired ? severityStyles[worst ?? 'warning'] : healthy;
   return (
     <section className="overflow-hidden rounded-xl border border-line bg-surface">
       <h2 className="gutter py-2.5">
@@ -38,7 +43,7 @@ export function TopAlarms({ data, filtered }: { data: Overview; filtered: boolea
             <Icon size={18} aria-hidden />
             {texts.levels[level]}
           </span>
-          {level === 'ok' ? !silenced && allWell : texts.alarmCount(entries.length + omitted, count('error'))}
+          {worst ? texts.alarmCount(entries.length + omitted, count('error')) : withoutAlarms}
         </span>
       </h2>
       <AlarmList entries={shown} className="border-t border-line" />

@@ -11,7 +11,7 @@ import { PageHead } from '../../ui/page';
 import { CardSkeleton, Loaded, Strip } from '../../ui/states';
 import { Time } from '../../ui/time';
 import { Partial } from '../config/listenerstab';
-import { Activity } from './activity';
+import { Activity, Approvals } from './activity';
 import { TopAlarms } from './alarms';
 import { Figures } from './figures';
 import { HealthMap } from './healthmap';
@@ -33,12 +33,13 @@ function Dashboard({ data, only }: { data: Overview; only: string[] }) {
     <div className="flex flex-col gap-3">
       {!hasAccess && <Strip tone="info">{t.overview.noAccess}</Strip>}
       {(hasAccess || mayGlobal(me, 'cluster', 'r')) && <Figures data={data} ns={ns} only={only} />}
-      <TopAlarms data={data} filtered={only.length > 0} />
+      <TopAlarms data={data} only={only} />
       <Partial nodes={data.nodes} />
       {onboarding && <Onboarding ns={ns} connected={connected} onClose={() => setOnboarding(false)} />}
+      {hasAccess && <Approvals ns={ns} only={only} />}
       {seesServices && services && <HealthMap ns={ns} only={only} count={services.total} />}
       {hasAccess && only.length > 1 && <p className="-mb-1 text-xs text-fg-2">{t.overview.activityScope}</p>}
-      {hasAccess && <Activity ns={ns} only={only.length === 1 ? ns : undefined} />}
+      {hasAccess && <Activity only={only.length === 1 ? ns : undefined} />}
     </div>
   );
 }
