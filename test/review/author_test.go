@@ -11,8 +11,8 @@ import (
 func TestOnlyAdministratorsSetAuthor(t *testing.T) {
 	t.Parallel()
 	admin, bob := createUsers(t, server.Start(t, server.Options{Settings: map[string]string{"nacos.core.auth.enabled": "true"}}))
-	send := connectGRPC(admin)
 	for want, c := range map[string]caller{"eve": admin, "bob": bob} {
+		send := connectGRPC(c)
 		check := func(write string) {
 			if got := admin.expect("GET "+ext+"/config/versions?"+v3, `"user":"(\w*)`); got != want {
 				t.Errorf("%s: the author is %q, want %s", write, got, want)
