@@ -91,30 +91,32 @@ func printCauses(c *Call, alarms []alarm.View) {
 		}
 	}
 	for _, a := range firsts {
-		x := a.PossibleCause
-		c.Notef("Possible cause for %s: %s at %s", strings.Join(names[keyOf(x)], ", "), x.Summary, localTime(x.At))
-		printUndo(c, x, a.Advice)
-		for i := range x.Others {
-			c.Notef("Also possible: %s at %s", x.Others[i].Summary, localTime(x.Others[i].At))
-			printUndo(c, &x.Others[i], "")
+		for _, line := range describeCause(c, "Possible cause for "+strings.Join(names[keyOf(a.PossibleCause)], ", "), a.PossibleCause, a.Advice) {
+			c.Notef("%s", line)
 		}
 	}
 }
 
-// printUndo prints how to undo a possible cause. The advice, if any, precedes an undo that may lose data.
-func printUndo(c *Call, x *alarm.PossibleCause, advice string) {
+// describeCause returns lines that name each candidate for a cause, and say how to undo it. The
+// advice, if any, precedes an undo that may lose data.
+func describeCause(c *Call, title string, x *alarm.PossibleCause, advice string) []string {
+	lines := []string{fmt.Sprintf("%s: %s at %s", title, x.Summary, localTime(x.At))}
 	switch {
 	case x.Undone:
-		c.Notef("  This change was undone.")
+		lines = append(lines, "  This change was undone.")
 	case strings.Contains(x.UndoCommand, " drain --undo "): // ending a drain loses no data
-		c.Notef("  To undo it: %s%s", x.UndoCommand, serverFlags(c))
+		lines = append(lines, "  To undo it: "+x.UndoCommand+serverFlags(c))
 	case x.UndoCommand != "":
 		if advice != "" {
-			c.Notef("  Fix: %s", advice)
+			lines = append(lines, "  Fix: "+advice)
 		}
 		command := strings.TrimSuffix(x.UndoCommand, " --dry-run") // Pharos 0.5.0 does not send the flag
-		c.Notef("  If the change is the cause, preview its undo: %s%s --dry-run", command, serverFlags(c))
+		lines = append(lines, "  If the change is the cause, preview its undo: "+command+serverFlags(c)+" --dry-run")
 	}
+	for i := range x.Others {
+		lines = append(lines, describeCause(c, "Also possible", &x.Others[i], "")...)
+	}
+	return lines
 }
 
 func addSilence(ctx context.Context, c *Call) error {

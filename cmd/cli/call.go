@@ -61,7 +61,7 @@ func (cmd *Command) newCall(p Process) *Call {
 	f.String("profile", p.Getenv("PHAROS_PROFILE"), "`name` of a profile saved by \"pharos login\" (env PHAROS_PROFILE)")
 	f.String("ca", "", "PEM `file` with trusted CA certificates (env PHAROS_CA)")
 	f.Duration("timeout", client.Timeout, "timeout for each request")
-	f.StringVar(&c.Namespace, "namespace", "", "namespace `id` (env PHAROS_NAMESPACE)")
+	f.StringVar(&c.Namespace, "namespace", "", "namespace `id`, not its name; see \"pharos namespace list\" (env PHAROS_NAMESPACE)")
 	f.StringVar(&c.Group, "group", "", "group `name`")
 	f.String("o", "", "output `format`: json, yaml, or name (lists only)")
 	if cmd.Flags != nil {

@@ -76,13 +76,14 @@ func findChanges(ctx context.Context, c *Call, q *client.EventQuery, namespace s
 		warnAboutGaps(c, &page, gaps)
 		for _, e := range page.Items {
 			if in := e.Subject.Namespace; in == "" || in == cmp.Or(c.Namespace, publicNamespace) || Flag[bool](c, allNamespacesFlagName) {
-				all = append(all, describedEvent{e, describeEvent(&e)})
+				all = append(all, describedEvent{Event: e})
 			}
 		}
 		if limit > 0 && uint(len(all)) > limit {
 			break
 		}
 	}
+	describeEvents(all)
 	return applyLimit(c, all), nil
 }
 
@@ -191,10 +192,21 @@ func printUndoConflict(c *Call, e *client.Error) {
 	_, _ = io.WriteString(c.Stderr, "<<<<<<< current\n"+lines("current")+"=======\n"+lines("restored")+">>>>>>> after the undo\n")
 }
 
-// describeEvent returns a sentence that states who made which change.
-func describeEvent(e *client.Event) string {
+// describeEvents sets the sentences of events, which must be sorted newest first.
+func describeEvents(all []describedEvent) {
+	for i := range slices.Backward(all) {
+		e := &all[i].Event
+		all[i].Sentence = describeEvent(e, cmp.Or(describeRolloutStep(e, all[:i]), describeAction(e)))
+		e.Promoted = false // not part of the command's JSON
+	}
+}
+
+// describeEvent returns a sentence that states who performed the action of e.
+func describeEvent(e *client.Event, action string) string {
 	actor := "an anonymous user"
 	switch {
+	case e.Job == "config guard", e.Job == "split guard":
+		actor = "the guard"
 	case e.User != "":
 		actor = e.User
 	case e.Address != "":
@@ -202,11 +214,13 @@ func describeEvent(e *client.Event) string {
 	case e.Job != "":
 		actor = "the server"
 	}
-	text := actor + " " + describeAction(e)
+	text := actor + " " + action
 	if e.Approver != "" {
 		text += ", approved by " + e.Approver
 	}
-	if e.Note != "" {
+	if e.Job == "config guard" {
+		text += " (" + strings.TrimPrefix(e.Note, "Rolled back by the guard: ") + ")"
+	} else if e.Note != "" {
 		text += " (" + e.Note + ")"
 	}
 	return text

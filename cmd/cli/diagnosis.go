@@ -15,8 +15,12 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/doctor"
 )
+
+// causeLookupTimeout limits how long the search for possible causes can delay the doctor's report.
+const causeLookupTimeout = 10 * time.Second
 
 func diagnosisCommands() []*Command {
 	clientFlags := func(f *flag.FlagSet) {
@@ -76,7 +80,7 @@ func runDoctor(ctx context.Context, c *Call) error {
 		return ctx.Err()
 	}
 	return cmp.Or(c.Print(r, func() error {
-		err := printDiagnosis(c, r.Findings)
+		err := printDiagnosis(ctx, c, r.Findings)
 		if len(r.Examined) > 0 {
 			err = errors.Join(err, c.Printf("Examined: %s\n", Printable(strings.Join(r.Examined, ", "))))
 		}
@@ -88,7 +92,7 @@ func runDoctor(ctx context.Context, c *Call) error {
 }
 
 // printDiagnosis prints the findings that need action. Without --all, it only names the others.
-func printDiagnosis(c *Call, all doctor.Findings) error {
+func printDiagnosis(ctx context.Context, c *Call, all doctor.Findings) error {
 	var shown doctor.Findings
 	var optional []string
 	for _, f := range all {
@@ -98,10 +102,33 @@ func printDiagnosis(c *Call, all doctor.Findings) error {
 			optional = append(optional, f.Check)
 		}
 	}
-	if err := PrintFindings(c.Stdout, shown); err != nil || len(optional) == 0 {
+	var firing []alarm.View
+	if slices.ContainsFunc(shown, func(f doctor.Finding) bool { return f.Alarm != "" && f.Node == "" }) {
+		ctx, cancel := context.WithTimeout(ctx, causeLookupTimeout)
+		defer cancel()
+		firing, _ = findAlarms(ctx, c, false) // best effort; the findings are useful without their causes
+	}
+	if err := writeFindings(c.Stdout, shown, func(f *doctor.Finding) []string { return describeWithCause(c, f, firing) }); err != nil || len(optional) == 0 {
 		return err
 	}
 	return c.Printf("Optional (see --all): %s\n", Printable(strings.Join(optional, ", ")))
+}
+
+func describeFinding(f *doctor.Finding) []string { return []string{f.Text, "Fix: " + f.Cure} }
+
+// describeWithCause is like describeFinding, but starts with the possible cause of the finding's alarm.
+func describeWithCause(c *Call, f *doctor.Finding, firing []alarm.View) []string {
+	i := slices.IndexFunc(firing, func(a alarm.View) bool {
+		return a.PossibleCause != nil && a.Condition == f.Alarm && a.Parameters("en")["name"] == f.Params["name"]
+	})
+	if i < 0 {
+		return describeFinding(f)
+	}
+	cause, otherwise := firing[i].PossibleCause, "If no change is the cause: "
+	if cause.Undone {
+		otherwise = "If the alarm does not resolve: "
+	}
+	return append(describeCause(c, "Possible cause", cause, ""), f.Text, otherwise+f.Cure, "To check the alarm: pharos alarm list"+serverFlags(c))
 }
 
 // mergeNodes merges the findings that differ only in their node. Node then lists all these nodes.
@@ -119,10 +146,14 @@ func mergeNodes(all doctor.Findings) (merged doctor.Findings) {
 
 // PrintFindings prints diagnostic findings in human-readable form, once for all nodes that share them.
 func PrintFindings(w io.Writer, all doctor.Findings) error {
+	return writeFindings(w, all, describeFinding)
+}
+
+func writeFindings(w io.Writer, all doctor.Findings, describe func(*doctor.Finding) []string) error {
 	var b strings.Builder
 	for _, f := range mergeNodes(all) {
 		head := strings.TrimSpace(strings.ToUpper(f.Severity) + " " + f.Check + " " + f.Node)
-		fmt.Fprintf(&b, "%s\n  %s\n  Fix: %s\n", Printable(head), Printable(f.Text), Printable(f.Cure))
+		fmt.Fprintf(&b, "%s\n  %s\n", Printable(head), strings.Join(mapSlice(describe(&f), Printable), "\n  "))
 	}
 	_, err := io.WriteString(w, cmp.Or(b.String(), "No findings.\n"))
 	return err

@@ -52,6 +52,9 @@ func checkNamespaceExists(ctx context.Context, c *Call, id string) error {
 	}
 	all, err := c.Client.Namespaces(ctx)
 	if err == nil && !slices.ContainsFunc(all, func(n client.Namespace) bool { return n.ID == id }) {
+		if slices.Contains(c.displayNames, id) { // a warning has already named the ID
+			return fmt.Errorf("namespace %q %w", id, client.ErrNotFound)
+		}
 		hint := `run "pharos namespace list" to list namespaces`
 		if ids := intendedIDs(all, id); ids != "" {
 			hint = "use the namespace ID instead of its name: " + ids

@@ -76,7 +76,7 @@ func warnOfDisplayNames(ctx context.Context, c *Call, inputs ...string) error {
 	}
 	for _, text := range slices.Compact(slices.Sorted(slices.Values(inputs))) {
 		if ids := intendedIDs(all, text); ids != "" {
-			c.Notef("Warning: %q is used literally as a namespace ID. To select the namespace with that name, use its ID: %s", text, ids)
+			c.Notef("Warning: %q is a display name, but is used as a namespace ID. Its ID is %s", text, ids)
 			c.displayNames = append(c.displayNames, text)
 		}
 	}

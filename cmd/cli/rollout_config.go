@@ -94,13 +94,22 @@ func runConfigRolloutStep(ctx context.Context, c *Call, name string, targets []s
 	byCount := slices.ContainsFunc(targets, func(item string) bool { return strings.HasPrefix(item, countTerm) })
 	switch dryRun := c.isOn("dry-run"); {
 	case dryRun && byCount:
-		return runDryRun(c, write)
+		return rewordCountError(runDryRun(c, write))
 	case dryRun:
 		return previewConfigRollout(ctx, c, name, targets, write)
 	case byCount: // an older server would store the count as an address
-		return showConfigRollout(ctx, c, name, previewAndWrite(c, "--clients", write))
+		return showConfigRollout(ctx, c, name, rewordCountError(previewAndWrite(c, "--clients", write)))
 	}
 	return showConfigRollout(ctx, c, name, warnAndWrite(ctx, c, write))
+}
+
+// rewordCountError replaces the API's target syntax with flags in the rejection of a client count.
+func rewordCountError(err error) error {
+	e, ok := errors.AsType[*client.Error](err)
+	if !ok || !slices.Contains([]string{"target_count", "target_no_listeners", "target_too_few_listeners"}, e.Param("reason")) {
+		return err
+	}
+	return rewordedError{err, e.Msg, strings.NewReplacer(shareTerm, "--share ", countTerm, "--clients ").Replace(e.Msg)}
 }
 
 // previewConfigRollout prints the clients that a rollout would select, followed by the preview.

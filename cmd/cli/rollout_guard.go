@@ -60,7 +60,11 @@ func describeConfigGuard(x *client.ConfigRollout) (lines []string) {
 	case g.Action != "":
 		lines = append(lines, "Guard: "+guardName(g.Action))
 	}
-	return slices.Concat(lines, describeHealth(x, "New version", true), describeHealth(x, "Current version", false))
+	newVersion := "New version"
+	if x.Name != "" { // the table of listeners identifies the versions by these names
+		newVersion += " (" + x.Name + ")"
+	}
+	return slices.Concat(lines, describeHealth(x, newVersion, true), describeHealth(x, "Current version (main)", false))
 }
 
 func describeHealth(x *client.ConfigRollout, title string, canary bool) []string {

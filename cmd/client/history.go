@@ -71,6 +71,7 @@ type Event struct {
 	After    json.RawMessage `json:"after,omitempty"`
 	Count    int             `json:"count,omitempty"` // number of configs in a change set
 	Undoable bool            `json:"undoable"`
+	Promoted bool            `json:"promoted,omitempty"` // a promotion removed this config rollout
 }
 
 // EventQuery filters events. A zero field matches all events.

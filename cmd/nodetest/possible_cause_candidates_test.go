@@ -122,3 +122,21 @@ func TestRollbackByAConfigGuardIsNoCause(t *testing.T) {
 		expectPhrases(t, textOf(hooks.take("ops")), "Pharos rolled back the rollout of config G/a", "the new version failed on "+leavingIP, "Also possible: nacos published config G/b")
 	})
 }
+
+func TestUndoneCauseIsTheOnlyCandidateDuringRecovery(t *testing.T) {
+	for undone, later := range map[string]string{"a": "publish b", "b": "publish b, publish a"} {
+		synctest.Test(t, func(t *testing.T) {
+			_, m, _, _ := startNodes(t, 1)
+			startConfiguredWeb(t, m, "")
+			for _, request := range []string{publishYAML("a", "pool: 0"), publishYAML("b", "pool: 0"), "DELETE /v1/ns/instance" + leavingInstance, publishYAML(undone, "pool: 1")} {
+				sendAs(t, m, "", request)
+				faketime.Pass(4 * time.Second)
+			}
+			cause, got := candidatesOfWeb(t, m, "")
+			st.Equal(t, "after the undo", []any{got, cause.Undone, cause.UndoCommand}, []any{"publish " + undone, true, ""})
+			faketime.Pass(5 * time.Minute)
+			_, got = candidatesOfWeb(t, m, "")
+			st.Equal(t, "if the undo did not help", got, later)
+		})
+	}
+}

@@ -88,7 +88,12 @@ func (s *Service) checkCredentials(found *Findings, reports []nodeReport, viewer
 	}
 	var applications, expiring []string
 	for i := range reports {
-		applications = append(applications, reports[i].Holders...)
+		for _, holder := range reports[i].Holders {
+			if strings.HasPrefix(holder, "at ") { // the login had no user agent
+				holder = "an unnamed application " + holder
+			}
+			applications = append(applications, holder)
+		}
 	}
 	if len(applications) > 0 {
 		found.Add("admin_password_held", "", "programs", abbreviateList(applications))

@@ -22,6 +22,9 @@ const (
 	// for settledCauseTTL once the problem is that old.
 	freshCauseTTL   = 3 * time.Second
 	settledCauseTTL = time.Minute
+	// recoveryTime is how long an undone change stays the only candidate, so that instances can restart
+	// and the alarm can resolve before another undo is offered.
+	recoveryTime = 5 * time.Minute
 )
 
 // onset is the start of a problem: its subject, and its time in Unix ms, or 0 for now.
@@ -81,10 +84,14 @@ func (f *causeFinder) find(ctx context.Context, problems []alarm.Finding, viewer
 		}
 		return undone[x.event.ID]
 	}
+	lastChange := f.s.recentChangeTimes(ctx)
 	for i, o := range onsets {
 		visible := slices.DeleteFunc(slices.Clone(suspects[o]), func(x suspect) bool { return hidden(x.event) })
 		if len(visible) == 0 {
 			continue
+		}
+		if x, ok := justUndone(visible, o, isUndone, lastChange); ok {
+			visible = []suspect{x}
 		}
 		causes[i] = f.describe(visible[0], suspects[o], isUndone(visible[0]), hidden)
 		for _, x := range f.alternatives(visible, isUndone) {
@@ -92,6 +99,19 @@ func (f *causeFinder) find(ctx context.Context, problems []alarm.Finding, viewer
 		}
 	}
 	return causes
+}
+
+// justUndone returns the newest suspect that was taken back during a problem, within recoveryTime.
+func justUndone(suspects []suspect, o onset, isUndone func(suspect) bool, lastChange func(Subject) int64) (suspect, bool) {
+	repaired := map[Subject]bool{} // before the problem began
+	for _, x := range suspects {
+		subject := x.event.Subject
+		repaired[subject] = repaired[subject] || x.remedy
+		if !repaired[subject] && isUndone(x) && lastChange(subject) >= max(o.since-timeRounding, 1) {
+			return x, true
+		}
+	}
+	return suspect{}, false
 }
 
 // alternatives returns the suspects to list after the first: the newest other operations that are

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
@@ -96,6 +98,27 @@ func (s *Service) isConfigUndone(ctx context.Context, x suspect) bool {
 	return len(s.log.find(func(set *Event) bool {
 		return (slices.Contains(set.Undoes, e.ID) || slices.Contains(set.Undoes, cmp.Or(x.op.changeSet, e).ID)) && slices.ContainsFunc(set.Configs, stillReverted)
 	})) > 0
+}
+
+// recentChangeTimes returns a function that returns when a subject last changed, in Unix milliseconds,
+// or 0 if it has not changed within recoveryTime. The function reads the history at most once.
+func (s *Service) recentChangeTimes(ctx context.Context) func(Subject) int64 {
+	read := sync.OnceValue(func() map[Subject]int64 {
+		from, times := time.Now().Add(-recoveryTime), map[Subject]int64{}
+		events := s.log.find(func(e *Event) bool { return e.At >= from.UnixMilli() && e.Action != actionCall })
+		_, err := s.o.Config.FindReleases(ctx, config.HistoryFilter{From: from}, maxCauseRows, func(h *config.HistoryRow) bool {
+			events = append(events, eventOf(new(config.ReleaseOf(h)), strings.TrimSpace(h.Op)))
+			return true
+		})
+		if err != nil {
+			s.o.Log.Debug("failed to search the config history for recent undos", "error", err)
+		}
+		for _, e := range events {
+			times[e.Subject] = max(times[e.Subject], e.At)
+		}
+		return times
+	})
+	return func(x Subject) int64 { return read()[x] }
 }
 
 // offerUndo adds the ways to undo op to its cause c. e is the event of op that is related to the

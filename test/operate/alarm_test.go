@@ -6,6 +6,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 func TestAPIAndOutputCommands(t *testing.T) {
@@ -17,6 +19,7 @@ func TestAPIAndOutputCommands(t *testing.T) {
 
 func TestAlarmCommands(t *testing.T) {
 	t.Parallel()
+	need.Program(t, "curl")
 	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("X-Pharos-Signature") == "" {
 			w.WriteHeader(http.StatusForbidden)

@@ -1,0 +1,70 @@
+package cli
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+)
+
+// maxPromotionGap is the longest expected time between the two writes of a promotion, in milliseconds.
+const maxPromotionGap = 5000
+
+// describeRolloutStep returns the action of an event that starts or stops a rollout, or else "".
+// later lists the events after e, newest first.
+func describeRolloutStep(e *client.Event, later []describedEvent) string {
+	switch subject := describeSubject(e); {
+	case e.Action == "call":
+	case e.Subject.Kind == "split":
+		return describeServiceRolloutStep(e, subject)
+	case e.Subject.Kind != configKind:
+	case e.Subject.Part == "":
+		if e.Action == "update" && isPromotedVersion(e, later) {
+			return "published the promoted version of " + subject
+		}
+	case e.Promoted:
+		return "promoted " + subject
+	case e.Action == "create":
+		return "started " + subject
+	case e.Action == "delete":
+		return "rolled back " + subject
+	}
+	return ""
+}
+
+// isPromotedVersion reports whether the next change to the config of a publish completes a promotion.
+func isPromotedVersion(publish *client.Event, later []describedEvent) bool {
+	for i := range slices.Backward(later) {
+		e := &later[i]
+		if e.At-publish.At > maxPromotionGap {
+			break
+		}
+		subject := e.Subject
+		if subject.Part = ""; subject == publish.Subject {
+			return e.Promoted && e.User == publish.User
+		}
+	}
+	return false
+}
+
+func describeServiceRolloutStep(e *client.Event, subject string) string {
+	var before, after struct {
+		Instances string
+		Share     float64
+		Stopped   struct{ Act string }
+	}
+	_, _ = json.Unmarshal(e.Before, &before), json.Unmarshal(e.After, &after) // a missing state has zero values
+	switch stopped := after.Stopped != before.Stopped; {
+	case e.Action == "delete", after.Instances == "" && before.Instances != "":
+		return "ended " + subject
+	case stopped && after.Stopped.Act == "back":
+		return "rolled back " + subject
+	case stopped && after.Stopped.Act == "hold":
+		return "paused " + subject
+	case after.Instances != before.Instances, stopped && before.Stopped.Act == "back" && after.Share < fullPercent:
+		return "started " + subject + ": " + formatFloat(after.Share) + "% to " + after.Instances
+	case after.Share == fullPercent && before.Share < fullPercent:
+		return "promoted " + subject
+	}
+	return ""
+}
