@@ -196,6 +196,9 @@ func restoreWith(load func(s *site, dump string)) func(*site) {
 		s.w.gate.shut(s.t) // the workload tolerates no lost write; the probe continues to publish
 		defer s.w.gate.open()
 		before, tables := m.takeDump(), s.tables()
+		// MySQL stores whole seconds. A dump from the same second as all later writes can look like a
+		// deletion, and the nodes then hold the configs instead of reporting lost changes.
+		sleep(time.Second)
 		m.publish(s.nodes[0], version{name: names[0]})
 		m.create(manyConfigs)
 		load(s, before.dump)
