@@ -68,8 +68,10 @@ test('a bad value is found on Overview, undone, and retried as a rollout that is
   await select(dialog, 'radio', 'As a rollout');
   await dialog.getByText('Affects 1 of 4 clients').waitFor();
   await confirm(page, 'Publish to these clients');
-  await page.getByText(/The guard rolled back the rollout because the new version failed on 127\.0\.1\.\d\. /).waitFor();
+  await page.getByText(/The guard rolled back the rollout because the new version failed on 127\.0\.1\.\d \(.+\)\. /).waitFor();
   await page.getByRole('group', { name: 'Current version' }).getByText('Healthy 4').waitFor();
+  await page.getByRole('link', { name: 'View changes' }).first().click();
+  await page.getByRole('button', { name: /· The guard .*The new version failed on/ }).waitFor();
   await serving('1.9', '1.9', '1.9', '2.0');
   await open(page, 'Overview');
   await page.getByRole('link', { name: /^The guard rolled back a rollout of orders\.yaml/ }).first().waitFor();

@@ -72,6 +72,7 @@ test('the editor submits a change request, and another user approves it in Chine
 
   await page.goto(at('/ns/public/configs/G/app.yaml?tab=history'));
   await page.getByText('nacos · approved by bob').waitFor();
+  assert.equal(await page.getByText('(draft ').count(), 0);
   await page.getByRole('main').getByRole('button', { name: /^More/ }).click();
   await page.getByRole('menuitem', { name: 'Delete' }).click();
   await press(dialog, 'Submit for approval');

@@ -82,6 +82,10 @@ test('the search handles synonyms, typos and deleted configs, and hides secrets'
   }
   await page.keyboard.press('Enter');
   await page.waitForURL(/#\/changes\?ns=dev&show=deleted&q=coupons\.yaml$/);
+  await visit(page, at('/ns/dev/configs?q=coupons'));
+  await page.getByRole('link', { name: 'Deleted configs', exact: true }).waitFor();
+  await page.getByRole('link', { name: 'Search deleted configs' }).click();
+  await page.getByRole('row', { name: /coupons\.yaml/ }).waitFor();
   await done(page);
 });
 

@@ -144,7 +144,7 @@ test('one dialog lets developers propose and the lead approve, and warns until s
 
 test('users without a team become developers and approvers in one dialog, and the approver sees a proposed guard', { skip }, async () => {
   const uuid = '7f3c9a52-1b6e-4d08-9c41-e5a2d7b0f613';
-  for (const id of [uuid, 'uat']) await on.to.post('v1/console/namespaces', { customNamespaceId: id, namespaceName: id });
+  for (const id of [uuid, 'uat']) await on.to.post('v1/console/namespaces', { customNamespaceId: id, namespaceName: id === uuid ? 'Shop' : id });
   for (const username of ['amy', 'lead']) await on.to.post('v1/auth/users', { username, password });
   await on.to.publish('app.yaml', 'port: 80', { tenant: uuid });
   await on.to.put('v3/console/ext/team', { name: 'uat/developers', join: '["bob"]', rights: '[{"namespaceId":"uat","config":"rw","naming":"rw"}]' });
@@ -154,7 +154,7 @@ test('users without a team become developers and approvers in one dialog, and th
   await logIn(page);
   await page.getByRole('button', { name: 'New team' }).waitFor();
   for (const [ns, button, toggled, summary, want] of [
-    [uuid, 'Set up approval', { Developers: ['amy'], Approvers: ['lead'] }, 'amy, lead and nacosCan approve: lead', ['approvers lead rw rw', 'developers amy rp r']],
+    [uuid, 'Set up approval', { Developers: ['amy'], Approvers: ['lead'] }, 'amy, lead and nacosCan approve: leadSaving adds amy to the team Shop › developers', ['approvers lead rw rw', 'developers amy rp r']],
     // A team that has the name but other permissions is left alone.
     ['uat', 'Set up approval', { Developers: ['amy'], Approvers: ['lead'] }, 'Can approve: lead', ['approvers lead rw rw', 'developers bob rw rw', 'developers-2 amy rp r']],
     ['uat', 'Approval policy', { Developers: ['amy'], Approvers: ['lead', 'amy'] }, 'amy, bob and nacosCan approve: amy', ['approvers amy rw rw', 'developers bob rw rw']],
@@ -184,8 +184,43 @@ test('users without a team become developers and approvers in one dialog, and th
   assert.equal(await lead.getByText('If the new version').count(), 0);
   await lead.getByRole('button', { name: '批准并发布' }).click();
   await lead.getByRole('dialog').filter({ hasText: '灰度范围之外的客户端继续使用当前版本' }).getByRole('button', { name: '批准并发布' }).click();
-  await lead.getByText('已发布', { exact: true }).waitFor();
+  await lead.getByText('灰度中', { exact: true }).waitFor();
+  await lead.getByRole('link', { name: '查看灰度' }).click();
+  await lead.getByRole('button', { name: '回滚', exact: true }).click();
+  await lead.getByRole('dialog').getByRole('button', { name: '回滚', exact: true }).click();
+  await lead.getByRole('dialog').waitFor({ state: 'detached' });
+  await visit(lead, at(`/ns/${uuid}/drafts?closed=1`));
+  await lead.getByRole('row', { name: /已回滚/ }).getByRole('link').click();
+  await lead.getByText('灰度发布已回滚。').waitFor();
+  assert.equal(await lead.getByText('新版本故障时').count(), 0);
   await done(lead);
+});
+
+test('the team dialog, the Teams page and the command palette lead to the approval setup', { skip }, async () => {
+  const page = await on.open({ allow });
+  const dialog = page.getByRole('dialog');
+  const press = (name) => page.getByRole('button', { name, exact: true }).click();
+  await page.goto(at('/teams'));
+  await logIn(page);
+  await press('New team');
+  await dialog.getByLabel('Name', { exact: true }).fill('web');
+  for (const [label, text] of [['Add a member', 'bob'], ['Add a namespace', 'public']]) {
+    await dialog.getByLabel(label).fill(text);
+    await page.keyboard.press('Enter');
+  }
+  await dialog.getByLabel('Configs in public').selectOption('Propose');
+  await dialog.getByText('Can approve in public: nacos.').waitFor();
+  await press('Save and set up approval');
+  await dialog.getByText('Can submit: bob and nacos').waitFor();
+  await press('Cancel');
+  await page.getByRole('button', { name: 'Set up approval' }).waitFor();
+  await page.keyboard.press('Control+k');
+  await dialog.getByRole('combobox').fill('approval');
+  await page.getByRole('option', { name: 'Set up approval' }).click();
+  await dialog.getByLabel('Namespace', { exact: true }).selectOption('prod');
+  await press('Continue');
+  await page.getByRole('dialog', { name: /prod/ }).getByLabel('Approvers', { exact: true }).waitFor();
+  await done(page);
 });
 
 test('editing a team preserves a permission that the form cannot represent, in Chinese on a phone', { skip: skip || slow }, async () => {

@@ -151,6 +151,7 @@ export interface Version {
   note: string;
   /** The approver, if the version came from a change request. */
   approver?: string;
+  draftId?: string;
   current: boolean;
   /** True if the rollout ended because its content became the stable version. */
   promoted?: boolean;

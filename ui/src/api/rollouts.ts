@@ -69,11 +69,19 @@ interface Rollouts {
   nodes: Answering[];
 }
 
+/** Why the guard paused or rolled back a rollout. fault has the values of an instance's reason. */
+export interface Stopped {
+  at: number;
+  addresses: string;
+  fault?: string;
+  pathError?: string;
+}
+
 /** A node that runs Pharos 0.5 omits the state and the health. */
 export interface RolloutStatus extends Rollouts {
   clients: Holding[];
   state?: 'none' | 'steady' | 'failing' | 'held' | 'back';
-  guard?: Guard & { stopped?: { at: number; addresses: string } };
+  guard?: Guard & { stopped?: Stopped };
   health?: Health;
 }
 

@@ -71,6 +71,7 @@ export const keywordsOf = (id: PlaceId) => `${synonyms[id]} ${nacosNames[id] ?? 
 /** Other names of the palette's actions, including those of the Nacos console. */
 export const actionKeywords: Record<string, string> = {
   new: 'create new configuration 新建配置 创建配置',
+  approval: 'set up setup require approval approve approvers review policy 设置审批 审批人 审批策略 审核',
   settings: 'setting center 设置中心',
 };
 

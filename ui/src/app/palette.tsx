@@ -31,7 +31,7 @@ import { actionKeywords, distance, distances, hintFor, keywordsOf, withoutSecret
 import { placesOf, type Entry } from './nav';
 import { useNamespace, useNamespaceNames } from './namespace';
 import type { Search } from './query';
-import { may, useMe, useServer } from './server';
+import { may, ownsSome, useMe, useServer } from './server';
 
 interface Option {
   key: string;
@@ -169,6 +169,7 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
   const act = (key: string, title: string, icon: LucideIcon, run: () => void): Option => ({ key, section: t.palette.actions, title, icon, run });
   const acts = [
     ...(may(me, ns, 'config', 'w') ? [act('new', `${t.configs.create} (${nameOf(ns)})`, FilePlus, go(`/ns/${encodeURIComponent(ns)}/configs/new`))] : []),
+    ...(ownsSome(me) ? [act('approval', t.drafts.setUp, ShieldCheck, go('/namespaces', { approval: '*' }))] : []),
     act('settings', t.nav.settings, Settings, go('/settings')),
     act('live', live ? t.nav.pause : t.nav.resume, live ? Pause : Play, () => change({ live: !live })),
     ...(['light', 'dark', 'contrast'] as const).map((theme) => act(theme, `${t.nav.theme}: ${t.nav.themes[theme]}`, SunMoon, () => change({ theme }))),

@@ -20,6 +20,8 @@ interface Props<T> {
   filtered?: boolean;
   onClear?: () => void;
   empty: ReactNode;
+  /** Other places to search when nothing matches. */
+  elsewhere?: ReactNode;
   /** The kind of resource that the user must be able to read for the list to show anything. */
   needs?: Kind;
   size?: number;
@@ -33,7 +35,7 @@ interface Props<T> {
 }
 
 /** A paginated table with loading, error, empty and no-match states. */
-export function Listing<T>({ query, filtered, onClear, empty, needs, size = 50, ...table }: Props<T>) {
+export function Listing<T>({ query, filtered, onClear, empty, elsewhere, needs, size = 50, ...table }: Props<T>) {
   const t = useT();
   const paging = usePaging(size);
   const me = useMe();
@@ -46,7 +48,7 @@ export function Listing<T>({ query, filtered, onClear, empty, needs, size = 50, 
       {(data) => {
         if (!data.totalCount && !data.pageItems.length) {
           if (needs && !reads(needs)) return <Denied kind={needs} />;
-          if (filtered && onClear) return <NoMatch onClear={onClear} />;
+          if (filtered && onClear) return <NoMatch onClear={onClear}>{elsewhere}</NoMatch>;
           if (!needs) return empty;
           return !whole(needs) ? (
             <PartSeen />

@@ -34,11 +34,12 @@ export function Blank({ icon: Icon = Inbox, title, text, children, tone = 'quiet
   );
 }
 
-export function NoMatch({ onClear }: { onClear: () => void }) {
+export function NoMatch({ onClear, children }: { onClear: () => void; children?: ReactNode }) {
   const t = useT();
   return (
     <Blank icon={SearchX} title={t.states.noMatch} text={t.states.noMatchText}>
       <Button onClick={onClear}>{t.states.clearFilter}</Button>
+      {children}
     </Blank>
   );
 }

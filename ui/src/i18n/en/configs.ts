@@ -139,6 +139,7 @@ export const configs = {
     unsearched: 'Older history has not been searched yet.',
   },
   recycle: {
+    search: 'Search deleted configs',
     text: 'Deleted configs can be restored until their history expires.',
     none: 'No deleted configs',
     noneText: 'Deleted configs appear here.',

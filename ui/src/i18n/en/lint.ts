@@ -39,6 +39,7 @@ export const lint = {
     yaml_impossible: (_: Params) => 'Cannot parse the content from this point',
     yaml_key_over_1024_chars: (_: Params) => 'Keys are limited to 1,024 characters',
     yaml_missing_quote: (_: Params) => 'Missing closing quote',
+    yaml_unclosed: (p: Params) => `Missing closing ${p.text}`,
     yaml_missing_comma: (_: Params) => 'Missing comma',
     yaml_missing_colon: (_: Params) => 'Missing colon and value after the key',
     yaml_missing_char: (_: Params) => 'A required character is missing',

@@ -22,6 +22,8 @@ export const rollouts = {
       `The guard rolled back the rollout because the new version failed on ${addresses}. All clients receive the current version again.`,
     failed: (count: number) =>
       `${s(count, 'instance that uses this config has', 'instances that use this config have')} failed. If a change is the cause, undo it.`,
+    failedOn: (addresses: string) => `The new version failed on ${addresses}.`,
+    withReason: (addresses: string, reason: string, detail: string | undefined) => `${addresses} (${reason.toLowerCase()}${detail ? `: ${detail}` : ''})`,
     showChange: 'View changes',
     health: 'Instance health',
     column: 'Health',

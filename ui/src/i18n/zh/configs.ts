@@ -157,6 +157,7 @@ export const configs: Pick<Dictionary, Part> = {
     unsearched: '尚未搜索更早的历史。',
   },
   recycle: {
+    search: '在已删除的配置中查找',
     text: '已删除的配置，保留至历史清理为止。',
     none: '没有已删除的配置',
     noneText: '删除的配置会出现在这里。',

@@ -38,6 +38,7 @@ export const lint: Pick<Dictionary, 'lint'> = {
     yaml_impossible: () => '从此处起无法读取',
     yaml_key_over_1024_chars: () => '键最多 1024 个字符',
     yaml_missing_quote: () => '缺少结束引号',
+    yaml_unclosed: (p) => `括号未闭合，缺少 ${p.text}`,
     yaml_missing_comma: () => '缺少逗号',
     yaml_missing_colon: () => '键之后缺少冒号和值',
     yaml_missing_char: () => '此处缺少必要的字符',

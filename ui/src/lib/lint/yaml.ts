@@ -1,4 +1,4 @@
-import { CST, Lexer, LineCounter, parseAllDocuments, type Document, type YAMLError } from 'yaml';
+import { CST, Lexer, LineCounter, parseAllDocuments, visit, isCollection, type Document, type YAMLError } from 'yaml';
 import type { LintCode } from '../../i18n/dictionary';
 import type { Found } from './found';
 
@@ -45,6 +45,22 @@ function missingSpace(text: string): Found | undefined {
   return line && { from: line.from + line.indent, to: line.to, severity: 'error', code: 'yaml_bad_indent' };
 }
 
+// The parser reports an unclosed bracket as bad indentation of a later line. This finds the bracket.
+function unclosedBracket(text: string, document: Document): Found | undefined {
+  const [error] = document.errors;
+  const closer = error && /end with a ([\]}])$/.exec(error.message)?.[1];
+  const opener = closer === ']' ? '[' : '{';
+  if (!closer || text.split(opener).length <= text.split(closer).length) return undefined;
+  let found: Found | undefined;
+  visit(document, (_, node) => {
+    if (!isCollection(node) || !node.range) return;
+    const [from, end] = node.range;
+    if (!found && node.flow && text[from] === opener && end === error.pos[0])
+      found = { from, to: from + 1, severity: 'error', code: 'yaml_unclosed', params: { text: closer } };
+  });
+  return found;
+}
+
 // SnakeYAML, the parser of Spring, accepts tabs only in comments, inside scalars, and at the end of an
 // unquoted scalar.
 function misplacedTabs(text: string): Found[] {
@@ -71,7 +87,7 @@ export function checkYAML(text: string): Found[] {
     for (const warning of document.warnings) found.push(said(text, warning, 'warning'));
   }
   if (found.some(({ severity }) => severity === 'error')) {
-    const cause = missingSpace(text);
+    const cause = documents.map((document) => unclosedBracket(text, document)).find(Boolean) ?? missingSpace(text);
     return cause ? [cause] : found;
   }
   if (text.includes('\t')) found.push(...misplacedTabs(text).slice(0, 200));

@@ -7,6 +7,7 @@ import { NamespaceName } from '../../app/namespace';
 import { useAddress } from '../../app/query';
 import { may, mayGlobal, owns, useMe } from '../../app/server';
 import { useT } from '../../i18n';
+import { noteOf } from '../../lib/notes';
 import { settings } from '../../lib/settings';
 import { clock } from '../../lib/time';
 import { Button } from '../../ui/button';
@@ -66,7 +67,8 @@ function Line({ row, compact, everywhere, undone, box, onUndo }: LineProps) {
   const [toggled, setOpen] = useState<boolean>();
   // The link in a change notification names the event to expand.
   const open = toggled ?? hasEvent(row, search.open);
-  const { at, subject, note, approver } = row.head;
+  const { at, subject, approver } = row.head;
+  const note = noteOf(row.head, t.guard.failedOn);
   const text = summary(row, words);
   const aside = [note !== 'undo' && note, approver && t.history.approvedBy(approver)].filter(Boolean).join(' · ');
   return (

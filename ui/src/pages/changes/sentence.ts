@@ -2,6 +2,7 @@ import type { ChangeEvent, Made } from '../../api/changes';
 import type { Split } from '../../api/splits';
 import type { Dictionary } from '../../i18n/dictionary';
 import type { NameOf } from '../../lib/namespaces';
+import { guardFailure } from '../../lib/notes';
 import { differences, isSet, recordsOf, strings, type Row } from './rows';
 
 export type Words = Dictionary['changes'] & { nameOf?: NameOf };
@@ -182,9 +183,7 @@ function deed(event: ChangeEvent, words: Words): string {
   return kind === 'server' ? words.did.call(event.call ?? event.job ?? '') : words.did.callFor(event.call ?? '', name);
 }
 
-// The config history stores no job. It has only the guard's note, without the user or the address of a request.
-const isByGuard = ({ job, user, address, note }: ChangeEvent) =>
-  job === 'split guard' || job === 'config guard' || (!user && !address && note?.startsWith('Rolled back by the guard'));
+const isByGuard = (event: ChangeEvent) => event.job === 'split guard' || event.job === 'config guard' || guardFailure(event);
 
 const whoOf = (event: ChangeEvent, words: Words) =>
   (isByGuard(event) && words.split.guard) || event.user || (event.address ? words.somebodyAt(event.address) : event.job ? words.server : words.somebody);

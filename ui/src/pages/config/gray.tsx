@@ -24,7 +24,7 @@ import { Time } from '../../ui/time';
 import { PreviewPane } from '../preview/preview';
 import { GuardSummary } from '../traffic/guard';
 import { audienceText, byAddress, Matches, useTarget } from './audience';
-import { HealthCard, healthColumn } from './health';
+import { failureText, HealthCard, healthColumn } from './health';
 import { Partial } from './listenerstab';
 import { Outdated, RolloutActs, RolloutDiff, RolloutShares } from './rolloutacts';
 import { useMayReveal } from './secrets';
@@ -288,13 +288,13 @@ export function RolloutStrip({ config }: { config: ConfigFull }) {
     return (
       <div className="mb-3">
         <Strip tone="info" icon={Undo2} action={linkTo('history', t.guard.showChange)}>
-          <Time at={stopped.at} /> · {t.guard.rolledBack(stopped.addresses)}
+          <Time at={stopped.at} /> · {t.guard.rolledBack(failureText(t, stopped))}
         </Strip>
       </div>
     );
   }
   if (!running) return null;
-  const failure = data?.state === 'held' && stopped ? t.guard.paused(stopped.addresses) : data?.state === 'failing' && t.guard.failing;
+  const failure = data?.state === 'held' && stopped ? t.guard.paused(failureText(t, stopped)) : data?.state === 'failing' && t.guard.failing;
   const [reached, total] = [rollouts.reduce((sum, one) => sum + one.chosen, 0), rollouts[0]?.total];
   const outdated = config.gray.some((gray) => gray.outdated);
   return (

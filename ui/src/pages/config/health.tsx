@@ -1,4 +1,4 @@
-import type { Health, InstanceHealth } from '../../api/rollouts';
+import type { Health, InstanceHealth, Stopped } from '../../api/rollouts';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { ServiceLink } from '../../ui/link';
@@ -14,6 +14,12 @@ const byState = (a: InstanceHealth, b: InstanceHealth) => worstFirst.indexOf(a.s
 
 // Only an instance of the new version can lack a guard. The health of any other unmatched client is merely unknown.
 const stateName = (t: Dictionary, state: keyof typeof levels, canary: boolean) => t.guard.states[state === 'unguarded' && !canary ? 'unknown' : state];
+
+/** Names the instances that made the guard stop a rollout, and how they failed. */
+export function failureText({ guard }: Dictionary, { addresses, fault = '', pathError }: Stopped): string {
+  const reason = guard.reasons[fault];
+  return reason ? guard.withReason(addresses, reason, pathError && guard.pathError(pathError)) : addresses;
+}
 
 function Detail({ instance: one }: { instance: InstanceHealth }) {
   const t = useT().guard;

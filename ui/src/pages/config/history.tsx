@@ -7,6 +7,7 @@ import { usePreviewedWrite } from '../../app/preview';
 import { useAddress, usePaging, usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
+import { guardFailure, noteOf } from '../../lib/notes';
 import { absolute } from '../../lib/time';
 import { Button } from '../../ui/button';
 import { CodeDiff } from '../../ui/code/lazy';
@@ -43,6 +44,7 @@ export function KindBadge({ version }: { version: Pick<Version, 'kind'> & Partia
 
 function Entry({ version, on, onChoose }: { version: Version; on: boolean; onChoose: () => void }) {
   const t = useT();
+  const note = noteOf(version, t.guard.failedOn);
   return (
     <button
       type="button"
@@ -59,17 +61,17 @@ function Entry({ version, on, onChoose }: { version: Version; on: boolean; onCho
         {version.current && <Badge level="ok">{t.history.current}</Badge>}
       </span>
       <span className="text-xs text-fg-2">
-        <Time at={version.at} /> · {version.user || version.address || t.common.unknown}
+        <Time at={version.at} /> · {version.user || version.address || (guardFailure(version) ? t.changes.split.guard : t.common.unknown)}
         {version.grayName && ` · ${t.gray.named(version.grayName)}`}
         {version.approver && ` · ${t.history.approvedBy(version.approver)}`}
       </span>
-      {version.note && <span className="text-sm wrap-anywhere">{version.note}</span>}
+      {note && <span className="text-sm wrap-anywhere">{note}</span>}
     </button>
   );
 }
 
 // Converts a config version to a change history row.
-function rowOf({ namespaceId, groupName, dataId }: ConfigFull, { nid, at, kind, grayName, previousMd5, promoted = false, user, address }: Version): Row {
+function rowOf({ namespaceId, groupName, dataId }: ConfigFull, { nid, at, kind, grayName, previousMd5, promoted = false, user, address, note }: Version): Row {
   const action = kind === 'remove' || kind === 'gray_remove' ? 'delete' : previousMd5 ? 'update' : 'create';
   const head = {
     id: `config-${nid}`,
@@ -78,6 +80,7 @@ function rowOf({ namespaceId, groupName, dataId }: ConfigFull, { nid, at, kind, 
     action,
     user,
     address,
+    note,
     promoted,
     undoable: true,
     subject: { kind: 'config', namespaceId, groupName, name: dataId, part: grayName },

@@ -1,6 +1,6 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link, useNavigate } from '@tanstack/react-router';
-import { Download, FilePlus, FileCog, Upload } from 'lucide-react';
+import { Download, FilePlus, FileCog, Trash2, Upload } from 'lucide-react';
 import { useState } from 'react';
 import { configKeys, configList, exportAddress, matching, queryConfigs, type ConfigRow } from '../../api/config';
 import { isEverywhere, LookEverywhere } from '../../app/everywhere';
@@ -50,12 +50,20 @@ export function ConfigsPage() {
       {t.configs.import}
     </Link>
   );
+  const deletedLink = (text: string, name?: string) =>
+    (everywhere || may(me, ns, 'config', 'r')) && (
+      <Link to="/changes" search={{ ...(!everywhere && { ns }), show: 'deleted', ...(name && { q: name }) }} className={buttonLink()}>
+        <Trash2 size={15} aria-hidden />
+        {text}
+      </Link>
+    );
   return (
     <>
       <PageHead
         title={t.configs.title}
         actions={
           <>
+            {deletedLink(t.nav.places.recycle)}
             {!everywhere && (
               <Button icon={Download} onClick={() => follow(exportAddress(filtered ? { namespaceId: ns, query: true, ...matching(q) } : { namespaceId: ns }))}>
                 {filtered ? t.configs.exportFound(query.data?.totalCount ?? 0) : t.configs.exportAll}
@@ -78,6 +86,7 @@ export function ConfigsPage() {
           detail={(row) => <Preview ns={row.namespaceId || ns} row={row} />}
           filtered={filtered}
           onClear={clear}
+          elsewhere={deletedLink(t.recycle.search, search.q ?? search.id)}
           sort={{ by: search.sort ?? 'dataId', down: search.order === 'desc' }}
           onSort={({ by, down }) => change({ sort: by, order: down ? 'desc' : undefined, page: undefined })}
           selected={selection.selected}

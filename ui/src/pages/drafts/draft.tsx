@@ -21,6 +21,7 @@ import { PreviewView } from '../preview/preview';
 import { GuardSummary } from '../traffic/guard';
 import { DraftState, useTitle } from './parts';
 import { ResubmitDialog } from './resubmit';
+import { RolloutOutcome, wroteRollout } from './rollout';
 
 // The format of guardSettings.describe in service/rollout.
 const guardLine = /^If the new version fails: (do nothing|pause|roll back)(?: \(health path (?::(\d+))?(\/.*)\))?$/;
@@ -118,6 +119,7 @@ function Review({ draft }: { draft: DraftView }) {
         }
       />
       <div className="flex flex-col gap-4 wrap-anywhere">
+        {wroteRollout(draft) && <RolloutOutcome draft={draft} />}
         {open && refused && <Strip tone="info">{refused}</Strip>}
         {stale && <Strip>{stale}</Strip>}
         {others.length > 0 && (
@@ -150,7 +152,7 @@ function Review({ draft }: { draft: DraftView }) {
             ]}
           />
         </Card>
-        {guard && (
+        {guard && !wroteRollout(draft) && (
           <Card title={t.guard.title}>
             <GuardSummary kind="config" guard={guard} />
           </Card>

@@ -18,6 +18,9 @@ import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { PolicyForm } from '../namespaces/policy';
 import { DraftState, nameOf, useTitle } from './parts';
+import { wroteRollout } from './rollout';
+
+const maxLookups = 20; // each one reads a config's history
 
 /** Lists the change requests of a namespace and shows whether it requires approval. */
 export function DraftsPage() {
@@ -32,6 +35,12 @@ export function DraftsPage() {
   const of = within(ns, search);
   const titleOf = useTitle();
   const query = useQuery({ queryKey: [...draftKeys.all, 'list', of, closed], queryFn: () => listDrafts(of, closed) });
+  const recent = new Set(
+    query.data?.pageItems
+      ?.filter(wroteRollout)
+      .sort((a, b) => b.created - a.created)
+      .slice(0, maxLookups),
+  );
   return (
     <>
       <PageHead
@@ -77,7 +86,7 @@ export function DraftsPage() {
                       </div>
                     ),
                   },
-                  { key: 'state', title: t.drafts.state, width: '11rem', narrow: '1%', cell: (row) => <DraftState draft={row} /> },
+                  { key: 'state', title: t.drafts.state, width: '11rem', narrow: '1%', cell: (row) => <DraftState draft={row} lookUp={recent.has(row)} /> },
                   { key: 'author', title: t.drafts.author, width: '16%', wide: true, cell: (row) => <span className="wrap-anywhere">{row.author}</span> },
                   { key: 'created', title: t.drafts.created, width: '9rem', wide: true, cell: (row) => <Time at={row.created} /> },
                 ]}

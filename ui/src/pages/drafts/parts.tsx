@@ -2,6 +2,7 @@ import type { Draft, Target } from '../../api/drafts';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { Badge } from '../../ui/status';
+import { RolloutState, wroteRollout } from './rollout';
 
 const levels = {
   open: 'warn',
@@ -23,7 +24,9 @@ export function useTitle() {
     note || words.changeOf(configs[0]?.dataId ?? '', new Set(configs.map((one) => `${one.groupName} ${one.dataId}`)).size - 1);
 }
 
-export function DraftState({ draft }: { draft: Draft }) {
+/** Shows the state of a change request, or of its rollout. Without lookUp, a rollout is shown only as approved. */
+export function DraftState({ draft, lookUp = true }: { draft: Draft; lookUp?: boolean }) {
   const t = useT();
+  if (wroteRollout(draft)) return <RolloutState draft={draft} lookUp={lookUp} />;
   return <Badge level={levels[draft.state]}>{t.drafts.states[draft.state]}</Badge>;
 }

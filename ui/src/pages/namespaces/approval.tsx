@@ -1,13 +1,15 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { participantsQuery, type Level, type Participation, type People, type Rights, type Team } from '../../api/teams';
-import { useT } from '../../i18n';
+import { useNamespaceName } from '../../app/namespace';
+import { useReviewPolicy } from '../../app/policy';
+import { texts, useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
 import { Select } from '../../ui/field';
 import { linkLook } from '../../ui/link';
 import { Strip } from '../../ui/states';
 import { LevelOptions, Part } from '../teams/parts';
-import { listed } from '../teams/sentences';
+import { listed, useTeamTitles } from '../teams/sentences';
 import type { Staffing } from './staffing';
 
 /** Unsaved config access in one namespace, by team name. */
@@ -22,19 +24,20 @@ export function rightsIn(team: Team, ns: string, levels: Levels): Rights {
 /** Edits each team's access to the configs of one namespace. */
 export function TeamAccess({ ns, teams, levels, onChange }: { ns: string; teams: Team[]; levels: Levels; onChange: (team: string, level: Level) => void }) {
   const words = useT().teams;
+  const titleOf = useTeamTitles();
   const here = teams.filter((team) => !team.admin && (levels.has(team.name) || team.rights.some((one) => one.namespaceId === ns)));
   const others = teams.filter((team) => !team.admin && !here.includes(team));
   const reaches = (resource: string) => /^[^:]*\*/.test(resource) || (resource.split(':')[0] || 'public') === ns;
-  const partly = teams.filter((team) => team.other.some((one) => reaches(one.resource))).map((team) => team.name);
+  const partly = teams.filter((team) => team.other.some((one) => reaches(one.resource))).map((team) => titleOf(team.name));
   return (
     <Part title={words.who} hint={words.whoHint}>
       {here.map((team) => (
         <div key={team.name} className="grid grid-cols-[minmax(0,1fr)_9.5rem] items-center gap-2">
           <span className="wrap-anywhere">
-            <span className="font-medium">{team.name}</span> <span className="text-fg-3">{listed(team.members, 4)}</span>
+            <span className="font-medium">{titleOf(team.name)}</span> <span className="text-fg-3">{listed(team.members, 4)}</span>
           </span>
           <Select
-            aria-label={words.rightsOf(team.name)}
+            aria-label={words.rightsOf(titleOf(team.name))}
             disabled={rightsIn(team, ns, levels).owner}
             value={rightsIn(team, ns, levels).config}
             onChange={(event) => onChange(team.name, event.target.value as Level)}
@@ -49,7 +52,7 @@ export function TeamAccess({ ns, teams, levels, onChange }: { ns: string; teams:
           <option value="">{words.addTeam}</option>
           {others.map(({ name }) => (
             <option key={name} value={name}>
-              {name}
+              {titleOf(name)}
             </option>
           ))}
         </Select>
@@ -84,13 +87,24 @@ function withMembers(found: Participation, staffing: Staffing[], approvers: stri
   return { ...all, warning: { key, message: '' } };
 }
 
+const list = ({ names, hidden }: People) => listed([...(hidden ? [texts().teams.otherUsers(hidden)] : []), ...names]) || texts().teams.nobody;
+
+/** Shows who can approve the change requests of a team with the Propose level. team is empty for a new team. */
+export function Approvers({ ns, team }: { ns: string; team: string }) {
+  const t = useT();
+  const name = useNamespaceName(ns);
+  const review = useReviewPolicy(ns);
+  const { data } = useQuery({ ...participantsQuery(ns, review?.approvers ?? [], team ? { [team]: 'rp' } : {}), enabled: review !== undefined });
+  return data && <p>{t.drafts.approversIn(name, list(data.approvers))}</p>;
+}
+
 /** Shows who can submit and approve change requests after the dialog is saved. */
 export function Participants({ ns, approvers, levels, staffing }: { ns: string; approvers: string[]; levels: Levels; staffing: Staffing[] }) {
   const words = useT().teams;
   const assumed = Object.fromEntries<Level>([...levels, ...staffing.map(({ name }) => [name, ''] as const)]);
   const { data: found, error } = useQuery({ ...participantsQuery(ns, approvers, assumed), placeholderData: keepPreviousData });
   const data = found && withMembers(found, staffing, approvers, levels);
-  const list = ({ names, hidden }: People) => listed([...(hidden ? [words.otherUsers(hidden)] : []), ...names]) || words.nobody;
+  const titleOf = useTeamTitles();
   const warnings: Record<string, string> = words.approvalWarnings;
   return (
     <div role="status" className="flex flex-col gap-2 text-sm wrap-anywhere md:col-span-2">
@@ -101,7 +115,7 @@ export function Participants({ ns, approvers, levels, staffing }: { ns: string; 
           <p>{words.canApprove(list(data.approvers))}</p>
           {staffing.map(({ name, join, leave }) => (
             <p key={name} className="text-xs text-fg-2">
-              {join.length > 0 && words.joins(listed(join), name)} {leave.length > 0 && words.leaves(listed(leave), name)}
+              {join.length > 0 && words.joins(listed(join), titleOf(name))} {leave.length > 0 && words.leaves(listed(leave), titleOf(name))}
             </p>
           ))}
         </div>

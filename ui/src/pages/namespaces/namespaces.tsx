@@ -22,6 +22,7 @@ import { Card, PageHead } from '../../ui/page';
 import { Loaded, NoMatch, RowSkeleton } from '../../ui/states';
 import { Table } from '../../ui/table';
 import { PolicyBadges, PolicyForm } from './policy';
+import { SetUpApproval } from './setup';
 
 const pattern = /^[\w-]{0,128}$/;
 
@@ -123,9 +124,12 @@ export function NamespacesPage() {
         title={t.nav.namespaces}
         text={t.namespaces.text}
         actions={
-          <Button writes data-key="n" look="primary" icon={Plus} why={!writes && t.errors.forbidden} onClick={() => setEditing('new')}>
-            {t.namespaces.create}
-          </Button>
+          <>
+            <SetUpApproval />
+            <Button writes data-key="n" look="primary" icon={Plus} why={!writes && t.errors.forbidden} onClick={() => setEditing('new')}>
+              {t.namespaces.create}
+            </Button>
+          </>
         }
       />
       <Card flush>

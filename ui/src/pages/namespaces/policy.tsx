@@ -19,7 +19,7 @@ import { optionsOf, Picker } from '../../ui/picker';
 import { Badge } from '../../ui/status';
 import { Refusal } from '../dns/write';
 import { Part } from '../teams/parts';
-import { listed } from '../teams/sentences';
+import { listed, useTeamTitles } from '../teams/sentences';
 import { Participants, rightsIn, TeamAccess, type Levels } from './approval';
 import { access, canApprove, isChanged, planStaffing, saveStaffing, withPicks, type Picks } from './staffing';
 
@@ -54,6 +54,7 @@ function Told({ ns, teams, levels }: { ns: string; teams: Team[]; levels: Levels
 export function PolicyForm({ ns, setUp, onClose }: { ns: string; setUp?: boolean; onClose: () => void }) {
   const t = useT();
   const name = useNamespaceName(ns);
+  const titleOf = useTeamTitles();
   const { admin } = useMe();
   const teams = useQuery(teamsQuery).data;
   const users = useQuery({ ...userNamesQuery, enabled: admin && Boolean(teams?.length) }).data; // the endpoint is denied until an administrator exists
@@ -105,7 +106,9 @@ export function PolicyForm({ ns, setUp, onClose }: { ns: string; setUp?: boolean
   };
   const act = useAct({ run, done: t.common.saved, stale: [policiesKey, draftKeys.all, accessKeys.all], then: onClose, fail: () => true });
   const people = teams && (users ?? teams.flatMap((team) => team.members));
-  const candidates = optionsOf(teams && [...teams.filter((team) => team.name !== leads.name).map((team) => `team:${team.name}`), ...(people ?? [])]);
+  const candidates = optionsOf(teams && [...teams.filter((team) => team.name !== leads.name).map((team) => `team:${team.name}`), ...(people ?? [])])?.map(
+    ({ value }) => ({ value, label: value.replace(/(?<=^team:).+/, titleOf) }),
+  );
   const unknown = (names: string[]) => names.length > 0 && t.teams.strangers(listed(names));
   const unknownDevelopers = unknown(developers.join.filter(isUnknown));
   return (

@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { X } from 'lucide-react';
-import { useState } from 'react';
+import { useRef, useState } from 'react';
 import { accessKeys } from '../../api/access';
 import { namespacesKey } from '../../api/core';
 import { alarmsKey, receiversQuery } from '../../api/reliability';
@@ -8,18 +8,20 @@ import { isOutside, saveTeam, teamsQuery, userNamesQuery, type Level, type Right
 import { useAct } from '../../app/mutate';
 import { useNamespaceNames, useNamespaces } from '../../app/namespace';
 import { usePasswordRules } from '../../app/password';
+import { useAddress } from '../../app/query';
 import { owned, owns, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
-import { IconButton } from '../../ui/button';
+import { Button, IconButton } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
 import { FormDialog } from '../../ui/dialog';
 import { Field, Input, Password, Select } from '../../ui/field';
 import { Badge } from '../../ui/status';
 import { useDraft } from '../alarms/draft';
 import { Refusal } from '../dns/write';
+import { Approvers } from '../namespaces/approval';
 import { Adder, LevelOptions, Part } from './parts';
-import { listed, Sentences } from './sentences';
+import { listed, Sentences, useTeamTitles } from './sentences';
 
 const blank: Team = { name: '', admin: false, members: [], rights: [], other: [], receivers: [], mayStaff: true };
 
@@ -87,6 +89,9 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
   const nameOf = useNamespaceNames();
   const namespaces = useNamespaces().data?.filter((one) => owns(me, one.namespace || 'public'));
   const receivers = useQuery({ ...receiversQuery, enabled: me.admin }).data ?? [];
+  const titleOf = useTeamTitles();
+  const [, changeAddress] = useAddress();
+  const approval = useRef<string>(undefined); // the namespace whose policy opens after saving
   const prefixes = owned(me).map((ns) => `${ns}/`);
   const [was, setWas] = useState(old ?? blank);
   const [team, setTeam] = useState(was);
@@ -113,9 +118,12 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
         { ...change, newNamespaces, passwords: Object.fromEntries(newUsers.map((user) => [user, passwords.get(user) ?? ''])) },
         adding ? { ...draft, ...(!signs && { secret: '' }), language: settings.get().language === 'zh' ? 'zh' : 'en' } : {},
       ),
-    done: words.saved(name),
+    done: words.saved(titleOf(name)),
     stale: [accessKeys.all, namespacesKey, alarmsKey],
-    then: onClose,
+    then: () => {
+      onClose();
+      if (approval.current) changeAddress({ approval: approval.current });
+    },
     fail: () => {
       // The save may have partly succeeded, so base the next attempt on the current state.
       void teams.refetch().then(({ data }) => setWas(data?.find((one) => one.name === name) ?? was));
@@ -123,6 +131,10 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
     },
   });
 
+  const save = (setUp?: string) => {
+    approval.current = setUp;
+    act.mutate();
+  };
   const placeOf = (text: string) => (known(text) ? text : (namespaces?.find((one) => one.namespaceShowName === text)?.namespace ?? text));
   const badId =
     place.trim() !== '' &&
@@ -147,11 +159,11 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
       size="large"
       sticky={team !== (old ?? blank) || adding}
       onClose={onClose}
-      title={old ? words.through(old.name) : words.create}
+      title={old ? words.through(titleOf(old.name)) : words.create}
       submit={t.common.save}
       why={why}
       busy={act.isPending}
-      onSubmit={() => act.mutate()}
+      onSubmit={() => save()}
     >
       <div className="grid gap-5 md:grid-cols-[minmax(0,1fr)_17rem]">
         <div className="flex min-w-0 flex-col gap-5">
@@ -254,6 +266,16 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
         <div role="status" className="flex flex-col gap-2 self-start rounded-lg bg-sunken p-3 text-sm wrap-anywhere md:sticky md:top-0">
           <h3 className="font-semibold">{words.outcome}</h3>
           <Sentences team={team} otherTitle={words.keptOther} />
+          {team.rights
+            .filter((one) => one.config === 'rp' && owns(me, one.namespaceId))
+            .map(({ namespaceId: ns }) => (
+              <div key={ns} className="flex flex-col items-start gap-1.5">
+                {known(ns) ? <Approvers ns={ns} team={was.name} /> : <p>{t.drafts.approversIn(ns, words.administrators)}</p>}
+                <Button writes why={why} busy={act.isPending} onClick={() => save(ns)}>
+                  {t.drafts.saveAndSetUp}
+                </Button>
+              </div>
+            ))}
           {me.admin && <p>{told.length ? words.told(listed(told)) : words.untold}</p>}
           {newUsers.length > 0 && <p>{words.newUsers(listed(newUsers))}</p>}
           {newNamespaces.length > 0 && <p>{words.newNamespaces(listed(newNamespaces))}</p>}

@@ -1,11 +1,21 @@
 import type { Level, Rights, Team } from '../../api/teams';
-import { useNamespaceNames } from '../../app/namespace';
+import { useNamespaceNames, useNamespaces } from '../../app/namespace';
 import { texts, useT } from '../../i18n';
 
 /** Formats names as a localized list, truncating long lists. */
 export function listed(names: string[], most = 12): string {
   const shown = names.length > most ? [...names.slice(0, most - 1), texts().teams.more(names.length - most + 1)] : names;
   return document.documentElement.lang === 'en' ? new Intl.ListFormat('en-GB').format(shown) : shown.join('、');
+}
+
+/** Returns a function that shows the team NAMESPACE_ID/NAME with its namespace's display name. */
+export function useTeamTitles() {
+  const namespaces = useNamespaces().data;
+  const nameOf = useNamespaceNames();
+  return (team: string) => {
+    const id = namespaces?.find((one) => team.startsWith(`${one.namespace}/`))?.namespace;
+    return id && nameOf(id) !== id ? `${nameOf(id)} › ${team.slice(id.length + 1)}` : team;
+  };
 }
 
 function deeds({ config, naming, owner }: Rights): string {

@@ -15,32 +15,35 @@ import { Card, PageHead } from '../../ui/page';
 import { Pager } from '../../ui/pager';
 import { Blank, Loaded, NoMatch, RowSkeleton } from '../../ui/states';
 import { RoleLinks } from '../access/rolelinks';
+import { SetUpApproval } from '../namespaces/setup';
 import { TeamForm } from './form';
-import { listed, Sentences } from './sentences';
+import { listed, Sentences, useTeamTitles } from './sentences';
 
 function Row({ team, writes }: { team: Team; writes: boolean }) {
   const t = useT();
   const words = t.teams;
   const { admin } = useMe();
   const [dialog, setDialog] = useState<'edit' | 'delete'>();
+  const title = useTeamTitles()(team.name);
   const close = () => setDialog(undefined);
-  const remove = useAct({ run: () => deleteTeam(team.name), done: words.removed(team.name), stale: [accessKeys.all], then: close });
+  const remove = useAct({ run: () => deleteTeam(team.name), done: words.removed(title), stale: [accessKeys.all], then: close });
   return (
     <li className="gutter flex items-start gap-2 py-3 text-sm">
       <div className="flex min-w-0 flex-1 flex-col gap-0.5">
-        <h2 className="font-semibold wrap-anywhere">{team.admin ? words.administrators : team.name}</h2>
+        <h2 className="font-semibold wrap-anywhere">{team.admin ? words.administrators : title}</h2>
+        {title !== team.name && <p className="font-mono text-xs text-fg-3 wrap-anywhere">{team.name}</p>}
         {team.members.length > 0 || admin ? <Sentences team={team} /> : <p className="text-fg-2">{words.nothingOfYours}</p>}
         {admin && !team.admin && <p className="text-fg-2 wrap-anywhere">{team.receivers.length ? words.told(listed(team.receivers)) : words.untold}</p>}
       </div>
       {writes && !team.admin && (
         <span className="inline-flex">
-          <IconButton label={words.edit(team.name)} icon={Pencil} onClick={() => setDialog('edit')} />
-          {team.mayStaff && <IconButton label={words.remove(team.name)} icon={Trash2} onClick={() => setDialog('delete')} />}
+          <IconButton label={words.edit(title)} icon={Pencil} onClick={() => setDialog('edit')} />
+          {team.mayStaff && <IconButton label={words.remove(title)} icon={Trash2} onClick={() => setDialog('delete')} />}
         </span>
       )}
       {dialog === 'edit' && <TeamForm old={team} onClose={close} />}
       {dialog === 'delete' && (
-        <Confirm open onClose={close} title={words.remove(team.name)} submit={t.common.delete} busy={remove.isPending} onConfirm={() => remove.mutate()}>
+        <Confirm open onClose={close} title={words.remove(title)} submit={t.common.delete} busy={remove.isPending} onConfirm={() => remove.mutate()}>
           <p>{words.removeText}</p>
         </Confirm>
       )}
@@ -73,9 +76,12 @@ export function TeamsPage() {
         title={words.title}
         text={words.text}
         actions={
-          <Button writes data-key="n" look="primary" icon={Plus} why={!writes && t.errors.forbidden} onClick={() => setCreating(true)}>
-            {words.create}
-          </Button>
+          <>
+            <SetUpApproval />
+            <Button writes data-key="n" look="primary" icon={Plus} why={!writes && t.errors.forbidden} onClick={() => setCreating(true)}>
+              {words.create}
+            </Button>
+          </>
         }
       />
       <Card flush>
