@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/alarm"
 )
 
@@ -53,14 +54,22 @@ func findAlarms(ctx context.Context, c *Call, resolved bool) (all []alarm.View, 
 // given, because filtering by the profile's namespace would hide node alarms.
 func listAlarms(ctx context.Context, c *Call) error {
 	rows, err := findAlarms(ctx, c, Flag[bool](c, "resolved"))
-	if c.flagGiven("namespace") && !Flag[bool](c, allNamespacesFlagName) {
-		rows = slices.DeleteFunc(rows, func(a alarm.View) bool { return a.Subject.Namespace != cmp.Or(c.Namespace, publicNamespace) })
+	oneNamespace := c.flagGiven("namespace") && !Flag[bool](c, allNamespacesFlagName)
+	inNamespace := func(s service.Subject) bool {
+		return !oneNamespace || s.Namespace == cmp.Or(c.Namespace, publicNamespace)
+	}
+	selects := func(s service.Subject) bool { return inNamespace(s) && (c.Group == "" || s.Group == c.Group) }
+	if oneNamespace {
+		rows = slices.DeleteFunc(rows, func(a alarm.View) bool { return !inNamespace(a.Subject) })
 		rows, err = checkEmptyList(ctx, c, rows, err)
 	}
 	if err != nil {
 		return err
 	}
-	rows = slices.DeleteFunc(rows, func(a alarm.View) bool { return c.Group != "" && a.Subject.Group != c.Group })
+	rows = slices.DeleteFunc(rows, func(a alarm.View) bool { return !selects(a.Subject) })
+	if !Flag[bool](c, "resolved") {
+		defer noteCurrentState(ctx, c, rows, selects)
+	}
 	defer printCauses(c, rows)
 	return Table(c, rows, "NAME\tNAMESPACE\tCONDITION\tSEVERITY\tSTATE\tSINCE\tSUMMARY", func(a alarm.View) []any {
 		state := a.State

@@ -214,14 +214,17 @@ func describeEvent(e *client.Event, action string) string {
 	case e.Job != "":
 		actor = "the server"
 	}
-	text := actor + " " + action
-	if e.Approver != "" {
-		text += ", approved by " + e.Approver
+	text, note := actor+" "+action, e.Note
+	if approval := ", approved by " + e.Approver; e.Approver != "" {
+		text += approval
+		if i := strings.LastIndex(note, "(draft "); i >= 0 && strings.HasSuffix(note, approval+")") { // the stored note repeats the approval
+			note = strings.TrimSpace(note[:i])
+		}
 	}
 	if e.Job == "config guard" {
-		text += " (" + strings.TrimPrefix(e.Note, "Rolled back by the guard: ") + ")"
-	} else if e.Note != "" {
-		text += " (" + e.Note + ")"
+		text += " (" + strings.TrimPrefix(note, "Rolled back by the guard: ") + ")"
+	} else if note != "" {
+		text += " (" + note + ")"
 	}
 	return text
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/doctor"
 )
@@ -64,9 +65,10 @@ func runDoctor(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	ops := c.Client.Operations()
+	ops, responded := c.Client.Operations(), false
 	r := doctor.FromOutside(ctx, ops.HTTP(), server, func(ctx context.Context) (doctor.Report, error) {
 		d, err := ops.Doctor(ctx)
+		responded = err == nil
 		if errors.Is(err, client.ErrDenied) {
 			err = errors.New("not logged in, or the user lacks permission to run the checks")
 		}
@@ -79,8 +81,16 @@ func runDoctor(ctx context.Context, c *Call) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
+	var firing []alarm.View
+	if responded && Flag[string](c, "o") == "" { // a rejected login must not be attempted again
+		ctx, cancel := context.WithTimeout(ctx, causeLookupTimeout)
+		defer cancel()
+		if firing, err = findAlarms(ctx, c, false); err == nil { // best effort; the findings are useful without the alarms
+			defer noteCurrentState(ctx, c, firing, func(service.Subject) bool { return true })
+		}
+	}
 	return cmp.Or(c.Print(r, func() error {
-		err := printDiagnosis(ctx, c, r.Findings)
+		err := printDiagnosis(c, r.Findings, firing)
 		if len(r.Examined) > 0 {
 			err = errors.Join(err, c.Printf("Examined: %s\n", Printable(strings.Join(r.Examined, ", "))))
 		}
@@ -92,7 +102,7 @@ func runDoctor(ctx context.Context, c *Call) error {
 }
 
 // printDiagnosis prints the findings that need action. Without --all, it only names the others.
-func printDiagnosis(ctx context.Context, c *Call, all doctor.Findings) error {
+func printDiagnosis(c *Call, all doctor.Findings, firing []alarm.View) error {
 	var shown doctor.Findings
 	var optional []string
 	for _, f := range all {
@@ -101,12 +111,6 @@ func printDiagnosis(ctx context.Context, c *Call, all doctor.Findings) error {
 		} else if !slices.Contains(optional, f.Check) {
 			optional = append(optional, f.Check)
 		}
-	}
-	var firing []alarm.View
-	if slices.ContainsFunc(shown, func(f doctor.Finding) bool { return f.Alarm != "" && f.Node == "" }) {
-		ctx, cancel := context.WithTimeout(ctx, causeLookupTimeout)
-		defer cancel()
-		firing, _ = findAlarms(ctx, c, false) // best effort; the findings are useful without their causes
 	}
 	if err := writeFindings(c.Stdout, shown, func(f *doctor.Finding) []string { return describeWithCause(c, f, firing) }); err != nil || len(optional) == 0 {
 		return err

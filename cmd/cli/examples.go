@@ -76,10 +76,10 @@ var examples = map[string]string{
 	"instance drain":   "pharos instance drain 10.0.0.7\npharos instance drain 10.0.0.7:8080,20880 --grace 10s\npharos instance drain 10.0.0.7 --undo",
 	"instance weight":  "pharos instance weight orders 10.0.0.7:8080 0.5",
 
-	"rollout":          "pharos rollout start service/orders --to version=2 --share 10\npharos rollout promote service/orders --dry-run",
+	"rollout":          "pharos rollout start service/orders --to version=2 --share 10 --guard back\npharos rollout promote service/orders --dry-run",
 	"rollout list":     "pharos rollout list -n prod",
 	"rollout status":   "pharos rollout status service/orders",
-	"rollout start":    "pharos rollout start service/orders --to version=2 --share 10 --guard back\npharos rollout start config/app.yaml ./app.yaml --clients 1 --dry-run",
+	"rollout start":    "pharos rollout start service/orders --to version=2 --share 10 --guard back\npharos rollout start config/app.yaml ./app.yaml --clients 1 --guard back --dry-run",
 	"rollout set":      "pharos rollout set service/orders --share 50 --over 1h --dry-run\npharos rollout set config/app.yaml --share 25 --dry-run\npharos rollout set config/app.yaml ./app.yaml --dry-run",
 	"rollout pause":    "pharos rollout pause service/orders --dry-run",
 	"rollout promote":  "pharos rollout promote config/app.yaml --dry-run",

@@ -104,3 +104,26 @@ func noteListedNamespaces(ctx context.Context, c *Call) {
 		}
 	}
 }
+
+// noteNamespaceIDs lists the namespaces that -n does not select by their display name.
+func noteNamespaceIDs(ctx context.Context, c *Call, p profile, profileName string) {
+	const limit = 10
+	if createClient(c, p, "") != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, nameLookupTimeout)
+	defer cancel()
+	all, _ := c.Client.Namespaces(ctx) // best effort; only used for the notes
+	all = slices.DeleteFunc(all, func(n client.Namespace) bool { return isPublic(n.ID) || n.Name == "" || n.Name == n.ID })
+	if len(all) == 0 {
+		return
+	}
+	c.Notef("Select these namespaces by ID, not by display name:")
+	for _, n := range all[:min(len(all), limit)] {
+		c.Notef("  -n %s for %q", service.ShellWord(n.ID, "ID"), n.Name)
+	}
+	if len(all) > limit {
+		c.Notef(`  and %d more; see "pharos namespace list"`, len(all)-limit)
+	}
+	c.Notef(`To set a default namespace, run "pharos profile use %s -n ID".`, service.ShellWord(profileName, "PROFILE"))
+}

@@ -119,6 +119,7 @@ func login(ctx context.Context, c *Call, all *profileFile, name string) (string,
 		err = authenticate(ctx, c, &p)
 	}
 	if err == nil {
+		noteNamespaceIDs(ctx, c, p, name)
 		warnOfProfileNamespace(ctx, c, p)
 	}
 	all.Current, all.Profiles[name] = name, &p

@@ -35,7 +35,7 @@ func rolloutCommands() []*Command {
 		f.Float64("share", 0, "`percentage` of a service's calls or a config's clients that get the new version")
 		f.Uint("clients", 0, "configs only: `number` of current listeners that get the new version")
 		f.String("to", "", "`list` that selects the instances (version=2,cluster=east,IP:PORT) or config clients (label:K=V,zone:Z,net:CIDR,IP) of the new version")
-		f.String("guard", "", "`action` if the new version fails and the current one does not: back (roll back), hold (pause) or none")
+		f.String("guard", "", "`action` if the new version fails and the current one does not: back (roll back), hold (pause) or none (the default for a new rollout)")
 		f.String("health-path", "", "HTTP `path` that the guard polls on each instance, such as /actuator/health")
 		f.Uint("health-port", 0, "`port` of the health path, if it is not the instance's port")
 	})

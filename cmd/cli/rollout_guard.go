@@ -55,6 +55,9 @@ func describeConfigGuard(x *client.ConfigRollout) (lines []string) {
 	switch g := x.Guard; {
 	case x.State == "held" || x.State == "back":
 		lines = append(lines, fmt.Sprintf("The guard %s the new version, because it failed on %s", stateName(x.State), g.Stopped.Addresses))
+		if why := describeFault(g.Stopped.Fault, g.Stopped.PathError); why != "" {
+			lines[0] += " (" + why + ")"
+		}
 	case g.HealthPath != "":
 		lines = append(lines, "Guard: "+guardName(g.Action)+", polling "+g.HealthPath)
 	case g.Action != "":
@@ -69,10 +72,6 @@ func describeConfigGuard(x *client.ConfigRollout) (lines []string) {
 
 func describeHealth(x *client.ConfigRollout, title string, canary bool) []string {
 	const maxDetails = 10
-	reasons := map[string]string{
-		"lost": "disappeared without deregistering", "crash_loop": "keeps crashing", "startup": "read the config, but did not start",
-		"health_path": "health path", "no_instance": "cannot be matched to an instance",
-	}
 	counts := map[string]int{}
 	var parts, details []string
 	for _, in := range x.Health.Instances {
@@ -80,7 +79,7 @@ func describeHealth(x *client.ConfigRollout, title string, canary bool) []string
 			continue
 		}
 		counts[in.State]++
-		if why := strings.Trim(cmp.Or(reasons[in.Reason], in.Reason)+": "+in.PathError, ": "); why != "" && (canary || in.State == "failed") {
+		if why := describeFault(in.Reason, in.PathError); why != "" && (canary || in.State == "failed") {
 			details = append(details, fmt.Sprintf("  %s %s (%s)", in.IP, in.State, why))
 		}
 	}
@@ -91,4 +90,41 @@ func describeHealth(x *client.ConfigRollout, title string, canary bool) []string
 		return nil
 	}
 	return append([]string{title + ": " + strings.Join(parts, ", ")}, details[:min(len(details), maxDetails)]...)
+}
+
+func describeFault(reason, pathError string) string {
+	reasons := map[string]string{
+		"lost": "disappeared without deregistering", "crash_loop": "keeps crashing", "startup": "read the config, but did not start",
+		"health_path": "health path", "no_instance": "cannot be matched to an instance",
+	}
+	return strings.Trim(cmp.Or(reasons[reason], reason)+": "+pathError, ": ")
+}
+
+// describeStopReason describes why a guard stopped a service rollout. The API reports every fault of
+// an instance as "unhealthy".
+func describeStopReason(reason string) string {
+	if reason == "unhealthy" {
+		return "the new version's instances failed"
+	}
+	return reason
+}
+
+// noteNextStep says what to do about a rollout that fails, was stopped by its guard, or has no guard.
+func noteNextStep(c *Call, state string, unguarded bool) {
+	if verb := c.command.verb(); verb != "start" && verb != "status" || c.isOn("dry-run") || Flag[string](c, "o") != "" {
+		return
+	}
+	rollBack := fmt.Sprintf(`To preview a rollback, run "pharos rollout rollback %s --dry-run".`, sameTarget(c))
+	switch {
+	case state == "failing" && unguarded:
+		c.Notef("The new version is failing, and no guard will roll it back. %s", rollBack)
+	case state == "failing":
+		c.Notef("The new version is failing. %s", rollBack)
+	case state == "held":
+		c.Notef("%s To continue instead, fix the cause and add --force to the next step.", rollBack)
+	case state == "back":
+		c.Notef(`To try again, fix the new version and run "pharos rollout start".`)
+	case state != "" && unguarded && !c.flagGiven("guard"): // without a state, the server has no config guards
+		c.Notef(`This rollout has no guard. To roll back automatically if the new version fails, add --guard back to "pharos rollout start" or "pharos rollout set".`)
+	}
 }

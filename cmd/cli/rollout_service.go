@@ -41,7 +41,7 @@ func printServiceRollout(c *Call, name string, x client.ServiceRollout, p *servi
 		lines[0] = fmt.Sprintf("%s: %s%% to %s (%s, guard: %s)", c.Args[0], formatFloat(s.Share), s.Instances, state, guardName(s.Guard))
 	}
 	if s.Stopped.Reason != "" {
-		lines = append(lines, "Stopped by the guard: "+s.Stopped.Reason)
+		lines = append(lines, "Stopped by the guard: "+describeStopReason(s.Stopped.Reason))
 	}
 	for _, g := range x.Callers.Groups {
 		switch actor := fmt.Sprintf("%s (%d)", cmp.Or(g.App, "An unnamed caller"), g.Count); g.Weights {
@@ -65,6 +65,9 @@ func printServiceRollout(c *Call, name string, x client.ServiceRollout, p *servi
 	err = cmp.Or(err, appendPreview(c, p))
 	warnings := mapSlice(x.Warnings, func(w client.Warning) service.Warning { return service.Warning(w) })
 	noteWarningsOf(c, service.Subject{Group: rolloutServiceKey(c, name).Group, Name: name}, warnings)
+	if s.Stopped.Reason != "" || x.State == "steady" || x.State == "rising" { // a user's own stop needs no advice
+		noteNextStep(c, x.State, s.Guard == "")
+	}
 	return err
 }
 
@@ -109,7 +112,7 @@ func changeShare(ctx context.Context, c *Call, name string, share float64) error
 		return noRolloutError(c)
 	case Flag[bool](c, "force"):
 	case current.Split.Stopped.Reason != "":
-		return Exitf(ExitConflict, "the guard stopped the rollout of %s (%s); fix the cause, then add --force to continue", c.Args[0], current.Split.Stopped.Reason)
+		return Exitf(ExitConflict, "the guard stopped the rollout of %s (%s); fix the cause, then add --force to continue", c.Args[0], describeStopReason(current.Split.Stopped.Reason))
 	case current.State == "back":
 		return Exitf(ExitConflict, "%s was rolled back; start again with \"pharos rollout start\", or add --force", c.Args[0])
 	}

@@ -102,6 +102,8 @@ type configStatus struct {
 		Stopped    struct {
 			Addresses string `json:"addresses"` // of the canaries that failed
 			At        int64  `json:"at"`
+			Fault     string `json:"fault,omitempty"` // of the first canary that failed
+			PathError string `json:"pathError,omitempty"`
 		} `json:"stopped,omitzero"`
 	} `json:"guard,omitzero"`
 	Health struct {

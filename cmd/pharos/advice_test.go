@@ -44,6 +44,7 @@ func loadCommandTable(t *testing.T) commandTable {
 		}
 	}
 	add()
+	table["rollout undo"] = dryRun(t, "help", "rollout", "undo") // the server suggests this alias, which older clients also accept
 	return table
 }
 
@@ -98,6 +99,7 @@ func TestSuggestedCommandsAreSafeToPaste(t *testing.T) {
 		"remove it with `pharos cluster remove`":       "",
 		"run `pharos changes undo %s`":                 "deletes without a preview",
 		"run `pharos cluster remove {node}`":           "deletes without a preview",
+		"run `pharos rollout undo %s`":                 "deletes without a preview",
 		"run `pharos backup restore`":                  "deletes without a preview",
 		"请执行 `DELETE FROM t`":                          "deletes without a preview",
 		"run `pharos service delete {name} --dry-run`": "unknown flag",

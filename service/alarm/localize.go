@@ -87,7 +87,7 @@ func (l localizer) guardAction(action string) string {
 // alarm condition.
 func (l localizer) guardReason(reason string) string {
 	if reason == "unhealthy" {
-		return l.choose("the new version's instances were unhealthy or gone", "新版本的实例不健康或已下线")
+		return l.choose("the new version's instances failed", "新版本的实例出现故障")
 	}
 	return fmt.Sprintf(l.choose("the alarm \"%s\" fired", "触发了“%s”告警"), conditionOf(reason).Title.In(string(l)))
 }

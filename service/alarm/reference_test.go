@@ -29,6 +29,7 @@ metrics, the name of an alarm is its ` + "`condition`" + `. The Prometheus rules
 
 The console also shows alarms that have not fired yet, and some that never fire, such as a single unhealthy instance or an unknown namespace.
 The Alarms page lists them under **Without notification**. They reach no receiver or metric.
+For services, the doctor and alarm list commands note these alarms on standard error, and also the alarms that are about to resolve.
 
 | Alarm | Title | Severity | Fires |
 |---|---|---|---|

@@ -19,6 +19,7 @@ import (
 	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/listeners"
+	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/usage"
 )
@@ -55,6 +56,8 @@ type configGuard struct {
 
 	Stopped   *configStop `json:"stopped,omitempty"`
 	Withdrawn bool        `json:"withdrawn,omitempty"` // the guard has removed the rollout
+
+	FailedService naming.Key `json:"failedService,omitzero"` // only its viewers may read Stopped.PathError
 }
 
 type configStop struct {
@@ -62,6 +65,10 @@ type configStop struct {
 
 	At        int64  `json:"at"`
 	Addresses string `json:"addresses"` // of the canaries that failed
+
+	// These fields describe the first canary that failed.
+	Fault     string `json:"fault,omitempty"`
+	PathError string `json:"pathError,omitempty"`
 }
 
 // guardChange sets a guard before its rollout is published. A change request stores it until the approval.

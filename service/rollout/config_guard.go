@@ -114,9 +114,16 @@ func (c *Configs) observe(ctx context.Context, k config.Key, g *configGuard, w *
 	if w.failure.observe(g.Members.blamesCanary()) && g.Stopped == nil {
 		others := slices.DeleteFunc(slices.Clone(g.Members), func(m member) bool { return m.Canary })
 		share := math.Round(fullShare * float64(len(g.Members)-len(others)) / float64(len(g.Members)))
-		g.Stopped = &configStop{Stop{g.Action, share, HeldUnhealthy}, time.Now().UnixMilli(), formatNames(g.Members.failedCanaries())}
+		g.Stopped = &configStop{Stop: Stop{g.Action, share, HeldUnhealthy}, At: time.Now().UnixMilli(), Addresses: formatNames(g.Members.failedCanaries())}
+		if i := slices.IndexFunc(g.Members, func(m member) bool { return m.Canary && m.state() == healthFailed }); i >= 0 {
+			first := &g.Members[i]
+			g.Stopped.Fault, g.FailedService = first.Fault, first.Service
+			if first.Fault == faultPath {
+				g.Stopped.PathError = first.PathError
+			}
+		}
 		c.o.Store.Log.Warn("guard is stopping a config rollout", "namespace", service.NamespaceID(k.Tenant), "group", k.Group, "config", k.DataID,
-			"action", g.Action, "failed", g.Stopped.Addresses)
+			"action", g.Action, "failed", g.Stopped.Addresses, "fault", g.Stopped.Fault)
 	}
 }
 

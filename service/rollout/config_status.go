@@ -113,7 +113,7 @@ func (c *Configs) Status(ctx context.Context, k config.Key, viewer auth.Viewer) 
 		}
 	}
 	if g != nil {
-		s.Guard = &guardStatus{g.guardSettings, g.Stopped}
+		s.Guard = &guardStatus{g.guardSettings, g.stopFor(viewer)}
 	}
 	for i := range o.members {
 		m := &o.members[i]
@@ -129,6 +129,16 @@ func (c *Configs) Status(ctx context.Context, k config.Key, viewer auth.Viewer) 
 		}
 	}
 	return s
+}
+
+// stopFor returns the part of g.Stopped that the viewer may read.
+func (g *configGuard) stopFor(viewer auth.Viewer) *configStop {
+	if g.Stopped == nil || viewer.Sees(g.FailedService.Resource()) {
+		return g.Stopped
+	}
+	stop := *g.Stopped
+	stop.PathError = ""
+	return &stop
 }
 
 // stateOf returns the state of a running rollout. g may be nil.

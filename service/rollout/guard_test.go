@@ -256,6 +256,23 @@ func TestSecondRolloutInheritsNoGuardAndWarnsOfItsFailure(t *testing.T) {
 	})
 }
 
+func TestRollbackRetainsItsReason(t *testing.T) {
+	for _, tt := range []struct{ name, failure, resource, fault, pathError string }{
+		{"health path", "break a", "public:*:*", "health_path", "returned status 503"},
+		{"hidden service", "break a", "public:*:config/*", "health_path", ""},
+		{"crash", "break a, wait 2s, kill a", "public:*:*", "lost", ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newShop(t)
+				s.play("roll, "+tt.failure+", wait 14s, repair a, elect", func() { st.Must(t, s.rollConfig("a", guard("back"), auth.Viewer{})) })
+				stop := s.configs.Status(t.Context(), ordersConfig(), s.cluster.User("r", tt.resource)).Guard.Stopped
+				st.Equal(t, "reason", []string{stop.Fault, stop.PathError}, []string{tt.fault, tt.pathError})
+			})
+		})
+	}
+}
+
 func TestChangingARolloutKeepsItsGuardAndItsFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShop(t)
