@@ -257,11 +257,15 @@ test('a user with access to one namespace starts there, write-only access is exp
   const admin = await enter('/access/roles', { allow: [...allow, /^40\d /] });
   await admin.getByRole('button', { name: 'Assign role' }).click();
   const dialog = admin.getByRole('dialog');
-  await dialog.getByLabel('Role').fill('typo');
-  await dialog.getByLabel('Username').fill('nobody-of-that-name');
+  await dialog.getByLabel('Role').fill('ROLE_ADMIN');
+  await dialog.getByLabel('Username').fill('newcomer');
+  await dialog.getByLabel('Password for newcomer').fill(password);
   await dialog.getByRole('button', { name: 'Add' }).click();
-  const wrong = admin.getByText(/nobody-of-that-name' not found/);
+  const wrong = admin.getByText(/ROLE_ADMIN.*not permitted/);
   await wrong.waitFor();
+  await dialog.getByLabel('Role').fill('newcomers');
+  await dialog.getByRole('button', { name: 'Add' }).click();
+  await admin.getByText('Role newcomers assigned to newcomer.').waitFor();
   await admin.goto(at('/namespaces'));
   await wrong.waitFor({ state: 'detached' });
   await admin.context().close();

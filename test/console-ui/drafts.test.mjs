@@ -50,6 +50,7 @@ test('the editor submits a change request, and another user approves it in Chine
   await page.getByRole('button', { name: 'Withdraw' }).waitFor();
   await page.getByText('Clients in the active rollout will not receive this change').waitFor();
   assert.equal(await on.to.get('v1/cs/configs', config), 'port: 80\n');
+  assert.equal(await page.getByText('only approver').count(), 0);
 
   const phone = await on.open({ allow, settings: { language: 'zh', theme: 'dark' }, viewport: { width: 360, height: 740 } });
   await phone.goto(at('/ns/public/drafts'));
@@ -92,18 +93,29 @@ test('a withdrawn change request is merged onto a later change, edited and resub
   await on.to.post('v3/admin/cs/draft/withdraw', { draftId, note: 'Use 50, not 60' });
   await on.to.delete('v3/admin/cs/draft/policy', { namespaceId: 'public' });
   await publish('', 'size: 20\nidle: 1\nhost: b\n');
-  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public' });
+  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public', approvers: 'nacos' });
 
   const page = await on.open({ allow });
+  await page.clock.install();
   const dialog = page.getByRole('dialog');
   await page.goto(at(`/ns/public/drafts/${draftId}`));
   await logIn(page);
   await page.getByRole('link', { name: 'pool.yaml' }).waitFor();
   await press(page, 'Edit and resubmit');
   for (const line of ['size: 60', 'host: b']) await dialog.getByText(line).waitFor();
+  await dialog.getByText(/you are the only approver.*Can submit: bob/).waitFor();
   await write(page, 'size: 50\nidle: 1\nhost: b\n');
   await press(dialog, 'Submit for approval');
   await page.getByText('Pending approval').waitFor();
   await page.getByText('size: 50').waitFor();
+  await page.getByRole('link', { name: 'Add an approver' }).waitFor();
+  const submitted = page.locator('main time').first();
+  const created = Date.parse(await submitted.getAttribute('datetime'));
+  await page.clock.pauseAt(created + 3_600_000);
+  await page.clock.setSystemTime(created);
+  await page.clock.fastForward(30_000);
+  await submitted.filter({ hasText: '30 sec' }).waitFor();
+  for (let i = 0; i < 5; i++) await page.clock.fastForward(1000);
+  await submitted.filter({ hasText: '35 sec' }).waitFor();
   await done(page);
 });

@@ -49,9 +49,10 @@ test('the ten navigation entries are highlighted on their pages, a healthy fleet
   await page.getByRole('status').filter({ hasText: 'Healthy' }).waitFor();
   assert.equal(await page.locator('main :is(.text-warn, .text-bad):not(section:has(a[href$="#/changes"]) *)').count(), 0);
   assert.equal(await page.getByText('without authentication').count(), 1);
+  assert.match(await page.getByRole('link', { name: 'Run the doctor' }).getAttribute('href'), /#\/cluster\/doctor$/);
   await page.getByRole('link', { name: 'Set up authentication' }).click();
   await page.getByRole('heading', { level: 1, name: 'Doctor' }).waitFor();
-  for (const [path, entry, view] of [['/cluster/doctor', 'Alarms', 'Doctor'], ['/ns/prod/recycle', 'Changes', 'Changes'], ['/ns/prod/configs/DEFAULT_GROUP/order-db.yaml', 'Configs'], ['/access/roles', 'Access'], ['/alarms?tab=silences', 'Alarms', 'Silences']]) {
+  for (const [path, entry, view] of [['/cluster/doctor', 'Alarms', 'Doctor'], ['/cluster/doctor?tab=cluster', 'Cluster', 'Doctor'], ['/ns/prod/recycle', 'Changes', 'Changes'], ['/ns/prod/configs/DEFAULT_GROUP/order-db.yaml', 'Configs'], ['/access/roles', 'Access'], ['/alarms?tab=silences', 'Alarms', 'Silences']]) {
     await visit(page, at(path));
     assert.deepEqual(await sidebar(page).locator('[aria-current]').allTextContents(), [entry]);
     assert.deepEqual(await views(page).locator('[aria-current]').allTextContents(), view ? [view] : []);
@@ -86,6 +87,12 @@ test('the search handles synonyms, typos and deleted configs, and hides secrets'
   await page.getByRole('link', { name: 'Deleted configs', exact: true }).waitFor();
   await page.getByRole('link', { name: 'Search deleted configs' }).click();
   await page.getByRole('row', { name: /coupons\.yaml/ }).waitFor();
+  await visit(page, at('/ns/dev/services?q=fraud'));
+  await page.getByRole('button', { name: 'Search all namespaces' }).click();
+  await page.getByRole('row', { name: /fraud/ }).waitFor();
+  await page.getByRole('banner').getByRole('button', { name: /All namespaces/ }).click();
+  await page.getByRole('link', { name: 'Manage namespaces' }).click();
+  await page.getByRole('button', { name: 'New namespace' }).waitFor();
   await done(page);
 });
 
@@ -149,6 +156,7 @@ test('with eight alarms the worst is the first row at 1280×800, and errors are 
   const page = await open();
   await page.getByRole('status').filter({ hasText: '8 alarms, including 2 errors' }).waitFor();
   await incidents(page).first().filter({ hasText: /^Error\s*warehouse.*1 caller affected/ }).waitFor();
+  await page.getByRole('main').getByRole('link', { name: /^[0-2] firing/ }).waitFor(); // the degraded services never fire
   const last = await incidents(page).nth(7).boundingBox();
   assert.ok(last.y + last.height <= 800, `the eighth row ends at ${last.y + last.height} px`);
 

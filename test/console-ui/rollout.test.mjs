@@ -67,7 +67,7 @@ test('a percentage rollout is started from the review, increased, submitted for 
   await inspect(page);
   await press(dialog, 'Publish to these clients');
   await shows(first);
-  await page.getByRole('group', { name: 'New version', exact: true }).getByText(`Unguarded ${first}`).waitFor();
+  await page.getByRole('group', { name: 'New version', exact: true }).locator('.text-warn', { hasText: `Unguarded ${first}` }).waitFor();
   await inspect(page);
 
   await press(page, 'Adjust');

@@ -142,10 +142,9 @@ test('one dialog lets developers propose and the lead approve, and warns until s
   await done(dan);
 });
 
-test('users without a team become developers and approvers in one dialog, and the approver sees a proposed guard', { skip }, async () => {
+test('new and existing users become developers and approvers in one dialog, and the approver sees a proposed guard', { skip }, async () => {
   const uuid = '7f3c9a52-1b6e-4d08-9c41-e5a2d7b0f613';
   for (const id of [uuid, 'uat']) await on.to.post('v1/console/namespaces', { customNamespaceId: id, namespaceName: id === uuid ? 'Shop' : id });
-  for (const username of ['amy', 'lead']) await on.to.post('v1/auth/users', { username, password });
   await on.to.publish('app.yaml', 'port: 80', { tenant: uuid });
   await on.to.put('v3/console/ext/team', { name: 'uat/developers', join: '["bob"]', rights: '[{"namespaceId":"uat","config":"rw","naming":"rw"}]' });
   const page = await on.open({ allow, viewport: { width: 1366, height: 768 } });
@@ -163,10 +162,14 @@ test('users without a team become developers and approvers in one dialog, and th
     await page.getByRole('button', { name: button }).click();
     for (const [label, names] of Object.entries(toggled)) {
       await dialog.getByLabel(label, { exact: true }).click();
-      for (const name of names) await page.getByRole('checkbox', { name, exact: true }).click();
+      const isNew = ns === uuid; // the first round creates both users
+      if (isNew) await page.locator('[data-radix-popper-content-wrapper] input').first().fill(names[0]);
+      for (const name of names) await page.getByRole('checkbox', isNew ? { name: `Add "${name}"` } : { name, exact: true }).click();
       await page.keyboard.press('Escape');
+      if (isNew) await dialog.getByLabel(`Password for ${names[0]}`).fill(password);
     }
     await dialog.getByRole('status').filter({ hasText: summary }).waitFor();
+    assert.equal(await dialog.getByText('Unknown users').count(), 0);
     await dialog.getByRole('button', { name: 'Save' }).click();
     await dialog.waitFor({ state: 'detached' });
     await page.getByText('require approval by a second user').waitFor();
@@ -186,6 +189,9 @@ test('users without a team become developers and approvers in one dialog, and th
   await lead.getByRole('dialog').filter({ hasText: '灰度范围之外的客户端继续使用当前版本' }).getByRole('button', { name: '批准并发布' }).click();
   await lead.getByText('灰度中', { exact: true }).waitFor();
   await lead.getByRole('link', { name: '查看灰度' }).click();
+  await lead.getByRole('button', { name: /^全量/ }).click();
+  await lead.getByRole('dialog').getByText(/您是唯一的审批人.*请让开发人员提交/).waitFor();
+  await lead.getByRole('button', { name: '取消' }).click();
   await lead.getByRole('button', { name: '回滚', exact: true }).click();
   await lead.getByRole('dialog').getByRole('button', { name: '回滚', exact: true }).click();
   await lead.getByRole('dialog').waitFor({ state: 'detached' });

@@ -23,6 +23,8 @@ export interface Place {
   /** The key that navigates here when pressed after "g". */
   letter?: string;
   count?: Count | undefined;
+  /** Another entry also lists this page, so the command palette omits this place. */
+  duplicate?: boolean;
 }
 
 /** A sidebar entry. It links to its first view. */
@@ -125,6 +127,7 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string,
       place(me.admin, 'backups', '/backups'),
       place(reads('settings'), 'server', '/server'),
       place(has.modules.naming && reads('switches'), 'switches', '/cluster/switches'),
+      place(reads('settings'), 'doctor', '/cluster/doctor', { search: { tab: 'cluster' }, duplicate: true }),
     ]),
     entry(
       t.nav.access,
@@ -152,7 +155,8 @@ const pageOf = (path: string) => path.replace(/^\/ns\/[^/]+/, '/ns');
  */
 export function locate(entries: Entry[], path: string, tab?: string | null): { entry: Entry | undefined; view: Place | undefined } {
   const page = pageOf(path);
-  const entry = entries.find((one) => placesOf(one).some(({ to }) => `${page}/`.startsWith(`${pageOf(to)}/`)));
+  const matches = entries.filter((one) => placesOf(one).some(({ to }) => `${page}/`.startsWith(`${pageOf(to)}/`)));
+  const entry = matches.find((one) => one.views.some(({ search }) => tab && search?.tab === tab)) ?? matches[0];
   const views = entry?.views.filter(({ to }) => pageOf(to) === page) ?? [];
   return { entry, view: views.find(({ search }) => tab && search?.tab === tab) ?? views[0] };
 }

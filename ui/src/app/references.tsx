@@ -20,11 +20,17 @@ export function TeamInput(props: InputProps) {
   return <ComboBox {...props} options={optionsOf(useTeams()?.map((team) => team.name))} />;
 }
 
+/** Returns all usernames, or undefined if the user may not list them. */
+export function useUserNames() {
+  const teams = useTeams();
+  return useQuery({ ...userNamesQuery, enabled: useMe().admin && Boolean(teams?.length) }).data; // denied until an administrator exists
+}
+
 /** Picks a user, or accepts the name of a user who is not listed, such as an external user. */
 export function UserInput(props: InputProps) {
   const teams = useTeams();
-  const { data } = useQuery({ ...userNamesQuery, enabled: useMe().admin && Boolean(teams?.length) }); // denied until an administrator exists
-  return <ComboBox {...props} options={optionsOf(data ?? teams?.flatMap((team) => team.members))} />;
+  const names = useUserNames();
+  return <ComboBox {...props} options={optionsOf(names ?? teams?.flatMap((team) => team.members))} />;
 }
 
 /** Picks a service, or accepts a pattern or an unregistered name. An empty ns means all namespaces. Services outside homeGroup are listed as group@@name. */

@@ -1,4 +1,4 @@
-import { useLocation, useNavigate } from '@tanstack/react-router';
+import { Link, useLocation, useNavigate } from '@tanstack/react-router';
 import { Check, ChevronsUpDown, Layers, Star } from 'lucide-react';
 import { Popover } from 'radix-ui';
 import { useState, type KeyboardEvent } from 'react';
@@ -9,6 +9,7 @@ import { useStore } from '../lib/store';
 import { number } from '../lib/time';
 import { cx } from '../ui/cx';
 import { SearchInput } from '../ui/field';
+import { linkLook } from '../ui/link';
 import { moveFocus } from '../ui/picker';
 import { chooseNamespace, useNamespaceName, useNamespaces } from './namespace';
 import { useAddress, usePath } from './query';
@@ -140,6 +141,9 @@ export function NamespaceSwitch() {
             ))}
             {!list.length && !wider.length && <li className="px-2 py-3 text-sm text-fg-3">{t.states.noMatch}</li>}
           </ul>
+          <Link to="/namespaces" onClick={() => setOpen(false)} className={cx(linkLook, 'mt-1 border-t border-line px-2 pt-2 text-sm')}>
+            {t.nav.manageNamespaces}
+          </Link>
         </Popover.Content>
       </Popover.Portal>
     </Popover.Root>

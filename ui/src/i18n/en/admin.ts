@@ -15,6 +15,9 @@ export const admin = {
     ranges: { '15m': '15 min', '1h': '1 h', '6h': '6 h', '24h': '24 h' },
     noAccess: 'You do not have access to any namespace yet. Ask an administrator to add you to a team.',
     alarmCount: (count: number, errors: number) => s(count, 'alarm', 'alarms') + (errors ? `, including ${s(errors, 'error', 'errors')}` : ''),
+    firing: (count: number, scoped: boolean, grouped: boolean) =>
+      `${n.format(count)} firing${scoped ? ' in all namespaces' : ''}${grouped ? ' (related alarms share a row)' : ''}`,
+    runDoctor: 'Run the doctor',
     moreAlarms: (count: number) => `Show ${n.format(count)} more (no errors)`,
     consoleOpen: {
       title: 'Console login is disabled',
@@ -321,6 +324,7 @@ export const admin = {
     userDeleted: (name: string) => `${name} deleted.`,
     noUsers: 'No users yet',
     bind: 'Assign role',
+    roleFirst: 'To create a role, first assign it to a user on the Roles page.',
     roleText: 'Enter an existing role, or a new name to create one.',
     roleMissing: 'Enter a role',
     bound: (user: string, role: string) => `Role ${role} assigned to ${user}.`,

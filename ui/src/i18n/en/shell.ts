@@ -93,6 +93,7 @@ export const shell = {
     extentIs: (name: string) => `${name}, switch namespace`,
     alwaysEverywhere: 'This page always covers all namespaces',
     selectFirst: 'Select a namespace first',
+    manageNamespaces: 'Manage namespaces',
     lookEverywhere: 'Search all namespaces',
     pause: 'Pause live updates',
     resume: 'Resume live updates',

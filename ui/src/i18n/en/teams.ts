@@ -36,6 +36,7 @@ export const teams = {
     addMember: 'Add a member',
     memberHint: 'Enter an existing user, or a new username to create one.',
     memberMissing: 'Add at least one member',
+    willCreate: (name: string) => `${name} is a new user, and will be created with this password.`,
     newUser: 'new user',
     passwordOf: (name: string) => `Password for ${name}`,
     passwordMissing: (name: string, why: string) => `Password for ${name}: ${why}`,

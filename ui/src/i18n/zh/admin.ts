@@ -17,6 +17,8 @@ export const admin: Pick<
     ranges: { '15m': '15 分钟', '1h': '1 小时', '6h': '6 小时', '24h': '24 小时' },
     noAccess: '您还没有任何命名空间的权限，请联系管理员将您加入团队。',
     alarmCount: (count, errors) => `共 ${count} 条告警${errors ? `，其中 ${errors} 条为错误` : ''}`,
+    firing: (count, scoped, grouped) => `${scoped ? '所有命名空间中 ' : ''}${count} 条已触发${grouped ? '（相关告警合并为一行）' : ''}`,
+    runDoctor: '运行诊断',
     moreAlarms: (count) => `显示其余 ${count} 条（均非错误）`,
     consoleOpen: {
       title: '控制台未开启登录',
@@ -319,6 +321,7 @@ export const admin: Pick<
     userDeleted: (name) => `已删除 ${name}。`,
     noUsers: '还没有用户',
     bind: '授予角色',
+    roleFirst: '要新建角色，请先在“角色”页把它授予一个用户。',
     roleText: '新的名称即新的角色。',
     roleMissing: '请输入角色',
     bound: (user, role) => `${user} 已拥有角色 ${role}。`,

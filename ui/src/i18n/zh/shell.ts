@@ -95,6 +95,7 @@ export const shell: Pick<Dictionary, 'nav' | 'login' | 'palette' | 'thresholds' 
     extentIs: (name) => `${name}，切换命名空间`,
     alwaysEverywhere: '此页面始终涵盖所有命名空间',
     selectFirst: '请先选择命名空间',
+    manageNamespaces: '管理命名空间',
     lookEverywhere: '在全部命名空间中查看',
     pause: '暂停实时更新',
     resume: '恢复实时更新',

@@ -69,7 +69,9 @@ function GrantForm({ onClose }: { onClose: () => void }) {
       onSubmit={() => act.mutate()}
     >
       <div className="grid gap-4 sm:grid-cols-2">
-        <Field label={t.access.role}>{(props) => <TeamInput {...props} autoFocus value={role} onChange={(event) => setRole(event.target.value)} />}</Field>
+        <Field label={t.access.role} hint={t.access.roleFirst}>
+          {(props) => <TeamInput {...props} autoFocus value={role} onChange={(event) => setRole(event.target.value)} />}
+        </Field>
         <Field label={t.access.action} hint={action === 'w' && t.access.writeOnlyText}>
           {(props) => (
             <Select {...props} value={action} onChange={(event) => setAction(event.target.value)}>

@@ -3,10 +3,11 @@ import { Link } from '@tanstack/react-router';
 import { Plus, Shield, Unlink } from 'lucide-react';
 import { useState } from 'react';
 import { accessKeys, bindRole, listRoles, unbindRole } from '../../api/access';
+import { isOutside } from '../../api/teams';
 import type { RoleRow } from '../../api/types';
 import { useAct } from '../../app/mutate';
 import { useAddress, usePaging, useTyped } from '../../app/query';
-import { TeamInput, UserInput } from '../../app/references';
+import { TeamInput, UserInput, useUserNames } from '../../app/references';
 import { mayGlobal, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { Button, IconButton } from '../../ui/button';
@@ -17,19 +18,28 @@ import { linkLook } from '../../ui/link';
 import { Listing } from '../../ui/listing';
 import { Card } from '../../ui/page';
 import { Blank } from '../../ui/states';
+import { useNewUsers } from './newusers';
 
 function BindForm({ onClose }: { onClose: () => void }) {
   const t = useT();
   const [role, setRole] = useState('');
   const [username, setUsername] = useState('');
-  const act = useAct({ run: () => bindRole(role, username), done: t.access.bound(username, role), stale: [accessKeys.all], then: onClose });
-  const why = !role ? t.access.roleMissing : !username && t.access.nameMissing;
+  const users = useUserNames();
+  const newUsers = useNewUsers(username && users && !users.includes(username) && !isOutside(username) ? [username] : []);
+  const act = useAct({
+    run: () => newUsers.create().then(() => bindRole(role, username)),
+    done: t.access.bound(username, role),
+    stale: [accessKeys.all],
+    then: onClose,
+  });
+  const why = !role ? t.access.roleMissing : !username ? t.access.nameMissing : newUsers.why;
   return (
     <FormDialog open onClose={onClose} title={t.access.bind} submit={t.common.add} why={why} busy={act.isPending} onSubmit={() => act.mutate()}>
       <Field label={t.access.role} hint={t.access.roleText}>
         {(props) => <TeamInput {...props} autoFocus value={role} onChange={(event) => setRole(event.target.value)} />}
       </Field>
       <Field label={t.login.user}>{(props) => <UserInput {...props} value={username} onChange={(event) => setUsername(event.target.value)} />}</Field>
+      {newUsers.fields}
     </FormDialog>
   );
 }

@@ -15,6 +15,9 @@ const byState = (a: InstanceHealth, b: InstanceHealth) => worstFirst.indexOf(a.s
 // Only an instance of the new version can lack a guard. The health of any other unmatched client is merely unknown.
 const stateName = (t: Dictionary, state: keyof typeof levels, canary: boolean) => t.guard.states[state === 'unguarded' && !canary ? 'unknown' : state];
 
+const stateLook = (state: keyof typeof levels, canary: boolean) =>
+  state === 'unguarded' && canary ? ({ level: 'warn', className: 'text-warn' } as const) : { level: levels[state] };
+
 /** Names the instances that made the guard stop a rollout, and how they failed. */
 export function failureText({ guard }: Dictionary, { addresses, fault = '', pathError }: Stopped): string {
   const reason = guard.reasons[fault];
@@ -47,7 +50,7 @@ function Side({ title, health, canary }: { title: string; health: Health; canary
       <p className="flex flex-wrap gap-x-5 gap-y-1 text-base font-semibold tabular-nums">
         {states.length === 0 && t.guard.noInstances}
         {states.map((state) => (
-          <State key={state} level={levels[state]}>
+          <State key={state} {...stateLook(state, canary)}>
             {stateName(t, state, canary)} {tally[state]}
           </State>
         ))}
@@ -88,7 +91,7 @@ export function healthColumn<T extends { ip: string; app: string }>(t: Dictionar
     width: '8rem',
     cell: (row) => {
       const found = instances?.find((one) => one.ip === row.ip && one.app === row.app);
-      return found ? <State level={levels[found.state]}>{stateName(t, found.state, found.canary)}</State> : '–';
+      return found ? <State {...stateLook(found.state, found.canary)}>{stateName(t, found.state, found.canary)}</State> : '–';
     },
   };
 }

@@ -86,7 +86,12 @@ export function ConfigsPage() {
           detail={(row) => <Preview ns={row.namespaceId || ns} row={row} />}
           filtered={filtered}
           onClear={clear}
-          elsewhere={deletedLink(t.recycle.search, search.q ?? search.id)}
+          elsewhere={
+            <>
+              <LookEverywhere />
+              {deletedLink(t.recycle.search, search.q ?? search.id)}
+            </>
+          }
           sort={{ by: search.sort ?? 'dataId', down: search.order === 'desc' }}
           onSort={({ by, down }) => change({ sort: by, order: down ? 'desc' : undefined, page: undefined })}
           selected={selection.selected}

@@ -19,6 +19,7 @@ import { Loaded, Strip } from '../../ui/states';
 import { Time } from '../../ui/time';
 import { PreviewView } from '../preview/preview';
 import { GuardSummary } from '../traffic/guard';
+import { ApproverWarning } from './approver';
 import { DraftState, useTitle } from './parts';
 import { ResubmitDialog } from './resubmit';
 import { RolloutOutcome, wroteRollout } from './rollout';
@@ -121,6 +122,7 @@ function Review({ draft }: { draft: DraftView }) {
       <div className="flex flex-col gap-4 wrap-anywhere">
         {wroteRollout(draft) && <RolloutOutcome draft={draft} />}
         {open && refused && <Strip tone="info">{refused}</Strip>}
+        {open && draft.refusal === 'review_own' && <ApproverWarning ns={draft.namespaceId} />}
         {stale && <Strip>{stale}</Strip>}
         {others.length > 0 && (
           <Strip>

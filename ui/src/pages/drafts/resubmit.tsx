@@ -16,6 +16,7 @@ import { Dialog } from '../../ui/dialog';
 import { Loaded, Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { nameOf } from './parts';
+import { ApproverWarning } from './approver';
 
 // After a conflict, editing starts from the current content, so that later changes are not lost by accident.
 const initialText = (change: RebasedChange) => change.merged ?? change.current ?? change.proposed ?? '';
@@ -153,6 +154,7 @@ export function ResubmitDialog({ draft, onClose }: { draft: Draft; onClose: () =
               )}
             </div>
             <div className="flex flex-col gap-4 text-sm max-lg:order-first lg:overflow-y-auto lg:p-1">
+              <ApproverWarning ns={draft.namespaceId} />
               {draft.comment && <Strip tone="info">{words.comment(draft.reviewer ?? '', draft.comment)}</Strip>}
               <ul aria-label={words.configs} className="max-h-72 shrink-0 divide-y divide-line overflow-y-auto rounded-lg border border-line">
                 {changes.map((change) => (

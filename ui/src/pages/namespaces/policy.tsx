@@ -17,6 +17,7 @@ import { FormDialog } from '../../ui/dialog';
 import { Field, Input, Select } from '../../ui/field';
 import { optionsOf, Picker } from '../../ui/picker';
 import { Badge } from '../../ui/status';
+import { useNewUsers } from '../access/newusers';
 import { Refusal } from '../dns/write';
 import { Part } from '../teams/parts';
 import { listed, useTeamTitles } from '../teams/sentences';
@@ -83,7 +84,7 @@ export function PolicyForm({ ns, setUp, onClose }: { ns: string; setUp?: boolean
   // There are no teams until an administrator exists, and none can be created.
   const canGrant = Boolean(teams?.length);
   const needsAccess = (entry: string) =>
-    canGrant && !isTeam(entry) && !isUnknown(entry) && !teams?.some((team) => canApprove(team, id) && team.members.includes(entry));
+    canGrant && !isTeam(entry) && !entry.startsWith('team:') && !teams?.some((team) => canApprove(team, id) && team.members.includes(entry));
   const plan = (all: Team[]) =>
     [
       planStaffing(all, id, 'developers', developerPicks),
@@ -94,7 +95,10 @@ export function PolicyForm({ ns, setUp, onClose }: { ns: string; setUp?: boolean
   const approverTeams = teams?.filter((team) => required && approverPicks.get(`team:${team.name}`) && !canApprove(team, id)).map((team) => team.name) ?? [];
   const levels: Levels = new Map([...approverTeams.map((team) => [team, access.approvers.config] as const), ...levelEdits]);
   const hasProposers = developers.members.length > 0 || teams?.some((team) => rightsIn(team, id, levels).config === 'rp');
+  const newNames = [...new Set([...developers.join, ...leads.join])].filter(isUnknown);
+  const newUsers = useNewUsers(newNames);
   const run = async () => {
+    await newUsers.create();
     if (reviewEdits) await (required ? requireReview(ns, approvers.join(','), exempt) : review && liftReview(ns));
     if (edits) await setPolicy(policy);
     for (const one of staffing.length ? plan(await teamsQuery.queryFn()).filter(isChanged) : []) await saveStaffing(one);
@@ -110,15 +114,15 @@ export function PolicyForm({ ns, setUp, onClose }: { ns: string; setUp?: boolean
     ({ value }) => ({ value, label: value.replace(/(?<=^team:).+/, titleOf) }),
   );
   const unknown = (names: string[]) => names.length > 0 && t.teams.strangers(listed(names));
-  const unknownDevelopers = unknown(developers.join.filter(isUnknown));
   return (
     <FormDialog
       open
       size="large"
+      sticky={newNames.length > 0}
       onClose={onClose}
       title={t.policy.title(name)}
       submit={t.common.save}
-      why={!known || review === undefined ? t.common.loading : unknownDevelopers}
+      why={!known || review === undefined ? t.common.loading : newUsers.why}
       busy={act.isPending}
       onSubmit={() => act.mutate()}
     >
@@ -126,7 +130,7 @@ export function PolicyForm({ ns, setUp, onClose }: { ns: string; setUp?: boolean
         <Part title={t.teams.approval} hint={t.drafts.policyText}>
           <Checkbox checked={required} onChange={(on) => editReview({ required: on })} label={t.drafts.require} />
           {canGrant && (required || hasProposers) && (
-            <Field label={t.drafts.developers} hint={t.drafts.developersHint} error={unknownDevelopers}>
+            <Field label={t.drafts.developers} hint={`${t.drafts.developersHint} ${admin ? t.teams.memberHint : t.drafts.adminCreatesUsers}`}>
               {(props) => (
                 <Picker
                   {...props}
@@ -140,22 +144,28 @@ export function PolicyForm({ ns, setUp, onClose }: { ns: string; setUp?: boolean
             </Field>
           )}
           {required && (
+            <Field
+              label={t.drafts.approvers}
+              hint={unknown(approvers.filter((one) => isUnknown(one) && !isTeam(one) && !newNames.includes(one))) || t.drafts.approversHint}
+            >
+              {(props) => (
+                <Picker
+                  {...props}
+                  custom
+                  options={candidates}
+                  placeholder={t.drafts.anyWriter}
+                  value={approvers}
+                  onChange={(next) => {
+                    editReview({ approvers: next });
+                    setApproverPicks(withPicks(approverPicks, approvers, next));
+                  }}
+                />
+              )}
+            </Field>
+          )}
+          {newUsers.fields}
+          {required && (
             <>
-              <Field label={t.drafts.approvers} hint={unknown(approvers.filter((one) => isUnknown(one) && !isTeam(one))) || t.drafts.approversHint}>
-                {(props) => (
-                  <Picker
-                    {...props}
-                    custom
-                    options={candidates}
-                    placeholder={t.drafts.anyWriter}
-                    value={approvers}
-                    onChange={(next) => {
-                      editReview({ approvers: next });
-                      setApproverPicks(withPicks(approverPicks, approvers, next));
-                    }}
-                  />
-                )}
-              </Field>
               <Field label={t.drafts.exempt} hint={t.drafts.exemptHint}>
                 {(props) => <Input {...props} value={exempt} onChange={(event) => editReview({ exempt: event.target.value })} />}
               </Field>

@@ -2,7 +2,8 @@ import { Link } from '@tanstack/react-router';
 import { CircleCheck } from 'lucide-react';
 import { useMemo, useState } from 'react';
 import type { Overview } from '../../api/overview';
-import { useMe } from '../../app/server';
+import { usePending } from '../../app/pending';
+import { mayGlobal, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { cx } from '../../ui/cx';
 import { linkLook } from '../../ui/link';
@@ -35,17 +36,34 @@ export function TopAlarms({ data, only }: { data: Overview; only: string[] }) {
   const impaired = bad + warn;
   const withoutAlarms = impaired ? texts.impaired(impaired) : !silenced && allWell;
   const { Icon, level, text } = worst || impaired ? severityStyles[worst ?? 'warning'] : healthy;
+  // The sidebar counts only firing alarms, ungrouped and in all namespaces. Its number is named here if it differs.
+  const pending = usePending();
+  const total = entries.length + omitted;
+  const firing = pending ? pending.errors + pending.warnings : total;
+  const grouped = entries.some((one) => one.related?.some((other) => other.state));
   return (
     <section className="overflow-hidden rounded-xl border border-line bg-surface">
-      <h2 className="gutter py-2.5">
-        <span role="status" className="flex flex-wrap items-center gap-x-3 text-sm text-fg-2">
-          <span className={cx('flex items-center gap-2 text-base font-semibold', text)}>
-            <Icon size={18} aria-hidden />
-            {texts.levels[level]}
+      <div className="gutter flex flex-wrap items-center gap-x-3 py-2.5 text-sm">
+        <h2>
+          <span role="status" className="flex flex-wrap items-center gap-x-3 text-sm text-fg-2">
+            <span className={cx('flex items-center gap-2 text-base font-semibold', text)}>
+              <Icon size={18} aria-hidden />
+              {texts.levels[level]}
+            </span>
+            {worst ? texts.alarmCount(total, count('error')) : withoutAlarms}
           </span>
-          {worst ? texts.alarmCount(entries.length + omitted, count('error')) : withoutAlarms}
-        </span>
-      </h2>
+        </h2>
+        {firing !== total && (worst || firing > 0) && (
+          <Link to="/alarms" className={linkLook}>
+            {texts.firing(firing, only.length > 0, grouped)}
+          </Link>
+        )}
+        {mayGlobal(me, 'settings', 'r') && (
+          <Link to="/cluster/doctor" className={cx(linkLook, 'ml-auto py-0.5')}>
+            {texts.runDoctor}
+          </Link>
+        )}
+      </div>
       <AlarmList entries={shown} className="border-t border-line" />
       {collapsed + omitted > 0 && (
         <div className="gutter border-t border-line py-2 text-sm">

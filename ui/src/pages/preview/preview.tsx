@@ -11,6 +11,7 @@ import { cx } from '../../ui/cx';
 import { FormDialog } from '../../ui/dialog';
 import { Skeleton, Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
+import { ApproverWarning } from '../drafts/approver';
 import { EffectView } from './effect';
 import { spreadsFailure } from './words';
 
@@ -51,6 +52,11 @@ export function PreviewView({ preview: { namespaceId, requiresApproval, effects 
           </span>
         )}
       </div>
+      {!request && requiresApproval && effects.length > 0 && (
+        <div className="px-3 pt-3 empty:hidden">
+          <ApproverWarning ns={namespaceId} />
+        </div>
+      )}
       {!effects.length && <p className="p-3 text-fg-2">{t.preview.nothing}</p>}
       <ul className="divide-y divide-line empty:hidden">
         {ordered.slice(0, count).map((effect, i) => (

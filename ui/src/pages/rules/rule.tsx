@@ -17,6 +17,7 @@ import { Badge } from '../../ui/status';
 import { RuleForm } from './form';
 import { useReview } from './review';
 import { initial, membersOf, wordFor } from './values';
+import { ApproverWarning } from '../drafts/approver';
 
 function Crumbs() {
   const t = useT();
@@ -54,6 +55,7 @@ function Delete({ at, md5, onClose }: { at: RuleRef; md5: string; onClose: () =>
       onClose={onClose}
       onSubmit={() => remove.mutate()}
     >
+      {consent.said.propose && <ApproverWarning ns={ns} />}
       {consent.fields}
     </FormDialog>
   );

@@ -78,6 +78,7 @@ function Clients() {
           rowKey={(row) => `${row.ip} ${row.app}`}
           columns={columns}
           filtered={Boolean(search.q)}
+          elsewhere={<LookEverywhere />}
           onClear={() => change({ q: undefined, page: undefined })}
           empty={
             <Blank icon={Cable} title={t.clients.none} text={t.why.noClients}>

@@ -212,6 +212,7 @@ export function ServicesPage() {
           columns={columns(t, view, everywhere, setDeleting)}
           rowKey={(row) => `${row.namespaceId}/${row.groupName}/${row.serviceName}`}
           filtered={Boolean(search.q || search.state || search.kind || search.meta || Object.values(ofCards).some(Boolean))}
+          elsewhere={<LookEverywhere />}
           onClear={() =>
             change({
               q: undefined,

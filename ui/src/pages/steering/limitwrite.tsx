@@ -8,6 +8,7 @@ import { useAct } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { Strip } from '../../ui/states';
 import { Refusal } from './write';
+import { ApproverWarning } from '../drafts/approver';
 
 interface Options {
   ns: string;
@@ -39,7 +40,15 @@ export function useLimitWrite({ ns, notes, changesRules, write, onClose }: Optio
   });
   const turn = { review_required: words.needsApproval, review_empty: words.needsNone }[keyOf(act.error)];
   return {
-    consent,
+    consent: {
+      ...consent,
+      fields: (
+        <>
+          {consent.said.propose && <ApproverWarning ns={ns} />}
+          {consent.fields}
+        </>
+      ),
+    },
     act,
     outcome: turn ? (
       <div role="alert">
