@@ -236,6 +236,10 @@ func describeAction(e *client.Event) string {
 		return "logged in or out"
 	case e.Action == "call":
 		return "called " + e.Call + " for " + describeSubject(e)
+	case x.Kind == "draft" && !deleted:
+		return changeRequestVerb(e) + " " + describeSubject(e)
+	case x.Kind == "change set" && x.Name == "draft":
+		return "changed " + pluralize(int64(e.Count), "config") + " through a change request"
 	case x.Kind == "change set":
 		return fmt.Sprintf("changed %s in one %s", pluralize(int64(e.Count), "config"), x.Name)
 	case x.Kind == "role" && deleted && x.Part != "":
@@ -254,6 +258,20 @@ func describeAction(e *client.Event) string {
 		return "changed " + describeSubject(e)
 	}
 	return "changed " + describeSubject(e) + changedFields(e.Before, e.After)
+}
+
+// changeRequestVerb returns the verb for the state that an event gave a change request.
+func changeRequestVerb(e *client.Event) string {
+	var after struct{ State string }
+	_ = json.Unmarshal(e.After, &after) // without a state, the verb describes the action
+	verbs := map[string]string{
+		"open": "submitted", "approved": "approved", "rejected": "rejected", "withdrawn": "withdrew",
+		"applying": "started to apply", "applied": "applied", "failed": "could not apply", "outdated": "could not apply",
+	}
+	if e.Action == "create" {
+		return cmp.Or(verbs[after.State], "created")
+	}
+	return cmp.Or(verbs[after.State], "changed")
 }
 
 // describeSubject returns a noun phrase for an event's subject.

@@ -185,9 +185,13 @@ func startConfigRollout(ctx context.Context, c *Call, name string) error {
 	if err := validateRolloutContent(ctx, c, base, text); err != nil {
 		return err
 	}
-	return runConfigRolloutStep(ctx, c, name, to, func(opts client.Consent) error {
+	err = runConfigRolloutStep(ctx, c, name, to, func(opts client.Consent) error {
 		return guardedRollouts(c).StartConfig(ctx, base, text, to, opts)
 	})
+	if err == nil && c.isOn("dry-run") {
+		noteNextStep(c, now.State, !c.flagGiven("guard"))
+	}
+	return err
 }
 
 func validateRolloutContent(ctx context.Context, c *Call, base *client.Config, text string) error {

@@ -111,8 +111,11 @@ func describeStopReason(reason string) string {
 
 // noteNextStep says what to do about a rollout that fails, was stopped by its guard, or has no guard.
 func noteNextStep(c *Call, state string, unguarded bool) {
-	if verb := c.command.verb(); verb != "start" && verb != "status" || c.isOn("dry-run") || Flag[string](c, "o") != "" {
+	if verb := c.command.verb(); verb != "start" && verb != "status" || Flag[string](c, "o") != "" {
 		return
+	}
+	if c.isOn("dry-run") && state != "" {
+		state = "steady" // nothing has started, so only a missing guard needs advice
 	}
 	rollBack := fmt.Sprintf(`To preview a rollback, run "pharos rollout rollback %s --dry-run".`, sameTarget(c))
 	switch {

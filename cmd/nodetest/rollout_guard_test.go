@@ -176,6 +176,40 @@ func TestConfigGuardUnderApproval(t *testing.T) {
 	})
 }
 
+func TestMistypedHealthPathIsReportedUntilPromotion(t *testing.T) {
+	t.Parallel()
+	var requested atomic.Bool
+	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if requested.Store(true); r.URL.Path != "/health" {
+			w.WriteHeader(http.StatusNotFound)
+		}
+	}))
+	defer app.Close()
+	synctest.Test(t, func(t *testing.T) {
+		l := newGuardLab(t, 1)
+		l.startApp(l.node, "127.0.0.1", 80)
+		author, peer := addReader(t, l.node, l.admin, "ann"), addReader(t, l.node, l.admin, "bob")
+		l.send("POST /v1/auth/permissions?role=ann&resource=shop:*:config/*&action=rw", "POST /v1/auth/permissions?role=bob&resource=shop:*:config/*&action=rw")
+		var response struct{ Data struct{ DraftID string } }
+		propose := fmt.Sprint(guardedPublish, "/propose", guardedCanary, "&guard=back&healthPath=/typo&healthPort=", app.Listener.Addr().(*net.TCPAddr).Port)
+		st.Must(t, json.Unmarshal([]byte(sendAs(t, l.node, author, propose)), &response))
+		get := "GET /v3/admin/cs/draft?draftId=" + response.Data.DraftID
+		st.Equal(t, "warnings for the author", strings.Count(sendAs(t, l.node, author, get), "health_path_"), 0)
+		expectPhrases(t, sendAs(t, l.node, peer, get), "health_path_needs_approver")
+		st.Equal(t, "requested without permission", requested.Load(), false)
+		expectPhrases(t, l.send(get), "healthPathResponds", "health_path_failing", "status 404")
+
+		l.send("POST /v3/admin/cs/draft/approve?draftId=" + response.Data.DraftID)
+		faketime.Pass(3 * time.Second)
+		widen := "POST /v3/console/ext/config/gray/widen/dry-run" + guardedKey + "&betaIps=127.0.0.1,127.0.0.2"
+		promote := "POST /v3/console/ext/config/gray/promote/dry-run" + guardedKey + "&name=beta&expect=any"
+		for request, want := range map[string]int{get: 0, promote: 1, widen: 1, widen + "&healthPath=/health": 0, widen + "&guard=none": 0} {
+			st.Equal(t, request, strings.Count(l.send(request), "health_path_failing"), want)
+		}
+		expectPhrases(t, sendAs(t, l.node, author, promote), "health_path_failing", "requires read permission")
+	})
+}
+
 func TestGuardHealthPathFollowsOutboundRules(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {

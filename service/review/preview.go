@@ -50,7 +50,7 @@ func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace st
 		return nil, err
 	}
 	p := s.buildPreview(actor, action, namespace, all, run.Secrets())
-	s.addRolloutWarnings(ctx, p, all)
+	s.addRolloutWarnings(ctx, actor, p, all)
 	others := mergeGuardEffects(p, run.Effects())
 	if action == "restore" && len(all) == 1 && len(p.Effects) > 0 {
 		p.Effects[0].Warnings = append(p.Effects[0].Warnings, s.rollbackWarnings(ctx, all[0])...)
@@ -63,7 +63,7 @@ func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace st
 
 // previewOf describes the changes of a change request. An open request is compared with what clients
 // receive now. Any other request is compared with the content at its submission.
-func (s *Service) previewOf(ctx context.Context, actor Actor, d *Draft, changes []Change) (*service.Preview, error) {
+func (s *Service) previewOf(ctx context.Context, actor Actor, d *Draft, changes []Change, extras []config.Extra) (*service.Preview, error) {
 	planned := &plannedWrites{changes: map[versionID]*Change{}}
 	for _, c := range changes {
 		planned.changes[versionID{d.configKey(c.Target), c.Gray}] = &c
@@ -78,7 +78,8 @@ func (s *Service) previewOf(ctx context.Context, actor Actor, d *Draft, changes 
 	}
 	p := s.buildPreview(actor, "approve", d.Namespace, all, nil)
 	if d.State == Open {
-		s.addRolloutWarnings(ctx, p, all)
+		s.addRolloutWarnings(ctx, actor, p, all)
+		s.addProposedGuards(ctx, actor, p, d, extras)
 	}
 	return p, nil
 }

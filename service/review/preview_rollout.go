@@ -5,11 +5,12 @@ import (
 	"slices"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
 )
 
 // addRolloutWarnings warns if a change sends the content of a failed rollout to more clients, whether by
 // a promotion, a new target or an ordinary publish.
-func (s *Service) addRolloutWarnings(ctx context.Context, p *service.Preview, all []*configChange) {
+func (s *Service) addRolloutWarnings(ctx context.Context, actor Actor, p *service.Preview, all []*configChange) {
 	if s.o.RolloutWarnings == nil {
 		return
 	}
@@ -22,8 +23,23 @@ func (s *Service) addRolloutWarnings(ctx context.Context, p *service.Preview, al
 				return e.Name == c.key.DataID && e.Group == c.key.Group && e.Namespace == service.NamespaceID(c.key.Tenant)
 			})
 			if spreads && i >= 0 && ctx.Err() == nil {
-				p.Effects[i].Warnings = append(s.o.RolloutWarnings(ctx, c.key, g.Name), p.Effects[i].Warnings...)
+				p.Effects[i].Warnings = append(s.o.RolloutWarnings(ctx, c.key, g.Name, actor.Viewer), p.Effects[i].Warnings...)
 			}
+		}
+	}
+}
+
+// addProposedGuards adds to the preview of an open change request whether its guards would work.
+func (s *Service) addProposedGuards(ctx context.Context, actor Actor, p *service.Preview, d *Draft, extras []config.Extra) {
+	if s.o.GuardEffect == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, listenersTimeout)
+	defer cancel()
+	mayApprove := actor.checkReview(d, s.o.Gate.policyOf(d.Namespace)) == nil
+	for _, x := range extras {
+		if e := s.o.GuardEffect(ctx, x, actor.Viewer, mayApprove); e != nil {
+			mergeGuardEffects(p, []service.Effect{*e})
 		}
 	}
 }
@@ -35,6 +51,10 @@ func mergeGuardEffects(p *service.Preview, effects []service.Effect) []service.E
 		i := slices.IndexFunc(p.Effects, func(e service.Effect) bool { return e.Subject == guard.Subject && e.Part == guard.Part })
 		if i >= 0 {
 			e := &p.Effects[i]
+			// A new path, or a new attempt, supersedes what the running guard has observed.
+			if slices.ContainsFunc(guard.Attributes, func(a service.AttributeChange) bool { return a.Name == "healthPath" || a.Name == "healthPathResponds" }) {
+				e.Warnings = slices.DeleteFunc(e.Warnings, func(w service.Warning) bool { return w.Key == "health_path_failing" })
+			}
 			e.Attributes, e.Warnings = append(e.Attributes, guard.Attributes...), append(e.Warnings, guard.Warnings...)
 		}
 		return i >= 0

@@ -49,7 +49,9 @@ type Options struct {
 	// ContentWarnings returns the warnings about new content that a preview shows. It may be nil.
 	ContentWarnings func(k config.Key, content string) []service.Warning
 	// RolloutWarnings returns the warnings about sending a rollout to more clients. It may be nil.
-	RolloutWarnings func(ctx context.Context, k config.Key, name string) []service.Warning
+	RolloutWarnings func(ctx context.Context, k config.Key, name string, viewer auth.Viewer) []service.Warning
+	// GuardEffect describes the guard that an extra of an open change request sets, if any. It may be nil.
+	GuardEffect func(ctx context.Context, extra config.Extra, viewer auth.Viewer, mayApprove bool) *service.Effect
 
 	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
 }
@@ -246,7 +248,7 @@ func (s *Service) Get(ctx context.Context, actor Actor, id string) (v View, err 
 		v.Gray = s.unaffectedRollouts(v.Draft)
 	}
 	if err == nil {
-		v.Preview, err = s.previewOf(ctx, actor, v.Draft, v.Changes)
+		v.Preview, err = s.previewOf(ctx, actor, v.Draft, v.Changes, body.Extras)
 	}
 	if e := actor.checkReview(v.Draft, s.o.Gate.policyOf(v.Namespace)); e != nil {
 		v.Refusal = e.Key

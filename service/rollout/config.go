@@ -183,7 +183,7 @@ func (c *Configs) propose(ctx context.Context, x *guardChange, before *configGua
 		if c.mayProbe(x, o.members) {
 			o.members.describePath(&e, x.Settings)
 		} else {
-			e.Warnings = append(e.Warnings, service.Warning{Key: "health_path_needs_approver", Message: "the health path was not tried: " + pathPermission})
+			e.Warnings = append(e.Warnings, untriedPathWarning())
 		}
 	}
 	if dry := service.DryRunOf(ctx); dry != nil && len(e.Attributes)+len(e.Warnings) > 0 {
@@ -195,6 +195,38 @@ func (c *Configs) propose(ctx context.Context, x *guardChange, before *configGua
 		_, err = set.Apply(ctx)
 	}
 	return out, err
+}
+
+func untriedPathWarning() service.Warning {
+	return service.Warning{Key: "health_path_needs_approver", Message: "the health path was not tried: " + pathPermission}
+}
+
+// PreviewProposed returns what the guard in an open change request would observe now, or nil if extra is
+// not a valid guard. It requests the health path with the viewer's permissions, never the author's.
+func (c *Configs) PreviewProposed(ctx context.Context, extra config.Extra, viewer auth.Viewer, mayApprove bool) *service.Effect {
+	var proposed guardChange
+	if extra.Kind != configGuardKind || json.Unmarshal(extra.Data, &proposed) != nil {
+		return nil
+	}
+	x := proposed
+	x.Author = viewer.User
+	e := &service.Effect{Subject: configSubject(x.Config), Action: actionUpdateRollout, Part: persistence.BetaName}
+	if g := c.activeGuard(x.Config); g != nil && g.HealthPath != "" {
+		e.Attributes = changedAttributes([]service.AttributeChange{{Name: "healthPath", Before: g.endpoint(), After: x.Settings.endpoint()}})
+	}
+	_, o, _ := c.prepare(ctx, &x) // a request for a deleted config must remain readable
+	if o == nil {
+		return e
+	}
+	e.Warnings = nonNilWarnings(o.unguardedWarning())
+	tried := slices.DeleteFunc(slices.Clone(o.members), func(m member) bool { return !viewer.Allows(m.Service.Resource(), auth.Write) })
+	switch permitted := c.mayProbe(&x, o.members); {
+	case permitted && len(tried) > 0:
+		tried.describePath(e, x.Settings)
+	case !permitted && mayApprove && !c.mayProbe(&proposed, o.members):
+		e.Warnings = append(e.Warnings, untriedPathWarning())
+	}
+	return e
 }
 
 // prepare returns the guard that x sets, with the current members of the rollout. Both results are nil

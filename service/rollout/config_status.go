@@ -179,13 +179,14 @@ func (c *Configs) SetStates(ctx context.Context, all []listeners.Rollout) {
 }
 
 // Warnings returns the warnings about sending the content of a rollout to more clients.
-func (c *Configs) Warnings(ctx context.Context, k config.Key, name string) []service.Warning {
+func (c *Configs) Warnings(ctx context.Context, k config.Key, name string, viewer auth.Viewer) []service.Warning {
 	o := c.current(ctx, k, name)
-	if w := o.members.failureWarning(); w != nil {
-		return nonNilWarnings(w)
+	all := nonNilWarnings(o.members.failureWarning())
+	if g := c.activeGuard(k); g != nil {
+		all = append(all, nonNilWarnings(o.members.ignoredPathWarning(g.guardSettings, viewer))...)
 	}
-	if len(o.members) == 0 || slices.ContainsFunc(o.clients, func(x *client) bool { return x.canary && x.listeners > 0 }) {
-		return nil
+	if len(all) > 0 || len(o.members) == 0 || slices.ContainsFunc(o.clients, func(x *client) bool { return x.canary && x.listeners > 0 }) {
+		return all
 	}
 	return []service.Warning{{Key: "canary_absent", Message: "no running client has the new version, so nothing shows that it works; check whether its clients have failed"}}
 }

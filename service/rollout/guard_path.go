@@ -171,10 +171,31 @@ func (ms members) describePath(e *service.Effect, g guardSettings) {
 		}
 	}
 	e.Attributes = append(e.Attributes, service.AttributeChange{Name: "healthPathResponds", After: fmt.Sprintf("%d/%d", total-len(failed), total)})
-	if len(failed) > 0 {
-		e.Warnings = append(e.Warnings, service.Warning{
-			Key: "health_path_failing", Params: map[string]string{"path": g.endpoint(), "addresses": formatNames(failed), "error": cause},
-			Message: fmt.Sprintf("the health path %s already fails on %s (%s); check the path and the port", g.endpoint(), formatNames(failed), cause),
-		})
+	e.Warnings = append(e.Warnings, nonNilWarnings(g.pathWarning(failed, cause))...)
+}
+
+// ignoredPathWarning warns about the canaries on which the guard ignores its health path, because the
+// path has never passed there or cannot be requested.
+func (ms members) ignoredPathWarning(g guardSettings, viewer auth.Viewer) *service.Warning {
+	var failed []string
+	cause := "the cause requires read permission on the service"
+	for i := range ms {
+		m := &ms[i]
+		if ignored := m.Unchecked || m.Excused == faultPath && !m.Accepted; ignored && m.Canary && m.Left == 0 && m.PathError != "" {
+			if failed = append(failed, m.IP); viewer.Sees(m.Service.Resource()) {
+				cause = m.PathError
+			}
+		}
+	}
+	return g.pathWarning(failed, cause)
+}
+
+func (g guardSettings) pathWarning(failed []string, cause string) *service.Warning {
+	if len(failed) == 0 {
+		return nil
+	}
+	return &service.Warning{
+		Key: "health_path_failing", Params: map[string]string{"path": g.endpoint(), "addresses": formatNames(failed), "error": cause},
+		Message: fmt.Sprintf("the health path %s already fails on %s (%s); check the path and the port", g.endpoint(), formatNames(failed), cause),
 	}
 }

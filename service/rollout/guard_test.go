@@ -252,7 +252,7 @@ func TestSecondRolloutInheritsNoGuardAndWarnsOfItsFailure(t *testing.T) {
 
 		s.play("roll, kill a, wait 1h", func() { st.Must(t, s.rollConfig("a", rollout.GuardRequest{}, auth.Viewer{})) })
 		st.Equal(t, "state", s.state(), "failing")
-		st.Equal(t, "warnings", st.Join(s.configs.Warnings(t.Context(), ordersConfig(), "beta"), func(w service.Warning) string { return w.Key }), "canary_failing")
+		st.Equal(t, "warnings", st.Join(s.configs.Warnings(t.Context(), ordersConfig(), "beta", auth.Viewer{}), func(w service.Warning) string { return w.Key }), "canary_failing")
 	})
 }
 
