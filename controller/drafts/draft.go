@@ -23,6 +23,10 @@ func auditChangeRequest(q *middleware.Request, d *review.Draft) {
 	const maxListed = 20
 	if d != nil {
 		q.Params.Set("namespaceId", d.Namespace)
+		if len(d.Targets) == 1 && q.Params.Get("groupName")+q.Params.Get("dataId") == "" {
+			q.Params.Set("groupName", d.Targets[0].Group)
+			q.Params.Set("dataId", d.Targets[0].DataID)
+		}
 		q.After = fmt.Sprintf("draft %s by %s is %s; %d configs: %v", d.ID, d.Author, d.State, len(d.Targets), d.Targets[:min(len(d.Targets), maxListed)])
 	}
 }

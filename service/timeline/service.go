@@ -140,15 +140,12 @@ func (s *Service) record(act *audit.Act, events ...*Event) {
 	s.saveSoon()
 }
 
-// attributeAndAudit attributes events to a request or job, and passes them to the audit log. The
-// audit log gets one record for each event of a job, but a single record for all events of a
-// request.
+// attributeAndAudit attributes events to a request or job, and passes them to the audit log.
 func (s *Service) attributeAndAudit(act *audit.Act, events []*Event) {
 	from := s.originOf(act)
 	for _, e := range events {
-		if from.attribute(e); act.Job != "" {
-			s.auditJobEvent(e)
-		}
+		from.attribute(e)
+		s.auditEvent(e)
 		act.Wrote(string(e.Before), string(e.After))
 	}
 }
@@ -158,20 +155,6 @@ func (s *Service) attributeAndAudit(act *audit.Act, events []*Event) {
 func (s *Service) saveSoon() {
 	const saveTimeout = 20 * time.Millisecond
 	s.saves.Do(saveTimeout, s.save)
-}
-
-func (s *Service) auditJobEvent(e *Event) {
-	const maxListed = 20
-	r := audit.Record{
-		Time: time.UnixMilli(e.At), User: e.User, Address: e.Address, Method: "JOB", Path: e.Job, Outcome: audit.Done,
-		Params: map[string]string{"subject": e.Subject.String()}, Before: string(e.Before), After: string(e.After),
-	}
-	for _, m := range e.Configs[:min(len(e.Configs), maxListed)] {
-		r.Params[strings.TrimSpace(m.Group+"/"+m.DataID+" "+m.Gray)] = m.Before + " to " + m.After
-	}
-	if err := s.o.Audit.Append(r); err != nil {
-		s.o.Log.Error("failed to write audit log", "error", err)
-	}
 }
 
 // recordCall records an audited request that wrote to no database.
@@ -200,10 +183,11 @@ type undoneIDsKey struct{}
 // maxUndoConfigs is the number of configs in the largest change set that can be undone as a whole.
 const maxUndoConfigs = 1000
 
-// recordChangeSet records a change set that was applied without the journal. It ignores a journaled
-// set, which is recorded by the write that removes the set from the journal, because that write
-// succeeds on only one node.
+// recordChangeSet audits a change set, and records its event if it was applied without the journal.
+// The event of a journaled set is recorded by the write that removes the set from the journal,
+// because that write succeeds on only one node.
 func (s *Service) recordChangeSet(ctx context.Context, c *config.Set) {
+	s.auditSet(audit.ActOf(ctx), c)
 	if config.CompletedSet(ctx) != nil {
 		return
 	}

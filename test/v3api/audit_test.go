@@ -43,9 +43,9 @@ func TestAuditRecordsWhatChanged(t *testing.T) {
 	t.Parallel()
 	c := start(t, nil)
 	c.saveMCP("POST", mcpServer("orders", "1", ""), "", direct(9001), saved)
-	c.expectAudit("", `"after":"orders::1"`)
+	c.expectAudit("contains=/ai/mcp", `"after":"orders::1"`)
 	c.saveMCP("PUT", mcpServer("orders", "2", ""), "", direct(9001), saved)
-	c.expectAudit("", `"after":"orders::2"`)
+	c.expectAudit("contains=/ai/mcp", `"after":"orders::2"`)
 	c.connectAI()(releaseMCP, releaseBody("orders", "3"), succeeded)
 	c.expectAudit("", `"after":"orders::3"`)
 

@@ -31,7 +31,9 @@ function named(row: AuditRow, nameOf: NameOf): string {
   const ns = first('namespaceId', 'customNamespaceId');
   const thing = first('dataId', 'serviceName');
   // Names are unique only within a namespace, and requests often omit the public namespace.
-  return thing ? `${nameOf(first('namespaceId', 'tenant', 'namespace'))} › ${thing}` : first('username', 'role') || (ns && nameOf(ns)) || first('name');
+  return thing
+    ? `${nameOf(first('namespaceId', 'tenant', 'namespace'))} › ${thing}`
+    : first('username', 'role') || (ns && nameOf(ns)) || first('name', 'subject');
 }
 
 const said = (value: unknown) =>
