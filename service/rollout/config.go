@@ -144,7 +144,7 @@ func (c *Configs) Publish(ctx context.Context, k config.Key, target string, r Gu
 		return nil, err
 	}
 	if config.IsDryRun(ctx) {
-		return c.propose(ctx, x, active, publish)
+		return c.propose(ctx, x, active, author, publish)
 	}
 	// A request that will be rejected, for example for lack of approval, must not touch the guard.
 	if _, err := publish(c.o.Configs.NewSet(configGuardKind, k.Tenant, config.Author{}).Plan(ctx)); err != nil {
@@ -161,7 +161,7 @@ func (c *Configs) Publish(ctx context.Context, k config.Key, target string, r Gu
 }
 
 // propose adds x to a preview or to a change request.
-func (c *Configs) propose(ctx context.Context, x *guardChange, before *configGuard, publish Publisher) (*config.Published, error) {
+func (c *Configs) propose(ctx context.Context, x *guardChange, before *configGuard, viewer auth.Viewer, publish Publisher) (*config.Published, error) {
 	out, err := publish(ctx)
 	if err != nil {
 		return nil, err
@@ -181,7 +181,7 @@ func (c *Configs) propose(ctx context.Context, x *guardChange, before *configGua
 	if o != nil {
 		e.Warnings = nonNilWarnings(o.unguardedWarning())
 		if c.mayProbe(x, o.members) {
-			o.members.describePath(&e, x.Settings)
+			slices.DeleteFunc(o.members, func(m member) bool { return !viewer.Sees(m.Service.Resource()) }).describePath(&e, x.Settings)
 		} else {
 			e.Warnings = append(e.Warnings, untriedPathWarning())
 		}
