@@ -114,7 +114,7 @@ func (p *governancePart) openChangeRequests(ctx context.Context) (err error) {
 		Retention: p.env.retention,
 		Store:     p.store.recordStore(), Gate: p.deps.approvalGate, Configs: p.deps.config, Listeners: p.listeners, InstanceEffects: p.deps.naming.CompleteEffects,
 		Keys: p.store.keys, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, ContentWarnings: p.rules.Warnings,
-		RolloutWarnings: p.configGuards.Warnings, GuardEffect: p.configGuards.PreviewProposed,
+		RolloutWarnings: p.configGuards.Warnings, RolledBackWarnings: p.configGuards.RolledBackWarnings, GuardEffect: p.configGuards.PreviewProposed,
 	})
 	return err
 }

@@ -134,9 +134,27 @@ func TestUndoneCauseIsTheOnlyCandidateDuringRecovery(t *testing.T) {
 			}
 			cause, got := candidatesOfWeb(t, m, "")
 			st.Equal(t, "after the undo", []any{got, cause.Undone, cause.UndoCommand}, []any{"publish " + undone, true, ""})
-			faketime.Pass(5 * time.Minute)
+			faketime.Pass(time.Minute)
 			_, got = candidatesOfWeb(t, m, "")
 			st.Equal(t, "if the undo did not help", got, later)
 		})
 	}
+}
+
+func TestRolloutThatEndedJustBeforeTheCauseDoesNotHideIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, m, _, _ := startNodes(t, 1)
+		startConfiguredWeb(t, m, "")
+		const split = " /v3/admin/governance/split" + leavingInstance
+		sendAs(t, m, "", "PUT"+split+"&instances=version=2&share=10&force=true")
+		faketime.Pass(5 * time.Second)
+		for _, request := range []string{"DELETE" + split, publishYAML("a", "pool: 0"), "DELETE /v1/ns/instance" + leavingInstance} {
+			sendAs(t, m, "", request)
+			faketime.Pass(10 * time.Millisecond)
+		}
+		faketime.Pass(4 * time.Second)
+		_, got := candidatesOfWeb(t, m, "")
+		first, _, _ := strings.Cut(got, ",")
+		st.Equal(t, "cause", first, "publish a")
+	})
 }

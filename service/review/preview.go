@@ -265,6 +265,9 @@ func (s *Service) buildPreview(actor Actor, action, namespace string, all []*con
 		onlyProposes := actor.Viewer.Rights(config.Resource(c.key)) == auth.ReadPropose
 		p.RequiresApproval = p.RequiresApproval || onlyProposes || s.o.Gate.Admit(c.key) != nil && !c.onlyAborts()
 		for _, e := range c.effects(action) {
+			if x := c.changeOf(""); x != nil && e.Action == "update" && s.o.RolledBackWarnings != nil {
+				e.Warnings = append(s.o.RolledBackWarnings(c.key, x.After.digest()), e.Warnings...)
+			}
 			s.describeContent(actor, c, &e, secrets)
 			p.Effects = append(p.Effects, e)
 		}

@@ -48,6 +48,8 @@ type Options struct {
 	Listeners *listeners.Service
 	// ContentWarnings returns the warnings about new content that a preview shows. It may be nil.
 	ContentWarnings func(k config.Key, content string) []service.Warning
+	// RolledBackWarnings returns the warnings about publishing content that has failed. It may be nil.
+	RolledBackWarnings func(k config.Key, md5 string) []service.Warning
 	// RolloutWarnings returns the warnings about sending a rollout to more clients. It may be nil.
 	RolloutWarnings func(ctx context.Context, k config.Key, name string, viewer auth.Viewer) []service.Warning
 	// GuardEffect describes the guard that an extra of an open change request sets, if any. It may be nil.

@@ -191,6 +191,18 @@ func (c *Configs) Warnings(ctx context.Context, k config.Key, name string, viewe
 	return []service.Warning{{Key: "canary_absent", Message: "no running client has the new version, so nothing shows that it works; check whether its clients have failed"}}
 }
 
+// RolledBackWarnings warns if md5 identifies the content that a config's guard has last rolled back.
+func (c *Configs) RolledBackWarnings(k config.Key, md5 string) []service.Warning {
+	g := c.guards.Read(guardKey(k)).Value
+	if g == nil || !g.Withdrawn || g.MD5 != md5 {
+		return nil
+	}
+	return []service.Warning{{
+		Key: "content_failed", Params: map[string]string{"addresses": g.Stopped.Addresses},
+		Message: "the guard rolled back this content, because it failed on " + g.Stopped.Addresses + "; try it as a rollout again",
+	}}
+}
+
 func (o *observation) unguardedWarning() *service.Warning {
 	var addresses []string
 	for _, c := range o.unmatched {

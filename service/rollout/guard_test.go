@@ -247,6 +247,9 @@ func TestSecondRolloutInheritsNoGuardAndWarnsOfItsFailure(t *testing.T) {
 		}
 		s.play("roll, kill a, wait 14s", func() { st.Must(t, s.rollConfig("a", guard("back"), auth.Viewer{})) })
 		st.Equal(t, "alarms", alarms(), 1)
+		for content, want := range map[string]int{"pool: 0": 1, "pool: 1": 0} {
+			st.Equal(t, "warnings about "+content, len(s.configs.RolledBackWarnings(ordersConfig(), config.Digest(content))), want)
+		}
 		s.play("start a, wait 1m", nil)
 		st.Equal(t, "later alarms", alarms(), 0)
 

@@ -22,9 +22,9 @@ const (
 	// for settledCauseTTL once the problem is that old.
 	freshCauseTTL   = 3 * time.Second
 	settledCauseTTL = time.Minute
-	// recoveryTime is how long an undone change stays the only candidate, so that instances can restart
-	// and the alarm can resolve before another undo is offered.
-	recoveryTime = 5 * time.Minute
+	// recoveryTime is how long an undone change stays the only candidate, so that
+	// the alarm can resolve before another undo is offered.
+	recoveryTime = time.Minute
 )
 
 // onset is the start of a problem: its subject, and its time in Unix ms, or 0 for now.
@@ -101,13 +101,14 @@ func (f *causeFinder) find(ctx context.Context, problems []alarm.Finding, viewer
 	return causes
 }
 
-// justUndone returns the newest suspect that was taken back during a problem, within recoveryTime.
+// justUndone returns the newest suspect that was taken back during a problem, within recoveryTime, and
+// after all other suspects.
 func justUndone(suspects []suspect, o onset, isUndone func(suspect) bool, lastChange func(Subject) int64) (suspect, bool) {
 	repaired := map[Subject]bool{} // before the problem began
 	for _, x := range suspects {
 		subject := x.event.Subject
 		repaired[subject] = repaired[subject] || x.remedy
-		if !repaired[subject] && isUndone(x) && lastChange(subject) >= max(o.since-timeRounding, 1) {
+		if !repaired[subject] && isUndone(x) && lastChange(subject) >= max(o.since-timeRounding, suspects[0].event.At) {
 			return x, true
 		}
 	}

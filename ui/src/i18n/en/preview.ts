@@ -92,6 +92,7 @@ export const preview = {
         return `${Number(count) ? `${s(Number(count), 'client', 'clients')} in ${name} (${addresses})` : `Clients in ${name}`} will not receive this change. Apply the same change to the rollout before you promote it, or roll it back.`;
       },
       canary_failing: ({ addresses }) => `The new version has failed on ${addresses}. Roll it back, unless the failure has another cause.`,
+      content_failed: ({ addresses }) => `The guard rolled back this content because it failed on ${addresses}. Try it as a rollout again.`,
       canary_absent: () => 'No running client has the new version, so nothing shows that it works. Check whether its clients have failed.',
       rollout_unguarded: ({ addresses }) =>
         `The clients at ${addresses} are unguarded, because they match no registered instance. Select other clients, or watch them yourself.`,

@@ -100,7 +100,6 @@ export const rollouts = {
     first: (count: number) => `Showing the first ${s(count, 'listener', 'listeners')}.`,
     more: 'There are more active rollouts. To see them all, filter the config list by the “Rolling out” state.',
     proposed: (author: string) => `A change request from ${author} is waiting for approval.`,
-    stands: 'This rollout does not advance automatically.',
     widen: 'Adjust',
     widenTitle: (name: string) => `Adjust the rollout of ${name}`,
     widenText: (who: string) => `The rollout currently targets ${who}. You can change its clients and its guard without changing the content.`,

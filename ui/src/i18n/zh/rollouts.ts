@@ -88,7 +88,6 @@ export const rollouts: Pick<Dictionary, 'guard' | 'rollouts'> = {
     first: (count) => `仅显示前 ${count} 个监听者。`,
     more: '还有更多灰度发布。在配置列表中按“灰度”状态筛选可查看全部。',
     proposed: (author: string) => `${author} 提交的变更正在等待审批。`,
-    stands: '不再操作时，灰度会停留在当前范围，无需暂停。',
     widen: '调整',
     widenTitle: (name) => `调整 ${name} 的灰度范围`,
     widenText: (who) => `当前范围：${who}。可以调整范围和自动保护，内容保持不变。`,

@@ -154,7 +154,7 @@ function RolloutCard({ config, rollout, guard, onEdit }: { config: ConfigFull; r
         <GuardSummary kind="config" guard={gray.kind === 'beta' ? guard : undefined} />
         <div className="flex flex-wrap items-center justify-between gap-2">
           <p className="text-xs text-fg-2">
-            {t.configs.changed} <Time at={gray.modified} /> · {t.rollouts.stands}
+            {t.configs.changed} <Time at={gray.modified} />
           </p>
           {gray.kind !== 'labels' && (
             <Button writes icon={Pencil} why={config.may === 'r' && t.configs.mayNot} onClick={() => onEdit(gray)}>

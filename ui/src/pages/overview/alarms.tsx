@@ -53,7 +53,7 @@ export function TopAlarms({ data, only }: { data: Overview; only: string[] }) {
             {worst ? texts.alarmCount(total, count('error')) : withoutAlarms}
           </span>
         </h2>
-        {firing !== total && (worst || firing > 0) && (
+        {firing !== total && firing > 0 && (
           <Link to="/alarms" className={linkLook}>
             {texts.firing(firing, only.length > 0, grouped)}
           </Link>

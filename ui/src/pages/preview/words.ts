@@ -11,7 +11,7 @@ export function warningText(t: Dictionary, { key, message, params = {} }: Warnin
   return lookUp(t.preview.warnings, key)?.(params.error ? { ...rounded, error: t.guard.pathError(params.error) } : rounded) ?? message;
 }
 
-export const isFailure = (warning: Warning) => warning.key === 'canary_failing';
+export const isFailure = (warning: Warning) => warning.key === 'canary_failing' || warning.key === 'content_failed';
 
 /** Reports whether a write would send a version that has failed to more clients. */
 export const spreadsFailure = (previews: Preview[] = []) => previews.some(({ effects }) => effects.some((effect) => effect.warnings?.some(isFailure)));
