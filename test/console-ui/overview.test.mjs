@@ -156,7 +156,7 @@ test('with eight alarms the worst is the first row at 1280×800, and errors are 
   const page = await open();
   await page.getByRole('status').filter({ hasText: '8 alarms, including 2 errors' }).waitFor();
   await incidents(page).first().filter({ hasText: /^Error\s*warehouse.*1 caller affected/ }).waitFor();
-  await page.getByRole('main').getByRole('link', { name: /^[12] firing/ }).waitFor(); // the degraded services never fire
+  assert.equal(await page.getByRole('main').getByRole('link', { name: /firing/ }).count(), 0); // "0 firing" would seem to contradict the errors
   const last = await incidents(page).nth(7).boundingBox();
   assert.ok(last.y + last.height <= 800, `the eighth row ends at ${last.y + last.height} px`);
 
