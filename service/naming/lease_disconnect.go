@@ -66,7 +66,7 @@ func (s *Service) CountSilent(idle []time.Duration) {
 	began := d.silent.observe(s.o.Clock, count, len(idle))
 	d.mu.Unlock()
 	if began {
-		s.o.Log.Warn("many client connections are silent; keeping their instances while the clients reconnect", "count", count, "at_most", reconnectGrace(len(idle)))
+		s.o.Log.Warn("many client connections are silent; keeping their instances while the clients reconnect", "count", count, "at_most", reconnectGrace(len(idle)).String())
 	}
 }
 
@@ -84,7 +84,7 @@ func (s *Service) Lose(id string, openCount int) {
 	began := d.closed.observe(s.o.Clock, count, openCount+count)
 	d.mu.Unlock()
 	if began {
-		s.o.Log.Warn("many client connections closed simultaneously; keeping their instances while the clients reconnect", "count", count, "at_most", reconnectGrace(openCount+count))
+		s.o.Log.Warn("many client connections closed simultaneously; keeping their instances while the clients reconnect", "count", count, "at_most", reconnectGrace(openCount+count).String())
 	}
 	if c := s.closeConnection(id); c != nil {
 		s.classifyLoss(c, now, openCount+count >= minMassDisconnect)

@@ -126,14 +126,11 @@ func splitLikeJava(s, sep string) []string {
 var errNotPairs = errors.New("not a JSON object with string values")
 
 // parseJSONPairs reads a JSON object whose values are scalars. Numbers and booleans
-// become strings, as in Jackson.
+// become strings, as in Jackson. The literal null, which SDKs send for unset metadata, has no pairs.
 func parseJSONPairs(raw string) ([]Pair, error) {
 	var obj map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(raw), &obj); err != nil {
 		return nil, err
-	}
-	if obj == nil { // the literal null
-		return nil, errNotPairs
 	}
 	pairs := make([]Pair, 0, len(obj))
 	for k, v := range obj {

@@ -213,6 +213,7 @@ func TestParseMetadata(t *testing.T) {
 		` {"a":1,"b":true,"c":1.50} `: {"a": "1", "b": "true", "c": "1.50"},
 		`{"a":"1","a":"2"}`:           {"a": "2"},
 		"{}":                          {},
+		"null":                        {},
 		"=v":                          {"": "v"},
 		"a = b , c=d,":                {"a ": " b ", " c": "d"}, // nothing is trimmed
 		"a=b=,,":                      {"a": "b"},
@@ -224,7 +225,7 @@ func TestParseMetadata(t *testing.T) {
 		}
 		assertEqual(t, m.Map(), want)
 	}
-	for _, raw := range []string{"a", "a=", "a=b=c", "a=b,,c=d", ",a=b", "=", "null", "[]", `{"a":{}}`, `{"a":[1]}`, `{"a":"b"`, `"x"`} {
+	for _, raw := range []string{"a", "a=", "a=b=c", "a=b,,c=d", ",a=b", "=", "NULL", "[]", `{"a":{}}`, `{"a":[1]}`, `{"a":"b"`, `"x"`} {
 		_, err := naming.ParseMetadata(raw)
 		wantCode(t, err, service.BadMetadata, "metadata format incorrect:"+raw)
 	}
