@@ -103,6 +103,7 @@ func checkInheritedData(ctx context.Context, db *persistence.DB, set *settings.S
 
 func addNacosSettingFindings(l *settings.Loaded, self string, found *doctor.Findings) {
 	addSigns(found, "former_nacos", self, l.Former)
+	addSigns(found, "former_nacos", self, l.Skipped)
 	addSigns(found, "settings_ambiguous", self, l.Warnings)
 	if names := l.Settings.Auth.PublicSecrets; names != "" {
 		found.Add(alarm.PublicSecret, self, "keys", names)

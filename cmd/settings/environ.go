@@ -14,6 +14,9 @@ func newEnviron(vars []string) environ {
 	e := make(environ, len(vars))
 	for _, v := range vars {
 		if name, val, found := strings.Cut(v, "="); found && !isServiceLink(val) {
+			if strings.HasPrefix(name, "MYSQL_") && !strings.HasSuffix(name, "_PASSWORD") {
+				val = strings.TrimSpace(val) // Docker keeps the trailing spaces of a line in an env file
+			}
 			e[name] = val
 		}
 	}
@@ -21,6 +24,35 @@ func newEnviron(vars []string) environ {
 		e["MYSQL_SERVICE_PORT"] = "3306"
 	}
 	return e
+}
+
+// clearIneffective empties the image variables whose values select nothing in Nacos, and returns a
+// note for each. The image's start script compares most of them with a keyword, and ignores any
+// other value.
+func (e environ) clearIneffective() (notes []string) {
+	isInvalid := func(name string, v value) bool { return v.Set(e[name]) != nil }
+	equals := func(name, word string) bool { return strings.EqualFold(strings.TrimSpace(e[name]), word) }
+	for _, v := range []struct {
+		name, expected string
+		isIneffective  bool
+	}{
+		{"PREFER_HOST_MODE", "hostname or ip", isInvalid("PREFER_HOST_MODE", preferHostValue(new(bool)))},
+		{"EMBEDDED_STORAGE", "embedded", isInvalid("EMBEDDED_STORAGE", embeddedValue(new(bool)))},
+		// The mode ai disables features in Nacos, and Pharos does not support it.
+		{"FUNCTION_MODE", "all, config or naming", isInvalid("FUNCTION_MODE", functionMode(new(string))) && !equals("FUNCTION_MODE", "ai")},
+		// The image's README lists "mysql / empty". Any other word may name a database plugin.
+		{"SPRING_DATASOURCE_PLATFORM", "mysql, postgresql or no value", equals("SPRING_DATASOURCE_PLATFORM", "empty")},
+	} {
+		if v.isIneffective && e[v.name] != "" {
+			notes = append(notes, e.describeIneffective(v.name, v.expected))
+			e[v.name] = ""
+		}
+	}
+	return notes
+}
+
+func (e environ) describeIneffective(name, expected string) string {
+	return name + "=" + settingDef{}.quoteInvalid(e[name]) + " (environment; expected " + expected + ")"
 }
 
 // isServiceLink reports whether a value was injected by Docker links or Kubernetes services. A

@@ -192,7 +192,7 @@ func findClusterConf(dirs []string) string {
 		if err != nil {
 			return path
 		}
-		for line := range strings.SplitSeq(string(text), "\n") {
+		for _, line := range splitLines(string(text)) {
 			if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
 				return path
 			}

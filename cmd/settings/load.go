@@ -33,6 +33,7 @@ type Loaded struct {
 	File     string   // the main settings file, "" if none
 	Ignored  []string // unknown keys and PHAROS_ variables, settings without effect, and misnamed files
 	Former   []Sign   // warnings about a former Nacos setup; fatal only on the first startup
+	Skipped  []Sign   // settings that Spring would read and Pharos does not; never fatal
 	Kept     []Sign   // differences from Nacos that an upgraded server keeps; never fatal
 	Warnings []Sign   // warnings that the Nacos version is ambiguous; never fatal
 
@@ -62,6 +63,8 @@ type inputs struct {
 	flags flags
 	env   environ
 	files fileCache
+
+	cleared []string // notes on the variables that count as unset
 }
 
 // rules selects which sources, names and defaults apply.
@@ -96,6 +99,11 @@ func (in *inputs) load(rules rules) (*Loaded, error) {
 	l.Settings.Cluster.Pods = l.source("pharos.cluster.dns") == sourcePods
 	l.Settings.Cluster.resolveMode()
 	l.listIgnored(r)
+	// The image runs a cluster for any unknown MODE. Without members, the value is a typing error.
+	if e, ok := errors.AsType[*Error](invalid["pharos.mode"]); ok && e.Source == "environment MODE" && !l.Settings.Cluster.Standalone {
+		delete(invalid, "pharos.mode")
+		l.Ignored = append(l.Ignored, r.env.describeIneffective("MODE", "standalone or cluster"))
+	}
 	if rules != releasedRules {
 		l.applyNacosDefaults(r)
 	}
@@ -143,7 +151,7 @@ func (l *Loaded) relevantErrors(keys []settingDef, invalid map[string]error) (er
 func (l *Loaded) listIgnored(r *sourceReader) {
 	unknown, stock := r.file.unknownKeys(r.keys, r.rules)
 	l.stock = slices.Clone(stock)
-	l.Ignored = slices.Concat(unknown, r.env.unknownVariables(r.keys))
+	l.Ignored = slices.Concat(unknown, r.env.unknownVariables(r.keys), r.cleared)
 	for _, k := range r.keys {
 		if source, isSet := l.sources[k.name]; isSet && k.inert {
 			text := k.name + " (" + source + "; has no effect)"

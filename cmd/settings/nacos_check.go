@@ -24,11 +24,11 @@ type nacosChecker struct {
 	reader *sourceReader
 }
 
-// checkNacosEnvironment sets l.Former, l.Plugins and Storage.Zone, and updates l.Ignored and
-// l.Warnings. The settings must already be finalized.
+// checkNacosEnvironment sets l.Former, l.Skipped, l.Plugins and Storage.Zone, and updates l.Ignored
+// and l.Warnings. The settings must already be finalized.
 func (l *Loaded) checkNacosEnvironment(r *sourceReader) {
 	c := nacosChecker{Loaded: l, reader: r}
-	l.Former = r.unread
+	l.Former, l.Skipped = r.unread, r.skipped
 	if r.config == "" {
 		c.checkBaseDir()
 	}

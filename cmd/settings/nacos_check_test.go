@@ -84,6 +84,8 @@ func TestUnsupportedNacosOptionsAreRejected(t *testing.T) {
 		{args: "-d console"},
 		{args: "-s nacos-server"},
 		{env: "FUNCTION_MODE=ai"},
+		{env: "MODE=single"},
+		{env: "PHAROS_MODE=ha;NACOS_SERVERS=a b c"},
 		{env: "NACOS_AUTH_SYSTEM_TYPE=oidc"},
 		{env: "SPRING_DATASOURCE_PLATFORM=oracle;DB_URL_0=jdbc:oracle:thin:@db:1521:XE"},
 		{env: "SPRING_DATASOURCE_PLATFORM=postgresql"},

@@ -45,6 +45,7 @@ func LoadWithDatabase(args, environment []string, wasUsed func(*Settings) bool) 
 		return nil, err
 	}
 	in := &inputs{flags: f, env: newEnviron(environment), files: fileCache{}}
+	in.cleared = in.env.clearIneffective()
 	asReleased, releasedErr := in.load(releasedRules)
 	if asReleased == nil || !isUpgrade(&asReleased.Settings, func(s *Settings) bool { return releasedErr == nil && wasUsed(s) }) {
 		return in.load(nacosRules)
@@ -99,7 +100,7 @@ func (l *Loaded) warnOfDifferences(asNacos *Loaded) {
 			"set " + takeoverKey + "=true to apply those values, or " + takeoverKey + "=false to keep the current ones",
 		})
 	}
-	for _, s := range asNacos.Former {
+	for _, s := range slices.Concat(asNacos.Former, asNacos.Skipped) {
 		if !slices.Contains(l.Former, s) {
 			l.warnOfKept(s)
 		}

@@ -51,7 +51,7 @@ func parseProperties(raw []byte) ([]property, error) {
 		}
 		for _, k := range p.Keys() {
 			v, _ := p.Get(k)
-			all = append(all, property{key: k, value: v, line: line})
+			all = append(all, property{key: strings.TrimSpace(k), value: v, line: line}) // the library keeps no-break spaces
 		}
 	}
 	return all, nil
@@ -61,8 +61,7 @@ func parseProperties(raw []byte) ([]property, error) {
 // entry on the next line.
 func logicalLines(s string) func(yield func(int, string) bool) {
 	return func(yield func(int, string) bool) {
-		s = strings.ReplaceAll(strings.ReplaceAll(s, "\r\n", "\n"), "\r", "\n")
-		lines := strings.Split(s, "\n")
+		lines := splitLines(s)
 		for i := 0; i < len(lines); i++ {
 			first := i
 			switch head := strings.TrimLeft(lines[i], " \t\f"); {
@@ -77,6 +76,11 @@ func logicalLines(s string) func(yield func(int, string) bool) {
 			}
 		}
 	}
+}
+
+// splitLines splits s at each LF, CRLF or CR, as Java does.
+func splitLines(s string) []string {
+	return strings.Split(strings.ReplaceAll(strings.ReplaceAll(s, "\r\n", "\n"), "\r", "\n"), "\n")
 }
 
 // isContinued reports whether a line ends in an unescaped backslash.

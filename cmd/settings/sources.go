@@ -19,6 +19,7 @@ type sourceReader struct {
 	options *propertiesFile // JVM options, and other properties from the environment
 	file    *propertiesFile // the settings files, merged
 	unread  []Sign          // settings files that Nacos would read and Pharos cannot
+	skipped []Sign          // see [Loaded.Skipped]
 
 	missingProfiles []string // active profiles that select no file or document
 }
@@ -101,7 +102,13 @@ func (r *sourceReader) lookupExpanded(f *propertiesFile, k settingDef) (entry, b
 	if !found {
 		return entry{}, false, nil
 	}
-	v, err := expand(e.value, r.resolvePlaceholder)
+	v, err := expand(e.value, func(name string) (string, bool) {
+		part, found := r.resolvePlaceholder(name)
+		if strings.HasPrefix(k.name, "db.url.") { // trailing spaces would end up inside the URL
+			part = strings.TrimSpace(part)
+		}
+		return part, found
+	})
 	if err != nil {
 		return e, true, err
 	}

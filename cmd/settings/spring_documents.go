@@ -47,8 +47,8 @@ func parsePropertiesDocuments(raw []byte) (docs [][]property, err error) {
 		return nil, err
 	}
 	text, _ := cluster.Text(raw) // parseProperties has checked the encoding
-	for i, line := range strings.Split(string(text), "\n") {
-		if line = strings.TrimRight(line, " \t\r"); line != "#---" && line != "!---" {
+	for i, line := range splitLines(string(text)) {
+		if line = strings.TrimRight(line, " \t"); line != "#---" && line != "!---" {
 			continue
 		}
 		if n := slices.IndexFunc(props, func(p property) bool { return p.line > i }); n >= 0 {
@@ -64,6 +64,21 @@ func parseYAML(raw []byte) (docs [][]property, err error) {
 	if raw, err = cluster.Text(raw); err != nil {
 		return nil, err
 	}
+	if docs, err = decodeYAML(normalizeYAMLSpaces(raw)); err == nil {
+		return docs, nil
+	}
+	return decodeYAML(raw)
+}
+
+// normalizeYAMLSpaces replaces the Unicode spaces before each line's value with ASCII spaces. Text
+// from a web page often has no-break spaces, which YAML would read as part of a name.
+func normalizeYAMLSpaces(raw []byte) []byte {
+	space := regexp.MustCompile(`\p{Zs}`)
+	prefix := regexp.MustCompile(`(?m)(^|\r)\p{Zs}*(-\p{Zs}+)?([\w.\[\]-]+\p{Zs}*:\p{Zs}*)?`)
+	return prefix.ReplaceAllFunc(raw, func(b []byte) []byte { return space.ReplaceAll(b, []byte(" ")) })
+}
+
+func decodeYAML(raw []byte) (docs [][]property, err error) {
 	// Maven replaces @name@ when it builds a project, and YAML does not allow it unquoted.
 	raw = regexp.MustCompile(`(?m)(: +)(@[\w.-]+@)`).ReplaceAll(raw, []byte("$1'$2'"))
 	d := yaml.NewDecoder(bytes.NewReader(raw))

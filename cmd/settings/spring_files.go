@@ -22,6 +22,10 @@ type springLoader struct {
 	files    []string     // absolute paths, so that each file is read once
 	unread   []Sign
 	isUsed   map[string]bool // the profiles that selected a file or a document
+
+	trees      []string // the configuration trees that were read
+	candidates []string // paths that Spring would read, and that this loader does not follow
+	skipped    []Sign
 }
 
 // location is a settings file without its extension, such as conf/application.
@@ -32,7 +36,7 @@ type location struct {
 
 func springExtensions() []string { return []string{".yaml", ".yml", ".properties"} }
 
-// openSpringFiles sets r.file and r.unread.
+// openSpringFiles sets r.file, r.unread and r.skipped.
 func (r *sourceReader) openSpringFiles() error {
 	main, err := r.findMainFile()
 	if err != nil {
@@ -48,7 +52,7 @@ func (r *sourceReader) openSpringFiles() error {
 		}
 		profiles = r.activeProfiles()
 	}
-	r.unread = s.unread
+	r.unread, r.skipped = s.unread, s.findSkipped()
 	r.missingProfiles = slices.DeleteFunc(splitNames(r.property("spring.profiles.active").value), func(p string) bool { return s.isUsed[p] })
 	r.blankEmptyPlaceholders()
 	return nil
@@ -191,6 +195,7 @@ func (s *springLoader) loadReferences(e entry, dir string, names []string) error
 			})
 			err = nil
 		case err != nil:
+			s.noteMissingReference(e.source, kind, path, names)
 			err = nil
 		case kind == "configtree":
 			err = s.loadTree(path)
@@ -237,8 +242,8 @@ func (s *springLoader) resolve(reference, dir string) (kind, path string) {
 		if filepath.IsAbs(path) {
 			return kind, filepath.Clean(path)
 		}
-		if inHome := filepath.Join(conf, "..", path); !pathExists(filepath.Join(dir, path)) && pathExists(inHome) {
-			return kind, inHome // Nacos runs in its home directory
+		if fixed, _, _ := strings.Cut(path, "*"); !pathExists(filepath.Join(dir, fixed)) && pathExists(filepath.Join(conf, "..", fixed)) {
+			return kind, filepath.Join(conf, "..", path) // Nacos runs in its home directory
 		}
 		return kind, filepath.Join(dir, path)
 	default:
@@ -248,6 +253,7 @@ func (s *springLoader) resolve(reference, dir string) (kind, path string) {
 
 // loadTree adds a directory in which each file holds one property, as a Kubernetes Secret does.
 func (s *springLoader) loadTree(dir string) error {
+	s.trees = append(s.trees, dir)
 	var doc []property
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
 		path := filepath.Join(dir, name)
@@ -256,6 +262,9 @@ func (s *springLoader) loadTree(dir string) error {
 			return unreadableFile(errors.Join(err, statErr))
 		case strings.HasPrefix(d.Name(), "..") && d.IsDir(): // the kubelet's storage for the linked files
 			return fs.SkipDir
+		case st.IsDir() && !d.IsDir() && !strings.HasPrefix(d.Name(), ".."): // WalkDir does not follow links
+			s.candidates = append(s.candidates, path)
+			return nil
 		case !st.Mode().IsRegular():
 			return nil
 		case len(doc) == maxSettingsFiles:

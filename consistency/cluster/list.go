@@ -27,7 +27,7 @@ func ParseList(text string, defaultPort int) ([]string, error) {
 	}
 	var out []string
 	line := 0
-	for l := range strings.Lines(text) {
+	for l := range strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)) {
 		line++
 		l, _, _ = strings.Cut(l, "#")
 		for entry := range strings.SplitSeq(l, ",") {

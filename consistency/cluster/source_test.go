@@ -151,6 +151,7 @@ func TestParseList(t *testing.T) {
 		{name: "comments", text: "#x\n\n   \n1.1.1.1 # first\n2.2.2.2:8848?raft_port=7\n", want: []string{"1.1.1.1:8848", "2.2.2.2:8848"}},
 		{name: "twice", text: "a,a:8848\na", want: []string{"a:8848"}},
 		{name: "windows", text: "a\r\nb\r\n", want: []string{"a:8848", "b:8848"}},
+		{name: "carriage returns", text: "a # first\r# second\rb\r", want: []string{"a:8848", "b:8848"}},
 		{name: "nothing", text: "\n"},
 		{name: "no port", text: "a:", bad: true},
 		{name: "no host", text: ":8848", bad: true},

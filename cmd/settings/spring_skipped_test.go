@@ -1,0 +1,47 @@
+package settings_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// Settings that only Spring reads cause a warning, and never stop the startup.
+func TestSkippedSettingsAreNamed(t *testing.T) {
+	const imports, other = "spring.config.import=optional:", "config/application.properties"
+	for _, tt := range []struct {
+		env   string
+		files files
+		want  string
+	}{
+		{files: files{other: loginOn}, want: "in " + other + ", which"},
+		{files: files{"application.yml": "a: b"}, want: "application.yml"},
+		{env: "SPRING_PROFILES_ACTIVE=prod", files: files{"config/a/application-prod.yaml": "a: b"}, want: "config/a/application-prod.yaml"},
+		{env: "BASE_DIR=old", files: files{"old/" + other: loginOn}, want: "old/" + other},
+		{env: "PHAROS_CONFIG=old/conf", files: files{"old/" + mainFile: "", "old/" + other: loginOn}, want: "old/" + other},
+		{files: files{mainFile: imports + "configtree:m/*/", "m/auth/key": "true"}, want: "m/auth"},
+		{files: files{mainFile: imports + "file:m/*/", "m/a/application.properties": loginOn}, want: "m/a/application.properties"},
+		{env: "BASE_DIR=old", files: files{"old/" + mainFile: imports + "file:m/*/db.yml", "old/m/a/db.yml": "a: b"}, want: "old/m/a/db.yml"},
+		{env: "SPRING_CONFIG_IMPORT=optional:file:${SITE}/", want: "${SITE}"},
+		{env: "SPRING_PROFILES_INCLUDE=a", files: files{mainFile: "spring.profiles.include=a,b"}, want: "(application-b)"},
+		{files: files{mainFile: "a=b\n#---\nspring.config.activate.on-cloud-platform=kubernetes"}, want: mainFile + ":3"},
+
+		{files: files{mainFile: imports + "file:" + other, other: loginOn}},
+		{files: files{mainFile: imports + "file:m/*/", "m/a/notes.txt": "", "m/..1/application.yml": "a: b"}},
+		{files: files{"config/application-test.properties": loginOn}},
+		{env: "PHAROS_CONFIG=my.conf", files: files{"my.conf": "", other: loginOn}},
+		{env: "SPRING_CONFIG_LOCATION=conf/", files: files{mainFile: "", other: loginOn}},
+	} {
+		t.Run(fmt.Sprint(tt.env, tt.files), func(t *testing.T) {
+			s := setup{tt.env, tt.files}
+			l := s.mustLoad(t, false)
+			if got := filepath.ToSlash(join(l.Skipped)); (got == "") != (tt.want == "") || !strings.Contains(got, tt.want) || len(l.Former) > 0 {
+				t.Errorf("warnings %q, want %q; fatal: %v", got, tt.want, l.Former)
+			}
+			if got := filepath.ToSlash(join(s.mustLoad(t, true).Kept)); !strings.Contains(got, tt.want) {
+				t.Errorf("warnings after an upgrade %q, want %q", got, tt.want)
+			}
+		})
+	}
+}
