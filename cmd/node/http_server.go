@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/pharos-registry/pharos/cmd/internal/devguard"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/middleware/conn"
@@ -79,7 +80,7 @@ func maxConnections(l settings.Limits) int {
 // gracefully.
 func (n *Node) startHTTPServer(ctx context.Context, g *errgroup.Group, l net.Listener, h http.Handler) {
 	if n.env.dev != nil {
-		h = middleware.LocalOnly(n.acceptAnyLogin(h))
+		h = devguard.New(n.acceptAnyLogin(h), devguard.HostsPath(), n.env.log)
 	}
 	limits := n.env.settings.Limits
 	srv := &http.Server{

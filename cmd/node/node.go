@@ -40,7 +40,7 @@ type Options struct {
 }
 
 // Dev holds the ports of a development server, which the caller has already opened. Such a server
-// accepts only HTTP requests that are addressed to localhost, ignores the OTEL_* environment
+// rejects HTTP requests that an outside web page may have sent, ignores the OTEL_* environment
 // variables, and does not ask for an administrator.
 type Dev struct {
 	HTTP, GRPC net.Listener

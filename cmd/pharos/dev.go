@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"os/signal"
 	"syscall"
@@ -12,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/cli"
 	"github.com/pharos-registry/pharos/cmd/internal/demo"
 	"github.com/pharos-registry/pharos/cmd/internal/devserver"
+	"github.com/pharos-registry/pharos/cmd/internal/parent"
 	"github.com/pharos-registry/pharos/cmd/logging"
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
@@ -20,21 +22,35 @@ func devCommand() *cli.Command {
 	return &cli.Command{
 		Name: "dev", Summary: "Start a throwaway server on 127.0.0.1, with temporary data and no login", Local: true, Run: runDev,
 		Flags: func(f *flag.FlagSet) {
+			f.String("bind", devserver.DefaultBind, "IP `address` to listen on, such as 0.0.0.0 for containers; anyone who can connect has full access")
+			f.Bool("exit-with-parent", false, "exit and delete the data when the parent process exits")
 			f.Int("port", settings.Default().Server.Port, "HTTP `port`; gRPC uses this port plus 1000; 0 selects a free pair")
 			f.String("configs", "", "publish the files in this `directory` as configs, and follow edits to them")
 			f.String("configs-namespace", "", "create the namespace with this `id`, and publish --configs there instead of in public")
 			f.Bool("demo", false, "run a sample fleet whose clients register, subscribe and listen")
 		},
-		Example: "pharos dev\npharos dev --demo\npharos dev --port 0 --configs testdata/configs",
+		Example: "pharos dev\npharos dev --demo\npharos dev --port 0 --exit-with-parent --configs testdata/configs",
 	}
 }
 
-// runDev runs a development server until ctx is canceled or the terminal closes.
+// runDev runs a development server until ctx is canceled, the terminal closes or, if requested,
+// the parent process exits.
 func runDev(ctx context.Context, c *cli.Call) error {
 	const minPort, maxPort = 1001, 64535 // as for server.port
 	port := cli.Flag[int](c, "port")
 	if port != 0 && (port < minPort || port > maxPort) {
 		return cli.Usagef("--port must be 0, or from %d to %d", minPort, maxPort)
+	}
+	bind := cli.Flag[string](c, "bind")
+	if _, err := devserver.ParseBind(bind); err != nil {
+		return cli.Usagef("%v", err)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if cli.Flag[bool](c, "exit-with-parent") {
+		if err := parent.Watch(ctx, cancel); err != nil {
+			return fmt.Errorf("failed to watch the parent process for --exit-with-parent: %w", err)
+		}
 	}
 	// By default, these two signals would kill the process before it deletes its data.
 	signal.Ignore(syscall.SIGPIPE)
@@ -49,11 +65,11 @@ func runDev(ctx context.Context, c *cli.Call) error {
 	}
 	defer func() { _ = log.Close() }() // standard error may be closed by now
 	err = serveDev(ctx, c, devserver.Options{
-		Port: port, Configs: cli.Flag[string](c, "configs"), Log: log.Logger, Level: log.Level, Version: currentVersion(),
+		Bind: bind, Port: port, Configs: cli.Flag[string](c, "configs"), Log: log.Logger, Level: log.Level, Version: currentVersion(),
 		SampleData: cli.Flag[bool](c, "demo"), Namespace: cli.Flag[string](c, "configs-namespace"),
 	})
 	if ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx))) {
-		err = nil // a signal interrupted the startup
+		err = nil // a signal or the parent's exit interrupted the startup
 	}
 	return err
 }

@@ -47,6 +47,12 @@ func Namespace(id string) Option {
 	return func(o *devserver.Options) { o.Namespace = id }
 }
 
+// Bind listens on the given IP address instead of 127.0.0.1. With "0.0.0.0", containers can connect,
+// and [Server] still reports 127.0.0.1. Anyone who can connect can read and change all data.
+func Bind(ip string) Option {
+	return func(o *devserver.Options) { o.Bind = ip }
+}
+
 // Start returns a server that is ready, or fails the test. The server logs its warnings to the
 // test's output, and is closed when the test and its subtests have completed.
 func Start(tb testing.TB, options ...Option) *Server {
@@ -82,7 +88,7 @@ func start(ctx context.Context, o devserver.Options, options []Option) (*Server,
 		return nil, err
 	}
 	port := uint64(s.Port) //nolint:gosec // a port is positive
-	return &Server{URL: s.URL, Addr: s.HTTPAddr, Host: devserver.Host, Port: port, GRPCAddr: s.GRPCAddr, server: s}, nil
+	return &Server{URL: s.URL, Addr: s.HTTPAddr, Host: s.Host, Port: port, GRPCAddr: s.GRPCAddr, server: s}, nil
 }
 
 // Close stops the server and deletes its data. It can be called more than once, so a test can call

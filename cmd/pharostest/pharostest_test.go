@@ -94,6 +94,9 @@ func TestRejectsForeignWebPages(t *testing.T) {
 		want                                 int
 	}{
 		{"SDK", http.MethodGet, config, "localhost:1", "", "", 200},
+		{"SDK with a host alias", http.MethodPost, "/v1/auth/users/login", "nacos:8848", "", "", 200},
+		{"SDK in a container", http.MethodGet, config, "host.docker.internal:8848", "", "", 200},
+		{"administrator setup with a host alias", http.MethodPost, "/v1/auth/users/admin?password=a-long-password", "nacos:8848", "", "", 403},
 		{"console", http.MethodPost, config, s.Addr, "same-origin", "empty", 200},
 		{"link to the console", http.MethodGet, "/", s.Addr, "cross-site", "document", 200},
 		{"link that writes", http.MethodGet, "/v2/core/loader/reloadCurrent?count=0", s.Addr, "cross-site", "document", 403},

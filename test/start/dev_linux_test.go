@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/pharostest"
 	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/grpcclient"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
@@ -97,6 +99,52 @@ func TestDev(t *testing.T) {
 	}
 }
 
+// startDev starts cmd, and returns the URL that it prints and the rest of its output.
+func startDev(t *testing.T, cmd *exec.Cmd) (url string, stdout io.Reader) {
+	t.Helper()
+	stdout, err := cmd.StdoutPipe()
+	st.Must(t, err)
+	st.Must(t, cmd.Start())
+	_, err = fmt.Fscanln(stdout, &url)
+	st.Must(t, err)
+	return url, stdout
+}
+
+func TestDevExitsWithKilledParent(t *testing.T) {
+	t.Parallel()
+	cmd := devCommand(t, "--port=0", "--exit-with-parent", "--configs=valid")
+	cmd.Path, cmd.Args = "/bin/sh", append([]string{"sh", "-c", `"$@" & wait`, "sh"}, cmd.Args...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	url, stdout := startDev(t, cmd)
+	defer func() { _, _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL), cmd.Wait() }() // in case the server is still running
+	st.Equal(t, "config", httpGet(t, url+"/v1/cs/configs?group=DEFAULT_GROUP&dataId=a.json"), "200 {}")
+
+	st.Must(t, cmd.Process.Kill())
+	closed := make(chan error, 1)
+	go func() {
+		_, err := io.Copy(io.Discard, stdout)
+		closed <- err
+	}()
+	st.Must(t, wait.Receive(t, "the server's exit", closed))
+}
+
+func TestDevBind(t *testing.T) {
+	t.Parallel()
+	cmd := devCommand(t, "--port=0", "--bind=0.0.0.0", "--configs=valid")
+	var log strings.Builder
+	cmd.Stderr = &log
+	url, _ := startDev(t, cmd)
+	rest, isLoopback := strings.CutPrefix(url, "http://127.0.0.1:")
+	st.Equal(t, "the URL names loopback", isLoopback, true)
+	st.Equal(t, "config at another address", httpGet(t, "http://127.0.0.2:"+rest+"/v1/cs/configs?group=DEFAULT_GROUP&dataId=a.json"), "200 {}")
+	st.Must(t, errors.Join(cmd.Process.Signal(syscall.SIGTERM), cmd.Wait()))
+	st.Equal(t, "warnings", strings.Count(log.String(), "open to the network without a login"), 1)
+
+	s := pharostest.Start(t, pharostest.Bind("127.0.0.2"))
+	st.Equal(t, "host", s.Host, "127.0.0.2")
+	grpcclient.Connect(t, s.GRPCAddr, grpcclient.Options{}, grpcclient.Setup{})
+}
+
 func TestDevStartupErrors(t *testing.T) {
 	t.Parallel()
 	server.Binary(t) // skip before starting a server
@@ -104,6 +152,8 @@ func TestDevStartupErrors(t *testing.T) {
 	for args, want := range map[string]string{
 		"--port 0 --configs invalid":      "a.json",
 		"--port 0 --configs missing":      "no such file",
+		"--bind nacos:8848":               "invalid bind address",
+		"--port 0 --bind 203.0.113.9":     "an IP address of this machine",
 		"--port 65000":                    "--port must be",
 		fmt.Sprint("--port ", taken):      "use --port 0",
 		fmt.Sprint("--port ", taken-1000): "use --port 0",

@@ -1,6 +1,6 @@
 // Package devserver runs a throwaway server for "pharos dev" and package pharostest. The server
-// listens only on loopback, requires no login, and stores its data in a temporary directory. It
-// reads no settings from files or the environment.
+// listens on loopback by default, requires no login, and stores its data in a temporary directory.
+// It reads no settings from files or the environment.
 package devserver
 
 import (
@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"slices"
 	"sync"
@@ -28,6 +29,7 @@ const drainTimeout = 250 * time.Millisecond
 
 // Options configures a server. The zero value is valid.
 type Options struct {
+	Bind    string         // the IP address to listen on; defaults to DefaultBind
 	Port    int            // the HTTP port; 0 selects a free pair of HTTP and gRPC ports
 	Configs string         // a directory to publish and follow; may be empty
 	Log     *slog.Logger   // nil discards the log
@@ -47,6 +49,7 @@ type Server struct {
 	URL      string // such as http://127.0.0.1:8848/nacos
 	HTTPAddr string // such as 127.0.0.1:8848
 	GRPCAddr string // such as 127.0.0.1:9848
+	Host     string // the host of HTTPAddr
 	Port     int    // the HTTP port
 
 	done    chan struct{}
@@ -85,7 +88,11 @@ func (s *Server) Close() error {
 }
 
 func (s *Server) startNode(ctx context.Context, o Options) error {
-	ports, err := listen(ctx, o.Port)
+	bind, err := ParseBind(o.Bind)
+	if err != nil {
+		return err
+	}
+	ports, err := listen(ctx, bind, o.Port)
 	if err != nil {
 		return err
 	}
@@ -99,8 +106,13 @@ func (s *Server) startNode(ctx context.Context, o Options) error {
 	}
 	s.closers = append(s.closers, func() error { return os.RemoveAll(dir) })
 
-	s.Port, s.HTTPAddr, s.GRPCAddr = portOf(ports.HTTP), ports.HTTP.Addr().String(), ports.GRPC.Addr().String()
-	set := newSettings(dir, s.Port)
+	s.Host, s.Port = connectHost(bind), portOf(ports.HTTP)
+	s.HTTPAddr, s.GRPCAddr = hostPort(s.Host, s.Port), hostPort(s.Host, portOf(ports.GRPC))
+	if !bind.IsLoopback() {
+		o.Log.Warn("development server is open to the network without a login; anyone who can connect can read and change all of its data",
+			"bind", bind, "http_port", s.Port, "grpc_port", portOf(ports.GRPC))
+	}
+	set := newSettings(dir, bind, s.Port)
 	s.URL = "http://" + s.HTTPAddr + set.Server.ContextPath
 	if o.SampleData {
 		ports.SampleData, set.Auth.Enabled = true, settings.Unsaid
@@ -157,11 +169,11 @@ func (s *Server) runUntilClose(ctx context.Context, run func(context.Context) er
 	})
 }
 
-func newSettings(dir string, port int) settings.Settings {
+func newSettings(dir string, bind netip.Addr, port int) settings.Settings {
 	set := settings.Default()
 	set.Data.Dir = dir
-	set.Server.Bind, set.Server.Port, set.Console.Port = Host, port, 0
-	set.Cluster.Mode, set.Cluster.SelfIP = settings.ModeStandalone, Host
+	set.Server.Bind, set.Server.Port, set.Console.Port = bind.String(), port, 0
+	set.Cluster.Mode, set.Cluster.SelfIP = settings.ModeStandalone, connectHost(bind)
 	set.Auth.Enabled = settings.No
 	set.Limits.Drain = drainTimeout
 	set.Doctor.Skip = []string{"no_admin", "auth_open", "management_open", "single_node", "no_backups", "no_receiver"}

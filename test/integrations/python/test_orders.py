@@ -8,7 +8,7 @@ from v2 import nacos
 
 @pytest.fixture
 def pharos():
-    command = ["pharos", "dev", "--port=0", "--configs=configs"]
+    command = ["pharos", "dev", "--port=0", "--exit-with-parent", "--configs=configs"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as server:
         url = server.stdout.readline()
         assert url, "pharos dev failed"
