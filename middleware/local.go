@@ -51,6 +51,8 @@ func isAddressedToLocalhost(r *http.Request) bool {
 // LocalOnly protects a server without authentication from web pages in a local browser. It rejects
 // requests that are cross-origin or not addressed to localhost. Another site can still link to the
 // server; [Guard.RejectCrossOrigin] keeps such a link from writing.
+//
+// Deprecated: the development server, which also accepts host aliases, no longer uses it.
 func LocalOnly(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		isLink := r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Dest") == "document"

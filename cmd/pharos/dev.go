@@ -41,9 +41,12 @@ func runDev(ctx context.Context, c *cli.Call) error {
 	if port != 0 && (port < minPort || port > maxPort) {
 		return cli.Usagef("--port must be 0, or from %d to %d", minPort, maxPort)
 	}
-	bind := cli.Flag[string](c, "bind")
-	if _, err := devserver.ParseBind(bind); err != nil {
+	bind, err := devserver.ParseBind(cli.Flag[string](c, "bind"))
+	if err != nil {
 		return cli.Usagef("%v", err)
+	}
+	if cli.Flag[bool](c, "demo") && !bind.IsLoopback() && !bind.IsUnspecified() {
+		return cli.Usagef("--demo is set up over loopback; omit --bind, or use --bind 0.0.0.0")
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -65,7 +68,7 @@ func runDev(ctx context.Context, c *cli.Call) error {
 	}
 	defer func() { _ = log.Close() }() // standard error may be closed by now
 	err = serveDev(ctx, c, devserver.Options{
-		Bind: bind, Port: port, Configs: cli.Flag[string](c, "configs"), Log: log.Logger, Level: log.Level, Version: currentVersion(),
+		Bind: bind.String(), Port: port, Configs: cli.Flag[string](c, "configs"), Log: log.Logger, Level: log.Level, Version: currentVersion(),
 		SampleData: cli.Flag[bool](c, "demo"), Namespace: cli.Flag[string](c, "configs-namespace"),
 	})
 	if ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx))) {

@@ -154,6 +154,7 @@ func TestDevStartupErrors(t *testing.T) {
 		"--port 0 --configs missing":      "no such file",
 		"--bind nacos:8848":               "invalid bind address",
 		"--port 0 --bind 203.0.113.9":     "an IP address of this machine",
+		"--demo --bind 192.0.2.1":         "omit --bind",
 		"--port 65000":                    "--port must be",
 		fmt.Sprint("--port ", taken):      "use --port 0",
 		fmt.Sprint("--port ", taken-1000): "use --port 0",
