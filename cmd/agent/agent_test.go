@@ -141,7 +141,7 @@ func TestDeniedLoginIsNotRetriedImmediately(t *testing.T) {
 		servers, err := newServerPool(t.Context(), &File{Servers: []string{"http://" + node.Addr() + "/nacos"}, User: "ann"}, Options{Password: "wrong", Dial: dialer(lab)})
 		st.Must(t, err)
 		rejected := func() bool {
-			_, err := servers.endpoints[0].api.SDK().ServiceNames(t.Context(), "", "")
+			_, err := servers.session.Load().clients[0].SDK().ServiceNames(t.Context(), "", "")
 			_, ok := errors.AsType[*client.Error](err)
 			return ok
 		}

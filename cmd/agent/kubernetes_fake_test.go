@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -22,7 +21,8 @@ import (
 )
 
 // fakeKubernetes is an API server on the lab's in-memory network. Its namespace "shop" has the
-// objects, and all other namespaces deny access. test/kube covers the real API server.
+// objects, "denied" denies access, and all others are empty.
+// test/kube covers the real API server.
 type fakeKubernetes struct {
 	t            *testing.T
 	address, dir string
@@ -34,6 +34,12 @@ type fakeKubernetes struct {
 }
 
 type kubeEvent struct{ resource, name, kind, object string }
+
+// matches reports whether r selects the event's object. Only Services have the sync's label, as is
+// the case with hand-written Endpoints.
+func (e kubeEvent) matches(r *http.Request) bool {
+	return strings.HasSuffix(r.URL.Path, "/shop/"+e.resource) && (e.resource == "services" || r.FormValue("labelSelector") == "")
+}
 
 func newFakeKubernetes(t *testing.T, lab *nodetest.Lab, port int) *fakeKubernetes {
 	t.Helper()
@@ -78,6 +84,15 @@ func (k *fakeKubernetes) set(name string, hosts ...int) {
 	for _, host := range hosts {
 		endpoints = append(endpoints, fmt.Sprintf(`{"addresses": ["192.0.2.%d"]}`, host))
 	}
+	k.setEndpoints(name, endpoints...)
+}
+
+// podEndpoint returns the endpoint of a pod at 192.0.2.HOST.
+func podEndpoint(host int, uid string, ready bool) string {
+	return fmt.Sprintf(`{"addresses": ["192.0.2.%d"], "targetRef": {"kind": "Pod", "name": "web-%[1]d", "uid": %q}, "conditions": {"ready": %t}}`, host, uid, ready)
+}
+
+func (k *fakeKubernetes) setEndpoints(name string, endpoints ...string) {
 	k.emit("MODIFIED", "services", name, `"spec": {"ports": [{"port": 80, "protocol": "TCP"}]}`)
 	k.emit("MODIFIED", "endpointslices", name, `"ports": [{"port": 80}], "endpoints": [`+strings.Join(endpoints, ",")+`]`)
 }
@@ -93,7 +108,7 @@ func (k *fakeKubernetes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	token, fault, events := k.token, k.fault, k.events
 	k.mu.Unlock()
 	switch page, _ := strconv.Atoi(r.FormValue("continue")); {
-	case r.Header.Get("Authorization") != "Bearer "+token || !strings.Contains(r.URL.Path, "/shop/"):
+	case r.Header.Get("Authorization") != "Bearer "+token || strings.Contains(r.URL.Path, "/denied/"):
 		w.WriteHeader(http.StatusForbidden)
 	case fault == "down", fault == "partial list" && page > 0:
 		w.WriteHeader(http.StatusServiceUnavailable)
@@ -104,7 +119,7 @@ func (k *fakeKubernetes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default: // the first page is empty, and the second has all objects
 		objects := map[string]string{}
 		for _, e := range events {
-			if page > 0 && e.resource == path.Base(r.URL.Path) {
+			if page > 0 && e.matches(r) {
 				if objects[e.name] = e.object; e.kind == "DELETED" {
 					delete(objects, e.name)
 				}
@@ -130,7 +145,7 @@ func (k *fakeKubernetes) watch(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		for ; version < len(events); version++ {
-			if e := events[version]; e.resource == path.Base(r.URL.Path) {
+			if e := events[version]; e.matches(r) {
 				_, _ = fmt.Fprintf(w, `{"type": %q, "object": %s}`+"\n", e.kind, e.object)
 			}
 		}

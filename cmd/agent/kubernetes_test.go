@@ -213,15 +213,17 @@ func TestSyncToken(t *testing.T) {
 		assertContains(t, "a restart", CreateSyncToken(t.Context(), f, "nacos", o), "previous attempt was denied")
 		st.Must(t, os.Remove(f.PasswordFile+".denied"))
 		k.set("web", 1)
-		for _, want := range []string{"1e", ""} {
+		for i, want := range []string{"1e", "2e"} {
 			st.Must(t, CreateSyncToken(t.Context(), f, "nacos", o))
 			status, _ := node.Get("/v1/ns/instance/list", url.Values{"serviceName": {"K8S@@web"}, "accessToken": {l.token}})
 			st.Equal(t, "the previous token", status, http.StatusForbidden)
 			l.token, _ = f.password(t.Context(), "")
-			stop := l.start(f, l.options())
-			l.after(time.Second, "with the token", want)
-			stop()
-			k.remove("web")
+			if i == 0 {
+				l.start(f, l.options())
+			} else { // the running agent must reread the file
+				k.set("web", 2)
+			}
+			l.after(2*time.Second, "with the token", want)
 		}
 		for _, path := range []string{"/v1/cs/configs", "/v1/ns/instance/list"} {
 			status, _ := node.Get(path, url.Values{"dataId": {"a"}, "group": {"K8S"}, "serviceName": {"OTHER@@web"}, "accessToken": {l.token}})

@@ -34,15 +34,21 @@ type serverPool struct {
 	http         *http.Client
 	log          *slog.Logger
 	endpoints    []*endpoint
+	session      atomic.Pointer[session]
 	currentIndex atomic.Int64
 	ip           atomic.Pointer[string]
 }
 
 // endpoint is one server in the pool.
 type endpoint struct {
-	api         *client.Client
 	name        string       // URL with the password redacted
 	lastWarning atomic.Int64 // time of the last failover warning, in Unix seconds
+}
+
+// session holds the clients that log in with one password, in the order of the pool's endpoints.
+type session struct {
+	password string
+	clients  []*client.Client
 }
 
 // password returns the content of PasswordFile if that field is set, and fallback otherwise. It
@@ -92,20 +98,57 @@ func newServerPool(ctx context.Context, f *File, o Options) (*serverPool, error)
 	p := &serverPool{file: f, log: o.Log, http: &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error {
 		return errors.New("server responded with a redirect; list the redirect target in servers instead")
 	}}}
+	s, err := p.newSession(password)
+	if err != nil {
+		return nil, err
+	}
+	p.session.Store(s)
 	for _, address := range f.Servers {
-		user := f.User
-		if user == "" && auth.IsNamed(password) { // a named token needs no user name
-			user = "token"
-		}
-		c, err := client.New(client.Options{Server: address, User: user, Password: password, Program: cmp.Or(f.program, "pharos agent"), HTTP: p.http, LoginV1: true, LoginPause: minLoginInterval})
-		if err != nil {
-			return nil, err
-		}
 		u, _ := url.Parse(address) // validated by client.New
-		p.endpoints = append(p.endpoints, &endpoint{api: c, name: u.Redacted()})
+		p.endpoints = append(p.endpoints, &endpoint{name: u.Redacted()})
 	}
 	p.currentIndex.Store(rand.Int64N(int64(len(p.endpoints)))) //nolint:gosec // spreads agents over the servers
 	return p, nil
+}
+
+func (p *serverPool) newSession(password string) (*session, error) {
+	s, user := &session{password: password}, p.file.User
+	if user == "" && auth.IsNamed(password) { // a named token needs no user name
+		user = "token"
+	}
+	for _, address := range p.file.Servers {
+		c, err := client.New(client.Options{Server: address, User: user, Password: password, Program: cmp.Or(p.file.program, "pharos agent"), HTTP: p.http, LoginV1: true, LoginPause: minLoginInterval})
+		if err != nil {
+			return nil, err
+		}
+		s.clients = append(s.clients, c)
+	}
+	return s, nil
+}
+
+// callServer runs attempt against one server. If the server denies access, it rereads the password
+// file, and tries again if the password has changed.
+func (p *serverPool) callServer(ctx context.Context, at int64, attempt func(context.Context, *client.Client) error) error {
+	old := p.session.Load()
+	result := attempt(ctx, old.clients[at])
+	if !errors.Is(result, client.ErrDenied) {
+		return result
+	}
+	password, err := p.file.password(ctx, old.password)
+	if err != nil {
+		return errors.Join(result, err)
+	}
+	if password == old.password || password == "" { // the file is empty while it is being rewritten
+		return result
+	}
+	s, err := p.newSession(password)
+	if err != nil {
+		return err
+	}
+	if p.session.CompareAndSwap(old, s) {
+		p.log.Info("password file changed; logging in again", "file", p.file.PasswordFile)
+	}
+	return attempt(ctx, p.session.Load().clients[at])
 }
 
 // call runs attempt against each server in turn until one succeeds or returns client.ErrNotFound,
@@ -123,7 +166,7 @@ func (p *serverPool) callClient(ctx context.Context, timeout time.Duration, atte
 	for i := range n {
 		at := (first + i) % n
 		limited, cancel := context.WithTimeout(ctx, timeout)
-		err := attempt(limited, p.endpoints[at].api)
+		err := p.callServer(limited, at, attempt)
 		cancel()
 		switch {
 		case ctx.Err() != nil:

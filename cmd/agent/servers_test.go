@@ -78,9 +78,9 @@ func TestFailoverOnProxyResponses(t *testing.T) {
 			st.Equal(t, "warnings", strings.Count(logged.String(), "switching to the next server"), 1)
 
 			key.DataID = "none"
-			_, err = s.endpoints[0].api.SDK().Content(t.Context(), key)
+			_, err = s.session.Load().clients[0].SDK().Content(t.Context(), key)
 			st.Equal(t, "missing by the proxy", errors.Is(err, client.ErrNotFound), false)
-			_, err = s.endpoints[1].api.SDK().Content(t.Context(), key)
+			_, err = s.session.Load().clients[1].SDK().Content(t.Context(), key)
 			st.Equal(t, "missing by the server", errors.Is(err, client.ErrNotFound), true)
 		}
 	})

@@ -106,6 +106,7 @@ func (p *alarmPart) open(ctx context.Context) (err error) {
 	p.service.Watch(p.deps.workflows.findPendingActions)
 	p.service.Watch(p.deps.workflows.findRolloutProblems)
 	p.service.Watch(p.deps.workflows.findStuckChangeSets)
+	p.service.Watch(p.findStalledSyncs)
 	p.env.loops = append(p.env.loops, p.service.Run, p.service.NotifyChanges)
 	return nil
 }
@@ -178,6 +179,20 @@ func (w workflowChecks) findStuckChangeSets() (all []alarm.Finding) {
 			f.Since = set.Accepted.UnixMilli()
 			all = append(all, f)
 		}
+	}
+	return all
+}
+
+// findStalledSyncs reports each Kubernetes sync that has outdated services.
+func (p *alarmPart) findStalledSyncs() (all []alarm.Finding) {
+	services := map[service.Subject][]string{}
+	p.deps.naming.EachStalledSync(func(k naming.Key, origin string) {
+		subject := service.Subject{Kind: "sync", Namespace: k.Namespace, Group: k.Group, Name: strings.TrimPrefix(origin, "kubernetes/")}
+		services[subject] = append(services[subject], k.Service)
+	})
+	for subject, names := range services {
+		slices.Sort(names)
+		all = append(all, alarm.Found("sync_stalled", subject, "count", strconv.Itoa(len(names)), "services", strings.Join(names, ", ")))
 	}
 	return all
 }

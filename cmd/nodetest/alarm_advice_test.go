@@ -78,6 +78,13 @@ var adviceTests = map[string]struct {
 		d.advises("Repair the instances")
 		d.send("POST" + payInstance + "3&healthy=true")
 	}},
+	"sync_stalled": {steps: func(d *drill) { // the tests of cmd/agent repair a sync; this one was removed
+		const pod = " /v1/ns/instance?serviceName=web&ip=192.0.2.1&port=80"
+		d.send("POST" + pod + "&metadata=pharos.origin=kubernetes/east,pharos.sync.current=true,preserved.ip.delete.timeout=3600000")
+		d.advises("removed the sync on purpose", "pharos instance delete")
+		expectPhrases(d.t, d.send("GET /v3/admin/core/doctor"), "public/east is not updating these services (1): web")
+		d.send("DELETE" + pod)
+	}},
 	"config_behind": {steps: func(d *drill) {
 		listen := func(content string) *sdk {
 			c := dial(d.t, d.lab, d.m, "config")

@@ -146,6 +146,12 @@ groups:
         annotations:
           summary: 'Access token rejected{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
           description: "Restart these clients, so that they log in again. If a client has a fixed token, replace the token. The Clients page lists all denied clients."
+      - alert: PharosSyncStalled
+        expr: max by (job, node) (pharos_alarms_firing{condition="sync_stalled"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'Kubernetes sync stalled{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
+          description: "Check that the sync's agent is running, and read its log (with the Helm chart, `kubectl logs deployment/pharos-sync`). If you removed the sync on purpose, delete its remaining instances with `pharos instance delete`, or wait up to an hour for them to expire."
       - alert: PharosCertificateExpiring
         expr: max by (job, node) (pharos_alarms_firing{condition="certificate_expiring"}) > 0
         labels: {severity: warning}

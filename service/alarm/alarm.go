@@ -32,6 +32,7 @@ const (
 	subjectConfig        = "config"
 	subjectNode          = "node"
 	subjectChangeRequest = "draft"
+	subjectSync          = "sync"
 )
 
 // Cause identifies a problem by its condition and its subject.
@@ -51,6 +52,8 @@ func (c *Cause) resource() auth.Resource {
 	switch s := c.Subject; s.Kind {
 	case subjectService:
 		return c.serviceKey().Resource()
+	case subjectSync: // the alarm can name any service in the group
+		return naming.Key{Namespace: s.Namespace, Group: s.Group}.Resource()
 	case subjectConfig:
 		return config.Resource(config.Key{Tenant: config.Namespace(s.Namespace), Group: s.Group, DataID: s.Name})
 	case subjectChangeRequest:

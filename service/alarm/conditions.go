@@ -154,6 +154,20 @@ var conditionTable = append([]Condition{
 		Threshold: "The same request has been denied for 30 seconds.",
 	},
 	{
+		ID: "sync_stalled", Severity: Warn, For: restartGracePeriod,
+		Title: Words{"Kubernetes sync stalled", "Kubernetes 同步停滞"},
+		Text: Words{
+			"The Kubernetes sync {name} is not updating these services ({count}): {services}",
+			"Kubernetes 同步 {name} 已停止更新 {count} 个服务：{services}",
+		},
+		Cure: Words{
+			"Check that the sync's agent is running, and read its log (with the Helm chart, `kubectl logs deployment/pharos-sync`). If you removed the sync on purpose, delete its remaining instances with `pharos instance delete`, or wait up to an hour for them to expire.",
+			"确认该同步的 Agent 正在运行，并查看其日志（使用 Helm Chart 时运行 `kubectl logs deployment/pharos-sync`）。如果是有意移除该同步，请用 `pharos instance delete` 删除其遗留的实例，或等待它们在一小时内过期。",
+		},
+		Meaning:   "The agent of a Kubernetes sync has stopped, or cannot read from Kubernetes or write to Pharos, so callers may receive pods that no longer exist. A sync that has no instances, or whose agent is older than 0.6.0, raises no alarm.",
+		Threshold: "The agent has not confirmed a service for 1 minute.",
+	},
+	{
 		ID: CertificateExpiring, Severity: Warn, doctorChecks: "certificate_invalid",
 		Title: Words{"Certificate expiring", "证书即将过期"},
 		Text:  Words{"The certificate {file} expires on {until}", "证书 {file} 将于 {until} 过期"},

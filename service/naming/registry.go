@@ -3,6 +3,7 @@ package naming
 import (
 	"fmt"
 	"hash/maphash"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,6 +26,7 @@ type Registry struct {
 	index        index
 	orphans      orphanState
 	drains       drainTable
+	synced       sync.Map      // the set of each *entry that may have instances with MetaSyncCurrent
 	rankCounter  atomic.Uint64 // the last rank issued in standalone mode
 	servingSince int64         // lease timestamp; used only by Run
 
@@ -187,6 +189,7 @@ func (r *Registry) addRegistration(reg *registration, e *entry, now int64) {
 	reg.client.add(reg)
 	r.index.markStale(reg.client)
 	e.insert(reg)
+	r.trackSync(reg)
 	e.reviveOverlay(reg.overlayKey(), now)
 	e.refreshInstance(reg)
 	r.wheel.schedule(reg)
@@ -217,6 +220,7 @@ func (r *Registry) replaceInstance(reg *registration, inst *Instance, now int64)
 		r.drains.scheduleExpiry(reg, !old.Drained())
 	}
 	reg.reported = inst
+	r.trackSync(reg)
 	if overlayKeyOf(old) != overlayKeyOf(inst) {
 		r.expireOverlay(reg.entry, overlayKeyOf(old), now)
 		reg.entry.reviveOverlay(reg.overlayKey(), now)

@@ -110,6 +110,8 @@ func TestServiceSync(t *testing.T) {
 	sh.await("grep 'Services listed' " + agentLog)
 	restartAPIServer(sh)
 	step("kubectl scale deployment web --replicas 2", 2)
+	sh.run(`kubectl get pods -o json | jq -e '[.items[] | select(.metadata.name | startswith("pharos-sync-")).spec.tolerations[].tolerationSeconds] | unique == [15]'`)
+	checkHandWrittenEndpoints(sh)
 	measureSync(sh, password)
 	checkSDKWins(sh, password)
 
@@ -123,6 +125,25 @@ func TestServiceSync(t *testing.T) {
 	sh.run("kubectl expose service pharos --name probe --port 8848")
 	sh.await("dig +short @" + nodeIP + " probe.$NAMESPACE.svc.cluster.local | grep -Fx " + sh.serviceIP("probe"))
 	sh.checkLogin(sh.serviceIP("probe"), password)
+}
+
+// checkHandWrittenEndpoints syncs a Service without a selector. Its disabled host stays disabled
+// after it was unready.
+func checkHandWrittenEndpoints(sh shell) {
+	const curl = "curl -fsS -m 30 --oauth2-bearer $TOKEN "
+	step := func(list, healthyAndEnabled string) {
+		sh.withInput(`{"apiVersion": "v1", "kind": "Endpoints", "metadata": {"name": "outside"},
+			"subsets": [{"` + list + `": [{"ip": "198.19.0.1"}], "ports": [{"port": 80}]}]}`).run("kubectl apply -f -")
+		sh.await(`for i in {1..10}; do ` + curl + `"$API/ns/catalog/instances?serviceName=outside&clusterName=DEFAULT&pageNo=1&pageSize=9" |
+			jq -e '[.list[] | .healthy, .enabled] == ` + healthyAndEnabled + `'; done`)
+	}
+	sh.apply(`{"apiVersion": "v1", "kind": "Service", "metadata": {"name": "outside", "labels": {"pharos.sync": "true"}}, "spec": {"ports": [{"port": 80}]}}`)
+	step("addresses", "[true, true]")
+	sh.run(curl + "-X PUT $API/ns/instance -d 'serviceName=outside&ip=198.19.0.1&port=80&enabled=false'")
+	step("addresses", "[true, false]")
+	step("notReadyAddresses", "[false, false]")
+	step("addresses", "[true, false]")
+	sh.run("kubectl delete service outside")
 }
 
 // agentLog expands to the current agent's log file, which is readable without the API server.
@@ -162,7 +183,7 @@ func measureSync(sh shell, password string) {
 		fmt.Fprintf(&manifest, `{"apiVersion": "v1", "kind": "Service", "spec": {"clusterIP": "None", "ports": [{"port": 80}]},
 			"metadata": {"name": "bulk-%d", "labels": {"pharos.sync": "true", "app": "bulk", "team": "shop"}}}
 			{"apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": "IPv4", "ports": [{"port": 80}], "endpoints": %s,
-			"metadata": {"name": "bulk-%[1]d", "labels": {"pharos.sync": "true", "kubernetes.io/service-name": "bulk-%[1]d", "service.kubernetes.io/headless": ""}}}`, i, endpoints)
+			"metadata": {"name": "bulk-%[1]d", "labels": {"kubernetes.io/service-name": "bulk-%[1]d", "service.kubernetes.io/headless": ""}}}`, i, endpoints)
 	}
 	started := time.Now()
 	sh.withInput(manifest.String()).run("kubectl create --validate=false -f -")

@@ -81,7 +81,7 @@ var effects = map[string]valueEffect{
 	"dashboard.enabled":        {value: `true`, filter: `.ConfigMap | [.metadata.labels.grafana_dashboard, .data["pharos.json"] > ""]`, want: `["1",true]`},
 	"dashboard.labels":         {value: `{"a":"b"}`, filter: ".ConfigMap.metadata.labels | {a}", requires: "dashboard.enabled=true"},
 
-	"sync.enabled":           {value: `true`, filter: "[.Deployment.spec.replicas, ([.Role.rules[]?.verbs[]] | unique)]", want: `[1,["list","watch"]]`},
+	"sync.enabled":           {value: `true`, filter: "[.Deployment.spec.replicas, ([.Role.rules[]?.verbs[]] | unique), " + syncPodFilter + ".tolerations[]?.tolerationSeconds]", want: `[1,["list","watch"],15,15]`},
 	"sync.namespaces":        {value: `["*"]`, filter: "[.ClusterRoleBinding.roleRef.kind, " + syncFileFilter + ".kubernetes.namespaces[]]", want: `["ClusterRole","*"]`, requires: withSync},
 	"sync.registryNamespace": {value: `"prod"`, filter: syncFileFilter + ".namespace", requires: withSync},
 	"sync.group":             {value: `"K8S"`, filter: syncFileFilter + ".kubernetes.group", requires: withSync},

@@ -53,7 +53,7 @@ export interface Alarm {
   state: 'firing' | 'resolved' | 'dropped';
   condition: Condition;
   severity: 'error' | 'warning' | 'note';
-  subject: { kind: 'service' | 'config' | 'node' | 'receiver' | 'draft'; namespaceId?: string; groupName?: string; name: string };
+  subject: { kind: 'service' | 'config' | 'node' | 'receiver' | 'draft' | 'sync'; namespaceId?: string; groupName?: string; name: string };
   title: string;
   summary: string;
   advice: string;

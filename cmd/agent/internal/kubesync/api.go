@@ -110,8 +110,11 @@ type port struct {
 
 type endpoint struct {
 	Addresses  []string
-	Conditions struct{ Ready *bool } // nil means ready
-	TargetRef  struct{ Kind, Name string }
+	Conditions struct {
+		Ready       *bool // nil means ready
+		Terminating bool
+	}
+	TargetRef struct{ Kind, Name, UID string }
 }
 
 // labels is an undecoded JSON object, which is smaller than a map and can be a map key.

@@ -9,6 +9,7 @@ import (
 	"context"
 	"log/slog"
 	"net/url"
+	"slices"
 	"sync"
 	"time"
 )
@@ -94,6 +95,11 @@ func (s *syncer) replan(ctx context.Context) {
 			s.o.Log.Warn("Kubernetes Service is not fully synced", "service", p.service, "reason", p.reason)
 		}
 	}
+	for _, namespace := range s.plan.empty {
+		if !slices.Contains(previous.empty, namespace) {
+			s.o.Log.Warn("Kubernetes namespace has no Service to sync; check its spelling and the Services' labels", "namespace", namespace, "label", selector)
+		}
+	}
 	if len(previous.unlisted) > 0 && len(s.plan.unlisted) == 0 {
 		s.o.Log.Info("Kubernetes Services listed", "services", len(s.plan.targets))
 	}
@@ -109,7 +115,7 @@ func (s *syncer) ensureWorker(ctx context.Context, name string) {
 	if s.workers[name] != nil {
 		return
 	}
-	w := newWorker(s.registry, name, s.plan.target(name))
+	w := newWorker(s.registry, s.sources, name, s.plan.target(name))
 	s.workers[name] = w
 	s.tasks.Go(func() {
 		w.run(ctx, s.o.NewReporter("sync service "+name))

@@ -15,21 +15,30 @@ import (
 
 const (
 	metaSource        = "pharos.source" // metadata key for the Service's NAMESPACE/NAME
-	maxMetadataLength = 1024            // the server's default limit for all keys and values
+	metaPod           = "pharos.pod"    // metadata key for the pod's UID
+	maxUIDLength      = 36
+	maxMetadataLength = 1024 // the server's default limit for all keys and values
 )
+
+// spec is the wanted state of one instance.
+type spec struct {
+	namespace string // the Kubernetes namespace
+	metadata  string // as JSON, without the keys that registry.register adds
+	pod       string // the pod's UID, or "" if unknown
+	ready     bool
+}
 
 // target is the wanted state of one service in the registry. It is immutable once planned.
 type target struct {
-	selected  bool                      // a selected Service has this name
-	instances map[netip.AddrPort]string // the metadata of each instance, as JSON
-	portless  map[netip.Addr]bool       // ready endpoints that lack the selected port
-	unlisted  []string                  // Kubernetes namespaces whose state is still unknown
+	selected  bool                    // a selected Service has this name
+	instances map[netip.AddrPort]spec // includes the endpoints that may become ready
+	portless  map[netip.Addr]bool     // ready endpoints that lack the selected port
+	unlisted  []string                // Kubernetes namespaces whose state is still unknown
 }
 
 // retains reports whether an existing instance must stay because its wanted state is unknown. For
 // example, a port is renamed in the Service before it is renamed in the EndpointSlices.
-func (t *target) retains(at netip.AddrPort, metadata map[string]string) bool {
-	namespace, _, _ := strings.Cut(metadata[metaSource], "/")
+func (t *target) retains(at netip.AddrPort, namespace string) bool {
 	return t.portless[at.Addr()] || slices.Contains(t.unlisted, namespace) || slices.Contains(t.unlisted, AllNamespaces)
 }
 
@@ -45,6 +54,7 @@ type plan struct {
 	origin   string
 	targets  map[string]target // by service name
 	unlisted []string
+	empty    []string // Kubernetes namespaces without a selected Service, which may not exist
 	problems map[problem]bool
 }
 
@@ -54,6 +64,10 @@ func newPlan(origin string, sources []source) *plan {
 		services, allSlices, pods := src.services.snapshot(), src.slices.snapshot(), src.pods.snapshot()
 		if services == nil || allSlices == nil || pods == nil {
 			p.unlisted = append(p.unlisted, src.namespace)
+			continue
+		}
+		if len(services) == 0 {
+			p.empty = append(p.empty, src.namespace)
 			continue
 		}
 		// The keys are sorted, so that the same object always wins if an address appears twice.
@@ -83,7 +97,7 @@ func (p *plan) addService(service *object, endpointSlices []*object, pods map[st
 		name = service.Metadata.Name
 	}
 	if !p.targets[name].selected {
-		p.targets[name] = target{selected: true, instances: map[netip.AddrPort]string{}, portless: map[netip.Addr]bool{}}
+		p.targets[name] = target{selected: true, instances: map[netip.AddrPort]spec{}, portless: map[netip.Addr]bool{}}
 	}
 	for _, slice := range endpointSlices {
 		// A dual-stack Service lists each pod twice, so use only its primary family.
@@ -96,8 +110,9 @@ func (p *plan) addService(service *object, endpointSlices []*object, pods map[st
 func (p *plan) addSlice(t target, service, slice *object, pods map[string]*object) {
 	number, encoded := selectPort(service, slice), map[labels]string{}
 	for _, e := range slice.Endpoints {
-		ip := e.readyAddress()
-		if !ip.IsValid() {
+		ip, ready := e.address()
+		at := netip.AddrPortFrom(ip, number)
+		if !ip.IsValid() || !ready && (number == 0 || t.instances[at].ready) {
 			continue
 		}
 		if number == 0 {
@@ -112,16 +127,18 @@ func (p *plan) addSlice(t target, service, slice *object, pods map[string]*objec
 		if encoded[podLabels] == "" {
 			encoded[podLabels] = p.buildMetadata(service, slice, podLabels)
 		}
-		t.instances[netip.AddrPortFrom(ip, number)] = encoded[podLabels]
+		uid := e.TargetRef.UID[:min(len(e.TargetRef.UID), maxUIDLength)]
+		t.instances[at] = spec{namespace: service.Metadata.Namespace, metadata: encoded[podLabels], pod: uid, ready: ready}
 	}
 }
 
-// readyAddress returns the zero value if the endpoint is not ready or has no IP address.
-func (e *endpoint) readyAddress() (ip netip.Addr) {
-	if len(e.Addresses) > 0 && (e.Conditions.Ready == nil || *e.Conditions.Ready) {
+// address returns an invalid ip if the endpoint has no IP address, or will never be ready again.
+func (e *endpoint) address() (ip netip.Addr, ready bool) {
+	ready = e.Conditions.Ready == nil || *e.Conditions.Ready
+	if len(e.Addresses) > 0 && (ready || !e.Conditions.Terminating) {
 		ip, _ = netip.ParseAddr(e.Addresses[0])
 	}
-	return ip
+	return ip, ready
 }
 
 // selectPort returns the slice's port number for the annotated port of the Service, or else for its
@@ -150,7 +167,7 @@ func (p *plan) buildMetadata(service, slice *object, podLabels labels) string {
 		naming.MetaOrigin: p.origin, metaSource: service.key(),
 		"preserved.heart.beat.timeout": lease, "preserved.ip.delete.timeout": lease,
 	}
-	room := maxMetadataLength
+	room := maxMetadataLength - len(metaPod) - maxUIDLength - len(naming.MetaSyncCurrent+"false")
 	for key, value := range metadata {
 		room -= len(key) + len(value)
 	}

@@ -54,10 +54,12 @@ func TestAddresses(t *testing.T) {
 		var got []string
 		for name, wanted := range p.targets {
 			got = append(got, name)
-			for at := range wanted.instances {
-				got = append(got, at.String())
+			for at, s := range wanted.instances {
+				if s.ready {
+					got = append(got, at.String())
+				}
 			}
-			if wanted.retains(netip.MustParseAddrPort("192.0.2.1:8080"), nil) {
+			if wanted.retains(netip.MustParseAddrPort("192.0.2.1:8080"), "shop") {
 				got = append(got, "retained")
 			}
 		}
@@ -71,7 +73,7 @@ func TestMetadata(t *testing.T) {
 	p := planWeb(t, "", `"IPv4"`, `"version": "v2", "pharos.origin": "west", "preserved.ip.delete.timeout": "1", "long": "`+strings.Repeat("x", 900)+`"`)
 	const want = `{"pharos.origin":"kubernetes/east","pharos.source":"shop/web","port.http":"8080","port.rpc":"9090",` +
 		`"preserved.heart.beat.timeout":"3600000","preserved.ip.delete.timeout":"3600000","team":"a","version":"v2"}`
-	if got := p.target("web").instances[netip.MustParseAddrPort("192.0.2.1:8080")]; got != want || len(p.problems) != 1 {
+	if got := p.target("web").instances[netip.MustParseAddrPort("192.0.2.1:8080")].metadata; got != want || len(p.problems) != 1 {
 		t.Errorf("got %s and the problems %v, want %s and one problem", got, p.problems, want)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -37,7 +38,23 @@ type instance struct {
 	IP       string
 	Port     uint16
 	Healthy  bool
+	Enabled  bool
+	Weight   float64
 	Metadata map[string]string
+}
+
+// namespace returns the Kubernetes namespace of a synced instance.
+func (in instance) namespace() string {
+	namespace, _, _ := strings.Cut(in.Metadata[metaSource], "/")
+	return namespace
+}
+
+// spec returns the listed state of an instance, which includes any override of its metadata.
+func (in instance) spec() spec {
+	metadata := maps.Clone(in.Metadata)
+	delete(metadata, metaPod)
+	delete(metadata, naming.MetaSyncCurrent)
+	return spec{namespace: in.namespace(), metadata: encode(metadata), pod: in.Metadata[metaPod], ready: in.Healthy}
 }
 
 func (r *registry) owns(in instance) bool { return in.Metadata[naming.MetaOrigin] == r.o.origin() }
@@ -77,20 +94,29 @@ func (r *registry) list(ctx context.Context, service string) (own map[netip.Addr
 	return own, foreign, nil
 }
 
-func (r *registry) register(ctx context.Context, service string, at netip.AddrPort, metadata string) error {
-	return r.write(ctx, http.MethodPost, service, at, metadata)
+// register adds or renews an instance. current says whether the service's plan is up to date.
+func (r *registry) register(ctx context.Context, service string, at netip.AddrPort, s spec, current bool) error {
+	metadata := map[string]string{naming.MetaSyncCurrent: strconv.FormatBool(current)}
+	if err := json.Unmarshal([]byte(s.metadata), &metadata); err != nil {
+		return err
+	}
+	if s.pod != "" {
+		metadata[metaPod] = s.pod
+	}
+	return r.write(ctx, http.MethodPost, service, at, url.Values{"metadata": {encode(metadata)}, "healthy": {strconv.FormatBool(s.ready)}})
 }
 
 // deregister sends the origin, so that the server removes the instance only if it is still a mirror.
 func (r *registry) deregister(ctx context.Context, service string, at netip.AddrPort) error {
-	return r.write(ctx, http.MethodDelete, service, at, encode(map[string]string{naming.MetaOrigin: r.o.origin()}))
+	return r.write(ctx, http.MethodDelete, service, at, url.Values{"metadata": {encode(map[string]string{naming.MetaOrigin: r.o.origin()})}})
 }
 
-func (r *registry) write(ctx context.Context, method, service string, at netip.AddrPort, metadata string) error {
-	b, err := r.call(ctx, method, "/v1/ns/instance", url.Values{
+func (r *registry) write(ctx context.Context, method, service string, at netip.AddrPort, params url.Values) error {
+	maps.Copy(params, url.Values{
 		"serviceName": {service}, "clusterName": {r.o.Cluster}, "ephemeral": {"true"},
-		"ip": {at.Addr().String()}, "port": {strconv.Itoa(int(at.Port()))}, "metadata": {metadata},
+		"ip": {at.Addr().String()}, "port": {strconv.Itoa(int(at.Port()))},
 	})
+	b, err := r.call(ctx, method, "/v1/ns/instance", params)
 	if err == nil && string(b) != "ok" {
 		return errNotPharos
 	}

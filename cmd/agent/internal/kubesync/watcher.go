@@ -13,15 +13,18 @@ import (
 	"reflect"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
-// selector selects the Services to sync. Kubernetes copies a Service's labels to its EndpointSlices.
+// selector selects the Services to sync. It cannot select their EndpointSlices, because a slice that
+// mirrors an Endpoints object lacks the labels of its Service.
 const selector = "pharos.sync=true"
 
 const (
 	watchPeriod    = 30 * time.Second // the API server ends each watch after this time
 	watchTimeout   = 40 * time.Second // a watch that is still open is considered dead
+	maxCacheAge    = time.Minute      // a cache that has not been verified for this time is outdated
 	relistInterval = 10 * time.Minute
 	pageTimeout    = time.Minute
 	maxRelistDelay = 8 * time.Second
@@ -45,9 +48,14 @@ func newSource(api API, namespace string, changed chan<- struct{}) source {
 	return source{
 		namespace: namespace,
 		services:  &watcher{api: api, changed: changed, path: "/api/v1" + scope + "/services", selector: selector},
-		slices:    &watcher{api: api, changed: changed, path: "/apis/discovery.k8s.io/v1" + scope + "/endpointslices", selector: selector},
+		slices:    &watcher{api: api, changed: changed, path: "/apis/discovery.k8s.io/v1" + scope + "/endpointslices"},
 		pods:      &watcher{api: api, changed: changed, path: "/api/v1" + scope + "/pods", metadataOnly: true},
 	}
+}
+
+// covers reports whether s watches a Kubernetes namespace and is up to date.
+func (s source) covers(namespace string) bool {
+	return (s.namespace == namespace || s.namespace == AllNamespaces) && s.services.isCurrent() && s.slices.isCurrent() && s.pods.isCurrent()
 }
 
 // watcher caches one collection of objects. Only an event or a complete list changes the cache, so
@@ -58,6 +66,8 @@ type watcher struct {
 	metadataOnly   bool
 	changed        chan<- struct{}
 	version        string // the resource version from which the next watch starts
+
+	verified atomic.Pointer[time.Time] // when a list or a watch last completed
 
 	mu      sync.Mutex
 	objects map[string]*object // nil until the first list; the objects are immutable
@@ -70,11 +80,17 @@ func (w *watcher) snapshot() map[string]*object {
 	return maps.Clone(w.objects)
 }
 
+func (w *watcher) isCurrent() bool {
+	at := w.verified.Load()
+	return at != nil && time.Since(*at) < maxCacheAge
+}
+
 func (w *watcher) run(ctx context.Context, report func(context.Context, error) bool) {
 	for delay := retryDelay; ctx.Err() == nil; delay = min(2*delay, maxRelistDelay) {
 		err := w.list(ctx)
 		for listed := time.Now(); err == nil && time.Since(listed) < relistInterval; {
 			if err = w.watch(ctx); err == nil {
+				w.verified.Store(new(time.Now()))
 				report(ctx, nil)
 				delay = retryDelay
 			}
@@ -120,6 +136,7 @@ func (w *watcher) list(ctx context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.objects = all
+	w.verified.Store(new(time.Now()))
 	signal(w.changed)
 	return nil
 }

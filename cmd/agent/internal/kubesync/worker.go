@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/netip"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -27,6 +28,7 @@ const (
 // worker keeps the instances of one service in line with its target.
 type worker struct {
 	registry *registry
+	sources  []source
 	service  string
 	target   atomic.Pointer[target]
 	changed  chan struct{}
@@ -35,15 +37,22 @@ type worker struct {
 	// because that list includes operators' overrides and may lack the latest writes.
 	written    map[netip.AddrPort]registration
 	emptySince time.Time // when the service was found to have only outdated instances
+	lastWrite  time.Time // time of the latest registration
+	vacant     map[netip.AddrPort]vacancy
 }
 
 type registration struct {
-	metadata       string
+	spec
+
+	current        bool // see naming.MetaSyncCurrent
 	added, renewAt time.Time
 }
 
-func newWorker(r *registry, service string, t *target) *worker {
-	w := &worker{registry: r, service: service, changed: make(chan struct{}, 1), written: map[netip.AddrPort]registration{}}
+func newWorker(r *registry, sources []source, service string, t *target) *worker {
+	w := &worker{
+		registry: r, sources: sources, service: service, changed: make(chan struct{}, 1),
+		written: map[netip.AddrPort]registration{}, vacant: map[netip.AddrPort]vacancy{},
+	}
 	w.target.Store(t)
 	return w
 }
@@ -67,6 +76,8 @@ func (w *worker) run(ctx context.Context, report func(context.Context, error) bo
 		switch {
 		case !report(ctx, err):
 			next, backoff = cmp.Or(next, backoff), min(2*backoff, checkInterval)
+		case len(w.vacant) > 0:
+			next, backoff = cmp.Or(next, retryDelay), retryDelay
 		case !t.selected && len(w.written) == 0:
 			return
 		default:
@@ -87,10 +98,13 @@ func (w *worker) reconcile(ctx context.Context, t *target) (time.Duration, error
 	if err != nil {
 		return 0, err
 	}
+	maps.DeleteFunc(w.vacant, func(_ netip.AddrPort, v vacancy) bool { return !time.Now().Before(v.until) })
 	wanted := w.wantedInstances(t, own, foreign)
+	current := w.isCurrent(wanted)
 	var rejected error
-	for at, metadata := range wanted {
-		err := w.ensure(ctx, at, metadata, own[at].Healthy)
+	for at, s := range wanted {
+		in, listed := own[at]
+		err := w.ensure(ctx, at, s, listed && in.Healthy == s.ready, current)
 		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusBadRequest {
 			rejected = err // a retry will not help, so this must not block the other instances
 		} else if err != nil {
@@ -104,29 +118,55 @@ func (w *worker) reconcile(ctx context.Context, t *target) (time.Duration, error
 	for at := range w.written {
 		outdated[at] = true
 	}
-	maps.DeleteFunc(outdated, func(at netip.AddrPort, _ bool) bool { return wanted[at] != "" })
+	maps.DeleteFunc(outdated, func(at netip.AddrPort, _ bool) bool { return wanted[at] != spec{} })
 	if delay := w.removalDelay(wanted); t.selected && len(outdated) > 0 && delay > 0 {
 		return delay, rejected
 	}
+	return 0, cmp.Or(w.remove(ctx, outdated, own), rejected)
+}
+
+func (w *worker) remove(ctx context.Context, outdated map[netip.AddrPort]bool, own map[netip.AddrPort]instance) error {
 	for at := range outdated {
-		if err := w.registry.deregister(ctx, w.service, at); err != nil {
-			return 0, err
+		err := w.registry.deregister(ctx, w.service, at)
+		if pod, overridden := w.overriddenPod(at, own, ""); overridden { // a failed request may have taken effect
+			w.vacant[at] = vacancy{pod: pod, until: time.Now().Add(reuseDelay)}
+		}
+		if err != nil {
+			return err
 		}
 		delete(w.written, at)
 	}
-	return 0, rejected
+	return nil
+}
+
+// isCurrent reports whether all wanted instances come from caches that are up to date.
+func (w *worker) isCurrent(wanted map[netip.AddrPort]spec) bool {
+	for _, s := range wanted {
+		if !slices.ContainsFunc(w.sources, func(src source) bool { return src.covers(s.namespace) }) {
+			return false
+		}
+	}
+	return true
 }
 
 // wantedInstances returns the target's instances and those that it retains, except at addresses
 // that another client has registered. It also forgets the registrations at those addresses.
-func (w *worker) wantedInstances(t *target, own map[netip.AddrPort]instance, foreign map[netip.AddrPort]bool) map[netip.AddrPort]string {
-	wanted := map[netip.AddrPort]string{}
+func (w *worker) wantedInstances(t *target, own map[netip.AddrPort]instance, foreign map[netip.AddrPort]bool) map[netip.AddrPort]spec {
+	wanted := map[netip.AddrPort]spec{}
 	for at, in := range own {
-		if t.retains(at, in.Metadata) {
-			wanted[at] = cmp.Or(w.written[at].metadata, encode(in.Metadata))
+		if !t.retains(at, cmp.Or(w.written[at].namespace, in.namespace())) {
+			continue
+		}
+		if _, ok := w.written[at]; !ok { // the renewal waits for the first list, so that a restart changes no metadata
+			w.written[at] = registration{spec: in.spec(), added: time.Now(), renewAt: time.Now().Add(checkInterval)}
+		}
+		wanted[at] = w.written[at].spec
+	}
+	for at, s := range t.instances {
+		if w.admits(at, s, own) {
+			wanted[at] = s
 		}
 	}
-	maps.Copy(wanted, t.instances)
 	for at := range foreign {
 		delete(wanted, at)
 		delete(w.written, at)
@@ -134,26 +174,31 @@ func (w *worker) wantedInstances(t *target, own map[netip.AddrPort]instance, for
 	return wanted
 }
 
-// ensure registers an instance if it is missing, has changed or is due for renewal.
-func (w *worker) ensure(ctx context.Context, at netip.AddrPort, metadata string, listed bool) error {
+// ensure registers an instance if it is missing, has changed or is due for renewal. While the plan
+// is current, it also renews one instance per checkInterval, or the servers would raise an alarm.
+func (w *worker) ensure(ctx context.Context, at netip.AddrPort, s spec, listed, current bool) error {
 	old := w.written[at]
-	if listed && old.metadata == metadata && time.Now().Before(old.renewAt) {
+	confirm := current && (!old.current || time.Since(w.lastWrite) >= checkInterval)
+	if listed && old.spec == s && time.Now().Before(old.renewAt) && !confirm {
 		return nil
 	}
-	if err := w.registry.register(ctx, w.service, at, metadata); err != nil {
+	if err := w.registry.register(ctx, w.service, at, s, current); err != nil {
 		return err
 	}
 	now := time.Now()
-	w.written[at] = registration{metadata: metadata, added: cmp.Or(old.added, now), renewAt: now.Add(jitter(renewInterval))}
+	if w.lastWrite = now; !old.ready {
+		old.added = now
+	}
+	w.written[at] = registration{spec: s, current: current, added: old.added, renewAt: now.Add(jitter(renewInterval))}
 	return nil
 }
 
-// removalDelay returns the time until a wanted instance has been registered for handoverDelay. If
+// removalDelay returns the time until a ready instance has been registered for handoverDelay. If
 // none is registered, it returns the time until that has been the case for handoverDelay.
-func (w *worker) removalDelay(wanted map[netip.AddrPort]string) time.Duration {
+func (w *worker) removalDelay(wanted map[netip.AddrPort]spec) time.Duration {
 	var oldest time.Time
 	for at, r := range w.written {
-		if wanted[at] != "" && (oldest.IsZero() || r.added.Before(oldest)) {
+		if wanted[at].ready && (oldest.IsZero() || r.added.Before(oldest)) {
 			oldest = r.added
 		}
 	}

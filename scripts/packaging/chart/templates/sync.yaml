@@ -68,11 +68,18 @@ spec:
       serviceAccountName: {{ $name }}
       enableServiceLinks: false
       securityContext: {{ toJson .Values.podSecurityContext }}
-      {{- range $key := list "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" }}
+      {{- range $key := list "imagePullSecrets" "priorityClassName" "nodeSelector" }}
       {{- with get $.Values $key }}
       {{ $key }}: {{ toJson . }}
       {{- end }}
       {{- end }}
+      tolerations:
+        # If the agent's node fails, that node's pods stay registered until the agent runs elsewhere.
+        - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 15}
+        - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 15}
+        {{- range .Values.tolerations }}
+        - {{ toJson . }}
+        {{- end }}
       volumes:
         - {name: config, configMap: {name: {{ $name }}}}
         {{- with $sync.existingSecret }}

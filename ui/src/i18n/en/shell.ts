@@ -180,6 +180,7 @@ export const shell = {
       token_rejected: 'Clients keep sending an access token that is invalid, expired or revoked.',
       certificate_expiring: 'A certificate expires within 21 days and is in the last quarter of its validity period.',
       rollout_stopped: 'The guard has paused or rolled back a rollout.',
+      sync_stalled: 'A Kubernetes sync has stopped updating its instances.',
       rollout_withholds: 'A promoted rollout keeps most instances of a service idle.',
       plan_held: 'A drain or ramp-up is paused because its next step would be unsafe.',
       disk_stalled: 'A write to the data directory has taken more than 7 seconds.',

@@ -45,6 +45,8 @@ export function wayTo(
       return { to: `${at}/services/${one}`, search: { tab: tabs[condition] } };
     case 'config':
       return { to: `${at}/configs/${one}`, search: { tab: condition === 'rollout_stopped' ? 'gray' : 'listeners' } };
+    case 'sync':
+      return { to: `${at}/services` };
     case 'draft':
       return { to: `${at}/drafts/${encodeURIComponent(name)}` };
     case 'access_denied':
