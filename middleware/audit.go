@@ -138,6 +138,19 @@ func errorText(err error) string {
 	return service.Text(err)
 }
 
+// DenialText describes a denial for the audit log: the client-facing message, followed by the reason
+// for a failed login. It must not be sent to the client.
+func DenialText(err error) string {
+	reason := auth.FailureReason(err)
+	if p, ok := errors.AsType[*PageError](err); ok {
+		reason = p.reason
+	}
+	if reason == "" {
+		return errorText(err)
+	}
+	return errorText(err) + " (" + reason + ")"
+}
+
 // isDenial reports whether err is an authentication or authorization failure.
 func isDenial(err error) bool {
 	if p, ok := errors.AsType[*PageError](err); ok {
@@ -163,7 +176,7 @@ func newAuditRecord(q *Request, err error, denied bool) audit.Record {
 	}
 	switch {
 	case denied:
-		r.Outcome, r.Error = audit.Denied, truncate(errorText(err))
+		r.Outcome, r.Error = audit.Denied, truncate(DenialText(err))
 	case err != nil:
 		r.Outcome, r.Error = audit.Failed, truncate(errorText(err))
 	}

@@ -61,6 +61,11 @@ func (g *Guard) Closed() bool {
 	return g.effectiveMode(g.consoleMode(), &Access{Class: Management}) == Enforce
 }
 
+// EnforcesAdminAPI reports whether the admin API currently requires a login.
+func (g *Guard) EnforcesAdminAPI() bool {
+	return g.effectiveMode(g.opts.Management, &Access{Class: Management}) == Enforce
+}
+
 // consolePortKey is the context key that marks requests to the console port.
 type consolePortKey struct{}
 

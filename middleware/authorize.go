@@ -200,7 +200,7 @@ func (g *Guard) denyRequest(q *Request, err error) error {
 // Errors that are not denials are returned unchanged; in Observe mode, every *service.Error counts
 // as a denial. attrs returns the log attributes that describe the request.
 func (g *Guard) deny(ctx context.Context, class Class, mode Mode, err error, now time.Time, attrs func() []any) error {
-	e, ok := err.(*service.Error) //nolint:errorlint // the auth service does not wrap its errors
+	e, ok := errors.AsType[*service.Error](err)
 	if !ok || mode != Observe && e.Code != service.Unauthorized && e.Code != service.Forbidden {
 		return err
 	}
@@ -209,7 +209,7 @@ func (g *Guard) deny(ctx context.Context, class Class, mode Mode, err error, now
 	if mode == Observe {
 		return nil
 	}
-	return &PageError{Status: http.StatusForbidden, Msg: e.Msg, Code: e.Code}
+	return &PageError{Status: http.StatusForbidden, Msg: e.Msg, Code: e.Code, reason: auth.FailureReason(err)}
 }
 
 // warnInterval is the minimum time between warnings of the same kind.

@@ -12,6 +12,8 @@ type PageError struct {
 	Msg    string
 	Code   service.Code // the reason; Internal if unknown
 	Denial auth.Denial  // the missing permission, if known; never part of a Nacos response body
+
+	reason string // see auth.FailureReason
 }
 
 // Detail returns Msg followed by the missing permission, for the Pharos API.

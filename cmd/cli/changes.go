@@ -19,7 +19,7 @@ import (
 const (
 	namespaceKinds = "config,change set,description,draft,service,instance,health,cluster,card,intentions,split,plans,objective,silence," +
 		"namespace,protection,reviewed namespace"
-	serverKinds = "zone,user,password,role,permission,login,switch,receiver,server"
+	serverKinds = "zone,user,password,role,permission,token,login,login policy,account,lockout,switch,receiver,server"
 )
 
 func changeCommands() []*Command {
@@ -250,6 +250,12 @@ func describeAction(e *client.Event) string {
 		return "revoked " + x.Part + " on " + x.Name + " from role " + x.Group
 	case x.Kind == "permission":
 		return "granted " + x.Part + " on " + x.Name + " to role " + x.Group
+	case x.Kind == "lockout" && deleted:
+		return "unlocked " + x.Name
+	case x.Kind == "login policy":
+		return "changed the login policy" + changedFields(rulesIn(e.Before), rulesIn(e.After))
+	case x.Kind == "account":
+		return describeMark(e)
 	case e.Action == "create":
 		return "created " + describeSubject(e)
 	case deleted:

@@ -188,6 +188,8 @@ func withCommandHint(ctx context.Context, c *Call, err error) error {
 	case isNotLoggedIn(e) && unusedLoginProfile(c) != "":
 		return hintedError{Exitf(ExitDenied, `not logged in to %s: the token of profile %q is sent only to the nodes that it lists; `+
 			`if this is the same cluster, run "pharos login %[2]s --server" with all node addresses, separated by commas`, c.Server, unusedLoginProfile(c))}
+	case state.Lockout && e.Msg == msgUserNotFound && (c.command.Name == "login" || c.Getenv("PHAROS_PASSWORD") != ""):
+		return hintedError{fmt.Errorf(`%w (the account may also be locked after failed logins; wait, or have an administrator run "pharos user unlock")`, rewordUnknownUser(err))}
 	}
 	return err
 }
@@ -209,7 +211,7 @@ func withHint(err error) error {
 		return fmt.Errorf(`%w (run "pharos login", or check PHAROS_USER and PHAROS_PASSWORD)`, rewordUnknownUser(err))
 	case ok && isNotLoggedIn(e):
 		return fmt.Errorf(`%w (run "pharos login")`, err)
-	case ok && (strings.HasPrefix(e.Msg, "caused: the login policy ") || strings.HasPrefix(e.Msg, "caused: Password ")): // the user endpoints wrap errors as Nacos does
+	case ok && strings.HasPrefix(e.Msg, "caused: "): // the Nacos endpoints wrap their errors
 		return rewordedError{err, e.Msg, strings.TrimSuffix(strings.TrimPrefix(e.Msg, "caused: "), ";")}
 	case ok && e.Msg == msgResourceConflict:
 		return rewordedError{err, msgResourceConflict, "conflict: another user modified the item after it was read"}

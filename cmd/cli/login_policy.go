@@ -31,6 +31,7 @@ func loginPolicyCommands() []*Command {
 			f.Duration("lockout", 0, "`duration` of a lockout")
 			f.Duration("idle-timeout", 0, "`duration` without input after which a console session ends")
 			f.Bool("sso-only", false, "allow only single sign-on in the console; turn off with --sso-only=false")
+			f.Bool("reject-passwords", false, "reject the passwords of all accounts except applications, in every API; turn off with --reject-passwords=false")
 			f.String("applications", "", "comma-separated `users` to mark as applications, which never expire or lock, and cannot use the console")
 			f.String("people", "", "comma-separated `users` to mark as people")
 			f.String("new-admin", "", "local `user` who becomes an administrator when the last one is marked as an application")
@@ -39,17 +40,18 @@ func loginPolicyCommands() []*Command {
 }
 
 func getLoginPolicy(ctx context.Context, c *Call) error {
-	p, err := client.Do[auth.LoginPolicy](ctx, c.Client, http.MethodGet, loginPolicyPath, nil)
+	p, warnings, err := client.DoWithWarnings[auth.LoginPolicy](ctx, c.Client, http.MethodGet, loginPolicyPath, nil)
 	if err != nil {
 		return err
 	}
+	printWarnings(c, warnings)
 	if len(p.Unreachable) > 0 {
 		c.Notef("Warning: SDKs may use more accounts, because these nodes did not respond: %s", strings.Join(p.Unreachable, ", "))
 	}
 	return c.Print(p, func() error {
 		r := p.Rules
-		err := c.Printf("min-length: %d\nmin-classes: %d\nexpiry: %s\nmax-failures: %d\nlockout: %s\nidle-timeout: %s\nsso-only: %t\n",
-			r.MinLength, r.MinClasses, ruleDuration(r.ExpirySeconds), r.MaxFailures, ruleDuration(r.LockoutSeconds), ruleDuration(r.IdleSeconds), r.SSOOnly)
+		err := c.Printf("min-length: %d\nmin-classes: %d\nexpiry: %s\nmax-failures: %d\nlockout: %s\nidle-timeout: %s\nsso-only: %t\nreject-passwords: %t\n",
+			r.MinLength, r.MinClasses, ruleDuration(r.ExpirySeconds), r.MaxFailures, ruleDuration(r.LockoutSeconds), ruleDuration(r.IdleSeconds), r.SSOOnly, r.RejectPasswords)
 		if err != nil || len(p.Accounts) == 0 {
 			return err
 		}
@@ -85,7 +87,7 @@ func setLoginPolicy(ctx context.Context, c *Call) error {
 	params := url.Values{}
 	for name, param := range map[string]string{
 		"min-length": "minLength", "min-classes": "minClasses", "expiry": "expirySeconds", "max-failures": "maxFailures",
-		"lockout": "lockoutSeconds", "idle-timeout": "idleSeconds", "sso-only": "ssoOnly", "new-admin": "newAdmin",
+		"lockout": "lockoutSeconds", "idle-timeout": "idleSeconds", "sso-only": "ssoOnly", "reject-passwords": "rejectPasswords", "new-admin": "newAdmin",
 	} {
 		value := Flag[any](c, name)
 		if d, ok := value.(time.Duration); ok {
@@ -104,8 +106,27 @@ func setLoginPolicy(ctx context.Context, c *Call) error {
 	if len(params) == 0 {
 		return Usagef("nothing to change; run %q to list the flags", c.command.helpCommand())
 	}
-	_, err := client.Do[any](ctx, c.Client, http.MethodPut, loginPolicyPath, params)
+	rules, warnings, err := client.DoWithWarnings[auth.LoginRules](ctx, c.Client, http.MethodPut, loginPolicyPath, params)
+	if err == nil && Flag[bool](c, "reject-passwords") && !rules.RejectPasswords {
+		return Exitf(ExitFailure, "the server ignored --reject-passwords and applied only the other flags; upgrade all nodes to 0.6.0 or later")
+	}
+	printWarnings(c, warnings)
 	return c.reportSuccess(err, "login policy updated")
+}
+
+// rulesIn returns the rules in a state of the change history. Without a state, all rules are off.
+func rulesIn(state json.RawMessage) json.RawMessage {
+	var rules auth.LoginRules
+	_ = json.Unmarshal(state, &rules)
+	text, _ := json.Marshal(rules) // numbers and flags always encode
+	return text
+}
+
+// describeMark describes an event that changed the type of an account.
+func describeMark(e *client.Event) string {
+	var after struct{ Type string }
+	_ = json.Unmarshal(e.After, &after) // a missing state has no type
+	return "set the account type of " + e.Subject.Name + " to " + cmp.Or(after.Type, "unmarked")
 }
 
 func unlockUser(ctx context.Context, c *Call) error {

@@ -58,7 +58,10 @@ func loadUserDocument(ctx context.Context, c *Call) (*document, error) {
 	d, err := structResource[userSpec]{
 		read: func(ctx context.Context) (userSpec, error) { return findUser(ctx, c) },
 		write: func(ctx context.Context, old *userSpec, next userSpec) error {
-			for _, role := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(old.Roles, next.Roles)))) {
+			roles := slices.Compact(slices.Sorted(slices.Values(slices.Concat(old.Roles, next.Roles))))
+			// The administrator role comes last, because a caller who gives it up can change no other role.
+			roles = append(slices.DeleteFunc(roles, func(role string) bool { return role == auth.AdminRole }), auth.AdminRole)
+			for _, role := range roles {
 				if has := slices.Contains(next.Roles, role); has != slices.Contains(old.Roles, role) {
 					if err := c.Client.Users().SetRole(ctx, c.Args[0], role, has); err != nil {
 						return fmt.Errorf("role %s: %w", role, err)

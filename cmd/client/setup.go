@@ -16,6 +16,8 @@ type Setup struct {
 
 	// Replaces is true if the user "nacos" exists, so that CreateAdmin replaces its password.
 	Replaces bool `json:"setupReplaces,omitempty"`
+	// Lockout is true if failed logins can lock an account.
+	Lockout bool `json:"lockout,omitempty"`
 }
 
 // Provider reports whether the server uses an OIDC identity provider, in which case it needs no

@@ -65,6 +65,9 @@ func (u Users) Logout(ctx context.Context) error {
 
 // SetRole assigns a role to a user if assign is true, and removes it otherwise.
 func (u Users) SetRole(ctx context.Context, name, role string, assign bool) error {
+	if assign && role == "ROLE_ADMIN" { // the Nacos endpoint rejects this role
+		return u.c.write(ctx, http.MethodPost, extPath+"/user/admin", url.Values{"username": {name}})
+	}
 	return u.c.write(ctx, addOrRemoveMethod(assign), rolePath, url.Values{"username": {name}, "role": {role}})
 }
 

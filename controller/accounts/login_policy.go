@@ -11,6 +11,7 @@ import (
 )
 
 func (h *sessionHandlers) getLoginPolicy(q *middleware.Request) (any, error) {
+	h.warnOfOpenAPIs(q)
 	return h.Auth.LoginPolicy(q.Context()), nil
 }
 
@@ -24,6 +25,7 @@ func (h *sessionHandlers) setLoginPolicy(q *middleware.Request) (any, error) {
 	length, classes := f.IntegerOrNil("minLength"), f.IntegerOrNil("minClasses")
 	failures, lockout := f.IntegerOrNil("maxFailures"), f.IntegerOrNil("lockoutSeconds")
 	expiry, idle, ssoOnly := f.IntegerOrNil("expirySeconds"), f.IntegerOrNil("idleSeconds"), f.FlagOrNil("ssoOnly")
+	rejectPasswords := f.FlagOrNil("rejectPasswords")
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -40,6 +42,9 @@ func (h *sessionHandlers) setLoginPolicy(q *middleware.Request) (any, error) {
 		if ssoOnly != nil {
 			r.SSOOnly = *ssoOnly
 		}
+		if rejectPasswords != nil {
+			r.RejectPasswords = *rejectPasswords
+		}
 		after = *r
 		return nil
 	}
@@ -47,11 +52,29 @@ func (h *sessionHandlers) setLoginPolicy(q *middleware.Request) (any, error) {
 	err := h.Auth.ChangeLoginPolicy(q.Context(), c)
 	if err == nil { // the audit log would otherwise show the first marked account
 		q.Before, q.After = describeRules(before), describeRules(after)
+		h.warnOfOpenAPIs(q)
 	}
 	if err == nil && session.ID != "" { // a new idle timeout must not end the session that set it
 		_, err = h.renewSession(q, session)
 	}
 	return h.Auth.LoginRules(), err
+}
+
+// warnOfOpenAPIs warns if callers can avoid the login policy by not logging in.
+func (h *sessionHandlers) warnOfOpenAPIs(q *middleware.Request) {
+	rules := h.Auth.LoginRules()
+	if rules == (auth.LoginRules{}) {
+		return
+	}
+	if !h.Guard.Closed() {
+		q.Warn("the console requires no login, so the login policy does not protect it; set nacos.core.auth.console.enabled=true")
+	}
+	if !h.Guard.EnforcesAdminAPI() {
+		q.Warn("the admin API requires no login, so the login policy does not protect it; set nacos.core.auth.admin.enabled=true")
+	}
+	if rules.RejectPasswords && !h.Guard.EnforcesClients() {
+		q.Warn("the client API requires no login, so it still serves requests with a rejected password; set nacos.core.auth.enabled=true")
+	}
 }
 
 func describeRules(r auth.LoginRules) string {

@@ -31,6 +31,15 @@ func (h *userHandlers) addRole(q *middleware.Request) (any, error) {
 	return dialect.RestOK("add role ok!"), h.Auth.AddRole(q.Context(), role, user)
 }
 
+func (h *userHandlers) appointAdmin(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	user := f.FullText("username")
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return true, h.Auth.AppointAdmin(q.Context(), user)
+}
+
 func (h *userHandlers) removeRole(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	role, user := f.Declared("role", "String"), q.Params.Get("username")

@@ -60,7 +60,7 @@ func selfAccess(do middleware.Action, resource string) middleware.Access {
 const safeParams = `
 	action admin cluster duration error error_description format from id join key leave name namespaces newNamespaces others outcome resource rights
 	role scope search tell to type untell user approvers levels
-	applications expirySeconds idleSeconds lockoutSeconds maxFailures minClasses minLength newAdmin people ssoOnly`
+	applications expirySeconds idleSeconds lockoutSeconds maxFailures minClasses minLength newAdmin people rejectPasswords ssoOnly`
 
 // Routes returns the Nacos-compatible account routes.
 func Routes(d Deps) []middleware.Route {
@@ -154,6 +154,7 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 		{Method: get, Path: "/login-policy", Access: readUsers.Open(), Do: s.getLoginPolicy},
 		{Method: put, Path: "/login-policy", Access: writeUsers.Always(), Do: s.setLoginPolicy},
 		{Method: post, Path: "/user/unlock", Access: writeUsers.Always(), Do: s.unlock},
+		{Method: post, Path: "/user/admin", Access: writeRoles.Always(), Do: (&userHandlers{d}).appointAdmin},
 
 		// These handlers check whether the caller may manage other users' sessions and tokens.
 		{Method: get, Path: "/sessions", Access: selfAccess(middleware.Read, others).Open(), Do: s.list},

@@ -54,6 +54,6 @@ func (h *pageHandlers) capabilities(q *middleware.Request) (any, error) {
 	c.Auth.SetupReplaces = c.Auth.Setup && h.Auth.SetupState().Replaces
 	r := h.Auth.LoginRules()
 	c.Auth.MinLength, c.Auth.MinClasses, c.Auth.IdleSeconds = r.MinLength, r.MinClasses, r.IdleSeconds
-	c.Auth.Lockout, c.Auth.SSOOnly = r.MaxFailures > 0, r.SSOOnly
+	c.Auth.Lockout, c.Auth.SSOOnly = r.MaxFailures > 0, r.SSOOnly || r.RejectPasswords
 	return c, nil
 }

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strconv"
@@ -186,11 +187,10 @@ func (c *Call) guardCall(r auth.Resource) *middleware.Call {
 // toForbidden converts an authorization error to a RefusalError with code 403, and returns other
 // errors unchanged. A 403 in the request's own response type makes Java clients log in again.
 func toForbidden(t *Type, err error) error {
-	p, ok := errors.AsType[*middleware.PageError](err)
-	if !ok {
-		return err
+	if p, ok := errors.AsType[*middleware.PageError](err); ok {
+		return &RefusalError{Code: codeForbidden, Msg: p.Msg, Fields: t.Failed, auditText: middleware.DenialText(p)}
 	}
-	return &RefusalError{Code: codeForbidden, Msg: p.Msg, Fields: t.Failed}
+	return err
 }
 
 // checkModuleReady returns errStarting if t's module is not ready yet.
@@ -221,7 +221,7 @@ func (s *Server) writeAudit(c *Call, err error) {
 	}
 	switch {
 	case denied:
-		rec.Outcome, rec.Error = audit.Denied, r.Msg
+		rec.Outcome, rec.Error = audit.Denied, cmp.Or(r.auditText, r.Msg)
 		if name := c.Header("username"); c.User == "" && name != "" && !auth.IsNamed(name) {
 			rec.Params["username"] = truncateLabel(name) // the name is unverified, so it must not become rec.User
 		}

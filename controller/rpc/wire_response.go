@@ -51,6 +51,8 @@ type RefusalError struct {
 	Code   int // the response's errorCode; 0 is allowed
 	Msg    string
 	Fields any
+
+	auditText string // replaces Msg in the audit log
 }
 
 // Error implements error.

@@ -104,9 +104,15 @@ func (s *Service) authenticateExternal(ctx context.Context, user, password strin
 	if !ok || s.snapshots.externalUsers == nil {
 		return s.o.Second.Authenticate(ctx, user, password)
 	}
-	m, err := l.login(ctx, user, password, func(account string, correct bool) bool { return s.policy.Attempt(account, correct, login) })
+	var reason string // stays empty if the directory lacks the user
+	m, err := l.login(ctx, user, password, func(account string, correct bool) bool {
+		if reason = "rejected by LDAP"; s.policy.LockedUntil(account) != 0 {
+			reason = "account locked"
+		}
+		return s.policy.Attempt(account, correct, login)
+	})
 	if err != nil {
-		return "", err
+		return "", loginError{err, reason}
 	}
 	if Person(m.name) != m.name {
 		return "", ErrAnonymous

@@ -87,8 +87,24 @@ type passwordCheck struct {
 	localOnly bool // the password of an LDAP user with the same name does not match
 }
 
-// checkPassword verifies a password, subject to throttling and lockout. It ignores password expiry.
+// checkPassword verifies a password, and that the login policy lets its account use one. Every route
+// that accepts a password calls it. It ignores password expiry.
 func (s *Service) checkPassword(ctx context.Context, a passwordCheck) (string, error) {
+	name, err := s.matchPassword(ctx, a)
+	if err != nil || !s.rejectsPasswordOf(name) {
+		return name, err
+	}
+	if a.mayWait { // another node may have just marked the account
+		blocking.Begin(ctx)
+		if s.Fresh(ctx, 0); !s.rejectsPasswordOf(name) {
+			return name, nil
+		}
+	}
+	return "", errPasswordsRejected
+}
+
+// matchPassword verifies a password, subject to throttling and lockout.
+func (s *Service) matchPassword(ctx context.Context, a passwordCheck) (string, error) {
 	if a.user == "" || a.password == "" || len(a.user) > maxLoginNameBytes || IsNamed(a.password) { // never send a named token to LDAP
 		return "", ErrAnonymous
 	}
@@ -112,6 +128,7 @@ func (s *Service) checkPassword(ctx context.Context, a passwordCheck) (string, e
 			name, err = s.verifyPassword(ctx, a, hash, login)
 		}
 	}
+	err = s.explainFailure(err, a.user)
 	if hash == "" {
 		s.policy.NoteUnverified(account, login.Digest)
 	} else if s.isLocalFailure(err) {
@@ -136,13 +153,15 @@ func (s *Service) isLocalFailure(err error) bool {
 // grant that user's roles and groups. A locked account has no hash either, so that a login treats
 // it like an unknown user.
 func (s *Service) loginHash(user, password string) string {
-	if s.policy.LockedUntil(policyName(user)) != 0 {
-		return ""
-	}
-	if strings.HasPrefix(user, ldapPrefix) && (s.GroupsOf(user) != nil || s.o.Second != nil && password == "nacos") {
+	if s.policy.LockedUntil(policyName(user)) != 0 || s.isLDAPPlaceholder(user, password) {
 		return ""
 	}
 	return s.hashOf(user)
+}
+
+// isLDAPPlaceholder reports whether password could match only the row that Nacos creates for an LDAP user.
+func (s *Service) isLDAPPlaceholder(user, password string) bool {
+	return strings.HasPrefix(user, ldapPrefix) && (s.GroupsOf(user) != nil || s.o.Second != nil && password == "nacos")
 }
 
 // hashOf returns the user's stored password hash, or "".

@@ -5,7 +5,6 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"regexp"
 	"runtime"
@@ -112,11 +111,8 @@ func (p *passwordChecker) digest(hash, password string) (k [sha256.Size]byte) {
 	return k
 }
 
-// hashPassword returns the bcrypt hash of password.
+// hashPassword returns the bcrypt hash of a password that checkUser has accepted.
 func hashPassword(password string) (string, error) {
 	b, err := bcrypt.GenerateFromPassword([]byte(password), hashCost())
-	if errors.Is(err, bcrypt.ErrPasswordTooLong) {
-		return "", service.Errorf(service.BadParam, "Password length must not exceed %d characters", maxPasswordBytes)
-	}
 	return string(b), err
 }

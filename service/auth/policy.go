@@ -8,6 +8,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth/internal/policy"
+	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // LoginRules are the settings of the login policy. A zero field turns its rule off.
@@ -86,7 +87,8 @@ func (s *Service) ChangeLoginPolicy(ctx context.Context, c LoginPolicyChange) er
 	if err := cmp.Or(err, policy.Validate(next)); err != nil {
 		return err
 	}
-	if err := cmp.Or(s.requireDecisions(ctx, old, next, marks), s.requireSSOAdmin(old, next), s.requireConsoleAdmin(next, marks, c.NewAdmin)); err != nil {
+	if err := cmp.Or(s.requireEnforcement(ctx, old, next), s.requireDecisions(ctx, old, next, marks),
+		s.requireSSOAdmin(old, next), s.requireConsoleAdmin(next, marks, c.NewAdmin)); err != nil {
 		return err
 	}
 	if err := s.markAll(ctx, c.People, policy.Person); err != nil {
@@ -136,9 +138,27 @@ func errNoPasswordAccount(user string) error {
 	return service.Errorf(service.NotFound, "user %.60q not found; name a local user, or an LDAP user as %sNAME", user, ldapPrefix)
 }
 
-// requireDecisions rejects turning on lockout or expiry while SDKs may use an unmarked account.
+// queryRejectsPasswords is a peer query that only the releases with RejectPasswords handle.
+const queryRejectsPasswords = "rejects-passwords"
+
+// requireEnforcement rejects turning on RejectPasswords unless every node confirms that it has the rule.
+func (s *Service) requireEnforcement(ctx context.Context, old, next LoginRules) error {
+	if old.RejectPasswords || !next.RejectPasswords {
+		return nil
+	}
+	for _, node := range peers.Ask(ctx, s.o.Peers, queryRejectsPasswords, struct{}{}, func(bool) {}) {
+		if !node.OK {
+			return service.Errorf(service.Unavailable, "node %s might still accept passwords, because it is unreachable or older than 0.6.0; start, upgrade or remove it first", node.Address).
+				Keyed("unavailable", "reason", "policy_outdated", "node", node.Address)
+		}
+	}
+	return nil
+}
+
+// requireDecisions rejects turning on a rule that can stop logins while SDKs may use an unmarked account.
 func (s *Service) requireDecisions(ctx context.Context, old, next LoginRules, marks map[string]string) error {
-	if turnsOn := old.MaxFailures == 0 && next.MaxFailures > 0 || old.ExpirySeconds == 0 && next.ExpirySeconds > 0; !turnsOn {
+	if turnsOn := old.MaxFailures == 0 && next.MaxFailures > 0 || old.ExpirySeconds == 0 && next.ExpirySeconds > 0 ||
+		!old.RejectPasswords && next.RejectPasswords; !turnsOn {
 		return nil
 	}
 	used, unreachable := s.sdkAccounts(ctx)
@@ -148,15 +168,17 @@ func (s *Service) requireDecisions(ctx context.Context, old, next LoginRules, ma
 	}
 	used = slices.DeleteFunc(used, func(name string) bool { return cmp.Or(marks[name], s.policy.Type(name)) != "" })
 	if users := strings.Join(used, ", "); users != "" {
-		return service.Errorf(service.BadParam, "lockout and expiry could stop the SDKs or scripts that use these accounts: %s; mark each as an application or a person", users).
+		return service.Errorf(service.BadParam, "these rules could stop the SDKs or scripts that use these accounts: %s; mark each as an application or a person", users).
 			Keyed("policy_undecided", "users", users)
 	}
 	return nil
 }
 
-// requireSSOAdmin rejects turning on SSOOnly until single sign-on has worked for an administrator.
+// requireSSOAdmin rejects turning on SSOOnly or RejectPasswords until single sign-on has worked for
+// an administrator.
 func (s *Service) requireSSOAdmin(old, next LoginRules) error {
-	if old.SSOOnly || !next.SSOOnly || s.provider != nil && s.hasConsoleAdmin(next, nil, "") {
+	turnsOn := !old.SSOOnly && next.SSOOnly || !old.RejectPasswords && next.RejectPasswords
+	if !turnsOn || s.provider != nil && s.hasConsoleAdmin(next, nil, "") {
 		return nil
 	}
 	return service.Errorf(service.BadParam, "cannot make single sign-on the only console login: no administrator has logged in with it; configure it and log in first").
@@ -186,11 +208,11 @@ func (s *Service) hasConsoleAdmin(r LoginRules, marks map[string]string, except 
 	d := s.snapshots.Load()
 	return slices.ContainsFunc(s.Users("", false), func(user string) bool {
 		switch name := policyName(user); {
-		case user == except || !d.isAdmin(user):
+		case slices.Contains(d.linkedNames(user), except) || !d.isAdmin(user):
 			return false
 		case s.isProviderUser(d, user):
 			return true
-		case r.SSOOnly && s.provider != nil, cmp.Or(marks[name], s.policy.Type(name)) == policy.Application:
+		case s.consoleRequiresSSO(r), cmp.Or(marks[name], s.policy.Type(name)) == policy.Application:
 			return false
 		}
 		return s.tables.methods.admits(d.account(user))

@@ -23,8 +23,8 @@ func isInteractive(agent string) bool {
 // it has one. For a user who is already recorded, the cost is one lock-free lookup.
 func (s *Service) NoteClient(user, agent string) {
 	name := policyName(user)
-	if _, known := s.sdkUsers.Load(name); !known && !isInteractive(agent) && s.hasPassword(user) {
-		s.sdkUsers.Store(strings.Clone(name), nil)
+	if !s.policy.IsNoted(name) && !isInteractive(agent) && s.hasPassword(user) {
+		s.policy.NoteUse(name)
 	}
 }
 
@@ -37,14 +37,9 @@ func (s *Service) NoteFailedLogin(user, agent string) {
 	}
 }
 
-// localSDKAccounts returns the accounts that SDKs have used on this node since it started.
-func (s *Service) localSDKAccounts(struct{}) (names []string) {
-	for key := range s.sdkUsers.Range {
-		if name := key.(string); s.hasPassword(name) {
-			names = append(names, name)
-		}
-	}
-	return names
+// localSDKAccounts returns the accounts that SDKs use, as far as this node knows.
+func (s *Service) localSDKAccounts(struct{}) []string {
+	return slices.DeleteFunc(s.policy.Used(), func(name string) bool { return !s.hasPassword(name) })
 }
 
 // sdkAccounts returns the sorted accounts that SDKs use on any node, and the nodes that did not respond.

@@ -16,6 +16,8 @@ var (
 	errPasswordExpired = service.Errorf(service.Forbidden, `the password has expired; change it in the console, or run "pharos user password NAME --expired"`).Keyed("password_expired")
 	errApplication     = service.Errorf(service.Forbidden, "an application cannot use the console; log in with a personal account").Keyed("application_account")
 	errSSOOnly         = service.Errorf(service.Forbidden, "the login policy allows only single sign-on in the console").Keyed("sso_only")
+
+	errPasswordsRejected = service.Errorf(service.Forbidden, "the login policy accepts passwords only from applications; use single sign-on or a token").Keyed("sso_only")
 )
 
 // policyName returns the name under which the login policy knows a user. LDAP ignores case and extra
@@ -79,13 +81,24 @@ func (s *Service) restartPasswordAge(ctx context.Context, user string) {
 	}
 }
 
+// rejectsPasswordOf reports whether the login policy rejects even the correct password of a user.
+func (s *Service) rejectsPasswordOf(user string) bool {
+	return s.policy.Rules().RejectPasswords && s.policy.Type(policyName(user)) != policy.Application && !s.policy.IsRecovering(user)
+}
+
+// consoleRequiresSSO reports whether r admits only single sign-on users to the console. RejectPasswords
+// applies even without a provider, so that a node with incomplete settings is no way around it.
+func (s *Service) consoleRequiresSSO(r LoginRules) bool {
+	return r.RejectPasswords || r.SSOOnly && s.provider != nil
+}
+
 // admitToConsole returns an error if the login policy keeps an authenticated user out of the console.
 func (s *Service) admitToConsole(user string) error {
 	switch {
 	case s.policy.IsRecovering(user):
 	case s.policy.Type(policyName(Person(user))) == policy.Application:
 		return errApplication
-	case s.provider != nil && s.policy.Rules().SSOOnly && !s.isProviderUser(s.snapshots.Load(), user):
+	case s.consoleRequiresSSO(s.policy.Rules()) && !s.isProviderUser(s.snapshots.Load(), user):
 		return errSSOOnly
 	}
 	return nil

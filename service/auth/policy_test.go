@@ -21,7 +21,7 @@ func TestInvalidLoginPolicyWritesNothing(t *testing.T) {
 	t.Parallel()
 	s := withDeveloper(t)
 	for _, r := range []LoginRules{
-		{MinLength: -1}, {MinLength: 73}, {MinClasses: 5}, {ExpirySeconds: 59}, {MaxFailures: 3}, {LockoutSeconds: 86401}, {IdleSeconds: 1}, {SSOOnly: true},
+		{MinLength: -1}, {MinLength: 73}, {MinClasses: 5}, {ExpirySeconds: 59}, {MaxFailures: 3}, {LockoutSeconds: 86401}, {IdleSeconds: 1}, {SSOOnly: true}, {RejectPasswords: true},
 	} {
 		if err := setRules(t, s, r); !service.Is(err, service.BadParam) {
 			t.Errorf("%+v: %v", r, err)
@@ -135,4 +135,17 @@ func TestOnlyLoginsOfPeopleUnderAPolicyAreAudited(t *testing.T) {
 	expect("second login", true)
 	requireNoError(t, s.ChangeLoginPolicy(t.Context(), LoginPolicyChange{Applications: []string{"li"}}))
 	expect("as an application", false)
+}
+
+func TestRejectPasswordsCoversLDAP(t *testing.T) {
+	t.Parallel()
+	address, _ := startSlapd(t)
+	s := openRecordService(t, Options{Second: newTestLDAP(t, address, nil)})
+	requireNoError(t, s.ChangeLoginPolicy(t.Context(), LoginPolicyChange{Applications: []string{"LDAP_bob"}}))
+	requireNoError(t, s.policy.SetRules(t.Context(), LoginRules{}, LoginRules{RejectPasswords: true})) // as on a node without the provider
+	for user, want := range map[string]error{"alice": errPasswordsRejected, "ALICE": errPasswordsRejected, "bob": nil} {
+		if _, err := s.Glance(t.Context(), user, strings.ToLower(user)+"-password", ""); !errors.Is(err, want) {
+			t.Errorf("%s: got %v, want %v", user, err, want)
+		}
+	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth/internal/idp"
 	"github.com/pharos-registry/pharos/service/auth/internal/policy"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/peers"
 )
@@ -93,11 +94,13 @@ type Service struct {
 
 	tables tableLoader
 
-	roleRemovalMu sync.Mutex // serializes role removals, so that one administrator remains
+	roleRemovalMu sync.Mutex                 // queues this node's removals of administrators
+	removals      tables.Table[removalLease] // nil without record storage
+
 	sessions      sessionTracker
 	adminClients  adminClients
 	hooks         UserHooks
-	sdkUsers      sync.Map // the keys are the accounts that SDKs have used; see NoteClient
+	scan          defaultPasswordScan
 	auditedLogins sync.Map // account → time.Time of its last audited SDK login
 	registrants   sync.Map // user → Resource: a service for which the user registered an instance and has management access
 }
@@ -105,7 +108,7 @@ type Service struct {
 // New creates a Service and loads the auth tables. An unavailable database is not an error, but no
 // local user can log in until a reload succeeds.
 func New(ctx context.Context, o Options) (*Service, error) {
-	s := &Service{o: o, throttle: newLoginThrottle()}
+	s := &Service{o: o, throttle: newLoginThrottle(), scan: defaultPasswordScan{unfinished: make(service.Signal, 1)}}
 	s.tables = tableLoader{store: o.Store, methods: newLoginMethods(&o), log: o.Log, snapshots: &s.snapshots, reloadRequested: make(service.Signal, 1)}
 	if o.OIDC != nil {
 		s.provider, s.snapshots.issuer = idp.New(*o.OIDC, o.Log), strings.TrimSuffix(o.OIDC.Issuer, "/")
@@ -117,7 +120,7 @@ func New(ctx context.Context, o Options) (*Service, error) {
 	if s.tokens, err = otter.New(&otter.Options[string, Token]{MaximumSize: maxCachedTokens}); err != nil {
 		return nil, err
 	}
-	if err := s.snapshots.openTables(ctx, o.Records); err != nil {
+	if err := errors.Join(s.snapshots.openTables(ctx, o.Records), s.openRemovals(ctx)); err != nil {
 		return nil, err
 	}
 	if s.policy, err = policy.Open(ctx, o.Records); err != nil {
@@ -128,6 +131,7 @@ func New(ctx context.Context, o Options) (*Service, error) {
 		s.o.Peers = peers.Alone("")
 	}
 	peers.Handle(s.o.Peers, querySDKAccounts, s.localSDKAccounts)
+	peers.Handle(s.o.Peers, queryRejectsPasswords, func(struct{}) bool { return true })
 	peers.Handle(s.o.Peers, queryGuesses, s.policy.Merge)
 	s.tables.watch()
 	if err := s.Reload(ctx); err != nil {
@@ -144,9 +148,11 @@ func (s *Service) Reload(ctx context.Context) error {
 // Run reloads the tables, periodically and after Stale, and stores the last-used times of named
 // tokens and the failed logins. It returns when ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
-	var lockouts sync.WaitGroup
-	defer lockouts.Wait()
-	lockouts.Go(func() { s.policy.Run(ctx, s.exchangeGuesses, s.reportLockout) })
+	var loops sync.WaitGroup
+	defer loops.Wait()
+	loops.Go(func() { s.finishPasswordScans(ctx) })
+	loops.Go(func() { s.policy.StoreUsage(ctx) })
+	loops.Go(func() { s.policy.Run(ctx, s.exchangeGuesses, s.reportLockout) })
 	tick := time.NewTicker(reloadInterval)
 	defer tick.Stop()
 	for {

@@ -133,11 +133,13 @@ func (l *tableLoader) install(d *snapshot, reload, changes uint64) {
 	l.loaded.Store(true)
 	for _, u := range d.users {
 		if u.passwordHash == defaultPasswordHash {
-			l.warnDefaultPassword.Do(func() {
-				l.log.Warn("user still has the publicly known default password of Nacos 1.x; change it", "user", u.name)
-			})
+			l.warnDefaultPassword.Do(func() { l.logDefaultPassword(u.name) })
 		}
 	}
+}
+
+func (l *tableLoader) logDefaultPassword(user string) {
+	l.log.Warn("user still has the publicly known default password of Nacos 1.x; change it", "user", user)
 }
 
 // markStale records that the tables may have changed, and requests a background reload.

@@ -63,8 +63,10 @@ func checkUser(name, password string) error {
 		return service.Errorf(service.BadParam, "the password must not have the same format as a named token; choose another password")
 	case password == "":
 		return service.Errorf(service.BadParam, "password is blank")
-	case len(password) > maxPasswordBytes:
+	case utf8.RuneCountInString(password) > maxPasswordBytes: // the message of Nacos
 		return service.Errorf(service.BadParam, "Password length must not exceed %d characters", maxPasswordBytes)
+	case len(password) > maxPasswordBytes:
+		return service.Errorf(service.BadParam, "Password length must not exceed %d bytes in UTF-8, and this password has %d", maxPasswordBytes, len(password))
 	}
 	return nil
 }
@@ -83,7 +85,7 @@ func (s *Service) RemoveUser(ctx context.Context, name string) error {
 	names := append(slices.DeleteFunc(slices.Clone(d.linkedNames(name)), func(n string) bool { return n == name }), name)
 	for _, n := range names {
 		if u := d.users[n]; u != nil && u.admin { // an administrator whose status comes from a provider role can be deleted
-			return service.Errorf(service.BadParam, "cannot delete admin: %s", n)
+			return service.Errorf(service.BadParam, "cannot delete admin: %s", n).Keyed("invalid", "reason", "admin_delete")
 		}
 	}
 	if err := s.revokeSubject(ctx, name); err != nil {
@@ -179,7 +181,8 @@ func (s *Service) advanceCutoff(ctx context.Context, name string) error {
 	return s.commit(ctx, persistence.RevokeTokens{User: name, Before: nextCutoff(s.snapshots.Load().cutoffOf(name))})
 }
 
-// AddRole assigns a role to a user, which implicitly creates the role. It rejects AdminRole.
+// AddRole assigns a role to a user, which implicitly creates the role. Like Nacos, it rejects
+// AdminRole; see [Service.AppointAdmin].
 func (s *Service) AddRole(ctx context.Context, role, user string) error {
 	s.Fresh(ctx, 0) // the checks below use local data
 	switch {
@@ -206,14 +209,11 @@ func (s *Service) mayHaveRoles(user string) bool {
 // RemoveRole removes a role from a user, or from all users if user is empty. It does not remove the
 // last administrator.
 func (s *Service) RemoveRole(ctx context.Context, role, user string) error {
-	s.Fresh(ctx, 0) // the check below uses local data
-	s.roleRemovalMu.Lock()
-	defer s.roleRemovalMu.Unlock()
-	if role == AdminRole && s.isLastAdmin(user) {
-		return service.Errorf(service.BadParam, "the last administrator cannot be removed")
-	}
-	if role == AdminRole && s.isLastConsoleAdmin(user) {
-		return service.Errorf(service.BadParam, "the last administrator who can use the console cannot be removed; change the login policy first")
+	s.Fresh(ctx, 0) // the change history reads the previous state from local data
+	if role == AdminRole {
+		s.roleRemovalMu.Lock()
+		defer s.roleRemovalMu.Unlock()
+		return s.removeAdmin(ctx, user)
 	}
 	return translateDBError(s.commit(ctx, persistence.RemoveRole{Role: role, User: user}))
 }

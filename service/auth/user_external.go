@@ -220,7 +220,7 @@ func (s *Service) removeUserRecords(ctx context.Context, name string) error {
 	if s.snapshots.namedTokens == nil {
 		return nil
 	}
-	s.sdkUsers.Delete(policyName(name))
+	s.scan.results.Delete(name)
 	if err := s.policy.Forget(ctx, policyName(name)); err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 func TestUserManagementRejectsInvalidInput(t *testing.T) {
@@ -52,5 +53,22 @@ func TestCreateAdminWhenTheNameIsTaken(t *testing.T) {
 	requireNoError(t, s.Reload(t.Context()))
 	if s.HasAdmin() || s.hashOf(AdminName) != hash {
 		t.Error("the existing user was changed")
+	}
+}
+
+func TestDefaultPasswordIsFoundWithAnySalt(t *testing.T) {
+	s := withDeveloper(t)
+	for _, next := range []string{"first", "nacos", "second"} {
+		requireNoError(t, s.ChangePassword(t.Context(), "li", next))
+		wait.True(t, "the result for "+next, func() bool { return s.HasShippedPassword() == (next == "nacos") })
+	}
+}
+
+func TestPasswordLimitNamesItsUnit(t *testing.T) {
+	s := withDeveloper(t)
+	for want, long := range map[string]string{"72 characters": strings.Repeat("x", 73), "72 bytes": strings.Repeat("密", 25)} {
+		if err := s.ChangePassword(t.Context(), "li", long); !strings.Contains(service.Text(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
 	}
 }

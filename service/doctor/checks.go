@@ -293,9 +293,9 @@ var checks = [...]Check{
 		"An application sent an administrator's current password within the last day.",
 	},
 	{
-		"accounts_unmarked", Warn, "The login policy can lock or expire these accounts, which SDKs or scripts use: {users}.",
+		"accounts_unmarked", Warn, "The login policy can lock, expire or reject these accounts, which SDKs or scripts use: {users}.",
 		"Mark each account with `pharos login-policy set --applications NAME` or `--people NAME`.",
-		"Lockout or password expiry is on, and an SDK or a script has used an unmarked account since a node started.",
+		"Lockout, password expiry or `--reject-passwords` is on, and an SDK or a script has used an unmarked account within 35 days.",
 	},
 	{
 		"token_expires", Warn, "These tokens are in use and expire within 14 days: {tokens}.",

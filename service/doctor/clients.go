@@ -162,13 +162,13 @@ func (list *Findings) checkSwitches(n *naming.Service) {
 	}
 }
 
-// checkLoginPolicy reports the unmarked accounts that SDKs use while lockout or expiry is on. Such an
+// checkLoginPolicy reports the unmarked accounts that SDKs use while a rule can stop them. Such an
 // account was created, or first seen, after the rule was turned on.
 func (s *Service) checkLoginPolicy(ctx context.Context, found *Findings, viewer auth.Viewer) {
 	if !s.canListUsers(viewer) {
 		return
 	}
-	if r := s.o.Auth.LoginRules(); r.MaxFailures == 0 && r.ExpirySeconds == 0 {
+	if r := s.o.Auth.LoginRules(); r.MaxFailures == 0 && r.ExpirySeconds == 0 && !r.RejectPasswords {
 		return
 	}
 	var users []string

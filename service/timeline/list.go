@@ -67,7 +67,8 @@ func (q *Query) matches(e *Event) bool {
 	matchesFilter := func(want, have string) bool { return want == "" || want == have }
 	x, at := &e.Subject, time.UnixMilli(e.At)
 	named := matchesFilter(q.Group, x.Group) && matchesFilter(q.Name, x.Name)
-	inNamespace := matchesFilter(q.Namespace, x.Namespace) || slices.Contains(affectedNamespaces(e), q.Namespace)
+	inNamespace := matchesFilter(q.Namespace, x.Namespace) || slices.Contains(affectedNamespaces(e), q.Namespace) ||
+		x.Kind == "login policy" || x.Kind == "account" // the policy governs access to every namespace
 	return named && inNamespace && matchesFilter(q.User, e.User) && q.includesKind(x.Kind) && !at.Before(q.From) && (q.To.IsZero() || !at.After(q.To))
 }
 

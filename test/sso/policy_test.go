@@ -33,6 +33,20 @@ func TestSSOOnlyAndOfflineRecovery(t *testing.T) {
 	expect(local, http.MethodPost, "/v1/auth/login"+credentials, "only single sign-on", "Origin", "http://"+s.Addr())
 	expect(local, http.MethodPost, "/v1/auth/login"+credentials, "accessToken")
 
+	const reject = "/v3/console/ext/login-policy?ssoOnly=false&rejectPasswords=true"
+	expect(ann, http.MethodPost, "/v3/auth/user?username=orders&password=of-orders", "ok")
+	expect(ann, http.MethodPut, reject, "policy_undecided")
+	expect(ann, http.MethodPut, reject+`&people=["nacos"]&applications=["orders"]`, `"rejectPasswords":true`)
+	expect(local, http.MethodGet, me, `"key":"login"`)
+	for _, route := range []string{
+		"POST /v1/auth/login", "POST /v2/auth/user/login", "POST /v3/auth/user/login", "POST /v3/console/ext/session", "PUT /v3/console/ext/password", "GET /v3/auth/user/list",
+	} {
+		method, path, _ := strings.Cut(route, " ")
+		expect(newBrowser(t), method, path+credentials+"&new=another&old="+password, "passwords only from applications")
+	}
+	expect(local, http.MethodPost, "/v1/auth/login?username=orders&password=of-orders", "accessToken")
+	expect(ann, http.MethodPut, turnOn, `"ssoOnly":true`)
+
 	s.Stop()
 	p.Close()
 	reset := exec.CommandContext(t.Context(), server.Binary(t), "storage", "reset-password", "--data", s.Dir, "--password-stdin")
@@ -42,5 +56,5 @@ func TestSSOOnlyAndOfflineRecovery(t *testing.T) {
 	}
 	s.Restart()
 	expect(local, http.MethodPost, logIn, `"admin":true`)
-	expect(local, http.MethodPut, "/v3/console/ext/login-policy?ssoOnly=false", `"ssoOnly":false`)
+	expect(local, http.MethodPut, "/v3/console/ext/login-policy?ssoOnly=false&rejectPasswords=false", `"ssoOnly":false,"rejectPasswords":false`)
 }

@@ -23,7 +23,10 @@ export const deleteUser = (username: string) => del<string>('v3/auth/user', { us
 export const listRoles = (username: string, role: string, page: number, size: number) =>
   get<Page<RoleRow>>('v3/auth/role/list', { username: fuzzy(username), role: fuzzy(role), search: 'blur', pageNo: page, pageSize: size });
 
-export const bindRole = (role: string, username: string) => post<string>('v3/auth/role', { role, username });
+export const adminRole = 'ROLE_ADMIN';
+
+export const bindRole = (role: string, username: string) =>
+  role === adminRole ? post<unknown>('v3/console/ext/user/admin', { username }) : post<unknown>('v3/auth/role', { role, username });
 
 export const unbindRole = (role: string, username: string) => del<string>('v3/auth/role', { role, username });
 

@@ -10,6 +10,8 @@ export interface LoginRules {
   lockoutSeconds: number;
   idleSeconds: number;
   ssoOnly: boolean;
+  /** Absent if the node is older than 0.6.0. */
+  rejectPasswords?: boolean;
 }
 
 export interface LoginAccount {

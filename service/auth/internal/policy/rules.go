@@ -22,6 +22,8 @@ type Rules struct {
 	LockoutSeconds int  `json:"lockoutSeconds"` // the duration of a lockout; required with MaxFailures
 	IdleSeconds    int  `json:"idleSeconds"`    // the idle timeout of console sessions
 	SSOOnly        bool `json:"ssoOnly"`        // single sign-on is the only console login
+
+	RejectPasswords bool `json:"rejectPasswords"` // only applications may use a password, on any route
 }
 
 func seconds(n int) time.Duration { return time.Duration(n) * time.Second }

@@ -49,6 +49,10 @@ type Store struct {
 	rules    tables.Table[storedRules]
 	accounts tables.Table[account]
 	failures tables.Table[failures]
+	usage    tables.Table[usage]
+
+	noted    sync.Map       // the keys are the accounts that SDKs have used since StoreUsage last ran
+	usageDue service.Signal // wakes StoreUsage
 
 	changes atomic.Uint64
 	log     *slog.Logger
@@ -61,14 +65,15 @@ type Store struct {
 
 // Open loads the policy.
 func Open(ctx context.Context, records doctable.Store) (*Store, error) {
-	s := &Store{log: records.Log, wake: make(service.Signal, 1), pending: map[string]*attempts{}, guesses: guessTable{}}
+	s := &Store{log: records.Log, wake: make(service.Signal, 1), usageDue: make(service.Signal, 1), pending: map[string]*attempts{}, guesses: guessTable{}}
 	if records.DB == nil {
 		return s, nil
 	}
 	s.rules = declare(records, "login policy", "login policies", 1, func(doctable.Key, *storedRules) { s.changes.Add(1) })
 	s.accounts = declare(records, "account", "accounts under the login policy", maxAccounts, func(doctable.Key, *account) { s.changes.Add(1) })
 	s.failures = declare(records, "lockout", "accounts with failed logins", maxAccounts, s.onFailuresChanged)
-	return s, errors.Join(s.rules.Reload(ctx), s.accounts.Reload(ctx), s.failures.Reload(ctx))
+	s.usage = declare(records, "sdk account", "accounts that SDKs use", maxAccounts, func(doctable.Key, *usage) {})
+	return s, errors.Join(s.rules.Reload(ctx), s.accounts.Reload(ctx), s.failures.Reload(ctx), s.usage.Reload(ctx))
 }
 
 func declare[T any](records doctable.Store, name, plural string, total int64, changed func(doctable.Key, *T)) tables.Table[T] {
@@ -207,10 +212,11 @@ func (s *Store) IsRecovering(name string) bool {
 // Forget removes the state of an account, so that a later account with that name does not inherit it.
 func (s *Store) Forget(ctx context.Context, name string) error {
 	s.dropPending(name)
+	ctx = audit.With(ctx, nil) // the change history already shows the deletion
+	_ = s.forgetUse(ctx, name) // a remaining record grants nothing, so it must not block a deletion without a quorum
 	if read(s.accounts, name) == (account{}) && read(s.failures, name).Count == 0 {
 		return nil
 	}
-	ctx = audit.With(ctx, nil) // the change history already shows the deletion
 	if err := s.editAccount(ctx, name, func(a *account) { *a = account{} }); err != nil {
 		return err
 	}

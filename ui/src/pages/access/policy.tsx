@@ -5,13 +5,14 @@ import { changeLoginPolicy, type LoginAccount, type LoginPolicy, type LoginRules
 import { getCapabilities } from '../../api/session';
 import { client } from '../../app/client';
 import { useAct } from '../../app/mutate';
-import { server } from '../../app/server';
+import { server, useServer } from '../../app/server';
 import { hasProvider } from '../../app/sso';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
 import { FormDialog } from '../../ui/dialog';
 import { Field, Input, Select } from '../../ui/field';
+import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
 
@@ -31,7 +32,10 @@ function useAccountTypes(accounts: LoginAccount[], onClose: () => void) {
   const [marks, setMarks] = useState(new Map<string, string>());
   const [newAdmin, setNewAdmin] = useState<string>(); // undefined until the server requires one
   const save = useAct({
-    run: (rules: Partial<LoginRules>) => changeLoginPolicy(rules, marks, newAdmin ?? ''),
+    run: async (rules: Partial<LoginRules>) => {
+      const saved = await changeLoginPolicy(rules, marks, newAdmin ?? '');
+      if (rules.rejectPasswords && !saved.rejectPasswords) throw new Error(words.ignored);
+    },
     done: words.saved,
     stale: [accessKeys.all],
     then: () => {
@@ -76,12 +80,13 @@ function useAccountTypes(accounts: LoginAccount[], onClose: () => void) {
 export function PolicyDialog({ policy, onClose }: { policy: LoginPolicy; onClose: () => void }) {
   const t = useT();
   const words = t.loginPolicy;
+  const { auth } = useServer();
   const [typed, setTyped] = useState<Record<string, string>>({});
   const [changed, setChanged] = useState<Partial<LoginRules>>({});
   const accounts = policy.accounts.filter((account) => account.usedBySdk || account.type === 'application');
   const types = useAccountTypes(accounts, onClose);
   const rules = { ...policy.rules, ...changed };
-  const turnsOn = (['maxFailures', 'expirySeconds'] as const).some((key) => rules[key] > 0 && !policy.rules[key]);
+  const turnsOn = (['maxFailures', 'expirySeconds', 'rejectPasswords'] as const).some((key) => rules[key] && !policy.rules[key]);
   const invalid = fields.filter(([key, , max]) => !/^\d*$/.test(typed[key] ?? '') || Number(typed[key]) > max);
   const why =
     (invalid[0] && words.range(invalid[0][2])) ||
@@ -100,6 +105,7 @@ export function PolicyDialog({ policy, onClose }: { policy: LoginPolicy; onClose
       busy={types.save.isPending}
       onSubmit={() => types.save.mutate(changed)}
     >
+      {!auth.loginRequired && <Strip>{words.consoleOpen}</Strip>}
       <div className="grid gap-4 sm:grid-cols-2">
         {fields.map(([key, unit, max]) => (
           <Field
@@ -126,6 +132,14 @@ export function PolicyDialog({ policy, onClose }: { policy: LoginPolicy; onClose
       {(hasProvider() || policy.rules.ssoOnly) && (
         <Checkbox checked={rules.ssoOnly} onChange={(ssoOnly) => setChanged({ ...changed, ssoOnly })} label={words.rules.ssoOnly} />
       )}
+      {(hasProvider() || policy.rules.rejectPasswords) && (
+        <Checkbox
+          checked={Boolean(rules.rejectPasswords)}
+          onChange={(rejectPasswords) => setChanged({ ...changed, rejectPasswords })}
+          label={words.rules.rejectPasswords}
+        />
+      )}
+      {rules.rejectPasswords && !auth.enforced && <Strip>{words.clientsOpen}</Strip>}
       {accounts.length > 0 && <p className="border-t border-line pt-3 text-sm text-fg-2">{words.typeText}</p>}
       {types.inputs}
     </FormDialog>

@@ -2,7 +2,7 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Plus, Shield, Unlink } from 'lucide-react';
 import { useState } from 'react';
-import { accessKeys, bindRole, listRoles, unbindRole } from '../../api/access';
+import { accessKeys, adminRole, bindRole, listRoles, unbindRole } from '../../api/access';
 import { isOutside } from '../../api/teams';
 import type { RoleRow } from '../../api/types';
 import { useAct } from '../../app/mutate';
@@ -58,11 +58,13 @@ export function RolesTab() {
     queryFn: () => listRoles(search.q ?? '', search.role ?? '', page, size),
     placeholderData: keepPreviousData,
   });
+  const resigns = leaving?.role === adminRole && leaving.username === me.username;
   const unbind = useAct({
     run: (row: RoleRow) => unbindRole(row.role, row.username),
     done: t.common.saved,
     stale: [accessKeys.all],
-    then: () => setLeaving(undefined),
+    // All cached permissions are outdated after giving up the administrator role.
+    then: () => (resigns ? location.reload() : setLeaving(undefined)),
   });
   const why = !mayGlobal(me, 'roles', 'w') && t.errors.forbidden;
   return (
@@ -98,8 +100,7 @@ export function RolesTab() {
             quiet: true,
             width: '3.5rem',
             align: 'end',
-            cell: (row) =>
-              !why && row.role !== 'ROLE_ADMIN' && <IconButton label={t.access.unbind(row.username, row.role)} icon={Unlink} onClick={() => setLeaving(row)} />,
+            cell: (row) => !why && <IconButton label={t.access.unbind(row.username, row.role)} icon={Unlink} onClick={() => setLeaving(row)} />,
           },
         ]}
         filtered={Boolean(search.q || search.role)}
@@ -117,6 +118,7 @@ export function RolesTab() {
           onConfirm={() => unbind.mutate(leaving)}
         >
           <p>{t.access.unbindText}</p>
+          {resigns && <p>{t.access.resignText}</p>}
         </Confirm>
       )}
     </Card>

@@ -130,7 +130,7 @@ export const checks: Record<string, [string, string]> = {
   ],
   admin_password_held: ['以下应用最近使用管理员的密码登录过：{programs}。', '用 `pharos token create` 为每个应用创建令牌并作为其密码，然后修改管理员密码。'],
   accounts_unmarked: [
-    '以下账号正被 SDK 或脚本使用，登录策略可能将其锁定或使其密码过期：{users}。',
+    '以下账号正被 SDK 或脚本使用，登录策略可能将其锁定、使其密码过期或拒绝其密码：{users}。',
     '用 `pharos login-policy set --applications NAME` 或 `--people NAME` 标记每个账号。',
   ],
   token_expires: [
