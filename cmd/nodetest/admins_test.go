@@ -28,7 +28,7 @@ func TestAdministratorsCannotRemoveEachOtherAtOnce(t *testing.T) {
 			var requests sync.WaitGroup
 			for i := range names {
 				requests.Go(func() {
-					status, _ := n[(round+i)%3].Call(http.MethodDelete, "/v3/auth/role?role=ROLE_ADMIN&username="+names[1-i], nil, "accessToken", tokens[i])
+					status, _ := n[(round+i)%3].Call(http.MethodDelete, "/v3/auth/role", url.Values{"role": {"ROLE_ADMIN"}, "username": {names[1-i]}}, "accessToken", tokens[i])
 					removed[1-i] = status == http.StatusOK
 				})
 			}

@@ -225,11 +225,10 @@ func (s *Server) writeAudit(c *Call, err error) {
 		if name := c.Header("username"); c.User == "" && name != "" && !auth.IsNamed(name) {
 			rec.Params["username"] = truncateLabel(name) // the name is unverified, so it must not become rec.User
 		}
+	case ok:
+		rec.Outcome, rec.Error = audit.Failed, r.Msg
 	case err != nil:
 		rec.Outcome, rec.Error = audit.Failed, "error "+strconv.Itoa(httpStatus(err))
-		if ok {
-			rec.Error = r.Msg
-		}
 	}
 	if e := s.o.Audit.Append(rec); e != nil {
 		s.o.Log.Error("failed to write the audit log", "error", e)
