@@ -205,7 +205,9 @@ func restoreBackup(ctx context.Context, c *Call) error {
 	}
 	all = slices.DeleteFunc(all, func(e client.PastEntry) bool { return e.Since == "same" || e.Since == "added" && !prune })
 	if len(all) == 0 {
-		return c.Print(all, func() error { return c.Printf("Nothing to restore.\n") })
+		return c.Print(all, func() error {
+			return c.Printf("Nothing to restore in namespace %s.\n", cmp.Or(c.Namespace, publicNamespace))
+		})
 	}
 	if err := printRestoreEntries(c, all); err != nil {
 		return err

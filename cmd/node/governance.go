@@ -11,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/listeners"
+	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/push"
 	"github.com/pharos-registry/pharos/service/review"
@@ -59,6 +60,7 @@ type governanceDeps struct {
 	approvalGate  *review.Gate
 	auth          *auth.Service
 	queries       *usage.Queries
+	tombstones    *namespace.Tombstones
 	guardSources
 }
 
@@ -82,6 +84,7 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 	}
 	if p.env.settings.Server.HasNaming() && p.env.settings.Server.HasConfig() {
 		p.mcp = catalog.NewMCP(p.deps.config, p.deps.naming)
+		p.mcp.Namespaces = p.deps.tombstones
 	}
 	p.usage = usage.New(o)
 	p.listeners = listeners.NewWithNamer(p.deps.config, p.cluster.allNodes, p.deps.auth, p.usage.Namer)
@@ -152,6 +155,7 @@ func (p *governancePart) openSLA(ctx context.Context) (err error) {
 			c := p.catalog.Saved(k)
 			return c != nil && (c.Lifecycle == card.Planned || c.Lifecycle == card.Retired)
 		},
+		Superseded: func(ctx context.Context, k naming.Key) bool { return p.mcp != nil && p.mcp.Superseded(ctx, k) },
 	})
 	return err
 }

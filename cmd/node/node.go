@@ -183,7 +183,7 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 	}
 	if n.governance, err = newGovernance(ctx, e, store, c, &governanceDeps{
 		naming: n.naming.service, hub: n.naming.hub, intentionGate: n.naming.intentions,
-		timings: &n.naming.timings, namingBarrier: n.naming.readBarrier(),
+		timings: &n.naming.timings, namingBarrier: n.naming.readBarrier(), tombstones: n.tombstones,
 		config: n.config.service, approvalGate: n.config.approvalGate, auth: n.auth.service, queries: n.queries,
 		guardSources: guardSources{
 			serviceAlarms: func() []rollout.Alarm { return n.alarms.serviceAlarms() },

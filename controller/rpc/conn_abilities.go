@@ -32,7 +32,7 @@ func (s *Server) abilityTable(c *Conn) string {
 		abilities = append(abilities, `"mcp":`+strconv.FormatBool(s.types[wire.MCPQuery] != nil))
 	}
 	if c.Module() == moduleAI { // the Java SDK fails early only if an ability is explicitly false
-		abilities = append(abilities, `"agent":false,"agentCardV1":false`)
+		abilities = append(abilities, `"agent":false,"agentCardV1":false,"radV1":false,"radWatchV1":false`)
 	}
 	return "{" + strings.Join(abilities, ",") + "}"
 }

@@ -80,6 +80,10 @@ type Finisher struct {
 	// Locks returns the locks that an extra holds in addition to its set's Lock. The extra retains
 	// these locks when it becomes part of another set, such as a change request. Locks may be nil.
 	Locks func(data []byte) []string
+
+	// Derive returns the data of an extra that a set's writes imply, or nil. Apply calls it for each
+	// set that has no extra of this kind. Derive may be nil.
+	Derive func(ctx context.Context, set *Set) ([]byte, error)
 }
 
 // Finish registers f as the handler for one kind of Extra. Call it before the node serves requests.

@@ -37,6 +37,9 @@ func (s *Set) Apply(ctx context.Context) (*Applied, error) {
 	if IsDryRun(ctx) {
 		return &Applied{Done: len(s.Writes), Skipped: []string{}}, s.recordDryRun(ctx)
 	}
+	if err := s.deriveExtras(ctx); err != nil {
+		return nil, err
+	}
 	ctx, j := s.withAuthor(ctx), s.s.journal
 	if j == nil || len(s.Writes) <= 1 && len(s.Extras) == 0 { // a single write is already atomic
 		return s.execute(ctx, nil)
@@ -53,6 +56,22 @@ func (s *Set) Apply(ctx context.Context) (*Applied, error) {
 		err = service.Wrap(service.Unavailable, errors.Join(err, service.ErrUnconfirmed), "the changes were accepted but are not fully applied yet; the server will complete them as soon as it can write again")
 	}
 	return out, err
+}
+
+// deriveExtras prepends the extras that the writes imply, so that their After hooks run last.
+func (s *Set) deriveExtras(ctx context.Context) error {
+	for kind, f := range s.s.finishers {
+		if f.Derive == nil || slices.ContainsFunc(s.Extras, func(x Extra) bool { return x.Kind == kind }) {
+			continue
+		}
+		data, err := f.Derive(ctx, s)
+		if err != nil {
+			return err
+		} else if data != nil {
+			s.Extras = slices.Insert(s.Extras, 0, Extra{Kind: kind, Data: data})
+		}
+	}
+	return nil
 }
 
 func (s *Set) recordDryRun(ctx context.Context) error {

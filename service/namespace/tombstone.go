@@ -81,6 +81,18 @@ func HistoryStartIn(ctx context.Context, backup *persistence.DB, id string) (per
 	return ts.Start, err
 }
 
+// CheckNotDeleted returns an error if a namespace was deleted and does not exist again. It accepts
+// an ID that was never created, because Nacos clients can use any ID.
+func (t *Tombstones) CheckNotDeleted(ctx context.Context, id string) error {
+	if t == nil || t.table.Get(id) == nil {
+		return nil
+	}
+	if row, err := t.o.Rows.Tenant(ctx, id); row != nil || err != nil {
+		return storageError(err)
+	}
+	return service.Errorf(service.BadParam, "the namespace %s was deleted; create it again, or use another namespace", id)
+}
+
 // recordDeletion writes the tombstone of a namespace that is about to be deleted.
 func (t *Tombstones) recordDeletion(ctx context.Context, id string) error {
 	if t == nil {

@@ -52,6 +52,8 @@ type Options struct {
 	Log      *slog.Logger
 
 	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
+	// Superseded reports whether another service has replaced a service. It may do I/O, and may be nil.
+	Superseded func(context.Context, naming.Key) bool
 }
 
 // Service maintains one node's availability records. Client requests never acquire its lock, which
@@ -73,6 +75,7 @@ type Service struct {
 	records        map[naming.Key]*record
 	unsaved        map[naming.Key]*record
 	troubled       map[naming.Key]*record // services that are down, below their usual count or flapping
+	superseded     map[naming.Key]bool    // the troubled services that another service has replaced
 	atServiceLimit bool                   // a service was not recorded because of maxServices
 }
 
@@ -123,6 +126,7 @@ func (s *Service) Run(ctx context.Context) error {
 			return nil
 		}
 		s.sample(feed)
+		s.retireSuperseded(ctx)
 		if s.clock.Now-s.lastSave >= saveInterval {
 			s.lastSave = s.clock.Now
 			saves.Do(time.Second, func() { s.save(file) })
@@ -206,10 +210,7 @@ func (s *Service) update(k naming.Key, current []*naming.Instance, scratch []ins
 	scratch = r.update(&s.clock, current, scratch)
 	s.departedTotal += r.departedCount() - departed
 	if r.isDown() && !down && s.o.Exempt(k) {
-		if today := r.accrue(&s.clock); today.Outages > 0 {
-			today.Outages--
-		}
-		r.stopMeasuring(&s.clock)
+		r.retire(&s.clock)
 	}
 	s.unsaved[k] = r
 	if r.isTroubled(s.clock.Now) {
@@ -357,7 +358,7 @@ func (s *Service) Troubled() map[naming.Key]Status {
 	defer s.mu.RUnlock()
 	all := map[naming.Key]Status{}
 	for k := range s.troubled {
-		if st := s.status(k); (st.State == Down || st.State == Shrunk || st.Flaps) && !s.o.Exempt(k) {
+		if st := s.status(k); (st.State == Down || st.State == Shrunk || st.Flaps) && !s.superseded[k] && !s.o.Exempt(k) {
 			all[k] = st
 		}
 	}

@@ -59,13 +59,22 @@ func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error)
 		return out, s.previewReverts(ctx, u, others, out.Done > 0)
 	}
 	for i := 0; i < len(others) && err == nil; i++ {
-		if revertErr := s.revert(ctx, u, others[i]); revertErr == nil {
+		if revertErr := s.revert(ctx, u, others[i]); revertErr == nil || len(configs) > 0 && s.isCreationUndone(others[i], others) {
 			out.Done++
 		} else if out.Skipped = append(out.Skipped, others[i].Subject.String()+": "+service.Text(revertErr)); out.Done == 0 {
 			err = revertErr
 		}
 	}
 	return out, err
+}
+
+// isCreationUndone reports whether events include the creation of the service of e, and that service
+// is already gone. Reverting the configs of an MCP server also removes its service.
+func (s *Service) isCreationUndone(e *Event, events []*Event) bool {
+	k := e.Subject.serviceKey()
+	return slices.ContainsFunc(events, func(c *Event) bool {
+		return c.Subject.Kind == kindService && c.Action == actionCreate && c.Subject.serviceKey() == k
+	}) && !s.o.Naming.View(k).Exists
 }
 
 // selectEvents returns the events with the IDs in u.IDs, newest first, split into config changes

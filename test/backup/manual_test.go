@@ -24,7 +24,7 @@ $ pharos backup restore --at 1h --prune --dry-run >/dev/null; echo $?
 To apply, run the command without --dry-run.
 7
 $ cp monday.zip "$DATA/backups" && pharos backup restore --from monday.zip
-Nothing to restore.
+Nothing to restore in namespace public.
 $ pharos backup restore --from monday.zip -n other --prune --yes
 pharos: nothing is known of the namespace other at that time
 exit status 3

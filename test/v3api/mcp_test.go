@@ -47,7 +47,7 @@ func (c caller) saveMCP(method, spec, tools, endpoint string, parts ...string) {
 func (c caller) connectAI() func(kind, body string, parts ...string) string {
 	c.t.Helper()
 	client, stream := grpcclient.Connect(c.t, c.grpcAddress(), grpcclient.Options{}, grpcclient.Setup{Module: "ai"})
-	expectParts(c.t, string(stream.Abilities.Body), `"mcp":true`, `"agent":false`)
+	expectParts(c.t, string(stream.Abilities.Body), `"mcp":true`, `"agent":false`, `"radV1":false`, `"radWatchV1":false`)
 	return func(kind, body string, parts ...string) string {
 		c.t.Helper()
 		p, err := client.Call(c.t.Context(), kind, body, map[string]string{"accessToken": c.token})
@@ -100,6 +100,9 @@ func TestMCP(t *testing.T) {
 		{"edited configs", checkMCPEditedConfigs},
 		{"duplicate names", checkMCPDuplicateNames},
 		{"undo", checkMCPUndo},
+		{"current version", checkMCPCurrentVersion},
+		{"copies and restores", checkMCPCopies},
+		{"deleted namespace", checkMCPDeletedNamespace},
 		{"approval", checkMCPApproval},
 	} {
 		t.Run(step.name, func(t *testing.T) { step.check(caller{t, admin.base, admin.token}) })
@@ -117,6 +120,7 @@ func checkMCPInput(c caller) {
 		{mcpServer("a", "1", strings.Repeat(" ", 128<<10)), "{}", direct(1), "128 KiB"},
 		{`{"name":"a","version":"1"}`, "{}", direct(1), "remoteServerConfig is required"},
 		{`{"name":"a","version":"1","remoteServerConfig":{"frontEndpointConfigList":[{"endpointType":"REF"}]}}`, "{}", direct(1), "serviceName"},
+		{strings.Replace(good, "mcp-sse", "mcp-see", 1), "{}", direct(1), "unknown protocol"},
 		{good, `{"tools":[null]}`, direct(1), "tools: expected a JSON object"},
 		{good, `{"tools":[{}]}`, direct(1), "needs a name"},
 		{good, strings.Repeat(" ", 1<<20) + "{}", direct(1), "1024 KiB"},
@@ -195,6 +199,7 @@ func checkMCPPermissions(admin caller) {
 	admin.saveMCP("PUT", mcpServer("mine", "3", ""), "", refToOrders, saved)
 	sdk(endpointMCP, endpointBody("mine", "register"), denied, "discovery/orders")
 
+	admin.setReplica("POST", "orders")
 	sdk(queryMCP, `{"mcpName":"mine"}`, succeeded)
 	admin.expectOK("PUT /v3/admin/governance/intention?serviceName=orders&mode=enforce&allow=app:shop")
 	sdk(queryMCP, `{"mcpName":"mine"}`, denied)
@@ -234,6 +239,10 @@ func (c caller) undoLast() {
 
 func checkMCPUndo(c caller) {
 	const selected = mcpPath + "?mcpName=undone"
+	c.saveMCP("POST", mcpServer("undone", "1", ""), "{}", direct(1), saved)
+	c.expectOK("GET /v3/console/ext/timeline?namespaceId=public", "release of MCP server undone 1")
+	c.undoLast()
+	c.expect(404, "GET"+selected)
 	c.saveMCP("POST", mcpServer("undone", "1", `,"description":"one"`), "{}", direct(1), saved)
 	c.saveMCP("PUT", mcpServer("undone", "1", `,"description":"two"`), "{}", direct(2), saved)
 	c.undoLast()
@@ -275,14 +284,18 @@ func TestMCPWithOpenAdminAPI(t *testing.T) {
 
 // A migration or a restore can add a server whose name is already in use.
 func checkMCPDuplicateNames(c caller) {
-	c.saveMCP("POST", mcpServer("twin", "2", ""), "", refToOrders, saved)
+	c.saveMCP("POST", mcpServer("twin", "2", ""), "", refTo("twin::2"), saved)
 	for config, content := range map[string]string{
 		"groupName=mcp-server-versions&dataId=migrated-mcp-versions.json": `{"name":"twin","versionDetails":[{"version":"1"}]}`,
-		"groupName=mcp-server&dataId=migrated-1-mcp-server.json":          `{"protocol":"stdio"}`,
+		"groupName=mcp-server&dataId=migrated-1-mcp-server.json":          `{"protocol":"http","remoteServerConfig":{"serviceRef":{"groupName":"DEFAULT_GROUP","serviceName":"twin::1"}}}`,
 	} {
 		c.expectOK("POST /v3/admin/cs/config?" + config + "&content=" + url.QueryEscape(content))
 	}
-	for version, protocol := range map[string]string{"1": "stdio", "2": "mcp-sse", "": "mcp-sse"} {
+	for version, protocol := range map[string]string{"1": "http", "2": "mcp-sse", "": "mcp-sse"} {
 		expectParts(c.t, c.expectOK("GET"+mcpPath+"?mcpName=twin&version="+version), protocol)
 	}
+	c.setReplica("POST", "twin::1")
+	c.expectCurrent("only the second server runs", "twin", "1")
+	c.expectOK("DELETE" + mcpPath + "?mcpName=twin")
+	c.expect(404, "GET"+mcpPath+"?mcpName=twin")
 }

@@ -26,6 +26,7 @@ type change struct {
 	NewID        string // set if the server is created
 	Configs      []configState
 	Services     []directService
+	Moves        []move `json:",omitempty"` // set only by deriveMoves
 }
 
 // configState holds the MD5 of a config before and after a change.
@@ -38,6 +39,8 @@ var errChanged = service.Errorf(service.Stale, "the MCP server was modified by a
 
 // write plans a change and applies it. It plans again if another change is applied first.
 func (r *Registry) write(ctx context.Context, q *Request, operation string, plan func(context.Context, *change) error) error {
+	subject := "MCP server " + q.Name // the data IDs do not name the server
+	q.By.Note, operation = cmp.Or(q.By.Note, subject), strings.TrimSpace(operation+" of "+subject+" "+q.Version)
 	err := r.withCurrent(ctx, q, func(ctx context.Context, s store) error {
 		set, c := r.configs.NewSet(operation, q.Tenant, q.By), &change{store: s, by: q.By, Tenant: q.Tenant, Name: q.Name}
 		if err := plan(set.Plan(ctx), c); err != nil {
@@ -69,7 +72,7 @@ func (r *Registry) checkUnchanged(ctx context.Context, data []byte, _ *config.Ap
 	if err := json.Unmarshal(data, &c); err != nil {
 		return err
 	}
-	ctx, s := persistence.OnPrimary(ctx), store{configs: r.configs, tenant: c.Tenant, fresh: true}
+	ctx, s := persistence.OnPrimary(ctx), r.reloading(c.Tenant)
 	for _, state := range c.Configs {
 		if md5, err := s.md5(ctx, state.Key); err != nil || md5 != state.Before && md5 != state.After {
 			return cmp.Or[error](err, errChanged)

@@ -92,7 +92,8 @@ func serverShape() shape {
 }
 
 func indexShape() shape {
-	s := serverShape().with(textKind, "latestPublishedVersion")
+	s := serverShape().with(textKind, "latestPublishedVersion "+pinnedMember)
+	s[directMember] = member{kind: mapKind, of: shape{}.with(textKind, "address port")}
 	s["versionDetails"] = member{kind: listKind, of: versionShape()}
 	return s
 }

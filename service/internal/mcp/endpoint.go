@@ -3,7 +3,6 @@ package mcp
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"net"
 	"regexp"
 	"slices"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -74,8 +72,10 @@ func (a address) registration(k naming.Key) naming.Registration {
 }
 
 // service returns the service that ref names, which is always in the server's namespace.
-func (q *Request) service(ref object) naming.Key {
-	return naming.Key{Namespace: q.namespace(), Group: ref.text("groupName"), Service: ref.text("serviceName")}
+func (q *Request) service(ref object) naming.Key { return serviceOf(q.Tenant, ref) }
+
+func serviceOf(tenant string, ref object) naming.Key {
+	return naming.Key{Namespace: service.NamespaceID(tenant), Group: ref.text("groupName"), Service: ref.text("serviceName")}
 }
 
 // ownService returns the service of a version that does not refer to another service.
@@ -159,7 +159,9 @@ func (r *Registry) SetEndpoint(ctx context.Context, q *Request, connection, host
 	var server object
 	var x index
 	if err := r.view(ctx, q, func(ctx context.Context, s store) (err error) {
-		server, x, err = s.version(ctx, q)
+		if x, err = s.index(ctx, q); err == nil { // a starting replica belongs to the newest version, which may not run yet
+			server, err = s.version(ctx, x, cmp.Or(q.Version, x.newest().text("version")))
+		}
 		return err
 	}); err != nil {
 		return err
@@ -197,56 +199,4 @@ func (r *Registry) deregister(ctx context.Context, q *Request, x index, connecti
 		r.naming.Dismiss(k, a.Host, a.Port)
 	}
 	return nil
-}
-
-// directService is the desired state of a version's own service.
-type directService struct {
-	Key     naming.Key
-	Address *address // the DIRECT endpoint, or nil for none
-}
-
-// applyEndpoints updates the DIRECT endpoints after a change has written its configs.
-func (r *Registry) applyEndpoints(ctx context.Context, data []byte, out *config.Applied) error {
-	var c change
-	err := json.Unmarshal(data, &c)
-	for i := 0; i < len(c.Services) && err == nil && len(out.Skipped) == 0; i++ {
-		err = r.replaceDirect(ctx, c.Services[i].Key, c.Services[i].Address)
-	}
-	return err
-}
-
-func (r *Registry) replaceDirect(ctx context.Context, k naming.Key, a *address) error {
-	if a != nil {
-		if err := r.registerDirect(ctx, k, *a); err != nil {
-			return err
-		}
-	}
-	v := r.naming.View(k)
-	for _, in := range v.Instances {
-		if in.Ephemeral || a != nil && a.matches(in) {
-			continue
-		}
-		if err := r.naming.Deregister(ctx, new(address{in.IP, in.Port}.registration(k))); err != nil {
-			return err
-		}
-	}
-	if a == nil && v.Exists && !v.Ephemeral {
-		if err := r.naming.DeleteService(ctx, k); config.Transient(err) { // a service that is in use stays
-			return err
-		}
-	}
-	return nil
-}
-
-// registerDirect stores a persistent instance. It first turns off health checks, so that Pharos never
-// connects to the address.
-func (r *Registry) registerDirect(ctx context.Context, k naming.Key, a address) error {
-	err := r.naming.CreateService(ctx, &naming.Spec{Key: k, Metadata: `{"__nacos.ai.mcp.service__":"true"}`})
-	if err == nil || service.Is(err, service.ServiceExists) {
-		err = r.naming.UpdateCluster(ctx, &naming.ClusterSpec{Key: k, Cluster: naming.DefaultCluster, CheckPort: 80, UseInstancePort: true, Checker: `{"type":"NONE"}`})
-	}
-	if err != nil {
-		return err
-	}
-	return r.naming.Register(ctx, new(a.registration(k)))
 }

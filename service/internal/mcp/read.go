@@ -1,6 +1,7 @@
 package mcp
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -37,7 +38,15 @@ func (r *Registry) Get(ctx context.Context, q *Request) (Server, error) {
 
 // detail joins the configs of a version.
 func (s store) detail(ctx context.Context, q *Request) (object, error) {
-	server, x, err := s.version(ctx, q)
+	x, err := s.index(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	current, err := s.current(ctx, x)
+	if err != nil {
+		return nil, err
+	}
+	server, err := s.version(ctx, x, cmp.Or(q.Version, current.defaultVersion(x)))
 	if err != nil {
 		return nil, err
 	}
@@ -61,13 +70,16 @@ func (s store) detail(ctx context.Context, q *Request) (object, error) {
 		}
 		server[part.member] = doc
 	}
-	k, latest := s.versionKey(serverGroup, x.text("id"), server.text("version")), x.text("latestPublishedVersion")
+	k := s.versionKey(serverGroup, x.text("id"), server.text("version"))
 	q.maskSecrets(k, server, "repository", "packages", "localServerConfig")
 	for _, front := range frontends(server) {
 		q.maskSecrets(k, front, "headers")
 	}
-	x.markLatest(latest)
-	server.child("versionDetail")["is_latest"] = server.text("version") == latest
+	x.markLatest(current.version)
+	if !q.Nulls && !isLocal(current.server) { // SDKs subscribe only over gRPC
+		s.switches.stamp(s.indexKey(x.text("id")), x, current.version)
+	}
+	server.child("versionDetail")["is_latest"] = server.text("version") == current.version
 	server["allVersions"], server["namespaceId"] = x.versions(), q.namespace()
 	return server, nil
 }
@@ -87,33 +99,59 @@ func (q *Request) maskSecrets(k config.Key, o object, names ...string) {
 }
 
 // List returns a page of the visible servers, oldest first, and their total number. q.Name filters by
-// name, or with blur by a part of the name.
+// name, or with blur by a part of the name. Each name is listed once.
 func (r *Registry) List(ctx context.Context, q *Request, visible func(auth.Resource) bool, blur bool, pageNo, size int) (page []Server, total int, _ error) {
-	s, part := store{configs: r.configs, tenant: q.Tenant}, service.NewPattern("*"+q.Name+"*")
+	s, part := r.cached(q.Tenant), service.NewPattern("*"+q.Name+"*")
 	all, _ := s.scan(ctx, "")
+	ids := map[string][]string{}
 	all = slices.DeleteFunc(all, func(e entry) bool {
+		ids[e.label()] = append(ids[e.label()], e.id)
 		matches := q.Name == "" || e.name == q.Name || blur && part.Match(e.name)
-		return !matches || !visible(q.Resource(e.name))
+		return !matches || len(ids[e.label()]) > 1 || !visible(q.Resource(e.name))
 	})
 	rest := all[min(int64(pageNo-1)*int64(size), int64(len(all))):]
 	page, pageBytes := []Server{}, 0
 	for _, e := range rest[:min(size, len(rest))] {
-		if pageBytes += r.configs.Cache().Get(s.indexKey(e.id)).MaxSize(); pageBytes > maxResponseBytes {
+		x, err := s.summary(ctx, e.name, ids[e.label()])
+		if err != nil {
+			return nil, 0, err
+		}
+		if pageBytes += len(encode(x.object)); pageBytes > maxResponseBytes {
 			return nil, 0, service.Errorf(service.TooLarge, "a page is limited to %d MiB; use a smaller pageSize", maxResponseBytes>>20)
 		}
-		x, err := s.indexByID(ctx, e.id)
-		if err != nil && !service.Is(err, service.Internal) {
-			return nil, 0, err
-		} else if x.object == nil { // an invalid config must not hide the other servers
-			x.object = object{"id": e.id, "name": e.name, "enabled": false}
-		}
-		if i := x.position(x.text("latestPublishedVersion")); i >= 0 {
-			latest := x.versions()[i]
-			x.object["versionDetail"], x.object["version"], latest["is_latest"] = latest, latest["version"], true
-		}
-		q.maskSecrets(s.indexKey(e.id), x.object, "repository")
+		q.maskSecrets(s.indexKey(x.text("id")), x.object, "repository")
 		indexShape().addNulls(x.object)
+		x.remove(pinnedMember, directMember)
 		page = append(page, Server(x.object))
 	}
 	return page, len(all), nil
+}
+
+// label returns the server's name, or its ID if it has none.
+func (e entry) label() string { return cmp.Or(e.name, e.id) }
+
+// summary returns the list item for the servers with one name. It describes the current version.
+func (s store) summary(ctx context.Context, name string, ids []string) (index, error) {
+	var namesakes []index
+	for _, id := range ids {
+		if x, err := s.indexByID(ctx, id); x.object != nil {
+			namesakes = append(namesakes, x)
+		} else if err != nil && !service.Is(err, service.Internal) {
+			return x, err
+		}
+	}
+	x, err := s.preferred(ctx, namesakes)
+	if err != nil || x.object == nil { // an invalid config must not hide the other servers
+		return index{object: object{"id": ids[0], "name": name, "enabled": false}}, err
+	}
+	current, err := s.current(ctx, x)
+	if current.version != x.marked() {
+		x.markLatest(current.version)
+		x.describe(current.server)
+	}
+	if i := x.position(current.version); i >= 0 {
+		latest := x.versions()[i]
+		x.object["versionDetail"], x.object["version"], latest["is_latest"] = latest, latest["version"], true
+	}
+	return x, err
 }

@@ -1,4 +1,4 @@
-// Package mcp implements the MCP registry of Nacos 3. It has no state of its own: MCP servers are
+// Package mcp implements the MCP registry of Nacos 3. It has no storage of its own: MCP servers are
 // stored as configs, and their endpoints as service instances, in the same layout as in Nacos.
 package mcp
 
@@ -21,12 +21,19 @@ import (
 type Registry struct {
 	configs *config.Service
 	naming  *naming.Service
+
+	switches *switchTimes
+	// Namespaces, if not nil, may reject the namespace of a new server. Set it before the node
+	// serves requests.
+	Namespaces interface {
+		CheckNotDeleted(ctx context.Context, id string) error
+	}
 }
 
 // New returns a Registry. Call it before the node serves requests.
 func New(configs *config.Service, services *naming.Service) *Registry {
-	r := &Registry{configs, services}
-	configs.Finish(changeKind, config.Finisher{Before: r.checkUnchanged, After: r.applyEndpoints})
+	r := &Registry{configs: configs, naming: services, switches: &switchTimes{}}
+	configs.Finish(changeKind, config.Finisher{Before: r.checkUnchanged, After: r.applyEndpoints, Derive: r.deriveMoves})
 	return r
 }
 
@@ -34,7 +41,7 @@ func New(configs *config.Service, services *naming.Service) *Registry {
 type Request struct {
 	Tenant   string // "" for the public namespace
 	ID, Name string // ID takes precedence
-	Version  string // "" selects the version that was added last
+	Version  string // "" selects the current version
 
 	// The JSON specifications of a write.
 	Server, Tools, Resources, Endpoint string
@@ -75,7 +82,7 @@ func (r *Registry) authorize(ctx context.Context, q *Request, action auth.Action
 // view calls read with the cached configs. If a config is missing, another node may be writing it or
 // may just have written it, so view then repeats the call with current data.
 func (r *Registry) view(ctx context.Context, q *Request, read func(context.Context, store) error) error {
-	err := read(ctx, store{configs: r.configs, tenant: q.Tenant})
+	err := read(ctx, r.cached(q.Tenant))
 	if service.Is(err, service.NotFound) || service.Is(err, service.ServiceMissing) {
 		return r.withCurrent(ctx, q, read)
 	}
@@ -96,7 +103,7 @@ func (r *Registry) withCurrent(ctx context.Context, q *Request, fn func(context.
 	for {
 		err := r.configs.Unlocked(ctx, q.Tenant, lockName(q.Name))
 		if err == nil {
-			if err = fn(ctx, store{configs: r.configs, tenant: q.Tenant, fresh: true}); err == nil || config.Transient(err) {
+			if err = fn(ctx, r.reloading(q.Tenant)); err == nil || config.Transient(err) {
 				return err
 			}
 			if busy := r.configs.Unlocked(ctx, q.Tenant, lockName(q.Name)); errors.Is(busy, config.ErrBusy) {

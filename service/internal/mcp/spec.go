@@ -104,6 +104,18 @@ func (p *spec) resolve(q *Request) error {
 	return p.resolveFrontends(q)
 }
 
+// checkProtocol rejects an unknown protocol, unless the server x already uses it.
+func (p *spec) checkProtocol(x index) error {
+	switch protocol := p.server.text("protocol"); strings.ToLower(protocol) {
+	case "stdio", "mcp-sse", "mcp-streamable", "http", "https", "dubbo",
+		"sse", "streamable", "streamable-http", // the transport names of MCP frameworks
+		"", strings.ToLower(x.text("protocol")):
+		return nil
+	default:
+		return invalidf("unknown protocol %.64q; use stdio, mcp-sse, mcp-streamable, http, https or dubbo", protocol)
+	}
+}
+
 func (p *spec) resolveBackend(q *Request) error {
 	remote, data := p.server.child("remoteServerConfig"), p.endpoint.child("data")
 	ref := object{"namespaceId": q.namespace(), "groupName": endpointsGroup, "serviceName": q.ownService(q.Version).Service}

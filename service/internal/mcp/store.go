@@ -24,14 +24,23 @@ const (
 	// The members of a version that hold the data IDs of its other configs.
 	toolsRef     = "toolsDescriptionRef"
 	resourcesRef = "resourceDescriptionRef"
+
+	// The members that Pharos adds to an index. Responses omit them.
+	pinnedMember = "pinnedVersion"   // the version that an operator has marked as the latest
+	directMember = "directEndpoints" // the DIRECT endpoint of each version
 )
 
 // store reads the MCP configs of one namespace.
 type store struct {
-	configs *config.Service
-	tenant  string
-	fresh   bool // first reload each config from an external database
+	*Registry
+
+	tenant string
+	fresh  bool // first reload each config from an external database
 }
+
+func (r *Registry) cached(tenant string) store { return store{r, tenant, false} }
+
+func (r *Registry) reloading(tenant string) store { return store{r, tenant, true} }
 
 func (s store) indexKey(id string) config.Key {
 	return config.Key{Tenant: s.tenant, Group: indexGroup, DataID: id + indexSuffix}
@@ -102,7 +111,24 @@ func (x index) position(version string) int {
 	return slices.IndexFunc(x.versions(), func(v object) bool { return v.text("version") == version })
 }
 
+// newest returns the version that was added last, or nil.
+func (x index) newest() object {
+	if all := x.versions(); len(all) > 0 {
+		return all[len(all)-1]
+	}
+	return nil
+}
+
+// marked returns the version that is marked as the latest, or else the newest.
+func (x index) marked() string {
+	if version := x.text("latestPublishedVersion"); x.position(version) >= 0 {
+		return version
+	}
+	return x.newest().text("version")
+}
+
 func (x index) markLatest(version string) {
+	x.remove(pinnedMember)
 	x.object["latestPublishedVersion"] = version
 	for _, v := range x.versions() {
 		v["is_latest"] = v.text("version") == version
@@ -127,9 +153,25 @@ func (s store) indexByID(ctx context.Context, id string) (index, error) {
 	return index{o, md5}, err
 }
 
-// indexByName is like indexByID. If several servers have the name, as can happen after a migration
-// or a restore, it returns the oldest that has the given version, or else the oldest of all.
+// indexByName is like indexByID. If several servers have the name, it prefers one with the given version.
 func (s store) indexByName(ctx context.Context, name, version string) (index, error) {
+	all, err := s.namesakes(ctx, name)
+	if err != nil {
+		return index{}, err
+	}
+	if matching := withVersion(all, version); len(matching) > 0 {
+		all = matching
+	}
+	return s.preferred(ctx, all)
+}
+
+// withVersion returns the servers that have a version. Every server matches "".
+func withVersion(all []index, version string) []index {
+	return slices.DeleteFunc(slices.Clone(all), func(x index) bool { return version != "" && x.position(version) < 0 })
+}
+
+// namesakes returns the servers with the given name, oldest first.
+func (s store) namesakes(ctx context.Context, name string) (all []index, _ error) {
 	if s.fresh { // the cache of an external database lags
 		const maxNamesakes = 20
 		page, err := s.configs.Search(ctx, config.Search{Tenant: s.tenant, Group: indexGroup, AppName: name}, 1, maxNamesakes)
@@ -137,23 +179,19 @@ func (s store) indexByName(ctx context.Context, name, version string) (index, er
 			err = s.configs.Current(ctx, config.Key{Tenant: s.tenant, Group: indexGroup, DataID: page.Items[i].DataID})
 		}
 		if err != nil {
-			return index{}, err
+			return nil, err
 		}
 	}
-	var oldest index
 	found, _ := s.scan(ctx, name)
 	for _, e := range slices.DeleteFunc(found, func(e entry) bool { return e.name != name }) {
-		switch x, err := s.indexByID(ctx, e.id); {
-		case err != nil:
-			return x, err
-		case x.text("name") != name:
-		case version == "" || x.position(version) >= 0:
-			return x, nil
-		case oldest.object == nil:
-			oldest = x
+		x, err := s.indexByID(ctx, e.id)
+		if err != nil && (len(all) == 0 || !service.Is(err, service.Internal)) { // an invalid copy must not hide the original
+			return nil, err
+		} else if x.text("name") == name {
+			all = append(all, x)
 		}
 	}
-	return oldest, nil
+	return all, nil
 }
 
 // index returns the index of the server that q selects.
@@ -169,27 +207,34 @@ func (s store) index(ctx context.Context, q *Request) (x index, err error) {
 	return x, err
 }
 
-// version returns the version that q selects, and its server's index.
-func (s store) version(ctx context.Context, q *Request) (object, index, error) {
-	x, err := s.index(ctx, q)
-	if err != nil {
-		return nil, x, err
-	}
-	version := q.Version
-	if all := x.versions(); version == "" && len(all) > 0 {
-		version = all[len(all)-1].text("version")
-	}
+// version reads a version of the server x.
+func (s store) version(ctx context.Context, x index, version string) (object, error) {
 	if x.position(version) < 0 {
-		return nil, x, x.versionMissing(version)
+		return nil, x.versionMissing(version)
 	}
 	server, _, err := s.read(ctx, s.versionKey(serverGroup, x.text("id"), version), serverShape().with(textKind, toolsRef+" "+resourcesRef))
 	if server == nil {
-		return nil, x, cmp.Or(err, x.versionMissing(version))
+		return nil, cmp.Or(err, x.versionMissing(version))
 	}
 	server.copyFrom(x.object, "id", "name")
 	setVersion(server, version)
 	server["version"] = version
-	return server, x, nil
+	s.localizeRefs(server)
+	return server, nil
+}
+
+// localizeRefs makes a version's service references name the namespace in which they are resolved.
+// The content of a copied config names the original namespace.
+func (s store) localizeRefs(server object) {
+	namespace := service.NamespaceID(s.tenant)
+	if ref := backendRef(server); ref != nil {
+		ref["namespaceId"] = namespace
+	}
+	for _, front := range frontends(server) {
+		if ref := frontRef(front); ref != nil && front.text("endpointType") == typeRef {
+			ref["namespaceId"], front["endpointData"] = namespace, ref
+		}
+	}
 }
 
 func setVersion(server object, version string) {

@@ -14,6 +14,16 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
+// marking says whether a write marks its version as the latest.
+type marking int
+
+const (
+	keepMark marking = iota
+	markUnlessPinned
+	markAlways
+	markAndPin // an operator's choice
+)
+
 // Create stores a new server, and returns its ID.
 func (r *Registry) Create(ctx context.Context, q *Request) (string, error) {
 	p, err := parseSpec(q)
@@ -26,7 +36,7 @@ func (r *Registry) Create(ctx context.Context, q *Request) (string, error) {
 	if err := p.requireEndpoint(); err != nil {
 		return "", err
 	}
-	return r.save(ctx, q, p, true, func(index) error {
+	return r.save(ctx, q, p, markAlways, func(index) error {
 		return service.Errorf(service.Conflict, "mcp server `%s` has existed, please update it rather than create.", q.Name)
 	})
 }
@@ -38,8 +48,12 @@ func (r *Registry) Update(ctx context.Context, q *Request, latest bool) error {
 		return err
 	}
 	q.ID, q.Name = cmp.Or(p.server.text("id"), q.ID), cmp.Or(p.server.text("name"), q.Name)
+	mark := keepMark
+	if latest {
+		mark = markAndPin
+	}
 	if err = p.requireEndpoint(); err == nil {
-		_, err = r.save(ctx, q, p, latest, nil)
+		_, err = r.save(ctx, q, p, mark, nil)
 	}
 	return err
 }
@@ -58,15 +72,20 @@ func (r *Registry) Release(ctx context.Context, q *Request) (string, error) {
 	if detail.text("version") == "" {
 		return "", invalidf("Required parameter `serverSpecification.versionDetail.version` not present")
 	}
-	latest, _ := detail["is_latest"].(bool)
-	id, err := r.save(ctx, q, p, latest, func(x index) error {
+	mark := markUnlessPinned // SDKs omit is_latest, or always send false
+	if latest, _ := detail["is_latest"].(bool); latest {
+		mark = markAlways
+	} else if isLocal(p.server) {
+		mark = keepMark
+	}
+	id, err := r.save(ctx, q, p, mark, func(x index) error {
 		if x.position(q.Version) >= 0 {
 			return service.Errorf(service.Conflict, "Mcp Server %s and target version %s already exist, do not do release", q.Name, q.Version)
 		}
 		return nil
 	})
 	if service.Is(err, service.Conflict) && p.direct == nil {
-		stored, readErr := store{configs: r.configs, tenant: q.Tenant, fresh: true}.detail(ctx, q)
+		stored, readErr := r.reloading(q.Tenant).detail(ctx, q)
 		if readErr != nil || p.equals(stored) {
 			return stored.text("id"), readErr
 		}
@@ -92,7 +111,7 @@ func (p *spec) requireEndpoint() error {
 
 // save stores a version. If conflict is nil, the server must exist. Otherwise a missing server is
 // created, and conflict may reject an existing one.
-func (r *Registry) save(ctx context.Context, q *Request, p *spec, latest bool, conflict func(index) error) (string, error) {
+func (r *Registry) save(ctx context.Context, q *Request, p *spec, mark marking, conflict func(index) error) (string, error) {
 	if err := r.authorize(ctx, q, auth.Write); err != nil {
 		return "", err
 	}
@@ -103,17 +122,20 @@ func (r *Registry) save(ctx context.Context, q *Request, p *spec, latest bool, c
 		return "", invalidf("clients have registered endpoints for this version, so it cannot have a DIRECT endpoint; use a new version")
 	}
 	requestedID := p.server.text("id")
-	err := r.write(ctx, q, "save MCP server", func(ctx context.Context, c *change) error {
+	err := r.write(ctx, q, "release", func(ctx context.Context, c *change) error {
 		x, err := c.index(ctx, q)
 		if conflict != nil && err == nil {
 			err = conflict(x)
+		}
+		if err == nil || service.Is(err, service.NotFound) {
+			err = cmp.Or(p.checkProtocol(x), err)
 		}
 		if conflict != nil && service.Is(err, service.NotFound) {
 			return c.create(ctx, q, p, requestedID)
 		} else if err != nil {
 			return err
 		}
-		return c.update(ctx, q, p, x, latest)
+		return c.update(ctx, q, p, x, mark)
 	})
 	if err == nil {
 		q.Saved = q.ownService(q.Version).Service
@@ -122,6 +144,11 @@ func (r *Registry) save(ctx context.Context, q *Request, p *spec, latest bool, c
 }
 
 func (c *change) create(ctx context.Context, q *Request, p *spec, id string) error {
+	if c.Namespaces != nil {
+		if err := c.Namespaces.CheckNotDeleted(ctx, q.namespace()); err != nil {
+			return err
+		}
+	}
 	id = cmp.Or(id, newID())
 	switch _, total := c.scan(ctx, q.Name); {
 	case !validName.MatchString(q.Name):
@@ -145,14 +172,16 @@ func (c *change) create(ctx context.Context, q *Request, p *spec, id string) err
 	}
 	x := index{object: object{"id": id, "name": q.Name, "latestPublishedVersion": q.Version, "versionDetails": []object{detail}}}
 	x.describe(p.server)
+	x.setDirect(q.Version, p.direct)
 	return c.putIndex(ctx, x)
 }
 
-func (c *change) update(ctx context.Context, q *Request, p *spec, x index, latest bool) error {
+func (c *change) update(ctx context.Context, q *Request, p *spec, x index, mark marking) error {
 	switch own := q.ownService(q.Version); {
 	case x.position(q.Version) >= 0:
 		if isLocal(p.server) || q.service(backendRef(p.server)) != own {
 			c.Services = append(c.Services, directService{Key: own})
+			x.setDirect(q.Version, nil)
 		}
 	case len(x.versions()) >= maxVersions:
 		return service.Errorf(service.TooLarge, "an MCP server is limited to %d versions; delete old versions", maxVersions)
@@ -164,14 +193,31 @@ func (c *change) update(ctx context.Context, q *Request, p *spec, x index, lates
 	if err := c.putVersion(ctx, q, p, x.text("id")); err != nil {
 		return err
 	}
-	if latest {
-		x.versions()[x.position(q.Version)]["release_date"] = now()
-		x.markLatest(q.Version)
+	if p.direct != nil {
+		x.setDirect(q.Version, p.direct)
+	}
+	if err := c.mark(ctx, x, p.server, mark); err != nil {
+		return err
 	}
 	if x.text("latestPublishedVersion") == q.Version {
 		x.describe(p.server)
 	}
 	return c.putIndex(ctx, x)
+}
+
+// mark applies a marking to x for the version that server specifies.
+func (c *change) mark(ctx context.Context, x index, server object, how marking) error {
+	marked, err := c.inspect(ctx, x, x.marked())
+	if err != nil || how == keepMark || how == markUnlessPinned && marked.isPinned(x) {
+		return err
+	}
+	version := server.child("versionDetail").text("version")
+	x.versions()[x.position(version)]["release_date"] = now()
+	x.markLatest(version)
+	if how == markAndPin && !isLocal(server) {
+		x.object[pinnedMember] = version
+	}
+	return nil
 }
 
 func (c *change) putVersion(ctx context.Context, q *Request, p *spec, id string) error {
@@ -195,20 +241,41 @@ func (c *change) putVersion(ctx context.Context, q *Request, p *spec, id string)
 	return c.put(ctx, c.versionKey(serverGroup, id, q.Version), p.server)
 }
 
-// Delete removes one version of a server, or all versions if q has no Version.
+// Delete removes one version of a server, or all versions if q has no Version. Without an ID, it
+// applies to every server with the name.
 func (r *Registry) Delete(ctx context.Context, q *Request) error {
 	if err := r.authorize(ctx, q, auth.Write); err != nil {
 		return err
 	}
-	return r.write(ctx, q, "delete MCP server", func(ctx context.Context, c *change) error {
+	return r.write(ctx, q, "deletion", func(ctx context.Context, c *change) error {
 		x, err := c.index(ctx, q)
 		if err != nil {
 			return err
 		} else if q.Version != "" && x.position(q.Version) < 0 {
 			return x.versionMissing(q.Version)
 		}
-		return c.removeVersions(ctx, q, x)
+		return c.remove(ctx, q, x)
 	})
+}
+
+// remove plans a deletion from x, and from the other servers with its name if q has no ID.
+func (c *change) remove(ctx context.Context, q *Request, x index) error {
+	others, err := c.namesakes(ctx, q.Name)
+	if err == nil || service.Is(err, service.Internal) { // an invalid namesake must not prevent the deletion
+		err = c.removeVersions(ctx, q, x)
+	}
+	for _, other := range withVersion(others, q.Version) {
+		switch {
+		case err != nil, other.text("id") == x.text("id"):
+		case q.ID == "":
+			err = c.removeVersions(ctx, q, other)
+		default: // servers with one name share their services
+			c.Services = slices.DeleteFunc(c.Services, func(d directService) bool {
+				return other.position(strings.TrimPrefix(d.Key.Service, q.Name+"::")) >= 0
+			})
+		}
+	}
+	return err
 }
 
 func (c *change) removeVersions(ctx context.Context, q *Request, x index) error {
@@ -220,6 +287,7 @@ func (c *change) removeVersions(ctx context.Context, q *Request, x index) error 
 			continue
 		}
 		c.Services = append(c.Services, directService{Key: q.ownService(version)})
+		x.setDirect(version, nil)
 		for _, group := range []string{serverGroup, toolsGroup, resourcesGroup} {
 			if err := c.put(ctx, c.versionKey(group, x.text("id"), version), nil); err != nil {
 				return err

@@ -1,4 +1,4 @@
-"""mcp_weather.py PORT runs an MCP server that registers itself as NAME through nacos-mcp-wrapper-python."""
+"""mcp_weather.py PORT [VERSION] runs an MCP server that registers itself as NAME through nacos-mcp-wrapper-python."""
 
 import sys
 
@@ -8,8 +8,9 @@ from nacos_mcp_wrapper.server.nacos_settings import NacosSettings
 import harness as h
 
 port = int(sys.argv[1])
+version = sys.argv[2] if len(sys.argv) > 2 else "1.0.0"
 settings = NacosSettings(SERVER_ADDR=h.ADDR, USERNAME=h.USER, PASSWORD=h.PASSWORD, SERVICE_IP="127.0.0.1")
-server = NacosMCP(h.NAME, version="1.0.0", instructions="Weather forecasts", nacos_settings=settings,
+server = NacosMCP(h.NAME, version=version, instructions="Weather forecasts", nacos_settings=settings,
                   port=port, stateless_http=True, json_response=True)
 
 

@@ -96,3 +96,9 @@ test.each<[string, Record<string, string>, string]>([
   expect(sentence(one, en.changes)).toContain(want);
   expect(sentence(one, zh.changes)).not.toContain('/v3/');
 });
+
+test('a write to an MCP server names the server', () => {
+  const release = event('change set', { count: 3 });
+  release.subject.name = 'release of MCP server orders 1.0.0';
+  expect(sentence(release, en.changes)).toBe('released the MCP server orders 1.0.0');
+});

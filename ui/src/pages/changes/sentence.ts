@@ -110,10 +110,17 @@ function rolloutStep(configs: Made[], words: Words): string | undefined {
     : undefined;
 }
 
+// Describes a write to an MCP server, whose name is in the change set's name but not in its data IDs.
+function mcpChange(name: string, words: Words) {
+  const [, action, server] = /^(release|deletion) of MCP server (.+)$/.exec(name) ?? [];
+  return server && (action === 'release' ? words.did.releaseMcp : words.did.deleteMcp)(server);
+}
+
 const tellers: Record<string, Teller> = {
   config: ({ action, subject, promoted }, words, name) =>
     promoted ? words.gray.promote(name) : action !== 'call' && (subject.part ? words.gray : isRule.test(name) ? words.rule : words.config)[action](name),
   'change set': ({ configs = [], count = 0 }, words, name) =>
+    mcpChange(name, words) ||
     (!words.sets[name] && rolloutStep(configs, words)) ||
     (words.sets[name] ?? words.did.changeConfigs)(
       listed(

@@ -63,8 +63,17 @@ public final class McpClient {
       }
     });
     release(name, VERSION);
+    release(name, "2.0.0");
     ai.registerMcpServerEndpoint(name, HOST, PORT + 1, VERSION);
     until("endpoints after registration", "" + (PORT + 1), seen::get);
+    AiService replica = AiFactory.createAiService(settings());
+    try {
+      replica.registerMcpServerEndpoint(name, HOST, PORT + 2, "2.0.0");
+      until("endpoints after an upgrade", "" + (PORT + 2), seen::get);
+    } finally {
+      replica.shutdown();
+    }
+    until("endpoints of the unchanged first version", "" + (PORT + 1), seen::get);
     ai.deregisterMcpServerEndpoint(name, HOST, PORT + 1);
     until("endpoints after deregistration", "", seen::get);
   }

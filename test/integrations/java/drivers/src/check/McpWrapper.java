@@ -22,8 +22,10 @@ import java.util.List;
  * server runs through the fault. Each round of checks starts a replica and kills it.
  */
 public final class McpWrapper {
+  static final String FORECAST = "Sunny in Hangzhou, from port ";
+  private static final HttpClient HTTP = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+
   private final AiService ai = AiFactory.createAiService(settings());
-  private final HttpClient http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
 
   public static void main(String[] args) {
     drive(McpWrapper::new);
@@ -36,12 +38,20 @@ public final class McpWrapper {
     check("found by Java AiService", this::found);
     check("tool call", this::callEndpoints);
     check("endpoint removed after kill -9", this::killReplica);
+    check("subscribers follow an upgrade and a downgrade", () -> new McpUpgrade().run(ai));
   }
 
   private static Process startServer(int port) throws IOException {
-    var command = new ProcessBuilder("./run", "wrapper", "mcp_weather.py", "" + port);
+    return python(NAME, "mcp_weather.py", "" + port).start();
+  }
+
+  /** Returns the command that runs a Python script for the named MCP server. */
+  static ProcessBuilder python(String name, String... args) {
+    var command = new ProcessBuilder("./run", "wrapper");
+    command.command().addAll(List.of(args));
+    command.environment().put("NAME", name);
     command.environment().put("OUT", System.getenv("OUT") + "/../../python");
-    return command.directory(new File(System.getenv("PYTHON_DIR"))).redirectOutput(Redirect.INHERIT).redirectError(Redirect.INHERIT).start();
+    return command.directory(new File(System.getenv("PYTHON_DIR"))).redirectOutput(Redirect.INHERIT).redirectError(Redirect.INHERIT);
   }
 
   private void awaitEndpoints(String want) throws Exception {
@@ -59,18 +69,22 @@ public final class McpWrapper {
     var endpoints = ai.getMcpServer(NAME).getBackendEndpoints();
     expect("no endpoints", false, endpoints.isEmpty());
     for (var endpoint : endpoints) {
-      // The wrapper registers before it listens.
-      until("forecast", "Sunny in Hangzhou, from port " + endpoint.getPort(), () -> callTool(endpoint));
+      expectForecast(endpoint);
     }
   }
 
-  private String callTool(McpEndpointInfo endpoint) throws Exception {
+  /** Retries the call, because the wrapper registers before it listens. */
+  static void expectForecast(McpEndpointInfo endpoint) throws Exception {
+    until("forecast", FORECAST + endpoint.getPort(), () -> callTool(endpoint));
+  }
+
+  private static String callTool(McpEndpointInfo endpoint) throws Exception {
     var request = HttpRequest.newBuilder(new URI("http", null, endpoint.getAddress(), endpoint.getPort(), endpoint.getPath(), null, null))
         .headers("Content-Type", "application/json", "Accept", "application/json, text/event-stream")
         .timeout(Duration.ofSeconds(LIMIT_SECONDS))
         .POST(HttpRequest.BodyPublishers.ofString("""
             {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": {"name": "forecast", "arguments": {"city": "Hangzhou"}}}"""));
-    String body = http.send(request.build(), HttpResponse.BodyHandlers.ofString()).body();
+    String body = HTTP.send(request.build(), HttpResponse.BodyHandlers.ofString()).body();
     return JacksonUtils.toObj(body).at("/result/content/0/text").asText(body);
   }
 

@@ -1,0 +1,171 @@
+package mcp
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// A DIRECT endpoint is a persistent instance, as in Nacos. The index also records its address, so
+// that an operation on configs alone, such as a copy or a restore, can recreate the instance.
+
+// direct returns the recorded endpoint of a version, or the zero address.
+func (x index) direct(version string) address {
+	o := x.child(directMember).child(version)
+	a, _ := newAddress(o.text("address"), o.text("port"))
+	return a
+}
+
+// setDirect records the endpoint of a version, or removes the record if a is nil.
+func (x index) setDirect(version string, a *address) {
+	if a == nil {
+		x.child(directMember).remove(version)
+		return
+	}
+	if x.child(directMember) == nil {
+		x.object[directMember] = object{}
+	}
+	x.child(directMember)[version] = object{"address": a.Host, "port": strconv.Itoa(int(a.Port))}
+}
+
+// move is a DIRECT endpoint that a change set adds to an index or removes from it.
+type move struct {
+	ID, Name, Version string
+	Address           address
+}
+
+// movesFrom returns the recorded endpoints of x that other lacks.
+func (x index) movesFrom(other index, id string) (all []move) {
+	name := x.text("name")
+	for version := range x.child(directMember) {
+		a := x.direct(version)
+		changed := a != other.direct(version) || name != other.text("name")
+		if changed && a.Host != "" && validName.MatchString(name) && validVersion.MatchString(version) {
+			all = append(all, move{id, name, version, a})
+		}
+	}
+	return all
+}
+
+// deriveMoves makes the DIRECT endpoints follow the indexes that another operation's set writes.
+func (r *Registry) deriveMoves(ctx context.Context, set *config.Set) (data []byte, _ error) {
+	const maxMoves = 10_000
+	var added, removed []move
+	for _, w := range set.Writes {
+		id, ok := strings.CutSuffix(w.Key.DataID, indexSuffix)
+		if !ok || w.Key.Group != indexGroup || w.Gray != "" || w.Before == w.After {
+			continue
+		}
+		before, err := r.reloading(set.Tenant).indexByID(ctx, id)
+		if err != nil && !service.Is(err, service.Internal) { // an invalid index has no endpoints
+			return nil, err
+		}
+		var after index
+		if op, ok := w.Op.(persistence.PublishConfig); ok {
+			after.object, _ = indexShape().parse([]byte(op.Content))
+		}
+		added, removed = append(added, after.movesFrom(before, id)...), append(removed, before.movesFrom(after, id)...)
+		if len(added)+len(removed) > maxMoves {
+			return nil, service.Errorf(service.TooLarge, "an operation is limited to %d DIRECT endpoints of MCP servers; select fewer configs", maxMoves)
+		}
+	}
+	if len(added)+len(removed) == 0 {
+		return nil, nil
+	}
+	return json.Marshal(change{Tenant: set.Tenant, Moves: append(added, removed...)}) // additions first, so that no service becomes empty
+}
+
+// applyMove registers or removes an endpoint according to the stored indexes, because the set may
+// have skipped a write, and servers with the same name share their services.
+func (s store) applyMove(ctx context.Context, m move) error {
+	if err := s.configs.Current(ctx, s.indexKey(m.ID)); err != nil {
+		return err
+	}
+	all, err := s.namesakes(ctx, m.Name)
+	if service.Is(err, service.Internal) { // retrying cannot repair an invalid index
+		return invalidf("%s", service.Text(err))
+	} else if err != nil {
+		return err
+	}
+	records := func(a address) bool {
+		return slices.ContainsFunc(withVersion(all, m.Version), func(x index) bool { return x.direct(m.Version) == a })
+	}
+	k := (&Request{Tenant: s.tenant, Name: m.Name}).ownService(m.Version)
+	switch registered := slices.ContainsFunc(s.naming.View(k).Instances, m.Address.matches); {
+	case records(m.Address) && !registered:
+		return s.registerDirect(ctx, k, m.Address)
+	case records(m.Address), records(address{}): // an index from Nacos or an earlier release has no records
+		return nil
+	}
+	return s.removeDirect(ctx, k, m.Address.matches)
+}
+
+// directService is the desired state of a version's own service.
+type directService struct {
+	Key     naming.Key
+	Address *address // the DIRECT endpoint, or nil for none
+}
+
+// applyEndpoints updates the DIRECT endpoints after a change has written its configs.
+func (r *Registry) applyEndpoints(ctx context.Context, data []byte, out *config.Applied) error {
+	var c change
+	err := json.Unmarshal(data, &c)
+	for i := 0; i < len(c.Services) && err == nil && len(out.Skipped) == 0; i++ {
+		err = r.replaceDirect(ctx, c.Services[i].Key, c.Services[i].Address)
+	}
+	for i := 0; i < len(c.Moves) && err == nil; i++ {
+		if err = r.reloading(c.Tenant).applyMove(persistence.OnPrimary(ctx), c.Moves[i]); err != nil && !config.Transient(err) {
+			out.Skipped, err = append(out.Skipped, "the endpoint of MCP server "+c.Moves[i].Name+": "+service.Text(err)), nil
+		}
+	}
+	return err
+}
+
+func (r *Registry) replaceDirect(ctx context.Context, k naming.Key, a *address) error {
+	if a != nil {
+		if err := r.registerDirect(ctx, k, *a); err != nil {
+			return err
+		}
+	}
+	return r.removeDirect(ctx, k, func(in *naming.Instance) bool { return a == nil || !a.matches(in) })
+}
+
+// removeDirect removes the selected persistent instances, and the service if no instance remains.
+func (r *Registry) removeDirect(ctx context.Context, k naming.Key, selected func(*naming.Instance) bool) error {
+	v, inUse := r.naming.View(k), false
+	for _, in := range v.Instances {
+		if in.Ephemeral || !selected(in) {
+			inUse = true
+			continue
+		}
+		if err := r.naming.Deregister(ctx, new(address{in.IP, in.Port}.registration(k))); err != nil {
+			return err
+		}
+	}
+	if !inUse && v.Exists && !v.Ephemeral {
+		if err := r.naming.DeleteService(ctx, k); config.Transient(err) { // a service that is in use stays
+			return err
+		}
+	}
+	return nil
+}
+
+// registerDirect stores a persistent instance. It first turns off health checks, so that Pharos never
+// connects to the address.
+func (r *Registry) registerDirect(ctx context.Context, k naming.Key, a address) error {
+	err := r.naming.CreateService(ctx, &naming.Spec{Key: k, Metadata: `{"__nacos.ai.mcp.service__":"true"}`})
+	if err == nil || service.Is(err, service.ServiceExists) {
+		err = r.naming.UpdateCluster(ctx, &naming.ClusterSpec{Key: k, Cluster: naming.DefaultCluster, CheckPort: 80, UseInstancePort: true, Checker: `{"type":"NONE"}`})
+	}
+	if err != nil {
+		return err
+	}
+	return r.naming.Register(ctx, new(a.registration(k)))
+}
