@@ -18,7 +18,7 @@ const changeKind = "mcp server"
 // change is a write to one server. It is planned without a lock, and applied as a change set that
 // holds the lock on the server's name. Its exported fields are stored in the journal.
 type change struct {
-	store
+	store `json:"-"`
 
 	by config.Author
 
