@@ -232,8 +232,8 @@ backup-s3: modules ## test S3 backups against SeaweedFS; uses the WEED binary, o
 faults: modules ## inject FAULTS random faults into a three-node cluster under load, on every storage type or only on STORAGE (embedded, mariadb, postgresql)
 	PHAROS_FAULTS=$(FAULTS) PHAROS_STORAGE=$(STORAGE) $(ALONE) go test ./test/cluster -run '^TestExtendedFaults$$' -count=1 -parallel 3 -v -timeout 24h
 
-soak: modules ## run a three-node cluster with churn and faults for the duration SOAK, and check for leaks and divergence
-	PHAROS_SOAK=$(SOAK) $(ALONE) go test ./test/cluster -run '^TestSoak$$' -count=1 -v -timeout 0
+soak: modules ## run routine operations on three nodes and MariaDB for the duration SOAK, and check responses, alarms and growth
+	PHAROS_TESTS=long PHAROS_SOAK=$(SOAK) $(ALONE) go test ./test/cluster -run '^TestSoak$$' -count=1 -v -timeout 0
 
 upgrade: modules ## test a rolling upgrade under load from each release, or from the commit or tag OLD
 	$(if $(OLD),PHAROS_OLD_REF=$(OLD)) $(ALONE) go test ./test/cluster -run '^TestUpgrade' -count=1 -v -timeout 20m

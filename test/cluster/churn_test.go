@@ -16,7 +16,7 @@ import (
 
 const (
 	// renameInterval is how long the churn uses each service name.
-	renameInterval = 10 * time.Second
+	renameInterval = 30 * time.Second
 	// shortLivedMetadata makes an instance expire soon after its last heartbeat.
 	shortLivedMetadata = `{"preserved.heart.beat.interval":"1000","preserved.heart.beat.timeout":"2000","preserved.ip.delete.timeout":"4000"}`
 )
@@ -57,8 +57,8 @@ func newChurn(w *workload) *churn {
 				if !kind.do(ctx, w.randomNode(r), r) {
 					name, minDelay = name+" failed", max(minDelay, 200*time.Millisecond)
 				}
-				w.gate.leave()
 				w.ledger.countEvent(name)
+				w.gate.leave()
 				pause(ctx, minDelay)
 			}
 		})
@@ -113,17 +113,8 @@ func (c *churn) config(ctx context.Context, n *node, r *rand.Rand) bool {
 				values("Listening-Configs", key+"\x02"+group+"\x02\x01"), "Long-Pulling-Timeout", "30000")
 		})
 	}
-	n.padLog(ctx, 12<<10)
 	form := values("dataId", name, "group", group, "content", name)
 	return n.call(ctx, http.MethodPost, "/v1/cs/configs", form).ok() && c.w.randomNode(r).call(ctx, http.MethodDelete, "/v1/cs/configs", form).ok()
-}
-
-// padLog sends a compare-and-set that always fails, which grows the Raft log but not the config
-// history. This holds the in-memory part of the log at its limit, where it would otherwise shrink
-// with each snapshot.
-func (n *node) padLog(ctx context.Context, size int) reply {
-	form := values("dataId", "ballast", "group", group, "content", strings.Repeat("x", size))
-	return n.call(ctx, http.MethodPost, "/v1/cs/configs", form, "casMd5", strings.Repeat("1", 32))
 }
 
 // persistent registers a persistent instance, and deregisters it at a random node.

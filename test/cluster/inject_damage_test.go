@@ -12,7 +12,7 @@ import (
 
 // damageFile restarts a node after damaging one of its files.
 func damageFile(w *workload) {
-	n := w.pickRestartable()
+	n := w.pickNode()
 	description, apply := damage.Plan(n.Dir, w.l.rand)
 	sleep(time.Second) // for a rollback to lose
 	w.l.kill(n)

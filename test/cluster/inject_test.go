@@ -61,25 +61,9 @@ func (w *workload) pickNode() *node {
 	return up[w.l.rand.IntN(len(up))]
 }
 
-// pickRestartable returns a random running node other than w.neverRestarted.
-func (w *workload) pickRestartable() *node {
-	for {
-		if n := w.pickNode(); n != w.neverRestarted {
-			return n
-		}
-	}
-}
-
 func killOne(w *workload) {
-	n := w.pickRestartable()
+	n := w.pickNode()
 	w.l.kill(n)
-	sleep(w.faultDuration)
-	w.l.start(n)
-}
-
-func stopOne(w *workload) {
-	n := w.pickRestartable()
-	w.l.stop(n)
 	sleep(w.faultDuration)
 	w.l.start(n)
 }
@@ -93,7 +77,7 @@ func killLeader(w *workload) {
 
 func killBriefly(w *workload) {
 	for range 3 {
-		n := w.pickRestartable()
+		n := w.pickNode()
 		w.l.kill(n)
 		w.l.start(n)
 	}

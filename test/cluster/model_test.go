@@ -77,15 +77,18 @@ type modelDump struct {
 	dump string
 }
 
-// newModel creates an empty namespace.
-func (s *site) newModel(namespace string) *model {
+// newModel creates an empty namespace with a unique ID.
+func (s *site) newModel(prefix string) *model {
+	namespace := fmt.Sprint(prefix, "-", len(s.models))
 	dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(betaIP)}}
 	s.l.must(s.nodes[0], http.MethodPost, "/v1/console/namespaces", values("customNamespaceId", namespace, "namespaceName", namespace))
-	return &model{
+	m := &model{
 		modelState: modelState{map[version]string{}, map[revision]bool{}, map[revision]int{}},
 		s:          s, db: s.db.DB(databaseName), namespace: namespace, betaClient: &http.Client{Transport: &http.Transport{DialContext: dialer.DialContext}},
 		held: map[string]bool{}, unseen: map[version]bool{}, maxRecords: map[revision]int{},
 	}
+	s.models = append(s.models, m)
+	return m
 }
 
 // close releases the model's connections before the test ends.

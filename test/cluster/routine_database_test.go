@@ -76,8 +76,17 @@ func (s *site) administer(db database.Server, statements ...string) {
 		pg.Admin(statements...)
 		return
 	}
-	_, err := db.DB("").ExecContext(s.t.Context(), strings.Join(statements, "; "))
+	pool := db.DB("")
+	defer func() { _ = pool.Close() }()
+	_, err := pool.ExecContext(s.t.Context(), strings.Join(statements, "; "))
 	noError(s.t, err)
+}
+
+// query returns the cells of a result, row by row.
+func (s *site) query(statement string) []string {
+	db := s.db.DB(databaseName)
+	defer func() { _ = db.Close() }()
+	return cells(s.t, db, statement)
 }
 
 // execute runs SQL statements as a DBA, each in its own transaction.

@@ -29,7 +29,7 @@ func (s *site) rebuildTables() {
 }
 
 func (s *site) tables() []string {
-	return cells(s.t, s.db.DB(databaseName), s.dialect("SHOW TABLES", "SELECT tablename FROM pg_tables WHERE schemaname = 'public' ORDER BY 1"))
+	return s.query(s.dialect("SHOW TABLES", "SELECT tablename FROM pg_tables WHERE schemaname = 'public' ORDER BY 1"))
 }
 
 // editInLongTransaction commits an edit whose modification time is a minute old. The periodic scan
@@ -209,6 +209,7 @@ func restoreWith(load func(s *site, dump string)) func(*site) {
 		}
 		s.awaitSymptom("changes_lost", true)
 		s.resolve(s.nodes[1], "dismiss")
+		s.restored = time.Now()
 	}
 }
 

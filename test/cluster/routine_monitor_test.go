@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -35,19 +36,23 @@ func (s *site) perform(r routine) {
 	operator := &monitor{l: s.l, token: s.l.token}
 	s.l.waitUntil("there is no alarm or warning beforehand", func() string { return operator.findSymptom(s.w.ctx) })
 	defer s.watch(r)()
+	sleep(time.Until(s.restored.Add(restoreTime))) // or a deletion would count as part of the previous restore
 	if r.shortLists {
 		s.w.ledger.unpin()
 	}
 	findLostWrite := s.writeMarker()
 	s.l.logf("---- %s", r.name)
 	r.run(s)
+	for _, m := range s.models {
+		m.close()
+	}
 
 	s.start(s.l.running()...)
 	s.l.waitUntil("the last Raft write before the operation has survived", findLostWrite)
 	s.writeMarker()
 	if s.secretless { // the token key is lost with the last disk
-		s.l.waitUntil("the administrator can log in", func() string { return operator.logIn(s.w.ctx, s.nodes[0]) })
-		s.l.token = operator.token
+		s.renewToken()
+		operator.token = s.l.token
 	}
 	s.awaitMembers()
 	s.w.verify()
@@ -55,6 +60,12 @@ func (s *site) perform(r routine) {
 	sleep(need.Size(6*time.Second, 40*time.Second))
 	s.l.waitUntil("every alarm and warning has cleared", func() string { return operator.findSymptom(s.w.ctx) })
 	s.w.verify()
+}
+
+func (s *site) renewToken() {
+	operator := &monitor{l: s.l}
+	s.l.waitUntil("the administrator can log in", func() string { return operator.logIn(s.w.ctx, s.nodes[0]) })
+	s.l.token = operator.token
 }
 
 // writeMarker updates a persistent instance, which is stored in the Raft log. It returns a function
@@ -175,6 +186,12 @@ type symptom struct {
 	id, subject string
 }
 
+// isCausedByWorkload reports whether an alarm is about a service that the competing writers or the
+// churn really take down.
+func (x symptom) isCausedByWorkload() bool {
+	return strings.HasPrefix(x.id, "service_") && (strings.HasPrefix(x.subject, "persistent-") || strings.HasPrefix(x.subject, "churn-"))
+}
+
 // monitor reads the alarms and the doctor's report as the administrator. It is not safe for
 // concurrent use.
 type monitor struct {
@@ -201,26 +218,36 @@ func (m *monitor) examine(ctx context.Context, n *node) (map[symptom]string, err
 	var doctor struct {
 		Findings []struct{ Check, Severity, Node, Text, Alarm string }
 	}
-	var alarms struct {
-		PageItems []struct {
-			Condition, Summary string
-			Subject            struct{ Name string }
-		}
-	}
-	err := cmp.Or(m.get(ctx, n, "/v3/admin/core/doctor", nil, &doctor),
-		m.get(ctx, n, "/v3/admin/governance/alarm/list", values("pageNo", "1", "pageSize", "500"), &alarms))
 	found := map[symptom]string{}
+	err := cmp.Or(m.get(ctx, n, "/v3/admin/core/doctor", nil, &doctor), m.addAlarms(ctx, n, found))
 	for _, f := range doctor.Findings {
 		if f.Severity != "note" && f.Alarm == "" {
 			found[symptom{id: f.Check, subject: f.Node}] = fmt.Sprintf("doctor warning %s: %s", f.Check, f.Text)
 		}
 	}
-	for _, a := range alarms.PageItems {
-		if !strings.HasPrefix(a.Subject.Name, "persistent-") { // the competing writers do take these services down
-			found[symptom{isAlarm: true, id: a.Condition, subject: a.Subject.Name}] = fmt.Sprintf("alarm %s: %s", a.Condition, a.Summary)
+	return found, err
+}
+
+// addAlarms adds the firing alarms to found, except those that the workload causes.
+func (m *monitor) addAlarms(ctx context.Context, n *node, found map[symptom]string) error {
+	const pageSize = 500
+	for page := 1; ; page++ {
+		var alarms struct {
+			PageItems []struct {
+				Condition, Summary string
+				Subject            struct{ Name string }
+			}
+		}
+		err := m.get(ctx, n, "/v3/admin/governance/alarm/list", values("pageNo", strconv.Itoa(page), "pageSize", strconv.Itoa(pageSize)), &alarms)
+		for _, a := range alarms.PageItems {
+			if x := (symptom{isAlarm: true, id: a.Condition, subject: a.Subject.Name}); !x.isCausedByWorkload() {
+				found[x] = fmt.Sprintf("alarm %s: %s", a.Condition, a.Summary)
+			}
+		}
+		if err != nil || len(alarms.PageItems) < pageSize {
+			return err
 		}
 	}
-	return found, err
 }
 
 // get decodes the data of a response. If the token is rejected, it logs in for the next request.

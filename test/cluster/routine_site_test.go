@@ -28,6 +28,7 @@ type deployment struct {
 	lastRelease bool // the first nodes run the last release, and their replacements run this build
 	standby     bool // the database URL has a second host, which replicates the first
 	oldTables   bool // the tables come from a Nacos release before 2.5
+	soak        bool // the nodes have soakSettings and detailed heap profiles
 }
 
 func (d deployment) fromLastRelease() deployment {
@@ -77,6 +78,7 @@ type site struct {
 	addrs    map[int]string // by ordinal
 	nodes    map[int]*node  // by ordinal
 	restored time.Time      // when the nodes last caught up with a dump
+	models   []*model
 	probes   sync.WaitGroup
 }
 
@@ -154,6 +156,10 @@ func (s *site) create(ordinal int) *node {
 	} else if ordinal >= siteSize {
 		o.Settings["pharos.cluster.join"] = o.Settings["nacos.member.list"]
 		delete(o.Settings, "nacos.member.list")
+	}
+	if s.soak {
+		maps.Copy(o.Settings, soakSettings())
+		o.Env = append(o.Env, "GODEBUG=memprofilerate=65536") // shows a leak of a megabyte
 	}
 	s.updateDNS()
 	n := s.l.add(server.New(s.t, o), o.Host, o.Host)

@@ -33,7 +33,10 @@ type interruption struct{ discovery, reads, publishing time.Duration }
 
 func downtime(d time.Duration) interruption { return interruption{d, d, d} }
 
-const electionLimit = 20 * time.Second
+const (
+	electionLimit = 20 * time.Second
+	historyPurge  = "history purge"
+)
 
 // recoveryLimit is measured only under make test-long, because the machine is busy in CI.
 var recoveryLimit = need.Size(wait.Limit, time.Minute)
@@ -98,7 +101,7 @@ func databaseRoutines() []routine {
 	down, vanished, restored := []string{"database_down"}, []string{"configs_vanished"}, []string{"configs_vanished", "changes_lost", "database_down"}
 	noWrites := interruption{publishing: recoveryLimit}
 	return []routine{
-		{name: "history purge", run: (*site).purgeHistory, on: bothDatabases},
+		{name: historyPurge, run: (*site).purgeHistory, on: bothDatabases},
 		{name: "table rebuild", run: (*site).rebuildTables, on: bothDatabases},
 		{name: "dump", run: func(s *site) { s.dump() }, on: bothDatabases, inCI: true},
 		{name: "long transaction", run: (*site).editInLongTransaction, on: bothDatabases},

@@ -3,97 +3,103 @@
 package cluster
 
 import (
-	"net/http"
+	"math/rand/v2"
 	"os"
-	"strconv"
-	"syscall"
+	"regexp"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/pharos-registry/pharos/test/database"
 	"github.com/pharos-registry/pharos/test/need"
-	"github.com/pharos-registry/pharos/test/server"
 )
 
-// soakFaults returns the faults that preserve a node's data and address.
-func soakFaults() []fault {
-	return []fault{
-		{name: "kill -9", inject: killOne},
-		{name: "partition, packets lost", inject: isolate(impairment{hold: true})},
-		{name: "SIGSTOP", inject: pauseNode},
-		{name: "stop", inject: stopOne},
-		{name: "partition, connections refused", inject: isolate(impairment{reset: true})},
-		{name: "kill -9 and start at once", inject: killBriefly},
-		{name: "partition, one way", inject: partitionOneWay},
-		{name: "partition between two", inject: partitionPair},
-	}
-}
-
-// TestSoak runs three nodes under churn, with a fault every minute, for the duration in
-// PHAROS_SOAK. Their resource usage must not grow in the second half, and they must agree at the
-// end.
+// TestSoak performs routine operations on one cluster under churn. Files and tables must stay within
+// their documented bounds, and the nodes must not leak.
+//
+//	PHAROS_SOAK=duration   the length of the run
+//	PHAROS_ONLY=regexp     only operations whose name matches
+//	PHAROS_SEED=n          the same order again
 func TestSoak(t *testing.T) {
 	if os.Getenv("PHAROS_SOAK") == "" {
 		need.Target(t, "soak")
 	}
 	length, err := time.ParseDuration(os.Getenv("PHAROS_SOAK"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	w := newSoakWorkload(t, length)
-	c := newChurn(w)
-	g := &gauges{w: w, churn: c, dir: t.TempDir()}
-	defer g.evaluate() // also if a check ends the test early
+	noError(t, err)
+	all, steady := soakRoutines(t)
+	s := newSite(t, deployment{database: database.MariaDB, soak: true})
+	c := newChurn(s.w)
+	b, g := newBounds(s), &gauges{s: s, churn: c, dir: t.TempDir()}
+	defer b.report() // also if a check ends the test early
 
-	all, began := soakFaults(), time.Now()
-	for round := 0; round < minSamples || time.Since(began) < length; round++ {
-		next := time.Now().Add(min(time.Minute, length/10))
-		f := all[round%len(all)]
-		w.l.logf("---- %v of %v: %s", time.Since(began).Round(time.Second), length, f.name)
-		f.inject(w)
-		w.verify()
-		sleep(time.Until(next))
+	s.performFor(length*2/3, all, b.check)
+	checkHistory := b.markHistory()
+	s.performFor(length/3, steady, func() {
+		b.check()
 		g.sample()
-	}
+	})
+	g.evaluate()
 	c.finish()
-	w.waitForExpiry()
-	w.l.waitUntil("no node lists an instance of the churn", c.findLeftover)
-	w.verify()
-	w.l.logf("the nodes are equal")
+
+	defer s.watch(routine{})()
+	checkHistory()
+	s.w.waitForExpiry()
+	s.l.waitUntil("no node lists an instance of the churn", c.findLeftover)
+	s.w.verify()
 }
 
-// newSoakWorkload starts three nodes with an administrator and a light workload.
-func newSoakWorkload(t *testing.T, length time.Duration) *workload {
+// soakSettings lowers the limits that an hour would not reach.
+func soakSettings() map[string]string {
+	return map[string]string{
+		"pharos.audit.max-size":            "1MB",
+		"pharos.audit.max-total":           "1MB",
+		"pharos.config.cache":              "1MB",
+		"pharos.config.history.versions":   historyVersions,
+		"nacos.naming.client.expired.time": "1m",
+	}
+}
+
+// soakRoutines returns the operations that a cluster on MariaDB can repeat. An upgrade and a switchover
+// use up their deployment. The steady operations hide no growth: they stop no node and purge no history.
+func soakRoutines(t *testing.T) (all, steady []routine) {
 	t.Helper()
-	seed := randomSeed(t)
-	env := []string{"GODEBUG=memprofilerate=65536"} // so that the heap profiles show a leak of a megabyte
-	l := newHarness(t, 3, seed, server.ClusterOptions{Env: env, Settings: map[string]string{
-		"pharos.audit.max-size":                             "1MB",
-		"pharos.audit.max-total":                            "1MB",
-		"pharos.config.cache":                               "1MB",
-		"nacos.naming.client.expired.time":                  "1m",
-		"nacos.core.auth.plugin.nacos.token.expire.seconds": strconv.Itoa(int((length + time.Hour).Seconds())),
-	}})
-	if l.smallDiskNode != nil {
-		if err := syscall.Mount("", l.smallDiskNode.Dir, "", syscall.MS_REMOUNT, "size=1g"); err != nil {
-			t.Fatalf("make the small disk large: %v", err)
+	only, err := regexp.Compile(os.Getenv("PHAROS_ONLY"))
+	noError(t, err)
+	repeatable := func(d deployment) bool { return d.database == database.MariaDB && !d.lastRelease && !d.standby }
+	for _, r := range slices.Concat(routines(), databaseRoutines()) {
+		if !slices.ContainsFunc(r.on, repeatable) || !only.MatchString(r.name) {
+			continue
+		}
+		all = append(all, r)
+		if !slices.Contains(r.warnings, "node_down") && r.name != historyPurge {
+			steady = append(steady, r)
 		}
 	}
-	l.login(t.Context())
-	fillLog(l)
-	w := newWorkload(l, seed, workloadOptions{services: 3, stable: 2, moving: 3, writers: 2, rivals: 1, pace: 400 * time.Millisecond})
-	w.neverRestarted = l.all()[0] // a restart would hide its leaks
-	return w
+	if len(all) == 0 {
+		t.Fatalf("no operation matches PHAROS_ONLY=%s", only)
+	}
+	return all, steady
 }
 
-// fillLog fills the 8 MB of Raft log that a node caches in memory, so that this growth does not
-// look like a leak.
-func fillLog(l *harness) {
-	l.t.Helper()
-	const each, all = 64 << 10, 9 << 20
-	for range all / each {
-		if r := l.all()[0].padLog(l.t.Context(), each); r.status == http.StatusOK {
-			l.t.Fatalf("a publish over a version that never was: %s", r)
+// performFor performs shuffled rounds of all rows until length has passed, and calls measure after
+// each row, while writes are paused.
+func (s *site) performFor(length time.Duration, rows []routine, measure func()) {
+	order := rand.New(rand.NewPCG(s.w.seed, 7000)) // the harness's generator also depends on timing
+	var names []string
+	defer func() { s.t.Logf("%d operations: %q", len(names), names) }()
+	for began := time.Now(); len(rows) > 0 && time.Since(began) < length; {
+		next := len(names) % len(rows)
+		if next == 0 {
+			order.Shuffle(len(rows), func(i, j int) { rows[i], rows[j] = rows[j], rows[i] })
+		}
+		names = append(names, rows[next].name)
+		s.renewToken() // a soak can outlast a token
+		s.perform(rows[next])
+		s.w.gate.shut(s.t)
+		measure()
+		s.w.gate.open()
+		if s.t.Failed() {
+			s.t.FailNow()
 		}
 	}
-	l.logf("%d MB of the log are written", all>>20)
 }

@@ -20,21 +20,20 @@ import (
 
 // workload is the set of simulated clients of a cluster, with the state that they expect to see.
 type workload struct {
-	l              *harness
-	seed           uint64
-	services       int
-	names          []string      // names of all services
-	faultDuration  time.Duration // duration of the next fault
-	extended       bool          // see workloadOptions
-	rivalPace      int
-	checks         []check // additional conditions that verify waits for
-	consumers      []*consumer
-	pace           time.Duration
-	gate           *gate
-	ledger         *ledger
-	configs        *configLoad
-	history        *history
-	neverRestarted *node // exempt from restarts; may be nil
+	l             *harness
+	seed          uint64
+	services      int
+	names         []string      // names of all services
+	faultDuration time.Duration // duration of the next fault
+	extended      bool          // see workloadOptions
+	rivalPace     int
+	checks        []check // additional conditions that verify waits for
+	consumers     []*consumer
+	pace          time.Duration
+	gate          *gate
+	ledger        *ledger
+	configs       *configLoad
+	history       *history
 
 	stop context.CancelFunc
 	wg   sync.WaitGroup
