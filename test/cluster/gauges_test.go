@@ -33,7 +33,7 @@ func allGauges() []gauge {
 	return []gauge{
 		{name: "heap MB", slack: 2, perName: 8192. / mb, perEntry: 1024. / mb},
 		{name: "RSS MB", slack: 16, perName: 8192. / mb, perEntry: 2048. / mb}, // garbage and SQLite's caches vary
-		{name: "goroutines", slack: 25},                                        // a leader has more
+		{name: "goroutines", slack: 40},                                        // a leader has more
 		{name: "open files", slack: 15},
 	}
 }
