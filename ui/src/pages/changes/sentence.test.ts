@@ -100,5 +100,5 @@ test.each<[string, Record<string, string>, string]>([
 test('a write to an MCP server names the server', () => {
   const release = event('change set', { count: 3 });
   release.subject.name = 'release of MCP server orders 1.0.0';
-  expect(sentence(release, en.changes)).toBe('released the MCP server orders 1.0.0');
+  expect(sentence(release, en.changes)).toBe('li released the MCP server orders 1.0.0');
 });
