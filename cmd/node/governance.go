@@ -60,7 +60,6 @@ type governanceDeps struct {
 	approvalGate  *review.Gate
 	auth          *auth.Service
 	queries       *usage.Queries
-	tombstones    *namespace.Tombstones
 	guardSources
 }
 
@@ -81,10 +80,6 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 	}
 	if p.env.settings.Server.HasConfig() {
 		o.Config = p.deps.config
-	}
-	if p.env.settings.Server.HasNaming() && p.env.settings.Server.HasConfig() {
-		p.mcp = catalog.NewMCP(p.deps.config, p.deps.naming)
-		p.mcp.Namespaces = p.deps.tombstones
 	}
 	p.usage = usage.New(o)
 	p.listeners = listeners.NewWithNamer(p.deps.config, p.cluster.allNodes, p.deps.auth, p.usage.Namer)
@@ -110,6 +105,14 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 		p.env.loops = append(p.env.loops, p.rollouts.Run, p.sla.Run)
 	}
 	return p, nil
+}
+
+// openMCP builds the MCP registry, which requires both naming and config.
+func (p *governancePart) openMCP(tombstones *namespace.Tombstones) {
+	if p.env.settings.Server.HasNaming() && p.env.settings.Server.HasConfig() {
+		p.mcp = catalog.NewMCP(p.deps.config, p.deps.naming)
+		p.mcp.Namespaces = tombstones
+	}
 }
 
 func (p *governancePart) openChangeRequests(ctx context.Context) (err error) {

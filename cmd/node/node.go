@@ -183,7 +183,7 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 	}
 	if n.governance, err = newGovernance(ctx, e, store, c, &governanceDeps{
 		naming: n.naming.service, hub: n.naming.hub, intentionGate: n.naming.intentions,
-		timings: &n.naming.timings, namingBarrier: n.naming.readBarrier(), tombstones: n.tombstones,
+		timings: &n.naming.timings, namingBarrier: n.naming.readBarrier(),
 		config: n.config.service, approvalGate: n.config.approvalGate, auth: n.auth.service, queries: n.queries,
 		guardSources: guardSources{
 			serviceAlarms: func() []rollout.Alarm { return n.alarms.serviceAlarms() },
@@ -192,6 +192,7 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 	}); err != nil {
 		return err
 	}
+	n.governance.openMCP(n.tombstones)
 	n.buildTimeline()
 	n.alarms, err = newAlarms(ctx, e, store, c, &alarmDeps{
 		auth: n.auth.service, naming: n.naming.service, config: n.config.service,
