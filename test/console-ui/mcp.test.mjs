@@ -38,7 +38,9 @@ test('only a service that backs an MCP server shows versions and tools, and a to
   await visit(page, at('/ns/public/services/mcp-endpoints/weather::1.0.0?tab=mcp'));
   await page.getByRole('row').filter({ hasText: forecast.description }).getByRole('button').click();
   await page.getByText('"city"').waitFor();
-  await page.getByRole('listitem').filter({ hasText: 'Latest' }).getByRole('button', { name: '2.0.0' }).click();
+  // 2.0.0 has no instances, so callers get 1.0.0.
+  await page.getByRole('listitem').filter({ hasText: 'Latest' }).getByRole('button', { name: '1.0.0' }).waitFor();
+  await page.getByRole('listitem').getByRole('button', { name: '2.0.0' }).click();
   await page.getByRole('row', { name: /alerts.*Disabled/ }).waitFor();
   await settled(page);
   assert.deepEqual(await accessibility(page), []);
