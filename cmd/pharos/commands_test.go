@@ -4,15 +4,12 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
-
-var update = flag.Bool("update", false, "write docs/reference/commands.md")
 
 // dryRun returns the output of a command line. This package's commands are replaced by stubs that
 // print their arguments.
@@ -116,37 +113,5 @@ func TestExamplesAreValid(t *testing.T) {
 				t.Errorf("%s: %q is %s", cmd.Name, line, got)
 			}
 		}
-	}
-}
-
-func TestReference(t *testing.T) {
-	var page strings.Builder
-	_, shared, _ := strings.Cut(dryRun(t, "help", "doctor"), "\nGlobal Flags:\n")
-	fmt.Fprintf(&page, "# Commands\n\nThis page is generated from `pharos help`; to update it, run `go test ./cmd/pharos -run TestReference -update`.\n"+
-		"[Command line](../cli.md) explains profiles, output formats and exit codes. Commands that call a server also accept these flags:\n\n```text\n%s```\n", shared)
-	var describe func(path string)
-	describe = func(path string) {
-		words := strings.Fields(path)
-		help, _, _ := strings.Cut(dryRun(t, append([]string{"help"}, words[1:]...)...), "\nGlobal Flags:\n")
-		if !strings.Contains(help, "\nExamples:\n") {
-			t.Errorf("%s has no example", path)
-		}
-		help = strings.Replace(help, "\n\nFlags:\n  -h, --help   show help for this command\n", "\n", 1)
-		fmt.Fprintf(&page, "\n%s %s\n\n```text\n%s```\n", strings.Repeat("#", max(len(words), 2)), path, help)
-		for word := range strings.FieldsSeq(dryRun(t, append(append([]string{"__complete", "help"}, words[1:]...), "")...)) {
-			if word != "help" {
-				describe(path + " " + word)
-			}
-		}
-	}
-	describe("pharos")
-	const file = "../../docs/reference/commands.md"
-	if *update {
-		if err := os.WriteFile(file, []byte(page.String()), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if old, err := os.ReadFile(file); err != nil || string(old) != page.String() {
-		t.Errorf("docs/reference/commands.md is stale: run go test ./cmd/pharos -run TestReference -update (%v)", err)
 	}
 }

@@ -103,9 +103,12 @@ func row(t *testing.T, k settingDef) string {
 	}
 	initial := ""
 	if d := k.displayValue(); d != "" {
-		initial = code(", ", strings.Split(d, ",")...)
+		initial = "`" + d + "`"
+		if typeOf(t, k) != "string" { // the commas of a string, such as a DN, do not separate items
+			initial = code(", ", strings.Split(d, ",")...)
+		}
 	}
-	cells := []string{code("<br>", names...), initial, typeOf(t, k), k.description(), code("<br>", append(vars, k.env...)...)}
+	cells := []string{code("<br>", names...), initial, typeOf(t, k), k.description(), code("<br>", slices.Compact(append(vars, k.env...))...)}
 	return "| " + strings.Join(cells, " | ") + " |\n"
 }
 

@@ -50,11 +50,15 @@ var sections = map[string]string{
 	"history_ids_unordered": "Databases and proxies\n\nThese checks report the [fallbacks](databases.md#fallbacks) that a node uses.",
 }
 
-const alarmSection = `Alarms
+const alarmSection = `
+## Alarms
 
-The report includes the firing [alarms](alarms.md) that you have permission to read, up to 20 for each check. A silenced alarm about a service or
+The report includes the firing alarms that you have permission to read, up to 20 for each check. A silenced alarm about a service or
 a config is reported as a note. The doctor reports a node's own problems, such as 'disk_low', immediately, without waiting for the alarm to fire.
-With '-o json', the field 'condition' names the alarm that an entry belongs to. For example, 'no_quorum' is a cause of the alarm 'no_leader'.`
+With '-o json', the field 'condition' names the alarm that an entry belongs to. For example, 'no_quorum' is a cause of the alarm 'no_leader'.
+
+Each alarm is a check with the same name. [Alarms](alarms.md) gives its severity, meaning and fix:
+`
 
 var (
 	placeholder = regexp.MustCompile(`\{\w+\}`)
@@ -64,32 +68,29 @@ var (
 
 func referenceRow(c *Check) string {
 	fix := alarm.Fill(c.Cure, map[string]string{
-		"serviceArgs": "NAME -n NAMESPACE -g GROUP", "cure": "follow the instructions in the report", "other": "SCHEME", "former": "NACOS_ZONE", "zone": "CURRENT_ZONE",
+		"cure": "follow the instructions in the report", "other": "SCHEME", "former": "NACOS_ZONE", "zone": "CURRENT_ZONE",
 	})
 	fix = literal.ReplaceAllStringFunc(placeholder.ReplaceAllStringFunc(fix, func(name string) string {
 		return strings.ToUpper(strings.Trim(name, "{}"))
 	}), func(s string) string { return "`" + strings.Trim(s, "`") + "`" })
-	id := "`" + c.ID + "`"
-	if slices.Contains(alarm.Conditions(), c.ID) {
-		id = "[" + id + "](alarms.md#" + c.ID + ")"
-	}
 	severity := c.Severity
 	if isOptional(c.ID) {
 		severity += " (optional)"
 	}
-	return fmt.Sprintf("| %s | %s | %s | %s |\n", id, severity, c.description, fix)
+	return fmt.Sprintf("| `%s` | %s | %s | %s |\n", c.ID, severity, c.description, fix)
 }
 
 func reference() string {
 	code := strings.NewReplacer("'s ", "'s ", "'", "`") // a raw string cannot contain backquotes
-	var page, alarms strings.Builder
+	var page strings.Builder
+	var alarms []string
 	heading := func(text string) string {
 		return "\n## " + code.Replace(text) + "\n\n| Check | Severity | What it detects | Fix |\n|---|---|---|---|\n"
 	}
 	page.WriteString(code.Replace(referenceIntro))
 	for _, c := range Checks() {
 		if slices.Contains(alarm.Conditions(), c.ID) {
-			alarms.WriteString(referenceRow(&c))
+			alarms = append(alarms, "[`"+c.ID+"`](alarms.md#"+c.ID+")")
 			continue
 		}
 		if text, ok := sections[c.ID]; ok {
@@ -97,7 +98,7 @@ func reference() string {
 		}
 		page.WriteString(referenceRow(&c))
 	}
-	return page.String() + heading(alarmSection) + alarms.String()
+	return page.String() + code.Replace(alarmSection) + strings.Join(alarms, ", ") + ".\n"
 }
 
 // TestReference keeps docs/reference/doctor.md equal to the declared checks.
