@@ -32,7 +32,7 @@ func draftCommands() []*Command {
 		{Name: "change-request approve", Args: "ID", Summary: "Approve and publish another user's change request", Run: approveDraft, Flags: combineFlags(comment, yesFlag)},
 		{Name: "change-request reject", Args: "ID", Summary: "Reject another user's change request", Run: decisionHandler("reject", "rejected"), Flags: comment},
 		{Name: "change-request withdraw", Args: "ID", Summary: "Withdraw your own change request", Run: decisionHandler("withdraw", "withdrawn"), Flags: comment},
-		{Name: "change-request require", Args: "NAMESPACE", Summary: "Require approval for config changes in a namespace", Run: setApprovalPolicy, Flags: func(f *flag.FlagSet) {
+		{Name: "change-request require", Args: "NAMESPACE", Summary: "Require approval in a namespace, replacing its approvers and exemptions", Run: setApprovalPolicy, Flags: func(f *flag.FlagSet) {
 			f.String("approvers", "", "comma-separated `names` of the users, groups (GROUP_name) and teams (team:name) that can approve (default: everyone with write permission)")
 			f.String("exempt", "", "comma-separated GROUP/NAME `patterns` of configs that need no approval; the keyword dubbo exempts Dubbo metadata, and mcp exempts MCP servers")
 		}},
@@ -249,32 +249,87 @@ func setApprovalPolicy(ctx context.Context, c *Call) error {
 	if err := checkNamespaceExists(ctx, c, c.Args[0]); err != nil {
 		return err
 	}
+	previous, _ := c.Client.Drafts().Policies(ctx) // only for a warning
 	warnings, err := c.Client.Drafts().RequireWithWarnings(ctx, client.ReviewPolicy{
 		Namespace: c.Args[0], Approvers: strings.Split(Flag[string](c, "approvers"), ","), Exempt: strings.Split(Flag[string](c, "exempt"), ","),
 	})
 	printWarnings(c, warnings)
-	if err == nil {
-		defer noteParticipants(ctx, c)
+	if err != nil {
+		return err
 	}
-	return c.reportSuccess(err, "namespace %q now requires approval", c.Args[0])
+	c.Notef("namespace %q now requires approval", c.Args[0])
+	namespace := cmp.Or(c.Args[0], publicNamespace)
+	noteParticipants(ctx, c, namespace)
+	for _, p := range previous {
+		if p.Namespace == namespace {
+			warnOfDroppedLists(c, p)
+		}
+	}
+	return nil
+}
+
+// warnOfDroppedLists warns if an omitted flag has emptied a list of the replaced policy, and prints
+// the command that also keeps that list.
+func warnOfDroppedLists(c *Call, old client.ReviewPolicy) {
+	var dropped []string
+	argument := func(name string, previous []string) string {
+		value := Flag[string](c, name)
+		if !c.flagGiven(name) && len(previous) > 0 {
+			value = strings.Join(previous, ",")
+			dropped = append(dropped, fmt.Sprintf("--%s %q", name, value))
+		}
+		if value == "" {
+			return ""
+		}
+		return " --" + name + " " + service.ShellWord(value, strings.ToUpper(name))
+	}
+	flags := argument("approvers", old.Approvers) + argument("exempt", old.Exempt) + serverFlags(c)
+	if len(dropped) > 0 {
+		c.Notef("Warning: this replaced the whole policy, and dropped %s. To add the entries back, run:", strings.Join(dropped, " and "))
+		c.Notef("  pharos change-request require %s%s", service.ShellWord(old.Namespace, "NAMESPACE"), flags)
+	}
+}
+
+type participantList struct {
+	Names  []string
+	Hidden int
+}
+
+// participants lists who can submit and who can approve a change to any config of a namespace.
+type participants struct {
+	Submitters, Approvers participantList
+	Warning               *client.Warning
+}
+
+// fetchParticipants fails on servers before 0.6.0, which lack the endpoint.
+func fetchParticipants(ctx context.Context, c *Call, namespace, approvers string) (participants, error) {
+	return client.Do[participants](ctx, c.Client, http.MethodGet, "/v3/console/ext/teams/approval", url.Values{"namespaceId": {namespace}, "approvers": {approvers}})
+}
+
+// warnOfMissingApprovers warns of each approval policy under which nobody can approve.
+func warnOfMissingApprovers(ctx context.Context, c *Call) {
+	policies, _ := c.Client.Drafts().Policies(ctx) // only for a warning
+	for _, p := range policies {
+		if len(p.Approvers) == 0 { // any administrator can approve
+			continue
+		}
+		all, err := fetchParticipants(ctx, c, p.Namespace, strings.Join(p.Approvers, ","))
+		if err != nil {
+			return
+		}
+		if all.Warning != nil && len(all.Approvers.Names)+all.Approvers.Hidden == 0 {
+			c.Notef("Warning: namespace %q: %s", p.Namespace, all.Warning.Message)
+		}
+	}
 }
 
 // noteParticipants prints who can submit and approve under the policy that the command has saved.
-func noteParticipants(ctx context.Context, c *Call) {
-	type people struct {
-		Names  []string
-		Hidden int
-	}
-	type participants struct {
-		Submitters, Approvers people
-		Warning               *client.Warning
-	}
-	params := url.Values{"namespaceId": {cmp.Or(c.Args[0], publicNamespace)}, "approvers": {Flag[string](c, "approvers")}}
-	all, err := client.Do[participants](ctx, c.Client, http.MethodGet, "/v3/console/ext/teams/approval", params)
-	if err != nil { // servers before 0.6.0 lack the endpoint
+func noteParticipants(ctx context.Context, c *Call, namespace string) {
+	all, err := fetchParticipants(ctx, c, namespace, Flag[string](c, "approvers"))
+	if err != nil {
 		return
 	}
-	list := func(p people) string {
+	list := func(p participantList) string {
 		const maxListed = 20
 		names := p.Names[:min(len(p.Names), maxListed)]
 		if more := len(p.Names) - len(names) + p.Hidden; more > 0 {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
@@ -58,17 +59,7 @@ func loadUserDocument(ctx context.Context, c *Call) (*document, error) {
 	d, err := structResource[userSpec]{
 		read: func(ctx context.Context) (userSpec, error) { return findUser(ctx, c) },
 		write: func(ctx context.Context, old *userSpec, next userSpec) error {
-			roles := slices.Compact(slices.Sorted(slices.Values(slices.Concat(old.Roles, next.Roles))))
-			// The administrator role comes last, because a caller who gives it up can change no other role.
-			roles = append(slices.DeleteFunc(roles, func(role string) bool { return role == auth.AdminRole }), auth.AdminRole)
-			for _, role := range roles {
-				if has := slices.Contains(next.Roles, role); has != slices.Contains(old.Roles, role) {
-					if err := c.Client.Users().SetRole(ctx, c.Args[0], role, has); err != nil {
-						return fmt.Errorf("role %s: %w", role, err)
-					}
-				}
-			}
-			return nil
+			return replaceRoles(ctx, c, old.Roles, next.Roles)
 		},
 	}.open(ctx)
 	if err != nil {
@@ -77,11 +68,42 @@ func loadUserDocument(ctx context.Context, c *Call) (*document, error) {
 	return d, d.missing
 }
 
+// replaceRoles changes a user's roles with one request for each role. If a request fails, it undoes
+// the earlier ones.
+func replaceRoles(ctx context.Context, c *Call, old, next []string) error {
+	had := func(role string) bool { return slices.Contains(old, role) }
+	roles := slices.Compact(slices.Sorted(slices.Values(slices.Concat(old, next))))
+	// The administrator role comes last, because a caller who gives it up can change no other role.
+	roles = append(slices.DeleteFunc(roles, func(role string) bool { return role == auth.AdminRole }), auth.AdminRole)
+	roles = slices.DeleteFunc(roles, func(role string) bool { return had(role) == slices.Contains(next, role) })
+	for i, role := range roles {
+		err := c.Client.Users().SetRole(ctx, c.Args[0], role, !had(role))
+		if err == nil {
+			continue
+		}
+		for _, changed := range slices.Backward(roles[:i]) {
+			if err := c.Client.Users().SetRole(ctx, c.Args[0], changed, had(changed)); err != nil {
+				c.Notef("Warning: failed to undo the change to role %q: %v", changed, err)
+			}
+		}
+		return fmt.Errorf("role %s: %w", role, err)
+	}
+	if slices.ContainsFunc(roles, had) {
+		warnOfMissingApprovers(ctx, c)
+	}
+	return nil
+}
+
 func deleteUser(ctx context.Context, c *Call) error {
 	if _, err := findUser(ctx, c); err != nil {
 		return err
 	}
-	return c.reportSuccess(c.Client.Users().Remove(ctx, c.Args[0]), "user %q deleted", c.Args[0])
+	err := c.Client.Users().Remove(ctx, c.Args[0])
+	if e, ok := errors.AsType[*client.Error](err); ok && strings.Contains(e.Msg, "cannot delete admin: ") { // the Nacos response has no error key
+		return fmt.Errorf(`%w (first remove the role %s with "pharos user edit %s%s"; another administrator must remain)`,
+			err, auth.AdminRole, service.ShellWord(c.Args[0], "NAME"), serverFlags(c))
+	}
+	return c.reportSuccess(err, "user %q deleted", c.Args[0])
 }
 
 // ReadNewPassword reads a password from standard input. On a terminal it prompts twice, without echo.

@@ -123,3 +123,10 @@ func TestWhoCanSubmitAndApprove(t *testing.T) {
 	admin.expect("POST /v3/auth/permission?role=dev&resource=prod:*:owner/*&action=rw", "^200")
 	bob.expect(get, `"approvers":{"names":\["bob"\],"hidden":1}`)
 }
+
+func TestChangingApproversAndRoles(t *testing.T) {
+	t.Parallel()
+	d := newWorkspace(t)
+	createUsers(t, d.s)
+	d.runTranscript(readRepoFile(t, "test/review/testdata/approvers.txt"))
+}

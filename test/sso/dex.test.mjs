@@ -147,5 +147,22 @@ for (const [name, client] of Object.entries(clients)) {
       await ssoButton(stale).waitFor();
       await done(stale, admin);
     });
+
+    test('the login policy dialog rejects passwords in the API, and accepts them again', async () => {
+      const page = await logIn('ann');
+      const mark = async () => (await fetch('v3/console/ext/login-policy?people=["nacos"]', { method: 'PUT', headers: { 'X-Console': '1' } })).status;
+      assert.equal(await page.evaluate(mark), 200);
+      await page.goto(`${server.outside}#/access/users`);
+      for (const expected of [/passwords only from applications/, /accessToken/]) {
+        await page.reload();
+        await page.getByRole('button', { name: 'Login policy' }).click();
+        const dialog = page.getByRole('dialog', { name: 'Login policy' });
+        await dialog.getByText('Reject passwords everywhere').click();
+        await dialog.getByRole('button', { name: 'Save' }).click();
+        await page.getByText('Login policy saved').waitFor();
+        assert.match(await api(server.local).post('v1/auth/login', { username: 'nacos', password }).catch(String), expected);
+      }
+      await done(page);
+    });
   });
 }

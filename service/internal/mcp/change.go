@@ -60,7 +60,8 @@ func (r *Registry) write(ctx context.Context, q *Request, operation string, plan
 		return err
 	})
 	if e, ok := errors.AsType[*service.Error](err); ok && e.Key == "review_required" {
-		return service.Errorf(service.Forbidden, "changes in the namespace %s require approval; to allow changes to MCP servers, add the exemption mcp to its approval policy", q.namespace())
+		return service.Errorf(service.Forbidden, "changes in the namespace %s require approval; to allow changes to MCP servers, add the exemption mcp to its approval policy "+
+			"(on the command line, repeat the current approvers and exemptions, because the whole policy is replaced)", q.namespace())
 	}
 	return err
 }
