@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/node/internal/peerkeys"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
@@ -21,7 +22,7 @@ import (
 )
 
 const (
-	raftDir = "raft" // subdirectory for the Raft log and snapshots
+	raftDir = datadir.Raft
 
 	leaveTimeout = 2 * time.Second // limits the handover and leave announcement
 

@@ -90,8 +90,12 @@ func (c *Cluster) resolveMode() {
 	case c.Said != Unsaid:
 		c.Standalone = c.Said == Yes
 	default:
-		c.Standalone = len(c.MemberList) == 0 && c.ConfFile == "" && len(c.Join) == 0 && c.DNS == "" && c.Lookup != "address-server"
+		c.Standalone = !c.hasMembers()
 	}
+}
+
+func (c *Cluster) hasMembers() bool {
+	return len(c.MemberList) > 0 || c.ConfFile != "" || len(c.Join) > 0 || c.DNS != "" || c.Lookup == "address-server"
 }
 
 func (c *Cluster) keys() []settingDef {

@@ -181,7 +181,14 @@ func (f *propertiesFile) unknownKeys(keys []settingDef, rules rules) (unknown, s
 
 // findClusterConf returns the path of the first cluster.conf that lists a member, or "". A
 // malformed file is returned too, so that its error is reported when it is read.
-func findClusterConf(dirs []string) string {
+//
+// Releases up to 0.5.0 read a file with CR line ends as one line, and skipped it if it began with a
+// comment. Such a file is returned as crOnly, and only if there is no other.
+func findClusterConf(dirs []string) (found, crOnly string) {
+	isMember := func(line string) bool {
+		line = strings.TrimSpace(line)
+		return line != "" && line[0] != '#'
+	}
 	for _, d := range dirs {
 		path := filepath.Join(d, "cluster.conf")
 		raw, err := os.ReadFile(path) //nolint:gosec // in a directory that the operator supplies
@@ -189,16 +196,14 @@ func findClusterConf(dirs []string) string {
 			continue
 		}
 		text, err := cluster.Text(raw)
-		if err != nil {
-			return path
+		if err != nil || slices.ContainsFunc(strings.Split(string(text), "\n"), isMember) {
+			return path, ""
 		}
-		for _, line := range splitLines(string(text)) {
-			if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
-				return path
-			}
+		if crOnly == "" && slices.ContainsFunc(splitLines(string(text)), isMember) {
+			crOnly = path
 		}
 	}
-	return ""
+	return "", crOnly
 }
 
 // findMisnamedFiles lists the files that were probably meant as a missing application.properties or

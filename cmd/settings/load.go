@@ -3,9 +3,12 @@ package settings
 import (
 	"cmp"
 	"errors"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 )
 
 // entry is a raw setting value and its source.
@@ -147,11 +150,11 @@ func (l *Loaded) relevantErrors(keys []settingDef, invalid map[string]error) (er
 	return errs
 }
 
-// listIgnored sets l.Ignored. Possible typing errors come first, because the doctor shortens the list.
+// listIgnored adds to l.Ignored. Possible typing errors come first, because the doctor shortens the list.
 func (l *Loaded) listIgnored(r *sourceReader) {
 	unknown, stock := r.file.unknownKeys(r.keys, r.rules)
 	l.stock = slices.Clone(stock)
-	l.Ignored = slices.Concat(unknown, r.env.unknownVariables(r.keys), r.cleared)
+	l.Ignored = slices.Concat(l.Ignored, unknown, r.env.unknownVariables(r.keys), r.cleared)
 	for _, k := range r.keys {
 		if source, isSet := l.sources[k.name]; isSet && k.inert {
 			text := k.name + " (" + source + "; has no effect)"
@@ -185,9 +188,22 @@ func (l *Loaded) applyClusterConf(dirs []string) {
 	if len(c.MemberList) > 0 && hasAnyPrefix(l.sources["nacos.member.list"], "flag ", "environment ") {
 		return
 	}
-	if c.ConfFile = findClusterConf(dirs); c.ConfFile != "" {
-		c.MemberList = nil
+	switch found, crOnly := findClusterConf(dirs); {
+	case found != "":
+		c.ConfFile, c.MemberList = found, nil
+	case crOnly != "" && (c.hasMembers() || l.hasRunStandalone()): // an upgrade must not change the members
+		l.Ignored = append(l.Ignored, crOnly+" (convert its CR line ends to LF to apply it)")
+	default:
+		c.ConfFile = crOnly
 	}
+}
+
+// hasRunStandalone reports whether the data directory belongs to a standalone server, and no setting
+// selects cluster mode.
+func (l *Loaded) hasRunStandalone() bool {
+	c, dir := l.Settings.Cluster, l.Settings.Data.Dir
+	c.resolveMode()
+	return c.Standalone && pathExists(filepath.Join(dir, datadir.Database)) && !pathExists(filepath.Join(dir, datadir.Raft))
 }
 
 // finalize derives the values that depend on several settings, and returns an error for each

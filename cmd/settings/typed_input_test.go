@@ -40,3 +40,28 @@ func TestSettingsAsPeopleTypeThem(t *testing.T) {
 		})
 	}
 }
+
+// Releases up to 0.5.0 read this file as one comment.
+func TestClusterConfWithCRKeepsTheMembersOfAnExistingServer(t *testing.T) {
+	const db, marker = "data/pharos.db", "data/pharos.takeover"
+	for _, tt := range []struct {
+		name string
+		setup
+		standalone, applied bool
+	}{
+		{"standalone data of 0.4.0", setup{files: files{db: ""}}, true, false},
+		{"standalone data of 0.5.0", setup{files: files{db: "", marker: ""}}, true, false},
+		{"members in the settings file", setup{files: files{mainFile: "nacos.member.list=x,y"}}, false, false},
+		{"conversion to a cluster", setup{"MODE=cluster", files{db: "", marker: ""}}, false, true},
+		{"restart of a cluster node", setup{files: files{db: "", marker: "", "data/raft/log": ""}}, false, true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			tt.files["conf/cluster.conf"] = "# nodes\ra\rb\r"
+			l := tt.mustLoad(t, false)
+			c, noted := l.Settings.Cluster, strings.Contains(strings.Join(l.Ignored, "\n"), "CR line ends")
+			if c.Standalone != tt.standalone || (c.ConfFile != "") != tt.applied || noted == tt.applied {
+				t.Errorf("standalone %t, cluster.conf %q, notes %q", c.Standalone, c.ConfFile, l.Ignored)
+			}
+		})
+	}
+}
