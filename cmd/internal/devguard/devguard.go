@@ -29,6 +29,7 @@ var (
 	errUnknownHost = errors.New("an outside site could own the host name; map it to this machine in the hosts file, or " + useLocalName)
 	errBrowser     = errors.New("browsers cannot use a domain from the hosts file; " + useLocalName)
 	errUnspecified = errors.New("the request is addressed to no specific host; connect to 127.0.0.1")
+	errWritingGet  = errors.New("a web page could have sent this GET request, which moves clients; connect to 127.0.0.1, or use POST under /v3/admin/core/loader")
 )
 
 type guard struct {
@@ -66,12 +67,17 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g.next.ServeHTTP(w, r)
 }
 
-// checkHost returns an error if an outside site could own the host that r is addressed to.
+// checkHost returns an error if the host that r is addressed to does not rule out an outside site.
 func (g *guard) checkHost(r *http.Request) error {
 	name := strings.ToLower((&url.URL{Host: r.Host}).Hostname())
 	ip, _ := netip.ParseAddr(name) // invalid for a host name
 	if name == "" || ip.Unmap().IsUnspecified() {
 		return errUnspecified
+	}
+	// Browsers mark a cross-origin GET only if it is addressed to one of these hosts.
+	isMarked := name == "localhost" || ip.IsLoopback() && !ip.Is4In6()
+	if !isMarked && writesOnGet(r.URL.Path) {
+		return errWritingGet
 	}
 	if ip.IsValid() || isPrivateName(name) {
 		return nil
@@ -87,6 +93,12 @@ func (g *guard) checkHost(r *http.Request) error {
 		}
 	}
 	return nil
+}
+
+// writesOnGet reports whether path is one of the Nacos endpoints that write on a GET request. They can
+// redirect the connected SDKs to any server.
+func writesOnGet(path string) bool {
+	return strings.Contains(path, "/v2/core/loader/reload") || strings.Contains(path, "/v2/core/loader/smartReload")
 }
 
 // isPrivateName reports whether a lowercase name cannot be registered in public DNS. A single label

@@ -89,6 +89,24 @@ func TestBrowsers(t *testing.T) {
 	}
 }
 
+// Under an alias, a browser's GET request for an image has no header that reveals its origin.
+func TestGetRequestsWriteOnlyThroughLocalhost(t *testing.T) {
+	f := newFixture(t)
+	f.writeHosts("127.0.0.1 nacos.example")
+	for host, isAlias := range map[string]bool{
+		"localhost": false, "127.0.0.1": false, "[::1]": false,
+		"nacos": true, "host.docker.internal": true, "nacos.example": true, "192.0.2.7": true, "[::ffff:7f00:1]": true,
+	} {
+		for endpoint, writes := range map[string]bool{"reloadCurrent": true, "%72eloadClient/": true, "smartReloadCluster": true, "current": false} {
+			w := httptest.NewRecorder()
+			f.guard.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://"+host+":8848/nacos/v2/core/loader/"+endpoint, http.NoBody))
+			if (w.Code == http.StatusForbidden) != (isAlias && writes) {
+				t.Errorf("%s on %s: got %d %q", endpoint, host, w.Code, w.Body)
+			}
+		}
+	}
+}
+
 func TestHostsFileChanges(t *testing.T) {
 	blocklist := func(ip string) string {
 		var list strings.Builder
