@@ -58,6 +58,13 @@ func TestSyncTiesOverridesToPods(t *testing.T) {
 		l.after(7*time.Second, "new pod after a short gap", "1e 2e")
 
 		override("enabled", "false")
+		setPod("replacement", true)
+		time.Sleep(time.Second)
+		stop()
+		stop = l.start(f, l.options())
+		l.after(7*time.Second, "new pod just before the agent restarted", "1e 2e")
+
+		override("enabled", "false")
 		stop()
 		setPod("third", true)
 		l.start(f, l.options())

@@ -68,7 +68,8 @@ func jitter(d time.Duration) time.Duration {
 	return d/2 + rand.N(d/2) //nolint:gosec // spreads requests over time
 }
 
-// run returns when ctx is canceled, or when both the Service and its instances are gone.
+// run returns within reuseDelay after ctx is canceled, or when both the Service and its instances
+// are gone.
 func (w *worker) run(ctx context.Context, report func(context.Context, error) bool) {
 	for backoff := retryDelay; ctx.Err() == nil; {
 		t := w.target.Load()
@@ -88,6 +89,9 @@ func (w *worker) run(ctx context.Context, report func(context.Context, error) bo
 		case <-w.changed:
 		case <-time.After(next):
 		}
+	}
+	for _, v := range w.vacant { // the next process would reuse these addresses too early
+		time.Sleep(time.Until(v.until))
 	}
 }
 
