@@ -54,3 +54,27 @@ func TestDeliveryDoesNotWaitForTheDisk(t *testing.T) {
 		wait.True(t, "the record", func() bool { return must(db.HistoryOf(ctx, key("a"), 1, 1))(t).Items[0].IsDirect() })
 	})
 }
+
+func TestUnrecordedEditsAreLimited(t *testing.T) {
+	t.Parallel()
+	database.EachLong(t, func(t *testing.T, s database.Server) {
+		t.Helper()
+		name := s.Create("nacos")
+		o := optionsFor(s, name, "")
+		o.Mirror = filepath.Join(t.TempDir(), "copy.db")
+		db, direct, ctx := openExternal(t, o), s.DB(name), t.Context()
+		edit := func() {
+			must(direct.ExecContext(ctx, "UPDATE config_info SET content = CONCAT(content, 'x')"))(t)
+			if err := db.Sync(ctx, persistence.SyncScope{All: true}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		mustApply(t, db, publish("a", "old"))
+		persistence.WithStalledCache(db, func() {
+			for range 105 {
+				edit()
+			}
+		})
+		wait.Equal(t, "history rows, including the creation", 101, func() int { return len(must(db.HistoryOf(ctx, key("a"), 1, 200))(t).Items) })
+	})
+}

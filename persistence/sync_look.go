@@ -56,6 +56,9 @@ func (t *tracker) store(e *Event, records []reconcile.Record) {
 	for l := range t.looks {
 		l.overtaken[e.Key] = true
 	}
+	if t.unrecorded[e.Key] >= maxUnrecorded {
+		records = nil
+	}
 	if t.cache != nil && t.cache.addEvent(e, records) {
 		for i := range records {
 			t.unrecorded[ConfigKey(records[i].Key)]++

@@ -20,6 +20,10 @@ const createOutbox = `CREATE TABLE IF NOT EXISTS pharos_outbox (
 	seq INTEGER PRIMARY KEY, data_id TEXT NOT NULL, group_id TEXT NOT NULL, tenant_id TEXT NOT NULL,
 	sent INTEGER NOT NULL DEFAULT 0, restored INTEGER NOT NULL DEFAULT 0, body TEXT NOT NULL)`
 
+// maxUnrecorded limits the unsent outbox entries of a config while the history cannot be written. The
+// oldest entries stay, because they have the content from before the changes.
+const maxUnrecorded = 100
+
 // directUser is the src_user of the history rows that record changes made with SQL.
 const directUser = "(SQL)"
 
