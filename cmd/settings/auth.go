@@ -66,7 +66,7 @@ type LDAP struct {
 type Audit struct {
 	File     string // pharos.audit.file; defaults to audit.log in the data directory
 	MaxSize  int64  // pharos.audit.max-size: bytes before the file is rotated
-	MaxTotal int64  // pharos.audit.max-total: total bytes, including rotated files
+	MaxTotal int64  // pharos.audit.max-total: bytes of each log's rotated files
 }
 
 // maxTokenLifetime is the default and the highest value of pharos.auth.token.max-lifetime.
@@ -162,7 +162,7 @@ func (a *Auth) keys() []settingDef {
 		{name: "pharos.auth.admin.password", env: []string{"NACOS_AUTH_ADMIN_PASSWORD"}, secret: true, doc: "Password of the first administrator, `nacos`. Ignored once an administrator can log in. If the user `nacos` exists, it becomes the administrator only if this is its password. To replace a lost password, run `pharos storage reset-password`.", value: text(&a.AdminPassword)},
 		{name: "pharos.audit.file", doc: "Path of the audit log. Defaults to `audit.log` in the data directory.", value: text(&a.Audit.File)},
 		{name: "pharos.audit.max-size", doc: "Size at which the audit log is rotated.", value: size(&a.Audit.MaxSize, 1<<20, 1<<40)},
-		{name: "pharos.audit.max-total", doc: "Maximum total size of the audit log and its rotated files. The oldest files are deleted first.", value: size(&a.Audit.MaxTotal, 1<<20, 1<<50)},
+		{name: "pharos.audit.max-total", doc: "Maximum total size of the rotated audit files, for changes and for denials separately. With the defaults, all audit files use up to 2.2 GB. The oldest files are deleted first.", value: size(&a.Audit.MaxTotal, 1<<20, 1<<50)},
 	}
 }
 

@@ -51,7 +51,7 @@ func lastDecisionTime(d doctable.Record[Split]) int64 {
 
 func (x *Split) guard() guardSettings { return guardSettings{x.Guard, x.HealthPath, x.HealthPort} }
 
-// observeSplit returns the members of a service rollout, given those of the previous observation. v is
+// observeSplit returns the members of a service rollout, given the previously observed members. v is
 // the service under the rollout, and decidedAt is the result of lastDecisionTime.
 func (s *Service) observeSplit(ctx context.Context, v *naming.View, x *Split, ms members, decidedAt int64, probeAll bool) members {
 	exits := s.queryExits(ctx, exitQuery{Service: v.Key, Since: decidedAt})

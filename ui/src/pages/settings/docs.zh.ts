@@ -241,7 +241,7 @@ export const docs: Record<string, string> = {
     '首个管理员 nacos 的密码；已有可登录的管理员时忽略；若用户 nacos 已存在，仅当密码一致时才成为管理员（参见 pharos storage reset-password）',
   'pharos.audit.file': '审计日志；为空即数据目录中的 audit.log',
   'pharos.audit.max-size': '审计日志达到此大小时轮转',
-  'pharos.audit.max-total': '所有审计日志的总大小；最旧的会被删除',
+  'pharos.audit.max-total': '审计日志轮转文件的总大小，变更和拒绝记录分别计算；默认共占用最多 2.2 GB，最旧的会被删除',
   'nacos.core.auth.ldap.url': 'LDAP 服务器的 URL，格式为 ldap://host:port 或 ldaps://host:port',
   'nacos.core.auth.ldap.basedc': '查找用户的基准 DN',
   'nacos.core.auth.ldap.timeout': '等待目录服务的时间，毫秒',
