@@ -145,7 +145,11 @@ func (s *Service) DescribeDenial(user string, r Resource, action Action, request
 		d.Message = "This operation requires an administrator."
 		return d
 	case !requested && r.Fixed == "" && !u.decide(visible, Read).Allowed:
-		d.Message = fmt.Sprintf("Missing permission %q on a %s resource that you cannot read.", d.Action, r.Kind)
+		article := "a"
+		if r.Kind == AI {
+			article = "an"
+		}
+		d.Message = fmt.Sprintf("Missing permission %q on %s %s resource that you cannot read.", d.Action, article, r.Kind)
 		return d
 	case r.Kind == Owner:
 		d.Action = ReadWrite

@@ -102,6 +102,7 @@ func TestMCP(t *testing.T) {
 		{"undo", checkMCPUndo},
 		{"current version", checkMCPCurrentVersion},
 		{"copies and restores", checkMCPCopies},
+		{"a copy with an existing name", checkMCPCopyWithExistingName},
 		{"deleted namespace", checkMCPDeletedNamespace},
 		{"approval", checkMCPApproval},
 	} {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -40,6 +41,10 @@ func (c caller) expectCurrent(when, name, version string) {
 
 func checkMCPCurrentVersion(c caller) {
 	sdk := c.connectAI()
+	unknownMembers := map[string]*regexp.Regexp{
+		"Java":   regexp.MustCompile(`"release_data":"[^"]*",`),
+		"Python": regexp.MustCompile(`"release_date":"[^"]*",`),
+	}
 	seen, previous := map[string]string{}, "" // what an SDK caches for each version
 	for _, step := range []struct{ action, want string }{
 		{"release 1", "1"},
@@ -78,10 +83,14 @@ func checkMCPCurrentVersion(c caller) {
 		c.expectCurrent(step.action, "shop", step.want)
 		got := sdk(queryMCP, `{"mcpName":"shop"}`, "shop::"+step.want)
 		sdk(queryMCP, `{"mcpName":"shop","version":"`+step.want+`"}`, got)
-		if step.want != previous && got == seen[step.want] {
-			c.t.Errorf("%s: an SDK would not notify its subscribers, because it has cached this response: %s", step.action, got)
+		for language, unknown := range unknownMembers {
+			parsed := unknown.ReplaceAllString(got, "")
+			if step.want != previous && parsed == seen[language+step.want] {
+				c.t.Errorf("%s: the %s SDK would not notify its subscribers, because it has cached this response: %s", step.action, language, parsed)
+			}
+			seen[language+step.want] = parsed
 		}
-		seen[step.want], previous = got, step.want
+		previous = step.want
 	}
 }
 
@@ -104,6 +113,59 @@ func TestStoppedMCPVersionIsNoOutage(t *testing.T) {
 	}
 }
 
+// cloneAll copies every config of a namespace, and overwrites existing configs.
+func (c caller) cloneAll(from, to string) {
+	c.t.Helper()
+	var page struct {
+		Data struct {
+			PageItems []struct{ ID json.Number }
+		}
+	}
+	st.Must(c.t, json.Unmarshal([]byte(c.expectOK("GET /v3/admin/cs/config/list?search=blur&dataId=*&groupName=&namespaceId="+from)), &page))
+	items := make([]string, len(page.Data.PageItems))
+	for i, item := range page.Data.PageItems {
+		items[i] = fmt.Sprintf(`{"cfgId":%s}`, item.ID)
+	}
+	_, body := c.send("POST /v3/console/cs/config/clone?policy=OVERWRITE&namespaceId="+from+"&targetNamespaceId="+to,
+		map[string]string{"accessToken": c.token, "Content-Type": "application/json"}, "["+strings.Join(items, ",")+"]")
+	expectParts(c.t, body, `"succCount":`+strconv.Itoa(len(items)))
+}
+
+func checkMCPCopyWithExistingName(c caller) {
+	const selected = mcpPath + "?mcpName=pay&namespaceId="
+	save := func(method, namespace, version string, port int) string {
+		return c.expectOK(method + selected + namespace + "&" + url.Values{"serverSpecification": {mcpServer("pay", version, "")}, "endpointSpecification": {direct(port)}}.Encode())
+	}
+	expectPorts := func(when, version, want string) {
+		var got struct {
+			Data struct{ BackendEndpoints []struct{ Port int } }
+		}
+		st.Must(c.t, json.Unmarshal([]byte(c.expectOK("GET"+selected+"live&version="+version)), &got))
+		st.Equal(c.t, when, fmt.Sprint(got.Data.BackendEndpoints), want)
+	}
+	for _, id := range []string{"staging", "live"} {
+		c.expectOK("POST /v3/admin/core/namespace?namespaceName=" + id + "&namespaceId=" + id)
+	}
+	var original struct{ Data string }
+	st.Must(c.t, json.Unmarshal([]byte(save("POST", "live", "1", 101)), &original))
+	for _, step := range []struct {
+		name, method, version string
+		port                  int
+	}{
+		{"the same version", "POST", "1", 1},
+		{"a changed address", "PUT", "1", 2},
+		{"a newer, pinned version", "PUT", "2", 3},
+	} {
+		save(step.method, "staging", step.version, step.port)
+		c.cloneAll("staging", "live")
+		expectPorts("after copying "+step.name, "", "[{101}]")
+	}
+	save("PUT", "live", "2", 102)
+	expectPorts("after pinning the copied version", "", "[{102}]")
+	c.expectOK("DELETE" + mcpPath + "?namespaceId=live&mcpId=" + original.Data)
+	expectPorts("after deleting the original", "1", "[{2}]")
+}
+
 func checkMCPCopies(c caller) {
 	const selected = mcpPath + "?mcpName=copied&namespaceId="
 	save := func(method string, port int) {
@@ -119,15 +181,7 @@ func checkMCPCopies(c caller) {
 	save("POST", 1)
 	at := time.Now().Truncate(time.Second).Add(time.Second) // the history has a resolution of one second
 
-	var page struct {
-		Data struct {
-			PageItems []struct{ ID json.Number }
-		}
-	}
-	st.Must(c.t, json.Unmarshal([]byte(c.expectOK("GET /v3/admin/cs/config/list?search=blur&dataId=*&groupName=&namespaceId=source")), &page))
-	_, body := c.send("POST /v3/console/cs/config/clone?namespaceId=source&targetNamespaceId=target", map[string]string{"accessToken": c.token, "Content-Type": "application/json"},
-		fmt.Sprintf(`[{"cfgId":%s},{"cfgId":%s}]`, page.Data.PageItems[0].ID, page.Data.PageItems[1].ID))
-	expectParts(c.t, body, `"succCount":2`)
+	c.cloneAll("source", "target")
 	expectOriginal("target")
 
 	wait.Equal(c.t, "the restore point has passed", true, func() bool { return time.Since(at) > time.Second })

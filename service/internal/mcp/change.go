@@ -26,7 +26,7 @@ type change struct {
 	NewID        string // set if the server is created
 	Configs      []configState
 	Services     []directService
-	Moves        []move `json:",omitempty"` // set only by deriveMoves
+	Moves        []move `json:",omitempty"`
 }
 
 // configState holds the MD5 of a config before and after a change.

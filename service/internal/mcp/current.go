@@ -63,6 +63,7 @@ func (c selection) isPinned(x index) bool { return c.running && x.text(pinnedMem
 
 // preferred selects among servers with the same name, which a migration, a copy or a restore can
 // create. It returns the first that is pinned, or else the first that is running, or else the first.
+// A pin that was set in another namespace does not count.
 func (s store) preferred(ctx context.Context, namesakes []index) (best index, _ error) {
 	if len(namesakes) == 1 {
 		return namesakes[0], nil
@@ -70,13 +71,18 @@ func (s store) preferred(ctx context.Context, namesakes []index) (best index, _ 
 	running := false
 	for i, x := range namesakes {
 		switch c, err := s.current(ctx, x); {
-		case err != nil, c.isPinned(x):
+		case err != nil, c.isPinned(x) && !s.isCopy(c.server):
 			return x, err
 		case i == 0, c.running && !running:
 			best, running = x, c.running
 		}
 	}
 	return best, nil
+}
+
+// isCopy reports whether a stored remote version was written for another namespace.
+func (s store) isCopy(server object) bool {
+	return service.NamespaceID(backendRef(server).text("namespaceId")) != service.NamespaceID(s.tenant)
 }
 
 // Superseded reports whether k is the service NAME::VERSION of an MCP server whose current version
@@ -112,13 +118,14 @@ type switchTimes struct {
 }
 
 type versionSwitch struct {
-	version string
-	at      time.Time
+	version  string
+	at       time.Time
+	followed bool // a caller has read the server without naming a version
 }
 
 // stamp sets the release date of the current version in x to the time when it became current, as
 // marking a version does. It skips a server that has only ever been read with one version.
-func (t *switchTimes) stamp(k config.Key, x index, version string) {
+func (t *switchTimes) stamp(k config.Key, x index, version string, following bool) {
 	const maxEntries = 10 * maxServers
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -131,9 +138,13 @@ func (t *switchTimes) stamp(k config.Key, x index, version string) {
 		t.servers = map[config.Key]versionSwitch{}
 	}
 	if last.version != version {
-		at := slices.MaxFunc([]time.Time{time.Now(), last.at.Add(time.Second)}, time.Time.Compare)
-		last = versionSwitch{version, at}
-		t.servers[k] = last
+		last.version, last.at = version, slices.MaxFunc([]time.Time{time.Now(), last.at.Add(time.Second)}, time.Time.Compare)
 	}
-	x.versions()[i]["release_date"] = last.at.UTC().Format(time.RFC3339)
+	last.followed = last.followed || following
+	t.servers[k] = last
+	detail := x.versions()[i]
+	detail["release_date"] = last.at.UTC().Format(time.RFC3339)
+	if last.followed { // also for a read that names the version, because both reads share an SDK's cache entry
+		detail["release_data"] = detail["release_date"] // the Python SDK knows only this misspelling
+	}
 }

@@ -82,8 +82,9 @@ func (r *Registry) deriveMoves(ctx context.Context, set *config.Set) (data []byt
 	return json.Marshal(change{Tenant: set.Tenant, Moves: append(added, removed...)}) // additions first, so that no service becomes empty
 }
 
-// applyMove registers or removes an endpoint according to the stored indexes, because the set may
-// have skipped a write, and servers with the same name share their services.
+// applyMove updates a version's service according to the stored indexes, because the set may have
+// skipped a write. Servers with the same name share the service, and the oldest that has the version
+// decides its endpoint, so that a copy never adds its address to an existing version.
 func (s store) applyMove(ctx context.Context, m move) error {
 	if err := s.configs.Current(ctx, s.indexKey(m.ID)); err != nil {
 		return err
@@ -94,17 +95,26 @@ func (s store) applyMove(ctx context.Context, m move) error {
 	} else if err != nil {
 		return err
 	}
-	records := func(a address) bool {
-		return slices.ContainsFunc(withVersion(all, m.Version), func(x index) bool { return x.direct(m.Version) == a })
+	k, holders := (&Request{Tenant: s.tenant, Name: m.Name}).ownService(m.Version), withVersion(all, m.Version)
+	if len(holders) == 0 {
+		return s.removeDirect(ctx, k, m.Address.matches)
 	}
-	k := (&Request{Tenant: s.tenant, Name: m.Name}).ownService(m.Version)
-	switch registered := slices.ContainsFunc(s.naming.View(k).Instances, m.Address.matches); {
-	case records(m.Address) && !registered:
-		return s.registerDirect(ctx, k, m.Address)
-	case records(m.Address), records(address{}): // an index from Nacos or an earlier release has no records
+	want := holders[0].direct(m.Version)
+	if want.Host == "" { // an index from Nacos or an earlier release has no records
 		return nil
 	}
-	return s.removeDirect(ctx, k, m.Address.matches)
+	if !slices.ContainsFunc(s.naming.View(k).Instances, want.matches) {
+		if err := s.registerDirect(ctx, k, want); err != nil {
+			return err
+		}
+	}
+	recorded := []address{m.Address}
+	for _, x := range holders {
+		recorded = append(recorded, x.direct(m.Version))
+	}
+	return s.removeDirect(ctx, k, func(in *naming.Instance) bool {
+		return !want.matches(in) && slices.Contains(recorded, address{in.IP, in.Port})
+	})
 }
 
 // directService is the desired state of a version's own service.

@@ -77,7 +77,7 @@ func (s store) detail(ctx context.Context, q *Request) (object, error) {
 	}
 	x.markLatest(current.version)
 	if !q.Nulls && !isLocal(current.server) { // SDKs subscribe only over gRPC
-		s.switches.stamp(s.indexKey(x.text("id")), x, current.version)
+		s.switches.stamp(s.indexKey(x.text("id")), x, current.version, q.Version == "")
 	}
 	server.child("versionDetail")["is_latest"] = server.text("version") == current.version
 	server["allVersions"], server["namespaceId"] = x.versions(), q.namespace()

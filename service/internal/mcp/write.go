@@ -260,6 +260,7 @@ func (r *Registry) Delete(ctx context.Context, q *Request) error {
 
 // remove plans a deletion from x, and from the other servers with its name if q has no ID.
 func (c *change) remove(ctx context.Context, q *Request, x index) error {
+	removed := slices.DeleteFunc(x.movesFrom(index{}, x.text("id")), func(m move) bool { return q.Version != "" && m.Version != q.Version })
 	others, err := c.namesakes(ctx, q.Name)
 	if err == nil || service.Is(err, service.Internal) { // an invalid namesake must not prevent the deletion
 		err = c.removeVersions(ctx, q, x)
@@ -269,7 +270,8 @@ func (c *change) remove(ctx context.Context, q *Request, x index) error {
 		case err != nil, other.text("id") == x.text("id"):
 		case q.ID == "":
 			err = c.removeVersions(ctx, q, other)
-		default: // servers with one name share their services
+		default: // servers with one name share their services, which pass to the remaining server
+			c.Moves = removed
 			c.Services = slices.DeleteFunc(c.Services, func(d directService) bool {
 				return other.position(strings.TrimPrefix(d.Key.Service, q.Name+"::")) >= 0
 			})
