@@ -102,7 +102,8 @@ func (c *churn) overHTTP(ctx context.Context, n *node, r *rand.Rand) bool {
 }
 
 // config publishes a new config that a long poll waits for, and deletes it. A second long poll
-// times out.
+// times out. Both clients disconnect, because a notified client that stays connected without fetching
+// the config raises an alarm.
 func (c *churn) config(ctx context.Context, n *node, r *rand.Rand) bool {
 	name := fmt.Sprint("churn-", c.serial.Add(1))
 	var polls sync.WaitGroup
@@ -110,7 +111,7 @@ func (c *churn) config(ctx context.Context, n *node, r *rand.Rand) bool {
 	for _, key := range []string{name, name + "-never"} {
 		polls.Go(func() {
 			n.callWithTimeout(ctx, 300*time.Millisecond, http.MethodPost, "/v1/cs/configs/listener",
-				values("Listening-Configs", key+"\x02"+group+"\x02\x01"), "Long-Pulling-Timeout", "30000")
+				values("Listening-Configs", key+"\x02"+group+"\x02\x01"), "Long-Pulling-Timeout", "30000", "Connection", "close")
 		})
 	}
 	form := values("dataId", name, "group", group, "content", name)
