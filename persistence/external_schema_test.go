@@ -61,8 +61,9 @@ func TestIncompleteSchema(t *testing.T) {
 			mustExec(t, s, name, "SELECT role, resource, action FROM permissions")
 		})
 		t.Run("the error completes any other schema", func(t *testing.T) {
-			mustExec(t, s, name, "DROP TABLE tenant_capacity; ALTER TABLE config_info DROP COLUMN c_schema; ALTER TABLE config_tags_relation DROP COLUMN nid;"+
-				"ALTER TABLE group_capacity DROP COLUMN max_size")
+			// Rebuilding only the first tables, in alphabetical order, would look like a loading dump.
+			mustExec(t, s, name, "DROP TABLE group_capacity; ALTER TABLE config_info DROP COLUMN c_schema; ALTER TABLE config_tags_relation DROP COLUMN nid;"+
+				"ALTER TABLE tenant_capacity DROP COLUMN max_size")
 			_, err := persistence.OpenExternal(t.Context(), o)
 			statements := statementsAfter(t, err, "complete the schema with: ")
 			if err := persistence.CheckLayout(t.Context(), o); statementsAfter(t, err, "complete the schema with: ") != statements {
