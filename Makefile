@@ -98,7 +98,7 @@ test: build modules ## run the Go tests, which require only Go; FULL=1 adds clus
 	@echo "Compiling and running the tests. Each package is reported when it finishes."
 	@$(if $(OMITTED),echo 'Only "make test FULL=1" runs $(OMITTED).')
 	@PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-p $(TEST_JOBS) \
-		$(filter-out $(addprefix %/,$(OMITTED)),$(shell go list ./cmd/nodetest ./cmd/node ./test/openapi ./test/... ./...))) # start the slowest packages first
+		$(filter-out $(addprefix %/,$(OMITTED) $(SEPARATE)),$(shell go list ./cmd/nodetest ./cmd/node ./test/openapi ./test/... ./...))) # start the slowest packages first
 
 # Unit tests and the servers started by black-box tests write coverage counters to one directory.
 # A server that is killed by a test writes no counters.
@@ -114,7 +114,8 @@ cover: modules ## run the Go tests and report statement coverage per package; th
 
 test-long: export PHAROS_TESTS := long
 test-long: workflows coredns h2spec ## run the extended tests: more storage types, seeds, themes and SDKs, fuzzing, and a short benchmark run
-	$(MAKE) test
+	$(MAKE) test SEPARATE=test/cluster
+	$(MAKE) test-cluster
 	$(MAKE) test-mysql
 	$(MAKE) test-databases
 	PHAROS_TESTS= $(MAKE) race
@@ -134,6 +135,12 @@ test-long: workflows coredns h2spec ## run the extended tests: more storage type
 	$(MAKE) e2e-ui FILES=2
 	$(MAKE) sso sso-dex login-policy
 	$(MAKE) kube
+
+# The long form limits interruptions and permits no warning about a slow node, so no other package runs beside it.
+.PHONY: test-cluster
+test-cluster: export PHAROS_TESTS := long
+test-cluster: build modules ## run the long form of the cluster tests, or only the tests that match RUN
+	@PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-count=1 -run '$(RUN)' ./test/cluster)
 
 .PHONY: test-mysql
 test-mysql: build modules $(MYSQLD) ## run the storage tests on MySQL instead of MariaDB; uses the MYSQLD binary, or installs one with micromamba
