@@ -26,6 +26,7 @@ const consoleAPI = "/v3/console/ext/"
 // console and the cleanup work, and nothing routine scans the table.
 func TestMillionHistoryRows(t *testing.T) {
 	need.Long(t)
+	need.NotOn(t, "PostgreSQL delays the row counts of the connections that a pool keeps open", need.PgBouncer, need.Pgpool)
 	t.Run("MariaDB", func(t *testing.T) {
 		testMillionHistoryRows(t, mariadb.Start(t, "--innodb-buffer-pool-size=768M", "--loose-innodb-log-file-size=256M"))
 	})
@@ -51,13 +52,14 @@ func testMillionHistoryRows(t *testing.T, db database.Server) {
 	database.DropOwnHistoryIndexes(t, db, "nacos")
 	database.FillHistory(t, db, "nacos", rows, configs, start.Add(-time.Hour))
 
-	measure := func(what string, limit int, work func()) {
+	measure := func(what string, limit int, work func()) int {
 		before, began := rowsRead(t, db), time.Now()
 		work()
 		n := rowsRead(t, db) - before
 		if t.Logf("%s: %d rows in %s", what, n, time.Since(began).Round(time.Millisecond)); n > limit {
 			t.Errorf("%s read %d rows, want at most %d", what, n, limit)
 		}
+		return n
 	}
 	serve := func(what string, limit int, work func()) {
 		const startup = 200_000 // two followers of the history may each search its end for ID blocks
@@ -98,16 +100,21 @@ func testMillionHistoryRows(t *testing.T, db database.Server) {
 
 	// A server first cleans up after ten minutes, so the test runs its cleaner directly.
 	cleaner := persistence.HistoryCleaner{}
-	clean := func() {
+	connect := func() *persistence.DB {
 		store, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}}})
 		st.Must(t, err)
+		return store
+	}
+	clean := func() {
+		store := connect()
 		cleaner.DB, cleaner.Write = store, store.Apply
 		st.Must(t, errors.Join(cleaner.Run(t.Context(), start.Add(rows/2*time.Second)), store.Close()))
 	}
 	measure("the cleanup of half the rows by age", 2*rows, clean)
 	cleaner.Keep = keep
 	measure("the cleanup of the rest by versions", 4*rows, clean)
-	measure("the next cleanup", configs*keep/2, clean)
+	catalog := measure("a connection", configs*keep, func() { st.Must(t, connect().Close()) }) // MySQL counts the rows of its catalog too
+	measure("the next cleanup", catalog+configs*keep/4, clean)
 	var left int
 	st.Must(t, db.DB("nacos").QueryRowContext(t.Context(), "SELECT COUNT(*) FROM his_config_info WHERE data_id LIKE 'busy%'").Scan(&left))
 	st.Equal(t, "remaining rows", left, configs*keep)
