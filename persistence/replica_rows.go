@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -110,8 +111,8 @@ func unionOf(tables map[string][]string) (names []string, query string) {
 		}
 	}
 	selects := make([]string, 0, len(tables))
-	for table, cols := range tables {
-		fields := []string{"'" + table + "' AS c0"}
+	for _, table := range slices.Sorted(maps.Keys(tables)) { // each order would be cached as another statement
+		cols, fields := tables[table], []string{"'" + table + "' AS c0"}
 		for i, name := range names[1:] {
 			value := "NULL"
 			if i < len(cols) {
