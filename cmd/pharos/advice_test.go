@@ -24,6 +24,7 @@ var safeWithoutPreview = map[string]string{
 	"recover":                "is a preview unless it gets the index that the preview prints",
 	"storage restore":        "writes only to empty storage",
 	"storage reset-password": "runs only while the server is stopped, and prints the new password",
+	"user edit":              "opens an editor, and changes nothing until the user saves",
 	"user password":          "prompts for the new password",
 	"login-policy set":       "only marks the account that the user names",
 }
