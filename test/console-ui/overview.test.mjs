@@ -200,7 +200,7 @@ test('Overview is accessible with 0, 25 and 5,000 services, in both languages an
   // The large map starts with the worst service, and limits the number of links.
   const page = await open();
   const map = page.locator('section', { has: page.getByRole('heading', { name: 'Service health' }) });
-  await map.getByText('Up 4,999').waitFor();
+  await map.getByRole('group', { name: 'public' }).getByText('Up 4,999').waitFor();
   const links = map.getByRole('link', { name: /^service-/ });
   assert.equal(await links.count(), 59);
   await links.first().press('Enter');

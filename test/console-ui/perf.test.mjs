@@ -138,7 +138,7 @@ test('speed: a topology of 2,000 services renders a readable subset, and draggin
   ends.push(await follow(on.server.local, '', Array.from({ length: 200 }, (_, i) => `town-${i}`), { namespaceId: 'town', app: 'all' }));
   const page = await on.open(moving);
   await page.goto('about:blank');
-  // Returns the frame intervals during a mouse drag.
+  // Returns the frame intervals during a mouse drag, which ends away from its start.
   const frames = async (x, y) => {
     await page.evaluate(() => {
       globalThis.drawn = [];
@@ -147,7 +147,7 @@ test('speed: a topology of 2,000 services renders a readable subset, and draggin
     });
     await page.mouse.move(x, y);
     await page.mouse.down();
-    for (let i = 0; i < 4; i++) await page.mouse.move(x + (i % 2 ? 0 : 120), y + (i % 2 ? 0 : 60), { steps: 12 });
+    for (let i = 0; i < 5; i++) await page.mouse.move(x + (i % 2 ? 0 : 120), y + (i % 2 ? 0 : 60), { steps: 12 });
     await page.mouse.up();
     return page.evaluate(() => globalThis.drawn.slice(1).map((now, i) => now - globalThis.drawn[i]));
   };
