@@ -173,13 +173,14 @@ func (e *externalDB) joinsLoad(ctx context.Context, s *dataSource, now catalog) 
 	case !now.isAhead("config_info"):
 		return false
 	}
-	ahead := now.where(func(name string, _ tableState) bool { return isInEveryDump(name) && now.isAhead(name) })
+	began := now.tables["config_info"].id // older tables are not part of this load, even if they are ahead
+	ahead := now.where(func(name string, t tableState) bool { return isInEveryDump(name) && t.id >= began })
 	all := now.where(func(name string, _ tableState) bool { return isInEveryDump(name) })
 	if !slices.Equal(ahead, all[:len(ahead)]) { // a dump skips no table
 		return false
 	}
 	isRecent := slices.ContainsFunc(ahead, func(name string) bool { return now.at-now.tables[name].id < int64(shortPause.Seconds()) })
-	return s.firstLocked(ctx, ahead...) != "" || isRecent && (now.isAhead("group_capacity") || s.isEmpty(ctx, "config_info") && !s.isEmpty(ctx, "his_config_info"))
+	return s.firstLocked(ctx, ahead...) != "" || isRecent && (slices.Contains(ahead, "group_capacity") || s.isEmpty(ctx, "config_info") && !s.isEmpty(ctx, "his_config_info"))
 }
 
 // presumedBefore returns the likely state of the tables before a load that this node has joined late.

@@ -30,12 +30,17 @@ func newRestoreFixture(t *testing.T, s database.Server) *restoreFixture {
 	mustApply(t, f.db, publish("a", "one"))
 	f.o.Mirror = filepath.Join(t.TempDir(), "copy.db")
 	f.restart()
-	if raw := s.DB(f.name); database.Of(s) == database.MariaDB {
-		wait.True(t, "a new table would get a later creation time", func() (later bool) {
+	f.awaitNextSecond()
+	return f
+}
+
+func (f *restoreFixture) awaitNextSecond() {
+	f.t.Helper()
+	if raw := f.s.DB(f.name); database.Of(f.s) == database.MariaDB {
+		wait.True(f.t, "a new table would get a later creation time", func() (later bool) {
 			return raw.QueryRow("SELECT MAX(create_time) < NOW(3) - INTERVAL 1.1 SECOND FROM information_schema.tables WHERE table_schema = DATABASE()").Scan(&later) == nil && later
 		})
 	}
-	return f
 }
 
 func (f *restoreFixture) restart() {
@@ -88,6 +93,10 @@ func TestLoadingDump(t *testing.T) {
 		if isMySQL {
 			rebuild, save = "OPTIMIZE TABLE %", "CREATE TABLE saved_% LIKE %; INSERT INTO saved_% SELECT * FROM %"
 		}
+
+		// The schema creates roles after users, which can be in a later second.
+		f.each("ALTER TABLE % ADD note int", "roles")
+		f.awaitNextSecond()
 
 		// Maintenance pauses nothing.
 		for _, statement := range []string{rebuild, "ALTER TABLE % ADD note int", "DELETE FROM %", "TRUNCATE his_config_info"} {
