@@ -128,7 +128,10 @@ type sampleServer struct {
 
 func startSampleServer(t *testing.T, subject sampleSubject) *sampleServer {
 	t.Helper()
-	srv := server.Start(t, server.Options{Settings: map[string]string{"nacos.core.auth.enabled": strconv.FormatBool(subject.auth)}})
+	srv := server.Start(t, server.Options{Settings: map[string]string{
+		"nacos.core.auth.enabled":          strconv.FormatBool(subject.auth),
+		"nacos.naming.client.expired.time": "1h", // the instances send no heartbeats
+	}})
 	s := &sampleServer{admin: createAdmin(t, srv), sampleSubject: subject}
 	if s.namespace != "" {
 		s.post("/v1/console/namespaces", "customNamespaceId", s.namespace, "namespaceName", "prod")
