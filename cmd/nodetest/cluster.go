@@ -224,6 +224,7 @@ func (m *Member) Crash() {
 // Ready waits up to a minute for the node to become ready.
 func (m *Member) Ready() {
 	m.lab.tb.Helper()
+	time.Sleep(time.Nanosecond) // fake time advances only after Run has opened the ports, which Get bypasses
 	m.lab.Eventually(time.Minute, func() bool {
 		status, _ := m.Get("/v1/console/health/readiness", nil)
 		return status == http.StatusOK
