@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -89,6 +90,33 @@ func TestRestoredLeasesWaitForTheProbe(t *testing.T) {
 				waitForText(l, first, 0, listPath+"x", false, `"healthy":false`)
 				faketime.Pass(tt.expiry)
 				st.Equal(t, "instances whose providers never returned", countHosts(t, first, "x"), 0)
+			})
+		})
+	}
+}
+
+// After a restore from a backup, only one node knows that the cluster had providers.
+func TestEmptyNodeWaitsForLostInstances(t *testing.T) {
+	for _, delay := range []time.Duration{0, 5 * time.Second} {
+		t.Run(delay.String(), func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				l := nodetest.Cluster(t, 3)
+				kept, empty := l.Nodes[:2], l.Nodes[2]
+				expectStatusOf(t, empty, "GET "+listPath+"x", http.StatusOK)
+				stopEach(kept...)
+				eraseEach(t, empty)
+				for _, m := range kept {
+					st.Must(t, os.Remove(filepath.Join(m.Dir(), "instances.bin")))
+				}
+				startEach(kept...)
+				faketime.Pass(delay)
+				empty.Start()
+				waitForText(l, empty, time.Minute, listPath+"x", true, "still waiting for instances")
+				faketime.Pass(time.Minute)
+				for _, m := range l.Nodes {
+					expectStatusOf(t, m, "GET "+listPath+"x", http.StatusOK)
+				}
 			})
 		})
 	}

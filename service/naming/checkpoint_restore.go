@@ -2,13 +2,18 @@ package naming
 
 import (
 	"bytes"
+	"context"
 	"hash/maphash"
+	"os"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/consistency/lease"
+	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/persistence/notes"
 )
 
@@ -135,6 +140,10 @@ const maxRestoreBatch = 1000
 // contributes its checkpoint.
 func (m *Memory) Rejoin(completeFor time.Duration) (complete bool) {
 	defer func() { m.s.orphans.restoredAt.Store(lease.Now()) }()
+	if !m.hasRunBefore && m.s.replicas != nil && m.s.hasPeerLostInstances() {
+		m.s.orphans.restoreFailed.Store(true)
+		return false
+	}
 	if completeFor >= warmPeerWindow {
 		return true
 	}
@@ -154,6 +163,28 @@ func (m *Memory) Rejoin(completeFor time.Duration) (complete bool) {
 		m.s.o.Log.Info("restored saved ephemeral instances; serving them while their clients reconnect", "count", count)
 	}
 	return false
+}
+
+// callLostInstances returns whether a node still lacks the instances of its previous run.
+const callLostInstances = "naming.lost"
+
+// hasPeerLostInstances lets a node with an empty disk distinguish a restored cluster, whose
+// providers must register again, from a new one.
+func (s *Service) hasPeerLostInstances() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), peerQueryTimeout)
+	defer cancel()
+	responses := cluster.Ask[struct{}, bool](ctx, s.replicas.Members, s.replicas.Peer, callLostInstances, struct{}{})
+	return slices.ContainsFunc(responses, func(r cluster.Answer[bool]) bool { return r.Value })
+}
+
+func (s *Service) serveLostInstances() {
+	peer.Handle(s.replicas.Peer, callLostInstances, func(context.Context, struct{}) (bool, error) {
+		if m := s.checkpoint; m != nil && s.orphans.restoredAt.Load() == 0 { // Rejoin has not finished
+			_, err := os.Stat(m.path)
+			return m.hasRunBefore && err != nil, nil
+		}
+		return s.orphans.restoreFailed.Load(), nil
+	})
 }
 
 // restoreRecords passes the checkpoint's records, or only its tombstones, to Distro and returns how

@@ -65,6 +65,7 @@ func (s *Service) Replicate(o Spread) {
 	s.serveBeats()
 	s.serveSubscribers()
 	s.serveWithdrawals()
+	s.serveLostInstances()
 }
 
 // ownerTag returns the ip:port or connection ID that determines the owner of c's records.
