@@ -26,10 +26,10 @@ type rateCheck struct {
 // exempt.
 func (r *rateCheck) apply(l *fleet.Limiter, c *Call, denial error) error {
 	if l != nil && !r.counted {
-		state := fleet.StateRequest{Connection: &c.Conn.allowance}
+		// The Java SDK's redo task can duplicate a request, and the Rust SDK reads a config again to add a listener.
+		state := fleet.StateRequest{Connection: &c.Conn.allowance, Twice: true}
 		if l.Limited() && denial == nil {
 			state.Key = c.stateKey()
-			_, state.Twice = c.request.(*configQueryRequest) // the Rust SDK reads again when it adds a listener
 		}
 		r.counted, r.exceeded = true, !l.AllowState(r.arrived, c.User, c.Conn.Remote, c.Conn.ClientIP, state)
 	}

@@ -199,9 +199,11 @@ func TestFirstStateRequestsPass(t *testing.T) {
 		service, config := fmt.Sprintf(`"groupName":"g","serviceName":"s%d"`, i), fmt.Sprintf(`"group":"g","dataId":"c%d"`, i)
 		wantAll(t, "gRPC", grpcOK,
 			app.invoke("InstanceRequest", service+`,"type":"registerInstance","instance":`+instance),
+			app.invoke("InstanceRequest", service+`,"type":"registerInstance","instance":`+instance), // the Java SDK's redo task
 			app.invoke("InstanceRequest", service+`,"type":"deregisterInstance","instance":`+instance),
 			app.invoke("BatchInstanceRequest", service+`,"type":"batchRegisterInstance","instances":[`+instance+`]`),
 			app.invoke("SubscribeServiceRequest", service+`,"subscribe":true`),
+			app.invoke("SubscribeServiceRequest", service+`,"subscribe":true`), // the Java SDK's redo task
 			neighbor.invoke("SubscribeServiceRequest", service+`,"subscribe":true`),
 			app.invoke("ServiceQueryRequest", service),
 			app.invoke("ConfigBatchListenRequest", `"configListenContexts":[{`+config+`}]`))
