@@ -181,7 +181,7 @@ func (s *Service) requireSSOAdmin(old, next LoginRules) error {
 	if !turnsOn || s.provider != nil && s.hasConsoleAdmin(next, nil, "") {
 		return nil
 	}
-	return service.Errorf(service.BadParam, "cannot make single sign-on the only console login: no administrator has logged in with it; configure it and log in first").
+	return service.Errorf(service.BadParam, "cannot require single sign-on: no administrator has logged in with it; configure it and log in first").
 		Keyed("policy_no_sso_admin")
 }
 

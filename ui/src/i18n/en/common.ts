@@ -161,7 +161,7 @@ export const common = {
     application_account: 'An application account cannot use the console. Log in with a personal account.',
     sso_only: 'The login policy allows only single sign-on in the console.',
     policy_undecided: 'SDKs use accounts that are not marked yet. Mark each as a person or an application.',
-    policy_no_sso_admin: 'An administrator must log in with single sign-on before it can be the only console login.',
+    policy_no_sso_admin: 'An administrator must log in with single sign-on before it can be required.',
     sso_down: 'The identity provider is not responding. Try again later, or log in as a local user.',
     sso_busy: 'Too many logins are in progress. Try again in a moment.',
     sso_lapsed: 'This login timed out, or was started in another tab or at another URL. Make sure that cookies are allowed and try again.',

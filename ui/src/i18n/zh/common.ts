@@ -161,7 +161,7 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' |
     application_account: '应用账号不能登录控制台，请使用个人账号登录。',
     sso_only: '登录策略规定控制台只能使用单点登录。',
     policy_undecided: 'SDK 正在使用尚未标记的账号，请逐一标记为人员或应用。',
-    policy_no_sso_admin: '须先有管理员通过单点登录成功登录，才能将其设为控制台唯一的登录方式。',
+    policy_no_sso_admin: '须先有管理员通过单点登录成功登录，才能强制使用单点登录。',
     sso_down: '身份提供商没有响应。请稍后重试，或使用本地账号登录。',
     sso_busy: '同时登录的人太多，请稍后重试。',
     sso_lapsed: '此次登录已超时，或是从其他标签页、其他地址发起的。请允许 Cookie 后重试。',
