@@ -210,10 +210,10 @@ func (d *DB) addUnreadRows(ctx context.Context, configs []*reconcile.Config, p r
 }
 
 // unreadRows returns the history rows of keys that follow p. If the row at p is not intact, the table
-// may have reused IDs, so the rows are selected by time.
+// may have reused IDs, so the rows are selected by time, if the time of that row is known.
 func (q querier) unreadRows(ctx context.Context, keys []ConfigKey, p reconcile.Position, intact bool) (map[ConfigKey][]reconcile.Row, error) {
 	unread, bounds := []string{"h.gmt_modified >= ?"}, []any{q.layout.timeValue(time.UnixMilli(p.End.At))}
-	if intact && len(p.Unread) > 0 {
+	if (intact || p.End.At == 0) && len(p.Unread) > 0 {
 		unread, bounds = nil, nil
 		for _, r := range p.Unread {
 			unread, bounds = append(unread, q.layout.between("h.nid")), append(bounds, r[0], r[1])

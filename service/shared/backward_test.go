@@ -1,6 +1,7 @@
 package shared_test
 
 import (
+	"context"
 	"database/sql"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer/peertest"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/internal/historytail"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/shared"
 	"github.com/pharos-registry/pharos/test/database"
@@ -111,6 +113,7 @@ func TestDatabaseGoesBackward(t *testing.T) {
 		t.Run("loading dump", func(t *testing.T) { newSite(t, db, 1).testLoadingDump() })
 		t.Run("writes to held configs", func(t *testing.T) { newSite(t, db, 3).testWritesToHeldConfigs() })
 		t.Run("lost changes", func(t *testing.T) { newSite(t, db, 1).testLostChanges() })
+		t.Run("restore during the first poll", func(t *testing.T) { newSite(t, db, 1).testRestoreDuringFirstPoll() })
 		t.Run("deletions", func(t *testing.T) { newSite(t, db, 1).testDeletions() })
 		t.Run("records", func(t *testing.T) { newSite(t, db, 3).testRecords() })
 		t.Run("ways out of a hold", func(t *testing.T) { newSite(t, db, 2).testWaysOut() })
@@ -148,23 +151,59 @@ func (s *site) testWritesToHeldConfigs() {
 	s.expect(manyConfigs-3, manyConfigs-2)
 }
 
+// changeThree updates, creates and deletes a config.
+func (s *site) changeThree() {
+	n := s.nodes[0]
+	n.publish(numbered(0), "new")
+	n.publish(app, "new")
+	st.Must(s.t, n.config.Remove(s.t.Context(), numbered(1), "", config.Author{}))
+	s.awaitLost()
+}
+
+func (s *site) restoreConfigs() {
+	execSQL(s.t, s.raw, "BEGIN; DELETE FROM config_info; INSERT INTO config_info SELECT * FROM dump_config_info; DELETE FROM his_config_info WHERE gmt_modified > '2020-01-02'; COMMIT")
+}
+
 func (s *site) testLostChanges() {
-	for _, stopped := range []bool{false, true} {
-		n := s.nodes[0]
-		n.publish(numbered(0), "new")
-		n.publish(app, "new")
-		st.Must(s.t, n.config.Remove(s.t.Context(), numbered(1), "", config.Author{}))
-		s.awaitLost()
-		if stopped {
-			n.stop()
-		}
-		execSQL(s.t, s.raw, "BEGIN; DELETE FROM config_info; INSERT INTO config_info SELECT * FROM dump_config_info; DELETE FROM his_config_info WHERE gmt_modified > '2020-01-02'; COMMIT")
-		if stopped {
-			s.restart(pollOften)
-		}
-		s.awaitLost("app", "c0", "c1")
-		awaitEverywhere(s.t, s.nodes, numbered(0), "", "old")
-	}
+	s.changeThree()
+	s.restoreConfigs()
+	s.awaitLost("app", "c0", "c1")
+	awaitEverywhere(s.t, s.nodes, numbered(0), "", "old")
+	s.testLostWhileStopped()
+}
+
+func (s *site) testLostWhileStopped() {
+	s.changeThree()
+	s.nodes[0].stop()
+	s.restoreConfigs()
+	s.restart(pollOften)
+	s.awaitLost("app", "c0", "c1")
+	awaitEverywhere(s.t, s.nodes, numbered(0), "", "old")
+}
+
+// restoringSource restores the database after it has listed the IDs of the history rows.
+type restoringSource struct {
+	*persistence.DB
+
+	restore func()
+}
+
+func (r restoringSource) HistoryIDs(ctx context.Context, last int64, until time.Time, limit int) ([]int64, error) {
+	defer r.restore()
+	return r.DB.HistoryIDs(ctx, last, until, limit)
+}
+
+// The node never learns the time of the last row. The dump's old rows must not count as unread.
+func (s *site) testRestoreDuringFirstPoll() {
+	s.restart(func(*shared.Options) {})
+	s.changeThree()
+	ctx, db := s.t.Context(), s.nodes[0].db
+	end, err := historytail.End(ctx, restoringSource{db, s.restoreConfigs})
+	st.Must(s.t, err)
+	last := persistence.Change{NID: end.Row, Modified: time.UnixMilli(end.RowTime)}
+	st.Must(s.t, db.Sync(ctx, persistence.SyncScope{History: &persistence.HistoryTail{Last: last, Unread: end.Unread(), Rewound: true}}))
+	s.awaitLost("app", "c0", "c1")
+	s.testLostWhileStopped()
 }
 
 // Deletions with history, a few deletions with SQL, and a purge are neither held nor lost.
