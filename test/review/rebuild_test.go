@@ -17,6 +17,7 @@ import (
 
 const (
 	setAsideLog = "sets its data aside"
+	outageLog   = "external database is unavailable; serving reads"
 	publishFree = "POST /v1/cs/configs?dataId=free&group=G&content=on"
 )
 
@@ -125,7 +126,12 @@ func TestClusterIsRebuilt(t *testing.T) {
 		db.Kill()
 		d.at(c).await(putZone+"survivor.example", "^200")
 		d.loseDisks(a, b)
+		awaitLog(t, c, outageLog)
 		db.Restart()
+		wait.True(t, "the survivor has reconnected", func() bool { // in PostgreSQL, the lock would block that
+			log := c.Log()
+			return strings.LastIndex(log, "connected to external database") > strings.LastIndex(log, outageLog)
+		})
 		wait.True(t, "the epoch is readable", func() bool { return d.epoch().Number > 0 })
 		before := d.epoch()
 		launch(a, b)
