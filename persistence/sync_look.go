@@ -16,9 +16,10 @@ import (
 type hint uint8
 
 const (
-	written hint = 1 << iota // a server has written it
-	repeat                   // it needs an event even if it is unchanged
-	logged                   // it has history rows that are about to count as read
+	written   hint = 1 << iota // a server has written it
+	published                  // a server has written its main version
+	repeat                     // it needs an event even if it is unchanged
+	logged                     // it has history rows that are about to count as read
 )
 
 // maxLookAttempts limits the reads of a config that this node keeps changing. The later of those
@@ -105,8 +106,10 @@ func (t *tracker) commit(e *Event, at time.Time) {
 func (t *tracker) lookAtPublished(ctx context.Context, writes map[ConfigKey]PublishedRow, rest map[ConfigKey]hint) error {
 	var ids []int64
 	for k, w := range writes {
-		if rest[k] |= 0; w != (PublishedRow{}) || t.db.HistoryLacksAttributes() { // otherwise, the history is better evidence
+		if rest[k] |= 0; t.db.HistoryLacksAttributes() { // otherwise, the history is better evidence
 			rest[k] |= written
+		} else if w != (PublishedRow{}) {
+			rest[k] |= published
 		}
 		if w.ID != 0 {
 			ids = append(ids, w.ID)
@@ -214,6 +217,9 @@ func (t *tracker) observe(ctx context.Context, l *look, keys []ConfigKey) (err e
 	if len(unexplained) == 0 {
 		return nil
 	}
+	if err := t.discardTornReads(ctx, l, unexplained); err != nil {
+		return err
+	}
 	moved, err := t.findRenamed(ctx, l, unexplained)
 	if err != nil {
 		return err
@@ -237,7 +243,8 @@ func (l *look) addConfigs(keys []ConfigKey) {
 	for _, k := range keys {
 		v := l.stored[k]
 		l.Configs = append(l.Configs, reconcile.Config{
-			Key: k.retained(), Stored: v.summary(), Written: l.hints[k]&written != 0, Unreadable: v.Main != nil && v.Main.Err != nil,
+			Key: k.retained(), Stored: v.summary(), Unreadable: v.Main != nil && v.Main.Err != nil,
+			Written: l.hints[k]&written != 0, Published: l.hints[k]&published != 0,
 		})
 	}
 }
@@ -252,6 +259,27 @@ func (t *tracker) unexplained(l *look) (configs []*reconcile.Config) {
 		}
 	}
 	return configs
+}
+
+// discardTornReads makes the look skip the configs that have vanished since it read their main versions.
+// It read their canary versions later, and would take only those for deleted.
+func (t *tracker) discardTornReads(ctx context.Context, l *look, configs []*reconcile.Config) error {
+	var keys []ConfigKey
+	for _, c := range configs {
+		if k := ConfigKey(c.Key); c.Stored.HasMain && len(t.served(k).Canaries) > len(c.Stored.Canaries) {
+			keys = append(keys, k)
+		}
+	}
+	stored, err := t.db.readVersions(ctx, keys)
+	if err != nil {
+		return err
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, k := range keys {
+		l.overtaken[k] = l.overtaken[k] || stored[k].Main == nil
+	}
+	return nil
 }
 
 // findRenamed reads the further configs that now have the row IDs of missing configs.

@@ -20,6 +20,7 @@ type Config struct {
 	Key        Key
 	Stored     Version
 	Written    bool  // a node has reported that it wrote the config
+	Published  bool  // like Written, but the report covers only the main version
 	Unreadable bool  // the content cannot be decrypted, as after a rename
 	Rows       []Row // the unread history, oldest first; not needed if the config is explained without it
 }
@@ -143,6 +144,7 @@ func (s *State) IsExplained(c *Config, now time.Time) bool {
 	switch _, held := s.Held[c.Key]; {
 	case !s.Trusted, c.Written && c.Stored.HasMain:
 		return true
+	case c.Published: // the row is accounted for, even if it is new
 	case c.Stored.HasMain && (held || !served.HasMain) && len(c.Rows) == 0:
 		return false
 	case c.Stored.HasMain && !served.HasMain && last.Op == Delete && (last.Direct || s.appliedRows[last.NID]):
@@ -154,12 +156,13 @@ func (s *State) IsExplained(c *Config, now time.Time) bool {
 func (s *State) isMainExplained(served Version, c *Config, now time.Time) bool {
 	last := c.lastRow()
 	switch {
-	case !served.HasMain, c.Stored.HasMain && served.MD5 == c.Stored.MD5:
+	case !served.HasMain, c.Stored.HasMain && (c.Published || served.MD5 == c.Stored.MD5):
 		return true
 	case !c.Stored.HasMain && last.Direct: // a restore may have removed the rows of a later config with this name
 		return last.Op == Delete && !s.appliedRows[last.NID] && (last.IsPurge() || s.Preserves(c.Rows, "", served.MD5))
-	case !c.Stored.HasMain: // a row that is dated in the future does not show which came first
-		return last.Op == Delete && (last.ConfigID == served.ID || last.At >= served.Modified || served.Modified > now.UnixMilli())
+	case !c.Stored.HasMain: // neither equal times nor a row that is dated in the future show which came first
+		isLater := last.At > served.Modified || last.At == served.Modified && s.Preserves(c.Rows, "", served.MD5)
+		return last.Op == Delete && (last.ConfigID == served.ID || isLater || served.Modified > now.UnixMilli())
 	}
 	// If a server wrote the stored row last, a record of the served version would be out of order.
 	wroteStored := last.At > served.Modified && !last.Direct && !s.appliedRows[last.NID] &&

@@ -101,6 +101,16 @@ func TestConfigPublishedJustBeforeACrashIsNotTakenAsPurged(t *testing.T) {
 	}
 }
 
+func TestDeletionInTheSecondOfAPublish(t *testing.T) {
+	t.Parallel()
+	for md5, want := range map[string]rc.Verdict{"old": rc.Written, "of an earlier config": rc.Deleted} {
+		rows := []rc.Row{{Mark: rc.Mark{NID: configs + 1, At: hourAgo}, Op: "D", MD5: md5}}
+		if got := newNode().observe(intact, rc.Config{Key: key(1), Rows: rows}).Actions[0].Verdict; got != want {
+			t.Errorf("deleted content %q: verdict %d, want %d", md5, got, want)
+		}
+	}
+}
+
 func TestVerdicts(t *testing.T) {
 	t.Parallel()
 	row := func(op, md5 string) []rc.Row {
