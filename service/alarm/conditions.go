@@ -140,7 +140,7 @@ var conditionTable = append([]Condition{
 			"Open the config's Listeners tab in the console and push the config again, or restart the outdated clients.",
 			"在控制台打开该配置的“监听者”标签页并重新推送，或重启未更新的客户端。",
 		},
-		Meaning: "A connected client was notified of a config change but has not fetched it. Pharos stops tracking such a client after 30 minutes.",
+		Meaning: "A connected client was notified of a config change but has not fetched it. Pharos stops tracking such a client after 30 minutes, or when its connection has long-polled for a minute without that config.",
 	},
 	{
 		ID: tokenRejected, Severity: Warn, For: 30 * time.Second, Outage: true,

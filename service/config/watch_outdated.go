@@ -65,10 +65,11 @@ func (s *Service) Lags() *Lags { return s.cache.lags }
 
 // Limits on the tracking of outdated clients.
 const (
-	maxLagConfigs = 1000
-	lagTTL        = 30 * time.Minute // how long a client is tracked after its notification
-	closedLagTTL  = 10 * time.Minute // how long a client is tracked after its connection closed
-	maxLagClients = 100_000          // the most outdated clients that are tracked per config
+	maxLagConfigs  = 1000
+	lagTTL         = 30 * time.Minute // how long a client is tracked after its notification
+	closedLagTTL   = 10 * time.Minute // how long a client is tracked after its connection closed
+	unpolledLagTTL = time.Minute      // how long a connection may poll without the config; a poll lasts 30 seconds
+	maxLagClients  = 100_000          // the most outdated clients that are tracked per config
 )
 
 func newLags() *Lags {
@@ -127,6 +128,24 @@ func (l *Lags) Told(c Client, k Key, md5 string) {
 	if lags := l.getOrCreate(k); lags.accepts(c.Address) {
 		c = Client{strings.Clone(c.Address), strings.Clone(c.IP), strings.Clone(c.App), strings.Clone(c.Agent), strings.Clone(c.Tag), c.Labels, c.Transport}
 		lags.add(Lag{Key: lags.key, Client: c, MD5: strings.Clone(md5), Since: time.Now()})
+	} else if x := lags.find(c.Address); x != nil {
+		x.toldAt = time.Now()
+	}
+}
+
+// Polled records a long poll from address, after the calls of Told for it. It stops tracking the
+// configs that the connection no longer polls for, because that protocol cannot remove a listener.
+func (l *Lags) Polled(address string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for w := range l.unflushed {
+		w.flushNotified()
+	}
+	for _, x := range slices.Clone(l.byAddress[address]) {
+		if !x.caughtUp && time.Since(x.toldAt) > unpolledLagTTL {
+			x.config.remove(x)
+			l.removeIfEmpty(x.config)
+		}
 	}
 }
 

@@ -36,6 +36,7 @@ type hostLags struct {
 type trackedLag struct {
 	Lag
 
+	toldAt   time.Time // the latest notification
 	config   *configLags
 	host     *hostLags
 	index    int           // in Lags.byAddress
@@ -95,7 +96,7 @@ func (l *configLags) add(lag Lag) {
 	if old := host.byAddress[lag.Client.Address]; old != nil {
 		l.unlink(old)
 	}
-	x := &trackedLag{Lag: lag, config: l, host: host}
+	x := &trackedLag{Lag: lag, toldAt: lag.Since, config: l, host: host}
 	l.link(x)
 	host.outdatedCount++
 	l.outdatedCount++

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -33,6 +34,27 @@ func TestLagIndexesStayConsistent(t *testing.T) {
 	if l.Any() || len(l.byAddress)+l.order.Len() > 0 {
 		t.Errorf("%d addresses and %d configs remain after all have expired", len(l.byAddress), l.order.Len())
 	}
+}
+
+func TestLongPollerThatStopsListeningIsNotOutdated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, polling, frozen := newLags(), Client{Address: "127.0.0.1:1"}, Client{Address: "127.0.0.1:2"}
+		removed, stuck := Key{DataID: "removed"}, Key{DataID: "stuck"}
+		l.Told(polling, removed, "old")
+		l.Told(frozen, removed, "old")
+		start := time.Now()
+		for _, want := range []int{2, 2, 2, 1, 1} {
+			l.Told(polling, stuck, "old")
+			l.Polled(polling.Address)
+			if got := len(l.Of(removed)); got != want {
+				t.Errorf("%d outdated clients after %v, want %d", got, time.Since(start), want)
+			}
+			time.Sleep(30 * time.Second)
+		}
+		if got := l.Of(stuck); len(got) != 1 || !got[0].Since.Equal(start) {
+			t.Errorf("the client that keeps sending the old MD5 is listed as %v", got)
+		}
+	})
 }
 
 // A scan made each operation hundreds of times slower. The fastest of many short runs does not

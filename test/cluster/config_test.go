@@ -190,6 +190,8 @@ func (p *configLoad) read(ctx context.Context, n *node) {
 // listen long-polls one node for the current keys, and reads each key that changes.
 func (p *configLoad) listen(ctx context.Context, n *node) {
 	have := map[string]int{}
+	poller := &node{Server: n.Server, client: &http.Client{Transport: &http.Transport{}}} // an application shares no connection with others
+	defer poller.client.CloseIdleConnections()
 	for p.w.l.awaitBackend(ctx, n) {
 		var listening strings.Builder
 		for _, key := range p.activeKeys() {
@@ -200,7 +202,7 @@ func (p *configLoad) listen(ctx context.Context, n *node) {
 			}
 			listening.WriteString(key + "\x02" + group + "\x02" + sum + "\x01")
 		}
-		a := n.callWithTimeout(ctx, longPollTimeout, http.MethodPost, "/v1/cs/configs/listener", values("Listening-Configs", listening.String()), "Long-Pulling-Timeout", "10000")
+		a := poller.callWithTimeout(ctx, longPollTimeout, http.MethodPost, "/v1/cs/configs/listener", values("Listening-Configs", listening.String()), "Long-Pulling-Timeout", "10000")
 		if !a.ok() {
 			pause(ctx, 50*time.Millisecond)
 			continue

@@ -147,6 +147,7 @@ func (h *handler) trackLag(c config.Client, entries []listenEntry, changed []con
 			lags.Caught(c, entries[i].key)
 		}
 	}
+	lags.Polled(c.Address)
 }
 
 func changedResponse(body []byte) middleware.Raw {
