@@ -170,6 +170,22 @@ func TestRelayReachesOnlyAllowedPeers(t *testing.T) {
 	}
 }
 
+func TestPeerThatStartsDuringRerouteIsNotRelayed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nw, c := peertest.NewNetwork(), secretCredentials(t, secret)
+		a := newNode(t, nw, "a:1", c, nil)
+		newNode(t, nw, "relay:1", c, func(n *Node) { n.ServeRelay(func(string) bool { return true }) })
+		nw.Delay("a:1", "relay:1", 10*time.Millisecond)
+		done := make(chan error)
+		go func() { done <- a.Reroute(t.Context(), "b:1", []string{"relay:1"}, time.Second) }()
+		synctest.Wait() // the direct connection has been refused
+		newNode(t, nw, "b:1", c, nil)
+		if err := <-done; err != nil || a.Via("b:1") != "" {
+			t.Errorf("Reroute: %v; via %q, want a direct route", err, a.Via("b:1"))
+		}
+	})
+}
+
 func TestForgetDuringCall(t *testing.T) {
 	for _, tt := range []struct {
 		name  string

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -55,16 +56,26 @@ func (n *Node) Via(addr string) string {
 // and then each relay, with the given timeout for each attempt. If all fail, it returns an error
 // and reverts to direct connections.
 func (n *Node) Reroute(ctx context.Context, addr string, relays []string, timeout time.Duration) error {
+	probe := func(via string) error {
+		attempt, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		c, err := n.dialVia(attempt, addr, via, purposeCalls)
+		if err == nil {
+			_ = c.Close() // The handshake has shown that the route works.
+		}
+		return err
+	}
 	var failures []error
 	for _, via := range append([]string{""}, relays...) {
-		attempt, cancel := context.WithTimeout(ctx, timeout)
-		c, err := n.dialVia(attempt, addr, via, purposeCalls)
-		cancel()
-		if err == nil {
-			n.setRoute(addr, via)
-			return c.Close()
+		if err := probe(via); err != nil {
+			failures = append(failures, err)
+			continue
 		}
-		failures = append(failures, err)
+		if via != "" && errors.Is(failures[0], syscall.ECONNREFUSED) && probe("") == nil { // The peer has just started.
+			via = ""
+		}
+		n.setRoute(addr, via)
+		return nil
 	}
 	n.setRoute(addr, "")
 	return errors.Join(failures...)
