@@ -33,6 +33,7 @@ type legacyFleet struct {
 	round    time.Duration
 	wait     time.Duration  // time limit for a change to reach all processes
 	operator *legacyProcess // makes the changes
+	added    int            // instances that the operator has added, each on its own port
 	running  sync.WaitGroup
 
 	pushes, failures atomic.Int64
@@ -161,8 +162,9 @@ func (f *legacyFleet) measureSteady(ctx context.Context) error {
 
 // measureChanges changes the common config, and then adds and removes an instance of app-0.
 func (f *legacyFleet) measureChanges(ctx context.Context) error {
-	const port, pushPeriod = 9000, 2 * time.Second
-	p := f.operator
+	const pushPeriod = 2 * time.Second
+	f.added++
+	p, port := f.operator, 9000+f.added
 	f.add("a config change reaches all processes, ms", f.timeChange(ctx, func(marker string) { p.publish(ctx, commonConfig, marker) }))
 	pause(ctx, time.Second) // let the processes poll again
 	f.pushes.Store(0)

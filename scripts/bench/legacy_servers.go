@@ -47,7 +47,7 @@ http {
 	access_log off;
 	client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
 	upstream nodes { server %s; }
-	server { listen 127.0.0.1:%d; location / { proxy_pass http://nodes; } }
+	server { listen 127.0.0.1:%d; location / { proxy_pass http://nodes; %s } }
 }`
 
 // startBehindNginx is like startOnMySQL, with nginx in front of the nodes.
@@ -56,7 +56,11 @@ func (b *bench) startBehindNginx(ctx context.Context, p serverKind) (*deployment
 	if err != nil {
 		return nil, err
 	}
-	proxy, err := startNginx(ctx, hostsOf(c.nodes))
+	extra := ""
+	if p == kindRnacos { // it rejects an HTTP/1.0 POST without a body, which is how the SDK registers
+		extra = "proxy_http_version 1.1;"
+	}
+	proxy, err := startNginx(ctx, hostsOf(c.nodes), extra)
 	if err != nil {
 		c.close()
 		return nil, err
@@ -65,7 +69,7 @@ func (b *bench) startBehindNginx(ctx context.Context, p serverKind) (*deployment
 	return c, nil
 }
 
-func startNginx(ctx context.Context, hosts []string) (t *target, err error) {
+func startNginx(ctx context.Context, hosts []string, extra string) (t *target, err error) {
 	port, err := freePort()
 	if err != nil {
 		return nil, err
@@ -74,7 +78,7 @@ func startNginx(ctx context.Context, hosts []string) (t *target, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("create the nginx directory: %w", err)
 	}
-	err = os.WriteFile(filepath.Join(dir, "nginx.conf"), fmt.Appendf(nil, nginxConfig, strings.Join(hosts, "; server "), port), 0o600)
+	err = os.WriteFile(filepath.Join(dir, "nginx.conf"), fmt.Appendf(nil, nginxConfig, strings.Join(hosts, "; server "), port, extra), 0o600)
 	if err == nil {
 		t, err = launch(ctx, "nginx", port, filepath.Join(dir, "log"), "nginx", "-p", dir, "-c", "nginx.conf")
 	}

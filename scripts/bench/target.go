@@ -19,7 +19,7 @@ import (
 )
 
 // readyTimeout is how long a server may take to start or to respond.
-const readyTimeout = 3 * time.Minute
+const readyTimeout = 10 * time.Minute
 
 // target is a server under measurement.
 type target struct {
