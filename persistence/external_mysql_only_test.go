@@ -2,6 +2,7 @@ package persistence_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/test/support/mariadb"
@@ -28,7 +29,7 @@ func TestMySQLRequiresPrimaryKeys(t *testing.T) {
 }
 
 // The idle limit must not close pooled connections. TestUnresponsiveHost shows that it frees locks.
-func TestMySQLWaitTimeoutEndsWithItsTransaction(t *testing.T) {
+func TestMySQLWaitTimeoutIsRestoredInThePool(t *testing.T) {
 	s := startMySQL(t, "--wait-timeout=777")
 	o := optionsFor(s, s.Create("nacos"), "")
 	o.Pool.Max = 1
@@ -38,8 +39,14 @@ func TestMySQLWaitTimeoutEndsWithItsTransaction(t *testing.T) {
 	rejected.CAS = "another digest"
 	for _, op := range []persistence.Op{publish("a", "one"), rejected} { // a commit and a rollback
 		_, err := db.Apply(t.Context(), op)
-		if pooled := must(persistence.SessionValue(t.Context(), db, "@@session.wait_timeout"))(t); pooled != "777" {
-			t.Errorf("wait_timeout is %s after a write with the error %v, want 777", pooled, err)
+		for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+			// The variable shows that this is still the connection of the write.
+			pooled := must(persistence.SessionValue(t.Context(), db, "CONCAT_WS(' ', @@session.wait_timeout, @pharos_wait_timeout)"))(t)
+			if pooled == "777 777" {
+				break
+			} else if time.Now().After(deadline) {
+				t.Fatalf("the current and the saved wait_timeout are %q after a write with the error %v, want 777", pooled, err)
+			}
 		}
 	}
 	var during string

@@ -62,7 +62,7 @@ func (e *externalDB) snapshot(ctx context.Context, read func(context.Context) er
 	return e.readInTransaction(ctx, c, sql.LevelRepeatableRead, read)
 }
 
-// ReadOnPrimary calls read with a context like that of [OnPrimary], whose queries share a transaction
+// ReadOnPrimary calls read with an [OnPrimary] context, whose queries share a transaction
 // where possible. read must only query, one statement at a time, and may be called again.
 func (d *DB) ReadOnPrimary(ctx context.Context, read func(context.Context) error) error {
 	if ctx = OnPrimary(ctx); d.external != nil {

@@ -28,15 +28,12 @@ type clusterCosts struct {
 	publishStatements                 atomic.Int64 // in the transactions that write history
 }
 
-// newRule counts the statements of a connection, except for the session settings, which differ between
-// MySQL and MariaDB. The database's clock follows the simulated time in now.
+// newRule counts the statements of a connection. The database's clock follows the simulated time in now.
 func (c *clusterCosts) newRule(now *atomic.Int64) mariadb.Rule {
 	var length int64
 	var inTransaction, isPublish bool
 	return func(statement string) (string, uint16) {
 		switch verb, _, _ := strings.Cut(statement, " "); verb {
-		case "SET":
-			return statement, 0
 		case "START":
 			length, inTransaction, isPublish = 0, true, false
 		case "INSERT", "UPDATE", "DELETE":
@@ -128,7 +125,7 @@ func TestClusterBudgets(t *testing.T) {
 	t.Parallel()
 	var c clusterCosts
 	var now atomic.Int64
-	server := mariadb.Start(t, mariadb.Plain()...)
+	server := mariadb.StartMySQL(t, "--tls-version=")
 	database := server.Proxy(server.Create("budgets"), func() mariadb.Rule { return c.newRule(&now) })
 	synctest.Test(t, func(t *testing.T) {
 		go func() {

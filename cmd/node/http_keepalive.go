@@ -9,7 +9,7 @@ import (
 )
 
 // announceKeepAlive tells clients that request keep-alive how long they can reuse an idle connection.
-// Otherwise, the JDK closes it after 5 seconds. The time is that of Nacos, but at most half of
+// Otherwise, the JDK closes it after 5 seconds. The timeout is 60 seconds, as in Nacos, but at most half of
 // idleTimeout, so that the client closes first. A drained node does not invite clients to stay.
 //
 // net/http replaces the Connection header if it closes the connection, as it does during shutdown.

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -134,21 +135,37 @@ type conn struct {
 
 	connector          *connector
 	generation         int64
-	idleTimeoutSeconds int  // the session's idle_transaction_timeout
+	idleTimeoutSeconds int  // the session's idle_transaction_timeout, or its wait_timeout if hasShortWait
 	hasSetTimeouts     bool // setMySQLTimeouts has sent a SET
+
+	hasShortWait bool
+	lastBegin    time.Time // of a transaction
+	restoreTimer *time.Timer
+	restoring    sync.WaitGroup
 }
 
 // ResetSession implements driver.SessionResetter.
 func (c *conn) ResetSession(ctx context.Context) error {
-	if c.generation != c.connector.generation.Load() {
+	if c.stopRestore(); c.generation != c.connector.generation.Load() {
 		return driver.ErrBadConn
 	}
 	return c.driverConn.ResetSession(ctx)
 }
 
-// IsValid implements driver.Validator.
+// IsValid implements driver.Validator. The pool calls it whenever it takes the connection back.
 func (c *conn) IsValid() bool {
-	return c.generation == c.connector.generation.Load() && c.driverConn.IsValid()
+	c.stopRestore()
+	valid := c.generation == c.connector.generation.Load() && c.driverConn.IsValid()
+	if valid {
+		c.scheduleRestore()
+	}
+	return valid
+}
+
+// Close implements driver.Conn.
+func (c *conn) Close() error {
+	c.stopRestore()
+	return c.driverConn.Close()
 }
 
 // queryString returns the first column of a query's first row, or "" if it is NULL.

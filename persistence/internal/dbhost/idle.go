@@ -45,20 +45,10 @@ func (c *conn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, erro
 		}
 		return c.driverConn.BeginTx(ctx, o)
 	}
-	seconds := idleTimeoutSeconds(ctx)
-	restore, err := c.setMySQLTimeouts(ctx, seconds)
-	if err != nil {
+	if err := c.setMySQLTimeouts(ctx, idleTimeoutSeconds(ctx)); err != nil {
 		return nil, err
 	}
-	tx, err := c.beginMySQL(ctx, o)
-	switch {
-	case !restore:
-		return tx, err
-	case err != nil:
-		c.discard()
-		return nil, err
-	}
-	return &mysqlTx{Tx: tx, conn: c}, nil
+	return c.beginMySQL(ctx, o)
 }
 
 // discard prevents the pool from reusing c.
@@ -66,62 +56,76 @@ func (c *conn) discard() { c.generation = -1 }
 
 // setMySQLTimeouts sets the idle timeout of the next transaction, and caps lock waits at five
 // seconds. MariaDB has a variable for idle transactions, which can stay set. MySQL only has
-// wait_timeout, which would also close the connection while it is idle in the pool. restore is true
-// if wait_timeout was changed and must be reset after the transaction.
-func (c *conn) setMySQLTimeouts(ctx context.Context, seconds int) (restore bool, err error) {
-	if seconds == c.idleTimeoutSeconds || c.connector.fallbacks.pinsConnections.Load() {
-		return false, nil
+// wait_timeout, which would also close the connection while it is idle in the pool; see scheduleRestore.
+func (c *conn) setMySQLTimeouts(ctx context.Context, seconds int) error {
+	if c.lastBegin = time.Now(); seconds == c.idleTimeoutSeconds || c.connector.fallbacks.pinsConnections.Load() {
+		return nil
 	}
 	c.hasSetTimeouts = true
 	n := strconv.Itoa(seconds)
 	// MySQL rejects the whole statement without the cast.
 	const lockWait = ", SESSION innodb_lock_wait_timeout = CAST(LEAST(@@session.innodb_lock_wait_timeout, 5) AS UNSIGNED)"
 	if !c.connector.lacksIdleVariable.Load() {
-		_, err = c.ExecContext(ctx, "SET SESSION idle_transaction_timeout = "+n+lockWait, nil)
+		_, err := c.ExecContext(ctx, "SET SESSION idle_transaction_timeout = "+n+lockWait, nil)
 		if err == nil {
 			c.idleTimeoutSeconds = seconds
 		}
 		if !isRejectedByServer(err) {
-			return false, err
+			return err
 		}
 		c.connector.lacksIdleVariable.Store(true)
 	}
-	if seconds == 0 {
-		return false, nil
+	if err := c.restoreWaitTimeout(ctx); err != nil || seconds == 0 {
+		return err
 	}
-	_, err = c.ExecContext(ctx, "SET @pharos_wait_timeout = @@session.wait_timeout, SESSION wait_timeout = "+n+lockWait, nil)
+	_, err := c.ExecContext(ctx, "SET @pharos_wait_timeout = @@session.wait_timeout, SESSION wait_timeout = "+n+lockWait, nil)
 	c.connector.fallbacks.noIdleTimeout.Store(isRejectedByServer(err))
 	if isRejectedByServer(err) { // a proxy or another product; continue without the limit
-		return false, nil
+		return nil
 	}
-	return err == nil, err
-}
-
-// mysqlTx restores wait_timeout when it ends.
-type mysqlTx struct {
-	driver.Tx
-
-	conn *conn
-}
-
-// Commit implements driver.Tx.
-func (t *mysqlTx) Commit() error {
-	defer t.restore()
-	return t.Tx.Commit()
-}
-
-// Rollback implements driver.Tx.
-func (t *mysqlTx) Rollback() error {
-	defer t.restore()
-	return t.Tx.Rollback()
-}
-
-func (t *mysqlTx) restore() {
-	ctx, cancel := context.WithTimeout(context.Background(), WriteTimeout)
-	defer cancel()
-	if _, err := t.conn.ExecContext(ctx, "SET SESSION wait_timeout = @pharos_wait_timeout", nil); err != nil {
-		t.conn.discard()
+	if err == nil {
+		c.idleTimeoutSeconds, c.hasShortWait = seconds, true
 	}
+	return err
+}
+
+func (c *conn) restoreWaitTimeout(ctx context.Context) error {
+	if !c.hasShortWait {
+		return nil
+	}
+	c.idleTimeoutSeconds, c.hasShortWait = 0, false
+	_, err := c.ExecContext(ctx, "SET SESSION wait_timeout = @pharos_wait_timeout", nil)
+	if err != nil {
+		c.discard()
+	}
+	return err
+}
+
+// scheduleRestore restores wait_timeout while c is in the pool, unless another transaction follows soon.
+// A series of writes therefore sets the timeout only once. Call stopRestore before using c again.
+func (c *conn) scheduleRestore() {
+	const (
+		delay   = WriteTimeout / 5 // well before the shortest idle timeout
+		timeout = time.Second      // the next user of the connection may have to wait this long
+	)
+	if !c.hasShortWait {
+		return
+	}
+	c.restoring.Add(1)
+	c.restoreTimer = time.AfterFunc(delay-time.Since(c.lastBegin), func() {
+		defer c.restoring.Done()
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		defer cancel()
+		_ = c.restoreWaitTimeout(ctx) // an error discards the connection
+	})
+}
+
+// stopRestore cancels the work of scheduleRestore, or waits for it.
+func (c *conn) stopRestore() {
+	if c.restoreTimer != nil && c.restoreTimer.Stop() {
+		c.restoring.Done()
+	}
+	c.restoring.Wait()
 }
 
 // beginWithIdleTimeout begins a READ COMMITTED transaction with an idle timeout, if the server
