@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"path/filepath"
+	"time"
 
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/card"
@@ -127,6 +128,7 @@ func (p *governancePart) openChangeRequests(ctx context.Context) (err error) {
 
 // openTrafficControl builds the intention service and the rollouts.
 func (p *governancePart) openTrafficControl(ctx context.Context) (err error) {
+	const guardTimeout = 3 * time.Second // Spring's health endpoint queries the application's dependencies
 	var clientRules *rules.Service
 	if p.env.settings.Server.HasConfig() {
 		clientRules = p.rules
@@ -137,7 +139,8 @@ func (p *governancePart) openTrafficControl(ctx context.Context) (err error) {
 	p.rollouts, err = rollout.New(ctx, rollout.Options{
 		Retention: p.env.retention,
 		Store:     servicedoc.Store(store), Naming: p.deps.naming, Hub: p.deps.hub, Peers: p.cluster.allNodes,
-		Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, Alarms: p.deps.serviceAlarms, Probe: p.env.inputs.probes[health.HTTP],
+		Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, Alarms: p.deps.serviceAlarms, Auth: p.deps.auth,
+		Probe: health.HTTPProbe(p.env.egress, guardTimeout),
 	})
 	if err != nil {
 		return err

@@ -309,6 +309,13 @@ func GuardedConsoleRoutes(d Deps, guards *rollout.Configs) []middleware.Route {
 		{Method: post, Path: "/config/repush", Access: write.Open(), Do: e.repush},
 		{Method: get, Path: "/listeners", Access: readEach.Open(), Do: b.listListeners},
 	}
+	if guards != nil {
+		rows = append(rows, []middleware.Route{
+			{Method: post, Path: "/config/rollout/halt", Access: write.Open(), Action: "rollout-update", Do: e.haltRollout},
+			{Method: get, Path: "/config/repair", Access: read.Open(), Do: e.repair},
+			{Method: post, Path: "/config/repair", Access: write.Open(), Do: e.repair},
+		}...)
+	}
 	return middleware.DeclareSafe(safeParams, d.prepareRoutes(nil, dialect.ExtRows(middleware.Config, rows)))
 }
 

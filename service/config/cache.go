@@ -142,6 +142,9 @@ func (c *Cache) update(k Key, change func(*Item) (*Item, bool)) {
 		old = e.item
 	}
 	it, wake := change(old)
+	if !wake && it != nil && old.hasRepair() {
+		it.repair.Store(old.repair.Load())
+	}
 	if k.DataID == switchDataID {
 		c.updateSwitches(old, it) // under the lock, so in commit order and before any notification
 	}

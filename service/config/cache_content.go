@@ -110,6 +110,9 @@ func (s *Service) readChosen(ctx context.Context, k Key, choose func(*Item) *Cop
 		if c == nil {
 			return nil, nil //nolint:nilnil // nil means not found
 		}
+		if r := it.repair.Load(); r != nil && r.text.Copy == c {
+			return r.text, nil
+		}
 		t, err := s.contents.get(ctx, k, c)
 		if err == nil {
 			return t, nil
@@ -163,7 +166,7 @@ func (s *Service) ReadAs(ctx context.Context, k Key, v Viewer, tag string) (*Tex
 		}
 		c := it.matchingGray(v)
 		if c == nil && !explicitTag {
-			c = it.Formal
+			c = it.mainFor(v.IP)
 		}
 		return c
 	})

@@ -104,7 +104,7 @@ func (s *Set) withAuthor(ctx context.Context) context.Context {
 // concurrently. e is nil if the set is not journaled.
 func (s *Set) execute(ctx context.Context, e *journalEntry) (*Applied, error) {
 	out := &Applied{Skipped: []string{}}
-	if err := s.runBeforeHooks(context.WithValue(ctx, approverKey{}, s.By.Approver), out); err != nil {
+	if err := s.runBeforeHooks(context.WithValue(ctx, approverKey{}, s.By), out); err != nil {
 		return nil, err
 	}
 	if err := s.writeAll(Approved(ctx), e); err != nil { // each write passed the approval gate during planning
@@ -129,9 +129,12 @@ func (s *Set) execute(ctx context.Context, e *journalEntry) (*Applied, error) {
 type approverKey struct{}
 
 // ApproverOf returns who approved the set that calls Finisher.Before with ctx, or "".
-func ApproverOf(ctx context.Context) string {
-	name, _ := ctx.Value(approverKey{}).(string)
-	return name
+func ApproverOf(ctx context.Context) string { return AuthorOf(ctx).Approver }
+
+// AuthorOf returns the author of the set that calls Finisher.Before with ctx, or the zero value.
+func AuthorOf(ctx context.Context) Author {
+	by, _ := ctx.Value(approverKey{}).(Author)
+	return by
 }
 
 // runBeforeHooks runs Finisher.Before for each extra. It fails if an extra has no Finisher.

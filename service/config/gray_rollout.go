@@ -62,11 +62,11 @@ func (c *Cache) Grayed() []Key {
 }
 
 // listenersToNotify returns the listeners to notify after e.item replaced old, and records them as
-// outdated. As in Nacos, all listeners are notified. If either item has selectors, however,
+// outdated. As in Nacos, all listeners are notified. If either item has selectors or a repair,
 // listeners whose content is unchanged are skipped. The caller holds the shard lock.
 func (c *Cache) listenersToNotify(e *entry, old *Item) []Listener {
 	affected := func(Listener) bool { return true }
-	if old.selectors() != nil || e.item.selectors() != nil {
+	if old.selectors() != nil || e.item.selectors() != nil || old.hasRepair() || e.item.hasRepair() {
 		affected = func(l Listener) bool { return old.MD5(l.Viewer()) != e.item.MD5(l.Viewer()) }
 	}
 	woken, behind := e.markNotified(affected)

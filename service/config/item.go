@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
@@ -40,6 +41,8 @@ func (c *Copy) Tag() string {
 type Item struct {
 	Formal *Copy // the main version; nil if there are only canary versions
 	grays  []grayEntry
+
+	repair atomic.Pointer[repair] // the only field that changes, under the shard lock
 }
 
 type grayEntry struct {
@@ -96,7 +99,7 @@ func (it *Item) View(v Viewer) *Copy {
 	if g := it.matchingGray(v); g != nil {
 		return g
 	}
-	return it.Formal
+	return it.mainFor(v.IP)
 }
 
 // matchingGray returns the first canary version whose rule matches v, or nil.

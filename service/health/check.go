@@ -101,7 +101,7 @@ func Probes(rule egress.Rule) map[string]Probe {
 	d := rule.Dialer(probeTimeout)
 	return map[string]Probe{
 		TCP:   newTCPProbe(d),
-		HTTP:  newHTTPProbe(rule),
+		HTTP:  HTTPProbe(rule, probeTimeout),
 		MySQL: newMySQLProbe(d),
 		Ping:  newPingProbe(rule),
 		Redis: newRedisProbe(d),

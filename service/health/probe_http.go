@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/pharos-registry/pharos/service/egress"
 )
@@ -12,11 +13,11 @@ import (
 // maxHeaders limits the number of custom headers in an HTTP check.
 const maxHeaders = 64
 
-// newHTTPProbe returns a probe that passes if a GET returns status 200. Status 302 or 503 is a soft
+// HTTPProbe returns a probe that passes if a GET returns status 200. Status 302 or 503 is a soft
 // failure, and any other is a hard failure. Like Nacos, it ignores the configured
-// expectedResponseCode.
-func newHTTPProbe(rule egress.Rule) Probe {
-	c := rule.Client(egress.ClientOptions{Connect: probeTimeout, Answer: probeTimeout, Timeout: 2 * probeTimeout})
+// expectedResponseCode. timeout applies separately to connecting and to the response.
+func HTTPProbe(rule egress.Rule, timeout time.Duration) Probe {
+	c := rule.Client(egress.ClientOptions{Connect: timeout, Answer: timeout, Timeout: 2 * timeout})
 	return func(ctx context.Context, t *Target) Result {
 		path := t.Path
 		if !strings.HasPrefix(path, "/") {

@@ -54,10 +54,23 @@ type configGuard struct {
 	Since   int64   `json:"since"`         // when the guard was set or the content changed
 	Members members `json:"members,omitempty"`
 
+	Target  string      `json:"target,omitempty"`  // the rollout's target list, as the leader last saw it
+	Readers []string    `json:"readers,omitempty"` // the addresses that already read the config without registering, such as scripts
+	Auto    autoRollout `json:"auto,omitzero"`
+
 	Stopped   *configStop `json:"stopped,omitempty"`
-	Withdrawn bool        `json:"withdrawn,omitempty"` // the guard has removed the rollout
+	Withdrawn bool        `json:"withdrawn,omitempty"` // the rollout has ended; Stopped is then not nil
+	Ended     int64       `json:"ended,omitempty"`     // when the rollout ended
+	Repair    string      `json:"repair,omitempty"`    // repairSent or repairImpossible, after the only attempt
 
 	FailedService naming.Key `json:"failedService,omitzero"` // only its viewers may read Stopped.PathError
+}
+
+// wasRolledBack reports whether the guard itself decided to roll back.
+func (g *configGuard) wasRolledBack() bool { return g.Stopped != nil && g.Stopped.Act == stopRollBack }
+
+func (g *configGuard) isPaused() bool {
+	return !g.Withdrawn && !g.wasRolledBack() && (g.Stopped != nil || g.Auto.Paused.Reason != "")
 }
 
 type configStop struct {
@@ -78,6 +91,22 @@ type guardChange struct {
 	Target   string        `json:"target"`
 	Settings guardSettings `json:"settings"`
 	Author   *string       `json:"author"`
+	Auto     autoRollout   `json:"auto,omitzero"`
+}
+
+// checkChange returns an error if x is invalid, or if a node would ignore it.
+func (c *Configs) checkChange(ctx context.Context, x *guardChange) error {
+	switch err := x.Settings.validate(); {
+	case err != nil:
+		return err
+	case x.Auto.Seconds == 0:
+		return c.s.checkPeers(ctx, rpcExits, lacksGuards)
+	case x.Auto.Seconds < 0 || x.Auto.Seconds > maxSeconds:
+		return service.Errorf(service.BadParam, "seconds must be between 0 and %d", maxSeconds)
+	case x.Settings.Action == "":
+		return service.Errorf(service.BadParam, "an automatic rollout requires a guard; set the guard to back or hold")
+	}
+	return c.s.checkPeers(ctx, rpcRepair, "cannot advance a config rollout automatically; finish the upgrade, or widen and promote the rollout yourself")
 }
 
 func guardKey(k config.Key) doctable.Key {
@@ -98,10 +127,14 @@ func configSubject(k config.Key) service.Subject {
 func NewConfigs(ctx context.Context, s *Service, o ConfigOptions) (c *Configs, err error) {
 	c = &Configs{s: s, o: o}
 	peers.Handle(s.o.Peers, rpcReaders, c.localReaders)
+	peers.Handle(s.o.Peers, rpcRepair, func(q repairRequest) bool { return c.repairHere(context.WithoutCancel(ctx), q) == nil })
 	o.Configs.Finish(configGuardKind, config.Finisher{Before: func(ctx context.Context, data []byte, _ *config.Applied) error {
 		var x guardChange
 		if err := json.Unmarshal(data, &x); err != nil {
 			return err
+		}
+		if by := config.AuthorOf(ctx); by.Approver != "" && x.Auto.Seconds > 0 {
+			x.Auto.By = by
 		}
 		return c.arm(ctx, &x)
 	}})
@@ -134,21 +167,29 @@ func (c *Configs) Publish(ctx context.Context, k config.Key, target string, r Gu
 	}
 	previous, active := c.guards.Read(guardKey(k)).Value, cmp.Or(c.activeGuard(k), &configGuard{})
 	x := &guardChange{ID: rand.Text(), Config: k, Target: target, Settings: r.applyTo(active.guardSettings), Author: author.User}
-	if previous == nil && x.Settings == (guardSettings{}) {
+	if (previous == nil || previous.Withdrawn) && x.Settings == (guardSettings{}) {
 		return publish(ctx)
 	}
 	if r.HealthPath == nil && r.HealthPort == nil {
 		x.Author = active.Author
 	}
-	if err := cmp.Or(x.Settings.validate(), c.s.checkPeers(ctx)); err != nil {
+	if r.Seconds != 0 {
+		x.Auto = newAutoRollout(r.Seconds, target)
+		x.Auto.By, x.Auto.User = r.By, author.User
+	}
+	if err := c.checkChange(ctx, x); err != nil {
 		return nil, err
+	}
+	// A request that will be rejected, for example for lack of approval, must not touch the guard.
+	planned := c.o.Configs.NewSet(configGuardKind, k.Tenant, config.Author{})
+	if _, err := publish(planned.Plan(ctx)); err != nil {
+		return nil, err
+	}
+	if r.Seconds != 0 && len(planned.Writes) > 0 {
+		x.Auto.MD5 = planned.Writes[0].After
 	}
 	if config.IsDryRun(ctx) {
 		return c.propose(ctx, x, active, author, publish)
-	}
-	// A request that will be rejected, for example for lack of approval, must not touch the guard.
-	if _, err := publish(c.o.Configs.NewSet(configGuardKind, k.Tenant, config.Author{}).Plan(ctx)); err != nil {
-		return nil, err
 	}
 	if err := c.arm(ctx, x); err != nil {
 		return nil, err
@@ -174,12 +215,13 @@ func (c *Configs) propose(ctx context.Context, x *guardChange, before *configGua
 	e.Attributes = changedAttributes([]service.AttributeChange{
 		{Name: "guard", Before: before.Action, After: x.Settings.Action},
 		{Name: "healthPath", Before: before.endpoint(), After: x.Settings.endpoint()},
+		{Name: "seconds", Before: before.Auto.secondsText(), After: x.Auto.secondsText()},
 	})
 	if before.Stopped != nil && len(e.Attributes) == 0 { // continuing re-arms the guard
 		e.Attributes = []service.AttributeChange{{Name: "guard", After: x.Settings.Action}}
 	}
 	if o != nil {
-		e.Warnings = nonNilWarnings(o.unguardedWarning())
+		e.Warnings = o.startWarnings(x)
 		if c.mayProbe(x, o.members) {
 			slices.DeleteFunc(o.members, func(m member) bool { return !viewer.Sees(m.Service.Resource()) }).describePath(&e, x.Settings)
 		} else {
@@ -190,7 +232,11 @@ func (c *Configs) propose(ctx context.Context, x *guardChange, before *configGua
 		dry.Add(e)
 	}
 	set := c.o.Configs.NewSet(configGuardKind, x.Config.Tenant, config.Author{})
-	if err = set.Add(configGuardKind, x, x.Settings.describe()); err == nil {
+	says := []string{x.Settings.describe()}
+	if x.Auto.Seconds > 0 { // the console parses this text
+		says = append(says, "Reach all clients over "+x.Auto.secondsText()+" seconds, and then promote without another approval")
+	}
+	if err = set.Add(configGuardKind, x, says...); err == nil {
 		set.Extras[0].Repeatable = true
 		_, err = set.Apply(ctx)
 	}
@@ -218,7 +264,7 @@ func (c *Configs) PreviewProposed(ctx context.Context, extra config.Extra, viewe
 	if o == nil {
 		return e
 	}
-	e.Warnings = nonNilWarnings(o.unguardedWarning())
+	e.Warnings = o.startWarnings(&x)
 	tried := slices.DeleteFunc(slices.Clone(o.members), func(m member) bool { return !viewer.Allows(m.Service.Resource(), auth.Write) })
 	switch permitted := c.mayProbe(&x, o.members); {
 	case permitted && len(tried) > 0:
@@ -240,24 +286,26 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 	}
 	o, active := c.current(ctx, x.Config, persistence.BetaName), c.activeGuard(x.Config)
 	newPath := active == nil || active.endpoint() != x.Settings.endpoint()
+	readers := o.habitualReaders(ctx)
 	suspects := map[place]bool{} // the rollout may already be the cause of their faults
 	for i := range o.members {
 		m := &o.members[i]
+		m.Crashed, m.Selected, m.Good = false, 0, 0
 		suspects[m.place] = m.Canary && (active == nil || active.Stopped == nil)
 		m.Accepted = m.Accepted || m.Canary && !suspects[m.place] && m.state() == healthFailed
 		if newPath {
 			m.PathError, m.Unchecked, m.WarmUp = "", false, 0
 		}
 	}
-	trial := c.o.Configs.Trial(x.Config, "", x.Target)
-	o.selects = func(v config.Viewer) bool { _, sees := trial(v); return sees }
+	o.selects = c.trial(x.Config, x.Target)
 	o.members = slices.DeleteFunc(o.members, func(m member) bool { return m.Left != 0 && !suspects[m.place] })
-	o.since, o.unmatched = time.Now().UnixMilli(), nil
+	o.members = slices.DeleteFunc(o.members, func(m member) bool { return !m.Listens && m.Left == 0 }) // they return when they read the config
+	o.since = time.Now().UnixMilli()
 	o.run(ctx)
 	if approver := config.ApproverOf(ctx); approver != "" && !c.mayProbe(x, o.members) {
 		x.Author = &approver
 	}
-	author := c.o.Auth.Viewer(x.Author)
+	author := writableBy(c.o.Auth.Viewer(x.Author))
 	c.s.probe(ctx, o.members, x.Settings, author, true)
 	if slices.ContainsFunc(o.members, func(m member) bool { return m.PathError == pathTimedOut }) {
 		c.s.probe(ctx, o.members, x.Settings, author, true) // Spring initializes its servlet on the first request
@@ -266,7 +314,7 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 		o.members.excusePath()
 	}
 	o.members.excuse(func(m *member) bool { return !suspects[m.place] })
-	return &configGuard{guardSettings: x.Settings, Author: x.Author, ID: x.ID, Since: o.since, Members: o.members}, o, nil
+	return &configGuard{guardSettings: x.Settings, Author: x.Author, ID: x.ID, Since: o.since, Members: o.members, Readers: readers, Auto: x.Auto}, o, nil
 }
 
 // arm applies x. It is idempotent.

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -20,9 +21,12 @@ import (
 )
 
 const (
+	maxGuardChecks = 64 // concurrent
+	// maxEndedGuards limits the records that only retain an outcome, and a health path to suggest.
+	maxEndedGuards = 50
 	// publishGrace is how long a new guard waits for its rollout to appear.
 	publishGrace = time.Minute
-	// withdrawalAlarmTime is how long the alarm of a rollback lasts. Nothing is left to repair.
+	// withdrawalAlarmTime is how long the alarm of a rollback lasts at least.
 	withdrawalAlarmTime = time.Minute
 	// withdrawalNote starts the note of a rollback. It identifies stored rows, so it must not change.
 	withdrawalNote = "Rolled back by the guard: the new version failed on "
@@ -32,7 +36,11 @@ const (
 type configWatch struct {
 	id                  string
 	failure             streak
+	stage               stageClock
+	base                string // the MD5 of a main version whose changes the rollout includes
 	lastSlow, lastCheck time.Time
+	lastFailing         time.Time // of a former canary
+	due                 bool      // a step or a repair must follow this check
 }
 
 // Run checks the guards while this node is the leader. It returns when ctx is canceled.
@@ -41,7 +49,7 @@ func (c *Configs) Run(ctx context.Context) error {
 	loop := service.LeaderLoop{Name: "guard config rollouts", Leads: c.s.o.Leads, Elected: c.s.o.Elected, Every: splitCheckInterval, Log: c.o.Store.Log}
 	return loop.Run(ctx, func(ctx context.Context) error {
 		var g errgroup.Group
-		g.SetLimit(maxProbes)
+		g.SetLimit(maxGuardChecks)
 		before := watches
 		watches = map[doctable.Key]*configWatch{}
 		for key, r := range c.guards.Records {
@@ -55,6 +63,7 @@ func (c *Configs) Run(ctx context.Context) error {
 			watches[key] = w
 			g.Go(func() error { return c.check(ctx, key, r, w) })
 		}
+		g.Go(func() error { return c.forgetOldest(ctx) })
 		if err := g.Wait(); !errors.Is(err, persistence.ErrConflict) {
 			return err
 		}
@@ -62,59 +71,131 @@ func (c *Configs) Run(ctx context.Context) error {
 	})
 }
 
-func (c *Configs) check(ctx context.Context, key doctable.Key, r doctable.Record[configGuard], w *configWatch) error {
-	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
-	defer cancel()
-	next, err := c.advance(ctx, guardedConfig(key), *r.Value, w)
-	if w.lastCheck = time.Now(); err == nil && !reflect.DeepEqual(next, r.Value) {
-		_, err = c.guards.Put(ctx, key, r.Revision, "", next)
+// forgetOldest deletes the oldest ended guard if there are too many.
+func (c *Configs) forgetOldest(ctx context.Context) (err error) {
+	var oldest doctable.Record[configGuard]
+	ended, oldestKey := 0, doctable.Key{}
+	for key, r := range c.guards.Records {
+		if g := r.Value; g.Withdrawn && len(g.Members) == 0 && !g.wasRolledBack() && wallclock.Age(g.Ended) > publishGrace && !c.guards.Inherited(key) {
+			if ended++; ended == 1 || r.Modified < oldest.Modified {
+				oldest, oldestKey = r, key
+			}
+		}
+	}
+	if ended > maxEndedGuards {
+		ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+		defer cancel()
+		_, err = c.guards.Put(ctx, oldestKey, oldest.Revision, "", nil)
 	}
 	return err
 }
 
-// advance returns the next state of a guard, or nil if the guard has ended. The decision to roll back is
-// stored before the rollback, so that a new leader completes it.
-func (c *Configs) advance(ctx context.Context, k config.Key, g configGuard, w *configWatch) (*configGuard, error) {
-	md5 := c.o.Configs.MD5(k, persistence.BetaName)
-	switch {
-	case g.Withdrawn && c.isSuperseded(k, &g):
-		return nil, nil
-	case g.Withdrawn && md5 == "", md5 == "" && g.MD5 == "" && wallclock.Age(g.Since) < publishGrace:
-	case !g.Withdrawn && g.Stopped != nil && g.Stopped.Act == stopRollBack:
-		return c.withdraw(ctx, k, &g)
-	case g.Withdrawn, md5 == "": // another rollout has started, or this one has ended; the cache may lag
-		if row, err := c.o.Configs.Gray(ctx, k, persistence.BetaName); err != nil || (row != nil) == g.Withdrawn {
-			return nil, err
+// check stores the next state of a guard, and then performs the step or the repair that is due. The write
+// fails if a user has changed the guard, or if this node is no longer the leader.
+func (c *Configs) check(ctx context.Context, key doctable.Key, r doctable.Record[configGuard], w *configWatch) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	k := guardedConfig(key)
+	w.due = false
+	next, err := c.advance(ctx, k, *r.Value, w)
+	if w.lastCheck = time.Now(); err == nil && (w.due || !reflect.DeepEqual(next, r.Value)) {
+		r.Revision, err = c.guards.Put(ctx, key, r.Revision, "", next)
+	}
+	if err != nil || !w.due {
+		return err
+	}
+	g := *next
+	if g.Withdrawn {
+		if err = c.repairCanaries(ctx, k, &g); err == nil {
+			return nil
+		} else if g.Repair = repairImpossible; config.Transient(err) {
+			g.Repair = "" // nothing was sent
 		}
-	case c.s.o.Naming.Incomplete():
-		w.failure = streak{}
+	} else {
+		err = c.performStep(ctx, k, &g, w.base)
+		if _, overtaken := errors.AsType[*config.OvertakenError](err); err == nil || config.Transient(err) || overtaken { // the next check sees what has changed
+			return err
+		}
+		g.Auto.Paused = because(reasonRejected)
+		g.Auto.Paused.Message += ": " + service.Text(err)
+	}
+	_, err = c.guards.Put(ctx, key, r.Revision, "", &g)
+	return err
+}
+
+// advance returns the next state of a guard, or nil to delete it. The decision to roll back is stored
+// before the rollback, so that a new leader completes it.
+func (c *Configs) advance(ctx context.Context, k config.Key, g configGuard, w *configWatch) (*configGuard, error) {
+	grays := c.o.Configs.Cache().Get(k).Grays()
+	i := slices.IndexFunc(grays, func(x config.GrayCopy) bool { return x.Name == persistence.BetaName })
+	switch {
+	case g.Withdrawn:
+		return c.followEnded(ctx, k, &g, w), nil
+	case g.wasRolledBack():
+		return c.withdraw(ctx, k, &g)
+	case i < 0 && g.MD5 == "" && wallclock.Age(g.Since) < publishGrace:
+	case i < 0:
+		return &g, c.recordEnd(ctx, k, &g)
 	default:
-		if g.MD5 != "" && g.MD5 != md5 {
+		if g.MD5 != "" && g.MD5 != grays[i].MD5 {
 			g.Since, g.Stopped, w.failure = time.Now().UnixMilli(), nil, streak{}
 		}
-		g.MD5 = md5
-		c.observe(ctx, k, &g, w)
+		g.MD5, g.Target = grays[i].MD5, strings.Join(grays[i].IPs, ",")
+		o := c.observe(ctx, k, &g, w)
+		o.stopIfFailing(&g, w)
+		w.due = g.Auto.Seconds > 0 && g.Stopped == nil && !g.isPaused() && o.planStep(ctx, &g, w)
 	}
 	return &g, nil
 }
 
-// isSuperseded reports whether a rollback is no longer worth reporting.
-func (c *Configs) isSuperseded(k config.Key, g *configGuard) bool {
-	current := c.o.Configs.Copy(k, "")
-	return current == nil || current.Modified > g.Stopped.At || wallclock.Age(g.Stopped.At) > planTTL
+// recordEnd records a promotion, or a rollback by a user. It reads the database, because the cache may lag.
+func (c *Configs) recordEnd(ctx context.Context, k config.Key, g *configGuard) error {
+	if row, err := c.o.Configs.Gray(ctx, k, persistence.BetaName); err != nil || row != nil {
+		return err
+	}
+	main, err := c.o.Configs.Detail(ctx, k)
+	if g.markWithdrawn(); g.MD5 == "" || main != nil && main.MD5 == g.MD5 {
+		g.Members, g.Stopped = nil, &configStop{}
+	}
+	g.Auto.Promoted = g.Auto.Seconds > 0 && main != nil && main.MD5 == g.Auto.MD5
+	return err
 }
 
-// observe updates the members of g, and stops the rollout if its canaries keep failing.
-func (c *Configs) observe(ctx context.Context, k config.Key, g *configGuard, w *configWatch) {
-	slow := isSlowPass(&w.lastSlow)
-	o := &observation{
-		Configs: c, key: k, selects: c.selector(k, persistence.BetaName), since: g.Since, changed: g.Since,
-		members: g.Members, tracking: true, quick: !slow,
+// followEnded returns the next state of a guard whose rollout has ended.
+func (c *Configs) followEnded(ctx context.Context, k config.Key, g *configGuard, w *configWatch) *configGuard {
+	main := c.o.Configs.Copy(k, "")
+	switch {
+	case main == nil:
+		return nil
+	case c.o.Configs.Copy(k, persistence.BetaName) != nil: // another rollout has started, unless the cache lags
+		if row, _ := c.o.Configs.Gray(ctx, k, persistence.BetaName); row != nil {
+			g.Members, g.Stopped, g.Auto = nil, &configStop{}, autoRollout{}
+		}
+	case len(g.Members) > 0:
+		w.due = c.followRecovery(ctx, k, g, w)
+	case main.Modified > g.Stopped.At, wallclock.Age(g.Stopped.At) > planTTL: // no longer worth reporting
+		if g.Stopped, g.Readers = new(configStop), nil; g.HealthPath == "" && g.Auto.Seconds == 0 {
+			return nil
+		}
 	}
-	c.s.probe(ctx, o.run(ctx).members, g.guardSettings, c.o.Auth.Viewer(g.Author), slow)
+	return g
+}
+
+// observe probes and updates the members of g.
+func (c *Configs) observe(ctx context.Context, k config.Key, g *configGuard, w *configWatch) *observation {
+	o := c.resume(k, g)
+	o.quick = !isSlowPass(&w.lastSlow)
+	c.s.probe(ctx, o.run(ctx).members, g.guardSettings, writableBy(c.o.Auth.Viewer(g.Author)), !o.quick)
 	o.update()
-	g.Members = o.members.pruned()
-	if w.failure.observe(g.Members.blamesCanary()) && g.Stopped == nil {
+	o.recordEvidence()
+	o.members = o.members.pruned()
+	g.Members = o.members
+	return o
+}
+
+// stopIfFailing stops the rollout if its canaries keep failing.
+func (o *observation) stopIfFailing(g *configGuard, w *configWatch) {
+	if k := o.key; w.failure.observe(o.verdict().Verdict == verdictFailing && o.blames(g.Auto.Seconds > 0)) && g.Stopped == nil {
 		others := slices.DeleteFunc(slices.Clone(g.Members), func(m member) bool { return m.Canary })
 		share := math.Round(fullShare * float64(len(g.Members)-len(others)) / float64(len(g.Members)))
 		g.Stopped = &configStop{Stop: Stop{g.Action, share, HeldUnhealthy}, At: time.Now().UnixMilli(), Addresses: formatNames(g.Members.failedCanaries())}
@@ -125,7 +206,7 @@ func (c *Configs) observe(ctx context.Context, k config.Key, g *configGuard, w *
 				g.Stopped.PathError = first.PathError
 			}
 		}
-		c.o.Store.Log.Warn("guard is stopping a config rollout", "namespace", service.NamespaceID(k.Tenant), "group", k.Group, "config", k.DataID,
+		o.o.Store.Log.Warn("guard is stopping a config rollout", "namespace", service.NamespaceID(k.Tenant), "group", k.Group, "config", k.DataID,
 			"action", g.Action, "failed", g.Stopped.Addresses, "fault", g.Stopped.Fault)
 	}
 }
@@ -139,7 +220,7 @@ func (c *Configs) withdraw(ctx context.Context, k config.Key, g *configGuard) (*
 		g.Stopped = nil
 		return g, nil
 	}
-	g.Withdrawn, g.Members = true, nil
+	g.markWithdrawn()
 	return g, err
 }
 
@@ -152,12 +233,20 @@ func GuardJob(r *config.Release) string {
 	return ""
 }
 
-// Stopped calls report for each rollout that its guard has paused, or has just rolled back. addresses
-// lists the canaries that failed.
+// Stopped calls report for each rollout that has paused itself, that its guard has just rolled back, or
+// whose canaries have not recovered since. addresses lists the canaries that are the cause.
 func (c *Configs) Stopped(report func(subject service.Subject, stop Stop, addresses string)) {
 	for key, r := range c.guards.Records {
-		if g := r.Value; g.Stopped != nil && (!g.Withdrawn || wallclock.Age(r.Modified) < withdrawalAlarmTime) {
-			report(configSubject(guardedConfig(key)), g.Stopped.Stop, g.Stopped.Addresses)
+		g, subject := r.Value, configSubject(guardedConfig(key))
+		switch {
+		case g.Stopped == nil:
+			if p := g.Auto.Paused; p.Reason != "" && p.Reason != reasonOperator {
+				report(subject, Stop{stopPause, g.Auto.Share, p.Reason}, p.Addresses)
+			}
+		case !g.Withdrawn, g.wasRolledBack() && wallclock.Age(cmp.Or(g.Ended, r.Modified)) < withdrawalAlarmTime:
+			report(subject, g.Stopped.Stop, g.Stopped.Addresses)
+		case len(g.Members) > 0 && g.Stopped.Act != "":
+			report(subject, Stop{stopRollBack, g.Stopped.From, g.Stopped.Reason}, g.Stopped.Addresses)
 		}
 	}
 }

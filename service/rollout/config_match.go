@@ -56,10 +56,11 @@ func (o *observation) updateKnown(c *client) bool {
 			registered++
 		}
 		if c.listeners > 0 {
-			m.Polls = c.polls
+			m.Polls, m.Listens = c.polls, true
 		}
-		if c.listeners > 0 || c.canary && m.Left == 0 { // the labels of a former listener are unknown
-			m.Canary = c.canary
+		// The labels of a former listener are unknown. An application that never listened keeps its version.
+		if m.Canary != c.canary && (c.listeners > 0 || c.canary && m.Left == 0 && m.Listens) {
+			m.Canary, m.Selected = c.canary, time.Now().UnixMilli()
 		}
 	}
 	return registered >= max(1, c.listeners)
@@ -76,12 +77,12 @@ func (o *observation) add(c *client, at place) {
 			sameSide++
 		}
 	}
+	m := member{place: at, Canary: c.canary, App: c.App, Polls: c.polls || !c.Connected, Listens: c.listeners > 0}
 	// Half of the room is reserved for the instances that canaries are compared with.
 	if sameSide >= maxSideMembers || !hasCanary && sameSide >= maxSideMembers/2 {
-		o.truncated = true
+		o.omitted = append(o.omitted, m)
 		return
 	}
-	m := member{place: at, Canary: c.canary, App: c.App, Polls: c.polls || !c.Connected}
 	if now := time.Now().UnixMilli(); o.tracking && now-c.LastRead < startupLimit {
 		m.Joined, m.WarmUp = now, now
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/listeners"
@@ -27,10 +28,12 @@ type client struct {
 	IP        string `json:"ip"`
 	App       string `json:"app"`
 	LastRead  int64  `json:"lastRead"`
+	Reads     int64  `json:"reads"`
 	Connected bool   `json:"connected"` // the address has a gRPC connection
 
 	listeners     int
 	canary, polls bool
+	behind        bool // one of its listeners has not fetched its version
 	unselected    bool // one of its listeners gets the current version
 }
 
@@ -47,7 +50,7 @@ func (c *Configs) localReaders(q readerQuery) (all []client) {
 	slices.SortFunc(reads, func(a, b usage.Read) int { return cmp.Compare(b.Last, a.Last) })
 	connected := c.o.Connected()
 	for _, r := range reads[:min(len(reads), maxReaders)] {
-		all = append(all, client{IP: r.IP, App: r.App, LastRead: r.Last, Connected: connected[r.IP]})
+		all = append(all, client{IP: r.IP, App: r.App, LastRead: r.Last, Reads: r.Count, Connected: connected[r.IP]})
 	}
 	return all
 }
@@ -62,12 +65,15 @@ type observation struct {
 	changed  int64                    // when the canaries received the content
 	tracking bool                     // members comes from an earlier observation
 	quick    bool                     // search only the services of the known members
+	stale    bool                     // no leader may be updating members
+	habitual []string                 // see configGuard.Readers
 
 	members   members
 	clients   []*client // canaries first; at one address, listeners come before clients that only read
 	unmatched []*client
 	exits     map[place][]exit
-	truncated bool
+	byName    map[[2]string]*client // by address and application
+	omitted   members               // the instances beyond maxSideMembers
 }
 
 // selector returns a function that reports whether a client is served the named rollout, or any rollout
@@ -80,9 +86,32 @@ func (c *Configs) selector(k config.Key, name string) func(config.Viewer) bool {
 	}
 }
 
+// trial returns a function that reports whether a rollout to target would select a client.
+func (c *Configs) trial(k config.Key, target string) func(config.Viewer) bool {
+	trial := c.o.Configs.Trial(k, "", target)
+	return func(v config.Viewer) bool { _, sees := trial(v); return sees }
+}
+
+// resume returns an observation that continues from the members of g. After a rollback, the canaries are
+// the instances that had the new version.
+func (c *Configs) resume(k config.Key, g *configGuard) *observation {
+	o := &observation{
+		Configs: c, key: k, selects: c.selector(k, persistence.BetaName), since: g.Since, changed: g.Since,
+		members: g.Members, tracking: true, habitual: g.Readers,
+	}
+	if g.Withdrawn {
+		former := map[string]bool{}
+		for i := range g.Members {
+			former[g.Members[i].IP] = former[g.Members[i].IP] || g.Members[i].Canary
+		}
+		o.selects, o.changed = func(v config.Viewer) bool { return former[v.IP] }, 0
+	}
+	return o
+}
+
 // run finds the members and updates their states.
 func (o *observation) run(ctx context.Context) *observation {
-	o.members = slices.Clone(o.members)
+	o.members, o.unmatched, o.omitted = slices.Clone(o.members), nil, nil
 	o.findClients(ctx)
 	ips := map[string]bool{}
 	for _, c := range o.clients {
@@ -111,6 +140,7 @@ func (o *observation) findClients(ctx context.Context) {
 	listing.Wait()
 
 	all := map[[2]string]*client{}
+	o.byName = all
 	find := func(ip, app string) *client {
 		if all[[2]string{ip, app}] == nil {
 			all[[2]string{ip, app}] = &client{IP: ip, App: app}
@@ -121,11 +151,12 @@ func (o *observation) findClients(ctx context.Context) {
 		c := find(lines[i].IP, lines[i].App)
 		c.listeners++
 		selected := o.selects(lines[i].Viewer())
-		c.Connected, c.polls = true, lines[i].Polls()
+		c.Connected, c.polls, c.behind = true, lines[i].Polls(), c.behind || lines[i].State == listeners.Behind
 		c.canary, c.unselected = c.canary || selected, c.unselected || !selected
 	}
 	for _, r := range readers {
 		c := find(r.IP, r.App)
+		c.Reads += r.Reads
 		if c.LastRead, c.Connected = max(c.LastRead, r.LastRead), c.Connected || r.Connected; c.listeners == 0 {
 			c.canary = o.selects(config.Viewer{IP: c.IP})
 		}
@@ -137,9 +168,10 @@ func (o *observation) findClients(ctx context.Context) {
 }
 
 func (o *observation) update() {
-	o.members.update(o.s.o.Naming.View, o.exits, o.changed)
+	incomplete := o.s.o.Naming.Incomplete()
+	o.members.update(o.s.o.Naming.View, o.exits, o.changed, incomplete)
 	for i := range o.members {
-		if m := &o.members[i]; m.Left != 0 && !m.Replaced {
+		if m := &o.members[i]; m.Left != 0 && !m.Replaced && !incomplete {
 			o.followRestart(m)
 		}
 	}

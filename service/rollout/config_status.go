@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/listeners"
 )
 
@@ -27,6 +26,10 @@ type ConfigStatus struct {
 	State  string       `json:"state"` // none, steady, failing, held (paused) or back (rolled back)
 	Guard  *guardStatus `json:"guard,omitempty"`
 	Health healthReport `json:"health"`
+
+	Progress  *progress   `json:"progress,omitempty"` // of the current or last rollout, if it is automatic
+	Recovery  *recovery   `json:"recovery,omitempty"`
+	Suggested *suggestion `json:"suggested,omitempty"`
 }
 
 type guardStatus struct {
@@ -36,6 +39,8 @@ type guardStatus struct {
 }
 
 type healthReport struct {
+	verdict // empty without a rollout
+
 	Canary    tally            `json:"canary"`
 	Others    tally            `json:"others"`
 	Instances []instanceHealth `json:"instances"`
@@ -70,11 +75,12 @@ func (r *healthReport) add(in *instanceHealth) {
 // current observes the clients of a config. The canaries are the clients of the named rollout, or of any
 // rollout if name is empty.
 func (c *Configs) current(ctx context.Context, k config.Key, name string) *observation {
-	o := &observation{Configs: c, key: k, selects: c.selector(k, name), since: time.Now().Add(-recentFailures).UnixMilli()}
 	if g := c.activeGuard(k); g != nil && cmp.Or(name, persistence.BetaName) == persistence.BetaName {
-		o.members, o.since, o.changed, o.tracking = g.Members, g.Since, g.Since, true
+		o := c.resume(k, g)
+		o.selects = c.selector(k, name)
 		return o.run(ctx)
 	}
+	o := &observation{Configs: c, key: k, selects: c.selector(k, name), since: time.Now().Add(-recentFailures).UnixMilli()}
 	if main := c.o.Configs.Copy(k, ""); main != nil {
 		o.since = max(o.since, main.Modified)
 	}
@@ -85,6 +91,14 @@ func (c *Configs) current(ctx context.Context, k config.Key, name string) *obser
 		}
 	}
 	return o.run(ctx)
+}
+
+// catchUp brings this node's guards up to date, and reports whether a leader maintains the guard of k.
+func (c *Configs) catchUp(ctx context.Context, k config.Key) bool {
+	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
+	defer cancel()
+	_, err := c.guards.Latest(ctx, doctable.Ref{Key: guardKey(k)})
+	return err == nil && !c.guards.Inherited(guardKey(k))
 }
 
 // startOf returns when a rollout started, or when it last changed if the database does not respond.
@@ -104,13 +118,18 @@ func (c *Configs) Status(ctx context.Context, k config.Key, viewer auth.Viewer) 
 	if c == nil {
 		return nil
 	}
-	o, g := c.current(ctx, k, ""), c.activeGuard(k)
-	s := &ConfigStatus{State: stateOf(g, o.members), Health: healthReport{Instances: []instanceHealth{}, Truncated: o.truncated}}
-	if len(c.o.Configs.Cache().Get(k).Grays()) == 0 {
-		s.State = "none"
-		if last := c.guards.Read(guardKey(k)).Value; last != nil && last.Stopped != nil && last.Stopped.Act == stopRollBack {
-			g, s.State = last, "back"
-		}
+	fresh := c.catchUp(ctx, k)
+	o, g, last := c.current(ctx, k, ""), c.activeGuard(k), cmp.Or(c.guards.Read(guardKey(k)).Value, &configGuard{})
+	o.stale = g != nil && !fresh
+	s := &ConfigStatus{State: "none", Health: healthReport{Instances: []instanceHealth{}, Truncated: len(o.omitted) > 0}}
+	s.Progress, s.Suggested = o.progressOf(last), o.suggest(last, viewer)
+	if len(c.o.Configs.Cache().Get(k).Grays()) > 0 {
+		s.State, s.Health.verdict = stateOf(g, o.members), o.verdict()
+	} else if last.wasRolledBack() {
+		g, s.State = last, "back"
+	}
+	if failing := last.unrecovered(); len(failing) > 0 {
+		o, s.Recovery = c.resume(k, last).run(ctx), &recovery{formatNames(failing), last.Repair}
 	}
 	if g != nil {
 		s.Guard = &guardStatus{g.guardSettings, g.stopFor(viewer)}
@@ -144,7 +163,7 @@ func (g *configGuard) stopFor(viewer auth.Viewer) *configStop {
 // stateOf returns the state of a running rollout. g may be nil.
 func stateOf(g *configGuard, ms members) string {
 	switch {
-	case g != nil && g.Stopped != nil && g.Stopped.Act == stopPause:
+	case g != nil && g.isPaused():
 		return "held"
 	case len(ms.failedCanaries()) > 0:
 		return "failing"
@@ -176,45 +195,4 @@ func (c *Configs) SetStates(ctx context.Context, all []listeners.Rollout) {
 		observing.Go(func() { r.State = stateOf(nil, c.current(ctx, keyOf(r), r.Name).members) })
 	}
 	observing.Wait()
-}
-
-// Warnings returns the warnings about sending the content of a rollout to more clients.
-func (c *Configs) Warnings(ctx context.Context, k config.Key, name string, viewer auth.Viewer) []service.Warning {
-	o := c.current(ctx, k, name)
-	all := nonNilWarnings(o.members.failureWarning())
-	if g := c.activeGuard(k); g != nil {
-		all = append(all, nonNilWarnings(o.members.ignoredPathWarning(g.guardSettings, viewer))...)
-	}
-	if len(all) > 0 || len(o.members) == 0 || slices.ContainsFunc(o.clients, func(x *client) bool { return x.canary && x.listeners > 0 }) {
-		return all
-	}
-	return []service.Warning{{Key: "canary_absent", Message: "no running client has the new version, so nothing shows that it works; check whether its clients have failed"}}
-}
-
-// RolledBackWarnings warns if md5 identifies the content that a config's guard has last rolled back.
-func (c *Configs) RolledBackWarnings(k config.Key, md5 string) []service.Warning {
-	g := c.guards.Read(guardKey(k)).Value
-	if g == nil || !g.Withdrawn || g.MD5 != md5 {
-		return nil
-	}
-	return []service.Warning{{
-		Key: "content_failed", Params: map[string]string{"addresses": g.Stopped.Addresses},
-		Message: "the guard rolled back this content, because it failed on " + g.Stopped.Addresses + "; try it as a rollout again",
-	}}
-}
-
-func (o *observation) unguardedWarning() *service.Warning {
-	var addresses []string
-	for _, c := range o.unmatched {
-		if c.canary && c.listeners > 0 {
-			addresses = append(addresses, c.IP)
-		}
-	}
-	if len(addresses) == 0 {
-		return nil
-	}
-	return &service.Warning{
-		Key: "rollout_unguarded", Params: map[string]string{"count": strconv.Itoa(len(addresses)), "addresses": formatNames(addresses)},
-		Message: "the clients at " + formatNames(addresses) + " are unguarded, because they cannot be matched to registered instances; select other clients, or watch them yourself",
-	}
 }

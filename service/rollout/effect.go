@@ -131,10 +131,10 @@ func (s *Service) PreviewRecord(ctx context.Context, key naming.Key, split json.
 			return service.Effect{}, err
 		}
 	}
-	return s.splitEffect(ctx, key, s.splits.Read(key.Record()).Value, next), nil
+	return s.splitEffect(ctx, key, s.splits.Read(key.Record()).Value, next, nil), nil
 }
 
-func (s *Service) splitEffect(ctx context.Context, k naming.Key, old, next *Split) service.Effect {
+func (s *Service) splitEffect(ctx context.Context, k naming.Key, old, next *Split, author *string) service.Effect {
 	c := s.splitChange(k, old, next)
 	before, updated := cmp.Or(old, &Split{}), cmp.Or(next, &Split{})
 	e := s.immediateEffect(c, splitAction(before, updated), s.queryCallers(ctx, k))
@@ -150,7 +150,7 @@ func (s *Service) splitEffect(ctx context.Context, k naming.Key, old, next *Spli
 		{Name: "healthPath", Before: before.guard().endpoint(), After: updated.guard().endpoint()},
 	})
 	if updated.hasCanary() && updated.targetShare() > 0 && e.Action != actionPause {
-		ms := s.observeSplit(ctx, c.after, updated, nil, lastDecisionTime(s.splits.Read(k.Record())), true)
+		ms := s.observeSplit(ctx, c.after, updated, author, nil, lastDecisionTime(s.splits.Read(k.Record())), true)
 		if ms.describePath(&e, updated.guard()); e.Action != actionStart {
 			e.Warnings = append(e.Warnings, nonNilWarnings(ms.failureWarning())...)
 		}

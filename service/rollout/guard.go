@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"sync"
 	"time"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/audit"
-	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -53,7 +51,7 @@ func (x *Split) guard() guardSettings { return guardSettings{x.Guard, x.HealthPa
 
 // observeSplit returns the members of a service rollout, given the previously observed members. v is
 // the service under the rollout, and decidedAt is the result of lastDecisionTime.
-func (s *Service) observeSplit(ctx context.Context, v *naming.View, x *Split, ms members, decidedAt int64, probeAll bool) members {
+func (s *Service) observeSplit(ctx context.Context, v *naming.View, x *Split, author *string, ms members, decidedAt int64, probeAll bool) members {
 	exits := s.queryExits(ctx, exitQuery{Service: v.Key, Since: decidedAt})
 	selected, isFirst, index := selectorMatcher(x.Instances), len(ms) == 0, map[place]int{}
 	for i := range ms {
@@ -74,8 +72,8 @@ func (s *Service) observeSplit(ctx context.Context, v *naming.View, x *Split, ms
 	if len(ms) > 0 && !slices.ContainsFunc(ms, func(m member) bool { return m.Canary }) {
 		ms = append(ms, absentCanary(v.Key, x, exits, index))
 	}
-	s.probe(ctx, ms, x.guard(), auth.Viewer{}, probeAll) // the rollout itself requires write permission on the service
-	if ms.update(func(naming.Key) *naming.View { return v }, exits, decidedAt); isFirst {
+	s.probe(ctx, ms, x.guard(), s.splitPermissions(v.Key, author), probeAll)
+	if ms.update(func(naming.Key) *naming.View { return v }, exits, decidedAt, s.o.Naming.Incomplete()); isFirst {
 		ms.excusePath()
 	}
 	return ms.pruned()
@@ -110,8 +108,8 @@ type splitMonitor struct {
 }
 
 // checkSplits advances the gradual increases that are due, and stops each guarded rollout whose
-// canary keeps failing or whose service has a new alarm. It changes nothing while the registry
-// may lack instances.
+// canary keeps failing or whose service has a new alarm. While the registry may lack instances,
+// only a health path can stop a rollout, and no percentage increases.
 func (m *splitMonitor) checkSplits(ctx context.Context) error {
 	before := m.watches
 	if time.Since(m.lastCheck) > unhealthyWindow { // another node has been the leader in the meantime
@@ -124,7 +122,7 @@ func (m *splitMonitor) checkSplits(ctx context.Context) error {
 	g.SetLimit(maxWorkers)
 	for key, d := range m.splits.Records {
 		k := naming.KeyOf(key)
-		if d.Value.Rise == nil && !d.Value.isGuarded() || m.o.Naming.Incomplete() || m.splits.Inherited(key) {
+		if d.Value.Rise == nil && !d.Value.isGuarded() || m.splits.Inherited(key) {
 			continue
 		}
 		w := before[k]
@@ -176,14 +174,18 @@ func (w *splitWatch) stopReason(k naming.Key, now *sides, alarms []Alarm) string
 // returns nil if no change is due.
 func (m *splitMonitor) nextSplit(ctx context.Context, k naming.Key, d doctable.Record[Split], w *splitWatch, alarms func() []Alarm) (*Split, *audit.Act) {
 	x, since := d.Value, w.decided
-	w.members = m.observeSplit(ctx, m.o.Naming.View(k), x, w.members, since, isSlowPass(&w.lastSlow))
+	w.members = m.observeSplit(ctx, m.o.Naming.View(k), x, &d.Author, w.members, since, isSlowPass(&w.lastSlow))
 	now := cmp.Or(w.members.byService()[k], new(sides))
+	incomplete := m.o.Naming.Incomplete()
+	if incomplete {
+		alarms = func() []Alarm { return nil }
+	}
 	if x.isGuarded() {
 		if reason := w.stopReason(k, now, alarms()); reason != "" {
 			return x.withStop(x.Guard, reason), &audit.Act{Job: "split guard", Note: reason, ID: fmt.Sprint("split guard ", k, since), Protective: true}
 		}
 	}
-	unhealthy := now.canary.isFailing() || now.canary.Healthy+now.canary.Unguarded == 0
+	unhealthy := incomplete || now.canary.isFailing() || now.canary.Healthy+now.canary.Unguarded == 0
 	// A gradual increase pauses while the canary is unhealthy. Otherwise the canary would, on
 	// recovering, get a percentage that it has never handled.
 	if x.Rise == nil || unhealthy || (wallclock.Age(d.Modified)+splitCheckInterval/2).Seconds() < x.Rise.Every {
@@ -191,8 +193,8 @@ func (m *splitMonitor) nextSplit(ctx context.Context, k naming.Key, d doctable.R
 	}
 	next := *x
 	next.Stepped, next.Decided = d.Revision+1, since
-	if next.Share = max(math.Round((x.Share+x.Rise.Step)*100)/100, minShare); next.Share > x.Rise.Target-x.Rise.Step/2 {
-		next.Share, next.Rise = x.Rise.Target, nil
+	if next.Share = x.Rise.next(x.Share); next.Share == x.Rise.Target {
+		next.Rise = nil
 		next.Baseline = next.baselineWith(m.o.Naming.View(k), false)
 	}
 	return &next, &audit.Act{User: d.Author, Job: "split", ID: fmt.Sprint("split ", k, since), TimedStep: true}

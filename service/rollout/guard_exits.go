@@ -62,13 +62,15 @@ func (s *Service) queryExits(ctx context.Context, q exitQuery) map[place][]exit 
 	return byPlace
 }
 
-// checkPeers returns an error if a node runs a release that would ignore config guards and health paths.
-func (s *Service) checkPeers(ctx context.Context) error {
+const lacksGuards = "would ignore this guard; upgrade that node first, or set no guard"
+
+// checkPeers returns an error if a node runs a release that lacks the RPC. problem ends the message.
+func (s *Service) checkPeers(ctx context.Context, rpc, problem string) error {
 	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
-	for _, a := range peers.Each[exitQuery, []exit](ctx, s.o.Peers, rpcExits, exitQuery{}) {
+	for _, a := range peers.Each[struct{}, any](ctx, s.o.Peers, rpc, struct{}{}) {
 		if errors.Is(a.Err, peer.ErrNoHandler) {
-			return service.Errorf(service.BadParam, "node %s runs a release that would ignore this guard; upgrade that node first, or set no guard", a.Address)
+			return service.Errorf(service.BadParam, "node %s runs a release that %s", a.Address, problem)
 		}
 	}
 	return nil

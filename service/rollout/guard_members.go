@@ -60,6 +60,15 @@ type member struct {
 	App    string `json:"app,omitempty"`   // the application name of its config listener
 	Polls  bool   `json:"polls,omitempty"` // its config listener has no gRPC connection
 
+	Listens  bool  `json:"listens,omitempty"`  // it has listened to the config, and not only read it
+	Selected int64 `json:"selected,omitempty"` // when a running config rollout reached it
+	Good     int64 `json:"good,omitempty"`     // since when it has been healthy with the new config
+	Crashed  bool  `json:"crashed,omitempty"`  // it was lost when it received the change
+	Unknown  bool  `json:"unknown,omitempty"`  // an unreachable node could explain its fault
+
+	HealthPort  int  `json:"healthPort,omitempty"`  // 0 means Port
+	ForeignPort bool `json:"foreignPort,omitempty"` // HealthPort may not be probed
+
 	Fault    string `json:"fault,omitempty"`
 	Excused  string `json:"excused,omitempty"`  // a fault that predates the rollout
 	Accepted bool   `json:"accepted,omitempty"` // the fault is excused only because a user continued the rollout
@@ -84,7 +93,7 @@ type departure struct {
 
 func (m *member) state() string {
 	switch {
-	case m.Fault != "" && m.Fault == m.Excused:
+	case m.Unknown, m.Fault != "" && m.Fault == m.Excused:
 		return healthUnguarded
 	case m.Fault != "":
 		return healthFailed
@@ -94,8 +103,28 @@ func (m *member) state() string {
 		return healthStopped
 	case m.failsPath(): // without a fault, so it is warming up
 		return healthStarting
+	case m.Unchecked:
+		return healthUnguarded
 	}
 	return healthGood
+}
+
+// hasFailed reports whether the member counts against its version. That includes a member that is
+// restarting after a crash, although the guard waits for it.
+func (m *member) hasFailed() bool {
+	return m.state() == healthFailed || !m.Unknown && (m.Accepted && m.Fault != "" || m.state() == healthStarting && m.Restarted != 0 && !m.Graceful)
+}
+
+// doubtFault reevaluates a fault while the registry may lack instances. Only a response to the health
+// path, or a refused connection, still proves a failure.
+func (m *member) doubtFault(before departure) {
+	if m.Left != 0 && !m.Graceful {
+		m.departure = before // keep probing it
+	}
+	proven := m.Left == 0 && m.failsPath() && m.PathError != pathTimedOut && m.PathError != pathNoResponse
+	if m.Unknown = !proven; proven {
+		m.Fault = faultPath
+	}
 }
 
 func (m *member) failsPath() bool { return m.PathError != "" && !m.Unchecked }
@@ -144,27 +173,29 @@ func (m *member) setGone(exits []exit, now int64) {
 type members []member
 
 // update sets the state of each member from the registry and from the recent departures. The
-// canaries received their change at the time changedAt.
-func (ms members) update(view func(naming.Key) *naming.View, exits map[place][]exit, changedAt int64) {
-	now, registered, seen := time.Now().UnixMilli(), map[place]*naming.Instance{}, map[naming.Key]bool{}
+// canaries received their change at the time changedAt. incomplete means that the registry may lack instances.
+func (ms members) update(view func(naming.Key) *naming.View, exits map[place][]exit, changedAt int64, incomplete bool) {
+	const noticeDelay = 1500 // a guard notices that an instance is selected only in its next pass
+	now, registered := time.Now().UnixMilli(), ms.instances(view)
 	for i := range ms {
-		m := &ms[i]
-		if !seen[m.Service] {
-			seen[m.Service] = true
-			for _, in := range view(m.Service).Instances {
-				registered[place{m.Service, in.IP, in.Port}] = in
-			}
-		}
-		if in := registered[m.place]; in != nil {
-			m.setRegistered(in, exits[m.place], now)
+		m, before := &ms[i], ms[i].departure
+		if m.Unknown = false; registered[m.place] != nil {
+			m.setRegistered(registered[m.place], exits[m.place], now)
 		} else {
 			m.setGone(exits[m.place], now)
 		}
+		if incomplete && m.Fault != "" {
+			m.doubtFault(before)
+		}
+		received := max(changedAt, m.Selected)
+		m.Crashed = m.Crashed || m.Canary && !m.Replaced && !incomplete && slices.ContainsFunc(exits[m.place], func(x exit) bool {
+			return !x.Graceful && x.At >= received-noticeDelay && x.At < received+reactionTime
+		})
 	}
 	for i := range ms {
 		m := &ms[i]
-		if crashed := m.Canary && m.Fault != "" && m.Left < changedAt+reactionTime; m.Left != 0 && !m.Replaced && !crashed && ms.replaces(m) {
-			m.Replaced, m.Restarted, m.Fault = true, 0, ""
+		if crashed := m.Canary && m.Fault != "" && (m.Crashed || m.Left < changedAt+reactionTime); m.Left != 0 && !m.Replaced && !crashed && ms.replaces(m) {
+			m.Replaced, m.Restarted, m.Fault, m.Unknown = true, 0, "", false
 		}
 	}
 }
@@ -188,7 +219,7 @@ func (ms members) replaces(gone *member) bool {
 // excuse exempts the current faults of the members for which match is true.
 func (ms members) excuse(match func(*member) bool) {
 	for i := range ms {
-		if m := &ms[i]; m.Fault != "" && match(m) {
+		if m := &ms[i]; m.Fault != "" && !m.Unknown && match(m) {
 			m.Excused = m.Fault
 		}
 	}
@@ -207,7 +238,7 @@ func (ms members) pruned() members {
 	sides, before := ms.byService(), time.Now().UnixMilli()-deploymentWindow
 	return slices.DeleteFunc(ms, func(m member) bool {
 		canary := sides[m.Service].canary
-		return m.Left != 0 && m.Left < before && !canary.isFailing() && (!m.Canary || canary.Healthy > 0)
+		return m.Left != 0 && m.Left < before && !canary.isFailing() && (!m.Canary || canary.Healthy > 0 && m.Restarted == 0)
 	})
 }
 
@@ -239,9 +270,11 @@ func (t *tally) isFailing() bool { return t.Failed > t.Healthy }
 type sides struct{ canary, others tally }
 
 // isSharedOutage reports whether the other instances fail together with the canaries.
-func (s *sides) isSharedOutage() bool {
+func (s *sides) isSharedOutage() bool { return s.canary.isFailing() && s.othersFail() }
+
+func (s *sides) othersFail() bool {
 	o := s.others
-	return s.canary.isFailing() && (o.Failed > 0 && o.Failed >= o.Healthy || o.Healthy == 0 && o.gone > 0)
+	return o.Failed > 0 && o.Failed >= o.Healthy || o.Healthy == 0 && o.gone > 0
 }
 
 func (ms members) byService() map[naming.Key]*sides {
@@ -255,7 +288,11 @@ func (ms members) byService() map[naming.Key]*sides {
 		if m.Canary {
 			side = &all[m.Service].canary
 		}
-		if side.add(m.state()); m.Left != 0 || m.state() == healthStarting {
+		state := m.state()
+		if state == healthUnguarded && m.Fault == "" { // only the registry observes it
+			state = healthGood
+		}
+		if side.add(state); m.Left != 0 && !m.Replaced || state == healthStarting {
 			side.gone++
 		}
 	}
@@ -274,7 +311,7 @@ func (ms members) blamesCanary() bool {
 
 func (ms members) failedCanaries() (addresses []string) {
 	for i := range ms {
-		if m := &ms[i]; m.Canary && (m.state() == healthFailed || m.Accepted && m.Fault != "") {
+		if m := &ms[i]; m.Canary && m.hasFailed() {
 			addresses = append(addresses, m.IP)
 		}
 	}
@@ -292,15 +329,21 @@ func (ms members) failureWarning() *service.Warning {
 	}
 }
 
-// streak measures how long a guard has observed a failure without interruption.
-type streak struct{ since time.Time }
+// streak measures how long a guard has observed a failure. Healthy time is subtracted at half its length,
+// so a canary that keeps failing cannot escape by recovering briefly.
+type streak struct {
+	last    time.Time
+	failing bool // at the last observation
+	length  time.Duration
+}
 
 // observe records an observation, and reports whether the guard must act.
 func (s *streak) observe(failing bool) bool {
-	if !failing {
-		s.since = time.Time{}
-	} else if s.since.IsZero() {
-		s.since = time.Now()
+	if elapsed := time.Since(s.last); s.failing {
+		s.length = min(s.length+elapsed, unhealthyWindow)
+	} else {
+		s.length = max(0, s.length-elapsed/2)
 	}
-	return failing && time.Since(s.since) >= unhealthyWindow
+	s.last, s.failing = time.Now(), failing
+	return failing && s.length >= unhealthyWindow
 }

@@ -16,18 +16,22 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/egress"
 	"github.com/pharos-registry/pharos/service/health"
+	"github.com/pharos-registry/pharos/service/naming"
 )
 
 const (
 	maxHealthPathBytes = 256
-	maxProbes          = 64 // concurrent requests of one rollout
+	maxProbes          = 512             // concurrent requests of one rollout
+	probePassLimit     = 4 * time.Second // for all requests of one rollout; leaves time to store the results
 	// slowPassInterval is how often a guard requests the health path of the other instances while its
 	// canaries pass, and searches the whole registry for the instances of new listeners.
 	slowPassInterval = 10 * time.Second
 
-	pathTimedOut = "timed out"
+	pathTimedOut   = "timed out"
+	pathNoResponse = "no HTTP response"
 )
 
 // GuardRequest is a change to the guard of a rollout. Nil fields are left unchanged.
@@ -35,6 +39,11 @@ type GuardRequest struct {
 	Action     *string // none, hold or back
 	HealthPath *string
 	HealthPort *int
+
+	// Seconds, if positive, makes a config rollout advance and promote itself over this time, in the name
+	// of By. A request without Seconds makes the rollout manual.
+	Seconds int
+	By      config.Author
 }
 
 // guardSettings is what a user chooses for a guard.
@@ -45,6 +54,9 @@ type guardSettings struct {
 }
 
 func (r GuardRequest) applyTo(g guardSettings) guardSettings {
+	if r.Seconds != 0 {
+		g.Action = cmp.Or(g.Action, stopRollBack)
+	}
 	if g.Action = *cmp.Or(r.Action, &g.Action); g.Action == "none" || g.Action == "" {
 		g = guardSettings{}
 	}
@@ -89,25 +101,30 @@ func (g guardSettings) endpoint() string {
 }
 
 // probe requests the health path of the registered canaries. It includes the other instances if
-// everyone is set or a canary fails. Like a health check, the request requires that author may write
+// everyone is set or a canary fails. Like a health check, the request requires that the author may write
 // the service. The results take effect with the next update.
-func (s *Service) probe(ctx context.Context, ms members, g guardSettings, author auth.Viewer, everyone bool) {
+func (s *Service) probe(ctx context.Context, ms members, g guardSettings, mayWrite func(naming.Key) bool, everyone bool) {
 	if g.HealthPath == "" || s.o.Probe == nil {
 		return
 	}
+	s.setPorts(ms, g, mayWrite, everyone)
+	ctx, cancel := context.WithTimeout(ctx, probePassLimit)
+	defer cancel()
 	everyone = everyone || len(ms.failedCanaries()) > 0
 	var requests errgroup.Group
 	requests.SetLimit(maxProbes)
 	for i := range ms {
 		switch m := &ms[i]; {
-		case m.Left != 0, !m.Canary && !everyone:
-		case !author.Allows(m.Service.Resource(), auth.Write):
+		case m.Left != 0, !m.Canary && !everyone, ctx.Err() != nil:
+		case !mayWrite(m.Service):
 			m.Unchecked, m.PathError = true, "the author of the guard lacks write permission on the service"
+		case m.ForeignPort:
+			m.Unchecked, m.PathError = true, "another namespace has registered the health port, and the author of the guard cannot write there"
 		case g.HealthPort != 0 && ms.isPortAmbiguous(m):
 			m.Unchecked, m.PathError = true, "the health port may belong to another instance on this host"
 		default:
 			requests.Go(func() error {
-				address := health.Address(m.IP, cmp.Or(g.HealthPort, int(m.Port)))
+				address := health.Address(m.IP, cmp.Or(m.HealthPort, int(m.Port)))
 				m.setPathResult(s.o.Probe(ctx, &health.Target{Type: health.HTTP, Address: address, Path: g.HealthPath}))
 				return nil
 			})
@@ -153,7 +170,7 @@ func describeProbeError(err error) string {
 	case health.Unreachable(err).Verdict == health.Hard:
 		return "connection refused"
 	}
-	return "no HTTP response"
+	return pathNoResponse
 }
 
 // describePath adds to a preview whether the health path responds now.

@@ -59,7 +59,7 @@ func newShop(t *testing.T) *shop {
 	store := doctable.Store{DB: c.DB, Write: c.DB.Apply, Log: log}
 	var err error
 	s.services, err = rollout.New(t.Context(), rollout.Options{
-		Store: servicedoc.Store(store), Naming: s.Naming, Peers: s.Peers, Leads: func() bool { return true }, Probe: s.probe,
+		Store: servicedoc.Store(store), Naming: s.Naming, Peers: s.Peers, Leads: func() bool { return true }, Probe: s.probe, Auth: c.Auth,
 	})
 	st.Must(t, err)
 	s.configs, err = rollout.NewConfigs(t.Context(), s.services, rollout.ConfigOptions{
@@ -92,7 +92,7 @@ func (s *shop) probe(_ context.Context, t *health.Target) health.Result {
 }
 
 func (l listener) Client() *config.Client {
-	return &config.Client{Address: string(l) + ":1000", IP: string(l), Transport: "grpc"}
+	return &config.Client{Address: string(l) + ":1000", IP: string(l), Transport: "grpc", Agent: "Nacos-Java-Client:v3.0.3"}
 }
 
 func (s *shop) set(flags map[string]bool, host string, on bool) {
@@ -101,8 +101,17 @@ func (s *shop) set(flags map[string]bool, host string, on bool) {
 	flags[host] = on
 }
 
+// serviceAt returns the service of a host, which is orders unless the host is named like billing-1.
+func serviceAt(host string) naming.Key {
+	k := orders()
+	if name, _, ok := strings.Cut(host, "-"); ok {
+		k.Service = name
+	}
+	return k
+}
+
 func (s *shop) act(verb, host string) {
-	in := naming.Registration{Key: orders(), IP: host, Port: 80, Cluster: naming.DefaultCluster, Weight: 1, Healthy: verb != "sicken", Enabled: true, Ephemeral: true}
+	in := naming.Registration{Key: serviceAt(host), IP: host, Port: 80, Cluster: naming.DefaultCluster, Weight: 1, Healthy: verb != "sicken", Enabled: true, Ephemeral: true}
 	switch verb {
 	case "read":
 		s.set(s.connected, host, true)
@@ -116,12 +125,15 @@ func (s *shop) act(verb, host string) {
 		s.Naming.Connect(host, host)
 		s.act("heal", host)
 	case "heal", "sicken":
-		st.Must(s.t, s.Naming.Publish(host, orders(), []naming.Registration{in}))
+		st.Must(s.t, s.Naming.Publish(host, in.Key, []naming.Registration{in}))
 	case "stop":
 		st.Must(s.t, s.Naming.Withdraw(s.t.Context(), host, &in))
 		s.act("kill", host)
 	case "kill":
-		s.waiters[host].Cancel()
+		if w := s.waiters[host]; w != nil {
+			w.Cancel()
+			delete(s.waiters, host)
+		}
 		s.set(s.connected, host, false)
 		s.Naming.Disconnect(host, false)
 	case "stall", "resume":
@@ -188,6 +200,7 @@ func TestGuardActsOnlyIfTheCanaryIsToBlame(t *testing.T) {
 		{name: "unhealthy", script: "roll, sicken a", acts: true},
 		{name: "health path", script: "roll, break a", acts: true},
 		{name: "brief failure", script: "roll, break a, wait 7s, repair a"},
+		{name: "intermittent failure", script: "roll" + strings.Repeat(", break a, wait 6s, repair a, wait 2s", 3), acts: true},
 		{name: "crash loop", script: "roll, wait 2s, kill a, start a, wait 4s, kill a, start a, wait 4s, kill a, start a", acts: true},
 		{name: "new leader", script: "roll, kill a, wait 5s, elect", acts: true},
 		{name: "another instance fails", script: "roll, kill b, sicken c"},

@@ -13,7 +13,7 @@
 // services. It waits for acknowledgments as a plan does, but it runs within one request and marks
 // the registrations themselves, because an override would outlast the process.
 //
-// [Configs] applies the guard of a Split to config rollouts.
+// [Configs] applies the guard and the gradual increase of a Split to config rollouts.
 package rollout
 
 import (

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/internal/tables"
@@ -35,6 +36,7 @@ type Options struct {
 	Elected func() <-chan struct{} // signals that leadership may have changed
 	Alarms  func() []Alarm         // returns the firing alarms, for rollout guards; may be nil
 	Probe   health.Probe           // requests the health path of a guard; may be nil
+	Auth    *auth.Service          // decides whether a guard may probe the port of another namespace; may be nil
 
 	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
 }

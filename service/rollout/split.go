@@ -58,6 +58,14 @@ type Rise struct {
 	Every  float64 `json:"every"` // seconds between steps
 }
 
+// next returns the percentage that follows share.
+func (r *Rise) next(share float64) float64 {
+	if share = max(math.Round((share+r.Step)*100)/100, minShare); share > r.Target-r.Step/2 {
+		return r.Target
+	}
+	return share
+}
+
 // Stop records how a split was paused or rolled back.
 type Stop struct {
 	Act    string  `json:"act"`              // the action taken: "hold" (pause) or "back" (roll back)
@@ -129,7 +137,7 @@ type SplitRequest struct {
 func (r *SplitRequest) applyTo(old *Split, v *naming.View, incomplete bool) (*Split, error) {
 	old = cmp.Or(old, &Split{})
 	next := Split{Instances: old.Instances, Others: old.Others, Out: old.Out, Share: old.Share, Enables: old.Enables, Baseline: old.Baseline}
-	g := GuardRequest{r.Guard, r.HealthPath, r.HealthPort}.applyTo(old.guard())
+	g := GuardRequest{Action: r.Guard, HealthPath: r.HealthPath, HealthPort: r.HealthPort}.applyTo(old.guard())
 	next.Guard, next.HealthPath, next.HealthPort = g.Action, g.HealthPath, g.HealthPort
 	if err := r.setSelectors(&next, v, old.laterReleaseSelector(v)); err != nil {
 		return nil, err
@@ -232,7 +240,7 @@ func (s *Service) changeSplit(ctx context.Context, ref SplitRef, edit func(old d
 		err = s.splits.Room(ref.Key.Namespace)
 	}
 	if err == nil && !reflect.DeepEqual(next, old.Value) {
-		dry.Add(s.splitEffect(ctx, ref.Key, old.Value, next))
+		dry.Add(s.splitEffect(ctx, ref.Key, old.Value, next, &ref.By))
 	}
 	return old.Revision, err
 }
@@ -240,7 +248,7 @@ func (s *Service) changeSplit(ctx context.Context, ref SplitRef, edit func(old d
 // SetSplit starts or changes a split, and returns its revision.
 func (s *Service) SetSplit(ctx context.Context, ref SplitRef, r SplitRequest) (int64, error) {
 	if r.HealthPath != nil && *r.HealthPath != "" {
-		if err := s.checkPeers(ctx); err != nil {
+		if err := s.checkPeers(ctx, rpcExits, lacksGuards); err != nil {
 			return 0, err
 		}
 	}

@@ -1,0 +1,294 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+)
+
+const (
+	// autoTerm asks for a canary in each service. Earlier releases reject it, instead of ignoring the duration.
+	autoTerm  = "count:auto"
+	shareTerm = "share:"
+	// stallLimit is how long one stage may lack evidence in total. It outlasts a restart and a partition.
+	stallLimit = 6 * time.Minute
+	// stuckLimit replaces stallLimit for a cause that needs an operator.
+	stuckLimit = 20 * time.Second
+)
+
+// autoRollout is the schedule of a config rollout that advances by itself. The leader stores each step
+// before it performs the step, so that a new leader completes it and a user's change cancels it.
+type autoRollout struct {
+	Rise
+
+	Seconds  int     `json:"seconds"`
+	Share    float64 `json:"share"`          // 0 while only the first canaries are selected
+	MD5      string  `json:"md5"`            // the only content that may advance
+	Clients  string  `json:"clients"`        // the target list of the current stage
+	From     string  `json:"from,omitempty"` // the previous target list, until the step is done
+	Promoted bool    `json:"promoted,omitempty"`
+	Paused   cause   `json:"paused,omitzero"`
+
+	By   config.Author `json:"by"`
+	User *string       `json:"user"` // whose permissions the steps need without an approval; nil if login is disabled
+}
+
+func newAutoRollout(seconds int, target string) autoRollout {
+	steps := 4.0
+	if seconds < 100 { // five stages would be too short
+		steps = 2
+	}
+	a := autoRollout{Rise: Rise{fullShare, fullShare / steps, max(float64(seconds)/(steps+1), evidenceTime/1000)}, Seconds: seconds, Clients: target}
+	for _, term := range targetTerms(target) {
+		if text, ok := strings.CutPrefix(term, shareTerm); ok {
+			share, _ := strconv.ParseFloat(text, 64) // the publish rejects an invalid percentage
+			a.Share = max(a.Share, share)
+		}
+	}
+	return a
+}
+
+// secondsText returns the duration for a preview, or "" unless the rollout advances by itself.
+func (a *autoRollout) secondsText() string {
+	if a.Seconds == 0 || a.Paused.Reason != "" {
+		return ""
+	}
+	return strconv.Itoa(a.Seconds)
+}
+
+// targetTerms returns the distinct terms of a target list, as the config service stores them.
+func targetTerms(target string) (terms []string) {
+	seen := map[string]bool{"": true}
+	for term := range strings.SplitSeq(target, ",") {
+		if term = strings.TrimSpace(term); !seen[term] {
+			terms, seen[term] = append(terms, term), true
+		}
+	}
+	return terms
+}
+
+// ResolveTarget replaces the counts in the target list of a rollout by addresses. For an automatic
+// rollout, it adds a canary from each listening service that has none.
+func (c *Configs) ResolveTarget(ctx context.Context, k config.Key, target string, r GuardRequest) (string, error) {
+	if r.Seconds == 0 {
+		return c.o.Listeners.ResolveTarget(ctx, k, target)
+	}
+	given := slices.DeleteFunc(targetTerms(target), func(term string) bool { return term == autoTerm })
+	target, err := c.o.Listeners.ResolveTarget(ctx, k, strings.Join(given, ","))
+	if err != nil {
+		return "", err
+	}
+	o := (&observation{Configs: c, key: k, selects: c.trial(k, target), since: time.Now().UnixMilli()}).run(ctx)
+	terms := append(targetTerms(target), o.pickCanaries()...)
+	switch i := slices.IndexFunc(o.clients, func(x *client) bool { return x.listeners == 1 }); {
+	case len(terms) > 0:
+		return strings.Join(terms, ","), nil
+	case i >= 0: // it gives no evidence, so the rollout will pause
+		return o.clients[i].IP, nil
+	case slices.ContainsFunc(o.clients, func(x *client) bool { return x.listeners > 0 }):
+		return "", service.Errorf(service.BadParam, "cannot pick a canary, because the clients share the address %s; if that is a proxy, make it set X-Forwarded-For", o.clients[0].IP).
+			Keyed("invalid", "reason", "target_shared_address", "target", o.clients[0].IP)
+	}
+	return "", service.Errorf(service.BadParam, "cannot pick a canary, because no client listens to this config; start a client first, or publish without a rollout").
+		Keyed("invalid", "reason", "target_no_canary")
+}
+
+// pickCanaries returns an address for each service that has no canary. It waits for a canary that has
+// just left, because a user may be restarting it.
+func (o *observation) pickCanaries() (picked []string) {
+	uncovered := o.uncovered()
+	for i := range o.members {
+		if m := &o.members[i]; m.Canary && !m.Replaced && time.Now().UnixMilli()-m.Left < deploymentWindow {
+			delete(uncovered, m.Service)
+		}
+	}
+	bySize := func(a, b members) int { return cmp.Or(len(a)-len(b), cmp.Compare(a[0].IP, b[0].IP)) }
+	for _, ms := range slices.SortedFunc(maps.Values(uncovered), bySize) {
+		if slices.ContainsFunc(ms, func(m member) bool { return slices.Contains(picked, m.IP) }) {
+			continue
+		}
+		ms = slices.DeleteFunc(ms, func(m member) bool { return o.isProxy(&m) || config.CheckBetaIPs(m.IP) != nil })
+		if len(ms) > 0 {
+			picked = append(picked, ms[max(0, slices.IndexFunc(ms, func(m member) bool { return m.state() == healthGood }))].IP)
+		}
+	}
+	return picked
+}
+
+// isProxy reports whether the HTTP listeners at m's address appear to include instances at other addresses.
+func (o *observation) isProxy(m *member) bool {
+	c := o.byName[[2]string{m.IP, m.App}]
+	if c == nil || !c.polls || c.listeners < 2 {
+		return false
+	}
+	local, unseen := 0, false
+	for _, in := range o.s.o.Naming.View(m.Service).Instances {
+		if unseen = unseen || o.byName[[2]string{in.IP, m.App}] == nil; in.IP == m.IP {
+			local++
+		}
+	}
+	return unseen && c.listeners > local
+}
+
+// obstacle returns what keeps an automatic rollout from advancing, if anything.
+func (o *observation) obstacle() cause {
+	var addresses []string
+	for _, ms := range o.uncovered() {
+		addresses = append(addresses, ms[0].IP)
+	}
+	if v := o.verdict(); len(addresses) == 0 || v.Reason != "" && v.Reason != reasonTooEarly {
+		return v.cause
+	}
+	return because(reasonUncovered, addresses...)
+}
+
+// stageClock measures the current stage. It is not stored, so a new leader repeats the stage.
+type stageClock struct {
+	last                    time.Time
+	healthy, stalled, stuck time.Duration
+}
+
+// tick adds the time since the previous tick, and reports whether the rollout must pause.
+func (s *stageClock) tick(obstacle cause, length time.Duration) bool {
+	now := time.Now()
+	elapsed := now.Sub(cmp.Or(s.last, now))
+	if s.last, s.stuck = now, s.stuck+elapsed; !obstacle.needsOperator() {
+		s.stuck = 0
+	}
+	switch obstacle.Reason {
+	case "", reasonTooEarly:
+		s.healthy += elapsed
+	case reasonFailing:
+		s.healthy = 0
+	case reasonStarting: // leave time to see whether the client exits and tries again
+		s.healthy = min(s.healthy, length-evidenceTime*time.Millisecond)
+	}
+	if obstacle.Reason != "" {
+		s.stalled += elapsed
+	}
+	return s.stuck >= stuckLimit || s.stalled >= stallLimit
+}
+
+// planStep updates the schedule of g from an observation. It reports whether a step must be performed.
+func (o *observation) planStep(ctx context.Context, g *configGuard, w *configWatch) bool {
+	a, obstacle, length := &g.Auto, o.obstacle(), time.Duration(g.Auto.Every*float64(time.Second))
+	if g.Target == a.Clients {
+		a.From = ""
+	}
+	if g.MD5 != a.MD5 || g.Target != cmp.Or(a.From, a.Clients) {
+		obstacle = because(reasonChanged) // or the user's publish has not arrived yet
+	}
+	outdated, err := o.isOutdated(ctx, w)
+	switch mustPause := w.stage.tick(obstacle, length); {
+	case outdated:
+		a.Paused = because(reasonOutdated)
+	case mustPause:
+		a.Paused = obstacle
+	case err != nil, obstacle.Reason == reasonFailing, obstacle.needsOperator():
+	case a.From != "":
+		w.stage = stageClock{}
+		return true
+	case obstacle.Reason == reasonUncovered, obstacle.Reason == reasonNoCanary:
+		return a.retarget(g.Members, append(targetTerms(a.Clients), o.pickCanaries()...))
+	case obstacle.Reason != "", w.stage.healthy < length:
+	case o.quick:
+		w.lastSlow = time.Time{} // first look for new services, and probe every instance
+	case a.Share >= fullShare:
+		return true
+	default:
+		a.Share, w.stage = a.next(a.Share), stageClock{}
+		terms := slices.DeleteFunc(targetTerms(a.Clients), func(term string) bool { return a.Share >= fullShare || strings.HasPrefix(term, shareTerm) })
+		return a.retarget(g.Members, append(terms, shareTerm+formatShare(a.Share)))
+	}
+	return false
+}
+
+// retarget plans a new target list, and reports whether it did. A long list has no room for a percentage,
+// so it stays unchanged until the last stage.
+func (a *autoRollout) retarget(ms members, terms []string) bool {
+	target := strings.Join(targetTerms(strings.Join(terms, ",")), ",")
+	if target == a.Clients || config.CheckBetaIPs(target) != nil {
+		return false
+	}
+	ms.excuse(func(m *member) bool { return !m.Canary })
+	a.From, a.Clients = a.Clients, target
+	return true
+}
+
+// isOutdated reports whether the rollout lacks a change to the main version.
+func (o *observation) isOutdated(ctx context.Context, w *configWatch) (bool, error) {
+	md5 := o.o.Configs.MD5(o.key, "")
+	if md5 == w.base {
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
+	defer cancel()
+	base, err := o.o.Configs.BaseOf(ctx, o.key, persistence.BetaName)
+	if err == nil && !base.Outdated {
+		w.base = md5
+	}
+	return err == nil && base.Outdated, err
+}
+
+// performStep widens or promotes a rollout in its author's name. base is the MD5 of the main version.
+func (c *Configs) performStep(ctx context.Context, k config.Key, g *configGuard, base string) (err error) {
+	a := &g.Auto
+	if a.By.Approver != "" {
+		ctx = config.Approved(ctx)
+	} else if !c.o.Auth.Viewer(a.User).Allows(config.Resource(k), auth.Write) {
+		return service.Errorf(service.Forbidden, "the author of the rollout no longer has write permission on the config")
+	}
+	ctx = audit.With(ctx, &audit.Act{User: a.By.User, Job: configGuardKind, Note: a.By.Note, ID: g.ID, TimedStep: a.From != ""})
+	if a.From != "" {
+		_, err = c.o.Configs.Widen(ctx, config.Widening{Key: k, To: a.Clients, From: a.From, MD5: a.MD5, By: a.By})
+	} else {
+		_, err = c.o.Configs.Promote(ctx, k, persistence.BetaName, a.MD5, base, a.By)
+	}
+	return err
+}
+
+// progress is the status of an automatic rollout.
+type progress struct {
+	State        string    `json:"state"` // running, waiting, paused, promoted or rolledBack
+	MD5          string    `json:"md5"`
+	Seconds      int       `json:"seconds"`
+	StageSeconds float64   `json:"stageSeconds"`
+	Stages       []float64 `json:"stages"` // percentages; 0 is one canary in each service
+	Share        float64   `json:"share"`
+	cause
+}
+
+func (o *observation) progressOf(g *configGuard) *progress {
+	if g.Auto.Seconds == 0 {
+		return nil
+	}
+	a := &g.Auto
+	p := &progress{State: "running", MD5: a.MD5, Seconds: a.Seconds, StageSeconds: a.Every, Share: a.Share, Stages: []float64{0}}
+	for share := a.Step; share <= fullShare; share += a.Step {
+		p.Stages = append(p.Stages, share)
+	}
+	switch obstacle := o.obstacle(); {
+	case a.Promoted:
+		p.State = "promoted"
+	case g.Withdrawn:
+		p.State = "rolledBack"
+	case g.isPaused():
+		p.State, p.cause = "paused", a.Paused
+	case o.tracking && obstacle.Reason != "" && obstacle.Reason != reasonTooEarly:
+		p.State, p.cause = "waiting", obstacle
+	}
+	if g.Stopped != nil && g.Stopped.Reason != "" && !a.Promoted {
+		p.cause = because(reasonFailing, strings.Split(g.Stopped.Addresses, ", ")...)
+	}
+	return p
+}

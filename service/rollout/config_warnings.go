@@ -1,0 +1,77 @@
+package rollout
+
+import (
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+)
+
+// Warnings returns the warnings about sending the content of a rollout to more clients.
+func (c *Configs) Warnings(ctx context.Context, k config.Key, name string, viewer auth.Viewer) []service.Warning {
+	stale := c.activeGuard(k) != nil && !c.catchUp(ctx, k)
+	o := c.current(ctx, k, name)
+	o.stale = stale
+	var path, doubt *service.Warning
+	if g := c.activeGuard(k); g != nil {
+		path = o.members.ignoredPathWarning(g.guardSettings, viewer)
+	}
+	isAbsent := !slices.ContainsFunc(o.clients, func(x *client) bool { return x.canary && x.listeners > 0 })
+	switch v := o.verdict(); {
+	case v.Verdict != verdictUnknown, v.Reason == reasonPath && path != nil:
+	case o.tracking && v.Reason != reasonNoCanary, v.Reason == reasonUnregistered && len(o.members) > 0:
+		doubt = &service.Warning{
+			Key: "health_unknown", Params: map[string]string{"reason": v.Reason, "addresses": v.Addresses},
+			Message: "nothing shows that the new version works: " + v.Message,
+		}
+	case o.tracking, isAbsent && len(o.members) > 0:
+		doubt = &service.Warning{Key: "canary_absent", Message: "no running client has the new version, so nothing shows that it works; check whether its clients have failed"}
+	}
+	return nonNilWarnings(o.members.failureWarning(), path, doubt, o.uncoveredWarning(viewer))
+}
+
+// uncoveredWarning names the services that share a config and have no canary.
+func (o *observation) uncoveredWarning(viewer auth.Viewer) *service.Warning {
+	var names []string
+	for k, ms := range o.uncovered() {
+		if names = append(names, ms[0].IP); viewer.Sees(k.Resource()) {
+			names[len(names)-1] = k.Service
+		}
+	}
+	if len(names) == 0 || len(slices.Concat(o.members, o.omitted).byService()) == 1 {
+		return nil
+	}
+	return &service.Warning{
+		Key: "services_without_canary", Params: map[string]string{"count": strconv.Itoa(len(names)), "services": formatNames(names)},
+		Message: "these services also use the config, and have not tried the new version: " + formatNames(names) + "; select a canary in each of them first",
+	}
+}
+
+// RolledBackWarnings warns if md5 identifies the content that a config's guard has last rolled back.
+func (c *Configs) RolledBackWarnings(k config.Key, md5 string) []service.Warning {
+	g := c.guards.Read(guardKey(k)).Value
+	if g == nil || !g.Withdrawn || !g.wasRolledBack() || g.MD5 != md5 {
+		return nil
+	}
+	return []service.Warning{{
+		Key: "content_failed", Params: map[string]string{"addresses": g.Stopped.Addresses},
+		Message: "the guard rolled back this content, because it failed on " + g.Stopped.Addresses + "; try it as a rollout again",
+	}}
+}
+
+// startWarnings says what the guard that x sets will be unable to see.
+func (o *observation) startWarnings(x *guardChange) (all []service.Warning) {
+	if addresses := o.unmatchedListeners(x.Auto.Seconds == 0); len(addresses) > 0 {
+		all = append(all, service.Warning{
+			Key: "rollout_unguarded", Params: map[string]string{"count": strconv.Itoa(len(addresses)), "addresses": formatNames(addresses)},
+			Message: "the clients at " + formatNames(addresses) + " are unguarded, because they cannot be matched to registered instances; select other clients, or watch them yourself",
+		})
+	}
+	if x.Auto.Seconds > 0 && x.Settings.HealthPath == "" {
+		all = append(all, service.Warning{Key: "no_health_path", Message: "without a health path, the guard sees only crashes; set one such as /actuator/health"})
+	}
+	return all
+}

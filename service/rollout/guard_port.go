@@ -1,0 +1,119 @@
+package rollout
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// actuatorOf returns the base path of Spring Boot's management endpoints, and their port if it differs
+// from the instance's port. Spring Cloud Alibaba registers both as metadata.
+func actuatorOf(in *naming.Instance) (base string, port int) {
+	get := func(key string) string { v, _ := in.Metadata.Get("management." + key); return v }
+	if n, err := strconv.ParseUint(get("port"), 10, 16); err == nil {
+		port = int(n)
+	}
+	return strings.TrimSuffix(get("context-path"), "/") + strings.TrimSuffix(cmp.Or(get("endpoints.web.base-path"), "/actuator"), "/") + "/", port
+}
+
+// instances returns the registered instances of the members' services.
+func (ms members) instances(view func(naming.Key) *naming.View) map[place]*naming.Instance {
+	all, seen := map[place]*naming.Instance{}, map[naming.Key]bool{}
+	for i := range ms {
+		if k := ms[i].Service; !seen[k] {
+			seen[k] = true
+			for _, in := range view(k).Instances {
+				all[place{k, in.IP, in.Port}] = in
+			}
+		}
+	}
+	return all
+}
+
+// setPorts decides on which port each member is probed. That is never a port that another namespace has
+// registered, unless author may write that service too. Finding those ports scans the registry, so the
+// check is repeated for an unchanged port only if recheck is set.
+func (s *Service) setPorts(ms members, g guardSettings, mayWrite func(naming.Key) bool, recheck bool) {
+	registered, pending := ms.instances(s.o.Naming.View), map[string][]*member{}
+	for i := range ms {
+		m, port := &ms[i], g.HealthPort
+		if in := registered[m.place]; in == nil {
+			port = cmp.Or(port, m.HealthPort)
+		} else if base, own := actuatorOf(in); strings.HasPrefix(g.HealthPath, base) {
+			port = cmp.Or(port, own)
+		}
+		if port == m.HealthPort && !recheck {
+			continue
+		}
+		if m.HealthPort, m.ForeignPort = port, false; port != 0 && port != int(m.Port) {
+			ip := service.CanonicalIP(m.IP)
+			pending[ip] = append(pending[ip], m)
+		}
+	}
+	if len(pending) > 0 {
+		s.markForeignPorts(pending, mayWrite)
+	}
+}
+
+func (s *Service) markForeignPorts(byIP map[string][]*member, mayWrite func(naming.Key) bool) {
+	services := map[naming.Key]bool{}
+	s.o.Naming.EachAddress(func(ip string, k *naming.Key) {
+		if byIP[service.CanonicalIP(ip)] != nil {
+			services[*k] = true
+		}
+	})
+	for k := range services {
+		for _, in := range s.o.Naming.View(k).Instances {
+			_, management := actuatorOf(in)
+			for _, m := range byIP[service.CanonicalIP(in.IP)] {
+				isTaken := m.HealthPort == int(in.Port) || m.HealthPort == management
+				m.ForeignPort = m.ForeignPort || isTaken && k.Namespace != m.Service.Namespace && !mayWrite(k)
+			}
+		}
+	}
+}
+
+// writableBy returns a function that reports whether author may write a service.
+func writableBy(author auth.Viewer) func(naming.Key) bool {
+	return func(k naming.Key) bool { return author.Allows(k.Resource(), auth.Write) }
+}
+
+// splitPermissions is like writableBy for the author of the rollout of own, which itself requires write
+// permission. author is nil if unknown, and empty if login is disabled.
+func (s *Service) splitPermissions(own naming.Key, author *string) func(naming.Key) bool {
+	return func(k naming.Key) bool {
+		return k == own || author != nil && (*author == "" || s.o.Auth != nil && writableBy(s.o.Auth.Viewer(author))(k))
+	}
+}
+
+// suggestion is a health path that is likely to work for a config's clients.
+type suggestion struct {
+	HealthPath string `json:"healthPath"`
+	HealthPort int    `json:"healthPort,omitempty"`
+	Source     string `json:"source"` // previous or spring
+}
+
+// suggest returns the health path of the previous guard or, failing that, Spring's health endpoint.
+func (o *observation) suggest(previous *configGuard, viewer auth.Viewer) (s *suggestion) {
+	if previous.HealthPath != "" {
+		return &suggestion{previous.HealthPath, previous.HealthPort, "previous"}
+	}
+	registered := o.members.instances(o.s.o.Naming.View)
+	for i := range o.members {
+		in := registered[o.members[i].place]
+		if in == nil || !viewer.Sees(o.members[i].Service.Resource()) {
+			continue
+		}
+		base, port := actuatorOf(in)
+		if source, _ := in.Metadata.Get("preserved.register.source"); source == "SPRING_CLOUD" || port != 0 {
+			if s = cmp.Or(s, &suggestion{base + "health", port, "spring"}); s.HealthPort != port {
+				s.HealthPort = 0 // each instance's own management port
+			}
+		}
+	}
+	return s
+}
