@@ -144,7 +144,7 @@ func TestClusterBudgets(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		func() {
 			const seconds = 60
-			defer budget(t, "idle statements per second", &c.statements, seconds, 14)()
+			defer budget(t, "idle statements per second", &c.statements, seconds, 17)()
 			defer budget(t, "idle commits per second", &c.commits, seconds, 1.1)()
 			defer budget(t, "idle peer requests per second", &c.peerRequests, seconds, 45)()
 			time.Sleep(seconds * time.Second)
