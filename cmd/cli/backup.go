@@ -237,5 +237,5 @@ func confirmRestore(ctx context.Context, c *Call, write writeFunc) error {
 	case err == nil:
 		c.Notef("Restored.")
 	}
-	return err
+	return suggestRepair(ctx, c, p, err)
 }

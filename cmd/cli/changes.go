@@ -137,28 +137,31 @@ func undoChanges(ctx context.Context, c *Call) (err error) {
 		}
 		return err
 	}
+	var p *service.Preview
 	if c.isOn("dry-run") {
 		err = runDryRun(c, write)
-	} else if err = confirmUndo(ctx, c, write); err == nil {
+	} else if p, err = confirmUndo(ctx, c, write); err == nil {
 		err = c.reportSuccess(write(writeOptions(c)), "Undone.")
 	}
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == "undo_conflict" {
 		printUndoConflict(c, e)
 	}
-	return err
+	return suggestRepair(ctx, c, p, err)
 }
 
 // confirmUndo prints the warnings of an undo. On a terminal, it shows the preview and prompts if
-// the undo would delete configs.
-func confirmUndo(ctx context.Context, c *Call, write writeFunc) error {
+// the undo would delete configs. It returns the preview, if there is one.
+func confirmUndo(ctx context.Context, c *Call, write writeFunc) (*service.Preview, error) {
 	if _, terminal := stdinTerminal(c); !terminal || c.isOn("yes") || c.isOn("propose") {
-		return printWriteWarnings(ctx, c, write)
+		p, err := optionalPreview(ctx, c, write)
+		noteWarnings(c, p)
+		return p, err
 	}
 	p, err := fetchPreview(c, write)
 	if errors.Is(err, errNoPreview) {
-		return promptToConfirm(ctx, c, "The server cannot preview this undo, which may delete configs. Undo on "+c.Server+"?")
+		return p, promptToConfirm(ctx, c, "The server cannot preview this undo, which may delete configs. Undo on "+c.Server+"?")
 	} else if err != nil {
-		return err
+		return p, err
 	}
 	var deleted int64
 	var namespaces []string
@@ -169,13 +172,13 @@ func confirmUndo(ctx context.Context, c *Call, write writeFunc) error {
 	}
 	if deleted == 0 {
 		noteWarnings(c, p)
-		return nil
+		return p, nil
 	}
 	if err := appendPreview(c, p); err != nil {
-		return err
+		return p, err
 	}
 	slices.Sort(namespaces)
-	return promptToConfirm(ctx, c, fmt.Sprintf("This undo deletes %s in namespace %s on %s. Continue?",
+	return p, promptToConfirm(ctx, c, fmt.Sprintf("This undo deletes %s in namespace %s on %s. Continue?",
 		pluralize(deleted, "config"), strings.Join(slices.Compact(namespaces), ", "), c.Server))
 }
 
@@ -205,7 +208,7 @@ func describeEvents(all []describedEvent) {
 func describeEvent(e *client.Event, action string) string {
 	actor := "an anonymous user"
 	switch {
-	case e.Job == "config guard", e.Job == "split guard":
+	case e.Job == "config guard" && e.User == "", e.Job == "split guard":
 		actor = "the guard"
 	case e.User != "":
 		actor = e.User
@@ -222,8 +225,9 @@ func describeEvent(e *client.Event, action string) string {
 		}
 	}
 	if e.Job == "config guard" {
-		text += " (" + strings.TrimPrefix(note, "Rolled back by the guard: ") + ")"
-	} else if note != "" {
+		note = strings.TrimPrefix(note, "Rolled back by the guard: ")
+	}
+	if note != "" {
 		text += " (" + note + ")"
 	}
 	return text

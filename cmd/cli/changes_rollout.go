@@ -3,6 +3,7 @@ package cli
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
 )
@@ -14,6 +15,10 @@ const maxPromotionGap = 5000
 // later lists the events after e, newest first.
 func describeRolloutStep(e *client.Event, later []describedEvent) string {
 	switch subject := describeSubject(e); {
+	case strings.HasSuffix(e.Call, "/config/rollout/halt"):
+		return "paused the rollout or ended the recovery of " + subject
+	case strings.HasSuffix(e.Call, "/config/repair"):
+		return "repaired the Java clients of " + subject
 	case e.Action == "call":
 	case e.Subject.Kind == "split":
 		return describeServiceRolloutStep(e, subject)

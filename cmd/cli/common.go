@@ -90,7 +90,7 @@ func extractGroup(c *Call, command string) error {
 	prefix := ""
 	switch command {
 	case "config list", "config get", "config set", "config edit", "config diff", "config compare", "config watch", "config history", "config restore",
-		"config listeners", "rule get", "rule set", "rule edit", "rule diff", "rule delete", "rule watch", "change-request submit", "explain config", "backup show":
+		"config listeners", "config repair", "rule get", "rule set", "rule edit", "rule diff", "rule delete", "rule watch", "change-request submit", "explain config", "backup show":
 	default:
 		if prefix = configPrefix; !isRolloutCommand(command) {
 			return nil

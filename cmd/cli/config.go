@@ -38,6 +38,7 @@ func configCommands() []*Command {
 			Flags: combineFlags(limitFlag, func(f *flag.FlagSet) { f.Bool("diff", false, "show the diff of each version") }),
 		},
 		{Name: "config restore", Args: "[NAME] [VERSION]", Summary: "Restore a config to its previous version or to VERSION, or configs to an earlier time", Run: restoreConfigs, Flags: restoreFlags},
+		{Name: "config repair", Args: "NAME", Summary: "Make Java clients apply a config again if they ignored a restore or rollback", Run: repairConfig},
 		watchCommand("config", n.getCommand(), list),
 		{Name: "config export", Args: "DIR|FILE.zip", Summary: "Export configs to a new directory or a ZIP archive", Run: exportConfigs, Flags: func(f *flag.FlagSet) {
 			f.Bool(allNamespacesFlagName, false, "export all namespaces, each to the directory DIR/NAMESPACE")

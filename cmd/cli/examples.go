@@ -34,6 +34,7 @@ var examples = map[string]string{
 	"config history": "pharos config history app.yaml\npharos config history app.yaml --diff --limit 3",
 	"config restore": "pharos config restore app.yaml --note 'The new limit was too low' --dry-run\npharos config restore app.yaml 12 --dry-run\npharos config restore -n prod --at 90m --dry-run  # all configs",
 
+	"config repair":    "pharos config repair app.yaml -n prod",
 	"config search":    "pharos config search db.example.com -A",
 	"config listeners": "pharos config listeners app.yaml -n dev",
 
@@ -78,9 +79,9 @@ var examples = map[string]string{
 
 	"rollout":          "pharos rollout start service/orders --to version=2 --share 10 --guard back\npharos rollout promote service/orders --dry-run",
 	"rollout list":     "pharos rollout list -n prod",
-	"rollout status":   "pharos rollout status service/orders",
-	"rollout start":    "pharos rollout start service/orders --to version=2 --share 10 --guard back\npharos rollout start config/app.yaml ./app.yaml --clients 1 --guard back --dry-run",
-	"rollout set":      "pharos rollout set service/orders --share 50 --over 1h --dry-run\npharos rollout set config/app.yaml --share 25 --dry-run\npharos rollout set config/app.yaml ./app.yaml --dry-run",
+	"rollout status":   "pharos rollout status service/orders\npharos rollout status config/app.yaml --wait",
+	"rollout start":    "pharos rollout start service/orders --to version=2 --share 10 --guard back\npharos rollout start config/app.yaml ./app.yaml --clients 1 --guard back --dry-run\npharos rollout start config/app.yaml ./app.yaml --over 5m --health-path /actuator/health --wait",
+	"rollout set":      "pharos rollout set service/orders --share 50 --over 1h --dry-run\npharos rollout set config/app.yaml --share 25 --dry-run\npharos rollout set config/app.yaml ./app.yaml --dry-run\npharos rollout set config/app.yaml --over 5m --dry-run  # resume",
 	"rollout pause":    "pharos rollout pause service/orders --dry-run",
 	"rollout promote":  "pharos rollout promote config/app.yaml --dry-run",
 	"rollout rollback": "pharos rollout rollback service/orders --dry-run",

@@ -219,5 +219,5 @@ func restoreVersion(ctx context.Context, c *Call) error {
 	if err := promptToConfirm(ctx, c, "Restore version "+v.Name+" in namespace "+cmp.Or(c.Namespace, publicNamespace)+" on "+c.Server+"?"); err != nil {
 		return err
 	}
-	return c.reportSuccess(write(writeOptions(c)), "Restored version %s.", v.Name)
+	return suggestRepair(ctx, c, p, c.reportSuccess(write(writeOptions(c)), "Restored version %s.", v.Name))
 }

@@ -98,6 +98,10 @@ func effectSummary(e *service.Effect) []string {
 		lines = append(lines, fmt.Sprintf("Traffic to %s: %s -> %s", versionName(e.Kind, t), percent(t.Before), percent(t.After)))
 	}
 	for _, a := range e.Attributes {
+		if a.Name == "seconds" && e.Kind == configKind {
+			lines = append(lines, "Progress: "+describePace(a.Before)+" -> "+describePace(a.After))
+			continue
+		}
 		lines = append(lines, fmt.Sprintf("%s: %q -> %q", a.Name, a.Before, a.After))
 	}
 	lines = append(lines, valueLines(e.Values)...)
@@ -108,6 +112,14 @@ func effectSummary(e *service.Effect) []string {
 		lines = append(lines, "The diff is omitted: the preview is too large, or you do not have permission to read this item.")
 	}
 	return lines
+}
+
+// describePace describes the attribute "seconds" of a config rollout, which is empty for a manual rollout.
+func describePace(seconds string) string {
+	if d, err := parseDuration(seconds + "s"); err == nil {
+		return "automatic, promoted after about " + d.String()
+	}
+	return "manual"
 }
 
 // valueLines lists the changed values, which are nil if they are unknown.

@@ -37,7 +37,7 @@ func (cmd *Command) waitsByDesign(c *Call) bool {
 		return !c.isOn("check")
 	}
 	_, interactive := stdinTerminal(c)
-	return c.isOn("follow") || interactive && slices.Contains(c.Args, "-")
+	return c.isOn("follow") || isRolloutCommand(cmd.Name) && c.isOn("wait") || interactive && slices.Contains(c.Args, "-")
 }
 
 // progressLine is the "Working" indicator. All output passes through it, so that the indicator can

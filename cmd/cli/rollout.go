@@ -22,16 +22,21 @@ type rolloutHandler func(ctx context.Context, c *Call, name string) error
 
 func rolloutCommands() []*Command {
 	force := func(f *flag.FlagSet) {
-		f.Bool("force", false, "continue after a guard action or a rollback; for a service, also start before matching instances exist, or end even if the serving instances become disabled")
+		f.Bool("force", false, "continue with a failing version, or after a guard action or a rollback; for a service, also start before matching instances exist, or end even if the serving instances become disabled")
 	}
 	dryRun := func(f *flag.FlagSet) { f.Bool("dry-run", false, "preview this step without applying it") }
 	safe := func(f *flag.FlagSet) {
 		f.Bool("safe", false, "fail if instances that were rolled back would get traffic again")
 	}
-	stepFlags := combineFlags(changeRequestFlags, force, dryRun, func(f *flag.FlagSet) {
+	wait := func(f *flag.FlagSet) {
+		f.Bool("wait", false, "configs only: follow an automatic rollout; exit code 0 if it is promoted, 4 if rolled back, 7 if paused or replaced")
+	}
+	stepFlags := combineFlags(changeRequestFlags, force, dryRun)
+	promoteFlags := combineFlags(stepFlags, func(f *flag.FlagSet) {
 		f.Duration("over", 0, "services only: increase the percentage gradually over this period")
 	})
-	targetFlags := combineFlags(stepFlags, func(f *flag.FlagSet) {
+	targetFlags := combineFlags(stepFlags, wait, func(f *flag.FlagSet) {
+		f.Duration("over", 0, "increase the percentage gradually over this period; for a config, also pick canaries, default to --guard back, and promote at the end")
 		f.Float64("share", 0, "`percentage` of a service's calls or a config's clients that get the new version")
 		f.Uint("clients", 0, "configs only: `number` of current listeners that get the new version")
 		f.String("to", "", "`list` that selects the instances (version=2,cluster=east,IP:PORT) or config clients (label:K=V,zone:Z,net:CIDR,IP) of the new version")
@@ -43,13 +48,13 @@ func rolloutCommands() []*Command {
 	const one = "KIND/NAME"
 	return []*Command{
 		{Name: "rollout list", Summary: "List service and config rollouts", Flags: allNamespacesFlag, Run: listRollouts},
-		{Name: "rollout status", Args: one, Summary: "Show the rollout status of service/NAME or config/NAME", Flags: content, Run: dispatchByKind(showServiceRolloutStatus, showConfigRolloutStatus)},
+		{Name: "rollout status", Args: one, Summary: "Show the rollout status of service/NAME or config/NAME", Flags: combineFlags(content, wait), Run: dispatchByKind(showServiceRolloutStatus, showConfigRolloutStatus)},
 		{Name: "rollout start", Args: one + " [FILE]", Summary: "Send a new version of a service or config to some clients", Flags: combineFlags(targetFlags, skipCheckFlag), Run: dispatchByKind(startServiceRollout, startConfigRollout)},
 		{Name: "rollout set", Args: one + " [FILE]", Summary: "Change a rollout's percentage, clients, guard or content", Flags: combineFlags(targetFlags, skipCheckFlag), Run: dispatchByKind(updateServiceRollout, updateConfigRollout)},
-		{Name: "rollout pause", Args: one, Summary: "Pause a service rollout at its current percentage", Flags: combineFlags(consentFlags, dryRun), Run: dispatchByKind(stopServiceRollout("hold"), rejectConfigRollout)},
-		{Name: "rollout promote", Args: one, Summary: "Send the new version to all clients", Flags: stepFlags, Run: dispatchByKind(promoteServiceRollout, promoteConfigRollout)},
+		{Name: "rollout pause", Args: one, Summary: "Pause a service rollout or an automatic config rollout at its current percentage", Flags: combineFlags(consentFlags, dryRun), Run: dispatchByKind(stopServiceRollout("hold"), haltConfigRollout)},
+		{Name: "rollout promote", Args: one, Summary: "Send the new version to all clients", Flags: promoteFlags, Run: dispatchByKind(promoteServiceRollout, promoteConfigRollout)},
 		{Name: "rollout rollback", Args: one, Summary: "Roll back all clients to the current version", Flags: combineFlags(changeRequestFlags, dryRun), Run: dispatchByKind(stopServiceRollout("back"), rollBackConfigRollout)},
-		{Name: "rollout end", Args: one, Summary: "Remove a service rollout, so that all instances use their own weights again", Flags: combineFlags(consentFlags, force, safe, dryRun), Run: dispatchByKind(stopServiceRollout("end"), rejectConfigRollout)},
+		{Name: "rollout end", Args: one, Summary: "Remove a service rollout and its weights, or stop waiting for the canaries of a config to recover", Flags: combineFlags(consentFlags, force, safe, dryRun), Run: dispatchByKind(stopServiceRollout("end"), haltConfigRollout)},
 	}
 }
 
@@ -57,19 +62,19 @@ func isRolloutCommand(name string) bool { return strings.HasPrefix(name, "rollou
 
 // stateName returns the display name of an API rollout state.
 func stateName(state string) string {
-	return cmp.Or(map[string]string{"held": "paused", "back": "rolled back", "all": "promoted"}[state], state)
+	return cmp.Or(map[string]string{"held": "paused", "back": "rolled back", "rolledBack": "rolled back", "all": "promoted"}[state], state)
 }
 
 func dispatchByKind(service, config rolloutHandler) func(context.Context, *Call) error {
 	return func(ctx context.Context, c *Call) error {
 		if name, ok := strings.CutPrefix(c.Args[0], servicePrefix); ok && name != "" {
-			if err := rejectFlags(c, "configs", "propose", "skip-check", "clients", "content"); err != nil {
+			if err := rejectConfigFlags(c, "propose", "skip-check", "clients", "content", "wait"); err != nil {
 				return err
 			}
 			return service(ctx, c, name)
 		}
 		if name, ok := strings.CutPrefix(c.Args[0], configPrefix); ok && name != "" {
-			if err := rejectFlags(c, "services", "over"); err != nil {
+			if err := checkAutomaticFlags(c); err != nil {
 				return err
 			}
 			return config(ctx, c, name)
@@ -78,15 +83,11 @@ func dispatchByKind(service, config rolloutHandler) func(context.Context, *Call)
 	}
 }
 
-func rejectFlags(c *Call, owners string, names ...string) error {
+func rejectConfigFlags(c *Call, names ...string) error {
 	if i := slices.IndexFunc(names, c.flagGiven); i >= 0 {
-		return Usagef("--%s applies only to rollouts of %s", names[i], owners)
+		return Usagef("--%s applies only to rollouts of configs", names[i])
 	}
 	return nil
-}
-
-func rejectConfigRollout(context.Context, *Call, string) error {
-	return Usagef("this command applies only to services; a config rollout does not advance until you run \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout rollback\"")
 }
 
 // flagOrZero returns a flag's value if it was given, and the zero value otherwise. The command need

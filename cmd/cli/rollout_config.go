@@ -55,10 +55,20 @@ func showConfigRolloutStatus(ctx context.Context, c *Call, name string) error {
 	if err == nil && x.Name == "" { // otherwise a typo would look like a finished rollout
 		_, err = c.Client.Config(ctx, configKey(c, name))
 	}
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
+	case !c.isOn("wait"):
+	case x.Progress.State != "":
+		return waitForRollout(ctx, c, name, cmp.Or(x.MD5, x.Progress.MD5))
+	case x.State == "back":
+		err = Exitf(ExitConflict, "the guard rolled back %s", c.Args[0])
+	case x.Name == "":
+		return noRolloutError(c)
+	default:
+		err = Exitf(ExitFindings, `the rollout of %s is manual; to make it automatic, use "pharos rollout set" with --over`, c.Args[0])
 	}
-	return printConfigRollout(c, x)
+	return cmp.Or(printConfigRollout(c, x), err)
 }
 
 // showConfigRollout prints the rollout status after a write whose result is err. If err is not nil,
@@ -83,32 +93,50 @@ func printConfigRollout(c *Call, x client.ConfigRollout) error {
 	if x.Partial {
 		c.Notef(partialNote)
 	}
-	defer noteNextStep(c, x.State, x.Name != "" && x.Guard.Action == "")
-	return printReport(c, x, append([]string{line}, describeConfigGuard(&x)...), x.Clients, "CLIENT\tAPP\tGETS\tHAS\tSTATE", func(l client.RolloutListener) []any {
+	defer noteNextConfigStep(c, &x)
+	return printReport(c, x, append([]string{line}, describeConfigGuard(c, &x)...), x.Clients, "CLIENT\tAPP\tGETS\tHAS\tSTATE", func(l client.RolloutListener) []any {
 		return []any{l.IP, cmp.Or(l.App, "-"), cmp.Or(l.Gets, "main"), cmp.Or(l.Has, "main"), listenerState(l)}
 	})
 }
 
-// runConfigRolloutStep previews or applies a write that sends the canary version to the clients
-// that targets selects.
-func runConfigRolloutStep(ctx context.Context, c *Call, name string, targets []string, write writeFunc) error {
-	byCount := slices.ContainsFunc(targets, func(item string) bool { return strings.HasPrefix(item, countTerm) })
+// runConfigRolloutStep previews or applies a write that sends the content identified by md5 to the
+// clients that targets selects. now is the status before the write.
+func runConfigRolloutStep(ctx context.Context, c *Call, now *client.ConfigRollout, md5 string, targets []string, write writeFunc) (err error) {
+	byCount := c.flagGiven("over") || slices.ContainsFunc(targets, isCount)
 	switch dryRun := c.isOn("dry-run"); {
 	case dryRun && byCount:
-		return rewordCountError(runDryRun(c, write))
+		err = runDryRun(c, write)
 	case dryRun:
-		return previewConfigRollout(ctx, c, name, targets, write)
+		err = previewConfigRollout(ctx, c, now.DataID, targets, write)
+	case md5 == now.MD5 && needsForce(c, now, targets):
+		return forceError(c, now)
 	case byCount: // an older server would store the count as an address
-		return showConfigRollout(ctx, c, name, rewordCountError(previewAndWrite(c, "--clients", write)))
+		err = previewAndWrite(c, "--clients", write)
+	default:
+		err = warnAndWrite(ctx, c, write)
 	}
-	return showConfigRollout(ctx, c, name, warnAndWrite(ctx, c, write))
+	if err == nil && now.Progress.State != "" && c.command.verb() == "set" && !c.flagGiven("over") {
+		c.Notef(`This change ends the automatic progress. To resume it, use "pharos rollout set" with --over.`)
+	}
+	switch {
+	case err != nil, c.isOn("dry-run"):
+		return rewordCountError(c, err)
+	case c.isOn("wait"):
+		reportRolloutChange(c)
+		return waitForRollout(ctx, c, now.DataID, md5)
+	}
+	return showConfigRollout(ctx, c, now.DataID, nil)
 }
 
+func isCount(term string) bool { return strings.HasPrefix(term, countTerm) }
+
 // rewordCountError replaces the API's target syntax with flags in the rejection of a client count.
-func rewordCountError(err error) error {
+func rewordCountError(c *Call, err error) error {
 	e, ok := errors.AsType[*client.Error](err)
 	if !ok || !slices.Contains([]string{"target_count", "target_no_listeners", "target_too_few_listeners"}, e.Param("reason")) {
 		return err
+	} else if c.flagGiven("over") && strings.Contains(e.Msg, countTerm+"auto") {
+		return errNoAutomaticRollouts
 	}
 	return rewordedError{err, e.Msg, strings.NewReplacer(shareTerm, "--share ", countTerm, "--clients ").Replace(e.Msg)}
 }
@@ -137,7 +165,7 @@ func previewConfigRollout(ctx context.Context, c *Call, name string, to []string
 }
 
 // canaryTargets returns the current targets plus the targets given by the flags. A new percentage
-// replaces the previous one.
+// replaces the previous one. A count replaces all targets, and the server prefers the current clients.
 func canaryTargets(c *Call, current []string) ([]string, error) {
 	more := strings.Split(Flag[string](c, "to"), ",")
 	if c.flagGiven("share") {
@@ -150,8 +178,10 @@ func canaryTargets(c *Call, current []string) ([]string, error) {
 		}
 		more = append(more, fmt.Sprint(countTerm, n))
 	}
-	if more = slices.DeleteFunc(mapSlice(more, strings.TrimSpace), func(item string) bool { return item == "" }); len(more) == 0 && (len(current) == 0 || !changesGuard(c)) {
-		return nil, Usagef("select the clients of the new version with --clients 1, --share 10 or --to label:K=V,zone:Z,net:CIDR,IP")
+	if more = slices.DeleteFunc(mapSlice(more, strings.TrimSpace), func(item string) bool { return item == "" }); len(more) == 0 && !c.flagGiven("over") && (len(current) == 0 || !changesGuard(c)) {
+		return nil, Usagef("select the clients of the new version with --clients 1, --share 10 or --to label:K=V,zone:Z,net:CIDR,IP, or let the server select them with --over 5m")
+	} else if slices.ContainsFunc(more, isCount) {
+		return more, nil
 	}
 	to := slices.Clone(current)
 	for _, item := range more {
@@ -185,11 +215,11 @@ func startConfigRollout(ctx context.Context, c *Call, name string) error {
 	if err := validateRolloutContent(ctx, c, base, text); err != nil {
 		return err
 	}
-	err = runConfigRolloutStep(ctx, c, name, to, func(opts client.Consent) error {
+	err = runConfigRolloutStep(ctx, c, &now, md5Hex(text), to, func(opts client.Consent) error {
 		return guardedRollouts(c).StartConfig(ctx, base, text, to, opts)
 	})
 	if err == nil && c.isOn("dry-run") {
-		noteNextStep(c, now.State, !c.flagGiven("guard"))
+		noteNextStep(c, now.State, !changesGuard(c))
 	}
 	return err
 }
@@ -219,11 +249,13 @@ func replaceRolloutContent(ctx context.Context, c *Call, name string) error {
 		if to, err = canaryTargets(c, to); err != nil {
 			return err
 		}
+	case c.flagGiven("over"): // new content starts again from the canaries
+		to = nil
 	}
 	if err := validateRolloutContent(ctx, c, base, text); err != nil {
 		return err
 	}
-	return runConfigRolloutStep(ctx, c, name, to, func(opts client.Consent) error { return guardedRollouts(c).UpdateConfig(ctx, now, text, to, opts) })
+	return runConfigRolloutStep(ctx, c, &now, md5Hex(text), to, func(opts client.Consent) error { return guardedRollouts(c).UpdateConfig(ctx, now, text, to, opts) })
 }
 
 func updateConfigRollout(ctx context.Context, c *Call, name string) error {
@@ -238,7 +270,7 @@ func updateConfigRollout(ctx context.Context, c *Call, name string) error {
 	if err = cmp.Or(usageErr, err); err != nil {
 		return err
 	}
-	return runConfigRolloutStep(ctx, c, name, to, func(opts client.Consent) error { return guardedRollouts(c).WidenConfig(ctx, now, to, opts) })
+	return runConfigRolloutStep(ctx, c, &now, now.MD5, to, func(opts client.Consent) error { return guardedRollouts(c).WidenConfig(ctx, now, to, opts) })
 }
 
 func promoteConfigRollout(ctx context.Context, c *Call, name string) error {
@@ -249,7 +281,7 @@ func promoteConfigRollout(ctx context.Context, c *Call, name string) error {
 	case now.Name == "":
 		return noRolloutError(c)
 	}
-	err = runConfigRolloutStep(ctx, c, name, []string{shareTerm + formatFloat(fullPercent)}, func(opts client.Consent) error {
+	err = runConfigRolloutStep(ctx, c, &now, now.MD5, []string{shareTerm + formatFloat(fullPercent)}, func(opts client.Consent) error {
 		return c.Client.Rollouts().PromoteConfig(ctx, base, now, opts)
 	})
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == "gray_outdated" {
@@ -268,5 +300,9 @@ func rollBackConfigRollout(ctx context.Context, c *Call, name string) error {
 	if c.isOn("dry-run") {
 		return runDryRun(c, write)
 	}
-	return showConfigRollout(ctx, c, name, warnAndWrite(ctx, c, write))
+	p, err := optionalPreview(ctx, c, write)
+	if noteWarnings(c, p); err != nil {
+		return err
+	}
+	return suggestRepair(ctx, c, p, showConfigRollout(ctx, c, name, write(writeOptions(c))))
 }

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
 )
@@ -16,7 +18,7 @@ func guardName(action string) string {
 }
 
 func changesGuard(c *Call) bool {
-	return slices.ContainsFunc([]string{"guard", "health-path", "health-port"}, c.flagGiven)
+	return slices.ContainsFunc([]string{"guard", "health-path", "health-port", "over"}, c.flagGiven)
 }
 
 func healthCheckFlags(c *Call) (h client.HealthCheck) {
@@ -30,30 +32,67 @@ func healthCheckFlags(c *Call) (h client.HealthCheck) {
 }
 
 func guardedRollouts(c *Call) client.Rollouts {
-	return c.Client.Rollouts().WithGuard(flagOrZero[string](c, "guard"), healthCheckFlags(c))
+	return c.Client.Rollouts().WithGuard(flagOrZero[string](c, "guard"), healthCheckFlags(c)).WithDuration(overSeconds(c))
 }
 
-// checkConfigGuard keeps a script from continuing a rollout that its guard has stopped, and from relying
-// on a guard that the server would ignore.
+// checkConfigGuard keeps a script from continuing a rollout that its guard has rolled back, and from
+// relying on a guard that the server would ignore.
 func checkConfigGuard(c *Call, x *client.ConfigRollout) error {
 	switch verb := c.command.verb(); {
+	case x.State == "" && c.flagGiven("over"):
+		return errNoAutomaticRollouts
 	case x.State == "" && changesGuard(c):
 		return errors.New("the server cannot guard config rollouts, so nothing was written; upgrade it to Pharos 0.6.0 or later")
-	case verb == "promote" && x.State == "failing" && x.Guard.Action != "" && !c.isOn("force") && !c.isOn("dry-run"):
-		return Exitf(ExitConflict, "the new version of %s is failing; see \"pharos rollout status\", or add --force to promote it anyway", c.Args[0])
-	case verb != "set" && verb != "promote", x.Guard.Stopped.At == 0:
-	case x.State != "held":
+	case (verb == "set" || verb == "promote") && x.Guard.Stopped.At != 0 && x.State != "held":
 		return Exitf(ExitConflict, "the guard rolled back %s, because the new version failed on %s; fix it, then run \"pharos rollout start\"", c.Args[0], x.Guard.Stopped.Addresses)
-	case !c.isOn("force"):
-		return Exitf(ExitConflict, "the guard paused %s, because the new version failed on %s; fix the cause, then add --force to continue", c.Args[0], x.Guard.Stopped.Addresses)
 	}
 	return nil
 }
 
-// describeConfigGuard returns lines about the guard, and about the health of each version's instances.
-func describeConfigGuard(x *client.ConfigRollout) (lines []string) {
+// hasFailed reports whether the new version is failing, or its guard has stopped it for a failure.
+func hasFailed(x *client.ConfigRollout) bool {
+	return x.State == "failing" || x.Health.Verdict == "failing" || x.Guard.Stopped.At != 0
+}
+
+// needsForce reports whether a step without --force would send a guarded version that has failed to more clients.
+func needsForce(c *Call, x *client.ConfigRollout, targets []string) bool {
+	return x.Guard.Action != "" && hasFailed(x) && !c.isOn("force") &&
+		(c.command.verb() == "promote" || c.flagGiven("over") || slices.ContainsFunc(targets, func(term string) bool { return widens(x, term) }))
+}
+
+// widens reports whether a target term may select a client that the rollout does not select yet.
+func widens(x *client.ConfigRollout, term string) bool {
+	number := func(term string) float64 {
+		_, text, _ := strings.Cut(term, ":")
+		n, _ := strconv.ParseFloat(text, 64) // the server rejects an invalid number
+		return n
+	}
+	if !isCount(term) {
+		return !slices.ContainsFunc(x.To, func(has string) bool {
+			return has == term || strings.HasPrefix(has, shareTerm) && strings.HasPrefix(term, shareTerm) && number(term) <= number(has)
+		})
+	}
+	selected := map[string]bool{} // a count would replace a canary that no longer listens
+	for _, l := range x.Clients {
+		if l.Gets == defaultRollout {
+			selected[l.IP] = true
+		}
+	}
+	return number(term) > float64(len(selected))
+}
+
+func forceError(c *Call, x *client.ConfigRollout) error {
+	if x.Guard.Stopped.At != 0 {
+		return Exitf(ExitConflict, "the guard paused %s, because the new version failed on %s; fix the cause, then add --force to continue", c.Args[0], x.Guard.Stopped.Addresses)
+	}
+	step := strings.Replace(c.command.verb(), "set", "widen", 1)
+	return Exitf(ExitConflict, `the new version of %s is failing; see "pharos rollout status", or add --force to %s it anyway`, c.Args[0], step)
+}
+
+// describeConfigGuard returns lines about the guard, the progress, and the health of each version's instances.
+func describeConfigGuard(c *Call, x *client.ConfigRollout) (lines []string) {
 	switch g := x.Guard; {
-	case x.State == "held" || x.State == "back":
+	case x.State == "held" && g.Stopped.At != 0, x.State == "back":
 		lines = append(lines, fmt.Sprintf("The guard %s the new version, because it failed on %s", stateName(x.State), g.Stopped.Addresses))
 		if why := describeFault(g.Stopped.Fault, g.Stopped.PathError); why != "" {
 			lines[0] += " (" + why + ")"
@@ -63,7 +102,20 @@ func describeConfigGuard(x *client.ConfigRollout) (lines []string) {
 	case g.Action != "":
 		lines = append(lines, "Guard: "+guardName(g.Action))
 	}
-	return slices.Concat(lines, describeHealth(x, "New version", true), describeHealth(x, "Current version", false))
+	isStatus, canaries := c.command.verb() == "status", "New version"
+	if line := describeProgress(x); line != "" {
+		lines = append(lines, line)
+	} else if p := x.Progress.State; isStatus && x.State == "none" && (p == "promoted" || p == "rolledBack") {
+		lines = append(lines, "Last rollout: "+stateName(p))
+	}
+	if h := &x.Health; isStatus && h.Verdict != "" { // a version that was just written has no verdict yet
+		lines = append(lines, strings.TrimSuffix("Health: "+h.Verdict+", because "+h.Message, ", because "))
+	}
+	if r := x.Recovery; r.Addresses != "" {
+		repair := map[string]string{"sent": " (a repair was sent)", "impossible": " (a repair is not possible)"}[r.Repair]
+		lines, canaries = append(lines, "Not recovered: "+r.Addresses+repair), "Former canaries"
+	}
+	return slices.Concat(lines, describeHealth(x, canaries, true), describeHealth(x, "Current version", false))
 }
 
 func describeHealth(x *client.ConfigRollout, title string, canary bool) []string {
@@ -105,9 +157,28 @@ func describeStopReason(reason string) string {
 	return reason
 }
 
+func givesAdvice(c *Call) bool {
+	return (c.command.verb() == "start" || c.command.verb() == "status" || c.isOn("wait")) && Flag[string](c, "o") == ""
+}
+
+// noteNextConfigStep extends noteNextStep to automatic rollouts and to the recovery after a rollback.
+func noteNextConfigStep(c *Call, x *client.ConfigRollout) {
+	switch {
+	case x.Recovery.Addresses != "" && (givesAdvice(c) || c.isOn("wait")):
+		c.Notef(`Restart the instances at %s if they do not recover. If they were removed, end the alarm; preview that with "pharos rollout end %s --dry-run".`, x.Recovery.Addresses, sameTarget(c))
+	case !givesAdvice(c):
+	case x.State == "held" && !hasFailed(x):
+		c.Notef(`To preview resuming, run "pharos rollout set %s --over %s --dry-run". You can also promote or roll back.`, sameTarget(c), time.Duration(x.Progress.Seconds)*time.Second)
+	case isAdvancing(x) && !hasFailed(x):
+		c.Notef(`The server advances this rollout. To follow it, run "pharos rollout status %s --wait".`, sameTarget(c))
+	default:
+		noteNextStep(c, x.State, x.Name != "" && x.Guard.Action == "")
+	}
+}
+
 // noteNextStep says what to do about a rollout that fails, was stopped by its guard, or has no guard.
 func noteNextStep(c *Call, state string, unguarded bool) {
-	if verb := c.command.verb(); verb != "start" && verb != "status" || Flag[string](c, "o") != "" {
+	if !givesAdvice(c) {
 		return
 	}
 	if c.isOn("dry-run") && state != "" {

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"net"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/service"
@@ -122,7 +120,7 @@ func changeShare(ctx context.Context, c *Call, name string, share float64) error
 func setShare(ctx context.Context, c *Call, name string, current client.ServiceRollout, share float64) error {
 	k, change := rolloutServiceKey(c, name), client.SplitChange{
 		Instances: flagOrZero[string](c, "to"), Guard: flagOrZero[string](c, "guard"), Share: share,
-		Seconds: int(math.Ceil(Flag[time.Duration](c, "over").Seconds())), Force: Flag[bool](c, "force"), Revision: current.Revision,
+		Seconds: overSeconds(c), Force: Flag[bool](c, "force"), Revision: current.Revision,
 		Health: healthCheckFlags(c),
 	}
 	write := func(opts client.Consent) error { return c.Client.Rollouts().SetService(ctx, k, change, opts) }

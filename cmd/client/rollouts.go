@@ -107,6 +107,9 @@ type configStatus struct {
 		} `json:"stopped,omitzero"`
 	} `json:"guard,omitzero"`
 	Health struct {
+		Verdict string `json:"verdict,omitempty"` // healthy, failing or unknown; empty before Pharos 0.7.0
+		rolloutCause
+
 		Instances []struct {
 			IP        string `json:"ip"`
 			Port      int    `json:"port,omitempty"`
@@ -117,6 +120,27 @@ type configStatus struct {
 			PathError string `json:"pathError,omitempty"`
 		} `json:"instances"`
 	} `json:"health,omitzero"`
+	// Progress describes the current or last rollout, if it is automatic.
+	Progress struct {
+		State        string    `json:"state"` // running, waiting, paused, promoted or rolledBack
+		MD5          string    `json:"md5"`
+		Seconds      int       `json:"seconds"`
+		StageSeconds float64   `json:"stageSeconds"`
+		Stages       []float64 `json:"stages"` // percentages; 0 is one canary in each service
+		Share        float64   `json:"share"`
+		rolloutCause
+	} `json:"progress,omitzero"`
+	Recovery struct {
+		Addresses string `json:"addresses"`        // of the canaries that have not recovered from a rollback
+		Repair    string `json:"repair,omitempty"` // sent or impossible
+	} `json:"recovery,omitzero"`
+}
+
+// rolloutCause explains a verdict, or why an automatic rollout does not advance.
+type rolloutCause struct {
+	Reason    string `json:"reason,omitempty"`
+	Addresses string `json:"addresses,omitempty"`
+	Message   string `json:"message,omitempty"`
 }
 
 // ConfigRollout is a canary release of new config content to some of the config's listeners.
@@ -167,9 +191,10 @@ func (r listenerReport) betaRollouts() []ConfigRollout {
 
 // Rollouts provides the service and config rollout calls.
 type Rollouts struct {
-	c      *Client
-	guard  string
-	health HealthCheck
+	c       *Client
+	guard   string
+	health  HealthCheck
+	seconds int
 }
 
 // Rollouts returns the rollout API.
@@ -178,7 +203,14 @@ func (c *Client) Rollouts() Rollouts { return Rollouts{c: c} }
 // WithGuard returns a copy of r that also sets the guard when it starts or changes a config rollout.
 // action is none, hold or back, or empty to leave it unchanged. Servers before Pharos 0.6.0 ignore it.
 func (r Rollouts) WithGuard(action string, health HealthCheck) Rollouts {
-	return Rollouts{r.c, action, health}
+	return Rollouts{r.c, action, health, r.seconds}
+}
+
+// WithDuration returns a copy of r that makes a config rollout automatic when it starts or changes it: the
+// server adds a canary in each service, widens the rollout over the given seconds, and promotes it. With 0,
+// the rollout is manual. It requires Pharos 0.7.0 on all nodes.
+func (r Rollouts) WithDuration(seconds int) Rollouts {
+	return Rollouts{r.c, r.guard, r.health, seconds}
 }
 
 // Services lists a namespace's service rollouts, omitting instances and callers.
@@ -243,7 +275,7 @@ func (r Rollouts) Config(ctx context.Context, k ConfigKey) (ConfigRollout, error
 // PreviewConfig previews a rollout to the given targets. The result lists only the matching
 // clients.
 func (r Rollouts) PreviewConfig(ctx context.Context, k ConfigKey, to []string) (ConfigRollout, error) {
-	params := r.targetParams(k, to)
+	params := r.WithDuration(0).targetParams(k, to)
 	params.Set("kind", "ip")
 	g, err := Do[listenerReport](ctx, r.c, http.MethodPost, extPath+"/config/gray/preview", params)
 	return ConfigRollout{ConfigKey: k, Name: betaName, To: to, Total: g.Total, Chosen: g.Count, Clients: g.Matched, Partial: g.isPartial()}, err
@@ -251,6 +283,10 @@ func (r Rollouts) PreviewConfig(ctx context.Context, k ConfigKey, to []string) (
 
 func (r Rollouts) targetParams(k ConfigKey, to []string) url.Values {
 	params := k.params()
+	if r.seconds != 0 {
+		to = append([]string{"count:auto"}, to...) // an older server rejects this term, but would ignore seconds
+		params.Set("seconds", strconv.Itoa(r.seconds))
+	}
 	params.Set("betaIps", strings.Join(to, ","))
 	if r.guard != "" {
 		params.Set("guard", r.guard)
@@ -301,4 +337,10 @@ func (r Rollouts) RollBackConfig(ctx context.Context, k ConfigKey, consent Conse
 	params := consent.addTo(k.params())
 	params.Set("name", betaName)
 	return r.c.write(ctx, http.MethodDelete, extPath+"/config/gray", params)
+}
+
+// HaltConfig pauses the automatic rollout of a config, or stops waiting for the canaries of a rollback to
+// recover. It has no dry run, and needs no approval.
+func (r Rollouts) HaltConfig(ctx context.Context, k ConfigKey, consent Consent) error {
+	return r.c.write(ctx, http.MethodPost, extPath+"/config/rollout/halt", consent.addTo(k.params()))
 }
