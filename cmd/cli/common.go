@@ -54,7 +54,7 @@ func (cmd *Command) runWithChecks(ctx context.Context, c *Call) error {
 // traffic.
 func (cmd *Command) isDestructive() bool {
 	return slices.Contains(strings.Fields("delete set import password revoke logout reject withdraw lift undo rollback promote pause end "+
-		"disable weight drain silence unsilence mirror migrate replicate api"), cmd.verb())
+		"disable weight drain silence unsilence mirror migrate replicate repair api"), cmd.verb())
 }
 
 // AcceptYes declares --yes for a command that does not prompt, so that scripts can pass it to any

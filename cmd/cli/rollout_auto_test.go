@@ -67,14 +67,22 @@ func TestWaitReportsOnlyItsOwnOutcome(t *testing.T) {
 	}
 }
 
-func TestOnlyNewClientsWidenARollout(t *testing.T) {
+func TestOnlySpreadingAFailedVersionNeedsForce(t *testing.T) {
 	x := client.ConfigRollout{
 		To:      []string{"10.0.0.1", "10.0.0.2", "share:20"}, // the second canary has crashed
 		Clients: []client.RolloutListener{{IP: "10.0.0.1", Gets: "beta"}, {IP: "10.0.0.1", Gets: "beta"}, {IP: "10.0.0.3"}},
 	}
-	for term, want := range map[string]bool{"10.0.0.2": false, "share:5": false, "count:1": false, "10.0.0.3": true, "share:100": true, "count:2": true, "zone:a": true} {
-		if widens(&x, term) != want {
-			t.Errorf("%s: want %t", term, want)
+	x.State, x.Guard.Action, x.Guard.Stopped.At = "held", "hold", 1
+	for flags, want := range map[string]bool{
+		"--to 10.0.0.2": false, "--share 5": false, "--clients 1": false, "--guard back": false, "--share 100 --force": false,
+		"--to 10.0.0.3": true, "--share 100": true, "--clients 2": true, "--guard none --to zone:a": true, "--over 5m": true,
+	} {
+		_, c, err := parse(strings.Fields("rollout set config/a "+flags), Process{}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if to, err := canaryTargets(c, x.To); err != nil || needsForce(c, &x, to) != want {
+			t.Errorf("%s: want %t; error: %v", flags, want, err)
 		}
 	}
 }

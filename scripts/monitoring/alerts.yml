@@ -169,7 +169,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Rollout stopped automatically{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
-          description: "Repair the new version and roll it out again, in the console or with `pharos rollout`. To abandon a version of a service, stop its instances and end the rollout."
+          description: "See the details in the console or with `pharos rollout status`. If the new version failed, fix it and roll it out again, and restart any canary that has not recovered. Otherwise, remove the cause and resume the rollout. To abandon a version of a service, stop its instances and end the rollout."
       - alert: PharosRolloutWithholds
         expr: max by (job, node) (pharos_alarms_firing{condition="rollout_withholds"}) > 0
         labels: {severity: warning}

@@ -195,14 +195,14 @@ var conditionTable = append([]Condition{
 		ID: RolloutStopped, Severity: Warn,
 		Title: Words{"Rollout stopped automatically", "灰度发布被自动停止"},
 		Text: Words{
-			"The guard {stop} the rollout of {name} to {instances} at {percent}%, because {reason}",
-			"自动保护在 {percent}% 时{stop}了 {name} 面向 {instances} 的灰度发布，原因：{reason}",
+			"The guard {action} the rollout of {name}{scope}, because {because}",
+			"自动保护{action}了 {name} 的灰度发布{scope}，原因：{because}",
 		},
 		Cure: Words{
-			"Repair the new version and roll it out again, in the console or with `pharos rollout`. To abandon a version of a service, stop its instances and end the rollout.",
-			"修复新版本后，在控制台或用 `pharos rollout` 重新灰度发布。如要放弃服务的新版本，请停止其实例并结束灰度发布。",
+			"See the details in the console or with `pharos rollout status`. If the new version failed, fix it and roll it out again, and restart any canary that has not recovered. Otherwise, remove the cause and resume the rollout. To abandon a version of a service, stop its instances and end the rollout.",
+			"在控制台或用 `pharos rollout status` 查看详情。如果新版本出现故障，请修复后重新灰度发布，并重启尚未恢复的灰度实例；否则，请排除原因后继续灰度发布。如要放弃服务的新版本，请停止其实例并结束灰度发布。",
 		},
-		Meaning: "The guard of a rollout has paused it or rolled it back. The notification gives the reason and the percentage that the new version had. The alarm ends without a notification when a user sets a percentage, rolls back a paused rollout, or ends the rollout. After the rollback of a config, it ends by itself in a minute.",
+		Meaning: "The guard of a rollout has paused it or rolled it back. An automatic config rollout also pauses if nothing shows that the new version works, or if it cannot take its next step. The alarm ends without a notification when a user continues, rolls back or ends the rollout. After the guard rolls back a config, it lasts at least a minute, and until the canaries recover or are replaced, or a user runs `pharos rollout end`.",
 	},
 	{
 		ID: RolloutWithholds, Severity: Warn, For: 5 * time.Minute,

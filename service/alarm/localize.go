@@ -74,7 +74,8 @@ func (f *Finding) Parameters(language string) map[string]string {
 		params["missing"] = localizer(language).describeMissing(params)
 	}
 	if f.Condition == RolloutStopped {
-		params["stop"], params["reason"] = localizer(language).guardAction(params["stop"]), localizer(language).guardReason(params["reason"])
+		params["action"] = localizer(language).guardAction(params["stop"])
+		params["scope"], params["because"] = localizer(language).describeStop(params)
 	}
 	return params
 }
@@ -93,13 +94,34 @@ func (l localizer) guardAction(action string) string {
 	return l.choose("rolled back", "回滚")
 }
 
-// guardReason describes why a rollout guard intervened. The reason is "unhealthy" or the ID of an
-// alarm condition.
-func (l localizer) guardReason(reason string) string {
-	if reason == "unhealthy" {
-		return l.choose("the new version's instances failed", "新版本的实例出现故障")
+// describeStop describes how far a rollout had come, and why its guard intervened. The reason is
+// "unhealthy", the cause of an automatic config rollout's pause, or the ID of an alarm condition.
+func (l localizer) describeStop(params map[string]string) (scope, because string) {
+	scope = Fill(l.choose(" to {instances} at {percent}%", "（面向 {instances}，比例 {percent}%）"), params)
+	if params["reason"] == "unhealthy" {
+		return scope, l.choose("the new version's instances failed", "新版本的实例出现故障")
 	}
-	return fmt.Sprintf(l.choose("the alarm \"%s\" fired", "触发了“%s”告警"), conditionOf(reason).Title.In(string(l)))
+	pauses := map[string]Words{
+		"node_unreachable": {"a Pharos node is unreachable, so the state of {instances} is unknown", "有 Pharos 节点不可达，{instances} 的状态未知"},
+		"no_canary":        {"no running client has the new version", "没有运行中的客户端在使用新版本"},
+		"no_instance":      {"the clients at {instances} cannot be matched to registered instances", "客户端 {instances} 无法对应到已注册的实例"},
+		"health_path":      {"the health path has not passed on {instances}", "{instances} 的健康检查路径一直未通过"},
+		"earlier_fault":    {"{instances} had failed before the rollout", "{instances} 在灰度发布前已有故障"},
+		"crashed":          {"{instances} exited after receiving the new version", "{instances} 收到新版本后退出"},
+		"starting":         {"{instances} did not finish starting", "{instances} 一直未完成启动"},
+		"unregistered":     {"{instances} read the new version repeatedly without registering", "{instances} 反复读取新版本，但未注册"},
+		"not_received":     {"{instances} did not fetch the new version", "{instances} 未获取新版本"},
+		"too_early":        {"{instances} did not stay healthy long enough", "{instances} 保持健康的时间不足"},
+		"failing":          {"the new version failed on {instances}", "新版本在 {instances} 上出现故障"},
+		"uncovered":        {"the services at {instances} have no running canary", "{instances} 上的服务没有运行中的灰度实例"},
+		"outdated":         {"the current version has a newer change that the rollout lacks", "当前版本有灰度版本未包含的新变更"},
+		"changed":          {"another request changed its content or clients", "其他请求修改了灰度内容或客户端"},
+		"rejected":         {"its next step was rejected", "下一步操作被拒绝"},
+	}
+	if words, ok := pauses[params["reason"]]; ok { // the instances are the cause, not the rollout's clients
+		return "", Fill(words.In(string(l)), params)
+	}
+	return scope, fmt.Sprintf(l.choose("the alarm \"%s\" fired", "触发了“%s”告警"), conditionOf(params["reason"]).Title.In(string(l)))
 }
 
 // threshold describes the ServiceShrunk threshold. It returns "" for a finding from an earlier

@@ -363,6 +363,11 @@ var checks = [...]Check{
 		"Migrate the callers to the successor named in the service's catalog entry.",
 		"A service was looked up in the last 7 days, although its catalog entry marks it as deprecated or retired.",
 	},
+	{
+		"rollout_forgotten", Warn, "The rollouts of these configs have not changed for 7 days: {configs}.",
+		"Promote or roll back each rollout, because its clients do not receive changes to the current version. `pharos rollout list -A` lists the rollouts.",
+		"A config rollout has had the same content and clients for 7 days.",
+	},
 
 	// Production readiness. A development server does not need these, so they are notes.
 	{

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -179,5 +181,19 @@ func (s *Service) checkLoginPolicy(ctx context.Context, found *Findings, viewer 
 	}
 	if len(users) > 0 {
 		found.Add("accounts_unmarked", "", "users", abbreviateList(users))
+	}
+}
+
+// checkForgottenRollouts reports old config rollouts. It ignores tagged versions, which are often permanent.
+func (s *Service) checkForgottenRollouts(found *Findings, viewer auth.Viewer) {
+	const maxAge = 7 * 24 * time.Hour
+	var names []string
+	for _, k := range s.o.Config.Cache().Grayed() {
+		if c := s.o.Config.Copy(k, persistence.BetaName); c != nil && s.o.Now().Sub(time.UnixMilli(c.Modified)) > maxAge && viewer.Sees(config.Resource(k)) {
+			names = append(names, service.NamespaceID(k.Tenant)+"/"+k.Group+"/"+k.DataID)
+		}
+	}
+	if len(names) > 0 {
+		found.Add("rollout_forgotten", "", "configs", abbreviateList(names))
 	}
 }

@@ -151,6 +151,9 @@ func (s *Service) Examine(ctx context.Context, viewer auth.Viewer) Report {
 		s.checkCluster(&found, reports)
 	}
 	s.checkReferences(&found, namespaces, viewer)
+	if s.o.Config != nil {
+		s.checkForgottenRollouts(&found, viewer)
+	}
 	if s.o.Naming != nil {
 		found.checkSwitches(s.o.Naming)
 		s.checkDeprecatedServices(ctx, &found, namespaces, viewer)

@@ -9,7 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/egress"
 	"github.com/pharos-registry/pharos/service/naming"
 	st "github.com/pharos-registry/pharos/service/servicetest"
@@ -101,4 +104,37 @@ func TestUsableMemory(t *testing.T) {
 	root["proc/self/cgroup"] = &fstest.MapFile{Data: []byte("4:memory:/a/b\n1:cpu:/\n")}
 	root["sys/fs/cgroup/memory/a/memory.limit_in_bytes"] = &fstest.MapFile{Data: []byte("100\n")}
 	st.Equal(t, "the limit of cgroup v1", usableMemory(root), 100)
+}
+
+func TestForgottenRollout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := startDoctors(t, func(int, *Options) bool { return false })
+		configs := c.Nodes[0].Config
+		for _, p := range []config.Publish{
+			{Key: st.Config("dev", "old"), BetaIPs: "10.1.0.1"}, {Key: st.Config("hidden", "old"), BetaIPs: "10.1.0.1"}, {Key: st.Config("dev", "tagged"), Tag: "east"},
+		} {
+			p.Content = "a"
+			st.Must(t, configs.Publish(t.Context(), p))
+		}
+		viewer := c.User("r", "dev:*:*")
+		for days, want := range map[int]string{6: "", 8: "|The rollouts of these configs have not changed for 7 days: dev/G/old."} {
+			var found Findings
+			New(Options{Config: configs, Now: func() time.Time { return time.Now().AddDate(0, 0, days) }}).checkForgottenRollouts(&found, viewer)
+			st.Equal(t, "findings", describeFindings(found), want)
+		}
+	})
+}
+
+func TestStoppedRolloutIsExplained(t *testing.T) {
+	for _, c := range []struct{ stop, reason, instances, language, want string }{
+		{"back", "unhealthy", "10.1.0.1", "en", "|The guard rolled back the rollout of a to 10.1.0.1 at 25%, because the new version's instances failed."},
+		{"hold", "no_canary", "", "en", "|The guard paused the rollout of a, because no running client has the new version."},
+		{"hold", "not_received", "10.1.0.1", "zh", "|自动保护暂停了 a 的灰度发布，原因：10.1.0.1 未获取新版本。"},
+	} {
+		f := alarm.Found(alarm.RolloutStopped, service.Subject{Kind: "config", Name: "a"}, "stop", c.stop, "reason", c.reason, "instances", c.instances, "percent", "25")
+		var found Findings
+		found.addAlarms([]alarm.View{{Alarm: alarm.Alarm{Finding: f}}})
+		found.Translate(c.language)
+		st.Equal(t, c.reason, describeFindings(found), c.want)
+	}
 }

@@ -92,7 +92,7 @@ func (list *Findings) addAlarms(firing []alarm.View) {
 		}
 		var pairs []string
 		for name, value := range a.Parameters("en") {
-			if name != "because" { // textParams derives it in the reader's language
+			if name != "because" && name != "action" && name != "scope" { // textParams derives them in the reader's language
 				pairs = append(pairs, name, value)
 			}
 		}

@@ -27,7 +27,7 @@ const (
 func (s *Service) auditEvent(e *Event) {
 	job := e.Job
 	switch e.Subject.Kind {
-	case kindChangeSet, kindConfig: // see auditSet and auditRollback
+	case kindChangeSet, kindConfig: // see auditSet and auditGuard
 		return
 	case kindConfigMetadata:
 		if strings.HasSuffix(e.Call, "/timeline/undo") { // the request names only event IDs
@@ -68,14 +68,25 @@ func (s *Service) auditSet(act *audit.Act, c *config.Set) {
 	}
 }
 
-// auditRollback records op if it is a guard's rollback, which has no request and no change set.
-func (s *Service) auditRollback(act *audit.Act, op persistence.Op) {
-	if o, ok := op.(persistence.RemoveGray); ok && act.Protective {
-		subject := newSubject(kindConfig, service.NamespaceID(o.Tenant), o.Group, o.DataID, o.Name)
-		r := recordOfWrites(act, subject, &config.Write{Key: o.ConfigKey, Gray: o.Name, Before: o.CAS, After: config.ExpectAbsent})
-		r.Params["note"] = act.Note
-		s.appendJobRecord(r)
+// auditGuard records op if it is a guard's step, promotion or rollback, which has no request and no change set.
+func (s *Service) auditGuard(act *audit.Act, op persistence.Op) {
+	if act.Job != "config guard" {
+		return
 	}
+	var w config.Write
+	switch o := op.(type) {
+	case persistence.PublishConfig:
+		w = config.Write{Key: o.ConfigKey, Before: o.CAS, After: o.MD5}
+	case persistence.PublishGray:
+		w = config.Write{Key: o.ConfigKey, Gray: o.Name, Before: o.CAS, After: o.MD5 + " for " + o.Rule.Expr}
+	case persistence.RemoveGray:
+		w = config.Write{Key: o.ConfigKey, Gray: o.Name, Before: o.CAS, After: config.ExpectAbsent}
+	default:
+		return
+	}
+	r := recordOfWrites(act, newSubject(kindConfig, service.NamespaceID(w.Key.Tenant), w.Key.Group, w.Key.DataID, w.Gray), &w)
+	r.Params["note"] = act.Note
+	s.appendJobRecord(r)
 }
 
 // recordOfWrites returns a record that names the configs in parameter values, because a search

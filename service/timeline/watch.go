@@ -49,7 +49,7 @@ func (s *Service) Watch(ctx context.Context, op persistence.Op, write config.Wri
 		return r, err
 	}
 	act.Wrote("", "")
-	s.auditRollback(act, op)
+	s.auditGuard(act, op)
 	if events := after(context.WithoutCancel(ctx), r); !annotation.Logged {
 		s.record(act, events...)
 	} else if len(events) > 0 {
