@@ -125,7 +125,10 @@ func (n *Node) configRoutes() [][]middleware.Route {
 		Previews: n.governance.changeRequests, Log: n.env.log, NoParamCheck: !n.env.settings.Naming.ParamCheck,
 	}
 	keys := console.KeyRoutes(bykey.New(n.config.service, n.governance.usage, n.masker, n.config.checkDirectWrite), n.operations.namespaces, n.masker)
-	return [][]middleware.Route{configs.Routes(d), configs.ApplyRoutes(d, n.config.journal), configs.GuardedConsoleRoutes(d, n.governance.configGuards), keys}
+	return [][]middleware.Route{
+		configs.Routes(d), configs.ApplyRoutes(d, n.config.journal), configs.GuardedConsoleRoutes(d, n.governance.configGuards),
+		governance.ConfigGuardRoutes(n.config.service, n.governance.configGuards), keys,
+	}
 }
 
 func (n *Node) governanceRoutes() [][]middleware.Route {

@@ -3,7 +3,6 @@ package configs
 import (
 	"cmp"
 	"context"
-	"net/http"
 
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
@@ -44,32 +43,6 @@ func (a *consoleWriteAPI) publishGuarded(q *middleware.Request, f *form.Form, k 
 	q.Before = a.Config.MD5(k, config.GrayName(tag, *target))
 	out, err := a.guards.Publish(q.Context(), k, *target, guard, q.Viewer(), publish)
 	return a.publishResult(q, k, out, err)
-}
-
-// haltRollout pauses an automatic rollout, or ends the recovery after a rollback.
-func (a *consoleWriteAPI) haltRollout(q *middleware.Request) (any, error) {
-	f := form.Of(q)
-	k, err := f.StoredConfigKey(a.Config)
-	if err != nil {
-		return nil, err
-	}
-	return true, a.guards.Halt(q.Context(), k)
-}
-
-// repairResult counts the addresses of the Java clients that a repair reaches.
-type repairResult struct {
-	Clients int `json:"clients"`
-}
-
-// repair makes Java clients apply the main version again. A GET request only counts them.
-func (a *consoleWriteAPI) repair(q *middleware.Request) (any, error) {
-	f := form.Of(q)
-	k, err := f.StoredConfigKey(a.Config)
-	if err != nil {
-		return nil, err
-	}
-	n, err := a.guards.Repair(q.Context(), k, q.HTTP().Method != http.MethodPost)
-	return repairResult{n}, err
 }
 
 // rolloutOne lists the active rollouts of one config and the version that each client holds.

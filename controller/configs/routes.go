@@ -50,7 +50,7 @@ const safeParams = `
 	all appName baseMd5 beta betaIps changeMessage changedAfter clone configTags config_tags connections delType desc effect
 	expect expectBetaIps expectGray export exportV2 facets from grayMatchRuleExp grayName grayPriority grayRuleExp grayType
 	grayVersion guard healthPort id ids import ip kind labels left line Listening-Configs logLevel logName maxAggrCount maxAggrSize maxSize
-	md5 name nid path policy query quota right schema search show skipCheck state tag tags targetNamespaceId to type types
+	md5 name nid path policy query quota right schema search seconds show skipCheck state tag tags targetNamespaceId to type types
 	use user withStore`
 
 // Routes returns the Nacos-compatible config routes.
@@ -308,13 +308,6 @@ func GuardedConsoleRoutes(d Deps, guards *rollout.Configs) []middleware.Route {
 		{Method: post, Path: "/config/gray/preview", Access: read.Open(), Do: b.previewGray},
 		{Method: post, Path: "/config/repush", Access: write.Open(), Do: e.repush},
 		{Method: get, Path: "/listeners", Access: readEach.Open(), Do: b.listListeners},
-	}
-	if guards != nil {
-		rows = append(rows, []middleware.Route{
-			{Method: post, Path: "/config/rollout/halt", Access: write.Open(), Action: "rollout-update", Do: e.haltRollout},
-			{Method: get, Path: "/config/repair", Access: read.Open(), Do: e.repair},
-			{Method: post, Path: "/config/repair", Access: write.Open(), Do: e.repair},
-		}...)
 	}
 	return middleware.DeclareSafe(safeParams, d.prepareRoutes(nil, dialect.ExtRows(middleware.Config, rows)))
 }

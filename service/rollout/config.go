@@ -299,7 +299,6 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 	}
 	o.selects = c.trial(x.Config, x.Target)
 	o.members = slices.DeleteFunc(o.members, func(m member) bool { return m.Left != 0 && !suspects[m.place] })
-	o.members = slices.DeleteFunc(o.members, func(m member) bool { return !m.Listens && m.Left == 0 }) // they return when they read the config
 	o.since = time.Now().UnixMilli()
 	o.run(ctx)
 	if approver := config.ApproverOf(ctx); approver != "" && !c.mayProbe(x, o.members) {

@@ -123,6 +123,7 @@ func TestAutomaticRolloutPromotesOnlyWithEvidence(t *testing.T) {
 		{name: "shared outage", script: "roll, wait 5s, break a b c, wait 2m, repair a b c", want: promoted},
 		{name: "earlier failure of one instance", script: "sicken a, roll", want: promoted},
 		{name: "script that reads the config", script: "read x, kill x, wait 1s, roll" + strings.Repeat(", wait 1m, read x, kill x", 12), want: promoted},
+		{name: "instance that does not listen", script: "read d, register d, roll", want: promoted, exposed: "a b c"},
 		{name: "resumed", script: "break a b c, roll, wait 1m, repair a b c, roll", want: promoted},
 
 		{name: "health path", reaction: "break", script: "roll", want: back, exposed: "a"},

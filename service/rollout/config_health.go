@@ -92,7 +92,7 @@ func (o *observation) verdict() verdict {
 	doubts, sides := o.unregisteredReaders(), o.members.byService()
 	for i := range o.members {
 		m := &o.members[i]
-		if !m.Canary || m.state() == healthStopped && !m.Crashed {
+		if !o.isOnTrial(m) && !m.Crashed {
 			continue
 		}
 		// An instance with an earlier fault proves nothing, but another canary of its service can.
@@ -115,6 +115,12 @@ func (o *observation) verdict() verdict {
 		return verdict{verdictUnknown, because(reasonNoInstance, unmatched...)}
 	}
 	return verdict{verdictUnknown, because(reasonNoCanary)}
+}
+
+// isOnTrial reports whether m is a running canary. An application that does not listen keeps its version
+// until it restarts.
+func (o *observation) isOnTrial(m *member) bool {
+	return m.Canary && m.state() != healthStopped && (m.Listens || o.hasContent(m))
 }
 
 // doubtAbout returns why a canary that has not failed is no evidence of health, or "" if it is.
@@ -142,7 +148,7 @@ func (o *observation) doubtAbout(m *member) string {
 // must have read the config after it was selected.
 func (o *observation) hasContent(m *member) bool {
 	c := o.byName[[2]string{m.IP, m.App}]
-	return c != nil && (c.listeners > 0 && !c.behind || !m.Listens && c.LastRead > o.since)
+	return c != nil && (c.listeners > 0 && !c.behind || !m.Listens && c.LastRead > max(o.since, m.Selected))
 }
 
 // recordEvidence notes since when each canary has been healthy with the new version.
@@ -214,7 +220,7 @@ func (o *observation) uncovered() map[naming.Key]members {
 		}
 	}
 	for i := range o.members {
-		if m := &o.members[i]; m.Canary && m.state() != healthStopped {
+		if m := &o.members[i]; o.isOnTrial(m) {
 			delete(all, m.Service)
 		}
 	}

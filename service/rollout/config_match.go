@@ -58,8 +58,8 @@ func (o *observation) updateKnown(c *client) bool {
 		if c.listeners > 0 {
 			m.Polls, m.Listens = c.polls, true
 		}
-		// The labels of a former listener are unknown. An application that never listened keeps its version.
-		if m.Canary != c.canary && (c.listeners > 0 || c.canary && m.Left == 0 && m.Listens) {
+		// The labels of a former listener are unknown.
+		if m.Canary != c.canary && (c.listeners > 0 || c.canary && m.Left == 0) {
 			m.Canary, m.Selected = c.canary, time.Now().UnixMilli()
 		}
 	}

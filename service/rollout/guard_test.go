@@ -122,6 +122,8 @@ func (s *shop) act(verb, host string) {
 		s.Config.Cache().WatchAny(s.waiters[host], ordersConfig(), listener(host))
 	case "start":
 		s.act("listen", host)
+		s.act("register", host)
+	case "register":
 		s.Naming.Connect(host, host)
 		s.act("heal", host)
 	case "heal", "sicken":
