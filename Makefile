@@ -254,7 +254,7 @@ e2e: modules ## test the Java, Go, Node.js and Python SDKs against the server
 	PHAROS_SDK=1 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/sdk -count=1 -v -timeout 20m
 
 integrations: integrations-prepare ## test PRODUCTS (all, ci or a list of IDs) through failures of one and three nodes; "all" regenerates the compatibility page
-	PHAROS_PRODUCTS=$(PRODUCTS) ALONE_INTERFACE=eth0 $(ALONE) go test ./test/integrations -run '^Test(Products|Examples|JavaOverTLS|DrainUnderSpringCloudLoad|Parsers|LargeLists|DubboFleet|SpringGuard)$$' -count=1 $(if $(CI),,-v) -timeout 40m
+	PHAROS_PRODUCTS=$(PRODUCTS) ALONE_INTERFACE=eth0 $(ALONE) go test ./test/integrations -run '^Test(Products|Examples|JavaOverTLS|DrainUnderSpringCloudLoad|Parsers|LargeLists|DubboFleet|SpringGuard|SpringRepair)$$' -count=1 $(if $(CI),,-v) -timeout 40m
 
 integrations-prepare: modules ui/node_modules/.stamp ## download and build PRODUCTS without testing them
 	PHAROS_PRODUCTS=$(PRODUCTS) go test ./test/integrations -run '^TestPrepare$$' -count=1 -v -timeout 60m
@@ -298,7 +298,7 @@ login-policy: build ui/node_modules/.stamp ## test the login policy on three nod
 pictures: build ui/node_modules/.stamp ## regenerate the console screenshots in docs/images; requires Chromium and a Chinese font
 	PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos ALONE_INTERFACE=eth0 $(ALONE) node scripts/pictures.mjs
 
-timed: ## measure console latency and how quickly SDKs receive changes and apply rules; run this on an idle machine
+timed: mysql ## measure console latency and how quickly SDKs receive changes and apply rules; run this on an idle machine
 	TIMED=1 $(MAKE) e2e
 	TIMED=1 $(MAKE) integrations PRODUCTS=rules-sentinel,rules-dubbo,rules-gateway,spring-guard
 	TIMED=1 $(MAKE) e2e-ui PAGES="--test-name-pattern=^speed: $$(grep -l "'speed:" test/console-ui/*.test.mjs | xargs)"

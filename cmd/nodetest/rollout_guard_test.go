@@ -75,6 +75,18 @@ func (l *guardLab) awaitStatus(within time.Duration, want string) {
 	l.t.Log(want, "after", time.Since(started))
 }
 
+func guardedListenRequest(md5 string) string {
+	return `{"configListenContexts":[{"tenant":"shop","dataId":"orders.yaml","group":"G","md5":"` + md5 + `"}]}`
+}
+
+// fetchGuardedConfig reads the config and listens again. It ignores errors, because the client may have crashed.
+func fetchGuardedConfig(s *sdk) {
+	var response struct{ MD5 string }
+	if p, err := s.tryRequest("ConfigQueryRequest", `{"tenant":"shop","dataId":"orders.yaml","group":"G"}`); err == nil && json.Unmarshal(p.Body, &response) == nil {
+		_, _ = s.tryRequest("ConfigBatchListenRequest", guardedListenRequest(response.MD5))
+	}
+}
+
 // startApp listens and registers as the Java SDK does. Its label "port" has the value of port.
 func (l *guardLab) startApp(m *nodetest.Member, ip string, port int) (crash func()) {
 	open := func(module, kind, body string) *sdk {
@@ -83,13 +95,15 @@ func (l *guardLab) startApp(m *nodetest.Member, ip string, port int) (crash func
 			grpcclient.Setup{Module: module, Labels: map[string]string{"AppName": "unknown", "app_port": strconv.Itoa(port)}})
 		go func() {
 			for p := range s.stream.Pushes {
-				s.stream.Ack(p)
+				if s.stream.Ack(p); p.Type == "ConfigChangeNotifyRequest" {
+					fetchGuardedConfig(s)
+				}
 			}
 		}()
 		s.mustRequest(kind, body)
 		return s
 	}
-	configs := open("config", "ConfigBatchListenRequest", `{"configListenContexts":[{"tenant":"shop","dataId":"orders.yaml","group":"G","md5":"`+md5OfOne+`"}]}`)
+	configs := open("config", "ConfigBatchListenRequest", guardedListenRequest(md5OfOne))
 	naming := open("naming", "InstanceRequest",
 		fmt.Sprintf(`{"namespace":"shop","groupName":"G","serviceName":"orders","type":"registerInstance","instance":{"ip":%q,"port":%d}}`, ip, port))
 	faketime.Pass(2 * time.Second)

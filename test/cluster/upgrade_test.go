@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -90,6 +91,7 @@ func upgrade(t *testing.T, release, old string) {
 		w.verify()
 		if n == l.all()[0] {
 			l.checkSplitGate(n, release)
+			l.checkAutomaticRolloutGate(n, l.all()[1], release)
 		}
 	}
 	lead := l.leader()
@@ -120,6 +122,30 @@ func (l *harness) checkSplitGate(n *node, release string) {
 	split := values("serviceName", "gated", "instances", "127.0.0.1:1", "share", "10", "force", "true")
 	if r := n.callPatiently(ctx, http.MethodPut, "/v3/admin/governance/split", split, l.bearer()...); r.status != want {
 		l.t.Errorf("a split beside nodes of %s: %v, want status %d", release, r, want)
+	}
+}
+
+// checkAutomaticRolloutGate checks that no node accepts an automatic config rollout beside 0.6.0, which
+// has guards but would never advance the rollout.
+func (l *harness) checkAutomaticRolloutGate(upgraded, old *node, release string) {
+	l.t.Helper()
+	if release != "3aabae08" {
+		return
+	}
+	const publish = "/v3/console/ext/config/publish"
+	key := []string{"groupName", "GATED", "dataId", "gated.yaml", "expect", "any"}
+	l.must(upgraded, http.MethodPost, publish, values(append(key, "content", "a: 1")...))
+	rollout := values(append(key, "content", "a: 2", "guard", "back", "seconds", "30", "betaIps", "127.0.0.1,count:auto")...)
+	for n, want := range map[*node]string{upgraded: "finish the upgrade", old: "target_count"} {
+		if r := n.callPatiently(l.t.Context(), http.MethodPost, publish, rollout, l.console()...); r.status != http.StatusBadRequest || !strings.Contains(r.body, want) {
+			l.t.Errorf("an automatic rollout at node %d: %v, want status 400 with %q", n.number, r, want)
+		}
+		if status := l.must(n, http.MethodGet, "/v3/console/ext/config/rollout", values(key...)); !strings.Contains(status, `"state":"none"`) || strings.Contains(status, `"progress"`) {
+			l.t.Errorf("node %d stored a rejected rollout: %s", n.number, status)
+		}
+		if main := l.must(n, http.MethodGet, "/v3/admin/cs/config", values(key...)); !strings.Contains(main, `"content":"a: 1"`) {
+			l.t.Errorf("node %d published a rejected rollout: %s", n.number, main)
+		}
 	}
 }
 

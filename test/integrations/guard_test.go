@@ -19,15 +19,36 @@ import (
 )
 
 func springGuardProduct() *product {
-	return &product{ID: "spring-guard", dir: "java/drivers", Prepare: "./build actuator", Run: "exec ./run actuator Actuator"}
+	return &product{ID: "spring-guard", dir: "java/drivers", Prepare: "./build actuator actuator1", Run: "exec ./run actuator Actuator"}
 }
 
-// springFleet is a Spring Boot application with three instances. The first is the canary.
+// springFleet is a Spring Boot application with up to three instances. The first is the canary.
 type springFleet struct {
 	t            *testing.T
 	servers      *deployment
+	product      *product
+	name         string
+	serverAddr   func(i int) string // returns the address that an instance connects to
 	instances    [3]*driver
 	port, starts int
+}
+
+// startGuardServers starts three nodes on MySQL 8.
+func startGuardServers(t *testing.T) *deployment {
+	t.Helper()
+	if id := springGuardProduct().ID; !slices.ContainsFunc(selectedProducts(t), func(p *product) bool { return p.ID == id }) {
+		need.Target(t, "integrations PRODUCTS="+id)
+	}
+	db := mariadb.StartMySQL(t)
+	return startDeployment(t, 3, db.Settings(db.Create("guard")))
+}
+
+func newSpringFleet(t *testing.T, servers *deployment, name string) *springFleet {
+	t.Helper()
+	return &springFleet{
+		t: t, servers: servers, product: springGuardProduct(), name: name, port: server.FreePort(t),
+		serverAddr: func(i int) string { return servers.nodes[i].Addr() },
+	}
 }
 
 func springAddress(i int) string { return fmt.Sprint("127.0.0.", 11+i) }
@@ -35,10 +56,10 @@ func springAddress(i int) string { return fmt.Sprint("127.0.0.", 11+i) }
 func (f *springFleet) launch(i int) {
 	f.t.Helper()
 	f.starts++
-	work, nodes := filepath.Join(server.Root(), ".bin", "integrations", "run", fmt.Sprint("spring-guard-", f.starts)), f.servers.nodes
-	d := &driver{product: springGuardProduct(), work: work, output: driverOutput{}, env: []string{
-		"NACOS_ADDR=" + nodes[i].Addr(), "NACOS_USERNAME=" + application, "NACOS_PASSWORD=" + password,
-		"NAME=orders", "IP=" + springAddress(i), "PORT=" + strconv.Itoa(f.port), "WORK=" + work, "HOME=" + work,
+	work := filepath.Join(server.Root(), ".bin", "integrations", "run", fmt.Sprint("spring-guard-", f.name, "-", f.starts))
+	d := &driver{product: f.product, work: work, output: driverOutput{}, env: []string{
+		"NACOS_ADDR=" + f.serverAddr(i), "NACOS_USERNAME=" + application, "NACOS_PASSWORD=" + password,
+		"NAME=" + f.name, "IP=" + springAddress(i), "PORT=" + strconv.Itoa(f.port), "WORK=" + work, "HOME=" + work,
 	}}
 	st.Must(f.t, d.launch(f.t.Context()))
 	f.t.Cleanup(d.stop)
@@ -65,7 +86,7 @@ func (f *springFleet) shutDown(i int) {
 func (f *springFleet) call(method, path string, form ...string) []byte {
 	f.t.Helper()
 	body, err := f.servers.call(f.t.Context(), f.servers.nodes[1], method, "/v3/console/ext/config/"+path,
-		append(form, "groupName", "DEFAULT_GROUP", "dataId", "orders.properties", "expect", "any")...)
+		append(form, "groupName", "DEFAULT_GROUP", "dataId", f.name+".properties", "expect", "any")...)
 	st.Must(f.t, err)
 	return body
 }
@@ -116,11 +137,7 @@ func (f *springFleet) awaitRollback(cause string, since time.Time, healthy int) 
 
 // The guard rolls back each value that breaks a Spring Boot canary, and ignores a rolling restart.
 func TestSpringGuard(t *testing.T) {
-	if id := springGuardProduct().ID; !slices.ContainsFunc(selectedProducts(t), func(p *product) bool { return p.ID == id }) {
-		need.Target(t, "integrations PRODUCTS="+id)
-	}
-	db := mariadb.Start(t)
-	f := &springFleet{t: t, servers: startDeployment(t, 3, db.Settings(db.Create("guard"))), port: server.FreePort(t)}
+	f := newSpringFleet(t, startGuardServers(t), "orders")
 	f.call(http.MethodPost, "publish", "content", "check.mode=first")
 	for i := range f.instances {
 		f.start(i, "first")

@@ -14,6 +14,7 @@
     <module>poms/mcp.xml</module>
     <module>poms/spring.xml</module>
     <module>poms/actuator.xml</module>
+    <module>poms/actuator1.xml</module>
     <module>poms/dubbo.xml</module>
     <module>poms/sentinel.xml</module>
     <module>poms/seata.xml</module>

@@ -8,7 +8,7 @@
   </parent>
   <artifactId>actuator</artifactId>
   <properties>
-    <driver>Actuator</driver>
+    <driver>Actuator*</driver>
   </properties>
   <dependencyManagement>
     <dependencies>
