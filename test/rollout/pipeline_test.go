@@ -1,8 +1,6 @@
 package rollout_test
 
 import (
-	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -33,25 +31,18 @@ func startSlowApp(t *testing.T, s *server.Server, healthPath string) {
 		}
 	}))
 	t.Cleanup(app.Close)
-	send := func(method, path string) string {
-		req, _ := http.NewRequestWithContext(t.Context(), method, s.URL(path), http.NoBody) // the URL is valid
-		req.Header.Set("Long-Pulling-Timeout", "30000")
-		resp, err := http.DefaultClient.Do(req)
-		if err != nil {
-			return err.Error()
-		}
-		defer func() { _ = resp.Body.Close() }()
-		body, _ := io.ReadAll(resp.Body) // incomplete content is read again
-		return string(body)
-	}
-	st.Equal(t, "registration", send(http.MethodPost, fmt.Sprint("/v1/ns/instance?serviceName=app&ephemeral=false&ip=127.0.0.1&port=", app.Listener.Addr().(*net.TCPAddr).Port)), "ok")
+	_, port, _ := net.SplitHostPort(app.Listener.Addr().String())
+	_, err := call(t.Context(), http.DefaultClient, http.MethodPost, s.URL("/v1/ns/instance"),
+		url.Values{"serviceName": {"app"}, "ephemeral": {"false"}, "ip": {"127.0.0.1"}, "port": {port}})
+	st.Must(t, err)
 	var listening sync.WaitGroup
 	t.Cleanup(listening.Wait)
 	listening.Go(func() {
-		for t.Context().Err() == nil {
-			content := send(http.MethodGet, "/v1/cs/configs?dataId=app.yaml&group=DEFAULT_GROUP")
+		for t.Context().Err() == nil { // a failed request is repeated
+			content, _ := call(t.Context(), http.DefaultClient, http.MethodGet, s.URL("/v1/cs/configs"), url.Values{"dataId": {"app.yaml"}, "group": {"DEFAULT_GROUP"}})
 			broken.Store(strings.Contains(content, "limit: 0"))
-			send(http.MethodPost, "/v1/cs/configs/listener?Listening-Configs="+url.QueryEscape("app.yaml\x02DEFAULT_GROUP\x02"+config.Digest(content)+"\x01"))
+			_, _ = call(t.Context(), http.DefaultClient, http.MethodPost, s.URL("/v1/cs/configs/listener"),
+				url.Values{"Listening-Configs": {"app.yaml\x02DEFAULT_GROUP\x02" + config.Digest(content) + "\x01"}})
 		}
 	})
 }
