@@ -133,6 +133,10 @@ type changeRecorder struct {
 	size    int
 
 	stableSize int // bytes of content in Change.Stable
+
+	// sameRollout is the last write that leaves a rollout unchanged. A request that only resumes the rollout
+	// or changes its guard includes this write, so that the approval applies to that exact version.
+	sameRollout *Change
 }
 
 // versionAfter returns the version that results from applying op to v.
@@ -184,6 +188,8 @@ func (c *Change) isNoop() bool {
 	return !c.held && c.After.Content == c.Before.Content && c.After.Attributes == c.Before.Attributes
 }
 
+func (c *Change) isRolloutWrite() bool { return c.Gray != "" && c.After.exists() }
+
 func (r *changeRecorder) record(ctx context.Context, w *config.Write) error {
 	var earlier *Change
 	if c, ok := r.changes[Target{w.Key.Group, w.Key.DataID, w.Gray}]; ok {
@@ -194,7 +200,9 @@ func (r *changeRecorder) record(ctx context.Context, w *config.Write) error {
 		return err
 	}
 	if c.isNoop() {
-		delete(r.changes, c.Target)
+		if delete(r.changes, c.Target); len(r.changes) == 0 && c.isRolloutWrite() {
+			r.tenant, r.sameRollout = w.Key.Tenant, c
+		}
 		return nil
 	}
 	if c.Gray != "" && c.Stable == nil {

@@ -162,7 +162,7 @@ func (s *Service) Resubmit(ctx context.Context, actor Actor, r Resubmission) (*D
 	return s.Propose(ctx, actor, cmp.Or(r.Note, d.Note), func(ctx context.Context) error {
 		for i := range changes {
 			c := &changes[i]
-			if c.isNoop() {
+			if c.isNoop() && !c.isRolloutWrite() {
 				continue
 			}
 			if err := c.write(ctx, s.o.Configs, d.configKey(c.Target), config.Author{User: actor.name(), IP: actor.Address}); err != nil {

@@ -108,6 +108,9 @@ func (s *Service) Propose(ctx context.Context, actor Actor, note string, write f
 	if err := write(dry); err != nil {
 		return nil, err
 	}
+	if c := r.sameRollout; c != nil && len(r.changes) == 0 && len(set.Extras) > 0 {
+		r.changes[c.Target] = *c
+	}
 	d, changes := r.newDraft(actor, note)
 	if len(changes) == 0 {
 		return nil, service.Errorf(service.BadParam, "the request does not change any config, so there is nothing to approve").Keyed("review_empty")

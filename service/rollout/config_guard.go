@@ -116,7 +116,7 @@ func (c *Configs) check(ctx context.Context, key doctable.Key, r doctable.Record
 		if _, overtaken := errors.AsType[*config.OvertakenError](err); err == nil || config.Transient(err) || overtaken { // the next check sees what has changed
 			return err
 		}
-		g.Auto.Paused = because(reasonRejected)
+		g.Auto.Share, g.Auto.Paused = newAutoRollout(g.Auto.Seconds, g.Target).Share, because(reasonRejected) // the planned stage was not reached
 		g.Auto.Paused.Message += ": " + service.Text(err)
 	}
 	_, err = c.guards.Put(ctx, key, r.Revision, "", &g)
