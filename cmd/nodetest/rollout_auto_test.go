@@ -17,6 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/faketime"
+	"github.com/pharos-registry/pharos/test/support/need"
 )
 
 const (
@@ -90,6 +91,9 @@ func TestFailingCanaryIsRolledBackWhileAFollowerIsUnresponsive(t *testing.T) {
 	t.Parallel()
 	for _, onFollower := range []bool{false, true} {
 		t.Run(fmt.Sprint("connected to that follower=", onFollower), func(t *testing.T) {
+			if !onFollower {
+				need.Long(t)
+			}
 			var down atomic.Bool
 			app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 				if down.Load() {
@@ -168,11 +172,12 @@ func TestRecreatedConfigInheritsNoAutomaticRollout(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l, _ := newAutoLab(t, 1)
-				l.send(guardedPublish + autoRollout)
+				l := newGuardLab(t, 1)
+				l.send(guardedPublish + autoRollout + ",127.0.0.1")
 				faketime.Pass(5 * time.Second)
 				l.send("DELETE /v3/admin/cs/config" + guardedKey)
 				recreate(l)
+				l.startApp(l.node, "127.0.0.1", 80)
 				l.node.Call(http.MethodPost, "/v1/cs/configs", query("tenant", "shop", "group", "G", "dataId", "orders.yaml", "content", "2"), "accessToken", l.admin, "betaIps", "127.0.0.1")
 				faketime.Pass(45 * time.Second)
 				st.Equal(t, "contents", []string{l.contentAt("127.0.0.1"), l.contentAt("127.0.0.2")}, []string{"2", "1"})
