@@ -103,7 +103,7 @@ func (l *Lags) getOrCreate(k Key) *configLags {
 		l.removeConfig(oldest)
 	}
 	k = Key{Tenant: strings.Clone(k.Tenant), Group: strings.Clone(k.Group), DataID: strings.Clone(k.DataID)}
-	w = &configLags{owner: l, key: k, byHost: map[string]*hostLags{}}
+	w = &configLags{owner: l, key: k, byHost: map[hostKey]*hostLags{}}
 	l.byConfig[k], w.position = w, l.order.PushBack(w)
 	l.configCount.Store(int64(len(l.byConfig)))
 	return w
@@ -125,10 +125,10 @@ func (l *Lags) removeConfig(w *configLags) {
 func (l *Lags) Told(c Client, k Key, md5 string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if lags := l.getOrCreate(k); lags.accepts(c.Address) {
+	if lags := l.getOrCreate(k); lags.accepts(&c) {
 		c = Client{strings.Clone(c.Address), strings.Clone(c.IP), strings.Clone(c.App), strings.Clone(c.Agent), strings.Clone(c.Tag), c.Labels, c.Transport}
 		lags.add(Lag{Key: lags.key, Client: c, MD5: strings.Clone(md5), Since: time.Now()})
-	} else if x := lags.find(c.Address); x != nil {
+	} else if x := lags.find(&c); x != nil {
 		x.toldAt = time.Now()
 	}
 }
@@ -275,7 +275,7 @@ func (l *Lags) Away(k Key, listeners []Watched) int {
 		if c == nil {
 			continue
 		}
-		if lag := w.find(c.Address); lag != nil && !lag.caughtUp {
+		if lag := w.find(c); lag != nil && !lag.caughtUp {
 			n--
 		}
 	}

@@ -18,8 +18,8 @@ type configLags struct {
 	oldItem    *Item
 	notifiedAt time.Time
 
-	byHost        map[string]*hostLags // by IP address
-	outdatedCount int                  // the number of clients in byHost that have not caught up
+	byHost        map[hostKey]*hostLags
+	outdatedCount int // the number of clients in byHost that have not caught up
 	// movable lists the outdated clients that may return on another connection, longest outdated
 	// first. They use long polling, or their connection has closed.
 	movable map[clientTraits]*list.List
@@ -27,7 +27,7 @@ type configLags struct {
 
 // hostLags holds the clients of one config at one IP address, until all have caught up.
 type hostLags struct {
-	ip            string
+	key           hostKey
 	byAddress     map[string]*trackedLag
 	outdatedCount int
 }
@@ -50,6 +50,17 @@ func traitsOf(c *Client) clientTraits {
 	return clientTraits{hostOf(c.Address), c.Transport, c.IP, c.App, c.Agent, c.Tag}
 }
 
+// hostKey identifies a host. A proxy reuses each connection for the long polls of many hosts, so the
+// connection's address alone does not identify them.
+type hostKey struct{ peer, ip, app string }
+
+func hostKeyOf(c *Client) hostKey {
+	if c.Transport != "" {
+		return hostKey{peer: hostOf(c.Address)}
+	}
+	return hostKey{hostOf(c.Address), c.IP, c.App}
+}
+
 func hostOf(address string) string {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
@@ -61,7 +72,7 @@ func hostOf(address string) string {
 // flushNotified moves the listeners in the notified list to byHost.
 func (l *configLags) flushNotified() {
 	for _, x := range l.notified {
-		if f, ok := x.(Follower); ok && l.accepts(f.Client().Address) {
+		if f, ok := x.(Follower); ok && l.accepts(f.Client()) {
 			c := f.Client()
 			l.add(Lag{Key: l.key, Client: *c, MD5: l.oldItem.MD5(Viewer{IP: c.IP, Tag: c.Tag, Labels: c.Labels}), Since: l.notifiedAt})
 		}
@@ -70,28 +81,28 @@ func (l *configLags) flushNotified() {
 	delete(l.owner.unflushed, l)
 }
 
-// find returns the entry of the connection from address, or nil.
-func (l *configLags) find(address string) *trackedLag {
-	if host := l.byHost[hostOf(address)]; host != nil {
-		return host.byAddress[address]
+// find returns the entry of a client on its current connection, or nil.
+func (l *configLags) find(c *Client) *trackedLag {
+	if host := l.byHost[hostKeyOf(c)]; host != nil {
+		return host.byAddress[c.Address]
 	}
 	return nil
 }
 
-// accepts reports whether the client at address should be recorded as outdated. It is false at
+// accepts reports whether a client should be recorded as outdated. It is false at
 // maxLagClients, and for a client that is already outdated, which retains its earlier entry.
-func (l *configLags) accepts(address string) bool {
-	old := l.find(address)
+func (l *configLags) accepts(c *Client) bool {
+	old := l.find(c)
 	return (old == nil || old.caughtUp) && l.outdatedCount < maxLagClients
 }
 
 // add records an outdated client that l accepts.
 func (l *configLags) add(lag Lag) {
-	ip := hostOf(lag.Client.Address)
-	host := l.byHost[ip]
+	key := hostKeyOf(&lag.Client)
+	host := l.byHost[key]
 	if host == nil {
-		host = &hostLags{ip: ip, byAddress: map[string]*trackedLag{}}
-		l.byHost[ip] = host
+		host = &hostLags{key: key, byAddress: map[string]*trackedLag{}}
+		l.byHost[key] = host
 	}
 	if old := host.byAddress[lag.Client.Address]; old != nil {
 		l.unlink(old)
@@ -151,7 +162,7 @@ func (l *configLags) markMovable(x *trackedLag) {
 // markCaughtUp marks client as up to date. If its connection is not tracked, the client may have
 // reconnected, so markCaughtUp marks the longest-outdated movable client with the same traits.
 func (l *configLags) markCaughtUp(client *Client) {
-	x := l.find(client.Address)
+	x := l.find(client)
 	if x == nil {
 		similar := l.movable[traitsOf(client)]
 		if similar == nil {
@@ -187,7 +198,7 @@ func (l *configLags) removeHost(host *hostLags) {
 	for _, x := range host.byAddress {
 		l.unlink(x)
 	}
-	delete(l.byHost, host.ip)
+	delete(l.byHost, host.key)
 }
 
 func (l *configLags) remove(x *trackedLag) {

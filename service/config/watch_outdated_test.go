@@ -57,6 +57,21 @@ func TestLongPollerThatStopsListeningIsNotOutdated(t *testing.T) {
 	})
 }
 
+func TestLongPollersShareTheConnectionsOfAProxy(t *testing.T) {
+	l, random := newLags(), rand.New(rand.NewPCG(1, 1))
+	via := func(ip string) Client { return Client{Address: fmt.Sprint("127.0.0.1:", random.IntN(3)), IP: ip} }
+	l.Told(via("127.0.0.9"), Key{}, "old")
+	for range 100 {
+		l.Told(via("127.0.0.2"), Key{}, "old")
+		l.Told(via("127.0.0.3"), Key{}, "old")
+		l.Caught(via("127.0.0.2"), Key{})
+		l.Caught(via("127.0.0.3"), Key{})
+		if got := l.Of(Key{}); len(got) != 1 || got[0].Client.IP != "127.0.0.9" {
+			t.Fatalf("outdated clients: %v, want only 127.0.0.9", got)
+		}
+	}
+}
+
 // A scan made each operation hundreds of times slower. The fastest of many short runs does not
 // depend on the machine's load.
 func TestFullLagTableStaysFast(t *testing.T) {

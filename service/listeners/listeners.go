@@ -153,9 +153,9 @@ func (s *Service) linesOf(k config.Key, filter clientFilter) []Line {
 	// is then missed once instead of counted twice.
 	waiting := cache.WatchersOf(k)
 	var out []Line
-	listed := map[string]bool{} // keyed by connection address
+	listed := map[[2]string]bool{} // by connection and client address, because a proxy shares its connections
 	for _, l := range s.configs.Lags().Of(k) {
-		listed[l.Client.Address] = true
+		listed[[2]string{l.Client.Address, l.Client.IP}] = true
 		if filter.accepts(&l.Client) {
 			out = append(out, s.outdatedLine(&l))
 		}
@@ -165,11 +165,11 @@ func (s *Service) linesOf(k config.Key, filter clientFilter) []Line {
 		if c == nil {
 			c = &config.Client{IP: w.Viewer.IP, Tag: w.Viewer.Tag}
 		}
-		if !filter.accepts(c) || listed[c.Address] && c.Address != "" {
+		if !filter.accepts(c) || listed[[2]string{c.Address, c.IP}] && c.Address != "" {
 			continue
 		}
 		if c.Transport != "" { // a connection may listen under both names of the public namespace
-			listed[c.Address] = true
+			listed[[2]string{c.Address, c.IP}] = true
 		}
 		line, v := s.newLine(k, c), it.View(w.Viewer)
 		line.MD5, line.State = w.MD5, stateForVersion(v)
