@@ -9,12 +9,13 @@ import { accessibility, settled } from './browser.mjs';
 import { long } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, logIn, password, stage, write } from './stage.mjs';
+import { eventually } from './wait.mjs';
 
 const [old, fresh] = ['pool: 20\npassword: hunter2\nhost: db\n', 'pool: 50\npassword: hunter2\nhost: db\n'];
 
 // Starts a 1.x HTTP client with its own connection. It stores its content in received, by address.
 async function follow(server, accessToken, ip, dataId = 'orders.yaml', received = new Map()) {
-  const headers = { 'X-Forwarded-For': ip, accessToken, 'Long-Pulling-Timeout': '120000', 'Client-AppName': 'orders' };
+  const headers = { 'X-Forwarded-For': ip, accessToken, 'Long-Pulling-Timeout': '120000', 'Client-AppName': 'orders', 'User-Agent': 'Nacos-Java-Client:v1.4.6' };
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
   const ask = (method, path, query) =>
     new Promise((resolve, reject) => request(`${server.local}v1/cs/${path}?${new URLSearchParams(query)}`, { method, headers, agent }, (answer) => resolve(text(answer))).on('error', reject).end());
@@ -68,6 +69,7 @@ test('a percentage rollout is started from the review, increased, submitted for 
   await press(dialog, 'Publish to these clients');
   await shows(first);
   await page.getByRole('group', { name: 'New version', exact: true }).locator('.text-warn', { hasText: `Unguarded ${first}` }).waitFor();
+  await page.getByText('New version: health unknown').waitFor();
   await inspect(page);
 
   await press(page, 'Adjust');
@@ -146,7 +148,7 @@ test('a health path reveals a failure of the new version, which the lists and Pr
   await inspect(page);
 
   await page.goto(at('/ns/public/traffic'));
-  await page.getByText(/^(New version failing|Paused by the guard)$/).waitFor();
+  await page.getByText(/^(New version failing|Paused)$/).waitFor();
   await press(page, 'Promote');
   await dialog.getByText(/^The new version has failed on 127\.0\.0\.\d\./).waitFor();
   await press(dialog, 'Cancel');
@@ -166,6 +168,63 @@ test('a health path reveals a failure of the new version, which the lists and Pr
   await dialog.getByText('3/3', { exact: true }).waitFor();
   await press(dialog, 'Start');
   await page.getByText('the guard rolls back the rollout. It polls /health.').waitFor();
+  await done(page);
+});
+
+test('an automatic rollout is paused and resumed, and its failed canary is repaired after the rollback', { skip }, async (t) => {
+  const received = new Map();
+  let broken;
+  const management = createServer(({ socket }, response) => response.writeHead(socket.localAddress === broken ? 503 : 200).end());
+  await once(management.listen(0, '0.0.0.0'), 'listening');
+  t.after(() => management.close().closeAllConnections());
+  const port = String(management.address().port);
+  const ips = ['127.0.0.5', '127.0.0.6'];
+  await on.to.publish('pay.yaml', old, { type: 'yaml' });
+  for (const ip of ips) {
+    await on.to.register('pay', ip, 8080, { metadata: JSON.stringify({ 'management.port': port, 'preserved.heart.beat.timeout': '900000', 'preserved.ip.delete.timeout': '900000' }) });
+    follow(on.server, on.to.accessToken, ip, 'pay.yaml', received).catch(() => undefined);
+  }
+  const page = await on.open({ allow: [/^401 GET .*ext\/me$/] });
+  const dialog = page.getByRole('dialog');
+  const stageIs = (state) => page.locator('[aria-current=step]').getByText(state).waitFor();
+  await page.goto(at('/ns/public/configs/DEFAULT_GROUP/pay.yaml/edit'));
+  await logIn(page);
+  await page.locator('.cm-secret').waitFor();
+  await write(page, fresh);
+  await press(page, 'Review and publish');
+  await dialog.getByRole('radio', { name: 'As an automatic rollout' }).check();
+  await dialog.getByLabel('Duration').selectOption('1 h');
+  await dialog.getByText(`:${port}/actuator/health`).waitFor();
+  await dialog.getByText('2/2', { exact: true }).waitFor();
+  await press(dialog, 'Start automatic rollout');
+  await press(page, 'Pause');
+  await page.getByText('The automatic rollout is paused. A user requested the pause.').waitFor();
+  await press(page, 'Resume');
+  await dialog.getByLabel('If the new version fails').selectOption('Pause automatically');
+  await dialog.getByLabel('Health path').fill('/ready');
+  await press(dialog, 'Resume');
+  await page.getByText(`It polls /ready on port ${port}.`).waitFor();
+  await stageIs('Observing');
+
+  broken = ips.find((ip) => received.get(ip) === fresh);
+  await page.getByText('New version: failing').waitFor();
+  await press(page, 'Promote');
+  const anyway = dialog.getByRole('checkbox', { name: 'Send the failing version to more clients anyway' });
+  for (const accepted of [true, false]) {
+    await anyway.setChecked(accepted);
+    await dialog.getByRole('button', { name: 'Promote', disabled: !accepted }).waitFor();
+  }
+  await press(dialog, 'Cancel');
+  await press(page, 'Roll back');
+  await press(dialog, 'Roll back');
+  await press(page, 'Repair');
+  await eventually('both clients receive the old values in other bytes', () => ips.every((ip) => received.get(ip) === `${old}\n`));
+  await stageIs('Rolled back');
+  const unrecovered = page.getByText(`The canaries at ${broken} have not recovered`);
+  await unrecovered.waitFor();
+  await inspect(page);
+  await press(page, 'Stop waiting');
+  await unrecovered.waitFor({ state: 'detached' });
   await done(page);
 });
 

@@ -3,7 +3,9 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
+import { rollouts as en } from './i18n/en/rollouts';
 import { causes, inChinese } from './i18n/zh/causes';
+import { rollouts as zh } from './i18n/zh/rollouts';
 
 const root = path.dirname(fileURLToPath(import.meta.url));
 const read = (name) => readFileSync(path.join(root, name), 'utf8');
@@ -52,4 +54,9 @@ test('why an instance is unhealthy is known as the server says it', () => {
     '未检查：10.0.1.1 不在允许外发连接的网络中 (pharos.outbound.allow)',
   );
   expect(inChinese('HTTP 10.1.2.3:80: returned status 500')).toBe('HTTP 10.1.2.3:80: 返回状态码 500');
+});
+
+test('every reason for a verdict or a pause is translated', () => {
+  const reasons = [...read('../../service/rollout/config_health.go').matchAll(/^\treason\w+ += "(\w+)"/gm)].map(([, reason]) => reason);
+  for (const { guard } of [en, zh]) expect(Object.keys(guard.causes).sort()).toEqual(reasons.sort());
 });

@@ -235,6 +235,8 @@ interface Publication {
   guard?: string;
   healthPath?: string;
   healthPort?: number;
+  /** The duration of an automatic rollout. */
+  seconds?: number;
   /** The MD5 of the stable version that the rollout's content is based on. */
   baseMd5?: string | undefined;
   tag?: string | undefined;

@@ -1,5 +1,5 @@
 import { configKeys, type ConfigName, type Listener } from './config';
-import { get, type Params } from './http';
+import { get, post, type Params } from './http';
 import type { Write } from './preview';
 import type { Answering } from './types';
 
@@ -30,7 +30,37 @@ export interface InstanceHealth {
 
 type Tally = Record<'healthy' | 'failed' | 'pending' | 'unguarded', number>;
 
-export interface Health {
+/** Explains a verdict, or why an automatic rollout does not advance. */
+export interface Cause {
+  reason?: string;
+  addresses?: string;
+  message?: string;
+}
+
+/** The status of an automatic rollout. stages and share are percentages, where 0 means one canary in each service. */
+export interface Progress extends Cause {
+  state: 'running' | 'waiting' | 'paused' | 'promoted' | 'rolledBack';
+  seconds: number;
+  stageSeconds: number;
+  stages: number[];
+  share: number;
+}
+
+/** The canaries that still fail after a rollback. */
+export interface Recovery {
+  addresses: string;
+  repair?: 'sent' | 'impossible';
+}
+
+export interface Suggestion {
+  healthPath: string;
+  healthPort?: number;
+  source: 'previous' | 'spring';
+}
+
+export interface Health extends Cause {
+  /** Absent without a rollout, and on a node that runs Pharos 0.6. */
+  verdict?: 'healthy' | 'failing' | 'unknown';
   canary: Tally;
   others: Tally;
   instances: InstanceHealth[];
@@ -83,7 +113,13 @@ export interface RolloutStatus extends Rollouts {
   state?: 'none' | 'steady' | 'failing' | 'held' | 'back';
   guard?: Guard & { stopped?: Stopped };
   health?: Health;
+  progress?: Progress;
+  recovery?: Recovery;
+  suggested?: Suggestion;
 }
+
+/** Reports whether a config has an automatic rollout that has not ended. */
+export const isAutomatic = (status: RolloutStatus | undefined) => ['running', 'waiting', 'paused'].includes(status?.progress?.state ?? '');
 
 /** How often a page polls a config's status, in milliseconds. No event reports a fetch by a listener, or its health. */
 export const statusInterval = 3000;
@@ -109,3 +145,11 @@ export const widen = (rollout: Rollout, betaIps: string, guard: Params): Write =
   path: `${root}/gray/widen`,
   params: { ...named(configOf(rollout)), ...guard, betaIps, expectBetaIps: rollout.addresses?.join(','), expectGray: rollout.md5 },
 });
+
+/** Pauses an automatic rollout, or stops waiting for the canaries of a rollback to recover. */
+export const halt = (c: ConfigName) => post(`${root}/rollout/halt`, named(c));
+
+export const checkRepair = (c: ConfigName) => get<{ clients: number }>(`${root}/repair`, named(c));
+
+/** Makes Java clients apply the current version again. */
+export const repair = (c: ConfigName) => post(`${root}/repair`, named(c));

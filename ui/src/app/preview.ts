@@ -6,6 +6,7 @@ import { useT } from '../i18n';
 import { errorText } from '../i18n/errors';
 import { useDebounced } from '../lib/debounce';
 import { useConsent, type ConsentOptions } from './consent';
+import { useFailureGate } from './failure';
 import { useAct, type Act } from './mutate';
 import { hasInvalidSyntax, useSyntaxGate, withEditorCheck } from './syntax';
 
@@ -18,6 +19,8 @@ export interface Previews {
   why: string | false;
   /** The checkbox that accepts invalid content, if the writes have any. */
   acceptance: ReactNode;
+  /** The checkbox that accepts sending a failing version to more clients, if the writes do so. */
+  override: ReactNode;
   refetch: () => void;
 }
 
@@ -43,12 +46,20 @@ export function usePreviews(writes: Write[]): Previews {
   if (!loading) shown.current = wanted && !error ? results.map((one) => one.data!) : undefined;
   const data = shown.current;
   const syntax = useSyntaxGate(data?.some(hasInvalidSyntax) ?? false);
+  const failure = useFailureGate(data);
   return {
     data,
     error,
     loading,
-    why: error ? errorText(error) : loading || !data ? t.preview.loading : data.every((one) => !one.effects.length) ? t.preview.nothing : syntax.why,
+    why: error
+      ? errorText(error)
+      : loading || !data
+        ? t.preview.loading
+        : data.every((one) => !one.effects.length)
+          ? t.preview.nothing
+          : syntax.why || failure.why,
     acceptance: syntax.field,
+    override: failure.field,
     refetch: () => results.forEach((one) => void one.refetch()),
   };
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { audienceOf, faultOf, listOf, toggled, wider } from './audience';
+import { audienceOf, faultOf, listOf, toggled, widensFailure, wider } from './audience';
 
 test('a list of terms comes back from the form as it was', () => {
   const list = 'share:2.5,label:a/b=c=d,label:v=2,zone:hz,net:10.0.0.0/8,fe80::1';
@@ -18,4 +18,25 @@ test('a count excludes the other kinds', () => {
   expect(listOf(toggled({ share: '10', zone: 'hz' }, 'count', true))).toBe('count:1');
   expect(listOf(toggled({ count: '2' }, 'share', true))).toBe('share:10');
   expect([{ count: '0' }, { count: '1.5' }, { count: '3' }].map(faultOf)).toEqual(['count', 'count', undefined]);
+});
+
+test.each([
+  ['a higher percentage', 'share:50', 50, 3, true],
+  ['a higher percentage that selects no new listener yet', 'share:21', 20, 0, true],
+  ['fewer but other clients', '10.0.0.9', 10, 3, true],
+  ['a lower percentage', 'share:10', 10, 1, false],
+  ['one of its clients', '10.0.0.1', 10, 1, false],
+])('whether a failing rollout widens with %s', (_, target, after, affected, widens) => {
+  const effect = {
+    kind: 'config',
+    name: 'a.yaml',
+    action: 'rollout-update',
+    before: '',
+    after: '',
+    attributes: [{ name: 'target', before: 'share:20', after: target }],
+    clients: { affected, total: 10 },
+    traffic: [{ name: 'beta', before: 20, after }],
+  };
+  expect(widensFailure({ ...effect, warnings: [{ key: 'canary_failing', message: '' }] })).toBe(widens);
+  expect(widensFailure(effect)).toBe(false);
 });

@@ -1,3 +1,5 @@
+import type { Effect } from '../api/preview';
+
 export const kinds = ['share', 'count', 'label', 'zone', 'address'] as const;
 
 export type Kind = (typeof kinds)[number];
@@ -50,3 +52,16 @@ export const steps = [1, 5, 10, 25, 50, 100];
 /** Returns the target with its percentage increased to the next step, if it has a percentage. */
 export const wider = (audience: Audience): Audience =>
   audience.share ? { ...audience, share: String(steps.find((step) => step > Number(audience.share)) ?? 100) } : audience;
+
+/** Reports whether an effect sends a failing config version to more clients, now or in the later stages of an automatic rollout. */
+export function widensFailure({ kind, action, warnings, attributes = [], clients, traffic }: Effect, automatic = false): boolean {
+  if (kind !== 'config' || !warnings?.some(({ key }) => key === 'canary_failing')) return false;
+  if (automatic || action !== 'rollout-update' || attributes.some(({ name, after }) => name === 'seconds' && after)) return true;
+  const target = attributes.find(({ name }) => name === 'target');
+  if (!target) return false;
+  const shareOf = (list: string) => Number(audienceOf(list.split(',')).share ?? 0);
+  const { before = 0, after = 0 } = traffic?.find(({ name }) => name === 'beta') ?? {};
+  const { affected = 0, total = 0 } = clients ?? {};
+  // When a rollout narrows, every affected client leaves it.
+  return shareOf(target.after) > shareOf(target.before) || affected > Math.round(((before - after) * total) / 100);
+}

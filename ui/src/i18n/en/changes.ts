@@ -188,6 +188,8 @@ export const changes = {
       endSessions: (user: string) => `ended all sessions of ${user}`,
       endOwnSession: 'ended one of their own sessions',
       endOtherSessions: 'ended their other sessions',
+      repair: (name: string) => `repaired the Java clients of ${name}`,
+      halt: (name: string) => `paused the rollout of ${name}, or stopped waiting for its canaries`,
       repush: (name: string) => `pushed the config ${name} to listeners again`,
       moveClient: 'asked a client to reconnect to another node',
       rebalance: 'rebalanced client connections',

@@ -148,7 +148,12 @@ export const common = {
     target_network: (p) => `“${p.target}” is not a valid network. Use CIDR notation, such as 10.1.0.0/16.`,
     target_port: (p) => `Clients are matched without a port. Remove the port from “${p.target}”.`,
     target_address: (p) => `“${p.target}” is not an IP address. For a range of addresses, enter a network such as 10.0.0.0/24.`,
-    target_count: (p) => `The number of clients must be from 1 to ${p.limit}, and cannot be combined with other conditions.`,
+    target_count: (p) =>
+      String(p.target).startsWith('count:auto')
+        ? 'Automatic rollouts require Pharos 0.7 on every node. Finish the upgrade, or use a manual rollout.'
+        : `The number of clients must be from 1 to ${p.limit}, and cannot be combined with other conditions.`,
+    target_no_canary: () => 'Cannot pick a canary because no client listens to this config. Start a client first, or publish to all clients.',
+    target_shared_address: (p) => `Cannot pick a canary because the clients share the address ${p.target}. If that is a proxy, make it set X-Forwarded-For.`,
     target_no_listeners: () => 'Cannot select a number of clients because no client listens to this config. Start a client first, or use a percentage.',
     target_too_few_listeners: (p) => `Too few clients listen to this config. Enter a number no greater than ${p.limit}.`,
   } as Record<string, (params: Record<string, unknown>) => string>,

@@ -92,6 +92,9 @@ export const preview = {
       },
       canary_failing: ({ addresses }) => `The new version has failed on ${addresses}. Roll it back, unless the failure has another cause.`,
       content_failed: ({ addresses }) => `The guard rolled back this content because it failed on ${addresses}. Try it as a rollout again.`,
+      services_without_canary: ({ services }) =>
+        `These services also use the config and have not tried the new version: ${services}. Select a canary in each of them first.`,
+      no_health_path: () => 'Without a health path, the guard detects only crashes. Enter a path such as /actuator/health.',
       canary_absent: () => 'No running client has the new version, so nothing shows that it works. Check whether its clients have failed.',
       rollout_unguarded: ({ addresses }) =>
         `The clients at ${addresses} are unguarded, because they match no registered instance. Select other clients, or watch them yourself.`,

@@ -180,7 +180,7 @@ export const shell = {
       config_behind: 'A connected client was notified of a new config version but has not fetched it.',
       token_rejected: 'Clients keep sending an access token that is invalid, expired or revoked.',
       certificate_expiring: 'A certificate expires within 21 days and is in the last quarter of its validity period.',
-      rollout_stopped: 'The guard has paused or rolled back a rollout.',
+      rollout_stopped: 'A rollout has paused or rolled back automatically, or its canaries have not recovered.',
       sync_stalled: 'A Kubernetes sync has stopped updating its instances.',
       rollout_withholds: 'A promoted rollout keeps most instances of a service idle.',
       plan_held: 'A drain or ramp-up is paused because its next step would be unsafe.',

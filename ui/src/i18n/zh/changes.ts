@@ -187,6 +187,8 @@ export const changes: Pick<Dictionary, 'changes'> = {
       endSessions: (user) => `结束了 ${user} 的所有会话`,
       endOwnSession: '结束了自己的一个会话',
       endOtherSessions: '结束了自己的其他会话',
+      repair: (name) => `修复了 ${name} 的 Java 客户端`,
+      halt: (name) => `暂停了 ${name} 的灰度发布，或停止等待灰度实例恢复`,
       repush: (name) => `向监听者重新推送了配置 ${name}`,
       moveClient: '要求一个客户端重连到其他节点',
       rebalance: '重新均衡了客户端连接',

@@ -148,7 +148,12 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' |
     target_network: (p) => `“${p.target}”不是有效的网段。请使用 CIDR 格式，例如 10.1.0.0/16。`,
     target_port: (p) => `匹配客户端时不使用端口。请去掉“${p.target}”中的端口。`,
     target_address: (p) => `“${p.target}”不是 IP 地址。如需指定地址范围，请填写网段，例如 10.0.0.0/24。`,
-    target_count: (p) => `客户端数量必须在 1 到 ${p.limit} 之间，且不能与其他条件同时使用。`,
+    target_count: (p) =>
+      String(p.target).startsWith('count:auto')
+        ? '自动灰度要求所有节点都已升级到 Pharos 0.7。请先完成升级，或改用手动灰度。'
+        : `客户端数量必须在 1 到 ${p.limit} 之间，且不能与其他条件同时使用。`,
+    target_no_canary: () => '没有客户端监听此配置，无法选取灰度实例。请先启动客户端，或改为全量发布。',
+    target_shared_address: (p) => `客户端共用地址 ${p.target}，无法选取灰度实例。如果该地址是代理，请让它设置 X-Forwarded-For。`,
     target_no_listeners: () => '没有客户端监听此配置，无法按数量选取。请先启动客户端，或改为按比例灰度。',
     target_too_few_listeners: (p) => `监听此配置的客户端不足。客户端数量不能超过 ${p.limit}。`,
   },

@@ -1,12 +1,14 @@
 import type { Dictionary } from '../dictionary';
+import { inChinese } from './causes';
 
-export const rollouts: Pick<Dictionary, 'guard' | 'rollouts'> = {
+export const rollouts: Pick<Dictionary, 'guard' | 'auto' | 'repair' | 'rollouts'> = {
   guard: {
     title: '自动保护',
     when: { config: '新版本故障时', service: '告警触发或新版本故障时' },
     actions: { back: '自动回滚', hold: '自动暂停', none: '不处理' },
     path: '健康检查路径（可选）',
     pathHint: '用于发现已经故障但仍保持连接的应用。',
+    suggested: { previous: '沿用上一次灰度发布的设置。', spring: '根据实例的 Spring 元数据填写。' },
     port: '端口',
     portHint: '默认为实例端口。',
     badPath: '请输入路径，例如 /actuator/health',
@@ -14,7 +16,7 @@ export const rollouts: Pick<Dictionary, 'guard' | 'rollouts'> = {
     summary: { back: (when) => `${when}，自动保护会回滚灰度发布。`, hold: (when) => `${when}，自动保护会暂停灰度发布。` },
     polls: (path, port) => `健康检查路径：${path}${port ? `（端口 ${port}）` : ''}。`,
     absent: '此灰度发布没有自动保护，新版本故障时也不会停止。',
-    rolloutStates: { failing: '新版本故障', held: '已自动暂停' },
+    rolloutStates: { failing: '新版本故障', held: '已暂停' },
     failing: '新版本出现故障。',
     paused: (addresses) => `新版本出现故障：${addresses}。自动保护已暂停灰度发布。请回滚、编辑新版本，或点击“调整”继续。`,
     rolledBack: (addresses) => `新版本出现故障：${addresses}。自动保护已回滚灰度发布。所有客户端重新使用当前版本。`,
@@ -25,23 +27,99 @@ export const rollouts: Pick<Dictionary, 'guard' | 'rollouts'> = {
     health: '实例健康状况',
     column: '健康状况',
     noInstances: '没有实例',
-    states: { healthy: '健康', failed: '故障', starting: '启动中', stopped: '已停止', pending: '启动中或已停止', unguarded: '未受保护', unknown: '未知' },
+    states: {
+      healthy: '健康',
+      failed: '故障',
+      starting: '启动中',
+      stopped: '已停止',
+      pending: '启动中或已停止',
+      unguarded: '未受保护',
+      unknown: '未知',
+      unconfirmed: '待确认',
+    },
     reasons: { unhealthy: '不健康', health_path: '健康检查失败', lost: '未注销就已消失', crash_loop: '反复崩溃', startup: '已读取配置，但未能启动' },
+    verdicts: { healthy: '新版本：健康', failing: '新版本：故障', unknown: '新版本：健康状况未知' },
+    unproven: '新版本的健康状况未知。',
+    anyway: '仍要把故障版本发布给更多客户端',
+    confirmFirst: '新版本出现故障。如仍要继续，请先勾选确认。',
+    causes: {
+      unobserved: () => '自动保护未在运行。请检查集群是否有 Leader。',
+      node_unreachable: (at) => `有 Pharos 节点正在启动或不可达，无法确定 ${at} 的状态。`,
+      no_canary: () => '没有运行中的客户端持有新版本。请检查灰度范围内的客户端是否已经故障。',
+      no_instance: (at) => `位于 ${at} 的客户端没有对应的注册实例。`,
+      health_path: (at) => `${at} 的健康检查一直未通过，或无法发起检查。请核对路径和端口。`,
+      earlier_fault: (at) => `实例 ${at} 在收到新版本之前就已故障。`,
+      crashed: (at) => `实例 ${at} 收到新版本后曾退出，现已重启。`,
+      starting: (at) => `客户端 ${at} 仍在启动。`,
+      unregistered: (at) => `客户端 ${at} 反复读取新版本却没有注册，可能无法启动。`,
+      not_received: (at) => `客户端 ${at} 尚未拉取新版本，或已不再监听。`,
+      too_early: (at) => `实例 ${at} 使用新版本后，保持健康的时间还不足 10 秒。`,
+      failing: (at) => `新版本在 ${at} 上出现故障。`,
+      uncovered: (at) => `客户端 ${at} 所属的服务没有运行中的灰度实例。`,
+      outdated: () => '当前版本在灰度开始后又有修改。请把该修改加入新版本，或回滚灰度。',
+      changed: () => '灰度的内容或范围已被其他请求修改。',
+      rejected: (_, detail) => `下一步操作被拒绝（${detail}）。`,
+      operator: () => '此次暂停由用户手动发起。',
+    },
     pathError: (error) =>
-      error
-        .replace('returned status', '返回状态码')
-        .replace('timed out', '超时')
-        .replace('connection refused', '连接被拒绝')
+      inChinese(error)
+        .replace('the author of the guard lacks write permission on the service', '自动保护的设置者没有该服务的写权限')
+        .replace(
+          'another namespace has registered the health port, and the author of the guard cannot write there',
+          '该端口已被其他命名空间注册，且自动保护的设置者在其中没有写权限',
+        )
+        .replace('the health port may belong to another instance on this host', '该端口可能属于同一主机上的其他实例')
+        .replace('the cause requires read permission on the service', '查看原因需要该服务的读权限')
         .replace('no HTTP response', '没有 HTTP 响应'),
     unchecked: '未执行健康检查',
     excused: '设置自动保护时已有此故障',
     unmatched: (count) => `${count} 个客户端没有对应的注册实例（例如位于 NAT 之后），Pharos 无法判断其健康状况。`,
     truncated: '此配置的客户端较多，只检查了其中一部分实例。',
   },
+  auto: {
+    title: '自动灰度',
+    last: '上一次自动灰度',
+    start: '开始自动灰度',
+    duration: '时长',
+    hint: '先在每个服务中选取一个灰度实例，确认健康后逐步扩大范围，最后全量发布。健康检查反映不出的错误，以及仅在启动时读取的配置项中的错误，都无法被发现。',
+    approval: (time) => `这是自动灰度：只要客户端保持健康，就会用 ${time}逐步覆盖所有客户端，并自动全量发布，无需再次审批。`,
+    advances: '只要客户端保持健康，灰度就会自动推进，直至全量发布。',
+    becomesManual: '此操作会把灰度改为手动，之后不再自动推进或全量发布。',
+    stages: '阶段',
+    canaries: '首批实例',
+    promotion: '全量发布',
+    steps: { passed: '已完成', running: '观察中', waiting: '等待中', paused: '已暂停', promoted: '已发布', rolledBack: '已回滚', ahead: '未开始' },
+    running: (time) => `实例保持健康 ${time}后进入下一阶段。关闭此页面不影响发布。`,
+    states: {
+      waiting: '在此情况消除之前，灰度不会推进。',
+      paused: '灰度将停留在当前阶段，直到您选择继续、全量发布或回滚。',
+      promoted: '新版本已全量发布。',
+      rolledBack: '灰度发布已回滚。',
+    },
+    paused: '自动灰度已暂停。',
+    resume: '继续',
+    resumeTitle: (name) => `继续 ${name} 的自动灰度`,
+    resumeText: '灰度会重新观察当前阶段，然后继续推进。可以先修正健康检查路径。',
+  },
+  repair: {
+    act: '修复',
+    offer: 'Java 客户端应用某次变更失败后，会忽略恢复为原内容的推送。修复可让 Java 客户端重新加载当前的配置值。',
+    sent: '已开始修复，需要 15 秒。之后仍有故障的客户端请重启。',
+    canaries: '原灰度实例',
+    unrecovered: (addresses) => `灰度实例 ${addresses} 在回滚后尚未恢复。`,
+    advice: {
+      pending: '如果短时间内仍未恢复，请重启这些实例。',
+      sent: 'Pharos 已重新下发当前的配置值。如果故障持续，请重启这些实例。',
+      impossible: 'Pharos 无法自动修复，请重启这些实例。',
+    },
+    stop: '停止等待',
+    stopped: 'Pharos 不再检查这些灰度实例是否恢复。',
+  },
   rollouts: {
     publishTo: '发布方式',
     all: '全量发布',
     some: '灰度发布',
+    automatic: '自动灰度',
     who: '发布给谁',
     whoAny: '发布给谁：满足任一条件的客户端',
     kinds: { share: '按比例', count: '按数量', label: '按标签', zone: '按可用区', address: '指定客户端' },

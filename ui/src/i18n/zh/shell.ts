@@ -182,7 +182,7 @@ export const shell: Pick<Dictionary, 'nav' | 'login' | 'palette' | 'thresholds' 
       config_behind: '在线客户端已收到新版本的通知，但尚未获取。',
       token_rejected: '客户端持续发送无效、已过期或已吊销的访问令牌。',
       certificate_expiring: '证书将在 21 天内过期，且剩余有效期不足四分之一。',
-      rollout_stopped: '自动保护已暂停或回滚某个灰度发布。',
+      rollout_stopped: '灰度发布已自动暂停或回滚，或灰度实例在回滚后尚未恢复。',
       sync_stalled: 'Kubernetes 同步已停止更新其实例。',
       rollout_withholds: '已全量的灰度发布使服务的大部分实例闲置。',
       plan_held: '摘流或预热的下一步不安全。',

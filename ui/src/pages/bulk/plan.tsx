@@ -206,7 +206,7 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
     (!plan && t.bulk.planning) ||
     (expired && t.bulk.expired) ||
     (count === 0 && t.bulk.nothing) ||
-    ((preview.loading || isTemporary(preview.error) || Boolean(preview.acceptance)) && preview.why) || // a rejected item does not block the items that can be applied
+    ((preview.loading || isTemporary(preview.error) || Boolean(preview.acceptance || preview.override)) && preview.why) || // a rejected item does not block the items that can be applied
     (needs !== '' && typed !== needs && t.confirm.typeFirst(needs)) ||
     consent.why;
   const rest = applied && again ? plan.items.filter(still) : [];

@@ -172,6 +172,8 @@ function operation({ call = '', params = {}, user, subject: { name = '' } }: Cha
   }
   if (is('POST', '/backups')) return did.backUp;
   if (is('DELETE', '/backups')) return did.deleteBackup(params.backup ?? '');
+  if (is('POST', '/config/repair')) return did.repair(params.dataId ?? name);
+  if (is('POST', '/config/rollout/halt')) return did.halt(params.dataId ?? name);
   if (is('POST', '/config/repush')) return did.repush(params.dataId ?? name);
   if (is('POST', '/receiver/test')) return did.testReceiver(params.name ?? '');
   if (is('POST', '/client/move') || is('POST', '/loader/reloadClient')) return did.moveClient;

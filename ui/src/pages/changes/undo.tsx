@@ -21,6 +21,7 @@ import { buttonLink, linkLook } from '../../ui/link';
 import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { say } from '../../ui/toast';
+import { offerRepair } from '../config/repair';
 import { PreviewPane } from '../preview/preview';
 import { actionName, deletes } from '../preview/words';
 import { isConfig, isOfNamespace, isSet, laterThan, ruledApps, subjectName, undoable, type Row } from './rows';
@@ -224,6 +225,8 @@ export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: ()
       void client.invalidateQueries(); // an undo can touch any page
       const complete = all.filter((one) => !one.failure && !one.draft && !one.skipped?.length);
       if (all.some((one) => !one.failure)) onDone?.(complete.flatMap((one) => one.events));
+      const applied = all.filter((one) => !one.failure && !one.draft).flatMap((one) => one.events.filter(ofConfigs).map(placeOf));
+      void offerRepair(preview.data?.flatMap((one, i) => (applied.includes(places[i]!) ? one.effects : [])) ?? []);
       if (complete.length < all.length) return setOutcomes(all);
       say(words.done(all.flatMap((one) => one.events).length));
       onClose();

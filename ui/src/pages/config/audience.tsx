@@ -2,15 +2,17 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { previewGray, type ConfigName } from '../../api/config';
 import { ApiError } from '../../api/errors';
-import { rolloutQuery, type Rollout } from '../../api/rollouts';
+import { isAutomatic, rolloutQuery, type Rollout } from '../../api/rollouts';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { errorText } from '../../i18n/errors';
 import { audienceOf, faultOf, firstAudience, itemsOf, kinds, listOf, steps, toggled, type Audience, type Kind } from '../../lib/audience';
 import { useDebounced } from '../../lib/debounce';
+import { duration } from '../../lib/time';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
-import { Area, Field, Input } from '../../ui/field';
+import { Area, Field, Input, Select } from '../../ui/field';
+import { Strip } from '../../ui/states';
 import { useGuard } from '../traffic/guard';
 import { Partial } from './listenerstab';
 
@@ -170,20 +172,58 @@ export function Matches({ at, kind, value }: { at: ConfigName; kind: 'beta' | 't
 // With fewer listeners, a percentage often selects none of them, or far too many.
 const minListenersForShare = 20;
 
+const durations = [30, 120, 300, 900, 1800, 3600, 14_400, 86_400]; // seconds
+
+function DurationField({ seconds, onChange }: { seconds: number; onChange: (seconds: number) => void }) {
+  const t = useT().auto;
+  return (
+    <Field label={t.duration} hint={t.hint}>
+      {(props) => (
+        <Select {...props} value={seconds} onChange={(event) => onChange(Number(event.target.value))}>
+          {[...new Set([...durations, seconds])]
+            .sort((a, b) => a - b)
+            .map((one) => (
+              <option key={one} value={one}>
+                {duration(one)}
+              </option>
+            ))}
+        </Select>
+      )}
+    </Field>
+  );
+}
+
 /**
  * The form for a rollout's target and guard. A running rollout has an initial target. A new rollout targets 10% of
  * the clients, or one client if there are few listeners or 10% would select none.
+ * An automatic rollout has a duration instead. With new content, it keeps only the addresses in its target, and so returns to the first stage.
  */
-export function useTarget(at: ConfigName, initial: Audience | undefined, enabled = true) {
+export function useTarget(at: ConfigName, initial: Audience | undefined, enabled = true, automatic: 'start' | 'resume' | false = false) {
   const t = useT();
   const [chosen, choose] = useState(initial);
-  const probe = useQuery({ ...matchesQuery(at, 'beta', listOf(firstAudience)), enabled: enabled && !chosen, staleTime: 'static' });
+  const [chosenSeconds, setSeconds] = useState<number>();
+  const probe = useQuery({ ...matchesQuery(at, 'beta', listOf(firstAudience)), enabled: enabled && !automatic && !chosen, staleTime: 'static' });
   const audience = chosen ?? (probe.data?.total && (probe.data.total < minListenersForShare || !probe.data.count) ? { count: '1' } : firstAudience);
   const incomplete = (!chosen && probe.isPending && t.preview.loading) || audienceProblem(t, audience);
-  const list = enabled && !incomplete ? listOf(audience) : '';
+  const list = enabled && !automatic && !incomplete ? listOf(audience) : '';
   const { error } = useMatches(at, 'beta', list);
   const status = useQuery({ ...rolloutQuery(at), enabled });
-  const guard = useGuard('config', initial !== undefined, status.data?.guard);
+  const guard = useGuard('config', initial !== undefined, status.data?.guard, Boolean(automatic), status.data?.suggested);
+  if (automatic) {
+    const seconds = chosenSeconds ?? status.data?.progress?.seconds ?? 300;
+    const kept = automatic === 'resume' ? itemsOf(listOf(initial ?? {})) : itemsOf(initial?.address).filter((item) => !item.includes('/'));
+    return {
+      list: ['count:auto', ...kept].join(','),
+      guard: { changed: true, params: { ...guard.params, seconds } },
+      problem: (status.isPending && t.preview.loading) || guard.problem,
+      fields: (
+        <>
+          <DurationField seconds={seconds} onChange={setSeconds} />
+          {guard.fields}
+        </>
+      ),
+    };
+  }
   return {
     list,
     guard,
@@ -192,6 +232,7 @@ export function useTarget(at: ConfigName, initial: Audience | undefined, enabled
     problem: incomplete || (error !== '' && t.rollouts.invalid) || guard.problem,
     fields: (
       <>
+        {isAutomatic(status.data) && <Strip>{t.auto.becomesManual}</Strip>}
         <AudienceFields at={at} value={audience} error={error} onChange={choose} />
         <Matches at={at} kind="beta" value={list} />
         {guard.fields}

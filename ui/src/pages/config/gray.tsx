@@ -3,7 +3,7 @@ import { Link } from '@tanstack/react-router';
 import { Contrast, Eye, Pencil, Undo2 } from 'lucide-react';
 import { useState } from 'react';
 import { maskToken, publish, revealWhole, type ConfigFull, type ConfigName, type Gray } from '../../api/config';
-import { rolloutQuery, staleAfter, statusInterval, type Guard, type Holding, type Rollout, type RolloutStatus } from '../../api/rollouts';
+import { isAutomatic, rolloutQuery, staleAfter, statusInterval, type Guard, type Holding, type Rollout, type RolloutStatus } from '../../api/rollouts';
 import { useAct } from '../../app/mutate';
 import { usePending } from '../../app/pending';
 import { usePreviewedWrite } from '../../app/preview';
@@ -12,6 +12,7 @@ import { useT } from '../../i18n';
 import { audienceOf } from '../../lib/audience';
 import { settings } from '../../lib/settings';
 import { Button } from '../../ui/button';
+import { Checkbox } from '../../ui/choice';
 import { CodeEditor } from '../../ui/code/lazy';
 import { Dialog } from '../../ui/dialog';
 import { Field, Input, SearchInput, Select } from '../../ui/field';
@@ -24,8 +25,10 @@ import { Time } from '../../ui/time';
 import { PreviewPane } from '../preview/preview';
 import { GuardSummary } from '../traffic/guard';
 import { audienceText, byAddress, Matches, useTarget } from './audience';
-import { failureText, HealthCard, healthColumn } from './health';
+import { failureText, HealthCard, healthColumn, pauseText } from './health';
 import { Partial } from './listenerstab';
+import { ProgressCard } from './progress';
+import { RecoveryStrip } from './repair';
 import { Outdated, RolloutActs, RolloutDiff, RolloutShares } from './rolloutacts';
 import { useMayReveal } from './secrets';
 
@@ -39,7 +42,8 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
   const at = nameOf(config);
   const beta = config.gray.find((gray) => gray.kind === 'beta');
   const [kind, setKind] = useState<'beta' | 'tag'>(from?.kind === 'tag' || (!from && beta) ? 'tag' : 'beta');
-  const target = useTarget(at, beta?.addresses && audienceOf(beta.addresses), kind === 'beta');
+  const [automatic, setAutomatic] = useState(isAutomatic(useQuery(rolloutQuery(at)).data));
+  const target = useTarget(at, beta?.addresses && audienceOf(beta.addresses), kind === 'beta', automatic && 'start');
   const [tag, setTag] = useState(from?.tag ?? '');
   const [content, setContent] = useState((from ?? config).content);
   const existing = kind === 'beta' ? beta : config.gray.find((gray) => gray.tag === tag.trim());
@@ -85,7 +89,7 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
         <>
           <Button onClick={onClose}>{t.common.cancel}</Button>
           <Button writes look="primary" why={why || blocked} busy={act.isPending} onClick={() => act.mutate()}>
-            {consent.submit ?? t.gray.publish}
+            {consent.submit ?? (kind === 'beta' && automatic ? t.auto.start : t.gray.publish)}
           </Button>
         </>
       }
@@ -126,6 +130,7 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
               )}
             </Field>
           )}
+          {kind === 'beta' && <Checkbox checked={automatic} onChange={setAutomatic} label={t.auto.title} />}
           {kind === 'beta' ? (
             target.fields
           ) : (
@@ -232,6 +237,7 @@ export function GrayTab({ config }: { config: ConfigFull }) {
   const [writing, setWriting] = useState<{ from?: Gray }>();
   const running = config.gray.length > 0;
   const query = useQuery(rolloutQuery(nameOf(config))); // RolloutStrip polls it
+  const beta = query.data?.rollouts.find((one) => one.name === 'beta');
   const start = (
     <Button writes look={running ? 'plain' : 'primary'} icon={Contrast} why={config.may === 'r' && t.configs.mayNot} onClick={() => setWriting({})}>
       {running ? t.rollouts.another : t.gray.start}
@@ -240,7 +246,8 @@ export function GrayTab({ config }: { config: ConfigFull }) {
   return (
     <div className="flex flex-col gap-4">
       <Waiting at={nameOf(config)} />
-      {!running && query.data?.state === 'back' && <HealthCard health={query.data.health} rollouts={0} />}
+      {query.data?.progress && (!beta || isAutomatic(query.data)) && <ProgressCard progress={query.data.progress} rollout={beta} />}
+      {!running && (query.data?.state === 'back' || query.data?.recovery) && <HealthCard health={query.data.health} rollouts={0} />}
       {running ? (
         <Loaded query={query}>
           {(status) => (
@@ -267,13 +274,17 @@ export function GrayTab({ config }: { config: ConfigFull }) {
   );
 }
 
-/** Reports a running rollout, or its rollback by the guard. It appears on every tab, so that the layout does not shift. */
+/** Reports a running rollout, or its rollback. It appears on every tab, so that the layout does not shift. */
 export function RolloutStrip({ config }: { config: ConfigFull }) {
   const t = useT();
   const [search] = useAddress();
   const at = nameOf(config);
   const running = config.gray.length > 0;
-  const { data } = useQuery({ ...rolloutQuery(at), refetchInterval: (running || search.tab === 'gray') && statusInterval });
+  const { data } = useQuery({
+    ...rolloutQuery(at),
+    refetchInterval: ({ state: { data: last } }) =>
+      (running || search.tab === 'gray' || last?.state === 'back' || Boolean(last?.recovery) || isAutomatic(last)) && statusInterval,
+  });
   const [rollouts, stopped] = [data?.rollouts ?? [], data?.guard?.stopped];
   const linkTo = (tab: string, text: string) => (
     <span className="flex min-h-8">
@@ -284,26 +295,32 @@ export function RolloutStrip({ config }: { config: ConfigFull }) {
       )}
     </span>
   );
-  if (data?.state === 'back' && stopped) {
-    return (
-      <div className="mb-3">
-        <Strip tone="info" icon={Undo2} action={linkTo('history', t.guard.showChange)}>
-          <Time at={stopped.at} /> · {t.guard.rolledBack(failureText(t, stopped))}
-        </Strip>
-      </div>
-    );
-  }
-  if (!running) return null;
-  const failure = data?.state === 'held' && stopped ? t.guard.paused(failureText(t, stopped)) : data?.state === 'failing' && t.guard.failing;
+  const rolledBack = data?.state === 'back' && stopped;
+  const failing = data?.state === 'failing' || data?.health?.verdict === 'failing';
+  const unknown = data?.health?.verdict === 'unknown';
+  const headline = data?.state === 'held' ? pauseText(t, data) : failing && t.guard.failing;
   const [reached, total] = [rollouts.reduce((sum, one) => sum + one.chosen, 0), rollouts[0]?.total];
   const outdated = config.gray.some((gray) => gray.outdated);
   return (
-    <div className="mb-3">
-      <Strip tone={failure ? 'bad' : outdated || (total && !reached) ? 'warn' : 'info'} icon={Contrast} action={linkTo('gray', t.rollouts.show)}>
-        {failure && <strong className="block font-semibold">{failure}</strong>}
-        {t.rollouts.runs(config.gray.map((gray) => audienceText(t, gray)).join(t.rollouts.or))}{' '}
-        {total !== undefined && (total ? t.rollouts.reaches(reached, total) : t.rollouts.noListeners)} {outdated && t.rollouts.lacks}
-      </Strip>
+    <div className="mb-3 flex flex-col gap-2 empty:hidden">
+      {data?.recovery && <RecoveryStrip at={at} why={config.may === 'r' && t.configs.mayNot} recovery={data.recovery} />}
+      {rolledBack && (
+        <Strip tone="info" icon={Undo2} action={linkTo('history', t.guard.showChange)}>
+          <Time at={stopped.at} /> · {t.guard.rolledBack(failureText(t, stopped))}
+        </Strip>
+      )}
+      {running && !rolledBack && (
+        <Strip
+          tone={failing || stopped ? 'bad' : headline || unknown || outdated || (total && !reached) ? 'warn' : 'info'}
+          icon={Contrast}
+          action={linkTo('gray', t.rollouts.show)}
+        >
+          {headline && <strong className="block font-semibold">{headline}</strong>}
+          {t.rollouts.runs(config.gray.map((gray) => audienceText(t, gray)).join(t.rollouts.or))}{' '}
+          {total !== undefined && (total ? t.rollouts.reaches(reached, total) : t.rollouts.noListeners)} {outdated && t.rollouts.lacks}{' '}
+          {unknown && t.guard.unproven} {!headline && isAutomatic(data) && t.auto.advances}
+        </Strip>
+      )}
     </div>
   );
 }

@@ -1,15 +1,24 @@
-import type { Health, InstanceHealth, Stopped } from '../../api/rollouts';
+import type { Cause, Health, InstanceHealth, RolloutStatus, Stopped } from '../../api/rollouts';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { ServiceLink } from '../../ui/link';
 import { Card } from '../../ui/page';
-import { State } from '../../ui/status';
+import { Badge, State } from '../../ui/status';
 import type { Column } from '../../ui/table';
 
 const maxDetails = 5; // instances for each version
 
 const worstFirst = ['failed', 'starting', 'healthy', 'unguarded', 'stopped'] as const;
-const levels = { failed: 'bad', starting: 'info', healthy: 'ok', unguarded: 'unknown', stopped: 'unknown', pending: 'unknown' } as const;
+const levels = {
+  failed: 'bad',
+  starting: 'info',
+  healthy: 'ok',
+  unguarded: 'unknown',
+  stopped: 'unknown',
+  pending: 'unknown',
+  unconfirmed: 'unknown',
+} as const;
+const verdictLevels = { healthy: 'ok', failing: 'bad', unknown: 'warn' } as const;
 const byState = (a: InstanceHealth, b: InstanceHealth) => worstFirst.indexOf(a.state) - worstFirst.indexOf(b.state);
 
 // Only an instance of the new version can lack a guard. The health of any other unmatched client is merely unknown.
@@ -17,6 +26,26 @@ const stateName = (t: Dictionary, state: keyof typeof levels, canary: boolean) =
 
 const stateLook = (state: keyof typeof levels, canary: boolean) =>
   state === 'unguarded' && canary ? ({ level: 'warn', className: 'text-warn' } as const) : { level: levels[state] };
+
+// A canary that has not failed must not look healthy while the verdict is unknown.
+function InstanceState({ health, state, canary, count }: { health: Health | undefined; state: keyof typeof levels; canary: boolean; count?: number }) {
+  const t = useT();
+  const shown = state === 'healthy' && canary && health?.verdict === 'unknown' ? 'unconfirmed' : state;
+  return (
+    <State {...stateLook(shown, canary)}>
+      {stateName(t, shown, canary)} {count}
+    </State>
+  );
+}
+
+/** A cause in the user's language, or the server's message if its reason is unknown. */
+export const causeText = (t: Dictionary, { reason = '', addresses = '', message = '' }: Cause) =>
+  t.guard.causes[reason]?.(addresses, message.replace(/^[^:]*(: |$)/, '')) ?? message;
+
+/** Explains why a rollout is paused. An automatic rollout can pause without a failure. */
+export function pauseText(t: Dictionary, { guard, progress }: Pick<RolloutStatus, 'guard' | 'progress'> = {}): string {
+  return guard?.stopped && !progress ? t.guard.paused(failureText(t, guard.stopped)) : `${t.auto.paused} ${causeText(t, progress ?? {})}`;
+}
 
 /** Names the instances that made the guard stop a rollout, and how they failed. */
 export function failureText({ guard }: Dictionary, { addresses, fault = '', pathError }: Stopped): string {
@@ -50,9 +79,7 @@ function Side({ title, health, canary }: { title: string; health: Health; canary
       <p className="flex flex-wrap gap-x-5 gap-y-1 text-base font-semibold tabular-nums">
         {states.length === 0 && t.guard.noInstances}
         {states.map((state) => (
-          <State key={state} {...stateLook(state, canary)}>
-            {stateName(t, state, canary)} {tally[state]}
-          </State>
+          <InstanceState key={state} health={health} state={state} canary={canary} count={tally[state]} />
         ))}
       </p>
       <ul className="flex flex-col gap-1.5 empty:hidden">
@@ -69,12 +96,15 @@ function Side({ title, health, canary }: { title: string; health: Health; canary
 /** Shows the health of the instances that use a config, by version. rollouts is the number of running rollouts. */
 export function HealthCard({ health, rollouts }: { health: Health | undefined; rollouts: number }) {
   const t = useT();
-  if (!health?.instances.length) return null;
+  if (!health?.instances.length && !health?.verdict) return null;
   return (
-    <Card title={t.guard.health}>
+    <Card title={t.guard.health} actions={health.verdict && <Badge level={verdictLevels[health.verdict]}>{t.guard.verdicts[health.verdict]}</Badge>}>
+      {health.verdict === 'unknown' && <p className="mb-3 text-sm wrap-anywhere">{causeText(t, health)}</p>}
       <div className="flex flex-wrap gap-4">
         <Side title={rollouts > 1 ? t.rollouts.others : t.gray.formal} health={health} canary={false} />
-        {rollouts > 0 && <Side title={t.rollouts.fresh} health={health} canary />}
+        {(rollouts > 0 || health.instances.some((one) => one.canary)) && (
+          <Side title={rollouts ? t.rollouts.fresh : t.repair.canaries} health={health} canary />
+        )}
       </div>
       {health.truncated && <p className="mt-2 text-xs text-fg-2">{t.guard.truncated}</p>}
     </Card>
@@ -91,7 +121,7 @@ export function healthColumn<T extends { ip: string; app: string }>(t: Dictionar
     width: '8rem',
     cell: (row) => {
       const found = instances?.find((one) => one.ip === row.ip && one.app === row.app);
-      return found ? <State {...stateLook(found.state, found.canary)}>{stateName(t, found.state, found.canary)}</State> : '–';
+      return found ? <InstanceState health={health} state={found.state} canary={found.canary} /> : '–';
     },
   };
 }

@@ -21,6 +21,7 @@ import { Time } from '../../ui/time';
 import type { Row } from '../changes/rows';
 import { UndoDialog } from '../changes/undo';
 import { PreviewDialog } from '../preview/preview';
+import { offerRepair } from './repair';
 
 const levels: Record<Version['kind'], Level> = { create: 'ok', publish: 'info', remove: 'bad', gray: 'gray', gray_remove: 'unknown', baseline: 'unknown' };
 
@@ -163,7 +164,10 @@ function RestoreDialog({ config: known, nid, onClose }: { config: ConfigFull; ni
     consent: { offer: true },
     done: t.history.restored(time),
     stale: [configKeys.one(at), ['configs', ns], ['releases', ns]],
-    then: onClose,
+    then: () => {
+      onClose();
+      void offerRepair(write.effects);
+    },
     fail: () => {
       void client.invalidateQueries({ queryKey: configKeys.one(at) });
       return false;

@@ -21,6 +21,7 @@ import { ClientLink, ConfigCell, levels, pathOf } from '../why/parts';
 import { Readers, useUsers } from '../why/usedby';
 import { ListenerState } from '../why/why';
 import { HealthCard, healthColumn } from './health';
+import { hasJavaClients, hasRepairableFormat, RepairOffer } from './repair';
 
 /** Returns the listener table's columns. over adds a config column, for lists that span several configs. */
 export function listenerColumns(t: Dictionary, over = false): Column<Listener>[] {
@@ -135,7 +136,8 @@ export function ListenersTab({ config }: { config: ConfigFull }) {
   const at = { ns, group, dataId: name };
   const [search, change] = useAddress();
   const query = useQuery({ queryKey: configKeys.convergence(at), queryFn: () => getConvergence(at), refetchInterval: 5000 });
-  const health = useQuery({ ...rolloutQuery(at), refetchInterval: statusInterval }).data?.health;
+  const status = useQuery({ ...rolloutQuery(at), refetchInterval: statusInterval }).data;
+  const health = status?.health;
   const failed = health?.others.failed ?? 0; // RolloutStrip reports the failures of a new version
   const tell = useAct({
     run: (addresses: string[]) => repush(at, addresses),
@@ -191,6 +193,7 @@ export function ListenersTab({ config }: { config: ConfigFull }) {
                 </Card>
               )}
             </div>
+            {hasJavaClients(status) && hasRepairableFormat(config.type, at.dataId) && <RepairOffer at={at} why={config.may === 'r' && t.configs.mayNot} />}
             {users && users.misses.length > 0 && <Misses rows={users.misses} />}
             {data.counts.total === 0 ? (
               <Card>

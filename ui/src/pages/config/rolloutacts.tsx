@@ -14,6 +14,7 @@ import { Shares } from '../../ui/shares';
 import { Loaded, Strip } from '../../ui/states';
 import { PreviewDialog } from '../preview/preview';
 import { audienceText, useTarget } from './audience';
+import { offerRepair } from './repair';
 
 interface Props {
   rollout: Rollout;
@@ -79,12 +80,13 @@ const writeOptions = (props: Props, done: string) => ({
   fail: overtaken(props),
 });
 
-function WidenDialog(props: Props) {
+/** Changes the target and the guard of a rollout, or resumes an automatic rollout. */
+export function WidenDialog({ resume = false, ...props }: Props & { resume?: boolean }) {
   const t = useT();
   const { rollout, onClose } = props;
   const at = configOf(rollout);
   const now = audienceOf(rollout.addresses ?? []);
-  const target = useTarget(at, wider(now));
+  const target = useTarget(at, resume ? now : wider(now), true, resume && 'resume');
   const why = target.problem || (target.list === listOf(now) && !target.guard.changed && !target.paused && t.rollouts.same);
   const write = usePreviewedWrite(at.ns, why ? undefined : widen(rollout, target.list, target.guard.params), {
     ...writeOptions(props, t.rollouts.widened),
@@ -94,9 +96,9 @@ function WidenDialog(props: Props) {
     <PreviewDialog
       write={write}
       onClose={onClose}
-      title={t.rollouts.widenTitle(at.dataId)}
-      description={t.rollouts.widenText(audienceText(t, rollout))}
-      submit={t.gray.publish}
+      title={resume ? t.auto.resumeTitle(at.dataId) : t.rollouts.widenTitle(at.dataId)}
+      description={resume ? t.auto.resumeText : t.rollouts.widenText(audienceText(t, rollout))}
+      submit={resume ? t.auto.resume : t.gray.publish}
       why={why}
     >
       {target.fields}
@@ -136,7 +138,13 @@ function PromoteDialog(props: Props) {
 function RollBackDialog(props: Props) {
   const t = useT();
   const at = configOf(props.rollout);
-  const write = usePreviewedWrite(at.ns, removeGray(at, props.rollout.name), writeOptions(props, t.gray.stopped));
+  const write = usePreviewedWrite(at.ns, removeGray(at, props.rollout.name), {
+    ...writeOptions(props, t.gray.stopped),
+    then: () => {
+      props.onClose();
+      void offerRepair(write.effects);
+    },
+  });
   return <PreviewDialog write={write} danger onClose={props.onClose} title={t.gray.stopTitle(at.dataId)} description={t.gray.stopText} submit={t.gray.stop} />;
 }
 

@@ -5,11 +5,13 @@ import { useState } from 'react';
 import { decide, draftKeys, getDraft, type DraftView, type Verdict } from '../../api/drafts';
 import type { Guard } from '../../api/rollouts';
 import { client } from '../../app/client';
+import { useFailureGate } from '../../app/failure';
 import { useAct } from '../../app/mutate';
 import { useNamespaceNames } from '../../app/namespace';
 import { usePath } from '../../app/query';
 import { hasInvalidSyntax, useSyntaxGate } from '../../app/syntax';
 import { useT } from '../../i18n';
+import { duration } from '../../lib/time';
 import { Button } from '../../ui/button';
 import { FormDialog } from '../../ui/dialog';
 import { Field, Input } from '../../ui/field';
@@ -26,16 +28,19 @@ import { RolloutOutcome, wroteRollout } from './rollout';
 
 // The format of guardSettings.describe in service/rollout.
 const guardLine = /^If the new version fails: (do nothing|pause|roll back)(?: \(health path (?::(\d+))?(\/.*)\))?$/;
+// The format of Configs.propose in service/rollout.
+const autoLine = /^Reach all clients over (\d+) seconds, and then promote without another approval$/;
 
 /** Separates the guard of a proposed rollout from the other things that a change request does. */
-function extrasOf({ also = [] }: DraftView): { guard?: Guard; others: string[] } {
+function extrasOf({ also = [] }: DraftView): { guard?: Guard; seconds?: number; others: string[] } {
   const [line, action, port, healthPath] = also.map((one) => guardLine.exec(one)).find(Boolean) ?? [];
   if (!line) return { others: also };
   const guard: Guard = {};
   if (action !== 'do nothing') guard.action = action === 'pause' ? 'hold' : 'back';
   if (healthPath) guard.healthPath = healthPath;
   if (port) guard.healthPort = Number(port);
-  return { guard, others: also.filter((one) => one !== line) };
+  const [schedule, seconds = 0] = also.map((one) => autoLine.exec(one)).find(Boolean) ?? [];
+  return { guard, seconds: Number(seconds), others: also.filter((one) => one !== line && one !== schedule) };
 }
 
 function Decision({ draft, verdict, onClose }: { draft: DraftView; verdict: Verdict; onClose: () => void }) {
@@ -43,12 +48,13 @@ function Decision({ draft, verdict, onClose }: { draft: DraftView; verdict: Verd
   const nameOf = useNamespaceNames();
   const [note, setNote] = useState('');
   const ns = draft.namespaceId;
-  const { guard, others } = extrasOf(draft);
+  const { guard, seconds, others } = extrasOf(draft);
   const isRollout = !others.length && draft.configs.every((one) => one.grayName);
   // A promotion writes two versions of one config.
   const count = new Set(draft.configs.map((one) => `${one.groupName} ${one.dataId}`)).size + others.length;
-  const outcome = isRollout ? t.drafts.approveRollout(nameOf(ns)) : t.drafts.approveText(count, nameOf(ns));
+  const outcome = seconds ? t.auto.approval(duration(seconds)) : isRollout ? t.drafts.approveRollout(nameOf(ns)) : t.drafts.approveText(count, nameOf(ns));
   const syntax = useSyntaxGate(verdict === 'approve' && Boolean(draft.preview && hasInvalidSyntax(draft.preview)));
+  const failure = useFailureGate(verdict === 'approve' && draft.preview ? [draft.preview] : [], Boolean(seconds));
   const act = useAct({
     run: () => decide(draft.draftId, verdict, note).finally(() => client.invalidateQueries({ queryKey: draftKeys.all })),
     stale: [
@@ -64,13 +70,14 @@ function Decision({ draft, verdict, onClose }: { draft: DraftView; verdict: Verd
       title={t.drafts.verdicts[verdict]}
       description={verdict === 'approve' ? outcome : t.drafts.closeText}
       submit={t.drafts.verdicts[verdict]}
-      why={syntax.why}
+      why={syntax.why || failure.why}
       busy={act.isPending}
       onSubmit={() => act.mutate()}
     >
       {verdict === 'approve' && guard && <GuardSummary kind="config" guard={guard} />}
       <Field label={t.drafts.comment}>{(props) => <Input {...props} maxLength={500} value={note} onChange={(event) => setNote(event.target.value)} />}</Field>
       {syntax.field}
+      {failure.field}
     </FormDialog>
   );
 }
@@ -81,7 +88,7 @@ function Review({ draft }: { draft: DraftView }) {
   const [resubmitting, setResubmitting] = useState(false);
   const titleOf = useTitle();
   const open = draft.state === 'open';
-  const { guard, others } = extrasOf(draft);
+  const { guard, seconds = 0, others } = extrasOf(draft);
   const refused = draft.refusal ? t.errorKeys[draft.refusal] : false;
   const stale = draft.stale ? t.drafts.stale(draft.stale.join(', ')) : false;
   return (
@@ -123,6 +130,7 @@ function Review({ draft }: { draft: DraftView }) {
         {wroteRollout(draft) && <RolloutOutcome draft={draft} />}
         {open && refused && <Strip tone="info">{refused}</Strip>}
         {open && draft.refusal === 'review_own' && <ApproverWarning ns={draft.namespaceId} />}
+        {open && seconds > 0 && <Strip>{t.auto.approval(duration(seconds))}</Strip>}
         {stale && <Strip>{stale}</Strip>}
         {others.length > 0 && (
           <Strip>

@@ -2,14 +2,14 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { configKeys, listVersions } from '../../api/config';
 import type { Draft } from '../../api/drafts';
-import { rolloutQuery, statusInterval } from '../../api/rollouts';
+import { isAutomatic, rolloutQuery, statusInterval } from '../../api/rollouts';
 import { useT } from '../../i18n';
 import { guardFailure } from '../../lib/notes';
 import { buttonLink } from '../../ui/link';
 import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
-import { failureText } from '../config/health';
+import { failureText, pauseText } from '../config/health';
 import { GuardSummary } from '../traffic/guard';
 import { outcomeOf } from './outcome';
 
@@ -38,7 +38,7 @@ function useRollout({ draftId, namespaceId, configs }: Draft, enabled: boolean) 
   let state: keyof typeof levels = data?.outcome?.state ?? 'unknown';
   if (state === 'running' && !data?.status?.rollouts.some((one) => one.name === grayName)) state = 'unknown';
   if (state === 'running' && (guarded?.state === 'failing' || guarded?.state === 'held')) state = guarded.state;
-  return { at, state, end: data?.outcome?.end, guard: guarded?.guard };
+  return { at, state, end: data?.outcome?.end, guard: guarded?.guard, status: guarded };
 }
 
 export function RolloutState({ draft, lookUp }: { draft: Draft; lookUp: boolean }) {
@@ -50,9 +50,9 @@ export function RolloutState({ draft, lookUp }: { draft: Draft; lookUp: boolean 
 /** Reports what became of a change request's rollout, and links to it. */
 export function RolloutOutcome({ draft }: { draft: Draft }) {
   const t = useT();
-  const { at, state, end, guard } = useRollout(draft, true);
+  const { at, state, end, guard, status } = useRollout(draft, true);
   const failed = guard?.stopped ? failureText(t, guard.stopped) : end && guardFailure(end);
-  const texts = { ...t.drafts.outcomes, failing: t.guard.failing, held: t.guard.paused(failed ?? '') };
+  const texts = { ...t.drafts.outcomes, failing: t.guard.failing, held: pauseText(t, status), ...(isAutomatic(status) && { running: t.auto.advances }) };
   const link = (
     <Link
       to="/ns/$ns/configs/$group/$name"
@@ -65,7 +65,7 @@ export function RolloutOutcome({ draft }: { draft: Draft }) {
   );
   return (
     <>
-      <Strip tone={failed || state === 'failing' ? 'bad' : 'info'} action={link}>
+      <Strip tone={failed || state === 'failing' ? 'bad' : state === 'held' ? 'warn' : 'info'} action={link}>
         {end && (
           <>
             <Time at={end.at} /> ·{' '}

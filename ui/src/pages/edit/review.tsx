@@ -48,18 +48,22 @@ const asBase = (base: Base, current: Current): Base => ({ ...base, exists: curre
 
 const metadataDiffers = (a: Written, b: Written) => a.type !== b.type || a.app !== b.app || a.tags !== b.tags || a.desc !== b.desc;
 
-function Scope({ some, onChange }: { some: boolean; onChange: (some: boolean) => void }) {
+const scopes = ['all', 'some', 'automatic'] as const;
+
+type ScopeName = (typeof scopes)[number];
+
+function Scope({ scope, onChange }: { scope: ScopeName; onChange: (scope: ScopeName) => void }) {
   const t = useT();
   return (
     <fieldset className="flex flex-wrap gap-2">
       <legend className="mb-1.5 text-xs font-medium text-fg-2">{t.rollouts.publishTo}</legend>
-      {[false, true].map((value) => (
+      {scopes.map((value) => (
         <label
-          key={String(value)}
+          key={value}
           className="flex min-h-9 flex-auto items-center gap-2 rounded-md border border-line px-2.5 font-medium has-checked:border-accent has-checked:bg-accent-soft"
         >
-          <input type="radio" name="scope" className="size-4 shrink-0 accent-accent" checked={some === value} onChange={() => onChange(value)} />
-          {value ? t.rollouts.some : t.rollouts.all}
+          <input type="radio" name="scope" className="size-4 shrink-0 accent-accent" checked={scope === value} onChange={() => onChange(value)} />
+          {t.rollouts[value]}
         </label>
       ))}
     </fieldset>
@@ -71,9 +75,10 @@ export function Review({ name, base, latest, written, problems, masks, fresh, on
   const t = useT();
   const namespaceName = useNamespaceName(name.ns);
   const [current, setCurrent] = useState<Base | undefined>(latest.md5 !== base.md5 ? latest : undefined);
-  const [some, setSome] = useState(false);
+  const [scope, setScope] = useState<ScopeName>('all');
+  const [some, automatic] = [scope !== 'all', scope === 'automatic'];
   const [beta] = useState(latest.gray.find((gray) => gray.kind === 'beta')); // captured when the dialog opens
-  const target = useTarget(name, beta?.addresses && audienceOf(beta.addresses), some);
+  const target = useTarget(name, beta?.addresses && audienceOf(beta.addresses), some, automatic && 'start');
   const unfit = some && (target.problem || (base.content === written.content && t.gray.sameContent));
   const warnings = problems.filter((problem) => problem.severity === 'warning').length;
   // The server retains a field that is omitted, so another user's change to that field survives.
@@ -168,7 +173,8 @@ export function Review({ name, base, latest, written, problems, masks, fresh, on
             why={unfit || why}
             onClick={() => act.mutate()}
           >
-            {consent.submit ?? (some ? t.gray.publish : t.edit.publishTo(effects.reduce((sum, effect) => sum + (effect.clients?.affected ?? 0), 0)))}
+            {consent.submit ??
+              (automatic ? t.auto.start : some ? t.gray.publish : t.edit.publishTo(effects.reduce((sum, effect) => sum + (effect.clients?.affected ?? 0), 0)))}
           </Button>
         </>
       }
@@ -178,7 +184,7 @@ export function Review({ name, base, latest, written, problems, masks, fresh, on
           <PreviewPane preview={preview} idle={unfit} />
         </div>
         <div className="flex flex-col gap-4 text-sm lg:overflow-y-auto lg:p-1">
-          {base.exists && <Scope some={some} onChange={setSome} />}
+          {base.exists && <Scope scope={scope} onChange={setScope} />}
           <ul className="flex flex-col gap-2 empty:hidden">
             {warnings > 0 && <Warning>{t.edit.warnings(warnings)}</Warning>}
             {some && beta && <Warning>{t.rollouts.replaces}</Warning>}

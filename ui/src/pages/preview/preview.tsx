@@ -83,7 +83,7 @@ export const isTemporary = (error: unknown) => Boolean(error) && (!(error instan
 
 /** Shows previews while they load, and the server's error if a dry run fails. */
 export function PreviewPane({
-  preview: { data, error, loading, acceptance, refetch },
+  preview: { data, error, loading, acceptance, override, refetch },
   idle,
 }: {
   preview: Previews /** The reason why there is nothing to preview yet. */;
@@ -113,6 +113,7 @@ export function PreviewPane({
   return (
     <div role="group" aria-label={t.preview.title} aria-busy={loading} className={cx('flex min-w-0 shrink-0 flex-col gap-3', loading && 'opacity-60')}>
       {acceptance}
+      {override}
       {data.map((preview, i) => (
         <PreviewView key={i} preview={preview} />
       ))}

@@ -2,11 +2,13 @@ import type { AttributeChange, Effect, Preview, Warning } from '../../api/previe
 import type { Dictionary } from '../../i18n/dictionary';
 import { number } from '../../lib/time';
 import { audienceText } from '../config/audience';
+import { causeText } from '../config/health';
 
 const lookUp = <T>(table: Record<string, T>, key: string) => (Object.hasOwn(table, key) ? table[key] : undefined);
 
 /** A warning in the user's language, or the server's message if its key is unknown. */
 export function warningText(t: Dictionary, { key, message, params = {} }: Warning): string {
+  if (key === 'health_unknown') return `${t.guard.unproven} ${causeText(t, { ...params, message })}`;
   const rounded = params.share ? { ...params, share: number(Number(params.share), 1) } : params; // as in the traffic bars
   return lookUp(t.preview.warnings, key)?.(params.error ? { ...rounded, error: t.guard.pathError(params.error) } : rounded) ?? message;
 }

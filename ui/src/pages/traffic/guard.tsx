@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { guardActions, type Guard } from '../../api/rollouts';
+import { guardActions, type Guard, type Suggestion } from '../../api/rollouts';
 import { useT } from '../../i18n';
 import { Field, Input, Select } from '../../ui/field';
 
@@ -8,12 +8,15 @@ type Kind = 'config' | 'service';
 /**
  * The form for the guard of a config rollout or a service rollout. A running rollout keeps its stored guard until the
  * user changes it. A new rollout rolls back, and reuses the health path of the previous attempt.
+ * An automatic rollout requires a guard, and starts with the suggested health path.
  */
-export function useGuard(kind: Kind, running: boolean, stored: Guard | undefined) {
+export function useGuard(kind: Kind, running: boolean, stored: Guard | undefined, automatic = false, suggestion?: Suggestion) {
   const t = useT().guard;
   const initial = { guard: running ? (stored?.action ?? 'none') : 'back', healthPath: stored?.healthPath ?? '', healthPort: String(stored?.healthPort ?? '') };
   const [edits, setEdits] = useState<Partial<typeof initial>>({});
-  const form = { ...initial, ...edits };
+  const suggested = automatic && !(running && stored) ? suggestion : undefined;
+  const form = { ...initial, ...(suggested && { healthPath: suggested.healthPath, healthPort: String(suggested.healthPort ?? '') }), ...edits };
+  if (automatic && form.guard === 'none') form.guard = 'back';
   const bind = (name: keyof typeof form) => ({
     value: form[name],
     onChange: (event: { target: { value: string } }) => setEdits({ ...edits, [name]: event.target.value.trim() }),
@@ -36,17 +39,19 @@ export function useGuard(kind: Kind, running: boolean, stored: Guard | undefined
         <Field label={t.when[kind]} className="flex-[1_1_15rem]">
           {(props) => (
             <Select {...props} {...bind('guard')}>
-              {guardActions.map((one) => (
-                <option key={one} value={one}>
-                  {t.actions[one]}
-                </option>
-              ))}
+              {guardActions
+                .filter((one) => !automatic || one !== 'none')
+                .map((one) => (
+                  <option key={one} value={one}>
+                    {t.actions[one]}
+                  </option>
+                ))}
             </Select>
           )}
         </Field>
         {form.guard !== 'none' && (
           <div className="flex flex-[1_1_16rem] gap-2">
-            <Field label={t.path} hint={t.pathHint} error={badPath} className="flex-1">
+            <Field label={t.path} hint={suggested?.healthPath === healthPath ? t.suggested[suggested.source] : t.pathHint} error={badPath} className="flex-1">
               {(props) => <Input {...props} {...bind('healthPath')} maxLength={256} placeholder="/actuator/health" />}
             </Field>
             {healthPath && (
