@@ -65,9 +65,9 @@ test('a bad value is found on Overview, undone, and retried as a rollout that is
   await expectHealthy(page);
 
   await reviewBadValue(page);
-  await select(dialog, 'radio', 'As a rollout');
+  await select(dialog, 'radio', 'As an automatic rollout');
   await dialog.getByText('Affects 1 of 4 clients').waitFor();
-  await confirm(page, 'Publish to these clients');
+  await confirm(page, 'Start automatic rollout');
   await page.getByText(/The guard rolled back the rollout because the new version failed on 127\.0\.1\.\d \(.+\)\. /).waitFor();
   await page.getByRole('group', { name: 'Current version' }).getByText('Healthy 4').waitFor();
   await page.getByRole('link', { name: 'View changes' }).first().click();

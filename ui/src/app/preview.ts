@@ -4,6 +4,7 @@ import { ApiError } from '../api/errors';
 import { dryRun, perform, type Preview, type Write } from '../api/preview';
 import { useT } from '../i18n';
 import { errorText } from '../i18n/errors';
+import { widensFailure } from '../lib/audience';
 import { useDebounced } from '../lib/debounce';
 import { useConsent, type ConsentOptions } from './consent';
 import { useFailureGate } from './failure';
@@ -46,7 +47,7 @@ export function usePreviews(writes: Write[]): Previews {
   if (!loading) shown.current = wanted && !error ? results.map((one) => one.data!) : undefined;
   const data = shown.current;
   const syntax = useSyntaxGate(data?.some(hasInvalidSyntax) ?? false);
-  const failure = useFailureGate(data);
+  const failure = useFailureGate(data?.some(({ effects }) => effects.some(widensFailure)));
   return {
     data,
     error,

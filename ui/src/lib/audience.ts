@@ -35,6 +35,9 @@ export const listOf = (audience: Audience) =>
     .flatMap((kind) => itemsOf(audience[kind]).map((item) => (kind !== 'address' ? `${kind}:${item}` : item.includes('/') ? `net:${item}` : item)))
     .join(',');
 
+/** Formats the target of an automatic rollout. The server adds a canary in each service that has none. */
+export const automaticList = (terms: string[] = []) => ['count:auto', ...terms].join(',');
+
 /** Returns the first enabled kind whose value the server would reject. */
 export function faultOf(audience: Audience): Kind | undefined {
   const sound: Record<Kind, (text: string) => boolean> = {
@@ -54,9 +57,9 @@ export const wider = (audience: Audience): Audience =>
   audience.share ? { ...audience, share: String(steps.find((step) => step > Number(audience.share)) ?? 100) } : audience;
 
 /** Reports whether an effect sends a failing config version to more clients, now or in the later stages of an automatic rollout. */
-export function widensFailure({ kind, action, warnings, attributes = [], clients, traffic }: Effect, automatic = false): boolean {
+export function widensFailure({ kind, action, warnings, attributes = [], clients, traffic }: Effect): boolean {
   if (kind !== 'config' || !warnings?.some(({ key }) => key === 'canary_failing')) return false;
-  if (automatic || action !== 'rollout-update' || attributes.some(({ name, after }) => name === 'seconds' && after)) return true;
+  if (action !== 'rollout-update' || attributes.some(({ name, after }) => name === 'seconds' && after)) return true;
   const target = attributes.find(({ name }) => name === 'target');
   if (!target) return false;
   const shareOf = (list: string) => Number(audienceOf(list.split(',')).share ?? 0);

@@ -90,6 +90,7 @@ export const rollouts = {
     promotion: 'Promotion',
     steps: {
       passed: 'Done',
+      skipped: 'Skipped',
       running: 'Observing',
       waiting: 'Waiting',
       paused: 'Paused',
@@ -111,7 +112,7 @@ export const rollouts = {
   },
   repair: {
     act: 'Repair',
-    offer: 'A Java client that failed to apply a change ignores a return to the previous content. A repair makes Java clients reload the current values.',
+    offer: 'If a Java client fails to apply a change, it ignores the rollback. A repair makes Java clients reload the current values.',
     sent: 'Repair started. It takes 15 seconds. Restart any client that still fails afterward.',
     canaries: 'Former canaries',
     unrecovered: (addresses: string) => `The canaries at ${addresses} have not recovered since the rollback.`,

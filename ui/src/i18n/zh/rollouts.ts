@@ -88,7 +88,16 @@ export const rollouts: Pick<Dictionary, 'guard' | 'auto' | 'repair' | 'rollouts'
     stages: '阶段',
     canaries: '首批实例',
     promotion: '全量发布',
-    steps: { passed: '已完成', running: '观察中', waiting: '等待中', paused: '已暂停', promoted: '已发布', rolledBack: '已回滚', ahead: '未开始' },
+    steps: {
+      passed: '已完成',
+      skipped: '已跳过',
+      running: '观察中',
+      waiting: '等待中',
+      paused: '已暂停',
+      promoted: '已发布',
+      rolledBack: '已回滚',
+      ahead: '未开始',
+    },
     running: (time) => `实例保持健康 ${time}后进入下一阶段。关闭此页面不影响发布。`,
     states: {
       waiting: '在此情况消除之前，灰度不会推进。',
@@ -103,7 +112,7 @@ export const rollouts: Pick<Dictionary, 'guard' | 'auto' | 'repair' | 'rollouts'
   },
   repair: {
     act: '修复',
-    offer: 'Java 客户端应用某次变更失败后，会忽略恢复为原内容的推送。修复可让 Java 客户端重新加载当前的配置值。',
+    offer: '如果 Java 客户端未能应用某次变更，它会忽略随后的回滚。修复可让 Java 客户端重新加载当前的配置值。',
     sent: '已开始修复，需要 15 秒。之后仍有故障的客户端请重启。',
     canaries: '原灰度实例',
     unrecovered: (addresses) => `灰度实例 ${addresses} 在回滚后尚未恢复。`,

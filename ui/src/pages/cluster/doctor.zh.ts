@@ -161,6 +161,10 @@ export const checks: Record<string, [string, string]> = {
   reference_not_found: ['{holder} 引用的 {target} 不存在。', '请更正或删除该引用，否则可能漏发通知或无人审批。`pharos namespace list` 可列出命名空间 ID。'],
   reference_unused: ['{holder} 引用的 {target} 不存在。', '请更正或删除该引用，除非稍后会创建该对象。`pharos namespace list` 可列出命名空间 ID。'],
   deprecated_service: ['已弃用或已退役的服务 {service} 在最近 7 天内仍被 {clients} 调用。', '将调用方迁移到服务目录条目中指定的后继服务。'],
+  rollout_forgotten: [
+    '以下配置的灰度发布已有 7 天没有变化：{configs}。',
+    '请全量发布或回滚这些灰度，否则其客户端收不到当前版本的变更。可用 `pharos rollout list -A` 列出所有灰度发布。',
+  ],
   single_node: ['只有一个节点，它停机期间客户端没有可用的服务器。', '生产环境请部署三个节点：每个节点以 --mode cluster 启动，并配置成员列表。'],
   no_backups: ['{nodes} 未开启定时备份。', '设置 pharos.backup.interval（如 6h），并将 pharos.backup.target 设为 S3 或另一块磁盘上的目录。'],
   backups_beside_data: ['定时备份保存在数据目录中，会随数据目录一起丢失。', '将 pharos.backup.target 设为 S3 或另一块磁盘上的目录。'],

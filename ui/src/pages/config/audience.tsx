@@ -6,7 +6,7 @@ import { isAutomatic, rolloutQuery, type Rollout } from '../../api/rollouts';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { errorText } from '../../i18n/errors';
-import { audienceOf, faultOf, firstAudience, itemsOf, kinds, listOf, steps, toggled, type Audience, type Kind } from '../../lib/audience';
+import { audienceOf, automaticList, faultOf, firstAudience, itemsOf, kinds, listOf, steps, toggled, type Audience, type Kind } from '../../lib/audience';
 import { useDebounced } from '../../lib/debounce';
 import { duration } from '../../lib/time';
 import { Button } from '../../ui/button';
@@ -198,7 +198,7 @@ function DurationField({ seconds, onChange }: { seconds: number; onChange: (seco
  * the clients, or one client if there are few listeners or 10% would select none.
  * An automatic rollout has a duration instead. With new content, it keeps only the addresses in its target, and so returns to the first stage.
  */
-export function useTarget(at: ConfigName, initial: Audience | undefined, enabled = true, automatic: 'start' | 'resume' | false = false) {
+export function useTarget(at: ConfigName, initial: Audience | undefined, enabled = true, automatic = false) {
   const t = useT();
   const [chosen, choose] = useState(initial);
   const [chosenSeconds, setSeconds] = useState<number>();
@@ -208,12 +208,13 @@ export function useTarget(at: ConfigName, initial: Audience | undefined, enabled
   const list = enabled && !automatic && !incomplete ? listOf(audience) : '';
   const { error } = useMatches(at, 'beta', list);
   const status = useQuery({ ...rolloutQuery(at), enabled });
-  const guard = useGuard('config', initial !== undefined, status.data?.guard, Boolean(automatic), status.data?.suggested);
+  const guard = useGuard('config', initial !== undefined, status.data?.guard, automatic, status.data?.suggested);
   if (automatic) {
     const seconds = chosenSeconds ?? status.data?.progress?.seconds ?? 300;
-    const kept = automatic === 'resume' ? itemsOf(listOf(initial ?? {})) : itemsOf(initial?.address).filter((item) => !item.includes('/'));
+    const kept = itemsOf(initial?.address).filter((item) => !item.includes('/'));
     return {
-      list: ['count:auto', ...kept].join(','),
+      list: automaticList(kept),
+      failing: status.data?.health?.verdict === 'failing',
       guard: { changed: true, params: { ...guard.params, seconds } },
       problem: (status.isPending && t.preview.loading) || guard.problem,
       fields: (

@@ -43,7 +43,7 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
   const beta = config.gray.find((gray) => gray.kind === 'beta');
   const [kind, setKind] = useState<'beta' | 'tag'>(from?.kind === 'tag' || (!from && beta) ? 'tag' : 'beta');
   const [automatic, setAutomatic] = useState(isAutomatic(useQuery(rolloutQuery(at)).data));
-  const target = useTarget(at, beta?.addresses && audienceOf(beta.addresses), kind === 'beta', automatic && 'start');
+  const target = useTarget(at, beta?.addresses && audienceOf(beta.addresses), kind === 'beta', automatic);
   const [tag, setTag] = useState(from?.tag ?? '');
   const [content, setContent] = useState((from ?? config).content);
   const existing = kind === 'beta' ? beta : config.gray.find((gray) => gray.tag === tag.trim());
@@ -84,7 +84,7 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
       onClose={onClose}
       size="full"
       title={from ? t.rollouts.edit : t.gray.start}
-      description={t.gray.startText}
+      description={kind === 'beta' && automatic ? t.auto.advances : t.gray.startText}
       footer={
         <>
           <Button onClick={onClose}>{t.common.cancel}</Button>

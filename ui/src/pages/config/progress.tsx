@@ -18,6 +18,7 @@ const looks = {
   paused: ['warn', 'border-warn-fill'],
   promoted: ['ok', 'border-ok'],
   rolledBack: ['bad', 'border-bad'],
+  skipped: ['unknown', 'border-line'],
   ahead: ['unknown', 'border-line'],
 } as const;
 
@@ -48,11 +49,12 @@ export function ProgressCard({ progress, rollout }: { progress: Progress; rollou
   const { state, stages, share, stageSeconds } = progress;
   const names = [...stages.map((stage) => (stage ? `${stage}%` : t.auto.canaries)), t.auto.promotion];
   const current = state === 'promoted' ? stages.length : stages.findLastIndex((stage) => stage <= share);
+  const isSkipped = (i: number) => share < 100 && stages[i]! >= share && state === 'promoted'; // a user promoted early
   return (
     <Card title={rollout ? t.auto.title : t.auto.last} actions={rollout && <PauseOrResume rollout={rollout} paused={state === 'paused'} />}>
       <ol aria-label={t.auto.stages} className="grid grid-cols-[repeat(auto-fit,minmax(7rem,1fr))] gap-2 text-sm">
         {names.map((name, i) => {
-          const step = i < current ? 'passed' : i > current ? 'ahead' : state;
+          const step = isSkipped(i) ? 'skipped' : i < current ? 'passed' : i > current ? 'ahead' : state;
           const [level, border] = looks[step];
           return (
             <li key={name} aria-current={i === current && 'step'} className={cx('border-t-4 pt-1.5', border, i === current ? 'font-semibold' : 'text-fg-2')}>

@@ -5,9 +5,10 @@ import { getFull, promoteGray, removeGray, type ConfigFull, type Gray } from '..
 import { ApiError } from '../../api/errors';
 import { configOf, staleAfter, widen, type Rollout } from '../../api/rollouts';
 import { client } from '../../app/client';
+import { useFailureGate } from '../../app/failure';
 import { usePreviewedWrite } from '../../app/preview';
 import { useT } from '../../i18n';
-import { audienceOf, listOf, wider } from '../../lib/audience';
+import { audienceOf, automaticList, listOf, wider } from '../../lib/audience';
 import { Button } from '../../ui/button';
 import { CodeDiff } from '../../ui/code/lazy';
 import { Shares } from '../../ui/shares';
@@ -86,12 +87,13 @@ export function WidenDialog({ resume = false, ...props }: Props & { resume?: boo
   const { rollout, onClose } = props;
   const at = configOf(rollout);
   const now = audienceOf(rollout.addresses ?? []);
-  const target = useTarget(at, resume ? now : wider(now), true, resume && 'resume');
+  const target = useTarget(at, wider(now), true, resume);
   const why = target.problem || (target.list === listOf(now) && !target.guard.changed && !target.paused && t.rollouts.same);
-  const write = usePreviewedWrite(at.ns, why ? undefined : widen(rollout, target.list, target.guard.params), {
+  const write = usePreviewedWrite(at.ns, why ? undefined : widen(rollout, resume ? automaticList(rollout.addresses) : target.list, target.guard.params), {
     ...writeOptions(props, t.rollouts.widened),
     consent: { offer: true },
   });
+  const failure = useFailureGate(target.failing === true && !write.preview.override); // the preview of a resume shows no new clients yet
   return (
     <PreviewDialog
       write={write}
@@ -99,9 +101,10 @@ export function WidenDialog({ resume = false, ...props }: Props & { resume?: boo
       title={resume ? t.auto.resumeTitle(at.dataId) : t.rollouts.widenTitle(at.dataId)}
       description={resume ? t.auto.resumeText : t.rollouts.widenText(audienceText(t, rollout))}
       submit={resume ? t.auto.resume : t.gray.publish}
-      why={why}
+      why={why || failure.why}
     >
       {target.fields}
+      {failure.field}
     </PreviewDialog>
   );
 }

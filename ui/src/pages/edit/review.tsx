@@ -78,7 +78,7 @@ export function Review({ name, base, latest, written, problems, masks, fresh, on
   const [scope, setScope] = useState<ScopeName>('all');
   const [some, automatic] = [scope !== 'all', scope === 'automatic'];
   const [beta] = useState(latest.gray.find((gray) => gray.kind === 'beta')); // captured when the dialog opens
-  const target = useTarget(name, beta?.addresses && audienceOf(beta.addresses), some, automatic && 'start');
+  const target = useTarget(name, beta?.addresses && audienceOf(beta.addresses), some, automatic);
   const unfit = some && (target.problem || (base.content === written.content && t.gray.sameContent));
   const warnings = problems.filter((problem) => problem.severity === 'warning').length;
   // The server retains a field that is omitted, so another user's change to that field survives.
