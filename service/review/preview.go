@@ -52,6 +52,7 @@ func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace st
 	p := s.buildPreview(actor, action, namespace, all, run.Secrets())
 	s.addRolloutWarnings(ctx, actor, p, all)
 	others := mergeGuardEffects(p, run.Effects())
+	p.RequiresApproval = p.RequiresApproval || s.guardsRequireApproval(actor, others)
 	if action == "restore" && len(all) == 1 && len(p.Effects) > 0 {
 		p.Effects[0].Warnings = append(p.Effects[0].Warnings, s.rollbackWarnings(ctx, all[0])...)
 	}

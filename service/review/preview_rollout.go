@@ -4,7 +4,9 @@ import (
 	"context"
 	"slices"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 )
 
@@ -58,5 +60,14 @@ func mergeGuardEffects(p *service.Preview, effects []service.Effect) []service.E
 			e.Attributes, e.Warnings = append(e.Attributes, guard.Attributes...), append(e.Warnings, guard.Warnings...)
 		}
 		return i >= 0
+	})
+}
+
+// guardsRequireApproval reports whether an effect that changes only the guard of a config rollout, as a
+// resume does, requires approval.
+func (s *Service) guardsRequireApproval(actor Actor, effects []service.Effect) bool {
+	return slices.ContainsFunc(effects, func(e service.Effect) bool {
+		k := config.Key{Tenant: config.Namespace(e.Namespace), Group: e.Group, DataID: e.Name}
+		return e.Kind == "config" && e.Part == persistence.BetaName && (actor.Viewer.Rights(config.Resource(k)) == auth.ReadPropose || s.o.Gate.Admit(k) != nil)
 	})
 }

@@ -257,6 +257,10 @@ test('a canary for one client is approved by its diff from the main version, and
   await bob.post('v3/admin/cs/draft/approve', { draftId: page.url().split('/').at(-1) });
   await page.goto(at(`${path}?tab=gray`));
   await page.getByText('It currently reaches 1 of 30 listeners.').waitFor();
+  await press(page, 'Adjust'); // a change to only the guard, such as a resume, also requires approval
+  await dialog.getByLabel('If the new version fails').selectOption('Pause automatically');
+  await dialog.getByText('Requires approval', { exact: true }).waitFor();
+  await press(dialog, 'Cancel');
   await press(page, 'Roll back');
   await dialog.getByText(/^Affects 1 of/).waitFor();
   assert.equal(await dialog.getByText(/approval/i).count(), 0);
