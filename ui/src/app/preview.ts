@@ -47,7 +47,7 @@ export function usePreviews(writes: Write[]): Previews {
   if (!loading) shown.current = wanted && !error ? results.map((one) => one.data!) : undefined;
   const data = shown.current;
   const syntax = useSyntaxGate(data?.some(hasInvalidSyntax) ?? false);
-  const failure = useFailureGate(data?.some(({ effects }) => effects.some(widensFailure)));
+  const failure = useFailureGate(data?.some(({ effects }) => widensFailure(effects)));
   return {
     data,
     error,

@@ -21,12 +21,12 @@ test('a count excludes the other kinds', () => {
 });
 
 test.each([
-  ['a higher percentage', 'share:50', 50, 3, true],
-  ['a higher percentage that selects no new listener yet', 'share:21', 20, 0, true],
-  ['fewer but other clients', '10.0.0.9', 10, 3, true],
+  ['more clients', 'share:20,zone:a', 50, 1, true],
+  ['a higher percentage that selects no new listener yet', 'share:21', 20, 1, true],
+  ['fewer but other clients', '10.0.0.9', 10, 2, true],
   ['a lower percentage', 'share:10', 10, 1, false],
   ['one of its clients', '10.0.0.1', 10, 1, false],
-])('whether a failing rollout widens with %s', (_, target, after, affected, widens) => {
+])('whether a failing rollout widens with %s', (_, target, after, effects, widens) => {
   const effect = {
     kind: 'config',
     name: 'a.yaml',
@@ -34,9 +34,8 @@ test.each([
     before: '',
     after: '',
     attributes: [{ name: 'target', before: 'share:20', after: target }],
-    clients: { affected, total: 10 },
     traffic: [{ name: 'beta', before: 20, after }],
   };
-  expect(widensFailure({ ...effect, warnings: [{ key: 'canary_failing', message: '' }] })).toBe(widens);
-  expect(widensFailure(effect)).toBe(false);
+  expect(widensFailure([{ ...effect, warnings: [{ key: 'canary_failing', message: '' }] }, effect].slice(0, effects))).toBe(widens);
+  expect(widensFailure([effect])).toBe(false);
 });

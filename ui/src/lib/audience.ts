@@ -56,15 +56,17 @@ export const steps = [1, 5, 10, 25, 50, 100];
 export const wider = (audience: Audience): Audience =>
   audience.share ? { ...audience, share: String(steps.find((step) => step > Number(audience.share)) ?? 100) } : audience;
 
-/** Reports whether an effect sends a failing config version to more clients, now or in the later stages of an automatic rollout. */
-export function widensFailure({ kind, action, warnings, attributes = [], clients, traffic }: Effect): boolean {
-  if (kind !== 'config' || !warnings?.some(({ key }) => key === 'canary_failing')) return false;
-  if (action !== 'rollout-update' || attributes.some(({ name, after }) => name === 'seconds' && after)) return true;
-  const target = attributes.find(({ name }) => name === 'target');
-  if (!target) return false;
+/** Reports whether a write sends a failing config version to more clients, now or in the later stages of an automatic rollout. */
+export function widensFailure(effects: Effect[] = [], automatic = false): boolean {
   const shareOf = (list: string) => Number(audienceOf(list.split(',')).share ?? 0);
-  const { before = 0, after = 0 } = traffic?.find(({ name }) => name === 'beta') ?? {};
-  const { affected = 0, total = 0 } = clients ?? {};
-  // When a rollout narrows, every affected client leaves it.
-  return shareOf(target.after) > shareOf(target.before) || affected > Math.round(((before - after) * total) / 100);
+  return effects.some(
+    ({ kind, name, action, warnings, attributes = [], traffic = [] }) =>
+      kind === 'config' &&
+      warnings?.some(({ key }) => key === 'canary_failing') &&
+      (automatic ||
+        action !== 'rollout-update' ||
+        attributes.some((one) => (one.name === 'target' ? shareOf(one.after) > shareOf(one.before) : one.name === 'seconds' && one.after)) ||
+        traffic.some((one) => one.name === 'beta' && one.after > one.before) ||
+        effects.filter((one) => one.name === name).length > 1), // some clients join the rollout while others leave
+  );
 }

@@ -55,7 +55,7 @@ function Decision({ draft, verdict, onClose }: { draft: DraftView; verdict: Verd
   const count = new Set(draft.configs.map((one) => `${one.groupName} ${one.dataId}`)).size + others.length;
   const outcome = seconds ? t.auto.approval(duration(seconds)) : isRollout ? t.drafts.approveRollout(nameOf(ns)) : t.drafts.approveText(count, nameOf(ns));
   const syntax = useSyntaxGate(verdict === 'approve' && Boolean(draft.preview && hasInvalidSyntax(draft.preview)));
-  const failure = useFailureGate(verdict === 'approve' && draft.preview?.effects.some(widensFailure));
+  const failure = useFailureGate(verdict === 'approve' && widensFailure(draft.preview?.effects, Boolean(seconds)));
   const act = useAct({
     run: () => decide(draft.draftId, verdict, note).finally(() => client.invalidateQueries({ queryKey: draftKeys.all })),
     stale: [
