@@ -1,3 +1,5 @@
+import type { Effect } from '../api/preview';
+
 export const kinds = ['share', 'count', 'label', 'zone', 'address'] as const;
 
 export type Kind = (typeof kinds)[number];
@@ -33,6 +35,9 @@ export const listOf = (audience: Audience) =>
     .flatMap((kind) => itemsOf(audience[kind]).map((item) => (kind !== 'address' ? `${kind}:${item}` : item.includes('/') ? `net:${item}` : item)))
     .join(',');
 
+/** Formats the target of an automatic rollout. The server adds a canary in each service that has none. */
+export const automaticList = (terms: string[] = []) => ['count:auto', ...terms].join(',');
+
 /** Returns the first enabled kind whose value the server would reject. */
 export function faultOf(audience: Audience): Kind | undefined {
   const sound: Record<Kind, (text: string) => boolean> = {
@@ -50,3 +55,18 @@ export const steps = [1, 5, 10, 25, 50, 100];
 /** Returns the target with its percentage increased to the next step, if it has a percentage. */
 export const wider = (audience: Audience): Audience =>
   audience.share ? { ...audience, share: String(steps.find((step) => step > Number(audience.share)) ?? 100) } : audience;
+
+/** Reports whether a write sends a failing config version to more clients, now or in the later stages of an automatic rollout. */
+export function widensFailure(effects: Effect[] = [], automatic = false): boolean {
+  const shareOf = (list: string) => Number(audienceOf(list.split(',')).share ?? 0);
+  return effects.some(
+    ({ kind, name, action, warnings, attributes = [], traffic = [] }) =>
+      kind === 'config' &&
+      warnings?.some(({ key }) => key === 'canary_failing') &&
+      (automatic ||
+        action !== 'rollout-update' ||
+        attributes.some((one) => (one.name === 'target' ? shareOf(one.after) > shareOf(one.before) : one.name === 'seconds' && one.after)) ||
+        traffic.some((one) => one.name === 'beta' && one.after > one.before) ||
+        effects.filter((one) => one.name === name).length > 1), // some clients join the rollout while others leave
+  );
+}

@@ -5,15 +5,17 @@ import { getFull, promoteGray, removeGray, type ConfigFull, type Gray } from '..
 import { ApiError } from '../../api/errors';
 import { configOf, staleAfter, widen, type Rollout } from '../../api/rollouts';
 import { client } from '../../app/client';
+import { useFailureGate } from '../../app/failure';
 import { usePreviewedWrite } from '../../app/preview';
 import { useT } from '../../i18n';
-import { audienceOf, listOf, wider } from '../../lib/audience';
+import { audienceOf, automaticList, listOf, wider } from '../../lib/audience';
 import { Button } from '../../ui/button';
 import { CodeDiff } from '../../ui/code/lazy';
 import { Shares } from '../../ui/shares';
 import { Loaded, Strip } from '../../ui/states';
 import { PreviewDialog } from '../preview/preview';
 import { audienceText, useTarget } from './audience';
+import { offerRepair } from './repair';
 
 interface Props {
   rollout: Rollout;
@@ -79,27 +81,30 @@ const writeOptions = (props: Props, done: string) => ({
   fail: overtaken(props),
 });
 
-function WidenDialog(props: Props) {
+/** Changes the target and the guard of a rollout, or resumes an automatic rollout. */
+export function WidenDialog({ resume = false, ...props }: Props & { resume?: boolean }) {
   const t = useT();
   const { rollout, onClose } = props;
   const at = configOf(rollout);
   const now = audienceOf(rollout.addresses ?? []);
-  const target = useTarget(at, wider(now));
+  const target = useTarget(at, wider(now), true, resume);
   const why = target.problem || (target.list === listOf(now) && !target.guard.changed && !target.paused && t.rollouts.same);
-  const write = usePreviewedWrite(at.ns, why ? undefined : widen(rollout, target.list, target.guard.params), {
+  const write = usePreviewedWrite(at.ns, why ? undefined : widen(rollout, resume ? automaticList(rollout.addresses) : target.list, target.guard.params), {
     ...writeOptions(props, t.rollouts.widened),
     consent: { offer: true },
   });
+  const failure = useFailureGate(target.failing === true && !write.preview.override); // the preview of a resume shows no new clients yet
   return (
     <PreviewDialog
       write={write}
       onClose={onClose}
-      title={t.rollouts.widenTitle(at.dataId)}
-      description={t.rollouts.widenText(audienceText(t, rollout))}
-      submit={t.gray.publish}
-      why={why}
+      title={resume ? t.auto.resumeTitle(at.dataId) : t.rollouts.widenTitle(at.dataId)}
+      description={resume ? t.auto.resumeText : t.rollouts.widenText(audienceText(t, rollout))}
+      submit={resume ? t.auto.resume : t.gray.publish}
+      why={why || failure.why}
     >
       {target.fields}
+      {failure.field}
     </PreviewDialog>
   );
 }
@@ -136,7 +141,13 @@ function PromoteDialog(props: Props) {
 function RollBackDialog(props: Props) {
   const t = useT();
   const at = configOf(props.rollout);
-  const write = usePreviewedWrite(at.ns, removeGray(at, props.rollout.name), writeOptions(props, t.gray.stopped));
+  const write = usePreviewedWrite(at.ns, removeGray(at, props.rollout.name), {
+    ...writeOptions(props, t.gray.stopped),
+    then: () => {
+      props.onClose();
+      void offerRepair(write.effects);
+    },
+  });
   return <PreviewDialog write={write} danger onClose={props.onClose} title={t.gray.stopTitle(at.dataId)} description={t.gray.stopText} submit={t.gray.stop} />;
 }
 
