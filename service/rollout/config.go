@@ -237,7 +237,7 @@ func (c *Configs) propose(ctx context.Context, x *guardChange, before *configGua
 		says = append(says, "Reach all clients over "+x.Auto.secondsText()+" seconds, and then promote without another approval")
 	}
 	if err = set.Add(configGuardKind, x, says...); err == nil {
-		set.Extras[0].Repeatable = true
+		set.Extras[0].Repeatable = x.Auto.Seconds == 0 // a schedule belongs to one content
 		_, err = set.Apply(ctx)
 	}
 	return out, err
@@ -313,6 +313,7 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 		o.members.excusePath()
 	}
 	o.members.excuse(func(m *member) bool { return !suspects[m.place] })
+	x.Auto.Surveyed = x.Auto.Seconds > 0 && !slices.ContainsFunc(o.nodes, func(n peers.Answer) bool { return !n.OK })
 	return &configGuard{guardSettings: x.Settings, Author: x.Author, ID: x.ID, Since: o.since, Members: o.members, Readers: readers, Auto: x.Auto}, o, nil
 }
 

@@ -32,10 +32,11 @@ type autoRollout struct {
 	Rise
 
 	Seconds  int     `json:"seconds"`
-	Share    float64 `json:"share"`          // 0 while only the first canaries are selected
-	MD5      string  `json:"md5"`            // the only content that may advance
-	Clients  string  `json:"clients"`        // the target list of the current stage
-	From     string  `json:"from,omitempty"` // the previous target list, until the step is done
+	Share    float64 `json:"share"`              // 0 while only the first canaries are selected
+	MD5      string  `json:"md5"`                // the only content that may advance
+	Clients  string  `json:"clients"`            // the target list of the current stage
+	From     string  `json:"from,omitempty"`     // the previous target list, until the step is done
+	Surveyed bool    `json:"surveyed,omitempty"` // every node listed its listeners at the start
 	Promoted bool    `json:"promoted,omitempty"`
 	Paused   cause   `json:"paused,omitzero"`
 
@@ -140,9 +141,22 @@ func (o *observation) isProxy(m *member) bool {
 	return unseen && c.listeners > local
 }
 
+// silentNodes returns the nodes that did not list their listeners, and may still serve them.
+func (o *observation) silentNodes() (addresses []string) {
+	for _, n := range o.nodes {
+		if !n.OK && o.s.o.Naming.Incomplete() {
+			addresses = append(addresses, n.Address)
+		}
+	}
+	return addresses
+}
+
 // obstacle returns what keeps an automatic rollout from advancing, if anything.
-func (o *observation) obstacle() cause {
+func (o *observation) obstacle(a *autoRollout) cause {
 	var addresses []string
+	if silent := o.silentNodes(); !a.Surveyed && len(silent) > 0 && len(o.members.failedCanaries()) == 0 {
+		return because(reasonSilentNode, silent...) // they may have the only listeners of a service
+	}
 	for _, ms := range o.uncovered() {
 		addresses = append(addresses, ms[0].IP)
 	}
@@ -181,7 +195,7 @@ func (s *stageClock) tick(obstacle cause, length time.Duration) bool {
 
 // planStep updates the schedule of g from an observation. It reports whether a step must be performed.
 func (o *observation) planStep(ctx context.Context, g *configGuard, w *configWatch) bool {
-	a, obstacle, length := &g.Auto, o.obstacle(), time.Duration(g.Auto.Every*float64(time.Second))
+	a, obstacle, length := &g.Auto, o.obstacle(&g.Auto), time.Duration(g.Auto.Every*float64(time.Second))
 	if g.Target == a.Clients {
 		a.From = ""
 	}
@@ -277,7 +291,7 @@ func (o *observation) progressOf(g *configGuard) *progress {
 	for share := a.Step; share <= fullShare; share += a.Step {
 		p.Stages = append(p.Stages, share)
 	}
-	switch obstacle := o.obstacle(); {
+	switch obstacle := o.obstacle(a); {
 	case a.Promoted:
 		p.State = "promoted"
 	case g.Withdrawn:

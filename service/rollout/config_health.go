@@ -148,7 +148,7 @@ func (o *observation) doubtAbout(m *member) string {
 // must have read the config after it was selected.
 func (o *observation) hasContent(m *member) bool {
 	c := o.byName[[2]string{m.IP, m.App}]
-	return c != nil && (c.listeners > 0 && !c.behind || !m.Listens && c.LastRead > max(o.since, m.Selected))
+	return c != nil && (c.fetched || !m.Listens && c.LastRead > max(o.since, m.Selected))
 }
 
 // recordEvidence notes since when each canary has been healthy with the new version.

@@ -33,7 +33,7 @@ type client struct {
 
 	listeners     int
 	canary, polls bool
-	behind        bool // one of its listeners has not fetched its version
+	fetched       bool // one of its listeners has the version that it is served
 	unselected    bool // one of its listeners gets the current version
 }
 
@@ -71,6 +71,7 @@ type observation struct {
 	members   members
 	clients   []*client // canaries first; at one address, listeners come before clients that only read
 	unmatched []*client
+	nodes     []peers.Answer // which nodes have listed their listeners
 	exits     map[place][]exit
 	byName    map[[2]string]*client // by address and application
 	omitted   members               // the instances beyond maxSideMembers
@@ -133,7 +134,7 @@ func (o *observation) findClients(ctx context.Context) {
 	defer cancel()
 	var lines []listeners.Line
 	var listing sync.WaitGroup
-	listing.Go(func() { lines, _ = o.o.Listeners.ConnectedOf(ctx, o.key) })
+	listing.Go(func() { lines, o.nodes = o.o.Listeners.ConnectedOf(ctx, o.key) })
 	q := readerQuery{o.key, o.since}
 	readers := o.localReaders(q)
 	peers.Ask(ctx, o.s.o.Peers, rpcReaders, q, func(more []client) { readers = append(readers, more...) })
@@ -151,7 +152,7 @@ func (o *observation) findClients(ctx context.Context) {
 		c := find(lines[i].IP, lines[i].App)
 		c.listeners++
 		selected := o.selects(lines[i].Viewer())
-		c.Connected, c.polls, c.behind = true, lines[i].Polls(), c.behind || lines[i].State == listeners.Behind
+		c.Connected, c.polls, c.fetched = true, lines[i].Polls(), c.fetched || lines[i].State != listeners.Behind
 		c.canary, c.unselected = c.canary || selected, c.unselected || !selected
 	}
 	for _, r := range readers {

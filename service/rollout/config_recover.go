@@ -137,7 +137,10 @@ func (c *Configs) repairHere(ctx context.Context, q repairRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
 	for c.o.Configs.MD5(q.Config, "") != q.MD5 && ctx.Err() == nil {
-		time.Sleep(interval)
+		select {
+		case <-ctx.Done():
+		case <-time.After(interval):
+		}
 	}
 	return config.Repair(ctx, c.o.Configs, q.Config, q.MD5, q.IPs)
 }

@@ -179,15 +179,17 @@ func (ms members) describePath(e *service.Effect, g guardSettings) {
 		return
 	}
 	var failed []string
-	total, cause := 0, ""
+	total, passed, cause := 0, 0, ""
 	for i := range ms {
 		if m := &ms[i]; m.Left == 0 {
-			if total++; m.PathError != "" {
+			if total++; m.PathError == "" {
+				passed++
+			} else if !m.Listens || !m.hasFailed() { // otherwise the config is at fault, and not the path
 				failed, cause = append(failed, m.IP), m.PathError
 			}
 		}
 	}
-	e.Attributes = append(e.Attributes, service.AttributeChange{Name: "healthPathResponds", After: fmt.Sprintf("%d/%d", total-len(failed), total)})
+	e.Attributes = append(e.Attributes, service.AttributeChange{Name: "healthPathResponds", After: fmt.Sprintf("%d/%d", passed, total)})
 	e.Warnings = append(e.Warnings, nonNilWarnings(g.pathWarning(failed, cause))...)
 }
 
