@@ -110,8 +110,8 @@ func (w *rolloutWaiter) run(ctx context.Context, c *Call) error {
 func (w *rolloutWaiter) awaitEnd(ctx context.Context, c *Call) (client.ConfigRollout, error) {
 	for lastRunning, lastOurs := time.Now(), time.Now(); ; {
 		x, err := w.read(ctx)
-		if err == nil && x.Health.Reason == "unobserved" { // the status may be outdated
-			err = Exitf(ExitUnavailable, "%s", x.Health.Message)
+		if err == nil && x.Evidence.Reason == "unobserved" { // the status may be outdated
+			err = Exitf(ExitUnavailable, "%s", x.Evidence.Message)
 		}
 		if err != nil || x.Progress.MD5 == w.md5 {
 			lastOurs = time.Now()

@@ -16,7 +16,7 @@ func TestWaitReportsOnlyItsOwnOutcome(t *testing.T) {
 	statuses := map[string]string{
 		"running":  `{"name":"beta","md5":"a","progress":{"state":"running","md5":"a","stages":[0,50,100]}}`,
 		"paused":   `{"name":"beta","md5":"a","progress":{"state":"paused","md5":"a","message":"of X"}}`,
-		"stale":    `{"name":"beta","md5":"a","progress":{"state":"paused","md5":"a"},"health":{"reason":"unobserved"}}`,
+		"stale":    `{"name":"beta","md5":"a","progress":{"state":"paused","md5":"a"},"evidence":{"reason":"unobserved"}}`,
 		"manual":   `{"name":"beta","md5":"a"}`,
 		"promoted": `{"progress":{"state":"promoted","md5":"a"}}`,
 		"other":    `{"progress":{"state":"promoted","md5":"b"}}`,

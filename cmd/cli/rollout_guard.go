@@ -51,7 +51,7 @@ func checkConfigGuard(c *Call, x *client.ConfigRollout) error {
 
 // hasFailed reports whether the new version is failing, or its guard has stopped it for a failure.
 func hasFailed(x *client.ConfigRollout) bool {
-	return x.State == "failing" || x.Health.Verdict == "failing" || x.Guard.Stopped.At != 0
+	return x.State == "failing" || x.Evidence.Verdict == "failing" || x.Guard.Stopped.At != 0
 }
 
 // needsForce reports whether a step without --force would send a guarded version that has failed to more clients.
@@ -108,7 +108,7 @@ func describeConfigGuard(c *Call, x *client.ConfigRollout) (lines []string) {
 	} else if p := x.Progress.State; isStatus && x.State == "none" && (p == "promoted" || p == "rolledBack") {
 		lines = append(lines, "Last rollout: "+stateName(p))
 	}
-	if h := &x.Health; isStatus && h.Verdict != "" { // a version that was just written has no verdict yet
+	if h := &x.Evidence; isStatus && h.Verdict != "" { // a version that was just written has no verdict yet
 		lines = append(lines, strings.TrimSuffix("Health: "+h.Verdict+", because "+h.Message, ", because "))
 	}
 	if r := x.Recovery; r.Addresses != "" {

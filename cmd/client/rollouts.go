@@ -1,7 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"net/http"
 	"net/url"
 	"slices"
@@ -107,9 +109,6 @@ type configStatus struct {
 		} `json:"stopped,omitzero"`
 	} `json:"guard,omitzero"`
 	Health struct {
-		Verdict string `json:"verdict,omitempty"` // healthy, failing or unknown; empty before Pharos 0.7.0
-		rolloutCause
-
 		Instances []struct {
 			IP        string `json:"ip"`
 			Port      int    `json:"port,omitempty"`
@@ -120,6 +119,8 @@ type configStatus struct {
 			PathError string `json:"pathError,omitempty"`
 		} `json:"instances"`
 	} `json:"health,omitzero"`
+	// Evidence has the fields of the response's health that the released type of Health lacks.
+	Evidence rolloutVerdict `json:"evidence,omitzero"`
 	// Progress describes the current or last rollout, if it is automatic.
 	Progress struct {
 		State        string    `json:"state"` // running, waiting, paused, promoted or rolledBack
@@ -134,6 +135,11 @@ type configStatus struct {
 		Addresses string `json:"addresses"`        // of the canaries that have not recovered from a rollback
 		Repair    string `json:"repair,omitempty"` // sent or impossible
 	} `json:"recovery,omitzero"`
+}
+
+type rolloutVerdict struct {
+	Verdict string `json:"verdict,omitempty"` // healthy, failing or unknown; empty before Pharos 0.7.0
+	rolloutCause
 }
 
 // rolloutCause explains a verdict, or why an automatic rollout does not advance.
@@ -181,11 +187,17 @@ type listenerReport struct {
 	Nodes            []struct{ OK bool }
 }
 
-func (r listenerReport) isPartial() bool {
+// UnmarshalJSON implements json.Unmarshaler.
+func (r *listenerReport) UnmarshalJSON(data []byte) error {
+	type plain listenerReport
+	return cmp.Or(json.Unmarshal(data, (*plain)(r)), json.Unmarshal(data, &struct{ Health *rolloutVerdict }{&r.Evidence}))
+}
+
+func (r *listenerReport) isPartial() bool {
 	return r.Truncated || slices.Contains(r.Nodes, struct{ OK bool }{})
 }
 
-func (r listenerReport) betaRollouts() []ConfigRollout {
+func (r *listenerReport) betaRollouts() []ConfigRollout {
 	return slices.DeleteFunc(r.Rollouts, func(x ConfigRollout) bool { return x.Name != betaName })
 }
 
