@@ -71,7 +71,6 @@ func (f *fleet) ship() {
 
 // run is like play, with the steps of operators.
 func (f *fleet) run(script string) {
-	ctx := f.t.Context()
 	for step := range strings.SplitSeq(script, ", ") {
 		switch verb, rest, _ := strings.Cut(step, " "); verb {
 		case "wait":
@@ -84,11 +83,11 @@ func (f *fleet) run(script string) {
 		case "publish":
 			f.Publish(ordersConfig(), rest)
 		case "beta": // as the Nacos API does
-			st.Must(f.t, f.Config.Publish(ctx, config.Publish{Key: ordersConfig(), Content: rest, BetaIPs: "a"}))
+			st.Must(f.t, f.Config.Publish(f.t.Context(), config.Publish{Key: ordersConfig(), Content: rest, BetaIPs: "a"}))
 		case "abort":
-			st.Must(f.t, f.Config.RemoveBeta(ctx, ordersConfig(), config.Author{}))
+			st.Must(f.t, f.Config.RemoveBeta(f.t.Context(), ordersConfig(), config.Author{}))
 		case "halt":
-			st.Must(f.t, f.configs.Halt(ctx, ordersConfig()))
+			st.Must(f.t, f.configs.Halt(f.t.Context(), ordersConfig()))
 		default:
 			f.play(step, f.ship)
 		}
