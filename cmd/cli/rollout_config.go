@@ -209,6 +209,8 @@ func startConfigRollout(ctx context.Context, c *Call, name string) error {
 		return fmt.Errorf("%w; publish a first version with \"pharos config set\"", err)
 	case err != nil:
 		return err
+	case now.Name != "" && c.isOn("wait"): // ExitConflict would mean a rollback
+		return fmt.Errorf("%s already has a rollout; wait for its end, or run \"pharos rollout rollback\"", c.Args[0])
 	case now.Name != "":
 		return Exitf(ExitConflict, "%s already has a rollout; use \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout rollback\"", c.Args[0])
 	}

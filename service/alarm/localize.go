@@ -106,6 +106,8 @@ func (l localizer) describeStop(params map[string]string) (scope, because string
 		"no_canary":        {"no running client has the new version", "没有运行中的客户端在使用新版本"},
 		"no_instance":      {"the clients at {instances} cannot be matched to registered instances", "客户端 {instances} 无法对应到已注册的实例"},
 		"health_path":      {"the health path has not passed on {instances}", "{instances} 的健康检查路径一直未通过"},
+		"left":             {"{instances} stopped and were not replaced", "{instances} 已停止且没有新实例接替"},
+		"lapsed":           {"{instances} failed briefly or restarted", "{instances} 曾短暂故障或重启"},
 		"earlier_fault":    {"{instances} had failed before the rollout", "{instances} 在灰度发布前已有故障"},
 		"crashed":          {"{instances} exited after receiving the new version", "{instances} 收到新版本后退出"},
 		"starting":         {"{instances} did not finish starting", "{instances} 一直未完成启动"},

@@ -287,10 +287,11 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 	o, active := c.current(ctx, x.Config, persistence.BetaName), c.activeGuard(x.Config)
 	newPath := active == nil || active.endpoint() != x.Settings.endpoint()
 	readers := o.habitualReaders(ctx)
+	wasPaused := active != nil && active.isPaused()
 	suspects := map[place]bool{} // the rollout may already be the cause of their faults
 	for i := range o.members {
 		m := &o.members[i]
-		m.Crashed, m.Selected, m.Good = false, 0, 0
+		m.Crashed, m.Selected, m.evidence = false, 0, evidence{}
 		suspects[m.place] = m.Canary && (active == nil || active.Stopped == nil)
 		m.Accepted = m.Accepted || m.Canary && !suspects[m.place] && m.state() == healthFailed
 		if newPath {
@@ -298,7 +299,7 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 		}
 	}
 	o.selects = c.trial(x.Config, x.Target)
-	o.members = slices.DeleteFunc(o.members, func(m member) bool { return m.Left != 0 && !suspects[m.place] })
+	o.members = slices.DeleteFunc(o.members, func(m member) bool { return m.Left != 0 && (wasPaused || !suspects[m.place]) })
 	o.since = time.Now().UnixMilli()
 	o.run(ctx)
 	if approver := config.ApproverOf(ctx); approver != "" && !c.mayProbe(x, o.members) {

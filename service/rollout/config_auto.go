@@ -37,6 +37,7 @@ type autoRollout struct {
 	Clients  string  `json:"clients"`            // the target list of the current stage
 	From     string  `json:"from,omitempty"`     // the previous target list, until the step is done
 	Surveyed bool    `json:"surveyed,omitempty"` // every node listed its listeners at the start
+	Repicked bool    `json:"repicked,omitempty"` // a canary has left without a replacement, and another was picked
 	Promoted bool    `json:"promoted,omitempty"`
 	Paused   cause   `json:"paused,omitzero"`
 
@@ -128,8 +129,8 @@ func (o *observation) pickCanaries() (picked []string) {
 
 // isProxy reports whether the HTTP listeners at m's address appear to include instances at other addresses.
 func (o *observation) isProxy(m *member) bool {
-	c := o.byName[[2]string{m.IP, m.App}]
-	if c == nil || !c.polls || c.listeners < 2 {
+	c := o.clientOf(m)
+	if !c.polls || c.listeners < 2 {
 		return false
 	}
 	local, unseen := 0, false
@@ -213,7 +214,7 @@ func (o *observation) planStep(ctx context.Context, g *configGuard, w *configWat
 		w.stage = stageClock{}
 		return true
 	case obstacle.Reason == reasonUncovered, obstacle.Reason == reasonNoCanary:
-		return a.retarget(g.Members, append(targetTerms(a.Clients), o.pickCanaries()...))
+		return o.addCanaries(a)
 	case obstacle.Reason != "", w.stage.healthy < length:
 	case o.quick:
 		w.lastSlow = time.Time{} // first look for new services, and probe every instance
@@ -225,6 +226,24 @@ func (o *observation) planStep(ctx context.Context, g *configGuard, w *configWat
 		return a.retarget(g.Members, append(terms, shareTerm+formatShare(a.Share)))
 	}
 	return false
+}
+
+// addCanaries plans a canary for each service that has none, and reports whether it did. It accepts only
+// one unreplaced departure, because a config that stops its clients would otherwise stop them one by one.
+func (o *observation) addCanaries(a *autoRollout) bool {
+	var gone []string
+	picked, uncovered := o.pickCanaries(), o.uncovered()
+	for i := range o.members {
+		if m := &o.members[i]; m.Canary && m.Left != 0 && !m.Replaced && len(picked) > 0 && uncovered[m.Service] != nil {
+			gone = append(gone, m.IP)
+		}
+	}
+	if len(gone) > 0 && a.Repicked {
+		a.Paused = because(reasonLeft, gone...)
+		return false
+	}
+	a.Repicked = a.Repicked || len(gone) > 0
+	return a.retarget(o.members, append(targetTerms(a.Clients), picked...))
 }
 
 // retarget plans a new target list, and reports whether it did. A long list has no room for a percentage,

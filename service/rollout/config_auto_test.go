@@ -24,6 +24,7 @@ type fleet struct {
 	*shop
 
 	author   auth.Viewer
+	pathless bool
 	reaction string              // a step such as "break", for each host that receives the new content
 	only     string              // if set, only this host reacts
 	received map[string][]string // the content that each host has fetched since its start
@@ -60,7 +61,9 @@ func (f *fleet) fetch() {
 // ship starts an automatic rollout with five stages of 30 seconds.
 func (f *fleet) ship() {
 	r := guard("back")
-	r.Seconds = 150
+	if r.Seconds = 150; f.pathless {
+		r.HealthPath, r.HealthPort = nil, nil
+	}
 	target, err := f.configs.ResolveTarget(f.t.Context(), ordersConfig(), "count:auto", r)
 	st.Must(f.t, err)
 	_, err = f.configs.Publish(f.t.Context(), ordersConfig(), target, r, f.author, func(ctx context.Context) (*config.Published, error) {
@@ -86,6 +89,8 @@ func (f *fleet) run(script string) {
 			st.Must(f.t, f.Config.Publish(f.t.Context(), config.Publish{Key: ordersConfig(), Content: rest, BetaIPs: "a"}))
 		case "abort":
 			st.Must(f.t, f.Config.RemoveBeta(f.t.Context(), ordersConfig(), config.Author{}))
+		case "pathless":
+			f.pathless = true
 		case "halt":
 			st.Must(f.t, f.configs.Halt(f.t.Context(), ordersConfig()))
 		default:
@@ -117,12 +122,15 @@ func TestAutomaticRolloutPromotesOnlyWithEvidence(t *testing.T) {
 		{name: "rolling restart", script: "roll, wait 5s, stop a, read a, wait 40s, start a, stop b, wait 40s, start b", want: promoted},
 		{name: "rolling update", script: "roll, wait 5s, start d, stop a, wait 20s, start e, stop b, wait 20s, start f, stop c", want: promoted},
 		{name: "rolling update by SIGKILL", script: "roll, wait 140s, start d, kill a, wait 9s, start e, kill b, wait 9s, start f, kill c", want: promoted},
-		{name: "canary scaled in", script: "roll, wait 5s, stop a", want: promoted},
+		{name: "canary scaled in", script: "roll, wait 15s, stop a", want: promoted},
 		{name: "scaling at 100%", script: "roll, wait 140s, kill c, wait 2m, read d, wait 40s, start d", want: promoted},
 		{name: "shared outage", script: "roll, wait 5s, break a b c, wait 2m, repair a b c", want: promoted},
 		{name: "earlier failure of one instance", script: "sicken a, roll", want: promoted},
 		{name: "script that reads the config", script: "read x, kill x, wait 1s, roll" + strings.Repeat(", wait 1m, read x, kill x", 12), want: promoted},
 		{name: "instance that does not listen", script: "read d, register d, roll", want: promoted, exposed: "a b c"},
+		{name: "HTTP canary killed and replaced", script: "roll, wait 15s, start d, wait 2s, vanish a, break a, wait 15s, sicken a, wait 15s, kill a", want: promoted},
+		{name: "one brief failure", script: "roll, wait 15s, break a, wait 3s, repair a", want: promoted},
+		{name: "resumed after scaling in", script: "roll, stop a, wait 7m, roll", want: promoted},
 		{name: "resumed", script: "break a b c, roll, wait 1m, repair a b c, roll", want: promoted},
 
 		{name: "health path", reaction: "break", script: "roll", want: back, exposed: "a"},
@@ -131,6 +139,8 @@ func TestAutomaticRolloutPromotesOnlyWithEvidence(t *testing.T) {
 		{name: "crash and slow restart", reaction: "kill", script: "roll, wait 2s, read a, wait 3m, kill a", want: back, exposed: "a"},
 		{name: "crash and replacement", reaction: "kill", script: "roll, wait 2s, start d", want: back, exposed: "a"},
 		{name: "intermittent failure", script: "roll" + strings.Repeat(", break a, wait 6s, repair a, wait 2s", 3), want: back, exposed: "a"},
+		{name: "rare brief failures", script: "roll" + strings.Repeat(", wait 25s, break a, wait 3s, repair a, wait 1m", 2), want: back, exposed: "a"},
+		{name: "quick restarts without a path", script: "pathless, roll" + strings.Repeat(", wait 6s, vanish a, wait 2s, listen a", 2), want: back, exposed: "a"},
 		{name: "shared config", reaction: "break", only: "billing-1", script: "start billing-1 billing-2, roll", want: back, exposed: "a billing-1"},
 		{name: "service that starts later", reaction: "break", only: "billing-1", script: "roll, wait 25s, start billing-1", want: back, exposed: "a billing-1"},
 		{name: "one later instance fails", reaction: "break", only: "c", script: "roll", want: back},
@@ -140,6 +150,10 @@ func TestAutomaticRolloutPromotesOnlyWithEvidence(t *testing.T) {
 		{name: "rollback by a user", script: "roll, wait 5s, abort", want: "rolledBack ", exposed: "a"},
 
 		{name: "crash on refresh only", reaction: "kill", script: "roll, wait 2s, start a", want: "paused crashed", exposed: "a"},
+		{name: "clean shutdown", reaction: "stop", script: "roll", want: "paused left", exposed: "a"},
+		{name: "later clean shutdowns", script: "roll, wait 15s, stop a, wait 80s, stop b", want: "paused left", exposed: "a b"},
+		{name: "a whole service shuts down", script: "start billing-1, roll, wait 15s, stop billing-1", want: "paused left", exposed: "a billing-1"},
+		{name: "one later instance shuts down", reaction: "stop", only: "c", script: "roll", want: "paused left"},
 		{name: "wrong path", script: "break a b c, roll", want: "paused health_path", exposed: "a"},
 		{name: "no instances", script: "stop a b c, listen x y, wait 1s, roll", want: "paused no_instance", exposed: "x"},
 		{name: "unmatched canary crashes", reaction: "kill", script: "stop a b c, listen x y, wait 1s, roll", want: "paused no_canary", exposed: "x"},
@@ -153,11 +167,11 @@ func TestAutomaticRolloutPromotesOnlyWithEvidence(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFleet(t)
 				f.reaction, f.only = tt.reaction, tt.only
-				f.run(tt.script + ", wait 7m")
+				f.run(tt.script + ", wait 9m")
 				p := f.status().Progress
 				st.Equal(t, "outcome", p.State+" "+p.Reason, tt.want)
 				st.Equal(t, "promoted", f.Config.MD5(ordersConfig(), "") == config.Digest(newContent), tt.want == promoted)
-				st.Equal(t, "suggested path", f.status().Suggested.HealthPath, "/health")
+				st.Equal(t, "suggested path", f.status().Suggested != nil, !f.pathless)
 				if tt.exposed != "" {
 					st.Equal(t, "hosts that received the new version", f.exposed(), tt.exposed)
 				}

@@ -187,15 +187,15 @@ func (c *Configs) observe(ctx context.Context, k config.Key, g *configGuard, w *
 	o.quick = !isSlowPass(&w.lastSlow)
 	c.s.probe(ctx, o.run(ctx).members, g.guardSettings, writableBy(c.o.Auth.Viewer(g.Author)), !o.quick)
 	o.update()
-	o.recordEvidence()
-	o.members = o.members.pruned()
+	o.recordEvidence(g.HealthPath != "")
+	o.members = o.members.pruned(o.automatic)
 	g.Members = o.members
 	return o
 }
 
 // stopIfFailing stops the rollout if its canaries keep failing.
 func (o *observation) stopIfFailing(g *configGuard, w *configWatch) {
-	if k := o.key; w.failure.observe(o.verdict().Verdict == verdictFailing && o.blames(g.Auto.Seconds > 0)) && g.Stopped == nil {
+	if k := o.key; w.failure.observe(o.verdict().Verdict == verdictFailing && o.blames()) && g.Stopped == nil {
 		others := slices.DeleteFunc(slices.Clone(g.Members), func(m member) bool { return m.Canary })
 		share := math.Round(fullShare * float64(len(g.Members)-len(others)) / float64(len(g.Members)))
 		g.Stopped = &configStop{Stop: Stop{g.Action, share, HeldUnhealthy}, At: time.Now().UnixMilli(), Addresses: formatNames(g.Members.failedCanaries())}

@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -24,6 +23,8 @@ const (
 	reasonPath         = "health_path"
 	reasonEarlierFault = "earlier_fault"
 	reasonCrashed      = "crashed"
+	reasonLeft         = "left"
+	reasonLapsed       = "lapsed"
 	reasonStarting     = "starting"
 	reasonUnregistered = "unregistered"
 	reasonNotReceived  = "not_received"
@@ -36,9 +37,6 @@ const (
 	reasonRejected  = "rejected"
 	reasonOperator  = "operator"
 )
-
-// evidenceTime is how long a canary must be healthy with the new content, in milliseconds.
-const evidenceTime = 10_000
 
 // cause explains a verdict or a pause. It names no service, because every reader of the config sees it.
 type cause struct {
@@ -57,6 +55,8 @@ func because(reason string, addresses ...string) cause {
 		reasonPath:         "the health path has not passed on " + at + " since before the rollout, or cannot be requested; check the path and the port",
 		reasonEarlierFault: "the instances at " + at + " had failed before they received the new version",
 		reasonCrashed:      "the instances at " + at + " exited when they received the new version, and have restarted",
+		reasonLeft:         "the instances at " + at + " stopped after they received the new version, and have not been replaced",
+		reasonLapsed:       "the instances at " + at + " failed briefly or restarted, and must now stay healthy for 2 minutes",
 		reasonStarting:     "the clients at " + at + " are still starting",
 		reasonUnregistered: "the clients at " + at + " read the new version repeatedly without registering, so they may be unable to start",
 		reasonNotReceived:  "the clients at " + at + " have not fetched the new version, or no longer listen",
@@ -92,7 +92,7 @@ func (o *observation) verdict() verdict {
 	doubts, sides := o.unregisteredReaders(), o.members.byService()
 	for i := range o.members {
 		m := &o.members[i]
-		if !o.isOnTrial(m) && !m.Crashed {
+		if !o.isOnTrial(m) && !m.Crashed && !o.isMissed(m) {
 			continue
 		}
 		// An instance with an earlier fault proves nothing, but another canary of its service can.
@@ -102,7 +102,7 @@ func (o *observation) verdict() verdict {
 		}
 	}
 	for _, reason := range []string{
-		reasonCrashed, reasonSilentNode, reasonPath, reasonEarlierFault, reasonUnregistered, reasonStarting, reasonNotReceived, reasonTooEarly,
+		reasonCrashed, reasonSilentNode, reasonPath, reasonEarlierFault, reasonLeft, reasonLapsed, reasonUnregistered, reasonStarting, reasonNotReceived, reasonTooEarly,
 	} {
 		if len(doubts[reason]) > 0 {
 			return verdict{verdictUnknown, because(reason, doubts[reason]...)}
@@ -130,6 +130,10 @@ func (o *observation) doubtAbout(m *member) string {
 		return reasonCrashed
 	case m.Unknown:
 		return reasonSilentNode
+	case o.isMissed(m):
+		return reasonLeft
+	case time.Now().UnixMilli()-m.Lapsed < crashLoopWindow:
+		return reasonLapsed
 	case m.state() == healthStarting:
 		return reasonStarting
 	case m.Unchecked, m.Fault == faultPath:
@@ -142,24 +146,6 @@ func (o *observation) doubtAbout(m *member) string {
 		return reasonTooEarly
 	}
 	return ""
-}
-
-// hasContent reports whether a canary has fetched the new version. An application that does not listen
-// must have read the config after it was selected.
-func (o *observation) hasContent(m *member) bool {
-	c := o.byName[[2]string{m.IP, m.App}]
-	return c != nil && (c.fetched || !m.Listens && c.LastRead > max(o.since, m.Selected))
-}
-
-// recordEvidence notes since when each canary has been healthy with the new version.
-func (o *observation) recordEvidence() {
-	for i := range o.members {
-		if m := &o.members[i]; !m.Canary || m.state() != healthGood {
-			m.Good = 0
-		} else if now := time.Now().UnixMilli(); o.hasContent(m) {
-			m.Good = min(cmp.Or(m.Good, now), now)
-		}
-	}
 }
 
 // unregisteredReaders returns the addresses of the selected clients that have read the config, but
@@ -230,9 +216,9 @@ func (o *observation) uncovered() map[naming.Key]members {
 // blames reports whether a failing version is at fault. The guard of a manual rollout requires most
 // canaries of a service to fail. An automatic rollout has no operator to evaluate a few failures, so one
 // is enough, unless that instance is merely gone, as it would be after scaling in.
-func (o *observation) blames(automatic bool) bool {
+func (o *observation) blames() bool {
 	sides := o.members.byService()
-	return o.members.blamesCanary() || automatic && slices.ContainsFunc(o.members, func(m member) bool {
+	return o.members.blamesCanary() || o.automatic && slices.ContainsFunc(o.members, func(m member) bool {
 		isGone := m.Fault != faultStartup && m.Fault != faultCrashLoop && (m.Left != 0 || !o.hasContent(&m))
 		return m.Canary && m.state() == healthFailed && (m.Crashed || !isGone) && !sides[m.Service].othersFail()
 	})

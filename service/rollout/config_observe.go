@@ -59,14 +59,15 @@ func (c *Configs) localReaders(q readerQuery) (all []client) {
 type observation struct {
 	*Configs
 
-	key      config.Key
-	selects  func(config.Viewer) bool // reports whether a client gets the new version
-	since    int64                    // earlier reads and departures are ignored
-	changed  int64                    // when the canaries received the content
-	tracking bool                     // members comes from an earlier observation
-	quick    bool                     // search only the services of the known members
-	stale    bool                     // no leader may be updating members
-	habitual []string                 // see configGuard.Readers
+	key       config.Key
+	selects   func(config.Viewer) bool // reports whether a client gets the new version
+	since     int64                    // earlier reads and departures are ignored
+	changed   int64                    // when the canaries received the content
+	tracking  bool                     // members comes from an earlier observation
+	quick     bool                     // search only the services of the known members
+	stale     bool                     // no leader may be updating members
+	automatic bool                     // the rollout is automatic, and has not ended
+	habitual  []string                 // see configGuard.Readers
 
 	members   members
 	clients   []*client // canaries first; at one address, listeners come before clients that only read
@@ -98,7 +99,7 @@ func (c *Configs) trial(k config.Key, target string) func(config.Viewer) bool {
 func (c *Configs) resume(k config.Key, g *configGuard) *observation {
 	o := &observation{
 		Configs: c, key: k, selects: c.selector(k, persistence.BetaName), since: g.Since, changed: g.Since,
-		members: g.Members, tracking: true, habitual: g.Readers,
+		members: g.Members, tracking: true, habitual: g.Readers, automatic: g.Auto.Seconds > 0 && !g.Withdrawn,
 	}
 	if g.Withdrawn {
 		former := map[string]bool{}
@@ -172,7 +173,8 @@ func (o *observation) update() {
 	incomplete := o.s.o.Naming.Incomplete()
 	o.members.update(o.s.o.Naming.View, o.exits, o.changed, incomplete)
 	for i := range o.members {
-		if m := &o.members[i]; m.Left != 0 && !m.Replaced && !incomplete {
+		m := &o.members[i]
+		if o.anticipateExpiry(m); m.Left != 0 && !m.Replaced && !incomplete {
 			o.followRestart(m)
 		}
 	}

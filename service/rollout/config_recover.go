@@ -50,7 +50,7 @@ func (g *configGuard) markWithdrawn() {
 	g.Withdrawn, g.Ended, g.Members = true, time.Now().UnixMilli(), slices.Clone(g.Members)
 	g.Stopped = cmp.Or(g.Stopped, &configStop{}) // release 0.6.0 requires it
 	for i := range g.Members {
-		g.Members[i].Crashed, g.Members[i].Selected = false, 0 // a replacement now counts as a recovery
+		g.Members[i].Crashed, g.Members[i].Selected, g.Members[i].evidence = false, 0, evidence{} // a replacement now counts as a recovery
 	}
 }
 

@@ -76,7 +76,7 @@ func (s *Service) observeSplit(ctx context.Context, v *naming.View, x *Split, au
 	if ms.update(func(naming.Key) *naming.View { return v }, exits, decidedAt, s.o.Naming.Incomplete()); isFirst {
 		ms.excusePath()
 	}
-	return ms.pruned()
+	return ms.pruned(false)
 }
 
 // absentCanary stands for a canary that this node has not seen. It is assumed to be the unknown

@@ -62,7 +62,6 @@ type member struct {
 
 	Listens  bool  `json:"listens,omitempty"`  // it has listened to the config, and not only read it
 	Selected int64 `json:"selected,omitempty"` // when a running config rollout reached it
-	Good     int64 `json:"good,omitempty"`     // since when it has been healthy with the new config
 	Crashed  bool  `json:"crashed,omitempty"`  // it was lost when it received the change
 	Unknown  bool  `json:"unknown,omitempty"`  // an unreachable node could explain its fault
 
@@ -79,6 +78,7 @@ type member struct {
 	WarmUp    int64  `json:"warmUp,omitempty"`    // when it was redeployed, if its health path has not passed since
 
 	Joined    int64 `json:"joined,omitempty"` // when it appeared, if that was during the rollout
+	evidence  `json:"evidence,omitzero"`
 	departure `json:"departure,omitzero"`
 }
 
@@ -145,7 +145,7 @@ func (m *member) setRegistered(in *naming.Instance, exits []exit, now int64) {
 	case m.Idle:
 	case !in.Healthy:
 		m.Fault = faultUnhealthy
-	case losses >= crashLoopCount:
+	case losses >= crashLoopCount, m.Lapses >= maxLapses:
 		m.Fault = faultCrashLoop
 	case !m.failsPath():
 		m.Excused, m.Accepted = "", false
@@ -233,10 +233,14 @@ func (ms members) excusePath() {
 }
 
 // pruned drops the members that left some time ago. It retains them while no canary of their service
-// is healthy, because they then explain why.
-func (ms members) pruned() members {
+// is healthy, because they then explain why. With strict, it also retains the canaries that left before
+// they had proven healthy.
+func (ms members) pruned(strict bool) members {
 	sides, before := ms.byService(), time.Now().UnixMilli()-deploymentWindow
 	return slices.DeleteFunc(ms, func(m member) bool {
+		if strict && m.Canary && m.Listens && !m.Proven && !m.Replaced {
+			return false
+		}
 		canary := sides[m.Service].canary
 		return m.Left != 0 && m.Left < before && !canary.isFailing() && (!m.Canary || canary.Healthy > 0 && m.Restarted == 0)
 	})

@@ -132,12 +132,14 @@ func (s *shop) act(verb, host string) {
 		st.Must(s.t, s.Naming.Withdraw(s.t.Context(), host, &in))
 		s.act("kill", host)
 	case "kill":
+		s.act("vanish", host)
+		s.Naming.Disconnect(host, false)
+	case "vanish": // like an HTTP client, whose instance stays until it expires
 		if w := s.waiters[host]; w != nil {
 			w.Cancel()
 			delete(s.waiters, host)
 		}
 		s.set(s.connected, host, false)
-		s.Naming.Disconnect(host, false)
 	case "stall", "resume":
 		s.set(s.slow, host, verb == "stall")
 	case "break", "repair":

@@ -48,6 +48,8 @@ export const rollouts: Pick<Dictionary, 'guard' | 'auto' | 'repair' | 'rollouts'
       no_canary: () => '没有运行中的客户端持有新版本。请检查灰度范围内的客户端是否已经故障。',
       no_instance: (at) => `位于 ${at} 的客户端没有对应的注册实例。`,
       health_path: (at) => `${at} 的健康检查一直未通过，或无法发起检查。请核对路径和端口。`,
+      left: (at) => `实例 ${at} 收到新版本后已停止，且没有新实例接替。`,
+      lapsed: (at) => `实例 ${at} 曾短暂故障或重启，需要再保持健康 2 分钟。`,
       earlier_fault: (at) => `实例 ${at} 在收到新版本之前就已故障。`,
       crashed: (at) => `实例 ${at} 收到新版本后曾退出，现已重启。`,
       starting: (at) => `客户端 ${at} 仍在启动。`,
