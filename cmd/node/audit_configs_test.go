@@ -45,11 +45,11 @@ func TestAuditSearchFindsIndirectConfigWrites(t *testing.T) {
 
 		f.seedConfig("shop", "guarded.txt", "old")
 		f.mustSucceed("ann", configStep("guarded.txt", "start share:10 new"), nil)
-		guard := audit.With(t.Context(), &audit.Act{Job: "guard", Protective: true})
+		guard := audit.With(t.Context(), &audit.Act{Job: "config guard", Protective: true})
 		for range 2 { // the second call removes nothing
 			_ = f.config.service.RemoveGray(guard, st.Config("shop", "guarded.txt"), "beta", config.Digest("new"), config.Author{})
 		}
-		expectOne("guarded.txt", "", "guard")
+		expectOne("guarded.txt", "", "config guard")
 
 		changes := make([]string, 102)
 		for i := range changes {
