@@ -20,6 +20,7 @@ var (
 
 // safeWithoutPreview lists the destructive commands that may be suggested in full, with the reason.
 var safeWithoutPreview = map[string]string{
+	"config repair":          "it resends the current values, and stores nothing",
 	"migrate":                "fails without the source, which messages do not fill in",
 	"recover":                "is a preview unless it gets the index that the preview prints",
 	"storage restore":        "writes only to empty storage",

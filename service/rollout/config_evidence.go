@@ -79,7 +79,8 @@ func (o *observation) recordLapse(m *member, now int64, hasPath bool) {
 // anticipateExpiry treats a canary that was killed and replaced as gone, although its registration has
 // not expired yet.
 func (o *observation) anticipateExpiry(m *member) {
-	if m.Left != 0 || !m.Proven || m.Down == 0 || !m.Listens || m.Fault != faultPath && m.Fault != faultUnhealthy || o.clientOf(m).listeners > 0 {
+	survived := m.Down >= max(o.changed, m.Selected)+reactionTime
+	if m.Left != 0 || !survived || !m.Listens || m.Fault != faultPath && m.Fault != faultUnhealthy || o.clientOf(m).listeners > 0 {
 		return
 	}
 	if m.Left = m.Down; o.members.replaces(m) {
