@@ -98,7 +98,7 @@ test: build modules ## run the Go tests, which require only Go; FULL=1 adds clus
 	@echo "Compiling and running the tests. Each package is reported when it finishes."
 	@$(if $(OMITTED),echo 'Only "make test FULL=1" runs $(OMITTED).')
 	@PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-p $(TEST_JOBS) \
-		$(filter-out $(addprefix %/,$(OMITTED) $(SEPARATE)),$(shell go list ./cmd/nodetest ./cmd/node ./test/openapi ./test/... ./...))) # start the slowest packages first
+		$(filter-out $(addprefix %/,$(OMITTED) $(SEPARATE)),$(shell go list ./cmd/nodetest ./cmd/node ./test/cluster ./persistence ./test/openapi ./test/... ./service/shared ./consistency/... ./...))) # start the slowest packages first
 
 # Unit tests and the servers started by black-box tests write coverage counters to one directory.
 # A server that is killed by a test writes no counters.
@@ -247,7 +247,7 @@ soak: modules mysql ## run routine operations on three nodes and MySQL 8 for the
 	PHAROS_TESTS=long PHAROS_SOAK=$(SOAK) $(ALONE) go test ./test/cluster -run '^TestSoak$$' -count=1 -v -timeout 0
 
 upgrade: modules mysql ## test a rolling upgrade under load from each release, or from the commit or tag OLD
-	$(if $(OLD),PHAROS_OLD_REF=$(OLD)) $(ALONE) go test ./test/cluster -run '^TestUpgrade' -count=1 -v -timeout 20m
+	PHAROS_TESTS=long $(if $(OLD),PHAROS_OLD_REF=$(OLD)) $(ALONE) go test ./test/cluster -run '^TestUpgrade' -count=1 -v -timeout 20m
 
 e2e: modules ## test the Java, Go, Node.js and Python SDKs against the server
 	PHAROS_SDK=1 go test ./test/sdk -run '^TestPrepare$$' -count=1 -timeout 20m

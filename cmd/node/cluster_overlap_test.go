@@ -11,6 +11,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/support/need"
 	"github.com/pharos-registry/pharos/test/support/schedule"
 )
 
@@ -35,7 +36,7 @@ type overlap struct {
 func testOverlapSchedules(t *testing.T) {
 	t.Parallel()
 	db := startSharedDatabase(t)
-	schedule.Each(t, 4, func(t *testing.T, seed uint64) {
+	schedule.Each(t, need.Size(2, 4), func(t *testing.T, seed uint64) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) {
 			o := &overlap{t: t, r: rand.New(rand.NewPCG(seed, 0)), db: db, ledger: db.reset(t), written: map[*deployment][]string{}}

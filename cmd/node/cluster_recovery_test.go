@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pharos-registry/pharos/test/support/need"
 	"github.com/pharos-registry/pharos/test/support/schedule"
 )
 
@@ -21,7 +22,7 @@ func TestSchedules(t *testing.T) {
 func testRecoverySchedules(t *testing.T) {
 	t.Parallel()
 	db := startSharedDatabase(t)
-	schedule.Each(t, 4, func(t *testing.T, seed uint64) {
+	schedule.Each(t, need.Size(2, 4), func(t *testing.T, seed uint64) {
 		t.Helper()
 		r := rand.New(rand.NewPCG(seed, 0))
 		db.simulate(t, []int{3, 3, 5}[r.IntN(3)], r.IntN(4) > 0, func(d *deployment) {

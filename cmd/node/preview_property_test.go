@@ -20,6 +20,7 @@ import (
 	"github.com/pharos-registry/pharos/service/review"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/timeline"
+	"github.com/pharos-registry/pharos/test/support/need"
 	"github.com/pharos-registry/pharos/test/support/schedule"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
@@ -30,7 +31,7 @@ import (
 func testChangeSchedules(t *testing.T) {
 	t.Parallel()
 	succeeded := map[string]int{}
-	schedule.Each(t, 4, func(t *testing.T, seed uint64) {
+	schedule.Each(t, need.Size(2, 4), func(t *testing.T, seed uint64) {
 		t.Helper()
 		s := newChangeSchedule(t, seed)
 		for range 150 {

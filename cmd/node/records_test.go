@@ -116,7 +116,7 @@ func TestRecordsArriveWithASnapshot(t *testing.T) {
 
 func TestRecordsSurviveDataDirectoryLoss(t *testing.T) {
 	t.Parallel()
-	database.Each(t, testRecordsSurviveDataDirectoryLoss)
+	database.EachLong(t, testRecordsSurviveDataDirectoryLoss)
 }
 
 func testRecordsSurviveDataDirectoryLoss(t *testing.T, db database.Server) {

@@ -120,7 +120,7 @@ func (c *crashedCluster) restore(t *testing.T) *nodetest.Lab {
 }
 
 // Every kind of damage to any one file ends with correct data, or with an error that names the file.
-// The short suite tries one kind for each file.
+// The short suite tries one kind for each file, and only the Raft log and the database of a follower.
 func TestEveryFileDamaged(t *testing.T) {
 	need.Process(t)
 	for offset, role := range []string{"standalone", "leader", "follower"} {
@@ -131,6 +131,9 @@ func TestEveryFileDamaged(t *testing.T) {
 					continue
 				}
 				t.Run(role+"/"+name+"/"+string(kind), func(t *testing.T) {
+					if role == "follower" && name != "raft/raft.db" && name != "pharos.db" {
+						need.Long(t)
+					}
 					synctest.Test(t, func(t *testing.T) { c.survive(t, name, kind) })
 				})
 			}

@@ -108,7 +108,7 @@ func (s *site) awaitLost(want ...string) {
 }
 
 func TestDatabaseGoesBackward(t *testing.T) {
-	database.Each(t, func(t *testing.T, db database.Server) {
+	database.EachLong(t, func(t *testing.T, db database.Server) {
 		t.Helper()
 		t.Run("loading dump", func(t *testing.T) { newSite(t, db, 1).testLoadingDump() })
 		t.Run("writes to held configs", func(t *testing.T) { newSite(t, db, 3).testWritesToHeldConfigs() })

@@ -5,6 +5,7 @@ package cluster
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -28,6 +29,9 @@ func TestDatabaseSchedules(t *testing.T) {
 			wg.Go(func() {
 				defer func() { <-slots }()
 				t.Run(fmt.Sprint(d, " from seed ", seeds[0]), func(t *testing.T) {
+					if d == postgreSQL && os.Getenv("PHAROS_SCHEDULES") == "" {
+						need.Long(t)
+					}
 					s := newIdleSite(t, d, seeds[0])
 					s.l.pollPause = 0
 					for _, seed := range seeds {

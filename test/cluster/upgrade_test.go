@@ -20,8 +20,14 @@ import (
 // nodes recover on their own.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	for _, release := range server.Releases() {
-		t.Run(release, func(t *testing.T) { upgrade(t, release, server.Release(t, release)) })
+	releases := server.Releases()
+	for i, release := range releases {
+		t.Run(release, func(t *testing.T) {
+			if i < len(releases)-1 {
+				need.Long(t) // test/storage opens the data of every release
+			}
+			upgrade(t, release, server.Release(t, release))
+		})
 	}
 }
 

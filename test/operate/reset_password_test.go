@@ -160,7 +160,7 @@ func TestResetPasswordStandalone(t *testing.T) {
 
 func TestResetPasswordInExternalDatabase(t *testing.T) {
 	t.Parallel()
-	database.Each(t, func(t *testing.T, db database.Server) {
+	database.EachLong(t, func(t *testing.T, db database.Server) {
 		t.Helper()
 		settings := withAdmin(db.Settings(db.Create("reset")))
 		s := server.Start(t, server.Options{Settings: settings})

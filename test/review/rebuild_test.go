@@ -117,7 +117,7 @@ func (d *disposable) lockAsDump() (unlock func()) {
 
 func TestClusterIsRebuilt(t *testing.T) {
 	t.Parallel()
-	database.Each(t, func(t *testing.T, db database.Server) {
+	database.EachLong(t, func(t *testing.T, db database.Server) {
 		t.Helper()
 		d := startDisposable(t, db)
 		a, b, c := d.nodes[0], d.nodes[1], d.nodes[2]
@@ -201,7 +201,7 @@ func TestRebuildWaitsForOldNode(t *testing.T) {
 // A dump can have an earlier epoch, a later one from a staging clone, or none.
 func TestRestoredEpochFencesNoOne(t *testing.T) {
 	t.Parallel()
-	database.Each(t, func(t *testing.T, db database.Server) {
+	database.EachLong(t, func(t *testing.T, db database.Server) {
 		t.Helper()
 		d := startDisposable(t, db)
 		for _, s := range d.nodes {

@@ -47,7 +47,7 @@ func sampleRunners() map[string]sampleRunner {
 		"python":     {"python3", "sample.py", `HOME=$PWD exec "$PROJECT/venv/bin/python" sample.py`, true},
 		"javascript": {"node", "sample.js", `HOME=$PWD NODE_PATH=$PROJECT/node_modules exec node sample.js`, true},
 		// These flags reuse the SDK packages that were compiled for the project.
-		"go": {"go2", "main.go", `cp "$PROJECT"/go.* . && GOFLAGS= CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags='-s -w' -o sample . && exec ./sample`, false},
+		"go": {"go2", "main.go", `cp "$PROJECT"/go.* . && GOFLAGS= CGO_ENABLED=0 go build -trimpath -gcflags=all=-dwarf=false -buildvcs=false -ldflags='-s -w' -o sample . && exec ./sample`, false},
 	}
 }
 

@@ -38,8 +38,8 @@ func languages() []language {
 			return []string{"java", "-Xmx256m", "-cp", classes, class}
 		}
 	}
-	// The browser tests and test/integrations build with the same flags, so the SDKs are compiled once.
-	compile := [][]string{{"go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", "sdkcheck", "."}}
+	// These flags match scripts/goenv, so the standard library and the SDKs are compiled once.
+	compile := [][]string{{"go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-buildvcs=false", "-ldflags=-s -w", "-o", "sdkcheck", "."}}
 	compiled := func(project string) []string { return []string{filepath.Join(project, "sdkcheck")} }
 	python := func(project string) []string {
 		return []string{filepath.Join(project, "venv", "bin", "python"), filepath.Join(project, "main.py")}
