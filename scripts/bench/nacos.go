@@ -63,7 +63,8 @@ func (b *bench) nacosNode(ctx context.Context, port int, options ...string) (_ *
 }
 
 // nacosCommand returns the command line that startup.sh uses on Java 9 and later,
-// with the benchmark's address and port.
+// with the benchmark's address and port. It omits the script's header limit of 512 KB: Tomcat allocates
+// buffers of that size for each waiting long poll, so a legacy fleet would exhaust the heap.
 func nacosCommand(distribution, home string, port int, options []string) []string {
 	java := "java"
 	if dir := os.Getenv("JAVA_HOME"); dir != "" {
@@ -74,7 +75,7 @@ func nacosCommand(distribution, home string, port int, options []string) []strin
 		"-Dloader.path=" + filepath.Join(distribution, "plugins"), "-Dnacos.home=" + home, "-Duser.home=" + home,
 		"-Dnacos.server.ip=127.0.0.1", "-jar", filepath.Join(distribution, nacosJar),
 		"--spring.config.additional-location=file:" + home + "/conf/", "--logging.config=" + home + "/conf/nacos-logback.xml",
-		"--server.max-http-header-size=524288", "--server.address=127.0.0.1", "--server.port=" + strconv.Itoa(port),
+		"--server.address=127.0.0.1", "--server.port=" + strconv.Itoa(port),
 		// By default, Tomcat closes a connection after 100 requests. The other servers do not pay for
 		// reconnections, so neither does Nacos.
 		"--server.tomcat.max-keep-alive-requests=-1",
