@@ -174,6 +174,13 @@ func (c *deployment) startMeter() func() time.Duration {
 	return func() time.Duration { return max(cpuOf(c.nodes)-before-overhead(), 0) }
 }
 
+// countIdleWork makes startMeter include the background work of a JVM, as it does for other servers.
+func (c *deployment) countIdleWork() {
+	if c.jvm != nil {
+		c.jvm.idleCores = 0
+	}
+}
+
 // How long a cluster must be idle after it has loaded test data, and around a measurement.
 const (
 	shortIdle = 250 * time.Millisecond

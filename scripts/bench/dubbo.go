@@ -70,6 +70,9 @@ func (b *bench) dubboSlow(ctx context.Context, nodes int) error {
 // Pharos, because a failure of another server is a result.
 func (b *bench) compareDubbo(ctx context.Context, s dubboScenario, network string) (failures error) {
 	kinds := b.enabledKinds()
+	if s.nodes == 1 {
+		kinds = b.withNacos(kinds)
+	}
 	var all []*series
 	for _, p := range kinds {
 		all = append(all, newSeries(p.String()))

@@ -92,7 +92,8 @@ func (b *bench) runDubbo(ctx context.Context, p serverKind, s dubboScenario) (*d
 	ctx, cancel := context.WithTimeout(ctx, dubboTimeout)
 	defer cancel()
 	b = b.version(p).withArgs(authOffArgs)
-	if b.base = ""; p == kindRnacos {
+	b.base, b.nacosHeap = "", clusterHeap
+	if p == kindRnacos || p == kindNacos {
 		b.cpuProfiles = ""
 	}
 	start := b.standalone
@@ -105,6 +106,7 @@ func (b *bench) runDubbo(ctx context.Context, p serverKind, s dubboScenario) (*d
 	}
 	defer c.close()
 	defer c.nodes[0].kill() // a graceful shutdown would wait for the clients
+	c.countIdleWork()
 	f := &dubboFleet{dubboScenario: s, servers: c, hosts: newClientPool(c.nodes).hosts, all: make([]*dubboProcess, s.processes)}
 	for i := range f.watched {
 		f.watched[i] = dubboService(0, i)

@@ -50,7 +50,11 @@ type legacyRun struct {
 
 // run prints the comparison. Failed requests are an error only for Pharos.
 func (r *legacyRun) run(ctx context.Context, title string, l deploymentSet) error {
-	size := min(max(r.size(1000), minLegacyProcesses), maxLegacyProcesses) / instancesPerService * instancesPerService
+	size := r.size(1000)
+	if nacos := l[kindNacos]; nacos != nil && len(nacos.nodes) > 1 {
+		size = r.size(200) // with the full fleet, three JVMs overload two cores
+	}
+	size = min(max(size, minLegacyProcesses), maxLegacyProcesses) / instancesPerService * instancesPerService
 	for p := range numKinds {
 		c := l[p]
 		if c == nil {
@@ -60,9 +64,7 @@ func (r *legacyRun) run(ctx context.Context, title string, l deploymentSet) erro
 		if c.proxies != nil {
 			f.hosts = hostsOf(c.proxies)
 		}
-		if c.jvm != nil {
-			c.jvm.idleCores = 0 // background work counts here, as for the other servers
-		}
+		c.countIdleWork()
 		r.fleets = append(r.fleets, f)
 	}
 	running, stop := context.WithCancel(ctx)

@@ -35,6 +35,7 @@ type bench struct {
 	cpuProfiles string        // directory for CPU profiles of the measured nodes; optional
 	rnacos      string        // path of the r-nacos binary; optional
 	nacosDir    string        // directory of a Nacos distribution; optional
+	nacosHeap   string        // JVM options of a standalone Nacos server; empty means standaloneHeap
 	coredns     string        // path of the CoreDNS binary, for the dns benchmark
 	mysqld      string        // path of the MySQL 8 server, for the legacy benchmark
 	args        string        // extra server arguments, separated by spaces
@@ -71,7 +72,7 @@ func benchmarks() []benchmark {
 		{"growth", "CPU, memory and startup time with N, 10 N and 100 N instances, configs and namespaces", (*bench).grow},
 		{"cluster", "three nodes: cost of registrations and publishes, replication delay, and leader failover", (*bench).cluster},
 		{"legacy", "a fleet on the Java SDK 1.4.1, compared with r-nacos, Nacos and the last release; parts: one (node), three (nodes on MySQL 8), nginx", (*bench).legacy},
-		{"dubbo", "a Dubbo fleet starts and redeploys an application, compared with r-nacos and the last release; parts: free, link, slow, and on three nodes free3, link3, slow3", (*bench).dubbo},
+		{"dubbo", "a Dubbo fleet starts and redeploys an application, compared with r-nacos, Nacos and the last release; parts: free, link, slow, and on three nodes free3, link3, slow3", (*bench).dubbo},
 		{"storms", "three nodes: a network outage, frequent publishes, and 100,000 instances that disappear together", (*bench).storms},
 		{"dns", "dnsperf on 10,000 services with 10 instances each, compared with CoreDNS", (*bench).dns},
 		{"footprint", "runs start, parked and log", footprint().run},
@@ -131,7 +132,7 @@ func (b *bench) flags() *flag.FlagSet {
 	f.StringVar(&b.pharos, "pharos", "pharos", "path of the Pharos `binary`")
 	f.StringVar(&b.release, "release", "", "compare with this `binary` of the last release")
 	f.StringVar(&b.rnacos, "rnacos", "", "compare with this r-nacos `binary`")
-	f.StringVar(&b.nacosDir, "nacos", "", "compare with the Nacos 2.x distribution in this `directory`, in the ops, push, start and legacy benchmarks; requires Java 9 or later")
+	f.StringVar(&b.nacosDir, "nacos", "", "compare with the Nacos 2.x distribution in this `directory`, in the ops, push, start, legacy and dubbo benchmarks; requires Java 9 or later")
 	f.DurationVar(&b.warmup, "warmup", 2*time.Minute, "time limit for warming up Nacos before each table row")
 	f.BoolVar(&b.short, "short", false, "save time in ops, push, grpc, dubbo and cluster: skip the last release except for gRPC requests,\n"+
 		"the p99 latency of publishes, Dubbo fleets without gzip, and all cluster measurements except the publish")

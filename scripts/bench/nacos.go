@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -25,13 +27,20 @@ func checkNacosDir(dir string) (string, error) {
 	return filepath.Abs(dir) //nolint:wrapcheck // fails only without a working directory
 }
 
+// The JVM options with which startup.sh sets the heap size.
+const (
+	standaloneHeap = "-Xms512m -Xmx512m -Xmn256m"
+	clusterHeap    = "-Xms2g -Xmx2g -Xmn1g"
+)
+
 // openNacos starts a Nacos server as "startup.sh -m standalone" does.
 func (b *bench) openNacos(ctx context.Context) (*target, error) {
 	port, err := freePort()
 	if err != nil {
 		return nil, err
 	}
-	return b.nacosNode(ctx, port, "-Xms512m", "-Xmx512m", "-Xmn256m", "-Dnacos.standalone=true", "-Dnacos.member.list=")
+	heap := strings.Fields(cmp.Or(b.nacosHeap, standaloneHeap))
+	return b.nacosNode(ctx, port, append(heap, "-Dnacos.standalone=true", "-Dnacos.member.list=")...)
 }
 
 // nacosNode starts Nacos with the given JVM options. Its home is a temporary directory with a copy of

@@ -25,11 +25,9 @@ func (b *bench) deployNacosCluster(ctx context.Context, db *database) (*deployme
 	if err != nil {
 		return nil, err
 	}
-	options := []string{
-		"-Xms2g", "-Xmx2g", "-Xmn1g", "-Dnacos.member.list=" + members, // the heap that startup.sh gives a cluster node
-		"-Dnacos.core.auth.enabled=true", "-Dnacos.core.auth.server.identity.key=bench", "-Dnacos.core.auth.server.identity.value=" + rand.Text(),
-		"-Dnacos.core.auth.plugin.nacos.token.secret.key=" + base64.StdEncoding.EncodeToString([]byte(rand.Text()+rand.Text())),
-	}
+	options := append(strings.Fields(clusterHeap), "-Dnacos.member.list="+members,
+		"-Dnacos.core.auth.enabled=true", "-Dnacos.core.auth.server.identity.key=bench", "-Dnacos.core.auth.server.identity.value="+rand.Text(),
+		"-Dnacos.core.auth.plugin.nacos.token.secret.key="+base64.StdEncoding.EncodeToString([]byte(rand.Text()+rand.Text())))
 	options = append(options, strings.Fields(strings.ReplaceAll(db.args, "--set ", "-D"))...) // Pharos uses the setting names of Nacos
 	nodes, stop, err := startNodes(func(i int) (*target, error) { return b.nacosNode(ctx, ports[i], options...) })
 	if err != nil {
