@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
@@ -19,6 +20,9 @@ const createOutbox = `CREATE TABLE IF NOT EXISTS pharos_outbox (
 
 // directUser is the src_user of the history rows that record changes made with SQL.
 const directUser = "(SQL)"
+
+// lostUser is the src_user of a history row that replaces the rows that a restore or a failover removed.
+const lostUser = "(lost)"
 
 // IsDirect reports whether the row records a change that was made directly in the database. Such a
 // deletion has no content if the config's history was deleted with it.
@@ -197,6 +201,11 @@ func (a *addRecords) run(tx *txn) (res Result, _ error) {
 		}
 	}
 	outcomes, err := a.tracker.Resolve(tx.Statement.Context, historyReader{tx.querier()}, records)
+	for i := 0; i < len(outcomes) && err == nil; i++ {
+		if o := outcomes[i]; o.Lost != nil {
+			err = tx.recordLostChange(&a.entries[i], o)
+		}
+	}
 	if err == nil {
 		res.Keys, err = tx.insertRecords(a.entries, outcomes)
 	}
@@ -239,6 +248,27 @@ func (t *txn) insertRecords(entries []outboxEntry, outcomes []reconcile.Outcome)
 	return keys, t.addHistoryRows(rows)
 }
 
+// recordLostChange adds the inverse of a record, at the time of the lost change. Without that row, the
+// lost content would appear to be the result of the last change that the database kept.
+func (t *txn) recordLostChange(e *outboxEntry, o reconcile.Outcome) error {
+	by := Writer{SrcUser: new(lostUser), Time: time.UnixMilli(o.Lost.Change.At)}
+	switch stored, err := t.lockConfigRow(ConfigKey(e.Record.Key)); {
+	case err != nil, cmp.Or(stored, &storedConfig{}).md5 != o.Lost.MD5: // the config has changed again
+		return err
+	case stored != nil && o.Op == reconcile.Insert:
+		return t.copyToHistory(stored, by, reconcile.Delete)
+	case stored != nil:
+		return t.copyToHistory(stored, by, reconcile.Update)
+	case o.Op == reconcile.Insert:
+		return nil
+	}
+	row, err := e.toHistoryRow(t, by, reconcile.Insert)
+	if err != nil {
+		return err
+	}
+	return t.addHistory(row)
+}
+
 func (t *txn) recordCreation(k ConfigKey, by Writer) error {
 	stored, err := t.lockConfig(k)
 	if err != nil || stored == nil {
@@ -253,7 +283,7 @@ func (e *outboxEntry) isComplete() bool {
 	return e.Record.Op == reconcile.Insert || v.Main != nil && md5Hex(v.Main.Content) == e.Record.MD5 || len(v.Grays) > 0 && md5Hex(v.Grays[0].Content) == e.Record.MD5
 }
 
-// toHistoryRow returns the row that records an update or a deletion.
+// toHistoryRow returns a row with the preserved version.
 func (e *outboxEntry) toHistoryRow(tx *txn, by Writer, op string) (_ historyRow, err error) {
 	k := ConfigKey(e.Record.Key)
 	row := historyRow{key: k, md5: md5Hex(""), writer: by, op: op}

@@ -164,11 +164,23 @@ func (s *site) restoreConfigs() {
 	execSQL(s.t, s.raw, "BEGIN; DELETE FROM config_info; INSERT INTO config_info SELECT * FROM dump_config_info; DELETE FROM his_config_info WHERE gmt_modified > '2020-01-02'; COMMIT")
 }
 
+// awaitThreeLost waits until the changes of changeThree are reversed, and checks that each is in the history
+// before its reversal.
+func (s *site) awaitThreeLost() {
+	s.awaitLost("app", "c0", "c1")
+	awaitEverywhere(s.t, s.nodes, numbered(0), "", "old")
+	s.awaitHistory(numbered(0), "I:old U:old U*new")
+	s.awaitHistory(numbered(1), "I:old D:old I*old")
+	s.awaitHistory(app, "I:new D*new")
+	_, versions, err := s.nodes[0].config.Releases(s.t.Context(), numbered(0), 1, 10)
+	st.Must(s.t, err)
+	st.Equal(s.t, "the lost version", []string{versions[1].User, versions[1].MD5}, []string{"(lost)", config.Digest("new")})
+}
+
 func (s *site) testLostChanges() {
 	s.changeThree()
 	s.restoreConfigs()
-	s.awaitLost("app", "c0", "c1")
-	awaitEverywhere(s.t, s.nodes, numbered(0), "", "old")
+	s.awaitThreeLost()
 	s.testLostWhileStopped()
 }
 
@@ -177,8 +189,7 @@ func (s *site) testLostWhileStopped() {
 	s.nodes[0].stop()
 	s.restoreConfigs()
 	s.restart(pollOften)
-	s.awaitLost("app", "c0", "c1")
-	awaitEverywhere(s.t, s.nodes, numbered(0), "", "old")
+	s.awaitThreeLost()
 }
 
 // restoringSource restores the database after it has listed the IDs of the history rows.

@@ -139,7 +139,7 @@ func (s *site) testRestoreAfterPurge() {
 	execSQL(s.t, s.raw, "DELETE FROM his_config_info WHERE data_id = 'c0' OR gmt_modified > '2020-01-02'; "+
 		"DELETE FROM config_info WHERE data_id <> 'c0'; INSERT INTO config_info SELECT * FROM dump_config_info WHERE data_id <> 'c0'")
 	s.start(0)
-	s.awaitHistory(numbered(2), "I:old U*new")
-	s.awaitHistory(numbered(1), "I:old I*old")
+	s.awaitHistory(numbered(2), "I:old U:old U*new")
+	s.awaitHistory(numbered(1), "I:old D:old I*old")
 	s.awaitHistory(numbered(0), "")
 }

@@ -21,7 +21,8 @@
 //     all nodes when it expires, an operator decides, or a restore has settled (hold.go, peers.go).
 //     Configs that vanish during a hold join it. Emptied account and namespace tables are held too.
 //  6. A recent change is reported as lost if a restore or a failover has removed both its effect and
-//     its history row. This report is best effort (history.go).
+//     its history row. This report is best effort (history.go). Its record follows a substitute for
+//     the removed row, because the result of each update is read from the next row (outbox.go).
 //
 // Records and holds need the local copy, which stores the content. At most 100 records wait per config.
 //

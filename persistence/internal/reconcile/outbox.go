@@ -3,6 +3,7 @@ package reconcile
 import (
 	"context"
 	"slices"
+	"time"
 )
 
 // Owes reports whether a config has unsent records.
@@ -21,8 +22,9 @@ func (t *Tracker) IsRewinding() bool {
 
 // Outcome says which history row to add for a record.
 type Outcome struct {
-	Op     string // "" for none
-	Purged bool   // neither the row nor the outbox may retain the content
+	Op     string  // "" for none
+	Purged bool    // neither the row nor the outbox may retain the content
+	Lost   *Undone // the change that had produced the replaced state, if its row must be added first
 }
 
 // Resolve checks rule 2 again, because another node may have added the same records, and applies rule 3.
@@ -54,10 +56,26 @@ func (t *Tracker) Resolve(ctx context.Context, tx Ledger, records []Record) ([]O
 	for i, r := range records {
 		if outcomes[i].Op != "" {
 			op, withContent := r.resolve(exists[r.Key], hasHistory[r.Key])
-			outcomes[i] = Outcome{op, !withContent}
+			outcomes[i] = Outcome{Op: op, Purged: !withContent}
 		}
 	}
+	t.locked(func() { t.state.attachLosses(records, outcomes, t.node.Now()) })
 	return outcomes, err
+}
+
+// attachLosses sets Lost in the first outcome of each config whose last change is lost.
+func (s *state) attachLosses(records []Record, outcomes []Outcome, now time.Time) {
+	seen := map[Key]bool{}
+	for i, r := range records {
+		u, ok := s.undone[r.Key]
+		if o := outcomes[i]; !ok || seen[r.Key] || r.Canary != "" || o.Op == "" || o.Purged || !s.applies(&u, now) {
+			continue
+		}
+		// A request can need the record before a review has reported the loss.
+		if !u.Lost.IsZero() || s.Rewind.isOpen() && (s.Rewind.Confirmed || u.Reverted) && s.Rewind.removed(u.Change) {
+			outcomes[i].Lost, seen[r.Key] = &u, true
+		}
+	}
 }
 
 // findNeeded sets the operation of the records that the history lacks.
