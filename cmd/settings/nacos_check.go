@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -134,11 +135,23 @@ func (c *nacosChecker) checkPeerFinder() {
 	}
 }
 
+// listUnusedDatabases reports the URLs beyond db.num. As in Nacos, a failover does not consider them.
+func (c *nacosChecker) listUnusedDatabases() {
+	for i := len(c.Settings.Storage.Sources); i > 0 && i < maxDataSources; i++ {
+		name := "db.url." + strconv.Itoa(i)
+		// The settings files of Nacos images have a second URL, whose host is an optional variable.
+		if url := c.reader.rawValue(name); strings.HasPrefix(url.value, "jdbc:") && !strings.Contains(url.value, "${") {
+			c.Ignored = append(c.Ignored, name+" ("+url.source+"; set db.num="+strconv.Itoa(i+1)+" to fail over to it)")
+		}
+	}
+}
+
 // checkDatabase keeps a server from starting on empty embedded storage if its settings may point to
 // a database. The exception is a standalone Nacos without a platform, which ignores db.url too.
 func (c *nacosChecker) checkDatabase() {
 	r := c.reader
 	if c.Settings.Storage.External() || c.Settings.Storage.Embedded {
+		c.listUnusedDatabases()
 		return
 	}
 	const useEmbedded = ", or set EMBEDDED_STORAGE=embedded (embeddedStorage) to use embedded storage"

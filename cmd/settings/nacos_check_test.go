@@ -21,6 +21,7 @@ func TestNacosMigrationWarnings(t *testing.T) {
 		// Storage.
 		{env: mysqlEnv + clusterEnv + "SPRING_DATASOURCE_PLATFORM=derby", sign: "SPRING_DATASOURCE_PLATFORM=mysql"},
 		{files: files{mainFile: databaseURL}, ignored: "only if spring.sql.init.platform is set"},
+		{env: mysqlEnv + "SPRING_DATASOURCE_PLATFORM=mysql", files: files{mainFile: "db.url.1=jdbc:mysql://replica/nacos"}, ignored: "set db.num=2"},
 		{files: files{mainFile: "nacos.plugin.datasource." + databaseURL}, sign: "application.properties:1"},
 		{files: files{mainFile: "spring.datasource.url=jdbc:mysql://u:hush@db/nacos"}, sign: "application.properties:1"},
 		{env: "MODE=standalone;PGSQL_URL=jdbc:postgresql://db/nacos", sign: "SPRING_DATASOURCE_PLATFORM=postgresql"},
