@@ -91,7 +91,7 @@ func printMissingData(c *Call, title string, d *client.MissingData) error {
 		c.Notef("Warning: a node is unreachable, so the listener counts may be incomplete.")
 	}
 	for _, id := range d.MissingNamespaces {
-		c.Notef(`Warning: namespace %q is not in the database, and a write-back does not create it; use "pharos namespace create ID --inherit".`, id)
+		c.Notef(`Warning: namespace %q is not in the database, and recovering its configs does not create it; use "pharos namespace create ID --inherit".`, id)
 	}
 	return err
 }

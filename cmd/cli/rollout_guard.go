@@ -167,6 +167,9 @@ func noteNextConfigStep(c *Call, x *client.ConfigRollout) {
 	case x.Recovery.Addresses != "" && (givesAdvice(c) || c.isOn("wait")):
 		c.Notef(`Restart the instances at %s if they do not recover. If they were removed, end the alarm; preview that with "pharos rollout end %s --dry-run".`, x.Recovery.Addresses, sameTarget(c))
 	case !givesAdvice(c):
+	case x.Progress.State == "paused" && x.Progress.Reason == "outdated":
+		c.Notef(`Find the newer change with "pharos config history", and add it to a copy of the rollout: run "pharos rollout status %s --content >FILE", edit FILE, and run "pharos rollout set %[1]s FILE --over %s --dry-run".`,
+			sameTarget(c), time.Duration(x.Progress.Seconds)*time.Second)
 	case x.State == "held" && !hasFailed(x):
 		c.Notef(`To preview resuming, run "pharos rollout set %s --over %s --dry-run". You can also promote or roll back.`, sameTarget(c), time.Duration(x.Progress.Seconds)*time.Second)
 	case isAdvancing(x) && !hasFailed(x):

@@ -79,7 +79,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'Database unavailable{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
-          description: "Start the database, make it writable, or correct db.url, db.user and db.password. Pharos reconnects automatically."
+          description: "Start the primary database or promote a replica, and keep only one host writable. If it is running, check db.url, db.user and db.password. Pharos reconnects automatically."
       - alert: PharosServiceDown
         expr: max by (job, node) (pharos_alarms_firing{condition="service_down"}) > 0
         labels: {severity: critical}
@@ -103,7 +103,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'Database lost changes{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
-          description: "List the configs with `pharos database missing`, and repeat their changes. If the restore was intended, dismiss this alarm; preview that with `pharos database dismiss --dry-run`."
+          description: "List the configs with `pharos database missing`. To recover a lost change, undo its reversal by the user (SQL) under Changes, or with `pharos changes undo`. Repeat recent changes to users, passwords and permissions, which are not listed. If the restore was intended, dismiss this alarm; preview that with `pharos database dismiss --dry-run`."
       - alert: PharosCopyUnheld
         expr: max by (job, node) (pharos_alarms_firing{condition="copy_unheld"}) > 0
         labels: {severity: critical}

@@ -33,8 +33,8 @@ var conditionTable = append([]Condition{
 		Title: Words{"Database unavailable", "数据库不可用"},
 		Text:  Words{"The database {host} accepts no writes: {error}", "数据库 {host} 无法写入：{error}"},
 		Cure: Words{
-			"Start the database, make it writable, or correct db.url, db.user and db.password. Pharos reconnects automatically.",
-			"启动数据库、恢复其写入，或更正 db.url、db.user 和 db.password。Pharos 会自动重连。",
+			"Start the primary database or promote a replica, and keep only one host writable. If it is running, check db.url, db.user and db.password. Pharos reconnects automatically.",
+			"启动主库或提升一个从库，并确保只有一台主机可写。如果它已在运行，请检查 db.url、db.user 和 db.password。Pharos 会自动重连。",
 		},
 		Meaning: "No host of the external database accepts a node's writes. A stopped standby or a busy connection pool does not count.",
 	},
@@ -77,8 +77,8 @@ var conditionTable = append([]Condition{
 		Title: Words{"Database lost changes", "数据库丢失变更"},
 		Text:  Words{"The database went backward and lost the last change of these configs ({count}): {configs}", "数据库发生回退，{count} 个配置的最近一次变更已丢失：{configs}"},
 		Cure: Words{
-			"List the configs with `pharos database missing`, and repeat their changes. If the restore was intended, dismiss this alarm; preview that with `pharos database dismiss --dry-run`.",
-			"用 `pharos database missing` 列出这些配置，并重新执行变更。如果这是有意的恢复，请忽略此告警，预览命令为 `pharos database dismiss --dry-run`。",
+			"List the configs with `pharos database missing`. To recover a lost change, undo its reversal by the user (SQL) under Changes, or with `pharos changes undo`. Repeat recent changes to users, passwords and permissions, which are not listed. If the restore was intended, dismiss this alarm; preview that with `pharos database dismiss --dry-run`.",
+			"用 `pharos database missing` 列出这些配置。要找回丢失的变更，请在“变更”页面或用 `pharos changes undo` 撤销用户 (SQL) 的回退操作。用户、密码和权限的变更不会列出，请重新执行近期的此类变更。如果这是有意的恢复，请忽略此告警，预览命令为 `pharos database dismiss --dry-run`。",
 		},
 		Meaning: "A restore or a failover of the external database undid config changes in the last 24 hours, and they have been neither repeated nor dismissed.",
 	},

@@ -270,7 +270,7 @@ func testDatabase(t *testing.T, db database.Server) {
 	set["db.password.0"] = "wrong"
 	checkContains(t, preflight(t, set), "ERROR database_down", map[database.Kind]string{database.MariaDB: "Access denied", database.PostgreSQL: "password authentication failed"}[database.Of(db)])
 	db.Kill()
-	awaitFindings(t, s.URL(""), "database_down rows_left_behind", "Start the database")
+	awaitFindings(t, s.URL(""), "database_down rows_left_behind", "Start the primary database")
 }
 
 func TestClusterThatNeverForms(t *testing.T) {

@@ -28,7 +28,8 @@ export const backups = {
     titles: { held: 'Data vanished from the database', lost: 'Database lost changes' },
     heldText: (until: string) =>
       `Clients receive this data from the local copy until ${until}. To keep it, write it back; clients see no change. If the deletion was intended, accept it. If a dump is loading, wait for it.`,
-    lostText: 'A restore or a failover undid the last change of these configs. Repeat the changes, or dismiss the alarm. Dismissing changes no config.',
+    lostText:
+      'A restore or a failover undid the last change of these configs. To recover one, undo its (SQL) entry under Changes. Dismissing the alarm changes no config.',
     none: 'Nothing is left to resolve.',
     restoring: 'Pharos is already about to follow the database, and will stop serving this data.',
     configs: 'Affected configs',

@@ -30,7 +30,7 @@ export const backups: Pick<Dictionary, 'backups' | 'missingData' | 'timeMachine'
     titles: { held: '数据从数据库中消失', lost: '数据库丢失变更' },
     heldText: (until: string) =>
       `在 ${until} 之前，这些数据由本地副本继续提供给客户端。要保留数据，请写回数据库，客户端不受影响。如果是有意删除，请接受删除。如果正在导入备份，请等待导入完成。`,
-    lostText: '数据库恢复或故障切换撤销了这些配置的最近一次变更。请重新执行变更，或忽略此告警。忽略不会修改任何配置。',
+    lostText: '数据库恢复或故障切换撤销了这些配置的最近一次变更。要找回变更，请在“变更”页面撤销对应的 (SQL) 记录。忽略此告警不会修改任何配置。',
     none: '没有需要处理的数据。',
     restoring: 'Pharos 即将以数据库为准，不再提供这些数据。',
     configs: '受影响的配置',
