@@ -131,6 +131,9 @@ func (q historyReader) Rows(ctx context.Context, keys []reconcile.Key, p reconci
 		}
 		for i := range rows {
 			h := &rows[i]
+			if deref(h.SrcUser) == lostUser && deref(h.SrcIP) == "" {
+				continue // it has the content that is served now, and must not count as its replacement
+			}
 			row := reconcile.Row{Mark: reconcile.Mark{NID: h.NID, At: h.Modified.UnixMilli()}, Op: strings.TrimSpace(h.Op), MD5: h.MD5, Direct: h.IsDirect()}
 			if h.PublishType == "gray" {
 				row.Canary = cmp.Or(deref(h.GrayName), BetaName)

@@ -140,6 +140,8 @@ func (s *site) testRestoreAfterPurge() {
 		"DELETE FROM config_info WHERE data_id <> 'c0'; INSERT INTO config_info SELECT * FROM dump_config_info WHERE data_id <> 'c0'")
 	s.start(0)
 	s.awaitHistory(numbered(2), "I:old U:old U*new")
+	s.exec("UPDATE config_info SET content = 'edited' WHERE data_id = 'c2'")
+	s.awaitHistory(numbered(2), "I:old U:old U*new U*old")
 	s.awaitHistory(numbered(1), "I:old D:old I*old")
 	s.awaitHistory(numbered(0), "")
 }
