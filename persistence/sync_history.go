@@ -129,11 +129,10 @@ func (q historyReader) Rows(ctx context.Context, keys []reconcile.Key, p reconci
 		if err != nil {
 			return nil, err
 		}
+		// The row of a lost change has the content that is served now, and must not count as its replacement.
+		rows = slices.DeleteFunc(rows, isLostChange)
 		for i := range rows {
 			h := &rows[i]
-			if deref(h.SrcUser) == lostUser && deref(h.SrcIP) == "" {
-				continue // it has the content that is served now, and must not count as its replacement
-			}
 			row := reconcile.Row{Mark: reconcile.Mark{NID: h.NID, At: h.Modified.UnixMilli()}, Op: strings.TrimSpace(h.Op), MD5: h.MD5, Direct: h.IsDirect()}
 			if h.PublishType == "gray" {
 				row.Canary = cmp.Or(deref(h.GrayName), BetaName)

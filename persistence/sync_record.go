@@ -28,6 +28,8 @@ const lostUser = "(lost)"
 // deletion has no content if the config's history was deleted with it.
 func (h *History) IsDirect() bool { return deref(h.SrcUser) == directUser && deref(h.SrcIP) == "" }
 
+func isLostChange(h History) bool { return deref(h.SrcUser) == lostUser && deref(h.SrcIP) == "" }
+
 // outboxEntry is a record, and the version that it preserves. Its JSON is stored like config content.
 type outboxEntry struct {
 	Record   reconcile.Record `json:"record"`
