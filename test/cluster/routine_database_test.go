@@ -52,6 +52,7 @@ func (s *site) startDatabase() map[string]string {
 	if s.oldTables {
 		s.db.Load(databaseName, filepath.Join(server.Root(), "persistence/testdata", s.dialect("mysql/nacos-2.0.3.sql", "postgresql/plugin-2.2.sql")))
 		s.execute("DELETE FROM users", "DELETE FROM roles")
+		s.execute("UPDATE config_info_beta SET gmt_modified = CURRENT_DATE") // the doctor warns about old rollouts
 	}
 	if s.standby {
 		return settingsFor(settings, []string{"127.0.0.1:" + portOf(s.db), "127.0.0.1:" + portOf(s.replica)})
