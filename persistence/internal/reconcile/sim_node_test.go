@@ -228,7 +228,7 @@ func (p *process) sendRecords(ctx context.Context, match func(Key) bool) error {
 	outcomes, err := p.tracker.Resolve(ctx, db, records)
 	for i, o := range outcomes {
 		r := records[i]
-		if p.sim.logf("node %d resolves %s %v as %+v", p.number, r.Op, revision{r.Key, r.Canary, r.MD5}, o); o.Purged {
+		if p.sim.logf("node %d resolves %s %v as %q (purged: %t, lost: %v)", p.number, r.Op, revision{r.Key, r.Canary, r.MD5}, o.Op, o.Purged, o.Lost); o.Purged {
 			r.MD5 = purgedMD5
 		} else if r.FromDump {
 			p.sent = append(p.sent, r)
