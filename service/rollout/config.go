@@ -221,7 +221,7 @@ func (c *Configs) propose(ctx context.Context, x *guardChange, before *configGua
 		e.Attributes = []service.AttributeChange{{Name: "guard", After: x.Settings.Action}}
 	}
 	if o != nil {
-		e.Warnings = o.startWarnings(x)
+		e.Warnings = o.startWarnings(ctx, x)
 		if c.mayProbe(x, o.members) {
 			slices.DeleteFunc(o.members, func(m member) bool { return !viewer.Sees(m.Service.Resource()) }).describePath(&e, x.Settings)
 		} else {
@@ -264,7 +264,7 @@ func (c *Configs) PreviewProposed(ctx context.Context, extra config.Extra, viewe
 	if o == nil {
 		return e
 	}
-	e.Warnings = o.startWarnings(&x)
+	e.Warnings = o.startWarnings(ctx, &x)
 	tried := slices.DeleteFunc(slices.Clone(o.members), func(m member) bool { return !viewer.Allows(m.Service.Resource(), auth.Write) })
 	switch permitted := c.mayProbe(&x, o.members); {
 	case permitted && len(tried) > 0:

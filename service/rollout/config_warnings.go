@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
@@ -62,8 +63,13 @@ func (c *Configs) RolledBackWarnings(k config.Key, md5 string) []service.Warning
 	}}
 }
 
-// startWarnings says what the guard that x sets will be unable to see.
-func (o *observation) startWarnings(x *guardChange) (all []service.Warning) {
+// startWarnings says what the guard that x sets will be unable to see or to do.
+func (o *observation) startWarnings(ctx context.Context, x *guardChange) (all []service.Warning) {
+	if x.Auto.Seconds > 0 && x.Auto.MD5 == o.o.Configs.MD5(o.key, persistence.BetaName) {
+		if outdated, _ := o.isOutdated(ctx, new(configWatch)); outdated { // after an error, the leader still checks before each step
+			all = append(all, service.Warning{Key: "rollout_outdated", Message: "the rollout will pause, because " + because(reasonOutdated).Message})
+		}
+	}
 	if addresses := o.unmatchedListeners(x.Auto.Seconds == 0); len(addresses) > 0 {
 		all = append(all, service.Warning{
 			Key: "rollout_unguarded", Params: map[string]string{"count": strconv.Itoa(len(addresses)), "addresses": formatNames(addresses)},
