@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -13,6 +14,10 @@ import (
 
 // rpcRollouts is the peer RPC that returns a node's listener counts for config rollouts.
 const rpcRollouts = "rollouts"
+
+// refreshTimeout limits the wait for the latest state of a config, so that its status stays available
+// during an outage.
+const refreshTimeout = time.Second
 
 // Reach holds a canary version's listener counts. Total counts all listeners of the config.
 type Reach struct {
@@ -105,6 +110,7 @@ func rolloutsOf(k config.Key, it *config.Item, holders []Holding) []Rollout {
 // Rollout returns a config's rollouts and its listeners on all nodes. Listeners that are switching
 // versions come first, followed by listeners that hold a canary version.
 func (s *Service) Rollout(ctx context.Context, k config.Key, viewer auth.Viewer) ([]Rollout, []Holding, []peers.Answer) {
+	s.refresh(ctx, k)
 	lines, nodes := s.Of(ctx, k)
 	it := s.configs.Cache().Get(k)
 	all := holdings(it, lines)
@@ -115,6 +121,14 @@ func (s *Service) Rollout(ctx context.Context, k config.Key, viewer auth.Viewer)
 		running[i].May = viewer.Rights(config.Resource(k))
 	}
 	return running, all, nodes
+}
+
+// refresh applies the acknowledged writes to config k, because a load balancer may have sent the caller's
+// last write to another node. After an error, the cached state remains.
+func (s *Service) refresh(ctx context.Context, k config.Key) {
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+	defer cancel()
+	_ = cmp.Or(s.configs.CatchUp(ctx), s.configs.Current(ctx, k))
 }
 
 func (s *Service) localRollouts(keys []config.Key) []Rollout {

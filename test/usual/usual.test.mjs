@@ -119,6 +119,25 @@ test('curl, Java and the console register, discover, publish, listen and roll ba
   await done(...Object.values(tabs));
 });
 
+// This test uses fetch, because a write usually reaches the other nodes before curl has started.
+test('the status of a rollout shows a write that nginx sent to another node', { skip }, async () => {
+  const { accessToken } = JSON.parse(await curl('POST', 'v1/auth/login', { username: 'nacos', password }));
+  const send = async (method, endpoint, fields, headers) => {
+    const query = new URLSearchParams({ accessToken, dataId: 'staged.txt', group: config.group, groupName: config.group, ...fields });
+    const response = await fetch(`${on.server.nginx.url}${endpoint}?${query}`, { method, headers });
+    assert.equal(response.status, 200);
+    return response.json();
+  };
+  const countRollouts = async () => (await send('GET', 'v3/console/ext/config/rollout')).data.rollouts.length;
+  await send('POST', 'v1/cs/configs', { content: 'current' });
+  for (let round = 0; round < 20; round++) {
+    await send('POST', 'v1/cs/configs', { content: `new ${round}` }, { betaIps: '127.0.0.99' });
+    assert.equal(await countRollouts(), 1);
+    await send('DELETE', 'v1/cs/configs', { beta: true });
+    assert.equal(await countRollouts(), 0);
+  }
+});
+
 // Replacing every node includes the leader, the owner of the service, and the node that has the console's stream.
 test('the same work continues while each node is replaced', { skip }, async () => {
   const tabs = await openConsole([/^503 GET /]); // nginx also sends requests to a node that is starting
