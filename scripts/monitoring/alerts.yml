@@ -103,7 +103,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'Database lost changes{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
-          description: "List the configs with `pharos database missing`. To recover a lost change, undo its reversal by the user (SQL) under Changes, or with `pharos changes undo`. Repeat recent changes to users, passwords and permissions, which are not listed. If the restore was intended, dismiss this alarm; preview that with `pharos database dismiss --dry-run`."
+          description: "List the configs with `pharos database missing`. To recover a lost change, undo its reversal by the user (SQL) under Changes, or with `pharos changes undo`. Repeat recent changes to rollouts, namespaces, users, passwords and permissions, which are not listed. If the restore was intended, dismiss this alarm; preview that with `pharos database dismiss --dry-run`."
       - alert: PharosCopyUnheld
         expr: max by (job, node) (pharos_alarms_firing{condition="copy_unheld"}) > 0
         labels: {severity: critical}

@@ -77,8 +77,8 @@ var conditionTable = append([]Condition{
 		Title: Words{"Database lost changes", "数据库丢失变更"},
 		Text:  Words{"The database went backward and lost the last change of these configs ({count}): {configs}", "数据库发生回退，{count} 个配置的最近一次变更已丢失：{configs}"},
 		Cure: Words{
-			"List the configs with `pharos database missing`. To recover a lost change, undo its reversal by the user (SQL) under Changes, or with `pharos changes undo`. Repeat recent changes to users, passwords and permissions, which are not listed. If the restore was intended, dismiss this alarm; preview that with `pharos database dismiss --dry-run`.",
-			"用 `pharos database missing` 列出这些配置。要找回丢失的变更，请在“变更”页面或用 `pharos changes undo` 撤销用户 (SQL) 的回退操作。用户、密码和权限的变更不会列出，请重新执行近期的此类变更。如果这是有意的恢复，请忽略此告警，预览命令为 `pharos database dismiss --dry-run`。",
+			"List the configs with `pharos database missing`. To recover a lost change, undo its reversal by the user (SQL) under Changes, or with `pharos changes undo`. Repeat recent changes to rollouts, namespaces, users, passwords and permissions, which are not listed. If the restore was intended, dismiss this alarm; preview that with `pharos database dismiss --dry-run`.",
+			"用 `pharos database missing` 列出这些配置。要找回丢失的变更，请在“变更”页面或用 `pharos changes undo` 撤销用户 (SQL) 的回退操作。灰度、命名空间、用户、密码和权限的变更不会列出，请重新执行近期的此类变更。如果这是有意的恢复，请忽略此告警，预览命令为 `pharos database dismiss --dry-run`。",
 		},
 		Meaning: "A restore or a failover of the external database undid config changes in the last 24 hours, and they have been neither repeated nor dismissed.",
 	},

@@ -37,7 +37,7 @@ export const backups = {
     totals: (configs: number, listeners: number) => `Configs: ${configs}, listeners: ${listeners}`,
     more: (shown: number) => `Only the first ${shown} are shown. Run pharos database missing to list all.`,
     tables: (names: string) => `These tables are empty in the database: ${names}`,
-    namespaces: (ids: string) => `These namespaces are not in the database, and writing back does not create them: ${ids}`,
+    namespaces: (ids: string) => `These namespaces are not in the database, and recovering their configs does not create them: ${ids}`,
     incomplete: 'A node is unreachable, so the listener counts may be incomplete.',
     writeBack: 'Write back',
     accept: 'Accept deletion',

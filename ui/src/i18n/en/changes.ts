@@ -98,6 +98,8 @@ export const changes = {
     somebody: 'An unknown user',
     somebodyAt: (address: string) => `A user at ${address}`,
     server: 'The server',
+    sqlAuthor: 'A database edit, restore or failover (SQL)',
+    lostAuthor: 'An unknown user (history lost)',
     comma: ', ',
     and: ', and ',
     andMore: (count: number) => ` and ${count} more`,

@@ -38,7 +38,7 @@ export const backups: Pick<Dictionary, 'backups' | 'missingData' | 'timeMachine'
     totals: (configs: number, listeners: number) => `${configs} 个配置，${listeners} 个监听者`,
     more: (shown: number) => `仅显示前 ${shown} 个。运行 pharos database missing 可列出全部。`,
     tables: (names: string) => `数据库中的这些表已被清空：${names}`,
-    namespaces: (ids: string) => `数据库中没有这些命名空间，写回时也不会创建：${ids}`,
+    namespaces: (ids: string) => `数据库中没有这些命名空间，找回其中的配置也不会创建它们：${ids}`,
     incomplete: '有节点不可达，监听者数量可能不完整。',
     writeBack: '写回数据库',
     accept: '接受删除',

@@ -97,6 +97,8 @@ export const changes: Pick<Dictionary, 'changes'> = {
     somebody: '有人',
     somebodyAt: (address) => `来自 ${address} 的用户`,
     server: '服务器',
+    sqlAuthor: '数据库的直接修改、恢复或故障切换 (SQL)',
+    lostAuthor: '未知用户（历史已丢失）',
     comma: '、',
     and: '，并',
     andMore: (count) => ` 及另外 ${count} 个`,

@@ -36,6 +36,13 @@ test('a split is told as a rollout', () => {
   expect(told({ action: 'delete', before: at(0) })).toBe('li ended the rollout of order');
 });
 
+test('the placeholder users of the database history are explained', () => {
+  const by = (user: string, address = '') => sentence(event('config', { user, address }), en.changes);
+  expect(by('(SQL)')).toMatch(/^A database edit, restore or failover \(SQL\) changed/);
+  expect(by('(lost)')).toMatch(/^An unknown user \(history lost\) changed/);
+  expect(by('(SQL)', '127.0.0.1')).toMatch(/^\(SQL\) changed/);
+});
+
 test('a kind without words of its own is told by its fields', () => {
   const split = event('split', { before: { shares: { v2: 10 }, held: false, revision: 1 }, after: { shares: { v2: 50 }, held: true, revision: 2 } });
   expect(sentence(split, en.changes)).toBe('li changed the rollout of order: shares.v2 10 → 50, held no → yes');

@@ -194,8 +194,16 @@ function deed(event: ChangeEvent, words: Words): string {
 
 const isByGuard = (event: ChangeEvent) => event.job === 'split guard' || event.job === 'config guard' || guardFailure(event);
 
+/** Returns the user of a change, and explains the placeholders that the server writes to the history. Those have no address. */
+export function userOf({ user, address }: { user?: string; address?: string }, words: Words): string | undefined {
+  if (address) return user;
+  return user === '(SQL)' ? words.sqlAuthor : user === '(lost)' ? words.lostAuthor : user;
+}
+
 const whoOf = (event: ChangeEvent, words: Words) =>
-  (isByGuard(event) && words.split.guard) || event.user || (event.address ? words.somebodyAt(event.address) : event.job ? words.server : words.somebody);
+  (isByGuard(event) && words.split.guard) ||
+  userOf(event, words) ||
+  (event.address ? words.somebodyAt(event.address) : event.job ? words.server : words.somebody);
 
 /** Describes an event in one sentence. */
 export const sentence = (event: ChangeEvent, words: Words) => words.sentence(whoOf(event, words), deed(event, words));

@@ -19,6 +19,7 @@ import { Blank, Failure, Loaded, Skeleton } from '../../ui/states';
 import { Badge, type Level } from '../../ui/status';
 import { Time } from '../../ui/time';
 import type { Row } from '../changes/rows';
+import { userOf } from '../changes/sentence';
 import { UndoDialog } from '../changes/undo';
 import { PreviewDialog } from '../preview/preview';
 import { offerRepair } from './repair';
@@ -62,7 +63,7 @@ function Entry({ version, on, onChoose }: { version: Version; on: boolean; onCho
         {version.current && <Badge level="ok">{t.history.current}</Badge>}
       </span>
       <span className="text-xs text-fg-2">
-        <Time at={version.at} /> · {version.user || version.address || (guardFailure(version) ? t.changes.split.guard : t.common.unknown)}
+        <Time at={version.at} /> · {userOf(version, t.changes) || version.address || (guardFailure(version) ? t.changes.split.guard : t.common.unknown)}
         {version.grayName && ` · ${t.gray.named(version.grayName)}`}
         {version.approver && ` · ${t.history.approvedBy(version.approver)}`}
       </span>
