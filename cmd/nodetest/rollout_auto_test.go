@@ -187,6 +187,22 @@ func TestRecreatedConfigInheritsNoAutomaticRollout(t *testing.T) {
 	}
 }
 
+// A 1.x client is not listed as a listener while it handles a change to another config.
+func TestResumingKeepsACanaryThatIsBetweenLongPolls(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := newGuardLab(t, 1)
+		l.startApp(l.node, "127.0.0.2", 80)
+		l.send("POST /v1/ns/instance?namespaceId=shop&groupName=G&serviceName=orders&ip=127.0.0.1&port=80",
+			guardedPublish+guardedCanary+"&guard=back")
+		l.node.Call(http.MethodPost, "/v1/cs/configs/listener", query("Listening-Configs", "orders.yaml\x02G\x02"+config.Digest("2")+"\x02shop\x01"),
+			"accessToken", l.admin, "X-Forwarded-For", "127.0.0.1", "Long-Pulling-Timeout", "10000")
+		l.send(guardedWiden + autoResume)
+		expectPhrases(t, l.send(guardedStatus), `"addresses":["127.0.0.1"]`, `"seconds":30`)
+		st.Equal(t, "content of the other client", l.contentAt("127.0.0.2"), "1")
+	})
+}
+
 func TestRepairReachesALongPollOnAFollower(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
