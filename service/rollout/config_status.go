@@ -10,7 +10,6 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/listeners"
 )
 
@@ -95,10 +94,7 @@ func (c *Configs) current(ctx context.Context, k config.Key, name string) *obser
 
 // catchUp brings this node's guards up to date, and reports whether a leader maintains the guard of k.
 func (c *Configs) catchUp(ctx context.Context, k config.Key) bool {
-	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
-	defer cancel()
-	_, err := c.guards.Latest(ctx, doctable.Ref{Key: guardKey(k)})
-	return err == nil && !c.guards.Inherited(guardKey(k))
+	return catchUp(ctx, c.guards, guardKey(k)) && !c.guards.Inherited(guardKey(k))
 }
 
 // startOf returns when a rollout started, or when it last changed if the database does not respond.

@@ -84,6 +84,15 @@ func (s *Service) Reload(ctx context.Context) error {
 	return errors.Join(s.splits.Reload(ctx), s.plans.Reload(ctx))
 }
 
+// catchUp waits briefly for the acknowledged writes to a record, and reports whether this node has them.
+// A status needs them, because a load balancer may have sent the caller's last write to another node.
+func catchUp[T any](ctx context.Context, table tables.Table[T], k doctable.Key) bool {
+	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
+	defer cancel()
+	_, err := table.Latest(ctx, doctable.Ref{Key: k})
+	return err == nil
+}
+
 // plansOf returns a shallow copy of a record's plans. The copies share their Targets with the
 // record.
 func plansOf(d doctable.Record[[]Plan]) []Plan { return slices.Clone(*cmp.Or(d.Value, &[]Plan{})) }

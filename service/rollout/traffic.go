@@ -144,6 +144,7 @@ func listedWeight(in *naming.Instance) float64 {
 // Traffic returns the traffic distribution of a service, whether or not it has a split. It queries
 // all nodes for the service's callers.
 func (s *Service) Traffic(ctx context.Context, k naming.Key) Traffic {
+	catchUp(ctx, s.splits, k.Record()) // without a leader, this node's copy is still useful
 	callers := s.queryCallers(ctx, k)
 	t := s.traffic(s.splits.Read(k.Record()), s.o.Naming.View(k), true)
 	t.Callers = &callers
