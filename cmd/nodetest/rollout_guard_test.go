@@ -318,3 +318,19 @@ func TestRecreatedNamespaceInheritsNoGuard(t *testing.T) {
 		expectPhrases(t, l.send(guardedStatus), `"state":"failing","health"`)
 	})
 }
+
+// A load balancer sends a command's write and its status request to different nodes.
+func TestServiceRolloutStatusShowsAWriteToAnotherNode(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const split = " /v3/admin/governance/split?namespaceId=shop&serviceName=orders"
+		l := newGuardLab(t, 3)
+		l.Net.Delay(l.leader.PeerAddr(), l.node.PeerAddr(), 100*time.Millisecond)
+		for _, share := range []string{"10", "30"} {
+			sendAs(t, l.leader, l.admin, "PUT"+split+"&instances=version=2&force=true&share="+share)
+			expectPhrases(t, l.send("GET"+split), `"share":`+share)
+		}
+		sendAs(t, l.leader, l.admin, "DELETE"+split)
+		expectPhrases(t, l.send("GET"+split), `"state":"none"`)
+	})
+}

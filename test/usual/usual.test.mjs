@@ -136,12 +136,6 @@ test('the status of a rollout shows a write that nginx sent to another node', { 
     await send('DELETE', 'v1/cs/configs', { beta: true });
     assert.equal(await countRollouts(), 0);
   }
-  const split = { serviceName: 'staged', instances: 'version=2', force: true };
-  for (let share = 1; share <= 60; share++) {
-    await send('PUT', 'v3/admin/governance/split', { ...split, share });
-    assert.equal((await send('GET', 'v3/admin/governance/split', split)).data.split?.share, share);
-  }
-  await send('DELETE', 'v3/admin/governance/split', split);
 });
 
 // Replacing every node includes the leader, the owner of the service, and the node that has the console's stream.
