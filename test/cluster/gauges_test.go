@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -61,12 +63,33 @@ func (g *gauges) read(ordinal int) reading {
 	for range 2 { // each profile forces a GC; the second empties the pools of large compressors
 		heap = g.s.l.must(n, http.MethodGet, "/v3/admin/core/profile", values("kind", "heap"))
 	}
-	noError(g.s.t, os.WriteFile(filepath.Join(g.dir, fmt.Sprintf("heap-%d-%03d", ordinal, len(g.samples))), []byte(heap), 0o600))
+	noError(g.s.t, os.WriteFile(g.profilePath(ordinal, len(g.samples)), []byte(heap), 0o600))
 	metric := g.s.readMetrics(n)
 	return reading{
-		"heap MB": metric("go_gc_heap_live_bytes") / mb, "RSS MB": float64(n.RSS()) / mb,
-		"goroutines": metric("go_goroutines"), "open files": metric("process_open_fds"),
+		"RSS MB": float64(n.RSS()) / mb, "goroutines": metric("go_goroutines"), "open files": metric("process_open_fds"),
 		"names": float64(g.churn.serviceCount()), "entries": metric("pharos_raft_commit_index"),
+	}
+}
+
+func (g *gauges) profilePath(ordinal, sample int) string {
+	return filepath.Join(g.dir, fmt.Sprintf("heap-%d-%03d", ordinal, sample))
+}
+
+// addHeapSizes adds the total of each heap profile to its sample. The live heap metric is unsuitable:
+// writing a large profile starts another collection, which counts the writer's own 5 MB.
+func (g *gauges) addHeapSizes() {
+	t, total := g.s.t, regexp.MustCompile(` of (\d+)B total`)
+	for i, sample := range g.samples {
+		for ordinal, r := range sample {
+			out, err := exec.CommandContext(t.Context(), "go", "tool", "pprof", "-top", "-unit=B", g.profilePath(ordinal, i)).CombinedOutput()
+			match := total.FindSubmatch(out)
+			if err != nil || match == nil {
+				t.Fatalf("go tool pprof: %v\n%s", err, out)
+			}
+			size, err := strconv.ParseFloat(string(match[1]), 64)
+			noError(t, err)
+			r["heap MB"] = size / mb
+		}
 	}
 }
 
@@ -114,6 +137,7 @@ func (g *gauges) evaluate() {
 		t.Logf("the run is too short to check for leaks: %d of %d samples", len(g.samples), minSamples)
 		return
 	}
+	g.addHeapSizes()
 	var text strings.Builder
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', tabwriter.AlignRight)
 	_, _ = fmt.Fprintln(table, "\tordinal\tmiddle\tend\thighest\tlimit\t\t")
