@@ -92,6 +92,7 @@ type guardChange struct {
 	Settings guardSettings `json:"settings"`
 	Author   *string       `json:"author"`
 	Auto     autoRollout   `json:"auto,omitzero"`
+	Others   []config.Key  `json:"others,omitempty"` // further configs whose guards are removed
 }
 
 // checkChange returns an error if x is invalid, or if a node would ignore it.
@@ -128,16 +129,7 @@ func NewConfigs(ctx context.Context, s *Service, o ConfigOptions) (c *Configs, e
 	c = &Configs{s: s, o: o}
 	peers.Handle(s.o.Peers, rpcReaders, c.localReaders)
 	peers.Handle(s.o.Peers, rpcRepair, func(q repairRequest) bool { return c.repairHere(context.WithoutCancel(ctx), q) == nil })
-	o.Configs.Finish(configGuardKind, config.Finisher{Before: func(ctx context.Context, data []byte, _ *config.Applied) error {
-		var x guardChange
-		if err := json.Unmarshal(data, &x); err != nil {
-			return err
-		}
-		if by := config.AuthorOf(ctx); by.Approver != "" && x.Auto.Seconds > 0 {
-			x.Auto.By = by
-		}
-		return c.arm(ctx, &x)
-	}})
+	o.Configs.Finish(configGuardKind, config.Finisher{Before: c.applyChange, Derive: c.deriveRemoval})
 	c.guards, err = doctable.Open(ctx, o.Store, doctable.Kind{
 		Name: configGuardKind, Plural: "guarded config rollouts", Of: doctable.OfNamespace, Limit: 200, Total: 1000,
 	}, doctable.Hooks[configGuard]{})
