@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -187,20 +188,78 @@ func TestRecreatedConfigInheritsNoAutomaticRollout(t *testing.T) {
 	}
 }
 
-// A 1.x client is not listed as a listener while it handles a change to another config.
-func TestResumingKeepsACanaryThatIsBetweenLongPolls(t *testing.T) {
+// The undo comes before the leader has noticed the rollback.
+func TestUndoneRollbackInheritsNoAutomaticRollout(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		l := newGuardLab(t, 1)
-		l.startApp(l.node, "127.0.0.2", 80)
-		l.send("POST /v1/ns/instance?namespaceId=shop&groupName=G&serviceName=orders&ip=127.0.0.1&port=80",
-			guardedPublish+guardedCanary+"&guard=back")
-		l.node.Call(http.MethodPost, "/v1/cs/configs/listener", query("Listening-Configs", "orders.yaml\x02G\x02"+config.Digest("2")+"\x02shop\x01"),
-			"accessToken", l.admin, "X-Forwarded-For", "127.0.0.1", "Long-Pulling-Timeout", "10000")
-		l.send(guardedWiden + autoResume)
-		expectPhrases(t, l.send(guardedStatus), `"addresses":["127.0.0.1"]`, `"seconds":30`)
-		st.Equal(t, "content of the other client", l.contentAt("127.0.0.2"), "1")
-	})
+	for name, tt := range map[string]struct {
+		running  time.Duration
+		approval bool
+	}{
+		"the leader has seen the rollout": {running: 3 * time.Second},
+		"the leader has not seen it":      {},
+		"the undo is approved":            {approval: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l, developer := newAutoLab(t, 1)
+				l.send(guardedPublish + autoRollout + ",127.0.0.1")
+				faketime.Pass(tt.running)
+				l.send("DELETE /v3/console/ext/config/gray" + guardedKey + "&name=beta")
+				params := "?ids=" + historyOf(t, l.Lab, l.admin, "config")[0].ID
+				if tt.approval {
+					l.send(requireApproval)
+					var response struct{ Data struct{ DraftID string } }
+					st.Must(t, json.Unmarshal([]byte(sendAs(t, l.node, developer, "POST /v3/console/ext/timeline/undo/propose"+params)), &response))
+					l.send("POST /v3/admin/cs/draft/approve?draftId=" + response.Data.DraftID)
+				} else {
+					l.send("POST /v3/console/ext/timeline/undo" + params)
+				}
+				faketime.Pass(45 * time.Second)
+				st.Equal(t, "contents", []string{l.contentAt("127.0.0.1"), l.contentAt("127.0.0.2")}, []string{"2", "1"})
+				expectPhrases(t, l.send(guardedStatus), `!"progress"`)
+			})
+		})
+	}
+}
+
+// A 1.x client is not listed as a listener while it handles a change to another config.
+func TestCanarySelectionWaitsForTheNextLongPoll(t *testing.T) {
+	t.Parallel()
+	const start = guardedPublish + guardedKey + "&expect=any&content=2&betaIps="
+	for name, tt := range map[string]struct {
+		request, want     string
+		running, hasOther bool
+	}{
+		"start by count":       {request: start + "count:1", want: `["127.0.0.1"]`},
+		"start with two":       {request: start + "count:2", hasOther: true, want: `"127.0.0.1"`},
+		"start with a canary":  {request: guardedPublish + autoRollout, want: `["127.0.0.1"]`},
+		"keep the same count":  {request: guardedWiden + guardedKey + "&betaIps=count:1", running: true, hasOther: true, want: `["127.0.0.1"]`},
+		"resume with a canary": {request: guardedWiden + autoResume, running: true, hasOther: true, want: `["127.0.0.1"]`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l, content := newGuardLab(t, 1), "1"
+				l.send("POST /v1/ns/instance?namespaceId=shop&groupName=G&serviceName=orders&ip=127.0.0.1&port=80")
+				if tt.hasOther {
+					l.startApp(l.node, "127.0.0.2", 80)
+				}
+				if tt.running {
+					l.send(guardedPublish + guardedCanary + "&guard=back")
+					content = "2"
+				}
+				var poll sync.WaitGroup
+				defer poll.Wait()
+				poll.Go(func() {
+					time.Sleep(2 * time.Second)
+					l.node.Call(http.MethodPost, "/v1/cs/configs/listener", query("Listening-Configs", "orders.yaml\x02G\x02"+config.Digest(content)+"\x02shop\x01"),
+						"accessToken", l.admin, "X-Forwarded-For", "127.0.0.1", "Long-Pulling-Timeout", "10000")
+				})
+				l.send(tt.request)
+				expectPhrases(t, l.send(guardedStatus), tt.want)
+				st.Equal(t, "content of the 1.x client", l.contentAt("127.0.0.1"), "2")
+			})
+		})
+	}
 }
 
 func TestRepairReachesALongPollOnAFollower(t *testing.T) {

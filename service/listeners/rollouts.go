@@ -3,7 +3,10 @@ package listeners
 import (
 	"cmp"
 	"context"
+	"net/netip"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
@@ -18,6 +21,9 @@ const rpcRollouts = "rollouts"
 // refreshTimeout limits the wait for the latest state of a config, so that its status stays available
 // during an outage.
 const refreshTimeout = time.Second
+
+// maxPollGap is how long [Service.Candidates] waits for a client to start its next long poll.
+const maxPollGap = 3 * time.Second
 
 // Reach holds a canary version's listener counts. Total counts all listeners of the config.
 type Reach struct {
@@ -50,13 +56,47 @@ func (l *Line) Viewer() config.Viewer { return config.Viewer{IP: l.IP, Tag: l.Ta
 // all nodes that respond. It returns any other target unchanged.
 func (s *Service) ResolveTarget(ctx context.Context, k config.Key, target string) (string, error) {
 	return s.configs.ResolveCount(k, target, func() []config.Viewer {
-		lines, _ := s.ConnectedOf(ctx, k)
+		var selected []string
+		for _, g := range s.configs.Cache().Get(k).Grays() {
+			selected = append(selected, g.IPs...)
+		}
+		n, _ := strconv.Atoi(strings.TrimPrefix(strings.Trim(target, ", "), "count:")) // ResolveCount has checked it
+		lines := s.Candidates(ctx, k, n, selected)
 		viewers := make([]config.Viewer, len(lines))
 		for i := range lines {
 			viewers[i] = lines[i].Viewer()
 		}
 		return viewers
 	})
+}
+
+// Candidates returns the listeners from which the clients of a rollout are picked. A 1.x client does
+// not listen between two long polls, while it applies a change to any of its configs. Candidates
+// therefore collects listeners until it has n addresses, including every address among the terms of
+// target, or until maxPollGap has passed.
+func (s *Service) Candidates(ctx context.Context, k config.Key, n int, target []string) (all []Line) {
+	missing := slices.DeleteFunc(slices.Clone(target), func(term string) bool {
+		_, err := netip.ParseAddr(term)
+		return err != nil
+	})
+	seen := map[string]bool{}
+	for deadline := time.Now().Add(maxPollGap); ; {
+		lines, _ := s.ConnectedOf(ctx, k)
+		lines = slices.DeleteFunc(lines, func(l Line) bool { return seen[service.CanonicalIP(l.IP)] })
+		for i := range lines {
+			seen[service.CanonicalIP(lines[i].IP)] = true
+		}
+		all = append(all, lines...)
+		missing = slices.DeleteFunc(missing, func(ip string) bool { return seen[service.CanonicalIP(ip)] })
+		if len(seen) >= n && len(missing) == 0 || !time.Now().Before(deadline) {
+			return all
+		}
+		select {
+		case <-ctx.Done():
+			return all
+		case <-time.After(maxPollGap / 20):
+		}
+	}
 }
 
 // Holding is a listener's canary status. Gets names the canary version that it is served, and Has

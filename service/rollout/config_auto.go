@@ -91,11 +91,7 @@ func (c *Configs) ResolveTarget(ctx context.Context, k config.Key, target string
 		return "", err
 	}
 	o := &observation{Configs: c, key: k, selects: c.trial(k, target), since: time.Now().UnixMilli()}
-	if g := c.activeGuard(k); g != nil { // the guard remembers an HTTP canary that is between two long polls
-		o.members = slices.DeleteFunc(slices.Clone(g.Members), func(m member) bool {
-			return !m.Canary || m.Left != 0 || !o.selects(config.Viewer{IP: m.IP})
-		})
-	}
+	o.listed = c.o.Listeners.Candidates(ctx, k, 1, targetTerms(target))
 	terms := append(targetTerms(target), o.run(ctx).pickCanaries()...)
 	switch i := slices.IndexFunc(o.clients, func(x *client) bool { return x.listeners == 1 }); {
 	case len(terms) > 0:

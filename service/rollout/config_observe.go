@@ -68,6 +68,7 @@ type observation struct {
 	stale     bool                     // no leader may be updating members
 	automatic bool                     // the rollout is automatic, and has not ended
 	habitual  []string                 // see configGuard.Readers
+	listed    []listeners.Line         // the listeners, if the caller has already listed them
 
 	members   members
 	clients   []*client // canaries first; at one address, listeners come before clients that only read
@@ -133,9 +134,11 @@ func (o *observation) run(ctx context.Context) *observation {
 func (o *observation) findClients(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
-	var lines []listeners.Line
+	lines := o.listed
 	var listing sync.WaitGroup
-	listing.Go(func() { lines, o.nodes = o.o.Listeners.ConnectedOf(ctx, o.key) })
+	if lines == nil {
+		listing.Go(func() { lines, o.nodes = o.o.Listeners.ConnectedOf(ctx, o.key) })
+	}
 	q := readerQuery{o.key, o.since}
 	readers := o.localReaders(q)
 	peers.Ask(ctx, o.s.o.Peers, rpcReaders, q, func(more []client) { readers = append(readers, more...) })
