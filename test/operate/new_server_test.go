@@ -5,7 +5,6 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
-	"regexp"
 	"testing"
 
 	"github.com/pharos-registry/pharos/test/support/server"
@@ -28,10 +27,6 @@ func TestFirstLoginFromRemoteHost(t *testing.T) {
 	must(t, err)
 	proxy := httptest.NewServer(httputil.NewSingleHostReverseProxy(target))
 	defer proxy.Close()
-	code := regexp.MustCompile(`code\W+(\w{4}-\w{4}-\w{4})`).FindStringSubmatch(s.Log())
-	if code == nil {
-		t.Fatalf("the log has no code: %s", s.Log())
-	}
 	login := `$ echo "$PASSWORD" | pharos login --create-admin --server ` + proxy.URL + "/nacos"
 	newWorkspace(t, s).runTranscript(login + `; echo $?
 pharos: creating the administrator from another machine requires --code …
@@ -39,7 +34,7 @@ pharos: creating the administrator from another machine requires --code …
 ` + login + ` --code aaaa-aaaa-aaaa; echo $?
 pharos: incorrect one-time code; …
 5
-` + login + " --code " + code[1] + `
+` + login + " --code " + s.SetupCode() + `
 Created the administrator nacos.
 logged in as "nacos" (profile "default")
 $ PHAROS_SERVER= pharos user get nacos -o json | grep -c ROLE_ADMIN

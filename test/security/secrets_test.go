@@ -17,7 +17,6 @@ import (
 	"github.com/pharos-registry/pharos/test/support/mariadb"
 	"github.com/pharos-registry/pharos/test/support/need"
 	"github.com/pharos-registry/pharos/test/support/server"
-	"github.com/pharos-registry/pharos/test/support/wait"
 )
 
 // call sends a form and returns the status and the body.
@@ -280,7 +279,7 @@ func TestFirstAdministratorFromRemoteAddress(t *testing.T) {
 	if status, body := call(t, http.MethodPost, s.URL("/v1/auth/users/admin"), form, map[string]string{"X-Forwarded-For": "127.0.0.1"}); status != http.StatusForbidden {
 		t.Fatalf("forwarded without the code: %d %s", status, body)
 	}
-	form.Set("code", awaitSetupCode(t, s))
+	form.Set("code", s.SetupCode())
 	if status, body := call(t, http.MethodPost, elsewhere, form, nil); status != http.StatusOK {
 		t.Fatalf("with the code: %d %s", status, body)
 	}
@@ -289,18 +288,6 @@ func TestFirstAdministratorFromRemoteAddress(t *testing.T) {
 		t.Errorf("a second time: %d %s", status, body)
 	}
 	login(t, s, "nacos", adminPassword)
-}
-
-// awaitSetupCode returns the one-time code from the log. It has to wait, because the server logs
-// the code after it opens the port.
-func awaitSetupCode(t *testing.T, s *server.Server) (code string) {
-	t.Helper()
-	wait.True(t, "the log shows a code", func() (whole bool) {
-		_, rest, _ := strings.Cut(s.Log(), `"code":"`)
-		code, _, whole = strings.Cut(rest, `"`)
-		return whole
-	})
-	return code
 }
 
 // nonLoopbackIP returns a non-loopback IPv4 address of this machine.

@@ -135,6 +135,18 @@ func (s *Server) CPU() time.Duration {
 // Log returns the server's output so far, across all restarts.
 func (s *Server) Log() string { return s.log.String() }
 
+// SetupCode returns the one-time code that creates the first administrator. It has to wait, because
+// the server logs the code after it is ready.
+func (s *Server) SetupCode() (code string) {
+	s.t.Helper()
+	wait.True(s.t, "the log shows a code", func() (whole bool) {
+		_, rest, _ := strings.Cut(s.Log(), `"code":"`)
+		code, _, whole = strings.Cut(rest, `"`)
+		return whole
+	})
+	return code
+}
+
 // Running reports whether the process has not exited yet.
 func (s *Server) Running() bool {
 	select {
