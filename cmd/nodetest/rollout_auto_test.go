@@ -222,6 +222,22 @@ func TestUndoneRollbackInheritsNoAutomaticRollout(t *testing.T) {
 	}
 }
 
+// Until its next check, the leader cannot tell an undone step from a step that it has yet to perform.
+func TestUndoneStepMakesTheRolloutManual(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l, _ := newAutoLab(t, 1)
+		l.send(guardedPublish + autoRollout + ",127.0.0.1")
+		for deadline := time.Now().Add(time.Minute); !strings.Contains(l.send(guardedStatus), "share:50") && time.Now().Before(deadline); {
+			faketime.Pass(250 * time.Millisecond)
+		}
+		l.send("POST /v3/console/ext/timeline/undo?ids=" + historyOf(t, l.Lab, l.admin, "config")[0].ID)
+		faketime.Pass(45 * time.Second)
+		expectPhrases(t, l.send(guardedStatus), `"addresses":["127.0.0.1"]`, `"guard":{"action":"back"}`, `!"progress"`)
+		st.Equal(t, "contents", []string{l.contentAt("127.0.0.1"), l.contentAt("127.0.0.2")}, []string{"2", "1"})
+	})
+}
+
 // A 1.x client is not listed as a listener while it handles a change to another config.
 func TestCanarySelectionWaitsForTheNextLongPoll(t *testing.T) {
 	t.Parallel()

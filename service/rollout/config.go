@@ -92,7 +92,10 @@ type guardChange struct {
 	Settings guardSettings `json:"settings"`
 	Author   *string       `json:"author"`
 	Auto     autoRollout   `json:"auto,omitzero"`
-	Others   []config.Key  `json:"others,omitempty"` // further configs whose guards are removed
+
+	// A derived change has only the following fields.
+	Remove []config.Key `json:"remove,omitempty"` // the configs whose guards are removed
+	Manual []config.Key `json:"manual,omitempty"` // the configs whose rollouts stop advancing by themselves
 }
 
 // checkChange returns an error if x is invalid, or if a node would ignore it.
@@ -129,7 +132,7 @@ func NewConfigs(ctx context.Context, s *Service, o ConfigOptions) (c *Configs, e
 	c = &Configs{s: s, o: o}
 	peers.Handle(s.o.Peers, rpcReaders, c.localReaders)
 	peers.Handle(s.o.Peers, rpcRepair, func(q repairRequest) bool { return c.repairHere(context.WithoutCancel(ctx), q) == nil })
-	o.Configs.Finish(configGuardKind, config.Finisher{Before: c.applyChange, Derive: c.deriveRemoval})
+	o.Configs.Finish(configGuardKind, config.Finisher{Before: c.applyChange, Derive: c.deriveChange})
 	c.guards, err = doctable.Open(ctx, o.Store, doctable.Kind{
 		Name: configGuardKind, Plural: "guarded config rollouts", Of: doctable.OfNamespace, Limit: 200, Total: 1000,
 	}, doctable.Hooks[configGuard]{})
