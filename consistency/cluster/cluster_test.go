@@ -105,6 +105,7 @@ func TestLeave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newTestCluster(t)
 		n := l.startThree()
+		synctest.Wait() // The response to a ping in flight would override the announcement.
 		n[1].Leave(t.Context())
 		if took := l.waitForStates(n[0], "UP DOWN UP", time.Second); took != 0 {
 			t.Errorf("goodbye took %v", took)
@@ -112,6 +113,21 @@ func TestLeave(t *testing.T) {
 		faketime.Pass(5 * time.Second) // The node still responds to pings, but reports itself as down.
 		if got := stateLine(n[2].View()); got != "UP DOWN UP" {
 			t.Errorf("later %q", got)
+		}
+	})
+}
+
+// A node that misses the announcement learns of the shutdown from its next ping.
+func TestMissedLeave(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newTestCluster(t)
+		n := l.startThree()
+		synctest.Wait()
+		n[1].SetState(cluster.Down)
+		faketime.Pass(time.Second)
+		synctest.Wait()
+		if v := n[0].View(); stateLine(v) != "UP DOWN UP" || !v.Members[1].Stopped {
+			t.Errorf("members after one ping: %+v", v.Members)
 		}
 	})
 }

@@ -137,6 +137,7 @@ func TestRestart(t *testing.T) {
 func TestHandover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newTestCluster(t, 3)
+		synctest.Wait() // The response to a ping in flight would override the announcement.
 		id := l.idOwnedBy(0)
 		l.nodes[0].put("conn", "v", addr(0), false)
 		l.request(0, "put", id)
