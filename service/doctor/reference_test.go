@@ -23,7 +23,7 @@ const referenceIntro = `# Doctor checks
 
 'pharos doctor' checks the connection to the server, every node, and the links between the nodes. It also works without a quorum.
 The console shows the server's report under **Alarms › Doctor**. If a server does not start, run 'pharos preflight' on its machine,
-with the same user, flags and environment.
+with the same user, flags and environment. A node that starts or stops during the checks can cause warnings that the next run does not repeat.
 
 | Severity | Meaning | Exit code |
 |---|---|---|

@@ -61,6 +61,7 @@ type node struct {
 	advertised string       // the host in the member list
 	pid        atomic.Int32 // 0 while the node is not running
 	readyPID   atomic.Int32 // the process that passed the last readiness probe, or 0
+	phase      atomic.Int32 // counts the starts and stops that have begun
 	client     *http.Client
 
 	unresponsive atomic.Bool // the node is paused or has lost power
@@ -188,6 +189,7 @@ func (l *harness) pidOf(number int) int {
 
 func (l *harness) launch(n *node) {
 	l.t.Helper()
+	n.phase.Add(1)
 	n.Launch()
 	n.pid.Store(int32(n.PID()))
 }
@@ -202,6 +204,7 @@ func (l *harness) start(n *node) {
 
 func (l *harness) kill(n *node) {
 	l.logf("kill -9 node %d", n.number)
+	n.phase.Add(1)
 	n.pid.Store(0)
 	n.Kill()
 	l.crashes.Add(1)
@@ -210,6 +213,7 @@ func (l *harness) kill(n *node) {
 
 func (l *harness) stop(n *node) {
 	l.logf("stop node %d", n.number)
+	n.phase.Add(1)
 	n.Stop()
 	n.pid.Store(0)
 	n.client.CloseIdleConnections()

@@ -137,10 +137,10 @@ func (s *site) watchRequests(ctx context.Context, what string, limit time.Durati
 // a warning that the routine does not permit.
 //
 // A warning counts once it is repeated, because a node can stop or start between two of the doctor's
-// probes.
+// probes. For the same reason, the count begins again when the affected node starts or stops.
 func (s *site) watchSymptoms(ctx context.Context, m *monitor, r routine) {
 	warnings := slices.Concat(r.warnings, need.Size(starved, nil))
-	streaks, reported := map[symptom]int{}, map[symptom]bool{}
+	streaks, reported, phases := map[symptom]int{}, map[symptom]bool{}, map[*node]int32{}
 	for turn := 0; ctx.Err() == nil; turn++ {
 		pause(ctx, doctorInterval)
 		ready := s.l.backends()
@@ -152,6 +152,12 @@ func (s *site) watchSymptoms(ctx context.Context, m *monitor, r routine) {
 			continue // perform requires a report from every node at the end
 		}
 		maps.DeleteFunc(streaks, func(x symptom, _ int) bool { return found[x] == "" })
+		for _, n := range s.l.all() {
+			if phase := n.phase.Load(); phase != phases[n] {
+				phases[n] = phase
+				maps.DeleteFunc(streaks, func(x symptom, _ int) bool { return x.subject == n.memberAddr() })
+			}
+		}
 		for x, text := range found {
 			if streaks[x]++; streaks[x] == 1 {
 				s.l.logf("%s", text)

@@ -68,6 +68,8 @@ func (s *site) scaleOutAndIn() {
 	s.start(added...)
 	s.awaitMembers()
 	s.w.verify()
+	operator := &monitor{l: s.l, token: s.l.token}
+	s.l.waitUntil("five nodes have no alarm or warning", func() string { return operator.findSymptom(s.w.ctx) })
 	for i, n := range slices.Backward(added) {
 		s.stop(n)
 		s.w.detachClients(n)
