@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"testing"
+	"testing/synctest"
 
 	"github.com/pharos-registry/pharos/persistence/notes"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -87,41 +88,43 @@ func FuzzNote(f *testing.F) {
 // Regardless of instance churn, a node retains only the most recently departed instances, and its
 // file stays small.
 func TestDepartedInstancesAreBounded(t *testing.T) {
-	s, _ := newLoadedService(t)
-	s.troubled, s.o.Exempt = map[naming.Key]*record{}, func(naming.Key) bool { return false }
-	const many, each, deployments = 2000, 50, 3
-	s.clock.Now -= many / 2 * deployments // the deployments end now
-	key := func(i int) naming.Key {
-		return naming.Key{Namespace: "public", Group: "G", Service: fmt.Sprint("s", i)}
-	}
-	current := make([]*naming.Instance, each)
-	feed := naming.OpenFeed(s.o.Naming.Registry)
-	feed.Close()
-	for round := range deployments {
-		for i := range many {
-			for j := range current {
-				current[j] = &naming.Instance{IP: fmt.Sprint("10.", round, ".", i, ".", 100+j), Weight: 1, Healthy: true, Enabled: true}
-			}
-			s.clock.Now += toUint32(i % 2)
-			s.update(key(i), current, nil)
+	synctest.Test(t, func(t *testing.T) { // in real time, a slow run would count as a pause
+		s, _ := newLoadedService(t)
+		s.troubled, s.o.Exempt = map[naming.Key]*record{}, func(naming.Key) bool { return false }
+		const many, each, deployments = 2000, 50, 3
+		s.clock.Now -= many / 2 * deployments // the deployments end now
+		key := func(i int) naming.Key {
+			return naming.Key{Namespace: "public", Group: "G", Service: fmt.Sprint("s", i)}
 		}
-	}
-	s.update(key(many-1), nil, nil)
-	s.update(key(many), current, nil)
-	s.update(key(many), nil, nil)
-	s.lastSweep = s.clock.Now
-	s.sample(feed)
+		current := make([]*naming.Instance, each)
+		feed := naming.OpenFeed(s.o.Naming.Registry)
+		feed.Close()
+		for round := range deployments {
+			for i := range many {
+				for j := range current {
+					current[j] = &naming.Instance{IP: fmt.Sprint("10.", round, ".", i, ".", 100+j), Weight: 1, Healthy: true, Enabled: true}
+				}
+				s.clock.Now += toUint32(i % 2)
+				s.update(key(i), current, nil)
+			}
+		}
+		s.update(key(many-1), nil, nil)
+		s.update(key(many), current, nil)
+		s.update(key(many), nil, nil)
+		s.lastSweep = s.clock.Now
+		s.sample(feed)
 
-	departed := 0
-	for _, r := range s.records {
-		departed += r.departedCount()
-	}
-	if departed != s.departedTotal || departed > maxDeparted || departed < maxDeparted/2 || s.records[key(0)].departedCount() > 0 || s.records[key(many)].departedCount() != each {
-		t.Errorf("%d instances that have left are remembered, and %d counted; want the last ones, at most %d", departed, s.departedTotal, maxDeparted)
-	}
-	file := notes.New(t.TempDir() + "/sla.bin")
-	defer func() { _ = file.Close() }()
-	if s.save(file); file.Size() > int64(30*many*each+50*departed) {
-		t.Errorf("the file has %d bytes", file.Size())
-	}
+		departed := 0
+		for _, r := range s.records {
+			departed += r.departedCount()
+		}
+		if departed != s.departedTotal || departed > maxDeparted || departed < maxDeparted/2 || s.records[key(0)].departedCount() > 0 || s.records[key(many)].departedCount() != each {
+			t.Errorf("%d instances that have left are remembered, and %d counted; want the last ones, at most %d", departed, s.departedTotal, maxDeparted)
+		}
+		file := notes.New(t.TempDir() + "/sla.bin")
+		defer func() { _ = file.Close() }()
+		if s.save(file); file.Size() > int64(30*many*each+50*departed) {
+			t.Errorf("the file has %d bytes", file.Size())
+		}
+	})
 }
