@@ -44,9 +44,19 @@ func TestDatabaseSchedules(t *testing.T) {
 	wg.Wait()
 }
 
-// restoreTime is how long after a load a deletion may count as part of the restore, and start no
-// lasting hold. It is the documented 15 seconds plus a margin, because no API reports their end.
-const restoreTime = 25 * time.Second
+// Until a restore is complete on every node, a deletion may count as part of it, and start no lasting
+// hold. No API reports that moment, so these are the documented times plus a margin.
+const (
+	quietTime   = 25 * time.Second           // from a node's start or the history's last change
+	restoreTime = 15*time.Second + quietTime // from a load, because the lost changes are added after 15 seconds
+)
+
+// extendRestore notes that a restore may take d longer to complete.
+func (s *site) extendRestore(d time.Duration) {
+	if end := time.Now().Add(d); end.After(s.restoreEnd) {
+		s.restoreEnd = end
+	}
+}
 
 // databaseSchedule makes random changes to a model. Its choices depend only on the seed.
 type databaseSchedule struct {
@@ -110,7 +120,8 @@ func (d *databaseSchedule) settle() {
 	d.oneOf(func() { d.rescan(d.anyNode()) }, func() { d.rescan(d.s.l.running()...) })
 	d.verifyAt(d.anyNode())
 	if d.loaded {
-		d.s.restored, d.loaded = time.Now(), false
+		d.s.extendRestore(restoreTime)
+		d.loaded = false
 	}
 }
 
@@ -151,11 +162,14 @@ func (d *databaseSchedule) burstAroundNode() {
 // withoutNode stops or kills a node, runs work, and restarts or replaces the node.
 func (d *databaseSchedule) withoutNode(work func()) {
 	ordinal := d.rand.IntN(siteSize)
-	n := d.s.nodes[ordinal]
+	n, restoring := d.s.nodes[ordinal], time.Now().Before(d.s.restoreEnd)
 	d.oneOf(func() { d.s.stop(n) }, func() { d.s.l.kill(n) })
 	work()
 	d.oneOf(func() { d.s.start(n) }, func() { d.s.replace(ordinal) })
 	d.s.awaitMembers()
+	if restoring {
+		d.s.extendRestore(quietTime)
+	}
 }
 
 // race changes a row right after its publish, while the other nodes are reading it.
@@ -187,7 +201,7 @@ func (d *databaseSchedule) hold() {
 		before := d.takeDump()
 		end = func() { d.load(before) }
 	}
-	sleep(time.Until(d.s.restored.Add(restoreTime)))
+	sleep(time.Until(d.s.restoreEnd))
 	d.deleteRows(names...)
 	d.settle()
 	for range d.rand.IntN(4) {

@@ -260,7 +260,7 @@ func restoreWith(load func(s *site, dump string)) func(*site) {
 		}
 		s.awaitSymptom("changes_lost", true)
 		s.resolve(s.nodes[1], "dismiss")
-		s.restored = time.Now()
+		s.extendRestore(restoreTime)
 	}
 }
 
@@ -279,7 +279,7 @@ func (s *site) restoreImmediately() {
 	m.revertTo(before)
 	m.verify()
 	s.resolve(s.nodes[1], "dismiss")
-	s.restored = time.Now()
+	s.extendRestore(restoreTime)
 }
 
 // loadSlowly pauses before the rows of the history, as if that table were large.

@@ -36,7 +36,7 @@ func (s *site) perform(r routine) {
 	operator := &monitor{l: s.l, token: s.l.token}
 	s.l.waitUntil("there is no alarm or warning beforehand", func() string { return operator.findSymptom(s.w.ctx) })
 	defer s.watch(r)()
-	sleep(time.Until(s.restored.Add(restoreTime))) // or a deletion would count as part of the previous restore
+	sleep(time.Until(s.restoreEnd)) // or a deletion would count as part of the previous restore
 	if r.shortLists {
 		s.w.ledger.unpin()
 	}

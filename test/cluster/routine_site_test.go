@@ -66,20 +66,20 @@ const (
 type site struct {
 	deployment
 
-	t        *testing.T
-	l        *harness
-	w        *workload       // nil if the site has no clients
-	db       database.Server // nil with embedded storage
-	replica  database.Server // nil without a standby
-	hosts    *hostsFile      // the pods' DNS records
-	dir      string
-	port     int
-	settings map[string]string
-	addrs    map[int]string // by ordinal
-	nodes    map[int]*node  // by ordinal
-	restored time.Time      // when the nodes last caught up with a dump
-	models   []*model
-	probes   sync.WaitGroup
+	t          *testing.T
+	l          *harness
+	w          *workload       // nil if the site has no clients
+	db         database.Server // nil with embedded storage
+	replica    database.Server // nil without a standby
+	hosts      *hostsFile      // the pods' DNS records
+	dir        string
+	port       int
+	settings   map[string]string
+	addrs      map[int]string // by ordinal
+	nodes      map[int]*node  // by ordinal
+	restoreEnd time.Time      // when the last restore is complete on every node
+	models     []*model
+	probes     sync.WaitGroup
 }
 
 // newIdleSite starts a cluster without clients.
