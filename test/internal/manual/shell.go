@@ -63,8 +63,11 @@ func (sh *Shell) Environ() []string {
 	return append(env, sh.Env...)
 }
 
-// Output runs a script and returns its combined output without the final newline. If the script
-// fails, the result ends with a line such as "exit status 1".
+// progressLine matches the lines that a command prints only if it takes longer than a second.
+var progressLine = regexp.MustCompile(`(?m)^[A-Z][a-z ]+ \d+ (of \d+|MiB) \.\.\.\n`)
+
+// Output runs a script and returns its combined output without progress lines and the final newline.
+// If the script fails, the result ends with a line such as "exit status 1".
 func (sh *Shell) Output(script string) string {
 	ctx, cancel := context.WithTimeout(sh.tb.Context(), wait.Limit)
 	defer cancel()
@@ -72,7 +75,7 @@ func (sh *Shell) Output(script string) string {
 	cmd.Dir, cmd.Env = sh.Home, sh.Environ()
 	server.InGroup(cmd)
 	out, err := cmd.CombinedOutput()
-	text := strings.TrimSuffix(string(out), "\n")
+	text := strings.TrimSuffix(progressLine.ReplaceAllString(string(out), ""), "\n")
 	if err != nil {
 		return strings.TrimPrefix(text+"\n"+err.Error(), "\n")
 	}
