@@ -78,10 +78,21 @@ func losePower(w *workload, n *node) {
 	w.l.start(n)
 }
 
+// drain drains a node. Clients can be served while a peer is still recovering from a stalled or full
+// disk, but the node then refuses to drain. No other API reports both conditions.
 func drain(w *workload) {
 	n := w.pickNode()
 	w.l.logf("drain node %d", n.number)
-	w.l.must(n, http.MethodPut, "/v3/admin/core/drain", nil)
+	w.l.waitUntil("the other nodes form a quorum", func() string {
+		r := n.callPatiently(w.ctx, http.MethodPut, "/v3/admin/core/drain", nil, w.l.console()...)
+		if r.status == http.StatusConflict || r.status == http.StatusServiceUnavailable {
+			return r.String()
+		}
+		if !r.ok() {
+			w.l.t.Fatalf("drain node %d: %s", n.number, r)
+		}
+		return ""
+	})
 	sleep(w.faultDuration)
 	w.l.must(n, http.MethodDelete, "/v3/admin/core/drain", nil)
 }
