@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
@@ -59,8 +60,9 @@ type model struct {
 	names      []string // every config that has ever existed
 	changes    int
 	held       map[string]bool
-	unseen     map[version]bool // written with SQL, and perhaps not yet served
-	maxRecords map[revision]int // how often SQL has replaced a revision
+	unseen     map[version]bool     // written with SQL, and perhaps not yet served
+	replaced   map[version][]string // replaced through the API, and perhaps still served
+	maxRecords map[revision]int     // how often SQL may have replaced a revision on some node
 }
 
 // modelState is the part of a model that loading a dump reverts.
@@ -85,7 +87,7 @@ func (s *site) newModel(prefix string) *model {
 	m := &model{
 		modelState: modelState{map[version]string{}, map[revision]bool{}, map[revision]int{}},
 		s:          s, db: s.db.DB(databaseName), namespace: namespace, betaClient: &http.Client{Transport: &http.Transport{DialContext: dialer.DialContext}},
-		held: map[string]bool{}, unseen: map[version]bool{}, maxRecords: map[revision]int{},
+		held: map[string]bool{}, unseen: map[version]bool{}, replaced: map[version][]string{}, maxRecords: map[revision]int{},
 	}
 	s.models = append(s.models, m)
 	return m
@@ -128,6 +130,9 @@ func (m *model) publish(n *node, v version) {
 	}
 	m.s.l.logf("publish %v = %s at node %d", v, content, n.number)
 	m.write(n, http.MethodPost, m.form(v.name, "content", content), header)
+	if old := m.served[v]; old != "" {
+		m.replaced[v] = append(m.replaced[v], old)
+	}
 	m.served[v], m.delivered[revision{v.name, content}] = content, true
 	delete(m.held, v.name)
 	delete(m.unseen, v)
@@ -192,7 +197,19 @@ func (m *model) setBySQL(v version, content string) {
 	}
 	if m.served[v], m.unseen[v] = content, true; content == "" {
 		delete(m.served, v)
+		m.allowOutdatedRecords(v)
 	}
+}
+
+// allowOutdatedRecords notes that the row of v has vanished. Until a restore is complete, a node that
+// has not read the last publish may hold the previous content, and record it again when the hold ends.
+func (m *model) allowOutdatedRecords(v version) {
+	if time.Now().Before(m.s.restoreEnd) {
+		for _, content := range m.replaced[v] {
+			m.maxRecords[revision{v.name, content}]++
+		}
+	}
+	delete(m.replaced, v)
 }
 
 func (m *model) insertRow() {

@@ -86,6 +86,7 @@ func (m *model) awaitClients() {
 	m.s.t.Helper()
 	m.awaitListeners()
 	clear(m.unseen)
+	clear(m.replaced)
 	for v, content := range m.served {
 		m.delivered[revision{v.name, content}] = true
 	}
