@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/pharos-registry/pharos/test/support/database"
 	"github.com/pharos-registry/pharos/test/support/mariadb"
@@ -140,6 +141,9 @@ func (s *site) dump() string {
 
 // load loads a dump with the database's own client. Any error, such as a duplicate key, fails the test.
 func (s *site) load(dump string) {
+	// Nodes identify a history row by its ID, which a restore reuses, and its time in seconds. Within
+	// the second of a lost row, they mistake a new record for that row, and add a duplicate.
+	sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second)))
 	s.runTool(map[database.Kind]string{
 		database.MySQL:      "mysql --no-defaults",
 		database.MariaDB:    "mariadb --no-defaults --skip-ssl",
