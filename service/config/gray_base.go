@@ -68,9 +68,7 @@ func (s *Service) computeBase(ctx context.Context, g *GrayRow, formal *Row) (Bas
 // false. Later updates of g do not move its base, because an update such as adding an address
 // merges nothing from the main version.
 func rowsSince(g *GrayRow, rows []HistoryRow) (since []HistoryRow, complete bool) {
-	n := slices.IndexFunc(rows, func(h HistoryRow) bool {
-		return h.PublishType == "gray" && strings.TrimSpace(h.Op) != "U" && ReleaseOf(&h).Gray == g.Name
-	})
+	n := slices.IndexFunc(rows, func(h HistoryRow) bool { return startsOrEnds(&h, g.Name) })
 	if n < 0 || strings.TrimSpace(rows[n].Op) != "I" { // Nacos before 2.5 records no history for canary versions
 		n = slices.IndexFunc(rows, func(h HistoryRow) bool { return precedes(h.Modified, g.Created) })
 	}
@@ -80,6 +78,11 @@ func rowsSince(g *GrayRow, rows []HistoryRow) (since []HistoryRow, complete bool
 	since = slices.Clone(rows[:n])
 	slices.Reverse(since)
 	return since, true
+}
+
+// startsOrEnds reports whether h records the creation or the removal of the named canary version.
+func startsOrEnds(h *HistoryRow, name string) bool {
+	return h.PublishType == "gray" && strings.TrimSpace(h.Op) != "U" && ReleaseOf(h).Gray == name
 }
 
 // precedes reports whether a is definitely before b, given that MySQL stores only whole seconds.

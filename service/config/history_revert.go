@@ -182,8 +182,13 @@ func (s *Service) Revert(ctx context.Context, tenant string, m Made, author Auth
 	if err != nil {
 		return err
 	}
-	next := stateOfRow(h)
-	switch removal := strings.TrimSpace(h.Op) == "D"; {
+	next, removal := stateOfRow(h), strings.TrimSpace(h.Op) == "D"
+	if removal && t.gray != "" && (now == nil || now.content != next.content) {
+		if next.content, err = s.rebasedContent(ctx, h); err != nil {
+			return err
+		}
+	}
+	switch {
 	case removal && now == nil:
 	case removal && now.content == next.content && now.rule == next.rule:
 		return nil
