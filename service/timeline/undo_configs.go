@@ -36,7 +36,7 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 		return nil, err
 	}
 	set := s.o.Config.NewSet(undoSetName, config.Namespace(events[0].Subject.Namespace), u.By)
-	for _, c := range withoutPromotedRollouts(changes) {
+	for _, c := range withRollbacksLast(withoutPromotedRollouts(changes)) {
 		err := s.o.Config.Revert(set.Plan(ctx), c.subject.configKey().Tenant, c.made, u.By)
 		if conflict, ok := errors.AsType[*merge.ConflictError](err); ok {
 			return nil, s.conflictError(c.subject, conflict)
@@ -53,6 +53,24 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 		ids[i] = strings.Clone(id) // the event outlives the request
 	}
 	return set.Apply(context.WithValue(ctx, undoneIDsKey{}, ids))
+}
+
+// withRollbacksLast moves the removal of each rollout, and its earlier steps, to the end of changes.
+// A returning rollout merges the changes to the main version, so those must be undone first.
+func withRollbacksLast(changes []configChange) []configChange {
+	var first, last []configChange
+	removed := map[Subject]bool{}
+	for _, c := range changes {
+		if c.made.Gray != "" && c.made.After == config.ExpectAbsent {
+			removed[c.subject] = true
+		}
+		if removed[c.subject] {
+			last = append(last, c)
+		} else {
+			first = append(first, c)
+		}
+	}
+	return append(first, last...)
 }
 
 // configChanges checks the caller's permissions, and returns the changes of events, newest first. A
