@@ -62,6 +62,7 @@ type changeSchedule struct {
 	waiters []*config.Waiter
 	backup  string
 	changes map[string]storedChange // keyed by the IDs of the resulting events
+	bases   rolloutBases
 }
 
 // storedCopy is the stable version of a config, or one of its rollouts.
@@ -71,7 +72,13 @@ type storedCopy struct{ content, rule string }
 // copy.
 type storedState map[[2]string]storedCopy
 
-type storedChange struct{ before, after storedState }
+// rolloutBases maps each rollout to the stable content before and after the change that started it.
+type rolloutBases map[[2]string][2]string
+
+type storedChange struct {
+	before, after storedState
+	bases         rolloutBases
+}
 
 // scheduleClient is a config listener. Client 0 has a tag.
 type scheduleClient int
@@ -88,7 +95,7 @@ func (c *scheduleClient) Viewer() config.Viewer {
 
 func newChangeSchedule(t *testing.T, seed uint64) *changeSchedule {
 	t.Helper()
-	s := &changeSchedule{shopNode: newShopNode(t), rand: rand.New(rand.NewPCG(seed, 37)), changes: map[string]storedChange{}}
+	s := &changeSchedule{shopNode: newShopNode(t), rand: rand.New(rand.NewPCG(seed, 37)), changes: map[string]storedChange{}, bases: rolloutBases{}}
 	s.store.testHookWrite = func(ctx context.Context, op persistence.Op, write config.Writer) (persistence.Result, error) {
 		s.writes.Add(1)
 		return write(ctx, op)
@@ -235,12 +242,17 @@ func (s *changeSchedule) run(kind string, r request) bool {
 		s.mustSucceed("ann", r, nil)
 	}
 	after := s.stored()
+	for id := range after {
+		if stable := [2]string{id[0], ""}; id != stable && stored[id].content == "" {
+			s.bases[id] = [2]string{stored[stable].content, after[stable].content}
+		}
+	}
 	for _, e := range s.events("ann", "limit=20") {
 		if e.ID == newest {
 			break
 		}
 		if _, known := s.changes[e.ID]; !known {
-			s.changes[e.ID] = storedChange{stored, after}
+			s.changes[e.ID] = storedChange{stored, after, maps.Clone(s.bases)}
 		}
 	}
 	if problem := s.comparePreview(&preview, received, traffic); problem != "" {
@@ -342,6 +354,8 @@ func (c storedChange) overlaps(now storedState, id [2]string) bool {
 		return current != after || slices.ContainsFunc(slices.Collect(maps.Keys(now)), func(k [2]string) bool { return k[0] == id[0] && k != id })
 	case id[1] != "" && after.content == "" && !hasStable:
 		return true
+	case id[1] != "" && after.content == "" && c.overlapsStable(now, id):
+		return true
 	case before.content == "" || after.content == "" || current.content == "":
 		return current != after
 	case before.rule != after.rule && current.rule != after.rule:
@@ -351,6 +365,31 @@ func (c storedChange) overlaps(now storedState, id [2]string) bool {
 	for i := range a {
 		if b[i] != a[i] && n[i] != a[i] && n[i] != b[i] {
 			return true
+		}
+	}
+	return false
+}
+
+// overlapsStable reports whether a rollout that c removed and the stable version have changed the same
+// line differently since the rollout started.
+func (c storedChange) overlapsStable(now storedState, id [2]string) bool {
+	stable := [2]string{id[0], ""}
+	line := func(content string, i int) string {
+		if content == "" {
+			return ""
+		}
+		return strings.Split(content, "\n")[i]
+	}
+	for i, canary := range strings.Split(c.before[id].content, "\n") {
+		current := []string{line(now[stable].content, i)}
+		if before := line(c.before[stable].content, i); before != line(c.after[stable].content, i) {
+			current = append(current, before) // undoing the whole change set reverts this line first
+		}
+		for _, base := range c.bases[id] {
+			old := line(base, i)
+			if canary != old && slices.ContainsFunc(current, func(s string) bool { return s != old && s != canary }) {
+				return true
+			}
 		}
 	}
 	return false
