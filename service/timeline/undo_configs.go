@@ -36,7 +36,7 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 		return nil, err
 	}
 	set := s.o.Config.NewSet(undoSetName, config.Namespace(events[0].Subject.Namespace), u.By)
-	for _, c := range withRollbacksLast(withoutPromotedRollouts(changes)) {
+	for _, c := range withRollbacksLast(withoutEndedRollouts(withoutPromotedRollouts(changes))) {
 		err := s.o.Config.Revert(set.Plan(ctx), c.subject.configKey().Tenant, c.made, u.By)
 		if conflict, ok := errors.AsType[*merge.ConflictError](err); ok {
 			return nil, s.conflictError(c.subject, conflict)
@@ -53,6 +53,34 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 		ids[i] = strings.Clone(id) // the event outlives the request
 	}
 	return set.Apply(context.WithValue(ctx, undoneIDsKey{}, ids))
+}
+
+// withoutEndedRollouts drops the steps of each rollout that changes, sorted newest first, cover from
+// its start to its removal. Undoing them leaves no rollout, so nothing has to be merged into it.
+func withoutEndedRollouts(changes []configChange) (rest []configChange) {
+	steps, dropped := map[Subject][]int{}, map[int]bool{}
+	for i, c := range changes {
+		later := steps[c.subject]
+		switch {
+		case c.made.Gray != "" && c.made.After == config.ExpectAbsent:
+			steps[c.subject] = []int{i}
+		case later == nil || changes[later[len(later)-1]].made.Before != c.made.After:
+			delete(steps, c.subject)
+		case c.made.Before != config.ExpectAbsent:
+			steps[c.subject] = append(later, i)
+		default:
+			for _, step := range append(later, i) {
+				dropped[step] = true
+			}
+			delete(steps, c.subject)
+		}
+	}
+	for i, c := range changes {
+		if !dropped[i] {
+			rest = append(rest, c)
+		}
+	}
+	return rest
 }
 
 // withRollbacksLast moves the removal of each rollout, and its earlier steps, to the end of changes.
