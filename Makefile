@@ -135,7 +135,7 @@ test-long: workflows coredns h2spec mysql ## run the extended tests: more storag
 	$(MAKE) integrations-prepare PRODUCTS=rules-sentinel
 	$(MAKE) e2e-ui FILES=2
 	$(MAKE) sso sso-dex login-policy
-	$(MAKE) kube
+	$(MAKE) packages-check kube
 
 # The long form limits interruptions and permits no warning about a slow node, so no other package runs beside it.
 .PHONY: test-cluster

@@ -37,7 +37,7 @@ needs.packages-check       = $(filter-out zip,$(needs.packages)) root ip unshare
 needs.packages-trial       = $(needs.packages-check) history apt-get bwrap zip unzip $(call conda,$(BIN)/packages/full/pinned) \
                              $(if $(wildcard $(BIN)/packages/debian),,debootstrap)
 needs.kube                 = ca-certificates jq root ip unshare apt-get curl dig mariadbd $(call conda,$(BIN)/kube/conda/pinned)
-needs.test-long            = history venv prometheus dnsperf $(foreach target,test-mysql test-databases race sso usual kube,$(needs.$(target)))
+needs.test-long            = history venv prometheus dnsperf $(foreach target,test-mysql test-databases race sso usual packages-check kube,$(needs.$(target)))
 
 needs := $(sort $(foreach target,$(filter-out help,$(MAKECMDGOALS)),$(if $(filter ui%,$(target)),,go) $(needs.$(target))))
 ifneq ($(shell scripts/need $(needs) || echo missing),)
