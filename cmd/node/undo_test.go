@@ -72,6 +72,7 @@ func TestUndoOfConfigChanges(t *testing.T) {
 		"steps-and-abort":   {rollout + "start share:10 a=4;b=1, widen share:50, publish a=3;b=1, abort", []int{1, 2, 3, 5}, "a=3;b=1"},
 		"other-start":       {rollout + "abort, start share:10 a=3;b=1, abort", []int{1, 4}, "undo_conflict"},
 		"second-of-two":     {rollout + "abort, start share:10 a=3;b=1, abort", []int{2, 3, 4}, "a=1;b=1 share:10 a=2;b=1"},
+		"abort-and-update":  {rollout + "publish a=1;b=2, start share:10 a=3;b=2, abort", []int{3, 4}, "a=1;b=2 share:10 a=2;b=2"},
 		"promote":           {rollout + "promote", []int{2, 3}, "a=1;b=1"},
 		"promote-main":      {rollout + "promote", []int{2}, "a=1;b=1"},
 		"promote-rollout":   {rollout + "promote", []int{3}, "a=1;b=1"},

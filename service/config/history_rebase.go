@@ -8,11 +8,11 @@ import (
 	"github.com/pharos-registry/pharos/service/keypaths"
 )
 
-// rebasedContent returns the content with which a removed canary version returns. It includes the
-// changes to the main version since the rollout started, because a new canary version takes the
-// current main version as its [Base], and promoting it would otherwise overwrite those changes.
-func (s *Service) rebasedContent(ctx context.Context, removal *HistoryRow) (merge.Content, error) {
-	k, canary := removal.ConfigKey, stateOfRow(removal).content
+// rebasedContent returns the content that undoing the row undone gives a canary version. If the
+// rollout of that row has ended, it merges the changes to the main version since that rollout started
+// into canary. A returning rollout has a newer [Base], so promoting it would otherwise overwrite them.
+func (s *Service) rebasedContent(ctx context.Context, undone *HistoryRow, canary merge.Content) (merge.Content, error) {
+	k := undone.ConfigKey
 	main, err := s.plannedState(ctx, versionRef{key: k})
 	if main == nil || err != nil {
 		return canary, err
@@ -21,7 +21,7 @@ func (s *Service) rebasedContent(ctx context.Context, removal *HistoryRow) (merg
 	if err != nil {
 		return canary, err
 	}
-	first := firstMainChange(page.Items, removal)
+	first := firstMainChange(page.Items, undone)
 	if first == nil {
 		return canary, nil
 	}
@@ -39,16 +39,21 @@ func (s *Service) rebasedContent(ctx context.Context, removal *HistoryRow) (merg
 	}
 	merged, conflict := merge.Config(kind, k.DataID, base, main.content, canary)
 	if conflict != nil {
+		conflict.WithStable = true
 		return canary, conflictError(conflict)
 	}
 	return merged, s.CheckNamed(k, merged.Text) // merged content can exceed the size limit
 }
 
 // firstMainChange returns the oldest row of the main version since the start of the rollout that
-// removal ended, or nil. rows is newest first. If it lacks the start, the search begins at removal.
-func firstMainChange(rows []HistoryRow, removal *HistoryRow) *HistoryRow {
-	name, start := ReleaseOf(removal).Gray, removal.NID
-	i := slices.IndexFunc(rows, func(h HistoryRow) bool { return h.NID < removal.NID && startsOrEnds(&h, name) })
+// step belongs to. It returns nil if there is none, or if that rollout is still running. rows is
+// newest first. If it lacks the start, the search begins at step.
+func firstMainChange(rows []HistoryRow, step *HistoryRow) *HistoryRow {
+	name, start := ReleaseOf(step).Gray, step.NID
+	if !slices.ContainsFunc(rows, func(h HistoryRow) bool { return h.NID > step.NID && startsOrEnds(&h, name) }) && !startsOrEnds(step, name) {
+		return nil
+	}
+	i := slices.IndexFunc(rows, func(h HistoryRow) bool { return h.NID < step.NID && startsOrEnds(&h, name) })
 	if i >= 0 && ReleaseOf(&rows[i]).Kind == releaseGray {
 		start = rows[i].NID
 	}

@@ -184,7 +184,7 @@ func (s *Service) Revert(ctx context.Context, tenant string, m Made, author Auth
 	}
 	next, removal := stateOfRow(h), strings.TrimSpace(h.Op) == "D"
 	if removal && t.gray != "" && (now == nil || now.content != next.content) {
-		if next.content, err = s.rebasedContent(ctx, h); err != nil {
+		if next.content, err = s.rebasedContent(ctx, h, next.content); err != nil {
 			return err
 		}
 	}
@@ -193,7 +193,7 @@ func (s *Service) Revert(ctx context.Context, tenant string, m Made, author Auth
 	case removal && now.content == next.content && now.rule == next.rule:
 		return nil
 	case removal:
-		return revertConflict(t, "it was created again", now.content, next.content)
+		return revertConflict(t, "the undo would replace its new content", now.content, next.content)
 	case now == nil:
 		return revertConflict(t, "it was deleted", merge.Content{}, next.content)
 	default:
@@ -269,6 +269,11 @@ func (s *Service) revertedState(ctx context.Context, h *HistoryRow, m Made, curr
 	var conflict *merge.ConflictError
 	if next.content, conflict = merge.Config(kind, h.DataID, after.content, current.content, before.content); conflict != nil {
 		return nil, conflictError(conflict)
+	}
+	if t.gray != "" && next.content != current.content {
+		if next.content, err = s.rebasedContent(ctx, h, next.content); err != nil {
+			return nil, err
+		}
 	}
 	if next.content != before.content && next.content != current.content {
 		err = s.CheckNamed(t.key, next.content.Text) // merged content can exceed the size limit

@@ -109,15 +109,18 @@ func (s *Service) buildChangeSet(ctx context.Context, d *Draft) (*config.Set, St
 	set, extra := s.o.Configs.NewSet("draft", config.Namespace(d.Namespace), author), draftExtra{ID: d.ID}
 	for i := range body.Changes {
 		c, k := &body.Changes[i], d.configKey(body.Changes[i].Target)
+		base, baseErr := c.newBase(ctx, s.o.Configs, k)
 		switch current, err := readVersion(ctx, s.o.Configs, k, c.Gray); {
-		case err != nil:
-			return nil, Failed, err
+		case err != nil || baseErr != nil:
+			return nil, Failed, cmp.Or(err, baseErr)
+		case base != nil && d.State == Approved: // after that, the request itself may have changed the main version
+			return nil, Outdated, outdatedError(c.main())
 		case current.sameAs(c.Before):
 			if err := c.write(set.Plan(ctx), s.o.Configs, k, author); err != nil {
 				return nil, Failed, service.Wrap(service.CodeOf(err), err, c.String()+": "+service.Text(err))
 			}
 		case d.State == Approved:
-			return nil, Outdated, service.Errorf(service.Conflict, "%s has changed since the change request was submitted, so nothing was written; submit a new change request", c.String())
+			return nil, Outdated, outdatedError(c.Target)
 		case current.Content != c.After.Content: // if the content matches, an earlier attempt has already written it
 			extra.Overtaken = append(extra.Overtaken, c.String()+": "+service.Text(&config.OvertakenError{}))
 		}
@@ -125,6 +128,10 @@ func (s *Service) buildChangeSet(ctx context.Context, d *Draft) (*config.Set, St
 	set.Lock, err = journalLockName(d), set.Add(draftKind, extra)
 	set.Extras = append(set.Extras, body.Extras...)
 	return set, Outdated, err
+}
+
+func outdatedError(t Target) error {
+	return service.Errorf(service.Conflict, "%s has changed since the change request was submitted, so nothing was written; resubmit the change request", t.String())
 }
 
 // draftExtra is stored with a change set. It identifies the change request, and lists the changes
@@ -184,13 +191,18 @@ func (s *Service) finalize(ctx context.Context, id string, state State, problem 
 	})
 }
 
-// staleTargets returns the names of the targets that have changed since the request was submitted.
+// staleTargets returns the names of the targets that have changed since the request was submitted,
+// including the main version of each new rollout.
 func (s *Service) staleTargets(ctx context.Context, d *Draft, changes []Change) (names []string, _ error) {
 	for i := range changes {
-		c := &changes[i]
-		current, err := readVersion(ctx, s.o.Configs, d.configKey(c.Target), c.Gray)
-		if err != nil {
+		c, k := &changes[i], d.configKey(changes[i].Target)
+		current, err := readVersion(ctx, s.o.Configs, k, c.Gray)
+		base, baseErr := c.newBase(ctx, s.o.Configs, k)
+		if err = cmp.Or(err, baseErr); err != nil {
 			return nil, err
+		}
+		if base != nil && !slices.Contains(names, c.main().String()) {
+			names = append(names, c.main().String())
 		}
 		if !current.sameAs(c.Before) {
 			names = append(names, c.String())

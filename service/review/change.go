@@ -25,6 +25,9 @@ type Target struct {
 // String returns GROUP/NAME, followed by a space and the rollout name if t is a rollout.
 func (t Target) String() string { return strings.TrimSpace(t.Group + "/" + t.DataID + " " + t.Gray) }
 
+// main returns the main version of t's config.
+func (t Target) main() Target { return Target{Group: t.Group, DataID: t.DataID} }
+
 // Attributes holds everything that a config write can set besides the content.
 type Attributes struct {
 	Type    string `json:"type,omitempty"`
@@ -67,8 +70,9 @@ type Change struct {
 
 	SecretsDiffer bool `json:"secretsDiffer,omitempty"` // whether a masked secret differs between Before and After; set only in a View
 
-	// Stable is the main version at the time that a rollout change was submitted, for the preview of
-	// a closed change request. It is stored only if there is room, and a View never includes it.
+	// Stable is the main version at the time that a rollout change was submitted. A change that starts
+	// a rollout depends on it. For other changes, it serves the preview of a closed change request,
+	// and is stored only if there is room. A View never includes it.
 	Stable *Version `json:"stable,omitempty"`
 
 	held bool // the config has vanished from the database, so even an identical write has an effect
@@ -132,7 +136,7 @@ type changeRecorder struct {
 	changes map[Target]Change
 	size    int
 
-	stableSize int // bytes of content in Change.Stable
+	stableSize int // bytes of content in the optional Stable versions
 
 	// sameRollout is the last write that leaves a rollout unchanged. A request that only resumes the rollout
 	// or changes its guard includes this write, so that the approval applies to that exact version.
@@ -190,6 +194,22 @@ func (c *Change) isNoop() bool {
 
 func (c *Change) isRolloutWrite() bool { return c.Gray != "" && c.After.exists() }
 
+func (c *Change) startsRollout() bool { return c.isRolloutWrite() && !c.Before.exists() }
+
+// newBase returns the main version if c starts a rollout and the main content has changed since the
+// submission, and nil otherwise. A rollout takes the main version at its start as its [config.Base],
+// so promoting it would overwrite that change unnoticed.
+func (c *Change) newBase(ctx context.Context, configs *config.Service, k config.Key) (*Version, error) {
+	if !c.startsRollout() || c.Stable == nil { // earlier releases can omit Stable
+		return nil, nil
+	}
+	main, err := readVersion(ctx, configs, k, "")
+	if err != nil || main.content() == c.Stable.content() {
+		return nil, err
+	}
+	return &main, nil
+}
+
 func (r *changeRecorder) record(ctx context.Context, w *config.Write) error {
 	var earlier *Change
 	if c, ok := r.changes[Target{w.Key.Group, w.Key.DataID, w.Gray}]; ok {
@@ -206,12 +226,14 @@ func (r *changeRecorder) record(ctx context.Context, w *config.Write) error {
 		return nil
 	}
 	if c.Gray != "" && c.Stable == nil {
-		const maxStableBytes = maxBytes / 16 // for all Stable versions together, so that they rarely push a request over its limit
+		const maxStableBytes = maxBytes / 16 // for all optional Stable versions together, so that they rarely push a request over its limit
 		stable, err := readVersion(ctx, r.configs, w.Key, "")
 		if err != nil {
 			return err
 		}
-		if r.stableSize += len(stable.Content); r.stableSize <= maxStableBytes {
+		if c.startsRollout() {
+			c.Stable, r.size = &stable, r.size+len(stable.Content)
+		} else if r.stableSize += len(stable.Content); r.stableSize <= maxStableBytes {
 			c.Stable = &stable
 		}
 	}

@@ -57,6 +57,7 @@ func (a Actor) checkResubmit(d *Draft, body draftBody) error {
 type mergedChange struct {
 	Change
 
+	current  Version // the version that the change is compared with: Before, or the main version that a new rollout conflicts with
 	proposed Version
 	format   string
 	conflict bool // the content of After is not merged
@@ -87,10 +88,27 @@ func (s *Service) rebase(ctx context.Context, actor Actor, id string) (*Draft, [
 		if main := s.o.Configs.Copy(k, ""); main != nil {
 			format = cmp.Or(format, main.Type)
 		}
-		out[i] = mergedChange{Change: Change{Target: c.Target, Before: current}, proposed: c.After, format: format}
+		out[i] = mergedChange{Change: Change{Target: c.Target, Before: current}, current: current, proposed: c.After, format: format}
 		out[i].After, out[i].conflict = mergeVersion(c, &current, format)
+		base, err := c.newBase(ctx, s.o.Configs, k)
+		if err != nil {
+			return nil, nil, err
+		}
+		if base != nil && base.exists() && !current.exists() {
+			out[i].mergeBase(c.Stable, base)
+		}
 	}
 	return d, out, nil
+}
+
+// mergeBase merges the changes between two main versions into a new rollout.
+func (c *mergedChange) mergeBase(submitted, latest *Version) {
+	merged, conflict := merge.Config(c.format, c.DataID, submitted.content(), latest.content(), c.After.content())
+	if conflict != nil {
+		c.current, c.conflict = *latest, true
+		return
+	}
+	c.After.Content, c.After.MD5, c.After.Attributes.DataKey = merged.Text, config.Digest(merged.Text), merged.DataKey
 }
 
 // mergeVersion merges a change onto the current version. If both sides changed an attribute, the
@@ -127,7 +145,7 @@ func (s *Service) Rebase(ctx context.Context, actor Actor, id string) (*Rebased,
 			}
 			return new(actor.Secrets.Show(d.configKey(c.Target), v.Content))
 		}
-		out.Changes[i] = RebasedChange{Target: c.Target, Type: c.format, Current: show(&c.Before), CurrentMD5: c.Before.MD5, Proposed: show(&c.proposed), Conflict: c.conflict}
+		out.Changes[i] = RebasedChange{Target: c.Target, Type: c.format, Current: show(&c.current), CurrentMD5: c.current.MD5, Proposed: show(&c.proposed), Conflict: c.conflict}
 		if !c.conflict {
 			out.Changes[i].Merged = show(&c.After)
 		}

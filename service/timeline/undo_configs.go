@@ -151,7 +151,11 @@ func editedSince(edits []*Event, x Subject, at int64) (desc, tags bool) {
 }
 
 func (s *Service) conflictError(x Subject, c *merge.ConflictError) error {
-	return service.Errorf(service.Conflict, "%s was modified again after this change, and %s, so nothing was written; include the later change in the undo, or edit the config", x, c.Reason).
+	changed, advice := "was modified again after this change", "include the later change in the undo, or edit the config"
+	if c.WithStable {
+		changed, advice = "lacks a change that was made to the current version since the rollout started", "start a new rollout from the current version"
+	}
+	return service.Errorf(service.Conflict, "%s %s, and %s, so nothing was written; %s", x, changed, c.Reason, advice).
 		Keyed("undo_conflict", "subject", x.String(), "line", strconv.Itoa(c.Current.From+1), "current", s.quoteExcerpt(c.Current), "restored", s.quoteExcerpt(c.Other))
 }
 

@@ -34,6 +34,7 @@ type Excerpt struct {
 type ConflictError struct {
 	Reason         string
 	Current, Other Excerpt
+	WithStable     bool // Other is a rollout and Current is its config's main version; set by the caller
 }
 
 // Error returns the reason.
@@ -49,7 +50,7 @@ func Differing(reason, current, other string) *ConflictError {
 	for from < min(endA, endB) && a[endA-1] == b[endB-1] {
 		endA, endB = endA-1, endB-1
 	}
-	return &ConflictError{reason, Excerpt{current, from, endA}, Excerpt{other, from, endB}}
+	return &ConflictError{Reason: reason, Current: Excerpt{current, from, endA}, Other: Excerpt{other, from, endB}}
 }
 
 // Content is the content of a config.
@@ -274,7 +275,7 @@ func (m *merger) merge() (out []string, _ *ConflictError) {
 		done = m.extend(max(done, second.pop().End))
 		c.To, o.To = done+m.current.offset, done+m.other.offset
 		if !slices.Equal(m.current.lines[c.From:c.To], m.other.lines[o.From:o.To]) {
-			return nil, &ConflictError{fmt.Sprintf("both changes affect line %d", c.From+1), c, o}
+			return nil, &ConflictError{Reason: fmt.Sprintf("both changes affect line %d", c.From+1), Current: c, Other: o}
 		}
 		out = append(out, m.current.lines[c.From:c.To]...)
 	}
