@@ -9,6 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/review"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/timeline"
@@ -50,6 +53,42 @@ func TestProposedRolloutDependsOnCurrentVersion(t *testing.T) {
 		f.mustSucceed("ann", draftRequest("resubmit", proposed), &next)
 		f.mustSucceed("bob", draftRequest("approve", next), nil)
 		st.Equal(t, name, configState(f, name), c.hotfix+" share:10 "+c.merged)
+	}
+}
+
+func TestResubmittedRolloutStaysAutomatic(t *testing.T) {
+	t.Parallel()
+	f := newShopNode(t)
+	f.run(f.governance.changeRequests.Run)
+	var proposed, next review.Draft
+	f.mustSucceed("ann", configStep("app", "publish a=1;b=1"), nil)
+	start := configStep("app", "start share:10 a=2;b=1")
+	start.line += "&guard=back&seconds=600"
+	f.mustSucceed("ann", start.proposed(), &proposed)
+	f.mustSucceed("ann", configStep("app", "publish a=1;b=2"), nil)
+	f.wantError("bob", draftRequest("approve", proposed), "resubmit")
+	f.mustSucceed("ann", draftRequest("resubmit", proposed), &next)
+	f.mustSucceed("bob", draftRequest("approve", next), nil)
+	st.Equal(t, "the config", configState(f, "app"), "a=1;b=2 share:10 a=2;b=2")
+	progress := f.governance.configGuards.Status(t.Context(), st.Config("shop", "app"), auth.Viewer{}).Progress
+	st.Equal(t, "the content that may advance", progress.MD5, config.Digest("a=2\nb=2"))
+}
+
+func TestWideningOutdatedRolloutWarns(t *testing.T) {
+	t.Parallel()
+	f := newShopNode(t)
+	warns := func() bool {
+		warnings := f.preview("ann", configStep("app", "widen share:100")).Effects[0].Warnings
+		return slices.ContainsFunc(warnings, func(w service.Warning) bool { return w.Key == "rollout_lacks_change" })
+	}
+	for _, c := range []struct {
+		steps string
+		want  bool
+	}{{"publish a=1;b=1, start share:10 a=2;b=1", false}, {"publish a=1;b=2", true}, {"start share:10 a=2;b=2", false}} {
+		for step := range strings.SplitSeq(c.steps, ", ") {
+			f.mustSucceed("ann", configStep("app", step), nil)
+		}
+		st.Equal(t, "the warning after "+c.steps, warns(), c.want)
 	}
 }
 

@@ -67,6 +67,7 @@ type Extra struct {
 	Data json.RawMessage
 	Says []string // a human-readable description of the change, for a reviewer
 	// Repeatable means that Data depends on no earlier state, so its author can submit it again.
+	// If the content of a rollout changes on resubmission, its MD5 is replaced wherever Data has it.
 	Repeatable bool `json:",omitempty"`
 }
 

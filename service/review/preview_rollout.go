@@ -57,6 +57,9 @@ func mergeGuardEffects(p *service.Preview, effects []service.Effect) []service.E
 			if slices.ContainsFunc(guard.Attributes, func(a service.AttributeChange) bool { return a.Name == "healthPath" || a.Name == "healthPathResponds" }) {
 				e.Warnings = slices.DeleteFunc(e.Warnings, func(w service.Warning) bool { return w.Key == "health_path_failing" })
 			}
+			if slices.ContainsFunc(guard.Warnings, func(w service.Warning) bool { return w.Key == "rollout_outdated" }) { // has the same cause
+				e.Warnings = slices.DeleteFunc(e.Warnings, func(w service.Warning) bool { return w.Key == "rollout_lacks_change" })
+			}
 			e.Attributes, e.Warnings = append(e.Attributes, guard.Attributes...), append(e.Warnings, guard.Warnings...)
 		}
 		return i >= 0

@@ -1,6 +1,7 @@
 package review
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"slices"
@@ -176,7 +177,7 @@ func (s *Service) Resubmit(ctx context.Context, actor Actor, r Resubmission) (*D
 	if err != nil {
 		return nil, err
 	}
-	extras := &config.Set{Extras: body.Extras}
+	extras := &config.Set{Extras: rebaseExtras(body.Extras, changes)}
 	return s.Propose(ctx, actor, cmp.Or(r.Note, d.Note), func(ctx context.Context) error {
 		for i := range changes {
 			c := &changes[i]
@@ -190,6 +191,18 @@ func (s *Service) Resubmit(ctx context.Context, actor Actor, r Resubmission) (*D
 		_, err := extras.Apply(ctx)
 		return err
 	})
+}
+
+// rebaseExtras updates extras in place, so that they refer to the resubmitted content of each rollout.
+func rebaseExtras(extras []config.Extra, changes []mergedChange) []config.Extra {
+	for i := range changes {
+		if c := &changes[i]; c.isRolloutWrite() && c.proposed.MD5 != "" {
+			for j, x := range extras {
+				extras[j].Data = bytes.ReplaceAll(x.Data, []byte(c.proposed.MD5), []byte(c.After.MD5))
+			}
+		}
+	}
+	return extras
 }
 
 // resolve sets the content of c.After to the edited content in contents, if there is any for c. It

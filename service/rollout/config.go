@@ -232,7 +232,8 @@ func (c *Configs) propose(ctx context.Context, x *guardChange, before *configGua
 		says = append(says, "Reach all clients over "+x.Auto.secondsText()+" seconds, and then promote without another approval")
 	}
 	if err = set.Add(configGuardKind, x, says...); err == nil {
-		set.Extras[0].Repeatable = x.Auto.Seconds == 0 // a schedule belongs to one content
+		// A schedule for a running rollout belongs to its present content and stage.
+		set.Extras[0].Repeatable = x.Auto.Seconds == 0 || c.o.Configs.Copy(x.Config, persistence.BetaName) == nil
 		_, err = set.Apply(ctx)
 	}
 	return out, err

@@ -31,7 +31,17 @@ func (c *Configs) Warnings(ctx context.Context, k config.Key, name string, viewe
 	case o.tracking, isAbsent && len(o.members) > 0:
 		doubt = &service.Warning{Key: "canary_absent", Message: "no running client has the new version, so nothing shows that it works; check whether its clients have failed"}
 	}
-	return nonNilWarnings(o.members.failureWarning(), path, doubt, o.uncoveredWarning(viewer))
+	return nonNilWarnings(o.members.failureWarning(), c.outdatedWarning(ctx, k, name), path, doubt, o.uncoveredWarning(viewer))
+}
+
+// outdatedWarning warns if a rollout lacks a change to the main version.
+func (c *Configs) outdatedWarning(ctx context.Context, k config.Key, name string) *service.Warning {
+	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
+	defer cancel()
+	if base, err := c.o.Configs.BaseOf(ctx, k, name); err != nil || !base.Outdated { // a promotion checks again
+		return nil
+	}
+	return &service.Warning{Key: "rollout_lacks_change", Message: because(reasonOutdated).Message}
 }
 
 // uncoveredWarning names the services that share a config and have no canary.

@@ -192,7 +192,7 @@ export const common = {
     review_anonymous: 'Approvals require logged-in users. Create an administrator first.',
     review_empty: 'There are no changes to submit for approval.',
     review_decided: 'This change request has already been approved or closed.',
-    review_outdated: 'Nothing was published because a config changed after this change request was submitted. Submit a new change request.',
+    review_outdated: 'Nothing was published because a config changed after this change request was submitted. Edit and resubmit the request.',
     gray_outdated:
       'The config has changed since this rollout started, and promoting the rollout would revert that change. Apply the same change to the new version, or roll back and start a new rollout.',
     undo_conflict: 'A later change modified the same lines. Include that change in the undo, or edit the config.',

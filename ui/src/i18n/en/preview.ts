@@ -94,6 +94,7 @@ export const preview = {
       content_failed: ({ addresses }) => `The guard rolled back this content because it failed on ${addresses}. Try it as a rollout again.`,
       services_without_canary: ({ services }) =>
         `These services also use the config and have not tried the new version: ${services}. Select a canary in each of them first.`,
+      rollout_lacks_change: () => 'The current version has a newer change that the rollout lacks. Add that change to the rollout, or roll it back.',
       rollout_outdated: () => 'The rollout will pause because the current version has a newer change. Add that change to the rollout, or roll it back.',
       no_health_path: () => 'Without a health path, the guard detects only crashes. Enter a path such as /actuator/health.',
       canary_absent: () => 'No running client has the new version, so nothing shows that it works. Check whether its clients have failed.',

@@ -91,6 +91,7 @@ export const preview: Pick<Dictionary, 'preview'> = {
       canary_failing: ({ addresses }) => `新版本已在 ${addresses} 上出现故障。除非故障另有原因，否则请回滚。`,
       content_failed: ({ addresses }) => `这份内容曾在 ${addresses} 上出现故障，已被自动保护回滚。请重新通过灰度发布验证。`,
       services_without_canary: ({ services }) => `以下服务也使用此配置，但尚未验证新版本：${services}。请先在每个服务中选取一个灰度实例。`,
+      rollout_lacks_change: () => '当前版本在灰度开始后又有修改，新版本缺少该修改。请把该修改加入新版本，或回滚灰度。',
       rollout_outdated: () => '当前版本在灰度开始后又有修改，灰度将会暂停。请把该修改加入新版本，或回滚灰度。',
       no_health_path: () => '未设置健康检查路径，自动保护只能发现崩溃。请填写路径，例如 /actuator/health。',
       canary_absent: () => '没有运行中的客户端持有新版本，无法确认它能正常工作。请检查灰度范围内的客户端是否已经故障。',
