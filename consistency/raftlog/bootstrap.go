@@ -19,8 +19,8 @@ import (
 // Timing of the bootstrap protocol. A node without Raft state polls all listed members. If any
 // member has a log, the node waits to be added to that cluster. Otherwise, the node with existing
 // data, or else the node with the lowest address, becomes the candidate and requests grants. Each
-// node grants one candidate at a time, so only one candidate can reach a quorum of the listed
-// members and write the initial configuration.
+// node grants one candidate at a time, and only one that it can reach, so only one candidate can
+// reach a quorum of the listed members and write the initial configuration.
 const (
 	bootstrapPollInterval = 500 * time.Millisecond
 	// bootstrapGracePeriod is how long a quorum waits for the remaining members, so that nodes that
@@ -54,6 +54,7 @@ func (g *bootstrapGrant) tryGrant(candidate string) bool {
 // for that node ID.
 type bootstrapRequest struct {
 	Candidate string `json:"candidate,omitempty"`
+	Addr      string `json:"addr,omitempty"` // the candidate's peer address; empty from 0.6.0 and earlier releases
 }
 
 type bootstrapResponse struct {
@@ -90,9 +91,21 @@ func (n *Node) handleBootstrap(ctx context.Context, r bootstrapRequest) (bootstr
 		a.Log = n.logStatus(ctx)
 	}
 	if r.Candidate != "" && !has && (!a.OwnData || r.Candidate == n.ID()) && !a.Joining {
-		a.Granted = n.grant.tryGrant(r.Candidate)
+		a.Granted = n.reachesCandidate(ctx, r) && n.grant.tryGrant(r.Candidate)
 	}
 	return a, nil
+}
+
+// reachesCandidate reports whether this node can poll the candidate of r. Otherwise it would not learn
+// of the candidate's cluster, and would help to bootstrap a second one after the grant has expired.
+func (n *Node) reachesCandidate(ctx context.Context, r bootstrapRequest) bool {
+	if r.Candidate == n.ID() || r.Addr == "" {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, bootstrapCallTimeout)
+	defer cancel()
+	a, err := peer.Call[bootstrapRequest, bootstrapResponse](ctx, n.opt.Peer, r.Addr, rpcBootstrap, bootstrapRequest{})
+	return err == nil && a.ID == r.Candidate
 }
 
 func (n *Node) hasState() (bool, error) {
@@ -285,7 +298,7 @@ func (n *Node) bootstrap(ctx context.Context, s *store, memberCount int) (bool, 
 // collectGrants returns the nodes that grant this node the bootstrap. It returns nil if any member
 // already belongs to a cluster.
 func (n *Node) collectGrants(ctx context.Context) (servers []raft.Server) {
-	for _, a := range n.pollMembers(ctx, bootstrapRequest{Candidate: n.ID()}) {
+	for _, a := range n.pollMembers(ctx, bootstrapRequest{Candidate: n.ID(), Addr: n.selfPeerAddr()}) {
 		if a.HasState {
 			return nil
 		}

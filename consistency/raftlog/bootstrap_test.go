@@ -1,8 +1,10 @@
 package raftlog_test
 
 import (
+	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -96,6 +98,32 @@ func TestOnlyOneClusterBootstraps(t *testing.T) {
 			}
 			if s := l.waitConverged(10 * time.Second); len(s.Values) != 3 {
 				t.Errorf("seed %d: %v", seed, s.Values)
+			}
+		})
+	}
+}
+
+// A node that reaches the others, but that they cannot reach yet, does not bootstrap a second cluster.
+// A DNS server that has cached the absence of a pod's name has this effect.
+func TestUnreachableNodeDoesNotBootstrap(t *testing.T) {
+	for unresolved := range 3 {
+		synctest.Test(t, func(t *testing.T) {
+			var bootstraps atomic.Int32
+			l := newTestCluster(t, 3, func(_ int, o *raftlog.Options, _ *cluster.Options) {
+				o.Seed = func(context.Context) error { bootstraps.Add(1); return nil }
+			})
+			l.unresolved.Store(host(unresolved))
+			l.startAll()
+			faketime.Pass(30 * time.Second)
+			l.unresolved.Store("")
+			if n := bootstraps.Load(); n != 1 {
+				t.Fatalf("node %d is unreachable: %d bootstraps, want 1", unresolved, n)
+			}
+			for _, n := range l.nodes {
+				n.set(n.id, "1")
+			}
+			if s := l.waitConverged(10 * time.Second); len(s.Values) != 3 {
+				t.Errorf("node %d was unreachable: %v", unresolved, s.Values)
 			}
 		})
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -23,6 +24,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // testCluster is an in-process cluster.
 type testCluster struct {
+	unresolved atomic.Value // the address that no node can dial, if any
+
 	tb    testing.TB
 	net   *peertest.Network
 	cred  peer.Credentials
@@ -96,6 +99,21 @@ func (c *testCluster) startAll() {
 	}
 }
 
+// resolvingHost is a transport on which the cluster's unresolved address cannot be dialed. Unlike a
+// cut link, this leaves the connections from that address working.
+type resolvingHost struct {
+	peertest.Host
+
+	cluster *testCluster
+}
+
+func (h resolvingHost) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	if h.cluster.unresolved.Load() == addr {
+		return nil, &net.DNSError{Err: "no such host", Name: addr, IsNotFound: true}
+	}
+	return h.Host.Dial(ctx, addr)
+}
+
 func (n *node) start() {
 	tb := n.cluster.tb
 	tb.Helper()
@@ -105,7 +123,7 @@ func (n *node) start() {
 	}
 	p, err := peer.New(peer.Options{
 		Self: peer.Ident{ID: n.id, Member: addr(n.i)}, Listen: host(n.i), Credentials: n.cluster.cred,
-		Transport: n.cluster.net.Host(host(n.i)), Logger: log,
+		Transport: resolvingHost{n.cluster.net.Host(host(n.i)), n.cluster}, Logger: log,
 	})
 	if err != nil {
 		tb.Fatal(err)
