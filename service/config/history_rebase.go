@@ -45,9 +45,10 @@ func (s *Service) rebasedContent(ctx context.Context, undone *HistoryRow, canary
 	return merged, s.CheckNamed(k, merged.Text) // merged content can exceed the size limit
 }
 
-// firstMainChange returns the oldest row of the main version since the start of the rollout that
-// step belongs to. It returns nil if there is none, or if that rollout is still running. rows is
-// newest first. If it lacks the start, the search begins at step.
+// firstMainChange returns the first change to the main version since a rollout started. The step
+// argument is any history row of that rollout, and rows is the config's history, newest first.
+// If the history no longer includes the start of the rollout, the search begins at the given step.
+// The result is nil if the main version has not changed or the rollout is still running.
 func firstMainChange(rows []HistoryRow, step *HistoryRow) *HistoryRow {
 	name, start := ReleaseOf(step).Gray, step.NID
 	if !slices.ContainsFunc(rows, func(h HistoryRow) bool { return h.NID > step.NID && startsOrEnds(&h, name) }) && !startsOrEnds(step, name) {
