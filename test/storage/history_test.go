@@ -113,6 +113,11 @@ func testMillionHistoryRows(t *testing.T, db database.Server) {
 	measure("the cleanup of half the rows by age", 2*rows, clean)
 	cleaner.Keep = keep
 	measure("the cleanup of the rest by versions", 4*rows, clean)
+	if database.Of(db) == database.PostgreSQL {
+		// Between an automatic analysis and a vacuum, the planner reads the index entries of deleted rows.
+		_, err := db.DB("nacos").ExecContext(t.Context(), "VACUUM ANALYZE his_config_info")
+		st.Must(t, err)
+	}
 	catalog := measure("a connection", configs*keep, func() { st.Must(t, connect().Close()) }) // MySQL counts the rows of its catalog too
 	measure("the next cleanup", catalog+configs*keep/4, clean)
 	var left int
