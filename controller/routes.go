@@ -39,6 +39,8 @@ type Options struct {
 	// Current is the read barrier: it blocks until this node has applied all writes that were
 	// acknowledged before the call. If it is nil, the node is always up to date.
 	Current func(context.Context) error
+	// Barrier delays the response to a write until the other nodes serve it. It is nil for a single node.
+	Barrier WriteBarrier
 	// Closed reports whether an unmatched request under /v1/ns is blocked, and returns the response
 	// if so.
 	Closed func(*middleware.Request) (middleware.Raw, bool)
@@ -141,7 +143,7 @@ func (a *API) middlewares() []middleware.Middleware {
 	if o.Distro != nil {
 		mw = append(mw, o.Distro.Forward())
 	}
-	return append(mw, o.Guard.Acting())
+	return append(mw, a.awaitPeers(), o.Guard.Acting())
 }
 
 // addRoute validates r and registers it, wrapped in chain.

@@ -54,6 +54,7 @@ type clusterPart struct {
 	members     *cluster.Membership
 	raft        *raftlog.Node
 	recovery    *clusterRecovery
+	writes      peerWrites
 	stopReloads func()
 
 	states []nodeState // the readiness table; the remaining fields are its inputs
@@ -96,6 +97,7 @@ func (p *clusterPart) open(ctx context.Context, recoveryCopy *persistence.Copy) 
 	p.allNodes = peers.Alone(p.ops.Address())
 	if p.peer != nil {
 		p.allNodes = peers.New(p.ops.Address(), p.members, p.peer)
+		p.writes.open(p)
 	}
 	return nil
 }

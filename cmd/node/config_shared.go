@@ -21,6 +21,7 @@ func (p *configPart) watchSharedDatabase(users *auth.Service) {
 	}
 	o := shared.Options{
 		DB: p.store.mainDB, Config: p.service, Auth: users, Log: p.env.log, Peer: p.cluster.peer, Peers: p.cluster.peerAddresses,
+		Serving: func() bool { return p.cluster.check(noExternalConfigs) == nil },
 	}
 	if p.cluster.members != nil {
 		o.Members = func() (all []string) {
@@ -32,6 +33,7 @@ func (p *configPart) watchSharedDatabase(users *auth.Service) {
 		}
 	}
 	p.follower = shared.New(o)
+	p.cluster.writes.addExternal(p.follower)
 	p.env.loops = append(p.env.loops, p.follower.Run)
 	p.env.warmUpHooks = append(p.env.warmUpHooks, p.follower.Join)
 }

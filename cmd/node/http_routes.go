@@ -44,6 +44,7 @@ func (n *Node) openAPI() (err error) {
 		HSTS:        n.tls.httpConfig != nil,
 		Ready:       n.cluster.awaitModule,
 		Current:     n.cluster.awaitCurrent,
+		Barrier:     n.cluster.writes.forHTTP(),
 		Closed:      registry.Closed(n.naming.service),
 		Guard:       n.auth.guard,
 		Intentions:  n.naming.intentions,

@@ -22,6 +22,8 @@ import (
 //  6. [writePath.commit] applies the op to an external database, or else
 //  7. [writePath.commitEmbedded] applies it to the embedded one, through Raft in a cluster.
 //  8. [persistence.DB.Watch] delivers the committed change to the config cache and its listeners.
+//
+// The HTTP API then waits for the other nodes; see [peerWrites].
 type writePath struct {
 	store *dataStore
 	db    *persistence.DB
@@ -71,7 +73,11 @@ func (w *writePath) commit(ctx context.Context, op persistence.Op) (persistence.
 	if w.db == w.store.embeddedDB {
 		return w.commitEmbedded(ctx, op)
 	}
-	return w.db.Apply(ctx, op)
+	result, err := w.db.Apply(ctx, op)
+	if err == nil {
+		w.store.cluster.writes.external.Record()
+	}
+	return result, err
 }
 
 // commitEmbedded fails instead of waiting for a stalled disk.
@@ -86,6 +92,9 @@ func (w *writePath) commitEmbedded(ctx context.Context, op persistence.Op) (resu
 		result, err = w.store.cluster.replicate(ctx, op)
 	} else {
 		result, err = w.db.Apply(ctx, op)
+	}
+	if err == nil {
+		w.store.cluster.writes.log.Record()
 	}
 	if errors.Is(err, context.Canceled) && errors.Is(context.Cause(ctx), stall.ErrStalled) {
 		err = service.Wrap(service.Unavailable, errors.Join(stall.ErrStalled, service.ErrUnconfirmed),

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
-	"github.com/pharos-registry/pharos/test/support/faketime"
 )
 
 // pushTypes waits three seconds of fake time, and returns the types of the pushes that have
@@ -33,7 +32,6 @@ func addReader(t *testing.T, m *nodetest.Member, admin, user string) (token stri
 	post(t, m, "/v1/auth/users", admin, url.Values{"username": {user}, "password": {"a-long-one"}})
 	post(t, m, "/v1/auth/roles", admin, url.Values{"username": {user}, "role": {user}})
 	post(t, m, "/v1/auth/permissions", admin, readAll(user))
-	faketime.Pass(time.Second) // the other nodes apply a write a moment after it is acknowledged
 	return login(t, m, user, "a-long-one")
 }
 

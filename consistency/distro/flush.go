@@ -31,26 +31,31 @@ func (s *Syncer) Current(ctx context.Context) {
 	wg.Wait()
 }
 
-// Flush waits until the changes made so far have been sent to the members that are up or starting,
-// so that they outlive this node. It skips a member whose last batch failed, and waits at most
-// flushTimeout. It returns false after Handover, when removals are no longer replicated.
+// Flush waits until the members that are up or starting have stored the changes made so far, so that
+// those members serve the changes, and the changes outlive this node. It skips a member whose last
+// batch failed, or whose oldest unsent change is older than flushTimeout. It returns false after
+// Handover, when removals are no longer replicated.
 func (s *Syncer) Flush(ctx context.Context) bool {
+	type batch struct {
+		sent     <-chan struct{}
+		deadline time.Time
+	}
 	v := s.opt.Members.View()
-	var sent []<-chan struct{}
+	var batches []batch
 	s.mu.Lock()
 	for addr, l := range s.links {
-		if m, _ := v.Member(addr); m.State <= cluster.Up {
-			if c := l.sendNow(); c != nil {
-				sent = append(sent, c)
-			}
+		if m, _ := v.Member(addr); m.State > cluster.Up {
+			continue
+		}
+		if sent, oldestChange := l.sendNow(); sent != nil {
+			batches = append(batches, batch{sent, oldestChange.Add(flushTimeout)})
 		}
 	}
 	s.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
-	defer cancel()
-	for _, c := range sent {
+	for _, b := range batches {
 		select {
-		case <-c:
+		case <-b.sent:
+		case <-time.After(time.Until(b.deadline)):
 		case <-ctx.Done():
 		}
 	}

@@ -58,20 +58,20 @@ func signal(c chan<- struct{}) {
 }
 
 // sendNow makes the link send its pending changes without the usual delay, and returns a channel
-// that is closed after the attempt. It returns nil if nothing is pending, or if the link is
-// failing.
-func (l *link) sendNow() <-chan struct{} {
+// that is closed after the attempt, and the time of the oldest unsent change. The channel is nil if
+// nothing is pending, or if the link is failing.
+func (l *link) sendNow() (sent <-chan struct{}, oldestChange time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.failing || len(l.dirtyIDs)+l.inFlight == 0 {
-		return nil
+		return nil, time.Time{}
 	}
 	if l.attemptDone == nil {
 		l.attemptDone = make(chan struct{})
 	}
 	signal(l.wake)
 	signal(l.skipDelay)
-	return l.attemptDone
+	return l.attemptDone, l.oldestChange
 }
 
 func (l *link) pending() int {

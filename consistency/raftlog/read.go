@@ -43,6 +43,12 @@ func (n *Node) Read(ctx context.Context) error {
 	}
 }
 
+// AwaitApplied blocks until this node has applied the command at index, which is a result of
+// [Node.Applied] on any node.
+func (n *Node) AwaitApplied(ctx context.Context, index uint64) error {
+	return n.waitApplied(ctx, index)
+}
+
 // readIndex gets the read index from this node within ctx, or from the leader within leaderCtx.
 func (n *Node) readIndex(ctx, leaderCtx context.Context) (uint64, error) {
 	if n.raft.State() == raft.Leader {

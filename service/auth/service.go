@@ -145,6 +145,9 @@ func (s *Service) Reload(ctx context.Context) error {
 	return s.tables.reload(ctx)
 }
 
+// Refresh reloads the tables if a change has been reported since they were read.
+func (s *Service) Refresh(ctx context.Context) error { return s.tables.reloadIfStale(ctx) }
+
 // Run reloads the tables, periodically and after Stale, and stores the last-used times of named
 // tokens and the failed logins. It returns when ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {

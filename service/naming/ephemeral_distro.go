@@ -29,6 +29,9 @@ type Spread struct {
 	Outdated func(context.Context) error
 	// Reachable reports whether a load balancer would send clients to this node. It may be nil.
 	Reachable func() bool
+	// OnChange is called after this node has queued a change that clients can see, except for a
+	// deregistration that waits for the peers itself. It must not block, and may be nil.
+	OnChange func()
 }
 
 // replication is the registry's cluster state.
@@ -98,11 +101,26 @@ func (r *Registry) ownedSince(c *client) (since int64, owned bool) {
 // replicateChange replicates a change that reg's client made. This and the other replicate methods
 // require client.mu, which keeps changes in order.
 func (r *Registry) replicateChange(reg *registration) {
+	r.replicateRevision(reg)
+	if reg.client.ephemeral {
+		r.reportChange()
+	}
+}
+
+// replicateRevision gives reg a new revision and replicates it. By itself, that only renews the lease.
+func (r *Registry) replicateRevision(reg *registration) {
 	if r.replicas == nil || !reg.client.ephemeral {
 		return
 	}
 	reg.rev = r.replicas.Syncer.Clock().Next(reg.rev)
 	r.replicas.Syncer.Changed(r.indexRecord(reg))
+}
+
+// reportChange calls Spread.OnChange.
+func (r *Registry) reportChange() {
+	if r.replicas != nil && r.replicas.OnChange != nil {
+		r.replicas.OnChange()
+	}
 }
 
 // replicateChangeAt replicates a change to reg that happened at the earlier time ms. It

@@ -164,8 +164,12 @@ func (r *Registry) publishAt(c *client, p slotKey, in *Instance, now int64, mixe
 			e.lastChanged = now
 			e.mu.Unlock()
 		}
-		r.replicateChange(reg)
-		return r.updateRank(reg) || changed, nil
+		r.replicateRevision(reg)
+		changed = r.updateRank(reg) || changed
+		if changed && c.ephemeral {
+			r.reportChange()
+		}
+		return changed, nil
 	}
 	e := r.lockEntry(p.Key)
 	defer e.mu.Unlock()

@@ -71,7 +71,9 @@ func (s *Service) Deregister(ctx context.Context, r *Registration) error {
 		return err
 	}
 	if r.Ephemeral && isMirror(&Instance{Metadata: metadata}) {
-		s.ephemeral.deregisterHTTP(r, true)
+		if s.ephemeral.deregisterHTTP(r, true) {
+			s.reportChange()
+		}
 		return nil
 	}
 	removed, err := s.operationsFor(r.Ephemeral).deregister(ctx, r)

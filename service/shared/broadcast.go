@@ -2,57 +2,110 @@ package shared
 
 import (
 	"context"
+	"errors"
+	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// rpcChanged is the peer call with which a node reports its writes.
-const rpcChanged = "shared.changed"
+// Names of the peer calls.
+const (
+	rpcChanged = "shared.changed" // reports a node's writes
+	rpcApplied = "shared.applied" // returns once the reports so far have been applied
+)
 
 // reportTimeout limits one report. A peer that takes longer finds the change by polling.
 const reportTimeout = 3 * time.Second
 
-// reportInterval is the least time between two reports. A single write is reported immediately, and
-// the writes of a burst share a call and a query on each peer.
+// reportInterval is the least time between two reports for which no request waits. A single write is
+// reported immediately, and the writes of a burst share a call and a query on each peer.
 const reportInterval = 15 * time.Millisecond
-
-// handleReport queues a peer's report of changed data and returns, so that the peer does not wait
-// while applyReports reloads the data.
-func (f *Follower) handleReport(_ context.Context, c changeReport) (struct{}, error) {
-	f.claims.reported(&c)
-	f.incoming.add(&c)
-	wake(f.incomingReady)
-	return struct{}{}, nil
-}
 
 // peerQueue holds the changes that have yet to be reported to one peer.
 type peerQueue struct {
-	pending changeBuffer
-	ready   chan struct{}
-	stop    context.CancelFunc
+	addr      string
+	pending   changeBuffer
+	turn      chan struct{} // holds a token while a report is in flight; capacity 1
+	scheduled atomic.Bool   // a goroutine of broadcast is waiting for the turn
 }
 
-// broadcast reports this node's writes to all peers until ctx is canceled.
+// acquireTurn waits until no report is in flight. It returns false if ctx is canceled first.
+func (q *peerQueue) acquireTurn(ctx context.Context) bool {
+	select {
+	case q.turn <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// peerQueues holds a queue for each peer. Its zero value is ready to use.
+type peerQueues struct {
+	mu     sync.Mutex // guards the following field
+	byAddr map[string]*peerQueue
+}
+
+// update drops the queues of former peers, and returns the queues of the given peers.
+func (p *peerQueues) update(peers []string) []*peerQueue {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.byAddr == nil {
+		p.byAddr = map[string]*peerQueue{}
+	}
+	maps.DeleteFunc(p.byAddr, func(addr string, _ *peerQueue) bool { return !slices.Contains(peers, addr) })
+	queues := make([]*peerQueue, len(peers))
+	for i, addr := range peers {
+		if p.byAddr[addr] == nil {
+			p.byAddr[addr] = &peerQueue{addr: addr, turn: make(chan struct{}, 1)}
+		}
+		queues[i] = p.byAddr[addr]
+	}
+	return queues
+}
+
+// get returns the queue of a peer, or nil if nothing has been queued for it yet.
+func (p *peerQueues) get(addr string) *peerQueue {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.byAddr[addr]
+}
+
+// report queues c for all peers.
+func (f *Follower) report(c *changeReport) {
+	if f.o.Peer == nil {
+		return
+	}
+	for _, q := range f.outgoing.update(f.o.Peers()) {
+		q.pending.add(c)
+	}
+	wake(f.outgoingReady)
+}
+
+// broadcast sends the queued changes until ctx is canceled. Each peer gets its own goroutine, so that
+// an unresponsive peer does not delay the others.
 func (f *Follower) broadcast(ctx context.Context) {
-	b := broadcaster{follower: f, queues: map[string]*peerQueue{}}
-	defer b.wg.Wait()
-	defer b.stopExcept(nil)
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-f.outgoingReady:
 		}
-		c := f.outgoing.drain()
-		if c.isEmpty() {
-			continue
-		}
-		for _, queue := range b.syncPeers(ctx) {
-			queue.pending.add(&c)
-			wake(queue.ready)
+		for _, q := range f.outgoing.update(f.o.Peers()) {
+			if q.scheduled.Swap(true) {
+				continue
+			}
+			wg.Go(func() {
+				if q.acquireTurn(ctx) {
+					q.scheduled.Store(false)
+					_ = f.sendReport(ctx, q) // sendReport has logged a failure
+				}
+			})
 		}
 		select {
 		case <-ctx.Done():
@@ -61,55 +114,34 @@ func (f *Follower) broadcast(ctx context.Context) {
 	}
 }
 
-// broadcaster holds a queue for each peer. It is used by a single goroutine.
-type broadcaster struct {
-	follower *Follower
-	queues   map[string]*peerQueue
-	wg       sync.WaitGroup // tracks the queues' goroutines
+// sendReport sends all changes in q with one call, and releases the turn, which the caller must hold.
+func (f *Follower) sendReport(ctx context.Context, q *peerQueue) error {
+	defer func() { <-q.turn }()
+	c := q.pending.drain()
+	if c.isEmpty() {
+		return nil
+	}
+	call, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	_, err := peer.Call[changeReport, struct{}](call, f.o.Peer, q.addr, rpcChanged, c)
+	if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
+		f.stats.failedReports.Add(1)
+		f.o.Log.Debug("failed to notify peer of database change; peer will detect it by polling", "peer", q.addr, "error", err)
+	}
+	return err
 }
 
-// syncPeers returns a queue for each current peer. Each queue has its own goroutine, so that an
-// unresponsive peer does not delay the others.
-func (b *broadcaster) syncPeers(ctx context.Context) map[string]*peerQueue {
-	peers := b.follower.o.Peers()
-	b.stopExcept(peers)
-	for _, addr := range peers {
-		if b.queues[addr] != nil {
-			continue
+// AwaitPeer reports this node's writes to the peer at addr without the usual delay, and waits until
+// the peer has applied them.
+func (f *Follower) AwaitPeer(ctx context.Context, addr string) error {
+	if q := f.outgoing.get(addr); q != nil {
+		if !q.acquireTurn(ctx) {
+			return ctx.Err()
 		}
-		peerCtx, stop := context.WithCancel(ctx)
-		queue := &peerQueue{ready: make(chan struct{}, 1), stop: stop}
-		b.queues[addr] = queue
-		b.wg.Go(func() { b.follower.sendReports(peerCtx, addr, queue) })
-	}
-	return b.queues
-}
-
-// stopExcept stops the queue of every peer whose address is not in currentPeers.
-func (b *broadcaster) stopExcept(currentPeers []string) {
-	for addr, queue := range b.queues {
-		if !slices.Contains(currentPeers, addr) {
-			queue.stop()
-			delete(b.queues, addr)
+		if err := f.sendReport(ctx, q); err != nil {
+			return err
 		}
 	}
-}
-
-// sendReports sends queued changes to one peer until ctx is canceled. Each call carries all changes
-// that have accumulated.
-func (f *Follower) sendReports(ctx context.Context, addr string, queue *peerQueue) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-queue.ready:
-		}
-		call, cancel := context.WithTimeout(ctx, reportTimeout)
-		_, err := peer.Call[changeReport, struct{}](call, f.o.Peer, addr, rpcChanged, queue.pending.drain())
-		cancel()
-		if err != nil && ctx.Err() == nil {
-			f.stats.failedReports.Add(1)
-			f.o.Log.Debug("failed to notify peer of database change; peer will detect it by polling", "peer", addr, "error", err)
-		}
-	}
+	_, err := f.o.Peer.Call(ctx, addr, rpcApplied, nil)
+	return err
 }

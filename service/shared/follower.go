@@ -33,6 +33,7 @@ type Options struct {
 	Peers func() []string // returns the peer addresses of the other reachable members
 
 	Members func() []string // returns the addresses of all members in a stable order; nil on a standalone server
+	Serving func() bool     // reports whether this node serves configs; nil means always
 
 	Poll time.Duration // interval for reading the config history; 0 means 2 seconds
 	Scan time.Duration // interval for scanning config modification times; 0 means 25 seconds
@@ -44,11 +45,14 @@ type Options struct {
 type Follower struct {
 	o Options
 
-	outgoing      changeBuffer  // this node's writes, to be reported to peers
+	outgoing      peerQueues    // this node's writes, to be reported to peers
 	outgoingReady chan struct{} // signals that outgoing has changes; capacity 1
 
 	incoming      changeBuffer  // the changes that peers have reported
 	incomingReady chan struct{} // signals that incoming has changes; capacity 1
+
+	awaiting chan chan struct{} // receives a channel to close once incoming has been applied
+	stopped  chan struct{}      // closed when reports are no longer applied
 
 	peerScanned chan struct{} // signals that peerScan has been set; capacity 1
 	peerScan    atomic.Uint64 // the checksum of a peer's latest scan
@@ -73,13 +77,17 @@ func New(o Options) *Follower {
 	if o.Full == 0 {
 		o.Full = 9 * time.Minute // and within the documented 10 minutes
 	}
-	f := &Follower{o: o, peerScanned: make(chan struct{}, 1), outgoingReady: make(chan struct{}, 1), incomingReady: make(chan struct{}, 1)}
+	f := &Follower{
+		o: o, peerScanned: make(chan struct{}, 1), outgoingReady: make(chan struct{}, 1), incomingReady: make(chan struct{}, 1),
+		awaiting: make(chan chan struct{}), stopped: make(chan struct{}),
+	}
 	o.DB.Watch(f.handleEvent)
 	o.DB.ObserveRestore(func() { f.restored.Store(true) })
 	o.DB.ObserveAttempts(f.claims.begin)
 	if o.Peer != nil {
 		peer.Handle(o.Peer, rpcExchange, f.handleExchange)
 		peer.Handle(o.Peer, rpcChanged, f.handleReport)
+		o.Peer.Handle(rpcApplied, f.handleApplied)
 	}
 	return f
 }
@@ -117,38 +125,10 @@ func (f *Follower) handleEvent(e *persistence.Event) {
 	f.report(&c)
 }
 
-func (f *Follower) report(c *changeReport) {
-	if f.o.Peer != nil {
-		f.outgoing.add(c)
-		wake(f.outgoingReady)
-	}
-}
-
 func wake(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
 	default: // a wakeup is already pending
-	}
-}
-
-// applyReports reloads the data that peers report as changed, until ctx is canceled.
-func (f *Follower) applyReports(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-f.incomingReady:
-		}
-		c := f.incoming.drain()
-		if c.Users {
-			f.o.Auth.Stale() // a revocation must not wait for the configs
-		}
-		f.stats.reported.Add(int64(len(c.Configs)))
-		f.logFailure(ctx, f.o.DB.Sync(ctx, c.scope()))
-		if c.Scan != 0 {
-			f.peerScan.Store(c.Scan)
-			wake(f.peerScanned)
-		}
 	}
 }
 

@@ -44,6 +44,7 @@ func testOneDatabase(t *testing.T, s database.Server) {
 	t.Helper()
 	for name, fn := range map[string]func(*testing.T, database.Server){
 		"peers are told":               testPeersAreNotified,
+		"peers confirm":                testAwaitPeer,
 		"switches of others":           testSwitchesPropagate,
 		"users of others":              testUsersPropagate,
 		"poll finds what was not told": testPollFindsUnreportedChanges,

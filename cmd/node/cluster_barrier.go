@@ -1,0 +1,75 @@
+package node
+
+import (
+	"context"
+	"encoding/binary"
+
+	"github.com/pharos-registry/pharos/cmd/node/internal/writebarrier"
+	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/controller"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/shared"
+)
+
+// rpcAwaitLog returns once the peer serves the Raft log up to the index in the request.
+const rpcAwaitLog = "node.await-log"
+
+// peerWrites connects the ways in which a write reaches the other nodes to the write barrier. Its
+// fields are nil where they do not apply, such as on a standalone server.
+type peerWrites struct {
+	barrier  *writebarrier.Barrier
+	log      *writebarrier.Source // the Raft log
+	external *writebarrier.Source // the external database
+}
+
+// open creates the barrier of a cluster member, with the Raft log as its first source.
+func (w *peerWrites) open(p *clusterPart) {
+	w.barrier = writebarrier.New(p.members.View)
+	p.env.closers = append(p.env.closers, w.barrier.Close)
+	w.log = w.barrier.Add(writebarrier.Replication{
+		Position: p.raft.Applied,
+		Confirm: func(ctx context.Context, addr string, index uint64) error {
+			_, err := p.peer.Call(ctx, addr, rpcAwaitLog, binary.BigEndian.AppendUint64(nil, index))
+			return err
+		},
+	})
+}
+
+// addExternal makes the barrier wait until the peers have read this node's writes from the external
+// database.
+func (w *peerWrites) addExternal(f *shared.Follower) {
+	if w.barrier != nil {
+		w.external = w.barrier.Add(writebarrier.Replication{
+			Confirm: func(ctx context.Context, addr string, _ uint64) error { return f.AwaitPeer(ctx, addr) },
+		})
+	}
+}
+
+// forHTTP returns the barrier for the HTTP API, or nil on a standalone server.
+func (w *peerWrites) forHTTP() controller.WriteBarrier {
+	if w.barrier == nil {
+		return nil
+	}
+	return w.barrier
+}
+
+// serveAwaitLog registers the handler of rpcAwaitLog. Applying an entry updates all in-memory state
+// except the accounts, which are otherwise reloaded in the background.
+func serveAwaitLog(p *clusterPart, accounts *auth.Service) {
+	if p.peer == nil {
+		return
+	}
+	p.peer.Handle(rpcAwaitLog, func(ctx context.Context, index []byte) ([]byte, error) {
+		if len(index) != 8 {
+			return nil, peer.Errorf(peer.BadRequest, "invalid log index")
+		}
+		if !p.caughtUp.Load() { // a node that is still loading the log must not delay writes
+			return nil, nil
+		}
+		err := p.raft.AwaitApplied(ctx, binary.BigEndian.Uint64(index))
+		if err == nil && p.mainDB == p.embeddedDB {
+			err = accounts.Refresh(ctx)
+		}
+		return nil, err
+	})
+}
