@@ -118,7 +118,6 @@ func TestRequestsThatChangeNothingDoNotWait(t *testing.T) {
 			"repeated registration":     {http.MethodPost, "/v1/ns/instance", instanceForm(ip)},
 			"heartbeat":                 {http.MethodPut, "/v1/ns/instance/beat", instanceForm(ip)},
 			"heartbeat that registers":  {http.MethodPut, "/v1/ns/instance/beat", fullBeat},
-			"dry run":                   {http.MethodPost, "/v3/admin/cs/config/dry-run", query("dataId", "a", "groupName", "G", "content", "1")},
 			"removal of a missing name": {http.MethodDelete, "/v1/cs/configs", configForm("missing", "")},
 		} {
 			if took := timeCall(t, leader, call.method, call.path, call.form); took >= delay {

@@ -31,7 +31,7 @@ type progress struct {
 	last    *round // the latest round that has started
 	next    *round // the round that starts after last; nil if no write needs one
 	running bool   // a goroutine is working through the rounds
-	failing bool   // the latest round that has ended failed
+	lagging bool   // the latest round that has ended failed, or was late and left further writes to confirm
 }
 
 // wait is what one write needs from one peer.
@@ -56,7 +56,7 @@ func (w wait) await(ctx context.Context) {
 }
 
 // request asks the responsive peers to confirm the writes so far, and appends the waits for those that
-// are not failing. It includes starting peers, which may be ready before this node notices.
+// are not lagging. It includes starting peers, which may be ready before this node notices.
 func (s *Source) request(waits []wait) []wait {
 	b := s.barrier
 	position := s.Position()
@@ -77,7 +77,7 @@ func (s *Source) request(waits []wait) []wait {
 			s.peers[m.Addr] = p
 		}
 		w := s.join(p, m, position)
-		if !p.failing {
+		if !p.lagging {
 			waits = append(waits, w)
 		}
 	}
@@ -129,7 +129,7 @@ func (s *Source) advance(p *progress, r *round) *round {
 	s.barrier.mu.Lock()
 	defer s.barrier.mu.Unlock()
 	close(r.done)
-	p.failing = false
+	p.lagging = p.next != nil && time.Since(r.requested) > Limit
 	if p.next == nil {
 		p.running = false
 		return nil
@@ -143,7 +143,7 @@ func (s *Source) retry(p *progress, member string, r *round) *round {
 	b := s.barrier
 	b.mu.Lock()
 	close(r.done)
-	p.failing = true
+	p.lagging = true
 	if p.next != nil {
 		close(p.next.done)
 	}
