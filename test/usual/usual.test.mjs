@@ -119,12 +119,49 @@ test('curl, Java and the console register, discover, publish, listen and roll ba
   await done(...Object.values(tabs));
 });
 
-// This test uses fetch, because a write usually reaches the other nodes before curl has started.
+/** Logs in, and returns a function that sends a request. It uses fetch, because a write could reach the other nodes before curl has started. */
+async function logInWithFetch(username) {
+  const { accessToken } = JSON.parse(await curl('POST', 'v1/auth/login', { username, password }));
+  return (method, endpoint, fields, headers) => fetch(`${on.server.nginx.url}${endpoint}?${new URLSearchParams({ accessToken, ...fields })}`, { method, headers });
+}
+
+test('the next request sees a write that nginx sent to another node', { skip }, async () => {
+  const admin = await logInWithFetch('nacos');
+  const send = async (...request) => {
+    const response = await admin(...request);
+    assert.equal(response.status, 200, request.slice(0, 2).join(' '));
+    return response.text();
+  };
+  await send('POST', 'v1/auth/users', { username: 'auditor', password });
+  await send('POST', 'v1/auth/roles', { username: 'auditor', role: 'auditors' });
+  const auditor = await logInWithFetch('auditor');
+  const permission = { role: 'auditors', resource: ':*:*', action: 'r' };
+  const key = { ...config, dataId: 'counter.txt' };
+  const weights = async () => JSON.parse(await send('GET', 'v1/ns/instance/list', { serviceName: 'counter' })).hosts.map((host) => host.weight);
+  for (let round = 0; round < 20; round++) {
+    await send('POST', 'v1/cs/configs', { ...key, content: round });
+    assert.equal(await send('GET', 'v1/cs/configs', key), String(round));
+    await send('POST', 'v1/auth/permissions', permission);
+    assert.equal((await auditor('GET', 'v1/cs/configs', key)).status, 200);
+    await send('DELETE', 'v1/auth/permissions', permission);
+    assert.equal((await auditor('GET', 'v1/cs/configs', key)).status, 403);
+    await send('DELETE', 'v1/cs/configs', key);
+    assert.equal((await admin('GET', 'v1/cs/configs', key)).status, 404);
+
+    const instance = { serviceName: 'counter', ip: '127.0.0.1', port: 7000 + round };
+    await send('POST', 'v1/ns/instance', instance);
+    assert.deepEqual(await weights(), [1]);
+    await send('PUT', 'v1/ns/instance', { ...instance, weight: 2 });
+    assert.deepEqual(await weights(), [2]);
+    await send('DELETE', 'v1/ns/instance', instance);
+    assert.deepEqual(await weights(), []);
+  }
+});
+
 test('the status of a rollout shows a write that nginx sent to another node', { skip }, async () => {
-  const { accessToken } = JSON.parse(await curl('POST', 'v1/auth/login', { username: 'nacos', password }));
+  const admin = await logInWithFetch('nacos');
   const send = async (method, endpoint, fields, headers) => {
-    const query = new URLSearchParams({ accessToken, dataId: 'staged.txt', group: config.group, groupName: config.group, ...fields });
-    const response = await fetch(`${on.server.nginx.url}${endpoint}?${query}`, { method, headers });
+    const response = await admin(method, endpoint, { dataId: 'staged.txt', group: config.group, groupName: config.group, ...fields }, headers);
     assert.equal(response.status, 200);
     return response.json();
   };
