@@ -27,6 +27,7 @@ func (f *Follower) handleApplied(ctx context.Context, _ []byte) ([]byte, error) 
 	}
 	select {
 	case <-applied:
+		_ = f.o.Auth.Refresh(ctx) // the auth service repeats and logs a failed reload
 		return nil, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
@@ -60,9 +61,6 @@ func (f *Follower) applyQueued(ctx context.Context) {
 	}
 	f.stats.reported.Add(int64(len(c.Configs)))
 	f.logFailure(ctx, f.o.DB.Sync(ctx, c.scope()))
-	if c.Users {
-		f.logFailure(ctx, f.o.Auth.Refresh(ctx))
-	}
 	if c.Scan != 0 {
 		f.peerScan.Store(c.Scan)
 		wake(f.peerScanned)
