@@ -48,6 +48,7 @@ func newConfig(ctx context.Context, e *env, store *dataStore, c *clusterPart, de
 		Peers: p.cluster.allNodes,
 	})
 	p.env.loops = append(p.env.loops, p.service.Run, p.service.FollowPlaces, p.journal.Run, p.rehashEmbedded)
+	p.env.loops = append(p.env.loops, p.service.ReconcileLags(p.cluster.allNodes))
 	p.watchSharedDatabase(deps.auth)
 	p.longPolls, err = park.New(park.Options{
 		Max: p.env.settings.Config.MaxParked, Idle: p.env.settings.Limits.IdleTimeout,

@@ -2,6 +2,7 @@ package accounts
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strconv"
@@ -133,7 +134,9 @@ func (h *auditHandlers) listFromAllNodes(q *middleware.Request) (any, error) {
 			}
 		}
 	})
-	slices.SortStableFunc(found, func(a, b audit.Record) int { return b.Time.Compare(a.Time) })
+	slices.SortStableFunc(found, func(a, b audit.Record) int {
+		return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.Path, b.Path), cmp.Compare(a.Resource, b.Resource), cmp.Compare(a.User, b.User), cmp.Compare(a.Address, b.Address))
+	})
 	found = found[:min(len(found), query.Limit)]
 	switch {
 	case err != nil:

@@ -15,6 +15,10 @@ import (
 // maxSubscriptionRows limits the pairs of caller and service that one cluster node contributes.
 const maxSubscriptionRows = 100_000
 
+// maxPollerIDs limits the client IDs that one cluster node contributes. HTTP subscribers beyond the limit
+// count once per node.
+const maxPollerIDs = 200_000
+
 // topologyFilter selects the subscriptions that each cluster node contributes to the dependency
 // graph.
 type topologyFilter struct {
@@ -34,7 +38,8 @@ type subscriptionsQuery struct {
 type subscriptionCount struct {
 	naming.Use
 
-	Count int `json:"count"`
+	Count   int      `json:"count"`
+	Pollers []string `json:"-"` // client IDs of the HTTP subscribers in Count, which other nodes may count too
 }
 
 // subscriptionsResponse holds a node's subscriptions in either Rows or Edges.
@@ -43,6 +48,8 @@ type subscriptionsResponse struct {
 
 	Ends  []naming.Use `json:"ends,omitempty"`  // each is only a caller or only a target
 	Edges [][3]int     `json:"edges,omitempty"` // the indexes in Ends of the caller and the target, and the count
+
+	Pollers map[int][]string `json:"pollers,omitempty"` // by index in Edges; releases up to 0.7.0 do not return it
 }
 
 func (u *subscriptionCount) caller() live.GraphNode {
@@ -74,14 +81,25 @@ func compareNodes(a, b live.GraphNode) int {
 func (h *handlers) localSubscriptions(f *topologyFilter, who auth.Viewer, limit int) (out peers.Rows[subscriptionCount]) {
 	focus := parseNodeID(f.Focus)
 	oneService, oneClient := f.ByAddress && focus.Kind == live.ServiceNode, f.ByAddress && focus.Kind == live.ClientNode
-	uses := h.Naming.Uses(func(k naming.Key) bool {
+	isVisible := func(k naming.Key) bool {
 		return k.Namespace == f.Namespace && (!oneService || serviceNode(k) == focus) && who.Sees(k.Resource())
-	}, f.ByAddress)
-	for u, n := range uses {
-		if !oneClient || u.IP == focus.Name {
-			out.Rows = append(out.Rows, subscriptionCount{u, n})
-		}
 	}
+	indexes := map[naming.Use]int{}
+	h.Naming.EachUse(isVisible, f.ByAddress, func(u naming.Use, poller string) {
+		if oneClient && u.IP != focus.Name {
+			return
+		}
+		i, known := indexes[u]
+		if !known {
+			i = len(out.Rows)
+			indexes[u], out.Rows = i, append(out.Rows, subscriptionCount{Use: u})
+		}
+		row := &out.Rows[i]
+		row.Count++
+		if poller != "" {
+			row.Pollers = append(row.Pollers, poller)
+		}
+	})
 	if out.Total = len(out.Rows); out.Total > limit {
 		out.Rows = service.Window(out.Rows, 0, limit, func(a, b subscriptionCount) int {
 			fromA, toA, fromB, toB := a.caller(), serviceNode(a.To), b.caller(), serviceNode(b.To)
@@ -104,8 +122,14 @@ func (h *handlers) subscriptionsForPeer(q *subscriptionsQuery, who auth.Viewer) 
 		}
 		return i
 	}
-	out.Total = all.Total
-	for _, u := range all.Rows {
+	out.Total, out.Pollers = all.Total, map[int][]string{}
+	pollerCount := 0
+	for i := range all.Rows {
+		u := &all.Rows[i]
+		pollerCount += len(u.Pollers)
+		if len(u.Pollers) > 0 && pollerCount <= maxPollerIDs {
+			out.Pollers[i] = u.Pollers
+		}
 		target := naming.Use{To: u.To}
 		u.To = naming.Key{}
 		out.Edges = append(out.Edges, [3]int{indexOf(u.Use), indexOf(target), u.Count})
@@ -116,16 +140,30 @@ func (h *handlers) subscriptionsForPeer(q *subscriptionsQuery, who auth.Viewer) 
 // subscriptionGraph builds a graph from the current subscriptions of all nodes, and records in view
 // how complete the graph is.
 func (h *handlers) subscriptionGraph(ctx context.Context, f topologyFilter, who auth.Viewer, view *topologyView) *live.Graph {
-	g := live.NewGraph()
+	type polledUse struct {
+		use    naming.Use
+		poller string
+	}
+	g, counted := live.NewGraph(), map[polledUse]bool{}
+	addEdge := func(u *subscriptionCount) {
+		for _, id := range u.Pollers {
+			if counted[polledUse{u.Use, id}] {
+				u.Count--
+			}
+			counted[polledUse{u.Use, id}] = true
+		}
+		g.Add(u.caller(), serviceNode(u.To), u.Count, u.Inferred)
+	}
 	add := func(r subscriptionsResponse) {
 		view.Truncated = view.Truncated || r.Total > len(r.Rows.Rows)+len(r.Edges)
-		for _, u := range r.Rows.Rows {
-			g.Add(u.caller(), serviceNode(u.To), u.Count, u.Inferred)
+		for i := range r.Rows.Rows {
+			addEdge(&r.Rows.Rows[i])
 		}
-		for _, e := range r.Edges {
+		for i, e := range r.Edges {
 			if min(e[0], e[1]) >= 0 && max(e[0], e[1]) < len(r.Ends) {
-				u := subscriptionCount{r.Ends[e[0]], e[2]}
-				g.Add(u.caller(), serviceNode(r.Ends[e[1]].To), u.Count, u.Inferred)
+				u := subscriptionCount{r.Ends[e[0]], e[2], r.Pollers[i]}
+				u.To = r.Ends[e[1]].To
+				addEdge(&u)
 			}
 		}
 	}

@@ -58,7 +58,9 @@ type subscriberV2 struct {
 	Addr  string `json:"addr"`
 }
 
-func (h *clientHandlers) list(*middleware.Request) (any, error) { return h.Naming.Clients(), nil }
+func (h *clientHandlers) list(q *middleware.Request) (any, error) {
+	return h.Naming.ClusterClients(q.Context()), nil
+}
 
 func (h *clientHandlers) client(q *middleware.Request) (any, error) {
 	f := form.Of(q)
@@ -66,7 +68,7 @@ func (h *clientHandlers) client(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	c, err := h.Naming.Client(id)
+	c, _, err := h.Naming.ClusterClient(q.Context(), id)
 	if err != nil {
 		return nil, err
 	}
@@ -97,6 +99,9 @@ func (h *clientHandlers) listPublications(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	all, err := h.Naming.Published(id)
+	if err != nil { // a client without instances is known only to the nodes that it uses
+		_, _, err = h.Naming.ClusterClient(q.Context(), id)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -113,7 +118,7 @@ func (h *clientHandlers) listSubscriptions(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	all, err := h.Naming.Subscribed(id)
+	_, all, err := h.Naming.ClusterClient(q.Context(), id)
 	if err != nil {
 		return nil, err
 	}
@@ -165,7 +170,7 @@ func (h *clientHandlers) listSubscribers(q *middleware.Request) (any, error) {
 		Port   uint16 `json:"port"`
 	}
 	out := []subscriber{}
-	for _, s := range h.Naming.Subscribers(k) {
+	for _, s := range h.Naming.SubscribersOf(q.Context(), k, true) {
 		if wanted(s.IP, s.Port) {
 			out = append(out, subscriber{s.ClientID, s.IP, s.Port})
 		}

@@ -95,7 +95,7 @@ func (h *clientHandlers) listPublishersV3(q *middleware.Request) (any, error) {
 func (h *clientHandlers) listSubscribersV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted, out := addressFilter(&f), []clientSubscriber{}
-	for _, s := range h.Naming.Subscribers(f.ServiceKeyV2()) {
+	for _, s := range h.Naming.SubscribersOf(q.Context(), f.ServiceKeyV2(), true) {
 		if wanted(s.IP, s.Port) {
 			out = append(out, clientSubscriber{&s.ClientID, s.App, s.Agent, addressOf(s)})
 		}

@@ -89,13 +89,13 @@ func (s *Service) localCalls(q callsRequest) (resp callsResponse) {
 		}
 	}
 	if len(resp.Calls) > peers.MaxRows {
-		slices.SortFunc(resp.Calls, func(x, y Call) int { return deniedFirst(x.Denied, y.Denied) })
+		slices.SortFunc(resp.Calls, func(x, y Call) int { return trueFirst(x.Denied, y.Denied) })
 		resp.Calls, resp.Lossy = resp.Calls[:peers.MaxRows], true
 	}
 	return resp
 }
 
-func deniedFirst(x, y bool) int {
+func trueFirst(x, y bool) int {
 	switch {
 	case x == y:
 		return 0
@@ -142,28 +142,44 @@ func (s *Service) appendCalls(resp *callsResponse, k naming.Key, includeAllowed 
 // collectAll merges the calls from all nodes that the viewer may see. A caller that polls several
 // nodes yields a single Call.
 func (s *Service) collectAll(ctx context.Context, q callsRequest, viewer auth.Viewer) (merged callsResponse, statuses []peers.Answer) {
-	pollers := map[Call]int{}
-	merge := func(a callsResponse) {
-		merged.Lossy = merged.Lossy || a.Lossy
-		for _, c := range a.Calls {
-			if !viewer.Sees(c.To.Resource()) {
-				continue
-			}
-			if c.From.Kind == usage.KindService && !viewer.Sees(c.From.Key().Resource()) {
-				c.From = usage.Party{Kind: usage.KindOthers}
-			}
-			key := Call{Client{Caller: c.Caller}, c.From, c.To}
-			if i, ok := pollers[key]; ok && !c.Subscribed {
-				merged.Calls[i].Lookups, merged.Calls[i].Last = merged.Calls[i].Lookups+c.Lookups, max(merged.Calls[i].Last, c.Last)
-				continue
-			}
-			pollers[key] = len(merged.Calls)
-			merged.Calls = append(merged.Calls, c)
+	var all []Call
+	collect := func(a callsResponse) { all, merged.Lossy = append(all, a.Calls...), merged.Lossy || a.Lossy }
+	collect(s.localCalls(q))
+	statuses = peers.Ask(ctx, s.peers, rpcCallers, q, collect)
+	slices.SortFunc(all, func(x, y Call) int { return compareCalls(&x, &y) })
+	positions := map[Call]int{}
+	for i := range all {
+		c := &all[i]
+		if !viewer.Sees(c.To.Resource()) {
+			continue
 		}
+		if c.From.Kind == usage.KindService && !viewer.Sees(c.From.Key().Resource()) {
+			c.From = usage.Party{Kind: usage.KindOthers}
+		}
+		asCaller := Call{Client{Caller: c.Caller}, c.From, c.To}
+		key := asCaller
+		if c.Subscribed { // a connection has no port, and exists on only one node
+			key = Call{Client{IP: c.IP, Port: c.Port, Subscribed: true}, c.From, c.To}
+		}
+		if at, ok := positions[key]; ok && (!c.Subscribed || c.Port != 0) {
+			known := &merged.Calls[at]
+			known.Lookups, known.Last = known.Lookups+c.Lookups, max(known.Last, c.Last)
+			continue
+		}
+		positions[key], positions[asCaller] = len(merged.Calls), len(merged.Calls)
+		merged.Calls = append(merged.Calls, *c)
 	}
-	merge(s.localCalls(q))
-	statuses = peers.Ask(ctx, s.peers, rpcCallers, q, merge)
 	return merged, statuses
+}
+
+// compareCalls orders calls independently of the nodes that report them. Subscribers come first, so that
+// the lookups of a client can be added to its subscription.
+func compareCalls(x, y *Call) int {
+	if c := cmp.Or(trueFirst(x.Subscribed, y.Subscribed), trueFirst(x.Denied, y.Denied), cmp.Compare(x.IP, y.IP), cmp.Compare(x.Port, y.Port)); c != 0 {
+		return c
+	}
+	return cmp.Or(cmp.Compare(x.App, y.App), cmp.Compare(x.User, y.User), cmp.Compare(x.Address, y.Address), cmp.Compare(x.Agent, y.Agent),
+		cmp.Compare(x.To.Service, y.To.Service), cmp.Compare(x.To.Group, y.To.Group), cmp.Compare(x.From.String(), y.From.String()))
 }
 
 // Denials are the calls in a namespace that intentions deny, or would deny.
@@ -214,8 +230,8 @@ func (s *Service) Of(ctx context.Context, k naming.Key, r *usage.Report, viewer 
 		rows[e.From] = &Row{From: e.From, Via: e.Via, Inferred: e.Inferred, Queries: e.Queries, Last: e.Last, Clients: []Client{}}
 	}
 	merged, statuses := s.collectAll(ctx, callsRequest{Service: k}, viewer)
-	slices.SortFunc(merged.Calls, func(x, y Call) int {
-		return cmp.Or(deniedFirst(x.Denied, y.Denied), cmp.Compare(x.IP, y.IP), cmp.Compare(x.Port, y.Port), cmp.Compare(x.App, y.App))
+	slices.SortStableFunc(merged.Calls, func(x, y Call) int {
+		return cmp.Or(trueFirst(x.Denied, y.Denied), cmp.Compare(x.IP, y.IP), cmp.Compare(x.Port, y.Port), cmp.Compare(x.App, y.App))
 	})
 	list := List{Coverage: r.Coverage, Mode: s.gate.Mode(k), Incomplete: merged.Lossy}
 	list.Answered = statuses
@@ -233,7 +249,7 @@ func (s *Service) Of(ctx context.Context, k naming.Key, r *usage.Report, viewer 
 		rows[c.From].add(&c.Client)
 	}
 	list.Rows = slices.SortedFunc(maps.Values(rows), func(x, y *Row) int {
-		return cmp.Or(deniedFirst(x.Denied > 0, y.Denied > 0), cmp.Compare(x.From.Name, y.From.Name), cmp.Compare(x.From.String(), y.From.String()))
+		return cmp.Or(trueFirst(x.Denied > 0, y.Denied > 0), cmp.Compare(x.From.Name, y.From.Name), cmp.Compare(x.From.String(), y.From.String()))
 	})
 	return list
 }

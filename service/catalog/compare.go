@@ -181,16 +181,18 @@ func canaryDigests(x *config.Found) map[string]string {
 	return digests
 }
 
-// fillPairs sets the config details, listener counts and key changes of each row. The other nodes
-// contribute listener counts only for the right-hand configs, which are in tenant.
+// fillPairs sets the config details, listener counts and key changes of each row. The right-hand
+// configs are in tenant.
 func (c Configs) fillPairs(ctx context.Context, viewer auth.Viewer, secrets mask.Viewer, tenant string, out *Comparison) {
 	keys := []config.Key{}
 	for _, r := range out.Pairs {
-		if r.configs[1] != nil {
-			keys = append(keys, *r.configs[1].Key)
+		for _, x := range r.configs {
+			if x != nil {
+				keys = append(keys, *x.Key)
+			}
 		}
 	}
-	n := c.Listeners.CountsHere()
+	n := c.Listeners.CountsOf(keys)
 	if len(keys) > 0 { // with no keys, AddOthers would count the whole namespace
 		out.Nodes = c.Listeners.AddOthers(ctx, n, tenant, keys)
 	}

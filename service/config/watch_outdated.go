@@ -51,7 +51,8 @@ func (l *Lag) isLongPoll() bool { return l.Client.Transport == "" }
 // confirmed the new content. Any other listening client has the current content, so it needs no
 // tracking.
 type Lags struct {
-	configCount atomic.Int64 // len(byConfig), so that callers can skip the lock when it is 0
+	configCount atomic.Int64  // len(byConfig), so that callers can skip the lock when it is 0
+	added       chan struct{} // signals new outdated clients to the lagReconciler
 
 	mu        sync.Mutex // guards the following fields and every configLags
 	byConfig  map[Key]*configLags
@@ -73,7 +74,14 @@ const (
 )
 
 func newLags() *Lags {
-	return &Lags{byConfig: map[Key]*configLags{}, unflushed: map[*configLags]struct{}{}, byAddress: map[string][]*trackedLag{}}
+	return &Lags{added: make(chan struct{}, 1), byConfig: map[Key]*configLags{}, unflushed: map[*configLags]struct{}{}, byAddress: map[string][]*trackedLag{}}
+}
+
+func (l *Lags) signalAdded() {
+	select {
+	case l.added <- struct{}{}:
+	default:
+	}
 }
 
 // recordNotified records that listeners are being notified of a change to k, whose previous item is
@@ -89,6 +97,7 @@ func (l *Lags) recordNotified(k Key, old *Item, listeners []Listener) {
 	w.notified, w.oldItem, w.notifiedAt = listeners, old, time.Now()
 	l.unflushed[w] = struct{}{}
 	l.order.MoveToBack(w.position)
+	l.signalAdded()
 }
 
 // getOrCreate returns the outdated clients of k, adding an empty set if needed. At maxLagConfigs,
@@ -127,7 +136,9 @@ func (l *Lags) Told(c Client, k Key, md5 string) {
 	defer l.mu.Unlock()
 	if lags := l.getOrCreate(k); lags.accepts(&c) {
 		c = Client{strings.Clone(c.Address), strings.Clone(c.IP), strings.Clone(c.App), strings.Clone(c.Agent), strings.Clone(c.Tag), c.Labels, c.Transport}
-		lags.add(Lag{Key: lags.key, Client: c, MD5: strings.Clone(md5), Since: time.Now()})
+		x := lags.add(Lag{Key: lags.key, Client: c, MD5: strings.Clone(md5), Since: time.Now()})
+		x.polled = true
+		l.signalAdded()
 	} else if x := lags.find(&c); x != nil {
 		x.toldAt = time.Now()
 	}
@@ -237,7 +248,9 @@ func (l *Lags) Count() map[Key]int {
 	l.removeExpired(time.Now())
 	out := make(map[Key]int, len(l.byConfig))
 	for k, w := range l.byConfig {
-		out[k] = w.outdatedCount
+		if n := w.outdatedCount - w.duplicateCount; n > 0 {
+			out[k] = n
+		}
 	}
 	return out
 }
@@ -269,13 +282,13 @@ func (l *Lags) Away(k Key, listeners []Watched) int {
 	if w == nil {
 		return 0
 	}
-	n := w.outdatedCount
+	n := w.outdatedCount - w.duplicateCount
 	for i := range listeners {
 		c := listeners[i].Client
 		if c == nil {
 			continue
 		}
-		if lag := w.find(c); lag != nil && !lag.caughtUp {
+		if lag := w.find(c); lag != nil && !lag.caughtUp && !lag.duplicate {
 			n--
 		}
 	}

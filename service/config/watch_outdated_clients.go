@@ -18,8 +18,9 @@ type configLags struct {
 	oldItem    *Item
 	notifiedAt time.Time
 
-	byHost        map[hostKey]*hostLags
-	outdatedCount int // the number of clients in byHost that have not caught up
+	byHost         map[hostKey]*hostLags
+	outdatedCount  int // the number of clients in byHost that have not caught up
+	duplicateCount int // how many of those entries are duplicates
 	// movable lists the outdated clients that may return on another connection, longest outdated
 	// first. They use long polling, or their connection has closed.
 	movable map[clientTraits]*list.List
@@ -41,6 +42,9 @@ type trackedLag struct {
 	host     *hostLags
 	index    int           // in Lags.byAddress
 	position *list.Element // in configLags.movable, or nil
+
+	polled    bool // created by a request with an old MD5, not by the notification of a waiting listener
+	duplicate bool // an earlier entry, possibly on another node, represents the client
 }
 
 // clientTraits holds the properties that a client retains when it reconnects.
@@ -97,7 +101,7 @@ func (l *configLags) accepts(c *Client) bool {
 }
 
 // add records an outdated client that l accepts.
-func (l *configLags) add(lag Lag) {
+func (l *configLags) add(lag Lag) *trackedLag {
 	key := hostKeyOf(&lag.Client)
 	host := l.byHost[key]
 	if host == nil {
@@ -114,6 +118,18 @@ func (l *configLags) add(lag Lag) {
 	if x.isLongPoll() {
 		l.markMovable(x)
 	}
+	return x
+}
+
+// setDuplicate excludes an outdated entry from counts and lists, or includes it again.
+func (l *configLags) setDuplicate(x *trackedLag, duplicate bool) {
+	if x.duplicate {
+		l.duplicateCount--
+	}
+	if duplicate {
+		l.duplicateCount++
+	}
+	x.duplicate = duplicate
 }
 
 // link indexes x by its address.
@@ -187,6 +203,7 @@ func (l *configLags) clearOutdated(x *trackedLag) {
 			delete(l.movable, traits)
 		}
 	}
+	l.setDuplicate(x, false)
 	x.caughtUp, x.position = true, nil
 	l.outdatedCount--
 	if x.host.outdatedCount--; x.host.outdatedCount == 0 {
@@ -223,7 +240,7 @@ func (l *configLags) removeExpired(now time.Time) {
 func (l *configLags) appendOutdated(out []Lag) []Lag {
 	for _, host := range l.byHost {
 		for _, x := range host.byAddress {
-			if !x.caughtUp {
+			if !x.caughtUp && !x.duplicate {
 				out = append(out, x.Lag)
 			}
 		}

@@ -166,7 +166,7 @@ func (s *Service) addListenerSteps(ctx context.Context, e *builder, q *ConfigQue
 		e.add(outcomeNote, "not_listening", q.IP, "is not listening, so it sees changes only when it reads the config again")
 		return config.Viewer{}
 	}
-	slices.SortFunc(all, func(a, b listener) int { return cmp.Compare(a.Address, b.Address) })
+	slices.SortFunc(all, func(a, b listener) int { return cmp.Or(cmp.Compare(a.Address, b.Address), cmp.Compare(a.Node, b.Node)) })
 	for _, l := range all {
 		if l.Behind {
 			e.add(outcomeNote, "behind", l.Address, "was notified by the node %s, but has not fetched the change; it still has %s", l.Node, cmp.Or(l.MD5, e.sprintf("nothing")))

@@ -9,6 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/internal/overlap"
 	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
@@ -138,6 +139,9 @@ func (c *collector) addNamingClient(id string) {
 		k := subscribed[i].Key
 		u := Use{Namespace: k.Namespace, Group: k.Group, Service: k.Service, State: c.serviceStateOf(k).stateFor(id)}
 		c.recordActivity(p, k.Namespace, u.State)
+		if !info.Connected {
+			p.shared.Subscribed = append(p.shared.Subscribed, overlap.ID(id, k.Namespace, k.Group, k.Service, subscribed[i].Clusters))
+		}
 		if p.Subscribes++; p.Detail != nil {
 			p.Detail.Subscriptions = append(p.Detail.Subscriptions, u)
 		}
@@ -231,6 +235,9 @@ func (c *collector) addConfigs() {
 		if !listened[pair{id, l.Key()}] {
 			p.Listens++
 		}
+		if l.Polls() {
+			p.shared.Listened = append(p.shared.Listened, configID(l.Key()))
+		}
 		listened[pair{id, l.Key()}] = true
 	}
 	reads, _ := c.Usage.ReadsHere(now.Add(-readerTTL), func(r *usage.Read) bool { return c.includesIP(r.IP) })
@@ -240,6 +247,7 @@ func (c *collector) addConfigs() {
 				Namespace: service.NamespaceID(r.Key.Tenant), Group: r.Key.Group, DataID: r.Key.DataID, IP: r.IP, App: id.app, Node: c.Peers.Self(), State: stateReads, Since: r.Last,
 			})
 			p.Reads, p.Seen = p.Reads+1, max(p.Seen, r.Last)
+			p.shared.Read = append(p.shared.Read, configID(r.Key))
 		}
 	}
 }

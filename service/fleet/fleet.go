@@ -56,7 +56,7 @@ type Service struct {
 // serving.
 func New(o Options) *Service {
 	s := &Service{o, new(missingConfigCache)}
-	peers.Handle(o.Peers, rpcClients, func(q clientsRequest) peers.Rows[*Client] {
+	peers.Handle(o.Peers, rpcClients, func(q clientsRequest) peers.Rows[peerClient] {
 		text := service.SearchFor(q.Text)
 		all, more := s.localClients(&q, naming.Roll{Scope: naming.Scope{Who: o.Auth.Viewer(q.User)}, First: peers.MaxRows, Text: text})
 		mismatchRank := func(c *Client) int { // clients that do not match the search are truncated first
@@ -66,7 +66,7 @@ func New(o Options) *Service {
 			return 1
 		}
 		first := service.Window(all, 0, peers.MaxRows, func(a, b *Client) int { return cmp.Or(mismatchRank(a)-mismatchRank(b), compareClients(a, b)) })
-		return peers.Rows[*Client]{Total: len(all) + more, Rows: first}
+		return forPeer(first, len(all)+more)
 	})
 	peers.Handle(o.Peers, rpcUsers, func(q usersRequest) Users { return s.localUsers(q.Key, o.Auth.Viewer(q.User)) })
 	peers.Handle(o.Peers, rpcLoudest, func(struct{}) []LoudClient { return o.Limiter.loudest(time.Now()) })
@@ -109,6 +109,8 @@ type Client struct {
 	Within     bool    `json:"within,omitempty"`     // peer RPC only: the client uses the requested namespace
 	Persistent bool    `json:"persistent,omitempty"` // peer RPC only: this partial record has only persistent instances
 	Detail     *Detail `json:"detail,omitempty"`
+
+	shared sharedUses
 }
 
 // Detail lists a client's connections, instances, subscriptions and configs.
@@ -152,7 +154,7 @@ func (c *Client) mergeFrom(x *Client) {
 	c.mergeDenial(x.Denial)
 	c.Hidden = c.Hidden && x.Hidden
 	c.Service, c.Agent, c.Seen, c.Within = cmp.Or(c.Service, x.Service), cmp.Or(c.Agent, x.Agent), max(c.Seen, x.Seen), c.Within || x.Within
-	c.Registers, c.Subscribes, c.Listens, c.Reads = c.Registers+x.Registers, c.Subscribes+x.Subscribes, c.Listens+x.Listens, max(c.Reads, x.Reads)
+	c.mergeCounts(x)
 	c.Nodes = slices.Compact(slices.Sorted(slices.Values(append(c.Nodes, x.Nodes...))))
 	if d, e := c.Detail, x.Detail; d != nil && e != nil {
 		d.Connections, d.Instances = append(d.Connections, e.Connections...), append(d.Instances, e.Instances...)
@@ -183,6 +185,8 @@ func newClientIdentity(ip, app string) clientIdentity {
 // some requests, so an unnamed part is assigned to the application at its address if there is
 // exactly one.
 func mergeParts(parts []*Client) []*Client {
+	// The first part determines the service and the agent, so the order must not depend on this node.
+	slices.SortStableFunc(parts, func(a, b *Client) int { return slices.Compare(a.Nodes, b.Nodes) })
 	all, apps := map[clientIdentity]*Client{}, map[string][]*Client{}
 	for _, p := range parts {
 		if known := all[clientIdentity{ip: p.IP, app: p.App}]; known != nil {
@@ -226,8 +230,11 @@ func (s *Service) collectClients(ctx context.Context, q clientsRequest, n int, v
 	q.User, q.NamespaceIDs = viewer.User, s.namespaceIDs(ctx, viewer)
 	roll := naming.Roll{Scope: naming.Scope{Namespace: q.Namespace, Who: viewer}, First: n, Text: service.SearchFor(q.Text)}
 	var remote []*Client
-	f.Nodes = peers.Ask(ctx, s.o.Peers, rpcClients, q, func(more peers.Rows[*Client]) {
-		remote, f.Truncated = append(remote, more.Rows...), f.Truncated || more.Total > len(more.Rows)
+	f.Nodes = peers.Ask(ctx, s.o.Peers, rpcClients, q, func(more peers.Rows[peerClient]) {
+		for i := range more.Rows {
+			remote = append(remote, more.Rows[i].part())
+		}
+		f.Truncated = f.Truncated || more.Total > len(more.Rows)
 	})
 	for _, c := range remote {
 		roll.Also = append(roll.Also, c.IP)
@@ -301,6 +308,8 @@ func (s *Service) One(ctx context.Context, name, app string, viewer auth.Viewer)
 // them worst first, and recomputes the counts.
 func (s *Service) normalizeDetail(c *Client, viewer auth.Viewer) {
 	d := c.Detail
+	slices.SortFunc(d.Connections, func(a, b Connection) int { return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Node, b.Node)) })
+	d.Connections = slices.CompactFunc(d.Connections, func(a, b Connection) bool { return a.ID == b.ID && !a.Movable })
 	useState := func(u Use) string { return u.State }
 	useName := func(a, b Use) int {
 		return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Namespace, b.Namespace),
@@ -326,7 +335,7 @@ func (s *Service) normalizeDetail(c *Client, viewer auth.Viewer) {
 
 func dedupeByWorstState[T any](all []T, state func(T) string, name func(a, b T) int) []T {
 	worse := func(a, b T) int { return stateRank(state(a)) - stateRank(state(b)) }
-	slices.SortFunc(all, func(a, b T) int { return cmp.Or(name(a, b), worse(a, b)) })
+	slices.SortStableFunc(all, func(a, b T) int { return cmp.Or(name(a, b), worse(a, b)) })
 	all = slices.CompactFunc(all, func(a, b T) bool { return name(a, b) == 0 })
 	slices.SortStableFunc(all, worse)
 	return all

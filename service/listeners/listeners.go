@@ -205,15 +205,8 @@ type listenersRequest struct {
 func (s *Service) Of(ctx context.Context, k config.Key) (lines []Line, nodes []peers.Answer) {
 	lines = s.Here(k)
 	nodes = peers.Ask(ctx, s.peers, rpcListeners, listenersRequest{k}, func(more []Line) { lines = append(lines, more...) })
-	slices.SortStableFunc(lines, func(x, y Line) int {
-		rank := func(l *Line) int {
-			if l.State == Behind {
-				return 0
-			}
-			return 1
-		}
-		return cmp.Compare(rank(&x), rank(&y))
-	})
+	lines = withoutStalePolls(s.configs.Cache().Get(k), lines)
+	slices.SortFunc(lines, compareOutdatedFirst)
 	return lines, nodes
 }
 
@@ -264,7 +257,7 @@ func (s *Service) AllHere(match func(config.Key) bool) (out []Line) {
 // Compare orders listeners by address, then by config.
 func Compare(x, y Line) int {
 	return cmp.Or(service.CompareAddresses(x.IP, y.IP), cmp.Compare(x.Address, y.Address), cmp.Compare(x.DataID, y.DataID), cmp.Compare(x.Group, y.Group),
-		cmp.Compare(x.Namespace, y.Namespace), cmp.Compare(x.Node, y.Node))
+		cmp.Compare(x.Namespace, y.Namespace), cmp.Compare(x.Node, y.Node), cmp.Compare(x.App, y.App))
 }
 
 // defaultGroup replaces an empty group in requests from Nacos consoles.

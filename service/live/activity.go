@@ -2,11 +2,13 @@ package live
 
 import (
 	"context"
-	"hash/fnv"
+	"maps"
+	"slices"
 
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/internal/overlap"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/push"
@@ -42,6 +44,11 @@ type activity struct {
 	Lagging    []laggingSubscriber `json:"lagging,omitempty"`
 	LargeLists []largeList         `json:"largeLists,omitempty"`
 
+	// Releases up to 0.7.0 do not return the following fields. They identify the HTTP clients in the
+	// counts above, which other nodes may count too.
+	Pollers       naming.Pollers `json:"pollers,omitzero"`
+	BehindPollers overlap.IDs    `json:"behindPollers,omitempty"`
+
 	// Scoped is false for releases up to 0.4.0, whose counts ignore the request's user and namespace.
 	Scoped bool `json:"scoped,omitempty"`
 }
@@ -59,6 +66,7 @@ func (m *Monitor) localActivity(namespace string, viewer auth.Viewer) (n activit
 	if m.o.Naming != nil {
 		n.Pushes, n.Failing = m.o.Pushes.Ever(), m.o.Pushes.FailedLately()
 		m.addPushProblems(&n, namespace, viewer)
+		n.Pollers = m.o.Naming.PollersHere(naming.Scope{Namespace: namespace, Who: viewer})
 		if coversAll(namespace, viewer) {
 			c := m.o.Naming.Counts()
 			n.Clients, n.Subscribers = c.Owned, c.Subscribers
@@ -93,25 +101,19 @@ func (m *Monitor) countListeners(n *activity, namespace string, viewer auth.View
 		n.Listeners = cache.ListenersOf(visible)
 	}
 	for _, k := range cache.ListenedKeys(maxListenedConfigs, visible) {
-		n.Listened = append(n.Listened, hashStrings(k.Tenant, k.Group, k.DataID))
+		n.Listened = append(n.Listened, overlap.ID(k.Tenant, k.Group, k.DataID))
 	}
-	outdated := map[string]bool{}
+	connections, pollers := map[string]bool{}, map[uint64]bool{}
 	for _, l := range m.o.Config.Lags().All() {
-		if visible(l.Key) {
-			outdated[l.Client.Address] = true
+		switch {
+		case !visible(l.Key):
+		case l.Client.Transport == "": // a proxy shares its connections among clients
+			pollers[overlap.ID(l.Client.IP, l.Client.App)] = true
+		default:
+			connections[l.Client.Address] = true
 		}
 	}
-	n.Behind = len(outdated)
-}
-
-// hashStrings returns a hash of parts that is the same on all nodes.
-func hashStrings(parts ...string) uint64 {
-	h := fnv.New64a()
-	for _, s := range parts {
-		_, _ = h.Write([]byte(s)) // hash writes never fail
-		_, _ = h.Write([]byte{0})
-	}
-	return h.Sum64()
+	n.Behind, n.BehindPollers = len(connections)+len(pollers), slices.Collect(maps.Keys(pollers))
 }
 
 // clusterActivity is the combined activity of all nodes.
@@ -133,6 +135,10 @@ func (m *Monitor) collectActivity(ctx context.Context, namespace string, viewer 
 	}
 	add(m.localActivity(namespace, viewer))
 	e.nodes = peers.Ask(ctx, m.o.Peers, rpcActivity, activityRequest{viewer.User, viewer.Namespaces(), namespace}, add)
+	if m.o.Naming != nil {
+		pollers := slices.Compact(slices.Sorted(slices.Values(e.Pollers.Clients)))
+		e.Clients += m.o.Naming.CountPureSubscribers(naming.Scope{Namespace: namespace, Who: viewer}, pollers)
+	}
 	return e
 }
 
@@ -150,10 +156,11 @@ func (a *clusterActivity) add(n *activity) {
 	a.Problems.Outdated = append(a.Problems.Outdated, n.Problems.Outdated...)
 	a.Problems.Missing = append(a.Problems.Missing, n.Problems.Missing...)
 	a.Lagging, a.LargeLists = append(a.Lagging, n.Lagging...), append(a.LargeLists, n.LargeLists...)
-	a.Subscribers += n.Subscribers
-	a.Clients += n.Clients
+	a.Subscribers += n.Subscribers - a.Pollers.Subscriptions.Merge(n.Pollers.Subscriptions)
+	a.Clients += max(n.Clients-n.Pollers.Owned, 0) // collectActivity adds the pollers of all nodes
+	a.Pollers.Clients = append(a.Pollers.Clients, n.Pollers.Clients...)
 	a.Listeners += n.Listeners
-	a.Behind += n.Behind
+	a.Behind += n.Behind - a.BehindPollers.Merge(n.BehindPollers)
 	a.Failing += n.Failing
 	a.Pushes.Total += n.Pushes.Total
 	a.Pushes.Failed += n.Pushes.Failed

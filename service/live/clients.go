@@ -10,6 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/internal/overlap"
 )
 
 // maxExamples limits the clients or configs that a summary names.
@@ -29,7 +30,7 @@ func clientFindings(p *fleet.Problems, affected map[service.Subject]affectedClie
 		// disconnected clients and would miss a frozen process, whose connection soon closes.
 		if time.Since(time.UnixMilli(x.Since)) >= alarm.Lookup(alarm.ConfigBehind).For {
 			ids := distinct(x.Clients)
-			add(alarm.Found(alarm.ConfigBehind, subject), x.Since, affectedClients{len(ids), hashStrings(ids...)})
+			add(alarm.Found(alarm.ConfigBehind, subject), x.Since, affectedClients{len(ids), overlap.ID(ids...)})
 		}
 	}
 	if len(p.Denied) > 0 {

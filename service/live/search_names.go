@@ -152,6 +152,7 @@ func (m *Monitor) searchClients(ctx context.Context, f *hitCollector) {
 	}
 	longest := slices.MaxFunc(f.words, func(a, b string) int { return cmp.Compare(len(a), len(b)) })
 	lines, _ := m.o.Listeners.List(ctx, listeners.Filter{Namespace: f.Namespace, Text: longest, PerClient: true}, f.viewer, maxHits)
+	slices.SortFunc(lines.Rows, listeners.Compare)
 	seen := map[Hit]bool{}
 	for i := range lines.Rows {
 		l := &lines.Rows[i]

@@ -145,6 +145,7 @@ func (s *Service) Replicate(o Spread) {
 	s.ephemeral.Replicate(o)
 	s.revisions = o.Syncer.Clock()
 	s.subscriptions.serveSubscribers()
+	s.serveClients()
 }
 
 // Run performs the background work, such as heartbeat expiry, indexing and cleanup, until ctx is

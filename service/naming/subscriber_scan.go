@@ -10,6 +10,12 @@ import (
 // allocating per call. own lists the published services that identify the client, and may be
 // empty. fn must not modify the keys or retain the slice.
 func (r *Registry) EachSubscription(fn func(to *Key, own []*Key, ip, app string)) {
+	r.EachSubscriptionByPoller(func(to *Key, own []*Key, ip, app, _ string) { fn(to, own, ip, app) })
+}
+
+// EachSubscriptionByPoller is like EachSubscription, but also passes the client ID of an HTTP
+// subscriber, which is the same on every node that it polls. For a connection, poller is "".
+func (r *Registry) EachSubscriptionByPoller(fn func(to *Key, own []*Key, ip, app, poller string)) {
 	var own []*Key
 	var subs []*subscription
 	lastClient := map[*entry]*client{} // the UDP client that was last reported for each service
@@ -27,10 +33,11 @@ func (r *Registry) EachSubscription(fn func(to *Key, own []*Key, ip, app string)
 			if lastClient[b.entry] == c {
 				continue
 			}
+			poller := ""
 			if !c.connected {
-				lastClient[b.entry] = c
+				lastClient[b.entry], poller = c, c.id
 			}
-			fn(&b.entry.key, own, c.ip, cmp.Or(app, b.options.Value().app))
+			fn(&b.entry.key, own, c.ip, cmp.Or(app, b.options.Value().app), poller)
 		}
 	}
 }

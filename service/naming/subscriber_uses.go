@@ -20,6 +20,14 @@ const maxOwnServices = 8
 // Uses counts this node's subscribers per dependency, for the services for which isVisible is true.
 // If byAddress is set, subscribers are identified only by IP.
 func (s *Service) Uses(isVisible func(Key) bool, byAddress bool) map[Use]int {
+	out := map[Use]int{}
+	s.EachUse(isVisible, byAddress, func(u Use, _ string) { out[u]++ })
+	return out
+}
+
+// EachUse calls fn for each subscriber that Uses counts. poller is the client ID of an HTTP
+// subscriber, which is the same on every node that it polls, and "" for a connection.
+func (s *Service) EachUse(isVisible func(Key) bool, byAddress bool, fn func(u Use, poller string)) {
 	type pair struct {
 		c   *client
 		to  *Key
@@ -44,11 +52,15 @@ func (s *Service) Uses(isVisible func(Key) bool, byAddress bool) map[Use]int {
 		own []*Key
 		app string
 	}
-	out, identities := map[Use]int{}, map[*client]identity{}
+	identities := map[*client]identity{}
 	var soleService map[string]Key // built lazily
 	for _, p := range subs {
+		poller := ""
+		if !p.c.connected {
+			poller = p.c.id
+		}
 		if byAddress {
-			out[Use{To: *p.to, IP: p.c.ip}]++
+			fn(Use{To: *p.to, IP: p.c.ip}, poller)
 			continue
 		}
 		id, known := identities[p.c]
@@ -57,7 +69,7 @@ func (s *Service) Uses(isVisible func(Key) bool, byAddress bool) map[Use]int {
 			identities[p.c] = id
 		}
 		for _, k := range id.own {
-			out[Use{To: *p.to, Service: *k}]++
+			fn(Use{To: *p.to, Service: *k}, poller)
 		}
 		if len(id.own) > 0 {
 			continue
@@ -65,9 +77,8 @@ func (s *Service) Uses(isVisible func(Key) bool, byAddress bool) map[Use]int {
 		if soleService == nil {
 			soleService = s.soleServiceByIP(isVisible)
 		}
-		out[useWithoutService(*p.to, soleService[p.c.ip], cmp.Or(id.app, p.app), p.c.ip)]++
+		fn(useWithoutService(*p.to, soleService[p.c.ip], cmp.Or(id.app, p.app), p.c.ip), poller)
 	}
-	return out
 }
 
 // useWithoutService returns the Use of a subscriber that no published service identifies. sole is the

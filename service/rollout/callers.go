@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pharos-registry/pharos/service/internal/overlap"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 )
@@ -44,24 +45,49 @@ func (c *Callers) add(more Caller) {
 	}
 }
 
+// nodeCallers is the response of one node.
+type nodeCallers struct {
+	Callers
+
+	Pollers map[string]overlap.IDs `json:"pollers,omitempty"` // the HTTP subscribers, by Caller.groupKey; absent up to release 0.7.0
+}
+
+func (c *Caller) groupKey() string { return c.Framework + "/" + c.App }
+
+// appendPoller appends the ID of a subscription to k if its client uses HTTP, because such a client
+// subscribes on every node that it polls.
+func appendPoller(ids overlap.IDs, k naming.Key, clientID, clusters string) overlap.IDs {
+	if !strings.Contains(clientID, "#") { // an HTTP client's ID is ip:port#true
+		return ids
+	}
+	return append(ids, overlap.ID(clientID, k.Namespace, k.Group, k.Service, clusters))
+}
+
 func (s *Service) queryCallers(ctx context.Context, k naming.Key) Callers {
-	all := s.localCallers(k)
-	for _, a := range peers.Each[naming.Key, Callers](ctx, s.o.Peers, rpcCallers, k) {
+	local := s.localCallers(k)
+	all, pollers := local.Callers, local.Pollers
+	for _, a := range peers.Each[naming.Key, nodeCallers](ctx, s.o.Peers, rpcCallers, k) {
 		if a.Err != nil {
 			all.SilentNodes++
 		}
 		for _, g := range a.Value.Groups {
+			known := pollers[g.groupKey()]
+			g.Count -= known.Merge(a.Value.Pollers[g.groupKey()])
+			pollers[g.groupKey()] = known
 			all.add(g)
 		}
 	}
-	slices.SortFunc(all.Groups, func(a, b Caller) int { return cmp.Or(cmp.Compare(a.Weights, b.Weights), cmp.Compare(a.App, b.App)) })
+	slices.SortFunc(all.Groups, func(a, b Caller) int {
+		return cmp.Or(cmp.Compare(a.Weights, b.Weights), cmp.Compare(a.App, b.App), cmp.Compare(a.Framework, b.Framework))
+	})
 	return all
 }
 
-func (s *Service) localCallers(k naming.Key) Callers {
+func (s *Service) localCallers(k naming.Key) nodeCallers {
 	subscribers := map[string]naming.Caller{}
 	s.o.Naming.Followers(k, func(f naming.Follower) { subscribers[f.ClientID] = f.By })
 	all, isDubboService := Callers{Groups: []Caller{}}, slices.ContainsFunc(s.o.Naming.View(k).Instances, isDubbo)
+	pollers := map[string]overlap.IDs{}
 	for id, caller := range subscribers {
 		c := Caller{App: caller.App, Weights: "unknown", Count: 1, Addresses: []string{caller.Address}}
 		published, _ := s.o.Naming.Published(id) // the client may have disconnected since
@@ -75,8 +101,9 @@ func (s *Service) localCallers(k naming.Key) Callers {
 			c.Framework, c.Weights = "dubbo", "ignored"
 		}
 		all.add(c)
+		pollers[c.groupKey()] = appendPoller(pollers[c.groupKey()], k, id, "")
 	}
-	return all
+	return nodeCallers{all, pollers}
 }
 
 func isDubbo(in *naming.Instance) bool {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/pharos-registry/pharos/service/internal/overlap"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/push"
@@ -20,6 +21,14 @@ type Delivery struct {
 	Pending     int      `json:"pending"`
 	Addresses   []string `json:"addresses,omitempty"`   // up to maxSampledAddresses of the pending subscribers' addresses
 	SilentNodes int      `json:"silentNodes,omitempty"` // nodes that are up but have not reported their subscribers
+}
+
+// nodeDelivery is the response of one node. Releases up to 0.7.0 return only the Delivery.
+type nodeDelivery struct {
+	Delivery
+
+	Pollers        overlap.IDs `json:"pollers,omitempty"`        // the HTTP subscribers
+	PendingPollers overlap.IDs `json:"pendingPollers,omitempty"` // those that are pending
 }
 
 type deliveryRequest struct {
@@ -41,27 +50,30 @@ func (s *Service) queryDelivery(ctx context.Context, k naming.Key, plans []Plan)
 	if q.Revision == 0 {
 		return d
 	}
-	d = s.localDelivery(q)
-	for _, a := range peers.Each[deliveryRequest, Delivery](ctx, s.o.Peers, rpcDelivery, q) {
+	local := s.localDelivery(q)
+	d = local.Delivery
+	for _, a := range peers.Each[deliveryRequest, nodeDelivery](ctx, s.o.Peers, rpcDelivery, q) {
 		if a.Err != nil {
 			a.Value.SilentNodes = 1
 		}
-		d.Subscribers += a.Value.Subscribers
-		d.Pending += a.Value.Pending
+		d.Subscribers += a.Value.Subscribers - local.Pollers.Merge(a.Value.Pollers)
+		d.Pending += a.Value.Pending - local.PendingPollers.Merge(a.Value.PendingPollers)
 		d.SilentNodes += a.Value.SilentNodes
 		d.Addresses = sampleAddresses(append(d.Addresses, a.Value.Addresses...))
 	}
 	return d
 }
 
-func (s *Service) localDelivery(q deliveryRequest) (d Delivery) {
+func (s *Service) localDelivery(q deliveryRequest) (d nodeDelivery) {
 	if s.plans.Read(q.Key.Record()).Revision < q.Revision { // this node may not have applied the final weights, which precede q.Revision in the Raft log
-		return Delivery{SilentNodes: 1}
+		return nodeDelivery{Delivery: Delivery{SilentNodes: 1}}
 	}
 	hasAcked := s.o.Hub.Receipts(push.Topic(q.Key), q.Revision)
 	s.o.Naming.Followers(q.Key, func(f naming.Follower) {
+		d.Pollers = appendPoller(d.Pollers, q.Key, f.ClientID, f.Clusters)
 		if d.Subscribers++; !hasAcked(f.ClientID, f.Clusters) {
 			d.Pending, d.Addresses = d.Pending+1, append(d.Addresses, f.By.Address)
+			d.PendingPollers = appendPoller(d.PendingPollers, q.Key, f.ClientID, f.Clusters)
 		}
 	})
 	d.Addresses = sampleAddresses(d.Addresses)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/pharos-registry/pharos/service/internal/overlap"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/push"
@@ -34,6 +35,8 @@ type drainStatus struct {
 	Listed      int // services in which an instance was not drained when the message arrived
 	Pending     int // subscriptions without an acknowledgment
 	SilentNodes int
+
+	Pollers overlap.IDs `json:",omitempty"` // the HTTP subscriptions in Pending; absent up to release 0.7.0
 }
 
 // queryDrain performs an action for all ports of t. It sends one message per port, which nodes of
@@ -47,7 +50,7 @@ func (s *Service) queryDrain(ctx context.Context, t *DrainTarget, action string,
 	}
 	wg.Wait()
 	for _, x := range all {
-		worst = drainStatus{max(worst.Listed, x.Listed), max(worst.Pending, x.Pending), max(worst.SilentNodes, x.SilentNodes)}
+		worst = drainStatus{Listed: max(worst.Listed, x.Listed), Pending: max(worst.Pending, x.Pending), SilentNodes: max(worst.SilentNodes, x.SilentNodes)}
 	}
 	return worst
 }
@@ -61,7 +64,7 @@ func (s *Service) broadcastDrain(ctx context.Context, m drainMessage) drainStatu
 			sum.SilentNodes++
 		}
 		sum.Listed += a.Value.Listed
-		sum.Pending += a.Value.Pending
+		sum.Pending += a.Value.Pending - sum.Pollers.Merge(a.Value.Pollers)
 	}
 	return sum
 }
@@ -78,7 +81,7 @@ func (s *Service) localDrain(m drainMessage) (status drainStatus) {
 			s.o.Hub.ResetReceipts(push.Topic(k))
 			fallthrough
 		case drainCount:
-			status.Pending += s.countPending(k)
+			s.countPending(k, &status)
 			fallthrough
 		case drainHold:
 			if slices.ContainsFunc(s.o.Naming.View(k).Instances, isListed) {
@@ -90,14 +93,14 @@ func (s *Service) localDrain(m drainMessage) (status drainStatus) {
 	return status
 }
 
-// countPending returns the number of local subscribers of k that have not acknowledged a push since
+// countPending adds to status the local subscribers of k that have not acknowledged a push since
 // the receipts were reset. It ignores subscribers without permission, which get no pushes.
-func (s *Service) countPending(k naming.Key) (pending int) {
+func (s *Service) countPending(k naming.Key, status *drainStatus) {
 	hasAcked := s.o.Hub.Receipts(push.Topic(k), 0)
 	s.o.Naming.Followers(k, func(f naming.Follower) {
 		if !f.Denied && !hasAcked(f.ClientID, f.Clusters) {
-			pending++
+			status.Pending++
+			status.Pollers = appendPoller(status.Pollers, k, f.ClientID, f.Clusters)
 		}
 	})
-	return pending
 }

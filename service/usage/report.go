@@ -10,6 +10,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/internal/overlap"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 )
@@ -49,14 +50,23 @@ type Report struct {
 // Report returns the usage in a namespace during the given number of past days.
 func (s *Service) Report(ctx context.Context, namespace string, days int, viewer auth.Viewer) *Report {
 	r := &Report{Edges: []Edge{}, namespace: namespace, viewer: viewer, naming: s.o.Naming}
-	merged := map[[2]Party]*Edge{}
+	merged, pollers := map[[2]Party]*Edge{}, map[*Edge]overlap.IDs{}
 	merge := func(a edgesResponse) {
 		r.Since, r.Lossy = max(r.Since, a.Since), r.Lossy || a.Lost
+		position := 0
+		add := func(n edgeRecord) {
+			if e, ids := r.merge(merged, n), a.Pollers[position]; e != nil && ids != nil {
+				known := pollers[e]
+				e.Clients -= int32(known.Merge(ids)) //nolint:gosec // at most overlap.MaxIDs
+				pollers[e] = known
+			}
+			position++
+		}
 		for _, n := range a.Edges {
-			r.merge(merged, n)
+			add(n)
 		}
 		for n := range a.Packed.all {
-			r.merge(merged, n)
+			add(n)
 		}
 	}
 	q := edgesRequest{namespace, days, true}
@@ -75,23 +85,25 @@ func (s *Service) Report(ctx context.Context, namespace string, days int, viewer
 
 // merge adds a node's edge to the merged edges. It attributes a caller that the viewer may not see
 // to "others". It drops the edge if the viewer may not see the target, or if neither end is in the
-// report's namespace.
-func (r *Report) merge(into map[[2]Party]*Edge, n edgeRecord) {
+// report's namespace. It returns the merged edge, or nil if it dropped the edge.
+func (r *Report) merge(into map[[2]Party]*Edge, n edgeRecord) *Edge {
 	via, from, to := parseKey(n.Key)
 	if !from.isVisibleTo(r.viewer) {
 		from, n.Inferred = Party{Kind: KindOthers}, false
 	}
 	if !to.isVisibleTo(r.viewer) || to.Namespace != r.namespace && from.Namespace != r.namespace {
-		return
+		return nil
 	}
 	e := into[[2]Party{from, to}]
 	if e == nil {
-		into[[2]Party{from, to}] = &Edge{n.Seen, from, to, []string{via}}
-		return
+		e = &Edge{n.Seen, from, to, []string{via}}
+		into[[2]Party{from, to}] = e
+		return e
 	}
 	if e.add(n.Seen); !slices.Contains(e.Via, via) {
 		e.Via = append(e.Via, via)
 	}
+	return e
 }
 
 // Where returns the edges that match.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/internal/overlap"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
@@ -137,26 +138,29 @@ func (s *Service) sample(now time.Time) {
 	for _, seen := range s.table.all {
 		seen.Clients = 0
 	}
+	s.table.pollers = s.table.pollers[:0]
 	one := Seen{First: now.UnixMilli(), Last: now.UnixMilli(), Clients: 1}
-	count := func(via string, to Party, ownServices []*naming.Key, ip, app string) {
+	count := func(via string, to Party, ownServices []*naming.Key, ip, app, poller string) {
 		s.sampleSize++
 		s.target = appendTarget(s.target[:0], via, to)
 		for _, k := range ownServices {
 			s.caller = OfService(*k).appendKey(s.caller[:0])
 			s.table.add(s.target, s.caller, one)
+			s.table.markPoller(poller)
 		}
 		if len(ownServices) == 0 {
 			s.ip, s.app = append(s.ip[:0], truncateName(ip)...), append(s.app[:0], truncateName(app)...)
 			s.addEdge(s.target, s.ip, s.app, one)
+			s.table.markPoller(poller)
 		}
 	}
 	if s.o.Naming != nil {
-		s.o.Naming.EachSubscription(func(to *naming.Key, ownServices []*naming.Key, ip, app string) {
-			count(ViaSubscription, OfService(*to), ownServices, ip, app)
+		s.o.Naming.EachSubscriptionByPoller(func(to *naming.Key, ownServices []*naming.Key, ip, app, poller string) {
+			count(ViaSubscription, OfService(*to), ownServices, ip, app, poller)
 		})
 	}
 	if s.o.Config != nil {
-		s.o.Config.Cache().EachListener(func(k *config.Key, c *config.Client) { count(ViaListener, OfConfig(*k), nil, c.IP, c.App) })
+		s.o.Config.Cache().EachListener(func(k *config.Key, c *config.Client) { count(ViaListener, OfConfig(*k), nil, c.IP, c.App, "") })
 	}
 	if s.callers.builtAt.IsZero() { // this sample did not use the index, so free it
 		s.callers.index = nil
@@ -176,6 +180,10 @@ type edgesResponse struct {
 	Packed packedEdges  `json:"packed,omitzero"`
 	Since  int64        `json:"since"`
 	Lost   bool         `json:"lost"` // the node dropped some usage during the period
+
+	// Pollers identifies the HTTP subscribers of each edge, by its position in Edges or Packed. Releases
+	// up to 0.7.0 do not return it.
+	Pollers map[int]overlap.IDs `json:"pollers,omitempty"`
 }
 
 // refresh takes a new sample, unless the last one is large and recent. The caller must hold s.mu.
@@ -193,8 +201,16 @@ func (s *Service) localEdges(q edgesRequest) edgesResponse {
 	s.refresh(now)
 	start := now.Add(-time.Duration(q.Days) * day).UnixMilli()
 	a := edgesResponse{Since: s.table.recordingSince, Lost: s.table.lastLoss >= start}
+	pollers := map[*Seen]overlap.IDs{}
+	for _, p := range s.table.pollers {
+		pollers[p.edge] = append(pollers[p.edge], p.id)
+	}
+	a.Pollers = map[int]overlap.IDs{}
 	for key, seen := range s.table.all {
 		if _, from, to := parseKey(key); seen.Last >= start && (to.Namespace == q.Namespace || from.Namespace == q.Namespace) {
+			if ids := pollers[seen]; ids != nil {
+				a.Pollers[len(a.Edges)] = ids
+			}
 			a.Edges = append(a.Edges, edgeRecord{*seen, key})
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/pharos-registry/pharos/service/internal/overlap"
 )
 
 const (
@@ -43,6 +45,13 @@ type table struct {
 	lastLoss       int64            // Unix ms of the latest use that was dropped
 	namedBytes     int              // total size of the keys in named
 	keyBuffer      []byte
+	pollers        []polledEdge // the HTTP subscribers in the last sample
+}
+
+// polledEdge is an HTTP subscriber among the Clients of an edge. Other nodes may count it too.
+type polledEdge struct {
+	edge *Seen
+	id   uint64 // identifies the client
 }
 
 // add merges s into the edge from caller to target, which are both key fragments. If the edge
@@ -51,6 +60,17 @@ func (t *table) add(target, caller []byte, s Seen) {
 	t.keyBuffer = append(append(t.keyBuffer[:0], target...), caller...)
 	if !t.upsertNamed(t.keyBuffer, s) {
 		t.addOthers(target, s)
+	}
+}
+
+// markPoller records that the client of the last call to add is the HTTP subscriber with the given ID.
+// It does nothing if the ID is empty.
+func (t *table) markPoller(clientID string) {
+	if clientID == "" || len(t.pollers) >= overlap.MaxIDs {
+		return
+	}
+	if edge := cmp.Or(t.named[string(t.keyBuffer)], t.others[string(t.keyBuffer)]); edge != nil {
+		t.pollers = append(t.pollers, polledEdge{edge, overlap.ID(clientID)})
 	}
 }
 

@@ -101,7 +101,7 @@ func (h *handlers) listInstanceEvents(q *middleware.Request) (any, error) {
 	})
 	flapping := findFlapping(all.Items, time.Now().Add(-flapWindow).UnixMilli())
 	items := slices.DeleteFunc(all.Items, func(l happenedLine) bool { return l.At < from })
-	slices.SortStableFunc(items, func(x, y happenedLine) int { return cmp.Compare(x.At, y.At) })
+	slices.SortStableFunc(items, func(x, y happenedLine) int { return cmp.Or(cmp.Compare(x.At, y.At), cmp.Compare(x.Node, y.Node)) })
 	slices.Reverse(items) // newest first, even among events with equal timestamps
 	total := len(items)
 	items = items[:min(total, max(limit, 1), maxEventLimit)]

@@ -21,6 +21,10 @@ import (
 // catalog.Persistent.
 const kindConnection = "connection"
 
+// maxDetailedPollers limits the clients whose subscriptions a node lists for the client table. Later rows
+// show the highest subscription count of any node.
+const maxDetailedPollers = 500
+
 // clientLine is a row in the console's client table.
 type clientLine struct {
 	ID         string `json:"clientId"`
@@ -126,9 +130,55 @@ func (h *handlers) listClients(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	who, rows := q.Viewer(), h.Peers.Need(pageNo, size)
-	all := h.localClients(&filter, who, rows)
-	peerStatus := peers.Ask(q.Context(), h.Peers, queryClients, clientsQuery{who.User, filter, rows}, all.Add)
-	return dialect.Gather(all, rows, pageNo, size, compareClients, peerStatus), nil
+	responses := []clientRows{h.localClients(&filter, who, rows)}
+	peerStatus := peers.Ask(q.Context(), h.Peers, queryClients, clientsQuery{who.User, filter, rows}, func(r clientRows) { responses = append(responses, r) })
+	return dialect.Gather(mergeClients(responses), rows, pageNo, size, compareClients, peerStatus), nil
+}
+
+// clientRows is one node's part of the client table. Releases up to 0.7.0 return only the Rows.
+type clientRows struct {
+	peers.Rows[clientLine]
+
+	Pollers    []string             `json:"pollers,omitempty"`    // IDs of the HTTP subscribers in Total
+	Subscribed map[string][]placeOf `json:"subscribed,omitempty"` // subscriptions of the HTTP clients in Rows, by ID
+}
+
+// mergeClients returns one row per client. An HTTP client subscribes on every node that it polls.
+func mergeClients(responses []clientRows) (all peers.Rows[clientLine]) {
+	pollers, subscribed, repeats := map[string]bool{}, map[string][]placeOf{}, 0
+	for _, r := range responses {
+		all.Add(r.Rows)
+		for _, id := range r.Pollers {
+			if pollers[id] {
+				repeats++
+			}
+			pollers[id] = true
+		}
+		for id, more := range r.Subscribed {
+			subscribed[id] = mergeSubscriptions(subscribed[id], more)
+		}
+	}
+	slices.SortFunc(all.Rows, compareClients)
+	var rows []clientLine
+	for _, x := range all.Rows {
+		if len(rows) == 0 || rows[len(rows)-1].ID != x.ID {
+			rows = append(rows, x)
+		}
+		row := &rows[len(rows)-1]
+		row.Seen, row.Subscribes = max(row.Seen, x.Seen), max(row.Subscribes, x.Subscribes, len(subscribed[x.ID]))
+		row.App, row.Agent = cmp.Or(row.App, x.App), cmp.Or(row.Agent, x.Agent)
+	}
+	return peers.Rows[clientLine]{Total: all.Total - max(repeats, len(all.Rows)-len(rows)), Rows: rows}
+}
+
+// mergeSubscriptions returns the sorted subscriptions that one client has on two nodes, one per service.
+func mergeSubscriptions(a, b []placeOf) []placeOf {
+	compare := func(x, y placeOf) int {
+		return cmp.Or(cmp.Compare(x.Service, y.Service), cmp.Compare(x.Group, y.Group), cmp.Compare(x.Namespace, y.Namespace))
+	}
+	a = append(a, b...)
+	slices.SortStableFunc(a, compare)
+	return slices.CompactFunc(a, func(x, y placeOf) bool { return compare(x, y) == 0 })
 }
 
 func compareClients(x, y clientLine) int {
@@ -137,7 +187,7 @@ func compareClients(x, y clientLine) int {
 
 // localClients returns the clients that this node owns or that subscribe through it. Replicas are
 // omitted.
-func (h *handlers) localClients(f *clientFilter, who auth.Viewer, rows int) (out peers.Rows[clientLine]) {
+func (h *handlers) localClients(f *clientFilter, who auth.Viewer, rows int) (out clientRows) {
 	text := service.SearchFor(f.Text)
 	var match func(*naming.ClientInfo) bool
 	if !text.Blank() || f.Kind != "" {
@@ -145,12 +195,22 @@ func (h *handlers) localClients(f *clientFilter, who auth.Viewer, rows int) (out
 			return text.Match(c.ID) && (f.Kind == "" || f.Kind == kindOfClient(c))
 		}
 	}
+	scope := naming.Scope{Namespace: f.Namespace, Who: who}
 	var ids []string
-	ids, out.Total = h.Naming.FirstClients(naming.Scope{Namespace: f.Namespace, Who: who}, rows, match)
+	ids, out.Total = h.Naming.FirstClients(scope, rows, match)
+	out.Subscribed = map[string][]placeOf{}
 	for _, id := range ids {
-		if d, ok := h.namingClient(who, id, f.Namespace); ok {
-			out.Rows = append(out.Rows, d.clientLine)
+		d, ok := h.namingClient(who, id, f.Namespace)
+		if !ok {
+			continue
 		}
+		out.Rows.Rows = append(out.Rows.Rows, d.clientLine)
+		if d.Kind != kindConnection && d.Subscribes > 0 && len(out.Subscribed) < maxDetailedPollers {
+			out.Subscribed[id] = d.Subscribed
+		}
+	}
+	if f.Kind == "" || f.Kind == catalog.Ephemeral {
+		out.Pollers = slices.DeleteFunc(h.Naming.PollersHere(scope).Clients, func(id string) bool { return !text.Match(id) })
 	}
 	return out
 }
@@ -177,13 +237,15 @@ func (h *handlers) getClient(q *middleware.Request) (any, error) {
 	details := []clientDetail{h.localClient(id, who)}
 	peerStatus := peers.Ask(q.Context(), h.Peers, queryClient, clientQuery{who.User, id}, func(d clientDetail) { details = append(details, d) })
 	// Put the owner's report first, because it has the client's latest registrations.
-	slices.SortStableFunc(details, func(x, y clientDetail) int { return cmp.Compare(reportPriority(&x), reportPriority(&y)) })
+	slices.SortStableFunc(details, func(x, y clientDetail) int {
+		return cmp.Or(cmp.Compare(reportPriority(&x), reportPriority(&y)), cmp.Compare(x.Node, y.Node))
+	})
 	d := details[0]
 	for i := range details[1:] {
 		x := &details[1+i]
 		d.Seen = max(d.Seen, x.Seen)
 		d.App, d.Agent = cmp.Or(d.App, x.App), cmp.Or(d.Agent, x.Agent)
-		d.Subscribed, d.Listens = append(d.Subscribed, x.Subscribed...), append(d.Listens, x.Listens...)
+		d.Subscribed, d.Listens = mergeSubscriptions(d.Subscribed, x.Subscribed), append(d.Listens, x.Listens...)
 	}
 	if d.ID == "" {
 		return nil, nodes.ErrNoClient()

@@ -43,7 +43,7 @@ const (
 func Routes(d Deps) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
 	a := &handlers{d}
-	peers.Handle(d.Peers, queryClients, func(q clientsQuery) peers.Rows[clientLine] {
+	peers.Handle(d.Peers, queryClients, func(q clientsQuery) clientRows {
 		return a.localClients(&q.Clients, d.Auth.Viewer(q.User), peers.Bounded(q.Rows))
 	})
 	peers.Handle(d.Peers, queryClient, func(q clientQuery) clientDetail { return a.localClient(q.ID, d.Auth.Viewer(q.User)) })
