@@ -111,6 +111,8 @@ func checkSubscriberPages(t *testing.T, m *nodetest.Member) {
 	var callers struct{ PageItems []struct{ Known int } }
 	getConsole(t, m, "/callers", query("serviceName", "s"), &callers)
 	st.Equal(t, "callers", fmt.Sprint(callers.PageItems), "[{1} {2}]")
+	_, traffic := m.Get("/v3/admin/governance/split", query("serviceName", "s"))
+	expectPhrases(t, traffic, `"count":3`)
 }
 
 func checkNacosClients(t *testing.T, m *nodetest.Member) {
@@ -175,5 +177,34 @@ func TestListenerOfSeveralNodesCountsOnce(t *testing.T) {
 			getConsole(t, m, "/compare", query("left", "public", "right", "other"), &compared)
 			st.Equal(t, "listeners in a comparison", fmt.Sprint(compared.OnlyLeft), "[{{3}}]")
 		}
+	})
+}
+
+// Unlike a long poll, a connection keeps listening while it is outdated.
+func TestEveryNodeListsAnOutdatedConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.Cluster(t, 3)
+		publishOne(t, l.Nodes[0], "a")
+		time.Sleep(time.Second)
+		c := dial(t, l, l.Nodes[1], "config")
+		defer c.close()
+		c.mustRequest("ConfigBatchListenRequest", `{"configListenContexts":[{"dataId":"a","group":"G","md5":"`+md5OfOne+`"}]}`)
+		send(t, l.Nodes[0], "POST /v1/cs/configs?group=G&content=2&dataId=a")
+		time.Sleep(time.Second)
+		for _, m := range l.Nodes {
+			_, body := m.Get("/v1/cs/configs/listener", query("dataId", "a", "group", "G"))
+			expectPhrases(t, body, md5OfOne)
+		}
+	})
+}
+
+func TestDrainCountsASubscriberOfSeveralNodesOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, a, _, _ := startNodes(t, 3)
+		registerHTTP(t, a, "", "web", leavingIP, stayingIP)
+		for _, m := range l.Nodes {
+			subscribeOverHTTP(t, m, "10.9.0.1", "web") // it acknowledges no push
+		}
+		expectPhrases(t, (<-startDrain(t, a, "", "grace=1&timeout=5")).body, "subscriptions without an acknowledgment: 1")
 	})
 }

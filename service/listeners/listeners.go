@@ -270,7 +270,7 @@ func (s *Service) WatchersHere(k config.Key) map[string]string {
 	}
 	m := map[string]string{}
 	for _, w := range s.configs.Cache().WatchersOf(k) {
-		m[w.Viewer.IP] = w.MD5
+		m[w.Viewer.IP] = max(m[w.Viewer.IP], w.MD5) // for clients that share an address, every node picks the same MD5
 	}
 	return m
 }
@@ -284,8 +284,8 @@ func (s *Service) Watchers(ctx context.Context, k config.Key) map[string]string 
 	m := s.WatchersHere(k)
 	peers.Ask(ctx, s.peers, rpcListeners, listenersRequest{k}, func(more []Line) {
 		for i := range more {
-			if l := &more[i]; l.State != Behind { // a client that is fetching is not currently listening
-				m[l.IP] = l.MD5
+			if l := &more[i]; l.State != Behind || !l.Polls() && !l.Disconnected { // a poller does not listen while it fetches
+				m[l.IP] = max(m[l.IP], l.MD5)
 			}
 		}
 	})
