@@ -31,6 +31,7 @@ const (
 	subjectService       = "service"
 	subjectConfig        = "config"
 	subjectNode          = "node"
+	subjectDatabase      = "database"
 	subjectChangeRequest = "draft"
 	subjectSync          = "sync"
 )

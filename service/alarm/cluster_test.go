@@ -37,10 +37,16 @@ type member struct {
 // the notifications to the receiver "ops".
 func startCluster(t *testing.T) (*inbox, []member) {
 	t.Helper()
+	return startClusterWith(t, func(int, string) []alarm.Finding { return nil })
+}
+
+// startClusterWith is like startCluster, but each node also reports the findings of source.
+func startClusterWith(t *testing.T, source func(node int, address string) []alarm.Finding) (*inbox, []member) {
+	t.Helper()
 	c, log, ops := st.New(t, 3), slog.New(slog.DiscardHandler), new(fixture)
 	store := doctable.Store{DB: c.DB, Write: c.DB.Apply, Log: log}
 	var all []member
-	for _, n := range c.Nodes {
+	for i, n := range c.Nodes {
 		m := member{&fixture{t: t, dir: t.TempDir(), naming: n.Naming}, n.Address}
 		var err error
 		m.sla, err = sla.New(t.Context(), sla.Options{
@@ -60,6 +66,7 @@ func startCluster(t *testing.T) (*inbox, []member) {
 			},
 		})
 		st.Must(t, err)
+		m.alarms.Watch(func() []alarm.Finding { return source(i, n.Address) })
 		all = append(all, m)
 	}
 	c.Start()

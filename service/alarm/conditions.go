@@ -36,7 +36,7 @@ var conditionTable = append([]Condition{
 			"Start the primary database or promote a replica, and keep only one host writable. If it is running, check db.url, db.user and db.password. Pharos reconnects automatically.",
 			"启动主库或提升一个从库，并确保只有一台主机可写。如果它已在运行，请检查 db.url、db.user 和 db.password。Pharos 会自动重连。",
 		},
-		Meaning: "No host of the external database accepts a node's writes. A stopped standby or a busy connection pool does not count.",
+		Meaning: "No host of the external database accepts a node's writes. A stopped standby or a busy connection pool does not count. If several nodes are affected, they share one alarm, whose subject is `database`.",
 	},
 	{
 		ID: ServiceDown, Severity: Bad, For: 10 * time.Second, Outage: true,

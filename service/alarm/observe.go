@@ -113,6 +113,7 @@ func (s *Service) observe(statuses map[string]*nodeStatus) *observation {
 	}
 	if s.o.Members != nil {
 		s.observeNodes(obs, statuses)
+		s.mergeDatabaseFindings(obs, slices.Sorted(maps.Keys(statuses)))
 	}
 	return obs
 }

@@ -73,12 +73,6 @@ func (s *Service) Silences() []*Silence {
 	return all
 }
 
-// Silencer returns a function that reports whether one of the current silences matches a cause.
-func (s *Service) Silencer() func(*Cause) bool {
-	all := s.Silences()
-	return func(c *Cause) bool { return slices.ContainsFunc(all, func(x *Silence) bool { return x.matches(c) }) }
-}
-
 // AddSilence creates a silence and returns it with its ID and expiry set.
 func (s *Service) AddSilence(ctx context.Context, x Silence, length time.Duration) (*Silence, error) {
 	err := checkStrings("each of namespaceId, groupName, name and comment", x.Namespace, x.Group, x.Name, x.Comment)

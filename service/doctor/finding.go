@@ -85,8 +85,11 @@ func (list *Findings) addAlarms(firing []alarm.View) {
 			node = a.Subject.Name
 		}
 		list.markAlarm(a, node)
+		for _, affected := range a.Nodes() {
+			list.markAlarm(a, affected)
+		}
 		explained := slices.ContainsFunc(*list, func(f Finding) bool { return f.Condition == a.Condition && f.Node == node && f.Check != a.Condition })
-		local := a.Subject.Kind == "receiver" || a.Subject.Kind == "node" && a.Condition != alarm.NodeLagging
+		local := a.Subject.Kind == "receiver" || a.Subject.Kind == "database" || a.Subject.Kind == "node" && a.Condition != alarm.NodeLagging
 		if counts[a.Condition]++; explained || local || counts[a.Condition] > maxPerCondition || !Known(a.Condition) {
 			continue
 		}
