@@ -32,8 +32,9 @@ func (h *instanceHandlers) listResponse(q *middleware.Request, head []byte, list
 }
 
 // decodesGzip reports whether the client is known to decode a compressed list. Nacos never sends one, so
-// some clients announce gzip and cannot read it, including the Java SDK 1.3.2. SDKs for Node.js, C++ and
-// C# identify themselves as Java SDKs before 1.1.4.
+// some clients announce gzip and cannot read it. Most Java SDKs before 1.4.2 overlook a Content-Encoding
+// header that any proxy on the route has converted to lowercase. SDKs for Node.js, C++ and C# identify
+// themselves as Java SDKs before 1.1.4.
 func decodesGzip(q *middleware.Request) bool {
 	version, isJava := strings.CutPrefix(q.Header("User-Agent"), "Nacos-Java-Client:v")
 	if !isJava || version != q.Header("Client-Version") || !acceptsGzip(q.Header("Accept-Encoding")) {
@@ -42,23 +43,9 @@ func decodesGzip(q *middleware.Request) bool {
 	switch version {
 	case "1.4.2", "1.4.3", "1.4.4", "1.4.5", "1.4.6", "1.4.7", "1.4.8":
 		return true
-	case "1.1.4", "1.2.0", "1.2.1", "1.3.0", "1.3.1", "1.3.3", "1.4.0", "1.4.1": // most overlook a lowercase content-encoding
-		return preservesHeaderCase(q)
 	default:
 		return false
 	}
-}
-
-// preservesHeaderCase reports whether a Java SDK appears to be connected directly, or through a bare nginx,
-// which uses HTTP/1.0. Other proxies may convert header names to lowercase. They remove the SDK's
-// Connection header, or add a header of their own.
-func preservesHeaderCase(q *middleware.Request) bool {
-	for _, name := range [...]string{"X-Forwarded-For", "X-Forwarded-Proto", "Forwarded", "Via"} {
-		if q.Header(name) != "" {
-			return false
-		}
-	}
-	return !q.HTTP().ProtoAtLeast(1, 1) || strings.EqualFold(q.Header("Connection"), "keep-alive")
 }
 
 // acceptsGzip reports whether an Accept-Encoding header names gzip with a weight above zero.

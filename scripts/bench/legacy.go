@@ -12,7 +12,7 @@ import (
 
 const minLegacyProcesses, maxLegacyProcesses = 50, 50_000
 
-// legacy measures a fleet on the Java SDK 1.4.1. The compared servers run simultaneously, each with its
+// legacy measures a fleet on the Java SDK 1.4.8. The compared servers run simultaneously, each with its
 // own fleet.
 func (b *bench) legacy(ctx context.Context) error {
 	own := *b

@@ -21,7 +21,7 @@ const (
 	maxLoggedFailures = 10
 )
 
-// legacyFleet is a fleet of processes on the Java SDK 1.4.1, with its servers and its results.
+// legacyFleet is a fleet of processes on the Java SDK 1.4.8, with its servers and its results.
 type legacyFleet struct {
 	*series
 	traffic

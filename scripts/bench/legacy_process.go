@@ -15,7 +15,8 @@ import (
 	"time"
 )
 
-// The behavior of a Spring Cloud application on the Java SDK 1.4.1.
+// The behavior of a Spring Cloud application on the Java SDK 1.4.8. Pharos compresses lists only for
+// versions from 1.4.2.
 const (
 	legacyImports  = 5 // subscribed services
 	legacyPort     = 8080
@@ -29,7 +30,7 @@ const (
 
 	formHeader    = "Content-Type: " + formType + ";charset=UTF-8\r\n"
 	jdkHeaders    = "Accept-Encoding: gzip\r\nUser-Agent: Java/17.0.15\r\n"
-	namingHeaders = formHeader + "Accept-Encoding: gzip,deflate,sdch\r\nUser-Agent: Nacos-Java-Client:v1.4.1\r\nRequest-Module: Naming\r\n"
+	namingHeaders = formHeader + "Accept-Encoding: gzip,deflate,sdch\r\nUser-Agent: Nacos-Java-Client:v1.4.8\r\nRequest-Module: Naming\r\n"
 )
 
 // legacyProcess is one process of a legacyFleet. It reports its failures to the fleet.
@@ -116,7 +117,7 @@ func (p *legacyProcess) logIn(ctx context.Context) error {
 }
 
 func sdkHeaders() string {
-	return fmt.Sprintf("Client-Version: 1.4.1\r\nRequestId: %08x-0000-4000-8000-%012x\r\n", rand.Uint32(), rand.Uint64()>>16)
+	return fmt.Sprintf("Client-Version: 1.4.8\r\nRequestId: %08x-0000-4000-8000-%012x\r\n", rand.Uint32(), rand.Uint64()>>16)
 }
 
 // naming calls an endpoint under /ns/instance on a random node.

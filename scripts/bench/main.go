@@ -71,7 +71,7 @@ func benchmarks() []benchmark {
 		{"notifications", "runs longpoll, listeners, udp and notice", notifications().run},
 		{"growth", "CPU, memory and startup time with N, 10 N and 100 N instances, configs and namespaces", (*bench).grow},
 		{"cluster", "three nodes: cost of registrations and publishes, replication delay, and leader failover", (*bench).cluster},
-		{"legacy", "a fleet on the Java SDK 1.4.1, compared with r-nacos, Nacos and the last release; parts: one (node), three (nodes on MySQL 8), nginx", (*bench).legacy},
+		{"legacy", "a fleet on the Java SDK 1.4.8, compared with r-nacos, Nacos and the last release; parts: one (node), three (nodes on MySQL 8), nginx", (*bench).legacy},
 		{"dubbo", "a Dubbo fleet starts and redeploys an application, compared with r-nacos, Nacos and the last release; parts: free, link, slow, and on three nodes free3, link3, slow3", (*bench).dubbo},
 		{"storms", "three nodes: a network outage, frequent publishes, and 100,000 instances that disappear together", (*bench).storms},
 		{"dns", "dnsperf on 10,000 services with 10 instances each, compared with CoreDNS", (*bench).dns},

@@ -21,7 +21,7 @@ const (
 	listRequest = "GET /nacos" + listPath + "?serviceName=orders HTTP/1.1\r\n"
 	beatRequest = "PUT /nacos/v1/ns/instance/beat?serviceName=DEFAULT_GROUP@@orders&ip=127.0.1.0&port=8080 HTTP/1.1\r\n"
 	pollRequest = "POST /nacos/v1/cs/configs/listener?Listening-Configs=a%02G%02%01 HTTP/1.1\r\nLong-Pulling-Timeout: 120000\r\n"
-	javaHeaders = "User-Agent: Nacos-Java-Client:v1.4.1\r\nClient-Version: 1.4.1\r\nAccept-Encoding: gzip,deflate,sdch\r\nConnection: keep-alive\r\n"
+	javaHeaders = "User-Agent: Nacos-Java-Client:v1.4.2\r\nClient-Version: 1.4.2\r\nAccept-Encoding: gzip,deflate,sdch\r\nConnection: keep-alive\r\n"
 )
 
 type rawResponse struct {
@@ -73,15 +73,15 @@ func TestListIsCompressedOnlyForClientsThatDecodeIt(t *testing.T) {
 		edits []string
 		want  string
 	}{
-		"Java 1.4.1":                {nil, "gzip"},
+		"Java 1.4.2":                {nil, "gzip"},
 		"behind a bare nginx":       {[]string{"HTTP/1.1", "HTTP/1.0", "keep-alive", "close"}, "gzip"},
-		"behind another proxy":      {[]string{"Connection: keep-alive\r\n", ""}, ""},
-		"behind a proxy and nginx":  {[]string{"HTTP/1.1", "HTTP/1.0\r\nX-Forwarded-Proto: http"}, ""},
-		"Java 1.4.8 behind a proxy": {[]string{"1.4.1", "1.4.8", "Connection: keep-alive", "X-Forwarded-Proto: http"}, "gzip"},
-		"Java 1.3.2":                {[]string{"1.4.1", "1.3.2"}, ""},
-		"Node.js":                   {[]string{"v1.4.1", "v1.0.0", "1.4.1", "Nacos-Java-Client:v1.0.0"}, ""},
+		"Java 1.4.8 behind a proxy": {[]string{"1.4.2", "1.4.8", "Connection: keep-alive", "X-Forwarded-Proto: http"}, "gzip"},
+		"Java 1.4.1":                {[]string{"1.4.2", "1.4.1"}, ""},
+		"Java 1.4.1 behind nginx":   {[]string{"1.4.2", "1.4.1", "HTTP/1.1", "HTTP/1.0", "keep-alive", "close"}, ""},
+		"Java 1.3.2":                {[]string{"1.4.2", "1.3.2"}, ""},
+		"Node.js":                   {[]string{"v1.4.2", "v1.0.0", "1.4.2", "Nacos-Java-Client:v1.0.0"}, ""},
 		"Go":                        {[]string{"Java", "Go"}, ""},
-		"a copied user agent":       {[]string{"Client-Version: 1.4.1\r\n", ""}, ""},
+		"a copied user agent":       {[]string{"Client-Version: 1.4.2\r\n", ""}, ""},
 		"gzip is not announced":     {[]string{"gzip,", ""}, ""},
 		"gzip is declined":          {[]string{"gzip", "gzip;q=0.0"}, ""},
 		"gzip has a weight":         {[]string{"gzip", "br, GZIP ; q=0.5"}, "gzip"},
