@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -229,5 +230,14 @@ func TestConsoleAdminEndpoints(t *testing.T) {
 	}
 	if status, key := g.callConsole(t, http.MethodGet, "/settings", nil, nil); status != 501 || key != "unsupported" {
 		t.Errorf("%d %s", status, key)
+	}
+}
+
+func TestSamplesOnTheConsolePortNameTheAPIPort(t *testing.T) {
+	t.Parallel()
+	g := newNode(t, nil)
+	r := g.callConsolePort(t, "", http.MethodGet, "http://registry.test:8080/v3/console/ext/samples?dataId=a", "")
+	if want := "registry.test:" + strconv.Itoa(g.env.settings.Server.Port); !strings.Contains(r.Body, want) || strings.Contains(r.Body, ":8080") {
+		t.Errorf("want samples with %s, got %s", want, r.Body)
 	}
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -20,22 +21,24 @@ type sample struct {
 	Code     string `json:"code"`
 }
 
-// sampleHost returns the scheme and host name that the user reached, from the request or its
-// X-Forwarded headers.
-func sampleHost(r *http.Request) (scheme, host string) {
+// sampleAddress returns the address that the user reached, from the request or its X-Forwarded
+// headers. It may belong to a proxy, so this node's port cannot replace its port.
+func sampleAddress(r *http.Request) (scheme, host, port string) {
 	host = r.Host
 	if forwarded, _, _ := strings.Cut(r.Header.Get("X-Forwarded-Host"), ","); forwarded != "" {
 		host = strings.TrimSpace(forwarded)
 	}
-	scheme = "http"
+	scheme, port = "http", "80"
 	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
-		scheme = "https"
+		scheme, port = "https", "443"
 	}
-	host = url.PathEscape((&url.URL{Host: host}).Hostname()) // a quote must not end a string literal
+	reached := url.URL{Host: host}
+	port = cmp.Or(reached.Port(), port)       // Port returns only digits
+	host = url.PathEscape(reached.Hostname()) // a quote must not end a string literal
 	if strings.Contains(host, ":") {
 		host = "[" + host + "]"
 	}
-	return scheme, host
+	return scheme, host, port
 }
 
 func (h *pageHandlers) samples(q *middleware.Request) (any, error) {
@@ -48,8 +51,10 @@ func (h *pageHandlers) samples(q *middleware.Request) (any, error) {
 	if name == "" {
 		return nil, service.Errorf(service.ParamMissing, "Required parameter 'dataId' or 'serviceName' is not present")
 	}
-	scheme, host := sampleHost(q.HTTP())
-	port := strconv.Itoa(h.About.Port) // SDKs use the API port, not the console port
+	scheme, host, port := sampleAddress(q.HTTP())
+	if q.OnConsolePort() { // SDKs use the API port
+		port = strconv.Itoa(h.About.Port)
+	}
 	// Names are escaped for string literals in lowercase placeholders, and for URLs in capitalized ones.
 	values := strings.NewReplacer(
 		"{host}", host, "{port}", port, "{base}", scheme+"://"+host+":"+port+h.About.ContextPath,

@@ -155,11 +155,12 @@ test('a login to a second server on the same host keeps the first session', { sk
   await page.context().close();
 });
 
-test('behind a bare proxy_pass, code samples name the host of the page', { skip }, async (t) => {
+test('behind a bare proxy_pass, code samples name the address of the page', { skip }, async (t) => {
   const proxy = await startNginx(t, { headers: '' });
   const page = await on.open();
   await page.goto(`${proxy.url}#/ns/public/samples`);
   await logIn(page);
-  await page.getByText(`${outsideAddress()}:`).first().waitFor();
+  await page.getByText(`server-addr: "${new URL(proxy.url).host}"`).waitFor();
+  await page.getByText('this port plus 1000').waitFor();
   await page.context().close();
 });

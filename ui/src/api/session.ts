@@ -151,9 +151,9 @@ export interface Sample {
   code: string;
 }
 
-/** Returns code samples for the page's host, which a proxy may not pass on to the server. */
+/** Returns code samples for the page's address, which a proxy may not pass on to the server. */
 export const getSamples = (query: { namespaceId: string; groupName: string; dataId?: string; serviceName?: string }) =>
-  get<Sample[]>(`${root}/samples`, query, undefined, { 'X-Forwarded-Host': location.host });
+  get<Sample[]>(`${root}/samples`, query, undefined, { 'X-Forwarded-Host': location.host, 'X-Forwarded-Proto': location.protocol.replace(':', '') });
 
 export interface Found {
   kind: 'config' | 'service' | 'instance' | 'namespace' | 'user' | 'content' | 'deleted' | 'client';

@@ -313,6 +313,7 @@ export const configs = {
   },
   samples: {
     text: 'Read-only code samples with this server’s address and namespace filled in.',
+    grpcPort: 'SDKs 2.0 and later also need this port plus 1000, for gRPC. A proxy must forward both ports.',
     languages: 'Languages',
     what: 'Sample for',
     config: 'Config',

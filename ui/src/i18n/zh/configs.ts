@@ -323,6 +323,7 @@ export const configs: Pick<Dictionary, Part> = {
   },
   samples: {
     text: '只读示例，可直接复制：已填好本服务器的地址与命名空间。',
+    grpcPort: '2.0 及以上版本的 SDK 还需要该端口加 1000 的 gRPC 端口。代理必须同时转发这两个端口。',
     languages: '语言',
     what: '使用对象',
     config: '配置',

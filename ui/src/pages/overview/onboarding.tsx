@@ -43,6 +43,7 @@ export function Onboarding({ ns, connected, onClose }: { ns: string; connected: 
                   {texts.address}
                   <code className="rounded bg-tag px-1.5 py-0.5 font-mono wrap-anywhere text-fg">{address}</code>
                   <CopyButton text={address} label={texts.copyAddress} />
+                  <span className="text-xs text-fg-3">{t.samples.grpcPort}</span>
                 </p>
               )}
               <div className="grid gap-3 lg:grid-cols-2">

@@ -43,6 +43,7 @@ function Shown({ list }: { list: Sample[] }) {
         <CopyButton text={sample.code} />
       </div>
       <CodeView key={sample.title} text={sample.code} type={colours[sample.language] ?? 'text'} label={sample.title} className="h-[26rem]" />
+      <p className="border-t border-line p-2 text-xs text-fg-3">{t.samples.grpcPort}</p>
     </Card>
   );
 }
