@@ -55,11 +55,15 @@ func (s *Service) ResolveCount(k Key, list string, listeners func() []Viewer) (s
 		return "", badTarget("target_count", list, maxCanaryClients,
 			"invalid rollout target %.80q; use count:N by itself, with N from 1 to %d, or use share:PERCENT", list, maxCanaryClients)
 	}
-	addresses := s.rankClients(k, listeners())
+	viewers := listeners()
+	addresses := s.rankClients(k, viewers)
 	switch {
 	case len(addresses) == 0:
 		return "", badTarget("target_no_listeners", list, 0,
 			"cannot select clients by count because no client listens to this config; start a client first, or use share:PERCENT")
+	case n > 1 && len(addresses) == 1 && len(viewers) > 1:
+		return "", badTarget("target_too_few_listeners", list, 1,
+			"count:%d exceeds the number of client addresses that listen to this config; use at most count:1, or, if %s is a proxy, make it set the X-Forwarded-For header", n, addresses[0])
 	case n > len(addresses):
 		return "", badTarget("target_too_few_listeners", list, len(addresses),
 			"count:%d exceeds the number of client addresses that listen to this config; use at most count:%d", n, len(addresses))

@@ -29,6 +29,7 @@ type configChange struct {
 	clients               *service.AffectedClients // Affected is not set
 	moves                 map[move]int             // the number of listeners that make each move
 	addresses             map[string][]string      // listener addresses, by the rollout name of the version that they receive afterward
+	proxy                 string                   // see possibleProxy
 }
 
 // move holds the rollout names of the versions that a listener receives before and after a change.
@@ -249,6 +250,12 @@ func (c *configChange) warnings(x *Change) (all []service.Warning) {
 		all = append(all, service.Warning{
 			Key: "listeners_lose_config", Params: map[string]string{"count": strconv.Itoa(losingCount)},
 			Message: countClients(losingCount) + " will be notified that the config no longer exists",
+		})
+	}
+	if x.Gray == persistence.BetaName && x.After.exists() && c.proxy != "" {
+		all = append(all, service.Warning{
+			Key: "clients_behind_proxy", Params: map[string]string{"address": c.proxy, "total": strconv.Itoa(c.clients.Total)},
+			Message: fmt.Sprintf("all %d clients connect from %s, so the rollout cannot tell them apart; if that is a proxy, make it set the X-Forwarded-For header", c.clients.Total, c.proxy),
 		})
 	}
 	if x.Gray != "" && x.After.exists() && c.clients.Total > 0 && len(c.addresses[x.Gray]) == 0 {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -237,13 +238,28 @@ func (s *Service) loadListeners(ctx context.Context, all []*configChange) {
 
 func (c *configChange) setListeners(lines []listeners.Line, incomplete bool) {
 	c.clients, c.moves = &service.AffectedClients{Total: len(lines), Incomplete: incomplete}, map[move]int{}
-	c.addresses = map[string][]string{}
+	c.addresses, c.proxy = map[string][]string{}, possibleProxy(lines)
 	for i := range lines {
 		v := lines[i].Viewer()
 		m := move{rolloutNameOf(c.itemBefore.View(v)), rolloutNameOf(c.itemAfter.View(v))}
 		c.moves[m]++
 		c.addresses[m.to] = append(c.addresses[m.to], v.IP)
 	}
+}
+
+// possibleProxy returns the address from which all of several listeners poll, if none of them has
+// another address in a forwarding header. Otherwise it returns "".
+func possibleProxy(lines []listeners.Line) string {
+	for i := range lines {
+		host, _, _ := net.SplitHostPort(lines[i].Address) // an unknown address matches no listener
+		if !lines[i].Polls() || lines[i].IP != lines[0].IP || !service.SameIP(host, lines[i].IP) {
+			return ""
+		}
+	}
+	if len(lines) < 2 {
+		return ""
+	}
+	return lines[0].IP
 }
 
 func (c *configChange) setListenerCount(total int, incomplete bool) {

@@ -53,7 +53,7 @@ async function startMySQL() {
   return { port, sql };
 }
 
-/** Starts nginx with a bare proxy_pass to the ports, and returns its address. directives go into the http block. */
+/** Starts nginx with the manual's short configuration for the ports, and returns its address. directives go into the http block. */
 export async function startNginx(ports, directives = '') {
   const directory = mkdtempSync(path.join(scratch, 'nginx-'));
   const address = `${outsideAddress()}:${(await freePorts(1))[0]}`;

@@ -155,7 +155,8 @@ export const common = {
     target_no_canary: () => 'Cannot pick a canary because no client listens to this config. Start a client first, or publish to all clients.',
     target_shared_address: (p) => `Cannot pick a canary because the clients share the address ${p.target}. If that is a proxy, make it set X-Forwarded-For.`,
     target_no_listeners: () => 'Cannot select a number of clients because no client listens to this config. Start a client first, or use a percentage.',
-    target_too_few_listeners: (p) => `Too few clients listen to this config. Enter a number no greater than ${p.limit}.`,
+    target_too_few_listeners: (p) =>
+      `Too few clients listen to this config. Enter a number no greater than ${p.limit}.${Number(p.limit) === 1 ? ' Behind a proxy, clients count as one unless the proxy sets the X-Forwarded-For header.' : ''}`,
   } as Record<string, (params: Record<string, unknown>) => string>,
   errorKeys: {
     password: 'Incorrect username or password.',

@@ -103,6 +103,8 @@ export const preview = {
       health_path_needs_approver: () =>
         'The health path was not tested because you lack write permission on the services of the selected clients. It requires approval by a user who has that permission.',
       health_path_failing: ({ path, addresses, error }) => `The health path ${path} already fails on ${addresses} (${error}). Check the path and the port.`,
+      clients_behind_proxy: ({ total, address }) =>
+        `All ${total} clients connect from ${address}, so the rollout cannot tell them apart. If that is a proxy, make it set the X-Forwarded-For header.`,
       rollout_no_clients: ({ total }) => `The rollout reaches none of the current listeners (${total}). Select clients by number or by address instead.`,
       listeners_lose_config: ({ count }) => `${s(Number(count), 'client', 'clients')} will lose this config.`,
       attributes_not_restorable: ({ type, tags }) =>

@@ -155,7 +155,8 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' |
     target_no_canary: () => '没有客户端监听此配置，无法选取灰度实例。请先启动客户端，或改为全量发布。',
     target_shared_address: (p) => `客户端共用地址 ${p.target}，无法选取灰度实例。如果该地址是代理，请让它设置 X-Forwarded-For。`,
     target_no_listeners: () => '没有客户端监听此配置，无法按数量选取。请先启动客户端，或改为按比例灰度。',
-    target_too_few_listeners: (p) => `监听此配置的客户端不足。客户端数量不能超过 ${p.limit}。`,
+    target_too_few_listeners: (p) =>
+      `监听此配置的客户端不足。客户端数量不能超过 ${p.limit}。${Number(p.limit) === 1 ? '如果代理未设置 X-Forwarded-For 请求头，经过它的客户端只算作一个。' : ''}`,
   },
   errorKeys: {
     password: '用户名或密码错误。',

@@ -98,6 +98,8 @@ export const preview: Pick<Dictionary, 'preview'> = {
       rollout_unguarded: ({ addresses }) => `位于 ${addresses} 的客户端没有对应的注册实例，因此不受自动保护。请选择其他客户端，或自行观察。`,
       health_path_needs_approver: () => '您没有所选客户端所属服务的写权限，因此未测试健康检查路径。该路径需要由拥有此权限的用户批准。',
       health_path_failing: ({ path, addresses, error }) => `健康检查路径 ${path} 目前在 ${addresses} 上无法通过（${error}）。请检查路径和端口。`,
+      clients_behind_proxy: ({ total, address }) =>
+        `全部 ${total} 个客户端都来自 ${address}，灰度发布无法区分它们。如果这是代理的地址，请让代理设置 X-Forwarded-For 请求头。`,
       rollout_no_clients: ({ total }) => `当前 ${total} 个监听者都不在灰度范围内。请改为按数量或按地址选择客户端。`,
       listeners_lose_config: ({ count }) => `${count} 个客户端将失去此配置。`,
       attributes_not_restorable: ({ type }) => `此数据库的历史表（Nacos 2.5 之前）不记录属性。恢复后的配置没有标签和描述，格式为 ${type}。`,
