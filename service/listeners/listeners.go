@@ -205,15 +205,8 @@ type listenersRequest struct {
 func (s *Service) Of(ctx context.Context, k config.Key) (lines []Line, nodes []peers.Answer) {
 	lines = s.Here(k)
 	nodes = peers.Ask(ctx, s.peers, rpcListeners, listenersRequest{k}, func(more []Line) { lines = append(lines, more...) })
-	slices.SortStableFunc(lines, func(x, y Line) int {
-		rank := func(l *Line) int {
-			if l.State == Behind {
-				return 0
-			}
-			return 1
-		}
-		return cmp.Compare(rank(&x), rank(&y))
-	})
+	lines = withoutStalePolls(s.configs.Cache().Get(k), lines)
+	slices.SortFunc(lines, compareOutdatedFirst)
 	return lines, nodes
 }
 
@@ -264,7 +257,7 @@ func (s *Service) AllHere(match func(config.Key) bool) (out []Line) {
 // Compare orders listeners by address, then by config.
 func Compare(x, y Line) int {
 	return cmp.Or(service.CompareAddresses(x.IP, y.IP), cmp.Compare(x.Address, y.Address), cmp.Compare(x.DataID, y.DataID), cmp.Compare(x.Group, y.Group),
-		cmp.Compare(x.Namespace, y.Namespace), cmp.Compare(x.Node, y.Node))
+		cmp.Compare(x.Namespace, y.Namespace), cmp.Compare(x.Node, y.Node), cmp.Compare(x.App, y.App))
 }
 
 // defaultGroup replaces an empty group in requests from Nacos consoles.
@@ -277,7 +270,7 @@ func (s *Service) WatchersHere(k config.Key) map[string]string {
 	}
 	m := map[string]string{}
 	for _, w := range s.configs.Cache().WatchersOf(k) {
-		m[w.Viewer.IP] = w.MD5
+		m[w.Viewer.IP] = max(m[w.Viewer.IP], w.MD5) // for clients that share an address, every node picks the same MD5
 	}
 	return m
 }
@@ -291,8 +284,8 @@ func (s *Service) Watchers(ctx context.Context, k config.Key) map[string]string 
 	m := s.WatchersHere(k)
 	peers.Ask(ctx, s.peers, rpcListeners, listenersRequest{k}, func(more []Line) {
 		for i := range more {
-			if l := &more[i]; l.State != Behind { // a client that is fetching is not currently listening
-				m[l.IP] = l.MD5
+			if l := &more[i]; l.State != Behind || !l.Polls() && !l.Disconnected { // a poller does not listen while it fetches
+				m[l.IP] = max(m[l.IP], l.MD5)
 			}
 		}
 	})
