@@ -46,6 +46,7 @@ type Options struct {
 	Guard      *middleware.Guard
 	Intentions *intention.Gate    // if nil, every caller may look up every service
 	Distro     *middleware.Distro // forwards writes to their owners; nil for a single node
+	Relay      *middleware.Relay  // relays requests to the holder of their state; nil for a single node
 	Limiter    *fleet.Limiter     // if nil, requests are neither counted nor limited
 	Audit      *audit.Log
 	Requests   *middleware.Metrics // request metrics; may be nil
@@ -137,6 +138,7 @@ func (a *API) middlewares() []middleware.Middleware {
 		rejectOverLimit,
 		perRoute(func(r *middleware.Route) middleware.Middleware { return r.Validate }),
 		middleware.Intend(o.Intentions),
+		o.Relay.ToHolder(),
 	)
 	if o.Distro != nil {
 		mw = append(mw, o.Distro.Forward())

@@ -92,14 +92,15 @@ func completeRecord(l *audit.Log, q *Request, rec *audit.Record) {
 }
 
 // shouldAudit reports whether a request gets an audit record. A request that the rate limit
-// rejected gets none, so that a loud client cannot flood the log.
+// rejected gets none, so that a loud client cannot flood the log. A relayed request gets its
+// record on the receiver.
 func shouldAudit(r *Route, q *Request, denied bool) bool {
 	a := q.access
 	if a == nil {
 		a = &r.Access
 	}
 	writes := a.Action == Write && (a.Class == Management || r.Module == Config || r.Tag == nil)
-	return !q.anonymous && (denied || q.rate != rateExceeded && (r.Audited || writes && !r.Login && !r.DryRun))
+	return !q.anonymous && !q.relayed && (denied || q.rate != rateExceeded && (r.Audited || writes && !r.Login && !r.DryRun))
 }
 
 // Verdict is implemented by response values that can report a failure in their body rather than in

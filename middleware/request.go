@@ -43,6 +43,7 @@ type Request struct {
 	body    *meteredBody // nil unless the body is charged to the memory budget
 
 	anonymous        bool    // a WhoAmI request without credentials, which is not audited
+	relayed          bool    // passed to another node, which audits it
 	access           *Access // the required permission; set by Authorize
 	guard            *Guard  // nil if permissions are not checked for this request
 	mode             Mode

@@ -222,6 +222,10 @@ type Route struct {
 	// Heartbeat, if not nil, reports whether a request is a heartbeat, which is exempt from the
 	// rate limit.
 	Heartbeat func(*Request) bool
+	// Holder is set if a request can name state that only one node holds, such as a bulk plan. It
+	// returns the address of that node, to which the request is then relayed, or "" to serve the
+	// request locally. The route's parameters must be in its path, its query or a form without files.
+	Holder func(*Request) (string, error)
 }
 
 // PerPath expands the route into one copy per path, each with only Path set. Middlewares, handlers

@@ -62,9 +62,12 @@ func createBackup(ctx context.Context, c *Call) error {
 }
 
 func listBackups(ctx context.Context, c *Call) error {
-	all, err := backupsOf(c).List(ctx)
+	all, missing, err := backupsOf(c).ListWithGaps(ctx)
 	if err != nil {
 		return err
+	}
+	for _, node := range missing {
+		c.Notef("Warning: node %s did not report its backups, so the list may be incomplete.", Printable(node))
 	}
 	return Table(c, all, "NAME\tCREATED\tBYTES", func(b client.Backup) []any { return []any{b.Name, b.Created.Format(time.RFC3339), b.Size} })
 }

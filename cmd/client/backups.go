@@ -24,6 +24,7 @@ type Backup struct {
 	Size      int64     `json:"size"`
 	Created   time.Time `json:"created"`
 	Scheduled bool      `json:"scheduled"`
+	Node      string    `json:"node,omitempty"` // a node whose directory has the file; empty for a bucket or a standalone server
 }
 
 // BackupManifest describes the contents of a backup.
@@ -38,8 +39,26 @@ type BackupManifest struct {
 
 // List returns the stored backups, newest first.
 func (b Backups) List(ctx context.Context) ([]Backup, error) {
-	out, err := Do[struct{ Backups []Backup }](ctx, b.c, http.MethodGet, extPath+"/backups", nil)
-	return out.Backups, err
+	all, _, err := b.ListWithGaps(ctx)
+	return all, err
+}
+
+// ListWithGaps is like List, but also returns the addresses of the nodes whose backups are missing
+// from the list, for example because they are unreachable.
+func (b Backups) ListWithGaps(ctx context.Context) (_ []Backup, missing []string, _ error) {
+	out, err := Do[struct {
+		Backups []Backup
+		Nodes   []struct {
+			Address string
+			OK      bool
+		}
+	}](ctx, b.c, http.MethodGet, extPath+"/backups", nil)
+	for _, node := range out.Nodes {
+		if !node.OK {
+			missing = append(missing, node.Address)
+		}
+	}
+	return out.Backups, missing, err
 }
 
 // Create creates a backup and stores it on the server.

@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"crypto/subtle"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -245,7 +244,7 @@ func (p *authPart) bootstrapAdmin(ctx context.Context) error {
 			p.env.log.Warn("failed to create the administrator from pharos.auth.admin.password", "error", err)
 		}
 	}
-	p.setupCode = auth.OneTimeCode()
+	p.setupCode = p.service.IssueSetupCode()
 	return nil
 }
 
@@ -295,9 +294,9 @@ func (p *authPart) logSetupCode() {
 	}
 }
 
-// hasSetupCode reports whether the request presents the setup code.
+// hasSetupCode reports whether the request presents this node's setup code.
 func (p *authPart) hasSetupCode(q *middleware.Request) bool {
-	return p.setupCode != "" && subtle.ConstantTimeCompare([]byte(q.Params.Get("code")), []byte(p.setupCode)) == 1
+	return p.service.IsSetupCode(q.Params.Get("code"))
 }
 
 // canCreateAdmin reports whether the caller may create the first administrator. The caller must

@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/consistency/stall"
+	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/live"
 	"github.com/pharos-registry/pharos/service/nodes"
@@ -45,7 +46,8 @@ type clusterPart struct {
 
 	self     string // the address or host name that other nodes use
 	ops      *ops.Service
-	allNodes *peers.Nodes // sends a request to every node
+	allNodes *peers.Nodes      // sends a request to every node
+	relay    *middleware.Relay // passes a client's request to another node; nil on a standalone server
 
 	// These fields are zero on a standalone server.
 	id          string
@@ -96,6 +98,7 @@ func (p *clusterPart) open(ctx context.Context, recoveryCopy *persistence.Copy) 
 	p.allNodes = peers.Alone(p.ops.Address())
 	if p.peer != nil {
 		p.allNodes = peers.New(p.ops.Address(), p.members, p.peer)
+		p.relay = middleware.NewRelay(p.members, p.peer, p.env.log)
 	}
 	return nil
 }

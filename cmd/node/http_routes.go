@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"net/http"
 	"slices"
 
@@ -48,6 +49,7 @@ func (n *Node) openAPI() (err error) {
 		Guard:       n.auth.guard,
 		Intentions:  n.naming.intentions,
 		Distro:      n.naming.forwarder,
+		Relay:       n.cluster.relay,
 		Limiter:     n.env.limiter,
 		Audit:       n.auth.audit,
 		Requests:    n.requests,
@@ -61,6 +63,7 @@ func (n *Node) openAPI() (err error) {
 	}
 	if n.cluster.peer != nil {
 		n.cluster.peer.HandleHTTP(n.api)
+		n.env.loops = append(n.env.loops, func(ctx context.Context) error { return n.cluster.relay.Serve(ctx, n.api, set.Limits.Drain) })
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/service/backup"
 	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/timemachine"
 	"github.com/pharos-registry/pharos/service/transfer"
 )
@@ -26,9 +27,13 @@ func openBackupStore(set *settings.Settings) (backup.Store, error) {
 func (n *Node) buildRecovery() {
 	store := n.env.inputs.backups
 	_, local := store.(backup.Directory)
+	var otherNodes *peers.Nodes
+	if n.cluster.peer != nil {
+		otherNodes = n.cluster.allNodes
+	}
 	n.operations.backups = backup.New(backup.Options{
 		Embedded: n.store.embeddedDB, Rows: n.store.mainDB, Keys: n.store.keys,
-		Current: n.cluster.awaitCurrent, Store: store,
+		Current: n.cluster.awaitCurrent, Store: store, Peers: otherNodes,
 		Temp:     filepath.Join(n.env.settings.Data.Dir, tempDir),
 		Interval: (n.env.settings.Backup.Interval + time.Second - 1).Truncate(time.Second), Keep: n.env.settings.Backup.Keep,
 		Schedules: func() bool { return n.cluster.check(notReady) == nil && (local || n.cluster.isLeader()) },

@@ -20,6 +20,7 @@ func (n *Node) buildConsole() {
 		return n.naming.ownerAddress(naming.Address(ip, port)) == n.cluster.ops.Address()
 	})
 	n.operations.bulkActions.Subscribers = n.governance.sla.Subscribers
+	n.operations.bulkActions.SharePlans(n.cluster.allNodes)
 	o := live.Options{
 		Nodes: n.operations.nodes, Peers: n.cluster.allNodes, Config: n.operations.enabled.config,
 		Naming: n.operations.enabled.naming, Auth: n.auth.service, Namespaces: n.operations.namespaces,

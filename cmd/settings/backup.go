@@ -25,7 +25,7 @@ func (b *Backup) keys() []settingDef {
 	return []settingDef{
 		{name: "pharos.backup.target", masked: true, doc: "Where backups are stored: a directory or `s3://bucket/prefix`. Defaults to `backups` in the data directory.", value: text(&b.Target)},
 		{name: "pharos.backup.interval", doc: "Interval between scheduled backups, in seconds or as a duration such as `24h`. 0 disables scheduled backups.", value: seconds(&b.Interval, 0, 31*24*time.Hour)},
-		{name: "pharos.backup.keep", doc: "Number of scheduled backups to retain.", value: number(&b.Keep, 1, 10000)},
+		{name: "pharos.backup.keep", doc: "Number of scheduled backups to retain. Backups from the same interval count as one.", value: number(&b.Keep, 1, 10000)},
 		{name: "pharos.backup.s3.endpoint", masked: true, doc: "URL of the S3-compatible storage service, without the bucket name.", value: webURL(&b.S3.Endpoint)},
 		{name: "pharos.backup.s3.region", doc: "Region used to sign S3 requests.", value: nonEmptyText(&b.S3.Region)},
 		{name: "pharos.backup.s3.access-key", secret: true, doc: "Access key ID for S3.", value: text(&b.S3.AccessKey)},

@@ -77,7 +77,7 @@ func v1Routes(d Deps) []middleware.Route {
 	rows := []middleware.Route{
 		{Method: post, Paths: append(user("/login"), "/v2/auth/user/login"), Access: publicAccess, Login: true, Do: a.login}, // Hyperf uses the v2 path
 		{Method: post, Paths: user("/logout"), Access: self, Do: a.logout},
-		{Method: post, Paths: user("/admin"), Access: publicAccess, Audited: true, Do: a.createAdmin},
+		{Method: post, Paths: user("/admin"), Access: publicAccess, Audited: true, Holder: d.setupCodeHolder, Do: a.createAdmin},
 		{Method: post, Paths: user(""), Access: writeUsers, Do: a.create},
 		{Method: del, Paths: user(""), Access: writeUsers, Do: a.remove},
 		{Method: put, Paths: user(""), Access: self, Do: a.changePassword},
@@ -109,7 +109,7 @@ func v3Routes(d Deps) []middleware.Route {
 	rows := []middleware.Route{
 		{Method: post, Path: user + "/login", Dialect: dialect.V3Login, Access: publicAccess, Login: true, Do: a.login},
 		{Method: post, Path: user + "/logout", Access: self, Do: dialect.Unwrapped(a.logout)},
-		{Method: post, Path: user + "/admin", Access: publicAccess, Audited: true, Do: a.createAdminV3},
+		{Method: post, Path: user + "/admin", Access: publicAccess, Audited: true, Holder: d.setupCodeHolder, Do: a.createAdminV3},
 		{Method: post, Path: user, Access: writeUsers, Do: a.createV3},
 		{Method: del, Path: user, Access: writeUsers, Do: dialect.Unwrapped(a.remove)},
 		{Method: put, Path: user, Access: self, Do: dialect.Unwrapped(a.changePassword)},
@@ -147,7 +147,7 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 		{Method: get, Path: "/me", Access: selfAccess(middleware.Read, password).Open(), WhoAmI: true, Do: s.getIdentity},
 		{Method: post, Path: "/session", Access: publicAccess, Login: true, Audited: true, Do: s.login},
 		{Method: del, Path: "/session", Access: publicAccess, Do: s.logout},
-		{Method: post, Path: "/setup", Access: publicAccess, Audited: true, Do: s.setup},
+		{Method: post, Path: "/setup", Access: publicAccess, Audited: true, Holder: d.setupCodeHolder, Do: s.setup},
 		{Method: put, Path: "/me/password", Access: selfAccess(middleware.Write, password).Closed(), Do: s.changePassword},
 		{Method: put, Path: "/password", Access: publicAccess, Login: true, Audited: true, Do: s.replacePassword},
 

@@ -63,6 +63,15 @@ func (h *userHandlers) logout(q *middleware.Request) (any, error) {
 // errRemoteSetup denies the setup of a new server to a remote caller without the setup code.
 var errRemoteSetup = service.Errorf(service.Forbidden, "creating the first administrator from another machine requires the one-time code from the server log")
 
+// setupCodeHolder locates the node that issued the request's setup code, unless this node can decide
+// the request by itself.
+func (d *Deps) setupCodeHolder(q *middleware.Request) (string, error) {
+	if d.Auth.HasAdmin() || d.SetUp(q) {
+		return "", nil
+	}
+	return d.Auth.SetupCodeHolder(q.Context(), q.Params.Get("code")), nil
+}
+
 // setUpAdmin creates the first administrator if the caller may do so. A denial is a
 // service.Forbidden error.
 func (d *Deps) setUpAdmin(q *middleware.Request, password string) (auth.FirstAdmin, error) {

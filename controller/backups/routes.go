@@ -19,6 +19,7 @@ import (
 	"github.com/pharos-registry/pharos/service/backup"
 	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/namespace"
+	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/shared"
 	"github.com/pharos-registry/pharos/service/timemachine"
 )
@@ -55,16 +56,16 @@ func Routes(d Deps) []middleware.Route {
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
 		{Method: get, Path: "/backups", Access: read.Open().OrOwner(), Do: a.list},
 		{Method: post, Path: "/backups", Access: write, Do: a.create},
-		{Method: http.MethodDelete, Path: "/backups", Access: middleware.Manage(middleware.Write, middleware.BackupFiles).Closed().Always(), Do: a.remove},
-		{Method: get, Path: "/backups/verify", Access: read, Do: a.verify},
-		{Method: get, Path: "/backups/file", Access: file, Audited: true, Session: middleware.Alone, Do: a.download},
-		{Method: get, Path: "/timemachine", Access: read.OrOwner(), Do: a.getRestoreView},
-		{Method: get, Path: "/timemachine/namespaces", Access: read.OrOwner(), Do: a.listNamespaces},
-		{Method: get, Path: "/timemachine/item", Access: read.OrOwner(), Do: a.getRestoreItem},
-		{Method: post, Path: "/timemachine/restore", Access: write.OrOwner(), Proposes: true, Action: "restore-namespace", Do: a.restore},
+		{Method: http.MethodDelete, Path: "/backups", Access: middleware.Manage(middleware.Write, middleware.BackupFiles).Closed().Always(), Holder: a.holder, Do: a.remove},
+		{Method: get, Path: "/backups/verify", Access: read, Holder: a.holder, Do: a.verify},
+		{Method: get, Path: "/backups/file", Access: file, Audited: true, Session: middleware.Alone, Holder: a.holder, Do: a.download},
+		{Method: get, Path: "/timemachine", Access: read.OrOwner(), Holder: a.holder, Do: a.getRestoreView},
+		{Method: get, Path: "/timemachine/namespaces", Access: read.OrOwner(), Holder: a.holder, Do: a.listNamespaces},
+		{Method: get, Path: "/timemachine/item", Access: read.OrOwner(), Holder: a.holder, Do: a.getRestoreItem},
+		{Method: post, Path: "/timemachine/restore", Access: write.OrOwner(), Proposes: true, Action: "restore-namespace", Holder: a.holder, Do: a.restore},
 		// This is a separate path because an older server would ignore an unknown parameter and
 		// restore everything.
-		{Method: post, Path: "/timemachine/restore/chosen", Access: write.OrOwner(), Proposes: true, Action: "restore-namespace", Do: a.restoreSelected},
+		{Method: post, Path: "/timemachine/restore/chosen", Access: write.OrOwner(), Proposes: true, Action: "restore-namespace", Holder: a.holder, Do: a.restoreSelected},
 		{Method: get, Path: "/database/missing", Access: read, Do: a.getMissing},
 		{Method: post, Path: "/database/write-back", Access: write, Do: a.writeBack},
 		{Method: post, Path: "/database/accept", Access: write, Do: a.acceptDatabase},
@@ -73,8 +74,13 @@ func Routes(d Deps) []middleware.Route {
 	}))
 }
 
+// holder locates the stored backup that a request names, if any.
+func (h *handlers) holder(q *middleware.Request) (string, error) {
+	return h.Backups.Holder(q.Context(), q.Params.Get("backup"))
+}
+
 func (h *handlers) list(q *middleware.Request) (any, error) {
-	all, err := h.Backups.List(q.Context())
+	all, nodes, err := h.Backups.ListAll(q.Context())
 	var schedule backup.Schedule // left empty for non-administrators, who need only the backup names
 	if q.Viewer().Admin() {
 		schedule = h.Backups.Schedule()
@@ -82,7 +88,8 @@ func (h *handlers) list(q *middleware.Request) (any, error) {
 	return struct {
 		Schedule backup.Schedule `json:"schedule"`
 		Backups  []backup.File   `json:"backups"`
-	}{schedule, all}, err
+		Nodes    []peers.Answer  `json:"nodes"`
+	}{schedule, all, nodes}, err
 }
 
 func (h *handlers) create(q *middleware.Request) (any, error) {

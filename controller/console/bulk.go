@@ -44,10 +44,15 @@ func BulkRoutes(d BulkDeps) []middleware.Route {
 	read, write := middleware.ManageEach(middleware.Read, "console/bulk"), middleware.ManageEach(middleware.Write, "console/bulk")
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
 		{Method: post, Path: "/bulk/plan", Access: read.Open(), MaxBody: maxBulkBody, Do: a.createPlan}, // planning writes nothing
-		{Method: get, Path: "/bulk/:id", Access: read.Open(), Do: a.getPlan},
-		{Method: post, Path: "/bulk/:id/apply", Access: write.Open(), Proposes: true, Action: "bulk", Do: a.apply},
-		{Method: post, Path: "/bulk/:id/undo-plan", Access: read.Open(), Do: a.planUndo},
+		{Method: get, Path: "/bulk/:id", Access: read.Open(), Holder: a.holder, Do: a.getPlan},
+		{Method: post, Path: "/bulk/:id/apply", Access: write.Open(), Proposes: true, Action: "bulk", Holder: a.holder, Do: a.apply},
+		{Method: post, Path: "/bulk/:id/undo-plan", Access: read.Open(), Holder: a.holder, Do: a.planUndo},
 	}))
+}
+
+// holder locates the caller's plan.
+func (h *bulkHandlers) holder(q *middleware.Request) (string, error) {
+	return h.Acts.Holder(q.Context(), q.User, q.Gin.Param("id"))
 }
 
 // createPlan creates a bulk plan that applies an action to the selected items.

@@ -74,7 +74,7 @@ func Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/overview", Access: overview.Open(), Do: a.overview},
 		{Method: get, Path: "/health-map", Access: overview.Open(), Do: a.healthMap},
 		{Method: get, Path: "/pending", Access: overview.Open(), Do: a.countPending},
-		{Method: get, Path: "/metrics", Access: overview.Open(), Do: a.metrics},
+		{Method: get, Path: "/metrics", Access: overview.Open(), Holder: a.metricsHolder, Do: a.metrics},
 		{Method: get, Path: "/marks", Access: overview.Open(), Do: a.chartAnnotations},
 		{Method: get, Path: "/leader", Access: overview.Open(), Do: a.leaderStatus},
 		{Method: get, Path: "/search", Access: overview.Open(), Do: a.search},
@@ -124,6 +124,11 @@ func (h *pageHandlers) leaderStatus(*middleware.Request) (any, error) { return h
 // chartRanges returns the time ranges that a chart can show, by name.
 func chartRanges() map[string]time.Duration {
 	return map[string]time.Duration{"15m": 15 * time.Minute, "1h": time.Hour, "6h": 6 * time.Hour, "24h": 24 * time.Hour}
+}
+
+// metricsHolder locates the node whose time series a request selects.
+func (h *pageHandlers) metricsHolder(q *middleware.Request) (string, error) {
+	return h.Monitor.FiguresHolder(q.Context(), q.Params.Get("node"))
 }
 
 // metrics returns this node's time series for the console's charts.

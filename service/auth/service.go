@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/maypok86/otter/v2"
@@ -101,8 +102,9 @@ type Service struct {
 	adminClients  adminClients
 	hooks         UserHooks
 	scan          defaultPasswordScan
-	auditedLogins sync.Map // account → time.Time of its last audited SDK login
-	registrants   sync.Map // user → Resource: a service for which the user registered an instance and has management access
+	setupCode     atomic.Pointer[setupCodeDigest] // nil unless this node has issued a code
+	auditedLogins sync.Map                        // account → time.Time of its last audited SDK login
+	registrants   sync.Map                        // user → Resource: a service for which the user registered an instance and has management access
 }
 
 // New creates a Service and loads the auth tables. An unavailable database is not an error, but no
@@ -133,6 +135,7 @@ func New(ctx context.Context, o Options) (*Service, error) {
 	peers.Handle(s.o.Peers, querySDKAccounts, s.localSDKAccounts)
 	peers.Handle(s.o.Peers, queryRejectsPasswords, func(struct{}) bool { return true })
 	peers.Handle(s.o.Peers, queryGuesses, s.policy.Merge)
+	peers.Handle(s.o.Peers, rpcSetupCode, s.holdsSetupCode)
 	s.tables.watch()
 	if err := s.Reload(ctx); err != nil {
 		o.Log.Warn("failed to load users and permissions; will retry", "error", err)

@@ -3,8 +3,10 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"hash/fnv"
+	"io/fs"
 	"slices"
 	"strconv"
 	"strings"
@@ -116,8 +118,14 @@ func (s *Service) recordAttempt(ctx context.Context, last File, err error) {
 
 // backUpIfDue creates a scheduled backup unless the current interval already has one, and returns
 // the newest scheduled backup. Once that backup exists, it deletes this installation's scheduled
-// backups that exceed the retention count.
+// backups that retention no longer covers.
 func (s *Service) backUpIfDue(ctx context.Context) (last File, _ error) {
+	tag, tagErr := s.installationTag(ctx) // without a tag, backups are still created but none is deleted
+	release, err := s.awaitTurn(ctx, tag)
+	if err != nil {
+		return last, err
+	}
+	defer release()
 	backups, err := s.List(ctx)
 	if err != nil {
 		return last, err
@@ -126,7 +134,6 @@ func (s *Service) backUpIfDue(ctx context.Context) (last File, _ error) {
 	// Ignore backups dated in the future by a wrong clock. They must not suspend the schedule or
 	// displace newer backups.
 	backups = slices.DeleteFunc(backups, func(f File) bool { return !f.Scheduled || f.Created.Sub(intervalStart) >= s.o.Interval })
-	tag, tagErr := s.installationTag(ctx) // without a tag, backups are still created but none is deleted
 	if tagErr == nil {
 		if backups, err = s.ownBackups(ctx, backups, tag); err != nil {
 			return last, err
@@ -145,12 +152,28 @@ func (s *Service) backUpIfDue(ctx context.Context) (last File, _ error) {
 	if tagErr != nil {
 		return last, fmt.Errorf("old backups were not deleted because the server could not determine which backups are its own: %w", tagErr)
 	}
-	for _, f := range backups[min(s.o.Keep, len(backups)):] {
-		if err := s.o.Store.Delete(ctx, f.Name); err != nil {
+	for _, f := range s.expired(backups) {
+		if err := s.o.Store.Delete(ctx, f.Name); err != nil && !errors.Is(err, fs.ErrNotExist) { // another node may have deleted it
 			return last, fmt.Errorf("failed to delete an old backup: %w", err)
 		}
 	}
 	return last, nil
+}
+
+// expired returns the backups that precede the newest Options.Keep intervals that have a backup.
+// backups must be sorted newest first. Counting intervals instead of files keeps duplicates, which
+// partitioned nodes can create in a shared directory, from shortening the retention.
+func (s *Service) expired(backups []File) []File {
+	intervals := 0
+	for i, f := range backups {
+		if i == 0 || !f.Created.Truncate(s.o.Interval).Equal(backups[i-1].Created.Truncate(s.o.Interval)) {
+			intervals++
+		}
+		if intervals > s.o.Keep {
+			return backups[i:]
+		}
+	}
+	return nil
 }
 
 // scheduledSuffix ends the name of a scheduled backup. The installation tag precedes it.

@@ -22,6 +22,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // Timeout is how long a client waits for the response to a backup request. The server does not
@@ -38,10 +39,11 @@ type Options struct {
 	Keys           *seal.Keyring
 	Current        func(context.Context) error // waits until writes from other nodes are visible
 	Store          Store
-	Temp           string // scratch directory, emptied at startup
+	Temp           string       // scratch directory, emptied at startup
+	Peers          *peers.Nodes // nil on a standalone server
 
 	Interval  time.Duration // 0 disables scheduled backups
-	Keep      int           // number of scheduled backups to retain
+	Keep      int           // number of intervals whose scheduled backups are retained
 	Schedules func() bool   // reports whether this node currently runs the schedule
 
 	Identity func(context.Context) (persistence.Identity, error) // identifies the databases; may be nil
@@ -61,14 +63,18 @@ type Service struct {
 	lastUsed   time.Time
 
 	unverified atomic.Pointer[upload] // the last scheduled backup, if reading it back failed
+	claim      atomic.Pointer[claim]  // nil unless this node is running the schedule in its directory
 
 	mu       sync.Mutex // guards the following field
 	schedule Schedule
 }
 
-// New returns a Service. It does not access the store.
+// New returns a Service. It does not access the store. It registers peer RPC handlers, so call it
+// before the node starts serving.
 func New(o Options) *Service {
-	return &Service{o: o, writeLock: semaphore.NewWeighted(1), cacheLock: semaphore.NewWeighted(1)}
+	s := &Service{o: o, writeLock: semaphore.NewWeighted(1), cacheLock: semaphore.NewWeighted(1)}
+	s.handlePeers()
+	return s
 }
 
 // exposeError wraps err so that its message reaches the caller, an administrator who needs the
@@ -152,7 +158,7 @@ func (s *Service) create(ctx context.Context, layout, tag string) (f File, _ err
 	return f, s.verifyUpload(ctx, upload{f, hex.EncodeToString(h.Sum(nil))})
 }
 
-// List returns the backups in the store, newest first.
+// List returns the backups in this node's store, newest first.
 func (s *Service) List(ctx context.Context) ([]File, error) {
 	files, err := s.o.Store.List(ctx)
 	all := []File{}

@@ -31,7 +31,8 @@ type File struct {
 	Name      string    `json:"name"`
 	Size      int64     `json:"size"`
 	Created   time.Time `json:"created"`
-	Scheduled bool      `json:"scheduled"` // scheduled backups are subject to retention
+	Scheduled bool      `json:"scheduled"`      // scheduled backups are subject to retention
+	Node      string    `json:"node,omitempty"` // a node whose directory has the file; set only by Service.ListAll
 }
 
 // Backup file names are time layouts, formatted with the creation time in UTC.

@@ -68,6 +68,7 @@ type Acts struct {
 	naming    *naming.Service
 	isOwner   func(ip string, port uint16) bool
 	plans     *Plans[Act]
+	nodes     *peers.Nodes // nil until SharePlans is called
 
 	// Subscribers counts the subscribers of services on all nodes. If it is nil, plans count only
 	// the subscribers on this node.
@@ -137,7 +138,7 @@ func (a *Acts) Plan(ctx context.Context, actor *Actor, action, undoneID string, 
 func (a *Acts) Get(user, id string) (*Plan[Act], error) {
 	p, err := a.plans.Get(user, id)
 	if err != nil {
-		return nil, service.Wrap(service.NotFound, err, "bulk operation plan not found: it has expired or was created on another node; create the plan again")
+		return nil, service.Wrap(service.NotFound, err, "bulk operation plan not found: it has expired, or the node that created it has restarted; create the plan again")
 	}
 	return p, nil
 }

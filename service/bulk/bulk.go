@@ -1,6 +1,7 @@
 // Package bulk implements bulk operations. A plan is a list of actions (Acts). The user sees the
 // effect of every action before any is executed, and can read the results while the plan runs. A
-// plan exists only in the memory of the node that created it, and expires after a short time.
+// plan exists only in the memory of the node that created it, and expires after a short time. Other
+// nodes find that node with Acts.Holder.
 package bulk
 
 import (

@@ -66,6 +66,7 @@ func New(o Options) *Monitor {
 	peers.Handle(o.Peers, rpcActivity, func(q activityRequest) activity {
 		return s.localActivity(q.Namespace, o.Auth.Viewer(q.User).Within(q.Within))
 	})
+	peers.Handle(o.Peers, rpcIsNode, func(address string) bool { return address == s.Node() })
 	if o.Alarms != nil {
 		o.Alarms.OnChange(func() { s.Events.Changed(Topic{Kind: topicAlarms}) })
 	}
@@ -166,6 +167,19 @@ type Figures struct {
 // all series.
 func (m *Monitor) Figures(span time.Duration, names []string) Figures {
 	return Figures{m.o.Peers.Self(), m.series.Since(span, names), seriesUnits()}
+}
+
+// rpcIsNode is the peer request that finds the node with an address. Nodes that cannot receive a
+// relayed request do not support it.
+const rpcIsNode = "figures.holds"
+
+// FiguresHolder returns the address of the node that holds the time series of node. The address is
+// empty if node is empty, unknown or this node.
+func (m *Monitor) FiguresHolder(ctx context.Context, node string) (string, error) {
+	if node == "" || node == m.Node() {
+		return "", nil
+	}
+	return peers.Locate(ctx, m.o.Peers, rpcIsNode, node, "the requested time series")
 }
 
 // Node returns the address of this node.

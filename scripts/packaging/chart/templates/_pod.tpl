@@ -49,7 +49,7 @@ annotations: {{ toJson .Values.podAnnotations }}
 {{- $_ := set $defaults "PHAROS_CLUSTER_PARALLEL_START" "true" }}
 {{- end }}
 {{- if include "pharos.backupClaim" . }}
-{{- /* Each node schedules and deletes its own backups, so the nodes must not share a directory. */}}
+{{- /* Each pod keeps the directory that earlier releases gave it. Every node lists and serves the backups of all running pods. */}}
 {{- $_ := set $defaults "PHAROS_BACKUP_TARGET" "/backups/$(POD_NAME)" }}
 {{- end }}
 {{- if .Values.dns }}

@@ -1,0 +1,89 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/peers"
+)
+
+// Names of the peer requests.
+const (
+	rpcList  = "backup.list"
+	rpcHolds = "backup.holds"
+	rpcClaim = "backup.claim"
+)
+
+// nodeFiles is the response to rpcList.
+type nodeFiles struct {
+	Node  string `json:"node"`
+	Files []File `json:"files"`
+	Error string `json:"error,omitempty"`
+}
+
+// directory returns the store if it is a directory of a cluster node, which other nodes may or may
+// not share. Every node can read a bucket by itself.
+func (s *Service) directory() (Directory, bool) {
+	dir, ok := s.o.Store.(Directory)
+	return dir, ok && s.o.Peers != nil
+}
+
+func (s *Service) handlePeers() {
+	if _, ok := s.directory(); !ok {
+		return
+	}
+	ctx := context.Background() // reading a directory cannot be canceled
+	peers.Handle(s.o.Peers, rpcList, func(struct{}) nodeFiles {
+		files, err := s.List(ctx)
+		if err != nil {
+			return nodeFiles{Node: s.o.Node, Error: service.Text(err)}
+		}
+		return nodeFiles{Node: s.o.Node, Files: files}
+	})
+	peers.Handle(s.o.Peers, rpcHolds, func(name string) bool {
+		_, err := s.find(ctx, name)
+		return err == nil
+	})
+	peers.Handle(s.o.Peers, rpcClaim, s.holdsClaim)
+}
+
+// ListAll returns the backups of all nodes, newest first, and the response status of each node. A
+// file that several nodes have is listed once. The statuses are empty if no other node was queried.
+func (s *Service) ListAll(ctx context.Context) ([]File, []peers.Answer, error) {
+	own, err := s.List(ctx)
+	if _, ok := s.directory(); !ok || err != nil {
+		return own, []peers.Answer{}, err
+	}
+	responses := []nodeFiles{{Node: s.o.Node, Files: own}}
+	nodes := peers.Ask(ctx, s.o.Peers, rpcList, struct{}{}, func(r nodeFiles) { responses = append(responses, r) })
+	slices.SortFunc(responses, func(a, b nodeFiles) int { return cmp.Compare(a.Node, b.Node) })
+
+	all, listed := []File{}, map[string]bool{}
+	for _, r := range responses {
+		if i := slices.IndexFunc(nodes, func(a peers.Answer) bool { return a.Address == r.Node }); i >= 0 && r.Error != "" {
+			nodes[i].OK, nodes[i].Error = false, r.Error
+		}
+		for _, f := range r.Files {
+			if !listed[f.Name] {
+				listed[f.Name], f.Node = true, r.Node
+				all = append(all, f)
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b File) int { return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(a.Name, b.Name)) })
+	return all, nodes, nil
+}
+
+// Holder returns the address of the node that stores the named backup. The address is empty if this
+// node should serve the request: it has the backup, no node has it, or the name is empty or invalid.
+func (s *Service) Holder(ctx context.Context, name string) (string, error) {
+	if _, ok := s.directory(); !ok || checkName(name) != nil {
+		return "", nil
+	}
+	if _, err := s.find(ctx, name); err == nil {
+		return "", nil
+	}
+	return peers.Locate(ctx, s.o.Peers, rpcHolds, name, "backup "+name)
+}

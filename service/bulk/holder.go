@@ -1,0 +1,39 @@
+package bulk
+
+import (
+	"context"
+
+	"github.com/pharos-registry/pharos/service/peers"
+)
+
+// rpcHolds is the peer request that finds the node with a plan.
+const rpcHolds = "bulk.holds"
+
+// planKey identifies a plan. It includes the user, so that another user's plan cannot be told from a
+// missing plan.
+type planKey struct {
+	User string `json:"user"`
+	ID   string `json:"id"`
+}
+
+// SharePlans lets the nodes of a cluster locate each other's plans. Call it before the node starts
+// serving.
+func (a *Acts) SharePlans(nodes *peers.Nodes) {
+	a.nodes = nodes
+	peers.Handle(nodes, rpcHolds, a.holds)
+}
+
+func (a *Acts) holds(k planKey) bool {
+	_, err := a.plans.Get(k.User, k.ID)
+	return err == nil
+}
+
+// Holder returns the address of the node that holds one of the user's plans. The address is empty
+// if this node holds the plan, or no node does.
+func (a *Acts) Holder(ctx context.Context, user, id string) (string, error) {
+	k := planKey{user, id}
+	if a.holds(k) {
+		return "", nil
+	}
+	return peers.Locate(ctx, a.nodes, rpcHolds, k, "the bulk operation plan")
+}
