@@ -143,6 +143,7 @@ func routeFlags(r *middleware.Route) string {
 	}{
 		{"forwarded to the owner", r.Tag != nil},
 		{"or answered from the replica", r.Copy != nil},
+		{"relayed to the holder", r.Holder != nil},
 		{"local until there is an administrator", r.Access.Class == middleware.Management && r.Access.Early == middleware.Local},
 		{"closed until there is an administrator", r.Access.Early == middleware.Nobody},
 		{"credentials", r.Access.Credentials},

@@ -29,9 +29,9 @@ func callBulk(t *testing.T, m *nodetest.Member, path string, form url.Values) (p
 	return p, status, body
 }
 
-// A bulk plan can be applied only on the node that created it, and only until it expires. Its
-// changes reach all nodes.
-func TestBulkPlanIsLocalToItsNode(t *testing.T) {
+// A bulk plan can be applied through any node, but only until it expires. Its changes reach all
+// nodes.
+func TestBulkPlanWorksOnEveryNodeUntilItExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
 		waitForStatus := func(dataID string, want int) {
@@ -54,10 +54,7 @@ func TestBulkPlanIsLocalToItsNode(t *testing.T) {
 		publishOne(t, l.Nodes[2], "b")
 		waitForStatus("b", http.StatusOK)
 		p := plan("b")
-		if _, status, body := callBulk(t, l.Nodes[1], "/"+p.PlanID+"/apply", nil); status != http.StatusNotFound || !strings.Contains(body, "was created on another node") {
-			t.Errorf("on another node: %d %s", status, body)
-		}
-		p, status, body := callBulk(t, l.Nodes[0], "/"+p.PlanID+"/apply", nil)
+		p, status, body := callBulk(t, l.Nodes[1], "/"+p.PlanID+"/apply", nil)
 		if status != http.StatusOK || p.Outcomes["done"] != 1 {
 			t.Fatal(status, body)
 		}

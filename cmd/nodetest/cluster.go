@@ -38,6 +38,7 @@ type Member struct {
 	lab    *Lab
 	index  int
 	tune   func(*settings.Settings)
+	log    io.Writer // nil unless LogTo was called
 	dir    string
 	cancel context.CancelFunc
 	done   chan error
@@ -137,6 +138,16 @@ func (m *Member) Dir() string { return m.dir }
 // previous function.
 func (m *Member) Tune(fn func(*settings.Settings)) { m.tune = fn }
 
+// LogTo sends the node's log, including informational messages, to w from its next start on.
+func (m *Member) LogTo(w io.Writer) { m.log = w }
+
+func (m *Member) logger() *slog.Logger {
+	if m.log != nil {
+		return slog.New(slog.NewTextHandler(m.log, nil))
+	}
+	return slog.New(slog.NewTextHandler(m.lab.tb.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+}
+
 func (m *Member) settings() settings.Settings {
 	set := settings.Default()
 	set.Data.Dir = m.dir
@@ -159,7 +170,7 @@ func (m *Member) settings() settings.Settings {
 // TryStart starts a stopped node. It does not wait for readiness.
 func (m *Member) TryStart() error {
 	n, err := node.New(m.settings(), node.Options{
-		Log:     slog.New(slog.NewTextHandler(m.lab.tb.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
+		Log:     m.logger(),
 		Version: "test", Network: m.lab.Net.Host(m.PeerAddr()),
 	})
 	if err != nil {

@@ -2,10 +2,12 @@ package peers_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/faketime"
@@ -64,4 +66,32 @@ func TestAnswerUnion(t *testing.T) {
 			t.Errorf("%s: %s, %v; want %q", body, got, err, want)
 		}
 	}
+}
+
+func TestLocate(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 4)
+		for i, n := range c.Nodes[:3] { // like an earlier version, the last node has no handler
+			peers.Handle(n.Peers, "holds", func(holder int) bool { return holder == i })
+		}
+		c.Start()
+		locate := func(holder int, want string, wantErr bool) {
+			t.Helper()
+			got, err := peers.Locate(t.Context(), c.Nodes[0].Peers, "holds", holder, "the item")
+			servicetest.Equal(t, "holder", got, want)
+			servicetest.Equal(t, "unavailable", service.Is(err, service.Unavailable), wantErr)
+			if wantErr && !strings.Contains(service.Text(err), "("+c.Nodes[2].Address+")") {
+				t.Errorf("the error does not name only the stopped node: %v", err)
+			}
+		}
+		locate(2, c.Nodes[2].Address, false)
+		locate(9, "", false)
+		c.Nodes[2].Stop()
+		for range 2 { // before and after the node counts as down
+			locate(1, c.Nodes[1].Address, false)
+			locate(2, "", true)
+			faketime.Pass(30 * time.Second)
+		}
+	})
 }

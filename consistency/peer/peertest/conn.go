@@ -76,6 +76,11 @@ func (p *pipe) closeRead() {
 }
 
 func (p *pipe) write(b []byte, d *deadline) (n int, err error) {
+	select {
+	case <-d.expired(): // As on a socket, the write fails even if the buffer has room.
+		return 0, os.ErrDeadlineExceeded
+	default:
+	}
 	for len(b) > 0 {
 		cut, delay, linkChanged := p.link.state()
 		k, changed, err := p.tryWrite(b, delay, cut)
