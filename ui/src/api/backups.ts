@@ -1,5 +1,6 @@
 import { address, del, get, post } from './http';
 import type { Write } from './preview';
+import type { Answering } from './types';
 
 const root = 'v3/console/ext';
 
@@ -8,6 +9,7 @@ export interface Backup {
   size: number;
   created: string;
   scheduled: boolean;
+  node?: string;
 }
 
 interface Schedule {
@@ -18,7 +20,7 @@ interface Schedule {
   error?: string;
 }
 
-export const backupsQuery = { queryKey: ['backups'], queryFn: () => get<{ schedule: Schedule; backups: Backup[] }>(`${root}/backups`) };
+export const backupsQuery = { queryKey: ['backups'], queryFn: () => get<{ schedule: Schedule; backups: Backup[]; nodes?: Answering[] }>(`${root}/backups`) };
 export const createBackup = () => post<Backup>(`${root}/backups`, {});
 export const deleteBackup = (backup: string) => del(`${root}/backups`, { backup });
 export const verifyBackup = (backup: string) => get(`${root}/backups/verify`, { backup });

@@ -101,6 +101,13 @@ export interface Metrics {
   units: Record<string, string>;
 }
 
+/** A live sample of one node's metrics. */
+export interface Tick {
+  node: string;
+  t: number;
+  values: Record<string, number>;
+}
+
 /** The publishes and leader changes to annotate on the metric charts. */
 export interface Marks {
   releases: Change[];
@@ -116,7 +123,7 @@ export const overviewKeys = {
   /** Live events invalidate every key that starts with 'overview'. */
   healthMap: (live: boolean) => (live ? ['overview', 'health map', 'all'] : ['health map']),
   pending: ['pending'] as const,
-  metrics: (range: Range) => ['metrics', range] as const,
+  metrics: (range: Range, node: string) => ['metrics', range, node] as const,
   marks: (...part: unknown[]) => ['marks', ...part] as const,
 };
 
@@ -127,6 +134,6 @@ export const getHealthMap = (only: string[]) => get<HealthMap>('v3/console/ext/h
 
 export const getPending = () => get<Pending>('v3/console/ext/pending');
 
-export const getMetrics = (range: Range) => get<Metrics>('v3/console/ext/metrics', { range });
+export const getMetrics = (range: Range, node?: string) => get<Metrics>('v3/console/ext/metrics', { range, node });
 
 export const getMarks = (from: number, to?: number) => get<Marks>('v3/console/ext/marks', { from: Math.round(from), to });

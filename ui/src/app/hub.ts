@@ -4,7 +4,7 @@ export type Link = 'connecting' | 'live' | 'polling' | 'ended';
 
 export type Message =
   | { kind: 'link'; link: Link }
-  | { kind: 'hello'; uiBuild: string; epoch: string; seq: number }
+  | { kind: 'hello'; uiBuild: string; node: string; epoch: string; seq: number }
   | { kind: 'invalidate'; topics: string[]; seq: number }
   | { kind: 'tick'; t: number; values: Record<string, number> };
 
@@ -28,9 +28,9 @@ export function createHub(root: string, emit: (message: Message) => void): Hub {
   const hello = (text: string) => {
     clearTimeout(timer);
     refused = 0;
-    const { uiBuild, ...at } = JSON.parse(text) as { epoch: string; seq: number; uiBuild: string };
+    const { uiBuild, node, ...at } = JSON.parse(text) as { epoch: string; seq: number; uiBuild: string; node: string };
     ({ epoch, seq } = at);
-    emit({ kind: 'hello', uiBuild, epoch, seq });
+    emit({ kind: 'hello', uiBuild, node, epoch, seq });
     emit({ kind: 'link', link: 'live' });
   };
 

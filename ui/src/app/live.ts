@@ -1,4 +1,5 @@
 import type { QueryClient } from '@tanstack/react-query';
+import type { Tick } from '../api/overview';
 import { type EventsAt, requireSession } from '../api/session';
 import { settings } from '../lib/settings';
 import { createStore } from '../lib/store';
@@ -8,7 +9,9 @@ import { leaving, server } from './server';
 /** The state of the live update connection. */
 export const link = createStore<Link | 'paused'>('connecting');
 export const outdated = createStore(false);
-export const lastTick = createStore<{ t: number; values: Record<string, number> } | undefined>(undefined);
+/** The node that sends the live updates, or an empty string without a stream. */
+export const streamNode = createStore('');
+export const lastTick = createStore<Tick | undefined>(undefined);
 
 const root = () => new URL('v3/console/ext', document.baseURI.split('#')[0]).href;
 
@@ -49,7 +52,8 @@ function keysOf(topic: string): string[][] {
 // stream starts at a later position, events were missed.
 let heard: EventsAt | undefined;
 
-function greeted({ uiBuild, epoch, seq }: Extract<Message, { kind: 'hello' }>, client: QueryClient): void {
+function greeted({ uiBuild, node, epoch, seq }: Extract<Message, { kind: 'hello' }>, client: QueryClient): void {
+  streamNode.set(node);
   if (uiBuild && server.get()?.uiBuild && uiBuild !== server.get()?.uiBuild) outdated.set(true);
   const missed = heard !== undefined && (heard.epoch !== epoch || heard.seq < seq);
   heard = { epoch, seq };
@@ -66,6 +70,7 @@ function onMessage(message: Message, client: QueryClient): void {
   switch (message.kind) {
     case 'link':
       link.set(settings.get().live ? message.link : 'paused');
+      if (message.link === 'polling') streamNode.set('');
       if (message.link === 'ended' && server.get()?.auth.idleSeconds && !leaving.get()) void resume();
       break;
     case 'hello':
@@ -78,7 +83,7 @@ function onMessage(message: Message, client: QueryClient): void {
       else message.topics.flatMap(keysOf).forEach((queryKey) => void client.invalidateQueries({ queryKey }));
       break;
     case 'tick':
-      if (settings.get().live) lastTick.set({ t: message.t, values: message.values });
+      if (settings.get().live) lastTick.set({ node: streamNode.get(), t: message.t, values: message.values });
   }
 }
 

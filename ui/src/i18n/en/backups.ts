@@ -10,6 +10,7 @@ export const backups = {
     every: (time: string, keep: number) => `Every ${time}, keeping the last ${keep}`,
     unscheduled: 'Not scheduled. Set pharos.backup.interval to enable scheduled backups.',
     failing: (error: string) => `Scheduled backups are failing: ${error}`,
+    unlisted: (nodes: string) => `The backups of ${nodes} could not be listed, so this list may be incomplete.`,
     none: 'No backups yet',
     made: 'Created',
     size: 'Size',

@@ -181,6 +181,8 @@ export const common = {
     not_empty: 'The service still has instances.',
     too_large: 'The request exceeds the server’s size limit.',
     unavailable: 'The server is temporarily unavailable because the cluster has no leader or the database is unreachable. Try again.',
+    holder_unreachable: 'This item may be on a node that is not responding. Try again when all nodes are reachable.',
+    relay_unconfirmed: 'The node that received this request stopped responding, so it may still take effect. Check the result before you try again.',
     unsupported: 'This server does not support this feature.',
     internal: 'Internal server error. See the server log for details.',
     not_found: 'This item does not exist or has been deleted.',

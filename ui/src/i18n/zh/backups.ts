@@ -12,6 +12,7 @@ export const backups: Pick<Dictionary, 'backups' | 'missingData' | 'timeMachine'
     every: (time, keep) => `每 ${time}一次，保留最近 ${keep} 份`,
     unscheduled: '未启用：请设置 pharos.backup.interval',
     failing: (error) => `定时备份失败：${error}`,
+    unlisted: (nodes) => `无法列出 ${nodes} 上的备份，列表可能不完整。`,
     none: '还没有备份',
     made: '备份时间',
     size: '大小',

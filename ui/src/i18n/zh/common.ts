@@ -179,6 +179,8 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' |
     not_empty: '该服务仍有实例。',
     too_large: '超过了服务器允许的大小。',
     unavailable: '服务器暂时无法处理：没有 Leader 或数据库不可用。请重试。',
+    holder_unreachable: '该项可能位于没有响应的节点上。请在所有节点恢复后重试。',
+    relay_unconfirmed: '处理该请求的节点失去响应，请求仍可能生效。请先确认结果，再决定是否重试。',
     unsupported: '此服务器不支持该功能。',
     internal: '服务器内部出错，详见其日志。',
     not_found: '该对象不存在或已被删除。',

@@ -14,6 +14,7 @@ import { Card, Facts, PageHead } from '../../ui/page';
 import { Blank, Loaded, Strip } from '../../ui/states';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
+import { UnlistedNodes } from './unlisted';
 
 const stale = [backupsQuery.queryKey];
 
@@ -25,6 +26,12 @@ function BackupTable({ rows }: { rows: Backup[] }) {
   const download = useDownload();
   const verify = useAct({ run: verifyBackup, done: t.backups.intact });
   const remove = useAct({ run: deleteBackup, stale, then: () => setDoomed('') });
+  const nameAndNode = ({ name, node }: Backup) => (
+    <>
+      <span className="font-mono text-xs wrap-anywhere">{name}</span>
+      {node && <span className="block text-xs wrap-anywhere text-fg-2">{node}</span>}
+    </>
+  );
   const actions = ({ name }: Backup) => (
     <span className="flex flex-wrap items-center justify-end">
       <Button icon={RotateCcw} className="mr-1 h-7" onClick={() => void navigate({ to: '/timemachine', search: { backup: name } })}>
@@ -42,7 +49,7 @@ function BackupTable({ rows }: { rows: Backup[] }) {
         rows={rows}
         rowKey={(row) => row.name}
         columns={[
-          { key: 'name', title: t.timeMachine.name, cell: (row) => <span className="font-mono text-xs wrap-anywhere">{row.name}</span> },
+          { key: 'name', title: t.timeMachine.name, cell: nameAndNode },
           { key: 'made', title: t.backups.made, width: '10rem', wide: true, cell: (row) => <Time at={millis(row.created)} /> },
           { key: 'kind', title: t.backups.kind, width: '8rem', wide: true, cell: (row) => (row.scheduled ? t.backups.scheduled : t.backups.manual) },
           { key: 'size', title: t.backups.size, width: '7rem', wide: true, align: 'end', cell: (row) => bytes(row.size) },
@@ -82,8 +89,9 @@ export function BackupsPage() {
         }
       />
       <Loaded query={query}>
-        {({ schedule, backups }) => (
+        {({ schedule, backups, nodes }) => (
           <div className="flex flex-col gap-4">
+            <UnlistedNodes nodes={nodes} />
             {schedule.error && (
               <Strip tone="bad">
                 <span className="wrap-anywhere">{t.backups.failing(schedule.error)}</span>

@@ -18,6 +18,7 @@ import { Blank, Loaded, NoMatch, RowSkeleton, Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { Restore, Versions } from './dialogs';
+import { UnlistedNodes } from './unlisted';
 
 const levels = { same: 'unknown', changed: 'warn', deleted: 'bad', added: 'ok', unknown: 'unknown' } as const;
 
@@ -144,7 +145,7 @@ export function TimeMachinePage() {
   const [time, setTime] = useTyped(localTime(at), (value) => value && change({ at: String(Date.parse(value)) }));
   const past: Past = search.backup ? { namespaceId, backup: search.backup } : { namespaceId, at };
   const namespaces = (useNamespaces().data ?? []).filter((one) => owns(me, one.namespace || 'public'));
-  const backups = useQuery(backupsQuery).data?.backups ?? [];
+  const { backups = [], nodes } = useQuery(backupsQuery).data ?? {};
   const { backup = '' } = search;
   const made = backups.find((one) => one.name === backup)?.created;
   const saved =
@@ -153,6 +154,7 @@ export function TimeMachinePage() {
   return (
     <>
       <PageHead title={words.title} text={words.text} />
+      <UnlistedNodes nodes={nodes} className="mb-4" />
       <div className="mb-4 grid max-w-4xl gap-3 sm:grid-cols-3">
         <Field label={words.namespace} hint={!backup && nameOf(namespaceId) !== namespaceId && nameOf(namespaceId)}>
           {(props) =>

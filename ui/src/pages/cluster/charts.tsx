@@ -3,10 +3,11 @@ import { ChevronLeft, ChevronRight, ZoomIn, ZoomOut } from 'lucide-react';
 import { useEffect, useMemo } from 'react';
 import { getMarks, getMetrics, overviewKeys, ranges, type Marks, type Metrics, type Range } from '../../api/overview';
 import { client } from '../../app/client';
-import { lastTick } from '../../app/live';
+import { lastTick, streamNode } from '../../app/live';
 import { useAddress } from '../../app/query';
 import { useServer } from '../../app/server';
 import { useT } from '../../i18n';
+import { useStore } from '../../lib/store';
 import { absolute, clock } from '../../lib/time';
 import { Button, IconButton } from '../../ui/button';
 import { Chart, type Mark } from '../../ui/chart';
@@ -14,7 +15,7 @@ import { cx } from '../../ui/cx';
 import { PageHead } from '../../ui/page';
 import { Loaded } from '../../ui/states';
 import { MarkList } from './marks';
-import { append } from './ticks';
+import { appendTick, oneNodeLoader } from './ticks';
 import { addressOf, between, covering, moved, scaled, windowOf, type Window } from './zoom';
 
 const group = [
@@ -34,12 +35,14 @@ const rangeOf = (span: number) => (Object.keys(spans) as Range[]).find((range) =
 
 const shown = ['15m', '1h']; // ranges with the finest resolution, which advance on each tick
 
+const loadMetrics = oneNodeLoader(getMetrics);
+
 function useTicks(range: Range) {
   useEffect(() => {
     if (!shown.includes(range)) return undefined;
     return lastTick.subscribe(() => {
       const tick = lastTick.get();
-      if (tick) client.setQueryData<Metrics>(overviewKeys.metrics(range), (old) => append(old, tick.t, tick.values, spans[range]));
+      if (tick) client.setQueryData<Metrics>(overviewKeys.metrics(range, tick.node), (old) => appendTick(old, tick, spans[range]));
     });
   }, [range]);
 }
@@ -98,9 +101,10 @@ function Charts({ range, zoom, onZoom }: { range: Range; zoom: Window | undefine
   // For a zoomed window, request the finest available resolution, regardless of the selected range.
   const asked = zoom ? rangeOf(covering(zoom, Object.values(spans), Date.now())) : range;
   useTicks(asked);
+  const node = useStore(streamNode);
   const query = useQuery({
-    queryKey: overviewKeys.metrics(asked),
-    queryFn: () => getMetrics(asked),
+    queryKey: overviewKeys.metrics(asked, node),
+    queryFn: () => loadMetrics(asked, node),
     refetchInterval: shown.includes(asked) ? 60_000 : 30_000,
     placeholderData: keepPreviousData,
   });
@@ -121,7 +125,10 @@ function Charts({ range, zoom, onZoom }: { range: Range; zoom: Window | undefine
         const data = part(all, zoom);
         return (
           <div className="flex flex-col gap-3">
-            <Zoom zoom={zoom} span={spans[range]} onZoom={onZoom} />
+            <div className="flex flex-wrap items-center justify-between gap-x-3 gap-y-1">
+              <Zoom zoom={zoom} span={spans[range]} onZoom={onZoom} />
+              <p className="text-xs wrap-anywhere text-fg-2">{t.overview.chartsNode(all.node)}</p>
+            </div>
             <div className="grid gap-3 md:grid-cols-2 xl:grid-cols-3">
               {group.map(([key, series, unit]) => {
                 const lines = series.map((name) => ({ name: names[name] ?? name, values: data.series[name] ?? data.t.map(() => null) }));
@@ -150,7 +157,7 @@ function Charts({ range, zoom, onZoom }: { range: Range; zoom: Window | undefine
   );
 }
 
-/** The metric charts of the node that serves the console. */
+/** The metric charts of one node. */
 export function ChartsPage() {
   const t = useT();
   const [search, change] = useAddress();

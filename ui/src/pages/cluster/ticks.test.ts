@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
+import { ApiError } from '../../api/errors';
 import type { Metrics } from '../../api/overview';
-import { append } from './ticks';
+import { append, appendTick, oneNodeLoader } from './ticks';
 
 const none: Metrics = { node: 'n', step: 5000, t: [], series: {}, units: {} };
 
@@ -19,4 +20,23 @@ test('what is older than the span goes, and a moment comes once', () => {
   expect(data.series.cpu).toEqual(data.t);
   expect(append(data, 100_000, { cpu: 1 }, 30)).toBe(data);
   expect(append(undefined, 1, {}, 30)).toBeUndefined();
+});
+
+test('a live sample of another node is ignored', () => {
+  expect(appendTick(none, { node: 'other', t: 5000, values: { cpu: 1 } }, 900)).toBe(none);
+  expect(appendTick(none, { node: 'n', t: 5000, values: { cpu: 1 } }, 900)?.t).toEqual([5000]);
+});
+
+test('repeated loads stay on one node until it is unreachable or a stream selects another', async () => {
+  const receivers = ['a', 'b', 'c'];
+  let down = '';
+  const load = oneNodeLoader((_, node) => {
+    if (node === down) return Promise.reject(new ApiError('GET', 'metrics', 503, 503, '', 'holder_unreachable', {}, undefined));
+    return Promise.resolve({ ...none, node: node ?? receivers.shift()! });
+  });
+  const nodeOf = async (streamNode: string) => (await load('15m', streamNode)).node;
+  expect([await nodeOf(''), await nodeOf('')]).toEqual(['a', 'a']);
+  down = 'a';
+  expect([await nodeOf(''), await nodeOf('')]).toEqual(['b', 'b']);
+  expect(await nodeOf('c')).toBe('c');
 });

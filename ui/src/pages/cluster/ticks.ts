@@ -1,4 +1,26 @@
-import type { Metrics } from '../../api/overview';
+import { ApiError } from '../../api/errors';
+import type { Metrics, Range, Tick } from '../../api/overview';
+
+/**
+ * Returns a function that loads the metrics of one node, whichever node receives the request. It selects the node of the
+ * live stream, or else the node of the previous response. If that node is unreachable, it continues with another node.
+ */
+export function oneNodeLoader(get: (range: Range, node?: string) => Promise<Metrics>): (range: Range, streamNode: string) => Promise<Metrics> {
+  let previous: string | undefined;
+  return async (range, streamNode) => {
+    const data = await get(range, streamNode || previous).catch((error: unknown) => {
+      if (error instanceof ApiError && error.key === 'holder_unreachable') return get(range);
+      throw error;
+    });
+    previous = data.node;
+    return data;
+  };
+}
+
+/** Appends a live sample, unless it describes another node. */
+export function appendTick(old: Metrics | undefined, tick: Tick, span: number): Metrics | undefined {
+  return old?.node === tick.node ? append(old, tick.t, tick.values, span) : old;
+}
 
 /** Appends a sample to the metrics and drops samples older than span seconds. */
 export function append(old: Metrics | undefined, t: number, values: Record<string, number>, span: number): Metrics | undefined {
