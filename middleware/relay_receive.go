@@ -96,6 +96,8 @@ func (rl *Relay) Serve(ctx context.Context, h http.Handler, drain time.Duration)
 		rl.log.Warn("graceful shutdown timed out; aborting relayed requests", "drain", drain)
 		_ = server.Close() // The stream is already closed.
 	}
-	<-served
+	if err := <-served; !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
+		return err
+	}
 	return nil
 }

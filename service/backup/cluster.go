@@ -42,11 +42,13 @@ func (s *Service) handlePeers() {
 		}
 		return nodeFiles{Node: s.o.Node, Files: files}
 	})
-	peers.Handle(s.o.Peers, rpcHolds, func(name string) bool {
-		_, err := s.find(ctx, name)
-		return err == nil
-	})
+	peers.Handle(s.o.Peers, rpcHolds, func(name string) bool { return s.holds(ctx, name) })
 	peers.Handle(s.o.Peers, rpcClaim, s.holdsClaim)
+}
+
+func (s *Service) holds(ctx context.Context, name string) bool {
+	_, err := s.find(ctx, name)
+	return err == nil
 }
 
 // ListAll returns the backups of all nodes, newest first, and the response status of each node. A
@@ -79,10 +81,9 @@ func (s *Service) ListAll(ctx context.Context) ([]File, []peers.Answer, error) {
 // Holder returns the address of the node that stores the named backup. The address is empty if this
 // node should serve the request: it has the backup, no node has it, or the name is empty or invalid.
 func (s *Service) Holder(ctx context.Context, name string) (string, error) {
-	if _, ok := s.directory(); !ok || checkName(name) != nil {
-		return "", nil
-	}
-	if _, err := s.find(ctx, name); err == nil {
+	_, inDirectory := s.directory()
+	validName := checkName(name) == nil
+	if !inDirectory || !validName || s.holds(ctx, name) {
 		return "", nil
 	}
 	return peers.Locate(ctx, s.o.Peers, rpcHolds, name, "backup "+name)
