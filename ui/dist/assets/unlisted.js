@@ -1,0 +1,1 @@
+import{Uo as e,so as t}from"./app.js";import{t as n}from"./vendor-react.js";var r=n();function i({nodes:n=[],className:i}){let a=e(),o=n.filter(e=>!e.ok).map(e=>e.address);return o.length>0&&(0,r.jsx)(`div`,{className:i,children:(0,r.jsx)(t,{children:a.backups.unlisted(o.join(`, `))})})}export{i as t};
