@@ -186,3 +186,15 @@ test('a new leader is elected after the leader is killed; without a quorum, writ
   await page.context().close();
   await editor.context().close();
 });
+
+test('the charts show the chosen node, also after a reload', { skip }, async () => {
+  const page = await openPage(browser);
+  await page.goto(`${nodes[0].local}#/cluster/charts`);
+  await page.getByText(`Node ${name(nodes[0])}`).waitFor();
+  await page.getByRole('combobox', { name: 'Node' }).selectOption(name(nodes[2]));
+  await page.getByText(`Node ${name(nodes[2])}`).waitFor();
+  await page.reload();
+  await page.getByText(`Node ${name(nodes[2])}`).waitFor();
+  assert.deepEqual(page.wrong, []);
+  await page.context().close();
+});

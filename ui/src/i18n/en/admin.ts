@@ -62,6 +62,8 @@ export const admin = {
     missing: 'fewer than usual',
     chartsText: 'Load and traffic on one node.',
     chartsNode: (node: string) => `Node ${node}`,
+    chartsChoice: 'Node',
+    chartsAnyNode: 'Any node',
     down: (count: number) => `${count} down`,
     allUp: 'all up',
     unhealthy: (count: number) => `${n.format(count)} unhealthy`,

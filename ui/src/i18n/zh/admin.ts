@@ -63,6 +63,8 @@ export const admin: Pick<
     missing: '少于平时',
     chartsText: '单个节点的负载与流量。',
     chartsNode: (node) => `节点 ${node}`,
+    chartsChoice: '节点',
+    chartsAnyNode: '任意节点',
     down: (count) => `${count} 个不可用`,
     allUp: '全部在线',
     unhealthy: (count) => `${count} 个不健康`,

@@ -1,6 +1,7 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { ChevronLeft, ChevronRight, ZoomIn, ZoomOut } from 'lucide-react';
 import { useEffect, useMemo } from 'react';
+import { getLeader, leaderKey } from '../../api/cluster';
 import { getMarks, getMetrics, overviewKeys, ranges, type Marks, type Metrics, type Range } from '../../api/overview';
 import { client } from '../../app/client';
 import { lastTick, streamNode } from '../../app/live';
@@ -12,6 +13,7 @@ import { absolute, clock } from '../../lib/time';
 import { Button, IconButton } from '../../ui/button';
 import { Chart, type Mark } from '../../ui/chart';
 import { cx } from '../../ui/cx';
+import { Select } from '../../ui/field';
 import { PageHead } from '../../ui/page';
 import { Loaded } from '../../ui/states';
 import { MarkList } from './marks';
@@ -95,17 +97,42 @@ function Zoom({ zoom, span, onZoom }: { zoom: Window | undefined; span: number; 
   );
 }
 
+/** Selects the node that the charts describe. A standalone server has no choice. */
+function NodeChoice({ chosen, onChoose }: { chosen: string; onChoose: (node: string) => void }) {
+  const t = useT();
+  const { data } = useQuery({ queryKey: leaderKey, queryFn: getLeader });
+  if (!data?.self || !data.others?.length) return null;
+  return (
+    <Select aria-label={t.overview.chartsChoice} className="w-auto" value={chosen} onChange={(event) => onChoose(event.target.value)}>
+      <option value="">{t.overview.chartsAnyNode}</option>
+      {[data.self, ...data.others].sort().map((node) => (
+        <option key={node}>{node}</option>
+      ))}
+    </Select>
+  );
+}
+
+interface ChartsProps {
+  range: Range;
+  /** The node that the user has chosen. If it is empty, the charts follow the node of the live stream. */
+  chosen: string;
+  zoom: Window | undefined;
+  onZoom: (window: Window | undefined) => void;
+}
+
 /** Charts the server's recent metrics, or a zoomed window of the retained metrics. */
-function Charts({ range, zoom, onZoom }: { range: Range; zoom: Window | undefined; onZoom: (window: Window | undefined) => void }) {
+function Charts({ range, chosen, zoom, onZoom }: ChartsProps) {
   const t = useT();
   // For a zoomed window, request the finest available resolution, regardless of the selected range.
   const asked = zoom ? rangeOf(covering(zoom, Object.values(spans), Date.now())) : range;
   useTicks(asked);
-  const node = useStore(streamNode);
+  const live = useStore(streamNode);
+  const node = chosen || live;
+  const fineInterval = node === live ? 60_000 : 5000; // only the stream's node sends live points
   const query = useQuery({
     queryKey: overviewKeys.metrics(asked, node),
-    queryFn: () => loadMetrics(asked, node),
-    refetchInterval: shown.includes(asked) ? 60_000 : 30_000,
+    queryFn: () => (chosen ? getMetrics(asked, chosen) : loadMetrics(asked, node)),
+    refetchInterval: shown.includes(asked) ? fineInterval : 30_000,
     placeholderData: keepPreviousData,
   });
   const marked = useQuery({
@@ -162,29 +189,33 @@ export function ChartsPage() {
   const t = useT();
   const [search, change] = useAddress();
   const range: Range = ranges.find((one) => one === search.range) ?? '15m';
+  const chosen = search.node ?? '';
   return (
     <>
       <PageHead
         title={t.nav.places.charts}
         text={t.overview.chartsText}
         actions={
-          <div role="radiogroup" aria-label={t.overview.range} className="flex rounded-md border border-line bg-surface p-0.5">
-            {ranges.map((one) => (
-              <button
-                key={one}
-                type="button"
-                role="radio"
-                aria-checked={one === range}
-                onClick={() => change({ range: one === '15m' ? undefined : one, ...addressOf(undefined) })}
-                className={cx('h-7 rounded px-2.5 text-xs', one === range ? 'bg-accent-soft font-medium text-accent-text' : 'text-fg-2 hover:bg-hover')}
-              >
-                {t.overview.ranges[one]}
-              </button>
-            ))}
-          </div>
+          <>
+            <NodeChoice chosen={chosen} onChoose={(node) => change({ node: node || undefined })} />
+            <div role="radiogroup" aria-label={t.overview.range} className="flex rounded-md border border-line bg-surface p-0.5">
+              {ranges.map((one) => (
+                <button
+                  key={one}
+                  type="button"
+                  role="radio"
+                  aria-checked={one === range}
+                  onClick={() => change({ range: one === '15m' ? undefined : one, ...addressOf(undefined) })}
+                  className={cx('h-7 rounded px-2.5 text-xs', one === range ? 'bg-accent-soft font-medium text-accent-text' : 'text-fg-2 hover:bg-hover')}
+                >
+                  {t.overview.ranges[one]}
+                </button>
+              ))}
+            </div>
+          </>
         }
       />
-      <Charts range={range} zoom={windowOf(search)} onZoom={(window) => change(addressOf(window), true)} />
+      <Charts range={range} chosen={chosen} zoom={windowOf(search)} onZoom={(window) => change(addressOf(window), true)} />
     </>
   );
 }
