@@ -94,7 +94,7 @@ func (c *serviceCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 	c.collectNaming(emit)
 	c.collectPushes(emit)
-	configs, polls := float64(c.deps.config.Cache().Len()), float64(c.deps.longPolls.Parked())
+	configs, polls := float64(c.deps.config.Cache().Len()), float64(c.deps.longPolls.Waiting())
 	emit(c.configs, configs)
 	emit(c.longPolls, polls)
 	emit(c.nacosListeners, polls, "v1")

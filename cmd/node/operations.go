@@ -66,7 +66,7 @@ func (n *Node) buildStatus() {
 		Ops: n.cluster.ops, Peers: n.cluster.allNodes, Config: n.operations.enabled.config,
 		Naming: n.operations.enabled.naming, Clients: n.rpc.server, Agreement: n.operations.consistency,
 		Mode: n.env.mode(), Version: n.env.version, Started: time.Now(),
-		Polls: n.config.longPolls.Parked, Streams: n.rpc.configListeners.Listening,
+		Polls: n.config.longPolls.Waiting, Streams: n.rpc.configListeners.Listening,
 		Connections: func() int {
 			if open := n.httpConnCount.Load(); open != nil {
 				return int((*open)())

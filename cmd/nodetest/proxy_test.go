@@ -55,3 +55,22 @@ func TestSamplesNameTheAddressOfThePage(t *testing.T) {
 		}
 	})
 }
+
+// The server cannot park an HTTP/1.0 connection, or that of this test.
+func TestLongPollIsCountedWithoutBeingParked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := nodetest.Cluster(t, 1).Nodes[0]
+		expect := func(count string) {
+			t.Helper()
+			series := `nacos_monitor{module="config",name="longPolling"} ` + count + "\n"
+			if _, body := m.Get("/actuator/prometheus", nil); !strings.Contains(body, series) {
+				t.Errorf("the metrics lack %s", series)
+			}
+		}
+		startLongPoll(t, m, "10.2.0.1", "a", "")
+		expect("1")
+		publish(t, m, "a", "1")
+		synctest.Wait()
+		expect("0")
+	})
+}

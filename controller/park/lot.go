@@ -16,6 +16,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -61,7 +62,8 @@ type Lot struct {
 	spotsSinceFree int         // spots reserved since memory was last freed, minus the responses
 	freeTimer      *time.Timer // the pending freeMemory call, or nil
 
-	writers sync.WaitGroup
+	writers  sync.WaitGroup
+	unparked atomic.Int64 // number of requests that wait in their handler
 }
 
 // Parking turns a connection's net/http buffers into garbage, but no collection runs while all
@@ -118,6 +120,16 @@ func (l *Lot) Parked() int {
 	defer l.mu.Unlock()
 	return l.parkedCount
 }
+
+// CountUnparked counts a request that waits in its handler because its connection cannot be parked,
+// as with HTTP/1.0. The caller must call done when the wait ends.
+func (l *Lot) CountUnparked() (done func()) {
+	l.unparked.Add(1)
+	return func() { l.unparked.Add(-1) }
+}
+
+// Waiting returns the number of requests that are waiting for a response, whether parked or not.
+func (l *Lot) Waiting() int { return l.Parked() + int(l.unparked.Load()) }
 
 // Closing returns a channel that is closed when the Lot closes. Requests that wait without being
 // parked should respond then.

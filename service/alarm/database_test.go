@@ -1,6 +1,7 @@
 package alarm_test
 
 import (
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -71,7 +72,9 @@ func TestNodeThatCannotReachTheDatabaseHasItsOwnAlarm(t *testing.T) {
 		f.expect(t, 2*time.Minute, "resolved"+own)
 
 		f.set(true, 0, 1, 2)
-		f.expect(t, 2*time.Minute, "firing database_down database")
+		summary := f.expect(t, 2*time.Minute, "firing database_down database")[0].Alarms[0].Summary
+		nodes := " (nodes: " + f.members[0].address + ", " + f.members[1].address + ", " + f.members[2].address + ")"
+		st.Equal(t, summary, strings.HasSuffix(summary, nodes), true)
 		f.set(false, 0, 2)
 		faketime.Pass(2 * time.Minute)
 		st.Equal(t, "alarms after one node has failed to recover", f.members[0].alarms.Counts(), map[string]map[string]int{alarm.DatabaseDown: {f.members[1].address: 1}})

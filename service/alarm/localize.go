@@ -173,7 +173,10 @@ func Fill(text string, params map[string]string) string {
 
 func (l localizer) summary(condition string, params map[string]string) string {
 	text := conditionOf(condition).Text.In(string(l))
-	if params["node"] != "" && !strings.Contains(text, "{name}") {
+	switch {
+	case params["name"] == subjectDatabase && params[nodesParam] != "":
+		text += fmt.Sprintf(l.choose(" (nodes: %s)", "（节点：%s）"), strings.ReplaceAll(params[nodesParam], " ", l.choose(", ", "、")))
+	case params["node"] != "" && !strings.Contains(text, "{name}"):
 		text += l.choose(" (node {name})", "（节点 {name}）")
 	}
 	return Fill(text, params)

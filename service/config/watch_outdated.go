@@ -40,8 +40,18 @@ type Lag struct {
 	caughtUp bool      // now up to date; retained to distinguish it from other clients on its host
 }
 
-// Connected reports whether the client's connection is still open.
-func (l *Lag) Connected() bool { return l.closedAt.IsZero() }
+// Connected reports whether the client's connection is still open. A long-polling client counts as
+// connected while it is tracked, because a proxy may close the connection after each poll.
+func (l *Lag) Connected() bool { return l.closedAt.IsZero() || l.isLongPoll() }
+
+// isExpired reports whether the client has been tracked for too long.
+func (l *Lag) isExpired(now time.Time) bool {
+	closedTTL := closedLagTTL
+	if l.isLongPoll() {
+		closedTTL = closedPollLagTTL
+	}
+	return now.Sub(l.Since) > lagTTL || !l.closedAt.IsZero() && now.Sub(l.closedAt) > closedTTL
+}
 
 // isLongPoll reports whether the client uses long polling, in which each request may use a new
 // connection.
@@ -71,6 +81,10 @@ const (
 	closedLagTTL   = 10 * time.Minute // how long a client is tracked after its connection closed
 	unpolledLagTTL = time.Minute      // how long a connection may poll without the config; a poll lasts 30 seconds
 	maxLagClients  = 100_000          // the most outdated clients that are tracked per config
+
+	// closedPollLagTTL replaces closedLagTTL for a long-polling client, which may return on any node, or
+	// never. It is the time in which the client fetches the config and polls again.
+	closedPollLagTTL = 2 * time.Second
 )
 
 func newLags() *Lags {
@@ -134,7 +148,9 @@ func (l *Lags) removeConfig(w *configLags) {
 func (l *Lags) Told(c Client, k Key, md5 string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if lags := l.getOrCreate(k); lags.accepts(&c) {
+	lags := l.getOrCreate(k)
+	lags.resumePoll(&c)
+	if lags.accepts(&c) {
 		c = Client{strings.Clone(c.Address), strings.Clone(c.IP), strings.Clone(c.App), strings.Clone(c.Agent), strings.Clone(c.Tag), c.Labels, c.Transport}
 		x := lags.add(Lag{Key: lags.key, Client: c, MD5: strings.Clone(md5), Since: time.Now()})
 		x.polled = true
@@ -183,8 +199,7 @@ func (l *Lags) removeIfEmpty(w *configLags) {
 	}
 }
 
-// Closed records that the connection from address has closed. It stops tracking a long-polling
-// client, because that client may return on any connection to any node, or never.
+// Closed records that the connection from address has closed.
 func (l *Lags) Closed(address string) {
 	if !l.Any() {
 		return
@@ -196,7 +211,7 @@ func (l *Lags) Closed(address string) {
 		w.flushNotified()
 	}
 	for _, x := range slices.Clone(l.byAddress[address]) {
-		if x.isLongPoll() || x.caughtUp {
+		if x.caughtUp {
 			x.config.remove(x)
 			l.removeIfEmpty(x.config)
 		} else {

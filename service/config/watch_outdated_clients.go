@@ -185,11 +185,33 @@ func (l *configLags) markCaughtUp(client *Client) {
 			return
 		}
 		x, _ = similar.Front().Value.(*trackedLag)
-		l.unlink(x)
-		x.Client.Address = strings.Clone(client.Address)
-		l.link(x)
+		l.move(x, client.Address)
 	}
 	l.clearOutdated(x)
+}
+
+// resumePoll moves the entry of a long-polling client from its closed connection to its new one, so
+// that the client counts once, and stays outdated since its first notification.
+func (l *configLags) resumePoll(client *Client) {
+	if client.Transport != "" {
+		return
+	}
+	l.flushNotified()
+	similar := l.movable[traitsOf(client)]
+	if similar == nil || l.find(client) != nil {
+		return
+	}
+	if x, _ := similar.Front().Value.(*trackedLag); !x.closedAt.IsZero() {
+		l.move(x, client.Address)
+	}
+}
+
+// move assigns x to an open connection from the same host.
+func (l *configLags) move(x *trackedLag, address string) {
+	l.unlink(x)
+	x.Client.Address = strings.Clone(address)
+	x.closedAt = time.Time{}
+	l.link(x)
 }
 
 // clearOutdated stops counting x as outdated, and removes its host if x was the last such client.
@@ -229,7 +251,7 @@ func (l *configLags) removeExpired(now time.Time) {
 	l.flushNotified()
 	for _, host := range l.byHost {
 		for _, x := range host.byAddress {
-			if now.Sub(x.Since) > lagTTL || !x.Connected() && now.Sub(x.closedAt) > closedLagTTL {
+			if x.isExpired(now) {
 				l.remove(x)
 			}
 		}

@@ -104,8 +104,8 @@ func (r lagReconciler) outdatedPollers() map[Key]map[poller][]rankedLag {
 	l, all := r.cache.lags, map[Key]map[poller][]rankedLag{}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.removeExpired(time.Now())
 	for k, w := range l.byConfig {
-		w.flushNotified()
 		for traits, similar := range w.movable {
 			if traits.transport != "" {
 				continue

@@ -57,6 +57,32 @@ func TestLongPollerThatStopsListeningIsNotOutdated(t *testing.T) {
 	})
 }
 
+// Over HTTP/1.0, which nginx uses by default, each poll has its own connection.
+func TestLongPollerStaysOutdatedBetweenConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, start := newLags(), time.Now()
+		poll := func(port int) Client { return Client{Address: fmt.Sprint("127.0.0.1:", port), IP: "127.0.0.2"} }
+		for port := range 10 {
+			l.Told(poll(port), Key{}, "old")
+			l.Closed(poll(port).Address)
+			time.Sleep(time.Second)
+			if got := l.Of(Key{}); len(got) != 1 || !got[0].Since.Equal(start) || !got[0].Connected() {
+				t.Fatalf("after poll %d, the outdated clients are %v", port, got)
+			}
+		}
+		l.Caught(poll(10), Key{})
+		if l.Any() {
+			t.Error("a client with the current content is still tracked")
+		}
+		l.Told(poll(11), Key{}, "old")
+		l.Closed(poll(11).Address)
+		time.Sleep(3 * time.Second)
+		if got := l.Of(Key{}); len(got) != 0 {
+			t.Errorf("a client that has stopped polling is listed as %v", got)
+		}
+	})
+}
+
 func TestLongPollersShareTheConnectionsOfAProxy(t *testing.T) {
 	l, random := newLags(), rand.New(rand.NewPCG(1, 1))
 	via := func(ip string) Client { return Client{Address: fmt.Sprint("127.0.0.1:", random.IntN(3)), IP: ip} }

@@ -3,12 +3,14 @@ package live
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strconv"
 	"sync"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -160,6 +162,10 @@ func (m *Monitor) addConfigs(ctx context.Context, viewer auth.Viewer, o *Glance,
 	o.Tiles["listeners"] = map[string]int{"clients": e.Listeners, "configs": len(e.listened), "behind": e.Behind}
 	var err error
 	o.Changes, o.MoreChanges, err = m.recentChanges(ctx, viewer, filter, maxChanges)
+	if errors.Is(err, persistence.ErrUnavailable) { // the overview must be able to show a database outage
+		o.MoreChanges = true
+		return nil
+	}
 	return err
 }
 

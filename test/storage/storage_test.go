@@ -122,6 +122,7 @@ func testDatabaseOutage(t *testing.T, db database.Server) {
 	}
 	status, body = c.get(ctx, "a")
 	c.checkResponse(t, "read without the database", 200, "one", status, body)
+	c.expect(t, "GET /v3/console/ext/overview", `"moreChanges":true`)
 
 	s.Kill()
 	s.Restart()

@@ -348,6 +348,7 @@ func (h *handler) wait(q *middleware.Request, p *poll, entries []listenEntry, ti
 		return p.response(changed), nil
 	}
 	q.ReleaseBody()
+	defer h.Lot.CountUnparked()()
 	t := time.NewTimer(timeout)
 	defer t.Stop()
 	select {
