@@ -16,6 +16,8 @@ BENCH         ?= .
 PRODUCTS      ?= all
 DATABASES     ?= galera mysql-5.7 pgbouncer pgpool
 RUN           ?= .
+SUITES        ?=
+PROXY         ?= $(PHAROS_TEST_PROXY)
 BIN           := $(CURDIR)/.bin
 LINT_VERSION  := v2.15.0
 LINT          := $(BIN)/golangci-lint-$(LINT_VERSION)
@@ -37,6 +39,9 @@ include scripts/needs.mk
 export GOFLAGS     := $(shell . scripts/goenv 2>/dev/null; echo "$$GOFLAGS")
 export CGO_ENABLED := 0
 export PATH        := $(PATH):$(BIN)
+
+# PROXY=1 replaces each standalone server of a test with three nodes behind a round-robin proxy.
+export PHAROS_TEST_PROXY := $(PROXY)
 
 # Relax the garbage collector for compilers and linters, which spend much of their time in it.
 # Servers under test do not use these settings.
@@ -94,11 +99,15 @@ FULL_ONLY := cmd/nodetest consistency/raftlog scripts/bench service/shared \
 	$(addprefix test/,reliability review rewrites rollout sdk steering storage support/mariadb)
 test: export PHAROS_TESTS := $(or $(PHAROS_TESTS),$(if $(FULL),,quick))
 test: OMITTED = $(if $(filter quick,$(PHAROS_TESTS)),$(FULL_ONLY))
-test: build modules ## run the Go tests, which require only Go; FULL=1 adds clusters, database servers, backups and upgrades
+# The proxy affects only the black-box suites, except the one that starts its own clusters.
+test: SEPARATE = $(if $(PROXY),test/cluster)
+# The slowest packages start first.
+test: ALL = $(if $(PROXY),./test/...,./cmd/nodetest ./cmd/node ./test/cluster ./persistence ./test/openapi ./test/... ./service/shared ./consistency/... ./...)
+test: build modules ## run the Go tests, which require only Go; FULL=1 adds clusters, database servers, backups and upgrades; PROXY=1 tests three nodes behind a proxy
 	@echo "Compiling and running the tests. Each package is reported when it finishes."
 	@$(if $(OMITTED),echo 'Only "make test FULL=1" runs $(OMITTED).')
 	@PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-p $(TEST_JOBS) \
-		$(filter-out $(addprefix %/,$(OMITTED) $(SEPARATE)),$(shell go list ./cmd/nodetest ./cmd/node ./test/cluster ./persistence ./test/openapi ./test/... ./service/shared ./consistency/... ./...))) # start the slowest packages first
+		$(filter-out $(addprefix %/,$(OMITTED) $(SEPARATE)),$(shell go list $(or $(SUITES:%=./test/%),$(ALL)))))
 
 # Unit tests and the servers started by black-box tests write coverage counters to one directory.
 # A server that is killed by a test writes no counters.
@@ -116,6 +125,7 @@ test-long: export PHAROS_TESTS := long
 test-long: workflows coredns h2spec mysql ## run the extended tests: more storage types, seeds, themes and SDKs, fuzzing, and a short benchmark run
 	$(MAKE) test SEPARATE=test/cluster
 	$(MAKE) test-cluster
+	PHAROS_TESTS= $(MAKE) test FULL=1 PROXY=1
 	$(MAKE) test-mysql
 	$(MAKE) test-mysql MYSQL_VERSION=9.6.0
 	$(MAKE) test-databases
@@ -134,6 +144,7 @@ test-long: workflows coredns h2spec mysql ## run the extended tests: more storag
 	$(MAKE) integrations PRODUCTS=dubbo-fleet,spring-guard,parsers,java-ai,mcp-wrapper,mcp-router
 	$(MAKE) integrations-prepare PRODUCTS=rules-sentinel
 	$(MAKE) e2e-ui FILES=2
+	PHAROS_TESTS= $(MAKE) e2e-ui FILES=2 PROXY=1
 	$(MAKE) sso sso-dex login-policy
 	$(MAKE) packages-check kube
 
@@ -271,9 +282,12 @@ ui: ui/node_modules/.stamp ## rebuild the console into ui/dist, which is committ
 ui-check: ui/node_modules/.stamp ## run the console's format, lint and type checks and unit tests, and check that ui/dist is up to date
 	cd ui && npm run --silent lint && npm run --silent check && npm run --silent types && npm run --silent test
 
-e2e-ui: build ui/node_modules/.stamp ## test the console in Debian's Chromium, running FILES test files in parallel
+e2e-ui: REPORTERS = $(if $(PROXY),$(foreach name,$(if $(MAKE_TERMOUT),spec,tap) ./test/console-ui/proxy-report.mjs,--test-reporter=$(name) --test-reporter-destination=stdout))
+e2e-ui: build ui/node_modules/.stamp ## test the console in Debian's Chromium, running FILES test files in parallel; PROXY=1 tests three nodes behind a proxy
 	node --input-type=module -e "import { prepare } from './test/console-ui/sdk.mjs'; prepare()"
-	PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos ALONE_INTERFACE=eth0 $(ALONE) node --test --test-concurrency=$(FILES) --test-timeout=900000 $(PAGES)
+	$(if $(PROXY),go build -o $(BIN)/proxy ./test/internal/proxy)
+	PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos PHAROS_TEST_PROXY_BINARY=$(BIN)/proxy ALONE_INTERFACE=eth0 $(ALONE) \
+		node --test --test-concurrency=$(FILES) --test-timeout=900000 $(REPORTERS) $(PAGES)
 
 .PHONY: usual
 usual: build ui/node_modules/.stamp $(MYSQLD) ## test three nodes on MySQL 8 behind nginx, with curl, the Java 1.x SDK and Chromium

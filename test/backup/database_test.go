@@ -30,6 +30,7 @@ func openExternal(t *testing.T, set settingMap) *persistence.DB {
 
 func TestDatabase(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "kills the server")
 	database.Each(t, testDatabase)
 }
 
@@ -37,6 +38,7 @@ func TestDatabase(t *testing.T) {
 // restored IDs.
 func TestMoveBetweenDatabases(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restores into the data directory of a stopped server")
 	my, pg := database.MariaDB.Start(t), database.PostgreSQL.Start(t)
 	s := start(t, emptyDatabase(my, "first")).seed()
 	for i, next := range []settingMap{emptyDatabase(pg, "second"), emptyDatabase(my, "third")} {

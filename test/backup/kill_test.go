@@ -88,6 +88,7 @@ func killNamespaceRestores(t *testing.T, s *adminSession) {
 
 func TestKills(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "kills the server")
 	s := startFromBackup(t, settingMap{"nacos.config.retention.days": "36500"}, sampleBackup())
 	s.addBallast()
 	file, dump := s.downloadBackup(), s.dumpAll()

@@ -91,6 +91,7 @@ func damageAndRestore(t *testing.T, s *adminSession) {
 
 func TestEmbeddedBackupAndRestore(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restores into the data directory of a stopped server")
 	s := start(t, nil).seed()
 	file, check := backupUnderLoad(t, s)
 	damageAndRestore(t, s)
@@ -138,6 +139,7 @@ var newSample = flag.String("sample", "", "write a backup of this version to tha
 // new format.
 func TestSamplesOfAllFormats(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restores into the data directory of a stopped server")
 	if *newSample != "" {
 		s := start(t, settingMap{"nacos.inetutils.ip-address": "127.0.0.1"}).seed()
 		st.Must(t, os.WriteFile(*newSample, []byte(s.do("GET "+ext+"/backups/file")), 0o600))

@@ -56,6 +56,7 @@ func checkS3Backups(t *testing.T, s *adminSession, url string) {
 
 func TestS3(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restores into the data directory of a stopped server")
 	b := bucket.Start(t)
 	url := b.URL
 	b.Denies.Store(true)
@@ -75,6 +76,7 @@ func TestS3(t *testing.T) {
 }
 
 func TestSeaweedFS(t *testing.T) {
+	server.OneNode(t, "restores into the data directory of a stopped server")
 	weed := os.Getenv("PHAROS_WEED")
 	if weed == "" {
 		need.Target(t, "backup-s3")

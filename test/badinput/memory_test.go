@@ -47,6 +47,7 @@ func checkPeakMemory(t *testing.T, s *server.Server, megabytes int64) {
 // connections send unfinished bodies and headers. GOMEMLIMIT stands in for a container's limit, and
 // the peak shows whether the container would have survived.
 func TestAnonymousCallersShareLittleMemory(t *testing.T) {
+	server.OneNode(t, "measures the memory of the process")
 	for _, tt := range []struct {
 		name      string
 		env       []string
@@ -148,6 +149,7 @@ func mustPost(t *testing.T, s *server.Server, path, form string) []byte {
 // delay it until its timeout.
 func TestTokenInBodySelectsShare(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "exhausts a memory limit of one node")
 	s := startWithLogin(t, "GOMEMLIMIT=256MiB")
 	openStalledConns(t, s, 40, partialBody+strings.Repeat("a", 64<<10))
 	var login struct{ AccessToken string }
@@ -164,6 +166,7 @@ func TestTokenInBodySelectsShare(t *testing.T) {
 
 func TestUnfinishedHeadersAreLimitedTogether(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "exhausts a memory limit of one node")
 	o := withTimeouts("1h")
 	o.Env = []string{"GOMEMLIMIT=128MiB"}
 	s := server.Start(t, o)
@@ -200,6 +203,7 @@ func TestConnectionWithoutSetupTimesOut(t *testing.T) {
 // Decoding this request would need about a hundred times its size.
 func TestAnonymousRequestIsNotExpanded(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "measures the memory of the process")
 	s := startWithLogin(t)
 	c, _ := grpcclient.Connect(t, grpcAddress(s), grpcclient.Options{}, grpcclient.Setup{Module: "naming"})
 	r, err := c.Call(t.Context(), "BatchInstanceRequest", `{"instances":[{}`+strings.Repeat(",{}", 3<<20)+`]}`, nil)
@@ -212,6 +216,7 @@ func TestAnonymousRequestIsNotExpanded(t *testing.T) {
 // Each kind of request stores a short string, and has 100 MB of padding in total.
 func TestStoredStringsDoNotRetainRequests(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "measures the memory of the process")
 	s := server.Start(t, server.Options{})
 	padding := strings.Repeat(" ", 2<<20)
 	for i := range 50 {

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"text/tabwriter"
 	"time"
 
 	"github.com/pharos-registry/pharos/test/conformance"
@@ -97,22 +96,6 @@ func suites() []suite {
 	}
 }
 
-// row is a line of the summary table.
-type row struct {
-	suite                 string
-	steps, agreed, listed int
-	unlisted              int
-	took                  time.Duration
-}
-
-// scoreboard collects the results of suites that run in parallel.
-type scoreboard struct {
-	mu      sync.Mutex // guards the following fields
-	known   *conformance.Differences
-	cluster *conformance.Differences // the standalone differences plus those of a cluster
-	rows    map[string]row
-}
-
 // TestConformance replays the recordings of real Nacos servers.
 //
 //	PHAROS_ONLY=text        only scenarios whose title contains text
@@ -122,7 +105,11 @@ type scoreboard struct {
 //	PHAROS_REPORT=file      also write the summary table to file
 //	-v                      show all differences of a step, not just the first eight
 func TestConformance(t *testing.T) {
-	known, err := conformance.LoadDifferences("differences.txt")
+	lists := []string{"differences.txt"}
+	if server.ProxyEnabled() {
+		lists = append(lists, "differences-proxy.txt")
+	}
+	known, err := conformance.LoadDifferences(lists...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -142,6 +129,9 @@ func TestConformance(t *testing.T) {
 				if s.longOnly && len(wanted) == 0 {
 					need.Long(t)
 				}
+				if s.nodes > 1 && server.ProxyEnabled() { // the suite addresses each node itself
+					need.Target(t, "test FULL=1")
+				}
 				if os.Getenv("PHAROS_BASE") == "" {
 					t.Parallel()
 				}
@@ -157,7 +147,7 @@ func TestConformance(t *testing.T) {
 		}
 	}
 	for _, id := range known.Stale() {
-		t.Errorf("listed in differences.txt, but it no longer differs: %s", id)
+		t.Errorf("listed in %s, but it no longer differs: %s", strings.Join(lists, " or "), id)
 	}
 }
 
@@ -360,35 +350,6 @@ func describe(r conformance.Result) string {
 		body = fmt.Sprintf(" · %.100s", *r.Step.Body)
 	}
 	return r.Step.ID() + body + "\n\t" + strings.Join(diffs, "\n\t")
-}
-
-func (b *scoreboard) count(cluster bool, results []conformance.Result) (agreed, listed int, unlisted []conformance.Result) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if cluster {
-		return b.cluster.Count(results)
-	}
-	return b.known.Count(results)
-}
-
-func (b *scoreboard) add(r row) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.rows[r.suite] = r
-}
-
-func (b *scoreboard) table() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	var out strings.Builder
-	w := tabwriter.NewWriter(&out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintln(w, "suite\tsteps\tagreed\tlisted\tunlisted\ttook\t")
-	for _, name := range slices.Sorted(maps.Keys(b.rows)) {
-		r := b.rows[name]
-		_, _ = fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%d\t%s\t\n", r.suite, r.steps, r.agreed, r.listed, r.unlisted, r.took.Round(time.Second))
-	}
-	_ = w.Flush()
-	return out.String()
 }
 
 func split(list string) []string {

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { api } from './seed.mjs';
 import { done, stage } from './stage.mjs';
 
-const on = stage({ fill: (server) => api(server.local) });
+const on = stage({ oneNode: 'edits the database file of one node', fill: (server) => api(server.local) });
 const { skip, at } = on;
 
 test('the first edit of a config without history can be rolled back', { skip }, async () => {

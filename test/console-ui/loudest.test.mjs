@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { accessibility } from './browser.mjs';
 import { done, stage } from './stage.mjs';
 
-const on = stage({ settings: { 'pharos.rate-limit.requests': '1', 'pharos.rate-limit.trusted-proxies': 'loopback' }, fill: () => undefined });
+const on = stage({ oneNode: 'exceeds the rate limit of one node', settings: { 'pharos.rate-limit.requests': '1', 'pharos.rate-limit.trusted-proxies': 'loopback' }, fill: () => undefined });
 const { skip, at } = on;
 
 test('the loudest client is listed first, with its rejected requests', { skip }, async () => {

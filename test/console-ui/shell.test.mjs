@@ -270,7 +270,7 @@ test('the console works under another path prefix, on the console port, and in a
 });
 
 test('the page recovers without a reload after the server restarts', { skip }, async () => {
-  const other = await startServer();
+  const other = await startServer({}, { oneNode: 'restarts the server' });
   const page = await openPage(browser, { allow: [/request failed/, /^50\d/, /ERR_/] });
   await page.goto(`${other.local}#/ns/public/configs`);
   await page.getByText('Live', { exact: true }).waitFor();

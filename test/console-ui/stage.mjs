@@ -2,7 +2,7 @@
 import { after, before } from 'node:test';
 import { launch, missing, openPage } from './browser.mjs';
 import { seed } from './seed.mjs';
-import { startServer } from './server.mjs';
+import { proxyEnabled, startServer } from './server.mjs';
 import './watch.mjs';
 
 /** The password of every user that a test creates. */
@@ -13,16 +13,30 @@ export const password = 'A-long-pass-42';
  * and its result becomes on.to. If no browser is installed, on.skip holds the reason.
  * With local, pages are opened over loopback, because some remote changes are denied until an administrator exists.
  * A file whose tests are all skipped passes the reason as skip, so that nothing is started.
+ * A file whose tests all opt out of the proxy passes the reason as oneNode; see startServer.
  */
-export function stage({ settings, start = startServer, skip = false, local = false, fill = (server) => seed(server.local) } = {}) {
+export function stage({ settings, start = startServer, skip = false, oneNode, local = false, fill = (server) => seed(server.local) } = {}) {
   const on = {
     skip: missing() || skip,
     at: (path) => `${local ? on.server.local : on.server.outside}#${path}`,
     open: (options) => openPage(on.browser, options),
+    /** Opts the test t out of the proxy. If the proxy is enabled, the test gets its own, newly populated server. */
+    useOneNode: async (t, reason) => {
+      if (!reason) throw new Error('useOneNode requires a reason');
+      if (!proxyEnabled) return;
+      const shared = { server: on.server, to: on.to };
+      const server = await start(settings, { oneNode: reason });
+      t.after(() => {
+        Object.assign(on, shared);
+        return server.stop();
+      });
+      on.server = server;
+      on.to = await fill(server);
+    },
   };
   before(async () => {
     if (on.skip) return;
-    on.server = await start(settings);
+    on.server = await start(settings, { oneNode });
     on.to = await fill(on.server);
     on.browser = await launch();
   });

@@ -1,7 +1,7 @@
 // Closes the pages after each test. If the test failed, first prints the page contents and the server logs.
 import { afterEach } from 'node:test';
 import { opened } from './browser.mjs';
-import { running } from './server.mjs';
+import { proxyEnabled, running, started } from './server.mjs';
 
 const logged = 30; // log lines to print per server
 
@@ -11,7 +11,16 @@ async function picture(page) {
   return [`the page at ${page.url()}`, ...page.wrong.map((one) => `  ! ${one}`), text.replace(/^/gm, '  | ').slice(0, 4000)].join('\n');
 }
 
+/** Tells proxy-report.mjs how the test reached its servers. */
+function reportProxyUse(t) {
+  const servers = [...running, ...started.splice(0)];
+  const reason = servers.find((one) => one.optOut)?.optOut;
+  if (reason) t.diagnostic(`proxy: opted out: ${reason}`);
+  else if (servers.some((one) => one.isProxy)) t.diagnostic('proxy: used');
+}
+
 afterEach(async (t) => {
+  if (proxyEnabled) reportProxyUse(t);
   const failed = t.passed === false;
   for (const page of opened.splice(0)) {
     if (page.isClosed()) continue;

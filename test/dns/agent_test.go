@@ -69,6 +69,7 @@ services:
 // time.
 func TestAgentSurvivesServerOutage(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "kills the server")
 	outage, err := time.ParseDuration(cmp.Or(os.Getenv("PHAROS_OUTAGE"), "3s"))
 	must(t, err)
 	n, dir, local := start(t, freeAddress(t)), t.TempDir(), freeAddress(t)

@@ -26,6 +26,7 @@ func writePageFiles(t *testing.T, dir string) {
 
 // The page restarts the quick start's server with DNS enabled, so the login must survive a restart.
 func TestDNSPage(t *testing.T) {
+	server.OneNode(t, "stops the server")
 	if enterNamespaces(t, "dig", "curl", "python3") {
 		sh := afterQuickStart(t)
 		sh.Server.Stop()

@@ -50,9 +50,13 @@ func launchWithDNS(t *testing.T, s *server.Server, address string, settings ...s
 
 func start(t *testing.T, address string, settings ...string) *dnsNode {
 	t.Helper()
-	n := launchWithDNS(t, server.New(t, server.Options{}), address, settings...)
-	n.WaitReady(wait.Limit)
-	return n
+	host, port, _ := net.SplitHostPort(address)
+	all := map[string]string{"pharos.dns.port": port, "nacos.naming.dns.bind-address": host}
+	for _, set := range settings {
+		key, value, _ := strings.Cut(set, "=")
+		all[key] = value
+	}
+	return &dnsNode{server.Start(t, server.Options{Settings: all}), t, address}
 }
 
 func (n *dnsNode) try(method, target string) (int, string) {

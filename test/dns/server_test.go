@@ -59,6 +59,7 @@ func TestWeights(t *testing.T) {
 
 func TestAnswersFollowTheRegistry(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "reads the metrics of one node")
 	n := start(t, freeAddress(t), "pharos.dns.log.every=2")
 	for i := range 4 {
 		n.register("orders", fmt.Sprint("10.0.0.", i+1))
@@ -82,6 +83,7 @@ func TestAnswersFollowTheRegistry(t *testing.T) {
 
 func TestManagedZone(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "kills the server")
 	n := start(t, freeAddress(t))
 	port := strconv.Itoa(server.FreePort(t))
 	db, err := net.Listen("tcp", "127.0.0.3:"+port)
@@ -141,6 +143,7 @@ func TestWithAuthorization(t *testing.T) {
 
 func TestForwarding(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "kills the server")
 	const on, to = "nacos.naming.dns.forward-enabled=true", "nacos.naming.dns.forward-servers="
 	own, other, dead := freeAddress(t), freeAddress(t), freeAddress(t)
 	up := start(t, other, "nacos.naming.dns.domain-suffix=far", "nacos.naming.dns.ttl=1", on, to+"loop="+own)

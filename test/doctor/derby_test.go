@@ -11,6 +11,7 @@ import (
 
 func TestDerbyDataBlocksOnlyFirstStartup(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	dir := t.TempDir()
 	st.Must(t, os.Mkdir(filepath.Join(dir, "derby-data"), 0o700))
 	for _, command := range [][]string{nil, nil, {"preflight"}} { // the error must persist, because containers restart repeatedly

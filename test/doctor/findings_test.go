@@ -92,6 +92,7 @@ func listen(t *testing.T, port int) net.Listener {
 
 func TestConnectivityFindings(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "kills the server")
 	s := server.Start(t, server.Options{Settings: baseSettings(nil)})
 	st.Equal(t, "exit status", awaitFindings(t, s.URL(""), "", ""), 0)
 	st.Equal(t, "exit status", awaitFindings(t, s.Base()+"/other", "wrong_path", "context path"), 7)
@@ -163,6 +164,7 @@ func writeWrapper(t *testing.T, command string) string {
 
 func TestSmallDisk(t *testing.T) {
 	need.Program(t, "unshare")
+	server.OneNode(t, "limits the resources of the process")
 	dir := t.TempDir()
 	mount := `exec unshare -rm sh -c 'mount -t tmpfs -o size=32m none "$0" && exec "$@"' ` + dir
 	if out, err := exec.Command("sh", "-c", mount+" true").CombinedOutput(); err != nil {
@@ -175,6 +177,7 @@ func TestSmallDisk(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
+	server.OneNode(t, "limits the resources of the process")
 	s := server.Start(t, server.Options{Binary: writeWrapper(t, "ulimit -n 612 && exec"), Settings: baseSettings(nil)}) // allows 100 connections
 	awaitFindings(t, s.URL(""), "open_files", "LimitNOFILE")
 	occupy := func(n int) {
@@ -196,6 +199,7 @@ func TestLimits(t *testing.T) {
 
 func TestRiskySettings(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	s := server.Start(t, server.Options{Env: []string{"PHAROS_LOG_LEVL=info", "GOMEMLIMIT=4MiB"}, Settings: baseSettings(settingMap{"pharos.log.level": "debug", "nacos.functionMode": "naming"})})
 	awaitFindings(t, s.URL(""), "memory_high settings_ignored debug_log", "GOMEMLIMIT")
 	s.Change(func(o *server.Options) { o.Env = []string{"GOMEMLIMIT=4GiB"} })
@@ -205,6 +209,7 @@ func TestRiskySettings(t *testing.T) {
 
 func TestReportShowsOnlyWhatNeedsAction(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "prepares the data directory of one node")
 	dir := t.TempDir()
 	st.Must(t, os.Mkdir(filepath.Join(dir, "conf"), 0o700))
 	writeFile(t, filepath.Join(dir, "conf", "application.properties"), `server.tomcat.basedir=file:.
@@ -248,6 +253,7 @@ func TestOldClient(t *testing.T) {
 
 func TestDatabase(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	database.EachLong(t, testDatabase)
 }
 
@@ -301,6 +307,7 @@ func preflight(t *testing.T, more settingMap) string {
 
 func TestPreflight(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "stops the server")
 	const data = "pharos.data.dir"
 	dir, port := t.TempDir(), server.FreePort(t)
 	checkContains(t, preflight(t, settingMap{data: dir + "/new/data"}), "No findings.")

@@ -16,6 +16,7 @@ import (
 // name any earlier write that it mistook for an outside write.
 func TestOtherWriter(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	database.EachLong(t, func(t *testing.T, db database.Server) {
 		t.Helper()
 		name := db.Create("nacos")

@@ -37,6 +37,7 @@ func TestChecklistNamesChecks(t *testing.T) {
 
 func TestProductionReadinessFindings(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	s := server.Start(t, server.Options{Settings: baseSettings(settingMap{"pharos.doctor.skip": "auth_open,no_admin"})})
 	st.Equal(t, "exit status", awaitFindings(t, s.URL(""), "single_node no_backups no_receiver", "three nodes"), 0)
 	for _, c := range [][2]string{{"", "backups_beside_data "}, {s.Dir + "/kept", "backups_beside_data "}, {t.TempDir(), ""}} {

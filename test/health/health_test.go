@@ -197,6 +197,7 @@ func (c *apiClient) awaitHealth(targets []checkTarget, healthy bool) {
 
 func TestChecks(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "kills the server")
 	scripted, command := customTarget(t)
 	targets := []checkTarget{tcpTarget(t), httpTarget(t), redisTarget(t), grpcTarget(t), scripted}
 	srv := server.Start(t, server.Options{Settings: map[string]string{"pharos.naming.check.command": command}})

@@ -29,6 +29,7 @@ func awaitSubstring(t *testing.T, words string, text func() string) {
 
 func TestPing(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "kills the server")
 	if !netns.Enter(t, "PHAROS_TEST_BINARY="+server.Binary(t)) {
 		return
 	}

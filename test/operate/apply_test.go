@@ -47,6 +47,7 @@ func (d *workspace) killDuringApply(group string, survivor *server.Server, kill 
 // write.
 func TestApplySurvivesKill(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "kills the server")
 	for victim, kill := range map[string]func(*server.Server, *server.Program){
 		"command": func(_ *server.Server, p *server.Program) { p.End(os.Kill) },
 		"server":  func(s *server.Server, _ *server.Program) { s.Kill(); s.Restart() },
@@ -74,6 +75,7 @@ Applied.`)
 
 func TestWatchSurvivesRestart(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "kills the server")
 	d := newWorkspace(t, server.Start(t, server.Options{}))
 	prints := func(p *server.Program, text string) {
 		t.Helper()

@@ -64,6 +64,7 @@ func publish(t *testing.T, s *server.Server, content string) {
 
 func TestRemoveMemberAndRecoverQuorum(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "kills the server")
 	first := startMember(t, nil)
 	second, third := startMember(t, first), startMember(t, first)
 	for _, s := range []*server.Server{first, second, third} {

@@ -42,6 +42,7 @@ func loadEditedAccounts(t *testing.T, db database.Server, name string) {
 
 func TestInheritedAccounts(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "changes the data of a stopped server")
 	database.Each(t, func(t *testing.T, db database.Server) {
 		t.Helper()
 		ctx, name := t.Context(), db.Create("inherited")

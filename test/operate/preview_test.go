@@ -20,6 +20,7 @@ func TestCommandsPreviewChanges(t *testing.T) {
 // endpoints fail without writing.
 func TestCommandsOnAServerWithoutPreviews(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "runs an earlier release")
 	need.Program(t, "curl")
 	transcript, err := os.ReadFile("testdata/previews-0.3.0.txt")
 	must(t, err)

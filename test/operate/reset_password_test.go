@@ -127,6 +127,7 @@ func checkAudit(t *testing.T, s *server.Server, password, want string) {
 
 func TestResetPasswordStandalone(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "changes the data of a stopped server")
 	s := server.Start(t, server.Options{Settings: withAdmin(nil)})
 	token := loginToken(t, s, lostPassword)
 	if err := adminClient(t, s, client.Options{Token: token}).Users().Create(t.Context(), "ann", "ann's password"); err != nil {
@@ -160,6 +161,7 @@ func TestResetPasswordStandalone(t *testing.T) {
 
 func TestResetPasswordInExternalDatabase(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "changes the data of a stopped server")
 	database.EachLong(t, func(t *testing.T, db database.Server) {
 		t.Helper()
 		settings := withAdmin(db.Settings(db.Create("reset")))

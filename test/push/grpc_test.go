@@ -130,6 +130,7 @@ func createList(t *testing.T, srv *server.Server, service string, size int) {
 // same content, except for a field that Nacos 3 renamed, and each push has its own request ID.
 func TestListCompression(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "reads the metrics of one node")
 	kinds := []struct {
 		sdk, field, acceptEncoding string
 		gzip                       bool

@@ -111,6 +111,7 @@ func TestCompressionAndKeepAliveFollowTheSettings(t *testing.T) {
 
 func TestKeepAliveIsAnnounced(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "stops the server")
 	srv := server.Start(t, server.Options{})
 	const announced, silent, closed = "[keep-alive] [timeout=60] false", "[] [] false", "[] [] true"
 	check := func(what string, read func() rawResponse, want string) {

@@ -25,6 +25,7 @@ const coalesceWindow = 50 * time.Millisecond
 // A subscriber receives a push when an instance is registered, changed or deregistered.
 func TestPushAfterEachWrite(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "reads the metrics of one node")
 	srv := server.Start(t, server.Options{})
 	const svc = "DEFAULT_GROUP@@told"
 	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.1"), javaUserAgent)

@@ -66,6 +66,7 @@ func wantLimited(t *testing.T, responses []string, success, rejection string) in
 
 func TestLoudClientDoesNotStarveAQuietOne(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "exceeds the rate limit of one node")
 	s := startLimited(t, nil)
 	loudHTTP, loudGRPC := newClient(t, s, "127.0.0.2"), newClient(t, s, "127.0.0.4").connectGRPC()
 	quiet := newClient(t, s, "127.0.0.3").connectGRPC()
@@ -89,6 +90,7 @@ func TestLoudClientDoesNotStarveAQuietOne(t *testing.T) {
 // As in Nacos, rejections are delayed, so that a client that retries in a loop slows down.
 func TestRejectionsAreDelayed(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "exceeds the rate limit of one node")
 	s := startLimited(t, nil)
 	overHTTP, overGRPC := newClient(t, s, "127.0.0.2"), newClient(t, s, "127.0.0.3").connectGRPC()
 	for protocol, send := range map[string]func() string{
@@ -110,6 +112,7 @@ func TestRejectionsAreDelayed(t *testing.T) {
 
 func TestExemptRequests(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "exceeds the rate limit of one node")
 	c := newClient(t, startLimited(t, nil), "127.0.0.2").connectGRPC()
 	const instance = "?serviceName=DEFAULT_GROUP@@orders&ip=127.0.0.2&port=80"
 	for _, request := range []string{
@@ -136,6 +139,7 @@ func TestExemptRequests(t *testing.T) {
 // In both modes, callers at the account's own address send its name with a wrong password.
 func TestUnauthenticatedCallersCannotUseAnAccountsLimit(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "exceeds the rate limit of one node")
 	const password = "A-long-pass-42"
 	for _, mode := range []string{"enforce", "observe"} {
 		t.Run(mode, func(t *testing.T) {
@@ -191,6 +195,7 @@ func TestClusterCountsForwardedRequestsOnce(t *testing.T) {
 // A neighbor at the same address has used up the burst.
 func TestFirstStateRequestsPass(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "exceeds the rate limit of one node")
 	s := startLimited(t, nil)
 	neighbor, app := newClient(t, s, "127.0.0.2").connectGRPC(), newClient(t, s, "127.0.0.2").connectGRPC()
 	wantLimited(t, flood(floodSize, func() string { return neighbor.invoke("ServiceQueryRequest", orders) }), grpcOK, grpcOverLimit)

@@ -13,6 +13,7 @@ import (
 
 func TestFailingReceiverIsReported(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "reads the metrics of one node")
 	var fixed atomic.Bool
 	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if !fixed.Load() {

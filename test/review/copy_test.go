@@ -57,6 +57,7 @@ func withSetting(set map[string]string, key, value string) map[string]string {
 
 func TestStandaloneRestoresFromCopy(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	database.Each(t, testStandaloneRestoresFromCopy)
 }
 
@@ -84,6 +85,7 @@ func testStandaloneRestoresFromCopy(t *testing.T, db database.Server) {
 
 func TestCopyIsNotOverwritten(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	database.EachLong(t, testCopyIsNotOverwritten)
 }
 
@@ -140,6 +142,7 @@ func testCopyIsNotOverwritten(t *testing.T, db database.Server) {
 
 func TestRestoreReplacesTheCopy(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	database.EachLong(t, testRestoreReplacesTheCopy)
 }
 
@@ -172,6 +175,7 @@ func testRestoreReplacesTheCopy(t *testing.T, db database.Server) {
 
 func TestCopyIsEncrypted(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	database.EachLong(t, testCopyIsEncrypted)
 }
 
@@ -201,6 +205,7 @@ func testCopyIsEncrypted(t *testing.T, db database.Server) {
 
 func TestCopyWithoutCreatePermission(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "stops the server")
 	database.EachLong(t, testCopyWithoutCreatePermission)
 }
 

@@ -28,6 +28,7 @@ func wipeDataDir(t *testing.T, s *server.Server) {
 
 func TestChangeRequestSurvivesMigration(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	database.EachLong(t, testChangeRequestSurvivesMigration)
 }
 

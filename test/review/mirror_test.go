@@ -36,6 +36,7 @@ func TestMirrorEdgeCases(t *testing.T) {
 // history, two concurrent mirrors and a server restart.
 func TestMirrorMissesNothing(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	d := newWorkspace(t)
 	var want []string
 	publish := func(n int) {

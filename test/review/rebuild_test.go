@@ -235,6 +235,7 @@ func TestRestoredEpochFencesNoOne(t *testing.T) {
 // A DBA may have created only the tables of the copy, for a user who cannot create others.
 func TestClusterCopyWithoutEpochTable(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "stops the server")
 	db := database.MariaDB.Start(t)
 	set := db.Settings(db.Create("nacos"))
 	first, _ := startWithApproval(t, set)

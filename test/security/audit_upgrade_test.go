@@ -16,6 +16,7 @@ import (
 // them, and the doctor reports the file until it is deleted.
 func TestAuditLogOfEarlierRelease(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	s := server.Start(t, server.Options{
 		Binary: server.Release(t, "9ade551c"), Settings: map[string]string{"nacos.core.auth.enabled": "true", "pharos.auth.admin.password": adminPassword},
 	})

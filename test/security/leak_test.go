@@ -62,6 +62,7 @@ func (l *leakTest) collected(place string) string {
 // that the server reports.
 func TestNoSecretLeaks(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "stops the server and reads its data directory")
 	l := &leakTest{t: t, output: map[string][]byte{}}
 	l.sink = httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)

@@ -14,6 +14,7 @@ import (
 // Test binaries lower the bcrypt cost, and the server must not.
 func TestPasswordsAreStoredWithTheCostOfNacos(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "stops the server and reads its data directory")
 	s := server.Start(t, server.Options{})
 	call(t, http.MethodPost, s.URL("/v1/auth/users/admin"), url.Values{"password": {adminPassword}}, nil)
 	s.Stop()

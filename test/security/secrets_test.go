@@ -73,6 +73,7 @@ const (
 // the server log, the access log, the audit log or a response.
 func TestSecretsAreMasked(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "stops the server and reads its data directory")
 	s := server.Start(t, server.Options{Settings: map[string]string{
 		"nacos.core.auth.enabled": "true", "nacos.core.auth.server.identity.key": "X-Test-Identity",
 		"nacos.core.auth.server.identity.value":         identityValue,
@@ -211,6 +212,7 @@ func checkAudit(t *testing.T, s *server.Server, adminHeader map[string]string, r
 // After a restart, revoked tokens must stay revoked and other tokens must stay valid.
 func TestTokensAcrossRestart(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	t.Run("SQLite", func(t *testing.T) {
 		t.Parallel()
 		tokensAcrossRestart(t, map[string]string{})

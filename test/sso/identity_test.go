@@ -79,6 +79,7 @@ func TestRenameAcrossNodes(t *testing.T) {
 // name as the subject.
 func TestUpgradeLinksNames(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	p := sso.Start(t)
 	s := server.Start(t, server.Options{Binary: server.Release(t, "9ade551c"), Settings: settings(p, map[string]string{"nacos.core.auth.enabled": "true"})})
 	root := p.Token("root", admin)
@@ -123,6 +124,7 @@ func TestUpgradeLinksNames(t *testing.T) {
 
 func TestLoginReport(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "stops the server")
 	p := sso.Start(t)
 	s := server.Start(t, server.Options{Settings: settings(p, nil)})
 	root := p.Token("root", admin)

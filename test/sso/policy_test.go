@@ -39,6 +39,7 @@ func readWithPassword(t *testing.T, s *server.Server, user, secret string) map[s
 
 func TestSSOOnlyAndOfflineRecovery(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	p := sso.Start(t)
 	s := server.Start(t, server.Options{Settings: settings(p, map[string]string{
 		"pharos.auth.admin.password": password, "nacos.core.auth.enabled": "true", "nacos.prometheus.metrics.enabled": "true",

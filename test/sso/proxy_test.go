@@ -11,6 +11,7 @@ import (
 // Behind a proxy that rewrites Host, the redirect URI is wrong, and the log says how to fix it.
 func TestRewrittenHostIsLogged(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "stops the server")
 	s := server.Start(t, server.Options{Settings: settings(sso.Start(t), nil)})
 	login := s.URL(routes + "/login?base=")
 	b := newBrowser(t)

@@ -135,6 +135,7 @@ func TestLoginAcrossNodes(t *testing.T) {
 
 func TestRejectedLogins(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "reads the audit files of one node")
 	p := sso.Start(t)
 	s := server.Start(t, server.Options{Settings: settings(p, nil)})
 	begin := func(b *browser, c sso.Claims) string { return p.LogIn(b.get(s.URL(routes+"/login")), "ann", c) }
@@ -269,6 +270,7 @@ func TestPrivateCA(t *testing.T) {
 
 func TestCommandLine(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "reads the audit files of one node")
 	p := sso.Start(t)
 	s := server.Start(t, server.Options{Settings: settings(p, nil)})
 	home := []string{"XDG_CONFIG_HOME=" + t.TempDir()}

@@ -38,6 +38,7 @@ func TestGreetingOnATerminal(t *testing.T) {
 
 func TestNoGreetingInALog(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "stops the server")
 	s := server.Start(t, server.Options{})
 	s.Stop()
 	for line := range strings.Lines(s.Log()) {

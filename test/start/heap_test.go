@@ -13,6 +13,7 @@ import (
 // An empty server stays within its heap budget. A change that raises the limit must say why.
 func TestEmptyHeapBudget(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "measures the memory of the process")
 	const limit, password = 6 << 20, "first-Lamp-17"
 	s := server.Start(t, server.Options{Settings: map[string]string{"pharos.auth.admin.password": password}, Env: []string{"GOMAXPROCS=2"}})
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.URL("/v1/auth/login?username=nacos&password="+password), http.NoBody)

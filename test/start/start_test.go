@@ -92,6 +92,7 @@ func TestTwoServersByPortAndData(t *testing.T) {
 // A failed startup must print a single line that explains the problem and the fix. The exit code is
 // 1, or 2 for a usage error.
 func TestStartupErrors(t *testing.T) {
+	server.OneNode(t, "uses the data directory of a running process")
 	busy, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -198,6 +199,7 @@ func containsAll(line string, parts []string) bool {
 // environment variables. A pod with such data must stay standalone and keep serving the data.
 func TestPodWithDataStaysStandalone(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	s := server.Start(t, server.Options{})
 	publish, read := s.URL("/v1/cs/configs?dataId=a&group=G&content=kept"), s.URL("/v1/cs/configs?dataId=a&group=G")
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, publish, http.NoBody)
@@ -241,6 +243,7 @@ func TestFirstPodOfAStatefulSet(t *testing.T) {
 
 func TestIgnoredKeysAreLoggedOnce(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "stops the server")
 	dir := t.TempDir()
 	if err := os.MkdirAll(filepath.Join(dir, "conf"), 0o750); err != nil {
 		t.Fatal(err)
@@ -264,6 +267,7 @@ func TestIgnoredKeysAreLoggedOnce(t *testing.T) {
 // After SIGTERM, the server must complete an in-flight request and then exit with code 0.
 func TestGracefulShutdown(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "stops the server")
 	s := server.Start(t, server.Options{Settings: map[string]string{"pharos.limits.drain": wait.Limit.String()}})
 	conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", "127.0.0.1:"+strconv.Itoa(s.Port))
 	if err != nil {
@@ -294,6 +298,7 @@ func TestGracefulShutdown(t *testing.T) {
 
 func TestFunctionMode(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "stops the server")
 	const naming, config = "/v1/ns/instance/list?serviceName=a", "/v1/cs/configs?dataId=a&group=b"
 	for _, tt := range []struct {
 		function string
@@ -319,6 +324,7 @@ func TestFunctionMode(t *testing.T) {
 
 func TestAccessLog(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "stops the server")
 	s := server.Start(t, server.Options{Settings: map[string]string{"pharos.log.access": "true"}})
 	httpGet(t, s.URL("/v1/console/health/liveness?accessToken=hidden"))
 	s.Stop()

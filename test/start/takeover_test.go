@@ -47,6 +47,7 @@ func restart(s *server.Server, change func(*server.Options)) {
 
 func TestUpgradeIsNotATakeover(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	db := mariadb.Start(t)
 	replaceDataDir := func(s *server.Server) { restart(s, func(*server.Options) { s.Dir = t.TempDir() }) }
 
@@ -109,6 +110,7 @@ func expectPreflight(t *testing.T, o server.Options, want string) {
 
 func TestNacos3DatabaseKeepsTheConsoleLogin(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	const warning = "the database is from Nacos 3"
 	database.EachLong(t, func(t *testing.T, db database.Server) {
 		t.Helper()

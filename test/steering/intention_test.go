@@ -43,6 +43,7 @@ func visibilityByAPI(n caller, s *subscriber) map[string]bool {
 
 func TestIntentionsOverAllProtocols(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "kills the server")
 	port := strconv.Itoa(server.FreePort(t))
 	admin := caller{t: t, Server: server.Start(t, server.Options{Settings: map[string]string{
 		"nacos.core.auth.enabled": "true", "nacos.prometheus.metrics.enabled": "true", "pharos.dns.port": port, "nacos.naming.dns.bind-address": "127.0.0.2",

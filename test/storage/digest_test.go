@@ -55,6 +55,7 @@ func setContent(t *testing.T, db *sql.DB, content string) {
 // A restart or a cache reload finds content that was edited with SQL, and so does the read cache.
 func TestContentEditedWithSQL(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	db := mariadb.Start(t)
 	name := db.Create("nacos")
 	s := server.Start(t, server.Options{Settings: db.Settings(name)})

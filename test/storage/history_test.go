@@ -27,6 +27,7 @@ const consoleAPI = "/v3/console/ext/"
 func TestMillionHistoryRows(t *testing.T) {
 	need.Long(t)
 	need.NotOn(t, "PostgreSQL delays the row counts of the connections that a pool keeps open", need.PgBouncer, need.Pgpool)
+	server.OneNode(t, "restarts the server")
 	t.Run("MariaDB", func(t *testing.T) {
 		testMillionHistoryRows(t, mariadb.Start(t, "--innodb-buffer-pool-size=768M", "--loose-innodb-log-file-size=256M"))
 	})

@@ -22,6 +22,7 @@ import (
 // also from its read cache, and accepts writes.
 func TestInheritedDatabase(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	db := mariadb.Start(t)
 	s := server.Start(t, server.Options{Settings: db.Settings(inherited.Load(db))})
 	c := clientOf(s)

@@ -28,6 +28,7 @@ import (
 // and exports and imports it. The stored benchmark in scripts/bench measures the memory use.
 func TestLargeContents(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	const configs, size = 66, 1 << 20 // exceeds the size limit of a result page
 	set := map[string]string{"pharos.limits.upload": "2GB", "maxContent": "4MB"}
 	s := server.Start(t, server.Options{Settings: set})

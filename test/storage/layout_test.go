@@ -16,6 +16,7 @@ import (
 // work.
 func TestLayoutMisdetectedByEarlierRelease(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	db, old := mariadb.Start(t), server.Release(t, "66254ba")
 	for _, version := range []string{"2.0.3", "2.5.1"} {
 		t.Run(version, func(t *testing.T) {

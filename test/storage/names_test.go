@@ -20,6 +20,7 @@ import (
 // it even if the database has no default escape character.
 func TestStoredNames(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	const group = inherited.Group
 	db := mariadb.Start(t, "--sql-mode=NO_BACKSLASH_ESCAPES")
 	c := clientOf(server.Start(t, server.Options{Settings: db.Settings(db.Create("nacos"))}))

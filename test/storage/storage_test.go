@@ -94,6 +94,7 @@ func (c client) checkResponse(t *testing.T, what string, status int, body string
 // restart. The server recovers automatically when the database returns.
 func TestDatabaseOutage(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	database.Each(t, testDatabaseOutage)
 }
 
@@ -155,6 +156,7 @@ func isInReadCache(t *testing.T, s *server.Server, dataID string) bool {
 // Every acknowledged publish, with its history, must survive a kill of the server.
 func TestAcknowledgedWritesSurviveKill(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	const writers = 8
 	s := server.Start(t, server.Options{})
 	c, ctx := clientOf(s), t.Context()
@@ -220,6 +222,7 @@ func historyCount(t *testing.T, s *server.Server, dataID string) int {
 // starts on the external database suggests the command if embedded rows exist.
 func TestMigrate(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "restarts the server")
 	database.Each(t, testMigrate)
 }
 

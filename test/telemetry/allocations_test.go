@@ -95,6 +95,7 @@ func (s *meteredServer) checkBudget(budget float64, round func()) {
 func TestLegacyRequestAllocationBudget(t *testing.T) {
 	need.Linux(t, "to hold idle connections without goroutines")
 	t.Parallel()
+	server.OneNode(t, "measures the allocations of the process")
 	s := startMetered(t)
 	const service = "?app=unknown&namespaceId=public&serviceName=DEFAULT_GROUP%40%40orders"
 	instance := func(i int) string {
@@ -126,6 +127,7 @@ func TestLegacyRequestAllocationBudget(t *testing.T) {
 
 func TestRegistrationAllocationBudget(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "measures the allocations of the process")
 	s := startMetered(t)
 	port := 8000
 	s.checkBudget(58, func() {

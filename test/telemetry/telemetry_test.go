@@ -80,6 +80,7 @@ func TestTraceCrossesNodes(t *testing.T) {
 
 func TestProtocols(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "stops the server")
 	for _, protocol := range []string{"http/protobuf", "grpc"} {
 		t.Run(protocol, func(t *testing.T) {
 			c, ca := newCollector(t), filepath.Join(t.TempDir(), "ca.pem")
@@ -105,6 +106,7 @@ func TestProtocols(t *testing.T) {
 
 func TestServesWithoutCollector(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "stops the server")
 	c := newCollector(t)
 	c.Start()
 	for logged, env := range map[string][]string{

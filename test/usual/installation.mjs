@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream';
 import { promisify } from 'node:util';
 import { lacking, target } from '../console-ui/need.mjs';
 import { follow } from '../console-ui/sdk.mjs';
-import { freePorts, outsideAddress, root, startServer } from '../console-ui/server.mjs';
+import { freePorts, outsideAddress, root, startNode } from '../console-ui/server.mjs';
 import { password } from '../console-ui/stage.mjs';
 import { eventually, patience } from '../console-ui/wait.mjs';
 
@@ -77,8 +77,8 @@ export async function startInstallation() {
     'pharos.auth.admin.password': password,
     'pharos.doctor.min-free-disk': 0,
   };
-  const startNode = (i) => startServer(settings, { ports: [ports[i], 0] });
-  const nodes = await Promise.all([0, 1, 2].map(startNode));
+  const startMember = (i) => startNode(settings, { ports: [ports[i], 0] });
+  const nodes = await Promise.all([0, 1, 2].map(startMember));
   const nginx = await startNginx(ports);
   return {
     nginx,
@@ -90,7 +90,7 @@ export async function startInstallation() {
     destroy: (i) => nodes[i].kill().then(nodes[i].stop),
     /** Starts an empty node at the same address, and waits until nginx uses it. */
     replace: async (i) => {
-      nodes[i] = await startNode(i);
+      nodes[i] = await startMember(i);
       const offset = nginx.accessLog().length;
       await eventually('nginx uses the new node', async () => (await fetch(nginx.url, { method: 'HEAD' })) && nginx.accessLog().includes(`:${ports[i]} 200 `, offset));
     },

@@ -1,6 +1,7 @@
 // Command summary reads the output of "go test -json". It prints a line for each finished package,
-// the output of failed tests, and finally the skipped tests with their reasons. It fails if any
-// test failed, or if none passed.
+// the output of failed tests, and finally the skipped tests with their reasons. With
+// PHAROS_TEST_PROXY, it also counts the tests that used the proxy. It fails if any test failed, or
+// if none passed.
 package main
 
 import (
@@ -31,6 +32,7 @@ type report struct {
 	counts  map[string]int                 // number of tests by result
 	failed  []string                       // packages that failed
 	stuck   []string                       // tests that did not finish, and the goroutines that may explain why
+	proxy   proxyReport
 }
 
 func main() {
@@ -40,7 +42,7 @@ func main() {
 }
 
 func summarize(in io.Reader, out io.Writer) (ok bool) {
-	r := report{out: out, output: map[string]map[string][]string{}, skipped: map[string][]string{}, counts: map[string]int{}}
+	r := report{out: out, output: map[string]map[string][]string{}, skipped: map[string][]string{}, counts: map[string]int{}, proxy: proxyReport{}}
 	for lines := bufio.NewReader(in); ; {
 		line, err := lines.ReadString('\n')
 		if e := (event{}); json.Unmarshal([]byte(line), &e) == nil {
@@ -85,6 +87,9 @@ func (r *report) endTest(e event) {
 	output := strings.Join(r.output[e.Package][e.Test], "")
 	delete(r.output[e.Package], e.Test)
 	r.counts[e.Action]++
+	if e.Action != "skip" {
+		r.proxy.add(e.Package, output)
+	}
 	switch e.Action {
 	case "fail":
 		r.printf("--- in %s:\n%s", e.Package, output)
@@ -134,6 +139,7 @@ func (r *report) close() {
 		}
 		r.printf("%5d in %s: %s\n", n, where, reason)
 	}
+	r.printf("%s", r.proxy.format())
 	if len(r.failed) > 0 {
 		r.printf("\nFAIL: %s\n", strings.Join(r.failed, " "))
 		for _, line := range r.stuck {

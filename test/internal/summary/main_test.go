@@ -25,6 +25,18 @@ func TestSummarize(t *testing.T) {
 			[]event{{"output", "b", "TestB", "got 1\n"}, {"fail", "b", "TestB", ""}, {"fail", "b", "", ""}},
 			false, "got 1\n\nFAIL: b\n\n1 passed, 1 failed, 0 skipped\n",
 		},
+		{
+			"the proxy is enabled",
+			[]event{
+				{"output", "b", "TestB", "  b.go:1: proxy: used\n"},
+				{"output", "b", "TestB", "  b.go:2: proxy: used\n"},
+				{"pass", "b", "TestB", ""},
+				{"output", "b", "TestC", "  b.go:3: proxy: opted out: restarts the server\n"},
+				{"pass", "b", "TestC", ""},
+				{"pass", "b", "", ""},
+			},
+			true, "Proxy: 1 tests ran through it, 1 opted out\n    1 in b, 1 opted out\n",
+		},
 		{"a panic", []event{{"output", "b", "TestB", "panic: x\n"}, {"fail", "b", "", ""}}, false, "panic: x\n\nFAIL: b\n"},
 		{"it does not build", []event{{"build-output", "", "", "b.go:1: no\n"}, {"fail", "b", "", ""}}, false, "b.go:1: no\n\nFAIL: b\n"},
 		{

@@ -85,7 +85,7 @@ func NewCluster(tb testing.TB, n int, o ClusterOptions) *Cluster {
 		}
 		maps.Copy(set, o.Settings)
 		c.Settings = set
-		c.Nodes = append(c.Nodes, New(tb, Options{Binary: o.Binary, Host: o.Hosts[i], Port: ports[i], Settings: set, Env: o.Env, Root: o.Root}))
+		c.Nodes = append(c.Nodes, newServer(tb, Options{Binary: o.Binary, Host: o.Hosts[i], Port: ports[i], Settings: set, Env: o.Env, Root: o.Root}))
 	}
 	return c
 }

@@ -10,7 +10,6 @@
 package server
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -25,7 +24,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -61,21 +59,34 @@ type Server struct {
 	cmd  *exec.Cmd
 	done chan struct{} // closed when the process has exited
 	log  *logBuffer
+
+	behindProxy bool // Port belongs to a proxy for three nodes, and there is no process
 }
 
 // Start builds the binary, starts it and waits until it is ready. A server
-// that does not become ready fails the test.
+// that does not become ready fails the test. See also ProxyEnabled.
 func Start(tb testing.TB, o Options) *Server {
 	tb.Helper()
-	s := New(tb, o)
+	if usesProxy(tb) {
+		return startBehindProxy(tb, o)
+	}
+	s := newServer(tb, o)
 	s.launch()
 	s.WaitReady(wait.Limit)
 	return s
 }
 
 // New is like Start, but does not start the server. Use it with Launch if the test must wait for
-// readiness in its own way, such as over TLS.
+// readiness in its own way, such as over TLS. The server never runs behind the proxy.
 func New(tb testing.TB, o Options) *Server {
+	tb.Helper()
+	if ProxyEnabled() {
+		logOptOut(tb, "controls the startup of its server")
+	}
+	return newServer(tb, o)
+}
+
+func newServer(tb testing.TB, o Options) *Server {
 	tb.Helper()
 	if o.Dir == "" && o.Root != "" {
 		o.Dir = mkdirForNobody(tb, filepath.Join(o.Root, "data"))
@@ -110,7 +121,10 @@ func (s *Server) Change(fn func(*Options)) { fn(&s.opts) }
 func (s *Server) URL(path string) string { return s.Base() + s.opts.Context + path }
 
 // PID returns the ID of the most recently started process.
-func (s *Server) PID() int { return s.cmd.Process.Pid }
+func (s *Server) PID() int {
+	s.requireProcess()
+	return s.cmd.Process.Pid
+}
 
 // RSS returns the resident memory of the process in bytes.
 func (s *Server) RSS() int64 {
@@ -160,6 +174,7 @@ func (s *Server) Running() bool {
 // Stop sends SIGTERM and waits for the process to exit. A nonzero exit code fails the test.
 func (s *Server) Stop() {
 	s.t.Helper()
+	s.requireProcess()
 	_ = s.cmd.Process.Signal(syscall.SIGTERM)
 	select {
 	case <-s.done:
@@ -180,6 +195,7 @@ func (s *Server) Stop() {
 
 // Kill sends SIGKILL and waits for the process to exit.
 func (s *Server) Kill() {
+	s.requireProcess()
 	_ = s.cmd.Process.Kill()
 	<-s.done
 }
@@ -196,11 +212,15 @@ func (s *Server) Restart() {
 }
 
 // Ended returns a channel that is closed when the process exits.
-func (s *Server) Ended() <-chan struct{} { return s.done }
+func (s *Server) Ended() <-chan struct{} {
+	s.requireProcess()
+	return s.done
+}
 
 // Signal sends the process a signal.
 func (s *Server) Signal(sig os.Signal) {
 	s.t.Helper()
+	s.requireProcess()
 	if err := s.cmd.Process.Signal(sig); err != nil {
 		s.t.Errorf("signal %v: %v", sig, err)
 	}
@@ -262,6 +282,7 @@ func Run(tb testing.TB, env []string, args ...string) (code int, output string) 
 
 func (s *Server) launch() {
 	s.t.Helper()
+	s.requireProcess()
 	binary := s.opts.Binary
 	if binary == "" {
 		binary = Binary(s.t)
@@ -353,28 +374,3 @@ func get(ctx context.Context, url string) (string, error) {
 	}
 	return string(b), nil
 }
-
-// logBuffer collects the output of the process. It is safe for concurrent use.
-type logBuffer struct {
-	mu  sync.Mutex // guards the following fields
-	buf bytes.Buffer
-}
-
-func (l *logBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buf.Write(p)
-}
-
-func (l *logBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buf.String()
-}
-
-func (l *logBuffer) tail(n int) string {
-	s := l.String()
-	return s[max(0, len(s)-n):]
-}
-
-var _ fmt.Stringer = (*logBuffer)(nil)
