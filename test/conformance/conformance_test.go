@@ -40,6 +40,8 @@ type suite struct {
 	database database.Kind     // "" for embedded storage
 	shards   int               // number of servers that share the scenarios, which use disjoint names
 	skip     []string          // title prefixes of scenarios that do not apply
+	oneNode  map[string]string // scenarios that opt out of the proxy: the reason, by title prefix
+	only     string            // the title prefix of the scenario that has opted out, in a copy of the suite
 	nodes    int               // cluster size; 0 for a standalone server
 	longOnly bool              // other suites cover both the recording and the deployment
 }
@@ -57,6 +59,7 @@ func suites() []suite {
 	v3 := map[string]string{"nacos.core.auth.enabled": "false", "nacos.core.auth.admin.enabled": "false", "nacos.core.auth.console.enabled": "false"}
 	storage := []string{"c53 storage", "c54 storage", "c56 storage", "c57 storage", "c58 storage"} // properties of MySQL's columns
 	anyCase := []string{"c58 storage"}                                                             // MySQL's table of canary configs is case-insensitive
+	loader := map[string]string{"g15 ": "redirects a connection, which only the connection's node can do"}
 	return []suite{
 		{name: "naming", files: []string{"naming"}},
 		{name: "core", files: []string{"core"}, settings: map[string]string{"nacos.prometheus.metrics.enabled": "true"}},
@@ -85,8 +88,8 @@ func suites() []suite {
 		{name: "mcp-postgresql", longOnly: true, files: []string{"mcp"}, settings: v3, database: database.PostgreSQL},
 		{name: "cluster-mcp", longOnly: true, files: []string{"mcp"}, settings: v3, nodes: 3},
 		{name: "v3-console", settings: v3, console: "v3-console"},
-		{name: "grpc-core", talk: "core", shards: 3, skip: []string{"g16 "}},     // the choice of connections to close is arbitrary
-		{name: "grpc-naming", talk: "naming", shards: 3, skip: []string{"n10 "}}, // the batching of changes depends on timing
+		{name: "grpc-core", talk: "core", shards: 3, oneNode: loader, skip: []string{"g16 "}}, // the choice of connections to close is arbitrary
+		{name: "grpc-naming", talk: "naming", shards: 3, skip: []string{"n10 "}},              // the batching of changes depends on timing
 		{name: "grpc-config", talk: "config", shards: 3},
 		{name: "grpc-v3", talk: "v3", sdk: "3.0.3", settings: v3, shards: 3},
 		{name: "grpc-mcp", talk: "mcp", settings: v3, shards: 2},
@@ -105,11 +108,7 @@ func suites() []suite {
 //	PHAROS_REPORT=file      also write the summary table to file
 //	-v                      show all differences of a step, not just the first eight
 func TestConformance(t *testing.T) {
-	lists := []string{"differences.txt"}
-	if server.ProxyEnabled() {
-		lists = append(lists, "differences-proxy.txt")
-	}
-	known, err := conformance.LoadDifferences(lists...)
+	known, err := conformance.LoadDifferences("differences.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +146,7 @@ func TestConformance(t *testing.T) {
 		}
 	}
 	for _, id := range known.Stale() {
-		t.Errorf("listed in %s, but it no longer differs: %s", strings.Join(lists, " or "), id)
+		t.Errorf("listed in differences.txt, but it no longer differs: %s", id)
 	}
 }
 
@@ -190,27 +189,44 @@ func (s suite) run(t *testing.T, board *scoreboard) {
 	if os.Getenv("PHAROS_BASE") != "" {
 		shards = 1
 	}
+	runShard := func(t *testing.T, s suite, n, shards int) {
+		t.Helper()
+		t.Parallel()
+		results := s.replay(t, board, n, shards)
+		agreed, listed, unlisted := board.count(s.nodes > 1 || s.usesProxy(), results)
+		for _, r := range unlisted {
+			t.Error(describe(r))
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		total.steps += len(results)
+		total.agreed += agreed
+		total.listed += listed
+		total.unlisted += len(unlisted)
+	}
 	t.Run("shards", func(t *testing.T) {
+		shared := s
+		if s.usesProxy() {
+			for prefix, reason := range s.oneNode {
+				shared.skip = append(slices.Clip(shared.skip), prefix)
+				single := s
+				single.only = prefix
+				t.Run(strings.TrimSpace(prefix), func(t *testing.T) {
+					server.OneNode(t, reason)
+					runShard(t, single, 0, 1)
+				})
+			}
+		}
 		for n := range shards {
-			t.Run(strconv.Itoa(n), func(t *testing.T) {
-				t.Parallel()
-				results := s.replay(t, board, n, shards)
-				agreed, listed, unlisted := board.count(s.nodes > 1, results)
-				for _, r := range unlisted {
-					t.Error(describe(r))
-				}
-				mu.Lock()
-				defer mu.Unlock()
-				total.steps += len(results)
-				total.agreed += agreed
-				total.listed += listed
-				total.unlisted += len(unlisted)
-			})
+			t.Run(strconv.Itoa(n), func(t *testing.T) { runShard(t, shared, n, shards) })
 		}
 	})
 	total.took = time.Since(began)
 	board.add(total)
 }
+
+// usesProxy reports whether the suite's server is three nodes behind the proxy.
+func (s suite) usesProxy() bool { return server.ProxyEnabled() && s.nodes == 0 && s.only == "" }
 
 // replay starts the server and sends one shard of the suite's scenarios.
 func (s suite) replay(t *testing.T, board *scoreboard, shard, shards int) []conformance.Result {
@@ -230,7 +246,10 @@ func (s suite) replay(t *testing.T, board *scoreboard, shard, shards int) []conf
 		bases = []string{fmt.Sprintf("http://localhost:%d", srv.Port)}
 		console = []string{fmt.Sprintf("http://localhost:%d", consolePort)}
 	}
-	if len(bases) > 1 {
+	if s.usesProxy() {
+		opts.ProxyNodes = server.ProxyNodes
+	}
+	if len(bases) > 1 || s.usesProxy() {
 		opts.Listed = board.cluster
 	}
 	var scenarios []conformance.Scenario
@@ -287,7 +306,7 @@ func (s suite) filter(all []conformance.Scenario) []conformance.Scenario {
 
 func (s suite) includes(title string) bool {
 	skipped := slices.ContainsFunc(s.skip, func(p string) bool { return strings.HasPrefix(title, p) })
-	return !skipped && strings.Contains(title, os.Getenv("PHAROS_ONLY"))
+	return !skipped && strings.HasPrefix(title, s.only) && strings.Contains(title, os.Getenv("PHAROS_ONLY"))
 }
 
 // selectShard returns the items that belong to a shard, in order.

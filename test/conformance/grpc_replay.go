@@ -83,6 +83,16 @@ type talkPlayer struct {
 	clients map[string]*grpcClient
 
 	expectsProbes bool
+	lastCaller    *grpcClient // the connection of the last gRPC request, unless an HTTP request followed
+}
+
+// awaitGRPCWrites waits until all nodes behind a proxy have applied the gRPC writes of connections
+// other than caller, which is nil for HTTP. The server itself waits only for HTTP writes.
+func (t *talkPlayer) awaitGRPCWrites(ctx context.Context, caller *grpcClient) {
+	if t.lastCaller != nil && t.lastCaller != caller {
+		t.readLinearizably(ctx, slices.Repeat(t.opts.Bases, t.opts.ProxyNodes))
+	}
+	t.lastCaller = caller
 }
 
 func (t *talkPlayer) close() {
@@ -169,6 +179,7 @@ func (t *talkPlayer) do(ctx context.Context, l *Line) []string {
 	switch l.Do {
 	case "request":
 		t.catchUp(ctx)
+		t.awaitGRPCWrites(ctx, c)
 		reply, code := c.unary(ctx, requestMethod, t.message(c, l))
 		return t.checkResponse(l, reply, code)
 	case "call":
@@ -281,6 +292,7 @@ func (t *talkPlayer) http(ctx context.Context, l *Line) []string {
 		s.Body = &l.Text
 	}
 	t.catchUp(ctx)
+	t.awaitGRPCWrites(ctx, nil)
 	got := t.send(ctx, t.writeNode, s)
 	t.saveValues(&Step{Save: l.Save}, got)
 	var diffs []string

@@ -25,6 +25,8 @@ const maxResponseSize = 16 << 20
 type Options struct {
 	Bases  []string     // http://host:port, without the context path; several URLs form a cluster
 	Listed *Differences // steps that are not expected to match; read-only
+
+	ProxyNodes int // the number of nodes, if the only base is a round-robin proxy
 }
 
 // Result is the outcome of one step.
@@ -95,10 +97,13 @@ func (p *player) begin(number int) {
 // catchUp waits until all nodes of a cluster have applied the committed log entries. Any node may
 // be the owner that a write is forwarded to.
 func (p *player) catchUp(ctx context.Context) {
-	if len(p.opts.Bases) == 1 {
-		return
+	if len(p.opts.Bases) > 1 {
+		p.readLinearizably(ctx, p.opts.Bases)
 	}
-	for _, base := range p.opts.Bases {
+}
+
+func (p *player) readLinearizably(ctx context.Context, bases []string) {
+	for _, base := range bases {
 		p.send(ctx, base, &Step{
 			Method: http.MethodGet, URL: "/nacos/v1/cs/configs?dataId=none&group=none",
 			Headers: map[string]string{"Pharos-Read": "linearizable"},
@@ -130,10 +135,13 @@ func (p *player) playStep(ctx context.Context, s *Step) (diffs []string) {
 		if anywhere {
 			base = p.opts.Bases[rand.IntN(len(p.opts.Bases))]
 		}
-		got := p.send(ctx, base, s)
-		p.saveValues(s, got)
-		if diffs = Compare(s, got); len(diffs) > 0 {
-			return errDiffers
+		for range p.requiredMatches(s) {
+			got := p.send(ctx, base, s)
+			p.saveValues(s, got)
+			diffs = Compare(s, got)
+			if len(diffs) > 0 {
+				return errDiffers
+			}
 		}
 		return nil
 	})
@@ -143,6 +151,15 @@ func (p *player) playStep(ctx context.Context, s *Step) (diffs []string) {
 		p.lastHeartbeat = s
 	}
 	return diffs
+}
+
+// requiredMatches returns how many consecutive responses to a step must match. Behind a proxy, the
+// effect that a step waits for must have reached every node, because later steps depend on it.
+func (p *player) requiredMatches(s *Step) int {
+	if s.Wait > 0 && s.Method == http.MethodGet {
+		return max(1, p.opts.ProxyNodes)
+	}
+	return 1
 }
 
 func (p *player) saveValues(s *Step, got *Answer) {

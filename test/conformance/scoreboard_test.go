@@ -22,8 +22,8 @@ type row struct {
 
 // scoreboard collects the results of suites that run in parallel.
 type scoreboard struct {
-	mu      sync.Mutex               // guards the following fields
-	known   *conformance.Differences // the differences of a standalone server, or of the nodes behind the proxy
+	mu      sync.Mutex // guards the following fields
+	known   *conformance.Differences
 	cluster *conformance.Differences // the standalone differences plus those of a cluster
 	rows    map[string]row
 }

@@ -19,6 +19,9 @@ import (
 // proxy that sends each request to another node, unless the test has called OneNode.
 func ProxyEnabled() bool { return os.Getenv("PHAROS_TEST_PROXY") != "" }
 
+// ProxyNodes is the number of nodes behind the proxy.
+const ProxyNodes = 3
+
 // optedOut contains the names of the running tests that have called OneNode.
 //
 //nolint:gochecknoglobals // helpers start servers without knowing whether their test has opted out
@@ -85,8 +88,8 @@ func startBehindProxy(tb testing.TB, o Options) *Server {
 	settings := map[string]string{"nacos.core.protocol.raft.data.election_timeout_ms": "5000"}
 	maps.Copy(settings, o.Settings)
 	// Separate addresses let all nodes open the same DNS port. The first node receives the queries.
-	hosts := []string{"127.0.0.1", "127.0.200.2", "127.0.200.3"}
-	cluster := NewCluster(tb, len(hosts), ClusterOptions{Settings: settings, Env: o.Env, Hosts: hosts, Quick: true})
+	hosts := [ProxyNodes]string{"127.0.0.1", "127.0.200.2", "127.0.200.3"}
+	cluster := NewCluster(tb, ProxyNodes, ClusterOptions{Settings: settings, Env: o.Env, Hosts: hosts[:], Quick: true})
 	consolePort, _ := strconv.Atoi(settings["nacos.console.port"])
 	var httpNodes, grpcNodes, consoleNodes []netip.AddrPort
 	for i, node := range cluster.Nodes {
@@ -113,7 +116,7 @@ func startBehindProxy(tb testing.TB, o Options) *Server {
 		node.WaitReady(wait.Limit)
 	}
 	for _, node := range cluster.Nodes {
-		node.WaitMembers(len(hosts))
+		node.WaitMembers(ProxyNodes)
 	}
 	front.balance(roundrobin.HTTP, front.Port, httpNodes)
 	front.balance(roundrobin.TCP, front.Port+1000, grpcNodes)
