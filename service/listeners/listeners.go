@@ -284,7 +284,8 @@ func (s *Service) Watchers(ctx context.Context, k config.Key) map[string]string 
 	m := s.WatchersHere(k)
 	peers.Ask(ctx, s.peers, rpcListeners, listenersRequest{k}, func(more []Line) {
 		for i := range more {
-			if l := &more[i]; l.State != Behind { // a client that is fetching is not currently listening
+			// As in WatchersHere, an outdated poller is not listening, but a connected gRPC client is.
+			if l := &more[i]; l.State != Behind || !l.Polls() && !l.Disconnected {
 				m[l.IP] = l.MD5
 			}
 		}
