@@ -155,7 +155,8 @@ export const common = {
     target_no_canary: () => 'Cannot pick a canary because no client listens to this config. Start a client first, or publish to all clients.',
     target_shared_address: (p) => `Cannot pick a canary because the clients share the address ${p.target}. If that is a proxy, make it set X-Forwarded-For.`,
     target_no_listeners: () => 'Cannot select a number of clients because no client listens to this config. Start a client first, or use a percentage.',
-    target_too_few_listeners: (p) => `Too few clients listen to this config. Enter a number no greater than ${p.limit}.`,
+    target_too_few_listeners: (p) =>
+      `Too few clients listen to this config. Enter a number no greater than ${p.limit}.${Number(p.limit) === 1 ? ' Behind a proxy, clients count as one unless the proxy sets the X-Forwarded-For header.' : ''}`,
   } as Record<string, (params: Record<string, unknown>) => string>,
   errorKeys: {
     password: 'Incorrect username or password.',
@@ -181,6 +182,8 @@ export const common = {
     not_empty: 'The service still has instances.',
     too_large: 'The request exceeds the server’s size limit.',
     unavailable: 'The server is temporarily unavailable because the cluster has no leader or the database is unreachable. Try again.',
+    holder_unreachable: 'This item may be on a node that is not responding. Try again when all nodes are reachable.',
+    relay_unconfirmed: 'The node that received this request stopped responding, so it may still take effect. Check the result before you try again.',
     unsupported: 'This server does not support this feature.',
     internal: 'Internal server error. See the server log for details.',
     not_found: 'This item does not exist or has been deleted.',

@@ -155,7 +155,8 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' |
     target_no_canary: () => '没有客户端监听此配置，无法选取灰度实例。请先启动客户端，或改为全量发布。',
     target_shared_address: (p) => `客户端共用地址 ${p.target}，无法选取灰度实例。如果该地址是代理，请让它设置 X-Forwarded-For。`,
     target_no_listeners: () => '没有客户端监听此配置，无法按数量选取。请先启动客户端，或改为按比例灰度。',
-    target_too_few_listeners: (p) => `监听此配置的客户端不足。客户端数量不能超过 ${p.limit}。`,
+    target_too_few_listeners: (p) =>
+      `监听此配置的客户端不足。客户端数量不能超过 ${p.limit}。${Number(p.limit) === 1 ? '如果代理未设置 X-Forwarded-For 请求头，经过它的客户端只算作一个。' : ''}`,
   },
   errorKeys: {
     password: '用户名或密码错误。',
@@ -179,6 +180,8 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' |
     not_empty: '该服务仍有实例。',
     too_large: '超过了服务器允许的大小。',
     unavailable: '服务器暂时无法处理：没有 Leader 或数据库不可用。请重试。',
+    holder_unreachable: '该项可能位于没有响应的节点上。请在所有节点恢复后重试。',
+    relay_unconfirmed: '处理该请求的节点失去响应，请求仍可能生效。请先确认结果，再决定是否重试。',
     unsupported: '此服务器不支持该功能。',
     internal: '服务器内部出错，详见其日志。',
     not_found: '该对象不存在或已被删除。',
