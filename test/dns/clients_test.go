@@ -52,6 +52,7 @@ func seed(n *dnsNode) {
 
 // Applications resolve services through resolv.conf and their language's standard resolver.
 func TestSystemResolvers(t *testing.T) {
+	server.OneNode(t, "opens port 53 on all addresses, which only one node can do")
 	if !enterNamespaces(t, "dig", "getent", "java", "python3") {
 		return
 	}

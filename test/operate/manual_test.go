@@ -87,3 +87,11 @@ func TestCommandEdgeCases(t *testing.T) {
 	must(t, err)
 	newAuthWorkspace(t).runTranscript(string(transcript))
 }
+
+func TestStatusOfStandaloneServer(t *testing.T) {
+	t.Parallel()
+	server.OneNode(t, "asks for the role of a standalone server")
+	transcript, err := os.ReadFile("testdata/standalone.txt")
+	must(t, err)
+	newAuthWorkspace(t).runTranscript(string(transcript))
+}

@@ -193,7 +193,7 @@ func TestLabelSelector(t *testing.T) {
 		}
 		return strings.Join(info.addresses(), " ")
 	}
-	wait.Equal(t, "the list by the changed labels", "10.0.0.2:8080", func() string { return list("127.0.0.1") })
+	srv.WaitOnAllNodes("the list follows the changed labels", func() bool { return list("127.0.0.1") == "10.0.0.2:8080" })
 	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.3"), javaUserAgent)
 	if p := s.next(); strings.Join(p.service.addresses(), " ") != "10.0.0.2:8080 10.0.0.3:8080" {
 		t.Errorf("zone b received %s", p.data)

@@ -14,6 +14,7 @@ import (
 // Without the event, a watch would see the service only when its long poll expires.
 func TestServiceWithoutInstancesHasAnEvent(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "follows the event sequence of one node")
 	c := caller{t: t, s: server.Start(t, server.Options{})}
 	epoch := c.expect("GET "+ext+"/changes", `"epoch":"(\w+)`)
 	seq := c.expect("GET "+ext+"/changes", `"seq":(\d+)`)

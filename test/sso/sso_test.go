@@ -192,6 +192,7 @@ func TestRejectedLogins(t *testing.T) {
 
 func TestRejectedTokens(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "counts log lines, which each node limits separately")
 	p := sso.Start(t)
 	key := p.Rotate()
 	s := server.Start(t, server.Options{Settings: settings(p, map[string]string{"nacos.core.auth.enabled": "true"})})

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"github.com/pharos-registry/pharos/test/support/server"
 )
 
 const app = "?groupName=G&dataId=app"
@@ -94,6 +96,7 @@ func TestServiceListRespectsGroupPermission(t *testing.T) {
 
 func TestUnauthenticatedEndpoints(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "sets and reads the address of one node")
 	c := start(t, map[string]string{"nacos.inetutils.ip-address": "127.0.0.1"})
 	c.token = ""
 	c.expectOK("GET /v3/client/ai/capabilities", `"schemaVersion":1`, `{"agentSpec":false,"mcp":false,"prompt":false,"radV1":false,"skill":false}`)

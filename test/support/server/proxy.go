@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -63,6 +64,21 @@ func logOptOut(tb testing.TB, reason any) {
 	tb.Logf("proxy: opted out: %s", reason)
 }
 
+// WaitOnAllNodes waits until holds returns true. Behind the proxy, it must do so once for each node
+// in a row, so holds must send exactly one request. Use it for the effect of a background job, but
+// never for the effect of an HTTP write.
+func (s *Server) WaitOnAllNodes(what string, holds func() bool) {
+	s.t.Helper()
+	wait.True(s.t, what, func() bool {
+		for i := 1; s.behindProxy && i < ProxyNodes; i++ {
+			if !holds() {
+				return false
+			}
+		}
+		return holds()
+	})
+}
+
 const optOutHint = "a test that controls a server process must first call server.OneNode"
 
 // requireProcess fails the test if s is a proxy instead of a process.
@@ -83,6 +99,11 @@ func startBehindProxy(tb testing.TB, o Options) *Server {
 	front := newServer(tb, o)
 	front.behindProxy = true
 	front.Dir = os.DevNull // each node has its own directory
+	bind := front.opts.Host
+	if i := slices.Index(o.Args, "--bind"); i >= 0 { // clients connect to the proxy, so the flag applies to it
+		bind = o.Args[i+1]
+		o.Args = slices.Concat(o.Args[:i], o.Args[i+2:])
+	}
 
 	// The default election timeout of Nacos tolerates a leader that stalls on a busy machine.
 	settings := map[string]string{"nacos.core.protocol.raft.data.election_timeout_ms": "5000"}
@@ -118,20 +139,20 @@ func startBehindProxy(tb testing.TB, o Options) *Server {
 	for _, node := range cluster.Nodes {
 		node.WaitMembers(ProxyNodes)
 	}
-	front.balance(roundrobin.HTTP, front.Port, httpNodes)
-	front.balance(roundrobin.TCP, front.Port+1000, grpcNodes)
+	front.balance(roundrobin.HTTP, bind, front.Port, httpNodes)
+	front.balance(roundrobin.TCP, bind, front.Port+1000, grpcNodes)
 	if consolePort != 0 {
-		front.balance(roundrobin.HTTP, consolePort, consoleNodes)
+		front.balance(roundrobin.HTTP, bind, consolePort, consoleNodes)
 	}
 	return front
 }
 
 // balance relays a port to the nodes until the test's servers are stopped.
-func (s *Server) balance(protocol roundrobin.Protocol, port int, nodes []netip.AddrPort) {
+func (s *Server) balance(protocol roundrobin.Protocol, host string, port int, nodes []netip.AddrPort) {
 	s.t.Helper()
 	// The proxy must outlive the test's context, which is canceled before cleanups run.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(s.t.Context()))
-	proxy, err := roundrobin.Start(ctx, protocol, net.JoinHostPort(s.opts.Host, strconv.Itoa(port)), nodes)
+	proxy, err := roundrobin.Start(ctx, protocol, net.JoinHostPort(host, strconv.Itoa(port)), nodes)
 	if err != nil {
 		cancel()
 		s.t.Fatal(err)
