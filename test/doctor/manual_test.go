@@ -75,6 +75,7 @@ func dialTCP(t *testing.T, s *server.Server) *sdkClient {
 
 func TestDrainTimeout(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "drains one node by its address")
 	s := server.Start(t, server.Options{Settings: settingMap{"nacos.inetutils.ip-address": "127.0.0.1"}})
 	_, out := server.Run(t, nil, "drain", s.Addr(), "--server", s.URL(""))
 	checkContains(t, out, "not a quorum")

@@ -9,6 +9,7 @@ import (
 
 func TestMetricsCanBeDisabled(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "requests the metrics of one node")
 	s := server.Start(t, server.Options{Settings: map[string]string{"pharos.metrics.enabled": "false"}})
 	req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL("/actuator/prometheus"), http.NoBody)
 	res, err := http.DefaultClient.Do(req)

@@ -15,6 +15,7 @@ import (
 // The database allocates IDs in blocks, and rejects every optional feature.
 func TestDistributedDatabase(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "checks that one node detects ID blocks from its own writes")
 	db := mariadb.Start(t)
 	set := db.Proxy(db.Create("nacos"), mariadb.Reject("GET_LOCK", "READ ONLY", "innodb_lock_wait_timeout = CAST"))
 	c := clientOf(server.Start(t, server.Options{Settings: set}))
