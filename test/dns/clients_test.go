@@ -26,6 +26,7 @@ func writePageFiles(t *testing.T, dir string) {
 
 // The page restarts the quick start's server with DNS enabled, so the login must survive a restart.
 func TestDNSPage(t *testing.T) {
+	server.OneNode(t, "stops the server")
 	if enterNamespaces(t, "dig", "curl", "python3") {
 		sh := afterQuickStart(t)
 		sh.Server.Stop()
@@ -51,6 +52,7 @@ func seed(n *dnsNode) {
 
 // Applications resolve services through resolv.conf and their language's standard resolver.
 func TestSystemResolvers(t *testing.T) {
+	server.OneNode(t, "opens port 53 on all addresses, which only one node can do")
 	if !enterNamespaces(t, "dig", "getent", "java", "python3") {
 		return
 	}
