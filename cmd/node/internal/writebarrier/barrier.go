@@ -103,7 +103,7 @@ func (b *Barrier) Wait(ctx context.Context, mark uint64, limit time.Duration) {
 	var waits []wait
 	for _, s := range b.sources {
 		if s.Confirm != nil && s.lastWrite.Load() > mark {
-			waits = s.request(waits)
+			waits = s.request(waits) //nolint:contextcheck // a confirmation is shared, and outlives the request
 		}
 	}
 	for _, s := range b.sources {
