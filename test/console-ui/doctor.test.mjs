@@ -22,7 +22,8 @@ async function enter(options) {
   return page;
 }
 
-test('a finding disappears after the fix, and the support bundle can be downloaded', { skip }, async () => {
+test('a finding disappears after the fix, and the support bundle can be downloaded', { skip }, async (t) => {
+  await on.useOneNode(t, 'counts the notes of a standalone server');
   const page = await enter();
   await page.getByText('The switch pushEnabled is turned off.').waitFor();
   await page.getByText('Turn it on under Cluster').waitFor();
