@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -63,13 +64,18 @@ func TestOnDemandConsistencyCheck(t *testing.T) {
 
 		partWithoutRelay(l, a, b, c)
 		faketime.Pass(15 * time.Second) // until a sees b as down; the partition may also start an election
-		for i := range 12 {             // a owns some of these, and cannot replicate them to b
+		// Each write waits for the slow link, so a series of writes would last until the next repair.
+		var writes sync.WaitGroup
+		for i := range 12 { // a owns some of these, and cannot replicate them to b
 			name := instanceForm(fmt.Sprintf("192.0.2.%d", i), "ephemeral", "true")
 			name.Set("serviceName", fmt.Sprint("DEFAULT_GROUP@@torn-", i))
-			if status, body := a.Call(http.MethodPost, "/v1/ns/instance", name); status != http.StatusOK {
-				t.Fatal(status, body)
-			}
+			writes.Go(func() {
+				if status, body := a.Call(http.MethodPost, "/v1/ns/instance", name); status != http.StatusOK {
+					t.Error(status, body)
+				}
+			})
 		}
+		writes.Wait()
 		faketime.Pass(1100 * time.Millisecond)
 		got := compareNodes(t, c)
 		torn := 0
