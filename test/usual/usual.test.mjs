@@ -121,7 +121,8 @@ test('curl, Java and the console register, discover, publish, listen and roll ba
 
 /** Logs in, and returns a function that sends a request. It uses fetch, because a write could reach the other nodes before curl has started. */
 async function logInWithFetch(username) {
-  const { accessToken } = JSON.parse(await curl('POST', 'v1/auth/login', { username, password }));
+  const login = await fetch(`${on.server.nginx.url}v1/auth/login`, { method: 'POST', body: new URLSearchParams({ username, password }) });
+  const { accessToken } = await login.json();
   return (method, endpoint, fields, headers) => fetch(`${on.server.nginx.url}${endpoint}?${new URLSearchParams({ accessToken, ...fields })}`, { method, headers });
 }
 
