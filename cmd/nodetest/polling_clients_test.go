@@ -146,7 +146,6 @@ func TestListenerOfSeveralNodesCountsOnce(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
 		publishOne(t, l.Nodes[0], "a")
 		send(t, l.Nodes[0], "POST /v1/console/namespaces?customNamespaceId=other&namespaceName=other")
-		time.Sleep(time.Second)
 		for i, m := range l.Nodes {
 			startLongPoll(t, m, fmt.Sprint("10.9.0.", i+1), "a", md5OfOne)
 		}
@@ -154,7 +153,6 @@ func TestListenerOfSeveralNodesCountsOnce(t *testing.T) {
 			st.Equal(t, "listeners before the change", listenersOf(t, m), "10.9.0.1 current, 10.9.0.2 current, 10.9.0.3 current")
 		}
 		send(t, l.Nodes[0], "POST /v1/cs/configs?group=G&content=2&dataId=a")
-		time.Sleep(time.Second)
 		l.Nodes[1].Get("/v1/cs/configs", query("dataId", "a", "group", "G"), legacyHeaders("10.9.0.1")...)
 		startLongPoll(t, l.Nodes[2], "10.9.0.1", "a", fmt.Sprintf("%x", md5.Sum([]byte("2"))))
 		st.Equal(t, "rows of the client that has just moved", strings.Count(listenersOf(t, l.Nodes[0]), "10.9.0.1"), 1)
@@ -185,12 +183,10 @@ func TestEveryNodeListsAnOutdatedConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
 		publishOne(t, l.Nodes[0], "a")
-		time.Sleep(time.Second)
 		c := dial(t, l, l.Nodes[1], "config")
 		defer c.close()
 		c.mustRequest("ConfigBatchListenRequest", `{"configListenContexts":[{"dataId":"a","group":"G","md5":"`+md5OfOne+`"}]}`)
 		send(t, l.Nodes[0], "POST /v1/cs/configs?group=G&content=2&dataId=a")
-		time.Sleep(time.Second)
 		for _, m := range l.Nodes {
 			_, body := m.Get("/v1/cs/configs/listener", query("dataId", "a", "group", "G"))
 			expectPhrases(t, body, md5OfOne)

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 	st "github.com/pharos-registry/pharos/service/servicetest"
@@ -26,7 +25,6 @@ func TestRolloutPreviewNamesTheMissingForwardingHeader(t *testing.T) {
 		}
 		for _, c := range cases {
 			publishOne(t, l.Nodes[0], c.dataID)
-			time.Sleep(time.Second)
 			for i, ip := range c.forwarded {
 				startLongPoll(t, l.Nodes[i], ip, c.dataID, md5OfOne)
 			}
@@ -56,7 +54,7 @@ func TestSamplesNameTheAddressOfThePage(t *testing.T) {
 	})
 }
 
-// The server cannot park an HTTP/1.0 connection, or that of this test.
+// A long poll waits in its handler if its connection cannot be parked, as with HTTP/1.0 and in this test.
 func TestLongPollIsCountedWithoutBeingParked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := nodetest.Cluster(t, 1).Nodes[0]
