@@ -82,6 +82,8 @@ func (l *link) pending() int {
 
 // beginBatch removes and returns all dirty IDs, with the channel to close after the send attempt.
 func (l *link) beginBatch() (ids map[string]struct{}, waiting chan struct{}) {
+	l.syncer.together.Lock()
+	defer l.syncer.together.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	ids, waiting = l.dirtyIDs, l.attemptDone

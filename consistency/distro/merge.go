@@ -32,27 +32,41 @@ func (s *Syncer) writeRecord(w *messageWriter, r Record) (count uint64) {
 	return count + 1
 }
 
+// SetMessageMerger makes the Syncer apply messages with merge instead of [Store.Merge], so that the
+// Store can notify its observers after the whole message. merge must apply live, and then the result of
+// removals. It returns the same IDs as Merge. Call SetMessageMerger before Run.
+func (s *Syncer) SetMessageMerger(merge func(from string, live []Record, removals func() []Record) []string) {
+	s.mergeMessage = merge
+}
+
+// mergeInTwoSteps is the default of [Syncer.SetMessageMerger].
+func (s *Syncer) mergeInTwoSteps(from string, live []Record, removals func() []Record) []string {
+	retained := s.opt.Store.Merge(from, live)
+	return slices.Concat(retained, s.opt.Store.Merge(from, removals()))
+}
+
 // mergeRecords applies the records of one message, and then its tombstones. It returns the local
 // state of the records that it rejected, so that the sender can catch up. Once this node is ready,
 // live records that are bound to it are ignored and not returned.
-func (s *Syncer) mergeRecords(sender string, recs []Record) (rejected []Record) {
+func (s *Syncer) mergeRecords(sender string, recs []Record) []Record {
 	now := time.Now()
 	live, rejected := s.admitRecords(recs)
-	retained := s.opt.Store.Merge(sender, live)
-	var removals []Record
-	for _, r := range live { // A removal that ran during the merge found nothing to remove.
-		if gone, superseded := s.tombstones.superseding(r.ID, r.Version); superseded {
-			removals, rejected = append(removals, gone), append(rejected, gone)
+	retained := s.mergeMessage(sender, live, func() (removals []Record) {
+		for _, r := range live { // A removal that ran during the merge found nothing to remove.
+			if gone, superseded := s.tombstones.superseding(r.ID, r.Version); superseded {
+				removals, rejected = append(removals, gone), append(rejected, gone)
+			}
 		}
-	}
-	for _, r := range recs {
-		if r.Gone && s.completeTombstone(sender, &r) {
-			s.tombstones.add(r, now)
-			removals = append(removals, r)
+		for _, r := range recs {
+			if r.Gone && s.completeTombstone(sender, &r) {
+				s.tombstones.add(r, now)
+				removals = append(removals, r)
+			}
 		}
-	}
-	rejected = s.appendRetained(rejected, slices.Concat(retained, s.opt.Store.Merge(sender, removals)))
-	s.counters.received.Add(uint64(len(live)) + uint64(len(removals)))
+		s.counters.received.Add(uint64(len(live)) + uint64(len(removals)))
+		return removals
+	})
+	rejected = s.appendRetained(rejected, retained)
 	s.counters.rejected.Add(uint64(len(rejected)))
 	return rejected
 }

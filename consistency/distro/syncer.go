@@ -78,6 +78,7 @@ type Syncer struct {
 	records       recordFinder
 	subjects      Subjects  // may be nil
 	snapshots     Snapshots // may be nil
+	mergeMessage  func(from string, live []Record, removals func() []Record) []string
 	deferred      deferredRemovals
 	clock         Clock
 	tombstones    tombstoneSet
@@ -89,6 +90,8 @@ type Syncer struct {
 	leaving       atomic.Bool
 	counters      counters
 	dumpBuffers   sync.Pool // of *messageWriter
+	// together is read-locked during Together, and locked by a link while it begins a batch.
+	together sync.RWMutex
 
 	mu     sync.Mutex              // guards the following fields
 	passes map[string]snapshotPass // by member address
@@ -130,6 +133,7 @@ func New(o Options) (*Syncer, error) {
 	o.Lost = orDefault(o.Lost, DefaultLost)
 	s := &Syncer{opt: o, records: storeScanner{o.Store}, startedAt: time.Now(), readyCh: make(chan struct{}), links: map[string]*link{}, tombstones: tombstoneSet{byID: map[string]*tombstone{}}}
 	s.clock.node = fnv(o.Peer.Self().ID) & (1<<nodeBits - 1)
+	s.mergeMessage = s.mergeInTwoSteps
 	s.passes = map[string]snapshotPass{}
 	s.dumpBuffers.New = func() any { return new(messageWriter) }
 	s.registerHandlers()
@@ -169,6 +173,14 @@ func (s *Syncer) Changed(id string) {
 	if !s.allLinked || s.recent.dumpIntervalsLeft > 0 {
 		s.recent.add(id)
 	}
+}
+
+// Together calls change, and sends the records that it changes or removes in the same batch. change
+// must not wait for the network, or call Together.
+func (s *Syncer) Together(change func()) {
+	s.together.RLock()
+	defer s.together.RUnlock()
+	change()
 }
 
 // Removed creates a tombstone for a record and queues it for replication. It never waits for the

@@ -54,16 +54,7 @@ func (s *ephemeralService) replacePublished(id string, k Key, all []Registration
 	s.preserveDrains(k, before, ins)
 	ins = assignSlots(before, ins)
 	changed := false
-	for i := range ins {
-		var slotChanged bool
-		if slotChanged, err = s.publishAt(c, slotKey{k, i}, &ins[i], now, false); err != nil {
-			break
-		}
-		changed = changed || slotChanged
-	}
-	if err == nil {
-		changed = s.removeSlotsFrom(c, k, len(ins), now) || changed
-	}
+	s.replicateTogether(max(len(before), len(ins)), func() { changed, err = s.publishSlots(c, k, ins, now) })
 	if changed {
 		s.former.add(c, k, before)
 		s.recordBatchChanges(k, before, c.publishedInstances(k), user)
@@ -93,6 +84,19 @@ func (s *ephemeralService) PublishBatch(ctx context.Context, id string, k Key, a
 		return err
 	}
 	return s.replicateRemovals(ctx)
+}
+
+// publishSlots replaces c's instances of k with ins, and reports whether any has changed. c.mu must be
+// held.
+func (s *ephemeralService) publishSlots(c *client, k Key, ins []Instance, now int64) (changed bool, _ error) {
+	for i := range ins {
+		slotChanged, err := s.publishAt(c, slotKey{k, i}, &ins[i], now, false)
+		if err != nil {
+			return changed, err
+		}
+		changed = changed || slotChanged
+	}
+	return s.removeSlotsFrom(c, k, len(ins), now) || changed, nil
 }
 
 // removeSlotsFrom removes c's instances of k in firstSlot and all higher slots, and reports whether

@@ -100,6 +100,29 @@ func TestUnsubscribingPreservesTheOrder(t *testing.T) {
 	assertEqual(t, strings.Join(order, ""), "abdeg")
 }
 
+func TestPeersAreNotifiedOfWholeBatches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestCluster(t, 2)
+		home, replica := c.node(0), c.node(1)
+		sizes := make(chan int, 100)
+		watch := func() { sizes <- len(replica.s.View(keyOf("s")).Instances) }
+		replica.watch.Store(&watch)
+		home.s.Connect("conn", "10.0.0.1")
+		port := uint16(0)
+		for _, size := range []int{3, 1, 1000, 2} {
+			var batch []naming.Registration
+			for range size {
+				port++
+				batch = append(batch, *reg("s", "10.0.0.1", port))
+			}
+			mustSucceed(t, home.s.PublishBatch(t.Context(), "conn", keyOf("s"), batch))
+			time.Sleep(time.Second)
+			assertEqual(t, len(sizes), 1)
+			assertEqual(t, <-sizes, size)
+		}
+	})
+}
+
 func TestOnlyADeregisteringBatchWaitsForPeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, 2)

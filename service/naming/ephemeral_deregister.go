@@ -183,12 +183,14 @@ func (s *ephemeralService) removeFromBatch(c *client, w *withdrawal) bool {
 	if len(rest) == len(before) {
 		return false
 	}
-	for i, in := range assignSlots(before, rest) {
-		if in != *before[i] {
-			_, _ = s.publishAt(c, slotKey{w.Key, i}, &in, now, true) // replacing an instance cannot fail
+	s.replicateTogether(len(before), func() {
+		for i, in := range assignSlots(before, rest) {
+			if in != *before[i] {
+				_, _ = s.publishAt(c, slotKey{w.Key, i}, &in, now, true) // replacing an instance cannot fail
+			}
 		}
-	}
-	s.removeSlotsFrom(c, w.Key, len(rest), now)
+		s.removeSlotsFrom(c, w.Key, len(rest), now)
+	})
 	s.former.add(c, w.Key, before)
 	s.recordBatchChanges(w.Key, before, c.publishedInstances(w.Key), w.By)
 	return true

@@ -58,6 +58,7 @@ func (s *ephemeralService) Replicate(o Spread) {
 	s.replicas.ownerChanges = newWorkQueue[bool]()
 	o.Members.OnChange(s.replicas.queueOwnerChange)
 	o.Syncer.SetSubjects(subjects{s})
+	o.Syncer.SetMessageMerger(s.mergeMessage)
 	o.Syncer.SetSnapshots(snapshots{s.Registry})
 	if o.Ready == nil {
 		s.replicas.Ready = o.Syncer.Ready
@@ -114,6 +115,16 @@ func (r *Registry) replicateRevision(reg *registration) {
 	}
 	reg.rev = r.replicas.Syncer.Clock().Next(reg.rev)
 	r.replicas.Syncer.Changed(r.indexRecord(reg))
+}
+
+// replicateTogether calls change, which writes up to slots instances of one batch, and sends those
+// instances to each peer in one message.
+func (r *Registry) replicateTogether(slots int, change func()) {
+	if r.replicas == nil || slots <= 1 {
+		change()
+		return
+	}
+	r.replicas.Syncer.Together(change)
 }
 
 // reportChange calls Spread.OnChange.

@@ -88,8 +88,22 @@ const typicalRecordSize = 160
 // Merge implements distro.Store. It applies records from a peer and notifies the registry's
 // observers. It returns the IDs of the records for which the local version wins.
 func (r *Registry) Merge(from string, recs []distro.Record) (later []string) {
-	now, parser := lease.Now(), recordParser{interner: r.interner}
 	changes := mergeNotifier{r: r}
+	defer changes.flush()
+	return r.mergeAll(from, recs, &changes)
+}
+
+// mergeMessage is like Merge, for the records and then the tombstones of one message. Subscribers are
+// not notified of the state in between, which may be half of a connection's batch.
+func (r *Registry) mergeMessage(from string, live []distro.Record, removals func() []distro.Record) (later []string) {
+	changes := mergeNotifier{r: r}
+	defer changes.flush()
+	later = r.mergeAll(from, live, &changes)
+	return append(later, r.mergeAll(from, removals(), &changes)...)
+}
+
+func (r *Registry) mergeAll(from string, recs []distro.Record, changes *mergeNotifier) (later []string) {
+	now, parser := lease.Now(), recordParser{interner: r.interner}
 	for i := range recs {
 		rec := &recs[i]
 		name, p, ok := splitRecordID(rec.ID)
@@ -109,13 +123,12 @@ func (r *Registry) Merge(from string, recs []distro.Record) (later []string) {
 			changes.add(name, p)
 		}
 	}
-	changes.flush()
 	return later
 }
 
-// mergeNotifier combines the notifications of one Merge. It notifies once per batch instead of once
-// per record. During the initial load, it notifies once for consecutive records of a service: only
-// the checkpoint needs every client's ID, and it is rewritten after the load.
+// mergeNotifier combines the notifications of one message. It notifies once for a connection's instances
+// of a service, at the end. During the initial load, it notifies once for consecutive records of a
+// service: only the checkpoint needs every client's ID, and it is rewritten after the load.
 type mergeNotifier struct {
 	r       *Registry
 	batches map[publicationKey]bool
@@ -129,7 +142,7 @@ func (n *mergeNotifier) add(client string, p slotKey) {
 			n.notifyLoaded()
 		}
 		n.loaded = change
-	case p.slot == 0:
+	case strings.HasSuffix(client, "#true"): // an HTTP client has one instance per service
 		n.r.notify(client, p.Key)
 	case n.batches == nil:
 		n.batches = map[publicationKey]bool{change: true}
