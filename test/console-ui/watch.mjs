@@ -22,10 +22,8 @@ function reportProxyUse(t) {
 afterEach(async (t) => {
   if (proxyEnabled) reportProxyUse(t);
   const failed = t.passed === false;
-  for (const page of opened.splice(0)) {
-    if (page.isClosed()) continue;
-    if (failed) console.log(await picture(page).catch((error) => `a page that says nothing: ${error.message}`));
-    await page.context().close();
-  }
+  const pages = opened.splice(0).filter((page) => !page.isClosed());
+  for (const page of failed ? pages : []) console.log(await picture(page).catch((error) => `a page that says nothing: ${error.message}`));
+  for (const context of new Set(pages.map((page) => page.context()))) await context.close();
   for (const { port, log } of failed ? running : []) console.log(`the server at ${port}:\n${log.join('').trimEnd().split('\n').slice(-logged).join('\n')}`);
 });

@@ -44,7 +44,11 @@ async function openConsole(expectedErrors = []) {
     await page.goto(at(path));
     return page;
   };
-  return { editor, content: await openTab(configPage), instances: await openTab('/ns/public/instances') };
+  const tabs = { editor, content: await openTab(configPage), instances: await openTab('/ns/public/instances') };
+  // Killing a node would cut off the scripts that a tab is still loading from it.
+  await tabs.content.locator('.cm-content').waitFor();
+  await tabs.instances.getByRole('heading', { name: 'Instances' }).waitFor();
+  return tabs;
 }
 
 /** Registers the next port, and waits until all three clients discover every instance. */

@@ -13,3 +13,11 @@ export const client = new QueryClient({
     mutations: { retry: false },
   },
 });
+
+// TanStack Query ignores an invalidation during a query's first fetch, whose response may predate the change.
+client.getQueryCache().subscribe((event) => {
+  if (event.type !== 'updated' || event.action.type !== 'invalidate') return;
+  const { state, promise, queryKey } = event.query;
+  if (state.data !== undefined) return;
+  void promise?.then(() => client.invalidateQueries({ queryKey, exact: true })).catch(() => undefined); // the query reports its own error
+});
