@@ -2,6 +2,7 @@ package listeners
 
 import (
 	"context"
+	"slices"
 
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/peers"
@@ -63,12 +64,42 @@ type configCounts struct {
 // AddOthers adds the other nodes' listener counts for keys to n. If keys is empty, it adds the
 // counts of all configs in the namespace. It returns which nodes responded.
 func (s *Service) AddOthers(ctx context.Context, n Counts, tenant string, keys []config.Key) []peers.Answer {
-	return peers.Ask(ctx, s.peers, rpcCounts, countsRequest{config.Key{Tenant: tenant}, keys}, func(more []configCounts) {
+	nodes := peers.Ask(ctx, s.peers, rpcCounts, countsRequest{config.Key{Tenant: tenant}, keys}, func(more []configCounts) {
 		for _, x := range more {
 			n.All[x.Key] += x.All
 			n.Behind[x.Key] += x.Behind
 		}
 	})
+	s.recount(ctx, n, nodes, func(k config.Key, lines []Line) {
+		n.All[k] = len(lines)
+		n.Behind[k] = len(slices.DeleteFunc(lines, func(l Line) bool { return l.State != Behind }))
+	})
+	return nodes
+}
+
+// Limits on the work of recount for one request.
+const (
+	maxRecountedConfigs   = 8
+	maxRecountedListeners = 2000
+)
+
+// recount calls set with the merged listeners of the configs that have outdated listeners, because the
+// sums in n can include a client that has just moved to another node twice. It does nothing on a single
+// server, or if a node is missing and might delay each further request.
+func (s *Service) recount(ctx context.Context, n Counts, nodes []peers.Answer, set func(config.Key, []Line)) {
+	if len(nodes) == 1 || slices.ContainsFunc(nodes, func(a peers.Answer) bool { return !a.OK }) {
+		return
+	}
+	configs, listeners := maxRecountedConfigs, maxRecountedListeners
+	for k, behind := range n.Behind {
+		if behind == 0 || configs == 0 || n.All[k] > listeners {
+			continue
+		}
+		configs--
+		listeners -= n.All[k]
+		lines, _ := s.Of(ctx, k)
+		set(k, lines)
+	}
 }
 
 // CountConnected returns the number of listeners on all nodes that a change to each config would
@@ -78,13 +109,19 @@ func (s *Service) CountConnected(ctx context.Context, keys []config.Key) (map[co
 		return nil, nil
 	}
 	counts := map[config.Key]int{}
+	behind := map[config.Key]int{}
 	add := func(node []configCounts) {
 		for _, x := range node {
 			counts[x.Key] += max(x.All-x.Disconnected, 0)
+			behind[x.Key] += x.Behind
 		}
 	}
 	add(s.countsFor("", keys))
-	return counts, peers.Ask(ctx, s.peers, rpcCounts, countsRequest{Keys: keys}, add)
+	nodes := peers.Ask(ctx, s.peers, rpcCounts, countsRequest{Keys: keys}, add)
+	s.recount(ctx, Counts{counts, behind}, nodes, func(k config.Key, lines []Line) {
+		counts[k] = len(slices.DeleteFunc(lines, func(l Line) bool { return l.Disconnected }))
+	})
+	return counts, nodes
 }
 
 // countsFor returns this node's nonzero listener counts for keys, or for all configs of tenant if

@@ -3,26 +3,44 @@ package listeners
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// withoutStalePolls removes the outdated listeners whose client already polls another node with the
-// current content of it. A node removes such listeners itself, but only after a short delay; see
+// settleTime is how long the nodes may need to agree on which of them lists an outdated client; see
 // config.Service.ReconcileLags.
+const settleTime = 3 * time.Second
+
+// withoutStalePolls removes the outdated listeners whose client has since polled another node. A node
+// removes such listeners itself, but only after a short delay.
 func withoutStalePolls(it *config.Item, lines []Line) []Line {
 	if !slices.ContainsFunc(lines, func(l Line) bool { return l.State == Behind && l.Polls() }) {
 		return lines
 	}
 	clientOf := func(l *Line) [4]string { return [4]string{l.IP, l.App, l.Agent, l.Tag} }
+	settled := time.Now().Add(-settleTime).UnixMilli()
 	currentOn := map[[4]string][]string{}
+	unsettled := map[[4]string]Line{} // the client's latest outdated poll
 	for i := range lines {
-		if l := &lines[i]; l.State != Behind && l.Polls() && l.MD5 == it.MD5(l.Viewer()) {
-			currentOn[clientOf(l)] = append(currentOn[clientOf(l)], l.Node)
+		l := &lines[i]
+		client := clientOf(l)
+		switch {
+		case !l.Polls():
+		case l.State != Behind && l.MD5 == it.MD5(l.Viewer()):
+			currentOn[client] = append(currentOn[client], l.Node)
+		case l.State == Behind && l.Since > max(settled, unsettled[client].Since):
+			unsettled[client] = *l
 		}
 	}
 	return slices.DeleteFunc(lines, func(l Line) bool {
-		return l.State == Behind && l.Polls() && slices.ContainsFunc(currentOn[clientOf(&l)], func(node string) bool { return node != l.Node })
+		if l.State != Behind || !l.Polls() {
+			return false
+		}
+		if latest, ok := unsettled[clientOf(&l)]; ok && latest.Node != l.Node {
+			return true
+		}
+		return slices.ContainsFunc(currentOn[clientOf(&l)], func(node string) bool { return node != l.Node })
 	})
 }
 

@@ -89,8 +89,7 @@ func TestEveryPollerIsOneListener(t *testing.T) {
 }
 
 // awaitListenerCounts waits until the console API reports that all five clients have the latest
-// version. It fails if a standalone server ever reports more than five. In a cluster, a notified client
-// that polls another node counts twice until a background job has compared the nodes.
+// version. It fails if the API ever reports more than five.
 func awaitListenerCounts(t *testing.T, console *poller) {
 	t.Helper()
 	wait.Eventually(t, func() error {
@@ -107,8 +106,7 @@ func awaitListenerCounts(t *testing.T, console *poller) {
 			}
 		}
 		c, r := tab.Data.Counts, row.Data
-		isTooMany := c["total"] > 5 || r.Listeners > 5
-		if (isTooMany && !server.ProxyEnabled()) || r.Behind > r.Listeners {
+		if c["total"] > 5 || r.Listeners > 5 || r.Behind > r.Listeners {
 			t.Fatalf("more than there are: %v, %+v", c, r)
 		}
 		if c["total"] == 5 && c["behind"] == 0 && r.Listeners == 5 && r.Behind == 0 {
