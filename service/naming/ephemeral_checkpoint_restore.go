@@ -155,6 +155,9 @@ func (m *Memory) Rejoin(completeFor time.Duration) (complete bool) {
 		m.restoreRecords(file, true)
 		return true
 	}
+	if _, err := os.Stat(m.path); !ok && err != nil && completeFor > 0 {
+		ok = !m.s.hasPeerLostInstances() // This node has an empty disk, and is joining a cluster that is still young.
+	}
 	m.s.orphans.restoreFailed.Store(!ok)
 	if file == nil {
 		return false
