@@ -290,10 +290,11 @@ e2e-ui: build ui/node_modules/.stamp ## test the console in Debian's Chromium, r
 		node --test --test-concurrency=$(FILES) --test-timeout=900000 $(REPORTERS) $(PAGES)
 
 .PHONY: usual
-usual: build ui/node_modules/.stamp $(MYSQLD) ## test three nodes on MySQL 8 behind nginx, with curl, the Java 1.x SDK and Chromium
+usual: build modules ui/node_modules/.stamp $(MYSQLD) ## test three nodes on MySQL 8 behind nginx, with curl, the Java 1.x SDK and Chromium; needs an idle machine
 	rm -rf $(BIN)/usual
 	mvn -q -B -f test/sdk/java dependency:copy-dependencies -DoutputDirectory=$(BIN)/usual
 	PHAROS_TEST_MYSQLD=$(MYSQLD) PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos ALONE_INTERFACE=eth0 $(ALONE) node --test --test-timeout=900000 test/usual/usual.test.mjs
+	@PHAROS_TEST_IDLE=1 PHAROS_TEST_MYSQLD=$(MYSQLD) PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-count=1 ./test/cluster -run 'TestRoutineBehindNginx|TestStopDelay')
 
 .PHONY: sso sso-dex
 sso: build ui/node_modules/.stamp ## test single sign-on with Keycloak for the console, pharos login and the Java SDK; requires Java and Maven

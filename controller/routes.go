@@ -48,7 +48,8 @@ type Options struct {
 	Guard      *middleware.Guard
 	Intentions *intention.Gate    // if nil, every caller may look up every service
 	Distro     *middleware.Distro // forwards writes to their owners; nil for a single node
-	Relay      *middleware.Relay  // relays requests to the holder of their state; nil for a single node
+	Relay      *middleware.Relay  // relays requests that this node cannot serve; nil for a single node
+	Closing    <-chan struct{}    // closed when the long polls must end
 	Limiter    *fleet.Limiter     // if nil, requests are neither counted nor limited
 	Audit      *audit.Log
 	Requests   *middleware.Metrics // request metrics; may be nil
@@ -128,6 +129,7 @@ func (a *API) middlewares() []middleware.Middleware {
 	}
 	delayOverLimit, rejectOverLimit := middleware.LimitRate(o.Limiter)
 	mw = append(mw,
+		o.Relay.WhileUnready(o.Closing),
 		a.requireReady(),
 		delayOverLimit,
 		middleware.BodyLimits{MaxForm: o.MaxBody, MaxUpload: o.MaxUpload, Timeout: o.BodyTime, Dir: o.Uploads, Memory: o.Memory, Guard: o.Guard}.Parse(),

@@ -15,7 +15,7 @@ func requestFromPeer(t *testing.T, clientConn string) *http.Request {
 	t.Helper()
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "https://127.0.0.1:7848/", nil)
 	r.RemoteAddr = "127.0.0.1:4000"
-	r.Header.Set(headerClientConn, clientConn)
+	r.Header.Set(headerEnvelope, clientConn)
 	return r
 }
 
@@ -40,8 +40,8 @@ func TestRelayedRequestKeepsItsClientConnection(t *testing.T) {
 		original := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost:8848/", nil)
 		original.RemoteAddr = "127.0.0.1:5"
 		c.change(original)
-		restored, ok := restoreClientConn(requestFromPeer(t, clientConnOf(original).encode()))
-		if !ok || !wasRelayed(restored.Context()) {
+		restored, ok := openEnvelope(requestFromPeer(t, envelope{clientConnOf(original), forHolder}.encode()))
+		if !ok || reasonOf(restored.Context()) != forHolder {
 			t.Fatalf("%s: the request was rejected, or is not marked as relayed", c.name)
 		}
 		q := Request{Gin: &gin.Context{Request: restored}}
@@ -52,8 +52,11 @@ func TestRelayedRequestKeepsItsClientConnection(t *testing.T) {
 }
 
 func TestRelayedRequestMustDescribeItsClientConnection(t *testing.T) {
-	for _, header := range []string{"", "proto=HTTP/1.1", "remote=192.0.2.1:5", "remote=192.0.2.1:5&proto=HTTP/1.1&host=%"} {
-		if _, ok := restoreClientConn(requestFromPeer(t, header)); ok {
+	for _, header := range []string{
+		"", "reason=holder&proto=HTTP/1.1", "reason=holder&remote=192.0.2.1:5", "remote=192.0.2.1:5&proto=HTTP/1.1",
+		"reason=holder&remote=192.0.2.1:5&proto=HTTP/1.1&host=%",
+	} {
+		if _, ok := openEnvelope(requestFromPeer(t, header)); ok {
 			t.Errorf("%q was accepted", header)
 		}
 	}

@@ -226,6 +226,12 @@ type Route struct {
 	// returns the address of that node, to which the request is then relayed, or "" to serve the
 	// request locally. The route's parameters must be in its path, its query or a form without files.
 	Holder func(*Request) (string, error)
+	// OneNode marks a probe, or a route that describes or controls the node that receives the request.
+	// A node that is not ready relays the requests of all other routes.
+	OneNode bool
+	// Interrupted is set if Do can wait for a long time. It responds to a relayed request whose first
+	// node shuts down meanwhile.
+	Interrupted Handler
 }
 
 // PerPath expands the route into one copy per path, each with only Path set. Middlewares, handlers
@@ -239,6 +245,14 @@ func (r *Route) PerPath() []Route {
 	for i, path := range paths {
 		routes[i] = *r
 		routes[i].Path, routes[i].Paths = path, nil
+	}
+	return routes
+}
+
+// OnOneNode sets OneNode in all routes, and returns them.
+func OnOneNode(routes []Route) []Route {
+	for i := range routes {
+		routes[i].OneNode = true
 	}
 	return routes
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/node/internal/peerkeys"
+	"github.com/pharos-registry/pharos/cmd/node/internal/stopdelay"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
@@ -57,6 +58,7 @@ type clusterPart struct {
 	raft        *raftlog.Node
 	recovery    *clusterRecovery
 	writes      peerWrites
+	stopDelay   *stopdelay.Delay
 	stopReloads func()
 
 	states []nodeState // the readiness table; the remaining fields are its inputs
@@ -69,6 +71,7 @@ type clusterPart struct {
 	leaderless    leaderlessStart
 
 	starting          atomic.Pointer[error] // the current step of the startup; nil afterward
+	portsClosing      atomic.Bool           // the HTTP ports accept no further requests
 	stopping          atomic.Bool
 	caughtUp          atomic.Bool // Raft has caught up at least once since startup
 	rejoining         atomic.Bool // this node lost its Raft log and has not caught up again
@@ -100,7 +103,8 @@ func (p *clusterPart) open(ctx context.Context, recoveryCopy *persistence.Copy) 
 	if p.peer != nil {
 		p.allNodes = peers.New(p.ops.Address(), p.members, p.peer)
 		p.writes.open(p)
-		p.relay = middleware.NewRelay(p.members, p.peer, p.env.log)
+		p.relay = middleware.NewRelay(p.members, p.peer, relayReadiness{p}, p.env.log)
+		p.stopDelay = stopdelay.New(p.members, p.peer)
 	}
 	return nil
 }

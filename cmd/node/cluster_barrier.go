@@ -3,16 +3,27 @@ package node
 import (
 	"context"
 	"encoding/binary"
+	"time"
 
 	"github.com/pharos-registry/pharos/cmd/node/internal/writebarrier"
+	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/controller"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/shared"
 )
 
-// rpcAwaitLog returns once the peer serves the Raft log up to the index in the request.
-const rpcAwaitLog = "node.await-log"
+const (
+	// rpcAwaitLog returns once the peer serves the Raft log up to the index in the request.
+	rpcAwaitLog = "node.await-log"
+	// rpcNotice returns once the peer's writes wait for the caller.
+	rpcNotice = "node.notice"
+
+	// enterTimeout limits each step in which a starting node enters the barrier.
+	enterTimeout = 2 * time.Second
+	// currentLag is the duration of a read barrier below which a node counts as keeping up with the log.
+	currentLag = writebarrier.Limit / 5
+)
 
 // peerWrites connects the ways in which a write reaches the other nodes to the write barrier. Its
 // fields are nil where they do not apply, such as on a standalone server.
@@ -26,6 +37,7 @@ type peerWrites struct {
 func (w *peerWrites) open(p *clusterPart) {
 	w.barrier = writebarrier.New(p.members.View)
 	p.env.closers = append(p.env.closers, w.barrier.Close)
+	peer.Handle(p.peer, rpcNotice, func(ctx context.Context, _ struct{}) (struct{}, error) { return struct{}{}, handleNotice(ctx, p.members) })
 	w.log = w.barrier.Add(writebarrier.Replication{
 		Position: p.raft.Applied,
 		Confirm: func(ctx context.Context, addr string, index uint64) error {
@@ -33,6 +45,39 @@ func (w *peerWrites) open(p *clusterPart) {
 			return err
 		},
 	})
+}
+
+// announce waits until the responsive peers include this starting node in their writes. They would
+// otherwise notice it only at their next ping, which may be after it is ready.
+func announce(ctx context.Context, p *clusterPart) {
+	ctx, cancel := context.WithTimeout(ctx, enterTimeout)
+	defer cancel()
+	cluster.Ask[struct{}, struct{}](ctx, p.members, p.peer, rpcNotice, struct{}{})
+}
+
+func handleNotice(ctx context.Context, members *cluster.Membership) error {
+	caller, _ := peer.From(ctx)
+	ctx, cancel := context.WithTimeout(ctx, enterTimeout)
+	defer cancel()
+	members.Doubt()
+	_, err := members.Wait(ctx, func(v *cluster.View) bool {
+		m, ok := v.ByID(caller.ID)
+		return ok && m.State <= cluster.Up
+	})
+	return err
+}
+
+// keepUp applies the entries that were committed during this node's startup, when no write waited for it.
+// It gives up after enterTimeout, because the node has caught up before.
+func keepUp(ctx context.Context, p *clusterPart) {
+	ctx, cancel := context.WithTimeout(ctx, enterTimeout)
+	defer cancel()
+	for {
+		began := time.Now()
+		if p.raft.Read(ctx) != nil || time.Since(began) < currentLag {
+			return
+		}
+	}
 }
 
 // addExternal makes the barrier wait until the peers have read this node's writes from the external

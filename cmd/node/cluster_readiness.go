@@ -117,18 +117,6 @@ func (p *clusterPart) checkModule(m middleware.Module) error {
 	}
 }
 
-// awaitModule is like checkModule, but briefly holds a config request while a node on an external
-// database is starting. A proxy without a readiness probe would pass the 503 on to its client.
-func (p *clusterPart) awaitModule(m middleware.Module) error {
-	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
-		err := p.checkModule(m)
-		isStarting := errors.Is(err, errCatchingUp) || errors.Is(err, errLoading)
-		if !isStarting || p.mainDB == p.embeddedDB || time.Since(began) >= leaderTimeout {
-			return err
-		}
-	}
-}
-
 // explainer returns a function that is like check, but adds the causes that an operator needs. The
 // readiness probe may be the only source for them, because a login can require a quorum.
 func (p *clusterPart) explainer(effects effect) func() error {

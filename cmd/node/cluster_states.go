@@ -8,7 +8,7 @@ import (
 )
 
 // effect is a set of restrictions that a state places on a node.
-type effect uint8
+type effect uint16
 
 const (
 	noDiscovery       effect = 1 << iota
@@ -19,6 +19,8 @@ const (
 	notReady       // unable to replace another node; reported to operators and peers
 	mayMoveClients // evacuates if another node is healthier
 	movesClients
+	relays      // passes HTTP requests to a ready node, if there is one
+	neverRelays // overrides relays
 
 	noConfigs = noEmbeddedConfigs | noExternalConfigs
 )
@@ -58,31 +60,31 @@ func (p *clusterPart) memberStateTable() []nodeState {
 	return []nodeState{
 		p.drainedState(),
 		{
-			"Shutting down", down | movesClients,
+			"Shutting down", down | movesClients | relays,
 			func() error { return errorIf(p.stopping.Load(), errStopping) },
 		},
 		{
-			"Has the data of another cluster", down | noConfigWrites | mayMoveClients,
+			"Has the data of another cluster", down | noConfigWrites | mayMoveClients | neverRelays,
 			func() error { return errorIf(p.recovery.foreign.Load(), errForeignData) },
 		},
 		{
-			"Removed from the cluster", noConfigs | failsProbe | notReady | mayMoveClients,
+			"Removed from the cluster", noConfigs | failsProbe | notReady | mayMoveClients | neverRelays,
 			func() error { return errorIf(p.members.View().Removed, errRemoved) },
 		},
 		{
-			"Cannot load a Raft snapshot", down | mayMoveClients,
+			"Cannot load a Raft snapshot", down | mayMoveClients | relays,
 			func() error { return errorIf(p.reloadFailing.Load(), errReloading) },
 		},
 		{
-			"Starting", noConfigs | failsProbe | notReady,
+			"Starting", noConfigs | failsProbe | notReady | relays,
 			func() error { return errorIf(!p.startedLeaderless.Load(), p.checkStarted()) },
 		},
 		{
-			"Starting, and found no quorum", noEmbeddedConfigs | failsProbe | notReady,
+			"Starting, and found no quorum", noEmbeddedConfigs | failsProbe | notReady | relays,
 			func() error { return errorIf(p.startedLeaderless.Load() && !p.isNeededEarly(), p.checkStarted()) },
 		},
 		{
-			"Starting, and a quorum needs more pods or a [recovery](#automatic-recovery)", noEmbeddedConfigs | notReady,
+			"Starting, and a quorum needs more pods or a [recovery](#automatic-recovery)", noEmbeddedConfigs | notReady | relays,
 			func() error { return errorIf(p.isNeededEarly(), p.checkStarted()) },
 		},
 		{

@@ -15,17 +15,18 @@ import (
 func TestReadinessReference(t *testing.T) {
 	const path = "../../docs/reference/cluster-behavior.md"
 	var table strings.Builder
-	table.WriteString("| Node state | Discovery | Configs | Readiness probe | Moves its clients |\n|---|---|---|---|---|\n")
+	table.WriteString("| Node state | Discovery | Configs | Readiness probe | Moves its clients | [Relays](#relaying) |\n|---|---|---|---|---|---|\n")
 	for _, s := range new(clusterPart).memberStateTable() {
 		configs := s.effects & noConfigs
 		if configs == 0 {
 			configs = s.effects & noConfigWrites
 		}
-		fmt.Fprintf(&table, "| %s | %s | %s | %s | %s |\n", s.description,
+		fmt.Fprintf(&table, "| %s | %s | %s | %s | %s | %s |\n", s.description,
 			map[effect]string{noDiscovery: "503"}[s.effects&noDiscovery],
 			map[effect]string{noConfigs: "503", noEmbeddedConfigs: "503 with embedded storage", noConfigWrites: "503 for writes"}[configs],
 			map[effect]string{failsProbe: "Fails"}[s.effects&failsProbe],
-			map[effect]string{movesClients: "Yes", mayMoveClients: "If a node is healthier"}[s.effects&(movesClients|mayMoveClients)])
+			map[effect]string{movesClients: "Yes", mayMoveClients: "If a node is healthier"}[s.effects&(movesClients|mayMoveClients)],
+			map[effect]string{relays: "Yes", neverRelays: "Never"}[s.effects&(relays|neverRelays)])
 	}
 	page, err := os.ReadFile(path)
 	st.Must(t, err)

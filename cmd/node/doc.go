@@ -51,16 +51,18 @@
 // env.clusterLoops, in that order. Finally, Run starts env.loops and begins to serve.
 //
 // A standalone server is ready immediately. A cluster node becomes ready after it has caught up
-// with Raft, waited to become a voter, and run env.warmUpHooks; see Node.becomeReady. One table,
-// clusterPart.memberStateTable, defines what it serves in each state.
+// with Raft, waited to become a voter, entered the write barrier of its peers, and run env.warmUpHooks;
+// see Node.becomeReady. One table, clusterPart.memberStateTable, defines what it serves or relays in
+// each state.
 //
 // # Shutdown
 //
-// Shutdown begins when Run's context is canceled or a loop fails. Concurrently, env.loops stop, the
-// servers finish in-flight requests, and a cluster node runs env.handoverHooks and announces its
-// departure. After that, the cluster loops, Raft, the membership and the peer transport stop, in
-// reverse order of startup. [Node.Close] runs env.closers in reverse order, and unlocks the data
-// directory last.
+// Shutdown begins when Run's context is canceled or a loop fails; see run_stop.go. A cluster node may
+// first delay it for a proxy. The HTTP ports then close, and the accepted requests get a second to
+// complete while every part still runs. Next, env.loops stop, the servers finish their remaining
+// requests, and a cluster node runs env.handoverHooks and announces its departure. After that, the
+// cluster loops, Raft, the membership and the peer transport stop, in reverse order of startup.
+// [Node.Close] runs env.closers in reverse order, and unlocks the data directory last.
 //
 // # Locks
 //

@@ -41,6 +41,8 @@ type env struct {
 	memory   *conn.Memory   // limits the HTTP and gRPC requests in progress
 	inputs   inputs         // built from the settings by the startup checks
 
+	nextSignal func() context.Context // see Options.NextSignal
+
 	retention *retention.Clock // the clock for deleting old data
 
 	unsupported doctor.Unsupported // requests for missing features, over HTTP and gRPC
@@ -60,6 +62,7 @@ type env struct {
 func newEnv(set *settings.Settings, o *Options) *env {
 	e := &env{settings: *set, loaded: o.Loaded, version: o.Version, metrics: prometheus.NewRegistry(), network: o.Network, dev: o.Dev}
 	e.log, e.level = e.warnings.Tee(o.Log), cmp.Or(o.Level, new(slog.LevelVar))
+	e.nextSignal = o.NextSignal
 	e.memory = conn.NewMemory(doctor.UsableMemory(), set.Limits.Upload)
 	if e.network == nil {
 		e.network = peer.TCP{}

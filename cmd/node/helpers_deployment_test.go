@@ -198,11 +198,12 @@ func (d *deployment) build(ctx context.Context, p *simulatedPod) (*Node, error) 
 func (d *deployment) run(ctx context.Context, p *simulatedPod, n *Node) {
 	g, gctx := errgroup.WithContext(ctx)
 	stack := &loopStack{failed: make(chan error, 1)}
-	if err := n.startCluster(gctx, g, stack); err != nil {
+	if err := openPeerPort(gctx, n.cluster); err != nil {
 		d.t.Error(err)
 		p.cancel()
 		return
 	}
+	n.startCluster(gctx, g, stack)
 	for _, loop := range n.env.loops {
 		g.Go(func() error { return loop(inBackground(gctx)) })
 	}

@@ -43,7 +43,7 @@ func (n *Node) openAPI() (err error) {
 		Memory:      n.env.memory,
 		Off:         disabledModule(set.Server),
 		HSTS:        n.tls.httpConfig != nil,
-		Ready:       n.cluster.awaitModule,
+		Ready:       n.cluster.checkModule,
 		Current:     n.cluster.awaitCurrent,
 		Barrier:     n.cluster.writes.forHTTP(),
 		Closed:      registry.Closed(n.naming.service),
@@ -51,6 +51,7 @@ func (n *Node) openAPI() (err error) {
 		Intentions:  n.naming.intentions,
 		Distro:      n.naming.forwarder,
 		Relay:       n.cluster.relay,
+		Closing:     n.config.longPolls.Closing(),
 		Limiter:     n.env.limiter,
 		Audit:       n.auth.audit,
 		Requests:    n.requests,
@@ -64,7 +65,11 @@ func (n *Node) openAPI() (err error) {
 	}
 	if n.cluster.peer != nil {
 		n.cluster.peer.HandleHTTP(n.api)
-		n.env.loops = append(n.env.loops, func(ctx context.Context) error { return n.cluster.relay.Serve(ctx, n.api, set.Limits.Drain) })
+		relayed := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			n.api.ServeHTTP(w, r)
+			n.config.service.Lags().Closed(r.RemoteAddr) // only the first node knows when the connection closes
+		})
+		n.env.loops = append(n.env.loops, func(ctx context.Context) error { return n.cluster.relay.Serve(ctx, relayed, set.Limits.Drain) })
 	}
 	return nil
 }

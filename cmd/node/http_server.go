@@ -16,23 +16,24 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/pharos-registry/pharos/cmd/internal/devguard"
+	"github.com/pharos-registry/pharos/cmd/node/internal/httpstop"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/middleware/conn"
 )
 
 // listenHTTP opens the HTTP port.
-func (n *Node) listenHTTP(ctx context.Context) (net.Listener, error) {
-	l, err := n.env.listen(ctx, "HTTP", n.env.settings.Server.Port)
+func (n *Node) listenHTTP(ctx context.Context) (*httpstop.Port, error) {
+	socket, err := n.env.listen(ctx, "HTTP", n.env.settings.Server.Port)
 	if err != nil {
 		return nil, err
 	}
-	l, open := n.connBudget.Limit(l, conn.TooMany)
+	l, open := n.connBudget.Limit(socket, conn.TooMany)
 	n.httpConnCount.Store(&open)
 	n.env.metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "pharos_http_connections", Help: "Number of open connections on the HTTP port.",
 	}, func() float64 { return float64(open()) }))
-	return n.tls.wrapListener(l), nil
+	return &httpstop.Port{Listener: n.tls.wrapListener(l), Socket: socket, Open: open}, nil
 }
 
 // listen opens a port at the bind address. The error names its use.
@@ -76,14 +77,13 @@ func maxConnections(l settings.Limits) int {
 	return max(maxOpenFiles()-reserve, minimum)
 }
 
-// startHTTPServer adds goroutines to g that serve h on l until ctx is canceled, and then shut down
-// gracefully.
-func (n *Node) startHTTPServer(ctx context.Context, g *errgroup.Group, l net.Listener, h http.Handler) {
+// startHTTPServer sets the server of port, and adds goroutines to g that serve h until the port is closed.
+func (n *Node) startHTTPServer(g *errgroup.Group, port *httpstop.Port, h http.Handler) {
 	if n.env.dev != nil {
 		h = devguard.New(n.acceptAnyLogin(h), devguard.HostsPath(), n.env.log)
 	}
 	limits := n.env.settings.Limits
-	h = announceKeepAlive(h, limits.IdleTimeout, &n.cluster.drained)
+	h = announceKeepAlive(port.Wrap(h), limits.IdleTimeout, &n.cluster.drained)
 	srv := &http.Server{
 		Handler:           n.withAccessLog(h),
 		ReadHeaderTimeout: limits.HeaderTimeout,
@@ -100,7 +100,8 @@ func (n *Node) startHTTPServer(ctx context.Context, g *errgroup.Group, l net.Lis
 		},
 		ErrorLog: slog.NewLogLogger(n.env.log.Handler(), slog.LevelDebug),
 	}
-	l = n.config.longPolls.KeepAlive(srv, l)
+	port.Server, port.Linger = srv, n.cluster.peer != nil
+	l := n.config.longPolls.KeepAlive(srv, port.Listener)
 	for _, l := range []net.Listener{l, n.config.longPolls.Listener(srv)} { // the second listener returns parked connections
 		g.Go(func() error {
 			if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
@@ -109,19 +110,6 @@ func (n *Node) startHTTPServer(ctx context.Context, g *errgroup.Group, l net.Lis
 			return nil
 		})
 	}
-	g.Go(func() error {
-		<-ctx.Done()
-		if err := n.config.longPolls.Close(); err != nil { // first, so that parked long polls get a response
-			n.env.log.Warn("failed to close long polls", "error", err)
-		}
-		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), limits.Drain)
-		defer cancel()
-		if err := srv.Shutdown(stop); err != nil {
-			n.env.log.Warn("graceful shutdown timed out; aborting in-flight requests", "drain", limits.Drain)
-			return srv.Close()
-		}
-		return nil
-	})
 }
 
 // withAccessLog wraps h with the access log, if it is enabled.
@@ -135,19 +123,19 @@ func (n *Node) withAccessLog(h http.Handler) http.Handler {
 // listenConsole opens the separate console port. It returns nil if the port is disabled, equals the
 // HTTP port, or cannot be opened. A failure is only logged, because the console port is not derived
 // from the HTTP port, so servers on the same machine often compete for it.
-func (n *Node) listenConsole(ctx context.Context) net.Listener {
+func (n *Node) listenConsole(ctx context.Context) *httpstop.Port {
 	port := n.env.settings.Console.Port
 	if port == 0 || port == n.env.settings.Server.Port {
 		return nil
 	}
-	l, err := n.env.network.Listen(ctx, net.JoinHostPort(n.env.settings.Server.Bind, strconv.Itoa(port)))
+	socket, err := n.env.network.Listen(ctx, net.JoinHostPort(n.env.settings.Server.Bind, strconv.Itoa(port)))
 	if err != nil {
 		n.env.log.Warn("failed to open additional console port", "port", port, "error", err,
 			"hint", "set nacos.console.port to a free port, or to 0 to disable it")
 		return nil
 	}
-	l, _ = n.connBudget.Limit(l, conn.TooMany)
-	return n.tls.wrapListener(l)
+	l, open := n.connBudget.Limit(socket, conn.TooMany)
+	return &httpstop.Port{Listener: n.tls.wrapListener(l), Socket: socket, Open: open}
 }
 
 // consolePortHandler rewrites the path of a request on the console port to the matching API path,
@@ -186,7 +174,7 @@ func disabledModule(s settings.Server) middleware.Module {
 }
 
 // logStarted logs the server's addresses and modes in one line.
-func (n *Node) logStarted(console net.Listener) {
+func (n *Node) logStarted(hasConsolePort bool) {
 	s := n.env.settings
 	attrs := []any{
 		"url", n.baseURL(cmp.Or(s.Server.Bind, "localhost")),
@@ -197,7 +185,7 @@ func (n *Node) logStarted(console net.Listener) {
 	if s.Server.Bind != "" {
 		attrs[3] = s.Server.Bind
 	}
-	if console != nil {
+	if hasConsolePort {
 		attrs = append(attrs, "console_port", s.Console.Port)
 	}
 	n.env.log.Info("server started", attrs...)

@@ -153,11 +153,11 @@ func registeredMetrics(t *testing.T, tune func(*settings.Settings)) metricDocs {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = n.Close() })
-	l, err := n.listenHTTP(t.Context()) // registers the connection gauge
+	port, err := n.listenHTTP(t.Context()) // registers the connection gauge
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = l.Close() })
+	t.Cleanup(func() { _ = port.Listener.Close() })
 
 	docs := metricDocs{}
 	for _, desc := range descriptors(n.env.metrics) {

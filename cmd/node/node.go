@@ -35,6 +35,10 @@ type Options struct {
 	// CheckPorts makes New fail if Run could not open a port, so that such a startup writes nothing.
 	CheckPorts bool
 
+	// NextSignal returns a context that is canceled when the operator repeats the request to stop. If it is
+	// nil, a cluster node never delays its stop for a proxy.
+	NextSignal func() context.Context
+
 	// Dev makes the node a development server. It is nil for a regular server.
 	Dev *Dev
 }
@@ -85,6 +89,7 @@ type Node struct {
 // If the startup checks fail, it reports all problems and writes nothing. The caller must call Close.
 func New(set settings.Settings, o Options) (*Node, error) {
 	e := newEnv(&set, &o)
+	awaitPredecessor(e)
 	s := startup{env: e, ports: o.CheckPorts}
 	if s.check(context.Background()); len(s.problems) > 0 {
 		return nil, errors.Join(s.err(), e.close())

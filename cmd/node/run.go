@@ -11,44 +11,63 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/pharos-registry/pharos/cmd/node/internal/httpstop"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 )
 
 // Run serves until ctx is canceled, and then waits for in-flight requests. If a background loop
 // fails, Run shuts down and returns its error, or [ErrRepair].
 func (n *Node) Run(ctx context.Context) error {
-	l, err := n.listenHTTP(ctx)
+	port, err := n.listenHTTP(ctx)
 	if err != nil {
 		return err
 	}
 	grpcListener, err := n.listenRPC(ctx)
 	if err != nil {
-		return errors.Join(err, l.Close())
+		return errors.Join(err, port.Listener.Close())
 	}
-	if err := n.dns.listen(ctx); err != nil {
-		return errors.Join(err, l.Close(), grpcListener.Close())
+	if err = n.dns.listen(ctx); err == nil {
+		err = openPeerPort(ctx, n.cluster)
 	}
-	g, gctx := errgroup.WithContext(ctx)
+	if err != nil {
+		return errors.Join(err, port.Listener.Close(), grpcListener.Close())
+	}
+	parts, stopParts := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopParts()
+	g, gctx := errgroup.WithContext(parts)
 	stack := &loopStack{failed: make(chan error, 1)}
-	if err := n.startCluster(gctx, g, stack); err != nil {
-		return errors.Join(err, l.Close(), grpcListener.Close())
-	}
+	n.startCluster(gctx, g, stack)
 	for _, loop := range n.env.loops {
 		g.Go(func() error { return loop(inBackground(gctx)) })
 	}
-	n.startHTTPServer(gctx, g, l, n.api)
+	stop := &shutdown{node: n, ports: []*httpstop.Port{port}, stopParts: stopParts}
+	n.startHTTPServer(g, port, n.api)
 	g.Go(func() error { return n.rpc.server.Serve(gctx, grpcListener) })
 	console := n.listenConsole(ctx)
 	if console != nil {
-		n.startHTTPServer(gctx, g, console, n.consolePortHandler(n.api))
+		stop.ports = append(stop.ports, console)
+		n.startHTTPServer(g, console, n.consolePortHandler(n.api))
 	}
-	n.logStarted(console)
+	n.logStarted(console != nil)
 	if n.cluster.raft == nil && n.env.dev == nil {
 		n.auth.logSetupCode()
 	}
 	n.printBanner()
+	stop.run(ctx, gctx)
 	err = g.Wait()
 	return n.env.scheduleRepair(ctx, errors.Join(err, n.cluster.stop(stack)))
+}
+
+// openPeerPort opens the peer port and loads the member list. It does nothing on a standalone server.
+func openPeerPort(ctx context.Context, p *clusterPart) error {
+	if p.peer == nil {
+		return nil
+	}
+	p.stopDelay.MarkListening()
+	if _, err := p.peer.Listen(ctx); err != nil {
+		return fmt.Errorf("%w; %s", err, listenErrorHint(err))
+	}
+	return p.members.Load(ctx)
 }
 
 // loopStack runs the loops that must start before the first request and outlive the last. It stops
@@ -82,15 +101,9 @@ func (s *loopStack) stop() {
 // startCluster starts the peer transport, the membership, Raft and the cluster loops on stack. It
 // also adds two goroutines to g: one makes the node ready, and one announces its state and its
 // departure. It does nothing on a standalone server.
-func (n *Node) startCluster(ctx context.Context, g *errgroup.Group, stack *loopStack) error {
+func (n *Node) startCluster(ctx context.Context, g *errgroup.Group, stack *loopStack) {
 	if n.cluster.peer == nil {
-		return nil
-	}
-	if _, err := n.cluster.peer.Listen(ctx); err != nil {
-		return fmt.Errorf("%w; %s", err, listenErrorHint(err))
-	}
-	if err := n.cluster.members.Load(ctx); err != nil {
-		return err
+		return
 	}
 	stack.start(ctx, n.cluster.peer.Run)
 	stack.start(ctx, n.cluster.members.Run)
@@ -112,11 +125,10 @@ func (n *Node) startCluster(ctx context.Context, g *errgroup.Group, stack *loopS
 		}
 	})
 	g.Go(func() error { return n.becomeReady(ctx) })
-	return nil
 }
 
 // leave hands over this node's ephemeral instances and announces its departure. In-flight requests
-// still complete, and new requests are forwarded to other nodes.
+// still complete.
 func (p *clusterPart) leave(ctx context.Context) {
 	p.stopping.Store(true)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
@@ -163,6 +175,7 @@ func (n *Node) becomeReady(ctx context.Context) error {
 	}
 	n.cluster.awaitingPods.Store(false)
 	n.cluster.awaitVoter(ctx)
+	announce(ctx, n.cluster)
 	if err := n.auth.service.Reload(ctx); err != nil {
 		n.env.log.Warn("failed to load users and permissions", "error", err)
 	}
@@ -179,9 +192,11 @@ func (n *Node) becomeReady(ctx context.Context) error {
 			return err
 		}
 	}
-	if n.cluster.stopping.Load() {
+	keepUp(ctx, n.cluster)
+	if n.cluster.stopping.Load() || ctx.Err() != nil {
 		return nil
 	}
+	n.cluster.stopDelay.MarkReady()
 	n.cluster.starting.Store(nil)
 	n.cluster.members.SetState(cluster.Up)
 	n.env.log.Info("this node is ready", "id", n.cluster.id, "addr", n.cluster.members.Self(), "members", len(n.cluster.members.View().Members))

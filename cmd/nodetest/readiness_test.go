@@ -168,7 +168,7 @@ func TestEmptyMajorityOnEmbeddedStorage(t *testing.T) {
 		eraseEach(t, others...)
 		startEach(others...)
 		faketime.Pass(15 * time.Second)
-		expectStatusOf(t, others[0], "GET "+listPath+"x", http.StatusServiceUnavailable)
+		expectStatusOf(t, others[0], "GET /v1/cs/configs?dataId=a&group=G", http.StatusOK) // relayed to the survivor
 		for _, m := range l.Nodes {
 			waitForText(l, m, 0, doctorPath, true, "1 of 3 voting nodes are reachable and have their Raft log")
 		}
@@ -179,6 +179,8 @@ func TestEmptyMajorityOnEmbeddedStorage(t *testing.T) {
 		startEach(others...)
 		l.Ready()
 		old.Start()
+		faketime.Pass(100 * time.Millisecond) // It does not know yet that its data is foreign. The others would return 404.
+		expectStatusOf(t, old, "GET /v1/cs/configs?dataId=a&group=G", http.StatusServiceUnavailable)
 		faketime.Pass(15 * time.Second)
 		waitForText(l, old, 0, probePath, true, "belongs to a different cluster")
 		for _, m := range l.Nodes {

@@ -36,7 +36,7 @@ func serve(ctx context.Context, c *cli.Call) (err error) {
 	if len(suspect) > 0 {
 		log.Warn("ignoring unsupported settings", "file", l.File, "keys", suspect)
 	}
-	o := node.Options{Log: log.Logger, Level: log.Level, Version: currentVersion(), Loaded: l, CheckPorts: true}
+	o := node.Options{Log: log.Logger, Level: log.Level, Version: currentVersion(), Loaded: l, CheckPorts: true, NextSignal: untilSignal}
 	if l.Settings.Log.Format != settings.LogJSON && term.IsTerminal(int(os.Stderr.Fd())) {
 		o.Terminal = os.Stderr
 	}
@@ -47,7 +47,12 @@ func serve(ctx context.Context, c *cli.Call) (err error) {
 			return err
 		}
 		n.AfterLoad(tune) // a low GOGC would slow the load, whose allocations are mostly live
-		if err := errors.Join(n.Run(ctx), n.Close()); !errors.Is(err, node.ErrRepair) || ctx.Err() != nil {
+		err = errors.Join(n.Run(ctx), n.Close())
+		if ctx.Err() != nil {
+			log.Info("server stopped")
+			return err
+		}
+		if !errors.Is(err, node.ErrRepair) {
 			return err
 		}
 	}

@@ -60,7 +60,9 @@ func (TCP) Dial(ctx context.Context, addr string) (net.Conn, error) {
 
 // Listen listens on addr.
 func (TCP) Listen(ctx context.Context, addr string) (net.Listener, error) {
-	return (&net.ListenConfig{}).Listen(ctx, "tcp", addr)
+	var config net.ListenConfig
+	config.SetMultipathTCP(false) // Such a listener accepts no socket filter, which a graceful stop needs.
+	return config.Listen(ctx, "tcp", addr)
 }
 
 // Default limits.

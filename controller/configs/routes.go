@@ -167,7 +167,7 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/v1/cs/configs", Access: clientRead, Variants: getVariants, Do: getBy},
 		{Method: post, Path: "/v1/cs/configs", Access: clientWrite, Variants: postVariants, Do: postBy},
 		{Method: del, Path: "/v1/cs/configs", Access: clientWrite, Variants: deleteVariants, Do: deleteBy},
-		{Method: post, Path: "/v1/cs/configs/listener", Access: clientEach, Do: longpoll.New(d.Config, d.Lot)},
+		{Method: post, Path: "/v1/cs/configs/listener", Access: clientEach, Interrupted: longpoll.Unchanged, Do: longpoll.New(d.Config, d.Lot)},
 		{Method: get, Path: "/v1/cs/configs/listener", Access: read, Do: w.listByConfig},
 		{Method: get, Path: "/v1/cs/configs/catalog", Access: read, Do: c.getMetadata},
 		{Method: get, Path: "/v1/cs/listener", Access: listenerRead, Do: w.listByIP},
@@ -176,14 +176,14 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/v1/cs/history/configs", Access: readWholeNamespace, Do: c.listNamespace("tenant")},
 		{Method: get, Path: "/v1/cs/capacity", Access: adminRead, Do: caps.get},
 		{Method: post, Path: "/v1/cs/capacity", Access: adminWrite, Do: caps.set},
-		{Method: get, Path: "/v1/cs/communication/configWatchers", Access: adminRead, Do: w.listLocalByConfig},
-		{Method: get, Path: "/v1/cs/communication/watcherConfigs", Access: adminRead, Do: w.listLocalByIP},
-		{Method: post, Path: "/v1/cs/ops/localCache", Access: opsWrite, Do: op.reloadCache},
-		{Method: put, Path: "/v1/cs/ops/log", Access: opsWrite, Do: op.setLogLevel},
+		{Method: get, Path: "/v1/cs/communication/configWatchers", Access: adminRead, OneNode: true, Do: w.listLocalByConfig},
+		{Method: get, Path: "/v1/cs/communication/watcherConfigs", Access: adminRead, OneNode: true, Do: w.listLocalByIP},
+		{Method: post, Path: "/v1/cs/ops/localCache", Access: opsWrite, OneNode: true, Do: op.reloadCache},
+		{Method: put, Path: "/v1/cs/ops/log", Access: opsWrite, OneNode: true, Do: op.setLogLevel},
 		{Method: get, Path: "/v1/cs/ops/derby", Access: adminRead, Do: op.derbyQuery},
 		{Method: post, Path: "/v1/cs/ops/data/removal", Access: adminWrite, Do: op.derbyImport},
-		{Method: get, Path: "/v1/cs/health", Access: middleware.Access{Class: middleware.Public}, Do: op.health},
-		{Method: get, Paths: []string{"/v1/cs/metrics/cluster", "/v1/cs/metrics/current"}, Access: metricsRead, Do: clientMetrics("group")},
+		{Method: get, Path: "/v1/cs/health", Access: middleware.Access{Class: middleware.Public}, OneNode: true, Do: op.health},
+		{Method: get, Paths: []string{"/v1/cs/metrics/cluster", "/v1/cs/metrics/current"}, Access: metricsRead, OneNode: true, Do: clientMetrics("group")},
 	}
 	for i := range rows {
 		rows[i].Dialect = dialect.V1cs
@@ -267,9 +267,9 @@ func v3APIRoutes(d Deps) []middleware.Route {
 
 		{Method: get, Path: cs + "capacity", Access: adminRead, Do: caps.getV3},
 		{Method: post, Path: cs + "capacity", Access: adminWrite, Do: caps.setV3},
-		{Method: get, Paths: []string{cs + "metrics/cluster", cs + "metrics/ip"}, Access: metricsRead, Do: clientMetrics("groupName")},
-		{Method: post, Path: cs + "ops/localCache", Access: opsWrite, Do: dialect.Saying("Local cache updated from store successfully!", op.reloadCache)},
-		{Method: put, Path: cs + "ops/log", Access: opsWrite, Do: op.setLogLevelV3},
+		{Method: get, Paths: []string{cs + "metrics/cluster", cs + "metrics/ip"}, Access: metricsRead, OneNode: true, Do: clientMetrics("groupName")},
+		{Method: post, Path: cs + "ops/localCache", Access: opsWrite, OneNode: true, Do: dialect.Saying("Local cache updated from store successfully!", op.reloadCache)},
+		{Method: put, Path: cs + "ops/log", Access: opsWrite, OneNode: true, Do: op.setLogLevelV3},
 		{Method: get, Path: cs + "ops/derby", Access: adminRead, Do: dialect.Saying(derbyDisabledResult(), op.derbyQuery)},
 		{Method: post, Path: cs + "ops/derby/import", Access: adminWrite, Do: dialect.Saying(derbyDisabledResult(), op.derbyImport)},
 	}

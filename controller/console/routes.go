@@ -79,8 +79,8 @@ func Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/leader", Access: overview.Open(), Do: a.leaderStatus},
 		{Method: get, Path: "/search", Access: overview.Open(), Do: a.search},
 		{Method: get, Path: "/samples", Access: own("console/samples").Open(), Do: a.samples},
-		{Method: get, Path: "/events", Access: events.Open(), Session: middleware.Alone, Do: a.events},
-		{Method: get, Path: "/changes", Access: events.Open(), Do: a.pollChanges},
+		{Method: get, Path: "/events", Access: events.Open(), Session: middleware.Alone, Interrupted: middleware.TryAgain, Do: a.events},
+		{Method: get, Path: "/changes", Access: events.Open(), Interrupted: middleware.TryAgain, Do: a.pollChanges},
 	}))
 }
 

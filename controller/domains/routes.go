@@ -34,7 +34,7 @@ func Routes(d Deps) []middleware.Route {
 	readService := middleware.Manage(middleware.Read, middleware.NamingResource)
 	readService.Bare = true
 	return middleware.DeclareSafe(safeParams, dialect.V3Rows(middleware.Naming, []middleware.Route{
-		{Method: get, Path: base + "/state", Access: read.Open(), Do: a.state},
+		{Method: get, Path: base + "/state", Access: read.Open(), OneNode: true, Do: a.state},
 		{Method: get, Path: base + "/lookup", Access: read.Open(), Do: a.lookup},
 		{Method: get, Path: base + "/names", Access: readService.Open(), Do: a.listServiceNames},
 

@@ -30,7 +30,7 @@ func DrainRoutes(rollouts *rollout.Service, closing <-chan struct{}) []middlewar
 	h := &drainHandlers{rollouts, closing}
 	access := middleware.Access{Class: middleware.Client, Action: middleware.Write, Resource: middleware.NamingResource, Discovery: true, Each: true}
 	return middleware.DeclareSafe(safeParams, dialect.ProgramRows(middleware.Naming, []middleware.Route{
-		{Method: http.MethodPost, Path: path, Access: access, Do: h.drain},
+		{Method: http.MethodPost, Path: path, Access: access, Interrupted: middleware.TryAgain, Do: h.drain},
 		{Method: http.MethodDelete, Path: path, Access: access, Do: h.undrain},
 	}))
 }

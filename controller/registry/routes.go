@@ -131,13 +131,13 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/v1/ns/health/server", Access: publicAccess, Do: op.healthServer},
 		{Method: get, Path: "/v1/ns/health/checkers", Access: publicAccess, Do: healthCheckers},
 
-		{Method: get, Paths: operator("/push/state"), Access: adminRead, Do: op.getPushStats},
+		{Method: get, Paths: operator("/push/state"), Access: adminRead, OneNode: true, Do: op.getPushStats},
 		{Method: get, Paths: operator("/switches"), Access: publicAccess, Do: op.getSwitches},
 		{Method: put, Paths: operator("/switches"), Access: switchWrite, Do: op.setSwitch},
-		{Method: get, Paths: operator("/metrics"), Access: publicAccess, Do: op.metrics},
-		{Method: get, Paths: operator("/distro/client"), Access: publicAccess, Do: op.getOwner},
-		{Method: get, Paths: operator("/servers"), Access: publicAccess, Do: op.listServers},
-		{Method: put, Paths: operator("/log"), Access: adminWrite, Do: op.setLogLevel},
+		{Method: get, Paths: operator("/metrics"), Access: publicAccess, OneNode: true, Do: op.metrics},
+		{Method: get, Paths: operator("/distro/client"), Access: publicAccess, OneNode: true, Do: op.getOwner},
+		{Method: get, Paths: operator("/servers"), Access: publicAccess, OneNode: true, Do: op.listServers},
+		{Method: put, Paths: operator("/log"), Access: adminWrite, OneNode: true, Do: op.setLogLevel},
 	}
 	closed, standard := v1Precheck(d.Naming), d.validateWith(true, (*validator).checkStandard)
 	for i := range rows {
@@ -189,7 +189,7 @@ func v2Routes(d Deps) []middleware.Route {
 
 		{Method: get, Paths: operator("/switches"), Access: publicAccess, Do: op.getSwitches},
 		{Method: put, Paths: operator("/switches"), Access: switchWrite, Do: op.setSwitchV2},
-		{Method: get, Paths: operator("/metrics"), Access: publicAccess, Do: op.metricsV2},
+		{Method: get, Paths: operator("/metrics"), Access: publicAccess, OneNode: true, Do: op.metricsV2},
 	}
 	return d.withDefaults(dialect.V2, rows)
 }
@@ -262,11 +262,11 @@ func adminRoutes(d Deps) []middleware.Route {
 		{Method: get, Path: ns + "client/subscribe/list", Access: adminRead, Do: cl.listSubscriptionsV3},
 		{Method: get, Path: ns + "client/service/publisher/list", Access: adminRead, Do: cl.listPublishersV3},
 		{Method: get, Path: ns + "client/service/subscriber/list", Access: adminRead, Do: cl.listSubscribersV3},
-		{Method: get, Path: ns + "client/distro", Access: adminRead, Do: op.getOwner},
+		{Method: get, Path: ns + "client/distro", Access: adminRead, OneNode: true, Do: op.getOwner},
 
 		{Method: get, Path: ns + "ops/switches", Access: adminRead, Do: op.getSwitchesV3},
 		{Method: put, Path: ns + "ops/switches", Access: switchWrite, Do: op.setSwitchV2},
-		{Method: get, Path: ns + "ops/metrics", Access: adminRead, Do: op.metricsV3},
-		{Method: put, Path: ns + "ops/log", Access: adminWrite, Do: dialect.Saying("ok", op.setLogLevel)},
+		{Method: get, Path: ns + "ops/metrics", Access: adminRead, OneNode: true, Do: op.metricsV3},
+		{Method: put, Path: ns + "ops/log", Access: adminWrite, OneNode: true, Do: dialect.Saying("ok", op.setLogLevel)},
 	}))
 }

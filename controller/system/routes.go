@@ -64,7 +64,10 @@ const safeParams = `
 
 // Routes returns the health, state, cluster and namespace routes.
 func Routes(d Deps) []middleware.Route {
-	nacos := dialect.NacosRows(slices.Concat(serverRoutes(d), clusterRoutes(d), namespaceRoutes(d), v3Routes(d), adminRoutes(d), unsupportedRoutes(d.Unsupported)))
+	nacos := dialect.NacosRows(slices.Concat(
+		middleware.OnOneNode(slices.Concat(serverRoutes(d), clusterRoutes(d))),
+		namespaceRoutes(d), v3Routes(d), adminRoutes(d), unsupportedRoutes(d.Unsupported),
+	))
 	return middleware.DeclareSafe(safeParams, append(nacos, consoleRoutes(d)...))
 }
 
@@ -152,9 +155,9 @@ func v3Routes(d Deps) []middleware.Route {
 	const server3, space, cluster = "/v3/console/server/", "/v3/console/core/namespace", "/v3/console/core/cluster/"
 	s, n, c := &serverHandlers{d}, &namespaceHandlers{d}, &memberHandlers{d}
 	rows := []middleware.Route{
-		{Method: get, Path: "/v3/console/health/liveness", Access: publicAccess, Do: liveness("ok")},
-		{Method: get, Path: "/v3/console/health/readiness", Access: publicAccess, Do: s.readiness("ok")},
-		{Method: get, Path: server3 + "state", Dialect: dialect.V3Bare, Access: publicAccess, Do: s.stateV3},
+		{Method: get, Path: "/v3/console/health/liveness", Access: publicAccess, OneNode: true, Do: liveness("ok")},
+		{Method: get, Path: "/v3/console/health/readiness", Access: publicAccess, OneNode: true, Do: s.readiness("ok")},
+		{Method: get, Path: server3 + "state", Dialect: dialect.V3Bare, Access: publicAccess, OneNode: true, Do: s.stateV3},
 		{Method: get, Path: server3 + "announcement", Access: publicAccess, Do: s.announcementV3},
 		{Method: get, Path: server3 + "guide", Access: publicAccess, Do: dialect.Unwrapped(s.guide)},
 
@@ -165,7 +168,7 @@ func v3Routes(d Deps) []middleware.Route {
 		{Method: put, Path: space, Access: namespaceWrite, Do: n.updateV2},
 		{Method: del, Path: space, Access: namespaceWrite, Do: n.remove},
 
-		{Method: get, Path: cluster + "nodes", Access: clusterRead, Do: c.listV3},
+		{Method: get, Path: cluster + "nodes", Access: clusterRead, OneNode: true, Do: c.listV3},
 		{Method: post, Path: cluster + "server/leave", Access: clusterWrite, Do: unsupported(d.Unsupported, "to remove a node, change the cluster's member list")},
 	}
 	return dialect.V3Rows(middleware.Core, rows)
@@ -177,9 +180,9 @@ func adminRoutes(d Deps) []middleware.Route {
 	const core = "/v3/admin/core/"
 	s, n, c, o, l := &serverHandlers{d}, &namespaceHandlers{d}, &memberHandlers{d}, &operatorHandlers{d}, &loaderHandlers{d}
 	return dialect.ProgramRows(middleware.Core, []middleware.Route{
-		{Method: get, Path: core + "state", Access: publicAccess, Do: s.stateV3},
-		{Method: get, Path: core + "state/liveness", Access: publicAccess, Do: liveness("ok")},
-		{Method: get, Paths: []string{core + "state/readiness", core + "ops/readiness"}, Access: publicAccess, Do: s.readiness("ok")}, // the maintainer SDK uses ops/readiness
+		{Method: get, Path: core + "state", Access: publicAccess, OneNode: true, Do: s.stateV3},
+		{Method: get, Path: core + "state/liveness", Access: publicAccess, OneNode: true, Do: liveness("ok")},
+		{Method: get, Paths: []string{core + "state/readiness", core + "ops/readiness"}, Access: publicAccess, OneNode: true, Do: s.readiness("ok")}, // the maintainer SDK uses ops/readiness
 
 		{Method: get, Path: core + "namespace/list", Access: namespaceList, Do: n.listV3},
 		{Method: get, Path: core + "namespace/check", Access: namespaceList, Do: n.countByID},
@@ -188,20 +191,20 @@ func adminRoutes(d Deps) []middleware.Route {
 		{Method: put, Path: core + "namespace", Access: namespaceWrite, Do: n.updateAsAdmin},
 		{Method: del, Path: core + "namespace", Access: namespaceWrite, Do: n.remove},
 
-		{Method: get, Path: core + "cluster/node/self", Access: adminRead, Do: c.selfV2},
-		{Method: get, Path: core + "cluster/node/list", Access: adminRead, Do: c.listV2},
-		{Method: put, Path: core + "cluster/node/list", Access: adminWrite, Do: c.updateV2},
-		{Method: put, Path: core + "cluster/lookup", Access: adminWrite, Do: c.switchLookupV2},
+		{Method: get, Path: core + "cluster/node/self", Access: adminRead, OneNode: true, Do: c.selfV2},
+		{Method: get, Path: core + "cluster/node/list", Access: adminRead, OneNode: true, Do: c.listV2},
+		{Method: put, Path: core + "cluster/node/list", Access: adminWrite, OneNode: true, Do: c.updateV2},
+		{Method: put, Path: core + "cluster/lookup", Access: adminWrite, OneNode: true, Do: c.switchLookupV2},
 
-		{Method: get, Path: core + "ops/ids", Access: adminRead, Do: dialect.Unwrapped(o.idsV2)},
-		{Method: post, Path: core + "ops/raft", Access: adminWrite, Do: o.runRaftCommandV3},
-		{Method: put, Path: core + "ops/log", Access: adminWrite, Do: dialect.Saying(nil, o.setLogLevelV3)},
+		{Method: get, Path: core + "ops/ids", Access: adminRead, OneNode: true, Do: dialect.Unwrapped(o.idsV2)},
+		{Method: post, Path: core + "ops/raft", Access: adminWrite, OneNode: true, Do: o.runRaftCommandV3},
+		{Method: put, Path: core + "ops/log", Access: adminWrite, OneNode: true, Do: dialect.Saying(nil, o.setLogLevelV3)},
 
-		{Method: get, Path: core + "loader/current", Access: loaderRead, Do: l.listConnections},
-		{Method: get, Path: core + "loader/cluster", Access: loaderRead, Do: l.listLoadsV3},
-		{Method: post, Path: core + "loader/reloadCurrent", Access: loaderWrite, Do: dialect.Saying(nil, l.shedConnections)},
-		{Method: post, Path: core + "loader/smartReloadCluster", Access: loaderWrite, Do: l.balanceV3},
-		{Method: post, Path: core + "loader/reloadClient", Access: loaderWrite, Do: dialect.Saying(nil, l.redirect)},
+		{Method: get, Path: core + "loader/current", Access: loaderRead, OneNode: true, Do: l.listConnections},
+		{Method: get, Path: core + "loader/cluster", Access: loaderRead, OneNode: true, Do: l.listLoadsV3},
+		{Method: post, Path: core + "loader/reloadCurrent", Access: loaderWrite, OneNode: true, Do: dialect.Saying(nil, l.shedConnections)},
+		{Method: post, Path: core + "loader/smartReloadCluster", Access: loaderWrite, OneNode: true, Do: l.balanceV3},
+		{Method: post, Path: core + "loader/reloadClient", Access: loaderWrite, OneNode: true, Do: dialect.Saying(nil, l.redirect)},
 	})
 }
 
@@ -211,7 +214,7 @@ func consoleRoutes(d Deps) []middleware.Route {
 	return dialect.ExtRows(middleware.Core, []middleware.Route{
 		{Method: http.MethodGet, Path: "/namespace/policies", Access: namespaceList.Open(), Do: n.listPolicies},
 		{Method: http.MethodPut, Path: "/namespace/policy", Access: namespaceWrite.OrOwner(), Do: n.setPolicy},
-		{Method: http.MethodGet, Path: "/settings", Access: adminRead.Open(), Do: s.getSettings},
+		{Method: http.MethodGet, Path: "/settings", Access: adminRead.Open(), OneNode: true, Do: s.getSettings},
 		{Method: http.MethodGet, Path: "/cluster", Access: clusterRead.Open(), Do: c.clusterStatus},
 		{Method: http.MethodGet, Path: "/cluster/compared", Access: clusterRead.Open(), Do: c.compareNodes},
 	})

@@ -100,7 +100,7 @@ func (s *Service) peerStatus(draining *bool) peerStatus {
 // applyAndGetStatus sets this node's drain state, unless draining is nil, and returns its status.
 func (s *Service) applyAndGetStatus(draining *bool) Status {
 	if draining != nil && s.o.On.Swap(*draining) != *draining {
-		s.o.Logger.Info("drain state changed by operator", "drained", *draining)
+		s.o.Logger.Info("drain state changed", "drained", *draining)
 		s.wakeLoop()
 	}
 	st := Status{Node: s.o.Self, Draining: s.o.On.Load(), Ready: s.o.Ready() == nil, Leader: s.isLeader(), Connections: s.o.Clients.Count()}

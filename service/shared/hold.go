@@ -45,12 +45,15 @@ func (f *Follower) exchange(ctx context.Context, scan bool) {
 	}
 }
 
-// Join adopts the data that the peers hold. Call it before the node serves clients. It never fails,
-// because Run repeats the exchange.
+// Join adopts the data that the peers hold, and reads the changes that they could not report to this node
+// yet. Call it before the node serves clients. It never fails, because Run repeats both steps.
 func (f *Follower) Join(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	f.exchange(ctx, true)
+	scan, cancelScan := context.WithTimeout(ctx, reportTimeout)
+	defer cancelScan()
+	f.logFailure(scan, f.o.DB.Sync(scan, persistence.SyncScope{Modified: true}))
 	return nil
 }
 

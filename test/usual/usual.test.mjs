@@ -32,8 +32,8 @@ after(() => java?.stop());
 const { skip, at } = on;
 
 /** Logs in and opens three tabs. Nothing reloads the tabs content and instances, so they depend on live updates. */
-async function openConsole(expectedErrors = []) {
-  const allow = [/^401 GET .*\/me$/, ...expectedErrors];
+async function openConsole() {
+  const allow = [/^401 GET .*\/me$/];
   const editor = await on.open({ allow });
   await editor.goto(at(configPage));
   assert.equal(await editor.evaluate(() => isSecureContext), false);
@@ -182,7 +182,7 @@ test('the status of a rollout shows a write that nginx sent to another node', { 
 
 // Replacing every node includes the leader, the owner of the service, and the node that has the console's stream.
 test('the same work continues while each node is replaced', { skip }, async () => {
-  const tabs = await openConsole([/^503 GET /]); // nginx also sends requests to a node that is starting
+  const tabs = await openConsole();
   for (const i of [0, 1, 2]) {
     await on.server.destroy(i);
     await dailyWork(tabs, `without node ${i}`);

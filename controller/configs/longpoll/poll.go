@@ -43,6 +43,9 @@ var noCacheHeaders = dialect.NoCache(0)
 //nolint:gochecknoglobals // read-only, allocated once
 var unchangedResponse = &middleware.Raw{ContentType: middleware.JSONUTF8}
 
+// Unchanged ends a long poll early. The client then polls again.
+func Unchanged(*middleware.Request) (any, error) { return unchangedResponse, nil }
+
 // listen handles a listen request. It responds immediately if a config has already changed or the
 // client does not want to wait. Otherwise it waits for a change or the timeout. In fixed polling
 // mode, a client that wants to wait gets no response until the timeout, even after a change.

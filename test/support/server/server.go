@@ -24,7 +24,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -168,28 +167,6 @@ func (s *Server) Running() bool {
 		return false
 	default:
 		return true
-	}
-}
-
-// Stop sends SIGTERM and waits for the process to exit. A nonzero exit code fails the test.
-func (s *Server) Stop() {
-	s.t.Helper()
-	s.requireProcess()
-	_ = s.cmd.Process.Signal(syscall.SIGTERM)
-	select {
-	case <-s.done:
-	case <-time.After(wait.Limit):
-		s.t.Errorf("pharos did not stop within %v of SIGTERM; what it waits for is in its log", wait.Limit)
-		_ = s.cmd.Process.Signal(syscall.SIGQUIT) // Go writes the stacks of all goroutines
-		select {
-		case <-s.done:
-		case <-time.After(time.Second):
-		}
-		s.Kill()
-		return
-	}
-	if code := s.cmd.ProcessState.ExitCode(); code != 0 {
-		s.t.Errorf("pharos ended with code %d after SIGTERM", code)
 	}
 }
 

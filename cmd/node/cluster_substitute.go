@@ -1,0 +1,41 @@
+package node
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/pharos-registry/pharos/consistency/raftlog"
+	"github.com/pharos-registry/pharos/middleware"
+)
+
+// relayReadiness implements middleware.Readiness with the readiness table.
+type relayReadiness struct{ cluster *clusterPart }
+
+// NeedsSubstitute implements middleware.Readiness.
+func (r relayReadiness) NeedsSubstitute() bool {
+	return r.cluster.check(relays) != nil && r.cluster.check(neverRelays) == nil
+}
+
+// IsAboutToServe implements middleware.Readiness. A node that has found no quorum may wait for hours.
+func (r relayReadiness) IsAboutToServe(m middleware.Module) bool {
+	p := r.cluster
+	err := p.checkModule(m)
+	isStarting := errors.Is(err, errCatchingUp) || errors.Is(err, errLoading) || errors.Is(err, errInstancesNotLoaded)
+	return isStarting && (!p.startedLeaderless.Load() || p.raft.HasLeader())
+}
+
+// IsEmpty implements middleware.Readiness.
+func (r relayReadiness) IsEmpty() bool { return !r.cluster.hasStoredData() }
+
+// HasLog implements middleware.Readiness.
+func (r relayReadiness) HasLog() bool { return r.cluster.resumed }
+
+// CanSubstitute implements middleware.Readiness. The other node may not know yet that it was removed, or
+// that its log is from another cluster. In both cases, it is missing from this cluster's Raft group.
+func (r relayReadiness) CanSubstitute(id, addr string, hasLog bool) bool {
+	p := r.cluster
+	if p.portsClosing.Load() || p.check(noDiscovery|noConfigs|notReady) != nil || p.members.View().Left(id, addr) {
+		return false
+	}
+	return !hasLog || slices.ContainsFunc(p.raft.Stats().Servers, func(s raftlog.Server) bool { return s.ID == id })
+}

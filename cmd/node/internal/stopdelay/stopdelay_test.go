@@ -1,0 +1,44 @@
+package stopdelay
+
+import (
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/consistency/peer"
+)
+
+func TestDecide(t *testing.T) {
+	type peers = []cluster.Answer[status]
+	up := func(seconds time.Duration) cluster.Answer[status] {
+		return cluster.Answer[status]{Value: status{Listening: seconds * time.Second}}
+	}
+	stopping := func(seconds time.Duration) cluster.Answer[status] {
+		return cluster.Answer[status]{Value: status{Listening: seconds * time.Second, Stopping: true}}
+	}
+	unreachable := cluster.Answer[status]{Err: peer.ErrUnreachable}
+	for _, c := range []struct {
+		name     string
+		readyFor time.Duration
+		peers    peers
+		want     verdict
+	}{
+		{"no other node", time.Hour, nil, alone},
+		{"first node of a rolling restart", time.Hour, peers{up(600), up(600)}, peerInUse},
+		{"second node", time.Hour, peers{up(1), up(600)}, peerInUse},
+		{"third node", time.Hour, peers{up(3), up(1)}, needed},
+		{"a long poll may keep the older peer skipped", time.Hour, peers{up(13), up(11)}, needed},
+		{"both peers are back in use", time.Hour, peers{up(14), up(12)}, peerInUse},
+		{"15 seconds between the nodes", time.Hour, peers{up(31), up(15)}, peerInUse},
+		{"all nodes started together", 2 * time.Second, peers{up(3), up(3)}, peerInUse},
+		{"the whole cluster stops", time.Hour, peers{stopping(3), stopping(1)}, alone},
+		{"the only established peer stops too", time.Hour, peers{stopping(600), up(1)}, needed},
+		{"one peer is unreachable", time.Hour, peers{unreachable, up(1)}, needed},
+		{"a peer runs 0.7.0", time.Hour, peers{up(1), {Err: peer.ErrNoHandler}}, peerInUse},
+		{"all peers are unreachable", time.Hour, peers{unreachable, unreachable}, alone},
+	} {
+		if got := decide(c.readyFor, c.peers); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,94 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/node/internal/httpstop"
+	"github.com/pharos-registry/pharos/cmd/node/internal/stopdelay"
+	"github.com/pharos-registry/pharos/cmd/settings"
+)
+
+// shutdown stops a running node. Its HTTP requests end first, so that they are served by a complete node.
+type shutdown struct {
+	node      *Node
+	ports     []*httpstop.Port
+	stopParts func() // cancels the context of the loops and the other servers
+}
+
+// run stops the node when requested is canceled, or when running is canceled because a part has failed.
+func (s *shutdown) run(requested, running context.Context) {
+	n := s.node
+	select {
+	case <-requested.Done():
+		n.env.log.Info("server is stopping", "cause", context.Cause(requested).Error())
+	case <-running.Done():
+	}
+	if d := n.cluster.stopDelay; d != nil {
+		d.MarkStopping()
+		if n.env.nextSignal != nil && running.Err() == nil && d.IsNeeded(running) {
+			s.delay(running, d)
+		}
+	}
+	n.cluster.portsClosing.Store(true)
+	limit := n.env.settings.Limits.Drain
+	drain, cancel := context.WithTimeout(context.WithoutCancel(running), limit)
+	defer cancel()
+	httpstop.Quiesce(s.ports, s.closeLongPolls, func() bool { return n.cluster.relay.Active() > 0 })
+	s.stopParts()
+	if !httpstop.Shutdown(drain, s.ports) {
+		n.env.log.Warn("graceful shutdown timed out; aborting in-flight requests", "drain", limit)
+	}
+}
+
+// delay keeps serving HTTP until a proxy uses the other nodes again. It drains the node meanwhile, so
+// that a supervisor that loses patience kills neither the leader nor gRPC connections.
+func (s *shutdown) delay(ctx context.Context, d *stopdelay.Delay) {
+	e := s.node.env
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	context.AfterFunc(e.nextSignal(), func() { cancel(errors.New("another signal")) }) //nolint:contextcheck // only the signal cancels that context
+	announceStop(&e.settings)
+	e.log.Info("delaying the stop, because a proxy may still be skipping the other nodes after their restart",
+		"limit", stopdelay.Limit.String(), "hint", "send the signal again to stop now")
+	began := time.Now()
+	_, _ = s.node.operations.diagnosisDeps.Drain.Start(ctx, "", true) // A forced drain of this node cannot fail.
+	cause := d.Wait(ctx)
+	e.log.Info("the delay has ended", "cause", cause, "took", time.Since(began).Round(time.Millisecond).String())
+}
+
+func (s *shutdown) closeLongPolls() {
+	if err := s.node.config.longPolls.Close(); err != nil {
+		s.node.env.log.Warn("failed to close long polls", "error", err)
+	}
+}
+
+// maxStopTime returns how long a delayed stop can take.
+func maxStopTime(set *settings.Settings) time.Duration {
+	const cleanupTime = 15 * time.Second
+	return stopdelay.Limit + set.Limits.Drain + cleanupTime
+}
+
+// announceStop dates the lock file to the time by which this process will have exited.
+func announceStop(set *settings.Settings) {
+	exit := time.Now().Add(maxStopTime(set))
+	_ = os.Chtimes(filepath.Join(set.Data.Dir, lockFileName), exit, exit) // A successor then fails instead of waiting.
+}
+
+// awaitPredecessor waits until a server that is delaying its stop has released the data directory. A
+// restart script may allow only for the time of an immediate stop.
+func awaitPredecessor(e *env) {
+	dir := e.settings.Data.Dir
+	info, err := os.Stat(filepath.Join(dir, lockFileName))
+	if err != nil || time.Until(info.ModTime()) <= 0 || !isDataDirLocked(dir) {
+		return
+	}
+	e.log.Info("waiting for the previous server to stop", "data", dir)
+	deadline := time.Now().Add(min(time.Until(info.ModTime()), maxStopTime(&e.settings)))
+	for isDataDirLocked(dir) && time.Now().Before(deadline) {
+		time.Sleep(50 * time.Millisecond)
+	}
+}

@@ -1,0 +1,207 @@
+//go:build linux
+
+package cluster
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/test/support/database"
+	"github.com/pharos-registry/pharos/test/support/need"
+	"github.com/pharos-registry/pharos/test/support/oneserver"
+	"github.com/pharos-registry/pharos/test/support/server"
+	"github.com/pharos-registry/pharos/test/support/wait"
+)
+
+const adminPassword = "A-long-pass-42"
+
+// needIdleMachine skips a test that depends on the server's short time limits, except under make usual. For
+// example, a write waits only half a second for the other nodes.
+func needIdleMachine(t *testing.T) {
+	t.Helper()
+	if os.Getenv("PHAROS_TEST_IDLE") == "" {
+		need.Target(t, "usual")
+	}
+}
+
+// TestRoutineBehindNginx checks that clients behind a bare nginx notice no routine operation.
+func TestRoutineBehindNginx(t *testing.T) {
+	needIdleMachine(t)
+	for name, kind := range map[string]database.Kind{"embedded": "", "MySQL": database.MySQL} {
+		t.Run(name, func(t *testing.T) {
+			s := startNginxSite(t, kind)
+			s.perform("a first start with a late node", func() { s.startEmpty(2) })
+			s.perform("a rolling restart", s.restartEach)
+			s.perform("the replacement of a node", func() {
+				s.nodes[1].StopPatiently()
+				noError(t, os.RemoveAll(s.nodes[1].Dir))
+				s.startEmpty(1)
+			})
+			s.perform("kill -9", s.killAndRestart)
+			s.perform("growth to five nodes", s.grow)
+		})
+	}
+}
+
+// nginxSite is a cluster behind nginx, with a checker as its client.
+type nginxSite struct {
+	t        *testing.T
+	nodes    []*server.Server
+	settings map[string]string
+	nginx    *nginx
+	checker  *oneserver.Checker
+	killed   time.Time // requests that began earlier may have been in flight
+}
+
+// startNginxSite starts two of three nodes.
+func startNginxSite(t *testing.T, kind database.Kind) *nginxSite {
+	t.Helper()
+	settings := map[string]string{"nacos.core.auth.enabled": "true", "pharos.auth.admin.password": adminPassword}
+	if kind != "" {
+		db := kind.Start(t)
+		maps.Copy(settings, db.Settings(db.Create(databaseName)))
+		settings["pharos.cluster.secret"] = ""
+	}
+	c := server.NewCluster(t, siteSize, server.ClusterOptions{Settings: settings})
+	s := &nginxSite{t: t, nodes: c.Nodes, settings: c.Settings}
+	for _, n := range s.nodes[:2] {
+		n.Launch()
+	}
+	for _, n := range s.nodes[:2] {
+		n.WaitReady(wait.Limit)
+	}
+	s.nginx = startNginx(t, s.nodes)
+	var err error
+	s.checker, err = oneserver.Start(t.Context(), s.nginx.base+"/nacos", "nacos", adminPassword)
+	noError(t, err)
+	t.Cleanup(s.checker.Stop)
+	return s
+}
+
+// perform runs an operation, and checks the clients until nginx uses every node again.
+func (s *nginxSite) perform(name string, operation func()) {
+	before := s.checker.Requests()
+	noError(s.t, s.checker.AwaitRound(s.t.Context()))
+	operation()
+	s.nginx.awaitUse(s.nodes)
+	noError(s.t, s.checker.AwaitRound(s.t.Context()))
+	inFlight := 0
+	for _, a := range s.checker.TakeAnomalies() {
+		if a.Kind == oneserver.Error && a.Began.Before(s.killed) {
+			inFlight++
+		} else {
+			s.t.Errorf("%s: %s", name, a)
+		}
+	}
+	s.t.Logf("%s: %d requests, of which %d failed in flight", name, s.checker.Requests()-before, inFlight)
+}
+
+// startEmpty starts a node that has no data. nginx is reloaded as soon as the port is open, because it would
+// otherwise skip the node during its whole startup.
+func (s *nginxSite) startEmpty(i int) {
+	n := s.nodes[i]
+	n.Launch()
+	wait.True(s.t, "the node is listening", func() bool {
+		return (&node{Server: n, client: http.DefaultClient}).call(s.t.Context(), http.MethodGet, "/v1/console/health/liveness", nil).ok()
+	})
+	s.nginx.reload(s.nodes)
+	n.WaitReady(wait.Limit)
+}
+
+// restartEach waits only for readiness.
+func (s *nginxSite) restartEach() {
+	for _, n := range s.nodes {
+		n.StopPatiently()
+		n.Restart()
+	}
+}
+
+func (s *nginxSite) killAndRestart() {
+	s.nodes[0].Kill()
+	s.killed = time.Now()
+	noError(s.t, s.checker.AwaitRound(s.t.Context()))
+	s.nodes[0].Restart()
+}
+
+func (s *nginxSite) grow() {
+	for range 2 {
+		settings := maps.Clone(s.settings)
+		settings["pharos.cluster.join"] = s.nodes[0].Addr()
+		delete(settings, "nacos.member.list")
+		s.nodes = append(s.nodes, server.New(s.t, server.Options{Settings: settings}))
+		s.startEmpty(len(s.nodes) - 1)
+	}
+	s.t.Cleanup(s.checker.Stop) // the clients must stop before the new nodes
+}
+
+// nginx is a running nginx with an upstream block, proxy_pass, and a log of the servers that it has tried.
+type nginx struct {
+	t       *testing.T
+	dir     string
+	port    int
+	base    string
+	process *os.Process
+}
+
+func startNginx(t *testing.T, nodes []*server.Server) *nginx {
+	t.Helper()
+	x := &nginx{t: t, dir: t.TempDir(), port: server.FreePort(t)}
+	x.base = fmt.Sprint("http://127.0.0.1:", x.port)
+	x.configure(nodes)
+	cmd := exec.Command(need.Program(t, "nginx"), "-p", x.dir, "-e", "error.log", "-c", "nginx.conf") //nolint:noctx // the cleanup stops the workers too
+	noError(t, cmd.Start())
+	x.process = cmd.Process
+	t.Cleanup(func() {
+		_ = x.process.Signal(syscall.SIGTERM)
+		_ = cmd.Wait()
+	})
+	wait.True(t, "nginx is listening", func() bool {
+		_, err := os.Stat(filepath.Join(x.dir, "nginx.pid"))
+		return err == nil
+	})
+	return x
+}
+
+func (x *nginx) configure(nodes []*server.Server) {
+	var servers, paths strings.Builder
+	for _, n := range nodes {
+		fmt.Fprintf(&servers, "server %s; ", n.Addr())
+	}
+	for _, name := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
+		fmt.Fprintf(&paths, "%s_temp_path tmp; ", name)
+	}
+	conf := fmt.Sprintf(`daemon off; pid nginx.pid; events {}
+		http {
+			%s log_format tried '$upstream_addr $status'; access_log access.log tried;
+			upstream pharos { %s }
+			server { listen 127.0.0.1:%d; location / { proxy_pass http://pharos; } }
+		}`, &paths, &servers, x.port)
+	noError(x.t, os.WriteFile(filepath.Join(x.dir, "nginx.conf"), []byte(conf), 0o600))
+}
+
+func (x *nginx) reload(nodes []*server.Server) {
+	x.configure(nodes)
+	noError(x.t, x.process.Signal(syscall.SIGHUP))
+}
+
+// awaitUse waits until each node has served another request.
+func (x *nginx) awaitUse(nodes []*server.Server) {
+	read := func() string {
+		log, _ := os.ReadFile(filepath.Join(x.dir, "access.log")) // a missing log is empty
+		return string(log)
+	}
+	offset := len(read())
+	wait.True(x.t, "nginx uses every node", func() bool {
+		added := read()[offset:]
+		return !slices.ContainsFunc(nodes, func(n *server.Server) bool { return !strings.Contains(added, n.Addr()+" 200") })
+	})
+}

@@ -1,0 +1,211 @@
+// Package oneserver checks whether an address behaves like one server that never stops. It acts as
+// scripts and 1.x SDKs do, sends each request on a new connection, and never repeats a request.
+package oneserver
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/pharos-registry/pharos/test/support/wait"
+)
+
+// Kind classifies an anomaly.
+type Kind string
+
+// The kinds of anomalies.
+const (
+	Error Kind = "error"      // an unexpected status, or no response
+	Stale Kind = "stale read" // a read misses a write that was acknowledged before the read began
+	Short Kind = "short list" // a list omits instances that send heartbeats
+)
+
+// Anomaly is a response that one server would not have given.
+type Anomaly struct {
+	Kind   Kind
+	Began  time.Time // when the request was sent
+	Detail string
+}
+
+func (a Anomaly) String() string {
+	return fmt.Sprintf("%s %s: %s", a.Began.Format("15:04:05.000"), a.Kind, a.Detail)
+}
+
+// errCounted ends a round after a failure that is already among the anomalies.
+var errCounted = errors.New("a request failed")
+
+// Checker sends the requests and collects the anomalies.
+type Checker struct {
+	base, user, password string
+
+	client   *http.Client
+	token    string // from the first login, which an SDK keeps for hours
+	requests atomic.Int64
+	rounds   []*atomic.Int64 // completed by each activity
+	heard    atomic.Int64    // the version that the listener has
+	stop     context.CancelFunc
+	wg       sync.WaitGroup
+
+	mu        sync.Mutex // guards anomalies
+	anomalies []Anomaly
+}
+
+// Start begins to check the server at base, such as http://127.0.0.1:8000/nacos. The user must be an
+// administrator. The caller must call Stop.
+func Start(ctx context.Context, base, user, password string) (*Checker, error) {
+	c := &Checker{base: base, user: user, password: password}
+	c.client = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: wait.Limit}
+	if err := c.prepare(ctx); err != nil {
+		return nil, fmt.Errorf("%w: %v", err, c.TakeAnomalies())
+	}
+	ctx, c.stop = context.WithCancel(ctx)
+	for _, a := range c.activities() {
+		rounds := new(atomic.Int64)
+		if !a.waits {
+			c.rounds = append(c.rounds, rounds)
+		}
+		c.wg.Go(func() { repeat(ctx, a, rounds) })
+	}
+	return c, nil
+}
+
+func repeat(ctx context.Context, a activity, rounds *atomic.Int64) {
+	for ctx.Err() == nil {
+		next := time.After(a.period)
+		_ = a.round(ctx, int(rounds.Load())+1) // The failure is among the anomalies.
+		rounds.Add(1)
+		select {
+		case <-ctx.Done():
+		case <-next:
+		}
+	}
+}
+
+// AwaitRound waits until each activity has begun and completed a round.
+func (c *Checker) AwaitRound(ctx context.Context) error {
+	var before []int64
+	for _, rounds := range c.rounds {
+		before = append(before, rounds.Load())
+	}
+	return wait.Poll(ctx, func() error {
+		for i, rounds := range c.rounds {
+			if rounds.Load() < before[i]+2 {
+				return fmt.Errorf("activity %d has not completed a round", i)
+			}
+		}
+		return nil
+	})
+}
+
+// Stop ends the check.
+func (c *Checker) Stop() {
+	c.stop()
+	c.wg.Wait()
+}
+
+// Requests returns the number of requests so far.
+func (c *Checker) Requests() int64 { return c.requests.Load() }
+
+// TakeAnomalies returns the anomalies since the previous call.
+func (c *Checker) TakeAnomalies() []Anomaly {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	taken := c.anomalies
+	c.anomalies = nil
+	return taken
+}
+
+func (c *Checker) record(kind Kind, began time.Time, format string, args ...any) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.anomalies = append(c.anomalies, Anomaly{kind, began, fmt.Sprintf(format, args...)})
+}
+
+// request describes one call of the API.
+type request struct {
+	method, path string
+	params       url.Values
+	token        string // "" selects the administrator's first token
+	allowed      []int  // statuses other than 200 that are not errors
+}
+
+// response is the result of a request.
+type response struct {
+	began  time.Time
+	status int
+	body   string
+}
+
+// send sends r. It records an anomaly and returns errCounted if the status is unexpected.
+func (c *Checker) send(ctx context.Context, r *request) (response, error) {
+	c.requests.Add(1)
+	out := response{began: time.Now()}
+	err := c.exchange(ctx, r, &out)
+	switch {
+	case ctx.Err() != nil:
+		return out, ctx.Err()
+	case err != nil:
+		c.record(Error, out.began, "%s %s: %v", r.method, r.path, errors.Unwrap(err))
+	case out.status != http.StatusOK && !slices.Contains(r.allowed, out.status):
+		c.record(Error, out.began, "%s %s: %d %.200q", r.method, r.path, out.status, out.body)
+	default:
+		return out, nil
+	}
+	return out, errCounted
+}
+
+func (c *Checker) exchange(ctx context.Context, r *request, out *response) error {
+	query, form := r.params.Encode(), ""
+	if r.method == http.MethodPost || r.method == http.MethodPut {
+		query, form = "", query
+	}
+	req, err := http.NewRequestWithContext(ctx, r.method, c.base+r.path+"?"+query, strings.NewReader(form))
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	if r.path == listenPath {
+		req.Header.Set("Long-Pulling-Timeout", "30000")
+	}
+	if r.token != "" {
+		req.Header.Set("Authorization", "Bearer "+r.token)
+	} else if r.path != loginPath {
+		req.Header.Set("Authorization", "Bearer "+c.token)
+	}
+	resp, err := c.client.Do(req)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	body, err := io.ReadAll(resp.Body)
+	if err != nil {
+		return fmt.Errorf("failed to read the response: %w", err)
+	}
+	out.status, out.body = resp.StatusCode, string(body)
+	return nil
+}
+
+// write sends a request whose response matters only if it is an error.
+func (c *Checker) write(ctx context.Context, method, path string, params url.Values) error {
+	_, err := c.send(ctx, &request{method: method, path: path, params: params})
+	return err
+}
+
+// decode sends r, and decodes its JSON response into v.
+func (c *Checker) decode(ctx context.Context, r *request, v any) (response, error) {
+	out, err := c.send(ctx, r)
+	if err == nil && json.Unmarshal([]byte(out.body), v) != nil {
+		c.record(Error, out.began, "%s %s: unreadable response %.200q", r.method, r.path, out.body)
+		return out, errCounted
+	}
+	return out, err
+}
