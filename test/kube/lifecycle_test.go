@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/pharos-registry/pharos/test/support/oneserver"
 	"github.com/pharos-registry/pharos/test/support/server"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
@@ -63,6 +64,23 @@ func TestScale(t *testing.T) {
 	sh.run(steps[1])
 	load.verify(sh.awaitCluster("pharos", 3))
 	sh.checkOutput("kubectl get pods -o name | wc -l; kubectl get pvc -o name | wc -l", "3\n3")
+}
+
+// The test is not parallel, because a write waits only half a second for the other pods.
+func TestRestartIsInvisible(t *testing.T) {
+	sh := newNamespace(t).withRelease(currentRelease(t))
+	password := sh.install("--set env.NACOS_AUTH_ENABLE=true")
+	sh.awaitCluster("pharos", 3)
+	checker, err := oneserver.Start(t.Context(), "http://"+sh.serviceIP("pharos")+":8848/nacos", "nacos", password)
+	must(t, err)
+	defer checker.Stop()
+	sh.run("kubectl rollout restart statefulset pharos")
+	sh.awaitCluster("pharos", 3)
+	must(t, checker.AwaitRound(t.Context()))
+	for _, anomaly := range checker.TakeAnomalies() {
+		t.Error(anomaly)
+	}
+	t.Logf("%d requests", checker.Requests())
 }
 
 func TestDeletedLeader(t *testing.T) {

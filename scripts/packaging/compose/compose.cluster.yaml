@@ -4,7 +4,7 @@ name: pharos-cluster
 x-node: &node
   image: pharos:@VERSION@
   restart: unless-stopped
-  stop_grace_period: 30s
+  stop_grace_period: 45s # a node can delay its stop by 12 seconds
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

@@ -30,6 +30,8 @@ spec:
       {{- include "pharos.podMetadata" . | nindent 6 }}
     spec:
       {{- include "pharos.pod" . | nindent 6 }}
+      # A node can delay its stop by 12 seconds, in addition to the preStop hook and its requests.
+      terminationGracePeriodSeconds: 45
       {{- with include "pharos.volumes" . }}
       volumes:
         {{- trim . | nindent 8 }}
