@@ -37,7 +37,9 @@ type peerWrites struct {
 func (w *peerWrites) open(p *clusterPart) {
 	w.barrier = writebarrier.New(p.members.View)
 	p.env.closers = append(p.env.closers, w.barrier.Close)
-	peer.Handle(p.peer, rpcNotice, func(ctx context.Context, _ struct{}) (struct{}, error) { return struct{}{}, handleNotice(ctx, p.members) })
+	peer.Handle(p.peer, rpcNotice, func(ctx context.Context, _ struct{}) (struct{}, error) {
+		return struct{}{}, handleNotice(ctx, p.members)
+	})
 	w.log = w.barrier.Add(writebarrier.Replication{
 		Position: p.raft.Applied,
 		Confirm: func(ctx context.Context, addr string, index uint64) error {

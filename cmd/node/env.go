@@ -41,7 +41,7 @@ type env struct {
 	memory   *conn.Memory   // limits the HTTP and gRPC requests in progress
 	inputs   inputs         // built from the settings by the startup checks
 
-	nextSignal func() context.Context // see Options.NextSignal
+	delaysStop bool // see Options.DelayStop
 
 	retention *retention.Clock // the clock for deleting old data
 
@@ -62,7 +62,7 @@ type env struct {
 func newEnv(set *settings.Settings, o *Options) *env {
 	e := &env{settings: *set, loaded: o.Loaded, version: o.Version, metrics: prometheus.NewRegistry(), network: o.Network, dev: o.Dev}
 	e.log, e.level = e.warnings.Tee(o.Log), cmp.Or(o.Level, new(slog.LevelVar))
-	e.nextSignal = o.NextSignal
+	e.delaysStop = o.DelayStop
 	e.memory = conn.NewMemory(doctor.UsableMemory(), set.Limits.Upload)
 	if e.network == nil {
 		e.network = peer.TCP{}

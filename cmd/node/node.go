@@ -35,9 +35,9 @@ type Options struct {
 	// CheckPorts makes New fail if Run could not open a port, so that such a startup writes nothing.
 	CheckPorts bool
 
-	// NextSignal returns a context that is canceled when the operator repeats the request to stop. If it is
-	// nil, a cluster node never delays its stop for a proxy.
-	NextSignal func() context.Context
+	// DelayStop lets a cluster node delay its stop for a proxy. The node then handles the next SIGINT or
+	// SIGTERM itself, by ending the delay.
+	DelayStop bool
 
 	// Dev makes the node a development server. It is nil for a regular server.
 	Dev *Dev

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"os"
+	"os/signal"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/node/internal/httpstop"
@@ -29,7 +31,7 @@ func (s *shutdown) run(requested, running context.Context) {
 	}
 	if d := n.cluster.stopDelay; d != nil {
 		d.MarkStopping()
-		if n.env.nextSignal != nil && running.Err() == nil && d.IsNeeded(running) {
+		if n.env.delaysStop && running.Err() == nil && d.IsNeeded(running) {
 			s.delay(running, d)
 		}
 	}
@@ -50,7 +52,13 @@ func (s *shutdown) delay(ctx context.Context, d *stopdelay.Delay) {
 	e := s.node.env
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	context.AfterFunc(e.nextSignal(), func() { cancel(errors.New("another signal")) }) //nolint:contextcheck // only the signal cancels that context
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	go func() { // outlives the delay, so that a signal that is meant to end it never kills the process
+		<-signals
+		signal.Stop(signals)
+		cancel(errors.New("another signal"))
+	}()
 	announceStop(&e.settings)
 	e.log.Info("delaying the stop, because a proxy may still be skipping the other nodes after their restart",
 		"limit", stopdelay.Limit.String(), "hint", "send the signal again to stop now")

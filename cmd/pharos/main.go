@@ -16,19 +16,12 @@ import (
 
 func main() {
 	gin.SetMode(gin.ReleaseMode)
-	ctx := untilSignal()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second signal kills the process immediately; see also node.Options.DelayStop
 	p := cli.Process{Env: os.Environ(), Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}
 	err := cli.Execute(ctx, os.Args[1:], p, commands()...)
 	if err != nil && !errors.Is(err, cli.ErrFindings) {
 		_, _ = os.Stderr.WriteString(cli.Report(err))
 	}
 	os.Exit(cli.ExitCode(err))
-}
-
-// untilSignal returns a context that the next SIGINT or SIGTERM cancels. A further signal kills the
-// process immediately, unless untilSignal has been called again.
-func untilSignal() context.Context {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop)
-	return ctx
 }

@@ -36,7 +36,7 @@ func serve(ctx context.Context, c *cli.Call) (err error) {
 	if len(suspect) > 0 {
 		log.Warn("ignoring unsupported settings", "file", l.File, "keys", suspect)
 	}
-	o := node.Options{Log: log.Logger, Level: log.Level, Version: currentVersion(), Loaded: l, CheckPorts: true, NextSignal: untilSignal}
+	o := node.Options{Log: log.Logger, Level: log.Level, Version: currentVersion(), Loaded: l, CheckPorts: true, DelayStop: true}
 	if l.Settings.Log.Format != settings.LogJSON && term.IsTerminal(int(os.Stderr.Fd())) {
 		o.Terminal = os.Stderr
 	}
