@@ -74,10 +74,32 @@ func TestAlarmsAndOutagesSurviveRestart(t *testing.T) {
 		l.naming, _ = naming.New(naming.Options{})
 		l.start()
 		l.setFirstInstance(healthy, "recovers")
-		l.expect(t, time.Minute)
-		l.expect(t, time.Minute, "firing service_down vanishes", "resolved service_down recovers")
+		l.expect(t, time.Minute, "resolved service_down recovers")
+		l.expect(t, time.Minute, "firing service_down vanishes")
 		r := l.report("down")
 		st.Equal(t, "outages, downtime", fmt.Sprint(r.Outages, r.Down), fmt.Sprint(1, 20+62))
+	})
+}
+
+// After a restart, only a service that has enough instances again counts as recovered.
+func TestGracePeriodSuppressesOnlyBadStates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newFixture(t)
+		l.setInstances("a", 0, 3, healthy)
+		l.setInstances("a", 1, 3, unhealthy)
+		l.expect(t, 2*time.Minute, "firing service_shrunk a")
+		restartWith := func(instances int, state string, want ...string) {
+			l.stop()
+			l.naming, _ = naming.New(naming.Options{})
+			l.start()
+			l.setInstances("a", 0, instances, healthy)
+			l.expect(t, 45*time.Second, want...)
+			st.Equal(t, "state", l.report("a").State, state)
+		}
+		restartWith(0, sla.Unknown)
+		restartWith(1, sla.Unknown)
+		restartWith(2, sla.Up, "resolved service_shrunk a")
+		restartWith(0, sla.Unknown)
 	})
 }
 

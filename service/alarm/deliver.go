@@ -105,7 +105,8 @@ func (s *Service) dueAlarms(r *Receiver, silenced func(*Cause) bool, upcoming ma
 	due := map[transition]int{}
 	for _, e := range s.ledger.active {
 		notifiedAt, wasNotified := e.Told[r.Name]
-		if e.State == Resolved && wasNotified || e.State == Firing && age(notifiedAt) >= repeatInterval && s.matchesFilters(r, &e.Alarm) && !silenced(&e.Cause) {
+		isFiring := e.State == Firing && s.isActiveNode // a node that only resolves alarms cannot confirm the others
+		if e.State == Resolved && wasNotified || isFiring && age(notifiedAt) >= repeatInterval && s.matchesFilters(r, &e.Alarm) && !silenced(&e.Cause) {
 			all = append(all, e)
 			due[transition{e.Condition, e.State}]++
 		}

@@ -31,7 +31,7 @@ func (s *Service) evaluate(obs *observation) {
 		s.updateFiring(e, obs)
 	}
 	for c, f := range obs.findings {
-		if incomplete && (c.Condition == ServiceDown || c.Condition == ServiceShrunk || c.Condition == ServiceFlapping) {
+		if incomplete && followsServiceState(c.Condition) {
 			continue // the missing instances may be registered on a node that cannot be reached
 		}
 		f.Since = cmp.Or(f.Since, s.pendingSince[c], now)

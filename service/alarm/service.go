@@ -82,6 +82,7 @@ type Service struct {
 
 	// Only the Run goroutine uses the following fields.
 	vacantRounds int             // consecutive rounds without an active node
+	isResolver   bool            // no node can be active, and this node resolves alarms meanwhile
 	lastCommit   uint64          // highest Raft commit index in the previous round
 	pendingSince map[Cause]int64 // start time of each finding that is waiting to fire
 	absentSince  map[Cause]int64 // when the finding of each firing alarm disappeared
@@ -168,6 +169,7 @@ type statusRequest struct {
 
 type nodeStatus struct {
 	Ready, Acting bool                // Ready: eligible to be the active node; Acting: is the active node
+	Settling      bool                `json:",omitempty"` // will be Ready once its clients have had time to reconnect
 	Node          nodes.State         `json:",omitzero"`
 	Findings      []Finding           `json:",omitempty"` // findings that only this node can detect
 	Watched       []Finding           `json:",omitempty"` // findings from Watch; separate because build 66254ba does not know their conditions
@@ -178,7 +180,8 @@ type nodeStatus struct {
 }
 
 func (s *Service) localStatus(q statusRequest) *nodeStatus {
-	st := &nodeStatus{Ready: !s.o.SLA.Settling() && (s.o.Removed == nil || !s.o.Removed())}
+	settling, isMember := s.o.SLA.Settling(), s.o.Removed == nil || !s.o.Removed()
+	st := &nodeStatus{Ready: isMember && !settling, Settling: isMember && settling}
 	if q.Findings {
 		st.Node, st.Findings = s.o.Self(), append(s.outdatedConfigFindings(), s.certificateFindings()...)
 		st.Watched = s.watchedFindings()
@@ -224,7 +227,7 @@ func (s *Service) runRound(ctx context.Context) {
 			s.mergeStatus(a.Value)
 		}
 	}
-	active := s.shouldBeActive(statuses)
+	active, resolves := s.shouldBeActive(statuses), s.shouldResolve(statuses)
 	s.mu.Lock()
 	s.isActiveNode = active
 	s.mu.Unlock()
@@ -232,7 +235,10 @@ func (s *Service) runRound(ctx context.Context) {
 	// another active node first.
 	if !active || !q.Findings || ctx.Err() != nil {
 		clear(s.pendingSince)
-		clear(s.absentSince)
+		s.trackRecoveries()
+		if resolves && ctx.Err() == nil {
+			s.resolveRecovered(ctx)
+		}
 		return
 	}
 	obs, start := s.observe(statuses), time.Now()

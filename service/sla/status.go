@@ -8,7 +8,7 @@ const (
 	Shrunk   = "shrunk" // fewer instances serve than the objective requires
 	Flapping = "flapping"
 	Up       = "up"
-	Unknown  = "unknown" // the service has never served, or this node is in its reconnect grace period
+	Unknown  = "unknown" // the service has never served, or may be waiting for its instances to reconnect to this node
 	Gone     = "gone"    // no longer in use
 )
 
@@ -26,8 +26,13 @@ type Status struct {
 func (s *Service) status(k naming.Key) Status {
 	r, now := s.records[k], s.clock.Now
 	trial := s.looksLikeTrial(k, r)
-	if r == nil || now < s.graceEnd || trial && !r.Ended {
+	switch {
+	case r == nil, trial && !r.Ended:
 		return Status{State: Unknown, trial: trial}
+	case now < s.graceEnd:
+		st := s.statusInGrace(k, r)
+		st.trial = trial
+		return st
 	}
 	st := Status{State: Up, Flaps: r.isFlapping(now), Serving: r.Serving, Usual: r.usualCount(now)}
 	switch {
@@ -41,6 +46,25 @@ func (s *Service) status(k naming.Key) Status {
 		st.State = Flapping
 	}
 	return st
+}
+
+// statusInGrace returns Up if enough instances already serve, and otherwise Unknown, because the others
+// may yet reconnect. It reads the registry, as r is not updated during the grace period.
+func (s *Service) statusInGrace(k naming.Key, r *record) Status {
+	now := s.clock.Now
+	if r.isFlapping(now) || !s.o.Naming.Ready() {
+		return Status{State: Unknown}
+	}
+	var current record
+	for rest := s.o.Naming.View(k).Instances; len(rest) > 0; {
+		n, _ := current.countAddress(rest)
+		rest = rest[n:]
+	}
+	current.Wanted = max(current.Wanted, r.usualCount(now)) // a missing instance counts as lost
+	if current.Serving == 0 || current.Serving < current.Wanted && current.isShrunk(s.Objective(k), now) {
+		return Status{State: Unknown}
+	}
+	return Status{State: Up, Serving: current.Serving, Usual: current.Wanted}
 }
 
 // Status returns the state of a service as this node sees it.

@@ -147,6 +147,33 @@ func TestAlarmsAcrossNodeFailures(t *testing.T) {
 	})
 }
 
+// A service recovers right after a rolling restart. Its alarm is resolved once, without waiting for the
+// nodes' grace periods, also if one of them ends in the meantime.
+func TestAlarmResolvesAfterRollingRestart(t *testing.T) {
+	b, hook := startWebhook(t)
+	synctest.Test(t, func(t *testing.T) {
+		l := startCluster(t)
+		m := l.Nodes[0]
+		call(t, m, http.MethodPut, api+"/alarm/receiver", "name=ops&type=webhook&conditions=service_down&secretUrl="+hook)
+		call(t, m, http.MethodPost, "/v1/ns/instance", instance+"a")
+		b.expect(t, 20*time.Second)
+		for _, pause := range []time.Duration{0, 12 * time.Second} {
+			call(t, m, http.MethodPost, "/v1/ns/instance", instance+"a&healthy=false")
+			b.expect(t, time.Minute, "firing service_down a")
+			for _, node := range slices.Backward(l.Nodes) {
+				node.Stop()
+				node.Start()
+				l.Ready()
+				b.expect(t, pause)
+			}
+			call(t, m, http.MethodPost, "/v1/ns/instance", instance+"a")
+			b.expect(t, 25*time.Second)
+			b.expect(t, 25*time.Second, "resolved service_down a")
+			b.expect(t, 30*time.Second)
+		}
+	})
+}
+
 // Both sides of a long partition report an outage. After the partition heals, only one alarm
 // remains.
 func TestPartition(t *testing.T) {
