@@ -85,7 +85,7 @@ func ClassOf(err error) Class { return lookUpError(err).class }
 // errors.
 func lookUpError(err error) errorInfo {
 	if m, ok := errors.AsType[*mysql.MySQLError](err); ok {
-		return mysqlErrors[m.Number]
+		return lookUpMySQLError(m)
 	}
 	if p, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return lookUpPostgresError(p.Code, p.Message)

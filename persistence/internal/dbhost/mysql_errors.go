@@ -3,6 +3,7 @@ package dbhost
 import (
 	"database/sql"
 	"errors"
+	"regexp"
 
 	"github.com/go-sql-driver/mysql"
 )
@@ -66,6 +67,9 @@ var mysqlErrors = map[uint16]errorInfo{
 	1836: {class: ReadOnly, reason: reasonReadOnly}, // ER_READ_ONLY_MODE: innodb_read_only
 	1874: {class: ReadOnly, reason: reasonReadOnly}, // ER_INNODB_READ_ONLY
 
+	errorTableReadOnly: {class: ReadOnly, reason: reasonReadOnly},
+	1881:               {class: Unavailable, reason: "the database server is read-only while innodb_force_recovery is set"}, // ER_INNODB_FORCED_RECOVERY
+
 	3:    {class: Unavailable, reason: reasonDiskFull}, // EE_WRITE
 	28:   {class: Unavailable, reason: reasonDiskFull}, // ENOSPC of the server's system
 	1021: {class: Unavailable, reason: reasonDiskFull}, // ER_DISK_FULL
@@ -103,6 +107,23 @@ var mysqlErrors = map[uint16]errorInfo{
 	3024: {class: Unavailable}, // ER_QUERY_TIMEOUT
 	3169: {class: Unavailable}, // ER_SESSION_WAS_KILLED
 	4031: {class: Unavailable}, // ER_CLIENT_INTERACTION_TIMEOUT
+}
+
+// errorTableReadOnly is ER_OPEN_AS_READONLY. MariaDB returns it with innodb_read_only, and MySQL with an
+// innodb_force_recovery of 4 or more, which leaves all read-only variables off.
+const errorTableReadOnly = 1036
+
+// engineReadOnly matches HA_ERR_TABLE_READONLY in an error that quotes the storage engine's code.
+var engineReadOnly = regexp.MustCompile(`(?:errno:|error) 165\b`)
+
+// lookUpMySQLError describes a server error. With innodb_read_only, MySQL fails a write with
+// ER_CANT_LOCK, and MariaDB fails CREATE TABLE with ER_CANT_CREATE_TABLE. Both have other causes too.
+func lookUpMySQLError(m *mysql.MySQLError) errorInfo {
+	const cannotCreateTable, cannotLock, engineError = 1005, 1015, 1030
+	if n := m.Number; (n == cannotCreateTable || n == cannotLock || n == engineError) && engineReadOnly.MatchString(m.Message) {
+		return mysqlErrors[errorTableReadOnly]
+	}
+	return mysqlErrors[m.Number]
 }
 
 // isolationFallback chooses the isolation level for the next attempt at a transaction. With

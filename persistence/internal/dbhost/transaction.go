@@ -47,8 +47,8 @@ func (h *Host) Transact(ctx context.Context, fn func(*gorm.DB) error) error {
 			ok = try < maxTxAttempts/3
 		case Conflict:
 			ok = try < maxTxAttempts && backOff(ctx, try)
-		case ReadOnly:
-			ok = h.connector.recycle(generation)
+		case ReadOnly: // a read-only table says nothing about the server behind a new connection
+			ok = !hasErrorNumber(err, errorTableReadOnly) && h.connector.recycle(generation)
 		default:
 		}
 		if !ok {

@@ -70,8 +70,10 @@ func (h *Host) RecordWrite(err error, inCommit bool) {
 
 func affectsAllWrites(err error, inCommit bool) bool {
 	switch info := lookUpError(err); info.class {
-	case Duplicate, BadValue, TooLarge, ReadOnly: // ProbeWrites also sees the end of ReadOnly
+	case Duplicate, BadValue, TooLarge:
 		return false
+	case ReadOnly: // ProbeWrites detects the other cases, and also sees their end
+		return hasErrorNumber(err, errorTableReadOnly)
 	case Conflict, Unavailable:
 		return info.reason != ""
 	default:

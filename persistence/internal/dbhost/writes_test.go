@@ -11,12 +11,14 @@ import (
 
 func TestFailingWrites(t *testing.T) {
 	full, rowLock, timeout := &mysql.MySQLError{Number: 1114}, &mysql.MySQLError{Number: 1205}, context.DeadlineExceeded
+	readOnly := &mysql.MySQLError{Number: errorTableReadOnly}
 	for _, tt := range []struct {
 		name           string
 		outcomes       []error
 		inCommit, want bool
 	}{
 		{"full disk", []error{full, full}, false, true},
+		{"read-only tables", []error{readOnly, readOnly}, false, true},
 		{"one failure", []error{full}, false, false},
 		{"a success in between", []error{full, nil, full}, false, false},
 		{"a success afterward", []error{full, full, nil}, false, false},

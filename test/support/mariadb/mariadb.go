@@ -26,6 +26,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/go-sql-driver/mysql"
@@ -178,6 +179,21 @@ func (s *Server) Kill() {
 func (s *Server) Restart() {
 	s.t.Helper()
 	s.launch()
+}
+
+// RestartWith shuts the database server down cleanly, and starts it with additional options. Later
+// restarts do not use them.
+func (s *Server) RestartWith(options ...string) {
+	s.t.Helper()
+	if s.cmd == nil {
+		need.Missing(s.t, "a database of its own to restart (unset PHAROS_TEST_MYSQL)")
+	}
+	_ = s.cmd.Process.Signal(syscall.SIGTERM)
+	wait.Receive(s.t, "the database server exits", s.done)
+	before := s.options
+	s.options = slices.Concat(before, options)
+	s.launch()
+	s.options = before
 }
 
 func connectExisting(tb testing.TB, dsn string) *Server {
