@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -21,7 +20,18 @@ const (
 	leaderlessBeat = "leaderless."
 )
 
-var errClusterAlive = fmt.Errorf("%w: a node of the existing cluster still sends heartbeats to it", ErrUnavailable)
+var errClusterAlive error = clusterAliveError{}
+
+// clusterAliveError matches ErrUnavailable, because the caller must retry. It has a message of its own,
+// because the database works.
+type clusterAliveError struct{}
+
+func (clusterAliveError) Error() string {
+	return "a node of an existing cluster still sends heartbeats to the external database; " +
+		"to join that cluster, check that this node can resolve and reach its members; to replace it, stop all of its nodes"
+}
+
+func (clusterAliveError) Is(target error) bool { return target == ErrUnavailable }
 
 // Arbiter uses the external database to decide when a cluster is rebuilt from the recovery copy.
 // Found, Borrow, Retire and Flush must not run concurrently with each other. A method that

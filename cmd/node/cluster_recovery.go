@@ -115,7 +115,7 @@ func (r *clusterRecovery) logWait(ctx context.Context, err error) {
 		return
 	}
 	if last := r.lastWait.Swap(new(err.Error())); last == nil || *last != err.Error() {
-		r.env.log.Warn("waiting for the external database before creating the cluster, because it may contain data to restore", "error", err)
+		r.env.log.Warn("cannot create the cluster until the recovery copy can be used; will retry", "error", err)
 	}
 }
 

@@ -148,7 +148,7 @@ func (p *namingPart) nodeState() nodes.State {
 // node that has processed every committed entry shows no lag.
 func toRaftState(r raftlog.Stats) *nodes.Raft {
 	s := &nodes.Raft{
-		Role: r.State, Term: r.Term, Commit: r.Commit, Applied: r.Handled, Last: r.Last,
+		Role: r.Role(), Term: r.Term, Commit: r.Commit, Applied: r.Handled, Last: r.Last,
 		Snapshot: r.Snapshot, Contact: r.LastContact.Milliseconds(),
 	}
 	if member, err := peer.MemberOf(r.Leader); err == nil {

@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -25,6 +26,21 @@ type Stats struct {
 
 	Proposed, Entries, Forwarded, Failed uint64 // cumulative since startup
 	Queued                               int    // commands waiting to be packed
+}
+
+// Role returns State, but "Learner" for a follower without a vote, and "" for a node that is not in the
+// Raft configuration. Raft calls both of them followers.
+func (s *Stats) Role() string {
+	i := slices.IndexFunc(s.Servers, func(x Server) bool { return x.ID == s.ID })
+	switch {
+	case s.State != raft.Follower.String():
+		return s.State
+	case i < 0:
+		return ""
+	case !s.Servers[i].Voter:
+		return "Learner"
+	}
+	return s.State
 }
 
 // Server is a member of the Raft configuration.

@@ -87,7 +87,7 @@ type Load struct {
 
 // Raft is the Raft state of a node.
 type Raft struct {
-	Role     string `json:"role"`
+	Role     string `json:"role"` // Leader, Follower, Learner or Candidate; empty if the node has not joined
 	Term     uint64 `json:"term"`
 	Leader   string `json:"leader"` // HTTP address; empty if there is no leader
 	Commit   uint64 `json:"commit"`

@@ -48,7 +48,7 @@ type Status struct {
 	Leader  string         `json:"leader,omitempty"`
 	Term    uint64         `json:"term"`
 	Commit  uint64         `json:"commit"`
-	Applied uint64         `json:"applied"`
+	Applied uint64         `json:"applied"` // like Commit, it counts the internal entries of Raft
 	Members []MemberStatus `json:"members"`
 }
 
@@ -86,12 +86,10 @@ func (s *Service) Status() Status {
 	c := s.cluster
 	st, v := c.Log.Stats(), c.Members.View()
 	out := Status{
-		ID: st.ID, Addr: v.Self, Version: c.Version, Role: st.State, Leader: st.Leader, Term: st.Term, Commit: st.Commit, Applied: st.Applied,
+		ID: st.ID, Addr: v.Self, Version: c.Version, Role: st.Role(), Leader: st.Leader, Term: st.Term, Commit: st.Commit, Applied: st.Handled,
 	}
-	for _, x := range st.Servers {
-		if x.ID == st.ID && !x.Voter && out.Role == "Follower" {
-			out.Role = "Learner"
-		}
+	if st.Failure != nil { // Raft counts an entry as soon as it has queued it for the database
+		out.Applied = st.Applied
 	}
 	if err := s.checkReady(); err != nil {
 		out.Waits = err.Error()
