@@ -37,9 +37,13 @@ type copyHeader struct {
 	databaseID   string // identity of the embedded database that wrote the copy; "" until it has rows
 	owner        string // token of that database's claim
 	appliedIndex uint64 // the embedded database's applied log index at the last sync
-	version      string // random; changes whenever the rows are written
+	version      string // random; changes whenever the rows are written; see requestStamp
 	heartbeat    string // changes while the writer is alive; "" after a clean stop
 }
+
+// isReleased reports whether the holder has stopped cleanly. A retired cluster leaves index 0, and is
+// about to return.
+func (h copyHeader) isReleased() bool { return h.heartbeat == "" && h.appliedIndex > 0 }
 
 type digest = [sha256.Size]byte
 
@@ -51,6 +55,10 @@ type Copy struct {
 	write              func(context.Context, Op) (Result, error) // applies an op to the embedded database
 	changed            atomic.Bool
 	cluster            string // see epochRecord.Name; "" on a standalone server
+	requests           requestCounts
+
+	aside        func() (string, error) // see SetAside
+	asideVersion string                 // the last version of the copy that succeed tried to save
 
 	lastSync        time.Time // when the last sync started
 	idle            bool      // the last sync found neither embedded data nor a recovery copy
@@ -166,6 +174,10 @@ func (c *Copy) sync(ctx context.Context, changed bool) error {
 	}
 	held, err := c.ensureClaim(ctx, head)
 	if err != nil || c.idle {
+		return err
+	}
+	held, err = c.succeed(ctx, held, head)
+	if err != nil {
 		return err
 	}
 	index, err := NewLog(c.embedded).Applied() //nolint:contextcheck // reads one row of a local file

@@ -40,6 +40,7 @@ type claim struct {
 	Version   string      `json:"version,omitempty"` // the version of another server's copy that was last applied
 	Wanted    bool        `json:"wanted,omitempty"`  // a write is waiting for this follower to get another role
 	Inherited inheritance `json:"inherited,omitempty"`
+	Detached  detachment  `json:"detached,omitzero"` // set only for a former follower
 
 	revision int64 // of the document
 }

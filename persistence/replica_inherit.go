@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"maps"
 	"slices"
+	"time"
 )
 
 // An independent server inherits two groups of documents from the holder of the recovery copy. Each
@@ -47,12 +48,14 @@ func (d *DB) LocalChangeWarning() string {
 	if d.cachedClaim().Role != roleIndependent {
 		return ""
 	}
-	return "this change applies only to this server, which does not hold the database's recovery copy; repeat it on the holder"
+	return "this change applies only to this server, which does not hold the database's recovery copy; " +
+		"repeat it on the holder, or if the holder is gone, run pharos database take-over"
 }
 
 // detach makes a follower independent.
 func (c *Copy) detach(ctx context.Context, held claim) error {
 	next := claim{Token: held.Token, Role: roleIndependent, Version: held.Version, From: held.From.changed(), Inherited: inheritance{}}
+	next.Detached = detachment{At: time.Now().UnixMilli(), Stamp: requestStamp(held.Version)}
 	for _, kind := range slices.Concat(accessKinds(), jobKinds()) {
 		docs, err := c.embedded.Documents(ctx, kind)
 		if err != nil {

@@ -17,7 +17,7 @@ import (
 //	empty       → follower     the holder runs
 //	follower    → holder       the holder is gone; see isVacant
 //	follower    → independent  a request must write, and the holder stays
-//	independent → holder       an operator calls TakeOver, or deletes the copy
+//	independent → holder       an operator calls TakeOver, or deletes the copy; or see canSucceed
 //
 // A holder that finds another owner in the header consults the lists of predecessors:
 //
@@ -206,8 +206,7 @@ func (c *Copy) awaitVacancy(ctx context.Context, head copyHeader) error {
 // isVacant reports whether a follower regards the holder as gone.
 func (c *Copy) isVacant(held claim, head copyHeader) bool {
 	silence := time.Since(c.headerChangedAt)
-	released := head.heartbeat == "" && head.appliedIndex > 0 // a retired cluster leaves index 0, and is about to return
-	return released || silence >= absenceTimeout || held.Wanted && silence >= copyHeartbeatTimeout
+	return head.isReleased() || silence >= absenceTimeout || held.Wanted && silence >= copyHeartbeatTimeout
 }
 
 // track brings a server that does not own the copy up to date with it. It reports whether the server
@@ -308,12 +307,10 @@ func (c *Copy) TakeOver(ctx context.Context, aside func() (string, error)) error
 	if err != nil {
 		return err
 	}
-	if err := c.saveContent(ctx, content, aside); err != nil {
+	if _, err := c.saveContent(ctx, content, aside); err != nil {
 		return err
 	}
-	next := held
-	next.Token, next.From, next.Wanted = rand.Text(), content.claim.From.with(head).changed(), held.Role == roleFollower
-	next.After, next.Beat = map[string]uint64{head.owner: head.appliedIndex}, head.heartbeat
+	next := held.replacing(content)
 	err = c.swapClaim(ctx, held, next)
 	for before := head; err == nil && head.owner != next.Token; head, err = c.readHeader(ctx) {
 		if head != before {
@@ -324,14 +321,15 @@ func (c *Copy) TakeOver(ctx context.Context, aside func() (string, error)) error
 	return err
 }
 
-func (c *Copy) saveContent(ctx context.Context, content *copyContent, aside func() (string, error)) error {
+// saveContent saves content as an embedded database, and returns its path.
+func (c *Copy) saveContent(ctx context.Context, content *copyContent, aside func() (string, error)) (string, error) {
 	path, err := aside()
 	if err != nil {
-		return err
+		return "", err
 	}
 	db, err := OpenFile(path, Options{Keys: c.embedded.keyring}) //nolint:contextcheck // opening a local file is not cancelable
 	if err != nil {
-		return err
+		return "", err
 	}
-	return errors.Join(db.replaceWithCopy(ctx, content.rows, claim{}), db.Close())
+	return path, errors.Join(db.replaceWithCopy(ctx, content.rows, claim{}), db.Close())
 }

@@ -76,6 +76,7 @@ func (c *Copy) writeChanges(ctx context.Context, head copyHeader, store, token s
 	if err := c.loadRowIDs(ctx, head); err != nil {
 		return head, err
 	}
+	ended := c.requests.ended.Load()
 	d, err := c.diff(ctx)
 	if err != nil {
 		return head, err
@@ -92,7 +93,7 @@ func (c *Copy) writeChanges(ctx context.Context, head copyHeader, store, token s
 			return head, err
 		}
 	}
-	version := rand.Text()
+	version := c.nextVersion(d)
 	next := copyHeader{databaseID: store, owner: token, appliedIndex: d.index, version: version, heartbeat: version}
 	if c.write == nil { // only a leader can write to the embedded database
 		next.heartbeat = leaderlessBeat + version
@@ -105,6 +106,7 @@ func (c *Copy) writeChanges(ctx context.Context, head copyHeader, store, token s
 	})
 	if err == nil {
 		c.version, c.rowIDs, c.staleRowIDs = version, d.rowIDsAfter, nil
+		c.requests.copied = ended
 	}
 	return next, err
 }

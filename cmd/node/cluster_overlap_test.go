@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
@@ -38,14 +37,7 @@ func testOverlapSchedules(t *testing.T) {
 	db := startSharedDatabase(t)
 	schedule.Each(t, need.Size(2, 4), func(t *testing.T, seed uint64) {
 		t.Helper()
-		synctest.Test(t, func(t *testing.T) {
-			o := &overlap{t: t, r: rand.New(rand.NewPCG(seed, 0)), db: db, ledger: db.reset(t), written: map[*deployment][]string{}}
-			defer func() {
-				for _, d := range o.running {
-					d.stop(podStopped, d.pods...)
-				}
-				time.Sleep(time.Minute) // Raft does not wait for its dials
-			}()
+		db.simulateOverlap(t, seed, func(o *overlap) {
 			o.holder = o.add()
 			o.rotate()
 			o.verify(o.holder)
@@ -62,18 +54,14 @@ func testOverlapSchedules(t *testing.T) {
 	})
 }
 
-// add starts an empty server.
+// add starts an empty server of a random kind.
 func (o *overlap) add() *deployment {
 	number := len(o.running) + len(o.stopped)
 	size, subnet := []int{0, 0, 0, 1, 1, 3}[o.r.IntN(6)], number
 	if h := o.holder; h != nil && !h.standalone && o.r.IntN(3) == 0 {
 		size, subnet, o.hasTwin = len(h.pods), h.subnet, true
 	}
-	d := o.db.deploy(o.t, o.ledger, deploymentPlan{size: max(size, 1), standalone: size == 0, subnet: subnet, idle: true})
-	d.log = d.log.With("server", number)
-	d.log.Info("STEP: add", "size", size, "subnet", subnet)
-	o.start(d)
-	return d
+	return o.addWith(deploymentPlan{size: max(size, 1), standalone: size == 0, subnet: subnet})
 }
 
 func (o *overlap) start(d *deployment) {
@@ -87,12 +75,7 @@ func (o *overlap) start(d *deployment) {
 	o.awaitReady()
 }
 
-func (o *overlap) stop(d *deployment) {
-	fate := podFate(o.r.IntN(2))
-	d.log.Info("STEP: stop", "fate", fate)
-	d.stop(fate, d.pods...)
-	o.running = slices.DeleteFunc(o.running, func(x *deployment) bool { return x == d })
-}
+func (o *overlap) stop(d *deployment) { o.stopAs(podFate(o.r.IntN(2)), d) }
 
 func (o *overlap) awaitReady() {
 	began := time.Now()
@@ -129,6 +112,9 @@ func (o *overlap) step() *deployment {
 		time.Sleep(3 * time.Second)
 		o.holder, o.stopped = holder, o.stopped[:len(o.stopped)-1]
 		o.start(holder)
+		if holder.standalone && slices.ContainsFunc(o.running, func(d *deployment) bool { return d != holder && len(o.written[d]) > 0 }) {
+			return nil // an independent server may have succeeded it
+		}
 	case n == 4 && len(o.running) > 1:
 		o.stop(o.holder)
 		o.stopped = append(o.stopped, o.holder)

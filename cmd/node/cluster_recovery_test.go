@@ -14,6 +14,8 @@ func TestSchedules(t *testing.T) {
 	t.Run("changes", testChangeSchedules)
 	t.Run("recovery", testRecoverySchedules)
 	t.Run("overlaps", testOverlapSchedules)
+	t.Run("succession", testSuccession)
+	t.Run("twin log", testTwinLog)
 }
 
 // testRecoverySchedules replaces any subset of three or five nodes on an external database, during

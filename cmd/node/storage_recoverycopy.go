@@ -52,6 +52,7 @@ func newRecoveryCopier(ctx context.Context, e *env, store *dataStore, c *cluster
 		return store.writer(store.embeddedDB)(audit.With(ctx, nil), op) // a change of role is not part of the request that causes it
 	}
 	r := &recoveryCopier{env: e, cluster: c, recoveryCopy: persistence.NewCopy(store.embeddedDB, store.mainDB, write)} //nolint:contextcheck // NewCopy reads one row of a local file
+	r.recoveryCopy.SetAside(r.createAside)
 	store.recoveryCopy = r.recoveryCopy
 	e.loops = append(e.loops, r.run)
 	if !e.settings.Cluster.Standalone {
@@ -175,9 +176,10 @@ func (c *recoveryCopier) TakeOver(ctx context.Context) (kept string, _ error) {
 	if err := c.cluster.awaitCurrent(ctx); err != nil {
 		return "", err
 	}
-	err := c.recoveryCopy.TakeOver(ctx, func() (_ string, err error) {
-		kept, err = os.MkdirTemp(c.env.settings.Data.Dir, time.Now().UTC().Format("former-copy-20060102T150405Z-"))
-		return filepath.Join(kept, databaseFile), err
+	err := c.recoveryCopy.TakeOver(ctx, func() (string, error) {
+		path, err := c.createAside()
+		kept = filepath.Dir(path)
+		return path, err
 	})
 	switch {
 	case errors.Is(err, persistence.ErrForeignCopy):
@@ -189,6 +191,13 @@ func (c *recoveryCopier) TakeOver(ctx context.Context) (kept string, _ error) {
 		c.env.log.Warn("replaced the recovery copy with this server's data", "kept", kept)
 	}
 	return kept, nil
+}
+
+// createAside creates a data directory for a recovery copy that is about to be replaced, and returns the
+// path of its database.
+func (c *recoveryCopier) createAside() (string, error) {
+	dir, err := os.MkdirTemp(c.env.settings.Data.Dir, time.Now().UTC().Format("former-copy-20060102T150405Z-"))
+	return filepath.Join(dir, databaseFile), err
 }
 
 func describeCopyError(err error) string {

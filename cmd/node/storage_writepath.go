@@ -40,8 +40,13 @@ func (w *writePath) write(ctx context.Context, op persistence.Op) (persistence.R
 		return persistence.Result{}, service.Errorf(service.BadParam, "too long %s, over %d", name, limit)
 	}
 	if s.recoveryCopy != nil && w.db == s.embeddedDB {
-		if err := s.recoveryCopy.Admit(ctx, op, ctx.Value(backgroundKey{}) != nil); err != nil {
+		background := ctx.Value(backgroundKey{}) != nil
+		if err := s.recoveryCopy.Admit(ctx, op, background); err != nil {
 			return persistence.Result{}, err
+		}
+		if !background {
+			end := s.recoveryCopy.BeginChange()
+			defer end()
 		}
 	}
 	if s.testHookWrite != nil {

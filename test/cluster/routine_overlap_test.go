@@ -35,6 +35,7 @@ func TestRoutineOverlaps(t *testing.T) {
 	}{
 		{"three successive Deployment updates", (*overlap).updateThrice, true},
 		{"Deployment updates from the last release", (*overlap).upgrade, false},
+		{"a write during each Deployment update", (*overlap).writeDuringUpdates, true},
 		{"blue-green move", (*overlap).moveToGreen, true},
 		{"two standalone servers that share a database for good", (*overlap).shareForGood, false},
 		{"empty nodes on a read-only database", (*overlap).startReadOnly, false},
@@ -157,6 +158,35 @@ func (o *overlap) updateFrom(old *server.Server) {
 	o.verify(o.start())
 }
 
+// writeDuringUpdates makes each new server independent before the old one stops. The next update
+// must retain that write, and a later revocation.
+func (o *overlap) writeDuringUpdates() {
+	const list = "GET /v1/ns/instance/list?serviceName=hall"
+	old := o.start()
+	o.populate(old)
+	for i := range 2 {
+		next := o.start()
+		o.verify(next)
+		if i > 0 {
+			wait.True(o.t, "the revocation has arrived", func() bool { return strings.HasPrefix(o.call(next, o.ci, list), "403") })
+		}
+		o.register(next)
+		old.Stop()
+		wait.True(o.t, "the new server holds the copy", func() bool { return strings.Contains(next.Log(), "now holds the recovery copy") })
+		if kept, _ := filepath.Glob(filepath.Join(next.Dir, "former-copy-*")); len(kept) != 1 {
+			o.t.Fatalf("the former copy is in %v", kept)
+		}
+		if i == 0 {
+			o.revoke(next)
+		}
+		old = next
+	}
+	old.Stop()
+	last := o.start()
+	o.verify(last)
+	o.expect(last, o.ci, list, "^403")
+}
+
 func (o *overlap) moveToGreen() {
 	blue := o.startCluster()
 	o.populate(blue[0])
@@ -263,7 +293,7 @@ func (o *overlap) shareForGood() {
 
 	login := []string{"PHAROS_SERVER=" + second.URL(""), "PHAROS_USER=nacos", "PHAROS_PASSWORD=" + overlapPassword}
 	o.expect(second, o.logIn(second), "POST /v3/console/ext/token?admin=true&name=local", "^200")
-	if _, out := server.Run(o.t, login, "token", "revoke", "local"); !strings.Contains(out, "applies only to this server") {
+	if _, out := server.Run(o.t, login, "token", "revoke", "local"); !strings.Contains(out, "pharos database take-over") {
 		o.t.Errorf("a revocation on an independent server gave no warning: %s", out)
 	}
 	takeOver := func(want string) {

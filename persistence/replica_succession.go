@@ -1,0 +1,102 @@
+package persistence
+
+import (
+	"context"
+	"crypto/rand"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+)
+
+// An update that starts the new server before it stops the old one must not need an operator, even if
+// a request makes the new server independent in between. That server therefore succeeds a holder that
+// releases the copy soon afterward, unless the copy has a request's change that the server lacks.
+//
+// The first half of the copy's version, its request stamp, shows such a change. A standalone holder
+// retains the stamp as long as it copies only background changes, such as a token's last use. A
+// cluster, a restarted holder, and releases up to 0.7.0 change the stamp with every version.
+
+const (
+	// successionWindow is how long after becoming independent a former follower may succeed the holder.
+	successionWindow = 10 * time.Minute
+
+	requestStampLength = 13
+)
+
+func requestStamp(version string) string { return version[:min(len(version), requestStampLength)] }
+
+// detachment records when a follower became independent.
+type detachment struct {
+	At    int64  `json:"at"`    // Unix ms
+	Stamp string `json:"stamp"` // request stamp of the last version that it had applied in full, or ""
+}
+
+// requestCounts counts the writes of requests to the embedded database.
+type requestCounts struct {
+	begun, ended atomic.Uint64
+	copied       uint64 // ended, as of the start of the last successful sync
+}
+
+// BeginChange must enclose each write of a request to the embedded database, after [Copy.Admit]. It
+// may be called concurrently with the other methods.
+func (c *Copy) BeginChange() (end func()) {
+	c.requests.begun.Add(1)
+	return func() { c.requests.ended.Add(1) }
+}
+
+// nextVersion returns the version of the copy after d. Call it after computing d, so that every request
+// whose change d can contain has begun.
+func (c *Copy) nextVersion(d copyDiff) string {
+	version := rand.Text()
+	byRequest := len(d.add)+len(d.remove) > 0 && c.requests.begun.Load() != c.requests.copied
+	if byRequest || c.version == "" || c.cluster != "" { // a leader does not see the requests of other nodes
+		return version
+	}
+	return requestStamp(c.version) + version[requestStampLength:]
+}
+
+// SetAside lets Keep take over a released copy for a server that has only just become independent.
+// Keep first saves the copy as [Copy.TakeOver] does. Call SetAside before the first call of Keep.
+func (c *Copy) SetAside(aside func() (string, error)) { c.aside = aside }
+
+// canSucceed reports whether an independent server may replace the copy without an operator.
+func (c claim) canSucceed(head copyHeader) bool {
+	return c.Role == roleIndependent && head.isReleased() && c.Detached.Stamp == requestStamp(head.version) &&
+		time.Since(time.UnixMilli(c.Detached.At)).Abs() < successionWindow
+}
+
+// succeed returns held with the right to take over the copy if canSucceed allows that, and otherwise
+// unchanged. It tries to save each version only once, so that failures do not fill the disk.
+func (c *Copy) succeed(ctx context.Context, held claim, head copyHeader) (claim, error) {
+	if c.aside == nil || !held.canSucceed(head) || c.asideVersion == head.version {
+		return held, nil
+	}
+	if err := c.external.external.checkRecoverable(ctx, head); err != nil {
+		return held, err
+	}
+	content, err := c.readContent(ctx, head)
+	if err != nil {
+		return held, err
+	}
+	c.asideVersion = head.version
+	path, err := c.saveContent(ctx, content, c.aside)
+	if err != nil {
+		c.embedded.log.Warn("failed to save the released recovery copy; staying independent", "error", err, "hint", "fix the cause, and run pharos database take-over")
+		return held, nil
+	}
+	next := held.replacing(content)
+	if err := c.swapClaim(ctx, held, next); err != nil {
+		return held, err
+	}
+	c.embedded.log.Info("taking over the recovery copy that its holder has released", "kept", filepath.Dir(path))
+	next.revision = held.revision + 1
+	return next, nil
+}
+
+// replacing returns the claim with the right to replace content, which its holder cannot reclaim.
+func (c claim) replacing(content *copyContent) claim {
+	head := content.head
+	c.Token, c.From, c.Wanted = rand.Text(), content.claim.From.with(head).changed(), c.Role == roleFollower
+	c.After, c.Beat, c.Detached = map[string]uint64{head.owner: head.appliedIndex}, head.heartbeat, detachment{}
+	return c
+}
