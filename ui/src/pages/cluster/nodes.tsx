@@ -45,7 +45,7 @@ function NodeCard({ node, alone }: { node: ClusterNode; alone: boolean }) {
           load && [t.nodes.memory, bytes(load.memory)],
           load && [t.nodes.connections, number(load.connections)],
           load && [t.nodes.goroutines, number(load.goroutines)],
-          raft && ['Raft', t.nodes.roles[raft.role.toLowerCase() as 'leader'] ?? raft.role],
+          raft && raft.role !== '' && ['Raft', t.nodes.roles[raft.role.toLowerCase() as 'leader'] ?? raft.role],
           distro && ['Distro', t.nodes.distro(distro.clients, distro.owned)],
           distro && [t.nodes.repaired, `${number(distro.repaired)} / ${number(distro.mismatches)}`],
           distro && distro.errors > 0 && [t.nodes.failures, number(distro.errors)],
