@@ -45,7 +45,7 @@ func (g *Guard) CloseSessions(q *Request) {
 func (g *Guard) Session(q *Request) (auth.ConsoleSession, error) {
 	var failure error = auth.ErrAnonymous
 	for _, c := range g.sessionCookies(q) {
-		switch s, err := g.opts.Auth.Session(c.Value); {
+		switch s, err := g.opts.Auth.SessionAt(c.Value, pageOrigin(q)); {
 		case err == nil && g.mayUseSession(q, s):
 			return s, nil
 		case errors.Is(err, auth.ErrExpired), err != nil && c.Name == SessionCookie && errors.Is(failure, auth.ErrAnonymous):
@@ -68,14 +68,17 @@ func (g *Guard) sessionCookies(q *Request) []*http.Cookie {
 	return cookies
 }
 
-// originTag identifies the origin of the requesting page. Browsers omit the Origin header from
+// originTag identifies the origin of the requesting page.
+func (g *Guard) originTag(q *Request) string { return g.opts.Auth.OriginTag(pageOrigin(q)) }
+
+// pageOrigin returns the origin of the requesting page. Browsers omit the Origin header from
 // same-origin reads, so the Host header is the fallback.
-func (g *Guard) originTag(q *Request) string {
+func pageOrigin(q *Request) string {
 	scheme := "http://"
 	if q.IsHTTPS() {
 		scheme = "https://"
 	}
-	return g.opts.Auth.OriginTag(cmp.Or(q.Header("Origin"), scheme+q.HTTP().Host))
+	return cmp.Or(q.Header("Origin"), scheme+q.HTTP().Host)
 }
 
 // mayUseSession reports whether the requesting page has the origin of the session's login, or is

@@ -52,6 +52,7 @@ func (p *authPart) open(ctx context.Context) error {
 		Second: p.env.inputs.ldap, OIDC: p.env.inputs.oidc, Current: p.userReadBarrier(), Records: p.store.recordStore(),
 		Peers: p.cluster.allNodes, LockedBy: p.auditLockout,
 	}
+	o.Incomplete = acceptRetiredKeys(p.cluster, signer)
 	o.MaxTokenLifetime, o.Upgraded = a.MaxTokenLifetime, p.env.settings.Origin.Upgrade
 	p.service, err = auth.New(ctx, o)
 	if err != nil {
@@ -197,7 +198,8 @@ func tokenSecret(set *settings.Settings, method peerAuthMethod, keyFile func(pat
 		}
 		if shared == "" { // the nodes use mutual TLS instead of a secret
 			return "", errors.New("all nodes of a cluster must sign tokens with the same key: " +
-				"set nacos.core.auth.plugin.nacos.token.secret.key or pharos.cluster.secret to the same value on every node")
+				"set nacos.core.auth.plugin.nacos.token.secret.key or pharos.cluster.secret to the same value on every node; " +
+				"if the nodes have used a generated key, only pharos.cluster.secret keeps its login tokens valid")
 		}
 	}
 	if shared != "" {

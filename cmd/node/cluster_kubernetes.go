@@ -40,7 +40,7 @@ func (e *env) preserveStandaloneMode(ctx context.Context, open embeddedOpener) e
 	}
 	c.Standalone = true
 	e.log.Warn("staying in standalone mode to preserve existing data, although SERVICE_NAME and POD_NAMESPACE describe a cluster", "dir", e.settings.Data.Dir,
-		"hint", "to form a cluster, start the first pod with --mode cluster and the other pods with empty data directories")
+		"hint", "to form a cluster, move the data directories of the other pods aside, and start the first pod with --mode cluster; only its data is served afterward")
 	return nil
 }
 

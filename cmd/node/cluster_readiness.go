@@ -157,7 +157,7 @@ func (p *clusterPart) withUnreachablePeers(err error) error {
 		}
 	}
 	if len(rejected) > 0 {
-		err = fmt.Errorf("%w; authentication failed with peers: %s (all nodes need the same cluster secret, server identity or CA; to change it, restart them together)",
+		err = fmt.Errorf("%w; authentication failed with peers: %s (all nodes need the same cluster secret, server identity or CA; to change it, restart them together; a changed secret can invalidate login tokens)",
 			err, strings.Join(rejected, ", "))
 	}
 	if len(unreachable) == 0 {

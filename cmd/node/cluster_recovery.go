@@ -35,7 +35,7 @@ const (
 
 var (
 	errClusterEnded = errors.New("this node's cluster no longer exists")
-	errForeignData  = errors.New("this node's data directory belongs to a different cluster than the other nodes; to join them, stop this node and move the directory aside")
+	errForeignData  = errors.New("this node's data directory belongs to a different cluster than the other nodes; do not delete it, because it may be the only copy of that data; to join them, stop this node and move the directory aside")
 )
 
 // clusterRecovery maintains the cluster's identity, and rebuilds the cluster from the recovery copy.

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/node/internal/keyhistory"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -32,7 +34,7 @@ func (p *preflight) plan(ctx context.Context) []PlanSection {
 		{"Storage", append(p.describeStorage(), p.describeMounts()...)},
 		{"Recovery copy", p.describeRecoveryCopy(ctx)},
 		{"Login", p.describeLogin()},
-		{"Tokens", p.describeTokens()},
+		{"Tokens", append(p.describeKeyChange(), p.describeTokens()...)},
 		{"Accounts", p.describeAccounts(ctx)},
 		{"Configs", p.describeConfigs(ctx)},
 		{"Stops working", p.describeLosses(ctx)},
@@ -150,6 +152,27 @@ func (p *preflight) describeLogin() []string {
 	return []string{"clients: " + clients, "admin API: " + management(a.AdminAPI()), "console: " + management(a.ConsoleAPI())}
 }
 
+// describeKeyChange says what happens to the current login tokens if the signing key changes.
+func (p *preflight) describeKeyChange() []string {
+	const effect = "Running Go, Python and older Java clients keep a rejected token, which can last over four hours, so restart them after the change."
+	history := p.startup.env.inputs.keyHistory
+	if history == nil {
+		return nil
+	}
+	switch history.Change() {
+	case keyhistory.Retired:
+		return []string{"The cluster secret would replace the generated token key. Current login tokens stay valid for one token lifetime, unless a secret changes again."}
+	case keyhistory.Displaced:
+		return []string{"The token secret would replace the generated token key, so the server would reject all current login tokens. To keep them, set it to the content of secrets/token.key.", effect}
+	case keyhistory.Replaced:
+		return []string{"The token secret or the cluster secret has changed since the last start, so the server would reject current login tokens.", effect}
+	case keyhistory.Unknown:
+		return []string{"If you are adding a token secret or a cluster secret with this upgrade, the server would reject all current login tokens. To keep them, upgrade first, and then add the cluster secret."}
+	default:
+		return nil
+	}
+}
+
 // describeTokens warns if the server would reject the tokens of running clients, after the swap or
 // after the loss of its data directory.
 func (p *preflight) describeTokens() (lines []string) {
@@ -167,6 +190,9 @@ func (p *preflight) describeTokens() (lines []string) {
 	if p.startup.generatesKey {
 		lines = append(lines, "The generated token key is stored only in the data directory. Every time the server, or the whole cluster, starts without that directory, it rejects all earlier login tokens.",
 			"Set your own token secret (NACOS_AUTH_TOKEN or nacos.core.auth.plugin.nacos.token.secret.key), or keep the data directory on a persistent volume.")
+		if exists(filepath.Join(set.Data.Dir, secretsDir, tokenKeyFile)) {
+			lines = append(lines, "Use the content of secrets/token.key as that secret. Any other value invalidates the login tokens of running clients.")
+		}
 	}
 	return lines
 }

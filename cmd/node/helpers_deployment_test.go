@@ -182,7 +182,9 @@ func (d *deployment) build(ctx context.Context, p *simulatedPod) (*Node, error) 
 	if file := filepath.Join(p.dir, idFile); !exists(file) {
 		s.add(os.WriteFile(file, []byte(cluster.NewID(fmt.Sprint("pod-", p.index))), 0o600))
 	}
-	if s.buildClusterInputs(ctx); len(s.problems) > 0 {
+	s.buildClusterInputs(ctx)
+	s.buildAuthInputs()
+	if len(s.problems) > 0 {
 		return n, s.err()
 	}
 	n.env.inputs.memberSource = d.source

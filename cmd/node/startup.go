@@ -16,6 +16,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/pharos-registry/pharos/cmd/node/internal/keyhistory"
 	"github.com/pharos-registry/pharos/cmd/node/internal/peerkeys"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/cluster"
@@ -45,6 +46,8 @@ type inputs struct {
 	backups backup.Store
 	site    controller.Site // nil without a console
 	self    string          // the address or host name that other nodes use
+
+	keyHistory *keyhistory.History // nil if the token key is invalid
 
 	// These fields are zero on a standalone server.
 	memberSource cluster.Source
@@ -161,6 +164,9 @@ func (s *startup) buildAuthInputs() {
 		s.generatesKey = true
 		return peekSecretFile(path)
 	})
+	if err == nil {
+		in.keyHistory, err = loadKeyHistory(&s.env.settings, in.peerAuth.method)
+	}
 	s.add(err)
 	s.add(auth.CheckIdentity(a.IdentityKey, a.IdentityValue))
 	in.ldap, err = newLDAPAuthenticator(a)

@@ -57,7 +57,7 @@ func isDataDirLocked(dir string) bool {
 func checkNotMember(dataDir string) error {
 	if dir := filepath.Join(dataDir, raftDir); raftlog.PeekLog(dir) {
 		return fmt.Errorf("data directory %s belongs to a cluster node; start the server with --mode cluster and the member list, "+
-			"or delete %s to convert it permanently to a standalone server with its current data", dataDir, dir)
+			"or move %s aside to convert it permanently to a standalone server with its current data", dataDir, dir)
 	}
 	return nil
 }

@@ -47,6 +47,7 @@ func newStorage(ctx context.Context, e *env) (*storagePart, error) {
 	}
 	p := &storagePart{env: e, dbExisted: statErr == nil, embeddedDB: db, mainDB: db}
 	p.env.closers = append(p.env.closers, release) // runs last, so the directory stays locked until then
+	e.recordTokenKey()
 	if p.env.settings.Config.EncryptionKey != "" || len(p.env.settings.Config.EncryptionOldKeys) > 0 {
 		p.env.loops = append(p.env.loops, p.reencrypt)
 	}

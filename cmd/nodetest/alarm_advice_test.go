@@ -170,8 +170,8 @@ var adviceTests = map[string]struct {
 		m.Stop()
 		flipBits(d.t, m, "pharos.db")
 		d.start(m)
-		d.advises("delete the directory `damaged`")
-		st.Must(d.t, os.RemoveAll(filepath.Join(m.Dir(), "damaged")))
+		d.advises("move the directory `damaged` out")
+		st.Must(d.t, os.Rename(filepath.Join(m.Dir(), "damaged"), m.Dir()+".damaged"))
 	}},
 	"data_differs": {nodes: 3, steps: func(d *drill) {
 		m := d.lab.Nodes[2]

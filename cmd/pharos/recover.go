@@ -58,13 +58,13 @@ func recoverNode(ctx context.Context, c *cli.Call) (err error) {
 	if !cli.Flag[bool](c, "yes") {
 		_, err = fmt.Fprintln(c.Stdout, "Nothing was changed. Run this command on every surviving node. On the node with the highest last log index, run:\n"+
 			"  pharos recover --yes --last-index "+last+" (with the same flags as this run)\n"+
-			"That node becomes the only voter. Writes that reached only the failed nodes are lost. Start every other node\n"+
-			"with an empty data directory: a node that returns with its old log could form a second cluster.")
+			"That node becomes the only voter. Writes that reached only the failed nodes are lost. Move the data directory of\n"+
+			"every other node aside before you start it: a node that returns with its old log could form a second cluster.")
 		return err
 	}
 	if err := r.Run(ctx, index); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(c.Stdout, "this node is now the only voter; start it first, then start the other nodes with empty data directories")
+	_, err = fmt.Fprintln(c.Stdout, "this node is now the only voter; start it first, then move the data directories of the other nodes aside and start them")
 	return err
 }

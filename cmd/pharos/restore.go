@@ -26,6 +26,6 @@ func restore(ctx context.Context, c *cli.Call) (err error) {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(c.Stdout, "Restored: %s\nStart this node first, then any others with empty data directories.\n", m)
+	_, err = fmt.Fprintf(c.Stdout, "Restored: %s\nStart this node first. Move the data directories of any other nodes aside before you start them.\n", m)
 	return err
 }

@@ -20,7 +20,8 @@ import (
 // member has a log, the node waits to be added to that cluster. Otherwise, the node with existing
 // data, or else the node with the lowest address, becomes the candidate and requests grants. Each
 // node grants one candidate at a time, and only one that it can reach, so only one candidate can
-// reach a quorum of the listed members and write the initial configuration.
+// reach a quorum of the listed members and write the initial configuration. A node with existing data
+// also announces itself in its polls, so nodes that cannot reach it grant no other candidate.
 const (
 	bootstrapPollInterval = 500 * time.Millisecond
 	// bootstrapGracePeriod is how long a quorum waits for the remaining members, so that nodes that
@@ -35,15 +36,25 @@ type bootstrapGrant struct {
 	mu          sync.Mutex // guards the following fields
 	candidateID string
 	expiresAt   time.Time
+
+	reservedFor   string // the ID of a node that has its own data
+	reservedUntil time.Time
+}
+
+// reserve withholds the grant from all candidates except owner, for grantTTL.
+func (g *bootstrapGrant) reserve(owner string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.reservedFor, g.reservedUntil = owner, time.Now().Add(grantTTL)
 }
 
 // tryGrant issues or renews the grant for candidate. It returns false while another candidate holds
-// it.
+// it, or while it is reserved for another node.
 func (g *bootstrapGrant) tryGrant(candidate string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	now := time.Now()
-	if g.candidateID != "" && g.candidateID != candidate && now.Before(g.expiresAt) {
+	if g.candidateID != "" && g.candidateID != candidate && now.Before(g.expiresAt) || g.reservedFor != candidate && now.Before(g.reservedUntil) {
 		return false
 	}
 	g.candidateID, g.expiresAt = candidate, now.Add(grantTTL)
@@ -55,6 +66,8 @@ func (g *bootstrapGrant) tryGrant(candidate string) bool {
 type bootstrapRequest struct {
 	Candidate string `json:"candidate,omitempty"`
 	Addr      string `json:"addr,omitempty"` // the candidate's peer address; empty from 0.6.0 and earlier releases
+
+	Owner string `json:"owner,omitempty"` // the sender's ID, if it has its own data and may be the candidate
 }
 
 type bootstrapResponse struct {
@@ -89,6 +102,9 @@ func (n *Node) handleBootstrap(ctx context.Context, r bootstrapRequest) (bootstr
 	}
 	if has {
 		a.Log = n.logStatus(ctx)
+	}
+	if r.Owner != "" {
+		n.grant.reserve(r.Owner)
 	}
 	if r.Candidate != "" && !has && (!a.OwnData || r.Candidate == n.ID()) && !a.Joining {
 		a.Granted = n.reachesCandidate(ctx, r) && n.grant.tryGrant(r.Candidate)
@@ -126,8 +142,12 @@ func (n *Node) bootstrapOrJoin(ctx context.Context, s *store) error {
 		return n.checkCanJoin(nil)
 	}
 	var quorumSince time.Time // when a quorum began responding; zero without a quorum
+	var poll bootstrapRequest
+	if n.opt.OwnData && !n.opt.Follows {
+		poll.Owner = n.ID()
+	}
 	for {
-		responses := n.pollMembers(ctx, bootstrapRequest{})
+		responses := n.pollMembers(ctx, poll)
 		if i := slices.IndexFunc(responses, func(a bootstrapResponse) bool { return n.shouldJoin(ctx, a) }); i >= 0 {
 			return n.checkCanJoin(&responses[i])
 		}

@@ -79,6 +79,38 @@ func TestForeignDataIsRejected(t *testing.T) {
 	})
 }
 
+// Empty nodes wait for a node with data that reaches them, although they cannot reach it. They form
+// their own cluster only after that node has stopped.
+func TestEmptyNodesWaitForUnreachableData(t *testing.T) {
+	for _, stops := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			var emptyClusters atomic.Int32
+			l := newTestCluster(t, 3, func(i int, o *raftlog.Options, _ *cluster.Options) {
+				o.OwnData = i == 2
+				o.Seed = func(context.Context) error { emptyClusters.Add(1); return nil }
+			})
+			l.nodes[2].disk.state.Values["old"] = "data"
+			l.unresolved.Store(host(2))
+			l.startAll()
+			faketime.Pass(time.Minute)
+			if n := emptyClusters.Load(); n != 0 {
+				t.Fatalf("%d empty clusters were bootstrapped, want none", n)
+			}
+			if stops {
+				l.nodes[2].stop()
+				faketime.Pass(30 * time.Second)
+				l.nodes[0].set("new", "data")
+				return
+			}
+			l.unresolved.Store("")
+			faketime.Pass(30 * time.Second)
+			if s := l.waitConverged(10 * time.Second); s.Values["old"] != "data" {
+				t.Errorf("the cluster has %v, want the node's data", s.Values)
+			}
+		})
+	}
+}
+
 // Exactly one cluster is bootstrapped, regardless of startup order and partitions.
 func TestOnlyOneClusterBootstraps(t *testing.T) {
 	for seed := range need.Size[uint64](9, 20) { // Nine seeds partition each pair of nodes.

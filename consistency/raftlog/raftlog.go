@@ -79,7 +79,9 @@ var (
 	// retries the commands instead of stopping.
 	ErrAgain = errors.New("this node is temporarily unable to write to its database")
 	// ErrForeignData means that joining the cluster would overwrite this node's existing data.
-	ErrForeignData = errors.New("this node cannot join because it and the cluster each have their own data; start this node with an empty data directory")
+	ErrForeignData = errors.New("this node cannot join because it and the cluster each have their own data; " +
+		"do not delete its data directory, which may be the only copy; to use that data, stop the other nodes, move their data directories aside, " +
+		"and start this node first, without --join; to use the other data instead, move this node's data directory aside")
 )
 
 const (

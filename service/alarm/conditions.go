@@ -286,7 +286,7 @@ var conditionTable = append([]Condition{
 		ID: "storage_repaired", Severity: Warn,
 		Title:   Words{"Node rebuilt after damage", "节点因数据损坏而重建"},
 		Text:    Words{"This node found damage and moved its files to {dir}: {error}", "该节点发现数据损坏，已将文件移至 {dir}：{error}"},
-		Cure:    Words{"Check the node's disk. When the cluster is healthy, delete the directory `damaged` from the node's data directory.", "请检查该节点的磁盘。集群恢复正常后，删除该节点数据目录中的 `damaged` 目录。"},
+		Cure:    Words{"Check the node's disk. When the cluster is healthy, move the directory `damaged` out of the node's data directory.", "请检查该节点的磁盘。集群恢复正常后，将 `damaged` 目录移出该节点的数据目录。"},
 		Meaning: "A cluster node has replaced damaged files, and still keeps them.",
 	},
 	{

@@ -120,8 +120,8 @@ var silentConditions = []Condition{
 		Title: Words{"Public secret ignored", "已忽略公开的密钥"},
 		Text:  Words{"Pharos ignores {keys}, because the value is publicly known or invalid", "{keys} 的值已公开或无效，Pharos 已将其忽略"},
 		Cure: Words{
-			"Set your own secret, such as the output of `openssl rand -base64 48`, with the same value on every node. Without a token secret or a cluster secret, keep the data directory on a persistent volume: it holds the generated key, whose loss invalidates all login tokens. An ignored server identity is not accepted, and can be removed.",
-			"请设置自己的密钥（例如 `openssl rand -base64 48` 的输出），各节点取值须相同。如果既没有令牌密钥也没有集群密钥，请将数据目录放在持久卷上：自动生成的密钥保存在其中，一旦丢失，所有登录令牌都会失效。被忽略的服务端身份标识不会被接受，可以删除。",
+			"Remove the ignored value, which does not affect clients. Without a token secret or a cluster secret, Pharos signs login tokens with a generated key: keep the data directory on a persistent volume, or set the token secret to the content of `secrets/token.key`. Any other token secret invalidates all login tokens, and running clients can be denied until they restart.",
+			"请删除被忽略的值，这不会影响客户端。如果既没有令牌密钥也没有集群密钥，Pharos 会用自动生成的密钥签发登录令牌：请将数据目录放在持久卷上，或将令牌密钥设为 `secrets/token.key` 的内容。改用其他令牌密钥会使所有登录令牌失效，运行中的客户端在重启前可能一直被拒绝。",
 		},
 		Meaning: "The token secret or the server identity is a published example, a placeholder or invalid.",
 	},

@@ -61,8 +61,10 @@ type Options struct {
 	Store  Store
 	Write  Writer
 	Signer *Signer
-	Log    *slog.Logger
-	Second Authenticator // the fallback authenticator, tried if the local password does not match; may be nil
+	// Incomplete, if not nil, reports whether this node is new and may lack accounts or retired keys.
+	Incomplete func() bool
+	Log        *slog.Logger
+	Second     Authenticator // the fallback authenticator, tried if the local password does not match; may be nil
 	// Current is a read barrier: it waits until the local tables include the writes made on other
 	// nodes. It is nil if no wait is ever needed.
 	Current func(ctx context.Context) error
@@ -229,12 +231,21 @@ func (s *Service) Token(token string) (string, error) {
 	if IsNamed(token) {
 		p, err := s.useNamedToken(token)
 		if err != nil {
-			return "", err
+			return "", s.deferRejection(err)
 		}
 		return p.account.name, nil
 	}
 	t, err := s.validateToken(token)
-	return t.User, err
+	return t.User, s.deferRejection(err)
+}
+
+// deferRejection replaces the rejection of a token or session with a temporary error while this node
+// may lack the key or the account. The client then tries another node.
+func (s *Service) deferRejection(err error) error {
+	if err == nil || s.o.Incomplete == nil || !service.Is(err, service.Unauthorized) || !s.o.Incomplete() {
+		return err
+	}
+	return service.Errorf(service.Unavailable, "this node has not received the cluster's accounts and token keys yet; try again later")
 }
 
 // validateToken verifies a token, using and filling the token cache, and checks that it is neither
@@ -242,7 +253,7 @@ func (s *Service) Token(token string) (string, error) {
 func (s *Service) validateToken(token string) (Token, error) {
 	now := time.Now()
 	t, ok := s.tokens.GetIfPresent(token)
-	if ok = ok && !s.needsReverification(t, now) && (t.signedWith == nil || t.signedWith == s.o.Signer.key.Load()); !ok {
+	if ok = ok && !s.needsReverification(t, now) && (t.signedWith == nil || s.o.Signer.accepts(t.signedWith)); !ok {
 		var err error
 		if t, err = s.verifyUncached(token); err != nil {
 			return Token{}, err

@@ -116,9 +116,14 @@ func (s *Signer) encodeSigned(purpose string, v any) (string, error) {
 // decodeSigned verifies that encodeSigned produced text for the same purpose, and decodes it into
 // dst. It reports whether it succeeded.
 func (s *Signer) decodeSigned(purpose, text string, dst any) bool {
+	return s.key.Load().decodeSigned(purpose, text, dst)
+}
+
+// decodeSigned is like Signer.decodeSigned for one key, which may be nil.
+func (k *signingKey) decodeSigned(purpose, text string, dst any) bool {
 	body, sum, _ := strings.Cut(text, ".")
 	got, err := base64.RawURLEncoding.DecodeString(sum)
-	if k := s.key.Load(); err != nil || k == nil || !hmac.Equal(got, k.mac(purpose, body)) {
+	if err != nil || k == nil || !hmac.Equal(got, k.mac(purpose, body)) {
 		return false
 	}
 	b, err := base64.RawURLEncoding.DecodeString(body)
@@ -130,10 +135,18 @@ func (s *Signer) encodeSession(c ConsoleSession) (string, error) {
 }
 
 func (s *Signer) decodeSession(text string) (c ConsoleSession, err error) {
-	if len(text) > maxSessionBytes || !s.decodeSigned(purposeSession, text, &c) {
+	if len(text) > maxSessionBytes {
 		return ConsoleSession{}, service.Errorf(service.Unauthorized, msgTokenInvalid)
 	}
-	return c, nil
+	if s.decodeSigned(purposeSession, text, &c) {
+		return c, nil
+	}
+	for _, old := range s.retiredKeys() {
+		if old.decodeSigned(purposeSession, text, &c) && !c.Issued.Before(old.from) {
+			return c, nil
+		}
+	}
+	return ConsoleSession{}, service.Errorf(service.Unauthorized, msgTokenInvalid)
 }
 
 // maxSSOSessionTTL limits a single sign-on session, because the provider may have disabled the user
@@ -149,7 +162,10 @@ func (s *Service) OpenSession(user string) (text string, c ConsoleSession, err e
 // OriginTag returns a short identifier for a web origin. It is the same on all nodes, and differs
 // between clusters with different token keys. It is empty if origin is.
 func (s *Service) OriginTag(origin string) string {
-	k := s.o.Signer.key.Load()
+	return s.o.Signer.key.Load().originTag(origin)
+}
+
+func (k *signingKey) originTag(origin string) string {
 	if k == nil || origin == "" {
 		return ""
 	}
@@ -178,11 +194,23 @@ func (s *Service) Session(text string) (ConsoleSession, error) {
 	c, err := s.o.Signer.decodeSession(text)
 	switch {
 	case err != nil:
-		return ConsoleSession{}, err
+		return ConsoleSession{}, s.deferRejection(err)
 	case s.hasEnded(&c):
-		return ConsoleSession{}, ErrExpired
+		return ConsoleSession{}, s.deferRejection(ErrExpired)
 	}
 	return c, nil
+}
+
+// SessionAt is like Session, for a request from a page of origin. If the session was opened at that
+// origin under a retired key, the result has the origin's current tag.
+func (s *Service) SessionAt(text, origin string) (ConsoleSession, error) {
+	c, err := s.Session(text)
+	for _, old := range s.o.Signer.retiredKeys() {
+		if c.OriginTag == old.originTag(origin) {
+			c.OriginTag = s.OriginTag(origin)
+		}
+	}
+	return c, err
 }
 
 // hasEnded reports whether a session has expired, was revoked, or violates the login policy.

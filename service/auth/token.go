@@ -29,13 +29,16 @@ var ErrWeakKey = errors.New("the token secret must be a Base64-encoded key of at
 
 // Signer issues and verifies the cluster's access tokens, which are Nacos-compatible JWTs.
 type Signer struct {
-	key atomic.Pointer[signingKey] // nil until a pending Signer gets its secret
-	ttl time.Duration
+	key     atomic.Pointer[signingKey] // nil until a pending Signer gets its secret
+	retired atomic.Pointer[[]*signingKey]
+	ttl     time.Duration
 }
 
 type signingKey struct {
 	bytes []byte
 	hmac  *jwt.SigningMethodHMAC
+
+	from, until time.Time // see RetiredKey; zero for the current key
 }
 
 // currentKey returns the key, or an error that makes a client try again or try another node.
@@ -82,14 +85,22 @@ func NewPendingSigner(lifetime time.Duration) *Signer { return &Signer{ttl: life
 
 // SetSecret replaces the secret, which invalidates all tokens that were signed with another secret.
 func (s *Signer) SetSecret(secret string) error {
+	k, err := newSigningKey(secret)
+	if err == nil {
+		s.key.Store(k)
+	}
+	return err
+}
+
+func newSigningKey(secret string) (*signingKey, error) {
 	key, err := decodeSecret(secret)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	k := &signingKey{bytes: key}
 	switch bits := len(key) * 8; {
 	case bits < 256:
-		return fmt.Errorf("%w: the key has only %d bits", ErrWeakKey, bits)
+		return nil, fmt.Errorf("%w: the key has only %d bits", ErrWeakKey, bits)
 	case bits < 384:
 		k.hmac = jwt.SigningMethodHS256
 	case bits < 512:
@@ -97,8 +108,7 @@ func (s *Signer) SetSecret(secret string) error {
 	default:
 		k.hmac = jwt.SigningMethodHS512
 	}
-	s.key.Store(k)
-	return nil
+	return k, nil
 }
 
 // decodeSecret decodes Base64 as leniently as Nacos. It trims invalid characters at both ends, and
@@ -170,9 +180,23 @@ func (s *Signer) Verify(token string) (Token, error) {
 	if err != nil {
 		return Token{}, err
 	}
+	t, err := s.verifyWith(k, m, token)
+	if err == nil {
+		return t, nil
+	}
+	for _, old := range s.retiredKeys() {
+		t, oldErr := s.verifyWith(old, m, token)
+		if oldErr == nil && !t.Issued.Before(old.from) {
+			return t, nil
+		}
+	}
+	return Token{}, err
+}
+
+func (s *Signer) verifyWith(k *signingKey, m *jwt.SigningMethodHMAC, token string) (Token, error) {
 	var c claims
 	p := jwt.NewParser(jwt.WithValidMethods([]string{m.Alg()}), jwt.WithoutClaimsValidation(), jwt.WithStrictDecoding())
-	_, err = p.ParseWithClaims(token, &c, func(*jwt.Token) (any, error) { return k.bytes, nil })
+	_, err := p.ParseWithClaims(token, &c, func(*jwt.Token) (any, error) { return k.bytes, nil })
 	switch {
 	case errors.Is(err, jwt.ErrTokenSignatureInvalid):
 		return Token{}, service.Errorf(service.Unauthorized, msgBadSignature)

@@ -46,17 +46,17 @@ var checks = [...]Check{
 	},
 	{
 		"secret_mismatch", Bad, "This node and {from} cannot authenticate each other.",
-		"Give all nodes the same pharos.cluster.secret, or valid certificates from the same certificate authority (CA). Restart each node that you change.",
+		"Give all nodes the same pharos.cluster.secret, or valid certificates from the same certificate authority (CA). Restart each node that you change. Keep the secret that the serving nodes use, because a new secret invalidates the login tokens of running clients, unless a token secret is set.",
 		"Two nodes have different cluster secrets, or do not trust each other's certificates.",
 	},
 	{
 		"cluster_trusts_database", Note, "The cluster has no secret, so its nodes authenticate each other through the external database. Anyone who can write to that database can join.",
-		"Make sure that only the nodes can write to the database, and that login tokens outlive the nodes, which needs volumes or your own token secret. Otherwise set the same pharos.cluster.secret on all nodes and restart them.",
+		"Make sure that only the nodes can write to the database, and that login tokens outlive the nodes, which needs volumes or a token secret with the content of `secrets/token.key`. Any other token secret invalidates the tokens of running clients. Alternatively, set the same pharos.cluster.secret on all nodes and restart them together, which keeps the tokens valid.",
 		"The nodes publish their public keys in the external database, because no cluster secret or certificate is set.",
 	},
 	{
 		"node_key_unpublished", Warn, "This node cannot publish its key in the external database, so new nodes cannot connect to it: {error}.",
-		"Make the database available, and let the database user write to it. Alternatively, set the same pharos.cluster.secret on all nodes.",
+		"Make the database available, and let the database user write to it. Alternatively, set the same pharos.cluster.secret on all nodes and restart them together.",
 		"A node of a cluster without a secret cannot write to the external database.",
 	},
 	{
@@ -108,7 +108,7 @@ var checks = [...]Check{
 	},
 	{
 		"settings_differ", Bad, "The setting {key} differs between nodes: {groups}.",
-		"Set {key} to the same value on all nodes, and restart each node that you change.",
+		"Set {key} to the same value on all nodes, and restart each node that you change. Changing a node's token secret invalidates the login tokens that it has issued, so restart the clients that are then denied.",
 		"The nodes disagree on the context path, function mode, storage type, authentication, token signing key or config encryption key. The values are never shown.",
 	},
 	{

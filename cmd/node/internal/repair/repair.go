@@ -46,7 +46,7 @@ func Schedule(dataDir string, reason error, names ...string) (string, error) {
 		}
 		return to, atomicfile.Write(filepath.Join(dataDir, pendingFile), []byte(strconv.Itoa(i)+" "+strings.Join(names, " ")))
 	}
-	return "", fmt.Errorf("this node has already repaired itself %d times; replace its disk, or delete %s to try again", maxKept, filepath.Join(dataDir, Dir))
+	return "", fmt.Errorf("this node has already repaired itself %d times; replace its disk, or move %s aside to try again", maxKept, filepath.Join(dataDir, Dir))
 }
 
 // ScheduleReplaced is like Schedule, for the files of a cluster that was rebuilt. That is routine,

@@ -6,14 +6,17 @@ export const checks: Record<string, [string, string]> = {
     '成员列表只填写 HTTP 端口。节点还会使用其上下各偏移 1000 的端口，因此同一机器上的端口不能相差 1000 或 2000。',
   ],
   address_loopback: ['该节点使用回环地址，{other} 无法从其他机器访问。', '将 nacos.inetutils.ip-address 及成员列表中的对应项改为所有节点都能访问的地址。'],
-  secret_mismatch: ['该节点与 {from} 无法相互认证。', '为所有节点设置相同的 pharos.cluster.secret，或同一 CA 签发的有效证书，并重启修改过的节点。'],
+  secret_mismatch: [
+    '该节点与 {from} 无法相互认证。',
+    '为所有节点设置相同的 pharos.cluster.secret，或同一 CA 签发的有效证书，并重启修改过的节点。请沿用正在提供服务的节点的密钥：未设置令牌密钥时，更换集群密钥会使运行中客户端的登录令牌失效。',
+  ],
   cluster_trusts_database: [
     '集群未设置密钥，节点之间通过外部数据库相互认证。任何能写入该数据库的人都可以加入集群。',
-    '请确保只有节点能写入该数据库，并使用存储卷或自己的令牌密钥，以免替换节点后登录令牌失效。否则请为所有节点设置相同的 pharos.cluster.secret 并重启。',
+    '请确保只有节点能写入该数据库，并使用存储卷，或将令牌密钥设为 `secrets/token.key` 的内容，以免替换节点后登录令牌失效。改用其他令牌密钥会使运行中客户端的令牌失效。也可以为所有节点设置相同的 pharos.cluster.secret 并同时重启，现有令牌仍然有效。',
   ],
   node_key_unpublished: [
     '该节点无法将公钥发布到外部数据库，新节点无法与它连接：{error}。',
-    '请恢复数据库，并授予数据库用户写权限。也可以为所有节点设置相同的 pharos.cluster.secret。',
+    '请恢复数据库，并授予数据库用户写权限。也可以为所有节点设置相同的 pharos.cluster.secret 并同时重启。',
   ],
   cluster_closed: ['该单节点集群未设置密钥，其他节点无法加入。', '添加节点之前，请设置 pharos.cluster.secret 并重启该节点。'],
   peer_port_closed: [
@@ -30,7 +33,10 @@ export const checks: Record<string, [string, string]> = {
   ],
   even_voters: ['{all} 个投票节点的容错能力与少一个时相同。', '使用三个或五个投票节点，其余节点以 pharos.cluster.learner=true 启动。'],
   versions_differ: ['节点版本不一致：{groups}。', '逐个节点完成升级。在此之前，旧版本不支持的写入会被拒绝。'],
-  settings_differ: ['节点的 {key} 不一致：{groups}。', '在所有节点上为 {key} 设置相同的值，并重启修改过的节点。'],
+  settings_differ: [
+    '节点的 {key} 不一致：{groups}。',
+    '在所有节点上为 {key} 设置相同的值，并重启修改过的节点。更换节点的令牌密钥会使其签发的登录令牌失效，请重启因此被拒绝的客户端。',
+  ],
   node_silent: ['该节点正在运行，但没有返回自检结果。', '若其版本较旧，请升级；否则运行 `pharos doctor --server {node}`。'],
   data_unwritable: ['数据目录 {dir} 不可写：{error}。', '释放空间、以读写方式挂载，并授权给运行服务的用户；或改用其他 --data。'],
   network_disk: ['数据目录位于网络文件系统（{type}），其文件锁不可靠。', '停止服务，将目录移到本地磁盘或块存储。'],

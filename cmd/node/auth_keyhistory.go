@@ -1,0 +1,217 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/node/internal/keyhistory"
+	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/service/auth"
+)
+
+const (
+	keyHistoryFile = "token.history"
+	// rpcRetiredKeys exchanges keyhistory.Keys. Releases up to 0.7.0 lack it, and so does a node whose
+	// key is not derived from the cluster secret.
+	rpcRetiredKeys = "auth.retired-keys"
+
+	keyExchangeInterval = time.Second // also limits one exchange
+	// maxKeyExchanges limits the attempts that delay readiness, if a reachable peer does not respond.
+	maxKeyExchanges = 5
+)
+
+// loadKeyHistory returns the history of the token key as this startup changes it. It writes nothing,
+// and must run before the data directory is locked, because the lock file dates the last start.
+func loadKeyHistory(set *settings.Settings, method peerAuthMethod) (*keyhistory.History, error) {
+	dir := set.Data.Dir
+	keyFile := filepath.Join(dir, secretsDir, tokenKeyFile)
+	generated, _ := os.ReadFile(keyFile) //nolint:gosec // an unreadable key gets no grace period
+	s := keyhistory.Startup{
+		Source: keyhistory.Derived, Lifetime: set.Auth.TokenExpire,
+		Generated: strings.TrimSpace(string(generated)), GeneratedAt: modifiedAt(keyFile), LastStart: modifiedAt(filepath.Join(dir, lockFileName)),
+		Converts: !set.Cluster.Standalone && !exists(filepath.Join(dir, idFile)) && !exists(filepath.Join(dir, raftDir)),
+	}
+	if set.Auth.TokenSecret != "" {
+		s.Source = keyhistory.Configured
+	}
+	secret, err := tokenSecret(set, method, func(string) (string, error) {
+		s.Source = keyhistory.Generated
+		return "", nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.Secret = secret
+	return keyhistory.Load(filepath.Join(dir, secretsDir, keyHistoryFile), &s), nil
+}
+
+// modifiedAt returns the modification time of a file, or the zero time if it is unknown.
+func modifiedAt(path string) time.Time {
+	info, err := os.Stat(path)
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
+}
+
+// recordTokenKey stores and logs the change of the token key. Call it as soon as the data directory is
+// locked, so that a startup that fails later does not lose the evidence for a grace period.
+func (e *env) recordTokenKey() {
+	if e.inputs.keyHistory == nil {
+		return
+	}
+	switch e.inputs.keyHistory.Change() {
+	case keyhistory.Retired:
+		e.log.Info("the cluster secret replaces the generated token key; earlier login tokens stay valid", "for", e.settings.Auth.TokenExpire)
+	case keyhistory.Displaced, keyhistory.Replaced:
+		e.log.Warn("the token key has changed; earlier login tokens are invalid", "hint", "restart the clients that are denied, or restore the previous token secret and cluster secret")
+	default:
+	}
+	e.saveKeyHistory()
+}
+
+func (e *env) saveKeyHistory() {
+	err := e.inputs.keyHistory.Save()
+	if err != nil {
+		e.log.Warn("failed to save the history of the token key", "error", err)
+	}
+}
+
+// acceptRetiredKeys makes signer accept the retired keys of all nodes. It returns the function for
+// auth.Options.Incomplete, which is nil on a standalone server.
+func acceptRetiredKeys(p *clusterPart, signer *auth.Signer) (incomplete func() bool) {
+	history := p.env.inputs.keyHistory
+	history.Attach(signer)
+	if p.raft == nil {
+		return nil
+	}
+	if history.Source() != keyhistory.Derived {
+		return func() bool { return !p.hasStoredData() }
+	}
+	x := &keyExchange{cluster: p, history: history, wake: make(chan struct{}, 1), synced: make(chan struct{})}
+	peer.Handle(p.peer, rpcRetiredKeys, x.handle)
+	p.env.clusterLoops = append(p.env.clusterLoops, x.run)
+	p.env.warmUpHooks = append(p.env.warmUpHooks, x.awaitSync)
+	return func() bool { return !p.hasStoredData() || !p.resumed && !history.IsSynced() }
+}
+
+// keyExchange gives all nodes with the same cluster secret the same retired keys and deadlines. A node
+// exchanges them with each peer after its startup and after each change. Like the shared token key,
+// they are never in a database.
+type keyExchange struct {
+	cluster *clusterPart
+	history *keyhistory.History
+	changed atomic.Bool // the peers may lack a change
+	wake    chan struct{}
+	synced  chan struct{} // closed when this run has synchronized the keys
+}
+
+func (x *keyExchange) handle(_ context.Context, theirs keyhistory.Keys) (keyhistory.Keys, error) {
+	x.merge(theirs)
+	own := x.history.Keys()
+	if own.Current != theirs.Current { // with certificates, a peer can have another cluster secret
+		return keyhistory.Keys{}, nil
+	}
+	return own, nil
+}
+
+func (x *keyExchange) merge(theirs keyhistory.Keys) {
+	if x.history.Merge(theirs) {
+		x.changed.Store(true)
+		x.wakeUp()
+	}
+}
+
+func (x *keyExchange) wakeUp() {
+	select {
+	case x.wake <- struct{}{}:
+	default:
+	}
+}
+
+// awaitSync delays the readiness of a new node until it has the keys of all reachable peers.
+func (x *keyExchange) awaitSync(ctx context.Context) error {
+	if x.history.IsSynced() {
+		return nil
+	}
+	x.wakeUp()
+	select {
+	case <-x.synced:
+	case <-ctx.Done():
+	}
+	return nil
+}
+
+// run exchanges and saves the keys until ctx is canceled.
+func (x *keyExchange) run(ctx context.Context) error {
+	defer x.cluster.env.saveKeyHistory()
+	var done sync.Map // the addresses of the peers that have this node's keys
+	for attempts := 0; ; {
+		if x.changed.Swap(false) {
+			done.Clear()
+		}
+		caughtUp, view := x.cluster.caughtUp.Load(), x.cluster.members.View()
+		peers := slices.DeleteFunc(slices.Clone(view.Members), func(m cluster.Member) bool { return m.Addr == view.Self })
+		if caughtUp {
+			attempts++
+		}
+		failed, failedReachable := x.exchange(ctx, peers, &done)
+		if ctx.Err() != nil {
+			return nil //nolint:nilerr // a shutdown is not a failure
+		}
+		isComplete := !failed && len(peers) > 0 || caughtUp && (!failedReachable || attempts >= maxKeyExchanges)
+		if isComplete && !x.history.IsSynced() {
+			x.history.MarkSynced()
+			close(x.synced)
+		}
+		x.cluster.env.saveKeyHistory()
+		var retry <-chan time.Time
+		if failed || !isComplete {
+			retry = time.After(keyExchangeInterval)
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-x.wake:
+		case <-retry:
+		}
+	}
+}
+
+// exchange calls the peers that are not in done, and adds those that respond. It reports whether any
+// call failed, and whether a call failed although that peer responds to pings.
+func (x *keyExchange) exchange(ctx context.Context, peers []cluster.Member, done *sync.Map) (failed, failedReachable bool) {
+	ctx, cancel := context.WithTimeout(ctx, keyExchangeInterval)
+	defer cancel()
+	var wg sync.WaitGroup
+	for i := range peers {
+		m := &peers[i]
+		_, isDone := done.Load(m.Addr)
+		if isDone {
+			continue
+		}
+		wg.Go(func() {
+			theirs, err := peer.Call[keyhistory.Keys, keyhistory.Keys](ctx, x.cluster.peer, m.PeerAddr(), rpcRetiredKeys, x.history.Keys())
+			if err == nil || errors.Is(err, peer.ErrNoHandler) {
+				x.merge(theirs)
+				done.Store(m.Addr, true)
+			}
+		})
+	}
+	wg.Wait()
+	for i := range peers {
+		_, isDone := done.Load(peers[i].Addr)
+		failed = failed || !isDone
+		failedReachable = failedReachable || !isDone && peers[i].Fails == 0 && peers[i].State != cluster.Down
+	}
+	return failed, failedReachable
+}
