@@ -71,7 +71,7 @@ func (e *env) recordTokenKey() {
 	}
 	switch e.inputs.keyHistory.Change() {
 	case keyhistory.Retired:
-		e.log.Info("the cluster secret replaces the generated token key; earlier login tokens stay valid", "for", e.settings.Auth.TokenExpire)
+		e.log.Info("the cluster secret replaces the generated token key; earlier login tokens stay valid", "grace_period", e.settings.Auth.TokenExpire.String())
 	case keyhistory.Displaced, keyhistory.Replaced:
 		e.log.Warn("the token key has changed; earlier login tokens are invalid", "hint", "restart the clients that are denied, or restore the previous token secret and cluster secret")
 	default:

@@ -100,7 +100,10 @@ func TestConversion(t *testing.T) {
 				}
 				return strings.Contains(nodes[1].Log(), "this node is ready")
 			})
-			nodes[2].Restart()
+			nodes[2].Launch()
+			for _, s := range nodes {
+				s.WaitReady(wait.Limit)
+			}
 			expectTokenStatus(t, "after the conversion", token, http.StatusOK, nodes...)
 			restartTogether(nil, nodes...)
 			expectTokenStatus(t, "after a restart", token, http.StatusOK, nodes...)
