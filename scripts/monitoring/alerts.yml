@@ -217,7 +217,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Node rebuilt after damage{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
-          description: "Check the node's disk. When the cluster is healthy, delete the directory `damaged` from the node's data directory."
+          description: "Check the node's disk. When the cluster is healthy, move the directory `damaged` out of the node's data directory."
       - alert: PharosClockSkew
         expr: max by (job, node) (pharos_alarms_firing{condition="clock_skew"}) > 0
         labels: {severity: warning}
