@@ -166,7 +166,7 @@ func (x *keyExchange) run(ctx context.Context) error {
 		}
 		failed, failedReachable := x.exchange(ctx, peers, &done)
 		if ctx.Err() != nil {
-			return nil //nolint:nilerr // a shutdown is not a failure
+			return nil
 		}
 		isComplete := !failed && len(peers) > 0 || caughtUp && (!failedReachable || attempts >= maxKeyExchanges)
 		if isComplete && !x.history.IsSynced() {
