@@ -27,8 +27,6 @@ type Readiness interface {
 	// IsAboutToServe reports whether this node rejects the requests of a module now, but is making
 	// progress in its startup.
 	IsAboutToServe(Module) bool
-	// IsEmpty reports whether this node lacks the data from which it would know users and tokens.
-	IsEmpty() bool
 	// HasLog reports whether this node started with the Raft log of an earlier run.
 	HasLog() bool
 	// CanSubstitute reports whether this node may serve the clients of another node. The arguments are
@@ -42,22 +40,16 @@ type Readiness interface {
 // middleware does nothing.
 func (rl *Relay) WhileUnready(closing <-chan struct{}) Middleware {
 	return func(r *Route, next Handler) Handler {
-		if rl == nil {
+		if rl == nil || r.OneNode {
 			return next
 		}
 		return func(q *Request) (any, error) {
-			if !rl.readiness.NeedsSubstitute() {
+			if q.FromPeer || !rl.readiness.NeedsSubstitute() || reasonOf(q.Context()) != "" {
 				return next(q)
 			}
-			if !r.OneNode && !q.FromPeer && reasonOf(q.Context()) == "" {
-				if out, err := rl.relayOrHold(q, closing); !errors.Is(err, errNotRelayed) {
-					return out, err
-				}
-			}
-			wasEmpty := rl.readiness.IsEmpty()
-			out, err := next(q)
-			if wasEmpty && isDenial(err) { // An SDK would stop using a token that is in fact valid.
-				return nil, service.Errorf(service.Unavailable, "this node has not loaded the users and tokens yet; try again")
+			out, err := rl.relayOrHold(q, closing)
+			if errors.Is(err, errNotRelayed) {
+				return next(q)
 			}
 			return out, err
 		}

@@ -24,9 +24,6 @@ func (r relayReadiness) IsAboutToServe(m middleware.Module) bool {
 	return isStarting && (!p.startedLeaderless.Load() || p.raft.HasLeader())
 }
 
-// IsEmpty implements middleware.Readiness.
-func (r relayReadiness) IsEmpty() bool { return !r.cluster.hasStoredData() }
-
 // HasLog implements middleware.Readiness.
 func (r relayReadiness) HasLog() bool { return r.cluster.resumed }
 

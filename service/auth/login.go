@@ -57,11 +57,11 @@ func (s *Service) issueToken(name string) (Session, error) {
 func (s *Service) Resume(token string) (Session, error) {
 	if IsNamed(token) {
 		p, err := s.useNamedToken(token)
-		return s.sessionOf(p, token), err
+		return s.sessionOf(p, token), s.deferRejection(err)
 	}
 	t, err := s.validateToken(token)
 	if err != nil {
-		return Session{}, err
+		return Session{}, s.deferRejection(err)
 	}
 	return Session{User: t.User, Token: token, TTL: max(0, time.Until(t.Expires)).Truncate(time.Second), Admin: s.snapshots.Load().isAdmin(t.User)}, nil
 }
@@ -69,7 +69,11 @@ func (s *Service) Resume(token string) (Session, error) {
 // Password verifies a password and returns the name to which the user's roles are bound. After
 // repeated failures, the call is delayed by the login throttle.
 func (s *Service) Password(ctx context.Context, user, password, address string) (string, error) {
-	return s.checkLogin(ctx, passwordCheck{user: user, password: password, address: address, mayWait: true})
+	name, err := s.checkLogin(ctx, passwordCheck{user: user, password: password, address: address, mayWait: true})
+	if user == "" {
+		return name, err
+	}
+	return name, s.deferRejection(err)
 }
 
 // Glance verifies a password without waiting, and returns the name to which the user's roles are

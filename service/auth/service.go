@@ -239,7 +239,7 @@ func (s *Service) Token(token string) (string, error) {
 	return t.User, s.deferRejection(err)
 }
 
-// deferRejection replaces the rejection of a token or session with a temporary error while this node
+// deferRejection replaces the rejection of credentials with a temporary error while this node
 // may lack the key or the account. The client then tries another node.
 func (s *Service) deferRejection(err error) error {
 	if err == nil || s.o.Incomplete == nil || !service.Is(err, service.Unauthorized) || !s.o.Incomplete() {

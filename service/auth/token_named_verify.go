@@ -95,7 +95,7 @@ func (s *Service) loginNamed(ctx context.Context, secret string) (Session, error
 	if err != nil && s.Fresh(ctx, version) {
 		p, err = s.useNamedToken(secret)
 	}
-	return s.sessionOf(p, secret), err
+	return s.sessionOf(p, secret), s.deferRejection(err)
 }
 
 // sessionOf returns the login result for a named token, or the zero Session if p is nil.

@@ -194,7 +194,7 @@ func (s *unjoinedSite) checkStop() {
 func TestEmptyNodeDeniesNoValidToken(t *testing.T) {
 	t.Parallel()
 	s := startUnjoinedSite(t, "")
-	s.expect(s.unjoined, http.MethodGet, "/v1/core/cluster/self", http.StatusServiceUnavailable, "has not loaded the users")
+	s.expect(s.unjoined, http.MethodGet, "/v1/core/cluster/self", http.StatusServiceUnavailable, "has not received the cluster")
 	for _, n := range s.all[:2] {
 		n.Stop()
 	}
