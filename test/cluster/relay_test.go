@@ -105,6 +105,7 @@ func (s *unjoinedSite) startPolls(count int, content string) (polls []*bufio.Rea
 }
 
 func TestUnreadyNodeRelays(t *testing.T) {
+	needIdleMachine(t)
 	t.Parallel()
 	for name, kind := range map[string]database.Kind{"embedded": "", "MariaDB": database.MariaDB} {
 		t.Run(name, func(t *testing.T) {
