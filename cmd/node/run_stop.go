@@ -27,6 +27,7 @@ func (s *shutdown) run(requested, running context.Context) {
 	select {
 	case <-requested.Done():
 		n.env.log.Info("server is stopping", "cause", context.Cause(requested).Error())
+		announceStop(&n.env.settings)
 	case <-running.Done():
 	}
 	if d := n.cluster.stopDelay; d != nil {
@@ -59,7 +60,6 @@ func (s *shutdown) delay(ctx context.Context, d *stopdelay.Delay) {
 		signal.Stop(signals)
 		cancel(errors.New("another signal"))
 	}()
-	announceStop(&e.settings)
 	e.log.Info("delaying the stop, because a proxy may still be skipping the other nodes after their restart",
 		"limit", stopdelay.Limit.String(), "hint", "send the signal again to stop now")
 	began := time.Now()
@@ -74,7 +74,7 @@ func (s *shutdown) closeLongPolls() {
 	}
 }
 
-// maxStopTime returns how long a delayed stop can take.
+// maxStopTime returns how long a stop can take.
 func maxStopTime(set *settings.Settings) time.Duration {
 	const cleanupTime = 15 * time.Second
 	return stopdelay.Limit + set.Limits.Drain + cleanupTime
@@ -86,8 +86,8 @@ func announceStop(set *settings.Settings) {
 	_ = os.Chtimes(filepath.Join(set.Data.Dir, lockFileName), exit, exit) // A successor then fails instead of waiting.
 }
 
-// awaitPredecessor waits until a server that is delaying its stop has released the data directory. A
-// restart script may allow only for the time of an immediate stop.
+// awaitPredecessor waits until a server that is stopping has released the data directory. A restart
+// script may allow only for the time of an immediate stop.
 func awaitPredecessor(e *env) {
 	dir := e.settings.Data.Dir
 	info, err := os.Stat(filepath.Join(dir, lockFileName))
