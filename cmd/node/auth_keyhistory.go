@@ -72,6 +72,9 @@ func (e *env) recordTokenKey() {
 	switch e.inputs.keyHistory.Change() {
 	case keyhistory.Retired:
 		e.log.Info("the cluster secret replaces the generated token key; earlier login tokens stay valid", "grace_period", e.settings.Auth.TokenExpire.String())
+	case keyhistory.PartlyRetired:
+		e.log.Warn("the cluster secret replaces the generated token key; login tokens from before the previous start are invalid",
+			"hint", "if clients are denied, restart them, or set the token secret to the content of secrets/token.key on all nodes")
 	case keyhistory.Displaced, keyhistory.Replaced:
 		e.log.Warn("the token key has changed; earlier login tokens are invalid", "hint", "restart the clients that are denied, or restore the previous token secret and cluster secret")
 	default:

@@ -67,6 +67,7 @@ type clusterPart struct {
 	checkDiverged func() error
 	dbExisted     bool // the embedded database is from an earlier run
 	resumed       bool // the embedded database had applied Raft entries at startup
+	converts      bool // the embedded database is from a standalone server or a backup
 	diskStats     stall.Queue
 	leaderless    leaderlessStart
 
@@ -118,6 +119,7 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 		return nil
 	}
 	src, join := in.memberSource, in.join
+	p.converts = p.dbExisted && !exists(filepath.Join(p.env.settings.Data.Dir, idFile))
 	if p.id, err = loadOrCreateNodeID(p.env.settings.Data.Dir, p.env.settings.Server.Port); err != nil {
 		return err
 	}

@@ -43,6 +43,7 @@ func (p *clusterPart) openRaft(ctx context.Context, joining bool) error {
 		return err
 	}
 	p.resumed = applied > 0
+	p.converts = p.converts || hasLocalData
 	r := p.env.settings.Cluster.Raft
 	o := raftlog.Options{
 		Dir: dir, Peer: p.peer, Members: p.members, Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: stateMachine{dbLog}},

@@ -162,6 +162,8 @@ func (p *preflight) describeKeyChange() []string {
 	switch history.Change() {
 	case keyhistory.Retired:
 		return []string{"The cluster secret would replace the generated token key. Current login tokens stay valid for one token lifetime, unless a secret changes again."}
+	case keyhistory.PartlyRetired:
+		return []string{"The server would reject the login tokens from before its last start, because you are adding the cluster secret with this upgrade. To keep them, upgrade first, and then add the secret.", effect}
 	case keyhistory.Displaced:
 		return []string{"The token secret would replace the generated token key, so the server would reject all current login tokens. To keep them, set it to the content of secrets/token.key.", effect}
 	case keyhistory.Replaced:

@@ -92,6 +92,7 @@ func TestConversion(t *testing.T) {
 			}
 
 			convert()
+			wait.Equal(t, "the status of the service before there is a quorum", http.StatusOK, func() int { return statusOrZero(t, nodes[0].URL(service)) })
 			nodes[1].Launch()
 			wait.True(t, "the new node is ready, and never denies the token", func() bool {
 				status := statusOrZero(t, nodes[1].URL("/v1/auth/users?pageNo=1&pageSize=1&search=accurate&accessToken="+token))

@@ -43,6 +43,8 @@ const (
 	Displaced        // a token secret replaces the generated key
 	Replaced         // a secret was changed or removed
 	Unknown          // a generated key exists, but the history does not say whether it was in use
+	// PartlyRetired is like Retired, but only for the tokens that were issued since the last start.
+	PartlyRetired
 )
 
 // Startup describes a starting server and its data directory.
@@ -157,6 +159,9 @@ func (h *History) keepSecret(s *Startup, last *record) {
 
 func (h *History) retire(s *Startup, from time.Time) {
 	h.change = Retired
+	if !from.IsZero() {
+		h.change = PartlyRetired
+	}
 	h.record.Retired[digest(s.Generated)] = auth.RetiredKey{Secret: s.Generated, From: from, Until: time.Now().Add(s.Lifetime).Round(0)}
 }
 

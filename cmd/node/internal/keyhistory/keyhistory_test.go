@@ -109,7 +109,11 @@ func TestStartups(t *testing.T) {
 func TestUpgradeAcceptsOnlyTokensOfTheLastRun(t *testing.T) {
 	s := conversion(clusterSecret("a"))
 	s.GeneratedAt = time.Unix(50, 0)
-	n := newNode(t, generatedKey, s, s)
+	n := newNode(t, generatedKey, s)
+	if n.Change() != PartlyRetired {
+		t.Errorf("the change is %d, want PartlyRetired", n.Change())
+	}
+	n.start(s)
 	if n.accepts(time.Unix(99, 0)) || !n.accepts(time.Unix(100, 0)) {
 		t.Error("want only the tokens since the last start to be accepted")
 	}
