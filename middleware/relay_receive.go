@@ -186,7 +186,7 @@ func (rl *Relay) Active() int64 {
 // then have the duration drain to complete.
 func (rl *Relay) Serve(ctx context.Context, h http.Handler, drain time.Duration) error {
 	server := &http.Server{
-		Handler:   http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { rl.receive(w, r, h) }),
+		Handler:   http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { rl.receive(w, r, h) }), //nolint:contextcheck // r carries its context
 		Protocols: relayProtocols(),
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams: maxRelayedRequests, SendPingTimeout: relayPingTimeout, PingTimeout: relayPingTimeout,

@@ -87,7 +87,10 @@ func (rl *Relay) relayOrHold(q *Request, closing <-chan struct{}) (any, error) {
 		if !rl.readiness.IsAboutToServe(q.Route.Module) || time.Since(q.Arrived) >= maxHold || ctx.Err() != nil {
 			return nil, errNotRelayed
 		}
-		time.Sleep(holdInterval)
+		select {
+		case <-ctx.Done():
+		case <-time.After(holdInterval):
+		}
 		if !rl.readiness.NeedsSubstitute() {
 			return nil, errNotRelayed
 		}
@@ -102,7 +105,7 @@ func (rl *Relay) offer(ctx context.Context, q *Request) (node string, err error)
 		e.reason = forUnreadyNode
 	}
 	peers := rl.members.View().Peers()
-	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] })
+	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] }) //nolint:gosec // only spreads the load
 	for i := range peers {
 		m := &peers[i]
 		timeout := min(substituteAcceptTimeout, maxHold-time.Since(q.Arrived))

@@ -194,7 +194,7 @@ func (n *Node) becomeReady(ctx context.Context) error {
 	}
 	keepUp(ctx, n.cluster)
 	if n.cluster.stopping.Load() || ctx.Err() != nil {
-		return nil
+		return nil //nolint:nilerr // a shutdown is not a failure
 	}
 	n.cluster.stopDelay.MarkReady()
 	n.cluster.starting.Store(nil)

@@ -6,7 +6,7 @@ import (
 	"archive/zip"
 	"bufio"
 	"bytes"
-	"crypto/md5" //nolint:gosec // the Nacos protocol identifies content by its MD5
+	"crypto/md5"
 	"fmt"
 	"io"
 	"maps"
@@ -93,7 +93,7 @@ func (s *unjoinedSite) startPolls(count int, content string) (polls []*bufio.Rea
 	for i := range count {
 		headers := fmt.Sprintf("Content-Type: application/x-www-form-urlencoded\r\nLong-Pulling-Timeout: 600000\r\nClient-AppName: app-%d\r\n", i) +
 			"Pharos-Relayed: remote=192.0.2.1:1&proto=HTTP/1.1&reason=holder\r\n" // forged
-		body := fmt.Sprintf("Listening-Configs=lamp%%02G%%02%x%%01", md5.Sum([]byte(content))) //nolint:gosec // see the import
+		body := fmt.Sprintf("Listening-Configs=lamp%%02G%%02%x%%01", md5.Sum([]byte(content)))
 		polls = append(polls, s.open(s.unjoined, "POST /nacos/v1/cs/configs/listener", headers, body))
 	}
 	wait.Equal(s.t, "listeners at the client's own address", fmt.Sprintf(`"listeners":%d`, count), func() string {

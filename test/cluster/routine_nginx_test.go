@@ -157,7 +157,7 @@ func startNginx(t *testing.T, nodes []*server.Server) *nginx {
 	x := &nginx{t: t, dir: t.TempDir(), port: server.FreePort(t)}
 	x.base = fmt.Sprint("http://127.0.0.1:", x.port)
 	x.configure(nodes)
-	cmd := exec.Command(need.Program(t, "nginx"), "-p", x.dir, "-e", "error.log", "-c", "nginx.conf") //nolint:noctx // the cleanup stops the workers too
+	cmd := exec.Command(need.Program(t, "nginx"), "-p", x.dir, "-e", "error.log", "-c", "nginx.conf")
 	noError(t, cmd.Start())
 	x.process = cmd.Process
 	t.Cleanup(func() {

@@ -2,7 +2,7 @@ package oneserver
 
 import (
 	"context"
-	"crypto/md5" //nolint:gosec // the Nacos protocol identifies content by its MD5
+	"crypto/md5"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -213,7 +213,7 @@ func (c *Checker) notify(ctx context.Context, n int) error {
 func (c *Checker) listen(ctx context.Context, _ int) error {
 	digest := ""
 	if has := c.heard.Load(); has > 0 {
-		digest = fmt.Sprintf("%x", md5.Sum([]byte(strconv.FormatInt(has, 10)))) //nolint:gosec // see the import
+		digest = fmt.Sprintf("%x", md5.Sum([]byte(strconv.FormatInt(has, 10))))
 	}
 	r, err := c.send(ctx, &request{method: http.MethodPost, path: listenPath, params: values("Listening-Configs", prefix+"watched\x02DEFAULT_GROUP\x02"+digest+"\x01")})
 	if err != nil || strings.TrimSpace(r.body) == "" {

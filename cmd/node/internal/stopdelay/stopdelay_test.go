@@ -10,11 +10,11 @@ import (
 
 func TestDecide(t *testing.T) {
 	type peers = []cluster.Answer[status]
-	up := func(seconds time.Duration) cluster.Answer[status] {
-		return cluster.Answer[status]{Value: status{Listening: seconds * time.Second}}
+	up := func(seconds int) cluster.Answer[status] {
+		return cluster.Answer[status]{Value: status{Listening: time.Duration(seconds) * time.Second}}
 	}
-	stopping := func(seconds time.Duration) cluster.Answer[status] {
-		return cluster.Answer[status]{Value: status{Listening: seconds * time.Second, Stopping: true}}
+	stopping := func(seconds int) cluster.Answer[status] {
+		return cluster.Answer[status]{Value: status{Listening: time.Duration(seconds) * time.Second, Stopping: true}}
 	}
 	unreachable := cluster.Answer[status]{Err: peer.ErrUnreachable}
 	for _, c := range []struct {
