@@ -106,9 +106,11 @@ func testCopyIsNotOverwritten(t *testing.T, db database.Server) {
 		}
 	}
 
-	// An independent server must not overwrite the copy, even if it restarts while the holder is down.
+	// An independent server must not overwrite a copy that has a later change, even if it restarts while
+	// the holder is down.
 	second := server.Start(t, server.Options{Settings: set})
 	caller{t: t, s: second}.logIn("nacos").expect(putZone+"own.example", "^200")
+	admin.expect(putZone+"later.example", "^200")
 	first.Stop()
 	second.Restart()
 	foreign(second, "second.example")
