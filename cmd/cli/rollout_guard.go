@@ -170,6 +170,9 @@ func noteNextConfigStep(c *Call, x *client.ConfigRollout) {
 	case x.Progress.State == "paused" && x.Progress.Reason == "outdated":
 		c.Notef(`Find the newer change with "pharos config history", and add it to a copy of the rollout: run "pharos rollout status %s --content >FILE", edit FILE, and run "pharos rollout set %[1]s FILE --over %s --dry-run".`,
 			sameTarget(c), time.Duration(x.Progress.Seconds)*time.Second)
+	case x.Progress.State == "paused" && x.Progress.Reason == "health_path" && !hasFailed(x):
+		c.Notef(`Fix the application, or choose another endpoint with --health-path or --health-port. To preview resuming, run "pharos rollout set %s --over %s --dry-run" with those flags. You can also promote or roll back.`,
+			sameTarget(c), time.Duration(x.Progress.Seconds)*time.Second)
 	case x.State == "held" && !hasFailed(x):
 		c.Notef(`To preview resuming, run "pharos rollout set %s --over %s --dry-run". You can also promote or roll back.`, sameTarget(c), time.Duration(x.Progress.Seconds)*time.Second)
 	case isAdvancing(x) && !hasFailed(x):

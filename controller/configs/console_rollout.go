@@ -29,6 +29,7 @@ func (a *consoleWriteAPI) updateRollout(q *middleware.Request) (any, error) {
 func (a *consoleWriteAPI) publishGuarded(q *middleware.Request, f *form.Form, k config.Key, tag string, target *string, publish rollout.Publisher) (_ any, err error) {
 	guard := form.Guard(f)
 	guard.Seconds, guard.By = f.Integer("seconds", 0), form.Signed(q)
+	guard.User = q.Viewer().User
 	if err := cmp.Or(f.Err, a.checkWritePolicy(q, k.Tenant)); err != nil {
 		return nil, err
 	}

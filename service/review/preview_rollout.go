@@ -60,6 +60,9 @@ func mergeGuardEffects(p *service.Preview, effects []service.Effect) []service.E
 			if slices.ContainsFunc(guard.Warnings, func(w service.Warning) bool { return w.Key == "rollout_outdated" }) { // has the same cause
 				e.Warnings = slices.DeleteFunc(e.Warnings, func(w service.Warning) bool { return w.Key == "rollout_lacks_change" })
 			}
+			if slices.ContainsFunc(guard.Warnings, func(w service.Warning) bool { return w.Key == "rollout_unobservable" }) { // names the cause of both
+				e.Warnings = slices.DeleteFunc(e.Warnings, func(w service.Warning) bool { return w.Key == "rollout_no_clients" || w.Key == "rollout_untried" })
+			}
 			e.Attributes, e.Warnings = append(e.Attributes, guard.Attributes...), append(e.Warnings, guard.Warnings...)
 		}
 		return i >= 0

@@ -161,12 +161,9 @@ func (c *Configs) Publish(ctx context.Context, k config.Key, target string, r Gu
 		return publish(ctx)
 	}
 	previous, active := c.guards.Read(guardKey(k)).Value, cmp.Or(c.activeGuard(k), &configGuard{})
-	x := &guardChange{ID: rand.Text(), Config: k, Target: target, Settings: r.applyTo(active.guardSettings), Author: author.User}
+	x := &guardChange{ID: rand.Text(), Config: k, Target: target, Settings: r.applyTo(active.guardSettings), Author: r.pathAuthor(active, author.User)}
 	if (previous == nil || previous.Withdrawn) && x.Settings == (guardSettings{}) {
 		return publish(ctx)
-	}
-	if r.HealthPath == nil && r.HealthPort == nil {
-		x.Author = active.Author
 	}
 	if r.Seconds != 0 {
 		x.Auto = newAutoRollout(r.Seconds, target)
@@ -302,16 +299,18 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 		x.Author = &approver
 	}
 	author := writableBy(c.o.Auth.Viewer(x.Author))
-	c.s.probe(ctx, o.members, x.Settings, author, true)
-	if slices.ContainsFunc(o.members, func(m member) bool { return m.PathError == pathTimedOut }) {
-		c.s.probe(ctx, o.members, x.Settings, author, true) // Spring initializes its servlet on the first request
-	}
+	o.probeMembers(ctx, x.Settings, author)
 	if o.update(); newPath {
 		o.members.excusePath()
 	}
 	o.members.excuse(func(m *member) bool { return !suspects[m.place] })
 	x.Auto.Surveyed = x.Auto.Seconds > 0 && !slices.ContainsFunc(o.nodes, func(n peers.Answer) bool { return !n.OK })
-	return &configGuard{guardSettings: x.Settings, Author: x.Author, ID: x.ID, Since: o.since, Members: o.members, Readers: readers, Auto: x.Auto}, o, nil
+	g := &configGuard{guardSettings: x.Settings, Author: x.Author, ID: x.ID, Since: o.since, Members: o.members, Readers: readers, Auto: x.Auto}
+	if x.Auto.Seconds > 0 {
+		o.probeOmitted(ctx, x.Settings, author)
+		g.Auto.Paused = o.initialPause(x.Target) // not in x, because an approval checks again
+	}
+	return g, o, nil
 }
 
 // arm applies x. It is idempotent.

@@ -3,7 +3,6 @@ package rollout
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -79,70 +78,6 @@ func targetTerms(target string) (terms []string) {
 	return terms
 }
 
-// ResolveTarget replaces the counts in the target list of a rollout by addresses. For an automatic
-// rollout, it adds a canary from each listening service that has none.
-func (c *Configs) ResolveTarget(ctx context.Context, k config.Key, target string, r GuardRequest) (string, error) {
-	if r.Seconds == 0 {
-		return c.o.Listeners.ResolveTarget(ctx, k, target)
-	}
-	given := slices.DeleteFunc(targetTerms(target), func(term string) bool { return term == autoTerm })
-	target, err := c.o.Listeners.ResolveTarget(ctx, k, strings.Join(given, ","))
-	if err != nil {
-		return "", err
-	}
-	o := &observation{Configs: c, key: k, selects: c.trial(k, target), since: time.Now().UnixMilli()}
-	o.listed = c.o.Listeners.Candidates(ctx, k, 1, targetTerms(target))
-	terms := append(targetTerms(target), o.run(ctx).pickCanaries()...)
-	switch i := slices.IndexFunc(o.clients, func(x *client) bool { return x.listeners == 1 }); {
-	case len(terms) > 0:
-		return strings.Join(terms, ","), nil
-	case i >= 0: // it gives no evidence, so the rollout will pause
-		return o.clients[i].IP, nil
-	case slices.ContainsFunc(o.clients, func(x *client) bool { return x.listeners > 0 }):
-		return "", service.Errorf(service.BadParam, "cannot pick a canary, because the clients share the address %s; if that is a proxy, make it set X-Forwarded-For", o.clients[0].IP).
-			Keyed("invalid", "reason", "target_shared_address", "target", o.clients[0].IP)
-	}
-	return "", service.Errorf(service.BadParam, "cannot pick a canary, because no client listens to this config; start a client first, or publish without a rollout").
-		Keyed("invalid", "reason", "target_no_canary")
-}
-
-// pickCanaries returns an address for each service that has no canary. It waits for a canary that has
-// just left, because a user may be restarting it.
-func (o *observation) pickCanaries() (picked []string) {
-	uncovered := o.uncovered()
-	for i := range o.members {
-		if m := &o.members[i]; m.Canary && !m.Replaced && time.Now().UnixMilli()-m.Left < deploymentWindow {
-			delete(uncovered, m.Service)
-		}
-	}
-	bySize := func(a, b members) int { return cmp.Or(len(a)-len(b), cmp.Compare(a[0].IP, b[0].IP)) }
-	for _, ms := range slices.SortedFunc(maps.Values(uncovered), bySize) {
-		if slices.ContainsFunc(ms, func(m member) bool { return slices.Contains(picked, m.IP) }) {
-			continue
-		}
-		ms = slices.DeleteFunc(ms, func(m member) bool { return o.isProxy(&m) || config.CheckBetaIPs(m.IP) != nil })
-		if len(ms) > 0 {
-			picked = append(picked, ms[max(0, slices.IndexFunc(ms, func(m member) bool { return m.state() == healthGood }))].IP)
-		}
-	}
-	return picked
-}
-
-// isProxy reports whether the HTTP listeners at m's address appear to include instances at other addresses.
-func (o *observation) isProxy(m *member) bool {
-	c := o.clientOf(m)
-	if !c.polls || c.listeners < 2 {
-		return false
-	}
-	local, unseen := 0, false
-	for _, in := range o.s.o.Naming.View(m.Service).Instances {
-		if unseen = unseen || o.byName[[2]string{in.IP, m.App}] == nil; in.IP == m.IP {
-			local++
-		}
-	}
-	return unseen && c.listeners > local
-}
-
 // silentNodes returns the nodes that did not list their listeners, and may still serve them.
 func (o *observation) silentNodes() (addresses []string) {
 	for _, n := range o.nodes {
@@ -162,7 +97,13 @@ func (o *observation) obstacle(a *autoRollout) cause {
 	for _, ms := range o.uncovered() {
 		addresses = append(addresses, ms[0].IP)
 	}
-	if v := o.verdict(); len(addresses) == 0 || v.Reason != "" && v.Reason != reasonTooEarly {
+	v, unobservable := o.verdict(), o.unobservableCause(true)
+	switch {
+	case len(addresses) == 0, v.Reason != "" && v.Reason != reasonTooEarly && v.Reason != reasonNoCanary:
+		return v.cause
+	case unobservable.Reason != "":
+		return unobservable
+	case v.Reason == reasonNoCanary:
 		return v.cause
 	}
 	return because(reasonUncovered, addresses...)
@@ -215,7 +156,12 @@ func (o *observation) planStep(ctx context.Context, g *configGuard, w *configWat
 		w.stage = stageClock{}
 		return true
 	case obstacle.Reason == reasonUncovered, obstacle.Reason == reasonNoCanary:
-		return o.addCanaries(a)
+		if !o.quick {
+			o.probeOmitted(ctx, g.guardSettings, writableBy(o.o.Auth.Viewer(g.Author)))
+			return o.addCanaries(a)
+		} else if len(o.pickCanaries()) > 0 {
+			w.lastSlow = time.Time{} // first probe the candidates
+		}
 	case obstacle.Reason != "", w.stage.healthy < length:
 	case o.quick:
 		w.lastSlow = time.Time{} // first look for new services, and probe every instance
@@ -244,7 +190,7 @@ func (o *observation) addCanaries(a *autoRollout) bool {
 		return false
 	}
 	a.Repicked = a.Repicked || len(gone) > 0
-	return a.retarget(o.members, append(targetTerms(a.Clients), picked...))
+	return a.retarget(o.members, append(clientTerms(a.Clients), picked...))
 }
 
 // retarget plans a new target list, and reports whether it did. A long list has no room for a percentage,
@@ -302,7 +248,7 @@ type progress struct {
 	cause
 }
 
-func (o *observation) progressOf(g *configGuard) *progress {
+func (o *observation) progressOf(g *configGuard, viewer auth.Viewer) *progress {
 	if g.Auto.Seconds == 0 {
 		return nil
 	}
@@ -324,5 +270,6 @@ func (o *observation) progressOf(g *configGuard) *progress {
 	if g.Stopped != nil && g.Stopped.Reason != "" && !a.Promoted {
 		p.cause = because(reasonFailing, strings.Split(g.Stopped.Addresses, ", ")...)
 	}
+	p.cause = o.explainPath(p.cause, g.guardSettings, viewer)
 	return p
 }

@@ -25,6 +25,7 @@ type fleet struct {
 
 	author   auth.Viewer
 	pathless bool
+	to       string              // the clients that the user names
 	reaction string              // a step such as "break", for each host that receives the new content
 	only     string              // if set, only this host reacts
 	received map[string][]string // the content that each host has fetched since its start
@@ -64,7 +65,8 @@ func (f *fleet) ship() {
 	if r.Seconds = 150; f.pathless {
 		r.HealthPath, r.HealthPort = nil, nil
 	}
-	target, err := f.configs.ResolveTarget(f.t.Context(), ordersConfig(), "count:auto", r)
+	r.User = f.author.User
+	target, err := f.configs.ResolveTarget(f.t.Context(), ordersConfig(), "count:auto,"+f.to, r)
 	st.Must(f.t, err)
 	_, err = f.configs.Publish(f.t.Context(), ordersConfig(), target, r, f.author, func(ctx context.Context) (*config.Published, error) {
 		return f.Config.PublishExpecting(ctx, config.Publish{Key: ordersConfig(), Content: newContent, BetaIPs: target}, config.ExpectAny)
@@ -89,6 +91,8 @@ func (f *fleet) run(script string) {
 			st.Must(f.t, f.Config.Publish(f.t.Context(), config.Publish{Key: ordersConfig(), Content: rest, BetaIPs: "a"}))
 		case "abort":
 			st.Must(f.t, f.Config.RemoveBeta(f.t.Context(), ordersConfig(), config.Author{}))
+		case "to":
+			f.to = rest
 		case "pathless":
 			f.pathless = true
 		case "halt":
@@ -155,9 +159,9 @@ func TestAutomaticRolloutPromotesOnlyWithEvidence(t *testing.T) {
 		{name: "later clean shutdowns", script: "roll, wait 15s, stop a, wait 80s, stop b", want: "paused left", exposed: "a b"},
 		{name: "a whole service shuts down", script: "start billing-1, roll, wait 15s, stop billing-1", want: "paused left", exposed: "a billing-1"},
 		{name: "one later instance shuts down", reaction: "stop", only: "c", script: "roll", want: "paused left"},
-		{name: "wrong path", script: "break a b c, roll", want: "paused health_path", exposed: "a"},
-		{name: "no instances", script: "stop a b c, listen x y, wait 1s, roll", want: "paused no_instance", exposed: "x"},
-		{name: "unmatched canary crashes", reaction: "kill", script: "stop a b c, listen x y, wait 1s, roll", want: "paused no_canary", exposed: "x"},
+		{name: "status 503 everywhere", script: "break a b c, roll", want: "paused health_path", exposed: "a"},
+		{name: "named client without an instance", script: "stop a b c, listen x y, wait 1s, to x, roll", want: "paused no_instance", exposed: "x"},
+		{name: "unmatched canary crashes", reaction: "kill", script: "stop a b c, listen x y, wait 1s, to x, roll", want: "paused no_canary", exposed: "x"},
 		{name: "new pods cannot start", script: "roll, wait 135s" + strings.Repeat(", read d, wait 5s, kill d, wait 5s", 2) + strings.Repeat(", wait 2m, read d, kill d", 3), want: "paused unregistered"},
 		{name: "a colleague publishes", script: "roll, wait 145s, publish size: 1", want: "paused outdated"},
 		{name: "content replaced", script: "roll, wait 25s, beta pool: 1", want: "paused changed", exposed: "a"},
@@ -257,7 +261,7 @@ func TestGuardDoesNotProbeThePortOfAnotherNamespace(t *testing.T) {
 			f.author, f.reaction, k.Namespace = f.cluster.User("rw", resource), "break", "other"
 			f.Naming.Connect("neighbor", "a")
 			st.Must(t, f.Naming.Publish("neighbor", k, []naming.Registration{{Key: k, IP: "a", Port: 81, Cluster: naming.DefaultCluster, Ephemeral: true}}))
-			f.run("roll, wait 1m")
+			f.run("to a, roll, wait 1m")
 			p := f.status().Progress
 			st.Equal(t, resource, p.State+" "+p.Reason, want)
 		})

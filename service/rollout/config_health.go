@@ -38,6 +38,9 @@ const (
 	reasonOperator  = "operator"
 )
 
+// addressRemedy says how to make a listener match its instance.
+const addressRemedy = "a client must report the address that it registers, so in a container, set the Java system property com.alibaba.nacos.client.local.ip to that address"
+
 // cause explains a verdict or a pause. It names no service, because every reader of the config sees it.
 type cause struct {
 	Reason    string `json:"reason,omitempty"`
@@ -51,7 +54,7 @@ func because(reason string, addresses ...string) cause {
 		reasonUnobserved:   "the guard is not running; check that the cluster has a leader",
 		reasonSilentNode:   "a Pharos node is starting or unreachable, so the state of " + at + " is unknown",
 		reasonNoCanary:     "no running client has the new version; check whether its clients have failed",
-		reasonNoInstance:   "the clients at " + at + " cannot be matched to registered instances",
+		reasonNoInstance:   "the clients at " + at + " cannot be matched to registered instances; " + addressRemedy,
 		reasonPath:         "the health path has not passed on " + at + " since before the rollout, or cannot be requested; check the path and the port",
 		reasonEarlierFault: "the instances at " + at + " had failed before they received the new version",
 		reasonCrashed:      "the instances at " + at + " exited when they received the new version, and have restarted",
@@ -113,6 +116,8 @@ func (o *observation) verdict() verdict {
 		return verdict{Verdict: healthGood}
 	case len(unmatched) > 0:
 		return verdict{verdictUnknown, because(reasonNoInstance, unmatched...)}
+	case o.selectsNoClient():
+		return verdict{verdictUnknown, cause{Reason: reasonNoCanary, Message: untriedMessage}}
 	}
 	return verdict{verdictUnknown, because(reasonNoCanary)}
 }

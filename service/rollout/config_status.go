@@ -118,7 +118,7 @@ func (c *Configs) Status(ctx context.Context, k config.Key, viewer auth.Viewer) 
 	o, g, last := c.current(ctx, k, ""), c.activeGuard(k), cmp.Or(c.guards.Read(guardKey(k)).Value, &configGuard{})
 	o.stale = g != nil && !fresh
 	s := &ConfigStatus{State: "none", Health: healthReport{Instances: []instanceHealth{}, Truncated: len(o.omitted) > 0}}
-	s.Progress, s.Suggested = o.progressOf(last), o.suggest(last, viewer)
+	s.Progress, s.Suggested = o.progressOf(last, viewer), o.suggest(last, viewer)
 	if len(c.o.Configs.Cache().Get(k).Grays()) > 0 {
 		s.State, s.Health.verdict = stateOf(g, o.members), o.verdict()
 	} else if last.wasRolledBack() {

@@ -11,11 +11,16 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
+const untriedMessage = "no client has tried the new version yet"
+
 // Warnings returns the warnings about sending the content of a rollout to more clients.
 func (c *Configs) Warnings(ctx context.Context, k config.Key, name string, viewer auth.Viewer) []service.Warning {
 	stale := c.activeGuard(k) != nil && !c.catchUp(ctx, k)
 	o := c.current(ctx, k, name)
 	o.stale = stale
+	if o.selectsNoClient() {
+		return nonNilWarnings(c.outdatedWarning(ctx, k, name), &service.Warning{Key: "rollout_untried", Message: untriedMessage})
+	}
 	var path, doubt *service.Warning
 	if g := c.activeGuard(k); g != nil {
 		path = o.members.ignoredPathWarning(g.guardSettings, viewer)
@@ -80,10 +85,16 @@ func (o *observation) startWarnings(ctx context.Context, x *guardChange) (all []
 			all = append(all, service.Warning{Key: "rollout_outdated", Message: "the rollout will pause, because " + because(reasonOutdated).Message})
 		}
 	}
+	if pause := o.initialPause(x.Target); x.Auto.Seconds > 0 && pause.Reason != "" {
+		all = append(all, service.Warning{
+			Key: "rollout_unobservable", Params: map[string]string{"addresses": pause.Addresses},
+			Message: "the rollout will be paused and pick no canary, because the guard cannot observe the clients at " + pause.Addresses,
+		})
+	}
 	if addresses := o.unmatchedListeners(x.Auto.Seconds == 0); len(addresses) > 0 {
 		all = append(all, service.Warning{
 			Key: "rollout_unguarded", Params: map[string]string{"count": strconv.Itoa(len(addresses)), "addresses": formatNames(addresses)},
-			Message: "the clients at " + formatNames(addresses) + " are unguarded, because they cannot be matched to registered instances; select other clients, or watch them yourself",
+			Message: "the clients at " + formatNames(addresses) + " are unguarded, because they cannot be matched to registered instances; " + addressRemedy,
 		})
 	}
 	if x.Auto.Seconds > 0 && x.Settings.HealthPath == "" {

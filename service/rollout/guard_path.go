@@ -30,8 +30,11 @@ const (
 	// canaries pass, and searches the whole registry for the instances of new listeners.
 	slowPassInterval = 10 * time.Second
 
-	pathTimedOut   = "timed out"
-	pathNoResponse = "no HTTP response"
+	pathTimedOut    = "timed out"
+	pathNoResponse  = "no HTTP response"
+	pathRefused     = "connection refused"
+	pathStatus      = "returned status " // the prefix of a probe's error
+	pathUnavailable = pathStatus + "503"
 )
 
 // GuardRequest is a change to the guard of a rollout. Nil fields are left unchanged.
@@ -44,6 +47,18 @@ type GuardRequest struct {
 	// of By. A request without Seconds makes the rollout manual.
 	Seconds int
 	By      config.Author
+
+	// User is the user with whose permissions [Configs.ResolveTarget] requests the health path. It is nil
+	// if login is disabled.
+	User *string
+}
+
+// pathAuthor returns whose permissions the health path needs after user has applied r to the active guard.
+func (r GuardRequest) pathAuthor(active *configGuard, user *string) *string {
+	if r.HealthPath == nil && r.HealthPort == nil {
+		return active.Author
+	}
+	return user
 }
 
 // guardSettings is what a user chooses for a guard.
@@ -168,7 +183,7 @@ func describeProbeError(err error) string {
 	case requestErr.Timeout():
 		return pathTimedOut
 	case health.Unreachable(err).Verdict == health.Hard:
-		return "connection refused"
+		return pathRefused
 	}
 	return pathNoResponse
 }
@@ -185,7 +200,10 @@ func (ms members) describePath(e *service.Effect, g guardSettings) {
 			if total++; m.PathError == "" {
 				passed++
 			} else if !m.Listens || !m.hasFailed() { // otherwise the config is at fault, and not the path
-				failed, cause = append(failed, m.IP), m.PathError
+				failed = append(failed, m.IP)
+				if cause == "" || m.hasUnusablePath() {
+					cause = m.PathError
+				}
 			}
 		}
 	}
@@ -215,6 +233,19 @@ func (g guardSettings) pathWarning(failed []string, cause string) *service.Warni
 	}
 	return &service.Warning{
 		Key: "health_path_failing", Params: map[string]string{"path": g.endpoint(), "addresses": formatNames(failed), "error": cause},
-		Message: fmt.Sprintf("the health path %s already fails on %s (%s); check the path and the port", g.endpoint(), formatNames(failed), cause),
+		Message: fmt.Sprintf("the health path %s already fails on %s (%s); %s", g.endpoint(), formatNames(failed), cause, pathRemedy(cause)),
 	}
+}
+
+// pathRemedy says how to fix an error of a health path.
+func pathRemedy(pathError string) string {
+	switch pathError {
+	case pathRefused, pathTimedOut, pathNoResponse:
+		return "set the health port to the port that serves this path, and check that Pharos can reach it"
+	case pathStatus + "401", pathStatus + "403", pathStatus + "302":
+		return "the guard sends no credentials, so permit unauthenticated requests to this path, or choose another path"
+	case pathStatus + "404":
+		return "check the path, and include the application's context path or management base path, as in /shop/actuator/health"
+	}
+	return "check the path and the port"
 }

@@ -42,6 +42,7 @@ type shop struct {
 	connected map[string]bool
 	down      map[string]bool // the addresses whose health path fails
 	slow      map[string]bool // the addresses whose health path times out
+	protected map[string]bool // the addresses whose health path requires credentials
 }
 
 type listener string
@@ -55,6 +56,7 @@ func newShop(t *testing.T) *shop {
 	s := &shop{
 		Node: c.Nodes[0], t: t, cluster: c, queries: usage.NewQueries(), resign: func() {},
 		waiters: map[string]*config.Waiter{}, connected: map[string]bool{}, down: map[string]bool{}, slow: map[string]bool{},
+		protected: map[string]bool{},
 	}
 	store := doctable.Store{DB: c.DB, Write: c.DB.Apply, Log: log}
 	var err error
@@ -84,6 +86,9 @@ func (s *shop) probe(_ context.Context, t *health.Target) health.Result {
 	host, ok := strings.CutSuffix(t.Address, ":81")
 	if s.slow[host] {
 		return health.Unreachable(&url.Error{Err: context.DeadlineExceeded})
+	}
+	if s.protected[host] {
+		return health.Result{Verdict: health.Hard, Err: errors.New("returned status 401")}
 	}
 	if !ok || t.Path != "/health" || s.down[host] {
 		return health.Result{Verdict: health.Soft, Err: errors.New("returned status 503")}
@@ -142,6 +147,8 @@ func (s *shop) act(verb, host string) {
 		s.set(s.connected, host, false)
 	case "stall", "resume":
 		s.set(s.slow, host, verb == "stall")
+	case "protect", "permit":
+		s.set(s.protected, host, verb == "protect")
 	case "break", "repair":
 		s.set(s.down, host, verb == "break")
 	default:
