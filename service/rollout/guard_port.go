@@ -20,6 +20,16 @@ func actuatorOf(in *naming.Instance) (base string, port int) {
 	return strings.TrimSuffix(get("context-path"), "/") + strings.TrimSuffix(cmp.Or(get("endpoints.web.base-path"), "/actuator"), "/") + "/", port
 }
 
+// managementPort returns the instance's management port if it serves healthPath, or else 0. Spring does
+// not register management.server.base-path, so anything may precede the Actuator's base path.
+func managementPort(in *naming.Instance, healthPath string) int {
+	path, _, _ := strings.Cut(healthPath, "?")
+	if base, port := actuatorOf(in); strings.Contains(path, base) {
+		return port
+	}
+	return 0
+}
+
 // instances returns the registered instances of the members' services.
 func (ms members) instances(view func(naming.Key) *naming.View) map[place]*naming.Instance {
 	all, seen := map[place]*naming.Instance{}, map[naming.Key]bool{}
@@ -43,8 +53,8 @@ func (s *Service) setPorts(ms members, g guardSettings, mayWrite func(naming.Key
 		m, port := &ms[i], g.HealthPort
 		if in := registered[m.place]; in == nil {
 			port = cmp.Or(port, m.HealthPort)
-		} else if base, own := actuatorOf(in); strings.HasPrefix(g.HealthPath, base) {
-			port = cmp.Or(port, own)
+		} else {
+			port = cmp.Or(port, managementPort(in, g.HealthPath))
 		}
 		if port == m.HealthPort && !recheck {
 			continue
