@@ -77,6 +77,7 @@ func runDryRun(c *Call, write writeFunc) error {
 // compatibility, rollout commands return nil even if there are changes.
 func reportPreview(c *Call, p *service.Preview) error {
 	c.Notef(dryRunNote)
+	noteStages(c, p.Effects)
 	err := c.Print(p, func() error { return c.Printf("%s", formatPreview(c, p)) })
 	if err != nil || len(p.Effects) == 0 || isRolloutCommand(c.command.Name) {
 		return err
@@ -100,14 +101,20 @@ func warnAndWrite(ctx context.Context, c *Call, write writeFunc) error {
 	return write(writeOptions(c))
 }
 
-// previewAndWrite runs a write as a dry run, prints the warnings, and applies the write only if the
-// dry run succeeded. It is for a flag, named by option, that a server without dry runs would ignore
-// or misread.
-func previewAndWrite(c *Call, option string, write writeFunc) error {
+// requirePreview returns the preview of a write. It is for a flag, named by option, that a server
+// without dry runs would ignore or misread.
+func requirePreview(c *Call, option string, write writeFunc) (*service.Preview, error) {
 	p, err := fetchPreview(c, write)
 	if errors.Is(err, errNoPreview) {
-		return fmt.Errorf("the server does not support %s, so nothing was written; upgrade it to Pharos 0.4.0 or later", option)
-	} else if err != nil {
+		return nil, fmt.Errorf("the server does not support %s, so nothing was written; upgrade it to Pharos 0.4.0 or later", option)
+	}
+	return p, err
+}
+
+// previewAndWrite prints the warnings of a write, and applies it only if requirePreview succeeded.
+func previewAndWrite(c *Call, option string, write writeFunc) error {
+	p, err := requirePreview(c, option, write)
+	if err != nil {
 		return err
 	}
 	noteWarnings(c, p)

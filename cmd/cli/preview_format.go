@@ -85,19 +85,15 @@ func versionName(kind string, t service.TrafficChange) string {
 
 // effectSummary returns the lines that precede the diff of an effect.
 func effectSummary(e *service.Effect) []string {
-	lines := []string{effectTitle(e)}
-	if n := e.Clients; n != nil {
-		line := fmt.Sprintf("Affected clients: %d of %d", n.Affected, n.Total)
-		if n.Incomplete {
-			line += " (a node is unreachable, so these counts may be too low)"
-		}
-		lines = append(lines, line)
-	}
+	lines := append([]string{effectTitle(e)}, clientLines(e.Clients)...)
 	percent := func(x float64) string { return formatFloat(math.Round(x*100)/100) + "%" }
 	for _, t := range e.Traffic {
 		lines = append(lines, fmt.Sprintf("Traffic to %s: %s -> %s", versionName(e.Kind, t), percent(t.Before), percent(t.After)))
 	}
 	for _, a := range e.Attributes {
+		if isStages(e, a) { // noteStages prints it
+			continue
+		}
 		if a.Name == "seconds" && e.Kind == configKind {
 			lines = append(lines, "Progress: "+describePace(a.Before)+" -> "+describePace(a.After))
 			continue
@@ -112,6 +108,18 @@ func effectSummary(e *service.Effect) []string {
 		lines = append(lines, "The diff is omitted: the preview is too large, or you do not have permission to read this item.")
 	}
 	return lines
+}
+
+// clientLines returns the line that counts the affected clients, unless they are unknown.
+func clientLines(n *service.AffectedClients) []string {
+	if n == nil {
+		return nil
+	}
+	line := fmt.Sprintf("Affected clients: %d of %d", n.Affected, n.Total)
+	if n.Incomplete {
+		line += " (a node is unreachable, so these counts may be too low)"
+	}
+	return []string{line}
 }
 
 // describePace describes the attribute "seconds" of a config rollout, which is empty for a manual rollout.

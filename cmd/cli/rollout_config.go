@@ -110,10 +110,8 @@ func runConfigRolloutStep(ctx context.Context, c *Call, now *client.ConfigRollou
 		err = previewConfigRollout(ctx, c, now.DataID, targets, write)
 	case md5 == now.MD5 && needsForce(c, now, targets):
 		return forceError(c, now)
-	case byCount: // an older server would store the count as an address
-		err = previewAndWrite(c, "--clients", write)
 	default:
-		err = warnAndWrite(ctx, c, write)
+		err = describeAndWrite(ctx, c, byCount, write)
 	}
 	if err == nil && now.Progress.State != "" && c.command.verb() == "set" && !c.flagGiven("over") {
 		c.Notef(`This change ends the automatic progress. To resume it, use "pharos rollout set" with --over.`)

@@ -63,6 +63,9 @@ func mergeGuardEffects(p *service.Preview, effects []service.Effect) []service.E
 			if slices.ContainsFunc(guard.Warnings, func(w service.Warning) bool { return w.Key == "rollout_unobservable" }) { // names the cause of both
 				e.Warnings = slices.DeleteFunc(e.Warnings, func(w service.Warning) bool { return w.Key == "rollout_no_clients" || w.Key == "rollout_untried" })
 			}
+			if slices.ContainsFunc(guard.Attributes, func(a service.AttributeChange) bool { return a.Name == "stages" }) { // its canaries will try it
+				e.Warnings = slices.DeleteFunc(e.Warnings, func(w service.Warning) bool { return w.Key == "rollout_untried" })
+			}
 			e.Attributes, e.Warnings = append(e.Attributes, guard.Attributes...), append(e.Warnings, guard.Warnings...)
 		}
 		return i >= 0

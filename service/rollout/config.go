@@ -214,6 +214,7 @@ func (c *Configs) propose(ctx context.Context, x *guardChange, before *configGua
 	}
 	if o != nil {
 		e.Warnings = o.startWarnings(ctx, x)
+		o.describeStages(&e, x, viewer)
 		if c.mayProbe(x, o.members) {
 			slices.DeleteFunc(o.members, func(m member) bool { return !viewer.Sees(m.Service.Resource()) }).describePath(&e, x.Settings)
 		} else {
@@ -258,6 +259,7 @@ func (c *Configs) PreviewProposed(ctx context.Context, extra config.Extra, viewe
 		return e
 	}
 	e.Warnings = o.startWarnings(ctx, &x)
+	o.describeStages(e, &x, viewer)
 	tried := slices.DeleteFunc(slices.Clone(o.members), func(m member) bool { return !viewer.Allows(m.Service.Resource(), auth.Write) })
 	switch permitted := c.mayProbe(&x, o.members); {
 	case permitted && len(tried) > 0:
