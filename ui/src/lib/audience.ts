@@ -18,10 +18,13 @@ export function toggled(audience: Audience, kind: Kind, on: boolean): Audience {
 
 export const itemsOf = (text = '') => text.split(/[\s,，]+/).filter(Boolean);
 
+/** The target that the server stores for an automatic rollout that has no canary yet. It matches no client. */
+const noCanary = 'no-canary.invalid';
+
 /** Parses the addresses and terms of a rollout. Networks are treated as addresses. */
 export function audienceOf(list: string[]): Audience {
   const audience: Audience = {};
-  for (const item of list.map((one) => one.trim()).filter(Boolean)) {
+  for (const item of list.map((one) => one.trim()).filter((one) => one && one !== noCanary)) {
     const [, kind = 'address', value = item.replace(/^net:/, '')] = (/^(share|count|label|zone):(.*)$/.exec(item) ?? []) as [string?, Kind?, string?];
     const before = audience[kind];
     audience[kind] = before === undefined ? value : kind === 'share' ? String(Math.max(Number(before), Number(value))) : `${before}, ${value}`;

@@ -1,3 +1,5 @@
+import { addressRemedy, pathRemedy } from './remedies';
+
 const s = (count: number, one: string, many: string) => (count === 1 ? `1 ${one}` : `${new Intl.NumberFormat('en').format(count)} ${many}`);
 
 export const preview = {
@@ -81,6 +83,7 @@ export const preview = {
       seconds: 'Duration (s)',
       guard: 'Guard',
       healthPath: 'Health path',
+      stages: 'Instances in each stage',
       healthPathResponds: 'Instances that pass now',
       plan: 'Operation',
       grace: 'Grace period (s)',
@@ -98,11 +101,14 @@ export const preview = {
       rollout_outdated: () => 'The rollout will pause because the current version has a newer change. Add that change to the rollout, or roll it back.',
       no_health_path: () => 'Without a health path, the guard detects only crashes. Enter a path such as /actuator/health.',
       canary_absent: () => 'No running client has the new version, so nothing shows that it works. Check whether its clients have failed.',
-      rollout_unguarded: ({ addresses }) =>
-        `The clients at ${addresses} are unguarded, because they match no registered instance. Select other clients, or watch them yourself.`,
+      rollout_unguarded: ({ addresses }) => `The clients at ${addresses} are unguarded, because they match no registered instance. ${addressRemedy}`,
       health_path_needs_approver: () =>
         'The health path was not tested because you lack write permission on the services of the selected clients. It requires approval by a user who has that permission.',
-      health_path_failing: ({ path, addresses, error }) => `The health path ${path} already fails on ${addresses} (${error}). Check the path and the port.`,
+      health_path_failing: ({ path, addresses, error }) => `The health path ${path} already fails on ${addresses} (${error}). ${pathRemedy(error)}`,
+      rollout_unobservable: ({ addresses }) => `The rollout will be paused and pick no canary, because the guard cannot observe the clients at ${addresses}.`,
+      rollout_untried: () => 'No client has tried the new version yet.',
+      first_stage_whole_service: ({ services }) =>
+        `The first stage reaches every instance of ${services}, so a bad version affects the whole service until it is rolled back. Instances that share an address are selected together, so keep an instance at an address that is not selected.`,
       clients_behind_proxy: ({ total, address }) =>
         `All ${total} clients connect from ${address}, so the rollout cannot tell them apart. If that is a proxy, make it set the X-Forwarded-For header.`,
       rollout_no_clients: ({ total }) => `The rollout reaches none of the current listeners (${total}). Select clients by number or by address instead.`,

@@ -1,3 +1,5 @@
+import { addressRemedy, pathRemedy } from './remedies';
+
 const s = (count: number, one: string, many: string) => (count === 1 ? `1 ${one}` : `${new Intl.NumberFormat('en').format(count)} ${many}`);
 
 export const rollouts = {
@@ -54,8 +56,8 @@ export const rollouts = {
       unobserved: () => 'The guard is not running. Check that the cluster has a leader.',
       node_unreachable: (at) => `A Pharos node is starting or unreachable, so the state of ${at} is unknown.`,
       no_canary: () => 'No running client has the new version. Check whether its clients have failed.',
-      no_instance: (at) => `The clients at ${at} match no registered instance.`,
-      health_path: (at) => `The health path has never passed on ${at}, or cannot be requested. Check the path and the port.`,
+      no_instance: (at) => `The clients at ${at} match no registered instance. ${addressRemedy}`,
+      health_path: (at, _, message) => `The health path has never passed on ${at}, or cannot be requested. ${pathRemedy(message)}`,
       left: (at) => `The instances at ${at} stopped after they received the new version, and have not been replaced.`,
       lapsed: (at) => `The instances at ${at} failed briefly or restarted, and must now stay healthy for 2 minutes.`,
       earlier_fault: (at) => `The instances at ${at} had failed before they received the new version.`,
@@ -70,7 +72,7 @@ export const rollouts = {
       changed: () => 'Another request changed the rollout’s content or clients.',
       rejected: (_, detail) => `The next step was rejected (${detail}).`,
       operator: () => 'A user requested the pause.',
-    } as Record<string, (addresses: string, detail: string) => string>,
+    } as Record<string, (addresses: string, detail: string, message?: string) => string>,
     pathError: (error: string) => error, // the server reports it in English
     unchecked: 'Health path not checked',
     excused: 'Already failing when the guard was set',

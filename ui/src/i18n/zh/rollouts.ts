@@ -1,5 +1,6 @@
 import type { Dictionary } from '../dictionary';
 import { inChinese } from './causes';
+import { addressRemedy, pathRemedy } from './remedies';
 
 export const rollouts: Pick<Dictionary, 'guard' | 'auto' | 'repair' | 'rollouts'> = {
   guard: {
@@ -46,8 +47,8 @@ export const rollouts: Pick<Dictionary, 'guard' | 'auto' | 'repair' | 'rollouts'
       unobserved: () => '自动保护未在运行。请检查集群是否有 Leader。',
       node_unreachable: (at) => `有 Pharos 节点正在启动或不可达，无法确定 ${at} 的状态。`,
       no_canary: () => '没有运行中的客户端持有新版本。请检查灰度范围内的客户端是否已经故障。',
-      no_instance: (at) => `位于 ${at} 的客户端没有对应的注册实例。`,
-      health_path: (at) => `${at} 的健康检查一直未通过，或无法发起检查。请核对路径和端口。`,
+      no_instance: (at) => `位于 ${at} 的客户端没有对应的注册实例。${addressRemedy}`,
+      health_path: (at, _, message) => `${at} 的健康检查一直未通过，或无法发起检查。${pathRemedy(message)}`,
       left: (at) => `实例 ${at} 收到新版本后已停止，且没有新实例接替。`,
       lapsed: (at) => `实例 ${at} 曾短暂故障或重启，需要再保持健康 2 分钟。`,
       earlier_fault: (at) => `实例 ${at} 在收到新版本之前就已故障。`,

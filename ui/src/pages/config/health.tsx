@@ -40,7 +40,7 @@ function InstanceState({ health, state, canary, count }: { health: Health | unde
 
 /** A cause in the user's language, or the server's message if its reason is unknown. */
 export const causeText = (t: Dictionary, { reason = '', addresses = '', message = '' }: Cause) =>
-  t.guard.causes[reason]?.(addresses, message.replace(/^[^:]*(: |$)/, '')) ?? message;
+  t.guard.causes[reason]?.(addresses, message.replace(/^[^:]*(: |$)/, ''), message) ?? message;
 
 /** Explains why a rollout is paused. An automatic rollout can pause without a failure. */
 export function pauseText(t: Dictionary, { guard, progress }: Pick<RolloutStatus, 'guard' | 'progress'> = {}): string {
