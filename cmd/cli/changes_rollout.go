@@ -6,10 +6,8 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service"
 )
-
-// maxPromotionGap is the longest expected time between the two writes of a promotion, in milliseconds.
-const maxPromotionGap = 5000
 
 // describeRolloutStep returns the action of an event that starts or stops a rollout, or else "".
 // later lists the events after e, newest first.
@@ -24,7 +22,7 @@ func describeRolloutStep(e *client.Event, later []describedEvent) string {
 		return describeServiceRolloutStep(e, subject)
 	case e.Subject.Kind != configKind:
 	case e.Subject.Part == "":
-		if e.Action == "update" && isPromotedVersion(e, later) {
+		if e.Action == "update" && removalAfter(e, later).IsPromotion() {
 			return "published the promoted version of " + subject
 		}
 	case e.Promoted:
@@ -37,19 +35,17 @@ func describeRolloutStep(e *client.Event, later []describedEvent) string {
 	return ""
 }
 
-// isPromotedVersion reports whether the next change to the config of a publish completes a promotion.
-func isPromotedVersion(publish *client.Event, later []describedEvent) bool {
+// removalAfter describes the next change to the config of a publish, which may complete a promotion.
+func removalAfter(publish *client.Event, later []describedEvent) service.RolloutRemoval {
 	for i := range slices.Backward(later) {
 		e := &later[i]
-		if e.At-publish.At > maxPromotionGap {
-			break
-		}
 		subject := e.Subject
-		if subject.Part = ""; subject == publish.Subject {
-			return e.Promoted && e.User == publish.User
+		subject.Part = ""
+		if subject == publish.Subject {
+			return service.RolloutRemoval{SameContent: e.Promoted, OtherAuthor: e.User != publish.User, Gap: e.At - publish.At}
 		}
 	}
-	return false
+	return service.RolloutRemoval{}
 }
 
 func describeServiceRolloutStep(e *client.Event, subject string) string {

@@ -92,6 +92,22 @@ func TestWideningOutdatedRolloutWarns(t *testing.T) {
 	}
 }
 
+func TestProposedPromotionOfEqualContentIsNoRollback(t *testing.T) {
+	t.Parallel()
+	f := newShopNode(t)
+	for _, step := range []string{"publish a=1", "start share:10 a=2", "publish a=2"} {
+		f.mustSucceed("ann", configStep("app", step), nil)
+	}
+	for step, want := range map[string]string{"promote": "rollout-promote", "abort": "rollout-abort"} {
+		var proposed review.Draft
+		var view review.View
+		f.mustSucceed("ann", configStep("app", step).proposed(), &proposed)
+		f.mustSucceed("bob", request{line: "GET /v3/admin/cs/draft?draftId=" + proposed.ID}, &view)
+		author := f.preview("ann", configStep("app", step))
+		st.Equal(t, step, []string{author.Effects[0].Action, view.Preview.Effects[0].Action, view.Preview.Action}, []string{want, want, "approve"})
+	}
+}
+
 // hotfixSchedule operates on the rollout of one config, and publishes hotfixes in between. A rollout
 // changes only the first line, and a hotfix changes only one of the others.
 type hotfixSchedule struct {

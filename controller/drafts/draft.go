@@ -33,9 +33,11 @@ func auditChangeRequest(q *middleware.Request, d *review.Draft) {
 
 // propose wraps a write handler so that its changes are saved as a change request instead of being
 // applied.
-func (h *handlers) propose(write middleware.Handler) middleware.Handler {
+func (h *handlers) propose(action string, write middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
-		d, err := h.Drafts.Propose(q.Context(), h.actor(q), form.Signed(q).Note, func(ctx context.Context) error { return runWithContext(ctx, q, write) })
+		d, err := h.Drafts.ProposeAction(q.Context(), h.actor(q), action, form.Signed(q).Note, func(ctx context.Context) error {
+			return runWithContext(ctx, q, write)
+		})
 		auditChangeRequest(q, d)
 		return d, err
 	}

@@ -63,7 +63,7 @@ func Routes(d Deps, routeTables [][]middleware.Route) []middleware.Route {
 }
 
 func (h *handlers) proposeRoute(r middleware.Route) middleware.Route {
-	r.Path, r.Paths, r.Module, r.Do = r.Path+"/propose", nil, middleware.Config, h.propose(r.Do)
+	r.Path, r.Paths, r.Module, r.Do = r.Path+"/propose", nil, middleware.Config, h.propose(r.Action, r.Do)
 	r.Access.Early = middleware.Local // a change request would outlast the initial setup
 	r.Unmasked, r.Proposes, r.Action = false, false, ""
 	return r

@@ -49,6 +49,11 @@ const (
 // isRemoval reports whether the release removed a config or a canary version.
 func (r *Release) isRemoval() bool { return r.Kind == releaseRemove || r.Kind == releaseGrayRemove }
 
+// promotes reports whether the release completed a promotion. mainMD5 identifies the main version at that time.
+func (r *Release) promotes(mainMD5 string) bool {
+	return r.Kind == releaseGrayRemove && service.RolloutRemoval{MD5: r.Previous, MainMD5: mainMD5}.IsPromotion()
+}
+
 // extInfo is the JSON in the ext_info column of a history row. A nil field was not recorded.
 type extInfo struct {
 	Gray    string  `json:"gray_name"`
@@ -133,7 +138,10 @@ func (s *Service) linkReleases(k Key, rows []Release, replacedByNewer map[string
 		}
 		if r.Kind == releaseGrayRemove {
 			stable, known := replacedByNewer[""]
-			r.Promoted = r.Previous != "" && (known && r.Previous == stable || !known && r.Previous == s.MD5(k, ""))
+			if !known {
+				stable = s.MD5(k, "")
+			}
+			r.Promoted = r.promotes(stable)
 		}
 		replacedByNewer[r.Gray] = r.Previous
 	}
@@ -242,11 +250,12 @@ func (s *Service) mainVersionAt(ctx context.Context, h *HistoryRow) (*After, err
 
 // Promoted reports whether a history row removed a rollout whose content had become the main version.
 func (s *Service) Promoted(ctx context.Context, h *HistoryRow) (bool, error) {
-	if ReleaseOf(h).Kind != releaseGrayRemove {
+	r := ReleaseOf(h)
+	if r.Kind != releaseGrayRemove {
 		return false, nil
 	}
 	stable, err := s.mainVersionAt(ctx, h)
-	return stable != nil && stable.MD5 == h.MD5, err
+	return stable != nil && r.promotes(stable.MD5), err
 }
 
 // Release returns a release with its content, or service.NotFound if it does not exist.
@@ -265,7 +274,7 @@ func (s *Service) Release(ctx context.Context, k Key, nid int64) (ReleaseText, e
 			return r, err
 		}
 		if stable != nil {
-			r.Stable, r.Promoted = &stable.Content, r.Kind == releaseGrayRemove && stable.MD5 == h.MD5
+			r.Stable, r.Promoted = &stable.Content, r.promotes(stable.MD5)
 		}
 	}
 	switch r.Kind {

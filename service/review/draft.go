@@ -39,6 +39,7 @@ type Draft struct {
 	ID        string   `json:"draftId"`
 	Namespace string   `json:"namespaceId"`
 	State     State    `json:"state"`
+	Action    string   `json:"action,omitempty"` // the proposed operation, as in a preview; releases before 0.8.0 omit it
 	Targets   []Target `json:"configs"`
 	Author    string   `json:"author"`
 	Address   string   `json:"address"`

@@ -57,10 +57,11 @@ func (c *configChange) onlyAborts() bool {
 }
 
 // promotes reports whether x removes a rollout whose content becomes the main version. action is
-// the operation being previewed; unless it is "promote", the main version must change too.
+// the requested operation; unless it is "promote", a removal without a publish is a rollback.
 func (c *configChange) promotes(x *Change, action string) bool {
 	stable := c.after("")
-	return x.Gray != "" && !x.After.exists() && x.Before.digest() == stable.digest() && (action == "promote" || c.changeOf("") != nil)
+	removal := service.RolloutRemoval{MD5: x.Before.digest(), MainMD5: stable.digest(), Rollback: action != "promote" && c.changeOf("") == nil}
+	return x.Gray != "" && !x.After.exists() && removal.IsPromotion()
 }
 
 // effects returns the effects of the changed versions, normally one for each. If a change moves

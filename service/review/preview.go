@@ -78,7 +78,8 @@ func (s *Service) previewOf(ctx context.Context, actor Actor, d *Draft, changes 
 	if err := load(ctx, all); err != nil {
 		return nil, err
 	}
-	p := s.buildPreview(actor, "approve", d.Namespace, all, nil)
+	p := s.buildPreview(actor, d.Action, d.Namespace, all, nil)
+	p.Action = "approve"
 	if d.State == Open {
 		s.addRolloutWarnings(ctx, actor, p, all)
 		s.addProposedGuards(ctx, actor, p, d, extras)

@@ -100,6 +100,12 @@ func (s *Service) Reload(ctx context.Context) error {
 // Propose calls the write function as a dry run, and saves its config changes as a change request.
 // As in a real request, that function must check the author's permissions.
 func (s *Service) Propose(ctx context.Context, actor Actor, note string, write func(context.Context) error) (*Draft, error) {
+	return s.ProposeAction(ctx, actor, "", note, write)
+}
+
+// ProposeAction is like Propose, and records the operation, so that the approver gets the same preview
+// as the author. The action argument is that of [Service.Preview].
+func (s *Service) ProposeAction(ctx context.Context, actor Actor, action, note string, write func(context.Context) error) (*Draft, error) {
 	if err := cmp.Or(actor.requireLogin(), checkNote(note), s.o.Store.Current(ctx)); err != nil {
 		return nil, err
 	}
@@ -112,6 +118,7 @@ func (s *Service) Propose(ctx context.Context, actor Actor, note string, write f
 		r.changes[c.Target] = *c
 	}
 	d, changes := r.newDraft(actor, note)
+	d.Action = action
 	if len(changes) == 0 {
 		return nil, service.Errorf(service.BadParam, "the request does not change any config, so there is nothing to approve").Keyed("review_empty")
 	}

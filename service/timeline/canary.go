@@ -34,7 +34,8 @@ func (s *Service) prepareCanary(k config.Key, name string, after *canaryState, f
 		if !r.NoHistory || bytes.Equal(e.Before, e.After) {
 			return nil
 		}
-		e.Promoted = after == nil && before.MD5 != "" && before.MD5 == s.o.Config.MD5(k, "") && !strings.HasPrefix(from.Call, "DELETE ")
+		removal := service.RolloutRemoval{MD5: before.MD5, MainMD5: s.o.Config.MD5(k, ""), Rollback: strings.HasPrefix(from.Call, "DELETE ")}
+		e.Promoted = after == nil && removal.IsPromotion()
 		return []*Event{e}
 	}
 }

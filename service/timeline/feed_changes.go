@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
@@ -136,7 +137,7 @@ func (s *Service) operationsOf(ctx context.Context, events, rows []*Event, inclu
 		if e.Subject.Kind == kindChangeSet || e.Promoted || !include(e) { // the publish represents a promotion
 			continue
 		}
-		if op := published[e.Subject.configKey()]; op != nil && s.isPromotion(ctx, op, e) {
+		if op := published[e.Subject.configKey()]; op != nil && s.removalOf(ctx, op, e).IsPromotion() {
 			op.action = "rollout-promote"
 			delete(published, e.Subject.configKey())
 			continue
@@ -154,16 +155,19 @@ func (s *Service) operationsOf(ctx context.Context, events, rows []*Event, inclu
 	return operations
 }
 
-// isPromotion reports whether e removes a config rollout, and op has just published that rollout's
-// content to all clients.
-func (s *Service) isPromotion(ctx context.Context, op *operation, e *Event) bool {
+// removalOf describes e and the publish that op has made before it. It returns the zero value unless e
+// removes a config rollout.
+func (s *Service) removalOf(ctx context.Context, op *operation, e *Event) service.RolloutRemoval {
 	publish := op.events[0]
-	if e.Release == "" || e.Subject.Part == "" || e.Action != actionDelete || len(op.events) > 1 || publish.User != e.User {
-		return false
+	if e.Release == "" || e.Subject.Part == "" || e.Action != actionDelete || len(op.events) > 1 {
+		return service.RolloutRemoval{}
 	}
 	nid, _ := strconv.ParseInt(publish.Release, 10, 64)
 	_, made, err := s.o.Config.MadeBy(ctx, nid)
-	return err == nil && made.After == replacedDigest(e)
+	if err != nil {
+		return service.RolloutRemoval{}
+	}
+	return service.RolloutRemoval{MD5: replacedDigest(e), MainMD5: made.After, OtherAuthor: publish.User != e.User, Gap: e.At - publish.At}
 }
 
 // replacedDigest returns the digest of the version that a row of config history replaced, or

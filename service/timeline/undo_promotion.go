@@ -4,14 +4,12 @@ import (
 	"context"
 	"slices"
 
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
 )
 
 // A promotion publishes the content of a rollout, and then removes the rollout. Its undo reverts only
 // the publish, because restoring the rollout would leave the unwanted content on the canaries.
-
-// maxPromotionGap is the longest expected time between the two writes of a promotion, in milliseconds.
-const maxPromotionGap = 5000
 
 // changesOfRow returns the history row nid and its change. If the row completes a promotion, the
 // changes also include the promotion's publish.
@@ -26,16 +24,24 @@ func (s *Service) changesOfRow(ctx context.Context, nid int64) (*config.Release,
 		return r, []config.Made{m}, err
 	}
 	previous, publish, err := s.o.Config.MadeBy(ctx, page.Items[i+1].NID)
-	if err != nil || !promotes(publish, m) || previous.User != r.User || r.At-previous.At > maxPromotionGap {
+	if err != nil {
 		return r, []config.Made{m}, err
+	}
+	removal := removalAfter(publish, m)
+	removal.OtherAuthor, removal.Gap = previous.User != r.User, r.At-previous.At
+	if !removal.IsPromotion() {
+		return r, []config.Made{m}, nil
 	}
 	return r, []config.Made{publish, m}, nil
 }
 
-// promotes reports whether publish gave all clients the content of the rollout that removal ended.
-func promotes(publish, removal config.Made) bool {
-	return removal.Gray != "" && removal.After == config.ExpectAbsent && publish.Gray == "" &&
-		publish.Group == removal.Group && publish.DataID == removal.DataID && publish.After == removal.Before
+// removalAfter describes two changes. It returns the zero value unless they are a publish to the main
+// version and the removal of a rollout of the same config.
+func removalAfter(publish, removal config.Made) service.RolloutRemoval {
+	if removal.Gray == "" || removal.After != config.ExpectAbsent || publish.Gray != "" || publish.Group != removal.Group || publish.DataID != removal.DataID {
+		return service.RolloutRemoval{}
+	}
+	return service.RolloutRemoval{MD5: removal.Before, MainMD5: publish.After}
 }
 
 // withoutPromotedRollouts drops the removal and the earlier steps of each rollout whose promotion is
@@ -47,7 +53,7 @@ func withoutPromotedRollouts(changes []configChange) (rest []configChange) {
 		if c.made.NID == 0 { // the tables of Nacos before 2.5 have no rows for rollouts, so the order is unknown
 			earlier = changes
 		}
-		if c.made.Gray != "" && slices.ContainsFunc(earlier, func(x configChange) bool { return promotes(x.made, c.made) }) {
+		if c.made.Gray != "" && slices.ContainsFunc(earlier, func(x configChange) bool { return removalAfter(x.made, c.made).IsPromotion() }) {
 			promoted[c.subject] = true
 		}
 		if !promoted[c.subject] {
