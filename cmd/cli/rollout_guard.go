@@ -142,7 +142,7 @@ func describeHealth(x *client.ConfigRollout, title string, canary bool) []string
 
 func describeFault(reason, pathError string) string {
 	reasons := map[string]string{
-		"lost": "disappeared without deregistering", "crash_loop": "keeps crashing", "startup": "read the config, but did not start",
+		"lost": "disappeared without deregistering", "crash_loop": "fails or restarts repeatedly", "startup": "read the config, but did not start",
 		"health_path": "health path", "no_instance": "cannot be matched to an instance",
 	}
 	return strings.Trim(cmp.Or(reasons[reason], reason)+": "+pathError, ": ")

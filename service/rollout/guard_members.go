@@ -31,9 +31,9 @@ const (
 const (
 	faultUnhealthy = "unhealthy"
 	faultPath      = "health_path"
-	faultLost      = "lost" // it disappeared without deregistering
-	faultCrashLoop = "crash_loop"
-	faultStartup   = "startup" // its replacement read the config, and did not register
+	faultLost      = "lost"       // it disappeared without deregistering
+	faultCrashLoop = "crash_loop" // it was lost or failed repeatedly; its process may never have exited
+	faultStartup   = "startup"    // its replacement read the config, and did not register
 )
 
 // The health states of an instance in a rollout.

@@ -43,7 +43,7 @@ export const rollouts = {
       unhealthy: 'Unhealthy',
       health_path: 'Health path fails',
       lost: 'Disappeared without deregistering',
-      crash_loop: 'Keeps crashing',
+      crash_loop: 'Fails or restarts repeatedly',
       startup: 'Read the config, but did not start',
     } as Record<string, string>,
     verdicts: { healthy: 'New version: healthy', failing: 'New version: failing', unknown: 'New version: health unknown' },

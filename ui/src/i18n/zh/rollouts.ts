@@ -37,7 +37,7 @@ export const rollouts: Pick<Dictionary, 'guard' | 'auto' | 'repair' | 'rollouts'
       unknown: '未知',
       unconfirmed: '待确认',
     },
-    reasons: { unhealthy: '不健康', health_path: '健康检查失败', lost: '未注销就已消失', crash_loop: '反复崩溃', startup: '已读取配置，但未能启动' },
+    reasons: { unhealthy: '不健康', health_path: '健康检查失败', lost: '未注销就已消失', crash_loop: '反复故障或重启', startup: '已读取配置，但未能启动' },
     verdicts: { healthy: '新版本：健康', failing: '新版本：故障', unknown: '新版本：健康状况未知' },
     unproven: '新版本的健康状况未知。',
     anyway: '仍要把故障版本发布给更多客户端',
