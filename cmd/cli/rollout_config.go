@@ -93,7 +93,10 @@ func printConfigRollout(c *Call, x client.ConfigRollout) error {
 	if x.Partial {
 		c.Notef(partialNote)
 	}
-	defer noteNextConfigStep(c, &x)
+	defer func() {
+		noteStatusWarnings(c, &x)
+		noteNextConfigStep(c, &x)
+	}()
 	return printReport(c, x, append([]string{line}, describeConfigGuard(c, &x)...), x.Clients, "CLIENT\tAPP\tGETS\tHAS\tSTATE", func(l client.RolloutListener) []any {
 		return []any{l.IP, cmp.Or(l.App, "-"), cmp.Or(l.Gets, "main"), cmp.Or(l.Has, "main"), listenerState(l)}
 	})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service"
 )
 
 func guardName(action string) string {
@@ -161,6 +162,27 @@ func givesAdvice(c *Call) bool {
 	return (c.command.verb() == "start" || c.command.verb() == "status" || c.isOn("wait")) && Flag[string](c, "o") == ""
 }
 
+// noteStatusWarnings prints the warnings of a status to standard error. A write that does not wait has
+// already printed those of its preview.
+func noteStatusWarnings(c *Call, x *client.ConfigRollout) {
+	if c.command.verb() != "status" && !c.isOn("wait") {
+		return
+	}
+	subject := service.Subject{Kind: configKind, Namespace: x.Namespace, Group: x.Group, Name: x.DataID}
+	for _, w := range x.Warnings {
+		noteWarningsOf(c, subject, []service.Warning{w})
+	}
+}
+
+func hasStatusWarning(x *client.ConfigRollout, key string) bool {
+	for _, w := range x.Warnings {
+		if w.Key == key {
+			return true
+		}
+	}
+	return false
+}
+
 // noteNextConfigStep extends noteNextStep to automatic rollouts and to the recovery after a rollback.
 func noteNextConfigStep(c *Call, x *client.ConfigRollout) {
 	switch {
@@ -168,8 +190,9 @@ func noteNextConfigStep(c *Call, x *client.ConfigRollout) {
 		c.Notef(`Restart the instances at %s if they do not recover. If they were removed, end the alarm; preview that with "pharos rollout end %s --dry-run".`, x.Recovery.Addresses, sameTarget(c))
 	case !givesAdvice(c):
 	case x.Progress.State == "paused" && x.Progress.Reason == "outdated":
-		c.Notef(`Find the newer change with "pharos config history", and add it to a copy of the rollout: run "pharos rollout status %s --content >FILE", edit FILE, and run "pharos rollout set %[1]s FILE --over %s --dry-run".`,
-			sameTarget(c), time.Duration(x.Progress.Seconds)*time.Second)
+		noteHowToUpdate(c, fmt.Sprint(" --over ", time.Duration(x.Progress.Seconds)*time.Second))
+	case hasStatusWarning(x, "rollout_lacks_change") && !hasFailed(x):
+		noteHowToUpdate(c, "")
 	case x.State == "held" && !hasFailed(x):
 		c.Notef(`To preview resuming, run "pharos rollout set %s --over %s --dry-run". You can also promote or roll back.`, sameTarget(c), time.Duration(x.Progress.Seconds)*time.Second)
 	case isAdvancing(x) && !hasFailed(x):
@@ -177,6 +200,12 @@ func noteNextConfigStep(c *Call, x *client.ConfigRollout) {
 	default:
 		noteNextStep(c, x.State, x.Name != "" && x.Guard.Action == "")
 	}
+}
+
+// noteHowToUpdate says how to add a newer change to an outdated rollout. flags is added to the last command.
+func noteHowToUpdate(c *Call, flags string) {
+	c.Notef(`Find the newer change with "pharos config history", and add it to a copy of the rollout: run "pharos rollout status %s --content >FILE", edit FILE, and run "pharos rollout set %[1]s FILE%s --dry-run".`,
+		sameTarget(c), flags)
 }
 
 // noteNextStep says what to do about a rollout that fails, was stopped by its guard, or has no guard.

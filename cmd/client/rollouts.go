@@ -135,6 +135,12 @@ type configStatus struct {
 		Addresses string `json:"addresses"`        // of the canaries that have not recovered from a rollback
 		Repair    string `json:"repair,omitempty"` // sent or impossible
 	} `json:"recovery,omitzero"`
+	// Warnings has the problems that the health of the clients does not show. It is empty before Pharos 0.8.0.
+	Warnings []struct {
+		Key     string            `json:"key"`
+		Message string            `json:"message"`
+		Params  map[string]string `json:"params,omitempty"`
+	} `json:"warnings,omitempty"`
 }
 
 type rolloutVerdict struct {

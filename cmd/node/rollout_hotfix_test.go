@@ -89,6 +89,8 @@ func TestWideningOutdatedRolloutWarns(t *testing.T) {
 			f.mustSucceed("ann", configStep("app", step), nil)
 		}
 		st.Equal(t, "the warning after "+c.steps, warns(), c.want)
+		status := f.governance.configGuards.Status(t.Context(), st.Config("shop", "app"), auth.Viewer{})
+		st.Equal(t, "the status warns after "+c.steps, len(status.Warnings) == 1, c.want)
 	}
 }
 

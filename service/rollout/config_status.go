@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/listeners"
@@ -29,6 +30,8 @@ type ConfigStatus struct {
 	Progress  *progress   `json:"progress,omitempty"` // of the current or last rollout, if it is automatic
 	Recovery  *recovery   `json:"recovery,omitempty"`
 	Suggested *suggestion `json:"suggested,omitempty"`
+
+	Warnings []service.Warning `json:"warnings,omitempty"` // problems that the health of the clients does not show
 }
 
 type guardStatus struct {
@@ -123,6 +126,9 @@ func (c *Configs) Status(ctx context.Context, k config.Key, viewer auth.Viewer) 
 		s.State, s.Health.verdict = stateOf(g, o.members), o.verdict()
 	} else if last.wasRolledBack() {
 		g, s.State = last, "back"
+	}
+	if c.o.Configs.Copy(k, persistence.BetaName) != nil && !o.automatic { // an automatic rollout pauses instead
+		s.Warnings = nonNilWarnings(c.outdatedWarning(ctx, k, persistence.BetaName))
 	}
 	if failing := last.unrecovered(); len(failing) > 0 {
 		o, s.Recovery = c.resume(k, last).run(ctx), &recovery{formatNames(failing), last.Repair}
