@@ -15,6 +15,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/keypaths"
 	"github.com/pharos-registry/pharos/service/textfile"
 )
@@ -196,6 +197,7 @@ func warnAboutContent(c *Call, changes ...client.Change) {
 	for _, x := range changes {
 		for _, w := range keypaths.Warnings(x.Type, x.DataID, x.Content) {
 			c.Notef("Warning: %s/%s:%d: %s.", x.Group, x.DataID, w.Line, w.Cause)
+			takeNewWarnings(c, service.Subject{Group: x.Group, Name: x.DataID}, []service.Warning{{Message: w.Cause}}) // a preview need not repeat it
 		}
 	}
 }

@@ -92,6 +92,16 @@ func TestPreviewWarnsOfInvalidSyntaxUntilThePromotion(t *testing.T) {
 	st.Equal(t, "traffic", fmt.Sprint(p.Effects[0].Traffic), "[{stable false 50 0} {beta true 50 100}]")
 }
 
+func TestPreviewWarnsOfAByteOrderMarkInProperties(t *testing.T) {
+	t.Parallel()
+	f := newShopNode(t)
+	f.mustSucceed("ann", configStep("app.properties", "publish a=1;b=2"), nil)
+	marked := configStep("app.properties", "publish \ufeffa=1;b=2")
+	st.Equal(t, "warnings", f.warningKeys("ann", marked), "byte_order_mark")
+	st.Equal(t, "changed values", f.preview("ann", marked).Effects[0].Values.Total, 2)
+	f.mustSucceed("ann", marked, nil)
+}
+
 func TestApproverSeesRolloutAgainstStableVersion(t *testing.T) {
 	t.Parallel()
 	f := newShopNode(t)

@@ -54,12 +54,28 @@ func Warnings(kind, name, text string) []Fault {
 				return []Fault{{lineAt(text, i), "standard JSON has no comments, so some clients cannot read this config"}}
 			}
 		}
+	case "properties":
+		if losesFirstKey(text) {
+			return []Fault{{1, "Java reads the byte order mark as part of the first key, so applications will not find that key; save the file as UTF-8 without the mark"}}
+		}
 	case "toml":
 		if count, _ := scanTOML(strings.TrimPrefix(text, bom)); count > MaxKeys {
 			return []Fault{{1, fmt.Sprintf("values and duplicate keys are not checked in TOML with more than %d keys and tables; split the config for a full check", MaxKeys)}}
 		}
 	}
 	return nil
+}
+
+// losesFirstKey reports whether properties start with a byte order mark, and have a key on that line.
+func losesFirstKey(text string) bool {
+	rest, marked := strings.CutPrefix(text, bom)
+	if !marked {
+		return false
+	}
+	for e := range properties.Entries(rest) {
+		return !strings.ContainsAny(rest[:e.Start], "\r\n")
+	}
+	return false
 }
 
 func checkerFor(kind, name string) func(string) *Fault {

@@ -51,6 +51,14 @@ func TestCheck(t *testing.T) {
 	}
 }
 
+func TestByteOrderMarkBeforeAPropertyCausesAWarning(t *testing.T) {
+	for text, want := range map[string]int{"\ufeffa=1\nb=2": 1, "\ufeff a=1": 1, "\ufeff# why\na=1": 0, "\ufeff\r\na=1": 0, "a=\ufeff": 0} {
+		if got := keypaths.Warnings("", "a.properties", text); len(got) != want {
+			t.Errorf("%q: got %v, want %d warnings", text, got, want)
+		}
+	}
+}
+
 func TestJSONCommentsCauseAWarning(t *testing.T) {
 	if got := keypaths.Warnings("", "a.json", "{\n// why\n}"); len(got) != 1 || got[0].Line != 2 {
 		t.Errorf("with a comment: %v", got)

@@ -80,6 +80,18 @@ func parseTree(format, text string) *tree {
 	return t
 }
 
+// parseAsRead is like parseTree, but keeps the byte order mark of properties in the first key, as Java does.
+func parseAsRead(format, text string) *tree {
+	if format != "properties" || !losesFirstKey(text) {
+		return parseTree(format, text)
+	}
+	t := &tree{format: format, text: text}
+	if len(text) > MaxText || !t.parseProperties(0) {
+		return nil
+	}
+	return t
+}
+
 // add appends a node. It returns false if there are too many nodes or the path is too long.
 func (t *tree) add(n *node) bool {
 	if t.nodes = append(t.nodes, n); n.parent != nil {

@@ -35,7 +35,7 @@ type Secrets struct {
 
 // ChangedValues is like the function [ChangedValues], but can name keys inside secret objects.
 func (s Secrets) ChangedValues(format, before, after string) *service.ValueChanges {
-	oldTree, newTree := parseTree(format, before), parseTree(format, after)
+	oldTree, newTree := parseAsRead(format, before), parseAsRead(format, after)
 	if oldTree == nil || newTree == nil {
 		return nil
 	}

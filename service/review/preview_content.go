@@ -33,6 +33,7 @@ func (s *Service) describeContent(actor Actor, c *configChange, e *service.Effec
 	if !c.isEncrypted() && (before != after || oldType != e.Type) {
 		e.Warnings = append(e.Warnings, s.syntaxWarnings(c.key, e.Type, after, quotable)...)
 		format := keypaths.Format(e.Type, c.key.DataID)
+		e.Warnings = append(e.Warnings, byteOrderMarkWarnings(format, after)...)
 		if e.Before != nil && before != after && format == cmp.Or(keypaths.Format(oldType, c.key.DataID), format) {
 			e.Values = actor.Secrets.ChangedValues(c.key, format, before, after)
 			concealValues(e.Values, secrets)
@@ -75,6 +76,17 @@ func (s *Service) syntaxWarnings(k config.Key, typ, content string, quotable boo
 		Key: "invalid_syntax", Params: map[string]string{"line": line, "problem": problem},
 		Message: "clients may fail to read this content: line " + line + ": " + problem,
 	}}
+}
+
+// byteOrderMarkWarnings returns a warning if properties lose their first key to a byte order mark.
+func byteOrderMarkWarnings(format, content string) (all []service.Warning) {
+	if format != "properties" {
+		return nil
+	}
+	for _, f := range keypaths.Warnings(format, "", content) { // the format has no other warning
+		all = append(all, service.Warning{Key: "byte_order_mark", Message: f.Cause})
+	}
+	return all
 }
 
 // concealValues drops all values if the write replaces a secret. Each changed value then contains

@@ -1,7 +1,8 @@
 // Package properties scans the syntax of java.util.Properties. It reports byte offsets, so that
 // callers can edit or mask one value and preserve the rest of the text.
 //
-// The text must already be decoded, and have no byte order mark. Lines end with LF, CRLF or CR.
+// The text must already be decoded. A byte order mark is an ordinary character. Lines end with LF,
+// CRLF or CR.
 package properties
 
 import (
