@@ -38,6 +38,7 @@
 //	  listeners    the listeners of each config
 //	  keypaths     config formats: key paths and syntax errors
 //	  internal/dubbo       the configs that Dubbo publishes by itself
+//	  internal/leftover    the values that Java clients keep after their keys are removed
 //	  internal/merge       the three-way merge of config content
 //	  internal/properties  the .properties scanner
 //	  mask         secret masking

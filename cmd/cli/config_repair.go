@@ -35,8 +35,9 @@ func repairConfig(ctx context.Context, c *Call) error {
 	})
 }
 
-// suggestRepair mentions "config repair" for the first configs of p that have Java listeners. p is the
-// preview of a return to earlier content, or nil. It does nothing if that write failed, and returns its err.
+// suggestRepair says what the Java clients need after a return to earlier content: a restart if they have
+// lost keys, and otherwise perhaps "config repair", which it checks for the first configs only. p is the
+// preview of the write, or nil. It does nothing if the write failed, and returns its err.
 func suggestRepair(ctx context.Context, c *Call, p *service.Preview, err error) error {
 	const maxConfigs, timeout = 10, 5 * time.Second
 	if err != nil || p == nil {
@@ -47,6 +48,9 @@ func suggestRepair(ctx context.Context, c *Call, p *service.Preview, err error) 
 	var checked []service.Subject
 	for i := range p.Effects {
 		e := &p.Effects[i]
+		if noteRestarts(c, e) {
+			continue
+		}
 		if e.Kind != configKind || e.Action != "update" && e.Action != "rollout-abort" || len(checked) == maxConfigs || slices.Contains(checked, e.Subject) {
 			continue
 		}
@@ -56,4 +60,16 @@ func suggestRepair(ctx context.Context, c *Call, p *service.Preview, err error) 
 		}
 	}
 	return nil
+}
+
+// noteRestarts names the Java clients that keep the values of keys that e removed, and reports whether
+// there are any.
+func noteRestarts(c *Call, e *service.Effect) (found bool) {
+	for _, w := range e.Warnings {
+		if w.Key == "removed_keys" {
+			found = true
+			c.Notef("To finish, restart the Java clients of %s at %s. A repair does not reset the removed keys (%s).", subjectName(e.Subject), w.Params["addresses"], w.Params["keys"])
+		}
+	}
+	return found
 }

@@ -154,7 +154,13 @@ func (w *rolloutWaiter) awaitRecovery(ctx context.Context, c *Call, x *client.Co
 		} else if next.Name != "" || next.Progress.MD5 != w.md5 {
 			return
 		}
-		if *x = next; x.Recovery.Addresses == "" {
+		*x = next
+		switch {
+		case x.Recovery.Addresses != "":
+		case hasStatusWarning(x, "rollback_incomplete"):
+			c.Notef("No canary is failing now, but the rollback is incomplete until the Java clients restart.")
+			return
+		default:
 			c.Notef("The guard no longer reports a failing canary.")
 			return
 		}

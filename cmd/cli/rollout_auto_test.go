@@ -21,6 +21,7 @@ func TestWaitReportsOnlyItsOwnOutcome(t *testing.T) {
 		"promoted": `{"progress":{"state":"promoted","md5":"a"}}`,
 		"other":    `{"progress":{"state":"promoted","md5":"b"}}`,
 		"broken":   `{"progress":{"state":"rolledBack","md5":"a"},"recovery":{"addresses":"10.0.0.1"}}`,
+		"leftover": `{"progress":{"state":"rolledBack","md5":"a"},"warnings":[{"key":"rollback_incomplete","message":"restart X"}]}`,
 		"back":     `{"progress":{"state":"rolledBack","md5":"a"}}`,
 	}
 	failures := map[string]int{"502": http.StatusBadGateway, "403": http.StatusForbidden}
@@ -35,6 +36,8 @@ func TestWaitReportsOnlyItsOwnOutcome(t *testing.T) {
 		{"running other", ExitFindings, "outcome is unknown"},
 		{"running manual", ExitFindings, "outcome is unknown"},
 		{"broken 502 back", ExitConflict, "no longer reports"},
+		{"broken leftover", ExitConflict, "the rollback is incomplete"},
+		{"leftover", ExitConflict, "restart X"},
 		{"broken", ExitConflict, "Restart the instances at 10.0.0.1"},
 		{"running 502", ExitUnavailable, "continues on the server"},
 		{"403", ExitDenied, "continues on the server"},

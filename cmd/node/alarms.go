@@ -156,14 +156,20 @@ func (w workflowChecks) findRolloutProblems() (all []alarm.Finding) {
 		subject := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
 		all = append(all, alarm.Found(alarm.RolloutWithholds, subject, "serving", strconv.Itoa(serving), "total", strconv.Itoa(serving+idle)))
 	})
-	stopped := func(subject service.Subject, x rollout.Stop, instances string) {
-		all = append(all, alarm.Found(alarm.RolloutStopped, subject,
-			"instances", instances, "stop", x.Act, "reason", x.Reason, "percent", strconv.FormatFloat(x.From, 'f', -1, 64)))
+	stopped := func(subject service.Subject, x rollout.Stop, instances string, more ...string) {
+		params := []string{"instances", instances, "stop", x.Act, "reason", x.Reason, "percent", strconv.FormatFloat(x.From, 'f', -1, 64)}
+		all = append(all, alarm.Found(alarm.RolloutStopped, subject, slices.Concat(params, more)...))
 	}
 	for k, x := range w.rollouts.StoppedByGuard {
 		stopped(service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}, *x.Stopped, x.Instances)
 	}
-	w.configGuards.Stopped(stopped)
+	w.configGuards.Stopped(func(subject service.Subject, x rollout.Stop, instances string) {
+		var more []string
+		if keys, clients := w.configGuards.Leftover(subject); keys != "" {
+			more = []string{"removedKeys", keys, "javaClients", clients}
+		}
+		stopped(subject, x, instances, more...)
+	})
 	return all
 }
 

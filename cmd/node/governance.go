@@ -147,6 +147,7 @@ func (p *governancePart) openTrafficControl(ctx context.Context) (err error) {
 	}
 	p.configGuards, err = rollout.NewConfigs(ctx, p.rollouts, rollout.ConfigOptions{
 		Store: p.store.recordStore(), Configs: p.deps.config, Listeners: p.listeners, Usage: p.usage, Auth: p.deps.auth, Connected: p.deps.connected,
+		Secrets: p.env.inputs.masker.Viewer(nil, true),
 	})
 	return err
 }

@@ -202,7 +202,7 @@ var conditionTable = append([]Condition{
 			"See the details in the console or with `pharos rollout status`. If the new version failed, fix it and roll it out again, and restart any canary that has not recovered. Otherwise, remove the cause and resume the rollout. To abandon a version of a service, stop its instances and end the rollout.",
 			"在控制台或用 `pharos rollout status` 查看详情。如果新版本出现故障，请修复后重新灰度发布，并重启尚未恢复的灰度实例；否则，请排除原因后继续灰度发布。如要放弃服务的新版本，请停止其实例并结束灰度发布。",
 		},
-		Meaning: "The guard of a rollout has paused it or rolled it back. An automatic config rollout also pauses if nothing shows that the new version works, or if it cannot take its next step. The alarm ends without a notification when a user continues, rolls back or ends the rollout. After the guard rolls back a config, it lasts at least a minute, and until the canaries recover or are replaced, or a user runs `pharos rollout end`.",
+		Meaning: "The guard of a rollout has paused it or rolled it back. An automatic config rollout also pauses if nothing shows that the new version works, or if it cannot take its next step. The alarm ends without a notification when a user continues, rolls back or ends the rollout. After the guard rolls back a config, it lasts at least a minute, and until the canaries recover or are replaced, or a user runs `pharos rollout end`. If the rollback removed keys that Java clients had, the alarm names them; its end does not mean that these clients have restarted.",
 	},
 	{
 		ID: RolloutWithholds, Severity: Warn, For: 5 * time.Minute,

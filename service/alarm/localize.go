@@ -76,6 +76,7 @@ func (f *Finding) Parameters(language string) map[string]string {
 	if f.Condition == RolloutStopped {
 		params["action"] = localizer(language).guardAction(params["stop"])
 		params["scope"], params["because"] = localizer(language).describeStop(params)
+		params["because"] += localizer(language).describeLeftover(params)
 	}
 	return params
 }
@@ -124,6 +125,16 @@ func (l localizer) describeStop(params map[string]string) (scope, because string
 		return "", Fill(words.In(string(l)), params)
 	}
 	return scope, fmt.Sprintf(l.choose("the alarm \"%s\" fired", "触发了“%s”告警"), conditionOf(params["reason"]).Title.In(string(l)))
+}
+
+// describeLeftover returns a further sentence if a rollback removed keys that Java clients had.
+func (l localizer) describeLeftover(params map[string]string) string {
+	if params["removedKeys"] == "" {
+		return ""
+	}
+	return Fill(l.choose(
+		". Restart the Java clients at {javaClients}, because Spring keeps the values of the removed keys ({removedKeys})",
+		"。请重启位于 {javaClients} 的 Java 客户端，因为 Spring 会保留已删除的键（{removedKeys}）的值"), params)
 }
 
 // threshold describes the ServiceShrunk threshold. It returns "" for a finding from an earlier

@@ -1,6 +1,7 @@
 package alarm_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/pharos-registry/pharos/service"
@@ -19,6 +20,16 @@ func TestVanishedDataIsNamed(t *testing.T) {
 		f := alarm.Found("configs_vanished", service.Subject{}, "count", c.count, "tables", c.tables, "configs", "a, b")
 		if got := f.Parameters(c.language)["missing"]; got != c.want {
 			t.Errorf("%s configs and tables %q: got %q, want %q", c.count, c.tables, got, c.want)
+		}
+	}
+}
+
+func TestRollbackAlarmNamesRemovedKeys(t *testing.T) {
+	t.Parallel()
+	f := alarm.Found(alarm.RolloutStopped, service.Subject{}, "stop", "back", "reason", "unhealthy", "removedKeys", "a.{name}", "javaClients", "192.0.2.1")
+	for _, language := range []string{"en", "zh"} {
+		if got := f.Parameters(language)["because"]; !strings.Contains(got, "a.{name}") || !strings.Contains(got, "192.0.2.1") {
+			t.Errorf("%s: got %q, want the key and the client", language, got)
 		}
 	}
 }

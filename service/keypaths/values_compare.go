@@ -59,6 +59,29 @@ func (s Secrets) ChangedValues(format, before, after string) *service.ValueChang
 	return out
 }
 
+// RemovedKeys returns the keys that have a value in before, and none in after. It compares keys as Spring
+// does, so another spelling is no removal, and a list is one key. A profile's key is followed by the
+// profile in parentheses. The result is nil if a text cannot be parsed into keys.
+func (s Secrets) RemovedKeys(format, before, after string) (keys []string) {
+	old := parseTree(format, before).settings(readOptions{relaxed: true, secrets: s.Spans(before), shows: s.Shows})
+	updated := settings{}
+	if after != "" {
+		updated = parseTree(format, after).settings(readOptions{relaxed: true, secrets: s.Spans(after)})
+	}
+	if updated == nil {
+		return nil
+	}
+	for _, k := range keysOf(old) {
+		leaves := old[k].leaves
+		first := leaves[slices.Min(slices.Collect(maps.Keys(leaves)))]
+		isEmpty := len(leaves) == 1 && (first.node.style == styleObject || first.node.tag == "!!null")
+		if !isEmpty && updated.effective(k).leaves == nil {
+			keys = append(keys, settingKey{k.profile, settingPath(first.label)}.String())
+		}
+	}
+	return keys
+}
+
 // changedLeaves returns the sorted paths at which two settings differ.
 func changedLeaves(a, b setting) (paths []string) {
 	for path, l := range a.leaves {

@@ -90,6 +90,28 @@ func TestChangedValues(t *testing.T) {
 	}
 }
 
+func TestRemovedKeys(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ name, format, before, after, want string }{
+		{"key", "yaml", "a: {b: 1, maxSize: 2}", "a: {b: 3}", "a.maxSize"},
+		{"spelling", "properties", "max-size=1", "maxSize=1", ""},
+		{"shorter list", "yaml", "a: [p, q]", "a: [p]", ""},
+		{"whole list", "yaml", "a: [{b: 1}, {b: 2}]\nc: 1", "c: 1", "a"},
+		{"no value", "yaml", "a:\nb: {}\nc: 1", "c: 1", ""},
+		{"profile", "yaml", "a: 1\n" + inTest + "a: 2\nb: 2", "a: 1", "b (test)"},
+		{"deleted config", "json", `{"a":1,"b":2}`, "", "a, b"},
+		{"secret value", "yaml", "a: 1\npassword: x", "a: 1", "password"},
+		{"secret name", "yaml", "a: 1\ntokens:\n  abc: x", "a: 1", "tokens.…"},
+		{"invalid before", "yaml", "a: b: c", "d: 1", ""},
+		{"invalid after", "yaml", "d: 1", "a: b: c", ""},
+	} {
+		keys := keypaths.Secrets{Spans: mask.Viewer{}.Spans}.RemovedKeys(c.format, c.before, c.after)
+		if got := strings.Join(keys, ", "); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
 func TestChangedValuesWithSecretNames(t *testing.T) {
 	t.Parallel()
 	masker, err := mask.New(append(mask.DefaultKeys(), "contract"))

@@ -52,6 +52,7 @@ func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace st
 	}
 	p := s.buildPreview(actor, action, namespace, all, run.Secrets())
 	s.addRolloutWarnings(ctx, actor, p, all)
+	s.addLeftoverWarnings(ctx, actor, action, p, all)
 	others := mergeGuardEffects(p, run.Effects())
 	p.RequiresApproval = p.RequiresApproval || s.guardsRequireApproval(actor, others)
 	if action == "restore" && len(all) == 1 && len(p.Effects) > 0 {
@@ -82,6 +83,7 @@ func (s *Service) previewOf(ctx context.Context, actor Actor, d *Draft, changes 
 	p.Action = "approve"
 	if d.State == Open {
 		s.addRolloutWarnings(ctx, actor, p, all)
+		s.addLeftoverWarnings(ctx, actor, d.Action, p, all)
 		s.addProposedGuards(ctx, actor, p, d, extras)
 	}
 	return p, nil
@@ -242,10 +244,14 @@ func (c *configChange) setListeners(lines []listeners.Line, incomplete bool) {
 	c.addresses, c.proxy = map[string][]string{}, possibleProxy(lines)
 	for i := range lines {
 		v := lines[i].Viewer()
-		m := move{rolloutNameOf(c.itemBefore.View(v)), rolloutNameOf(c.itemAfter.View(v))}
+		m := c.moveOf(v)
 		c.moves[m]++
 		c.addresses[m.to] = append(c.addresses[m.to], v.IP)
 	}
+}
+
+func (c *configChange) moveOf(v config.Viewer) move {
+	return move{rolloutNameOf(c.itemBefore.View(v)), rolloutNameOf(c.itemAfter.View(v))}
 }
 
 // possibleProxy returns the address from which all of several listeners poll, if none of them has

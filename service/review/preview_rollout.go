@@ -21,14 +21,21 @@ func (s *Service) addRolloutWarnings(ctx context.Context, actor Actor, p *servic
 	for _, c := range all {
 		for _, g := range c.itemBefore.Grays() {
 			spreads := slices.ContainsFunc(c.changes, func(x *Change) bool { return x.After.digest() == g.MD5 })
-			i := slices.IndexFunc(p.Effects, func(e service.Effect) bool {
-				return e.Name == c.key.DataID && e.Group == c.key.Group && e.Namespace == service.NamespaceID(c.key.Tenant)
-			})
-			if spreads && i >= 0 && ctx.Err() == nil {
-				p.Effects[i].Warnings = append(s.o.RolloutWarnings(ctx, c.key, g.Name, actor.Viewer), p.Effects[i].Warnings...)
+			if e := c.firstEffect(p); spreads && e != nil && ctx.Err() == nil {
+				e.Warnings = append(s.o.RolloutWarnings(ctx, c.key, g.Name, actor.Viewer), e.Warnings...)
 			}
 		}
 	}
+}
+
+// firstEffect returns the first effect of p on the config, or nil.
+func (c *configChange) firstEffect(p *service.Preview) *service.Effect {
+	for i := range p.Effects {
+		if e := &p.Effects[i]; e.Name == c.key.DataID && e.Group == c.key.Group && e.Namespace == service.NamespaceID(c.key.Tenant) {
+			return e
+		}
+	}
+	return nil
 }
 
 // addProposedGuards adds to the preview of an open change request whether its guards would work.

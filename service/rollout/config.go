@@ -17,8 +17,10 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/internal/leftover"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/listeners"
+	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/usage"
@@ -34,6 +36,7 @@ type ConfigOptions struct {
 	Usage     *usage.Service
 	Auth      *auth.Service
 	Connected func() map[string]bool // returns the addresses of this node's gRPC clients
+	Secrets   mask.Viewer            // finds the key names that are part of a secret
 }
 
 // Configs guards config rollouts, and reports the health of their clients. The rollouts themselves are
@@ -62,6 +65,8 @@ type configGuard struct {
 	Withdrawn bool        `json:"withdrawn,omitempty"` // the rollout has ended; Stopped is then not nil
 	Ended     int64       `json:"ended,omitempty"`     // when the rollout ended
 	Repair    string      `json:"repair,omitempty"`    // repairSent or repairImpossible, after the only attempt
+
+	Leftover leftover.Report `json:"leftover,omitzero"` // what the rollback cannot undo
 
 	FailedService naming.Key `json:"failedService,omitzero"` // only its viewers may read Stopped.PathError
 }

@@ -197,6 +197,26 @@ func TestRollbackEndsWhenTheCanaryHasRecovered(t *testing.T) {
 	}
 }
 
+func TestRollbackNamesTheKeysThatJavaClientsKeep(t *testing.T) {
+	for _, tt := range []struct{ name, script, then, want string }{
+		{"by the guard", "publish size: 1, roll, break a, wait 25s, elect, repair a", "publish size: 2", "pool at a"},
+		{"by a user", "publish size: 1, roll, wait 5s, abort", "beta size: 2", "pool at a"},
+		{"no added key", "roll, break a, wait 25s, repair a", "wait 1s", ""},
+		{"promotion", "publish size: 1, roll, wait 3m", "wait 1s", ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFleet(t)
+				describe := func(w service.Warning) string { return w.Params["keys"] + " at " + w.Params["addresses"] }
+				f.run(tt.script + ", wait 2m")
+				st.Equal(t, "warnings", st.Join(f.status().Warnings, describe), tt.want)
+				f.run(tt.then + ", wait 3s")
+				st.Equal(t, "warnings after the next change", len(f.status().Warnings), 0)
+			})
+		})
+	}
+}
+
 func TestRepairServesOnlyEqualValuesAndYields(t *testing.T) {
 	for _, tt := range []struct{ name, content, then, want string }{
 		{"YAML", "a: 1", "wait 14s", "a: 1\n"},

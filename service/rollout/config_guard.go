@@ -17,6 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/internal/leftover"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
 
@@ -37,6 +38,7 @@ type configWatch struct {
 	id                  string
 	failure             streak
 	stage               stageClock
+	added               addedKeys
 	base                string // the MD5 of a main version whose changes the rollout includes
 	lastSlow, lastCheck time.Time
 	lastFailing         time.Time // of a former canary
@@ -135,27 +137,33 @@ func (c *Configs) advance(ctx context.Context, k config.Key, g configGuard, w *c
 		return c.withdraw(ctx, k, &g)
 	case i < 0 && g.MD5 == "" && wallclock.Age(g.Since) < publishGrace:
 	case i < 0:
-		return &g, c.recordEnd(ctx, k, &g)
+		return &g, c.recordEnd(ctx, k, &g, w)
 	default:
 		if g.MD5 != "" && g.MD5 != grays[i].MD5 {
 			g.Since, g.Stopped, w.failure = time.Now().UnixMilli(), nil, streak{}
 		}
 		g.MD5, g.Target = grays[i].MD5, strings.Join(grays[i].IPs, ",")
 		o := c.observe(ctx, k, &g, w)
+		c.updateAddedKeys(ctx, k, &w.added)
 		o.stopIfFailing(&g, w)
+		if g.wasRolledBack() { // stored with the decision, so that the alarm's first notification has it
+			g.Leftover = c.findLeftover(ctx, k, &g, &w.added)
+		}
 		w.due = g.Auto.Seconds > 0 && g.Stopped == nil && !g.isPaused() && o.planStep(ctx, &g, w)
 	}
 	return &g, nil
 }
 
 // recordEnd records a promotion, or a rollback by a user. It reads the database, because the cache may lag.
-func (c *Configs) recordEnd(ctx context.Context, k config.Key, g *configGuard) error {
+func (c *Configs) recordEnd(ctx context.Context, k config.Key, g *configGuard, w *configWatch) error {
 	if row, err := c.o.Configs.Gray(ctx, k, persistence.BetaName); err != nil || row != nil {
 		return err
 	}
 	main, err := c.o.Configs.Detail(ctx, k)
 	if g.markWithdrawn(); g.MD5 == "" || main != nil && main.MD5 == g.MD5 {
 		g.Members, g.Stopped = nil, &configStop{}
+	} else {
+		g.Leftover = c.findLeftover(ctx, k, g, &w.added)
 	}
 	g.Auto.Promoted = g.Auto.Seconds > 0 && main != nil && main.MD5 == g.Auto.MD5
 	return err
@@ -169,11 +177,13 @@ func (c *Configs) followEnded(ctx context.Context, k config.Key, g *configGuard,
 		return nil
 	case c.o.Configs.Copy(k, persistence.BetaName) != nil: // another rollout has started, unless the cache lags
 		if row, _ := c.o.Configs.Gray(ctx, k, persistence.BetaName); row != nil {
-			g.Members, g.Stopped, g.Auto = nil, &configStop{}, autoRollout{}
+			g.Members, g.Stopped, g.Auto, g.Leftover = nil, &configStop{}, autoRollout{}, leftover.Report{}
 		}
 	case len(g.Members) > 0:
 		w.due = c.followRecovery(ctx, k, g, w)
+	case g.hasLeftover() && main.Modified <= g.Ended && wallclock.Age(g.Ended) <= planTTL: // also after a user's rollback
 	case main.Modified > g.Stopped.At, wallclock.Age(g.Stopped.At) > planTTL: // no longer worth reporting
+		g.Leftover = leftover.Report{}
 		if g.Stopped, g.Readers = new(configStop), nil; g.HealthPath == "" && g.Auto.Seconds == 0 {
 			return nil
 		}
@@ -217,7 +227,7 @@ func (c *Configs) withdraw(ctx context.Context, k config.Key, g *configGuard) (*
 	ctx = audit.With(ctx, &audit.Act{Job: configGuardKind, Note: note, ID: g.ID, Protective: true})
 	err := c.o.Configs.RemoveGray(ctx, k, persistence.BetaName, g.MD5, config.Author{Note: note})
 	if service.Is(err, service.Stale) {
-		g.Stopped = nil
+		g.Stopped, g.Leftover = nil, leftover.Report{}
 		return g, nil
 	}
 	g.markWithdrawn()

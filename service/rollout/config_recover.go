@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/internal/leftover"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/peers"
@@ -81,12 +81,11 @@ func (c *Configs) repairCanaries(ctx context.Context, k config.Key, g *configGua
 // Repair makes the Java clients of a config apply its main version again; see [config.Repair]. It returns
 // the number of their addresses. If checkOnly is set, it sends nothing.
 func (c *Configs) Repair(ctx context.Context, k config.Key, checkOnly bool) (int, error) {
-	isJava := func(l *listeners.Line) bool { return strings.Contains(l.Agent, "Java") }
 	if checkOnly {
-		q, err := c.planRepair(ctx, k, nil, isJava)
+		q, err := c.planRepair(ctx, k, nil, leftover.IsJava)
 		return len(q.IPs), err
 	}
-	return c.repair(ctx, k, nil, isJava)
+	return c.repair(ctx, k, nil, leftover.IsJava)
 }
 
 type repairRequest struct {

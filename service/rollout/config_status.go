@@ -127,7 +127,9 @@ func (c *Configs) Status(ctx context.Context, k config.Key, viewer auth.Viewer) 
 	} else if last.wasRolledBack() {
 		g, s.State = last, "back"
 	}
-	if c.o.Configs.Copy(k, persistence.BetaName) != nil && !o.automatic { // an automatic rollout pauses instead
+	if c.o.Configs.Copy(k, persistence.BetaName) == nil {
+		s.Warnings = nonNilWarnings(last.leftoverWarning())
+	} else if !o.automatic { // an automatic rollout pauses instead
 		s.Warnings = nonNilWarnings(c.outdatedWarning(ctx, k, persistence.BetaName))
 	}
 	if failing := last.unrecovered(); len(failing) > 0 {

@@ -1,6 +1,6 @@
 import { configKeys, type ConfigName, type Listener } from './config';
 import { get, post, type Params } from './http';
-import type { Write } from './preview';
+import type { Warning, Write } from './preview';
 import type { Answering } from './types';
 
 const root = 'v3/console/ext/config';
@@ -116,6 +116,7 @@ export interface RolloutStatus extends Rollouts {
   progress?: Progress;
   recovery?: Recovery;
   suggested?: Suggestion;
+  warnings?: Warning[];
 }
 
 /** Reports whether a config has an automatic rollout that has not ended. */

@@ -115,6 +115,10 @@ export const preview = {
       rule_problem: ({ problem }) => `Clients may drop or misread these rules. Details: ${problem}`,
       undo_may_be_skipped: ({ reason }) => `This change may be skipped. Details: ${reason}`,
       stores_held_config: () => 'This config has vanished from the database. This change stores it again.',
+      removed_keys: ({ keys, addresses }) =>
+        `This change removes keys whose values Spring keeps until a restart (${keys}). Restart the Java clients at ${addresses} afterward.`,
+      rollback_incomplete: ({ keys, addresses }) =>
+        `The rollback removed keys whose values Spring keeps until a restart (${keys}). Restart the Java clients at ${addresses}, unless they have restarted since.`,
       undoes_rollback: () => 'This brings back content that an earlier restore removed. To go further back, choose an earlier version.',
       rolled_back_gets_traffic: ({ instances, share }) =>
         `${s(Number(instances), 'instance', 'instances')} of the rolled-back version would get ${share !== '0' ? `${share}% of the traffic` : 'traffic after recovering'}.`,

@@ -108,6 +108,10 @@ export const preview: Pick<Dictionary, 'preview'> = {
       rule_problem: ({ problem }) => `客户端可能丢弃或误读这些规则。详情：${problem}`,
       undo_may_be_skipped: ({ reason }) => `此变更可能会被跳过。详情：${reason}`,
       stores_held_config: () => '此配置已从数据库中消失，本次变更会将其重新写入。',
+      removed_keys: ({ keys, addresses }) =>
+        `本次变更会删除一些键（${keys}），而 Spring 在重启前会保留它们的值。变更后请重启位于 ${addresses} 的 Java 客户端。`,
+      rollback_incomplete: ({ keys, addresses }) =>
+        `回滚删除了一些键（${keys}），而 Spring 在重启前会保留它们的值。如果位于 ${addresses} 的 Java 客户端此后尚未重启，请重启它们。`,
       undoes_rollback: () => '这会带回上一次恢复所替换的内容。如需继续回退，请选择更早的版本。',
       rolled_back_gets_traffic: ({ instances, share }) =>
         `已回滚版本的 ${instances} 个实例将${share !== '0' ? `收到 ${share}% 的流量` : '在恢复健康后收到流量'}。`,

@@ -18,6 +18,7 @@ import { Dialog } from '../../ui/dialog';
 import { Field, Input, SearchInput, Select } from '../../ui/field';
 import { buttonLink } from '../../ui/link';
 import { Card } from '../../ui/page';
+import { warningText } from '../preview/words';
 import { Blank, Loaded, Strip } from '../../ui/states';
 import { State } from '../../ui/status';
 import { Table, type Column } from '../../ui/table';
@@ -301,9 +302,11 @@ export function RolloutStrip({ config }: { config: ConfigFull }) {
   const headline = data?.state === 'held' ? pauseText(t, data) : failing && t.guard.failing;
   const [reached, total] = [rollouts.reduce((sum, one) => sum + one.chosen, 0), rollouts[0]?.total];
   const outdated = config.gray.some((gray) => gray.outdated);
+  const leftover = data?.warnings?.find(({ key }) => key === 'rollback_incomplete');
   return (
     <div className="mb-3 flex flex-col gap-2 empty:hidden">
       {data?.recovery && <RecoveryStrip at={at} why={config.may === 'r' && t.configs.mayNot} recovery={data.recovery} />}
+      {leftover && <Strip>{warningText(t, leftover)}</Strip>}
       {rolledBack && (
         <Strip tone="info" icon={Undo2} action={linkTo('history', t.guard.showChange)}>
           <Time at={stopped.at} /> · {t.guard.rolledBack(failureText(t, stopped))}

@@ -19,10 +19,11 @@ async function isRepairable(at: ConfigName): Promise<boolean> {
   return (status.truncated || hasJavaClients(status)) && (await checkRepair(at)).clients > 0;
 }
 
-/** Offers a repair after a write that returned the Java clients of configs to earlier content. */
+/** Offers a repair after a write that returned the Java clients of configs to earlier content, unless they need a restart. */
 export async function offerRepair(effects: Effect[]): Promise<void> {
   const found = new Map<string, ConfigName>();
-  for (const { kind, action, type, clients, namespaceId: ns = '', groupName: group = '', name: dataId } of effects) {
+  for (const { kind, action, type, clients, warnings, namespaceId: ns = '', groupName: group = '', name: dataId } of effects) {
+    if (warnings?.some(({ key }) => key === 'removed_keys')) continue; // a repair does not reset these keys
     if (kind !== 'config' || action === 'delete' || !clients?.affected || !hasRepairableFormat(type, dataId)) continue;
     const at = { ns, group, dataId };
     if (await isRepairable(at).catch(() => false)) found.set(JSON.stringify(at), at); // the check fails if a repair is impossible
