@@ -44,6 +44,10 @@ func TestChangedValues(t *testing.T) {
 		{"quotes", "yaml", "a: on", "a: 'on'", `update a on>"on"`},
 		{"trailing space", "properties", "a=x", "a=x ", `update a x>"x "`},
 		{"escapes", "properties", `\u0061=\u4e2d`, "a=中", ""},
+		{"byte order mark", "properties", "a=1\nb=2", "\ufeffa=1\nb=2", "remove a 1>; add \ufeffa >1"},
+		{"marked secret", "properties", "password=x", "\ufeffpassword=x", "remove password >; add \ufeffpassword >"},
+		{"marked comment", "properties", "# why\na=1", "\ufeff# why\na=1", ""},
+		{"marked YAML", "yaml", "a: 1", "\ufeffa: 1", ""},
 		{"overridden duplicate", "properties", "a=1\na=3", "a=2\na=3", ""},
 		{"duplicate object", "json", `{"a":{"b":1}}`, `{"a":{"b":1},"a":{"c":1}}`, "remove a.b 1>; add a.c >1"},
 		{"alias", "yaml", "a: &x 1\nb: *x", "a: &x 2\nb: *x", "update a 1>2; update b 1>2"},
@@ -82,6 +86,28 @@ func TestChangedValues(t *testing.T) {
 			if got := changedValues(c.format, before, after); got != c.want {
 				t.Errorf("%s with %q: got %q, want %q", c.name, ending, got, c.want)
 			}
+		}
+	}
+}
+
+func TestRemovedKeys(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ name, format, before, after, want string }{
+		{"key", "yaml", "a: {b: 1, maxSize: 2}", "a: {b: 3}", "a.maxSize"},
+		{"spelling", "properties", "max-size=1", "maxSize=1", ""},
+		{"shorter list", "yaml", "a: [p, q]", "a: [p]", ""},
+		{"whole list", "yaml", "a: [{b: 1}, {b: 2}]\nc: 1", "c: 1", "a"},
+		{"no value", "yaml", "a:\nb: {}\nc: 1", "c: 1", ""},
+		{"profile", "yaml", "a: 1\n" + inTest + "a: 2\nb: 2", "a: 1", "b (test)"},
+		{"deleted config", "json", `{"a":1,"b":2}`, "", "a, b"},
+		{"secret value", "yaml", "a: 1\npassword: x", "a: 1", "password"},
+		{"secret name", "yaml", "a: 1\ntokens:\n  abc: x", "a: 1", "tokens.…"},
+		{"invalid before", "yaml", "a: b: c", "d: 1", ""},
+		{"invalid after", "yaml", "d: 1", "a: b: c", ""},
+	} {
+		keys := keypaths.Secrets{Spans: mask.Viewer{}.Spans}.RemovedKeys(c.format, c.before, c.after)
+		if got := strings.Join(keys, ", "); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
 	}
 }
