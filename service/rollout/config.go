@@ -17,8 +17,10 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/internal/leftover"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/listeners"
+	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/usage"
@@ -34,6 +36,7 @@ type ConfigOptions struct {
 	Usage     *usage.Service
 	Auth      *auth.Service
 	Connected func() map[string]bool // returns the addresses of this node's gRPC clients
+	Secrets   mask.Viewer            // finds the key names that are part of a secret
 }
 
 // Configs guards config rollouts, and reports the health of their clients. The rollouts themselves are
@@ -62,6 +65,8 @@ type configGuard struct {
 	Withdrawn bool        `json:"withdrawn,omitempty"` // the rollout has ended; Stopped is then not nil
 	Ended     int64       `json:"ended,omitempty"`     // when the rollout ended
 	Repair    string      `json:"repair,omitempty"`    // repairSent or repairImpossible, after the only attempt
+
+	Leftover leftover.Report `json:"leftover,omitzero"` // what the rollback cannot undo
 
 	FailedService naming.Key `json:"failedService,omitzero"` // only its viewers may read Stopped.PathError
 }
@@ -161,12 +166,9 @@ func (c *Configs) Publish(ctx context.Context, k config.Key, target string, r Gu
 		return publish(ctx)
 	}
 	previous, active := c.guards.Read(guardKey(k)).Value, cmp.Or(c.activeGuard(k), &configGuard{})
-	x := &guardChange{ID: rand.Text(), Config: k, Target: target, Settings: r.applyTo(active.guardSettings), Author: author.User}
+	x := &guardChange{ID: rand.Text(), Config: k, Target: target, Settings: r.applyTo(active.guardSettings), Author: r.pathAuthor(active, author.User)}
 	if (previous == nil || previous.Withdrawn) && x.Settings == (guardSettings{}) {
 		return publish(ctx)
-	}
-	if r.HealthPath == nil && r.HealthPort == nil {
-		x.Author = active.Author
 	}
 	if r.Seconds != 0 {
 		x.Auto = newAutoRollout(r.Seconds, target)
@@ -217,6 +219,7 @@ func (c *Configs) propose(ctx context.Context, x *guardChange, before *configGua
 	}
 	if o != nil {
 		e.Warnings = o.startWarnings(ctx, x)
+		o.describeStages(&e, x, viewer)
 		if c.mayProbe(x, o.members) {
 			slices.DeleteFunc(o.members, func(m member) bool { return !viewer.Sees(m.Service.Resource()) }).describePath(&e, x.Settings)
 		} else {
@@ -261,6 +264,7 @@ func (c *Configs) PreviewProposed(ctx context.Context, extra config.Extra, viewe
 		return e
 	}
 	e.Warnings = o.startWarnings(ctx, &x)
+	o.describeStages(e, &x, viewer)
 	tried := slices.DeleteFunc(slices.Clone(o.members), func(m member) bool { return !viewer.Allows(m.Service.Resource(), auth.Write) })
 	switch permitted := c.mayProbe(&x, o.members); {
 	case permitted && len(tried) > 0:
@@ -302,16 +306,18 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 		x.Author = &approver
 	}
 	author := writableBy(c.o.Auth.Viewer(x.Author))
-	c.s.probe(ctx, o.members, x.Settings, author, true)
-	if slices.ContainsFunc(o.members, func(m member) bool { return m.PathError == pathTimedOut }) {
-		c.s.probe(ctx, o.members, x.Settings, author, true) // Spring initializes its servlet on the first request
-	}
+	o.probeMembers(ctx, x.Settings, author)
 	if o.update(); newPath {
 		o.members.excusePath()
 	}
 	o.members.excuse(func(m *member) bool { return !suspects[m.place] })
 	x.Auto.Surveyed = x.Auto.Seconds > 0 && !slices.ContainsFunc(o.nodes, func(n peers.Answer) bool { return !n.OK })
-	return &configGuard{guardSettings: x.Settings, Author: x.Author, ID: x.ID, Since: o.since, Members: o.members, Readers: readers, Auto: x.Auto}, o, nil
+	g := &configGuard{guardSettings: x.Settings, Author: x.Author, ID: x.ID, Since: o.since, Members: o.members, Readers: readers, Auto: x.Auto}
+	if x.Auto.Seconds > 0 {
+		o.probeOmitted(ctx, x.Settings, author)
+		g.Auto.Paused = o.initialPause(x.Target) // not in x, because an approval checks again
+	}
+	return g, o, nil
 }
 
 // arm applies x. It is idempotent.

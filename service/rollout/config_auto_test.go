@@ -25,6 +25,7 @@ type fleet struct {
 
 	author   auth.Viewer
 	pathless bool
+	to       string              // the clients that the user names
 	reaction string              // a step such as "break", for each host that receives the new content
 	only     string              // if set, only this host reacts
 	received map[string][]string // the content that each host has fetched since its start
@@ -64,7 +65,8 @@ func (f *fleet) ship() {
 	if r.Seconds = 150; f.pathless {
 		r.HealthPath, r.HealthPort = nil, nil
 	}
-	target, err := f.configs.ResolveTarget(f.t.Context(), ordersConfig(), "count:auto", r)
+	r.User = f.author.User
+	target, err := f.configs.ResolveTarget(f.t.Context(), ordersConfig(), "count:auto,"+f.to, r)
 	st.Must(f.t, err)
 	_, err = f.configs.Publish(f.t.Context(), ordersConfig(), target, r, f.author, func(ctx context.Context) (*config.Published, error) {
 		return f.Config.PublishExpecting(ctx, config.Publish{Key: ordersConfig(), Content: newContent, BetaIPs: target}, config.ExpectAny)
@@ -89,6 +91,8 @@ func (f *fleet) run(script string) {
 			st.Must(f.t, f.Config.Publish(f.t.Context(), config.Publish{Key: ordersConfig(), Content: rest, BetaIPs: "a"}))
 		case "abort":
 			st.Must(f.t, f.Config.RemoveBeta(f.t.Context(), ordersConfig(), config.Author{}))
+		case "to":
+			f.to = rest
 		case "pathless":
 			f.pathless = true
 		case "halt":
@@ -155,9 +159,9 @@ func TestAutomaticRolloutPromotesOnlyWithEvidence(t *testing.T) {
 		{name: "later clean shutdowns", script: "roll, wait 15s, stop a, wait 80s, stop b", want: "paused left", exposed: "a b"},
 		{name: "a whole service shuts down", script: "start billing-1, roll, wait 15s, stop billing-1", want: "paused left", exposed: "a billing-1"},
 		{name: "one later instance shuts down", reaction: "stop", only: "c", script: "roll", want: "paused left"},
-		{name: "wrong path", script: "break a b c, roll", want: "paused health_path", exposed: "a"},
-		{name: "no instances", script: "stop a b c, listen x y, wait 1s, roll", want: "paused no_instance", exposed: "x"},
-		{name: "unmatched canary crashes", reaction: "kill", script: "stop a b c, listen x y, wait 1s, roll", want: "paused no_canary", exposed: "x"},
+		{name: "status 503 everywhere", script: "break a b c, roll", want: "paused health_path", exposed: "a"},
+		{name: "named client without an instance", script: "stop a b c, listen x y, wait 1s, to x, roll", want: "paused no_instance", exposed: "x"},
+		{name: "unmatched canary crashes", reaction: "kill", script: "stop a b c, listen x y, wait 1s, to x, roll", want: "paused no_canary", exposed: "x"},
 		{name: "new pods cannot start", script: "roll, wait 135s" + strings.Repeat(", read d, wait 5s, kill d, wait 5s", 2) + strings.Repeat(", wait 2m, read d, kill d", 3), want: "paused unregistered"},
 		{name: "a colleague publishes", script: "roll, wait 145s, publish size: 1", want: "paused outdated"},
 		{name: "content replaced", script: "roll, wait 25s, beta pool: 1", want: "paused changed", exposed: "a"},
@@ -192,6 +196,26 @@ func TestRollbackEndsWhenTheCanaryHasRecovered(t *testing.T) {
 				st.Equal(t, "status", []any{s.State, s.Recovery.Addresses, s.Recovery.Repair, s.Health.Canary.Failed, f.alarms()}, []any{"back", "a", "sent", 1, 1})
 				f.run(ending + ", wait 10s")
 				st.Equal(t, "recovering, and alarms", []any{f.status().Recovery != nil, f.alarms()}, []any{false, 0})
+			})
+		})
+	}
+}
+
+func TestRollbackNamesTheKeysThatJavaClientsKeep(t *testing.T) {
+	for _, tt := range []struct{ name, script, then, want string }{
+		{"by the guard", "publish size: 1, roll, break a, wait 25s, elect, repair a", "publish size: 2", "pool at a"},
+		{"by a user", "publish size: 1, roll, wait 5s, abort", "beta size: 2", "pool at a"},
+		{"no added key", "roll, break a, wait 25s, repair a", "wait 1s", ""},
+		{"promotion", "publish size: 1, roll, wait 3m", "wait 1s", ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFleet(t)
+				describe := func(w service.Warning) string { return w.Params["keys"] + " at " + w.Params["addresses"] }
+				f.run(tt.script + ", wait 2m")
+				st.Equal(t, "warnings", st.Join(f.status().Warnings, describe), tt.want)
+				f.run(tt.then + ", wait 3s")
+				st.Equal(t, "warnings after the next change", len(f.status().Warnings), 0)
 			})
 		})
 	}
@@ -257,7 +281,7 @@ func TestGuardDoesNotProbeThePortOfAnotherNamespace(t *testing.T) {
 			f.author, f.reaction, k.Namespace = f.cluster.User("rw", resource), "break", "other"
 			f.Naming.Connect("neighbor", "a")
 			st.Must(t, f.Naming.Publish("neighbor", k, []naming.Registration{{Key: k, IP: "a", Port: 81, Cluster: naming.DefaultCluster, Ephemeral: true}}))
-			f.run("roll, wait 1m")
+			f.run("to a, roll, wait 1m")
 			p := f.status().Progress
 			st.Equal(t, resource, p.State+" "+p.Reason, want)
 		})

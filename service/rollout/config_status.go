@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/listeners"
@@ -29,6 +30,8 @@ type ConfigStatus struct {
 	Progress  *progress   `json:"progress,omitempty"` // of the current or last rollout, if it is automatic
 	Recovery  *recovery   `json:"recovery,omitempty"`
 	Suggested *suggestion `json:"suggested,omitempty"`
+
+	Warnings []service.Warning `json:"warnings,omitempty"` // problems that the health of the clients does not show
 }
 
 type guardStatus struct {
@@ -118,11 +121,16 @@ func (c *Configs) Status(ctx context.Context, k config.Key, viewer auth.Viewer) 
 	o, g, last := c.current(ctx, k, ""), c.activeGuard(k), cmp.Or(c.guards.Read(guardKey(k)).Value, &configGuard{})
 	o.stale = g != nil && !fresh
 	s := &ConfigStatus{State: "none", Health: healthReport{Instances: []instanceHealth{}, Truncated: len(o.omitted) > 0}}
-	s.Progress, s.Suggested = o.progressOf(last), o.suggest(last, viewer)
+	s.Progress, s.Suggested = o.progressOf(last, viewer), o.suggest(last, viewer)
 	if len(c.o.Configs.Cache().Get(k).Grays()) > 0 {
 		s.State, s.Health.verdict = stateOf(g, o.members), o.verdict()
 	} else if last.wasRolledBack() {
 		g, s.State = last, "back"
+	}
+	if c.o.Configs.Copy(k, persistence.BetaName) == nil {
+		s.Warnings = nonNilWarnings(last.leftoverWarning())
+	} else if !o.automatic { // an automatic rollout pauses instead
+		s.Warnings = nonNilWarnings(c.outdatedWarning(ctx, k, persistence.BetaName))
 	}
 	if failing := last.unrecovered(); len(failing) > 0 {
 		o, s.Recovery = c.resume(k, last).run(ctx), &recovery{formatNames(failing), last.Repair}

@@ -1,4 +1,5 @@
 import type { Dictionary } from '../dictionary';
+import { addressRemedy, pathRemedy } from './remedies';
 
 export const preview: Pick<Dictionary, 'preview'> = {
   preview: {
@@ -81,6 +82,7 @@ export const preview: Pick<Dictionary, 'preview'> = {
       seconds: '时长（秒）',
       guard: '自动保护',
       healthPath: '健康检查路径',
+      stages: '各阶段的实例数',
       healthPathResponds: '当前通过检查的实例',
       plan: '操作',
       grace: '宽限期（秒）',
@@ -95,18 +97,27 @@ export const preview: Pick<Dictionary, 'preview'> = {
       rollout_outdated: () => '当前版本在灰度开始后又有修改，灰度将会暂停。请把该修改加入新版本，或回滚灰度。',
       no_health_path: () => '未设置健康检查路径，自动保护只能发现崩溃。请填写路径，例如 /actuator/health。',
       canary_absent: () => '没有运行中的客户端持有新版本，无法确认它能正常工作。请检查灰度范围内的客户端是否已经故障。',
-      rollout_unguarded: ({ addresses }) => `位于 ${addresses} 的客户端没有对应的注册实例，因此不受自动保护。请选择其他客户端，或自行观察。`,
+      rollout_unguarded: ({ addresses }) => `位于 ${addresses} 的客户端没有对应的注册实例，因此不受自动保护。${addressRemedy}`,
       health_path_needs_approver: () => '您没有所选客户端所属服务的写权限，因此未测试健康检查路径。该路径需要由拥有此权限的用户批准。',
-      health_path_failing: ({ path, addresses, error }) => `健康检查路径 ${path} 目前在 ${addresses} 上无法通过（${error}）。请检查路径和端口。`,
+      health_path_failing: ({ path, addresses, error }) => `健康检查路径 ${path} 目前在 ${addresses} 上无法通过（${error}）。${pathRemedy(error)}`,
+      rollout_unobservable: ({ addresses }) => `自动保护无法观察位于 ${addresses} 的客户端，因此灰度将处于暂停状态，且不会选取灰度实例。`,
+      rollout_untried: () => '还没有客户端使用过新版本。',
+      first_stage_whole_service: ({ services }) =>
+        `第一阶段就会覆盖 ${services} 的所有实例，新版本一旦有问题，回滚前整个服务都会受影响。同一地址上的实例会被一起选中，请在未被选中的地址上保留实例。`,
       clients_behind_proxy: ({ total, address }) =>
         `全部 ${total} 个客户端都来自 ${address}，灰度发布无法区分它们。如果这是代理的地址，请让代理设置 X-Forwarded-For 请求头。`,
       rollout_no_clients: ({ total }) => `当前 ${total} 个监听者都不在灰度范围内。请改为按数量或按地址选择客户端。`,
       listeners_lose_config: ({ count }) => `${count} 个客户端将失去此配置。`,
       attributes_not_restorable: ({ type }) => `此数据库的历史表（Nacos 2.5 之前）不记录属性。恢复后的配置没有标签和描述，格式为 ${type}。`,
       invalid_syntax: ({ line, problem }) => `客户端可能无法读取此内容。第 ${line} 行：${problem}`,
+      byte_order_mark: () => '内容以字节顺序标记（BOM）开头。Java 会把它当作第一个键的一部分，应用将读不到该键。请删除此标记。',
       rule_problem: ({ problem }) => `客户端可能丢弃或误读这些规则。详情：${problem}`,
       undo_may_be_skipped: ({ reason }) => `此变更可能会被跳过。详情：${reason}`,
       stores_held_config: () => '此配置已从数据库中消失，本次变更会将其重新写入。',
+      removed_keys: ({ keys, addresses }) =>
+        `本次变更会删除一些键（${keys}），而 Spring 在重启前会保留它们的值。变更后请重启位于 ${addresses} 的 Java 客户端。`,
+      rollback_incomplete: ({ keys, addresses }) =>
+        `回滚删除了一些键（${keys}），而 Spring 在重启前会保留它们的值。如果位于 ${addresses} 的 Java 客户端此后尚未重启，请重启它们。`,
       undoes_rollback: () => '这会带回上一次恢复所替换的内容。如需继续回退，请选择更早的版本。',
       rolled_back_gets_traffic: ({ instances, share }) =>
         `已回滚版本的 ${instances} 个实例将${share !== '0' ? `收到 ${share}% 的流量` : '在恢复健康后收到流量'}。`,
