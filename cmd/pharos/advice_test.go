@@ -21,6 +21,7 @@ var (
 // safeWithoutPreview lists the destructive commands that may be suggested in full, with the reason.
 var safeWithoutPreview = map[string]string{
 	"config repair":          "it resends the current values, and stores nothing",
+	"database take-over":     "prompts for confirmation, and saves the copy that it replaces",
 	"migrate":                "fails without the source, which messages do not fill in",
 	"recover":                "is a preview unless it gets the index that the preview prints",
 	"storage restore":        "writes only to empty storage",
