@@ -1,6 +1,7 @@
 package node
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/pharos-registry/pharos/service"
@@ -18,13 +19,14 @@ func TestReturnToEarlierContentNamesTheKeysThatJavaClientsKeep(t *testing.T) {
 		client := &countingListener{client: config.Client{Address: ip + ":1000", IP: ip, Transport: "grpc", Agent: agent}}
 		f.config.service.Cache().WatchAny(&config.Waiter{}, st.Config("shop", name), client)
 	}
-	leftover := func(p *service.Preview) (text string) {
+	leftover := func(p *service.Preview) string {
+		var found []string
 		for _, w := range p.Effects[0].Warnings {
 			if w.Key == "removed_keys" {
-				text += w.Params["keys"] + " at " + w.Params["addresses"]
+				found = append(found, w.Params["keys"]+" at "+w.Params["addresses"])
 			}
 		}
-		return text
+		return strings.Join(found, "; ")
 	}
 	f.mustSucceed("ann", configStep(name, "start 192.0.2.1,192.0.2.3 a=2;b=1"), nil)
 	st.Equal(t, "rollback", leftover(f.preview("ann", configStep(name, "abort"))), "b at 192.0.2.1")
