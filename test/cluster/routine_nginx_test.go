@@ -36,6 +36,7 @@ func needIdleMachine(t *testing.T) {
 // TestRoutineBehindNginx checks that clients behind a bare nginx notice no routine operation.
 func TestRoutineBehindNginx(t *testing.T) {
 	needIdleMachine(t)
+	need.Long(t)
 	for name, kind := range map[string]database.Kind{"embedded": "", "MySQL": database.MySQL} {
 		t.Run(name, func(t *testing.T) {
 			s := startNginxSite(t, kind)
