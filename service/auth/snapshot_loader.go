@@ -74,7 +74,8 @@ func lacksTable(d, old *snapshot) bool {
 
 // reload reads all auth tables and installs the result.
 func (l *tableLoader) reload(ctx context.Context) error {
-	reload, changes := l.reloadCount.Add(1), l.changes.Load()
+	changes := l.changes.Load() // read first, so that every later reload also includes these changes
+	reload := l.reloadCount.Add(1)
 	ctx = persistence.OnPrimary(ctx) // a lagging replica must not bring back revoked access
 	if l.loaded.Load() {
 		ctx = persistence.WithoutFallback(ctx) // nor must an outage

@@ -54,6 +54,7 @@ func (f *Follower) Join(ctx context.Context) error {
 	scan, cancelScan := context.WithTimeout(ctx, reportTimeout)
 	defer cancelScan()
 	f.logFailure(scan, f.o.DB.Sync(scan, persistence.SyncScope{Modified: true}))
+	_ = f.awaitQueued(scan) // no write has waited for the reports that arrived before this node was serving
 	return nil
 }
 

@@ -1,6 +1,10 @@
 package shared
 
-import "context"
+import (
+	"context"
+
+	"github.com/pharos-registry/pharos/persistence"
+)
 
 // handleReport queues a peer's report of changed data and returns, so that the reports of all peers
 // can share a query.
@@ -17,20 +21,25 @@ func (f *Follower) handleApplied(ctx context.Context, _ []byte) ([]byte, error) 
 	if f.o.Serving != nil && !f.o.Serving() {
 		return nil, nil
 	}
+	return nil, f.awaitQueued(ctx)
+}
+
+// awaitQueued waits until the reports so far have been applied, or until reports are no longer applied.
+func (f *Follower) awaitQueued(ctx context.Context) error {
 	applied := make(chan struct{})
 	select {
 	case f.awaiting <- applied:
 	case <-f.stopped:
-		return nil, nil
+		return nil
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return ctx.Err()
 	}
 	select {
 	case <-applied:
 		_ = f.o.Auth.Refresh(ctx) // the auth service repeats and logs a failed reload
-		return nil, nil
+		return nil
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return ctx.Err()
 	}
 }
 
@@ -56,8 +65,11 @@ func (f *Follower) applyQueued(ctx context.Context) {
 	if c.isEmpty() {
 		return
 	}
-	if c.Users {
-		f.o.Auth.Stale() // a revocation must not wait for the configs
+	if c.Users { // a revocation must not wait for the configs
+		// The tables come first. A reload would otherwise have to find out why a table is empty.
+		f.logFailure(ctx, f.o.DB.Sync(ctx, persistence.SyncScope{Reported: true, Tables: true, WrittenTables: c.Tables}))
+		f.o.Auth.Stale()
+		c.Users, c.Tables = false, nil
 	}
 	f.stats.reported.Add(int64(len(c.Configs)))
 	f.logFailure(ctx, f.o.DB.Sync(ctx, c.scope()))

@@ -98,7 +98,10 @@ func (d *Delay) Wait(ctx context.Context) (cause string) {
 		case v != needed:
 			return string(v)
 		}
-		time.Sleep(pollInterval)
+		select {
+		case <-ctx.Done():
+		case <-time.After(pollInterval):
+		}
 	}
 }
 
