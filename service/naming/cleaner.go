@@ -48,13 +48,17 @@ func (c *cleaner) cleanService(ctx context.Context, k Key, now time.Time) {
 	}
 }
 
-// firstCleanupDelay is the time from startup to the first removal of empty services.
-const firstCleanupDelay = 30 * time.Second
+// untilCleanup returns the time until the next removal of empty services. Removals follow the wall
+// clock, so that a service disappears from all nodes together.
+func (c *cleaner) untilCleanup(now time.Time) time.Duration {
+	interval := max(c.emptyInterval, sweepInterval)
+	return now.Truncate(interval).Add(interval).Sub(now)
+}
 
 // pruneServicesAndViews removes empty services and unused Views until ctx is canceled. It is
 // separate from sweep so that waiting for the index cannot delay heartbeat expiry.
 func (c *cleaner) pruneServicesAndViews(ctx context.Context) {
-	clean, evict := time.NewTimer(firstCleanupDelay), time.NewTicker(viewEvictionInterval)
+	clean, evict := time.NewTimer(c.untilCleanup(time.Now())), time.NewTicker(viewEvictionInterval)
 	defer clean.Stop()
 	defer evict.Stop()
 	for {
@@ -62,7 +66,7 @@ func (c *cleaner) pruneServicesAndViews(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case now := <-clean.C:
-			clean.Reset(max(c.emptyInterval, sweepInterval))
+			clean.Reset(c.untilCleanup(time.Now()))
 			c.removeEmptyServices(now)
 		case <-evict.C:
 			c.evictViews()

@@ -22,8 +22,15 @@ type fixture struct {
 // and the service sweeps at the end of each second.
 func withFakeTime(t *testing.T, o naming.Options, fn func(fixture)) {
 	t.Helper()
+	withFakeTimeFrom(t, 0, o, fn)
+}
+
+// withFakeTimeFrom is like withFakeTime, but starts the service at the given time after midnight.
+func withFakeTimeFrom(t *testing.T, start time.Duration, o naming.Options, fn func(fixture)) {
+	t.Helper()
 	path := filepath.Join(t.TempDir(), "pharos.db")
 	synctest.Test(t, func(t *testing.T) {
+		faketime.Pass(start)
 		db, err := persistence.Open(path)
 		if err != nil {
 			t.Fatal(err)
@@ -268,6 +275,25 @@ func TestEmptyServicesAreCleanedUp(t *testing.T) {
 			t.Error("a service with an instance went")
 		}
 	})
+}
+
+// The nodes of a cluster start at different times, but must agree on which services exist.
+func TestEmptyServicesAreCleanedUpByTheWallClock(t *testing.T) {
+	for _, startedAt := range []time.Duration{time.Second, 20 * time.Second, 45 * time.Second} {
+		withFakeTimeFrom(t, startedAt, naming.Options{}, func(w fixture) {
+			t, s := w.t, w.s
+			faketime.Pass(50*time.Second - startedAt)
+			if err := s.CreateService(t.Context(), &naming.Spec{Key: keyOf("x")}); err != nil {
+				t.Fatal(err)
+			}
+			faketime.Pass(69 * time.Second)
+			before := s.View(keyOf("x")).Exists
+			faketime.Pass(2 * time.Second)
+			if after := s.View(keyOf("x")).Exists; !before || after {
+				t.Errorf("started at %v: exists before 2:00 = %v, after = %v; want true, false", startedAt, before, after)
+			}
+		})
+	}
 }
 
 // Settings created in the console apply to instances of either kind that register later.
