@@ -1,11 +1,13 @@
 package alarm
 
 import (
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
 )
 
 // nodesParam is the parameter of a database alarm that lists the affected nodes, separated by spaces.
@@ -53,6 +55,28 @@ func (s *Service) mergeDatabaseFindings(obs *observation, responding []string) {
 		}
 		obs.add(f)
 	}
+}
+
+// LocalDatabaseFindings returns this node's DatabaseDown findings, to be passed to PendingDatabaseFindings.
+func (s *Service) LocalDatabaseFindings() []Finding {
+	return slices.DeleteFunc(s.watchedFindings(), func(f Finding) bool { return f.Condition != DatabaseDown })
+}
+
+// PendingDatabaseFindings merges the DatabaseDown findings of all nodes as an alarm would. It returns none
+// once such an alarm is firing, or if the viewer may not see it.
+func (s *Service) PendingDatabaseFindings(reported []Finding, viewer auth.Viewer) []Finding {
+	if len(reported) == 0 || !viewer.Sees(reported[0].resource()) || len(s.Counts()[DatabaseDown]) > 0 {
+		return nil
+	}
+	obs := &observation{findings: findings{}}
+	var addresses []string
+	for _, f := range reported {
+		obs.add(f)
+		addresses = append(addresses, f.Subject.Name)
+	}
+	slices.Sort(addresses)
+	s.mergeDatabaseFindings(obs, slices.Compact(addresses))
+	return slices.Collect(maps.Values(obs.findings))
 }
 
 func (s *Service) isFiring(c Cause) bool {

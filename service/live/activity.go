@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/fleet"
@@ -49,6 +50,9 @@ type activity struct {
 	Pollers       naming.Pollers `json:"pollers,omitzero"`
 	BehindPollers overlap.IDs    `json:"behindPollers,omitempty"`
 
+	// Releases up to 0.7.0 do not return this field.
+	DatabaseDown []alarm.Finding `json:"databaseDown,omitempty"`
+
 	// Scoped is false for releases up to 0.4.0, whose counts ignore the request's user and namespace.
 	Scoped bool `json:"scoped,omitempty"`
 }
@@ -60,6 +64,9 @@ const maxListenedConfigs = 20_000
 // localActivity returns this node's counters.
 func (m *Monitor) localActivity(namespace string, viewer auth.Viewer) (n activity) {
 	n.Trends, n.Scoped = m.localTrends(), true
+	if m.o.Alarms != nil {
+		n.DatabaseDown = m.o.Alarms.LocalDatabaseFindings()
+	}
 	if m.o.Fleet != nil {
 		n.Problems = m.o.Fleet.LocalProblems(namespace, viewer)
 	}
@@ -152,6 +159,7 @@ func (n *activity) omitUnscoped() {
 
 func (a *clusterActivity) add(n *activity) {
 	a.Trends.add(&n.Trends)
+	a.DatabaseDown = append(a.DatabaseDown, n.DatabaseDown...)
 	a.Problems.Denied = append(a.Problems.Denied, n.Problems.Denied...)
 	a.Problems.Outdated = append(a.Problems.Outdated, n.Problems.Outdated...)
 	a.Problems.Missing = append(a.Problems.Missing, n.Problems.Missing...)

@@ -95,21 +95,23 @@ func (m *Monitor) Glance(ctx context.Context, viewer auth.Viewer, ns string) (Gl
 // viewer may see. An empty ns means all namespaces.
 func (m *Monitor) GlanceIn(ctx context.Context, viewer auth.Viewer, ns, language string) (Glance, error) {
 	o := Glance{At: time.Now().UnixMilli(), Tiles: map[string]any{"nodes": nil, "services": nil, "instances": nil, "configs": nil, "listeners": nil}}
-	all, err := m.o.Namespaces.KnownNames(ctx, viewer.Knows)
+	unknownNamespaces, err := m.addNamespaces(ctx, viewer, &o)
 	if err != nil {
 		return o, err
 	}
-	o.Tiles["namespaces"] = len(all)
 	states, _ := m.o.Nodes.All(ctx)
 	o.addNodes(states)
 	in := naming.Scope{Namespace: ns, Who: viewer}
-	current := slices.Concat(alarm.NodeFindings(states), m.accessFindings(), m.unknownNamespaceFindings(viewer, all), m.serviceFindings(in))
+	current := slices.Concat(alarm.NodeFindings(states), m.accessFindings(), unknownNamespaces, m.serviceFindings(in))
 	firing := m.firingAlarms(in, language)
 	var affected map[service.Subject]affectedClients
 	var wg sync.WaitGroup // run both queries concurrently to wait only once for an unresponsive node
 	wg.Go(func() { affected = m.countSubscribers(ctx, current, firing) })
 	e := m.collectActivity(ctx, ns, viewer)
 	wg.Wait()
+	if m.o.Alarms != nil {
+		current = append(current, m.o.Alarms.PendingDatabaseFindings(e.DatabaseDown, viewer)...)
+	}
 	o.Problems = m.mergeProblems(ctx, language, slices.Concat(current, clientFindings(&e.Problems, affected), pushFindings(&e.activity, affected)), firing)
 	o.Problems = problemsWithin(o.Problems, viewer.Namespaces())
 	o.Asked, o.Trends = e.nodes, m.clusterTrends(in, e)
@@ -125,6 +127,21 @@ func (m *Monitor) GlanceIn(ctx context.Context, viewer auth.Viewer, ns, language
 	}
 	o.finalize()
 	return o, nil
+}
+
+// addNamespaces adds the namespace count, and returns the findings about unknown namespaces. It omits
+// both at the start of a database outage, before this node has switched to its local copy.
+func (m *Monitor) addNamespaces(ctx context.Context, viewer auth.Viewer, o *Glance) ([]alarm.Finding, error) {
+	all, err := m.o.Namespaces.KnownNames(ctx, viewer.Knows)
+	if errors.Is(err, persistence.ErrUnavailable) {
+		o.Tiles["namespaces"] = nil
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	o.Tiles["namespaces"] = len(all)
+	return m.unknownNamespaceFindings(viewer, all), nil
 }
 
 // addNodes adds the node count tile.

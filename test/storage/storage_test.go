@@ -124,6 +124,8 @@ func testDatabaseOutage(t *testing.T, db database.Server) {
 	status, body = c.get(ctx, "a")
 	c.checkResponse(t, "read without the database", 200, "one", status, body)
 	c.expect(t, "GET /v3/console/ext/overview", `"moreChanges":true`)
+	wait.True(t, "the outage is noticed", func() bool { return strings.Contains(s.Log(), "external database is unavailable") })
+	c.expect(t, "GET /v3/console/ext/overview", `"kind":"database_down"`) // long before the alarm fires
 
 	s.Kill()
 	s.Restart()
