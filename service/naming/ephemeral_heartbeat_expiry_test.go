@@ -254,9 +254,9 @@ func TestEmptyServicesAreCleanedUp(t *testing.T) {
 		if !s.View(keyOf("x")).Exists {
 			t.Error("the service went too early")
 		}
-		faketime.Pass(62 * time.Second)
+		faketime.Pass(2 * time.Second)
 		if v := s.View(keyOf("x")); v.Exists || v.Meta == nil {
-			t.Errorf("after two minutes: exists %v, record %v; want only the record", v.Exists, v.Meta)
+			t.Errorf("after a minute: exists %v, record %v; want only the record", v.Exists, v.Meta)
 		}
 		// Registering an instance revives the service with its previous settings.
 		register(t, s, reg("x", "10.0.0.1", 80, persistent))
