@@ -123,6 +123,7 @@ func (n *Node) buildTimeline() {
 		DB: n.store.embeddedDB, Write: n.store.writer(n.store.embeddedDB), Current: n.cluster.awaitCurrent, Records: &n.store.records,
 		Config: n.config.service, Naming: n.naming.service, Zones: n.dns.routeDeps.Zones, Namespaces: n.operations.namespaces,
 		Auth: n.auth.service, Intentions: n.governance.intentions, Rollouts: n.governance.rollouts, SLA: n.governance.sla,
+		Listeners: n.governance.listeners, Guards: n.governance.configGuards,
 		Changed: func(e *timeline.Event) {
 			n.operations.monitor.Events.Changed(live.Topic{Kind: live.Changes})
 			if x := e.Subject; x.Kind == "instance" { // refresh the service's activity list

@@ -39,6 +39,11 @@ type Change struct {
 
 	Purpose       string `json:"purpose,omitempty"`       // "undo", "rollout-promote" or "drain" if such a request made the change
 	NamespaceName string `json:"namespaceName,omitempty"` // the display name, if it differs from the ID
+
+	// RemovedKeys names the keys that a rollback, restore or undo removed, and JavaClients has the
+	// addresses of the clients that keep their values. Only the text of a notification shows them.
+	RemovedKeys string `json:"-"`
+	JavaClients string `json:"-"`
 }
 
 // verb returns the key of changeActions that describes c best.
@@ -183,7 +188,8 @@ func (c composer) changeLine(x Change) string {
 	for i := range x.Subjects {
 		x.Subjects[i].Namespace = c.names.label(x.Subjects[i].Namespace)
 	}
-	return formatTime(x.At, c.zone) + " " + c.changeSummary(&x, x.verb(), c.names.label(x.Namespace)) + "\n" + linkLine("", x.Link)
+	advice := c.describeLeftover(map[string]string{"removedKeys": oneLine(x.RemovedKeys), "javaClients": oneLine(x.JavaClients)})
+	return formatTime(x.At, c.zone) + " " + c.changeSummary(&x, x.verb(), c.names.label(x.Namespace)) + advice + "\n" + linkLine("", x.Link)
 }
 
 // changeText lists the changes that fit. Framework metadata is collapsed into one line at the end.

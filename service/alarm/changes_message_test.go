@@ -10,6 +10,18 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
+func TestChangeMessageAdvisesARestart(t *testing.T) {
+	c := Change{Action: "rollout-abort", Count: 1, Subjects: []ChangeSubject{{}}, RemovedKeys: "a\nb", JavaClients: "10.0.0.1"}
+	for language, want := range map[localizer]string{
+		"en": ". Restart the Java clients at 10.0.0.1, because Spring keeps the values of the removed keys (a b)\n",
+		"zh": "。请重启位于 10.0.0.1 的 Java 客户端，因为 Spring 会保留已删除的键（a b）的值\n",
+	} {
+		m := composer{localizer: language, zone: time.UTC, limit: 1900}.changeMessage([]Change{c})
+		st.Equal(t, "advice in "+m.Text, strings.Contains(m.Text, want), true)
+		st.Equal(t, "advice in the summary", strings.Contains(m.Changes.([]Change)[0].Summary, "Java"), false)
+	}
+}
+
 func TestChangeMessageIsBoundedAndKeepsUserTextOnOneLine(t *testing.T) {
 	c := Change{
 		Action: "publish", Namespace: "prod", Count: 1, User: "ann\r\nBcc: x", Approver: "bob", Note: "one\ntwo", Link: "/changes?open=config-1",

@@ -361,12 +361,24 @@ func (s *Service) rollbackWarnings(ctx context.Context, c *configChange) []servi
 	_, rows, _ := s.o.Configs.Releases(ctx, c.key, 1, recent)
 	rows = slices.DeleteFunc(rows, func(r config.Release) bool { return r.Gray != "" })
 	next := c.after("")
-	if len(rows) == 0 || rows[0].MD5 == "" || rows[0].Previous != next.digest() ||
-		!slices.ContainsFunc(rows[1:], func(r config.Release) bool { return r.MD5 == rows[0].MD5 || r.Previous == rows[0].MD5 }) {
+	if len(rows) == 0 || rows[0].MD5 == "" || rows[0].Previous != next.digest() || !appearedFirst(rows, rows[0].MD5, rows[0].Previous) {
 		return nil
 	}
 	return []service.Warning{{
 		Key:     "undoes_rollback",
 		Message: "the last change was a restore, and this brings back the content that it removed; to go further back, choose an earlier version",
 	}}
+}
+
+// appearedFirst reports whether a config had the content with MD5 a before it first had b. The history
+// does not mark restores, so a change from b to a counts as one only then. rows are sorted newest first.
+func appearedFirst(rows []config.Release, a, b string) bool {
+	for i := len(rows) - 1; i >= 0; i-- {
+		for _, md5 := range []string{rows[i].Previous, rows[i].MD5} {
+			if md5 == a || md5 == b {
+				return md5 != b
+			}
+		}
+	}
+	return false
 }

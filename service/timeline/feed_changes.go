@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -97,6 +98,7 @@ func operationKeyOf(e, set *Event) operationKey {
 // changesOf returns one change for each operation that a receiver subscribes to, oldest first.
 func (f *feed) changesOf(ctx context.Context, r *alarm.Receiver, events, rows []*Event) []alarm.Change {
 	var changes []alarm.Change
+	var operations []*operation
 	suspects := f.s.possiblyUnchanged(rows)
 	for _, op := range f.s.operationsOf(ctx, events, rows, func(e *Event) bool { return f.isSubscribed(r, e) }) {
 		if op.action == "" {
@@ -104,7 +106,14 @@ func (f *feed) changesOf(ctx context.Context, r *alarm.Receiver, events, rows []
 		}
 		if len(op.events) > 0 {
 			changes = append(changes, op.change())
+			operations = append(operations, op)
 		}
+	}
+	ctx, cancel := context.WithTimeout(persistence.OnPrimary(ctx), leftoverTimeout)
+	defer cancel()
+	for i, op := range operations {
+		c := &changes[i]
+		c.RemovedKeys, c.JavaClients = f.findLeftover(ctx, op, c)
 	}
 	slices.SortStableFunc(changes, func(a, b alarm.Change) int { return cmp.Compare(a.At, b.At) })
 	return changes

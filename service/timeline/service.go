@@ -18,6 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/intention"
+	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -50,6 +51,10 @@ type Options struct {
 	Rollouts   *rollout.Service
 
 	SLA *sla.Service // knows when services ran; if nil, a creation is never the cause of a service's problem
+
+	// Listeners and Guards let notifications name the clients that keep removed keys. Both may be nil.
+	Listeners *listeners.Service
+	Guards    *rollout.Configs
 }
 
 // Service records, lists and undoes changes.
