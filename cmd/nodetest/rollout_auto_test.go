@@ -135,14 +135,14 @@ func TestUnobservableRolloutStartsPaused(t *testing.T) {
 		const start, resume = autoRollout + "&healthPath=/health", guardedKey + "&seconds=30&betaIps=count:auto,no-canary.invalid"
 		l := newGuardLab(t, 3)
 		l.startApp(l.node, "127.0.0.1", app.Listener.Addr().(*net.TCPAddr).Port)
-		expectPhrases(t, l.send(guardedPublish+"/dry-run"+start), "rollout_unobservable", "context path", "!rollout_no_clients", `!"stages"`)
+		expectPhrases(t, l.send(guardedPublish+"/dry-run"+start), "rollout_unobservable", "does not serve this path", "context path", "!rollout_no_clients", `!"stages"`)
 		l.send(guardedPublish + start)
 		l.send(guardedWiden + resume)
 		expectPhrases(t, sendAs(t, l.otherFollower(), l.admin, guardedStatus), `"state":"paused"`, `"addresses":["no-canary.invalid"]`, "context path")
 		st.Equal(t, "content while paused", l.contentAt("127.0.0.1"), "1")
 
 		fixed.Store(true)
-		expectPhrases(t, l.send(guardedWiden+"/dry-run"+resume), `"after":"1/1, 1/1, 1/1"`, "first_stage_whole_service", "!rollout_unobservable", "!rollout_untried")
+		expectPhrases(t, l.send(guardedWiden+"/dry-run"+resume), `"after":"1/1, 1/1, 1/1"`, "first_stage_whole_service", "!share an address", "!rollout_unobservable", "!rollout_untried")
 		l.send(guardedWiden + resume)
 		expectPhrases(t, l.send(guardedStatus), `"addresses":["127.0.0.1"]`)
 		l.awaitPromotion(45 * time.Second)

@@ -221,7 +221,8 @@ func (c *Configs) propose(ctx context.Context, x *guardChange, before *configGua
 		e.Warnings = o.startWarnings(ctx, x)
 		o.describeStages(&e, x, viewer)
 		if c.mayProbe(x, o.members) {
-			slices.DeleteFunc(o.members, func(m member) bool { return !viewer.Sees(m.Service.Resource()) }).describePath(&e, x.Settings)
+			visible := slices.DeleteFunc(o.members, func(m member) bool { return !viewer.Sees(m.Service.Resource()) })
+			c.s.describePath(&e, visible, x.Settings)
 		} else {
 			e.Warnings = append(e.Warnings, untriedPathWarning())
 		}
@@ -268,7 +269,7 @@ func (c *Configs) PreviewProposed(ctx context.Context, extra config.Extra, viewe
 	tried := slices.DeleteFunc(slices.Clone(o.members), func(m member) bool { return !viewer.Allows(m.Service.Resource(), auth.Write) })
 	switch permitted := c.mayProbe(&x, o.members); {
 	case permitted && len(tried) > 0:
-		tried.describePath(e, x.Settings)
+		c.s.describePath(e, tried, x.Settings)
 	case !permitted && mayApprove && !c.mayProbe(&proposed, o.members):
 		e.Warnings = append(e.Warnings, untriedPathWarning())
 	}

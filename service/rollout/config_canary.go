@@ -171,7 +171,8 @@ func (o *observation) initialPause(target string) cause {
 }
 
 // pickCanaries returns an address that the guard can observe for each service that has no canary. It
-// waits for a canary that has just left, because a user may be restarting it.
+// prefers a healthy instance, and then the address with the fewest instances. It waits for a canary that
+// has just left, because a user may be restarting it.
 func (o *observation) pickCanaries() (picked []string) {
 	uncovered, unobservable := o.uncovered(), o.unobservable()
 	for i := range o.members {
@@ -179,6 +180,7 @@ func (o *observation) pickCanaries() (picked []string) {
 			delete(uncovered, m.Service)
 		}
 	}
+	byRisk := compareCandidates(slices.Concat(o.members, o.omitted))
 	bySize := func(a, b members) int { return cmp.Or(len(a)-len(b), cmp.Compare(a[0].IP, b[0].IP)) }
 	for _, ms := range slices.SortedFunc(maps.Values(uncovered), bySize) {
 		if slices.ContainsFunc(ms, func(m member) bool { return slices.Contains(picked, m.IP) }) {
@@ -186,10 +188,27 @@ func (o *observation) pickCanaries() (picked []string) {
 		}
 		ms = slices.DeleteFunc(ms, func(m member) bool { return unobservable(m) || o.isProxy(&m) || config.CheckBetaIPs(m.IP) != nil })
 		if len(ms) > 0 {
-			picked = append(picked, ms[max(0, slices.IndexFunc(ms, func(m member) bool { return m.state() == healthGood }))].IP)
+			picked = append(picked, slices.MinFunc(ms, byRisk).IP)
 		}
 	}
 	return picked
+}
+
+// compareCandidates returns a function that orders the better canary first.
+func compareCandidates(all members) func(a, b member) int {
+	instances := map[string]int{}
+	for i := range all {
+		if m := &all[i]; m.Listens && m.Left == 0 {
+			instances[m.IP]++
+		}
+	}
+	rank := func(m *member) int {
+		if m.state() == healthGood {
+			return instances[m.IP]
+		}
+		return len(all) + instances[m.IP]
+	}
+	return func(a, b member) int { return rank(&a) - rank(&b) }
 }
 
 // isProxy reports whether the HTTP listeners at m's address appear to include instances at other addresses.
@@ -216,7 +235,7 @@ func (o *observation) explainPath(c cause, g guardSettings, viewer auth.Viewer) 
 	for i := range o.members {
 		m := &o.members[i]
 		if m.Left == 0 && m.hasUnusablePath() && slices.Contains(addresses, m.IP) && viewer.Sees(m.Service.Resource()) {
-			c.Message = "the guard cannot observe " + c.Addresses + " through the health path " + g.endpoint() + " (" + m.PathError + "); " + pathRemedy(m.PathError)
+			c.Message = "the guard cannot observe " + c.Addresses + " through the health path " + g.endpoint() + " (" + m.PathError + "); " + o.s.pathRemedy(m, g)
 			break
 		}
 	}

@@ -20,6 +20,8 @@ func TestAutomaticRolloutPicksOnlyObservableCanaries(t *testing.T) {
 		{"containers", "stop a b c, listen x y, wait 1s, roll", "paused no_instance", "", "com.alibaba.nacos.client.local.ip"},
 		{"one service of two", "start billing-1, protect billing-1, roll", paused, "", "billing-1"},
 		{"one instance of three", "protect a, roll", running, "b", ""},
+		{"address with two instances", "double a, wait 5s, roll", running, "b", ""},
+		{"only observable address has two instances", "double a, protect b c, wait 5s, roll", running, "a", ""},
 		{"status 503", "protect a b, break c, roll", "waiting health_path", "c", ""},
 		{"no health path", "protect a b c, pathless, roll", running, "a", ""},
 		{"named client", "protect a b c, to b, roll", "waiting health_path", "b", "status 401"},

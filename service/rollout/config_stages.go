@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/pharos-registry/pharos/persistence"
@@ -53,21 +54,29 @@ func (o *observation) wholeServiceWarning(viewer auth.Viewer) *service.Warning {
 		}
 	}
 	var names []string
+	shared := false
 	for k, addresses := range canaries {
 		switch {
 		case len(addresses) < len(o.s.o.Naming.View(k).Instances):
+			continue
 		case viewer.Sees(k.Resource()):
 			names = append(names, k.Service)
 		default:
 			names = append(names, addresses[0])
 		}
+		slices.Sort(addresses)
+		shared = shared || len(slices.Compact(addresses)) < len(addresses)
 	}
 	if len(names) == 0 {
 		return nil
 	}
-	return &service.Warning{
+	w := &service.Warning{
 		Key: "first_stage_whole_service", Params: map[string]string{"services": formatNames(names)},
-		Message: "the first stage reaches every instance of " + formatNames(names) + ", so a bad version affects the whole service until it is rolled back; " +
-			"instances that share an address are selected together, so keep an instance at an address that is not selected",
+		Message: "the first stage reaches every instance of " + formatNames(names) + ", so a bad version affects the whole service until it is rolled back",
 	}
+	if shared {
+		w.Params["shared"] = "true"
+		w.Message += "; instances that share an address are selected together, so keep an instance at an address that is not selected"
+	}
+	return w
 }

@@ -23,7 +23,7 @@ func (c *Configs) Warnings(ctx context.Context, k config.Key, name string, viewe
 	}
 	var path, doubt *service.Warning
 	if g := c.activeGuard(k); g != nil {
-		path = o.members.ignoredPathWarning(g.guardSettings, viewer)
+		path = c.s.ignoredPathWarning(o.members, g.guardSettings, viewer)
 	}
 	isAbsent := !slices.ContainsFunc(o.clients, func(x *client) bool { return x.canary && x.listeners > 0 })
 	switch v := o.verdict(); {

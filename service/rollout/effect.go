@@ -151,7 +151,8 @@ func (s *Service) splitEffect(ctx context.Context, k naming.Key, old, next *Spli
 	})
 	if updated.hasCanary() && updated.targetShare() > 0 && e.Action != actionPause {
 		ms := s.observeSplit(ctx, c.after, updated, author, nil, lastDecisionTime(s.splits.Read(k.Record())), true)
-		if ms.describePath(&e, updated.guard()); e.Action != actionStart {
+		s.describePath(&e, ms, updated.guard())
+		if e.Action != actionStart {
 			e.Warnings = append(e.Warnings, nonNilWarnings(ms.failureWarning())...)
 		}
 	}

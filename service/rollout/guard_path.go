@@ -189,63 +189,66 @@ func describeProbeError(err error) string {
 }
 
 // describePath adds to a preview whether the health path responds now.
-func (ms members) describePath(e *service.Effect, g guardSettings) {
+func (s *Service) describePath(e *service.Effect, ms members, g guardSettings) {
 	if g.HealthPath == "" {
 		return
 	}
 	var failed []string
-	total, passed, cause := 0, 0, ""
+	var example *member
+	total, passed := 0, 0
 	for i := range ms {
 		if m := &ms[i]; m.Left == 0 {
 			if total++; m.PathError == "" {
 				passed++
 			} else if !m.Listens || !m.hasFailed() { // otherwise the config is at fault, and not the path
 				failed = append(failed, m.IP)
-				if cause == "" || m.hasUnusablePath() {
-					cause = m.PathError
+				if example == nil || m.hasUnusablePath() {
+					example = m
 				}
 			}
 		}
 	}
 	e.Attributes = append(e.Attributes, service.AttributeChange{Name: "healthPathResponds", After: fmt.Sprintf("%d/%d", passed, total)})
-	e.Warnings = append(e.Warnings, nonNilWarnings(g.pathWarning(failed, cause))...)
+	e.Warnings = append(e.Warnings, nonNilWarnings(s.pathWarning(g, failed, example))...)
 }
 
 // ignoredPathWarning warns about the canaries on which the guard ignores its health path, because the
 // path has never passed there or cannot be requested.
-func (ms members) ignoredPathWarning(g guardSettings, viewer auth.Viewer) *service.Warning {
+func (s *Service) ignoredPathWarning(ms members, g guardSettings, viewer auth.Viewer) *service.Warning {
 	var failed []string
-	cause := "the cause requires read permission on the service"
+	example := &member{PathError: "the cause requires read permission on the service"}
 	for i := range ms {
 		m := &ms[i]
 		if ignored := m.Unchecked || m.Excused == faultPath && !m.Accepted; ignored && m.Canary && m.Left == 0 && m.PathError != "" {
 			if failed = append(failed, m.IP); viewer.Sees(m.Service.Resource()) {
-				cause = m.PathError
+				example = m
 			}
 		}
 	}
-	return g.pathWarning(failed, cause)
+	return s.pathWarning(g, failed, example)
 }
 
-func (g guardSettings) pathWarning(failed []string, cause string) *service.Warning {
+// pathWarning says that the health path fails at some addresses, and explains the error of one member.
+func (s *Service) pathWarning(g guardSettings, failed []string, example *member) *service.Warning {
 	if len(failed) == 0 {
 		return nil
 	}
 	return &service.Warning{
-		Key: "health_path_failing", Params: map[string]string{"path": g.endpoint(), "addresses": formatNames(failed), "error": cause},
-		Message: fmt.Sprintf("the health path %s already fails on %s (%s); %s", g.endpoint(), formatNames(failed), cause, pathRemedy(cause)),
+		Key: "health_path_failing", Params: map[string]string{"path": g.endpoint(), "addresses": formatNames(failed), "error": example.PathError},
+		Message: fmt.Sprintf("the health path %s already fails on %s (%s); %s", g.endpoint(), formatNames(failed), example.PathError, s.pathRemedy(example, g)),
 	}
 }
 
-// pathRemedy says how to fix an error of a health path.
-func pathRemedy(pathError string) string {
-	switch pathError {
+// pathRemedy says how to fix the error of m's health path.
+func (s *Service) pathRemedy(m *member, g guardSettings) string {
+	switch m.PathError {
 	case pathRefused, pathTimedOut, pathNoResponse:
 		return "set the health port to the port that serves this path, and check that Pharos can reach it"
 	case pathStatus + "401", pathStatus + "403", pathStatus + "302":
 		return "the guard sends no credentials, so permit unauthenticated requests to this path, or choose another path"
 	case pathStatus + "404":
-		return "check the path, and include the application's context path or management base path, as in /shop/actuator/health"
+		in := members{*m}.instances(s.o.Naming.View)[m.place]
+		return notFoundRemedy(in, cmp.Or(m.HealthPort, int(m.Port)), g)
 	}
 	return "check the path and the port"
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
+const defaultActuatorBase = "/actuator/"
+
 // actuatorOf returns the base path of Spring Boot's management endpoints, and their port if it differs
 // from the instance's port. Spring Cloud Alibaba registers both as metadata.
 func actuatorOf(in *naming.Instance) (base string, port int) {
@@ -17,7 +19,7 @@ func actuatorOf(in *naming.Instance) (base string, port int) {
 	if n, err := strconv.ParseUint(get("port"), 10, 16); err == nil {
 		port = int(n)
 	}
-	return strings.TrimSuffix(get("context-path"), "/") + strings.TrimSuffix(cmp.Or(get("endpoints.web.base-path"), "/actuator"), "/") + "/", port
+	return strings.TrimSuffix(get("context-path"), "/") + strings.TrimSuffix(cmp.Or(get("endpoints.web.base-path"), defaultActuatorBase), "/") + "/", port
 }
 
 // managementPort returns the instance's management port if it serves healthPath, or else 0. Spring does
@@ -28,6 +30,26 @@ func managementPort(in *naming.Instance, healthPath string) int {
 		return port
 	}
 	return 0
+}
+
+// notFoundRemedy says what to do if the health path returns status 404 on a port of in, which may be nil.
+// The console parses the text.
+func notFoundRemedy(in *naming.Instance, probedPort int, g guardSettings) string {
+	text := "port " + strconv.Itoa(probedPort) + " does not serve this path, so "
+	base, port := defaultActuatorBase, 0
+	if in != nil {
+		base, port = actuatorOf(in)
+	}
+	usesBase := strings.Contains(g.HealthPath, base) && (base != "/" || !strings.Contains(g.HealthPath, defaultActuatorBase))
+	registered := guardSettings{Action: stopPause, HealthPath: base + "health"}
+	if base == defaultActuatorBase || usesBase || registered.validate() != nil {
+		return text + "check the path, and include the application's context path or management base path, as in /shop/actuator/health"
+	}
+	text += "set the health path to " + registered.HealthPath
+	if g.HealthPort != 0 && port != 0 && port != g.HealthPort {
+		text += " and the health port to " + strconv.Itoa(port)
+	}
+	return text + " to match the instance's metadata"
 }
 
 // instances returns the registered instances of the members' services.

@@ -133,6 +133,10 @@ func (s *shop) act(verb, host string) {
 		s.act("heal", host)
 	case "heal", "sicken":
 		st.Must(s.t, s.Naming.Publish(host, in.Key, []naming.Registration{in}))
+	case "double": // a second instance at the same address
+		second := in
+		second.Port = 8080
+		st.Must(s.t, s.Naming.Publish(host, in.Key, []naming.Registration{in, second}))
 	case "stop":
 		st.Must(s.t, s.Naming.Withdraw(s.t.Context(), host, &in))
 		s.act("kill", host)
