@@ -8,6 +8,7 @@ import (
 	"math"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
@@ -92,7 +93,11 @@ func (w *rolloutWaiter) run(ctx context.Context, c *Call) error {
 	case x.Progress.MD5 != w.md5:
 		err = Exitf(ExitFindings, "another request replaced the rollout of %s or made it manual, so its outcome is unknown", c.Args[0])
 	case x.Progress.State == "paused":
-		err = Exitf(ExitFindings, "the rollout of %s is paused, because %s", c.Args[0], x.Progress.Message)
+		why := x.Progress.Message
+		if givesAdvice(c) && (x.Progress.Reason == "health_path" || x.Progress.Reason == "no_instance") {
+			why, _, _ = strings.Cut(why, "; ") // the status has the remedy
+		}
+		err = Exitf(ExitFindings, "the rollout of %s is paused, because %s", c.Args[0], why)
 	case x.Progress.State == "rolledBack":
 		why := cmp.Or(x.Progress.Message, "a user or its guard stopped it")
 		err = Exitf(ExitConflict, "the rollout of %s was rolled back, because %s", c.Args[0], why)

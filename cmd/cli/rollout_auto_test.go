@@ -70,6 +70,32 @@ func TestWaitReportsOnlyItsOwnOutcome(t *testing.T) {
 	}
 }
 
+func TestPausedStatusNamesTheRemedyOnceAndThePortsOfAHost(t *testing.T) {
+	const status = `{"name":"beta","md5":"a","progress":{"state":"paused","md5":"a","reason":"health_path","message":"of X; fix Y"},"health":{"instances":[
+		{"ip":"a","port":80,"state":"failed","reason":"unhealthy"},
+		{"ip":"a","port":81,"state":"failed","reason":"unhealthy"},
+		{"ip":"b","port":80,"state":"failed","reason":"unhealthy"}]}}`
+	var output strings.Builder
+	_, c, err := parse(strings.Fields("rollout status config/a --wait"), Process{Stdout: &output, Stderr: &output}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := rolloutWaiter{md5: "a", read: func(context.Context) (x client.ConfigRollout, err error) {
+		err = json.Unmarshal([]byte(status), &x)
+		return x, err
+	}}
+	err = w.run(t.Context(), c)
+	if ExitCode(err) != ExitFindings {
+		t.Fatalf("got %v, want a pause", err)
+	}
+	output.WriteString(err.Error())
+	for _, once := range []string{"fix Y", "a failed (port 80, unhealthy)", "a failed (port 81, unhealthy)", "b failed (unhealthy)"} {
+		if strings.Count(output.String(), once) != 1 {
+			t.Errorf("want %q once in:\n%s", once, &output)
+		}
+	}
+}
+
 func TestOnlySpreadingAFailedVersionNeedsForce(t *testing.T) {
 	x := client.ConfigRollout{
 		To:      []string{"10.0.0.1", "10.0.0.2", "share:20"}, // the second canary has crashed

@@ -123,12 +123,19 @@ func describeHealth(x *client.ConfigRollout, title string, canary bool) []string
 	const maxDetails = 10
 	counts := map[string]int{}
 	var parts, details []string
+	perHost := map[string]int{}
+	for _, in := range x.Health.Instances {
+		perHost[in.IP]++
+	}
 	for _, in := range x.Health.Instances {
 		if in.Canary != canary {
 			continue
 		}
 		counts[in.State]++
 		if why := describeFault(in.Reason, in.PathError); why != "" && (canary || in.State == "failed") {
+			if perHost[in.IP] > 1 && in.Port != 0 {
+				why = fmt.Sprintf("port %d, %s", in.Port, why)
+			}
 			details = append(details, fmt.Sprintf("  %s %s (%s)", in.IP, in.State, why))
 		}
 	}
