@@ -56,6 +56,15 @@ test('why an instance is unhealthy is known as the server says it', () => {
   expect(inChinese('HTTP 10.1.2.3:80: returned status 500')).toBe('HTTP 10.1.2.3:80: 返回状态码 500');
 });
 
+test('the details in the messages of a guard are translated', () => {
+  const untried = /untriedMessage = "(.*)"/.exec(read('../../service/rollout/config_warnings.go'))[1];
+  const notFound = '(returned status 404); port 7031 does not serve this path, so set the health path to /manage/health and the health port to 7131 to match';
+  for (const { guard } of [en, zh]) {
+    expect(guard.causes.no_canary('', '', untried)).not.toMatch(/failed|故障/);
+    expect(guard.causes.health_path('', '', notFound)).toMatch(/7031.*\/manage\/health.*7131/);
+  }
+});
+
 test('every reason for a verdict or a pause is translated', () => {
   const reasons = [...read('../../service/rollout/config_health.go').matchAll(/^\treason\w+ += "(\w+)"/gm)].map(([, reason]) => reason);
   for (const { guard } of [en, zh]) expect(Object.keys(guard.causes).sort()).toEqual(reasons.sort());

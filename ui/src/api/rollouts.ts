@@ -25,6 +25,7 @@ export interface InstanceHealth {
   namespaceId?: string;
   groupName?: string;
   serviceName?: string;
+  port?: number;
   pathError?: string;
 }
 

@@ -104,11 +104,11 @@ export const preview = {
       rollout_unguarded: ({ addresses }) => `The clients at ${addresses} are unguarded, because they match no registered instance. ${addressRemedy}`,
       health_path_needs_approver: () =>
         'The health path was not tested because you lack write permission on the services of the selected clients. It requires approval by a user who has that permission.',
-      health_path_failing: ({ path, addresses, error }) => `The health path ${path} already fails on ${addresses} (${error}). ${pathRemedy(error)}`,
+      health_path_failing: ({ path, addresses, error, message }) => `The health path ${path} already fails on ${addresses} (${error}). ${pathRemedy(message)}`,
       rollout_unobservable: ({ addresses }) => `The rollout will be paused and pick no canary, because the guard cannot observe the clients at ${addresses}.`,
       rollout_untried: () => 'No client has tried the new version yet.',
-      first_stage_whole_service: ({ services }) =>
-        `The first stage reaches every instance of ${services}, so a bad version affects the whole service until it is rolled back. Instances that share an address are selected together, so keep an instance at an address that is not selected.`,
+      first_stage_whole_service: ({ services, shared }) =>
+        `The first stage reaches every instance of ${services}, so a bad version affects the whole service until it is rolled back.${shared ? ' Instances that share an address are selected together, so keep an instance at an address that is not selected.' : ''}`,
       clients_behind_proxy: ({ total, address }) =>
         `All ${total} clients connect from ${address}, so the rollout cannot tell them apart. If that is a proxy, make it set the X-Forwarded-For header.`,
       rollout_no_clients: ({ total }) => `The rollout reaches none of the current listeners (${total}). Select clients by number or by address instead.`,

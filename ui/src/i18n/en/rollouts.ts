@@ -55,7 +55,10 @@ export const rollouts = {
     causes: {
       unobserved: () => 'The guard is not running. Check that the cluster has a leader.',
       node_unreachable: (at) => `A Pharos node is starting or unreachable, so the state of ${at} is unknown.`,
-      no_canary: () => 'No running client has the new version. Check whether its clients have failed.',
+      no_canary: (_at, _detail, message) =>
+        message?.startsWith('no client has tried')
+          ? 'No client has been selected for the new version yet.'
+          : 'No running client has the new version. Check whether its clients have failed.',
       no_instance: (at) => `The clients at ${at} match no registered instance. ${addressRemedy}`,
       health_path: (at, _, message) => `The health path has never passed on ${at}, or cannot be requested. ${pathRemedy(message)}`,
       left: (at) => `The instances at ${at} stopped after they received the new version, and have not been replaced.`,

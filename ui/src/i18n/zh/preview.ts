@@ -99,11 +99,11 @@ export const preview: Pick<Dictionary, 'preview'> = {
       canary_absent: () => '没有运行中的客户端持有新版本，无法确认它能正常工作。请检查灰度范围内的客户端是否已经故障。',
       rollout_unguarded: ({ addresses }) => `位于 ${addresses} 的客户端没有对应的注册实例，因此不受自动保护。${addressRemedy}`,
       health_path_needs_approver: () => '您没有所选客户端所属服务的写权限，因此未测试健康检查路径。该路径需要由拥有此权限的用户批准。',
-      health_path_failing: ({ path, addresses, error }) => `健康检查路径 ${path} 目前在 ${addresses} 上无法通过（${error}）。${pathRemedy(error)}`,
+      health_path_failing: ({ path, addresses, error, message }) => `健康检查路径 ${path} 目前在 ${addresses} 上无法通过（${error}）。${pathRemedy(message)}`,
       rollout_unobservable: ({ addresses }) => `自动保护无法观察位于 ${addresses} 的客户端，因此灰度将处于暂停状态，且不会选取灰度实例。`,
       rollout_untried: () => '还没有客户端使用过新版本。',
-      first_stage_whole_service: ({ services }) =>
-        `第一阶段就会覆盖 ${services} 的所有实例，新版本一旦有问题，回滚前整个服务都会受影响。同一地址上的实例会被一起选中，请在未被选中的地址上保留实例。`,
+      first_stage_whole_service: ({ services, shared }) =>
+        `第一阶段就会覆盖 ${services} 的所有实例，新版本一旦有问题，回滚前整个服务都会受影响。${shared ? '同一地址上的实例会被一起选中，请在未被选中的地址上保留实例。' : ''}`,
       clients_behind_proxy: ({ total, address }) =>
         `全部 ${total} 个客户端都来自 ${address}，灰度发布无法区分它们。如果这是代理的地址，请让代理设置 X-Forwarded-For 请求头。`,
       rollout_no_clients: ({ total }) => `当前 ${total} 个监听者都不在灰度范围内。请改为按数量或按地址选择客户端。`,

@@ -46,7 +46,8 @@ export const rollouts: Pick<Dictionary, 'guard' | 'auto' | 'repair' | 'rollouts'
     causes: {
       unobserved: () => '自动保护未在运行。请检查集群是否有 Leader。',
       node_unreachable: (at) => `有 Pharos 节点正在启动或不可达，无法确定 ${at} 的状态。`,
-      no_canary: () => '没有运行中的客户端持有新版本。请检查灰度范围内的客户端是否已经故障。',
+      no_canary: (_at, _detail, message) =>
+        message?.startsWith('no client has tried') ? '尚未为新版本选取任何客户端。' : '没有运行中的客户端持有新版本。请检查灰度范围内的客户端是否已经故障。',
       no_instance: (at) => `位于 ${at} 的客户端没有对应的注册实例。${addressRemedy}`,
       health_path: (at, _, message) => `${at} 的健康检查一直未通过，或无法发起检查。${pathRemedy(message)}`,
       left: (at) => `实例 ${at} 收到新版本后已停止，且没有新实例接替。`,

@@ -5,6 +5,7 @@ import { ServiceLink } from '../../ui/link';
 import { Card } from '../../ui/page';
 import { Badge, State } from '../../ui/status';
 import type { Column } from '../../ui/table';
+import { addressOf } from '../why/parts';
 
 const maxDetails = 5; // instances for each version
 
@@ -53,13 +54,13 @@ export function failureText({ guard }: Dictionary, { addresses, fault = '', path
   return reason ? guard.withReason(addresses, reason, pathError && guard.pathError(pathError)) : addresses;
 }
 
-function Detail({ instance: one }: { instance: InstanceHealth }) {
+function Detail({ instance: one, sharesHost }: { instance: InstanceHealth; sharesHost: boolean }) {
   const t = useT().guard;
   const reason = one.reason ? t.reasons[one.reason] : one.state === 'healthy' ? t.unchecked : t.states[one.state];
   return (
     <li className="text-fg-2 wrap-anywhere">
       {one.serviceName && <ServiceLink ns={one.namespaceId!} group={one.groupName!} service={one.serviceName} tab="instances" className="mr-2 underline" />}
-      <span className="font-mono text-xs">{one.ip}</span> · {reason}
+      <span className="font-mono text-xs">{sharesHost && one.port ? addressOf(one) : one.ip}</span> · {reason}
       {one.pathError && ` (${t.pathError(one.pathError)})`}
       {one.state === 'unguarded' && one.reason !== 'no_instance' && ` · ${t.excused}`}
     </li>
@@ -84,7 +85,7 @@ function Side({ title, health, canary }: { title: string; health: Health; canary
       </p>
       <ul className="flex flex-col gap-1.5 empty:hidden">
         {details.slice(0, maxDetails).map((one, i) => (
-          <Detail key={i} instance={one} />
+          <Detail key={i} instance={one} sharesHost={health.instances.some((other) => other !== one && other.ip === one.ip)} />
         ))}
         {details.length > maxDetails && <li className="text-fg-2">{t.plans.more(details.length - maxDetails)}</li>}
         {unmatched > 0 && <li className="text-fg-2">{t.guard.unmatched(unmatched)}</li>}

@@ -10,7 +10,7 @@ const lookUp = <T>(table: Record<string, T>, key: string) => (Object.hasOwn(tabl
 export function warningText(t: Dictionary, { key, message, params = {} }: Warning): string {
   if (key === 'health_unknown') return `${t.guard.unproven} ${causeText(t, { ...params, message })}`;
   const rounded = params.share ? { ...params, share: number(Number(params.share), 1) } : params; // as in the traffic bars
-  return lookUp(t.preview.warnings, key)?.(params.error ? { ...rounded, error: t.guard.pathError(params.error) } : rounded) ?? message;
+  return lookUp(t.preview.warnings, key)?.(params.error ? { ...rounded, message, error: t.guard.pathError(params.error) } : rounded) ?? message;
 }
 
 export const isFailure = (warning: Warning) => warning.key === 'canary_failing' || warning.key === 'content_failed';
