@@ -38,7 +38,8 @@ func (e *externalDB) start(ctx context.Context, o ExternalOptions) error {
 }
 
 // monitorPrimary watches the tables and probes the hosts until ctx is canceled. It probes every
-// probeInterval while the primary accepts writes, and every second otherwise.
+// probeInterval while the primary accepts writes, and every second otherwise. Between probes, it inspects
+// the tables every second, but only on a node that writes or that may be waiting for a locked table.
 func (e *externalDB) monitorPrimary(ctx context.Context) {
 	next := time.Now().Add(probeInterval)
 	for {
@@ -48,6 +49,9 @@ func (e *externalDB) monitorPrimary(ctx context.Context) {
 		case <-e.probeNow:
 		case <-time.After(dbhost.RetryInterval):
 			if c := e.primary.Load(); c != nil && time.Now().Before(next) {
+				if !c.watch.hasRecentWrite() && !c.IsInUse() && !c.isOutdated() {
+					continue
+				}
 				// Inspect the tables unless a write has just done so.
 				if _, err := e.inspect(ctx, c.dataSource, dbhost.RetryInterval); err == nil && !c.isOutdated() {
 					continue

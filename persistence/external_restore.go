@@ -47,7 +47,8 @@ type dumpVerdict struct {
 
 // dumpWatch follows the tables of one host. Any goroutine may begin a load, and only probes end it.
 type dumpWatch struct {
-	latest atomic.Pointer[dumpVerdict]
+	latest    atomic.Pointer[dumpVerdict]
+	lastWrite atomic.Pointer[time.Time] // when an op that relies on the last inspection was admitted
 
 	turn        chan struct{} // lets concurrent callers share an inspection; guards the next three fields
 	inspectedAt time.Time
@@ -57,6 +58,12 @@ type dumpWatch struct {
 	progress     catalog // the snapshot in which the load last advanced; only probes use it
 	progressRows int64   // the result of loadedRows at that time
 	progressedAt time.Time
+}
+
+// hasRecentWrite reports whether the tables are being inspected every second for the sake of writes.
+func (w *dumpWatch) hasRecentWrite() bool {
+	last := w.lastWrite.Load()
+	return last != nil && time.Since(*last) < probeInterval
 }
 
 func (w *dumpWatch) verdict() *dumpVerdict {
@@ -320,6 +327,12 @@ func (e *externalDB) isLoading(ctx context.Context) (bool, error) {
 func (e *externalDB) admit(ctx context.Context, c *primaryHost, op Op) error {
 	switch op.(type) {
 	case interface{ lockKey() ConfigKey }, EnsureCapacity:
+		if !c.watch.hasRecentWrite() {
+			if _, err := e.inspect(ctx, c.dataSource, dbhost.RetryInterval); err != nil {
+				return e.diagnose(ctx, c, err)
+			}
+		}
+		c.watch.lastWrite.Store(new(time.Now()))
 		return c.checkNoDump()
 	}
 	return e.diagnose(ctx, c, e.confirmNoDump(ctx, c))

@@ -16,7 +16,8 @@ type Event struct {
 	Grays  []Gray
 	Tables []string // for AccountsChanged and NamespacesChanged
 
-	HistoryID int64 // see [Result]
+	HistoryID   int64  // see [Result]
+	ReplacedMD5 string // for MainChanged, the MD5 of the content in that history row, if the row is an update
 }
 
 // EventKind says which fields of an [Event] are set, and what they replace.
@@ -86,7 +87,7 @@ func (f *feed) emitTables(names []string, cause Cause) {
 func (d *DB) emitCommit(op Op, res *Result) {
 	emit := func(e *Event) {
 		if t := d.tracker(); t != nil {
-			e.HistoryID = res.HistoryID
+			e.HistoryID, e.ReplacedMD5 = res.HistoryID, res.ReplacedMD5
 			t.commit(e, res.Time)
 		}
 		d.feed.emit(e)

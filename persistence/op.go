@@ -38,6 +38,8 @@ type Result struct {
 
 	Row       *ConfigInfo `json:"-"` // the row that PublishConfig wrote to an external database
 	HistoryID int64       `json:"-"` // the last history row that the op added to an external database, if known
+
+	ReplacedMD5 string `json:"-"` // the MD5 of the main version that PublishConfig copied to the history
 }
 
 // normalizeTags returns a request's tags as a query would return them after they are stored.

@@ -37,7 +37,7 @@ func (c *sqliteConns) openFile(path string, syncCommits bool) (err error) {
 		sync = "full"
 	}
 	dsn := fileURI(path, "_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)&_pragma=synchronous("+sync+")"+
-		"&_pragma=journal_size_limit(67108864)&_pragma=wal_autocheckpoint(4000)")
+		"&_pragma=journal_size_limit(67108864)&_pragma=wal_autocheckpoint(1000)") // a checkpoint blocks all writes, so it must be small
 	if c.guard != nil {
 		dsn += "&vfs=" + c.guard.VFS
 	}

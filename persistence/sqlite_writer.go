@@ -88,6 +88,8 @@ func (d *sqliteDB) run() {
 	defer tick.Stop()
 	group := make([]writeRequest, 0, maxGroupCommitOps)
 	wrote := false
+	var flusher walFlusher
+	defer flusher.wg.Wait()
 	for {
 		select {
 		case r := <-d.queue:
@@ -105,6 +107,9 @@ func (d *sqliteDB) run() {
 			}
 		case <-d.stop:
 			return
+		}
+		if !d.syncCommits {
+			flusher.noteCommit(d.path + "-wal")
 		}
 	}
 }

@@ -36,6 +36,9 @@ type PublishedRow struct {
 	ID        int64  `json:"id,omitempty"`
 	MD5       string `json:"md5,omitempty"`
 	HistoryID int64  `json:"nid,omitempty"` // without an MD5, the write has not changed the content
+
+	// ReplacedMD5 is the MD5 of the previous content, which the history row holds. Releases up to 0.7.0 omit it.
+	ReplacedMD5 string `json:"replaced,omitempty"`
 }
 
 // HistoryTail is the result of reading the new history rows.
@@ -189,7 +192,7 @@ func (t *tracker) lookAtPublished(ctx context.Context, writes map[ConfigKey]Publ
 	for name, w := range writes {
 		k := reconcile.Key(name)
 		rest[k] |= hint
-		reports[k] = reconcile.Publish{Key: k, ID: w.ID, HistoryID: w.HistoryID, MD5: w.MD5}
+		reports[k] = reconcile.Publish{Key: k, ID: w.ID, HistoryID: w.HistoryID, MD5: w.MD5, Logged: w.ReplacedMD5}
 	}
 	return t.ApplyPublishes(ctx, reports, rest)
 }

@@ -163,7 +163,7 @@ func (c PublishConfig) insertRow(tx *txn, tenant, sealed string) (int64, error) 
 }
 
 func (c PublishConfig) update(tx *txn, old *storedConfig) (Result, error) {
-	res := Result{ID: old.id, Time: tx.layout.truncateTime(c.Time)}
+	res := Result{ID: old.id, Time: tx.layout.truncateTime(c.Time), ReplacedMD5: old.md5}
 	if err := tx.copyToHistory(old, c.Writer, "U"); err != nil {
 		return Result{}, err
 	}

@@ -46,7 +46,7 @@ func (l LeaderLoop) awaitLeadership(ctx context.Context, want bool) bool {
 			changed = l.Elected()
 		}
 		if l.Elected == nil || changed != nil { // also poll, because Raft may announce a change just before it takes effect
-			poll = time.After(time.Second)
+			poll = time.After(time.Until(time.Now().Truncate(time.Second).Add(time.Second))) // all loops share one wakeup
 		}
 		if l.Leads() == want {
 			return true

@@ -26,6 +26,7 @@ import (
 type clusterCosts struct {
 	statements, commits, peerRequests atomic.Int64
 	publishStatements                 atomic.Int64 // in the transactions that write history
+	historySubqueries                 atomic.Int64 // statements that search the history for each config
 }
 
 // newRule counts the statements of a connection. The database's clock follows the simulated time in now.
@@ -47,6 +48,9 @@ func (c *clusterCosts) newRule(now *atomic.Int64) mariadb.Rule {
 			if inTransaction = false; isPublish {
 				c.publishStatements.Add(length + 1)
 			}
+		}
+		if strings.Contains(statement, "EXISTS (SELECT 1 FROM his_config_info") {
+			c.historySubqueries.Add(1)
 		}
 		length++
 		c.statements.Add(1)
@@ -144,7 +148,7 @@ func TestClusterBudgets(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		func() {
 			const seconds = 60
-			defer budget(t, "idle statements per second", &c.statements, seconds, 17)()
+			defer budget(t, "idle statements per second", &c.statements, seconds, 12)()
 			defer budget(t, "idle commits per second", &c.commits, seconds, 1.1)()
 			defer budget(t, "idle peer requests per second", &c.peerRequests, seconds, 45)()
 			time.Sleep(seconds * time.Second)
@@ -156,5 +160,6 @@ func TestClusterBudgets(t *testing.T) {
 			publish(i + 1)
 			time.Sleep(20 * time.Millisecond) // each publish is reported on its own
 		}
+		st.Equal(t, "statements with history subqueries", c.historySubqueries.Load(), 0)
 	})
 }

@@ -24,8 +24,11 @@ import (
 
 const (
 	recoveryInterval = time.Second
-	// epochCheckInterval is how often a node that has a leader checks whether it is fenced.
+	// epochCheckInterval is how often the leader checks whether its cluster is fenced.
 	epochCheckInterval = 5 * time.Second
+	// followerCheckInterval applies to a follower. A fenced leader exits, and a node without a leader checks
+	// every recoveryInterval.
+	followerCheckInterval = 3 * epochCheckInterval
 	// confirmations is how many consecutive diagnoses must agree before a node acts.
 	confirmations = 3
 
@@ -145,7 +148,11 @@ func (r *clusterRecovery) run(ctx context.Context) error {
 		}
 		r.foreign.Store(d == raftlog.Foreign && count >= confirmations)
 		r.lost.Store(d == raftlog.QuorumLost || d == raftlog.NewestSurvivor)
-		if r.cluster.raft.HasLeader() && time.Since(checked) < epochCheckInterval {
+		interval := followerCheckInterval
+		if r.cluster.raft.Leads() {
+			interval = epochCheckInterval
+		}
+		if r.cluster.raft.HasLeader() && time.Since(checked) < interval {
 			continue
 		}
 		checked = time.Now()

@@ -54,7 +54,7 @@ func TestSamplesNameTheAddressOfThePage(t *testing.T) {
 	})
 }
 
-// A long poll waits in its handler if its connection cannot be parked, as with HTTP/1.0 and in this test.
+// A long poll waits in its handler if its connection cannot be parked, as with TLS and in this test.
 func TestLongPollIsCountedWithoutBeingParked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := nodetest.Cluster(t, 1).Nodes[0]

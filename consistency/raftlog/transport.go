@@ -313,6 +313,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 		return nil, errResigned
 	}
 	if p.isRedundant(args) {
+		p.n.appends.await(args.PrevLogEntry, idleAppendInterval-time.Since(p.last.Start()), p.n.stopped)
 		return p.last, nil
 	}
 	message := *args

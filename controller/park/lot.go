@@ -22,8 +22,8 @@ import (
 
 // Errors returned by Reserve. The caller must then respond to the request itself.
 var (
-	// ErrUnable is returned for a connection that cannot be hijacked for parking, such as TLS,
-	// HTTP/1.0 and HTTP/2, or whose server has no [Lot.Listener].
+	// ErrUnable is returned for a connection that cannot be hijacked for parking, such as TLS and
+	// HTTP/2, or whose server has no [Lot.Listener].
 	ErrUnable = errors.New("the connection cannot be parked")
 	// ErrFull is returned when Options.Max connections are parked.
 	ErrFull = errors.New("too many parked connections")
@@ -122,7 +122,7 @@ func (l *Lot) Parked() int {
 }
 
 // CountUnparked counts a request that waits in its handler because its connection cannot be parked,
-// as with HTTP/1.0. The caller must call done when the wait ends.
+// as with TLS. The caller must call done when the wait ends.
 func (l *Lot) CountUnparked() (done func()) {
 	l.unparked.Add(1)
 	return func() { l.unparked.Add(-1) }
@@ -307,7 +307,8 @@ func (l *Lot) dequeue(batch []*Spot, wait bool) []*Spot {
 	return batch
 }
 
-// canPark reports whether r uses plaintext HTTP/1.1, the only protocol that can be parked.
+// canPark reports whether r uses plaintext HTTP/1.0 or HTTP/1.1, the only protocols that can be parked.
+// By default, nginx uses HTTP/1.0.
 func canPark(r *http.Request) bool {
-	return r.TLS == nil && r.ProtoMajor == 1 && r.ProtoMinor == 1
+	return r.TLS == nil && r.ProtoMajor == 1 && r.ProtoMinor <= 1
 }

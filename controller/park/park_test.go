@@ -285,13 +285,23 @@ func TestLimit(t *testing.T) {
 	one.expectBody("one")
 }
 
-func TestHTTP10StaysInNetHTTP(t *testing.T) {
-	h := newTestServer(t, park.Options{})
-	c := h.dial()
-	if _, err := io.WriteString(c.c, "GET /wait?for=1h HTTP/1.0\r\n\r\n"); err != nil {
-		t.Fatal(err)
+func TestHTTP10IsParkedAndThenClosed(t *testing.T) {
+	for _, headers := range []string{"", "Connection: close\r\n", "Connection: keep-alive\r\n"} {
+		h := newTestServer(t, park.Options{})
+		c := h.dial()
+		if _, err := io.WriteString(c.c, "GET /wait?for=1h HTTP/1.0\r\n"+headers+"\r\n"); err != nil {
+			t.Fatal(err)
+		}
+		g := h.nextGuest()
+		if n := h.lot.Parked(); n != 1 {
+			t.Errorf("with %q, %d requests are parked, want 1", headers, n)
+		}
+		g.spot.Wake("one")
+		response, err := io.ReadAll(c.r)
+		if text := string(response); err != nil || !strings.HasPrefix(text, "HTTP/1.0 200 OK\r\n") || !strings.HasSuffix(text, "\r\n\r\none") {
+			t.Errorf("with %q, the response is %q, %v", headers, text, err)
+		}
 	}
-	c.expectUnavailable()
 }
 
 func TestCloseRespondsToAll(t *testing.T) {

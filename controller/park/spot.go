@@ -39,6 +39,7 @@ type Spot struct {
 
 	lastResponse bool // close after this response; used only by the writer
 	guestless    bool // holds a connection between ordinary requests; constant
+	isHTTP10     bool // the request used HTTP/1.0; constant after Reserve
 
 	pollState // guarded by poller.mu
 
@@ -69,6 +70,7 @@ func (l *Lot) Reserve(w http.ResponseWriter, r *http.Request, s *Spot, g Guest) 
 		return ErrUnable
 	}
 	s.lot, s.guest, s.keepAlive = l, g, w.Header().Get("Keep-Alive")
+	s.isHTTP10 = r.ProtoMinor == 0
 	srv, _ := r.Context().Value(http.ServerContextKey).(*http.Server)
 	if err := l.addSpot(s, srv); err != nil {
 		return err
@@ -81,7 +83,7 @@ func (l *Lot) Reserve(w http.ResponseWriter, r *http.Request, s *Spot, g Guest) 
 	}
 	s.conn, s.buffered = unwrap(conn, rw.Reader)
 	s.mu.Lock()
-	s.closeAfter = s.closeAfter || r.Close
+	s.closeAfter = s.closeAfter || r.Close || s.isHTTP10
 	s.mu.Unlock()
 	return nil
 }
@@ -184,7 +186,12 @@ func (s *Spot) writeResponse(b []byte) []byte {
 	cause := s.cause
 	s.cause, s.lastResponse = nil, s.closeAfter
 	s.mu.Unlock()
-	b = append(b, "HTTP/1.1 200 OK\r\nDate: "...)
+	if s.isHTTP10 {
+		b = append(b, "HTTP/1.0"...)
+	} else {
+		b = append(b, "HTTP/1.1"...)
+	}
+	b = append(b, " 200 OK\r\nDate: "...)
 	b = time.Now().UTC().AppendFormat(b, http.TimeFormat)
 	b = append(b, '\r', '\n')
 	b, body := s.guest.Answer(b, cause)

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// permissionPollInterval is how often WatchPermissions checks for a change.
-const permissionPollInterval = 250 * time.Millisecond
+// permissionBatchDelay is how long WatchPermissions collects further changes after a change.
+const permissionBatchDelay = 250 * time.Millisecond
 
 // fingerprintSeed seeds snapshot fingerprints, which are never shared with another process.
 var fingerprintSeed = maphash.MakeSeed() //nolint:gochecknoglobals // read only
@@ -60,18 +60,22 @@ func (a *account) listGrants(name string, add func(fact ...string)) {
 // WatchPermissions calls changed after any user's permissions have changed, until ctx ends.
 // Changes in quick succession may result in one call.
 func (s *Service) WatchPermissions(ctx context.Context, changed func()) error {
-	tick := time.NewTicker(permissionPollInterval)
-	defer tick.Stop()
 	var seen uint64
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-time.After(permissionBatchDelay):
 		}
+		next := s.snapshots.nextChange()
 		if now := s.snapshots.Load().permissionGeneration; now != seen {
 			seen = now
 			changed()
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-next:
 		}
 	}
 }

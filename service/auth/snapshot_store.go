@@ -22,6 +22,30 @@ type snapshotStore struct {
 	changes atomic.Uint64 // counts record changes
 	current atomic.Pointer[snapshot]
 	mu      sync.Mutex // serializes writes to current
+
+	next atomic.Pointer[chan struct{}] // closed at the next change; nil if nobody waits
+}
+
+// nextChange returns a channel that is closed when Load may return another snapshot.
+func (s *snapshotStore) nextChange() <-chan struct{} {
+	for {
+		if next := s.next.Load(); next != nil {
+			return *next
+		}
+		s.next.CompareAndSwap(nil, new(make(chan struct{})))
+	}
+}
+
+func (s *snapshotStore) announceChange() {
+	if next := s.next.Swap(nil); next != nil {
+		close(*next)
+	}
+}
+
+// invalidate makes the next reader rebuild the snapshot.
+func (s *snapshotStore) invalidate() {
+	s.changes.Add(1)
+	s.announceChange()
 }
 
 var errNoRecords = service.Errorf(service.Unsupported, "named tokens and external users are not supported because this server has no record storage")
@@ -44,7 +68,7 @@ func (s *snapshotStore) openTables(ctx context.Context, store doctable.Store) (e
 // it is after an update of its last-used time.
 func (s *snapshotStore) tokenChanged(_ doctable.Key, t *tokenRecord) {
 	if d := s.current.Load(); t == nil || d == nil || !d.hasTokenWithSameScope(t) {
-		s.changes.Add(1)
+		s.invalidate()
 	}
 }
 
@@ -53,7 +77,7 @@ func (s *snapshotStore) tokenChanged(_ doctable.Key, t *tokenRecord) {
 // read an older record.
 func (s *snapshotStore) externalUserChanged(k doctable.Key, o *externalUser) {
 	if d := s.current.Load(); o == nil || d == nil || d.recordVersion != s.changes.Load() || !d.reflectsRecord(k.Name, o) {
-		s.changes.Add(1)
+		s.invalidate()
 	}
 }
 
@@ -75,6 +99,7 @@ func (s *snapshotStore) Store(tables *snapshot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.rebuild(*tables)
+	s.announceChange()
 }
 
 // rebuild adds the current records to the table data in d, and installs the result. The caller

@@ -118,7 +118,7 @@ func (f *Follower) handleEvent(e *persistence.Event) {
 		f.stats.found.Add(1)
 		c.Found = c.Configs
 	case e.Kind == persistence.MainChanged:
-		c.Writes = []persistence.PublishedRow{{ID: e.Main.ID, MD5: e.Main.MD5, HistoryID: e.HistoryID}}
+		c.Writes = []persistence.PublishedRow{{ID: e.Main.ID, MD5: e.Main.MD5, HistoryID: e.HistoryID, ReplacedMD5: e.ReplacedMD5}}
 	case e.Kind == persistence.MetadataChanged:
 		c.Writes = []persistence.PublishedRow{{HistoryID: e.HistoryID}}
 	}

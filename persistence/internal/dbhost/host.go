@@ -44,6 +44,9 @@ func (h *Host) SetDefaultZone(zone ZoneFunc) {
 // they may reach another server.
 func (h *Host) Reconnected() bool { return h.connector.recycled.Load() }
 
+// IsInUse reports whether a statement or transaction is in progress.
+func (h *Host) IsInUse() bool { return h.pool.Stats().InUse > 0 }
+
 // Abort closes the host's connections, which fails their statements.
 func (h *Host) Abort() { h.connector.sockets.closeAll() }
 

@@ -20,6 +20,7 @@ type Publish struct {
 	Key           Key
 	ID, HistoryID int64
 	MD5           string
+	Logged        string // the MD5 in the row HistoryID, if known; the query need not look for that content
 
 	Replaced string // set by the tracker, like First
 	First    int64
@@ -33,7 +34,7 @@ func (t *Tracker) ApplyPublishes(ctx context.Context, reports map[Key]Publish, r
 	var all []Publish
 	for _, k := range sortedKeys(reports) {
 		p, served := reports[k], t.Served(k)
-		if served.MD5 != p.MD5 {
+		if served.MD5 != p.MD5 && served.MD5 != p.Logged {
 			p.Replaced, p.First = served.MD5, min(max(served.Since.NID, l.Position.End.NID)+1, p.HistoryID)
 		}
 		if p.ID != 0 && p.HistoryID != 0 && len(served.Canaries) == 0 { // a rollout's versions change together

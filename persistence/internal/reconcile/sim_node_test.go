@@ -201,6 +201,7 @@ func (p *process) tryWrite(ctx context.Context, r revision, isRetry bool) (needs
 	if r.content == "" && tx.configs[k].md5Of(r.canary) == "" || p.sim.oneIn(20) {
 		return false
 	}
+	replaced := tx.configs[k].MD5
 	row := tx.write(k, r.canary, r.content, at)
 	v, w := tx.configs[k], Publish{Key: k}
 	p.sim.db = tx
@@ -208,7 +209,7 @@ func (p *process) tryWrite(ctx context.Context, r revision, isRetry bool) (needs
 		return false
 	}
 	if part == Main {
-		w = Publish{Key: k, ID: v.ID, MD5: v.MD5, HistoryID: row.NID}
+		w = Publish{Key: k, ID: v.ID, MD5: v.MD5, HistoryID: row.NID, Logged: replaced}
 	}
 	if part == OneCanary {
 		v.Canaries = []Canary{{Name: beta, MD5: r.content}}

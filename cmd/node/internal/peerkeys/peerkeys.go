@@ -33,7 +33,8 @@ const (
 	keyFile     = "peer.key"     // the node's private key
 	trustedFile = "peer.trusted" // the public keys of its peers, one per line
 
-	exchangeInterval = 5 * time.Second
+	exchangeInterval = 15 * time.Second // a quarter of the lifetime of a published key
+	retryInterval    = 5 * time.Second
 	exchangeTimeout  = 3 * time.Second
 	// minExchangeGap limits the load on the database that connections with unknown keys cause.
 	minExchangeGap = 100 * time.Millisecond
@@ -153,11 +154,15 @@ func (r *Ring) Err() error {
 func (r *Ring) Run(ctx context.Context, log *slog.Logger) {
 	logged := false
 	for r.exchange != nil {
+		interval := exchangeInterval
+		if r.Err() != nil {
+			interval = retryInterval
+		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-r.wanted:
-		case <-time.After(exchangeInterval):
+		case <-time.After(interval):
 		}
 		err := r.Sync(ctx)
 		if err != nil && !logged && ctx.Err() == nil {
