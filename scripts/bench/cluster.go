@@ -27,7 +27,7 @@ const (
 // r-nacos and the last release, and then measures replication delay and leader failover.
 func (b *bench) cluster(ctx context.Context) error {
 	b.printf("\n%s The connections are spread across the nodes. CPU time and memory are totals for all nodes. Pairs are Pharos; r-nacos.", b.describeMethod())
-	b.table("on three nodes", "requests/s", "CPU µs", "÷ r-nacos", "÷ release", "p99 ms", "memory, MB")
+	b.table("on three nodes", "requests/s", "CPU µs", "÷ r-nacos", "÷ release", "p99 ms", "sync floor, ms", "p99 ÷ floor", "RSS (private), MB")
 	var failed []string
 	ops := []*operation{b.dataset().httpRegister(), b.dataset().httpPublish()}
 	if b.short {
@@ -41,12 +41,14 @@ func (b *bench) cluster(ctx context.Context) error {
 		if rnacosFailed {
 			failed = append(failed, op.title)
 		}
-		ratio := formatNumber(c.cpuRatio(kindRnacos))
+		ratio, floorRatio := formatNumber(c.cpuRatio(kindRnacos)), ""
 		if op.durable {
 			ratio = c.cpuVerdict(kindRnacos, clusterPublishGoal)
+			floorRatio = atMost(c.floorRatio(), syncFloorGoal)
 		}
 		b.row(op.title, c.pair(kindRnacos, perSecond), c.pair(kindRnacos, serverCPU), ratio,
-			c.cpuRatio(kindRelease), c.pair(kindRnacos, latency), c.pair(kindRnacos, residentMB))
+			c.cpuRatio(kindRelease), c.pair(kindRnacos, latency), c.median(kindPharos, syncFloor), floorRatio,
+			c.memory(kindPharos)+"; "+c.memory(kindRnacos))
 	}
 	if len(failed) > 0 {
 		b.printf("\nThe r-nacos cluster failed to start or rejected requests in these rows: %s.", strings.Join(failed, "; "))

@@ -106,6 +106,7 @@ func (b *bench) dubboRound(ctx context.Context, p serverKind, s dubboScenario, f
 		f.add("subscribe: CPU, s", r.subscribe.cpu)
 		f.add("subscribe: sent, MB", r.subscribe.sentMB)
 		f.add("idle: memory, MB", r.restMB)
+		f.add("idle: private memory, MB", r.restPrivateMB)
 		f.add("idle: CPU, millicores", 1000*r.restCores)
 	}
 	f.add("deploy: CPU, s", r.deploy.cpu)

@@ -69,10 +69,10 @@ type phaseResult struct {
 
 // dubboResult holds the measurements of a scenario.
 type dubboResult struct {
-	register, subscribe, deploy phaseResult
-	restMB, restCores           float64
-	delayMS                     float64 // p99 of dubboFleet.delays
-	disconnected, emptyLists    int
+	register, subscribe, deploy      phaseResult
+	restMB, restPrivateMB, restCores float64
+	delayMS                          float64 // p99 of dubboFleet.delays
+	disconnected, emptyLists         int
 }
 
 // check returns an error unless the deployment reached every subscriber correctly.
@@ -138,6 +138,7 @@ func (f *dubboFleet) run(ctx context.Context) (r *dubboResult, err error) {
 	used, start := f.servers.startMeter(), time.Now()
 	pause(ctx, f.rest)
 	r.restCores, r.restMB = used().Seconds()/time.Since(start).Seconds(), f.servers.rss()
+	r.restPrivateMB = f.servers.private()
 	if r.deploy, err = f.deploy(ctx); err != nil {
 		return nil, err
 	}

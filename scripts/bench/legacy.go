@@ -83,7 +83,8 @@ func (r *legacyRun) run(ctx context.Context, title string, l deploymentSet) erro
 	return err
 }
 
-// runPhases runs each round of each phase on all fleets at the same time.
+// runPhases runs each round of each phase on all fleets at the same time, except for the changes. A change
+// needs all cores for a moment, so simultaneous changes would each take as long as all of them together.
 func (r *legacyRun) runPhases(ctx context.Context) error {
 	profiles, idleProfiles := 0, 0
 	if r.cpuProfiles != "" {
@@ -111,6 +112,9 @@ func (r *legacyRun) runPhases(ctx context.Context) error {
 		for range phase.rounds {
 			start, before := time.Now(), self.cpu()
 			var g errgroup.Group
+			if phase.name == "changes" {
+				g.SetLimit(1)
+			}
 			for _, f := range r.fleets {
 				g.Go(func() error { return phase.run(f, ctx) })
 			}

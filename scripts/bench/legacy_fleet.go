@@ -6,6 +6,7 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"os"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -98,10 +99,13 @@ func (f *legacyFleet) start(ctx context.Context) error {
 // SQL edits.
 func (f *legacyFleet) measureIdle(ctx context.Context) error {
 	c := f.servers
+	wakeups := c.wakeups()
 	used, before, start := c.startMeter(), c.databaseCPU(), time.Now()
 	executed, err := c.countStatements(ctx, func() error { pause(ctx, min(f.round, scanInterval/3)); return nil })
 	seconds, nodes := time.Since(start).Seconds(), used()
 	f.add("idle CPU of the nodes, millicores", milliseconds(nodes)/seconds)
+	f.add("idle wakeups per second", (c.wakeups()-wakeups)/seconds)
+	f.add("idle private memory of the nodes, MB", c.private())
 	if c.database != nil {
 		f.add("idle CPU with the database, millicores", milliseconds(nodes+c.databaseCPU()-before)/seconds)
 		f.add("idle SQL statements per second", float64(executed)/seconds)
@@ -125,6 +129,7 @@ func (f *legacyFleet) measurePublishes(ctx context.Context) error {
 			return nil
 		}
 	}
+	databaseBefore := f.servers.databaseCPU()
 	executed, err := f.servers.countStatements(ctx, func() error {
 		start := time.Now()
 		_, err := openLoop(ctx, senders, legacyPublishRate, f.round*2/5)
@@ -133,6 +138,7 @@ func (f *legacyFleet) measurePublishes(ctx context.Context) error {
 		return err
 	})
 	f.add("SQL statements per publish", float64(executed)/float64(sent.Load()))
+	f.add("CPU of the database per publish, ms", milliseconds(f.servers.databaseCPU()-databaseBefore)/float64(sent.Load()))
 	return err
 }
 
@@ -156,6 +162,7 @@ func (f *legacyFleet) measureSteady(ctx context.Context) error {
 		f.add("CPU of nginx in 30 s, s", (cpuOf(c.proxies)-proxyBefore).Seconds()*scale)
 	}
 	f.add("memory of the nodes, MB", c.rss())
+	f.add("private memory of the nodes, MB", c.private())
 	f.add("UDP pushes in 30 s without changes", float64(f.pushes.Load())*scale)
 	return nil
 }
@@ -165,7 +172,12 @@ func (f *legacyFleet) measureChanges(ctx context.Context) error {
 	const pushPeriod = 2 * time.Second
 	f.added++
 	p, port := f.operator, 9000+f.added
+	self := &target{pid: os.Getpid()}
+	used, ownCPU, overflows := f.servers.startMeter(), self.cpu(), listenOverflows()
 	f.add("a config change reaches all processes, ms", f.timeChange(ctx, func(marker string) { p.publish(ctx, commonConfig, marker) }))
+	f.add("meanwhile: CPU of the nodes, ms", milliseconds(used()))
+	f.add("meanwhile: CPU of the clients, ms", milliseconds(self.cpu()-ownCPU))
+	f.add("meanwhile: connection attempts dropped", listenOverflows()-overflows)
 	pause(ctx, time.Second) // let the processes poll again
 	f.pushes.Store(0)
 	f.add("a new instance reaches all processes, ms", f.timeChange(ctx, func(marker string) { p.register(ctx, port, `{"change":"`+marker+`"}`) }))

@@ -47,7 +47,7 @@ http {
 	access_log off;
 	client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
 	upstream nodes { server %s; }
-	server { listen 127.0.0.1:%d; location / { proxy_pass http://nodes; %s } }
+	server { listen 127.0.0.1:%d backlog=4096; location / { proxy_pass http://nodes; %s } }
 }`
 
 // startBehindNginx is like startOnMySQL, with nginx in front of the nodes.

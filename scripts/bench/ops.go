@@ -78,11 +78,12 @@ func (b *bench) reportOperations(all []*comparison) error {
 		_, name, _ := strings.Cut(c.title, " ")
 		b.chart.add(section, strings.ToUpper(name[:1])+name[1:], &c.resultRow, serverCPU)
 	}
-	b.table("at saturation", "Pharos, requests/s", "r-nacos, requests/s", "Nacos, requests/s", "Pharos, MB", "r-nacos, MB", "Nacos, MB")
+	b.table("at saturation", "Pharos, requests/s", "r-nacos, requests/s", "Nacos, requests/s",
+		"Pharos, RSS (private), MB", "r-nacos, MB", "Nacos, MB")
 	var highest resultRow
 	for _, c := range all {
 		b.row(c.title, c.median(kindPharos, perSecond), c.median(kindRnacos, perSecond), c.nacosCell(perSecond),
-			c.median(kindPharos, residentMB), c.median(kindRnacos, residentMB), c.median(kindNacos, residentMB))
+			c.memory(kindPharos), c.memory(kindRnacos), c.memory(kindNacos))
 		for p := range numKinds {
 			if x := c.median(p, residentMB); x > quantile(highest.results[p][residentMB], 1) {
 				highest.results[p][residentMB] = []float64{x}
@@ -90,10 +91,10 @@ func (b *bench) reportOperations(all []*comparison) error {
 		}
 	}
 	b.chart.add(sectionFootprint, "Highest memory under load, MB", &highest, residentMB)
-	b.table("p99 latency at a fixed rate, ms", "requests/s", "Pharos", "r-nacos")
+	b.table("p99 latency at a fixed rate, ms", "requests/s", "Pharos", "r-nacos", "sync floor")
 	for _, c := range all {
 		if c.rate > 0 {
-			b.row(c.title, c.rate, c.p99Verdict(c.op), c.median(kindRnacos, latency))
+			b.row(c.title, c.rate, c.p99Verdict(c.op), c.median(kindRnacos, latency), c.median(kindPharos, syncFloor))
 		}
 	}
 	return errors.Join(b.explainNacos(rows)...)
@@ -239,7 +240,15 @@ func (c *comparison) measureLatency(ctx context.Context, kinds []serverKind) err
 	if t := c.workloads[kindNacos]; t != nil {
 		defer t.to.jvm.suspend()()
 	}
-	return c.runRounds(ctx, c.rounds, kinds, func(t *workload, f *samples) error { return t.measureLatency(ctx, c.rate, c.length, f) })
+	return c.runRounds(ctx, c.rounds, kinds, func(t *workload, f *samples) error {
+		err := t.measureLatency(ctx, c.rate, c.length, f)
+		if err != nil || !c.op.durable || t != c.workloads[kindPharos] || t.to.database != nil {
+			return err
+		}
+		floor, err := measureSyncFloor(ctx, c.rate, c.length)
+		f.add(syncFloor, floor)
+		return err
+	})
 }
 
 func (c *comparison) runRounds(ctx context.Context, rounds int, of []serverKind, turn func(*workload, *samples) error) error {

@@ -13,7 +13,9 @@ const (
 	serverCPU                 // µs per request
 	databaseCPU               // µs per request
 	residentMB
-	latency // milliseconds
+	privateMB
+	latency   // milliseconds
+	syncFloor // p99 milliseconds of a bare loop, directly after the latency of Pharos
 	startupMS
 	numMetrics
 )
@@ -38,6 +40,14 @@ func (t *results) median(p serverKind, q metric) float64 {
 // pair formats the medians of Pharos and another deployment.
 func (t *results) pair(other serverKind, q metric) string {
 	return formatNumber(t.median(kindPharos, q)) + "; " + formatNumber(t.median(other, q))
+}
+
+// memory formats the RSS and the private memory of a deployment.
+func (t *results) memory(p serverKind) string {
+	if len(t[p][residentMB]) == 0 {
+		return "–"
+	}
+	return formatNumber(t.median(p, residentMB)) + " (" + formatNumber(t.median(p, privateMB)) + ")"
 }
 
 // cpuRatio returns Pharos's CPU time divided by another deployment's.

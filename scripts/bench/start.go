@@ -16,7 +16,7 @@ func (b *bench) start(ctx context.Context) error {
 		return err
 	}
 	b.row("startup time with an empty database, ms", atMost(r.median(kindPharos, startupMS), 300))
-	b.row("memory (RSS) two seconds later, including the mapped binary, MB", r.median(kindPharos, residentMB))
+	b.row("RSS (private memory) two seconds later, MB", r.memory(kindPharos))
 	for _, other := range []struct {
 		kind serverKind
 		path string
@@ -34,7 +34,7 @@ func (b *bench) start(ctx context.Context) error {
 			return deploymentError{other.kind, err}
 		}
 		b.row(other.kind.String()+": startup time, ms", r.median(other.kind, startupMS))
-		b.row(other.kind.String()+": memory (RSS) two seconds later, MB", r.median(other.kind, residentMB))
+		b.row(other.kind.String()+": RSS (private memory) two seconds later, MB", r.memory(other.kind))
 	}
 	b.chart.add(sectionFootprint, "Startup time, ms", &r, startupMS)
 	b.chart.add(sectionFootprint, "Memory when idle, MB", &r, residentMB)
@@ -51,6 +51,7 @@ func measureStartup(ctx context.Context, runs int, open func(context.Context) (*
 		f.add(startupMS, milliseconds(t.ready))
 		pause(ctx, 2*time.Second)
 		f.add(residentMB, t.rss())
+		f.add(privateMB, t.private())
 		t.stop()
 		if err := ctx.Err(); err != nil {
 			return err

@@ -139,6 +139,7 @@ func (t *workload) saturate(ctx context.Context, length time.Duration, f *sample
 		f.add(serverCPU, nodes)
 		f.add(databaseCPU, db)
 		f.add(residentMB, t.to.rss())
+		f.add(privateMB, t.to.private())
 		return err
 	})
 }
