@@ -169,8 +169,8 @@ func givesAdvice(c *Call) bool {
 	return (c.command.verb() == "start" || c.command.verb() == "status" || c.isOn("wait")) && Flag[string](c, "o") == ""
 }
 
-// noteStatusWarnings prints the warnings of a status to standard error. A write that does not wait has
-// already printed those of its preview.
+// noteStatusWarnings prints the warnings of a status to standard error. It skips a write without --wait, which
+// has already printed the warnings of its preview.
 func noteStatusWarnings(c *Call, x *client.ConfigRollout) {
 	if c.command.verb() != "status" && !c.isOn("wait") {
 		return

@@ -373,8 +373,8 @@ func (s *Service) rollbackWarnings(ctx context.Context, c *configChange) []servi
 // appearedFirst reports whether a config had the content with MD5 a before it first had b. The history
 // does not mark restores, so a change from b to a counts as one only then. rows are sorted newest first.
 func appearedFirst(rows []config.Release, a, b string) bool {
-	for i := len(rows) - 1; i >= 0; i-- {
-		for _, md5 := range []string{rows[i].Previous, rows[i].MD5} {
+	for _, row := range slices.Backward(rows) {
+		for _, md5 := range []string{row.Previous, row.MD5} {
 			if md5 == a || md5 == b {
 				return md5 != b
 			}

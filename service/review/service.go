@@ -104,7 +104,7 @@ func (s *Service) Propose(ctx context.Context, actor Actor, note string, write f
 }
 
 // ProposeAction is like Propose, and records the operation, so that the approver gets the same preview
-// as the author. The action argument is that of [Service.Preview].
+// as the author. See [Service.Preview] for the values of action.
 func (s *Service) ProposeAction(ctx context.Context, actor Actor, action, note string, write func(context.Context) error) (*Draft, error) {
 	if err := cmp.Or(actor.requireLogin(), checkNote(note), s.o.Store.Current(ctx)); err != nil {
 		return nil, err
