@@ -51,11 +51,6 @@ func (t *tracker) lookAtTables(ctx context.Context, writtenTables []string) erro
 		ctx = OnPrimary(ctx)
 	}
 	return t.tablesTurn.run(ctx, func(ctx context.Context) error {
-		if writtenTables == nil {
-			if err := t.db.findPharosTables(ctx); err != nil {
-				return err
-			}
-		}
 		var tables []reconcile.Table
 		for _, table := range smallTables {
 			served := t.TableRows(table.name)
@@ -79,15 +74,6 @@ func (t *tracker) lookAtHeldTables(ctx context.Context) error {
 		return nil
 	}
 	return t.lookAtTables(ctx, nil)
-}
-
-// findPharosTables looks for the tables that another server may have created.
-func (d *DB) findPharosTables(ctx context.Context) error {
-	q, err := d.querier(liveOnly)
-	if err != nil {
-		return err
-	}
-	return q.layout.pharosTables.refresh(ctx, q.run)
 }
 
 // readSmallTable returns the rows of a table. It confirms on the primary that they differ from served.

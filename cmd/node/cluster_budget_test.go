@@ -148,7 +148,7 @@ func TestClusterBudgets(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		func() {
 			const seconds = 60
-			defer budget(t, "idle statements per second", &c.statements, seconds, 12)()
+			defer budget(t, "idle statements per second", &c.statements, seconds, 13)()
 			defer budget(t, "idle commits per second", &c.commits, seconds, 1.1)()
 			defer budget(t, "idle peer requests per second", &c.peerRequests, seconds, 45)()
 			time.Sleep(seconds * time.Second)

@@ -21,13 +21,9 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// reloadInterval is how often the tables are checked, because another node or a Nacos server may
+// reloadInterval is how often the tables are reloaded, because another node or a Nacos server may
 // share the database. Changes made on this node take effect immediately.
 const reloadInterval = 15 * time.Second
-
-// checksPerReload is the number of checks after which unchanged tables are reloaded anyway. A reload may
-// have seen an SQL edit that was undone before the next check.
-const checksPerReload = 20
 
 // maxCachedTokens limits the cache of verified tokens.
 const maxCachedTokens = 20_000
@@ -157,7 +153,7 @@ func (s *Service) Reload(ctx context.Context) error {
 // Refresh reloads the tables if a change has been reported since they were read.
 func (s *Service) Refresh(ctx context.Context) error { return s.tables.reloadIfStale(ctx) }
 
-// Run reloads the tables after Stale or another change, and stores the last-used times of named
+// Run reloads the tables, periodically and after Stale, and stores the last-used times of named
 // tokens and the failed logins. It returns when ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
@@ -167,19 +163,19 @@ func (s *Service) Run(ctx context.Context) error {
 	loops.Go(func() { s.policy.Run(ctx, s.exchangeGuesses, s.reportLockout) })
 	tick := time.NewTicker(reloadInterval)
 	defer tick.Stop()
-	for checks := 0; ; {
-		isDue := false
+	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
 			s.storeLastUsed(ctx)
-			isDue = !s.tables.reportsEdits() || s.tables.sync(ctx) != nil || checks%checksPerReload == 0 // the reload logs a failure
-			checks++
+			// Reload even if sync finds no change: an earlier reload may have seen an SQL edit that has since
+			// been undone.
+			_ = s.tables.sync(ctx) // the reload reports a failure
 		case <-s.tables.reloadRequested:
-		}
-		if !isDue && !s.tables.isStale() {
-			continue
+			if !s.tables.isStale() { // a request has already caught up
+				continue
+			}
 		}
 		if err := s.Reload(ctx); err != nil && ctx.Err() == nil {
 			s.o.Log.Warn("failed to reload users and permissions; using cached data", "error", err)

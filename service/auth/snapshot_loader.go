@@ -60,12 +60,6 @@ func (l *tableLoader) sync(ctx context.Context) error {
 	return nil
 }
 
-// reportsEdits reports whether sync calls markStale for every change of the tables.
-func (l *tableLoader) reportsEdits() bool {
-	db, ok := l.store.(*persistence.DB)
-	return ok && db.Shared()
-}
-
 // isStale reports whether the snapshot is missing, or lacks a reported change.
 func (l *tableLoader) isStale() bool {
 	return !l.loaded.Load() || l.changes.Load() != l.loadedChanges.Load()
