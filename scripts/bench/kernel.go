@@ -19,8 +19,8 @@ func statusField(file, name string) float64 {
 	return n
 }
 
-// private returns the server's resident memory in MB without mapped files, or 0 if it is unavailable. The
-// kernel can share or drop the pages of a file, such as those of the binary.
+// private returns the server's resident memory in MB without mapped files, or 0 if it is unavailable. Mapped
+// files such as the binary do not count, because the kernel can share or evict their pages.
 func (t *target) private() float64 {
 	return statusField(fmt.Sprintf("/proc/%d/status", t.pid), "RssAnon") / 1024
 }

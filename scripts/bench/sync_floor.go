@@ -39,7 +39,7 @@ func measureSyncFloor(ctx context.Context, rate float64, length time.Duration) (
 	return quantile(took, 0.99), ctx.Err()
 }
 
-// floorRatio returns the p99 latency of Pharos divided by that of the sync floor.
+// floorRatio divides Pharos's p99 latency by the p99 latency from measureSyncFloor.
 func (t *results) floorRatio() float64 {
 	return t.median(kindPharos, latency) / t.median(kindPharos, syncFloor)
 }
